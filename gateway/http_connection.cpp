@@ -13,10 +13,10 @@
 #include <boost/beast/core/flat_buffer.hpp>
 #include <boost/beast/http/parser.hpp>
 #include <boost/beast/http/read.hpp>
+#include <boost/beast/http/write.hpp>
 #include <boost/beast/websocket/rfc6455.hpp>
 
 #include <algorithm>
-#include <array>
 #include <cctype>
 #include <optional>
 #include <sys/socket.h>
@@ -70,22 +70,6 @@ std::string bad_version(const std::string& given) {
   return "vsn \"" + given + "\" is not supported: use 2.0.0 or 1.0.0";
 }
 
-/// The first part of an answer.
-class answer_head {
-public:
-  explicit answer_head(unsigned status) {
-    const auto reason = http::obsolete_reason(static_cast<http::status>(status));
-    text_ = "HTTP/1.1 " + std::to_string(status) + " " + std::string(view(reason)) + "\r\n";
-  }
-  void set(std::string_view name, std::string_view value) {
-    text_.append(name).append(": ").append(value).append("\r\n");
-  }
-  std::string text() && { return std::move(text_) + "\r\n"; }
-
-private:
-  std::string text_;
-};
-
 constexpr std::string_view stopping = "the gateway is stopping: connect again";
 
 class http_connection : public std::enable_shared_from_this<http_connection> {
@@ -128,7 +112,10 @@ private:
     if (!beast::iequals(parser_->get()[http::field::expect], "100-continue")) return read_body();
     // The client waits for this before it sends the body.
     static constexpr std::string_view go_on = "HTTP/1.1 100 Continue\r\n\r\n";
-    send({asio::buffer(go_on)}, [](http_connection& self) { self.read_body(); });
+    asio::async_write(stream_, asio::buffer(go_on),
+                      [self = shared_from_this()](error_code failed, std::size_t) {
+                        if (!failed) self->read_body();
+                      });
   }
 
   void read_body() {
@@ -138,11 +125,9 @@ private:
   }
 
   void on_read(error_code error) {
-    const bool late = stream_.tcp().expired();
-    stream_.tcp().expires_never(); // while the answer is made
     if (error == http::error::end_of_stream) return stream_.close();
     if (error) {
-      if (!parser_->got_some() && late) return; // an idle connection
+      if (!parser_->got_some() && error == beast::error::timeout) return; // an idle connection
       ++core_.count.refused_requests;
       if (error == http::error::body_limit)
         return refuse(413, "too_large", "the body is too large");
@@ -407,13 +392,14 @@ private:
   }
 
   void preflight() {
-    answer_head head(204);
-    set_common(head);
-    head.set("Access-Control-Allow-Methods", "GET, POST, PUT, DELETE, OPTIONS");
-    head.set("Access-Control-Allow-Headers",
-             "content-type, authorization, apikey, x-phoenix-longpoll-token, x-phoenix-authtoken");
-    head.set("Access-Control-Max-Age", "3600");
-    write(std::move(head), {});
+    auto r = std::make_shared<http::response<http::string_body>>(http::status::no_content,
+                                                                 request_.version());
+    set_common(*r);
+    r->set(http::field::access_control_allow_methods, "GET, POST, PUT, DELETE, OPTIONS");
+    r->set(http::field::access_control_allow_headers,
+           "content-type, authorization, apikey, x-phoenix-longpoll-token, x-phoenix-authtoken");
+    r->set(http::field::access_control_max_age, "3600");
+    write(r);
   }
 
   /// What the page asks for first (page/start.js), so that the browser asks before it has the scripts.
@@ -437,32 +423,36 @@ private:
     reply(std::move(x), true);
   }
 
-  void set_common(answer_head& head) {
-    head.set("Server", "rollcall");
-    head.set("X-Content-Type-Options", "nosniff");
-    head.set("Referrer-Policy", "no-referrer");
-    head.set("Cache-Control", "no-store");
-    if (const auto origin = view(request_[http::field::origin]);
-        !origin.empty() && origin_allowed_) {
-      head.set("Access-Control-Allow-Origin", origin);
-      head.set("Vary", "Origin");
+  template <class Response>
+  void set_common(Response& r) {
+    r.set(http::field::server, "rollcall");
+    r.set("X-Content-Type-Options", "nosniff");
+    r.set("Referrer-Policy", "no-referrer");
+    r.set(http::field::cache_control, "no-store");
+    if (const auto origin = request_[http::field::origin]; !origin.empty() && origin_allowed_) {
+      r.set(http::field::access_control_allow_origin, origin);
+      r.set(http::field::vary, "Origin");
     }
-    if (!keep_) head.set("Connection", "close");
-    if (keep_ && request_.version() == 10) head.set("Connection", "keep-alive");
+    r.keep_alive(keep_);
   }
 
   void reply(http_reply x, bool is_page = false) {
-    answer_head head(x.status);
-    set_common(head);
-    head.set("Content-Type", x.type);
-    head.set("Content-Security-Policy", is_page ? page_policy : "default-src 'none'");
-    if (!x.allow.empty()) head.set("Allow", x.allow);
-    if (x.status == 401) head.set("WWW-Authenticate", "Bearer");
-    if (x.status == 426) head.set("Sec-WebSocket-Version", "13");
-    if (!x.preload.empty()) head.set("Link", x.preload);
-    head.set("Content-Length", std::to_string(x.body.size()));
-    if (request_.method() == http::verb::head) x.body.clear();
-    write(std::move(head), std::move(x.body));
+    auto r = std::make_shared<http::response<http::string_body>>(
+        static_cast<http::status>(x.status), request_.version() == 0 ? 11 : request_.version());
+    set_common(*r);
+    r->set(http::field::content_type, x.type);
+    r->set("Content-Security-Policy", is_page ? page_policy : "default-src 'none'");
+    if (!x.allow.empty()) r->set(http::field::allow, x.allow);
+    if (x.status == 401) r->set(http::field::www_authenticate, "Bearer");
+    if (x.status == 426) r->set(http::field::sec_websocket_version, "13");
+    if (!x.preload.empty()) r->set(http::field::link, x.preload);
+    if (request_.method() == http::verb::head) {
+      r->content_length(x.body.size());
+    } else {
+      r->body() = std::move(x.body);
+      r->prepare_payload();
+    }
+    write(r);
   }
 
   /// Responds and ends the connection.
@@ -471,23 +461,15 @@ private:
     reply(error_reply(status, code, why));
   }
 
-  void write(answer_head head, std::string body) {
-    head_ = std::move(head).text();
-    body_ = std::move(body);
+  void write(const std::shared_ptr<http::response<http::string_body>>& r) {
     stream_.tcp().expires_after(core_.options.send_timeout);
-    send({asio::buffer(head_), asio::buffer(body_)}, [](http_connection& self) {
-      std::string{}.swap(self.body_); // it may be large, and the next request late
-      if (!self.keep_ || self.core_.stopping) return self.stream_.close();
-      self.request_ = {};
-      self.read();
+    auto& out = *r;
+    http::async_write(stream_, out, [self = shared_from_this(), r](error_code error, std::size_t) {
+      if (error) return;
+      if (!self->keep_ || self->core_.stopping) return self->stream_.close();
+      self->request_ = {};
+      self->read();
     });
-  }
-
-  void send(std::array<asio::const_buffer, 2> parts, void (*next)(http_connection&)) {
-    asio::async_write(stream_, parts,
-                      [self = shared_from_this(), next](error_code error, std::size_t) {
-                        if (!error) next(*self);
-                      });
   }
 
   core& core_;
@@ -496,7 +478,6 @@ private:
   beast::flat_buffer buffer_{64 * 1024};
   std::optional<http::request_parser<http::string_body>> parser_;
   http_request request_;
-  std::string head_, body_; ///< of the answer that is being written
   bool keep_ = false;
   bool origin_allowed_ = false;
 };

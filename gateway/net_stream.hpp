@@ -17,6 +17,7 @@
 namespace rollcall::gateway {
 
 namespace asio = boost::asio;
+namespace beast = boost::beast;
 
 /// What runs after a read or a write. Of one type, so that Asio and Beast compile each way through
 /// `net_stream` once, and not for each operation above it.
@@ -50,27 +51,27 @@ private:
 class net_stream {
 public:
   using executor_type = event_loop;
-  using tls_stream = asio::ssl::stream<tcp_socket&>;
 
   net_stream(tcp_socket socket, asio::ssl::context* tls)
-      : tcp_(std::make_unique<timed_socket>(std::move(socket))) {
-    if (tls != nullptr) tls_ = std::make_unique<tls_stream>(tcp_->socket(), *tls);
+      : tcp_(std::make_unique<tcp_stream>(std::move(socket))) {
+    if (tls != nullptr) tls_ = std::make_unique<asio::ssl::stream<tcp_stream&>>(*tcp_, *tls);
   }
 
   /// False after it was moved from.
   explicit operator bool() const noexcept { return tcp_ != nullptr; }
-  executor_type get_executor() noexcept { return tcp_->socket().get_executor(); }
-  timed_socket& tcp() noexcept { return *tcp_; }
+  executor_type get_executor() noexcept { return tcp_->get_executor(); }
+  tcp_stream& tcp() noexcept { return *tcp_; }
   /// When a part of what is written was begun last: the parts before it are sent.
   std::chrono::steady_clock::time_point moved() const noexcept { return moved_; }
-  /// The stream goes on without a time limit.
+  /// The stream goes on without the timers of `tcp`, which cost more than the rest of a read.
   void without_timeouts() {
     tcp_->expires_never();
+    untimed_ = true;
     descriptor_ = tcp_->socket().native_handle();
   }
   bool encrypted() const noexcept { return tls_ != nullptr; }
   /// Requires an encrypted connection.
-  tls_stream& tls() noexcept { return *tls_; }
+  asio::ssl::stream<tcp_stream&>& tls() noexcept { return *tls_; }
 
   template <class Buffers, class Token>
   auto async_read_some(const Buffers& to, Token&& token) {
@@ -139,13 +140,16 @@ private:
   void run(Operation f) {
     if (tls_)
       f(*tls_);
-    else
+    else if (untimed_)
       f(tcp_->socket());
+    else
+      f(*tcp_);
   }
 
-  std::unique_ptr<timed_socket> tcp_;
-  std::unique_ptr<tls_stream> tls_;
+  std::unique_ptr<tcp_stream> tcp_; // has a stable address: tls_ refers to it
+  std::unique_ptr<asio::ssl::stream<tcp_stream&>> tls_;
   std::chrono::steady_clock::time_point moved_{};
+  bool untimed_ = false;
   int descriptor_ = -1; ///< of `tcp_`: a thousand listeners are sent a change one after the other,
                         ///< and what it takes to find each socket is in no cache
 };

@@ -12,7 +12,6 @@
 
 namespace rollcall::gateway {
 
-namespace beast = boost::beast;
 using http_request = beast::http::request<beast::http::string_body>;
 
 /// Completes the upgrade and serves the client until it leaves. Keeps itself alive.

@@ -4,16 +4,15 @@
 #include "gateway/event_loop.hpp"
 #include "gateway/url.hpp"
 
-#include <boost/asio/connect.hpp>
 #include <boost/asio/ip/tcp.hpp>
 #include <boost/asio/post.hpp>
-#include <boost/asio/read.hpp>
-#include <boost/asio/read_until.hpp>
 #include <boost/asio/thread_pool.hpp>
-#include <boost/asio/write.hpp>
+#include <boost/beast/core/flat_buffer.hpp>
 #include <boost/beast/http/empty_body.hpp>
 #include <boost/beast/http/parser.hpp>
+#include <boost/beast/http/read.hpp>
 #include <boost/beast/http/string_body.hpp>
+#include <boost/beast/http/write.hpp>
 
 #include <array>
 #include <chrono>
@@ -30,13 +29,12 @@ namespace http = beast::http;
 using asio::ip::tcp;
 using boost::system::error_code;
 using gateway::tcp_socket;
+using gateway::tcp_stream;
 
 namespace {
 
 constexpr std::size_t most_connections = 64; ///< more wait in the backlog
 constexpr auto time_limit = std::chrono::seconds{5};
-constexpr std::size_t most_of_a_question = 16 * 1024;
-constexpr std::size_t most_of_an_answer = 256 * 1024 * 1024;
 constexpr auto client_patience = std::chrono::seconds{10};
 
 /// Descriptors that are kept free for this server. Others of the process may be used up by clients.
@@ -138,36 +136,28 @@ struct http_server::impl {
 
 class http_server::impl::connection : public std::enable_shared_from_this<connection> {
 public:
-  connection(impl& all, tcp_socket socket) : all_(all), tcp_(std::move(socket)) { ++all_.open; }
+  connection(impl& all, tcp_socket socket) : all_(all), stream_(std::move(socket)) { ++all_.open; }
   // NOLINTNEXTLINE(bugprone-exception-escape): only std::bad_alloc, which ends the program anyway
   ~connection() {
-    error_code ignored;
-    tcp_.socket().shutdown(tcp::socket::shutdown_send, ignored);
-    tcp_.close(); // before others may use its descriptor
+    beast::error_code ignored;
+    stream_.socket().shutdown(tcp::socket::shutdown_send, ignored);
+    stream_.close(); // before others may use its descriptor
     all_.ended();
   }
   connection(const connection&) = delete;
   connection& operator=(const connection&) = delete;
 
   void start() {
-    parser_.header_limit(most_of_a_question);
-    tcp_.expires_after(time_limit);
-    asio::async_read_until(tcp_.socket(), asio::dynamic_buffer(text_, most_of_a_question),
-                           "\r\n\r\n", [self = shared_from_this()](error_code error, std::size_t) {
-                             if (!error) error = self->parse();
-                             if (!error) self->answer();
-                           });
+    parser_.header_limit(16 * 1024);
+    stream_.expires_after(time_limit);
+    http::async_read(stream_, buffer_, parser_,
+                     [self = shared_from_this()](error_code error, std::size_t) {
+                       if (!error) self->answer();
+                     });
   }
 
 private:
-  error_code parse() {
-    error_code error;
-    parser_.put(asio::buffer(text_), error);
-    return error;
-  }
-
   void answer() {
-    tcp_.expires_never(); // until the answer is made
     const auto& r = parser_.get();
     const auto target = gateway::parse_url({r.target().data(), r.target().size()});
     if (!target) return send({400, R"({"error":"bad_request"})"});
@@ -177,8 +167,8 @@ private:
     for (const auto& part : target->path) x.path += "/" + part;
     x.parameters = target->query;
     error_code error;
-    const auto from = tcp_.socket().remote_endpoint(error).address();
-    const auto here = error ? from : tcp_.socket().local_endpoint(error).address();
+    const auto from = stream_.socket().remote_endpoint(error).address();
+    const auto here = error ? from : stream_.socket().local_endpoint(error).address();
     const auto host = r[http::field::host];
     x.from_here = !error && (from == here || from.is_loopback())
                   && r.count(http::field::origin) == 0
@@ -194,23 +184,25 @@ private:
     });
   }
 
-  void send(const http_answer& x) {
-    const auto reason = http::obsolete_reason(static_cast<http::status>(x.status));
-    text_ = "HTTP/1.1 " + std::to_string(x.status) + " " + std::string{reason}
-            + "\r\nServer: rollcall\r\nContent-Type: " + x.type
-            + "\r\nCache-Control: no-store\r\nX-Content-Type-Options: nosniff\r\nConnection: close"
-              "\r\nContent-Length: "
-            + std::to_string(x.body.size()) + "\r\n\r\n";
-    if (parser_.get().method() != http::verb::head) text_ += x.body;
-    tcp_.expires_after(time_limit);
-    asio::async_write(tcp_.socket(), asio::buffer(text_),
-                      [self = shared_from_this()](error_code, std::size_t) {});
+  void send(http_answer x) {
+    const auto version = parser_.get().version();
+    response_ = {static_cast<http::status>(x.status), version, std::move(x.body)};
+    response_.set(http::field::server, "rollcall");
+    response_.set(http::field::content_type, x.type);
+    response_.set(http::field::cache_control, "no-store");
+    response_.set("X-Content-Type-Options", "nosniff");
+    response_.keep_alive(false);
+    response_.prepare_payload();
+    if (parser_.get().method() == http::verb::head) response_.body().clear();
+    stream_.expires_after(time_limit);
+    http::async_write(stream_, response_, [self = shared_from_this()](error_code, std::size_t) {});
   }
 
   impl& all_;
-  gateway::timed_socket tcp_;
-  std::string text_; ///< the question, then the answer
+  tcp_stream stream_;
+  beast::flat_buffer buffer_{64 * 1024};
   http::request_parser<http::empty_body> parser_;
+  http::response<http::string_body> response_;
 };
 
 void http_server::impl::serve(tcp_socket socket) {
@@ -241,34 +233,30 @@ http_result http_get(const std::string& address, const std::string& target) {
   const auto where = cluster::parse_address(address);
   if (where.problem) return {0, where.problem.message};
   asio::io_context io;
-  tcp_socket to(io);
-  error_code error;
-  const auto found =
-      tcp::resolver(io).resolve(where.value.host, std::to_string(where.value.port), error);
-  if (error) return {0, error.message()};
-  std::string question, answer;
+  tcp::resolver resolver(io);
+  tcp_stream to(io);
+  beast::flat_buffer buffer;
+  http::request<http::empty_body> question{http::verb::get, target, 11};
+  http::response_parser<http::string_body> answer;
+  answer.body_limit(256 * 1024 * 1024);
+  error_code failed;
   // The functions that block know no time limit.
-  asio::async_connect(to, found, [&](error_code e, const tcp::endpoint& at) {
-    if ((error = e)) return;
+  error_code error;
+  const auto found = resolver.resolve(where.value.host, std::to_string(where.value.port), error);
+  if (error) return {0, error.message()};
+  to.expires_after(client_patience);
+  to.async_connect(found, [&](error_code e, const tcp::endpoint& at) {
+    if ((failed = e)) return;
     // A node answers to numbers only: names may be those of a page (see names_this_host).
-    question = "GET " + target
-               + " HTTP/1.1\r\nHost: " + cluster::to_string({at.address().to_string(), at.port()})
-               + "\r\nConnection: close\r\n\r\n";
-    asio::async_write(to, asio::buffer(question), [&](error_code e2, std::size_t) {
-      if ((error = e2)) return;
-      asio::async_read(to, asio::dynamic_buffer(answer, most_of_an_answer),
-                       [&](error_code e3, std::size_t) { error = e3; });
+    question.set(http::field::host, cluster::to_string({at.address().to_string(), at.port()}));
+    http::async_write(to, question, [&](error_code e2, std::size_t) {
+      if ((failed = e2)) return;
+      http::async_read(to, buffer, answer, [&](error_code e3, std::size_t) { failed = e3; });
     });
   });
-  io.run_for(client_patience);
-  if (!io.stopped()) return {0, "no answer within 10 seconds"};
-  if (error && error != asio::error::eof) return {0, error.message()};
-  http::response_parser<http::string_body> parser;
-  parser.body_limit(most_of_an_answer);
-  parser.eager(true);
-  if (parser.put(asio::buffer(answer), error); !error) parser.put_eof(error);
-  if (error) return {0, error.message()};
-  return {parser.get().result_int(), std::move(parser.get().body())};
+  io.run();
+  if (failed) return {0, failed.message()};
+  return {answer.get().result_int(), std::move(answer.get().body())};
 }
 
 std::string percent_encoded(std::string_view text) {
