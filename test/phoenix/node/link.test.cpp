@@ -11,7 +11,7 @@
 
 using namespace rollcall::phoenix;
 
-TEST_CASE("a message larger than the state of a million presences ends the link, with the reason") {
+TEST_CASE("a message larger than 1 GiB ends the link, with the reason") {
   std::array<int, 2> ends{};
   REQUIRE(::socketpair(AF_UNIX, SOCK_STREAM, 0, ends.data()) == 0);
   rollcall::phoenix::link one{ends[0], "chat@127.0.0.1"};
@@ -22,9 +22,9 @@ TEST_CASE("a message larger than the state of a million presences ends the link,
     one.read([](term&&) {});
     return one.broken();
   };
-  SECTION("of 400 bytes each") { CHECK(announce(400'000'000) == ""); }
-  SECTION("of 600 bytes each") {
-    CHECK(announce(600'000'000).starts_with("it sends a message of 572 MiB, and at most 488"));
+  SECTION("at the limit") { CHECK(announce(1U << 30) == ""); }
+  SECTION("above it") {
+    CHECK(announce(1025U << 20).starts_with("it sends a message of 1025 MiB, and at most 1024"));
   }
   ::close(ends[1]);
 }
