@@ -17,7 +17,7 @@ option(ROLLCALL_BOTH_LIBRARIES "build and install the static and the shared libr
 option(ROLLCALL_INSTALL "install rollcall (off: targets that link it can not be exported)" ON)
 option(ROLLCALL_BUILD_TESTS "build the tests" ${PROJECT_IS_TOP_LEVEL})
 option(ROLLCALL_BUILD_TOOLS "build the programs" ${PROJECT_IS_TOP_LEVEL})
-option(ROLLCALL_BUILD_GATEWAY "build the library rollcall::gateway (needs Boost and prometheus-cpp)"
+option(ROLLCALL_BUILD_GATEWAY "build the library rollcall::gateway (needs Boost)"
        ${ROLLCALL_BUILD_TOOLS})
 option(ROLLCALL_BUILD_BENCH "build the benchmarks" ${PROJECT_IS_TOP_LEVEL})
 option(ROLLCALL_BUILD_EXAMPLES "build the examples" ${PROJECT_IS_TOP_LEVEL})

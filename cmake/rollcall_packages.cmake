@@ -33,7 +33,7 @@ set(CPACK_COMPONENT_GATEWAY_DESCRIPTION "distributed presence tracking: gateway 
 set(CPACK_DEBIAN_GATEWAY_PACKAGE_SECTION libdevel)
 set(CPACK_DEBIAN_GATEWAY_PACKAGE_SHLIBDEPS OFF)
 set(CPACK_DEBIAN_GATEWAY_PACKAGE_DEPENDS
-    "librollcall-dev (= ${PROJECT_VERSION}), libboost-json${rollcall_boost}-dev, libprometheus-cpp-dev")
+    "librollcall-dev (= ${PROJECT_VERSION}), libboost-json${rollcall_boost}-dev")
 set(CPACK_DEBIAN_TOOLS_PACKAGE_SECTION net)
 set(CPACK_DEBIAN_TOOLS_PACKAGE_RECOMMENDS "openssl")
 

@@ -4,8 +4,6 @@ set(Boost_NO_WARN_NEW_VERSIONS ON)
 find_package(Boost 1.81 REQUIRED COMPONENTS json)
 set(rollcall_boost ${Boost_VERSION_MAJOR}.${Boost_VERSION_MINOR} PARENT_SCOPE) # for the package
 find_package(OpenSSL REQUIRED)
-# The package's own CMake file requires libraries that only its HTTP server needs.
-find_library(PROMETHEUS_LIBRARY prometheus-cpp-core REQUIRED)
 
 set(pure client.cpp frame.cpp gatherer.cpp json_web_key.cpp message_reader.cpp origin.cpp
          presence_json.cpp proxies.cpp realtime.cpp recent_changes.cpp rights.cpp signing_keys.cpp tokens.cpp url.cpp)
@@ -28,7 +26,7 @@ endforeach()
 add_library(rollcall_gateway STATIC ${sources} ${page})
 target_link_libraries(rollcall_gateway PUBLIC rollcall_gateway_protocol rollcall_actors Boost::headers
                                               Threads::Threads
-                                       PRIVATE OpenSSL::SSL ${PROMETHEUS_LIBRARY})
+                                       PRIVATE OpenSSL::SSL)
 rollcall_target(rollcall_gateway)
 
 # rollcall::gateway: the same in one archive for other programs, which have the rest from
@@ -42,7 +40,6 @@ set_target_properties(rollcall_gateway_component PROPERTIES OUTPUT_NAME rollcall
                       EXPORT_NAME gateway LINKER_LANGUAGE CXX)
 target_link_libraries(rollcall_gateway_component PUBLIC
   $<BUILD_INTERFACE:rollcall::rollcall> $<INSTALL_INTERFACE:rollcall::rollcall>
-  $<BUILD_INTERFACE:${PROMETHEUS_LIBRARY}> $<INSTALL_INTERFACE:prometheus-cpp-core>
   OpenSSL::SSL OpenSSL::Crypto Threads::Threads)
 if(TARGET Boost::json)
   target_link_libraries(rollcall_gateway_component PUBLIC Boost::json)
