@@ -5,7 +5,7 @@ find_package(Boost 1.81 REQUIRED COMPONENTS json program_options)
 rollcall_sources(sources *.cpp)
 list(FILTER sources EXCLUDE REGEX "/main\\.cpp$")
 add_library(rollcall_replay_lib STATIC ${sources})
-target_link_libraries(rollcall_replay_lib PUBLIC rollcall_gossip Boost::json)
+target_link_libraries(rollcall_replay_lib PUBLIC rollcall_gossip rollcall_json Boost::json)
 rollcall_target(rollcall_replay_lib)
 rollcall_together(rollcall_replay_lib)
 

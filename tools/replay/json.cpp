@@ -1,5 +1,7 @@
 #include "tools/replay/json.hpp"
 
+#include "json/to_meta.hpp"
+
 #include <boost/json.hpp>
 
 #include <utility>
@@ -7,35 +9,6 @@
 namespace rollcall::replay {
 
 namespace {
-
-meta_value to_meta_value(const json::value& x) {
-  switch (x.kind()) {
-  case json::kind::null:
-    return {};
-  case json::kind::bool_:
-    return x.get_bool();
-  case json::kind::int64:
-    return static_cast<long long>(x.get_int64());
-  case json::kind::uint64:
-    return static_cast<double>(x.get_uint64()); // beyond int64
-  case json::kind::double_:
-    return x.get_double();
-  case json::kind::string:
-    return std::string{x.get_string()};
-  case json::kind::array: {
-    meta_value::array elements;
-    for (const auto& e : x.get_array()) elements.push_back(to_meta_value(e));
-    return elements;
-  }
-  case json::kind::object: {
-    meta_value::map members;
-    for (const auto& e : x.get_object())
-      members.emplace_back(std::string{e.key()}, to_meta_value(e.value()));
-    return members;
-  }
-  }
-  return {};
-}
 
 std::optional<std::string> text_of(const json::value& x) {
   const auto* s = x.if_string();
@@ -94,10 +67,10 @@ bool true_at(const json::object& x, std::string_view name) {
 }
 
 std::optional<std::string> to_meta(const json::value& x) {
-  if (!x.is_object()) return std::nullopt;
-  const meta m{to_meta_value(x)};
-  if (!m.valid()) return std::nullopt;
-  return std::string{m.bytes()};
+  const auto read = rollcall::to_meta(x);
+  const auto* m = std::get_if<meta>(&read);
+  if (m == nullptr || !m->valid()) return std::nullopt;
+  return std::string{m->bytes()};
 }
 
 std::optional<value> to_value(const json::value& x) {
