@@ -1,11 +1,11 @@
-// Replies to operations, on three ways: to a thread that waits, to the sender of a message, and to
-// an actor that asks several others.
+// Replies to operations, on two ways: to a thread that waits, and to the sender of a message.
 //
 // Blocking operations use `call_msg` in place of CAF's scoped_actor: it needs no actor for each
 // call, no timer for each request, and no copies of the arguments. If no result can come any more
 // (the actor died, or ended with the call in its mailbox), the caller returns at once.
 #pragma once
 
+#include "cluster/caf/gathering.hpp"
 #include "cluster/caf/messages.hpp"
 #include "rollcall/error.hpp"
 #include "rollcall/messages.hpp"
@@ -21,9 +21,10 @@
 #include <optional>
 #include <type_traits>
 #include <utility>
-#include <variant>
 
 namespace rollcall::actors {
+
+using cluster::gathering;
 
 /// Takes the reply to an operation, now or later.
 template <class T>
@@ -154,65 +155,6 @@ caf::result<T> result_of(expected<T> x) {
   else
     return std::move(*x);
 }
-
-// -- an actor that asks several others -------------------------------------------------
-
-/// Waits for the replies of several actors, and gives their sum to `answer`. Owned by the handlers
-/// of the replies, which run in the actor that asks.
-///
-///     const auto all = std::make_shared<gathering<stats_reply>>(answer);
-///     for (...) all->ask<stats_reply>(self, to, stats_msg{}, add, failed);
-///     all->asked();
-template <class T>
-class gathering : public std::enable_shared_from_this<gathering<T>> {
-public:
-  explicit gathering(reply_to<T> answer) : answer_(std::move(answer)) {}
-
-  std::conditional_t<std::is_void_v<T>, std::monostate, T> sum{};
-  caf::error failure; ///< if set, it is the answer
-
-  /// Calls `add(reply)` or `failed(error)`.
-  template <class Reply, class Self, class Handle, class Message, class Add, class Failed>
-  void ask(Self* self, const Handle& to, Message&& x, Add add, Failed failed) {
-    ++left_;
-    const auto no_reply = [me = this->shared_from_this(), failed](const caf::error& e) {
-      failed(e);
-      me->one_less();
-    };
-    if constexpr (std::is_void_v<Reply>)
-      compat::request(self, to, caf::infinite, std::forward<Message>(x))
-          .then(
-              [me = this->shared_from_this(), add] {
-                add();
-                me->one_less();
-              },
-              no_reply);
-    else
-      compat::request(self, to, caf::infinite, std::forward<Message>(x))
-          .then(
-              [me = this->shared_from_this(), add](const Reply& reply) {
-                add(reply);
-                me->one_less();
-              },
-              no_reply);
-  }
-  /// No more questions follow.
-  void asked() { one_less(); }
-
-private:
-  void one_less() {
-    if (--left_ != 0) return;
-    if (failure)
-      answer_(std::move(failure));
-    else if constexpr (std::is_void_v<T>)
-      answer_({});
-    else
-      answer_(std::move(sum));
-  }
-
-  reply_to<T> answer_;
-  std::size_t left_ = 1; // one for `asked`
-};
 
 template <class Inspector, class T>
 requires compat::is_local_message<T>::value auto inspect(Inspector& f, T&) {

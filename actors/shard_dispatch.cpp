@@ -168,7 +168,7 @@ void shard::handle(const resolve_msg& question, const reply_to<resolve_reply>& a
   };
   const auto ask = [&](const auto& to, auto message, const part& of) {
     all->ask<cluster::resolved>(
-        this, to, std::move(message),
+        this, to, caf::infinite, std::move(message),
         [found, of](const cluster::resolved& x) { found(of, x.handles); },
         [failed, of](const caf::error& e) {
           const auto code = code_of(e);

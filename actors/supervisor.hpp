@@ -97,7 +97,8 @@ private:
     const auto to = pool_->handle(number, why);
     if (to)
       all->template ask<shard_interface::reply<Message>>(
-          this, to, x, add, [this, all](const caf::error& e) { all->failure = no_reply(e); });
+          this, to, caf::infinite, x, add,
+          [this, all](const caf::error& e) { all->failure = no_reply(e); });
     else
       all->failure = make_error(why);
   }

@@ -12,6 +12,7 @@
 
 #include "cluster/caf/dialer.hpp"
 #include "cluster/caf/gate.hpp"
+#include "cluster/caf/gathering.hpp"
 #include "cluster/caf/messages.hpp"
 #include "cluster/caf/middleman.hpp"
 #include "cluster/caf/own_threads.hpp"
@@ -119,7 +120,6 @@ private:
   const caf::actor* receiver_of(const envelope&, std::string_view from);
 
   // handles of remote actors
-  struct pending_resolve;
   caf::result<resolved> resolve(const resolve_remote&);
   caf::result<caf::strong_actor_ptr> on_resolve(const std::string& tracker, std::uint64_t actor,
                                                 const incarnation& life);
@@ -151,7 +151,7 @@ private:
   channel_id last_channel_ = 0;
   std::map<channel_id, peer_handle> remotes_;
   std::map<handle_key, channel_id> channels_;
-  std::multimap<channel_id, std::shared_ptr<pending_resolve>> resolves_;
+  std::multimap<channel_id, std::shared_ptr<gathering<resolved>>> resolves_;
   std::map<std::uint64_t, std::uint16_t> dials_; ///< the port
   /// Messages received before our own address was known: bounded, handled then.
   std::vector<std::pair<caf::strong_actor_ptr, std::string>> early_;
