@@ -2,10 +2,10 @@
 // the values of option tables.
 //
 //     option_reader all;
-//     all.add(tracker_option_table(), options);            // the names, and
-//     what they set auto why = all.read_arguments({"--pool-size", "4"}); if
-//     (why.empty()) why = all.read_environment({"ROLLCALL_POOL_SIZE=4"}); if
-//     (why.empty()) why = all.read_file("node.conf");   // pool-size = 4
+//     all.add(tracker_option_table(), options);
+//     auto why = all.read_arguments({"--pool-size", "4"});
+//     if (why.empty()) why = all.read_environment({"ROLLCALL_POOL_SIZE=4"});
+//     if (why.empty()) why = all.read_file("node.conf");   // pool-size = 4
 //
 // What a source has set stays: a later source adds only what is missing. Lists
 // add up.
