@@ -189,7 +189,7 @@ inline constexpr std::size_t max_frame_bytes = 32u * 1024 * 1024;
 inline constexpr std::size_t max_built_bytes = max_frame_bytes;
 
 /// Limit of the deltas in a frame. A delta of seven bytes takes half a kilobyte in memory, and
-/// a correct frame has only a few for each slice.
+/// a correct frame has only a few.
 inline constexpr std::size_t max_deltas = 4096;
 
 /// Limit of the dead dots in all deltas of a frame, or twice what

@@ -50,7 +50,6 @@ std::string of_options(const tracker_options& o) {
     if (is != usual) s += std::string{s.empty() ? "" : ", "} + name + " " + seconds(is);
   };
   number("max_silent_periods", o.max_silent_periods, normal.max_silent_periods);
-  number("clock_sample_periods", o.clock_sample_periods, normal.clock_sample_periods);
   time("down_period", o.effective_down_period(), normal.effective_down_period());
   time("permdown_period", o.permdown_period, normal.permdown_period);
   time("flush_interval", o.flush_interval, normal.flush_interval);

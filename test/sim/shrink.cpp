@@ -138,7 +138,6 @@ private:
     usual([](auto& o) -> auto& { return o.permdown_period; });
     usual([](auto& o) -> auto& { return o.down_period; });
     usual([](auto& o) -> auto& { return o.max_silent_periods; });
-    usual([](auto& o) -> auto& { return o.clock_sample_periods; });
     usual([](auto& o) -> auto& { return o.flush_interval; });
     usual([](auto& o) -> auto& { return o.link_grace; });
     usual([](auto& o) -> auto& { return o.limits.max_frame_presences; });

@@ -40,8 +40,7 @@ TEST_CASE("replication: requests collapse to the dominant peer") {
   REQUIRE(x.b.lists({"node1", "node1.2", "node2"}));
   REQUIRE(x.c.lists({"node1", "node1.2", "node2"}));
   CHECK(x.a.list().empty());
-  // Unlike upstream, each owner answers for its own slice: a relay is not trusted while the owner
-  // answers. One pull to each is enough.
+  // Unlike upstream, only the owner answers for its slice. One pull to each is enough.
   REQUIRE(x.a.cluster().unblock("b"));
   CHECK(eventually([&] { return x.a.list().size() >= 2; }));
   CHECK(x.b.in(pull) >= 1);
