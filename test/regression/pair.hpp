@@ -1,4 +1,4 @@
-// Two or three machines. The test delivers their frames: late, never, twice or in another order.
+// One to three machines. The test delivers their frames: late, never, twice or in another order.
 #pragma once
 
 #include "cluster/gossip/gossip.hpp"
@@ -36,13 +36,20 @@ public:
 
   gossip& start(const std::string& name, incarnation inc) {
     machines_.erase(name);
-    return machines_.try_emplace(name, gossip{{name, inc}, options, now, now}).first->second;
+    gossip machine{{name, inc}, options, now, now, wall_us(name)};
+    return machines_.try_emplace(name, std::move(machine)).first->second;
   }
   void stop(const std::string& name) { machines_.erase(name); }
   gossip& at(const std::string& name) {
     const auto i = machines_.find(name);
     if (i == machines_.end()) throw std::runtime_error{"no such node: " + name};
     return i->second;
+  }
+  /// Returns the wall clock of a machine, or 0 if it has none.
+  std::uint64_t wall_us(const std::string& name) const {
+    const auto i = wall_clocks.find(name);
+    if (i == wall_clocks.end()) return 0;
+    return static_cast<std::uint64_t>((i->second + now).count()) * 1000;
   }
 
   /// Links all running machines.
@@ -58,8 +65,15 @@ public:
     for (bool more = first.more; more;) more = did(name, at(name).step(proceed{}, now)).more;
     return first;
   }
-  void pass(const mail& m) {
-    if (machines_.count(m.to) != 0) give(m.to, frame_in{*m.bytes});
+  actions pass(const mail& m) {
+    if (machines_.count(m.to) == 0) return {};
+    return give(m.to, frame_in{*m.bytes, {}, wall_us(m.to)});
+  }
+  /// Delivers the frames in flight from one machine to the other. Returns the actions of the last.
+  actions deliver(const std::string& from, const std::string& to) {
+    actions last;
+    for (auto& m : take(from, to)) last = pass(m);
+    return last;
   }
   /// Delivers all frames in flight, and those that they cause.
   void deliver() {
@@ -112,7 +126,7 @@ public:
   void run_for(instant t) {
     for (const auto until = now + t; now < until;) {
       now += options.broadcast_period;
-      for (auto& [name, x] : machines_) give(name, tick{});
+      for (auto& [name, x] : machines_) give(name, tick{wall_us(name)});
       deliver();
     }
   }
@@ -122,6 +136,7 @@ public:
 
   const tracker_options options;
   instant now{0};
+  std::map<std::string, instant> wall_clocks; ///< by machine, at 0 ms; no entry: no wall clock
   std::deque<mail> under_way; ///< in order of sending
   std::vector<std::pair<std::string, replica_event>> events;
   std::function<void(const std::string&, const actions&)> told; ///< gets the actions of all steps

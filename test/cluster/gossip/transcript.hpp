@@ -99,7 +99,7 @@ private:
     } else if (what == "resume") {
       for (auto& m : std::exchange(delayed_, {})) net_.under_way.push_back(std::move(m));
     } else if (what == "deliver" && !a.empty()) {
-      for (const auto& m : net_.take(a, b)) net_.pass(m);
+      net_.deliver(a, b);
     } else if (what == "deliver") {
       net_.deliver();
     } else if (what == "show") {
