@@ -1,8 +1,9 @@
 // The scenarios of upstream's tests of Replica: a shard marks another replica as up, down or
 // permdown, depending on the frames that it receives.
 #include "cluster/gossip/gossip.hpp"
-#include "cluster/wire/frame.hpp"
 #include "test/catch.hpp"
+#include "test/cluster/gossip/others.hpp"
+#include "test/regression/pair.hpp"
 
 using namespace rollcall;
 using namespace rollcall::cluster;
@@ -13,29 +14,16 @@ namespace {
 const replica_id us{"us", {1, 1}}, them{"them", {7, 7}};
 
 /// A machine that gets its ticks in time.
-struct machine {
-  tracker_options options;
-  gossip g{us, options, 0ms, 0ms};
-  instant now{0};
-  std::vector<replica_event> events;
+struct machine : regression::net {
+  gossip& g = start(us.name, us.inc);
 
-  void keep(const actions& did) {
-    events.insert(events.end(), did.events.begin(), did.events.end());
-  }
-  void run_until(instant t) {
-    while (now + options.broadcast_period <= t) {
-      now += options.broadcast_period;
-      keep(g.step(tick{}, now));
-    }
-  }
+  /// Stops at the last tick that is not after `t`.
+  void run_until(instant t) { run_for(t - t % options.broadcast_period - now); }
   void hear_from(const replica_id& who) {
-    frame f;
-    f.from = who;
-    f.clocks = {{who, 0}};
-    keep(g.step(frame_in{encode(f)}, now));
+    give(us.name, frame_in{cluster::test::heartbeat_of(who)});
   }
   bool happened(tracker_event_kind what) const {
-    return events.size() == 1 && events[0].what == what && events[0].whose == them;
+    return events.size() == 1 && events[0].second.what == what && events[0].second.whose == them;
   }
   std::optional<replica_status> status() const {
     for (auto& x : g.replicas())

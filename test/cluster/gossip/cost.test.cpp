@@ -3,6 +3,7 @@
 #include "cluster/wire/frame.hpp"
 #include "test/catch.hpp"
 #include "test/cluster/gossip/others.hpp"
+#include "test/regression/pair.hpp"
 #include "test/sim/random.hpp"
 #include "test/sim/world.hpp"
 
@@ -22,15 +23,15 @@ frame from_liar() {
 }
 
 struct machine {
-  gossip g{{"a", {1, 1}}, {}, 0ms, 100ms};
+  regression::net n;
+  gossip& g = n.start("a", {1, 1});
 
   machine() { give(from_liar()); }
   std::uint64_t give(const frame& f) { return give(encode(f)); }
   /// Returns the number of merge steps.
   std::uint64_t give(const std::string& bytes) {
     const auto before = g.state().merge_steps();
-    auto did = g.step(frame_in{bytes}, 1ms);
-    while (did.more) did = g.step(proceed{}, 1ms);
+    n.give("a", frame_in{bytes});
     return g.state().merge_steps() - before;
   }
 };
