@@ -27,7 +27,7 @@ public:
     limits_.max_beyond = x.max_beyond;
     for (std::size_t i = 0; i < x.nodes; ++i) {
       const replica_id id{std::string(1, static_cast<char>('a' + i)), {1000 + i, 7}};
-      nodes_.emplace_back(store{id, limits_});
+      nodes_.emplace_back(id, limits_);
       truth_[id];
     }
     for (auto& n : nodes_)
@@ -127,10 +127,8 @@ public:
   }
 
 private:
-  struct node {
-    explicit node(store s) : state(std::move(s)) {}
-    store state;
-    folded sum;
+  struct node : checked_store {
+    using checked_store::checked_store;
     clock_value flushed = 0;
   };
   struct answer {
@@ -147,9 +145,7 @@ private:
 
   void done(std::size_t n, const changes& out) {
     auto& x = nodes_[n];
-    x.state.publish();
-    x.sum.add(x.state, out);
-    x.sum.check(x.state);
+    x.publish(out);
     require(x.state.removal_log_size() <= set_.max_log, "bounds: log");
     check_copy(x.state, x.state.self(), truth_.at(x.state.self()));
     require(x.state.clock() == truth_.at(x.state.self()).clock, "own clock");

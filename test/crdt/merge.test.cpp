@@ -276,9 +276,7 @@ TEST_CASE("a part is merged in pieces, each up to some dot") {
   const auto piece = [&] {
     c.last.clear();
     const auto did = c.state.merge(p, 2, done, c.last);
-    c.state.publish();
-    c.sum.add(c.state, c.last);
-    c.sum.check(c.state);
+    c.publish(c.last);
     return did;
   };
   auto did = piece();

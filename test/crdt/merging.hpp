@@ -9,8 +9,6 @@
 
 namespace rollcall::crdt::merging {
 
-using rollcall::test::folded;
-
 inline const replica_id owner{"owner", {1, 1}}, other{"other", {2, 2}}, here{"here", {3, 3}};
 
 inline birth born(dot d, std::string_view key, std::uint64_t actor = 1) {
@@ -31,19 +29,15 @@ inline delta a_part(std::uint64_t answer, clock_value x, clock_value y, clock_va
 }
 
 /// A copy of the slice of `owner`.
-struct copy {
-  store state;
-  folded sum;
+struct copy : test::checked_store {
   changes last;
 
-  explicit copy(const limits& x = {}) : state(here, x) { state.open(owner); }
+  explicit copy(const limits& x = {}) : checked_store(here, x) { state.open(owner); }
 
   bool merge(const delta& d) {
     last.clear();
     const bool applied = state.merge(d, last).applied;
-    state.publish();
-    sum.add(state, last);
-    sum.check(state);
+    publish(last);
     return applied;
   }
   std::vector<dot> dots() const {

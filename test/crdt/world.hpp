@@ -115,6 +115,21 @@ struct folded {
   }
 };
 
+/// A store that checks the invariant "fold" whenever it publishes.
+struct checked_store {
+  crdt::store state;
+  folded sum;
+
+  checked_store(const replica_id& id, const limits& x) : state(id, x) {}
+
+  /// Requires all changes that `state` reported since the last call.
+  void publish(const crdt::changes& out) {
+    state.publish();
+    sum.add(state, out);
+    sum.check(state);
+  }
+};
+
 /// Checks all invariants of the copy that `s` has of a slice with the history `truth`.
 inline void check_copy(const crdt::store& s, const replica_id& id, const chronicle& truth) {
   const auto* copy = s.find(id);

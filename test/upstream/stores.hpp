@@ -3,6 +3,7 @@
 
 #include "crdt/store.hpp"
 #include "test/catch.hpp"
+#include "test/crdt/world.hpp"
 
 #include <algorithm>
 #include <set>
@@ -30,11 +31,9 @@ inline std::ostream& operator<<(std::ostream& out, const seen& x) {
   return out;
 }
 
-struct replica {
-  store state;
-
+struct replica : rollcall::test::checked_store {
   explicit replica(const std::string& name, const limits& lim = {})
-      : state(replica_id{name, {1, 0}}, lim) {}
+      : checked_store(replica_id{name, {1, 0}}, lim) {}
 
   const replica_id& id() const { return state.self(); }
 
@@ -52,27 +51,27 @@ struct replica {
             const meta& data = {}) {
     changes out;
     const auto code = state.track(topic, key, actor, data.bytes(), out);
-    state.publish();
+    publish(out);
     return code;
   }
   errc update(std::uint64_t actor, const std::string& topic, const std::string& key,
               const meta& data) {
     changes out;
     const auto code = state.update(topic, key, actor, data.bytes(), out);
-    state.publish();
+    publish(out);
     return code;
   }
   errc leave(std::uint64_t actor, const std::string& topic, const std::string& key) {
     changes out;
     const auto code = state.untrack(topic, key, actor, out);
-    state.publish();
+    publish(out);
     return code;
   }
   void leave_all(std::uint64_t actor) {
     changes out;
     while (!state.untrack_all(actor, 100, out)) {
     }
-    state.publish();
+    publish(out);
   }
 
   // -- presences of others
@@ -92,7 +91,7 @@ struct replica {
   seen merge(const delta& d) {
     changes out;
     state.merge(d, out);
-    state.publish();
+    publish(out);
     return read(out);
   }
   /// Merges the changes of the other replica after our clock of it. Unlike upstream, they do not
@@ -100,7 +99,7 @@ struct replica {
   seen merge(const replica& from) {
     changes out;
     for (auto& d : from.deltas(state.prefix(from.id()))) state.merge(d, out);
-    state.publish();
+    publish(out);
     return read(out);
   }
 
@@ -142,7 +141,7 @@ private:
       all.insert(all.end(), piece.begin(), piece.end());
       piece.clear();
     }
-    state.publish();
+    publish(all);
     return read(all);
   }
 };
