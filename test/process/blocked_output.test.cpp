@@ -40,33 +40,10 @@ struct full_pipe {
 
 /// Starts a node. `arrange` runs in the child process and sets up the descriptors.
 template <class F>
-pid_t start(F arrange, std::vector<std::string> args = {}) {
+rollcall::tool::child_process start(F arrange, std::vector<std::string> args = {}) {
   std::vector<std::string> all{ROLLCALL_PROGRAM, "node", "--name", "n"};
   all.insert(all.end(), args.begin(), args.end());
-  std::vector<char*> argv;
-  for (auto& x : all) argv.push_back(x.data());
-  argv.push_back(nullptr);
-  const pid_t pid = ::fork();
-  if (pid == 0) {
-    arrange();
-    ::execv(argv[0], argv.data());
-    ::_exit(127);
-  }
-  return pid;
-}
-
-/// Returns the exit code; -1 if a signal ended the process, -2 if it did not end within `limit`.
-int wait_for(pid_t pid, milliseconds limit) {
-  const auto end = steady::now() + limit;
-  int status = 0;
-  while (steady::now() < end) {
-    if (::waitpid(pid, &status, WNOHANG) == pid)
-      return WIFEXITED(status) ? WEXITSTATUS(status) : -1;
-    ::usleep(10'000);
-  }
-  ::kill(pid, SIGKILL);
-  ::waitpid(pid, &status, 0);
-  return -2;
+  return rollcall::tool::child_process(all, {}, arrange);
 }
 
 bool seen_up(node& n, const std::string& peer) {
@@ -94,7 +71,7 @@ TEST_CASE("a node whose log is a full pipe joins, reports events and shuts down"
   full_pipe log, input;
   int out[2];
   REQUIRE(::pipe2(out, O_CLOEXEC) == 0);
-  const auto pid = start(
+  auto process = start(
       [&] {
         ::dup2(input.ends[0], 0);
         ::dup2(out[1], 1);
@@ -102,7 +79,7 @@ TEST_CASE("a node whose log is a full pipe joins, reports events and shuts down"
       },
       {"--seed", a.address(), "--log-level", "debug"});
   ::close(out[1]);
-  CHECK(joins(a, pid));
+  CHECK(joins(a, process.pid()));
   std::string lines;
   char chunk[4096];
   const auto end = steady::now() + patience;
@@ -118,8 +95,8 @@ TEST_CASE("a node whose log is a full pipe joins, reports events and shuts down"
   }
   CHECK(lines.find("\"ready\"") != std::string::npos);
   CHECK(lines.find("peer_up") != std::string::npos);
-  ::kill(pid, SIGTERM);
-  CHECK(wait_for(pid, patience) == 0);
+  process.send_signal(SIGTERM);
+  CHECK(process.wait(patience).value_or(-1) == 0);
   ::close(out[0]);
 }
 
@@ -128,20 +105,20 @@ TEST_CASE("a signal ends a node although nobody reads its answers, events and lo
   full_pipe out, log;
   int in[2];
   REQUIRE(::pipe2(in, O_CLOEXEC) == 0);
-  const auto pid = start(
+  auto process = start(
       [&] {
         ::dup2(in[0], 0);
         ::dup2(out.ends[1], 1);
         ::dup2(log.ends[1], 2);
       },
       {"--seed", a.address()});
-  CHECK(joins(a, pid));
+  CHECK(joins(a, process.pid()));
   const std::string ask = "{\"op\":\"topics\"}\n";
   for (int i = 0; i < 100; ++i)
     REQUIRE(::write(in[1], ask.data(), ask.size()) == static_cast<ssize_t>(ask.size()));
   const auto started = steady::now();
-  ::kill(pid, SIGTERM);
-  CHECK(wait_for(pid, patience) == 0);
+  process.send_signal(SIGTERM);
+  CHECK(process.wait(patience).value_or(-1) == 0);
   WARN("the end took " << std::chrono::duration_cast<milliseconds>(steady::now() - started).count()
                        << " ms");
   ::close(in[0]);
@@ -149,18 +126,18 @@ TEST_CASE("a signal ends a node although nobody reads its answers, events and lo
 }
 
 TEST_CASE("a node that is started with closed outputs ends with its input") {
-  const auto pid = start([] {
+  auto process = start([] {
     for (int fd : {0, 1, 2}) ::close(fd);
     int ended[2];
     if (::pipe(ended) == 0) ::close(ended[1]); // the lowest numbers: its end for reading is 0
   });
-  CHECK(wait_for(pid, patience) == 0);
+  CHECK(process.wait(patience).value_or(-1) == 0);
 }
 
 TEST_CASE("a node refuses to start if its descriptor limit is too low, and works otherwise") {
   for (const rlim_t most : {4u, 8u, 15u, 24u, 39u, 40u, 64u}) {
     INFO(most << " descriptors");
-    const auto pid = start([&] {
+    auto process = start([&] {
       const rlimit limit{most, most};
       const int null = ::open("/dev/null", O_RDWR);
       int ended[2];
@@ -169,7 +146,7 @@ TEST_CASE("a node refuses to start if its descriptor limit is too low, and works
       for (int fd : {null, ended[0], ended[1]}) ::close(fd);
       ::setrlimit(RLIMIT_NOFILE, &limit);
     });
-    const auto code = wait_for(pid, patience);
+    const auto code = process.wait(patience).value_or(-1);
     if (code == 127 && most < 10) continue; // the loader could not open the libraries
     CHECK(code == (most < 40 ? 2 : 0));
   }

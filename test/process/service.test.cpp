@@ -1,6 +1,7 @@
 // Programs without commands on their input, as services are started. None of these tests measures
 // time: the log says why a program has ended.
 #include "test/catch.hpp"
+#include "tools/rollcall/child_process.hpp"
 
 #include <array>
 #include <csignal>
@@ -22,39 +23,25 @@ namespace {
 class service {
 public:
   service(std::vector<std::string> args, const std::function<void()>& arrange) {
-    std::array<int, 2> out{}, log{};
-    REQUIRE(::pipe2(out.data(), O_CLOEXEC) == 0);
+    std::array<int, 2> log{};
     REQUIRE(::pipe2(log.data(), O_CLOEXEC) == 0);
     args.insert(args.begin(), ROLLCALL_PROGRAM);
-    std::vector<char*> argv;
-    argv.reserve(args.size() + 1);
-    for (auto& x : args) argv.push_back(x.data());
-    argv.push_back(nullptr);
-    pid_ = ::fork();
-    if (pid_ == 0) {
+    process_ = rollcall::tool::child_process(args, {}, [&] {
       arrange();
-      ::dup2(out[1], STDOUT_FILENO);
       ::dup2(log[1], STDERR_FILENO);
-      ::execv(argv[0], argv.data());
-      ::_exit(127);
-    }
-    ::close(out[1]);
+    });
     ::close(log[1]);
-    out_ = out[0];
     log_ = log[0];
-    if (heard(out_, "\"ready\"")) return;
-    ::kill(pid_, SIGKILL);
+    REQUIRE(process_.failure() == "");
+    if (heard(process_.output_fd(), "\"ready\"")) return;
+    process_.end();
     FAIL("it did not start; its log:\n" << read_until(log_, {}));
   }
-  ~service() {
-    if (pid_ > 0) ::kill(pid_, SIGKILL);
-    ::close(out_);
-    ::close(log_);
-  }
+  ~service() { ::close(log_); }
   service(const service&) = delete;
   service& operator=(const service&) = delete;
 
-  void terminate() const { ::kill(pid_, SIGTERM); }
+  void terminate() const { process_.send_signal(SIGTERM); }
   /// Waits for the reason of the end in the log.
   bool ended_because(std::string_view why) const {
     const bool words = why.find(' ') != std::string_view::npos; // they are quoted
@@ -78,8 +65,8 @@ public:
   }
 
 private:
-  pid_t pid_ = -1;
-  int out_ = -1, log_ = -1;
+  rollcall::tool::child_process process_;
+  int log_ = -1;
 };
 
 void read_from(const char* file) {

@@ -25,7 +25,7 @@ void close_fd(int& fd) noexcept {
 
 /// Runs between fork and exec: async-signal-safe calls only.
 [[noreturn]] void become(char* const* argv, int in, int out, const char* stderr_file, int report,
-                         pid_t parent) {
+                         pid_t parent, const std::function<void()>& arrange) {
   ::prctl(PR_SET_PDEATHSIG, SIGKILL);
   ::setpgid(0, 0);                    // so that Ctrl-C does not reach it; the parent ends it
   bool ready = ::getppid() == parent; // false if the parent died before the line above
@@ -38,6 +38,7 @@ void close_fd(int& fd) noexcept {
   ::sigemptyset(&none);
   ::sigprocmask(SIG_SETMASK, &none, nullptr);
   ::signal(SIGPIPE, SIG_DFL);
+  if (ready && arrange) arrange();
   if (ready) ::execv(argv[0], argv);
   const int error = errno;
   [[maybe_unused]] auto n = ::write(report, &error, sizeof error);
@@ -46,7 +47,8 @@ void close_fd(int& fd) noexcept {
 
 } // namespace
 
-child_process::child_process(const std::vector<std::string>& args, const settings& with) {
+child_process::child_process(const std::vector<std::string>& args, const settings& with,
+                             const std::function<void()>& arrange) {
   int in[2] = {-1, -1}, out[2] = {-1, -1}, report[2] = {-1, -1};
   std::vector<char*> argv;
   argv.reserve(args.size() + 1);
@@ -58,7 +60,8 @@ child_process::child_process(const std::vector<std::string>& args, const setting
     pid_ = ::fork();
     if (pid_ == 0)
       become(argv.data(), in[0], out[1],
-             with.stderr_file.empty() ? nullptr : with.stderr_file.c_str(), report[1], parent);
+             with.stderr_file.empty() ? nullptr : with.stderr_file.c_str(), report[1], parent,
+             arrange);
   } else {
     pid_ = -1;
   }

@@ -8,6 +8,7 @@
 #pragma once
 
 #include <chrono>
+#include <functional>
 #include <optional>
 #include <string>
 #include <string_view>
@@ -25,7 +26,10 @@ public:
 
   child_process() = default;
   /// Starts `argv[0]`, which must be a path. `failure()` reports errors.
-  explicit child_process(const std::vector<std::string>& argv, const settings& = {});
+  /// `arrange` runs in the child just before exec, and may replace its descriptors or set its
+  /// limits. Requires that it makes async-signal-safe calls only.
+  explicit child_process(const std::vector<std::string>& argv, const settings& = {},
+                         const std::function<void()>& arrange = {});
   ~child_process() { end(); }
   child_process(child_process&&) noexcept;
   child_process& operator=(child_process&&) noexcept;
