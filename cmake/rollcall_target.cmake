@@ -39,6 +39,12 @@ function(rollcall_together target)
   set_source_files_properties(${arg_ALONE} PROPERTIES SKIP_UNITY_BUILD_INCLUSION ON)
 endfunction()
 
+# rollcall_hot(<target>): for code that runs for each presence. In position-independent code g++ does not
+# inline a function that another library might replace. librollcall.map exports none of these.
+function(rollcall_hot target)
+  target_compile_options(${target} PRIVATE -fno-semantic-interposition)
+endfunction()
+
 # rollcall_light(<target>): for a program that includes rollcall/rollcall.hpp and computes little. A
 # release build does not optimise it, and reads this header, with all of CAF, once for all of them.
 function(rollcall_light target)

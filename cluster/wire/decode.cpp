@@ -56,7 +56,7 @@ public:
   std::string_view text() const noexcept { return {data_.get(), size_}; }
   void clear() noexcept { size_ = 0; }
 
-  void add(std::string_view x) {
+  [[gnu::always_inline]] void add(std::string_view x) {
     if (x.size() > capacity_ - size_) grow(x.size());
     copy(data_.get() + size_, x);
     size_ += x.size();
