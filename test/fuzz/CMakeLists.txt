@@ -101,8 +101,8 @@ elseif(ROLLCALL_FUZZ)
                        cluster/caf/tls.cpp cluster/caf/tls_identity.cpp)
     list(TRANSFORM config_sources PREPEND ${PROJECT_SOURCE_DIR}/)
     add_library(rollcall_fuzz_config STATIC ${config_sources})
-    target_link_libraries(rollcall_fuzz_config PUBLIC rollcall_mesh CAF::core CAF::io OpenSSL::SSL
-                                                      OpenSSL::Crypto)
+    target_link_libraries(rollcall_fuzz_config PUBLIC rollcall_gossip rollcall_mesh CAF::core CAF::io
+                                                      OpenSSL::SSL OpenSSL::Crypto)
     rollcall_target(rollcall_fuzz_config)
     rollcall_fuzz(config LIBS rollcall_fuzz_config)
   endif()
