@@ -159,6 +159,8 @@ if(TARGET rollcall_faults AND NOT ROLLCALL_SANITIZE)
   # Two of four nodes are cut from each other, and the others are killed in turn.
   rollcall_fault_run(faults_around_a_cut --nodes 4 --cycles 1 --rate 40 --network namespaces --faults kill-between --broadcast-period 300ms --down-period 10s --permdown-period 60s)
   rollcall_fault_run(faults_stalls --nodes 4 --stalls 4 --broadcast-period 300ms --down-period 10s --permdown-period 60s)
+  rollcall_fault_run(faults_replay_command --nodes 3 --cycles 1 --faults reset --program $<TARGET_FILE:rollcall_program>)
+  set_tests_properties(faults_replay_command PROPERTIES PASS_REGULAR_EXPRESSION "replay: [^\n]* --program /")
   if(TARGET rollcall_next)
     rollcall_fault_run(faults_upgrade --nodes 4 --duration 15s --seed 2 --next-nodes 2 --next-program $<TARGET_FILE:rollcall_next>)
   endif()

@@ -149,7 +149,7 @@ arguments arguments_in(const po::variables_map& given) {
   in.text("plot", a.plot);
   in.text("keep", a.keep);
   for (auto name : {"nodes", "faults", "spare", "network", "rate", "broadcast-period",
-                    "down-period", "permdown-period", "next-program", "next-nodes"})
+                    "down-period", "permdown-period", "program", "next-program", "next-nodes"})
     if (given.contains(name))
       a.replay += " --" + std::string{name} + " " + given[name].as<std::string>();
   if (a.soak.count() > 0 && !given.contains("spare"))
