@@ -40,7 +40,7 @@ function(rollcall_together target)
 endfunction()
 
 # rollcall_hot(<target>): for code that runs for each presence. In position-independent code g++ does not
-# inline a function that another library might replace. librollcall.map exports none of these.
+# inline a function that another library might replace. Ours are not meant to be replaced.
 function(rollcall_hot target)
   target_compile_options(${target} PRIVATE -fno-semantic-interposition)
 endfunction()
