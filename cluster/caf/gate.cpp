@@ -708,7 +708,9 @@ void gate::cut_all(std::string node) { core_->give_up({std::move(node), false});
 void gate::close() {
   {
     const std::lock_guard lock{core_->mutex};
-    core_->closing = true;
+    // This frees the port. The thread, which may be polling the descriptor, closes it later.
+    if (!std::exchange(core_->closing, true) && core_->listener)
+      ::shutdown(core_->listener.get(), SHUT_RDWR);
   }
   core_->rouse();
   core_->passing.close();

@@ -95,7 +95,7 @@ public:
   void cut_all(std::string node);
 
   /// Stops listening. Waits for a running callback only; after it returns, no callback
-  /// runs.
+  /// runs, and the port is free.
   void close();
 
 private:

@@ -1,5 +1,6 @@
 // The gate: connections that do not finish their handshake or are no node of the cluster, and
 // nodes that CAF cannot tell apart. Also dials to addresses that do not answer.
+#include "cluster/caf/gate.hpp"
 #include "cluster/wire/preamble.hpp"
 #include "test/catch.hpp"
 #include "test/cluster/caf/certs.hpp"
@@ -219,4 +220,15 @@ TEST_CASE("addresses that drop packets, stay silent or close connections delay n
   CHECK(a.wait_links({"b", "c"}));
   a.stop();
   CHECK(a.answered_stop());
+}
+
+TEST_CASE("the port of a gate is free when close has returned") {
+  std::uint16_t port = 0;
+  for (int i = 0; i < 200; ++i) {
+    gate x{gate_setup{}};
+    const auto opened = x.open("127.0.0.1", port);
+    REQUIRE(opened.problem.message == "");
+    port = opened.port;
+    x.close();
+  }
 }
