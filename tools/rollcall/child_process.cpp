@@ -180,13 +180,13 @@ std::optional<int> child_process::wait(milliseconds timeout) {
 }
 
 void child_process::end() noexcept {
-  close_fd(in_);
   if (pid_ > 0) {
     ::kill(pid_, SIGKILL); // also ends a suspended process
     while (::waitpid(pid_, nullptr, 0) < 0 && errno == EINTR) {
     }
     pid_ = 0;
   }
+  close_fd(in_); // only now: a node that sees the end of its input says goodbye
   close_fd(out_);
 }
 
