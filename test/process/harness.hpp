@@ -86,7 +86,7 @@ public:
   /// Closes its input and waits. Returns the exit code.
   std::optional<int> end_input();
   std::optional<int> wait(milliseconds limit = patience) { return process_.wait(limit); }
-  tool::child_process& process() noexcept { return process_; }
+  tool::driven_program& process() noexcept { return process_; }
   /// Returns its output to stderr so far.
   std::string log() const;
 

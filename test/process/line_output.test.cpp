@@ -11,6 +11,16 @@
 
 using namespace rollcall::tool;
 
+namespace {
+
+/// Gives the writing thread more than a pipe holds: it takes nothing else until somebody reads.
+void occupy(line_output& out) {
+  out.write(std::string(2'000'000, '-'));
+  while (out.waiting() > 0) std::this_thread::yield();
+}
+
+} // namespace
+
 TEST_CASE(
     "lines written by several threads all arrive complete, and those of each thread in order") {
   int fds[2];
@@ -129,12 +139,13 @@ TEST_CASE("offered lines are dropped if the reader does not read, and their numb
   std::string all;
   {
     line_output out(fds[1], std::move(how));
+    occupy(out);
     for (int i = 0; i < 1000; ++i) out.offer("line " + std::to_string(i) + std::string(990, '.'));
     CHECK(out.waiting() <= 130'000);
     char chunk[65536];
     std::size_t seen = 0;
     // Read until the number of dropped lines is reported.
-    while (all.find("lost ") == std::string::npos) {
+    while (all.find("lost ") == std::string::npos || all.back() != '\n') {
       const auto n = ::read(fds[0], chunk, sizeof chunk);
       REQUIRE(n > 0);
       all.append(chunk, static_cast<std::size_t>(n));
@@ -164,7 +175,8 @@ TEST_CASE("while a writer waits for space, an offered line still fits") {
   how.patience = std::chrono::milliseconds{100};
   {
     line_output out(fds[1], std::move(how));
-    // These lines are more than the pipe and the queue hold, so the thread has to wait.
+    occupy(out);
+    // These lines are more than the queue holds, so the thread has to wait.
     std::thread waits([&] {
       for (int i = 0; i < 300; ++i) out.write(std::string(1000, 'x'));
     });
@@ -177,4 +189,29 @@ TEST_CASE("while a writer waits for space, an offered line still fits") {
   }
   ::close(fds[0]);
   ::close(fds[1]);
+}
+
+TEST_CASE("lines wait behind a place, within the limit, whether it is filled or not") {
+  const bool filled = GENERATE(true, false);
+  int fds[2];
+  REQUIRE(::pipe(fds) == 0);
+  line_output_setup how;
+  how.limit = 8;
+  how.lost = [](std::size_t n) { return "lost " + std::to_string(n); };
+  {
+    line_output out(fds[1], std::move(how));
+    line_output::place answer(out);
+    std::thread{[&] {
+      out.write("diff");
+      out.offer("event");
+      out.offer("too much");
+    }}.join();
+    if (filled) answer.fill("answer");
+  }
+  ::close(fds[1]);
+  char all[64];
+  const auto n = ::read(fds[0], all, sizeof all);
+  CHECK(std::string(all, static_cast<std::size_t>(n > 0 ? n : 0))
+        == std::string(filled ? "answer\n" : "") + "diff\nevent\nlost 1\n");
+  ::close(fds[0]);
 }

@@ -11,6 +11,18 @@ namespace rollcall::tool {
 
 using namespace std::chrono_literals;
 
+namespace {
+
+void add_line(std::string& lines, std::string line) {
+  if (lines.empty())
+    lines = std::move(line); // the common case copies nothing
+  else
+    lines += line;
+  lines += '\n';
+}
+
+} // namespace
+
 line_output::line_output(int fd, line_output_setup setup)
     : fd_(fd), setup_(std::move(setup)), writer_([this] { run(); }) {}
 
@@ -30,7 +42,7 @@ void line_output::finish() {
 
 void line_output::write(std::string line) {
   std::unique_lock lock(mutex_);
-  drained_.wait(lock, [this] { return waiting_.size() < setup_.limit || broken_ || !waits_; });
+  drained_.wait(lock, [this] { return may_write(); });
   if (broken_) return;
   append(std::move(line));
   lock.unlock();
@@ -41,7 +53,7 @@ void line_output::offer(std::string line) {
   {
     std::lock_guard guard(mutex_);
     if (broken_) return;
-    if (waiting_.size() >= setup_.limit + setup_.limit / 4) {
+    if (queued() >= setup_.limit + setup_.limit / 4) {
       ++lost_;
       return;
     }
@@ -51,11 +63,27 @@ void line_output::offer(std::string line) {
 }
 
 void line_output::append(std::string line) {
-  if (waiting_.empty())
-    waiting_ = std::move(line); // the common case copies nothing
-  else
-    waiting_ += line;
-  waiting_ += '\n';
+  add_line(place_taken_ ? behind_ : waiting_, std::move(line));
+}
+
+line_output::place::place(line_output& out) : out_(out) {
+  std::unique_lock lock(out_.mutex_);
+  out_.drained_.wait(lock, [this] { return out_.may_write(); });
+  out_.place_taken_ = true;
+}
+
+void line_output::place::fill(std::string line) {
+  std::lock_guard guard(out_.mutex_);
+  if (!out_.broken_) add_line(out_.waiting_, std::move(line));
+}
+
+line_output::place::~place() {
+  {
+    std::lock_guard guard(out_.mutex_);
+    out_.waiting_ += std::exchange(out_.behind_, {});
+    out_.place_taken_ = false;
+  }
+  out_.filled_.notify_one();
 }
 
 void line_output::stop_waiting() {
@@ -68,7 +96,7 @@ void line_output::stop_waiting() {
 
 std::size_t line_output::waiting() const {
   std::lock_guard guard(mutex_);
-  return waiting_.size();
+  return queued();
 }
 
 std::uint64_t line_output::written() const {

@@ -45,6 +45,24 @@ public:
   /// The same, but drops the line while the limit is exceeded by a quarter. So callers of `write`
   /// that wait do not cause losses here.
   void offer(std::string line);
+
+  /// The place in the output of a line that is still to be made; later lines wait behind it. Take
+  /// it before reading a state, so that no event of a later change overtakes the answer.
+  ///
+  /// One at a time. Its thread must not call `line_output::write` meanwhile.
+  class place {
+  public:
+    explicit place(line_output&); ///< blocks while the queue is full
+    ~place();                     ///< lets the later lines go, also if it was not filled
+    place(const place&) = delete;
+    place& operator=(const place&) = delete;
+
+    void fill(std::string line);
+
+  private:
+    line_output& out_;
+  };
+
   /// `write` does not block any more.
   void stop_waiting();
   /// Writes the rest of the queue, and ends. Idempotent.
@@ -59,13 +77,18 @@ public:
 private:
   void run();
   bool write_all(const std::string& bytes);
+  // These require the lock.
   void append(std::string line);
+  std::size_t queued() const noexcept { return waiting_.size() + behind_.size(); }
+  bool may_write() const noexcept { return queued() < setup_.limit || broken_ || !waits_; }
 
   const int fd_;
   const line_output_setup setup_;
   mutable std::mutex mutex_;
   std::condition_variable filled_, drained_;
   std::string waiting_;
+  std::string behind_; ///< the lines after a place, while it is taken
+  bool place_taken_ = false;
   std::size_t lost_ = 0;
   std::uint64_t written_ = 0;
   bool waits_ = true;

@@ -89,8 +89,8 @@ private:
   /// second returns a null handle then.
   found_actor actor_for(arguments&);
   found_actor actor_known(arguments&);
-  template <class List>
-  outcome answer_list(const arguments&, const List&);
+  template <class Read>
+  outcome answer_list(const arguments&, Read presences);
   outcome ok(const arguments&);
   outcome updated(const arguments&, const update_reply&);
   outcome set_blocked(arguments&, bool blocked);

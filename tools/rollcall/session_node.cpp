@@ -15,28 +15,31 @@ constexpr auto patience = std::chrono::seconds{5}; // for the first state of a s
 } // namespace
 
 session::outcome session::replicas(arguments& in) {
+  line_output::place answer(out_);
   auto all = tracker_.replicas();
   if (!all) return to_refusal(all.error());
   auto out = begin_answer(in);
   out.key("replicas").open('[');
   for (const auto& r : *all) append(out, r, tracker_.pool_size());
   out.close(']').close('}');
-  out_.write(out.take());
+  answer.fill(out.take());
   return std::nullopt;
 }
 
 session::outcome session::peers(arguments& in) {
+  line_output::place answer(out_);
   auto all = cluster_.peers();
   if (!all) return to_refusal(all.error());
   auto out = begin_answer(in);
   out.key("peers").open('[');
   for (const auto& p : *all) append(out, p);
   out.close(']').close('}');
-  out_.write(out.take());
+  answer.fill(out.take());
   return std::nullopt;
 }
 
 session::outcome session::stats(arguments& in) {
+  line_output::place answer(out_);
   auto counted = tracker_.stats();
   if (!counted) return to_refusal(counted.error());
   auto links = cluster_.stats();
@@ -46,7 +49,7 @@ session::outcome session::stats(arguments& in) {
   append_members(out, *links);
   if (count_) count_(out);
   out.close('}');
-  out_.write(out.take());
+  answer.fill(out.take());
   return std::nullopt;
 }
 

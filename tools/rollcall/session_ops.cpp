@@ -143,13 +143,14 @@ session::outcome session::kill(arguments& in) {
   return ok(in);
 }
 
-template <class List>
-session::outcome session::answer_list(const arguments& in, const List& presences) {
+template <class Read>
+session::outcome session::answer_list(const arguments& in, Read presences) {
+  line_output::place answer(out_);
   auto out = begin_answer(in);
   out.key("presences");
-  append_all(out, presences);
+  append_all(out, presences());
   out.close('}');
-  out_.write(out.take());
+  answer.fill(out.take());
   return std::nullopt;
 }
 
@@ -157,14 +158,14 @@ session::outcome session::list(arguments& in) {
   const auto topic = in.text("topic");
   if (!in.ok()) return in.problem();
   if (auto why = bad_topic(tracker_, topic)) return why;
-  return answer_list(in, tracker_.list(topic));
+  return answer_list(in, [&] { return tracker_.list(topic); });
 }
 
 session::outcome session::dirty_list(arguments& in) {
   const auto topic = in.text("topic");
   if (!in.ok()) return in.problem();
   if (auto why = bad_topic(tracker_, topic)) return why;
-  return answer_list(in, tracker_.dirty_list(topic));
+  return answer_list(in, [&] { return tracker_.dirty_list(topic); });
 }
 
 session::outcome session::get_by_key(arguments& in) {
@@ -173,25 +174,27 @@ session::outcome session::get_by_key(arguments& in) {
   if (auto why = bad_topic(tracker_, topic)) return why;
   if (key.empty() || key.size() > tracker_.options().limits.max_key_bytes)
     return to_refusal(errc::bad_key);
-  return answer_list(in, tracker_.get_by_key(topic, key));
+  return answer_list(in, [&] { return tracker_.get_by_key(topic, key); });
 }
 
 session::outcome session::count(arguments& in) {
   const auto topic = in.text("topic");
   if (!in.ok()) return in.problem();
   if (auto why = bad_topic(tracker_, topic)) return why;
+  line_output::place answer(out_);
   auto out = begin_answer(in);
   out.member("count", tracker_.count(topic)).member("keys", tracker_.count_keys(topic)).close('}');
-  out_.write(out.take());
+  answer.fill(out.take());
   return std::nullopt;
 }
 
 session::outcome session::topics(arguments& in) {
+  line_output::place answer(out_);
   auto out = begin_answer(in);
   out.key("topics").open('{');
   for (const auto& [topic, n] : tracker_.topics()) out.member(topic, n);
   out.close('}').close('}');
-  out_.write(out.take());
+  answer.fill(out.take());
   return std::nullopt;
 }
 

@@ -21,13 +21,14 @@ session::outcome session::dispatch(arguments& in) {
 session::outcome session::why(arguments& in) {
   const auto topic = in.text("topic"), key = in.text("key");
   if (!in.ok()) return in.problem();
+  line_output::place answer(out_);
   const auto story = tracker_.why(topic, key);
   if (!story) return to_refusal(story.error());
   auto out = begin_answer(in);
   out.key("story").open('[');
   for (const auto& x : *story) append(out, x);
   out.close(']').close('}');
-  out_.write(out.take());
+  answer.fill(out.take());
   return std::nullopt;
 }
 
