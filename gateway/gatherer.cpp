@@ -41,12 +41,13 @@ void gatherer::add_all(const Joins& joins, const Leaves& leaves, const told_stat
     const auto found = joins_.find(p.ref);
     if (found == joins_.end() || told.may_have(p.ref)) leaves_.emplace(p.ref, p);
     if (found == joins_.end()) continue;
+    if (told.may_have(p.ref)) unsent_.insert(p.ref);
     known.emplace(p.ref, found->second.prev_ref);
     joins_.erase(found);
   }
   for (const presence& p : joins) {
     // the same join again, after its replica was down
-    if (leaves_.erase(p.ref) != 0) continue;
+    if (leaves_.erase(p.ref) != 0 && unsent_.erase(p.ref) == 0) continue;
     auto& now = joins_[p.ref] = p;
     if (!now.prev_ref) continue;
     if (const auto found = known.find(*now.prev_ref); found != known.end())
@@ -62,12 +63,14 @@ template void gatherer::add_all(const std::vector<presence>&, const std::vector<
 void gatherer::clear() noexcept {
   joins_.clear();
   leaves_.clear();
+  unsent_.clear();
 }
 
 gatherer::changes gatherer::take() {
   changes result;
   result.joins = in_order_of_key(joins_);
   result.leaves = in_order_of_key(leaves_);
+  unsent_.clear();
   return result;
 }
 

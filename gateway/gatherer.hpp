@@ -12,6 +12,7 @@
 #include <cstddef>
 #include <cstdint>
 #include <map>
+#include <set>
 #include <vector>
 
 namespace rollcall::gateway {
@@ -54,6 +55,7 @@ private:
   void add_all(const Joins&, const Leaves&, const told_states&);
 
   std::map<ref, presence> joins_, leaves_;
+  std::set<ref> unsent_; ///< of the leaves, those whose joins were not sent: listeners may lack them
 };
 
 /// Returns the time between two messages to the listeners of a topic. The size of a burst is

@@ -100,6 +100,18 @@ TEST_CASE("gatherer: a presence that is hidden and shown again within a window i
   CHECK(g.empty());
 }
 
+TEST_CASE("gatherer: a presence that is shown, hidden and shown again is a join", "[gateway]") {
+  told_states told;
+  told.add(born("a", 1).ref); // before its replica was down
+  gatherer g;
+  g.add(change({born("a", 1)}, {}), told);
+  g.add(change({}, {born("a", 1)}), told);
+  g.add(change({born("a", 1)}, {}), told);
+  const auto x = g.take();
+  CHECK(x.joins.size() == 1);
+  CHECK(x.leaves.empty());
+}
+
 TEST_CASE("gatherer: changes come out in order of key, then ref", "[gateway]") {
   gatherer g;
   g.add(change({born("b", 1), born("a", 9)}, {}));
