@@ -410,6 +410,7 @@ void membership::establish(channel_id channel, const hello& x, bool welcome, std
   const bool we_dialed = greeted != greetings_.end();
   link l;
   if (we_dialed && greeted->second.by.via.empty()) l.reached = greeted->second.by.where;
+  l.tell_trackers = we_dialed && greeted->second.tell_trackers;
   settle_greeting(channel, *p);
   contests_.erase(x.node);
   assert(p->link == 0);
@@ -594,6 +595,7 @@ void membership::on_trackers(const trackers_changed& e) {
   assert(e.trackers.size() <= max_hello_trackers);
   if (trackers_ == e.trackers) return;
   trackers_ = e.trackers;
+  for (auto& [channel, x] : greetings_) x.tell_trackers = true;
   for (auto& [channel, x] : links_) {
     x.tell_trackers = true;
     compare_trackers(book_.all().at(x.peer), x.trackers);

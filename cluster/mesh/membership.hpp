@@ -280,6 +280,7 @@ private:
   struct greeting {
     attempt by;
     instant until;
+    bool tell_trackers = false; ///< they have changed since the hello
   };
   /// Lets some things through at once, then one each `every`.
   struct pace {

@@ -124,6 +124,20 @@ TEST_CASE("different periods are reported once, as a warning") {
   CHECK(b.warnings.size() == 1);
 }
 
+TEST_CASE("a tracker that starts during the handshake is made known at once") {
+  for (auto after = 0ms; after < 300ms; ++after) {
+    CAPTURE(after.count());
+    world w{15};
+    auto& a = w.start("a", 0, {});
+    auto& b = w.start("b", 1, {0});
+    w.step(a, trackers_changed{{lobby(1, 1500ms)}});
+    w.run(after);
+    w.step(b, trackers_changed{{lobby(1, 500ms)}});
+    w.run(1s);
+    REQUIRE(a.warnings.size() == 1);
+  }
+}
+
 TEST_CASE("a refusal without a text is reported with the description of its code") {
   world w{3};
   auto& a = w.start("a", 1, {2});
