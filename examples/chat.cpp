@@ -1,6 +1,5 @@
 // A chat lobby over two or more processes. Each user is an actor, which is tracked under its name,
-// requests the list by message, subscribes itself to the room, and sends a text by changing its
-// meta.
+// subscribes itself to the room, and sends a text by changing its meta.
 //
 //     example_chat ada                      prints "listening at 127.0.0.1:PORT"
 //     example_chat bob 127.0.0.1:PORT       in another terminal
@@ -37,14 +36,6 @@ public:
     const auto shard = lobby_.shard_for(room);
     request(shard, 5s, rollcall::track_msg{address(), room, name_})
         .then([](const rollcall::track_reply&) {}, [this](const caf::error& why) { give_up(why); });
-    // Responses come in the order of the requests, so the list contains us.
-    request(shard, 5s, rollcall::list_msg{room})
-        .then(
-            [this](const rollcall::presences_reply& here) {
-              for (const auto& p : here.presences)
-                if (p.key != name_) print(fmt::format("* {} is here", p.key));
-            },
-            [this](const caf::error& why) { give_up(why); });
     request(shard, 5s,
             rollcall::subscribe_msg{caf::actor_cast<caf::strong_actor_ptr>(address()),
                                     rollcall::selection::topic, room})
@@ -52,7 +43,11 @@ public:
               [this](const caf::error& why) { give_up(why); });
     return {
         [this](const std::string& line) { say(line); },
-        [](const rollcall::state_msg&) {}, // the list has shown who is here
+        // Diffs continue this state. Between a list and the subscription, somebody could come unseen.
+        [this](const rollcall::state_msg& here) {
+          for (const auto& p : here.presences)
+            if (p.key != name_) print(fmt::format("* {} is here", p.key));
+        },
         [this](const rollcall::diff_msg& news) {
           for (const auto& topic : *news.changes) show(topic);
         },
