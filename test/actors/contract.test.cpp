@@ -181,6 +181,7 @@ TEST_CASE("the changes in one frame are one handle_diff, over all topics") {
   net.cut(false);
   CHECK(eventually([&] { return b.topics().size() == 3; }));
   CHECK(eventually([&] { return b.count("x") == 2 && b.count("y") == 1 && b.count("z") == 1; }));
+  REQUIRE(b.stats()); // answered after the handler, which readers do not wait for
   const std::lock_guard guard{mutex};
   CHECK(diffs.size() == 1);
   std::size_t told = 0;

@@ -92,7 +92,7 @@ TEST_CASE(
   mine.set_value(*s);
   REQUIRE(a.observe([&](const cluster_event&) { ++kept; })); // the value is dropped
   auto b = started_node(two.system, {.node_name = "b", .seeds = {a.listen()}});
-  REQUIRE(eventually([&] { return kept >= 1; }));
+  REQUIRE(eventually([&] { return kept >= 1 && heard >= 1; }));
   REQUIRE(b.stop());
   REQUIRE(eventually([&] { return kept >= 2; }));
   CHECK(heard == 1);
@@ -211,7 +211,7 @@ TEST_CASE("a killed endpoint is reported and restarted, and its trackers work ag
   caf::anon_send_exit(endpoint_of(a), caf::exit_reason::kill);
   CHECK(eventually([&] { return events.count("warning") == 1; }));
   CHECK(eventually([&] { return linked(a, "b") && linked(b, "a"); }));
-  CHECK(told.count("endpoint_restarted a/") == 1);
+  CHECK(eventually([&] { return told.count("endpoint_restarted a/") == 1; }));
   CHECK(a.listen() == port);
   REQUIRE(ta->track(ada, "room", "again"));
   CHECK(eventually([&] { return tb->count("room") == 2; }));

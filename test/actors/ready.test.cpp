@@ -101,9 +101,20 @@ TEST_CASE("a node that its only seed refuses is not ready, and says why") {
 TEST_CASE("wait_until_ready returns the error of a node that has left its cluster") {
   test_system one, two;
   const rollcall::scoped_node a{*rollcall::start_cluster(one.get(), {.node_name = "a"})};
-  const rollcall::scoped_node b{
-      *rollcall::start_cluster(two.get(), {.node_name = "a", .seeds = {a->listen()}})};
-  const auto lobby = two.started({.name = "lobby"}, {}, *b);
+  rollcall::scoped_node b;
+  rollcall::tracker lobby;
+  REQUIRE(eventually([&] { // b may be refused before its tracker starts
+    b = rollcall::scoped_node{
+        *rollcall::start_cluster(two.get(), {.node_name = "a", .seeds = {a->listen()}})};
+    const auto started = two.start({.name = "lobby"}, {}, *b);
+    if (started) {
+      lobby = *started;
+      return true;
+    }
+    REQUIRE(code(started) == errc::name_in_use);
+    REQUIRE(b->stop());
+    return false;
+  }));
   REQUIRE(eventually([&] { return !b->peers(); }));
   const auto ready = rollcall::wait_until_ready(lobby, *b, 0ms);
   CHECK(code(ready) == errc::name_in_use);

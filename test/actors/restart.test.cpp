@@ -149,10 +149,12 @@ TEST_CASE("an operation that was lost in a crash returns timed_out") {
                                 while (blocked) std::this_thread::sleep_for(1ms);
                                 throw std::runtime_error("crash");
                               }});
-  std::thread user{[&] { CHECK(code(t.track(ada, "room", "ada")) == errc::timed_out); }};
-  std::this_thread::sleep_for(50ms);
-  blocked = false;
-  user.join();
+  std::thread later{[&] {
+    std::this_thread::sleep_for(500ms);
+    blocked = false;
+  }};
+  CHECK(code(t.track(ada, "room", "ada")) == errc::timed_out);
+  later.join();
   REQUIRE(back(t, 1));
   CHECK(t.track(ada, "room", "bob"));
 }
@@ -291,6 +293,7 @@ TEST_CASE("the restart of a shard is one diff for its peers, and its presences s
   end = true;
   reader.join();
   CHECK(vanished == 0);
+  REQUIRE(b.stats()); // answered after the handler, which readers do not wait for
   auto lines = heard.get();
   lines.erase(lines.begin(), lines.begin() + static_cast<std::ptrdiff_t>(told));
   CHECK(lines == std::vector<std::string>{"-x -y +x +y", "+z"});

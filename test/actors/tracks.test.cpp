@@ -4,6 +4,7 @@
 #include "test/actors/fixture.hpp"
 
 #include <atomic>
+#include <future>
 #include <thread>
 
 using namespace fixture;
@@ -15,9 +16,10 @@ std::string key(int i) { return "k" + std::to_string(1000 + i); }
 /// Calls `f` while the shard is busy, so that all messages that `f` sends wait in its mailbox.
 template <class F>
 void while_busy(const rollcall::tracker& t, F&& f) {
+  std::promise<void> sent; // its end lets the shard go on
   rollcall::compat::anon_send(
       caf::actor_cast<rollcall::actors::inner_shard>(t.shard_for("room")),
-      rollcall::actors::call_msg{[](void*) { std::this_thread::sleep_for(50ms); }});
+      rollcall::actors::call_msg{[all = sent.get_future().share()](void*) { all.wait(); }});
   f();
 }
 

@@ -125,6 +125,7 @@ public:
       other_ = value(system_->middleman().remote_actor("127.0.0.1", port), "remote_actor");
       return {};
     }
+    if (command == "lost") return check(is_soon(end_of(other_)), "still connected"), "";
     if (command == "use") return use(argument.empty() ? 1 : std::stoul(argument)), "";
     if (command == "track") {
       value(tracker_.track(service_, "services", argument, {{"place", "meta-of-" + argument}}),

@@ -141,6 +141,8 @@ TEST_CASE("an application uses its own connections beside rollcall, in either or
   x.a.tell("track more");
   x.use_rollcall(3);
   cut(x.services);
+  x.a.tell("lost"); // until CAF has noticed, it connects by returning the old handle
+  x.b.tell("lost");
   x.use_rollcall(3);
   x.connect();
   x.use_application();

@@ -40,17 +40,12 @@ TEST_CASE("three nodes from one seed see each other's presences") {
     CHECK(text(p.as_object(), "state") == "up");
     CHECK(text(p.as_object(), "version") == version);
   }
-  const auto events = b.events();
-  auto saw = [&](std::string_view what, std::string_view who) {
-    return std::any_of(events.begin(), events.end(), [&](const object& e) {
-      return text(e, "event") == what && text(e, "name") == who
-             && (what != "peer_up" || text(e, "version") == version);
-    });
-  };
-  for (auto name : {"a", "c"}) {
-    CHECK(saw("peer_up", name));
-    CHECK(saw("replica_up", name));
-  }
+  const auto events = b.events_until([](const auto& all) {
+    return told(all, "peer_up", "a") && told(all, "peer_up", "c") && told(all, "replica_up", "a")
+           && told(all, "replica_up", "c");
+  });
+  for (const auto& e : events)
+    if (text(e, "event") == "peer_up") CHECK(text(e, "version") == version);
 }
 
 TEST_CASE("stats tell how long changes took to arrive from another node") {

@@ -125,6 +125,16 @@ std::vector<object> node::events() {
   return all;
 }
 
+std::vector<object>
+node::events_until(const std::function<bool(const std::vector<object>&)>& enough) {
+  std::vector<object> all;
+  REQUIRE(eventually([&] {
+    for (auto& e : events()) all.push_back(std::move(e));
+    return enough(all);
+  }));
+  return all;
+}
+
 namespace {
 
 void require_ok(const object& answer) {

@@ -65,6 +65,9 @@ public:
   object next_answer();
   /// Returns the events since the last call.
   std::vector<object> events();
+  /// The same, but waits until they are `enough`; else fails the test. An event may come later than
+  /// an answer that shows its change.
+  std::vector<object> events_until(const std::function<bool(const std::vector<object>&)>& enough);
 
   // Short forms of `ask`. Require that the answer is ok.
   std::string track(std::string_view as, std::string_view topic, std::string_view key,

@@ -2,6 +2,7 @@
 // Also: the order of answers, and the end by `quit`, by signals and with the input.
 #include "test/catch.hpp"
 #include "test/process/harness.hpp"
+#include "test/process/relay.hpp"
 
 #include <boost/json/array.hpp>
 #include <boost/json/serialize.hpp>
@@ -72,9 +73,9 @@ TEST_CASE(
   node a({.name = "a"}), b({.name = "b", .seeds = {a.address()}});
   a.track("ada", "lobby", "ada");
   REQUIRE(eventually([&] { return b.list("lobby") == keys{"ada"}; }));
-  node twin({.name = "b", .seeds = {a.address()}});
-  CHECK(twin.wait() == 2);
-  CHECK(mentions(twin.log(), "name_in_use"));
+  const auto twin = run({"node", "--name", "b", "--seed", a.address(), "--no-input"});
+  CHECK(twin.code == 2);
+  CHECK(mentions(twin.err, "name_in_use"));
   CHECK(b.list("lobby") == keys{"ada"});
   b.track("bob", "lobby", "bob");
   CHECK(eventually([&] { return a.list("lobby") == keys{"ada", "bob"}; }));
@@ -184,11 +185,7 @@ TEST_CASE("any text and any JSON value reaches another node unchanged") {
 }
 
 TEST_CASE("a node serves while its seed is absent, and joins when the seed starts") {
-  std::string address;
-  {
-    node gone({.name = "a"});
-    address = gone.address();
-  }
+  const auto address = "127.0.0.1:" + std::to_string(free_port());
   node b({.name = "b", .seeds = {address}});
   b.track("bob", "lobby", "bob");
   CHECK(b.list("lobby") == keys{"bob"});
@@ -216,6 +213,7 @@ TEST_CASE("a node whose input ends answers all commands and shuts down") {
 
 TEST_CASE("quit is answered, and commands after it are not carried out") {
   node a({.name = "a"});
+  REQUIRE(eventually([&] { return told(a.events(), "caught_up", ""); })); // its last event
   a.send("{\"id\":1,\"op\":\"quit\"}\n{\"id\":2,\"op\":\"topics\"}");
   CHECK(a.wait() == 0);
   const auto answer = a.next_answer();

@@ -73,6 +73,7 @@ TEST_CASE("a node shuts down although a peer does not read what was sent to it")
   for (auto* n : {&b, &c}) REQUIRE(eventually([&] { return n->count("hall") == crowd; }));
   b.suspend();
   load(a, 16);
+  REQUIRE(eventually([&] { return c.presences("hall") == a.presences("hall"); })); // only b lags
   const auto start = std::chrono::steady_clock::now();
   CHECK(a.end_input() == 0);
   const auto took = std::chrono::duration_cast<std::chrono::milliseconds>(

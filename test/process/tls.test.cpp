@@ -95,8 +95,8 @@ TEST_CASE(
   }));
   CHECK(c.replica("a") == "");
   // The log lines have the form that is documented for operators.
-  CHECK(mentions(b.log(), " info peer_up name=a address="));
-  CHECK(mentions(b.log(), " info replica_up replica=a"));
+  CHECK(eventually([&] { return mentions(b.log(), " info peer_up name=a address="); }));
+  CHECK(eventually([&] { return mentions(b.log(), " info replica_up replica=a"); }));
   a.kill();
   CHECK(eventually([&] { return b.log().find(" warning peer_down name=a") != std::string::npos; }));
   CHECK(eventually(

@@ -1,10 +1,12 @@
 // Commands of a real node about a topic: `dispatch`, `count`, and `why` for the history of a key.
+#include "base/descriptor.hpp"
 #include "rollcall/rollcall.hpp"
 #include "test/catch.hpp"
 #include "test/process/harness.hpp"
 
 #include <algorithm>
 #include <cstdio>
+#include <fcntl.h>
 #include <map>
 #include <string>
 #include <unistd.h>
@@ -93,7 +95,13 @@ TEST_CASE(
   // The frames decide which changes b sees, but not this: a key that is absent in the end has as
   // many first joins as last leaves, and a key that is present has one more.
   std::map<std::string, int> firsts, lasts;
-  for (const auto& e : b.events()) {
+  const auto events = b.events_until([](const std::vector<object>& all) {
+    std::ptrdiff_t bobs = 0;
+    for (const auto& e : all)
+      if (text(e, "event") == "diff") bobs += std::ranges::count(keys_of(e.at("joins")), "bob");
+    return bobs == 2;
+  });
+  for (const auto& e : events) {
     if (text(e, "event") != "diff") continue;
     for (const auto& x : e.at("joins").as_array())
       firsts[text(x.as_object(), "key")] += x.as_object().at("first").as_bool();
@@ -176,6 +184,11 @@ TEST_CASE("two nodes do not mix their changes in one journal file") {
     return mentions(run({"why", "--journal", file, "hall", key}).out, " joined ");
   };
   node a({.name = "a", .more = {"--journal", file}});
+  REQUIRE(eventually([&] { // `ready` does not wait for the thread that takes the lock
+    const rollcall::descriptor opened{::open(file.c_str(), O_RDONLY | O_CLOEXEC)};
+    struct flock held {};
+    return ::fcntl(opened.get(), F_GETLK, &held) == 0 && held.l_type == F_WRLCK;
+  }));
   node b({.name = "b", .more = {"--journal", file}});
   CHECK(eventually([&] { return mentions(b.log(), "warning journal_in_use"); }));
   CHECK_FALSE(mentions(a.log(), "journal_in_use"));

@@ -15,6 +15,7 @@ TEST_CASE("replication: gossip from an unseen node brings it up and is pulled") 
   CHECK(a.list().empty());
   REQUIRE(a.cluster().block("b", rollcall::block_direction::in));
   node b{"b", steady(), {a.address()}};
+  REQUIRE(b.cluster().block("a", rollcall::block_direction::out)); // no frame is left on its way
   b.track("node1");
   REQUIRE(a.linked("b"));
   REQUIRE(b.holds("a", true)); // b hears a; a does not hear b
@@ -22,6 +23,7 @@ TEST_CASE("replication: gossip from an unseen node brings it up and is pulled") 
   CHECK(a.list().empty());
   const auto greeted = b.in(heartbeat);
   REQUIRE(a.cluster().unblock("b"));
+  REQUIRE(b.cluster().unblock("a"));
   CHECK(a.lists({"node1"}));
   CHECK(eventually([&] { return a.heard().events.count("replica_up b") == 1; }));
   CHECK(a.pulls() >= 1);
@@ -34,6 +36,8 @@ TEST_CASE("replication: requests collapse to the dominant peer") {
   three x;
   for (const char* other : {"b", "c"})
     REQUIRE(x.a.cluster().block(other, rollcall::block_direction::in));
+  // At the sender, too: else a frame may still be on its way when a listens again.
+  REQUIRE(x.b.cluster().block("a", rollcall::block_direction::out));
   x.b.track("node1");
   x.b.track("node1.2");
   x.c.track("node2");
@@ -42,6 +46,7 @@ TEST_CASE("replication: requests collapse to the dominant peer") {
   CHECK(x.a.list().empty());
   // Unlike upstream, only the owner answers for its slice. One pull to each is enough.
   REQUIRE(x.a.cluster().unblock("b"));
+  REQUIRE(x.b.cluster().unblock("a"));
   CHECK(eventually([&] { return x.a.list().size() >= 2; }));
   CHECK(x.b.in(pull) >= 1);
   REQUIRE(x.a.cluster().unblock("c"));

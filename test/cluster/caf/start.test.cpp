@@ -157,6 +157,7 @@ TEST_CASE("messages from a process without a link are counted and change nothing
   node a{"a", {}};
   node b{"b", {a.address()}};
   REQUIRE(a.wait_links({"b"}));
+  REQUIRE(b.wait_links({"a"}));
   {
     node stranger{"s", {}};
     const auto where = parse_address(a.address()).value;

@@ -198,6 +198,7 @@ TEST_CASE("a peer without a valid certificate of the CA is refused before it is 
   node a{"a", {}, with(made.make("a"))};
   node b{"b", {a.address()}, with(made.make("b"))};
   REQUIRE(a.wait_links({"b"}));
+  REQUIRE(b.wait_links({"a"}));
   struct visitor {
     tls_options shows;
     const char* said;

@@ -1,7 +1,7 @@
 // phoenix.js, the client library of Phoenix channels, with real gateways.
 import test from "node:test"
 import assert from "node:assert/strict"
-import { Program, LongPoll, WebSocket, connect, gateway, join, keys, metas, metric, push, raw, until, within } from "./harness.mjs"
+import { Program, LongPoll, WebSocket, connect, freePort, gateway, join, keys, metas, metric, push, raw, until, within } from "./harness.mjs"
 
 test("who connects to a gateway that has just started gets the people of the other nodes with the first list", async t => {
   const n = await Program.start(["--name", "n"], { command: "node" })
@@ -91,7 +91,7 @@ test("when a connection ends, its presences leave on all gateways", async t => {
 })
 
 test("a client joins again by itself after its gateway was killed and restarted", async t => {
-  let a = await gateway()
+  let a = await gateway("--http", `127.0.0.1:${await freePort()}`)
   const socket = connect(a)
   t.after(() => socket.disconnect())
   const x = join(socket, "r", { key: "ada" })
@@ -116,6 +116,8 @@ test("a client that abandons its long poll leaves, unless it polls again", async
     return poll
   }
   const ada = await begin("ada"), bob = await begin("bob")
+  // A poll that finds news is answered at once, and cannot be abandoned.
+  while (!(await ada()).some(f => f[3] === "presence_diff" && f[4].joins.bob));
   let asked = 0
   const others = async () => (await metric(a, "rollcall_gateway_requests_total")) - ++asked
   const abandon = async poll => {
@@ -126,7 +128,9 @@ test("a client that abandons its long poll leaves, unless it polls again", async
     await answer
   }
   await abandon(bob)
+  const before = await others()
   let next = bob()
+  await until(async () => (await others()) > before, "bob polls again")
   await abandon(ada)
   for (let empty = 0;;) {
     const heard = await next
@@ -250,6 +254,7 @@ test("a broadcast reaches the clients of other gateways, once, in order, and tho
   await until(() => heard[0].includes("back") && heard[1].includes("back") && heard[3].includes("back"), "the other way, too")
   for (const i of [1, 2, 3]) assert.deepEqual(counted(i), numbers, `client ${i}`)
   assert.deepEqual([heard[0], heard[4]], [["back"], []])
+  await until(async () => (await b.ask("count", { topic: "t" })).count === 3, "all are on b")
   // The topic by which gateways find each other is not listed.
   assert.deepEqual((await b.ask("topics")).topics, { t: 3, u: 1 })
 })
@@ -429,8 +434,10 @@ test("a topic that is left and joined at once is an update for others", async t 
     await s.reply("1")
     await until(() => metas(y.presence, "eve")[0]?.n === n, "eve")
     // as a component does that is mounted twice
+    s._socket.cork() // no pause of this process comes between the two
     s.say("1", "2", "room", "phx_leave", {})
     s.say("3", "3", "room", "phx_join", { key: "eve", meta: { n: -n } })
+    s._socket.uncork()
     assert.equal((await s.reply("3"))[4].status, "ok")
     await until(() => metas(y.presence, "eve")[0]?.n === -n, "eve again")
     assert.deepEqual(gone, [])

@@ -1,6 +1,7 @@
 // Starts gateways as real processes, and connects the real client to them.
 import { spawn } from "node:child_process"
 import { createHmac, sign } from "node:crypto"
+import { createServer } from "node:net"
 import { createInterface } from "node:readline"
 import { once } from "node:events"
 import { Socket, Presence, LongPoll } from "phoenix"
@@ -9,6 +10,21 @@ import WebSocket from "ws"
 export { Presence, LongPoll, WebSocket }
 
 export const patience = 60_000 // the machine may be loaded; no test measures time
+
+// Returns a port below those that the system hands out, so that it stays free until it is used.
+let lastPort = 20_000 + process.pid % 10_000
+export async function freePort() {
+  const port = ++lastPort
+  const server = createServer().listen(port, "127.0.0.1")
+  try {
+    await once(server, "listening")
+  } catch (error) {
+    if (error.code === "EADDRINUSE") return freePort()
+    throw error
+  }
+  await once(server.close(), "close")
+  return port
+}
 
 // A `rollcall gateway` or `rollcall node` process. `ask` sends an operation and returns its answer.
 export class Program {

@@ -6,10 +6,9 @@ import https from "node:https"
 import { execFileSync, spawn, spawnSync } from "node:child_process"
 import { once } from "node:events"
 import { mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs"
-import { createServer } from "node:net"
 import { tmpdir } from "node:os"
 import { join as path } from "node:path"
-import { Program, WebSocket, connect, gateway, join, keys, token, until, within } from "./harness.mjs"
+import { Program, WebSocket, connect, freePort, gateway, join, keys, token, until, within } from "./harness.mjs"
 
 const nginx = ["/usr/sbin/nginx", "/usr/local/sbin/nginx", "nginx"].find(x => spawnSync(x, ["-v"]).status === 0)
 if (!nginx) {
@@ -24,15 +23,6 @@ execFileSync("openssl", ["req", "-x509", "-newkey", "ec", "-pkeyopt", "ec_paramg
   "-subj", "/CN=localhost", "-addext", "subjectAltName=IP:127.0.0.1", "-keyout", key, "-out", cert], { stdio: "ignore" })
 const ca = readFileSync(cert)
 writeFileSync(secret, "0123456789abcdef0123456789abcdef")
-
-async function freePort() {
-  const server = createServer().listen(0, "127.0.0.1")
-  await once(server, "listening")
-  const { port } = server.address()
-  server.close()
-  await once(server, "close")
-  return port
-}
 
 // Starts nginx before the gateway `a`, and before `b`, if there is one.
 async function proxy(t, port, a, b) {

@@ -60,6 +60,7 @@ test("numbers keep their last digit, whoever sends and reads them", async t => {
   socket.on("message", x => { heard += x })
   socket.send(`["1","1","room","phx_join",{"key":"by a channel","meta":{${n}}}]`)
   assert.equal((await socket.reply("1"))[4].status, "ok")
+  await socket.hear("presence_state") // a presence that comes earlier may be in it and in a diff
   a.child.stdin.write(`{"op":"track","as":"x","topic":"room","key":"by a line","meta":{${n}}}\n`)
   const posted = await fetch(a.url + "/api/topics/room/presences", { method: "POST", body: `{"key":"by HTTP","ttl":"1h","meta":{${n}}}` })
   assert.equal(posted.status, 201)
