@@ -72,7 +72,8 @@ TEST_CASE("a restarted shard has its presences again, with the same refs and met
   CHECK(eventually([&] { return events.count("shard_restarted") == 2; }));
   // Their actors are monitored again.
   system.kill(ada);
-  CHECK(eventually([&] { return t.count("room1") == 1; }));
+  for (int i = 0; i < 20; ++i) // each shard learns of it at its own time
+    CHECK(eventually([&] { return t.count("room" + std::to_string(i)) == 1; }));
   CHECK(code(t.track(bob, "room1", "bob")) == errc::already_tracked);
   CHECK(t.untrack(bob));
   CHECK(t.topics().empty());

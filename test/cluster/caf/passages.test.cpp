@@ -167,8 +167,12 @@ TEST_CASE("if the go-between dies, another one takes its place") {
   hidden_node a{"a", {c->address()}}, b{"b", {c->address()}};
   REQUIRE(a->wait_links({"b", "c", "d"}));
   REQUIRE(b->wait_links({"a", "c", "d"}));
-  const auto first = via(*a, "b");
-  REQUIRE((first == "c" || first == "d"));
+  std::string first;
+  REQUIRE(soon([&] { // if both have asked, the link is away while one passage is given up
+    first = via(*a, "b");
+    return (first == "c" || first == "d") && via(*b, "a") == first
+           && c->stats().passages + d->stats().passages == 1;
+  }));
   (first == "c" ? c : d)->crash();
   const std::string other = first == "c" ? "d" : "c";
   REQUIRE(soon([&] { return via(*a, "b") == other; }));
