@@ -31,11 +31,7 @@ TEST_CASE("the audit finds and repairs a flipped bit in a copy, and other nodes 
   for (auto* x : {&a, &c})
     CHECK(x->ask(R"({"op":"subscribe","topic":"lobby"})").contains("presences"));
   CHECK(b.ask(R"({"op":"flip_a_bit","topic":"lobby","key":"ada"})").contains("ok"));
-  std::vector<object> of_b;
-  CHECK(eventually([&] {
-    for (auto& e : b.events()) of_b.push_back(std::move(e));
-    return told(of_b, "diverged", "a");
-  }));
+  b.events_until([](const auto& events) { return told(events, "diverged", "a"); });
   CHECK(eventually([&] { return status_of(b, "ada") == "here" && b.list("lobby") == all; }));
   CHECK(divergences(b) == 1);
   for (auto* x : {&a, &c}) {
