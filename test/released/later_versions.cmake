@@ -1,7 +1,7 @@
 # cmake -DFILE=rollcall-config-version.cmake -P later_versions.cmake: checks that programs which ask for
 # rollcall 0.1 find every later version.
 file(READ ${FILE} text)
-foreach(version 0.1.0 0.2.0 0.3.0 0.4.0 0.5.0 0.6.0 0.7.0 0.8.0 0.10.3 1.0.0 2.1.0)
+foreach(version 0.1.0 0.2.0 0.3.0 0.4.0 0.5.0 0.6.0 0.7.0 0.8.0 0.9.0 0.10.3 1.0.0 2.1.0)
   string(REGEX REPLACE "set\\(PACKAGE_VERSION \"[^\"]*\"\\)" "set(PACKAGE_VERSION \"${version}\")"
          text "${text}")
   file(WRITE ${FILE}.${version} "${text}")
