@@ -1,11 +1,11 @@
 #include "gateway/core.hpp"
 
-#include "gateway/cluster_report.hpp"
-#include "gateway/hub.hpp"
-#include "gateway/long_poll.hpp"
-#include "gateway/relay.hpp"
-#include "gateway/rooms.hpp"
-#include "gateway/tokens.hpp"
+#include "gateway/api/cluster_report.hpp"
+#include "gateway/rooms/hub.hpp"
+#include "gateway/transport/long_poll.hpp"
+#include "gateway/rooms/relay.hpp"
+#include "gateway/rooms/rooms.hpp"
+#include "gateway/auth/tokens.hpp"
 
 #include <chrono>
 #include <random>

@@ -3,16 +3,16 @@
 // Thread-safety: gateway's thread only, except `post` and `blocking`.
 #pragma once
 
-#include "gateway/client.hpp"
+#include "gateway/channels/client.hpp"
 #include "gateway/counters.hpp"
 #include "gateway/doorbell.hpp"
 #include "gateway/event_loop.hpp"
-#include "gateway/kept_answers.hpp"
-#include "gateway/lingering.hpp"
+#include "gateway/api/kept_answers.hpp"
+#include "gateway/channels/lingering.hpp"
 #include "gateway/options.hpp"
-#include "gateway/proxies.hpp"
-#include "gateway/rate_table.hpp"
-#include "gateway/version_1.hpp"
+#include "gateway/transport/proxies.hpp"
+#include "gateway/channels/rate_table.hpp"
+#include "gateway/channels/version_1.hpp"
 #include "rollcall/cluster.hpp"
 #include "rollcall/ready.hpp"
 #include "rollcall/tracker.hpp"

@@ -33,7 +33,7 @@ foreach(file IN LISTS files)
   math(EXPR number "${number} + 1")
 endforeach()
 file(WRITE ${OUTPUT} "// Made by gateway/embed.cmake.
-#include \"gateway/page_files.hpp\"
+#include \"gateway/api/page_files.hpp\"
 
 #include <cstddef>
 

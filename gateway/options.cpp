@@ -1,8 +1,8 @@
 #include "gateway/options.hpp"
 
 #include "cluster/mesh/address.hpp"
-#include "gateway/origin.hpp"
-#include "gateway/proxies.hpp"
+#include "gateway/auth/origin.hpp"
+#include "gateway/transport/proxies.hpp"
 
 #include <chrono>
 #include <string>

@@ -64,14 +64,14 @@ if(TARGET rollcall_gateway_protocol)
   add_library(rollcall_fuzz_keys ALIAS rollcall_gateway_protocol)
 elseif(TARGET Boost::json)
   set(gateway ${PROJECT_SOURCE_DIR}/gateway)
-  add_library(rollcall_fuzz_gateway STATIC ${gateway}/client.cpp ${gateway}/frame.cpp
-              ${gateway}/message_reader.cpp ${gateway}/origin.cpp ${gateway}/realtime.cpp
-              ${gateway}/rights.cpp ${gateway}/url.cpp)
+  add_library(rollcall_fuzz_gateway STATIC ${gateway}/channels/client.cpp ${gateway}/channels/frame.cpp
+              ${gateway}/transport/message_reader.cpp ${gateway}/auth/origin.cpp ${gateway}/channels/realtime.cpp
+              ${gateway}/auth/rights.cpp ${gateway}/transport/url.cpp)
   target_link_libraries(rollcall_fuzz_gateway PUBLIC rollcall_json Boost::headers Boost::json)
   rollcall_target(rollcall_fuzz_gateway)
   find_package(OpenSSL QUIET)
   if(OPENSSL_FOUND)
-    add_library(rollcall_fuzz_keys STATIC ${gateway}/json_web_key.cpp ${gateway}/signing_keys.cpp)
+    add_library(rollcall_fuzz_keys STATIC ${gateway}/auth/json_web_key.cpp ${gateway}/auth/signing_keys.cpp)
     target_link_libraries(rollcall_fuzz_keys PUBLIC rollcall_json OpenSSL::Crypto)
     rollcall_target(rollcall_fuzz_keys)
   endif()

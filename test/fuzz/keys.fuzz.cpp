@@ -2,8 +2,8 @@
 //
 // A file is used or refused with a reason of one line. A public key accepts no signature that it
 // has not made, and no file opens the gateway to tokens that are signed with an empty secret.
-#include "gateway/json_web_key.hpp"
-#include "gateway/signing_keys.hpp"
+#include "gateway/auth/json_web_key.hpp"
+#include "gateway/auth/signing_keys.hpp"
 #include "test/fuzz/target.hpp"
 
 #include <algorithm>

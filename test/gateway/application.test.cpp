@@ -1,5 +1,5 @@
 // The application decides about joins and answers events.
-#include "gateway/client.hpp"
+#include "gateway/channels/client.hpp"
 #include "test/catch.hpp"
 
 #include <chrono>

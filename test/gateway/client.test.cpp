@@ -1,4 +1,4 @@
-#include "gateway/client.hpp"
+#include "gateway/channels/client.hpp"
 
 #include "test/catch.hpp"
 

@@ -1,4 +1,4 @@
-#include "gateway/frame.hpp"
+#include "gateway/channels/frame.hpp"
 
 #include "test/catch.hpp"
 

@@ -1,5 +1,5 @@
 // The messages of a WebSocket, from bytes that come in any pieces.
-#include "gateway/message_reader.hpp"
+#include "gateway/transport/message_reader.hpp"
 
 #include "test/catch.hpp"
 

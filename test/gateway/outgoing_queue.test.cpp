@@ -1,4 +1,4 @@
-#include "gateway/outgoing_queue.hpp"
+#include "gateway/transport/outgoing_queue.hpp"
 
 #include "test/catch.hpp"
 

@@ -1,5 +1,5 @@
 // Clients of @supabase/realtime-js.
-#include "gateway/client.hpp"
+#include "gateway/channels/client.hpp"
 #include "test/catch.hpp"
 
 #include <chrono>

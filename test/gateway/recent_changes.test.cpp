@@ -1,4 +1,4 @@
-#include "gateway/recent_changes.hpp"
+#include "gateway/rooms/recent_changes.hpp"
 
 #include "test/catch.hpp"
 

@@ -1,8 +1,8 @@
-#include "gateway/rights.hpp"
+#include "gateway/auth/rights.hpp"
 
-#include "gateway/json_web_key.hpp"
-#include "gateway/origin.hpp"
-#include "gateway/url.hpp"
+#include "gateway/auth/json_web_key.hpp"
+#include "gateway/auth/origin.hpp"
+#include "gateway/transport/url.hpp"
 #include "test/catch.hpp"
 
 using namespace rollcall::gateway;

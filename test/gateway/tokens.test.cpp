@@ -1,7 +1,7 @@
 // Tokens as identity providers sign them, with keys and secrets as people save them.
-#include "gateway/tokens.hpp"
+#include "gateway/auth/tokens.hpp"
 
-#include "gateway/json_web_key.hpp"
+#include "gateway/auth/json_web_key.hpp"
 #include "test/catch.hpp"
 
 #include <cstdio>

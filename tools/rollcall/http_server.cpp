@@ -2,7 +2,7 @@
 
 #include "cluster/mesh/address.hpp"
 #include "gateway/event_loop.hpp"
-#include "gateway/url.hpp"
+#include "gateway/transport/url.hpp"
 
 #include <boost/asio/ip/tcp.hpp>
 #include <boost/asio/post.hpp>

@@ -1,5 +1,5 @@
 // Presences of clients whose connection has ended.
-#include "gateway/lingering.hpp"
+#include "gateway/channels/lingering.hpp"
 
 #include "test/catch.hpp"
 

@@ -1,0 +1,61 @@
+// The counters of a gateway, its tracker and its links, for Prometheus.
+#include "gateway/api/rest.hpp"
+#include "rollcall/metrics.hpp"
+
+#include <string_view>
+#include <utility>
+#include <vector>
+
+namespace rollcall::gateway {
+
+namespace {
+
+std::string replicas_text(const tracker& t) {
+  const auto replicas = t.replicas();
+  if (!replicas) return {};
+  std::vector<metric> out;
+  for (const auto& r : *replicas)
+    out.push_back({"rollcall_replica_up",
+                   "Whether a replica is up",
+                   metric_kind::gauge,
+                   {{"node", r.id.name}, {"shard", std::to_string(r.shard)}},
+                   r.up ? 1.0 : 0.0});
+  return to_text(out);
+}
+
+} // namespace
+
+std::string counters_text(const core& c) {
+  constexpr std::string_view before = "refused_", after = "_total";
+  std::vector<metric> out;
+  for (const auto& row : counter_table) {
+    const auto value = static_cast<double>(c.count.*row.value);
+    const auto kind = row.gauge ? metric_kind::gauge : metric_kind::counter;
+    out.push_back({std::string("rollcall_gateway_") + row.name, row.help, kind, {}, value});
+    // The same counts under one name, so that one rule covers all reasons, also later ones.
+    if (std::string_view name = row.name; name.starts_with(before)) {
+      name.remove_prefix(before.size());
+      name.remove_suffix(after.size());
+      out.push_back({"rollcall_gateway_refused_total",
+                     "What was refused to clients",
+                     metric_kind::counter,
+                     {{"reason", std::string{name}}},
+                     value});
+    }
+  }
+  return to_text(out);
+}
+
+void answer_metrics(core& c, respond to) {
+  respond_later(c, std::move(to),
+                [own = counters_text(c), t = c.tracker, node = c.cluster,
+                 more = c.options.more_metrics]() -> http_reply {
+                  return {200,
+                          own + to_text(metrics_of(t)) + to_text(metrics_of(node))
+                              + replicas_text(t) + (more ? more() : std::string{}),
+                          "text/plain; version=0.0.4; charset=utf-8",
+                          {}};
+                });
+}
+
+} // namespace rollcall::gateway

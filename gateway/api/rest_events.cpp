@@ -1,0 +1,108 @@
+#include "gateway/api/rest_events.hpp"
+
+#include "base/text.hpp"
+#include "gateway/rooms/backend.hpp"
+#include "gateway/channels/frame.hpp"
+#include "gateway/channels/json_parts.hpp"
+#include "gateway/rooms/relay.hpp"
+#include "json/read.hpp"
+
+#include <variant>
+#include <vector>
+
+namespace rollcall::gateway {
+
+namespace json = boost::json;
+
+namespace {
+
+http_reply bad_event(const problem& why) {
+  return error_reply(why.code == errc::too_large ? 413 : 400, to_string(why.code), why.message);
+}
+
+http_reply accepted() { return {202, "{}"}; }
+
+/// Returns the text of a member, or nothing if it is no text.
+std::string text_of(const json::object& from, json::string_view name) {
+  const auto* x = from.if_contains(name);
+  return x != nullptr && x->is_string()
+             ? std::string{x->get_string().data(), x->get_string().size()}
+             : std::string{};
+}
+
+/// Reads an event as realtime-js wants to get it.
+std::variant<backend_event, problem> read_realtime(core& c, const std::string& name,
+                                                   const std::string& event,
+                                                   std::string_view payload) {
+  std::string whole = R"({"type":"broadcast","event":)";
+  append_json_string(whole, event);
+  whole.append(R"(,"payload":)").append(payload.empty() ? "{}" : payload).append("}");
+  return read_event("realtime:" + name, "broadcast", whole, c.others->max_bytes());
+}
+
+} // namespace
+
+http_reply send_event(core& c, const api_request& r, const std::string& topic) {
+  if (!r.rights.allows(topic, right::broadcast)) return unauthorized();
+  const auto read = read_json(r.body, max_frame_depth);
+  if (const auto* why = std::get_if<std::string>(&read))
+    return error_reply(400, "bad_json", "the body is not a JSON object: " + *why);
+  const auto* body = std::get<json::value>(read).if_object();
+  if (body == nullptr) return error_reply(400, "bad_json", R"(the body is {"event","payload"})");
+  const auto payload = member_text(r.body, "\"payload\"");
+  const auto x = read_event(topic, text_of(*body, "event"), payload.empty() ? "{}" : payload,
+                            c.others->max_bytes());
+  if (const auto* why = std::get_if<problem>(&x)) return bad_event(*why);
+  broadcast_event(c, std::get<backend_event>(x));
+  return accepted();
+}
+
+http_reply end_connections(core& c, const api_request& r, const std::string& key) {
+  if (r.rights.subject != key && !r.rights.allows("*", right::disconnect))
+    return error_reply(403, "unauthorized",
+                       R"(the token needs the right "disconnect" for the topics "*")");
+  if (key.empty() || key.size() > limits{}.max_key_bytes)
+    return error_reply(400, "bad_key", "a key has 1 to 1024 bytes");
+  disconnect_key(c, key);
+  return accepted();
+}
+
+http_reply send_realtime(core& c, const api_request& r) {
+  const auto read = read_json(r.body, max_frame_depth);
+  const auto* value = std::get_if<json::value>(&read);
+  const auto* body = value == nullptr ? nullptr : value->if_object();
+  const auto* list = body == nullptr ? nullptr : body->if_contains("messages");
+  if (list == nullptr || !list->is_array())
+    return error_reply(400, "bad_json",
+                       R"(the body is {"messages":[{"topic","event","payload"}]})");
+  // All or none: first they are read.
+  std::vector<std::string_view> texts;
+  each_part(member_text(r.body, "\"messages\""),
+            [&](std::string_view one) { texts.push_back(one); });
+  std::vector<backend_event> events;
+  const auto& messages = list->get_array();
+  if (texts.size() < messages.size())
+    return error_reply(400, "bad_json", "write the names of members without escapes");
+  for (std::size_t i = 0; i < messages.size(); ++i) {
+    const auto* one = messages[i].if_object();
+    if (one == nullptr) return error_reply(400, "bad_json", "a message is an object");
+    auto x = read_realtime(c, text_of(*one, "topic"), text_of(*one, "event"),
+                           member_text(texts[i], "\"payload\""));
+    if (const auto* why = std::get_if<problem>(&x)) return bad_event(*why);
+    events.push_back(std::get<backend_event>(std::move(x)));
+    if (!r.rights.allows(events.back().topic, right::broadcast)) return unauthorized();
+  }
+  for (const auto& x : events) broadcast_event(c, x);
+  return accepted();
+}
+
+http_reply send_realtime(core& c, const api_request& r, const std::string& name,
+                         const std::string& event) {
+  if (!r.rights.allows("realtime:" + name, right::broadcast)) return unauthorized();
+  const auto x = read_realtime(c, name, event, r.body);
+  if (const auto* why = std::get_if<problem>(&x)) return bad_event(*why);
+  broadcast_event(c, std::get<backend_event>(x));
+  return accepted();
+}
+
+} // namespace rollcall::gateway

@@ -1,0 +1,107 @@
+#include "gateway/auth/rights.hpp"
+
+#include "base/presence_rules.hpp"
+#include "json/to_meta.hpp"
+
+#include <boost/json/parse.hpp>
+#include <boost/json/serialize.hpp>
+
+#include <cmath>
+
+namespace rollcall::gateway {
+
+namespace json = boost::json;
+
+bool matches(std::string_view pattern, std::string_view topic) noexcept {
+  return matches_topic(pattern, topic);
+}
+
+bool grant::allows(std::string_view topic, right what) const noexcept {
+  // Topics by which the nodes of a cluster find each other (phoenix/options.hpp).
+  if (what != right::read && topic.starts_with("rollcall:")) return false;
+  if (everything) return true;
+  for (const auto& [pattern, rights] : topics)
+    if ((rights & static_cast<unsigned>(what)) != 0 && matches(pattern, topic)) return true;
+  return false;
+}
+
+namespace {
+
+std::optional<unsigned> read_rights(const json::value& x) {
+  const auto* names = x.if_array();
+  if (names == nullptr) return std::nullopt;
+  unsigned result = 0;
+  for (const auto& name : *names) {
+    const auto* text = name.if_string();
+    if (text == nullptr) return std::nullopt;
+    if (*text == "read")
+      result |= static_cast<unsigned>(right::read);
+    else if (*text == "track")
+      result |= static_cast<unsigned>(right::track);
+    else if (*text == "broadcast")
+      result |= static_cast<unsigned>(right::broadcast);
+    else if (*text == "disconnect")
+      result |= static_cast<unsigned>(right::disconnect);
+    // an unknown right, of a later version, grants nothing
+  }
+  return result;
+}
+
+std::string wrong_claim(const char* name, const char* form, const json::value& given) {
+  const std::string is = given.is_number()   ? json::serialize(given)
+                         : given.is_string() ? "text"
+                         : given.is_array()  ? "a list"
+                         : given.is_object() ? "that object"
+                                             : "null or a truth value";
+  return std::string{"the claim "} + name + " of the token has to be " + form + ", not " + is;
+}
+
+} // namespace
+
+std::variant<grant, std::string> read_claims(std::string_view claims) {
+  json::error_code error;
+  const auto value = json::parse({claims.data(), claims.size()}, error);
+  if (error || !value.is_object()) return "the claims of the token are not a JSON object";
+  const auto& all = value.get_object();
+  grant result;
+  if (const auto* sub = all.if_contains("sub")) {
+    if (!sub->is_string() || sub->get_string().empty())
+      return wrong_claim("sub", "text that is not empty", *sub);
+    result.subject = std::string{sub->get_string().data(), sub->get_string().size()};
+  }
+  if (const auto* aud = all.if_contains("aud")) {
+    const json::array one{*aud};
+    for (const auto& x : aud->is_array() ? aud->get_array() : one) {
+      if (!x.is_string()) return wrong_claim("aud", "text or a list of texts", x);
+      result.audiences.emplace_back(x.get_string().data(), x.get_string().size());
+    }
+  }
+  for (const char* name : {"exp", "nbf"}) {
+    const auto* when = all.if_contains(name);
+    if (when == nullptr) continue;
+    constexpr auto form = "a number of seconds since 1970, such as 1767225600";
+    if (!when->is_number()) return wrong_claim(name, form, *when);
+    json::error_code no_number;
+    const auto seconds = when->to_number<double>(no_number);
+    // Beyond this it is a time in milliseconds.
+    if (no_number || !std::isfinite(seconds) || std::abs(seconds) > 1e12)
+      return wrong_claim(name, form, *when);
+    auto& to = std::string_view{name} == "exp" ? result.expires : result.not_before;
+    to = std::chrono::seconds{static_cast<long long>(seconds)};
+  }
+  if (const auto* topics = all.if_contains("topics")) {
+    constexpr auto form = R"(an object like {"room:*":["read","track","broadcast"]})";
+    const auto* map = topics->if_object();
+    if (map == nullptr) return wrong_claim("topics", form, *topics);
+    for (const auto& member : *map) {
+      const auto rights = read_rights(member.value());
+      if (!rights) return wrong_claim("topics", form, *topics);
+      result.topics.emplace_back(std::string{member.key().data(), member.key().size()}, *rights);
+    }
+  }
+  auto kept = to_meta(value);
+  if (auto* data = std::get_if<meta>(&kept)) result.claims = std::move(*data);
+  return result;
+}
+
+} // namespace rollcall::gateway

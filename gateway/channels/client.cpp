@@ -1,0 +1,645 @@
+#include "gateway/channels/client.hpp"
+
+#include "base/text.hpp"
+#include "json/to_meta.hpp"
+#include "rollcall/options.hpp"
+
+#include <algorithm>
+#include <span>
+#include <utility>
+
+namespace rollcall::gateway {
+
+namespace json = boost::json;
+
+namespace {
+
+constexpr std::size_t most_keys_of_a_page = 1000;
+constexpr std::size_t most_questions = 64; // that wait for the application, in one channel
+constexpr std::size_t most_early_bytes = 256 * 1024; // of messages before the answer to a join
+
+void reply(actions& out, const frame& to, bool ok, std::string_view response) {
+  out.push_back(send_text{encode_reply(to.join_ref, to.ref, to.topic, ok, response)});
+}
+
+constexpr std::string_view other_key = "with this token the key has to be its claim sub";
+
+std::string_view missing(right x) {
+  return x == right::track  ? "the token does not give the right track for this topic"
+         : x == right::read ? "the token does not give the right read for this topic"
+                            : "the token does not give the right broadcast for this topic";
+}
+
+void refuse(actions& out, const frame& to, std::string_view why, refused::what counted,
+            std::string_view message = {}) {
+  out.push_back(
+      refused{counted, std::string{counted == refused::what::unauthorized ? message : ""}});
+  reply(out, to, false, message.empty() ? reason(why) : reason(why, message));
+}
+
+void refuse_frame(actions& out, const bad_frame& x, std::string_view code) {
+  out.push_back(refused{refused::what::frame, x.why});
+  out.push_back(send_text{encode_reply(x.join_ref, x.ref, x.topic, false, reason(code, x.why))});
+}
+
+void unmatched(actions& out, const frame& f) {
+  out.push_back(send_text{encode_reply("null", f.ref, f.topic, false, reason("unmatched topic"))});
+}
+
+std::string close_text(std::string_view topic, std::string_view join_ref) {
+  return encode_push(join_ref, join_ref, topic, "phx_close", "{}");
+}
+
+/// Reads an optional member; nothing if it has another type.
+const json::value* member(const json::object& from, std::string_view name) {
+  return from.if_contains({name.data(), name.size()});
+}
+
+/// Returns an object with the members of both, which are objects in JSON text.
+std::string with_members(std::string object, std::string_view more) {
+  if (more.size() <= 2) return object;
+  object.pop_back();
+  if (object.size() > 1) object += ',';
+  return object.append(more.substr(1));
+}
+
+/// Returns an answer as JSON text, without the members that the reply of the gateway has itself.
+std::string without(std::span<const std::string_view> own, meta_view answer) {
+  std::string out = "{";
+  for (const auto [name, value] : answer) {
+    if (std::find(own.begin(), own.end(), name) != own.end()) continue;
+    if (out.size() > 1) out += ',';
+    append_json_string(out, name);
+    out += ':';
+    append_json(out, value);
+  }
+  return out + "}";
+}
+
+std::string string_of(const json::value& x) {
+  return {x.get_string().data(), x.get_string().size()};
+}
+
+} // namespace
+
+client::client(const client_limits& limits, grant rights, std::function<std::string()> random_key,
+               client_setup setup)
+    : limits_(limits),
+      grant_(std::move(rights)),
+      random_key_(std::move(random_key)),
+      setup_(std::move(setup)),
+      joins_(limits.join_rate),
+      updates_(limits.update_rate),
+      others_(limits.update_rate) {}
+
+bool client::take(token_bucket& from, const frame& f, instant now, actions& out) {
+  if (from.take(now)) return true;
+  refuse(out, f, "limit_reached", refused::what::rate);
+  return false;
+}
+
+actions client::receive(std::string_view text, instant now) {
+  actions out;
+  take(decode_frame(text, setup_.form), now, out);
+  return out;
+}
+
+actions client::receive_binary(std::string_view bytes, instant now) {
+  actions out;
+  take(decode_binary(bytes), now, out);
+  return out;
+}
+
+void client::take(std::variant<frame, bad_frame> decoded, instant now, actions& out) {
+  if (auto* f = std::get_if<frame>(&decoded))
+    handle(*f, now, out);
+  else
+    refuse_frame(out, std::get<bad_frame>(decoded), "bad_frame");
+}
+
+actions client::reject(std::string_view text, std::string_view code, std::string_view why,
+                       serializer form) {
+  return refused_frame(decode_frame(text, form), code, why);
+}
+
+actions client::reject_binary(std::string_view bytes, std::string_view code, std::string_view why) {
+  return refused_frame(decode_binary(bytes), code, why);
+}
+
+actions client::refused_frame(std::variant<frame, bad_frame> decoded, std::string_view code,
+                       std::string_view why) {
+  actions out;
+  bad_frame x;
+  if (auto* f = std::get_if<frame>(&decoded))
+    x = {{}, std::move(f->join_ref), std::move(f->ref), std::move(f->topic)};
+  else
+    x = std::get<bad_frame>(std::move(decoded));
+  x.why = why;
+  refuse_frame(out, x, code);
+  return out;
+}
+
+void client::handle(frame& f, instant now, actions& out) {
+  if (f.topic == "phoenix") {
+    if (f.event == "heartbeat")
+      out.push_back(send_text{encode_reply("null", f.ref, f.topic, true, "{}")});
+    else
+      reply(out, f, false, reason("unmatched topic"));
+    return;
+  }
+  if (f.event == "phx_join") return join(f, now, out);
+  const auto found = channels_.find(f.topic);
+  if (found != channels_.end()) return handle(f, found, now, out);
+  // the message crossed the end of the channel
+  if (f.event == "phx_leave")
+    reply(out, f, true, "{}");
+  else
+    unmatched(out, f);
+}
+
+void client::handle(frame& f, channel_map::iterator found, instant now, actions& out) {
+  auto& known = found->second;
+  if (f.join_ref != "null" && f.join_ref != known.join_ref) return; // it belongs to an earlier join
+  f.join_ref = known.join_ref;
+  if (f.event == "phx_leave") {
+    leave(f, found, out);
+  } else if (!known.joined || known.tracking) {
+    if (early_bytes_ + f.bytes > most_early_bytes)
+      return refuse(out, f, "not_joined", refused::what::payload);
+    early_bytes_ += f.bytes;
+    known.early.push_back(std::move(f));
+  } else if (!known.later_key.empty() && f.event == "presence") {
+    change_presence(f, known, now, out);
+  } else if (f.event == "access_token" && (setup_.check || !known.later_key.empty())) {
+    if (!take(joins_, f, now, out)) return; // a signature takes time
+    const auto* token = f.payload.is_object() ? member(f.payload.get_object(), f.event) : nullptr;
+    const auto why = token != nullptr && token->is_string()
+                         ? renew(string_of(*token), out)
+                         : std::string{R"(the payload is {"access_token": TOKEN})"};
+    if (why.empty())
+      reply(out, f, true, "{}");
+    else
+      refuse(out, f, "unauthorized", refused::what::unauthorized, why);
+  } else if (f.event == "update") {
+    update(f, known, now, out);
+  } else if (f.event == "presence_list") {
+    list(f, known, now, out);
+  } else if (f.event.starts_with("phx_") || f.event.starts_with("presence_")) {
+    // Clients take messages of these names for those of the gateway.
+    reply(out, f, false, reason("unknown_event"));
+  } else {
+    say(f, known, now, out);
+  }
+}
+
+void client::drop(channel_map::iterator which, actions& out) {
+  const auto& [topic, x] = *which;
+  if (x.listens && x.joined) out.push_back(stop_listening{x.id, topic});
+  if (!x.key.empty()) out.push_back(stop_tracking{topic, x.key});
+  for (const auto& f : x.early) early_bytes_ -= f.bytes;
+  for (const auto& f : x.early) unmatched(out, f);
+  channels_.erase(which);
+}
+
+void client::join(frame& f, instant now, actions& out) {
+  // As in Phoenix, a second join closes the first channel, even if the join fails.
+  if (const auto old = channels_.find(f.topic); old != channels_.end()) {
+    const auto text = close_text(f.topic, old->second.join_ref);
+    drop(old, out);
+    out.push_back(send_text{text});
+  }
+  if (!take(joins_, f, now, out)) return;
+  const limits sizes;
+  const auto wrong = [&](std::string_view why) { refuse(out, f, why, refused::what::payload); };
+  if (f.topic.empty()) return wrong("bad_topic");
+  if (f.topic.size() > sizes.max_topic_bytes) return wrong("too_large");
+  const auto* payload = f.payload.if_object();
+  if (payload == nullptr) return wrong("bad_payload");
+  if (channels_.size() >= limits_.max_channels)
+    return refuse(out, f, "limit_reached", refused::what::channels);
+
+  entry fresh;
+  bool track = true;
+  if (const auto* x = member(*payload, "track")) {
+    if (!x->is_bool()) return wrong("bad_payload");
+    track = x->get_bool();
+  }
+  fresh.realtime = read_realtime_join(f.topic, *payload);
+  if (fresh.realtime) {
+    track = false;
+    if (const auto& why = fresh.realtime->wrong; !why.empty())
+      return refuse(out, f, "bad_payload", refused::what::payload, why);
+    if (const auto& token = fresh.realtime->access_token; !token.empty())
+      if (const auto why = renew(token, out); !why.empty())
+        return refuse(out, f, "unauthorized", refused::what::unauthorized, why);
+    fresh.key = fresh.realtime->key;
+  }
+  const auto needed = track ? right::track : right::read;
+  if (!setup_.asks_joins && !grant_.allows(f.topic, needed))
+    return refuse(out, f, "unauthorized", refused::what::unauthorized, missing(needed));
+  if (track) {
+    if (const auto* x = member(*payload, "key"); x != nullptr && !x->is_null()) {
+      if (!x->is_string() || x->get_string().empty()) return wrong("bad_key");
+      fresh.key = string_of(*x);
+    }
+    if (const auto* x = member(*payload, "meta"); x != nullptr && !x->is_null()) {
+      auto read = to_meta(*x);
+      if (const auto* why = std::get_if<std::string>(&read))
+        return refuse(out, f, "bad_meta", refused::what::payload, *why);
+      fresh.data = std::get<meta>(std::move(read));
+      if (!fresh.data.valid()) return wrong(to_string(fresh.data.why()));
+    }
+  }
+  if (track || fresh.realtime)
+    if (const auto why = choose_key(fresh.key); !why.empty())
+      return why == "unauthorized"
+                 ? refuse(out, f, why, refused::what::unauthorized, other_key)
+                 : refuse(out, f, why, refused::what::payload);
+  request what{f.topic, {}, {}, fresh.key, grant_.claims};
+  if (setup_.asks_joins) {
+    auto read = to_meta(f.payload);
+    if (const auto* why = std::get_if<std::string>(&read))
+      return refuse(out, f, "bad_payload", refused::what::payload, *why);
+    what.payload = std::get<meta>(std::move(read));
+    if (!what.payload.valid()) return wrong(to_string(what.payload.why()));
+  }
+  channel x;
+  x.id = next_id_++;
+  x.join_ref = f.join_ref;
+  x.track_ref = f.ref;
+  const auto at = channels_.emplace(f.topic, std::move(x)).first;
+  if (!setup_.asks_joins) return admit(at, fresh, now, out);
+  at->second.waiting = std::make_unique<entry>(std::move(fresh));
+  ask(f.topic, at->second, 0, std::move(what), now, out);
+}
+
+std::string_view client::choose_key(std::string& key) const {
+  if (key.empty()) key = grant_.subject ? *grant_.subject : random_key_();
+  if (key.size() > limits{}.max_key_bytes) return "too_large";
+  return grant_.subject && key != *grant_.subject ? "unauthorized" : std::string_view{};
+}
+
+bool client::allows(const std::string& topic, const channel& x, right what) const noexcept {
+  return x.admitted || grant_.allows(topic, what);
+}
+
+void client::admit(channel_map::iterator which, entry& fresh, instant now, actions& out) {
+  const auto& topic = which->first;
+  auto& x = which->second;
+  const bool track = !fresh.realtime && !fresh.key.empty();
+  const auto needed = track ? right::track : right::read;
+  if (!allows(topic, x, needed)) {
+    out.push_back(refused{refused::what::unauthorized, std::string{missing(needed)}});
+    out.push_back(send_text{encode_reply(x.join_ref, x.track_ref, topic, false,
+                                         reason("unauthorized", missing(needed)))});
+    return drop(which, out);
+  }
+  x.listens = allows(topic, x, right::read);
+  if (track) {
+    x.key = std::move(fresh.key);
+    out.push_back(start_tracking{x.id, topic, x.key, std::move(fresh.data)});
+    return;
+  }
+  x.joined = true;
+  std::string response = "{}";
+  if (fresh.realtime) {
+    x.later_key = std::move(fresh.key);
+    x.to_sender = fresh.realtime->to_sender;
+    response = fresh.realtime->response;
+  }
+  response = with_members(std::move(response), std::exchange(x.response, {}));
+  out.push_back(send_text{encode_reply(x.join_ref, x.track_ref, topic, true, response)});
+  out.push_back(start_listening{x.id, topic, x.join_ref});
+  if (fresh.realtime && fresh.realtime->tables)
+    out.push_back(send_text{encode_push("null", "null", topic, "system", no_tables(topic))});
+  release_early(which, now, out);
+}
+
+// -- questions to the application
+
+void client::ask(const std::string& topic, const channel& x, std::uint64_t number, request what,
+                 instant now, actions& out) {
+  what.topic = topic;
+  deadlines_.push_back({now + setup_.answer_timeout, x.id, number});
+  out.push_back(ask_application{x.id, number, std::move(what)});
+}
+
+actions client::answered(channel_id id, std::uint64_t number, const answer::outcome& how,
+                         instant now) {
+  using kind = answer::outcome::kind;
+  actions out;
+  const auto at = std::find_if(channels_.begin(), channels_.end(),
+                               [&](const auto& one) { return one.second.id == id; });
+  if (at == channels_.end()) return out; // the client left meanwhile
+  const auto& topic = at->first;
+  auto& x = at->second;
+  if (number != 0) {
+    for (auto& one : x.questions)
+      if (one.number == number && !one.answered) one.answered = how;
+    while (!x.questions.empty() && x.questions.front().answered) {
+      conclude(topic, x, x.questions.front(), out);
+      x.questions.erase(x.questions.begin());
+    }
+    return out;
+  }
+  const auto fresh = std::exchange(x.waiting, nullptr);
+  if (!fresh) return out; // answered before
+  if (how.what == kind::refused || !how.response.valid()) {
+    const auto why = how.what == kind::refused ? reason(how.reason, how.message)
+                                               : reason(to_string(how.response.why()));
+    out.push_back(refused{refused::what::unauthorized});
+    out.push_back(send_text{encode_reply(x.join_ref, x.track_ref, topic, false, why)});
+    drop(at, out);
+    return out;
+  }
+  if (how.what == kind::ok) {
+    x.admitted = grant::all().allows(topic, right::track); // some topics are for nodes only
+    static constexpr std::string_view tracked[] = {"key", "ref"}, realtime[] = {"postgres_changes"};
+    std::span<const std::string_view> own;
+    if (fresh->realtime)
+      own = realtime;
+    else if (!fresh->key.empty())
+      own = tracked;
+    x.response = without(own, how.response.view());
+  }
+  admit(at, *fresh, now, out);
+  return out;
+}
+
+void client::conclude(const std::string& topic, const channel& x, question& q, actions& out) {
+  using kind = answer::outcome::kind;
+  auto& how = *q.answered;
+  std::string response = "{}";
+  if (how.what == kind::passed) {
+    if (allows(topic, x, right::broadcast))
+      out.push_back(broadcast{x.id, topic, std::move(q.tail), x.to_sender || limits_.echo_events});
+    else
+      how = {kind::refused, {}, "unauthorized", {}};
+  } else if (!how.response.valid()) {
+    how = {kind::refused, {}, to_string(how.response.why()), "the answer cannot be sent"};
+  } else {
+    response = how.response.to_json();
+  }
+  const bool ok = how.what != kind::refused;
+  out.push_back(send_text{encode_reply(x.join_ref, q.ref, topic, ok,
+                                       ok ? response : reason(how.reason, how.message))});
+}
+
+std::string client::renew(const std::string& token, actions& out) {
+  const auto hash = std::hash<std::string>{}(token);
+  if (!setup_.check || hash == token_) return {};
+  auto checked = setup_.check(token);
+  if (auto* why = std::get_if<std::string>(&checked)) return std::move(*why);
+  auto& fresh = std::get<grant>(checked);
+  for (const auto& [topic, x] : channels_) {
+    const auto& key = x.key.empty() ? x.later_key : x.key;
+    if (fresh.subject && !key.empty() && key != *fresh.subject)
+      return "the token is for another key than this connection uses: connect again";
+  }
+  grant_ = std::move(fresh);
+  token_ = hash;
+  out.push_back(renewed{});
+  for (auto next = channels_.begin(); next != channels_.end();) {
+    const auto at = next++;
+    const auto& [topic, x] = *at;
+    if (x.admitted || x.waiting) continue;
+    if ((!x.listens || grant_.allows(topic, right::read))
+        && (x.key.empty() || grant_.allows(topic, right::track)))
+      continue;
+    const auto text = close_text(topic, x.join_ref);
+    drop(at, out);
+    out.push_back(send_text{text});
+  }
+  return {};
+}
+
+void client::change_presence(frame& f, channel& x, instant now, actions& out) {
+  const auto* payload = f.payload.if_object();
+  const auto* what = payload == nullptr ? nullptr : member(*payload, "event");
+  if (what != nullptr && *what == "untrack") {
+    if (x.update) reply(out, *x.update, true, R"({"replaced":true})");
+    x.update.reset();
+    if (!x.key.empty()) out.push_back(stop_tracking{f.topic, std::exchange(x.key, {})});
+    return reply(out, f, true, "{}");
+  }
+  if (what == nullptr || *what != "track")
+    return refuse(out, f, "bad_payload", refused::what::payload,
+                  R"(the payload is {"event":"track","payload":META} or {"event":"untrack"})");
+  const auto* data = member(*payload, "payload");
+  f.payload = data == nullptr ? json::value(json::object{}) : json::value(*data);
+  if (!x.key.empty()) return update(f, x, now, out);
+  if (!take(joins_, f, now, out)) return;
+  if (!allows(f.topic, x, right::track))
+    return refuse(out, f, "unauthorized", refused::what::unauthorized, missing(right::track));
+  auto read = to_meta(f.payload);
+  if (const auto* why = std::get_if<std::string>(&read))
+    return refuse(out, f, "bad_meta", refused::what::payload, *why);
+  auto& fresh = std::get<meta>(read);
+  if (!fresh.valid()) return refuse(out, f, to_string(fresh.why()), refused::what::payload);
+  x.key = x.later_key;
+  x.track_ref = f.ref;
+  x.tracking = true;
+  out.push_back(start_tracking{x.id, f.topic, x.key, std::move(fresh)});
+}
+
+void client::release_early(channel_map::iterator which, instant now, actions& out) {
+  const auto topic = which->first;
+  const auto id = which->second.id;
+  for (auto& f : std::exchange(which->second.early, {})) {
+    early_bytes_ -= f.bytes;
+    const auto at = channels_.find(topic); // a message may end the channel
+    if (at != channels_.end() && at->second.id == id)
+      handle(f, at, now, out);
+    else
+      unmatched(out, f);
+  }
+}
+
+actions client::tracked(channel_id id, const tracker_answer& answer, instant now) {
+  actions out;
+  for (auto it = channels_.begin(); it != channels_.end(); ++it) {
+    auto& [topic, x] = *it;
+    if (x.id != id) continue;
+    if (std::exchange(x.tracking, false)) {
+      const bool ok = answer.error.empty();
+      out.push_back(send_text{encode_reply(x.join_ref, x.track_ref, topic, ok,
+                                           ok ? R"({"ref":")" + answer.ref + "\"}"
+                                              : reason(answer.error))});
+      if (!ok) x.key.clear();
+      release_early(it, now, out);
+      return out;
+    }
+    if (!answer.error.empty()) {
+      out.push_back(
+          send_text{encode_reply(x.join_ref, x.track_ref, topic, false, reason(answer.error))});
+      x.key.clear(); // there is nothing to untrack
+      drop(it, out);
+      return out;
+    }
+    std::string response = R"({"key":)";
+    append_json_string(response, x.key);
+    response.append(R"(,"ref":")").append(answer.ref).append("\"}");
+    response = with_members(std::move(response), std::exchange(x.response, {}));
+    x.joined = true;
+    out.push_back(send_text{encode_reply(x.join_ref, x.track_ref, topic, true, response)});
+    if (x.listens) out.push_back(start_listening{x.id, topic, x.join_ref});
+    release_early(it, now, out);
+    return out;
+  }
+  return out; // the client left meanwhile, and stop_tracking was emitted
+}
+
+void client::leave(frame& f, channel_map::iterator which, actions& out) {
+  drop(which, out);
+  reply(out, f, true, "{}");
+  out.push_back(send_text{close_text(f.topic, f.join_ref)});
+}
+
+void client::update(frame& f, channel& x, instant now, actions& out) {
+  if (x.key.empty()) return reply(out, f, false, reason("nopresence"));
+  auto read = to_meta(f.payload);
+  auto* data = std::get_if<meta>(&read);
+  if (data == nullptr)
+    return refuse(out, f, "bad_meta", refused::what::payload, std::get<std::string>(read));
+  if (!data->valid()) return refuse(out, f, to_string(data->why()), refused::what::payload);
+  if (x.update) {
+    reply(out, *x.update, true, R"({"replaced":true})");
+    x.update = std::move(f);
+  } else if (updating_.empty() && updates_.take(now)) {
+    out.push_back(update_meta{x.id, f.topic, x.key, std::move(*data), f.ref});
+  } else {
+    updating_.push_back(f.topic);
+    x.update = std::move(f);
+  }
+}
+
+std::optional<instant> client::wake_time() const {
+  std::optional<instant> when;
+  if (!updating_.empty()) when = updates_.next();
+  if (!deadlines_.empty() && (!when || deadlines_.front().until < *when))
+    when = deadlines_.front().until;
+  return when;
+}
+
+actions client::wake(instant now) {
+  actions out;
+  const auto late = std::find_if(deadlines_.begin(), deadlines_.end(),
+                                 [&](const deadline& x) { return x.until > now; });
+  const std::vector<deadline> due(deadlines_.begin(), late);
+  deadlines_.erase(deadlines_.begin(), late);
+  for (const auto& x : due)
+    for (auto& one : answered(x.channel, x.number,
+                              {answer::outcome::kind::refused, {}, "timed_out",
+                               "the application has not answered in time"},
+                              now))
+      out.push_back(std::move(one));
+  while (!updating_.empty()) {
+    const auto found = channels_.find(updating_.front());
+    const bool waits = found != channels_.end() && found->second.update;
+    if (waits && !updates_.take(now)) break;
+    updating_.pop_front();
+    if (!waits) continue; // the channel has ended
+    auto& x = found->second;
+    out.push_back(update_meta{x.id, found->first, x.key, std::get<meta>(to_meta(x.update->payload)),
+                              x.update->ref});
+    x.update.reset();
+  }
+  return out;
+}
+
+actions client::updated(channel_id id, const std::string& topic, const std::string& ref,
+                        const tracker_answer& answer) {
+  actions out;
+  const auto found = channels_.find(topic);
+  if (found == channels_.end() || found->second.id != id) return out;
+  const auto& join_ref = found->second.join_ref;
+  out.push_back(
+      send_text{answer.error.empty()
+                    ? encode_reply(join_ref, ref, topic, true, R"({"ref":")" + answer.ref + R"("})")
+                    : encode_reply(join_ref, ref, topic, false, reason(answer.error))});
+  return out;
+}
+
+void client::say(frame& f, channel& x, instant now, actions& out) {
+  if (!take(others_, f, now, out)) return;
+  if (!setup_.asks_events && !allows(f.topic, x, right::broadcast))
+    return refuse(out, f, "unauthorized", refused::what::unauthorized, missing(right::broadcast));
+  if (!f.payload.is_object()) return refuse(out, f, "bad_payload", refused::what::payload);
+  auto tail = encode_tail(f.topic, f.event, f.payload_text);
+  if (!setup_.asks_events) {
+    out.push_back(
+        broadcast{x.id, f.topic, std::move(tail), x.to_sender || limits_.echo_events});
+    return reply(out, f, true, "{}");
+  }
+  if (x.questions.size() >= most_questions)
+    return refuse(out, f, "limit_reached", refused::what::rate,
+                  "too many events wait for their answers");
+  auto read = to_meta(f.payload);
+  if (const auto* why = std::get_if<std::string>(&read))
+    return refuse(out, f, "bad_payload", refused::what::payload, *why);
+  if (const auto& payload = std::get<meta>(read); !payload.valid())
+    return refuse(out, f, to_string(payload.why()), refused::what::payload);
+  const auto number = next_question_++;
+  x.questions.push_back({number, std::move(f.ref), std::move(tail), std::nullopt});
+  ask(f.topic, x, number,
+      {{}, std::move(f.event), std::get<meta>(std::move(read)),
+       x.key.empty() ? x.later_key : x.key, grant_.claims},
+      now, out);
+}
+
+void client::list(frame& f, const channel& x, instant now, actions& out) {
+  if (!take(others_, f, now, out)) return;
+  const auto wrong = [&] { refuse(out, f, "bad_payload", refused::what::payload); };
+  if (!x.listens)
+    return refuse(out, f, "unauthorized", refused::what::unauthorized, missing(right::read));
+  const auto* payload = f.payload.if_object();
+  if (payload == nullptr) return wrong();
+  list_page wanted{f.topic, f.join_ref, f.ref, {}, 100};
+  if (const auto* after = member(*payload, "after")) {
+    if (!after->is_string()) return wrong();
+    wanted.after = string_of(*after);
+  }
+  if (const auto* limit = member(*payload, "limit")) {
+    if (!limit->is_int64() || limit->get_int64() < 1) return wrong();
+    wanted.limit = std::min(static_cast<std::size_t>(limit->get_int64()), most_keys_of_a_page);
+  }
+  out.push_back(std::move(wanted));
+}
+
+std::vector<std::pair<std::string, std::string>> client::presences() const {
+  std::vector<std::pair<std::string, std::string>> all;
+  for (const auto& [topic, x] : channels_)
+    if (!x.key.empty()) all.emplace_back(topic, x.key);
+  return all;
+}
+
+bool client::uses(std::string_view key) const {
+  if (grant_.subject && *grant_.subject == key) return true;
+  return std::any_of(channels_.begin(), channels_.end(), [&](const auto& one) {
+    const auto& x = one.second;
+    return x.key == key || x.later_key == key || (x.waiting && x.waiting->key == key);
+  });
+}
+
+actions client::close_channels() {
+  actions out;
+  while (!channels_.empty()) {
+    const auto at = channels_.begin();
+    const auto text = close_text(at->first, at->second.join_ref);
+    drop(at, out);
+    out.push_back(send_text{text});
+  }
+  return out;
+}
+
+actions client::ended() {
+  actions out;
+  for (const auto& [topic, x] : channels_)
+    if (x.listens && x.joined) out.push_back(stop_listening{x.id, topic});
+  channels_.clear();
+  updating_.clear();
+  deadlines_.clear();
+  return out;
+}
+
+} // namespace rollcall::gateway

@@ -1,0 +1,243 @@
+// The channels of one client, as a pure machine. Inputs are frames, results of the tracker,
+// and the end; outputs are actions. No CAF, no IO, no clock.
+//
+//     gateway::client c(limits, grant::all(), random_key);
+//     for (auto& x : c.receive(text, now)) std::visit(carry_out, x);
+//
+// Invariant: for each channel that is joined and tracked, or being joined, there was one more
+// `start_tracking` than `stop_tracking`.
+#pragma once
+
+#include "gateway/channels/frame.hpp"
+#include "gateway/channels/realtime.hpp"
+#include "gateway/auth/rights.hpp"
+#include "gateway/channels/token_bucket.hpp"
+#include "rollcall/gateway_options.hpp"
+#include "rollcall/meta.hpp"
+
+#include <chrono>
+#include <cstddef>
+#include <cstdint>
+#include <deque>
+#include <functional>
+#include <map>
+#include <memory>
+#include <optional>
+#include <string>
+#include <string_view>
+#include <utility>
+#include <variant>
+#include <vector>
+
+namespace rollcall::gateway {
+
+// -- actions -----------------------------------------------------------------
+/// Identifies one join of one client. Never reused.
+using channel_id = std::uint64_t;
+
+struct send_text {
+  std::string text;
+};
+/// The listener gets the state, then diffs.
+struct start_listening {
+  channel_id channel = 0;
+  std::string topic;
+  std::string join_ref; ///< JSON text
+};
+struct stop_listening {
+  channel_id channel = 0;
+  std::string topic;
+};
+/// Reply by `client::tracked`.
+struct start_tracking {
+  channel_id channel = 0;
+  std::string topic;
+  std::string key;
+  rollcall::meta meta;
+};
+struct stop_tracking {
+  std::string topic;
+  std::string key;
+};
+/// Reply by `client::updated`.
+struct update_meta {
+  channel_id channel = 0;
+  std::string topic;
+  std::string key;
+  rollcall::meta meta;
+  std::string ref; ///< JSON text
+};
+/// To all others of the topic.
+struct broadcast {
+  channel_id channel = 0;
+  std::string topic;
+  std::string tail;       ///< `encode_tail`
+  bool to_sender = false; ///< to the client itself, too
+};
+/// Reply by `send_text` of an `encode_reply`.
+struct list_page {
+  std::string topic;
+  std::string join_ref, ref; ///< JSON text
+  std::string after;
+  std::size_t limit = 0;
+};
+/// The connection ends because of `why`. `code`: see RFC 6455.
+struct close_connection {
+  std::uint16_t code = 1000;
+  std::string why;
+};
+/// The client has shown another token: its rights have another end.
+struct renewed {};
+/// The application decides. Reply by `client::answered`.
+struct ask_application {
+  channel_id channel = 0;
+  std::uint64_t number = 0; ///< 0: the join of the channel
+  request what;
+};
+/// For the counters, and for the operator.
+struct refused {
+  enum class what : unsigned char { unauthorized, rate, channels, payload, frame } why;
+  std::string text{}; ///< what the client was told, if a setting or a token may be wrong
+};
+
+using action =
+    std::variant<send_text, start_listening, stop_listening, start_tracking, stop_tracking,
+                 update_meta, broadcast, list_page, close_connection, renewed,
+                 ask_application, refused>;
+using actions = std::vector<action>;
+
+/// The result of an operation: the ref as text, or the name of an error.
+struct tracker_answer {
+  std::string ref;
+  std::string error; ///< empty: success
+};
+
+/// What differs between clients beside their rights.
+struct client_setup {
+  serializer form = serializer::v2;
+  /// Returns the rights of a token that comes later, or why it is refused. Empty: tokens change
+  /// nothing.
+  std::function<std::variant<grant, std::string>(const std::string& token)> check{};
+  bool asks_joins = false, asks_events = false; ///< the application decides
+  std::chrono::milliseconds answer_timeout{10'000};
+};
+
+class client {
+public:
+  /// `random_key` makes the key of clients that give none.
+  client(const client_limits&, grant, std::function<std::string()> random_key, client_setup = {});
+
+  actions receive(std::string_view text, instant now);
+  actions receive_binary(std::string_view bytes, instant now);
+  /// Answers a message that is not carried out. Its channels are not affected.
+  static actions reject(std::string_view text, std::string_view code, std::string_view why,
+                        serializer form = serializer::v2);
+  static actions reject_binary(std::string_view bytes, std::string_view code,
+                               std::string_view why);
+  /// The result of a `start_tracking`.
+  actions tracked(channel_id, const tracker_answer&, instant now);
+  /// The result of an `update_meta`. `ref`: of the action.
+  actions updated(channel_id, const std::string& topic, const std::string& ref,
+                  const tracker_answer&);
+  /// The answer to an `ask_application`. The client gets the answers of a channel in the order of
+  /// its events.
+  actions answered(channel_id, std::uint64_t number, const answer::outcome&, instant now);
+  /// Returns true if the client is, or was going to be, in a topic under that key, or may use no
+  /// other.
+  bool uses(std::string_view key) const;
+  /// Ends all channels, so that the client does not join them again.
+  actions close_channels();
+  /// The connection has ended: stops what was started. Presences are not untracked, since
+  /// their actor ends.
+  actions ended();
+
+  /// Returns when to call `wake`; nothing if nothing waits.
+  std::optional<instant> wake_time() const;
+  /// Carries out what has waited for its turn.
+  actions wake(instant now);
+
+  const grant& rights() const noexcept { return grant_; }
+  /// The form of frames that the client reads. Those of `send_text` have the form of version 2.
+  serializer form() const noexcept { return setup_.form; }
+  std::size_t channels() const noexcept { return channels_.size(); }
+  /// Returns topic and key of each presence that is tracked, or about to be.
+  std::vector<std::pair<std::string, std::string>> presences() const;
+
+private:
+  /// A join that was read, until it is decided.
+  struct entry {
+    std::string key; ///< of the presence; empty: it only listens
+    rollcall::meta data;
+    std::optional<realtime_join> realtime; ///< its presence begins later
+  };
+  /// An event that the application answers.
+  struct question {
+    std::uint64_t number = 0;
+    std::string ref;  ///< JSON text
+    std::string tail; ///< for the others
+    std::optional<answer::outcome> answered;
+  };
+  struct channel {
+    channel_id id = 0;
+    std::string join_ref;
+    std::string track_ref;   ///< for the reply when the tracker has answered
+    std::string key;         ///< of the presence; empty: not tracked
+    std::string later_key;   ///< realtime-js: of the presence that an event begins
+    std::string response;    ///< of the application to the join: JSON text
+    bool admitted = false;   ///< by the application, with all rights
+    bool joined = false;     ///< false while the decision or the track of the join is pending
+    bool tracking = false;   ///< the track of an event is pending
+    bool listens = false;
+    bool to_sender = false;            ///< its events come back
+    std::unique_ptr<entry> waiting;    ///< for the decision of the application
+    std::vector<question> questions;   ///< in order
+    std::vector<frame> early;          ///< messages that wait for the answer to the join
+    std::optional<frame> update;       ///< the newest one beyond the rate
+  };
+  struct deadline {
+    instant until;
+    channel_id channel = 0;
+    std::uint64_t number = 0;
+  };
+  using channel_map = std::map<std::string, channel, std::less<>>;
+
+  static actions refused_frame(std::variant<frame, bad_frame>, std::string_view code,
+                        std::string_view why);
+  void take(std::variant<frame, bad_frame>, instant now, actions&);
+  void handle(frame&, instant now, actions&);
+  void handle(frame&, channel_map::iterator, instant now, actions&);
+  void join(frame&, instant now, actions&);
+  void admit(channel_map::iterator, entry&, instant now, actions&);
+  /// Returns what is wrong with the key, or the rights; empty if nothing.
+  std::string_view choose_key(std::string& key) const;
+  bool allows(const std::string& topic, const channel&, right) const noexcept;
+  void ask(const std::string& topic, const channel&, std::uint64_t number, request, instant now,
+           actions&);
+  void conclude(const std::string& topic, const channel&, question&, actions&);
+  void change_presence(frame&, channel&, instant now, actions&);
+  /// Takes the rights of a later token. Returns why it is refused.
+  std::string renew(const std::string& token, actions&);
+  void leave(frame&, channel_map::iterator, actions&);
+  void update(frame&, channel&, instant now, actions&);
+  void say(frame&, channel&, instant now, actions&);
+  void release_early(channel_map::iterator, instant now, actions&);
+  void list(frame&, const channel&, instant now, actions&);
+  /// Ends the channel without a message to the client.
+  void drop(channel_map::iterator, actions&);
+  static bool take(token_bucket&, const frame&, instant now, actions&);
+
+  const client_limits& limits_;
+  grant grant_;
+  std::function<std::string()> random_key_;
+  const client_setup setup_;
+  std::size_t token_ = 0; // hash of the last one that came in a message
+  token_bucket joins_, updates_, others_;
+  channel_map channels_; // by topic
+  std::deque<std::string> updating_; // topics whose update waits, in order; they may have ended
+  std::size_t early_bytes_ = 0;      // of all messages that wait for an answer to a join
+  std::vector<deadline> deadlines_;  // of questions, in order; they may be answered
+  std::uint64_t next_question_ = 1;
+  channel_id next_id_ = 1;
+};
+
+} // namespace rollcall::gateway

@@ -1,0 +1,200 @@
+#include "gateway/channels/frame.hpp"
+
+#include "base/text.hpp"
+#include "gateway/channels/json_parts.hpp"
+#include "json/read.hpp"
+
+#include <boost/json/serialize.hpp>
+
+#include <array>
+#include <utility>
+
+namespace rollcall::gateway {
+
+namespace json = boost::json;
+
+namespace {
+
+std::optional<std::string> reference(const json::value& x) {
+  if (!x.is_null() && !x.is_string() && !x.is_int64() && !x.is_uint64()) return std::nullopt;
+  auto text = json::serialize(x);
+  if (text.size() > max_reference_bytes) return std::nullopt;
+  return text;
+}
+
+std::string text_of(const json::value& x) { return {x.get_string().data(), x.get_string().size()}; }
+
+/// Returns the payload as it was sent; nothing if its name is written with escapes.
+std::string_view payload_of(std::string_view text, serializer form) {
+  if (form == serializer::v1) return member_text(text, "\"payload\"");
+  std::string_view result;
+  std::size_t index = 0;
+  each_part(text, [&](std::string_view part) {
+    if (index++ == 4) result = part;
+  });
+  return result;
+}
+
+/// The five parts of a frame, of which an object may leave some out.
+struct parts {
+  json::value join_ref, ref, topic, event, payload;
+};
+
+std::variant<parts, std::string> parts_of(json::value&& x, serializer form) {
+  if (form == serializer::v2) {
+    auto* list = x.if_array();
+    if (list == nullptr || list->size() < 5)
+      return "a frame is [join_ref, ref, topic, event, payload]";
+    auto& all = *list;
+    return parts{std::move(all[0]), std::move(all[1]), std::move(all[2]), std::move(all[3]),
+                 std::move(all[4])};
+  }
+  auto* object = x.if_object();
+  if (object == nullptr)
+    return R"(a frame is {"topic", "event", "payload", "ref"}; for lists connect with vsn=2.0.0)";
+  const auto take = [&](json::string_view name) {
+    auto* member = object->if_contains(name);
+    return member == nullptr ? json::value{} : std::move(*member);
+  };
+  return parts{take("join_ref"), take("ref"), take("topic"), take("event"), take("payload")};
+}
+
+} // namespace
+
+std::optional<serializer> serializer_of(std::string_view vsn) noexcept {
+  if (vsn.empty() || (vsn.starts_with("1.0.") && vsn.size() > 4)) return serializer::v1;
+  if (vsn.starts_with("2.0.") && vsn.size() > 4) return serializer::v2;
+  return std::nullopt;
+}
+
+std::variant<frame, bad_frame> decode_frame(std::string_view text, serializer form) {
+  std::string space;
+  text = without_half_pairs(text, space);
+  auto read = read_json(text, max_frame_depth);
+  if (auto* why = std::get_if<std::string>(&read)) return bad_frame{"a frame is JSON: " + *why};
+  auto taken = parts_of(std::get<json::value>(std::move(read)), form);
+  if (auto* why = std::get_if<std::string>(&taken)) return bad_frame{std::move(*why)};
+  auto& x = std::get<parts>(taken);
+  frame result;
+  result.bytes = text.size();
+  auto join_ref = reference(x.join_ref), ref = reference(x.ref);
+  if (join_ref) result.join_ref = *std::move(join_ref);
+  if (ref) result.ref = *std::move(ref);
+  if (x.topic.is_string()) result.topic = text_of(x.topic);
+  const auto bad = [&](std::string why) {
+    return bad_frame{std::move(why), result.join_ref, result.ref, result.topic};
+  };
+  if (!join_ref || !ref)
+    return bad("a reference is null, a number or a string of at most 62 bytes");
+  if (!x.topic.is_string() || !x.event.is_string()) return bad("topic and event are strings");
+  if (x.event.get_string().size() > max_event_bytes)
+    return bad("the name of an event has at most 128 bytes");
+  result.event = text_of(x.event);
+  // Clients of version 1 know their join by its ref.
+  if (form == serializer::v1 && result.event == "phx_join" && result.join_ref == "null")
+    result.join_ref = result.ref;
+  result.payload_text = payload_of(text, form);
+  if (result.payload_text.empty()) result.payload_text = json::serialize(x.payload);
+  result.payload = std::move(x.payload);
+  return result;
+}
+
+std::variant<frame, bad_frame> decode_binary(std::string_view bytes) {
+  constexpr char push = 0, user_broadcast_push = 3, as_json = 1;
+  const bool broadcast = !bytes.empty() && bytes[0] == user_broadcast_push;
+  bad_frame bad{broadcast ? "the payload of a binary broadcast has to be JSON"
+                          : "binary payloads are not supported: send an object, with the bytes as text (base64)"};
+  // The kind, the lengths of the parts, for a broadcast the encoding of its payload; the parts.
+  const std::size_t count = broadcast ? 5 : 4, head = 1 + count + (broadcast ? 1 : 0);
+  if (bytes.size() < head || (!broadcast && bytes[0] != push)) return bad;
+  std::array<std::string_view, 5> part; // join_ref, ref, topic, event, metadata
+  auto rest = bytes.substr(head);
+  for (std::size_t i = 0; i < count; ++i) {
+    const auto size = static_cast<unsigned char>(bytes[i + 1]);
+    if (size > rest.size()) return bad_frame{bad.why};
+    part[i] = rest.substr(0, size);
+    rest.remove_prefix(size);
+  }
+  const auto name = [](std::string_view x) {
+    std::string out;
+    if (x.empty()) return std::string{"null"};
+    append_json_string(out, x);
+    return out;
+  };
+  bad.join_ref = name(part[0]);
+  bad.ref = name(part[1]);
+  bad.topic = part[2];
+  if (!broadcast || bytes[6] != as_json) return bad;
+  std::string payload = R"({"type":"broadcast","event":)";
+  append_json_string(payload, part[3]);
+  payload.append(R"(,"payload":)").append(rest).append("}");
+  auto read = decode_frame(encode_push(bad.join_ref, bad.ref, bad.topic, "broadcast", payload));
+  if (auto* wrong = std::get_if<bad_frame>(&read)) {
+    bad.why = std::move(wrong->why);
+    return bad;
+  }
+  return read;
+}
+
+std::string to_version_1(std::string_view text) {
+  std::array<std::string_view, 4> part; // join_ref, ref, topic, event
+  std::size_t at = 1;
+  for (auto& x : part) {
+    const auto begin = at;
+    for (bool quoted = false; quoted || text[at] != ','; ++at) {
+      if (text[at] == '\\')
+        ++at;
+      else if (text[at] == '"')
+        quoted = !quoted;
+    }
+    x = text.substr(begin, at++ - begin);
+  }
+  std::string out = R"({"topic":)";
+  out.reserve(text.size() + 40);
+  out.append(part[2]).append(R"(,"event":)").append(part[3]).append(R"(,"ref":)").append(part[1]);
+  out.append(R"(,"payload":)").append(text.substr(at, text.size() - at - 1)).append("}");
+  return out;
+}
+
+std::string encode_tail(std::string_view topic, std::string_view event, std::string_view payload) {
+  std::string out;
+  out.reserve(topic.size() + event.size() + payload.size() + 8);
+  append_json_string(out, topic);
+  out += ',';
+  append_json_string(out, event);
+  out += ',';
+  out += payload;
+  out += ']';
+  return out;
+}
+
+std::string encode_push(std::string_view join_ref, std::string_view ref, std::string_view topic,
+                        std::string_view event, std::string_view payload) {
+  std::string out = "[";
+  out.append(join_ref).append(",").append(ref).append(",");
+  return out + encode_tail(topic, event, payload);
+}
+
+std::string encode_reply(std::string_view join_ref, std::string_view ref, std::string_view topic,
+                         bool ok, std::string_view response) {
+  std::string payload = ok ? R"({"status":"ok","response":)" : R"({"status":"error","response":)";
+  payload.append(response).append("}");
+  return encode_push(join_ref, ref, topic, "phx_reply", payload);
+}
+
+std::string reason(std::string_view code) {
+  std::string out = R"({"reason":)";
+  append_json_string(out, code);
+  return out + "}";
+}
+
+std::string reason(std::string_view code, std::string_view message) {
+  auto out = reason(code);
+  if (message.empty()) return out;
+  out.back() = ',';
+  out += R"("message":)";
+  append_json_string(out, message);
+  return out + "}";
+}
+
+} // namespace rollcall::gateway

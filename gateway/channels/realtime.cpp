@@ -1,0 +1,62 @@
+#include "gateway/channels/realtime.hpp"
+
+#include "base/text.hpp"
+
+#include <boost/json/serialize.hpp>
+
+namespace rollcall::gateway {
+
+namespace json = boost::json;
+
+namespace {
+
+constexpr std::string_view prefix = "realtime:";
+
+/// Returns a member of an object; null if there is none.
+const json::value* member(const json::value* from, json::string_view name) {
+  const auto* object = from == nullptr ? nullptr : from->if_object();
+  return object == nullptr ? nullptr : object->if_contains(name);
+}
+
+/// Returns whether the member is absent or text, which is stored.
+bool read_text(const json::value* x, std::string& to) {
+  if (x == nullptr || x->is_null()) return true;
+  if (!x->is_string()) return false;
+  to.assign(x->get_string().data(), x->get_string().size());
+  return true;
+}
+
+} // namespace
+
+std::optional<realtime_join> read_realtime_join(std::string_view topic, const json::object& from) {
+  const auto* config = from.if_contains("config");
+  if (!topic.starts_with(prefix) || config == nullptr || !config->is_object()) return std::nullopt;
+  realtime_join x;
+  if (!read_text(member(member(config, "presence"), "key"), x.key))
+    x.wrong = "config.presence.key is text";
+  if (!read_text(from.if_contains("access_token"), x.access_token))
+    x.wrong = "access_token is text";
+  if (const auto* self = member(member(config, "broadcast"), "self"))
+    x.to_sender = self->is_bool() && self->get_bool();
+  // The client compares the list with its own, and joins no channel that lacks one of them.
+  json::array tables;
+  if (const auto* wanted = member(config, "postgres_changes"); wanted != nullptr)
+    if (const auto* list = wanted->if_array())
+      for (const auto& one : *list) {
+        if (!one.is_object()) continue;
+        auto with_id = one.get_object();
+        with_id["id"] = tables.size() + 1;
+        tables.emplace_back(std::move(with_id));
+      }
+  x.tables = !tables.empty();
+  x.response = R"({"postgres_changes":)" + json::serialize(tables) + "}";
+  return x;
+}
+
+std::string no_tables(std::string_view topic) {
+  std::string out = R"({"status":"error","extension":"postgres_changes","channel":)";
+  append_json_string(out, topic.substr(prefix.size()));
+  return out + R"(,"message":"there is no database here: no changes of tables will come"})";
+}
+
+} // namespace rollcall::gateway

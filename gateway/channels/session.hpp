@@ -1,0 +1,90 @@
+// A connected client: its machine (client.hpp), the actor that is tracked for it, and its
+// transport.
+//
+// Thread-safety: gateway's thread only.
+#pragma once
+
+#include "gateway/channels/client.hpp"
+#include "gateway/core.hpp"
+#include "gateway/transport/transport.hpp"
+
+#include <memory>
+#include <set>
+#include <string>
+#include <string_view>
+
+namespace rollcall::gateway {
+
+/// A client that was let in.
+struct visitor {
+  grant rights;
+  client_setup how{};
+};
+
+class session : public std::enable_shared_from_this<session> {
+public:
+  /// Requires that `to` is valid until `ended` has returned.
+  session(core&, transport& to, visitor);
+  ~session();
+  /// Starts the timer of the grant, in place of that of an earlier one.
+  void begin();
+
+  void receive(std::string_view text);
+  void receive_binary(std::string_view bytes);
+  /// The connection has ended: the tracked actor ends after leave_grace.
+  void ended();
+  void close(std::uint16_t code, const std::string& why);
+  /// Topic and key of each presence of the client.
+  auto presences() const { return client_.presences(); }
+  bool uses(std::string_view key) const { return client_.uses(key); }
+  /// Ends the connection because the application wants it. It joins nothing again, and presences
+  /// leave at once.
+  void disconnect();
+
+  serializer form() const noexcept { return form_; }
+
+  // -- for rooms
+  /// Returns true if the queue has reached its limit. States of topics count only if another one
+  /// is to be sent: what comes after a large state can still wait behind it.
+  bool behind(bool for_a_state = false) const noexcept;
+  void send(outgoing);
+  /// Records that the topic has more to send when the queue is empty.
+  void left_behind(const std::string& topic) { left_behind_.insert(topic); }
+  /// The transport has sent its queue.
+  void drained();
+
+private:
+  std::string too_large() const;
+  void carry_out(actions);
+  void arm();
+  void untrack_leaving();
+  void on(send_text&);
+  void on(start_listening&);
+  void on(stop_listening&);
+  void on(start_tracking&);
+  void on(stop_tracking&);
+  void on(update_meta&);
+  void on(broadcast&);
+  void on(list_page&);
+  void answer_page(const list_page&, const profiles*);
+  void on(close_connection&);
+  void on(const renewed&) { begin(); }
+  void on(ask_application&);
+  void on(const refused&);
+  const caf::actor& actor();
+
+  core& core_;
+  transport* to_;
+  const serializer form_; ///< beside `to_`, since each message to a client needs both
+  client client_;
+  caf::actor actor_;
+  std::set<std::string> left_behind_;
+  std::size_t channels_ = 0; // as in the counters
+  std::unique_ptr<loop_timer> expiry_;
+  std::unique_ptr<loop_timer> wake_; ///< runs if what waits in the client is due
+  // Presences whose channel has ended: if the client joins again at once, they are updated.
+  std::set<lingering_members::place> leaving_;
+  std::unique_ptr<loop_timer> leave_;
+};
+
+} // namespace rollcall::gateway

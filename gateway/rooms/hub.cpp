@@ -1,0 +1,358 @@
+#include "gateway/rooms/hub.hpp"
+
+#include "base/presence_rules.hpp"
+#include "rollcall/detail/caf_system.hpp"
+
+#include <boost/asio/post.hpp>
+
+#include <algorithm>
+#include <atomic>
+#include <chrono>
+#include <map>
+#include <mutex>
+#include <optional>
+#include <utility>
+#include <vector>
+
+namespace rollcall::gateway {
+
+namespace {
+
+/// Is tracked for a browser.
+class browser : public caf::event_based_actor {
+public:
+  using caf::event_based_actor::event_based_actor;
+  const char* name() const override { return "rollcall.browser"; }
+  caf::behavior make_behavior() override {
+    return {[](caf::unit_t) {}};
+  }
+};
+
+/// As `spawn` of CAF, but the number tells all nodes that this actor takes no messages. It first runs
+/// when it ends, so that nobody waits for a thread that only starts it.
+caf::actor spawn_browser(caf::actor_system& system) {
+  static std::atomic<std::uint64_t> next{first_browser_number};
+  caf::actor_config cfg;
+#if ROLLCALL_CAF_0
+  auto*& runs_in = cfg.host;
+  runs_in = system.dummy_execution_unit();
+#else
+  auto*& runs_in = cfg.sched;
+  runs_in = &system.scheduler();
+#endif
+  const auto x = caf::make_actor<browser, caf::actor>(next++, system.node(), &system, cfg);
+  static_cast<browser*>(caf::actor_cast<caf::abstract_actor*>(x))->launch(runs_in, true, false);
+  return x;
+}
+
+tracker_answer failed(const caf::error& why) {
+  const auto code = code_of(why);
+  return {{}, code == errc::none ? "internal" : to_string(code)};
+}
+
+/// Diffs whose answer may wait, and changes in each: a fraction of the credit.
+constexpr std::size_t most_unanswered = 32, most_changes_unanswered = 3;
+
+} // namespace
+
+/// Shared by the hub and its actor, which ends after the hub. Executes the actor in the thread of
+/// the event loop; when that has ended, the application's scheduler does.
+struct hub::shared final : compat::own_executor, std::enable_shared_from_this<shared> {
+  shared(caf::actor_system& s, boost::asio::io_context& loop) : system(s), io(&loop) {
+    answers_due.emplace(loop);
+  }
+
+  // -- any thread
+  void execute(caf::resumable* x) override {
+    {
+      const std::lock_guard guard{mutex};
+      if (io != nullptr) {
+        waiting = x; // the actor never waits twice
+        return boost::asio::post(*io, [self = shared_from_this()] { self->run(); });
+      }
+    }
+    compat::execute_elsewhere(system, x);
+  }
+
+  // -- gateway's thread; after the end of the event loop, that of the actor
+
+  /// `x` runs after the actor, which would end if a callback threw.
+  void deliver(std::function<void()> x) {
+    if (!stopped) results.push_back(std::move(x));
+  }
+
+  void run() {
+    caf::resumable* x = nullptr;
+    {
+      const std::lock_guard guard{mutex};
+      x = std::exchange(waiting, nullptr);
+    }
+    // Clients are served between two such parts of a long mailbox.
+    constexpr std::size_t most_in_a_row = 128;
+    if (x != nullptr && !compat::present_thread{system}.run(x, most_in_a_row)) execute(x);
+    for (auto& one : std::exchange(results, {})) one();
+  }
+
+  void close() {
+    stopped = true;
+    commands.clear();
+    results.clear();
+    answers_due.reset();
+    caf::resumable* left = nullptr;
+    {
+      const std::lock_guard guard{mutex};
+      io = nullptr;
+      left = std::exchange(waiting, nullptr);
+    }
+    if (left != nullptr) compat::execute_elsewhere(system, left);
+  }
+
+  caf::actor_system& system;
+  std::mutex mutex; ///< guards `io` and `waiting`
+  boost::asio::io_context* io;
+  caf::resumable* waiting = nullptr;
+
+  std::vector<command> commands;
+  std::vector<std::function<void()>> results;
+  std::optional<loop_timer> answers_due; ///< until `stopped`
+  bool stopped = false;
+  events told;
+  rollcall::tracker tracker;
+};
+
+class hub_actor : public caf::event_based_actor {
+public:
+  hub_actor(caf::actor_config& cfg, std::shared_ptr<hub::shared> home)
+      : event_based_actor(cfg), home_(std::move(home)) {}
+
+  const char* name() const override { return "rollcall.gateway"; }
+
+  using event_based_actor::enqueue;
+  compat::enqueued enqueue(caf::mailbox_element_ptr x, compat::executor*) override {
+    return event_based_actor::enqueue(std::move(x), home_.get());
+  }
+  void launch(compat::executor*, bool lazy, bool hide) override {
+    event_based_actor::launch(home_.get(), lazy, hide);
+  }
+
+  caf::behavior make_behavior() override {
+    return {
+        [this](caf::unit_t) {
+          if (home_->stopped) return;
+          for (auto& x : std::exchange(home_->commands, {})) x(this);
+          answer_diffs();
+        },
+        [this](const state_msg& x) {
+          const auto found = topics_.find(x.id);
+          if (found == topics_.end()) return;
+          home_->deliver([home = home_, topic = found->second] { home->told.state(topic); });
+        },
+        [this](const diff_msg& x) {
+          home_->deliver([home = home_, all = x.changes] { home->told.changed(*all); });
+          auto answer = make_response_promise();
+          unanswered_.push_back(answer);
+          std::size_t changes = 0;
+          for (const auto& one : *x.changes) changes += one.joins.size() + one.leaves.size();
+          if (unanswered_.size() >= most_unanswered_ || changes > most_changes_unanswered)
+            answer_diffs();
+          else if (unanswered_.size() == 1)
+            answer_soon();
+          return answer;
+        },
+    };
+  }
+
+  template <class Message, class Ok>
+  void ask(std::string_view topic, Message x, Ok ok, hub::answer to) {
+    ask(home_->tracker.shard_for(topic), std::move(x), std::move(ok), std::move(to));
+  }
+
+  template <class Message, class Ok>
+  void ask(const lease& which, Message x, Ok ok, hub::answer to) {
+    ask(home_->tracker.shard(which.shard), std::move(x), std::move(ok), std::move(to));
+  }
+
+  template <class Message, class Ok>
+  void ask(const shard_actor& shard, Message x, Ok ok, hub::answer to) {
+    if (!shard) {
+      if (to) home_->deliver([to] { to({{}, to_string(errc::shutting_down)}); });
+      return;
+    }
+    compat::request(this, shard, caf::infinite, std::move(x))
+        .then(std::move(ok), [home = home_, to](caf::error& why) {
+          if (to) home->deliver([to, a = failed(why)] { to(a); });
+        });
+  }
+
+  /// Without an answer, which would only wake this actor.
+  template <class Message>
+  void tell(std::string_view topic, Message x) {
+    if (const auto shard = home_->tracker.shard_for(topic)) compat::anon_send(shard, std::move(x));
+  }
+
+  const std::shared_ptr<hub::shared>& home() const { return home_; }
+  std::map<std::uint64_t, std::string>& topics() { return topics_; }
+
+private:
+  // The answer to a diff returns its credit, so a gateway that is behind gets the state of a topic in
+  // place of more changes. It also wakes the shard, which costs as much as a change. So answers to
+  // small diffs wait for the next operation, which wakes it anyway.
+  void answer_diffs() {
+    for (auto& x : std::exchange(unanswered_, {})) compat::deliver_done(x);
+  }
+  void answer_soon() {
+    if (home_->stopped) return;
+    home_->answers_due->expires_after(std::chrono::seconds{1});
+    home_->answers_due->async_wait(
+        [me = caf::weak_actor_ptr{ctrl()}](boost::system::error_code error) {
+          const auto self = error ? nullptr : me.lock();
+          if (self) compat::anon_send(caf::actor_cast<caf::actor>(self), caf::unit);
+        });
+  }
+
+  const std::shared_ptr<hub::shared> home_;
+  const std::size_t most_unanswered_ =
+      std::min(most_unanswered, home_->tracker.options().limits.subscriber_credit / 4);
+  std::vector<caf::response_promise> unanswered_;
+  std::map<std::uint64_t, std::string> topics_; // by subscription
+};
+
+hub::hub(caf::actor_system& system, tracker t, boost::asio::io_context& io, events told)
+    : system_(system), shared_(std::make_shared<shared>(system, io)) {
+  shared_->told = std::move(told);
+  shared_->tracker = std::move(t);
+  actor_ = system.spawn<hub_actor>(shared_);
+}
+
+hub::~hub() { stop(); }
+
+void hub::stop() {
+  if (shared_->stopped) return;
+  shared_->close();
+  caf::anon_send_exit(actor_, caf::exit_reason::user_shutdown);
+  actor_ = nullptr;
+}
+
+void hub::push(command x) {
+  if (shared_->stopped) return;
+  shared_->commands.push_back(std::move(x));
+  // It runs after this turn of the event loop, so that a shard is woken once for all clients that
+  // were read.
+  if (shared_->commands.size() == 1) compat::anon_send(actor_, caf::unit);
+}
+
+caf::actor hub::spawn_member() { return spawn_browser(system_); }
+
+void hub::end_member(const caf::actor& x) {
+  caf::anon_send_exit(x, caf::exit_reason::user_shutdown);
+}
+
+void hub::track(const caf::actor& who, std::string topic, std::string key, meta data, answer to) {
+  push([who, topic = std::move(topic), key = std::move(key), data = std::move(data),
+        to = std::move(to)](hub_actor* self) {
+    self->ask(
+        topic, track_msg{who.address(), topic, key, data},
+        [to, home = self->home()](const track_reply& r) {
+          home->deliver([to, text = to_string(r.ref)] { to({text, {}}); });
+        },
+        to);
+  });
+}
+
+void hub::update(const caf::actor& who, std::string topic, std::string key, meta data, answer to) {
+  push([who, topic = std::move(topic), key = std::move(key), data = std::move(data),
+        to = std::move(to)](hub_actor* self) {
+    self->ask(
+        topic, update_msg{who.address(), topic, key, data},
+        [to, home = self->home()](const update_reply& r) {
+          home->deliver([to, text = to_string(r.ref)] { to({text, {}}); });
+        },
+        to);
+  });
+}
+
+void hub::untrack(const caf::actor& who, std::string topic, std::string key) {
+  push([who, topic = std::move(topic), key = std::move(key)](hub_actor* self) {
+    self->tell(topic, untrack_msg{who.address(), topic, key});
+  });
+}
+
+void hub::track_lease(std::string topic, std::string key, meta data, millis ttl, lease_answer to) {
+  push([topic = std::move(topic), key = std::move(key), data = std::move(data), ttl,
+        to = std::move(to)](hub_actor* self) {
+    self->ask(
+        topic, track_lease_msg{topic, key, data, static_cast<std::uint64_t>(ttl.count())},
+        [to, home = self->home()](const lease_reply& r) {
+          home->deliver([to, r] { to(r.lease, {to_string(r.ref), {}}); });
+        },
+        [to](const tracker_answer& why) { to({}, why); });
+  });
+}
+
+void hub::find(const lease& which, found to) {
+  push([which, to = std::move(to)](hub_actor* self) {
+    self->ask(
+        which, find_lease_msg{which},
+        [to, home = self->home()](const presences_reply& r) {
+          home->deliver(
+              [to, r] { to(r.presences.empty() ? std::nullopt : std::optional{r.presences[0]}); });
+        },
+        [to](const tracker_answer&) { to(std::nullopt); });
+  });
+}
+
+void hub::renew(const lease& which, std::optional<millis> ttl, answer to) {
+  push([which, ttl, to = std::move(to)](hub_actor* self) {
+    const auto ms = static_cast<std::uint64_t>(ttl.value_or(millis{0}).count());
+    self->ask(
+        which, renew_msg{{which}, ms},
+        [to, home = self->home()](const renew_reply& r) {
+          home->deliver([to, ended = !r.missing.empty()] {
+            to({{}, ended ? to_string(errc::no_such_lease) : std::string{}});
+          });
+        },
+        to);
+  });
+}
+
+void hub::update(const lease& which, meta data, answer to) {
+  push([which, data = std::move(data), to = std::move(to)](hub_actor* self) {
+    self->ask(
+        which, update_lease_msg{which, data},
+        [to, home = self->home()](const update_reply& r) {
+          home->deliver([to, text = to_string(r.ref)] { to({text, {}}); });
+        },
+        to);
+  });
+}
+
+void hub::untrack(const lease& which, answer to) {
+  push([which, to = std::move(to)](hub_actor* self) {
+    self->ask(
+        which, untrack_lease_msg{which},
+        [to, home = self->home()] { home->deliver([to] { to({}); }); }, to);
+  });
+}
+
+void hub::subscribe(std::string topic, std::uint64_t id) {
+  push([topic = std::move(topic), id](hub_actor* self) {
+    self->topics()[id] = topic;
+    subscribe_msg x;
+    x.who = caf::actor_cast<caf::strong_actor_ptr>(self);
+    x.what = selection::topic;
+    x.text = topic;
+    x.id = id;
+    x.first_and_last = true;
+    self->ask(
+        topic, std::move(x), [](const subscribe_reply&) {}, nullptr);
+  });
+}
+
+void hub::unsubscribe(std::string topic, std::uint64_t id) {
+  push([topic = std::move(topic), id](hub_actor* self) {
+    self->topics().erase(id);
+    self->tell(topic, unsubscribe_msg{id});
+  });
+}
+
+} // namespace rollcall::gateway

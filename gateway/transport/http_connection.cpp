@@ -1,0 +1,491 @@
+#include "gateway/transport/http_connection.hpp"
+
+#include "gateway/auth/json_web_key.hpp"
+#include "gateway/transport/long_poll.hpp"
+#include "gateway/auth/origin.hpp"
+#include "gateway/api/page_files.hpp"
+#include "gateway/api/rest.hpp"
+#include "gateway/auth/tokens.hpp"
+#include "gateway/transport/url.hpp"
+#include "gateway/transport/web_socket.hpp"
+
+#include <boost/asio/write.hpp>
+#include <boost/beast/core/flat_buffer.hpp>
+#include <boost/beast/http/parser.hpp>
+#include <boost/beast/http/read.hpp>
+#include <boost/beast/http/write.hpp>
+#include <boost/beast/websocket/rfc6455.hpp>
+
+#include <algorithm>
+#include <cctype>
+#include <optional>
+#include <sys/socket.h>
+#include <utility>
+
+namespace rollcall::gateway {
+
+namespace http = beast::http;
+using boost::system::error_code;
+
+namespace {
+
+constexpr std::string_view token_prefix = "base64url.bearer.phx.";
+constexpr std::size_t most_of_a_key = 64; // 24 in RFC 6455
+constexpr std::string_view page_policy =
+    "default-src 'none'; script-src 'self'; style-src 'self'; img-src 'self' data:; "
+    "connect-src 'self'; base-uri 'none'; form-action 'none'; frame-ancestors 'none'";
+
+std::string_view view(beast::string_view x) { return {x.data(), x.size()}; }
+
+std::string_view trim(std::string_view x) {
+  while (!x.empty() && (x.front() == ' ' || x.front() == '\t')) x.remove_prefix(1);
+  while (!x.empty() && (x.back() == ' ' || x.back() == '\t')) x.remove_suffix(1);
+  return x;
+}
+
+bool plain_host(std::string_view x) {
+  return x.find_first_of(" \t/\\@?#,") == std::string_view::npos;
+}
+
+/// Parses Sec-WebSocket-Protocol: "phoenix, base64url.bearer.phx.<token>".
+struct protocols {
+  bool phoenix = false;
+  std::string token;
+};
+
+protocols read_protocols(std::string_view header) {
+  protocols result;
+  while (!header.empty()) {
+    const auto comma = header.find(',');
+    const auto one = trim(header.substr(0, comma));
+    header.remove_prefix(comma == std::string_view::npos ? header.size() : comma + 1);
+    if (one == "phoenix") result.phoenix = true;
+    if (one.starts_with(token_prefix))
+      result.token = decode_base64(one.substr(token_prefix.size())).value_or(std::string{"?"});
+  }
+  return result;
+}
+
+std::string bad_version(const std::string& given) {
+  return "vsn \"" + given + "\" is not supported: use 2.0.0 or 1.0.0";
+}
+
+constexpr std::string_view stopping = "the gateway is stopping: connect again";
+
+class http_connection : public std::enable_shared_from_this<http_connection> {
+public:
+  http_connection(core& c, net_stream stream, clients who)
+      : core_(c), stream_(std::move(stream)), who_(who) {
+    ++core_.count.connections;
+    core_.requests.insert(&stream_);
+  }
+  ~http_connection() {
+    core_.requests.erase(&stream_);
+    --core_.count.connections;
+  }
+
+  void start() {
+    if (!stream_.encrypted()) return read();
+    stream_.tcp().expires_after(core_.options.handshake_timeout);
+    stream_.tls().async_handshake(asio::ssl::stream_base::server,
+                                  [self = shared_from_this()](error_code error) {
+                                    if (error)
+                                      ++self->core_.count.refused_requests;
+                                    else
+                                      self->read();
+                                  });
+  }
+
+private:
+  void read() {
+    parser_.emplace();
+    parser_->header_limit(static_cast<std::uint32_t>(core_.options.max_header_bytes));
+    parser_->body_limit(core_.options.max_body_bytes);
+    stream_.tcp().expires_after(core_.options.handshake_timeout);
+    http::async_read_header(
+        stream_, buffer_, *parser_,
+        [self = shared_from_this()](error_code error, std::size_t) { self->on_header(error); });
+  }
+
+  void on_header(error_code error) {
+    if (error || parser_->is_done()) return on_read(error);
+    if (!beast::iequals(parser_->get()[http::field::expect], "100-continue")) return read_body();
+    // The client waits for this before it sends the body.
+    static constexpr std::string_view go_on = "HTTP/1.1 100 Continue\r\n\r\n";
+    asio::async_write(stream_, asio::buffer(go_on),
+                      [self = shared_from_this()](error_code failed, std::size_t) {
+                        if (!failed) self->read_body();
+                      });
+  }
+
+  void read_body() {
+    http::async_read(
+        stream_, buffer_, *parser_,
+        [self = shared_from_this()](error_code error, std::size_t) { self->on_read(error); });
+  }
+
+  void on_read(error_code error) {
+    if (error == http::error::end_of_stream) return stream_.close();
+    if (error) {
+      if (!parser_->got_some() && error == beast::error::timeout) return; // an idle connection
+      ++core_.count.refused_requests;
+      if (error == http::error::body_limit)
+        return refuse(413, "too_large", "the body is too large");
+      if (error == http::error::header_limit)
+        return refuse(431, "too_large", "the header is too large");
+      if (error.category() == http::make_error_code(http::error::bad_method).category())
+        return refuse(400, "bad_request", "this is not HTTP/1.1: " + error.message());
+      return; // the client is gone or too slow
+    }
+    ++core_.count.requests;
+    const auto& header = parser_->get();
+    // Two lengths of the body: an intermediary may have used the other one.
+    if (header.count(http::field::transfer_encoding) != 0
+        && (header.count(http::field::content_length) != 0 || !parser_->chunked())) {
+      ++core_.count.refused_requests;
+      return refuse(400, "bad_request", "the length of the body is ambiguous");
+    }
+    const auto hosts = header.count(http::field::host);
+    if (hosts > 1 || (hosts == 0 && header.version() == 11)) {
+      ++core_.count.refused_requests;
+      return refuse(400, "bad_request", "a request must have exactly one Host header");
+    }
+    if (!plain_host(view(header[http::field::host]))) {
+      ++core_.count.refused_requests;
+      return refuse(400, "bad_request", "the Host header is not HOST or HOST:PORT");
+    }
+    request_ = parser_->release();
+    serve();
+  }
+
+  void serve() {
+    auto target = parse_url(view(request_.target()));
+    if (!target) return refuse(400, "bad_request", "the target is not a path with a query");
+    auto& path = target->path;
+    // supabase-js looks for /realtime/v1/websocket and /realtime/v1/api.
+    if (path.size() > 2 && path[0] == "realtime" && path[1] == "v1") {
+      path.erase(path.begin(), path.begin() + 2);
+      if (path[0] == "websocket") path.insert(path.begin(), "socket");
+    }
+    if (who_ == clients::operators
+        && (path.empty() || (path[0] != "health" && path[0] != "ready" && path[0] != "metrics"))) {
+      ++core_.count.refused_connections;
+      return refuse(503, "limit_reached", "too many clients: try again later");
+    }
+    keep_ = request_.keep_alive() && who_ == clients::all;
+    origin_allowed_ = allowed_origin();
+    const bool polls = path.size() == 2 && path[0] == "socket" && path[1] == "longpoll";
+    const auto* file = page_file_at(path);
+    // Browsers send an origin with a module script. Behind a proxy that ends TLS it is not the own one.
+    if (!origin_allowed_ && file == nullptr) {
+      ++core_.count.refused_unauthorized;
+      const auto origin = std::string(view(request_[http::field::origin]).substr(0, 200));
+      const auto why = "pages of " + origin
+                       + " may not use the gateway: if they are yours, give it " + "--origin "
+                       + origin;
+      core_.report_refusal("bad_origin", why);
+      return polls ? refuse_poll(403, 403, "bad_origin", why)
+                   : reply(error_reply(403, "bad_origin", why));
+    }
+    if (request_.method() == http::verb::options) return preflight();
+    if (polls) return long_poll(*target);
+    if (core_.stopping && !path.empty() && path[0] == "socket")
+      return refuse(503, "shutting_down", stopping);
+    if (path.size() == 2 && path[0] == "socket" && path[1] == "websocket") return upgrade(*target);
+    const auto method = view(request_.method_string());
+    if (!path.empty()
+        && (path[0] == "api" || path[0] == "health" || path[0] == "ready" || path[0] == "metrics"))
+      return api(*target, method);
+    page(file, *target);
+  }
+
+  static const page_file* page_file_at(const std::vector<std::string>& parts) {
+    std::string path;
+    for (const auto& part : parts) path += "/" + part;
+    return find_page_file(path.empty() ? "/" : path);
+  }
+
+  bool allowed_origin() const {
+    return origin_allowed(view(request_[http::field::origin]), view(request_[http::field::host]),
+                          stream_.encrypted(), core_.options.origins);
+  }
+
+  std::string client_address() const {
+    error_code error;
+    const auto remote = const_cast<net_stream&>(stream_).tcp().socket().remote_endpoint(error);
+    if (error) return {};
+    std::string forwarded;
+    const auto [begin, end] = request_.equal_range("X-Forwarded-For");
+    for (auto it = begin; it != end; ++it)
+      forwarded.append(forwarded.empty() ? "" : ",").append(view(it->value()));
+    return core_.proxies.client(remote.address().to_string(), forwarded);
+  }
+
+  credentials show(const url& target, std::string token) const {
+    credentials x;
+    x.token = std::move(token);
+    if (x.token.empty()) x.token = target.parameter("token");
+    if (x.token.empty()) x.token = target.parameter("apikey"); // of realtime-js
+    x.origin = std::string(view(request_[http::field::origin]));
+    x.remote = client_address();
+    for (const auto& [name, value] : target.query) x.parameters.emplace(name, value);
+    return x;
+  }
+
+  std::string bearer() const {
+    const auto header = view(request_[http::field::authorization]);
+    const auto end = header.find(' ');
+    if (end == std::string_view::npos || !beast::iequals({header.data(), end}, "bearer"))
+      return {};
+    return std::string(trim(header.substr(end)));
+  }
+
+  // -- WebSocket
+  void upgrade(const url& target) {
+    if (!beast::websocket::is_upgrade(request_))
+      return refuse(400, "bad_request", "this is for WebSockets: send an upgrade");
+    if (buffer_.size() != 0)
+      return refuse(400, "bad_request", "wait for the answer before you send more");
+    if (request_[http::field::sec_websocket_version] != "13")
+      return refuse(426, "bad_request", "only version 13 of WebSockets is supported");
+    const auto key = request_[http::field::sec_websocket_key];
+    if (key.empty() || key.size() > most_of_a_key)
+      return refuse(400, "bad_request", "the header Sec-WebSocket-Key is missing or too long");
+    const auto version = target.parameter("vsn");
+    const auto form = serializer_of(version);
+    if (!form) {
+      core_.report_refusal("bad_version", bad_version(version));
+      return refuse(400, "bad_version", bad_version(version));
+    }
+    auto offered = read_protocols(view(request_[http::field::sec_websocket_protocol]));
+    auto token = offered.token.empty() ? bearer() : std::move(offered.token);
+    auto who = show(target, std::move(token));
+    auto decided = core_.admit(who);
+    if (auto* why = std::get_if<std::string>(&decided)) {
+      ++core_.count.refused_unauthorized;
+      core_.report_refusal("unauthorized", *why);
+      return refuse(403, "unauthorized", *why);
+    }
+    serve_web_socket(core_, std::move(stream_), std::move(request_),
+                     {std::get<grant>(std::move(decided)), core_.setup_for(std::move(who), *form)},
+                     offered.phoenix);
+  }
+
+  // -- long poll
+  void long_poll(const url& target) {
+    const auto header = view(request_["x-phoenix-longpoll-token"]);
+    // The parameter for a JWT has the same name, and comes first.
+    const auto session = header.empty() ? target.last_parameter("token") : std::string(header);
+    if (request_.method() == http::verb::post)
+      return core_.polls->post(session, request_.body(),
+                               [self = shared_from_this()](std::optional<std::string> json) {
+                                 self->answer_poll(json ? *std::move(json) : R"({"status":410})");
+                               });
+    if (request_.method() != http::verb::get)
+      return refuse(405, "method_not_allowed", "GET or POST");
+    if (!long_polls::is_token(session)) return begin_polls(target);
+    stream_.tcp().expires_never();
+    const auto poll =
+        core_.polls->poll(session, [self = shared_from_this()](std::optional<std::string> json) {
+          if (json) return self->answer_poll(*std::move(json));
+          if (const auto again = parse_url(view(self->request_.target())))
+            self->begin_polls(*again);
+        });
+    watch_poll(session, poll);
+  }
+
+  void answer_poll(std::string json, unsigned status = 200) {
+    http_reply x{status, std::move(json)};
+    x.type = "application/json; charset=utf-8";
+    reply(std::move(x));
+  }
+
+  /// `status` is for proxies, `for_client` for phoenix.js: at 500 it tries again, at 403 it reports
+  /// an error. It cannot handle a body without a status.
+  void refuse_poll(unsigned status, unsigned for_client, std::string_view code,
+                   std::string_view why) {
+    auto json = error_reply(status, code, why).body;
+    answer_poll(R"({"status":)" + std::to_string(for_client) + "," + json.substr(1), status);
+  }
+
+  void begin_polls(const url& target) {
+    if (core_.stopping) return refuse_poll(503, 500, "shutting_down", stopping);
+    const auto version = target.parameter("vsn");
+    const auto form = serializer_of(version);
+    if (!form) {
+      core_.report_refusal("bad_version", bad_version(version));
+      return refuse_poll(400, 403, "bad_version", bad_version(version));
+    }
+    if (core_.count.long_polls >= core_.options.max_connections) {
+      ++core_.count.refused_connections;
+      return refuse_poll(503, 500, "limit_reached", "too many clients: try again later");
+    }
+    auto token = std::string(view(request_["x-phoenix-authtoken"]));
+    if (token.empty()) token = bearer();
+    if (token.empty())
+      token = read_protocols(view(request_[http::field::sec_websocket_protocol])).token;
+    auto who = show(target, std::move(token));
+    auto decided = core_.authorize(who);
+    if (const auto* why = std::get_if<std::string>(&decided)) {
+      ++core_.count.refused_unauthorized;
+      core_.report_refusal("unauthorized", *why);
+      return refuse_poll(200, 403, "unauthorized", *why);
+    }
+    core_.polls->begin({std::get<grant>(std::move(decided)), core_.setup_for(std::move(who), *form)},
+                       [this](std::string json) { answer_poll(std::move(json)); });
+  }
+
+  /// Notices that the client closes the connection instead of waiting for the answer. Over TLS
+  /// its last record comes first, and the session ends later.
+  void watch_poll(const std::string& session, std::uint64_t poll) {
+    auto& socket = stream_.tcp().socket();
+    socket.async_wait(asio::ip::tcp::socket::wait_read,
+                      [self = shared_from_this(), session, poll](error_code error) {
+                        // The next request may have made a WebSocket of the connection.
+                        if (error || !self->stream_) return;
+                        char first{};
+                        const auto fd = self->stream_.tcp().socket().native_handle();
+                        if (::recv(fd, &first, 1, MSG_PEEK | MSG_DONTWAIT) == 0)
+                          self->core_.polls->abandoned(session, poll);
+                      });
+  }
+
+  // -- other requests
+  void api(const url& target, std::string_view method) {
+    static const grant none;
+    decision decided = none;
+    if (target.path[0] == "api") {
+      // Browsers send no origin when a page reads from its own host.
+      const auto& o = core_.options;
+      if (!core_.needs_token() && !o.authorize && !stream_.encrypted() && !o.insecure_http
+          && !host_allowed(view(request_[http::field::host]), o.origins)) {
+        ++core_.count.refused_unauthorized;
+        return reply(
+            error_reply(403, "bad_origin",
+                        "use an IP address or localhost, or give --origin http://HOST:PORT"));
+      }
+      auto token = bearer();
+      if (token.empty()) token = std::string(view(request_["apikey"])); // of realtime-js
+      decided = core_.authorize(show(target, std::move(token)));
+      if (auto* why = std::get_if<std::string>(&decided)) {
+        ++core_.count.refused_unauthorized;
+        core_.report_refusal("unauthorized", *why);
+        return reply(error_reply(401, "unauthorized", *why));
+      }
+      const bool changes = method != "GET" && method != "HEAD";
+      const auto& user = std::get<grant>(decided).subject;
+      if (changes
+          && !core_.changes.take(user ? "user " + *user : "address " + client_address(),
+                                 std::chrono::steady_clock::now())) {
+        ++core_.count.refused_rate;
+        return reply(error_reply(429, "limit_reached", "too many changes: wait a second"));
+      }
+    }
+    core_.answering.insert(shared_from_this());
+    answer_api(core_, {method, target, request_.body(), std::get<grant>(decided)},
+               [&c = core_, weak = weak_from_this()](http_reply x) {
+                 const auto self = weak.lock();
+                 if (!self) return;
+                 c.answering.erase(self);
+                 self->reply(std::move(x));
+               });
+  }
+
+  void preflight() {
+    auto r = std::make_shared<http::response<http::string_body>>(http::status::no_content,
+                                                                 request_.version());
+    set_common(*r);
+    r->set(http::field::access_control_allow_methods, "GET, POST, PUT, DELETE, OPTIONS");
+    r->set(http::field::access_control_allow_headers,
+           "content-type, authorization, apikey, x-phoenix-longpoll-token, x-phoenix-authtoken");
+    r->set(http::field::access_control_max_age, "3600");
+    write(r);
+  }
+
+  /// What the page asks for first (page/start.js), so that the browser asks before it has the scripts.
+  static std::string first_people(const url& target) {
+    const auto token = target.parameter("token");
+    const bool is_jwt = std::all_of(token.begin(), token.end(), [](unsigned char c) {
+      return std::isalnum(c) != 0 || c == '.' || c == '-' || c == '_';
+    });
+    if (!is_jwt) return {};
+    return "<api/fullest?limit=30&prefix=&people=60" + (token.empty() ? "" : "&token=" + token)
+           + ">; rel=preload; as=fetch; crossorigin";
+  }
+
+  void page(const page_file* file, const url& target) {
+    if (file == nullptr)
+      return reply(error_reply(404, "not_found", "there is nothing here: see docs/gateway.md"));
+    if (request_.method() != http::verb::get && request_.method() != http::verb::head)
+      return refuse(405, "method_not_allowed", "use GET");
+    http_reply x{200, std::string(file->bytes), std::string(file->type)};
+    if (target.path.empty()) x.preload = first_people(target);
+    reply(std::move(x), true);
+  }
+
+  template <class Response>
+  void set_common(Response& r) {
+    r.set(http::field::server, "rollcall");
+    r.set("X-Content-Type-Options", "nosniff");
+    r.set("Referrer-Policy", "no-referrer");
+    r.set(http::field::cache_control, "no-store");
+    if (const auto origin = request_[http::field::origin]; !origin.empty() && origin_allowed_) {
+      r.set(http::field::access_control_allow_origin, origin);
+      r.set(http::field::vary, "Origin");
+    }
+    r.keep_alive(keep_);
+  }
+
+  void reply(http_reply x, bool is_page = false) {
+    auto r = std::make_shared<http::response<http::string_body>>(
+        static_cast<http::status>(x.status), request_.version() == 0 ? 11 : request_.version());
+    set_common(*r);
+    r->set(http::field::content_type, x.type);
+    r->set("Content-Security-Policy", is_page ? page_policy : "default-src 'none'");
+    if (!x.allow.empty()) r->set(http::field::allow, x.allow);
+    if (x.status == 401) r->set(http::field::www_authenticate, "Bearer");
+    if (x.status == 426) r->set(http::field::sec_websocket_version, "13");
+    if (!x.preload.empty()) r->set(http::field::link, x.preload);
+    if (request_.method() == http::verb::head) {
+      r->content_length(x.body.size());
+    } else {
+      r->body() = std::move(x.body);
+      r->prepare_payload();
+    }
+    write(r);
+  }
+
+  /// Responds and ends the connection.
+  void refuse(unsigned status, std::string_view code, std::string_view why) {
+    keep_ = false;
+    reply(error_reply(status, code, why));
+  }
+
+  void write(const std::shared_ptr<http::response<http::string_body>>& r) {
+    stream_.tcp().expires_after(core_.options.send_timeout);
+    auto& out = *r;
+    http::async_write(stream_, out, [self = shared_from_this(), r](error_code error, std::size_t) {
+      if (error) return;
+      if (!self->keep_ || self->core_.stopping) return self->stream_.close();
+      self->request_ = {};
+      self->read();
+    });
+  }
+
+  core& core_;
+  net_stream stream_;
+  const clients who_;
+  beast::flat_buffer buffer_{64 * 1024};
+  std::optional<http::request_parser<http::string_body>> parser_;
+  http_request request_;
+  bool keep_ = false;
+  bool origin_allowed_ = false;
+};
+
+} // namespace
+
+void serve_http(core& c, net_stream stream, clients who) {
+  std::make_shared<http_connection>(c, std::move(stream), who)->start();
+}
+
+} // namespace rollcall::gateway

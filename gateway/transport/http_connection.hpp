@@ -1,0 +1,18 @@
+// An HTTP connection, up to the upgrade to a WebSocket.
+#pragma once
+
+#include "gateway/core.hpp"
+#include "gateway/transport/net_stream.hpp"
+
+#include <cstdint>
+
+namespace rollcall::gateway {
+
+enum class clients : std::uint8_t {
+  all,
+  operators, ///< when the gateway is full: one request for /health, /ready or /metrics
+};
+/// Serves requests until the connection ends. Keeps itself alive.
+void serve_http(core&, net_stream, clients = clients::all);
+
+} // namespace rollcall::gateway

@@ -1,0 +1,30 @@
+#include "gateway/transport/https.hpp"
+
+#include "cluster/caf/tls_identity.hpp"
+
+#include <openssl/err.h>
+
+namespace rollcall::gateway {
+
+namespace ssl = boost::asio::ssl;
+
+https load_https(const std::string& certificate, const std::string& key,
+                 const std::string& passphrase) {
+  https x;
+  try {
+    const auto own = cluster::read_identity(certificate, key, passphrase);
+    x.context = std::make_shared<ssl::context>(ssl::context::tls_server);
+    x.context->set_options(ssl::context::default_workarounds | ssl::context::no_tlsv1
+                           | ssl::context::no_tlsv1_1);
+    cluster::use(x.context->native_handle(), own);
+    x.lifetime.emplace("--http-cert \"" + certificate + "\"", own.chain.front().get());
+  } catch (const cluster::tls_refusal& why) {
+    x.wrong = {errc::bad_tls, "--http-cert, --http-key: " + why.text};
+  } catch (const boost::system::system_error& why) {
+    x.wrong = {errc::bad_tls, std::string{"no TLS for --http: "} + why.what()};
+  }
+  ERR_clear_error();
+  return x;
+}
+
+} // namespace rollcall::gateway

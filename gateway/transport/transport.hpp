@@ -1,0 +1,61 @@
+// The transport to a client: a WebSocket or long polls.
+#pragma once
+
+#include "gateway/transport/message_reader.hpp"
+
+#include <cstddef>
+#include <cstdint>
+#include <functional>
+#include <memory>
+#include <string>
+
+namespace rollcall::gateway {
+
+/// A frame. `body` may be shared by listeners of a topic.
+struct outgoing {
+  std::string head;
+  std::shared_ptr<const std::string> body; ///< may be null
+  bool is_state = false; ///< the state of a topic, or all that a slow client missed of it
+  opcode what = opcode::text;
+
+  std::size_t size() const noexcept { return head.size() + (body ? body->size() : 0); }
+};
+
+/// Bytes of replies that may wait for a client beyond max_waiting_bytes. After that, nothing more
+/// is read from it.
+inline constexpr std::size_t reply_bytes = 64 * 1024;
+
+/// The bytes that wait to be sent to a client.
+struct waiting_bytes {
+  std::size_t all = 0;
+  std::size_t states = 0; ///< of those, states of topics
+
+  void add(const outgoing& x) noexcept {
+    all += x.size();
+    if (x.is_state) states += x.size();
+  }
+  void sent(const outgoing& x) noexcept {
+    all -= x.size();
+    if (x.is_state) states -= x.size();
+  }
+};
+
+/// Returns true if so many replies wait beside the states that nothing more is read.
+inline bool replies_wait(std::size_t max_waiting_bytes, const waiting_bytes& x) noexcept {
+  return x.all - x.states > max_waiting_bytes + reply_bytes;
+}
+
+/// Thread-safety: gateway's thread only.
+class transport {
+public:
+  virtual ~transport() = default;
+  virtual void send(outgoing) = 0;
+  /// Calls `f`. What it sends may go together with what follows from it in this turn of the event
+  /// loop: the reply to a join and the state of the topic.
+  virtual void together(const std::function<void()>& f) { f(); }
+  /// Ends the connection after the waiting messages. `code`: see RFC 6455.
+  virtual void close(std::uint16_t code, const std::string& why) = 0;
+  virtual waiting_bytes waiting() const noexcept = 0;
+};
+
+} // namespace rollcall::gateway
