@@ -2,7 +2,7 @@
 // idle node.
 #pragma once
 
-#include "tools/rollcall/child_process.hpp"
+#include "program/process/child_process.hpp"
 
 namespace rollcall::bench {
 

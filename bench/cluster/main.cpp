@@ -10,7 +10,7 @@
 // JSON line at its end.
 #include "bench/cluster/bare.hpp"
 #include "bench/cluster/scenarios.hpp"
-#include "tools/command_line.hpp"
+#include "program/settings/command_line.hpp"
 
 #include <boost/program_options.hpp>
 #include <fmt/format.h>

@@ -3,7 +3,7 @@
 // Thread-safety: none; only the thread that started it.
 #pragma once
 
-#include "tools/rollcall/driven_program.hpp"
+#include "program/process/driven_program.hpp"
 
 #include <chrono>
 #include <cstdint>

@@ -2,7 +2,7 @@
 // processes as the links of rollcall. Each works as if it were alone, whichever was first.
 #include "test/beside/wire.hpp"
 #include "test/catch.hpp"
-#include "tools/rollcall/child_process.hpp"
+#include "program/process/child_process.hpp"
 
 #include <algorithm>
 #include <cstdlib>

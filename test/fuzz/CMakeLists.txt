@@ -44,10 +44,10 @@ endforeach()
 if(TARGET rollcall_tool)
   add_library(rollcall_fuzz_tool ALIAS rollcall_tool)
 elseif(TARGET Boost::program_options)
-  set(tool ${PROJECT_SOURCE_DIR}/tools/rollcall)
-  add_library(rollcall_fuzz_tool STATIC ${tool}/arguments.cpp
-              ${tool}/environment.cpp ${tool}/json_lines.cpp ${tool}/line_output.cpp ${tool}/log.cpp
-              ${tool}/option_reader.cpp ${tool}/options.cpp ${tool}/settings_file.cpp)
+  set(tool ${PROJECT_SOURCE_DIR}/program)
+  add_library(rollcall_fuzz_tool STATIC ${tool}/commands/arguments.cpp
+              ${tool}/settings/environment.cpp ${tool}/commands/json_lines.cpp ${tool}/commands/line_output.cpp ${tool}/monitoring/log.cpp
+              ${tool}/settings/option_reader.cpp ${tool}/settings/options.cpp ${tool}/settings/settings_file.cpp)
   target_link_libraries(rollcall_fuzz_tool PUBLIC rollcall_gossip rollcall_mesh rollcall_json Boost::headers fmt::fmt
                                                   $<TARGET_NAME_IF_EXISTS:Boost::json>
                                            PRIVATE Boost::program_options)

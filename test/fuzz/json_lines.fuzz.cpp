@@ -7,7 +7,7 @@
 #include "json/to_meta.hpp"
 #include "json/writer.hpp"
 #include "test/fuzz/target.hpp"
-#include "tools/rollcall/arguments.hpp"
+#include "program/commands/arguments.hpp"
 
 namespace rollcall::fuzz::of_json_lines {
 

@@ -6,7 +6,7 @@
 #include "base/text.hpp"
 #include "test/fuzz/live_machine.hpp"
 #include "test/fuzz/target.hpp"
-#include "tools/rollcall/options.hpp"
+#include "program/settings/options.hpp"
 
 #include <sys/mman.h>
 #include <unistd.h>

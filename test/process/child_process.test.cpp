@@ -1,4 +1,4 @@
-#include "tools/rollcall/child_process.hpp"
+#include "program/process/child_process.hpp"
 
 #include "base/descriptor.hpp"
 #include "test/catch.hpp"

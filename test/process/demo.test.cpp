@@ -1,8 +1,8 @@
 // `rollcall demo`: its parts, and complete runs in the terminal and for browsers.
 #include "test/catch.hpp"
 #include "test/process/harness.hpp"
-#include "tools/rollcall/demo/roll.hpp"
-#include "tools/rollcall/demo/view.hpp"
+#include "program/demo/roll.hpp"
+#include "program/demo/view.hpp"
 
 #include <boost/json/parse.hpp>
 

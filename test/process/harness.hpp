@@ -7,7 +7,7 @@
 // All processes end with the test. Functions wait by polling, with a generous time limit.
 #pragma once
 
-#include "tools/rollcall/driven_program.hpp"
+#include "program/process/driven_program.hpp"
 
 #include <boost/json/value.hpp>
 

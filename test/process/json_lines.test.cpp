@@ -1,9 +1,9 @@
-#include "tools/rollcall/json_lines.hpp"
+#include "program/commands/json_lines.hpp"
 
 #include "base/text.hpp"
 #include "json/writer.hpp"
 #include "test/catch.hpp"
-#include "tools/rollcall/arguments.hpp"
+#include "program/commands/arguments.hpp"
 
 #include <boost/json/parse.hpp>
 

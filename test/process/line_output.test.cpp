@@ -1,7 +1,7 @@
-#include "tools/rollcall/line_output.hpp"
+#include "program/commands/line_output.hpp"
 
 #include "test/catch.hpp"
-#include "tools/rollcall/json_lines.hpp"
+#include "program/commands/json_lines.hpp"
 
 #include <atomic>
 #include <csignal>

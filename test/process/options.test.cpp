@@ -1,4 +1,4 @@
-#include "tools/rollcall/options.hpp"
+#include "program/settings/options.hpp"
 
 #include "base/text.hpp"
 #include "test/catch.hpp"

@@ -1,8 +1,8 @@
-#include "tools/rollcall/process_watch.hpp"
+#include "program/process/process_watch.hpp"
 
 #include "test/catch.hpp"
 #include "test/process/harness.hpp"
-#include "tools/rollcall/child_process.hpp"
+#include "program/process/child_process.hpp"
 
 #include <chrono>
 #include <condition_variable>

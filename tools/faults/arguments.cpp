@@ -1,8 +1,8 @@
 #include "tools/faults/arguments.hpp"
 
 #include "base/text.hpp"
-#include "tools/command_line.hpp"
-#include "tools/rollcall/child_process.hpp"
+#include "program/settings/command_line.hpp"
+#include "program/process/child_process.hpp"
 
 #include <algorithm>
 #include <charconv>

@@ -2,7 +2,7 @@
 // process can be killed and started again.
 #pragma once
 
-#include "tools/rollcall/driven_program.hpp"
+#include "program/process/driven_program.hpp"
 
 #include <cstdint>
 #include <functional>

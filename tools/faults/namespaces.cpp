@@ -1,6 +1,6 @@
 #include "tools/faults/namespaces.hpp"
 
-#include "tools/rollcall/child_process.hpp"
+#include "program/process/child_process.hpp"
 
 #include <chrono>
 #include <filesystem>

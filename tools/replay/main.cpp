@@ -1,7 +1,7 @@
 // rollcall_replay: replays conformance recordings and prints whether they match.
-#include "tools/command_line.hpp"
+#include "program/settings/command_line.hpp"
 #include "tools/replay/report.hpp"
-#include "tools/version.hpp"
+#include "program/settings/version.hpp"
 
 #include <boost/program_options.hpp>
 

@@ -1,6 +1,6 @@
 #include "tools/sim/arguments.hpp"
 
-#include "tools/command_line.hpp"
+#include "program/settings/command_line.hpp"
 #include "tools/sim/scale.hpp"
 
 #include <charconv>

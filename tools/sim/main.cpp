@@ -5,7 +5,7 @@
 #include "tools/sim/cuts.hpp"
 #include "tools/sim/mesh_scale.hpp"
 #include "tools/sim/scale.hpp"
-#include "tools/version.hpp"
+#include "program/settings/version.hpp"
 
 #include <algorithm>
 #include <atomic>

@@ -1,0 +1,27 @@
+# `rollcall`: node, gateway, bridge and demo. All but main.cpp is a library, so that tests and
+# fuzzers can use the parts.
+set(Boost_NO_WARN_NEW_VERSIONS ON)
+find_package(Boost 1.81 REQUIRED COMPONENTS program_options OPTIONAL_COMPONENTS json)
+
+rollcall_sources(sources *.cpp commands/*.cpp demo/*.cpp monitoring/*.cpp process/*.cpp settings/*.cpp)
+list(FILTER sources EXCLUDE REGEX "/main\\.cpp$")
+add_library(rollcall_tool STATIC ${sources})
+target_link_libraries(rollcall_tool PUBLIC rollcall_actors rollcall_json rollcall_gateway_protocol Boost::headers fmt::fmt Threads::Threads
+                                           $<TARGET_NAME_IF_EXISTS:Boost::json>
+                                    PRIVATE Boost::program_options)
+target_include_directories(rollcall_tool PUBLIC ${PROJECT_SOURCE_DIR})
+rollcall_target(rollcall_tool)
+rollcall_together(rollcall_tool)
+
+rollcall_sources(gateway gateway/*.cpp)
+add_executable(rollcall_program main.cpp ${gateway})
+set_target_properties(rollcall_program PROPERTIES OUTPUT_NAME rollcall)
+target_link_libraries(rollcall_program PRIVATE rollcall_tool rollcall_gateway Boost::program_options)
+if(TARGET rollcall_phoenix)
+  rollcall_sources(phoenix phoenix/*.cpp)
+  target_sources(rollcall_program PRIVATE ${phoenix})
+  target_link_libraries(rollcall_program PRIVATE rollcall_phoenix)
+  target_compile_definitions(rollcall_program PRIVATE ROLLCALL_PHOENIX)
+endif()
+rollcall_target(rollcall_program)
+rollcall_together(rollcall_program)

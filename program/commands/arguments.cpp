@@ -1,0 +1,92 @@
+#include "program/commands/arguments.hpp"
+
+#include "base/text.hpp"
+#include "json/ignored_member.hpp"
+#include "json/to_meta.hpp"
+
+#include <algorithm>
+#include <limits>
+
+namespace rollcall::tool {
+
+namespace json = boost::json;
+
+std::string arguments::ignored() const { return ignored_member(cmd_.members, asked_); }
+
+const json::value* arguments::find(std::string_view name) const {
+  if (std::find(asked_.begin(), asked_.end(), name) == asked_.end()) asked_.push_back(name);
+  return cmd_.members.if_contains({name.data(), name.size()});
+}
+
+void arguments::wrong(std::string_view name, std::string_view what) {
+  if (problem_) return;
+  std::string text = "\"" + cmd_.op + "\" needs \"";
+  text.append(name).append("\": ").append(what);
+  problem_ = refusal{"bad_command", std::move(text)};
+}
+
+std::string arguments::text(std::string_view name) {
+  auto* x = find(name);
+  if (x && x->is_string()) return {x->get_string().c_str(), x->get_string().size()};
+  wrong(name, "a string");
+  return {};
+}
+
+std::optional<std::string> arguments::maybe_text(std::string_view name) {
+  if (!has(name)) return std::nullopt;
+  return text(name);
+}
+
+std::optional<std::int64_t> arguments::maybe_integer(std::string_view name) {
+  auto* x = find(name);
+  if (!x) return std::nullopt;
+  if (auto* i = x->if_int64()) return *i;
+  wrong(name, "an integer");
+  return std::nullopt;
+}
+
+std::vector<std::string> arguments::texts(std::string_view name) {
+  std::vector<std::string> result;
+  auto* x = find(name);
+  if (x && x->is_array()) {
+    for (const auto& one : x->get_array())
+      if (one.is_string()) result.emplace_back(one.get_string().c_str(), one.get_string().size());
+    if (result.size() == x->get_array().size()) return result;
+  }
+  wrong(name, "a list of strings");
+  return {};
+}
+
+std::optional<std::chrono::milliseconds> arguments::maybe_time(std::string_view name) {
+  const auto given = maybe_text(name);
+  if (!given) return std::nullopt;
+  if (auto time = parse_duration(*given)) return time;
+  wrong(name, "a time like 1500ms, 10s or 20min, of at most a year");
+  return std::nullopt;
+}
+
+rollcall::meta arguments::meta(std::string_view name) {
+  auto* x = find(name);
+  if (!x) return {};
+  auto read = to_meta(*x);
+  if (auto* why = std::get_if<std::string>(&read)) {
+    if (!problem_) problem_ = refusal{"bad_meta", std::move(*why)};
+    return {};
+  }
+  return std::get<rollcall::meta>(std::move(read));
+}
+
+std::pair<std::int64_t, std::int64_t> arguments::range(std::string_view name) {
+  auto* x = find(name);
+  if (x && x->is_array() && x->get_array().size() == 2) {
+    auto* first = x->get_array()[0].if_int64();
+    auto* count = x->get_array()[1].if_int64();
+    constexpr auto most = std::numeric_limits<std::int64_t>::max();
+    if (first && count && *first >= 0 && *count >= 0 && *first <= most - *count)
+      return {*first, *count};
+  }
+  wrong(name, "[first, count], two integers that are not negative");
+  return {0, 0};
+}
+
+} // namespace rollcall::tool

@@ -1,0 +1,79 @@
+#include "program/commands/json_lines.hpp"
+
+#include "json/read.hpp"
+#include "json/writer.hpp"
+
+#include <boost/json/serialize.hpp>
+
+#include <algorithm>
+#include <cmath>
+
+namespace rollcall::tool {
+
+namespace json = boost::json;
+
+namespace {
+
+bad_line no_json(const std::string& why) {
+  return {
+      {},
+      {"bad_json", "not a JSON object (" + why + R"(): write one a line, like {"op":"topics"})"}};
+}
+
+/// Returns false for a value that JSON text cannot hold. Recursion is bounded by max_json_depth.
+bool is_finite(const json::value& x) {
+  if (x.is_double()) return std::isfinite(x.get_double());
+  if (x.is_array()) return std::all_of(x.get_array().begin(), x.get_array().end(), is_finite);
+  if (x.is_object())
+    return std::all_of(x.get_object().begin(), x.get_object().end(),
+                       [](const auto& item) { return is_finite(item.value()); });
+  return true;
+}
+
+} // namespace
+
+void line_splitter::keep(std::string_view tail) {
+  if (too_long_) return;
+  if (partial_.size() + tail.size() > limit_) {
+    too_long_ = true;
+    std::string{}.swap(partial_); // free the memory, too
+  } else {
+    partial_ += tail;
+  }
+}
+
+bool is_blank(std::string_view line) noexcept {
+  if (line.starts_with("\xEF\xBB\xBF")) line.remove_prefix(3);
+  return line.find_first_not_of(" \t\r") == line.npos;
+}
+
+std::variant<command, bad_line> parse_command(std::string_view line, std::size_t number) {
+  auto read = read_json(line, max_json_depth, number);
+  if (const auto* why = std::get_if<std::string>(&read)) return no_json(*why);
+  auto* object = std::get<json::value>(read).if_object();
+  if (!object) return no_json("line " + std::to_string(number) + ": a value of another type");
+  command result;
+  if (auto* id = object->if_contains("id")) {
+    result.id = json::serialize(*id);
+    if (!is_finite(*id))
+      return bad_line{{},
+                      {"bad_command", R"("id" must not hold numbers that large: use a string)"}};
+  }
+  auto* op = object->if_contains("op");
+  if (!op || !op->is_string())
+    return bad_line{std::move(result.id),
+                    {"bad_command", R"("op" is missing: name one, like "track" or "list")"}};
+  result.op = op->get_string();
+  result.members = std::move(*object);
+  return result;
+}
+
+std::string error_answer(std::string_view id, const refusal& why) {
+  json_writer out;
+  out.open('{');
+  if (!id.empty()) out.raw_member("id", id);
+  out.member("error", why.code).member("message", why.message).close('}');
+  return out.take();
+}
+
+} // namespace rollcall::tool

@@ -1,0 +1,35 @@
+// Operations on a topic: dispatch, resolve, why.
+#include "program/commands/answers.hpp"
+#include "program/commands/session.hpp"
+
+namespace rollcall::tool {
+
+session::outcome session::dispatch(arguments& in) {
+  auto topic = in.text("topic"), text = in.text("text");
+  if (!in.ok()) return in.problem();
+  // The message type of stand-ins: see stand_ins.
+  auto sent = tracker_.dispatch(topic, caf::make_message(topic, std::move(text)));
+  if (!sent) return to_refusal(sent.error());
+  out_.write(begin_answer(in)
+                 .member("nodes", sent->nodes)
+                 .member("actors", sent->actors)
+                 .close('}')
+                 .take());
+  return std::nullopt;
+}
+
+session::outcome session::why(arguments& in) {
+  const auto topic = in.text("topic"), key = in.text("key");
+  if (!in.ok()) return in.problem();
+  line_output::place answer(out_);
+  const auto story = tracker_.why(topic, key);
+  if (!story) return to_refusal(story.error());
+  auto out = begin_answer(in);
+  out.key("story").open('[');
+  for (const auto& x : *story) append(out, x);
+  out.close(']').close('}');
+  answer.fill(out.take());
+  return std::nullopt;
+}
+
+} // namespace rollcall::tool

@@ -1,0 +1,179 @@
+#include "program/monitoring/ask.hpp"
+
+#include "cluster/mesh/address.hpp"
+#include "json/read.hpp"
+#include "program/monitoring/http_server.hpp"
+#include "program/settings/options.hpp"
+
+#include <boost/json/array.hpp>
+#include <boost/json/object.hpp>
+#include <boost/json/serialize.hpp>
+#include <fmt/format.h>
+
+#include <algorithm>
+#include <cstdio>
+#include <cstdlib>
+#include <string_view>
+#include <utility>
+#include <variant>
+
+namespace rollcall::tool {
+
+namespace {
+
+namespace json = boost::json;
+
+constexpr int ok = 0, no_answer = 1;
+constexpr const char* usual_address = "127.0.0.1:9100";
+
+constexpr const char* peers_usage =
+    "Usage: rollcall peers | stats [--json] [--health HOST:PORT]\n"
+    "Asks a node that runs on this host, and was started with --health HOST:PORT. The default\n"
+    "address is that of the variable ROLLCALL_HEALTH, else 127.0.0.1:9100.\n"
+    "\n"
+    "  peers  the other nodes that it knows: name, address, state of the link, version of\n"
+    "         rollcall (\"-\": not known, or before 0.4.0), and the reason if there is no link\n"
+    "  stats  its counters\n"
+    "\n"
+    "Exit code 1: there was no answer.\n";
+
+/// A node that listens everywhere is asked by way of loopback.
+std::string reachable(const std::string& text) {
+  auto where = cluster::parse_address(text);
+  if (where.problem || !cluster::is_any(where.value.host)) return text;
+  where.value.host = where.value.host.find(':') == std::string::npos ? "127.0.0.1" : "::1";
+  return cluster::to_string(where.value);
+}
+
+/// Returns an object; or nothing, after it has printed why.
+json::object get(const std::string& address, const std::string& target) {
+  const auto answer = http_get(address, target);
+  if (answer.status == 0) {
+    fmt::print(
+        stderr,
+        "rollcall: no node answers at {}: {}; start it with --health, and name that address\n",
+        address, answer.body);
+    return {};
+  }
+  auto read = read_json(answer.body, 64);
+  auto* value = std::get_if<json::value>(&read);
+  auto* all = value != nullptr ? value->if_object() : nullptr;
+  if (all != nullptr && answer.status == 200) return std::move(*all);
+  const auto* why = all != nullptr ? all->if_contains("message") : nullptr;
+  fmt::print(stderr, "rollcall: {}: {}\n", address,
+             why != nullptr && why->is_string()
+                 ? std::string_view{why->get_string().data(), why->get_string().size()}
+                 : "this is not the --health address of a node");
+  return {};
+}
+
+std::string string_in(const json::object& x, std::string_view name) {
+  const auto* value = x.if_contains({name.data(), name.size()});
+  if (value == nullptr || !value->is_string()) return {};
+  return {value->get_string().data(), value->get_string().size()};
+}
+
+const json::array& list_in(const json::object& x, std::string_view name) {
+  static const json::array none;
+  const auto* value = x.if_contains({name.data(), name.size()});
+  return value != nullptr && value->is_array() ? value->get_array() : none;
+}
+
+void print_peers(const json::object& all) {
+  const auto& peers = list_in(all, "peers");
+  std::size_t name = 0, address = 0, version = 1;
+  for (const auto& x : peers) {
+    name = std::max(name, string_in(x.get_object(), "name").size());
+    address = std::max(address, string_in(x.get_object(), "address").size());
+    version = std::max(version, string_in(x.get_object(), "version").size());
+  }
+  for (const auto& x : peers) {
+    const auto& p = x.get_object();
+    auto text = string_in(p, "via").empty() ? std::string{} : "via " + string_in(p, "via");
+    if (const auto why = string_in(p, "reason"); !why.empty())
+      text += (text.empty() ? "" : ": ") + why;
+    if (const auto more = string_in(p, "warning"); !more.empty())
+      text += (text.empty() ? "" : "; ") + more;
+    const auto release = string_in(p, "version");
+    auto line = fmt::format("{:{}}  {:{}}  {:11}  {:{}}  {}", string_in(p, "name"), name,
+                            string_in(p, "address"), address, string_in(p, "state"),
+                            release.empty() ? "-" : release, version, text);
+    line.erase(line.find_last_not_of(' ') + 1);
+    fmt::print("{}\n", line);
+  }
+  if (peers.empty())
+    fmt::print("{} knows no other node: give it a --seed, or itself as a seed to others\n",
+               string_in(all, "name"));
+}
+
+void print_counters(const json::object& all, const std::string& before) {
+  for (const auto& x : all) {
+    const auto name = before + std::string{x.key().data(), x.key().size()};
+    if (x.value().is_object())
+      print_counters(x.value().get_object(), name + ".");
+    else
+      fmt::print("{} {}\n", name, json::serialize(x.value()));
+  }
+}
+
+} // namespace
+
+std::string take_health_address(std::vector<std::string>& args) {
+  const char* set = std::getenv("ROLLCALL_HEALTH");
+  std::string address = set != nullptr && *set != '\0' ? set : usual_address;
+  constexpr std::string_view option = "--health=";
+  for (auto i = args.begin(); i != args.end();) {
+    if (i->rfind(option, 0) == 0) {
+      address = i->substr(option.size());
+      i = args.erase(i);
+    } else if (*i == "--health" && i + 1 != args.end()) {
+      address = *(i + 1);
+      i = args.erase(i, i + 2);
+    } else {
+      ++i;
+    }
+  }
+  return reachable(address);
+}
+
+int run_ask(const std::string& command, const std::vector<std::string>& given) {
+  auto args = given;
+  const auto address = take_health_address(args);
+  const bool as_json = std::erase(args, "--json") != 0;
+  if (args == std::vector<std::string>{"--help"}) {
+    std::fputs(peers_usage, stdout);
+    return ok;
+  }
+  if (!args.empty()) {
+    fmt::print(stderr, "rollcall {}: unknown argument \"{}\" (see rollcall {} --help)\n", command,
+               args.front(), command);
+    return exit_bad_arguments;
+  }
+  const auto all = get(address, "/" + command);
+  if (all.empty()) return no_answer;
+  if (as_json)
+    fmt::print("{}\n", json::serialize(all));
+  else if (command == "peers")
+    print_peers(all);
+  else
+    print_counters(all, {});
+  return ok;
+}
+
+int ask_why(const std::string& address, const std::string& topic, const std::string& key) {
+  const auto all =
+      get(address, "/why?topic=" + percent_encoded(topic) + "&key=" + percent_encoded(key));
+  if (all.empty()) return no_answer;
+  const auto& story = list_in(all, "story");
+  for (const auto& x : story)
+    fmt::print("{} {}\n", string_in(x.get_object(), "at").substr(0, 10),
+               string_in(x.get_object(), "text"));
+  if (story.empty())
+    fmt::print(
+        "nothing is known of \"{}\" in \"{}\": it was not seen, or longer ago than this node "
+        "remembers\n",
+        key, topic);
+  return ok;
+}
+
+} // namespace rollcall::tool

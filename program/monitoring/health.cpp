@@ -1,0 +1,218 @@
+#include "program/monitoring/health.hpp"
+
+#include "actors/access.hpp"
+#include "actors/pool.hpp"
+#include "rollcall/metrics.hpp"
+#include "rollcall/version.hpp"
+#include "program/commands/answers.hpp"
+#include "program/monitoring/log.hpp"
+#include "program/monitoring/process_figures.hpp"
+
+#include <algorithm>
+#include <iterator>
+#include <utility>
+
+namespace rollcall::tool {
+
+namespace {
+
+constexpr auto check_again = std::chrono::milliseconds{100};
+
+http_answer failed(const caf::error& why) {
+  json_writer out;
+  out.open('{').member("error", to_string(code_of(why))).member("message", text_of(why)).close('}');
+  return {503, out.take()};
+}
+
+/// Returns how many changes are missing in the journal file of the tracker.
+std::uint64_t lost_records(const tracker& t) {
+  const auto* file = actors::access::pool_of(t)->journal();
+  return file == nullptr ? 0 : file->lost();
+}
+
+/// Returns how many seeds have no link. A seed that is this node itself is not in the list of
+/// peers.
+std::size_t without_link(const std::vector<std::string>& seeds,
+                         const std::vector<cluster_peer>& peers) {
+  return static_cast<std::size_t>(std::count_if(seeds.begin(), seeds.end(), [&](const auto& seed) {
+    return std::any_of(peers.begin(), peers.end(), [&](const cluster_peer& x) {
+      return x.state != peer_state::up && x.address == seed;
+    });
+  }));
+}
+
+} // namespace
+
+health::health(tracker t, cluster_node n, health_setup setup)
+    : tracker_(std::move(t)),
+      node_(std::move(n)),
+      setup_(std::move(setup)),
+      check_(tracker_, node_, setup_.alone_after) {
+  read_certificate();
+}
+
+health::~health() {
+  retire();
+  server_ = nullptr;
+  if (watcher_.joinable()) watcher_.join();
+}
+
+void health::watch(std::function<void()> caught_up) {
+  watcher_ = std::thread([this, tell = std::move(caught_up)] { look(tell); });
+}
+
+void health::look(const std::function<void()>& caught_up) {
+  std::unique_lock lock{mutex_};
+  while (!over_) {
+    lock.unlock();
+    auto what = check_.missing();
+    lock.lock();
+    if (over_) return;
+    missing_ = std::move(what);
+    if (missing_.empty()) break;
+    ended_.wait_for(lock, check_again);
+  }
+  if (over_) return;
+  lock.unlock();
+  caught_up();
+  lock.lock();
+  look_at_journal(lock);
+}
+
+/// Says once a minute that the journal lacks changes, as long as their number grows.
+void health::look_at_journal(std::unique_lock<std::mutex>& lock) {
+  for (std::uint64_t told = 0; !over_; ended_.wait_for(lock, std::chrono::seconds{10})) {
+    const auto lost = lost_records(tracker_);
+    if (lost == told) continue;
+    log_seldom(log_level::warning, "journal_lost",
+               {{"file", tracker_.options().journal_file},
+                {"why", "changes cannot be written, and `rollcall why` will miss them: the disk is "
+                        "full or too slow, the folder is gone, or another node writes the file"}});
+    told = lost;
+  }
+}
+
+void health::read_certificate() {
+  if (!setup_.certificate.empty())
+    certificate_ends_ = certificate_ends(setup_.certificate).value_or(0);
+}
+
+void health::retire() {
+  {
+    const std::lock_guard guard{mutex_};
+    over_ = true;
+    missing_ = "the node is stopping";
+  }
+  ended_.notify_all();
+}
+
+std::string health::unready() const {
+  if (!tracker_.running()) return "the tracker has ended";
+  const std::lock_guard guard{mutex_};
+  return missing_;
+}
+
+// -- answers ------------------------------------------------------------------------
+
+std::string health::serve() {
+  std::string why;
+  server_ = std::make_unique<http_server>(
+      setup_.listen,
+      http_server::answers{[this](const http_question& x) { return answer_now(x); },
+                           [this](const http_question& x) { return answer_later(x); }},
+      why);
+  return why;
+}
+
+const std::string& health::address() const noexcept { return server_->address(); }
+
+std::optional<http_answer> health::answer_now(const http_question& x) const {
+  json_writer out;
+  out.open('{');
+  if (x.path == "/health") {
+    const bool well = tracker_.running();
+    out.member("status", well ? "ok" : "ending").member("name", node_.name());
+    out.member("tracker", tracker_.name()).member("version", ROLLCALL_VERSION_STRING);
+    return http_answer{well ? 200u : 503u, out.close('}').take()};
+  }
+  if (x.path == "/ready") {
+    const auto why = unready();
+    out.member("ready", why.empty());
+    if (!why.empty()) out.member("reason", why);
+    return http_answer{why.empty() ? 200u : 503u, out.close('}').take()};
+  }
+  if (x.path == "/metrics") return std::nullopt;
+  const bool operation = x.path == "/peers" || x.path == "/stats" || x.path == "/why";
+  if (operation && x.from_here) return std::nullopt;
+  out.member("error", operation ? "unauthorized" : "not_found");
+  out.member("message", operation ? "this is for programs of the same host: use `rollcall peers`, "
+                                    "`stats` or `why` there"
+                                  : "there are /health, /ready and /metrics");
+  return http_answer{operation ? 403u : 404u, out.close('}').take()};
+}
+
+http_answer health::answer_later(const http_question& x) const {
+  json_writer out;
+  out.open('{');
+  if (x.path == "/metrics")
+    return {200, metrics_text(), "text/plain; version=0.0.4; charset=utf-8"};
+  if (x.path == "/peers") {
+    const auto all = node_.peers();
+    if (!all) return failed(all.error());
+    out.member("name", node_.name()).key("peers").open('[');
+    for (const auto& p : *all) append(out, p);
+    return {200, out.close(']').close('}').take()};
+  }
+  if (x.path == "/why") {
+    const auto story = tracker_.why(x.parameter("topic"), x.parameter("key"));
+    if (!story) return failed(story.error());
+    out.key("story").open('[');
+    for (const auto& entry : *story) append(out, entry);
+    return {200, out.close(']').close('}').take()};
+  }
+  const auto counted = tracker_.stats();
+  if (!counted) return failed(counted.error());
+  const auto links = node_.stats();
+  if (!links) return failed(links.error());
+  append_members(out, *counted);
+  append_members(out, *links);
+  return {200, out.close('}').take()};
+}
+
+std::string health::metrics_text() const {
+  auto all = metrics_of(tracker_);
+  auto links = metrics_of(node_);
+  all.insert(all.end(), std::make_move_iterator(links.begin()),
+             std::make_move_iterator(links.end()));
+  return to_text(all) + own_metrics()
+         + (setup_.more_metrics ? setup_.more_metrics() : std::string{});
+}
+
+std::string health::own_metrics() const {
+  std::vector<metric> all;
+  const auto add = [&](const char* name, const char* help, double value,
+                       std::vector<std::pair<std::string, std::string>> labels = {}) {
+    labels.insert(labels.begin(), {"node", node_.name()});
+    all.push_back({name, help, metric_kind::gauge, std::move(labels), value, {}});
+  };
+  add("rollcall_build_info", "the version of rollcall; always 1", 1,
+      {{"version", ROLLCALL_VERSION_STRING}});
+  add("rollcall_ready", "1 if /ready says yes", unready().empty() ? 1 : 0);
+  if (const auto peers = node_.peers())
+    add("rollcall_seeds_without_link", "configured seeds that this node has no link to",
+        static_cast<double>(without_link(setup_.seeds, *peers)));
+  if (!tracker_.options().journal_file.empty()) {
+    add("rollcall_journal_lost_total", "changes that are missing in the journal file",
+        static_cast<double>(lost_records(tracker_)));
+    all.back().kind = metric_kind::counter;
+  }
+  if (const auto ends = certificate_ends_.load(); ends != 0)
+    add("rollcall_certificate_expiry_timestamp_seconds",
+        "when the certificate of this node expires, in Unix time", ends);
+  for (const auto& x : process_figures())
+    all.push_back(
+        {x.name, x.help, x.is_total ? metric_kind::counter : metric_kind::gauge, {}, x.value, {}});
+  return to_text(all);
+}
+
+} // namespace rollcall::tool

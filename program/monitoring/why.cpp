@@ -1,0 +1,209 @@
+#include "program/monitoring/why.hpp"
+
+#include "json/read.hpp"
+#include "program/monitoring/ask.hpp"
+#include "program/commands/json_lines.hpp"
+#include "program/settings/options.hpp"
+
+#include <boost/json/array.hpp>
+#include <boost/json/object.hpp>
+#include <fmt/format.h>
+
+#include <algorithm>
+#include <cerrno>
+#include <cstdio>
+#include <optional>
+#include <system_error>
+#include <unistd.h>
+#include <utility>
+
+namespace rollcall::tool {
+
+namespace {
+
+namespace json = boost::json;
+
+constexpr const char* usage =
+    "Usage: rollcall why [--health HOST:PORT] TOPIC KEY\n"
+    "       rollcall why --journal FILE TOPIC KEY\n"
+    "Why that key was, or was not, present in the topic: a line for each time that it became\n"
+    "visible or ceased to be. A node that runs on this host, with --health HOST:PORT, remembers\n"
+    "the last changes; the file that `rollcall node --journal FILE` writes, and FILE.1 before it,\n"
+    "go further back. The default address is that of the variable ROLLCALL_HEALTH, else\n"
+    "127.0.0.1:9100. Times are UTC.\n";
+
+std::string_view text_in(const json::object& x, std::string_view name) {
+  const auto* value = x.if_contains({name.data(), name.size()});
+  if (!value || !value->is_string()) return {};
+  return {value->get_string().data(), value->get_string().size()};
+}
+
+std::uint64_t number_of(const json::value& x) {
+  if (const auto* u = x.if_uint64()) return *u;
+  // Tools that know doubles only write 1795867381120.0.
+  if (const auto* d = x.if_double(); d && *d >= 0 && *d < 0x1p64)
+    return static_cast<std::uint64_t>(*d);
+  const auto* i = x.if_int64();
+  return i && *i >= 0 ? static_cast<std::uint64_t>(*i) : 0;
+}
+
+std::uint64_t number_in(const json::object& x, std::string_view name) {
+  const auto* value = x.if_contains({name.data(), name.size()});
+  return value ? number_of(*value) : 0;
+}
+
+incarnation incarnation_in(const json::object& x, std::string_view name) {
+  const auto* value = x.if_contains({name.data(), name.size()});
+  if (!value || !value->is_array() || value->get_array().size() != 2) return {};
+  return {number_of(value->get_array()[0]), number_of(value->get_array()[1])};
+}
+
+/// Reads the value of that name. Returns false if there is none.
+template <class Enum>
+bool read_enum(const json::object& x, std::string_view name, Enum last, Enum& to) {
+  const auto text = text_in(x, name);
+  for (int i = 0; i <= static_cast<int>(last); ++i)
+    if (to_string(static_cast<Enum>(i)) == text) {
+      to = static_cast<Enum>(i);
+      return true;
+    }
+  return false;
+}
+
+std::optional<story_entry> entry_of(const json::object& x) {
+  story_entry e;
+  if (!read_enum(x, "what", story_event::shown, e.what)
+      || !read_enum(x, "reason", leave_reason::superseded, e.reason)
+      || !read_enum(x, "cause", story_cause::drain, e.cause))
+    return std::nullopt;
+  e.wall_ms = static_cast<std::int64_t>(number_in(x, "wall"));
+  e.steady_ms = static_cast<std::int64_t>(number_in(x, "steady"));
+  e.who = {{std::string{text_in(x, "replica")}, incarnation_in(x, "incarnation")},
+           number_in(x, "actor")};
+  e.ref = {incarnation_in(x, "ref_incarnation"), number_in(x, "ref_clock")};
+  e.from = text_in(x, "from");
+  e.heard_ms = static_cast<std::int64_t>(number_in(x, "heard"));
+  e.link_lost = x.contains("link_lost");
+  return e;
+}
+
+/// Says what a file is that holds no line of a journal.
+std::string kind_of(std::string_view start) {
+  for (const std::string_view packed :
+       {"\x1f\x8b", "(\xb5/\xfd", "\xfd\x37zXZ", "BZh", "PK\x03\x04"})
+    if (start.starts_with(packed)) return "it is packed: unpack it first";
+  return {};
+}
+
+} // namespace
+
+void read_journal(std::string_view line, std::string_view topic, std::string_view key,
+                  found_story& found) {
+  ++found.lines;
+  if (is_blank(line)) return;
+  const auto refuse = [&](std::string why) {
+    if (++found.unreadable == 1) found.why = std::move(why);
+  };
+  const auto parsed = read_json(line, max_json_depth, found.lines);
+  if (const auto* why = std::get_if<std::string>(&parsed)) {
+    const auto kind = found.lines == 1 ? kind_of(line) : std::string{};
+    return refuse(kind.empty() ? *why : kind);
+  }
+  const auto at = [&] { return "line " + std::to_string(found.lines) + ": "; };
+  const auto* x = std::get<json::value>(parsed).if_object();
+  if (x == nullptr || !(x->contains("lost") || x->contains("what")))
+    return refuse(at() + "this is no line of a journal");
+  const auto at_ms = static_cast<std::int64_t>(number_in(*x, "wall"));
+  if (x->contains("lost")) {
+    found.gaps.push_back({found.last_ms, 0, number_in(*x, "lost")});
+    ++found.readable;
+    return;
+  }
+  if (!found.gaps.empty() && found.gaps.back().before_ms == 0) found.gaps.back().before_ms = at_ms;
+  found.last_ms = at_ms;
+  if (text_in(*x, "topic") == topic && text_in(*x, "key") == key) {
+    auto e = entry_of(*x);
+    if (!e) return refuse(at() + "a change of a kind that this release does not know");
+    if (e->wall_ms == 0) return refuse(at() + "its time is missing: \"wall\" is no number");
+    found.entries.push_back(std::move(*e));
+  }
+  ++found.readable;
+}
+
+std::string read_journal_file(const std::string& path, std::string_view topic, std::string_view key,
+                              found_story& found) {
+  const auto problem = [] { return std::generic_category().message(errno); };
+  std::FILE* file = std::fopen(path.c_str(), "re");
+  if (file == nullptr) return problem();
+  found.lines = 0;
+  line_splitter lines;
+  const auto take = [&](std::string_view line, bool too_long) {
+    read_journal(too_long ? "{" : line, topic, key, found);
+  };
+  std::string chunk(65536, '\0');
+  while (const auto n = std::fread(chunk.data(), 1, chunk.size(), file))
+    lines.feed({chunk.data(), n}, take);
+  const auto why = std::ferror(file) != 0 ? problem() : std::string{};
+  std::fclose(file);
+  lines.finish(take);
+  return why;
+}
+
+int run_why(const std::vector<std::string>& args) {
+  std::string file;
+  std::vector<std::string> rest;
+  for (std::size_t i = 0; i < args.size(); ++i) {
+    if (args[i] == "--help") {
+      std::fputs(usage, stdout);
+      return exit_ok;
+    }
+    constexpr std::string_view option = "--journal=";
+    if (args[i] == "--journal" && i + 1 < args.size())
+      file = args[++i];
+    else if (args[i].rfind(option, 0) == 0)
+      file = args[i].substr(option.size());
+    else
+      rest.push_back(args[i]);
+  }
+  const auto refuse = [](std::string_view why) {
+    std::fprintf(stderr, "%s\n", bad_arguments("rollcall why", why).text.c_str());
+    return exit_bad_arguments;
+  };
+  const auto address = take_health_address(rest);
+  if (rest.size() != 2) return refuse("give a topic and a key");
+  if (file.empty()) return ask_why(address, rest[0], rest[1]);
+  found_story found;
+  // FILE.1 exists after the first rotation only.
+  const auto before = file + ".1";
+  if (::access(before.c_str(), F_OK) == 0)
+    if (const auto why = read_journal_file(before, rest[0], rest[1], found); !why.empty())
+      return refuse(fmt::format("--journal \"{}\": {}", before, why));
+  if (const auto why = read_journal_file(file, rest[0], rest[1], found);
+      !why.empty() && (found.readable == 0 || ::access(file.c_str(), F_OK) == 0))
+    return refuse(fmt::format("--journal \"{}\": {}", file, why));
+  if (found.readable == 0 && found.unreadable != 0)
+    return refuse(fmt::format("--journal \"{}\": no line of it can be read: {}", file, found.why));
+  // Files that were joined may be in any order.
+  std::stable_sort(found.entries.begin(), found.entries.end(),
+                   [](const auto& a, const auto& b) { return a.wall_ms < b.wall_ms; });
+  for (const auto& x : found.entries)
+    fmt::print("{} {}\n", wall_text(x.wall_ms).substr(0, 10), to_text(x));
+  if (found.entries.empty())
+    fmt::print("nothing is known of \"{}\" in \"{}\": it was not seen, or longer ago than this "
+               "journal reaches back\n",
+               rest[1], rest[0]);
+  const auto time = [](std::int64_t ms, const char* otherwise) {
+    return ms == 0 ? std::string{otherwise} : wall_text(ms).substr(0, 19);
+  };
+  for (const auto& x : found.gaps)
+    fmt::print(
+        stderr,
+        "the journal has a gap from {} to {}: {} changes, of any key, could not be written\n",
+        time(x.after_ms, "its begin"), time(x.before_ms, "its end"), x.changes);
+  if (found.unreadable != 0)
+    fmt::print(stderr, "{} lines of the file cannot be read and were left out; the first: {}\n",
+               found.unreadable, found.why);
+  return exit_ok;
+}
+
+} // namespace rollcall::tool

@@ -1,0 +1,197 @@
+#include "program/phoenix/command.hpp"
+
+#include "phoenix/server.hpp"
+#include "program/monitoring/log.hpp"
+#include "program/node.hpp"
+
+#include <algorithm>
+#include <memory>
+#include <mutex>
+#include <set>
+#include <string_view>
+#include <variant>
+
+namespace rollcall::tool {
+
+namespace {
+
+constexpr const char* bridge = "rollcall phoenix";
+constexpr const char* bridge_intro =
+    "A node that is also a member of a Phoenix.Tracker cluster: each side shows the presences\n"
+    "of the other. It takes the options and the JSON Lines of a node, too. Erlang's protocol is\n"
+    "not encrypted: it is used on loopback only, unless --insecure is set.\n";
+
+struct settings : phoenix::phoenix_options {
+  std::string atom_key_list; ///< text of `atom_keys`
+};
+
+constexpr option_row<settings> bridge_options[] = {
+    {nullptr, "erlang-name", "NAME@HOST",
+     "name of this node in the Erlang cluster: bridge@127.0.0.1",
+     [](settings& x) -> option_value { return &x.erlang_name; }},
+    {nullptr, "erlang-cookie-file", "FILE",
+     "holds the cookie of the Erlang cluster, as .erlang.cookie does",
+     [](settings& x) -> option_value { return &x.cookie_file; }},
+    {nullptr, "erlang-node", "NAME@HOST",
+     "a node of the Erlang cluster; the others are found from it; any number of times",
+     [](settings& x) -> option_value { return &x.erlang_nodes; }},
+    {nullptr, "pubsub", "NAME", "the Phoenix.PubSub, as in Elixir: MyApp.PubSub, :my_pubsub",
+     [](settings& x) -> option_value { return &x.pubsub; }},
+    {nullptr, "phoenix-tracker", "NAME", "the Phoenix.Tracker: MyApp.Tracker, :my_tracker",
+     [](settings& x) -> option_value { return &x.tracker; }},
+    {nullptr, "phoenix-pool-size", "N", "its pool_size",
+     [](settings& x) -> option_value { return &x.pool_size; }},
+    {nullptr, "phoenix-broadcast-period", "TIME", "its broadcast_period",
+     [](settings& x) -> option_value { return &x.broadcast_period; }},
+    {nullptr, "phoenix-down-period", "TIME", "its down_period",
+     [](settings& x) -> option_value { return &x.down_period; }},
+    {nullptr, "to-phoenix", "PATTERN",
+     "topics that Phoenix gets: news, or room:* for all that begin so; any number of times",
+     [](settings& x) -> option_value { return &x.to_phoenix; }},
+    {nullptr, "from-phoenix", "PATTERN", "topics of Phoenix that are shown here; any number of times",
+     [](settings& x) -> option_value { return &x.from_phoenix; }},
+    {nullptr, "atom-keys", "KEY,KEY",
+     "members of metas whose names are atoms in Phoenix; all others are binaries",
+     [](settings& x) -> option_value { return &x.atom_key_list; }},
+};
+
+std::set<std::string> split(std::string_view list) {
+  std::set<std::string> all;
+  while (!list.empty()) {
+    const auto end = list.find(',');
+    auto word = list.substr(0, end);
+    word.remove_prefix(std::min(word.find_first_not_of(" \t"), word.size()));
+    word = word.substr(0, word.find_last_not_of(" \t") + 1);
+    if (!word.empty()) all.emplace(word);
+    list.remove_prefix(end == std::string_view::npos ? list.size() : end + 1);
+  }
+  return all;
+}
+
+/// Writes events to stdout after the `ready` line.
+class event_lines {
+  static constexpr std::size_t max_before = 1024;
+
+public:
+  void to(std::function<void(std::string)> out) {
+    std::lock_guard guard(mutex_);
+    out_ = std::move(out);
+    for (auto& line : before_)
+      if (out_) out_(std::move(line));
+    before_.clear();
+  }
+  void tell(const char* event, const std::string& name) {
+    tell(json_writer{}.open('{').member("event", event).member("name", name).close('}').take());
+  }
+  void tell(std::string line) {
+    std::lock_guard guard(mutex_);
+    if (out_)
+      out_(std::move(line));
+    else if (before_.size() < max_before)
+      before_.push_back(std::move(line));
+  }
+
+private:
+  std::mutex mutex_;
+  std::function<void(std::string)> out_;
+  std::vector<std::string> before_; ///< `ready`
+};
+
+phoenix::server_events events_to(event_lines& lines) {
+  phoenix::server_events on;
+  on.up = [&lines](const std::string& node) {
+    log_line(log_level::info, "erlang_up", {{"name", node}});
+    lines.tell("erlang_up", node);
+  };
+  on.down = [&lines](const std::string& node, const std::string& why) {
+    log_line(log_level::warning, "erlang_down", {{"name", node}, {"why", why}});
+    lines.tell("erlang_down", node);
+  };
+  on.not_reached = [](const std::string& node, const std::string& why) {
+    log_seldom(log_level::warning, "erlang_not_reached", {{"name", node}, {"why", why}});
+  };
+  on.nothing_heard = [](const std::string& why) {
+    log_seldom(log_level::warning, "nothing_heard", {{"why", why}});
+  };
+  on.active = [](bool active) {
+    log_line(log_level::info, active ? "bridge_active" : "bridge_stands_by");
+  };
+  on.losses = [](const std::string& counters) {
+    log_line(log_level::warning, "bridge_losses", {{"counters", counters}});
+  };
+  on.same_key = [&lines](const std::string& topic, const std::string& key,
+                         const std::string& node) {
+    lines.tell(json_writer{}
+                   .open('{')
+                   .member("event", "same_key")
+                   .member("topic", topic)
+                   .member("key", key)
+                   .member("name", node)
+                   .close('}')
+                   .take());
+  };
+  on.name_clash = [&lines](const std::string& node) {
+    log_seldom(log_level::error, "erlang_name_clash",
+               {{"name", node},
+                {"why", "another member of the Phoenix cluster has our name: give this bridge an "
+                        "--erlang-name of its own"}});
+    lines.tell("erlang_name_clash", node);
+  };
+  return on;
+}
+
+/// Presence.fetch of an application usually takes each key for one of its own.
+void warn_of_all_topics(const phoenix::phoenix_options& o) {
+  if (o.to_phoenix.empty())
+    log_line(log_level::warning, "all_topics",
+             {{"why", "Phoenix gets the presences of all topics, and its application may fail at "
+                      "keys that it did not make: choose topics with --to-phoenix PATTERN, and "
+                      "those of the other way with --from-phoenix PATTERN; '*' means all"}});
+}
+
+void append_members(json_writer& out, const phoenix::phoenix_counters& x) {
+  out.key("phoenix").open('{');
+  for (const auto& c : phoenix::counter_table()) out.member(c.name, x.*c.member);
+  out.close('}');
+}
+
+} // namespace
+
+int run_phoenix(const std::vector<std::string>& args) {
+  settings options;
+  std::string cookie;
+  more_options more{bridge, bridge_intro,
+                    [&](option_reader& all) { all.add<settings>(bridge_options, options); },
+                    [&](const node_options& node) {
+                      options.atom_keys = split(options.atom_key_list);
+                      options.insecure = node.cluster.insecure_plain_tcp;
+                      if (node.tracker.link_grace) options.link_grace = *node.tracker.link_grace;
+                      auto why = phoenix::validate(options);
+                      if (why.empty()) cookie = phoenix::read_cookie(options.cookie_file, why);
+                      return why;
+                    }};
+  auto parsed = read_options(args, more);
+  if (auto* end = std::get_if<early_end>(&parsed)) return say(*end);
+  auto& node = std::get<node_options>(parsed);
+  // By default a shard has room for all presences that the bridge may hold, and for its own.
+  auto& leases = node.tracker.limits.max_leases;
+  if (leases == limits{}.max_leases) ++leases;
+  event_lines lines;
+  std::unique_ptr<phoenix::server> server;
+  companion beside;
+  beside.start = [&](caf::actor_system&, const tracker& t, const cluster_node&) -> caf::error {
+    warn_of_all_topics(options);
+    server = std::make_unique<phoenix::server>(t, options, cookie, events_to(lines));
+    return {};
+  };
+  beside.describe = [&](json_writer& out) { out.member("erlang", options.erlang_name); };
+  beside.count = [&](json_writer& out) { append_members(out, server->counters()); };
+  beside.told_by = [&](std::function<void(std::string)> out) { lines.to(std::move(out)); };
+  beside.stop = [&] {
+    server.reset();
+    lines.to(nullptr);
+  };
+  return run_node(node, bridge, beside);
+}
+
+} // namespace rollcall::tool

@@ -1,0 +1,258 @@
+#include "program/settings/option_reader.hpp"
+
+#include "base/text.hpp"
+#include "base/user_file.hpp"
+#include "cluster/mesh/address.hpp"
+#include "program/settings/command_line.hpp"
+#include "program/settings/environment.hpp"
+#include "program/settings/settings_file.hpp"
+
+#include <boost/program_options.hpp>
+#include <fmt/format.h>
+
+#include <algorithm>
+#include <charconv>
+#include <cmath>
+#include <map>
+#include <optional>
+#include <set>
+#include <sstream>
+#include <variant>
+
+namespace rollcall::tool {
+
+namespace po = boost::program_options;
+
+namespace {
+
+/// Sets a value from its text. Returns what is wrong; empty without error.
+struct setter {
+  option_form form;
+  const std::string& text;
+
+  std::string operator()(std::string* to) const {
+    *to = text;
+    return check();
+  }
+  std::string operator()(std::vector<std::string>* to) const {
+    to->push_back(text);
+    return check();
+  }
+  std::string operator()(std::size_t* to) const {
+    return number(*to) ? "" : "give it a whole number";
+  }
+  std::string operator()(double* to) const {
+    return number(*to) && std::isfinite(*to) ? "" : "give it a number";
+  }
+  std::string operator()(bool* to) const {
+    auto word = text;
+    for (auto& c : word)
+      if (c >= 'A' && c <= 'Z') c = static_cast<char>(c + 32);
+    const auto is = [&](auto... words) { return ((word == words) || ...); };
+    *to = is("yes", "on", "true", "1");
+    return *to || is("no", "off", "false", "0") ? "" : "say yes or no";
+  }
+  std::string operator()(millis* to) const {
+    const auto x = parse_duration(text);
+    if (!x) return "write a time like 1500ms, 10s or 20min";
+    *to = *x;
+    return {};
+  }
+  std::string operator()(std::optional<millis>* to) const { return (*this)(&to->emplace()); }
+
+private:
+  template <class Number>
+  bool number(Number& to) const {
+    const auto* end = text.data() + text.size();
+    const auto [rest, error] = std::from_chars(text.data(), end, to);
+    return error == std::errc{} && rest == end;
+  }
+  std::string check() const {
+    if (form == option_form::any) return {};
+    if (form == option_form::not_empty) return text.empty() ? "give it some text" : "";
+    if (text.find("://") != text.npos) return "write HOST:PORT, without a scheme";
+    const auto zero = form == option_form::listen_address ? cluster::port_zero::allowed
+                                                          : cluster::port_zero::refused;
+    return cluster::parse_address(text, zero).problem.message;
+  }
+};
+
+std::string did_you_mean(std::string_view name) {
+  return name.empty() ? std::string{} : fmt::format(": did you mean \"{}\"?", name);
+}
+
+/// Returns "pool-size" for "ROLLCALL_POOL_SIZE".
+std::string flag_of(std::string_view variable) {
+  std::string flag{variable.substr(std::min(variable_prefix.size(), variable.size()))};
+  for (auto& c : flag) c = c == '_' ? '-' : c >= 'A' && c <= 'Z' ? static_cast<char>(c + 32) : c;
+  return flag;
+}
+std::string variable_of(std::string_view flag) {
+  std::string name{variable_prefix};
+  for (const char c : flag)
+    name += c == '-' ? '_' : c >= 'a' && c <= 'z' ? static_cast<char>(c - 32) : c;
+  return name;
+}
+
+} // namespace
+
+bool option_reader::is_list(const option& x) {
+  return std::holds_alternative<std::vector<std::string>*>(x.to);
+}
+
+option_reader::option* option_reader::find(std::string_view flag) {
+  const auto found =
+      std::find_if(all_.begin(), all_.end(), [&](auto& x) { return x.flag == flag; });
+  return found == all_.end() ? nullptr : &*found;
+}
+
+std::string_view option_reader::nearest(std::string_view name) const {
+  std::vector<std::string_view> names;
+  for (const auto& x : all_) names.emplace_back(x.flag);
+  return nearest_name(name, names);
+}
+
+std::set<const option_reader::option*> option_reader::settled() const {
+  std::set<const option*> result;
+  for (const auto& x : all_)
+    if (!x.given.empty() && !is_list(x)) result.insert(&x);
+  return result;
+}
+
+std::string option_reader::set(option& x, const std::string& place, const std::string& text) {
+  x.given = text.empty() ? place : fmt::format("{} \"{}\"", place, text);
+  auto why = std::visit(setter{x.form, text}, x.to);
+  if (why.empty()) why = x.check_bounds();
+  return why.empty() ? why : fmt::format("{}: {}", x.given, why);
+}
+
+std::string option_reader::wrong(std::string_view flag, std::string_view what) const {
+  for (const auto& x : all_)
+    if (x.flag == flag && !x.given.empty()) return fmt::format("{}: {}", x.given, what);
+  return fmt::format("--{}: {}", flag, what);
+}
+
+std::string option_reader::read_arguments(const std::vector<std::string>& args) try {
+  po::options_description known;
+  describe(known);
+  const auto given = parse_long_options(args, known).options;
+  for (const auto& x : given)
+    if (x.string_key == "help") return set(*find("help"), "--help", "yes");
+  for (const auto& x : given) {
+    auto& to = *find(x.string_key);
+    const auto place = "--" + x.string_key;
+    if (!to.given.empty() && !is_list(to))
+      return fmt::format("option '{}' cannot be specified more than once", place);
+    if (auto why = set(to, place, x.value.empty() ? "yes" : x.value.front()); !why.empty())
+      return why;
+  }
+  return {};
+} catch (const po::unknown_option& error) {
+  return error.what() + did_you_mean(nearest(error.get_option_name()));
+} catch (const po::error& error) {
+  return error.what();
+}
+
+std::string option_reader::read_environment(const std::vector<std::string>& variables) {
+  const auto before = settled();
+  std::vector<std::string_view> links;
+  for (const std::string_view x : variables) {
+    const auto name = x.substr(0, x.find('='));
+    const auto value = x.substr(std::min(name.size() + 1, x.size()));
+    if (value.empty()) continue; // a template did not fill it
+    if (is_service_link(name, value))
+      links.push_back(name);
+    else if (auto why = read_variable(name, std::string{value}, before); !why.empty())
+      return why;
+  }
+  if (!links.empty())
+    warnings_.push_back(fmt::format(
+        "ignored: {}{}, which Kubernetes sets for a service with the name of this program; "
+        "enableServiceLinks: false in the pod's specification leaves such variables out",
+        links.front(),
+        links.size() > 1 ? fmt::format(" and {} more", links.size() - 1) : std::string{}));
+  return {};
+}
+
+std::string option_reader::read_variable(std::string_view name, const std::string& value,
+                                         const std::set<const option*>& before) {
+  const auto flag = flag_of(name);
+  if (flag == "options" || flag == "command") return {}; // of the systemd unit
+  auto* to = find(flag);
+  // JWT_SECRET holds what --jwt-secret-file names; TLS_KEY may hold the key itself, too, which must
+  // not be taken for a path: errors show paths.
+  const bool is_content = to == nullptr || value.find("-----BEGIN ") != std::string::npos;
+  if (to == nullptr) to = find(flag + "-file");
+  if (to == nullptr || flag == "help" || variable_of(flag) != name) {
+    const auto meant = flag == "help" ? std::string_view{} : nearest(flag);
+    warnings_.push_back(fmt::format("{} names no option{}", name,
+                                    did_you_mean(meant.empty() ? "" : variable_of(meant))));
+    return {};
+  }
+  if (before.contains(to)) return {};
+  if (!to->given.empty() && !is_list(*to))
+    return fmt::format("{}: remove it, or {}", name, to->given);
+  const std::string place{name};
+  if (is_content) {
+    const auto path = file_in_memory(value);
+    auto why = path.empty() ? place + ": no memory for a file" : set(*to, place, path);
+    to->given = place;
+    return why;
+  }
+  auto values = values_of(value, is_list(*to));
+  if (!values.why.empty()) return fmt::format("{}: {}", place, values.why);
+  for (const auto& one : values.all)
+    if (auto why = set(*to, place, one); !why.empty()) return why;
+  return {};
+}
+
+std::string option_reader::read_file(const std::string& path) {
+  constexpr std::size_t most_bytes = 1024 * 1024;
+  const auto file = read_user_file(path, most_bytes);
+  if (!file.why.empty()) return wrong("config", file.why);
+  const auto before = settled();
+  std::map<const option*, std::size_t> lines;
+  const auto read = read_settings(file.bytes);
+  for (const auto& x : read.all) {
+    const auto place = fmt::format("{}, line {}: {}", path, x.line, x.name);
+    const auto wrong = [&](std::string_view why) { return fmt::format("{}: {}", place, why); };
+    auto flag = x.name;
+    std::replace(flag.begin(), flag.end(), '_', '-');
+    auto* to = find(flag);
+    if (to == nullptr) return wrong("there is no such option" + did_you_mean(nearest(x.name)));
+    if (flag == "config" || flag == "help") return wrong("this is for the command line only");
+    const auto [first, fresh] = lines.emplace(to, x.line);
+    if (!fresh && !is_list(*to)) return wrong(fmt::format("it is in line {}, too", first->second));
+    auto values = values_of(x.text, is_list(*to));
+    if (!values.why.empty()) return wrong(values.why);
+    if (before.contains(to)) continue;
+    if (values.all.empty()) values.all.emplace_back(); // an empty list is refused as an empty text
+    for (const auto& value : values.all)
+      if (auto why = set(*to, place, value); !why.empty()) return why;
+  }
+  return read.why.empty() ? read.why : fmt::format("{}, line {}: {}", path, read.line, read.why);
+}
+
+void option_reader::describe(po::options_description& to) const {
+  for (const auto& x : all_) {
+    const auto text = x.usual.empty() ? x.help : fmt::format("{} (default: {})", x.help, x.usual);
+    const po::value_semantic* how = nullptr;
+    if (!std::holds_alternative<bool*>(x.to))
+      how = po::value<std::vector<std::string>>()->value_name(x.shown);
+    else if (x.shown == nullptr)
+      how = po::bool_switch();
+    else
+      how = po::value<bool>()->implicit_value(true)->value_name("[yes|no]");
+    to.add_options()(x.flag, how, text.c_str());
+  }
+}
+
+std::string option_reader::help() const {
+  po::options_description known("Options", 100, 60);
+  describe(known);
+  std::ostringstream out;
+  out << known;
+  return out.str();
+}
+
+} // namespace rollcall::tool

@@ -1,0 +1,140 @@
+#include "program/settings/settings_file.hpp"
+
+#include "base/text.hpp"
+#include "base/user_file.hpp"
+
+#include <algorithm>
+
+namespace rollcall::tool {
+
+namespace {
+
+constexpr std::string_view blanks = " \t\r\v\f";
+
+bool is_blank(char c) { return blanks.find(c) != blanks.npos; }
+
+std::string_view trimmed(std::string_view x) {
+  constexpr std::string_view hard = "\u00A0"; // a blank that web pages and word processors write
+  while (true) {
+    x.remove_prefix(std::min(x.find_first_not_of(blanks), x.size()));
+    x = x.substr(0, x.find_last_not_of(blanks) + 1);
+    if (x.starts_with(hard))
+      x.remove_prefix(hard.size());
+    else if (x.ends_with(hard))
+      x.remove_suffix(hard.size());
+    else
+      return x;
+  }
+}
+
+bool is_utf8(std::string_view x) {
+  constexpr std::string_view replaced = "\uFFFD"; // stands in JSON for what is not UTF-8
+  std::string json;
+  append_json_string(json, x);
+  return x.find(replaced) != x.npos || json.find(replaced) == json.npos;
+}
+
+/// Returns true if a comment begins here. Requires: `at` is 0 or after the last value.
+bool is_comment(std::string_view text, std::size_t at) {
+  return (text[at] == '#' || text[at] == ';') && (at == 0 || is_blank(text[at - 1]));
+}
+
+std::string problem_of(std::string_view line) {
+  if (line.front() == '[') return "there are no sections: remove this line";
+  if (line.find('\0') != line.npos) return "this is no text file";
+  if (!is_utf8(line)) return "this is not UTF-8: save the file as UTF-8";
+  return "write NAME = VALUE, and # before a comment";
+}
+
+/// Returns true for a list as in CAF's config: ["10.0.0.1:4001"]. The bracket of "[::1]:4001"
+/// belongs to the address.
+bool opens_list(std::string_view x) {
+  if (!x.starts_with('[')) return false;
+  const auto inside = trimmed(x.substr(1));
+  const auto end = x.find(']');
+  return inside.starts_with('"') || inside.starts_with('\'') || inside.starts_with('[')
+         || !x.substr(std::min(end, x.size())).starts_with("]:");
+}
+
+/// Word processors turn quotes into these.
+bool has_printed_quote(std::string_view x) {
+  for (const std::string_view quote : {"\u201C", "\u201D", "\u201E", "\u2018", "\u2019"})
+    if (x.starts_with(quote)) return true;
+  return false;
+}
+
+} // namespace
+
+settings_text read_settings(std::string_view text) {
+  settings_text result;
+  text = without_mark(text);
+  const char line_end = text.find('\n') == text.npos ? '\r' : '\n';
+  while (!text.empty()) {
+    const auto end = text.find(line_end);
+    const auto line = trimmed(text.substr(0, end));
+    text.remove_prefix(end == text.npos ? text.size() : end + 1);
+    ++result.line;
+    if (line.empty() || is_comment(line, 0)) continue;
+    const auto equals = line.find('=');
+    const auto name = trimmed(line.substr(0, equals));
+    if (equals == line.npos || name.empty() || name.front() == '[' || line.find('\0') != line.npos
+        || !is_utf8(line)) {
+      result.why = problem_of(line);
+      return result;
+    }
+    result.all.push_back(
+        {result.line, std::string{name}, std::string{trimmed(line.substr(equals + 1))}});
+  }
+  return result;
+}
+
+setting_values values_of(std::string_view text, bool list) {
+  setting_values result;
+  const auto wrong = [&](const char* why) {
+    result.why = why;
+    return result;
+  };
+  const auto ends_list = [&](std::size_t i) {
+    return text[i] == ']' && (i + 1 == text.size() || is_blank(text[i + 1]));
+  };
+  bool bracket = list && opens_list(text);
+  std::size_t at = bracket ? 1 : 0;
+  bool more = true; // a value can follow
+  while (true) {
+    while (at < text.size() && is_blank(text[at])) ++at;
+    if (at == text.size() || is_comment(text, at)) break;
+    if (bracket && ends_list(at)) {
+      bracket = more = false;
+      ++at;
+      continue;
+    }
+    if (!more) return wrong("remove what follows the closing quote or bracket");
+    if (list && text[at] == ',') {
+      ++at;
+      continue;
+    }
+    const char quote = text[at];
+    if (quote == '"' || quote == '\'') {
+      const auto end = text.find(quote, at + 1);
+      if (end == text.npos) return wrong("the closing quote is missing");
+      result.all.emplace_back(text.substr(at + 1, end - at - 1));
+      at = end + 1;
+      more = list;
+      continue;
+    }
+    if (has_printed_quote(text.substr(at))) return wrong("write plain quotes, or none");
+    const auto start = at;
+    for (; at < text.size() && !is_comment(text, at); ++at) {
+      if (list && (is_blank(text[at]) || text[at] == ',' || (bracket && ends_list(at)))) break;
+      if (text.substr(at).starts_with("//") && at > start && is_blank(text[at - 1]))
+        return wrong("write # before a comment, or quotes around the value");
+    }
+    result.all.emplace_back(trimmed(text.substr(start, at - start)));
+    more = list;
+  }
+  if (bracket) return wrong("write the whole list in one line");
+  if (result.all.empty() && !list) result.all.emplace_back();
+  return result;
+}
+
+} // namespace rollcall::tool
