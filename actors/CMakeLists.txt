@@ -5,8 +5,7 @@ rollcall_sources(sources *.cpp)
 add_library(rollcall_actors STATIC ${sources})
 target_link_libraries(rollcall_actors PUBLIC rollcall_gossip rollcall_caf fmt::fmt)
 rollcall_target(rollcall_actors)
-# The simulation has diff_builder.cpp, too, and a program may link both libraries.
-rollcall_together(rollcall_actors ALONE diff_builder.cpp)
+rollcall_together(rollcall_actors)
 # g++ 12 warns of a use after free in CAF 1.x's counted pointers when they are inlined. The warning
 # is false.
 if(CMAKE_CXX_COMPILER_ID STREQUAL "GNU" AND CAF_VERSION VERSION_GREATER_EQUAL 1)

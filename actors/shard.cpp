@@ -3,7 +3,7 @@
 #include "actors/shard.hpp"
 
 #include "actors/clock.hpp"
-#include "actors/diff_builder.hpp"
+#include "cluster/gossip/diff_builder.hpp"
 #include "base/free_memory.hpp"
 
 #include <algorithm>

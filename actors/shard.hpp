@@ -11,7 +11,7 @@
 #pragma once
 
 #include "actors/access.hpp"
-#include "actors/diff_builder.hpp"
+#include "cluster/gossip/diff_builder.hpp"
 #include "actors/handler_host.hpp"
 #include "actors/journal.hpp"
 #include "actors/long_copies.hpp"

@@ -1,7 +1,7 @@
 // The subscribers of a shard: what each wants, and how far it may fall behind.
 #pragma once
 
-#include "actors/diff_builder.hpp"
+#include "cluster/gossip/diff_builder.hpp"
 #include "crdt/store.hpp"
 #include "crdt/table/presence_table.hpp"
 #include "rollcall/messages.hpp"

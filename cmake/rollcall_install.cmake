@@ -45,13 +45,20 @@ if(TARGET rollcall_simulation)
   install(EXPORT rollcall-simulation-targets NAMESPACE rollcall:: DESTINATION ${package_dir}
           COMPONENT development)
   set(simulation_dir ${CMAKE_INSTALL_INCLUDEDIR}/rollcall-simulation)
-  foreach(layer base crdt crdt/table cluster/wire cluster/gossip test/sim)
+  foreach(layer base crdt crdt/table cluster/wire cluster/gossip sim)
     file(GLOB headers ${PROJECT_SOURCE_DIR}/${layer}/*.hpp)
     install(FILES ${headers} DESTINATION ${simulation_dir}/${layer} COMPONENT development)
   endforeach()
-  install(FILES ${PROJECT_SOURCE_DIR}/test/sim/include/rollcall/simulation.hpp
-                ${PROJECT_SOURCE_DIR}/test/sim/include/rollcall/simulation_handler.hpp
+  install(FILES ${PROJECT_SOURCE_DIR}/sim/include/rollcall/simulation.hpp
+                ${PROJECT_SOURCE_DIR}/sim/include/rollcall/simulation_handler.hpp
           DESTINATION ${simulation_dir}/rollcall COMPONENT development)
+  # Releases up to 0.8.0 installed these headers as test/sim/NAME, and programs may include them so.
+  file(GLOB names RELATIVE ${PROJECT_SOURCE_DIR}/sim ${PROJECT_SOURCE_DIR}/sim/*.hpp)
+  foreach(name IN LISTS names)
+    set(forward ${PROJECT_BINARY_DIR}/generated/test/sim/${name})
+    file(CONFIGURE OUTPUT ${forward} CONTENT "#include \"sim/${name}\"\n")
+    install(FILES ${forward} DESTINATION ${simulation_dir}/test/sim COMPONENT development)
+  endforeach()
 endif()
 
 # An optional component, for programs with a gateway of their own: it alone needs Boost and

@@ -1,5 +1,4 @@
 # The folders here are those of the sources; each becomes one program test_<area>.
-# test/sim/ holds the simulation, a library that tests and rollcall_sim share.
 find_package(Catch2 REQUIRED)
 find_package(rapidcheck QUIET)
 

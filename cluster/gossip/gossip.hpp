@@ -4,7 +4,7 @@
 //
 // The machine uses no CAF, no IO, no clock and no randomness. Time is steady and passed
 // in, and the same events give the same actions, so whole clusters run in one thread
-// under a seed (test/sim).
+// under a seed (sim).
 //
 // Each step changes the state, publishes it to readers, and then returns what to
 // report and send (step_unpublished leaves the publishing to the caller).

@@ -2,7 +2,7 @@
 // into one diff for each node.
 #include "actors/pool.hpp"
 
-#include "actors/diff_builder.hpp"
+#include "cluster/gossip/diff_builder.hpp"
 #include "crdt/store.hpp"
 #include "test/catch.hpp"
 #include "test/crdt/merging.hpp"

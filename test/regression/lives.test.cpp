@@ -1,6 +1,6 @@
 // Regression tests of known bugs that occurred when a replica ended or began a new life.
 #include "test/regression/pair.hpp"
-#include "test/sim/world.hpp"
+#include "sim/world.hpp"
 
 #include <algorithm>
 #include <ctime>

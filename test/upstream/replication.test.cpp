@@ -2,7 +2,7 @@
 // ../upstream_actors runs the same scenarios on real nodes.
 #include "crdt/store.hpp"
 #include "test/catch.hpp"
-#include "test/sim/world.hpp"
+#include "sim/world.hpp"
 
 #include <algorithm>
 #include <string>

@@ -1,8 +1,8 @@
 // The command line of rollcall_sim.
 #pragma once
 
-#include "test/sim/run.hpp"
-#include "test/sim/stories.hpp"
+#include "sim/run.hpp"
+#include "sim/stories.hpp"
 #include "tools/sim/canary_table.hpp"
 
 #include <cstdint>

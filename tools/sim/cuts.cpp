@@ -1,6 +1,6 @@
 #include "tools/sim/cuts.hpp"
 
-#include "test/cluster/mesh/cut_storms.hpp"
+#include "sim/mesh/cut_storms.hpp"
 
 #include <cstdio>
 #include <iostream>

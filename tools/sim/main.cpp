@@ -1,5 +1,5 @@
 // rollcall_sim: see --help.
-#include "test/sim/shrink.hpp"
+#include "sim/shrink.hpp"
 #include "tools/sim/arguments.hpp"
 #include "tools/sim/canaries.hpp"
 #include "tools/sim/cuts.hpp"

@@ -1,7 +1,7 @@
 #include "tools/sim/mesh_scale.hpp"
 
 #include "cluster/mesh/membership.hpp"
-#include "test/sim/random.hpp"
+#include "sim/random.hpp"
 
 #include <algorithm>
 #include <chrono>

@@ -2,7 +2,7 @@
 
 #include "cluster/gossip/gossip.hpp"
 #include "rollcall/meta.hpp"
-#include "test/sim/random.hpp"
+#include "sim/random.hpp"
 #include "tools/sim/crew.hpp"
 
 #include <algorithm>

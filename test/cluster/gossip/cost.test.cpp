@@ -4,8 +4,8 @@
 #include "test/catch.hpp"
 #include "test/cluster/gossip/others.hpp"
 #include "test/regression/pair.hpp"
-#include "test/sim/random.hpp"
-#include "test/sim/world.hpp"
+#include "sim/random.hpp"
+#include "sim/world.hpp"
 
 #include <bit>
 

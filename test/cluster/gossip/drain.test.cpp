@@ -1,7 +1,7 @@
 // Nodes that drain, restart or lose their link: how long their presences stay shown, and when
 // a join elsewhere takes one over.
 #include "test/catch.hpp"
-#include "test/sim/world.hpp"
+#include "sim/world.hpp"
 
 using namespace rollcall;
 using namespace rollcall::cluster;

@@ -2,7 +2,7 @@
 // to operations.
 #include "test/catch.hpp"
 #include "test/cluster/gossip/others.hpp"
-#include "test/sim/world.hpp"
+#include "sim/world.hpp"
 
 #include <algorithm>
 #include <string>

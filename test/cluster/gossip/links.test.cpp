@@ -3,7 +3,7 @@
 #include "cluster/gossip/lives.hpp"
 #include "test/catch.hpp"
 #include "test/cluster/gossip/others.hpp"
-#include "test/sim/world.hpp"
+#include "sim/world.hpp"
 
 using namespace rollcall;
 using namespace rollcall::cluster;

@@ -1,6 +1,6 @@
 // Options that break a rule are refused, also by the simulation.
 #include "test/catch.hpp"
-#include "test/sim/world.hpp"
+#include "sim/world.hpp"
 
 using namespace rollcall;
 using namespace std::chrono_literals;

@@ -4,7 +4,7 @@
 #include "cluster/wire/frame.hpp"
 #include "test/catch.hpp"
 #include "test/cluster/gossip/others.hpp"
-#include "test/sim/world.hpp"
+#include "sim/world.hpp"
 
 #include <deque>
 #include <string>

@@ -2,7 +2,7 @@
 // ones. A refusal is reported and counted, and made up for once there is room.
 #include "test/catch.hpp"
 #include "test/cluster/gossip/others.hpp"
-#include "test/sim/world.hpp"
+#include "sim/world.hpp"
 
 using namespace rollcall;
 using namespace rollcall::cluster;

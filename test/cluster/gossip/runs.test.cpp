@@ -1,6 +1,6 @@
 // A fixed set of random simulation runs. rollcall_sim runs any number of them.
 #include "test/catch.hpp"
-#include "test/sim/run.hpp"
+#include "sim/run.hpp"
 
 #include <iostream>
 #include <string>

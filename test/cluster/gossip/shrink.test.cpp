@@ -1,6 +1,6 @@
 // A failing simulation script is shortened while it still fails. The tests bring a failing
 // check of their own.
-#include "test/sim/shrink.hpp"
+#include "sim/shrink.hpp"
 
 #include "test/catch.hpp"
 

@@ -1,9 +1,9 @@
 // Scenarios for bugs that random runs do not show reliably, such as the one that each rule of
 // the protocol prevents.
-#include "test/sim/stories.hpp"
+#include "sim/stories.hpp"
 
 #include "test/catch.hpp"
-#include "test/sim/world.hpp"
+#include "sim/world.hpp"
 
 #include <string>
 

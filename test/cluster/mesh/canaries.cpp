@@ -2,8 +2,8 @@
 // mesh (test/canaries), with the expected violation. The same runs pass without the bug.
 #include "test/canaries/canary.hpp"
 #include "test/catch.hpp"
-#include "test/cluster/mesh/cut_storms.hpp"
-#include "test/cluster/mesh/name_storms.hpp"
+#include "sim/mesh/cut_storms.hpp"
+#include "sim/mesh/name_storms.hpp"
 
 #include <cstdio>
 #include <string>

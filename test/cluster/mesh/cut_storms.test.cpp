@@ -1,9 +1,9 @@
 // Random runs with partial partitions (cut_storms.hpp). canaries.cpp shows that they can fail.
-#include "test/cluster/mesh/cut_storms.hpp"
+#include "sim/mesh/cut_storms.hpp"
 
 #include "rollcall/options.hpp"
 #include "test/catch.hpp"
-#include "test/cluster/mesh/world.hpp"
+#include "sim/mesh/world.hpp"
 
 using namespace rollcall::cluster::mesh;
 using namespace rollcall::cluster::mesh::test;

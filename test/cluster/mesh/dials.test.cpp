@@ -1,7 +1,7 @@
 // The order in which a node dials when it knows more addresses than it can dial at once, and
 // when it forgets peers.
 #include "test/catch.hpp"
-#include "test/cluster/mesh/world.hpp"
+#include "sim/mesh/world.hpp"
 
 using namespace rollcall;
 using namespace rollcall::cluster;

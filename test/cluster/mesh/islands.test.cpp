@@ -1,7 +1,7 @@
 // Two living nodes have the same name, since two parts of a cluster met or a suspended node was
 // replaced: one of them keeps the name, in every order of events.
 #include "test/catch.hpp"
-#include "test/cluster/mesh/world.hpp"
+#include "sim/mesh/world.hpp"
 
 using namespace rollcall;
 using namespace rollcall::cluster;

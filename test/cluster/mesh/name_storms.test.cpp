@@ -1,6 +1,6 @@
 // Random runs with faults of names and addresses (name_storms.hpp). canaries.cpp shows that they
 // can fail.
-#include "test/cluster/mesh/name_storms.hpp"
+#include "sim/mesh/name_storms.hpp"
 
 #include "test/catch.hpp"
 

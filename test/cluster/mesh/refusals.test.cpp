@@ -1,6 +1,6 @@
 // Which nodes the mesh refuses, and with which messages.
 #include "test/catch.hpp"
-#include "test/cluster/mesh/world.hpp"
+#include "sim/mesh/world.hpp"
 
 using namespace rollcall;
 using namespace rollcall::cluster;

@@ -1,7 +1,7 @@
 // Nodes that end and start again while nothing is cut: their first links are direct ones, so none
 // has to be replaced.
 #include "test/catch.hpp"
-#include "test/cluster/mesh/world.hpp"
+#include "sim/mesh/world.hpp"
 
 using namespace rollcall;
 using namespace rollcall::cluster::mesh;

@@ -1,6 +1,6 @@
 // Seeds that are host names: a name may resolve to many addresses, and to others later.
 #include "test/catch.hpp"
-#include "test/cluster/mesh/world.hpp"
+#include "sim/mesh/world.hpp"
 
 using namespace rollcall;
 using namespace rollcall::cluster;

@@ -1,6 +1,6 @@
 // The mesh under many random faults, with duplicate names, and with random bytes as packets.
 #include "test/catch.hpp"
-#include "test/cluster/mesh/world.hpp"
+#include "sim/mesh/world.hpp"
 
 using namespace rollcall;
 using namespace rollcall::cluster;

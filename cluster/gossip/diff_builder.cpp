@@ -1,0 +1,162 @@
+#include "cluster/gossip/diff_builder.hpp"
+
+#include "base/free_memory.hpp"
+
+#include <algorithm>
+#include <cstddef>
+#include <string_view>
+#include <utility>
+
+namespace rollcall::actors {
+
+namespace {
+
+// Larger buffers are not kept.
+constexpr std::size_t kept_capacity = 64;
+
+void assign(presence& to, const presence_view& from, const meta* known) {
+  to.topic.assign(from.topic());
+  to.key.assign(from.key());
+  to.who.replica = from.replica();
+  to.who.actor = from.actor();
+  const auto data = from.meta().bytes();
+  to.meta = known != nullptr && known->bytes() == data ? *known : meta::from_trusted_bytes(data);
+  to.ref = from.ref();
+  to.prev_ref = from.prev_ref();
+}
+
+template <class T>
+T& next_of(std::vector<T>& list, std::size_t& used) {
+  if (used++ == list.size()) list.emplace_back();
+  return list[used - 1];
+}
+
+} // namespace
+
+bool diff_builder::before(const entry& a, const entry& b) {
+  if (a.topic.data() != b.topic.data()) // usually the same: the table stores each topic once
+    if (const auto c = a.topic.compare(b.topic); c != 0) return c < 0;
+  if (const auto c = a.key.compare(b.key); c != 0) return c < 0;
+  return a.view.ref() < b.view.ref();
+}
+
+const diff& diff_builder::build(const crdt::presence_table& table, const crdt::changes& changes,
+                                const meta* known) {
+  if (entries_.capacity() > kept_capacity) {
+    free_elements(entries_);
+    free_elements(diff_);
+  }
+  entries_.clear();
+  entries_.reserve(changes.size());
+  for (const auto& x : changes) {
+    const auto p = table.view(x.what);
+    entries_.push_back({p, p.topic(), p.key(), x.join, x.why});
+  }
+  if (entries_.size() > 1) std::sort(entries_.begin(), entries_.end(), before);
+
+  std::size_t topics = 0, joins = 0, leaves = 0;
+  const auto end_topic = [&] {
+    if (topics == 0) return;
+    diff_[topics - 1].joins.resize(joins);
+    diff_[topics - 1].leaves.resize(leaves);
+    joins = leaves = 0;
+  };
+  for (const auto& x : entries_) {
+    if (topics == 0 || diff_[topics - 1].topic != x.topic) {
+      end_topic();
+      if (topics++ == diff_.size()) diff_.emplace_back();
+      diff_[topics - 1].topic = x.topic;
+    }
+    auto& in = diff_[topics - 1];
+    if (x.join) {
+      auto& came = next_of(in.joins, joins);
+      assign(came, x.view, known);
+      came.first = false;
+    } else {
+      auto& left = next_of(in.leaves, leaves);
+      assign(left, x.view, nullptr);
+      left.reason = x.why;
+      left.last = false;
+    }
+  }
+  end_topic();
+  diff_.resize(topics);
+  return diff_;
+}
+
+// -- first and last -----------------------------------------------------------------
+
+namespace {
+
+std::string name_of(std::string_view topic, std::string_view key) {
+  std::string result = std::to_string(topic.size());
+  result.append(":").append(topic).append(key);
+  return result;
+}
+
+/// Returns the end of the entries with the key of the one at `from`.
+template <class List>
+std::size_t end_of_key(const List& list, std::size_t from, std::string_view key) {
+  while (from < list.size() && list[from].key == key) ++from;
+  return from;
+}
+
+} // namespace
+
+void first_and_last::add(const crdt::presence_table& table, const crdt::changes& all,
+                         std::int64_t sign) {
+  for (const auto& x : all) {
+    const auto p = table.view(x.what);
+    const auto at = coming_.try_emplace(name_of(p.topic(), p.key()), 0).first;
+    at->second += x.join ? sign : -sign;
+    if (at->second == 0) coming_.erase(at);
+  }
+}
+
+void first_and_last::expect(const crdt::presence_table& table, const crdt::changes& x) {
+  add(table, x, 1);
+}
+
+void first_and_last::passed(const crdt::presence_table& table, const crdt::changes& x) {
+  add(table, x, -1);
+}
+
+void first_and_last::fill_in(const crdt::presence_table& table, diff& all) const {
+  for (auto& topic : all) {
+    auto& joins = topic.joins;
+    auto& leaves = topic.leaves;
+    for (std::size_t j = 0, l = 0; j < joins.size() || l < leaves.size();) {
+      // Both are in order of key: take the smaller next key.
+      const bool of_join =
+          l == leaves.size() || (j < joins.size() && joins[j].key <= leaves[l].key);
+      const std::string_view key = of_join ? joins[j].key : leaves[l].key;
+      const auto j_end = end_of_key(joins, j, key), l_end = end_of_key(leaves, l, key);
+      const auto coming = coming_.find(name_of(topic.topic, key));
+      const auto after = static_cast<std::int64_t>(table.count_of_key(topic.topic, key))
+                         - (coming == coming_.end() ? 0 : coming->second);
+      const auto before =
+          after - static_cast<std::int64_t>(j_end - j) + static_cast<std::int64_t>(l_end - l);
+      for (auto first = before == 0; j < j_end; ++j) joins[j].first = std::exchange(first, false);
+      for (; l < l_end; ++l) leaves[l].last = after == 0 && l + 1 == l_end;
+    }
+  }
+}
+
+// -- two lives of a node ------------------------------------------------------------
+
+std::vector<cluster::report> reports_by_node(std::vector<cluster::report> all) {
+  if (all.size() < 2) return all;
+  std::vector<cluster::report> result;
+  for (auto& x : all) {
+    const auto same = std::find_if(result.begin(), result.end(), [&](const cluster::report& y) {
+      return y.whose.name == x.whose.name;
+    });
+    if (same == result.end())
+      result.push_back(std::move(x));
+    else
+      same->changes.insert(same->changes.end(), x.changes.begin(), x.changes.end());
+  }
+  return result;
+}
+
+} // namespace rollcall::actors

@@ -1,0 +1,543 @@
+// Implements world.hpp. This file has no tests.
+#include "sim/mesh/world.hpp"
+
+#include <algorithm>
+
+namespace rollcall::cluster::mesh::test {
+
+namespace {
+
+constexpr millis no_answer{2000}; // duration of a dial to an address that drops packets
+constexpr millis no_word{5000};   // and to one that accepts connections and sends nothing
+constexpr millis ticket_lasts{5000};
+constexpr millis passage_patience{1000}; // no_answer, of a go-between or of the far end
+constexpr std::uint64_t no_room_for_ms = 2000; // ask again after this time
+
+template <class... Fs>
+struct overloaded : Fs... {
+  using Fs::operator()...;
+};
+template <class... Fs>
+overloaded(Fs...) -> overloaded<Fs...>;
+
+} // namespace
+
+life& world::start(const std::string& name, std::size_t place,
+                   const std::vector<std::size_t>& seeds,
+                   const std::function<void(options&)>& change) {
+  auto& x = lives_.emplace_back();
+  x.place = place;
+  x.config.cluster = "test";
+  x.config.node = name;
+  x.config.inc = {static_cast<std::uint64_t>(now.count()), ++last_inc_};
+  x.config.address = to_string(address_of(place));
+  x.config.seed = random_.next();
+  for (auto seed : seeds) x.config.seeds.push_back(address_of(seed));
+  if (change) change(x.config);
+  x.machine = std::make_unique<membership>(x.config, now);
+  x.ticks_at = x.machine->next_tick();
+  tick_of(x, x.ticks_at);
+  return x;
+}
+
+/// Delivers a tick at that time, unless the machine has asked for an earlier one since.
+void world::tick_of(life& x, millis when) {
+  at(std::max(when, now), [this, &x, when] {
+    deliver(x, [this, &x, when] {
+      if (!x.alive || x.ticks_at != when) return;
+      x.ticks_at = millis::max();
+      ++x.ticks;
+      step(x, tick{});
+    });
+  });
+}
+
+void world::step(life& x, const event& e) {
+  if (!x.alive) return;
+  std::visit(overloaded{
+                 [&](const dial_done& d) { x.dialing.erase(d.dial); },
+                 [&](const dial_failed& d) { x.dialing.erase(d.dial); },
+                 [&](const dial_self& d) { x.dialing.erase(d.dial); },
+                 [](const auto&) {},
+             },
+             e);
+  carry_out(x, x.machine->step(e, now));
+  check(x);
+  if (x.machine->ended() || x.machine->next_tick() >= x.ticks_at) return;
+  x.ticks_at = x.machine->next_tick();
+  tick_of(x, x.ticks_at);
+}
+
+void world::carry_out(life& x, const actions& todo) {
+  for (const auto& one : todo)
+    std::visit(overloaded{
+                   [&](const dial& a) { dial_out(x, a); },
+                   [&](const look_up& a) { resolve(x, a); },
+                   [&](const verify& a) { look_at(x, a); },
+                   [&](const resolved& a) { x.resolutions.push_back(a.message); },
+                   [&](const name_lost& a) { x.lost_names.push_back(a.message); },
+                   [&](const send& a) { packet(x, a.to, a.bytes); },
+                   [&](const forget& a) { give_up(x, a.channel); },
+                   [&](const up& a) {
+                     tell(x, "has a link to " + a.node + (a.via.empty() ? "" : " via " + a.via));
+                     if (!x.links.emplace(a.node, a.channel).second)
+                       broken = "two links to " + a.node;
+                     if (!a.via.empty()) x.via[a.node] = a.via;
+                     if (const auto lost = x.lost_at.extract(a.node))
+                       x.gaps[a.node] = std::max(x.gaps[a.node], now - lost.mapped());
+                     check_via(x, a);
+                   },
+                   [&](const down& a) {
+                     tell(x, "has no link to " + a.node + " any more: " + a.reason);
+                     const auto i = x.links.find(a.node);
+                     if (i == x.links.end() || i->second != a.channel)
+                       broken = "a link to " + a.node + " ends that did not exist";
+                     else
+                       x.links.erase(i);
+                     x.via.erase(a.node);
+                     x.lost_at[a.node] = now;
+                     x.downs.push_back(a.reason);
+                     close_passages(x, a.node);
+                   },
+                   [&](const open_passage& a) { open(x, a); },
+                   [&](const fetch_passage& a) { fetch(x, a); },
+                   [&](const refused& a) {
+                     tell(x, "gets no link to " + a.node + " at " + a.address + ": " + a.message);
+                     x.refusals.push_back(a);
+                   },
+                   [&](const warning& a) { x.warnings.push_back(a.message); },
+                   [&](const fatal& a) { x.end = a; },
+               },
+               one);
+}
+
+void world::tell(const life& x, const std::string& what) const {
+  if (story != nullptr) *story << now.count() << " ms: " << x.config.node << " " << what << "\n";
+}
+
+void world::tell_passage(const life& x, channel_id to, std::string_view bytes) const {
+  const auto packet = open_packet(bytes);
+  if (story == nullptr
+      || (packet.kind != packet_kind::ask_passage && packet.kind != packet_kind::passage))
+    return;
+  const auto note = read_passage(packet.body);
+  const std::string other{x.machine->node_of(to)};
+  if (packet.kind == packet_kind::ask_passage)
+    tell(x, "asks " + other + " for a passage to " + note->node);
+  else if (note->ticket.empty())
+    tell(x, "refuses " + other + " a passage to " + note->node + ": " + note->message);
+}
+
+void world::check(const life& x) {
+  if (x.machine->links() != x.links.size())
+    broken = "the links differ from those that were reported";
+  for (const auto& [name, channel] : x.links) {
+    if (x.machine->link_to(name) != channel)
+      broken = "the link to " + name + " has another channel";
+    if (x.machine->node_of(channel) != name)
+      broken = "the channel of " + name + " belongs to another node";
+    if (name == x.config.node) broken = "a link to ourselves";
+  }
+}
+
+void world::check_via(const life& x, const up& a) {
+  for (const auto& c : connections_)
+    for (std::size_t end : {0u, 1u})
+      if (c.ends[end] == &x && c.ids[end] == a.channel
+          && (c.via == nullptr ? std::string{} : c.via->config.node) != a.via)
+        broken = "the link to " + a.node + " is said to pass through '" + a.via + "'";
+}
+
+void world::at(millis when, std::function<void()> f) {
+  queue_.push({when, ++order_, std::move(f)});
+}
+
+void world::later(millis delay, std::function<void()> f) { at(now + delay, std::move(f)); }
+
+void world::deliver(life& x, std::function<void()> f) {
+  if (!x.alive) return;
+  if (x.paused)
+    x.held.push_back(std::move(f));
+  else
+    f();
+}
+
+void world::resume(life& x) {
+  x.paused = false;
+  auto held = std::exchange(x.held, {});
+  for (auto& f : held) deliver(x, std::move(f));
+}
+
+life* world::listening(std::size_t place) {
+  for (auto& x : lives_)
+    if (x.alive && x.place == place && !x.machine->ended()) return &x;
+  return nullptr;
+}
+
+life* world::answering(const life& from, std::size_t place) {
+  auto* x = listening(place);
+  const bool there =
+      x != nullptr && closed.count(place) == 0 && !walled(from, *x) && !walled(*x, from);
+  return there ? x : nullptr;
+}
+
+world::connection* world::between(const life& a, const life& b) {
+  for (auto& c : connections_)
+    if (c.open && ((c.ends[0] == &a && c.ends[1] == &b) || (c.ends[0] == &b && c.ends[1] == &a)))
+      return &c;
+  return nullptr;
+}
+
+std::size_t world::place_of(const address& where) {
+  const auto last = where.host.rfind('.');
+  const auto third = where.host.rfind('.', last - 1);
+  return 250 * std::stoul(where.host.substr(third + 1, last - third - 1))
+         + std::stoul(where.host.substr(last + 1));
+}
+
+void world::resolve(life& x, const look_up& a) {
+  ++x.look_ups;
+  const auto found = names.find(a.name.host);
+  looked_up answer{a.id, {}, "the name " + a.name.host + " cannot be resolved"};
+  if (!dead_resolver && found != names.end())
+    for (auto place : found->second(x)) answer.addresses.push_back(address_of(place));
+  later(dead_resolver ? millis{30'000} : look_up_takes,
+        [this, &x, answer] { deliver(x, [this, &x, answer] { step(x, answer); }); });
+}
+
+void world::look_at(life& x, const verify& a) {
+  const auto place = place_of(a.where);
+  const auto* there = listening(place);
+  verified answer{a.id, {}, "nobody is there"};
+  if (answering(x, place) != nullptr && !there->paused) answer.node = there->config.node;
+  later(answer.node.empty() ? no_answer : millis{30},
+        [this, &x, answer] { deliver(x, [this, &x, answer] { step(x, answer); }); });
+}
+
+void world::dial_out(life& x, const dial& a) {
+  ++x.dials;
+  const auto place = place_of(a.where);
+  ++x.dials_to[place];
+  x.dialing[a.id] = place;
+  auto fail = [this, &x, id = a.id](millis delay) {
+    later(delay, [this, &x, id] {
+      deliver(x, [this, &x, id] { step(x, dial_failed{id, "nobody is there"}); });
+    });
+  };
+  if (place == x.place) {
+    later(millis{1},
+          [this, &x, id = a.id] { deliver(x, [this, &x, id] { step(x, dial_self{id}); }); });
+    return;
+  }
+  if (mute.count(place) != 0) return fail(no_word);
+  if (black.count(place) != 0) return fail(no_answer);
+  const auto* target = listening(place);
+  if (target == nullptr) return fail(millis{1 + random_.up_to(20)});
+  if (answering(x, place) == nullptr || target->paused) {
+    if (closing_percent == 0 || random_.up_to(99) >= closing_percent)
+      return fail(a.ticket.empty() ? no_answer : passage_patience);
+    return later(millis{1 + random_.up_to(20)}, [this, &x, id = a.id] {
+      deliver(x, [this, &x, id] { step(x, dial_failed{id, "it closed it", errc::bad_tls}); });
+    });
+  }
+  if (a.ticket.empty()) dialing_.insert({&x, place});
+  later(millis{1 + random_.up_to(30)}, [this, &x, a] { connected(x, a); });
+}
+
+void world::connected(life& x, const dial& a) {
+  const auto place = place_of(a.where);
+  if (a.ticket.empty()) dialing_.erase({&x, place});
+  if (!x.alive) return;
+  auto* target = answering(x, place);
+  if (target == nullptr) return end_dial(x, a.id, nullptr, "it has gone");
+  if (!a.ticket.empty()) return pass(x, a.id, *target, a.ticket);
+  auto* c = between(x, *target);
+  if (c != nullptr && c->via != nullptr) c = nullptr; // `connect` closes it
+  if (c == nullptr) {
+    c = &connect(x, *target, nullptr);
+    if (dialing_.count({target, x.place}) != 0 && random_.up_to(99) < collision_percent) {
+      c->hole = true;
+      later(millis{1000}, [this, c] { close(*c); });
+    }
+  }
+  end_dial(x, a.id, c, {});
+}
+
+/// Makes a connection. One that exists between the two is closed before: `from` hears of that at
+/// once, and the other end soon.
+world::connection& world::connect(life& from, life& to, life* via) {
+  if (auto* old = between(from, to)) {
+    const std::size_t end = old->ends[0] == &from ? 0 : 1;
+    deliver(from, [this, &from, old, end] {
+      old->dead_end[end] = true;
+      step(from, channel_lost{old->ids[end], "replaced"});
+    });
+    close(*old);
+  }
+  tell(from, "connects to " + to.config.node + (via == nullptr ? "" : " via " + via->config.node));
+  auto& c = connections_.emplace_back();
+  c.ends[0] = &from;
+  c.ends[1] = &to;
+  c.ids[0] = ++last_channel_;
+  c.ids[1] = ++last_channel_;
+  c.via = via;
+  return c;
+}
+
+void world::end_dial(life& x, std::uint64_t id, connection* c, const std::string& why) {
+  // Reads the channel when the event is handled, since it may have changed until then.
+  deliver(x, [this, &x, id, c, why] {
+    if (c == nullptr) tell(x, "fails to connect: " + why);
+    if (c != nullptr && c->open)
+      step(x, dial_done{id, c->ids[c->ends[0] == &x ? 0 : 1]});
+    else
+      step(x, dial_failed{id, c != nullptr ? "lost at once" : why});
+  });
+}
+
+void world::packet(life& from, channel_id channel, std::string bytes) {
+  tell_passage(from, channel, bytes);
+  const auto delayed = [this](millis& last) {
+    return last = std::max(now + millis{1 + random_.up_to(40)}, last);
+  };
+  for (auto& c : connections_) {
+    if (!c.open || c.hole) continue;
+    for (std::size_t end : {0u, 1u}) {
+      if (c.ends[end] != &from || c.ids[end] != channel) continue;
+      if (c.via == nullptr) {
+        at(delayed(c.last_arrival[end]),
+           [this, &c, end, bytes = std::move(bytes)] { arrive(c, end, bytes); });
+        return;
+      }
+      at(delayed(c.last_at_via[end]), [this, &c, end, &from, delayed, bytes = std::move(bytes)] {
+        if (!c.open || walled(from, *c.via)) return;
+        deliver(*c.via, [this, &c, end, delayed, bytes] {
+          at(delayed(c.last_arrival[end]), [this, &c, end, bytes] { arrive(c, end, bytes); });
+        });
+      });
+      return;
+    }
+  }
+}
+
+void world::arrive(connection& c, std::size_t end, const std::string& bytes) {
+  auto* to = c.ends[1 - end];
+  if (!c.open || walled(c.via == nullptr ? *c.ends[end] : *c.via, *to)) return;
+  deliver(*to, [this, &c, end, to, bytes] {
+    if (c.dead_end[1 - end]) return;
+    const auto x = open_packet(bytes);
+    step(*to, received{c.ids[1 - end], x.kind, x.body,
+                       c.via == nullptr ? std::string{} : c.via->config.node});
+  });
+}
+
+void world::give_up(life& x, channel_id channel) {
+  for (auto& c : connections_)
+    for (std::size_t end : {0u, 1u})
+      if (c.ends[end] == &x && c.ids[end] == channel) {
+        c.ids[end] = ++last_channel_;
+        c.given_up[end] = true;
+      }
+}
+
+// -- passages -------------------------------------------------------------------
+//
+// What the shells do for a link that a third node passes on, as membership.hpp describes it.
+
+std::string world::new_ticket(ticket x) {
+  auto name = std::to_string(++last_ticket_);
+  name.resize(ticket_size, '.');
+  x.until = now + ticket_lasts;
+  tickets_.emplace(name, std::move(x));
+  return name;
+}
+
+std::optional<world::ticket> world::use_ticket(const std::string& name, const life& holder,
+                                               const life& at) {
+  auto used = tickets_.extract(name);
+  if (used.empty() || used.mapped().until < now) return {};
+  if (used.mapped().holder != &holder || used.mapped().go_between != &at) {
+    broken = "a ticket is used by " + holder.config.node + " at " + at.config.node;
+    return {};
+  }
+  return std::move(used.mapped());
+}
+
+void world::open(life& c, const open_passage& a) {
+  for (const auto& end : {a.asker, a.node})
+    if (c.links.count(end) == 0 || c.via.count(end) != 0)
+      broken = "a passage through " + c.config.node + ", which has no direct link with " + end;
+  tell(c, "opens a passage of " + a.asker + " to " + a.node);
+  passage_note answer{a.number, a.node, {}, errc::none, {}};
+  life* asker = nullptr;
+  for (auto& x : connections_)
+    for (std::size_t end : {0u, 1u})
+      if (x.ends[end] == &c && x.ids[end] == a.to_asker) asker = x.ends[1 - end];
+  if (asker == nullptr) return;
+  if (random_.up_to(99) < full_percent) {
+    answer.code = errc::limit_reached;
+    answer.message = "no room";
+    answer.again_ms = no_room_for_ms;
+  } else {
+    answer.ticket = new_ticket({&c, asker, a.node, a.where, {}});
+  }
+  packet(c, a.to_asker, pack_passage(packet_kind::passage, answer));
+}
+
+/// The asker has connected to the go-between `c`.
+void world::pass(life& asker, std::uint64_t id, life& c, const std::string& name) {
+  auto x = use_ticket(name, asker, c);
+  if (!x) return end_dial(asker, id, nullptr, "the ticket is not valid");
+  if (!x->where.empty()) {
+    auto* far = answering(c, place_of(x->where));
+    later(far == nullptr ? passage_patience : millis{1 + random_.up_to(30)},
+          [this, &asker, id, &c, far] { join(asker, id, c, far); });
+    return;
+  }
+  const auto link = c.links.find(x->far);
+  if (link == c.links.end()) return end_dial(asker, id, nullptr, "the far end has gone");
+  ticket second{&c, nullptr, asker.config.node, {}, {}, &asker, id};
+  for (auto& one : connections_)
+    for (std::size_t end : {0u, 1u})
+      if (one.ends[end] == &c && one.ids[end] == link->second) second.holder = one.ends[1 - end];
+  const auto come = new_ticket(second);
+  packet(c, link->second,
+         pack_passage(packet_kind::come, {0, asker.config.node, come, errc::none, {}}));
+  later(passage_patience, [this, &asker, id, come] {
+    if (tickets_.erase(come) != 0) end_dial(asker, id, nullptr, "the far end did not come");
+  });
+}
+
+/// The far end connects to the go-between.
+void world::fetch(life& x, const fetch_passage& a) {
+  later(millis{1 + random_.up_to(30)}, [this, &x, a] {
+    auto* c = answering(x, place_of(a.where));
+    if (!x.alive || c == nullptr || c->paused) return;
+    if (const auto used = use_ticket(a.ticket, x, *c)) join(*used->waits, used->dial, *c, &x);
+  });
+}
+
+void world::join(life& asker, std::uint64_t id, life& c, life* far) {
+  if (!asker.alive) return;
+  const auto ends_here = [&](const life& x) { return x.alive && !walled(x, c) && !walled(c, x); };
+  if (far == nullptr || far == &asker || !c.alive || !ends_here(*far) || !ends_here(asker))
+    return end_dial(asker, id, nullptr, "the go-between does not reach it");
+  auto* old = between(asker, *far);
+  if (old != nullptr && !old->given_up[0] && !old->given_up[1]) return end_dial(asker, id, old, {});
+  end_dial(asker, id, &connect(asker, *far, &c), {});
+}
+
+/// A link of the go-between has ended, and with it all that it passes on for that node.
+void world::close_passages(const life& c, const std::string& end) {
+  for (auto& x : connections_)
+    if (x.via == &c && (x.ends[0]->config.node == end || x.ends[1]->config.node == end)) close(x);
+}
+
+void world::close(connection& c) {
+  if (!c.open) return;
+  c.open = false;
+  for (std::size_t end : {0u, 1u}) {
+    auto* x = c.ends[end];
+    // Word of the end does not pass a wall either; then the link falls silent.
+    if (c.via != nullptr && walled(*c.via, *x)) continue;
+    later(millis{random_.up_to(200)}, [this, &c, end, x] {
+      deliver(*x, [this, &c, end, x] {
+        c.dead_end[end] = true;
+        step(*x, channel_lost{c.ids[end], "connection lost"});
+      });
+    });
+  }
+}
+
+void world::kill(life& x) {
+  x.alive = false;
+  for (auto& c : connections_)
+    if (c.ends[0] == &x || c.ends[1] == &x || c.via == &x) close(c);
+}
+
+void world::power_off(life& x) {
+  x.alive = false;
+  for (auto& c : connections_)
+    if (c.ends[0] == &x || c.ends[1] == &x || c.via == &x) c.hole = true;
+}
+
+void world::leave(life& x) {
+  step(x, mesh::leave{});
+  later(millis{100}, [this, &x] {
+    if (x.alive) kill(x);
+  });
+}
+
+void world::break_connections(unsigned percent) {
+  for (auto& c : connections_)
+    if (random_.up_to(99) < percent) close(c);
+}
+
+void world::run(millis time) {
+  const auto end = now + time;
+  while (!queue_.empty() && queue_.top().at <= end && broken.empty()) {
+    auto next = queue_.top();
+    queue_.pop();
+    now = std::max(now, next.at);
+    next.what();
+  }
+  now = end;
+}
+
+bool world::run_until(const std::function<bool()>& done, millis most) {
+  const auto end = now + most;
+  while (broken.empty() && !done()) {
+    if (now >= end) return false;
+    run(millis{50});
+  }
+  return broken.empty();
+}
+
+void world::later_loss(life& x, channel_id channel) {
+  later(millis{100}, [this, &x, channel] {
+    deliver(x, [this, &x, channel] { step(x, channel_lost{channel, "gone"}); });
+  });
+}
+
+std::vector<life*> world::all() {
+  std::vector<life*> result;
+  for (auto& x : lives_) result.push_back(&x);
+  return result;
+}
+
+std::vector<life*> world::living() {
+  std::vector<life*> result;
+  for (auto& x : lives_)
+    if (x.alive && !x.machine->ended()) result.push_back(&x);
+  return result;
+}
+
+bool world::full_mesh() {
+  const auto all = living();
+  for (auto* x : all) {
+    if (x->links.size() != all.size() - 1) return false;
+    for (auto* y : all) {
+      if (x == y) continue;
+      const auto i = x->links.find(y->config.node);
+      const auto* c = between(*x, *y);
+      if (i == x->links.end() || c == nullptr || c->hole) return false;
+      if (c->ids[c->ends[0] == x ? 0 : 1] != i->second) return false;
+    }
+  }
+  return true;
+}
+
+std::string world::describe() {
+  std::string result;
+  for (auto& x : lives_) {
+    if (!x.alive) continue;
+    result += x.config.node + " at " + x.config.address
+              + (x.machine->ended() ? " has ended\n" : " sees\n");
+    for (const auto& p : x.machine->peers())
+      result += "    " + p.name + " at " + p.address + " " + std::string{to_string(p.state)} + " "
+                + (p.via.empty() ? "" : "via " + p.via + " ") + p.reason + " " + p.warning + "\n";
+  }
+  return result;
+}
+
+} // namespace rollcall::cluster::mesh::test
