@@ -5,7 +5,7 @@
 // (the actor died, or ended with the call in its mailbox), the caller returns at once.
 #pragma once
 
-#include "cluster/caf/gathering.hpp"
+#include "runtime/gathering.hpp"
 #include "cluster/caf/messages.hpp"
 #include "rollcall/error.hpp"
 #include "rollcall/messages.hpp"

@@ -4,7 +4,7 @@
 #include "actors/handler_host.hpp"
 #include "actors/notices.hpp"
 #include "actors/pool.hpp"
-#include "cluster/caf/own_threads.hpp"
+#include "runtime/own_threads.hpp"
 #include "rollcall/detail/caf_system.hpp"
 
 #include <condition_variable>

@@ -1,7 +1,7 @@
 #include "actors/notices.hpp"
 
 #include "actors/callbacks.hpp"
-#include "cluster/caf/own_threads.hpp"
+#include "runtime/own_threads.hpp"
 #include "rollcall/detail/caf_system.hpp"
 
 #include <caf/actor_registry.hpp>

@@ -19,7 +19,7 @@
 #include "actors/pool.hpp"
 #include "actors/subscription_table.hpp"
 #include "base/free_memory.hpp"
-#include "cluster/caf/own_threads.hpp"
+#include "runtime/own_threads.hpp"
 #include "cluster/gossip/gossip.hpp"
 
 #include <array>

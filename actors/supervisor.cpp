@@ -2,7 +2,7 @@
 
 #include "actors/notices.hpp"
 #include "actors/shard.hpp"
-#include "cluster/caf/end_reason.hpp"
+#include "runtime/end_reason.hpp"
 
 #include <algorithm>
 #include <map>

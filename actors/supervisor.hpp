@@ -7,7 +7,7 @@
 
 #include "actors/notices.hpp"
 #include "actors/pool.hpp"
-#include "cluster/caf/own_threads.hpp"
+#include "runtime/own_threads.hpp"
 #include "rollcall/tracker_handler.hpp"
 
 #include <chrono>

@@ -2,7 +2,7 @@
 # shared library. BUILD_SHARED_LIBS chooses; with ROLLCALL_BOTH_LIBRARIES the other one is built,
 # too.
 set(objects)
-foreach(part base table crdt wire gossip mesh caf actors)
+foreach(part base table crdt wire gossip mesh runtime caf actors)
   list(APPEND objects $<TARGET_OBJECTS:rollcall_${part}>)
 endforeach()
 

@@ -3,7 +3,7 @@
 #include "cluster/caf/endpoint.hpp"
 
 #include "base/free_memory.hpp"
-#include "cluster/caf/end_reason.hpp"
+#include "runtime/end_reason.hpp"
 #include "cluster/caf/middleman.hpp"
 #include "cluster/wire/packet.hpp"
 

@@ -12,10 +12,10 @@
 
 #include "cluster/caf/dialer.hpp"
 #include "cluster/caf/gate.hpp"
-#include "cluster/caf/gathering.hpp"
+#include "runtime/gathering.hpp"
 #include "cluster/caf/messages.hpp"
 #include "cluster/caf/middleman.hpp"
-#include "cluster/caf/own_threads.hpp"
+#include "runtime/own_threads.hpp"
 #include "cluster/mesh/membership.hpp"
 #include "cluster/mesh/traffic.hpp"
 

@@ -1,5 +1,5 @@
 #include "actors/callbacks.hpp"
-#include "cluster/caf/own_threads.hpp"
+#include "runtime/own_threads.hpp"
 #include "test/actors/fixture.hpp"
 
 #include <atomic>

@@ -97,7 +97,7 @@ elseif(ROLLCALL_FUZZ)
   find_package(OpenSSL QUIET)
   find_package(CAF MODULE QUIET)
   if(CAF_FOUND AND OPENSSL_FOUND)
-    set(config_sources actors/config.cpp actors/error.cpp actors/pack.cpp
+    set(config_sources actors/config.cpp runtime/error.cpp actors/pack.cpp
                        cluster/caf/tls.cpp cluster/caf/tls_identity.cpp)
     list(TRANSFORM config_sources PREPEND ${PROJECT_SOURCE_DIR}/)
     add_library(rollcall_fuzz_config STATIC ${config_sources})

@@ -1,4 +1,4 @@
-#include "cluster/caf/own_threads.hpp"
+#include "runtime/own_threads.hpp"
 
 #include <algorithm>
 #include <map>
