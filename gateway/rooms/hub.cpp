@@ -1,6 +1,7 @@
 #include "gateway/rooms/hub.hpp"
 
 #include "base/presence_rules.hpp"
+#include "gateway/event_loop.hpp"
 #include "rollcall/detail/caf_system.hpp"
 
 #include <boost/asio/post.hpp>
