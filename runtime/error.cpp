@@ -25,7 +25,7 @@ std::string place_in_config(const caf::error& x) {
   if (line == where.end() || column == where.end()) return {};
   auto cause = to_string(static_cast<caf::pec>(x.code()));
   std::replace(cause.begin(), cause.end(), '_', ' ');
-  if (x.code() == one.code()) cause += " (a text needs quotes)";
+  if (x.code() == one.code()) cause += " (a string needs quotes)";
   return "line " + to_string(line->second) + ", column " + to_string(column->second) + ": " + cause;
 }
 
@@ -63,7 +63,7 @@ std::string render(const caf::error& x) {
   if (const auto place = place_in_config(x); !place.empty())
     return "the config file cannot be read, " + place
            + "; if that line looks right, save the file as UTF-8 without a byte-order mark, and with "
-             "the line ends of Unix";
+             "Unix line endings";
   if (code == errc::none) return to_string(x);
   auto result = to_string(code) + ": ";
   const auto text = context_of(x);

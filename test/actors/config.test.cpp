@@ -99,8 +99,8 @@ TEST_CASE("a value of the wrong type is refused, and not replaced by the default
   } const of_tracker[] = {
       {"pool-size = \"many\"", "rollcall.pool-size must be a number, 0 or more"},
       {"pool-size = -1", "rollcall.pool-size must be a number, 0 or more"},
-      {"broadcast-period = 1500", "rollcall.broadcast-period must be a time such as 1500ms"},
-      {"link-grace = true", "rollcall.link-grace must be a time such as 1500ms"},
+      {"broadcast-period = 1500", "rollcall.broadcast-period must be a duration such as 1500ms"},
+      {"link-grace = true", "rollcall.link-grace must be a duration such as 1500ms"},
       {"link-grace = 1500us", "rollcall.link-grace must be in whole milliseconds"},
       {"permdown-on-shutdown = 5", "rollcall.permdown-on-shutdown must be true or false"},
   };
@@ -115,7 +115,7 @@ TEST_CASE("a value of the wrong type is refused, and not replaced by the default
   const of_file cfg{"rollcall { node-name = \"a\"\n seeds = 7 }", false};
   const auto y = read_cluster_options(cfg);
   REQUIRE_FALSE(y);
-  CHECK(text_of(y.error()) == "rollcall.seeds must be a list of texts: [\"...\"]");
+  CHECK(text_of(y.error()) == "rollcall.seeds must be a list of strings: [\"...\"]");
 }
 
 TEST_CASE("the error for a missing passphrase file is one line, whatever the name of the file") {
@@ -149,8 +149,8 @@ void refuses_what_it_cannot_take(const std::string& before, const std::string& b
   const struct {
     const char *line, *says;
   } wrong[] = {
-      {"seeds=\"127.0.0.1:4001\"", "rollcall.seeds must be a list of texts: [\"...\"]"},
-      {"listen=4001", "rollcall.listen must be a text: \"...\""},
+      {"seeds=\"127.0.0.1:4001\"", "rollcall.seeds must be a list of strings: [\"...\"]"},
+      {"listen=4001", "rollcall.listen must be a string: \"...\""},
       {"insecure-plain-tcp=\"yes\"", "rollcall.insecure-plain-tcp must be true or false"},
       {"seed=[\"127.0.0.1:4001\"]", "rollcall.seed is not an option of rollcall"},
       {"pool-sise=8", "rollcall.pool-sise is not an option of rollcall: did you mean pool-size?"},
@@ -219,18 +219,18 @@ TEST_CASE(
   const auto wrong = parse(rollcall::config{}, "[rollcall]\r\npool-size 4\r\n");
   CHECK(code_of(wrong) == errc::bad_option);
   CHECK(text_of(wrong)
-        == path + ", line 2, column 12: unexpected character (a text needs quotes)");
+        == path + ", line 2, column 12: unexpected character (a string needs quotes)");
   CHECK(text_of(parse(rollcall::config{}, std::string{"\xff\xfe[\0r\0", 6}))
         == path + ": it is UTF-16 text: save it as UTF-8");
   // CAF reads the first of these as one comment.
   for (const std::string begin : {"# our nodes\r[rollcall]\r", "[rollcall]\r"}) {
     const auto old = parse(rollcall::config{}, begin + "pool-size=4\r");
     CHECK(code_of(old) == errc::bad_option);
-    CHECK(text_of(old).starts_with(path + ": its lines end with carriage returns alone"));
+    CHECK(text_of(old).starts_with(path + ": its lines end with a bare carriage return"));
   }
   // A config class without rollcall reads its file by itself.
   const auto own = render(parse(own_config{}, "[rollcall]\r\n"));
   CHECK(own.find("line 1, column 11: trailing character") != own.npos);
-  CHECK(own.find("the line ends of Unix") != own.npos);
+  CHECK(own.find("Unix line endings") != own.npos);
 }
 #endif
