@@ -34,6 +34,10 @@ struct access {
   static constexpr auto ask() {
     return &tracker::ask<Reply, Message>;
   }
+  template <class Reply, class Message>
+  static constexpr auto submit() {
+    return &tracker::submit<Reply, Message>;
+  }
   /// Null for a default-constructed node.
   static const std::shared_ptr<node_state>& state_of(const cluster_node& x) noexcept {
     return x.state_;

@@ -5,6 +5,7 @@
 // (the actor died, or ended with the call in its mailbox), the caller returns at once.
 #pragma once
 
+#include "actors/start_gate.hpp"
 #include "runtime/gathering.hpp"
 #include "cluster/caf/messages.hpp"
 #include "rollcall/error.hpp"
@@ -32,16 +33,26 @@ using reply_to = std::function<void(expected<T>)>;
 
 // -- a thread that waits ---------------------------------------------------------------
 
-/// Calls `run` inside the receiving actor, with a pointer to it.
+/// Calls `run` inside the receiving actor: see `run_in`.
 struct call_msg {
-  std::function<void(void*)> run;
+  std::function<void()> run;
 };
+
+/// Returns the time that is so far from now. A very long timeout must not overflow the clock.
+inline std::chrono::steady_clock::time_point deadline_after(millis timeout) {
+  constexpr millis forever = std::chrono::hours{24 * 365 * 30};
+  return std::chrono::steady_clock::now() + std::clamp(timeout, millis{0}, forever);
+}
 
 /// A result that a thread waits for; shared with the actor that sets it. The first value
 /// that is set counts.
 template <class T>
 class call_result {
 public:
+  call_result() = default;
+  /// For a caller that does not wait: `done` gets the result, in the thread that sets it.
+  explicit call_result(reply_to<T> done) : done_(std::move(done)) {}
+
   /// The actor begins the call. Returns false if the caller has given up: then the call must not
   /// take place.
   bool begins() {
@@ -56,12 +67,15 @@ public:
   }
 
   void set(expected<T> x) {
-    {
-      const std::lock_guard guard{mutex_};
-      if (value_) return;
-      value_.emplace(std::move(x));
-    }
-    ready_.notify_one();
+    std::unique_lock lock{mutex_};
+    if (std::exchange(is_set_, true)) return;
+    const auto done = std::exchange(done_, nullptr);
+    if (!done) value_.emplace(std::move(x));
+    lock.unlock();
+    if (done)
+      done(std::move(x)); // NOLINT(bugprone-use-after-move): it was not moved above
+    else
+      ready_.notify_one();
   }
 
   /// `ended` returns none while a result can still come; it is polled. Polling is necessary
@@ -93,6 +107,8 @@ private:
   std::mutex mutex_;
   std::condition_variable ready_;
   std::optional<expected<T>> value_;
+  reply_to<T> done_;
+  bool is_set_ = false;
   bool running_ = false;
   bool given_up_ = false;
 };
@@ -117,6 +133,49 @@ private:
   };
   std::shared_ptr<state> state_;
 };
+
+// -- calls of an actor -----------------------------------------------------------------
+
+void post(const caf::actor&, std::function<void()>);
+
+/// Calls `f(Actor&)` inside that actor, unless it has exited. `Actor` is the class of the actor, or
+/// has a function `of` that finds it in the actor.
+template <class Actor, class Handle, class F>
+void run_in(const Handle& to, F f) {
+  const auto receiver = caf::actor_cast<caf::actor>(to);
+  if (!receiver) return;
+  auto& actor = *caf::actor_cast<caf::abstract_actor*>(receiver);
+  Actor* self = nullptr;
+  if constexpr (requires { Actor::of(actor); })
+    self = &Actor::of(actor);
+  else
+    self = &dynamic_cast<Actor&>(actor);
+  post(receiver, [self, f = std::move(f)] { f(*self); });
+}
+
+/// Calls `f(Actor&, const ticket<T>&)` inside that actor, unless the caller has given up waiting for
+/// `result`. The result is `broken` if the actor exits without setting one.
+template <class Actor, class Handle, class T, class F>
+void call(const Handle& to, const std::shared_ptr<call_result<T>>& result, errc broken, F f) {
+  run_in<Actor>(to, [result, f = std::move(f), reply = ticket<T>{result, broken}](Actor& self) {
+    if (!result->begins()) return;
+    f(self, reply);
+    result->ends();
+  });
+}
+
+/// Returns a pointer to `object` with a count of its own, which `users` observes. It shows whether
+/// the program still holds the object, while rollcall's actors hold it by other pointers.
+template <class T>
+std::shared_ptr<T> share_with_users(std::shared_ptr<T> object, std::weak_ptr<T>& users) {
+  if (auto shared = users.lock()) return shared;
+  auto* const raw = object.get();
+  std::shared_ptr<T> result{std::make_shared<std::shared_ptr<T>>(std::move(object)), raw};
+  users = result;
+  return result;
+}
+
+expected<void> wait_for_start(start_gate&, std::chrono::steady_clock::time_point deadline);
 
 // -- the sender of a message -----------------------------------------------------------
 
@@ -193,7 +252,8 @@ using inner_shard =
                      caf::result<cluster::resolved>(cluster::find_actors),
                      caf::result<void>(cluster::message_for_topic)>;
 
-using inner_supervisor = compat::extended<shard_actor, caf::result<void>(call_msg)>;
+/// The number by which another node asks a shard for the reader of its tracker. No actor has it.
+inline constexpr cluster::actor_number reader_number{};
 
 } // namespace rollcall::actors
 

@@ -234,8 +234,7 @@ public:
         home_(std::move(home)),
         key_(key),
         queue_(std::move(queue)),
-        what_(&what),
-        counted_(system()) {}
+        what_(&what) {}
 
   const char* name() const override { return "rollcall.callbacks"; }
 
@@ -257,7 +256,7 @@ public:
             if (what->event) what->event(x.event);
           });
         },
-        [this](const call_msg& x) { x.run(this); },
+        [](const call_msg& x) { x.run(); },
     };
   }
 
@@ -281,10 +280,7 @@ private:
     waiting_.push_back(promise);
     queue_->push([f = std::move(f), me = caf::weak_actor_ptr{ctrl()}] {
       f();
-      if (const auto strong = me.lock())
-        compat::anon_send(caf::actor_cast<caf::actor>(strong), call_msg{[](void* x) {
-                            static_cast<callback_actor*>(x)->answer_first();
-                          }});
+      run_in<callback_actor>(me.lock(), [](callback_actor& x) { x.answer_first(); });
     });
     return promise;
   }
@@ -301,7 +297,6 @@ private:
   std::shared_ptr<callback_queue> queue_;
   const callbacks* what_;
   std::deque<caf::response_promise> waiting_; // in the order of the queue
-  one_of_ours counted_;
 };
 
 } // namespace
@@ -333,7 +328,7 @@ callback_worker spawn_callback_actor(const std::shared_ptr<pool>& home, subscrip
 }
 
 void finish_callbacks(const caf::actor& x) {
-  compat::anon_send(x, call_msg{[](void* self) { static_cast<callback_actor*>(self)->finish(); }});
+  run_in<callback_actor>(x, [](callback_actor& self) { self.finish(); });
 }
 
 } // namespace rollcall::actors

@@ -1,19 +1,16 @@
 #include "rollcall/config.hpp"
 
-#include "actors/call.hpp"
 #include "base/option_table.hpp"
 #include "base/text.hpp"
 #include "base/user_file.hpp"
 #include "cluster/caf/tls.hpp"
 #include "rollcall/detail/caf_system.hpp"
-#include "rollcall/type_ids.hpp"
 
 #include <caf/io/middleman.hpp>
 
 #include <algorithm>
 #include <filesystem>
 #include <memory>
-#include <mutex>
 #include <sstream>
 #include <system_error>
 #include <type_traits>
@@ -23,19 +20,7 @@ namespace rollcall {
 
 namespace {
 
-static_assert(caf::id_block::rollcall_cluster::end <= caf::id_block::rollcall_values::begin
-                  && caf::id_block::rollcall_values::end <= caf::id_block::rollcall::begin,
-              "the blocks of type ids must not overlap");
-static_assert(caf::id_block::rollcall::end <= ROLLCALL_FIRST_TYPE_ID + 128,
-              "detail/caf_compat.hpp promises to take no more");
-
 constexpr const char* passphrase_key = "rollcall.tls-passphrase";
-
-std::string render_code(errc code, const std::string& text) {
-  auto result = "rollcall: " + to_string(code);
-  if (!text.empty()) result += " (" + text + ")";
-  return result;
-}
 
 void set_unless_set(caf::actor_system_config& cfg, const std::string& key, caf::timespan value) {
   const auto now = compat::config_value<caf::timespan>(cfg, key);
@@ -44,23 +29,10 @@ void set_unless_set(caf::actor_system_config& cfg, const std::string& key, caf::
 
 } // namespace
 
-void init_types() {
-  static std::once_flag done;
-  std::call_once(done, [] {
-    compat::init_core_types<caf::io::middleman>();
-    compat::init_types<caf::id_block::rollcall_cluster>();
-    compat::init_types<caf::id_block::rollcall_values>();
-    compat::init_types<caf::id_block::rollcall>();
-  });
-}
-
 caf::error load(caf::actor_system_config& cfg, const tls_options& tls) {
   using namespace std::chrono_literals;
   if (!compat::is_prepared<errc>(cfg)) { // a module must not be loaded twice
-    compat::add_types<caf::id_block::rollcall_cluster>(cfg);
-    compat::add_types<caf::id_block::rollcall_values>(cfg);
-    compat::add_types<caf::id_block::rollcall>(cfg);
-    compat::add_error_category<errc>(cfg, render_code);
+    detail::add_types(cfg);
     cfg.load<caf::io::middleman>();
     // The defaults of CAF 1.x; on CAF 0.17 both are off. Our links have signs of life of
     // their own (cluster/mesh): these are for an application's connections beside them.
@@ -157,8 +129,8 @@ caf::error config::parse(string_list args, const char* file) {
   // To CAF it is one line: a comment, and no error, if it begins with one.
   if (text.find('\n') == text.npos && text.find('\r') != text.npos)
     return make_error(errc::bad_option,
-                      path + ": its lines end with carriage returns alone: save it with the line "
-                             "ends of Unix");
+                      path + ": its lines end with a bare carriage return: save it with Unix "
+                             "line endings");
   if (!why) return why;
   for (auto i = text.find("\r\n"); i != text.npos; i = text.find("\r\n", i)) text.erase(i, 1);
   if (text.size() != found.bytes.size()) {
@@ -201,12 +173,12 @@ public:
     for (const auto& row : rows)
       std::visit([&](auto* value) { read(row.key, *value); }, row.at(to));
   }
-  void read(const char* key, std::string& to) { take(key, to, "a text: \"...\""); }
+  void read(const char* key, std::string& to) { take(key, to, "a string: \"...\""); }
   void read(const char* key, std::size_t& to) { take(key, to, "a number, 0 or more"); }
   void read(const char* key, double& to) { take(key, to, "a number"); }
   void read(const char* key, bool& to) { take(key, to, "true or false"); }
   void read(const char* key, std::vector<std::string>& to) {
-    take(key, to, "a list of texts: [\"...\"]");
+    take(key, to, "a list of strings: [\"...\"]");
   }
   void read(const char* key, millis& to) {
     if (const auto x = period(key)) to = *x;
@@ -243,7 +215,7 @@ private:
   }
   std::optional<millis> period(const char* key) {
     caf::timespan x{0};
-    if (!take(key, x, "a time such as 1500ms")) return std::nullopt;
+    if (!take(key, x, "a duration such as 1500ms")) return std::nullopt;
     const auto result = std::chrono::duration_cast<millis>(x);
     if (result != x && !wrong_)
       wrong_ = {errc::bad_option, std::string{"rollcall."} + key + " must be in whole milliseconds"};

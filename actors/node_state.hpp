@@ -1,5 +1,5 @@
 // The state of a node, shared by its cluster_node values, by the trackers that use it and by
-// its keeper (cluster_node.cpp).
+// its keeper (node_keeper.hpp).
 //
 // Thread-safety: any thread. Keeps no actor alive after the node has ended.
 #pragma once
@@ -30,13 +30,15 @@ struct actors::node_state : std::enable_shared_from_this<actors::node_state> {
   caf::actor_system* system = nullptr; ///< valid until the node has ended
   caf::actor endpoint;                 ///< null while it is restarted
   std::string name;
-  std::string listen;
+  start_gate start;
+  std::string listen; ///< set by the start, as is `advertise`
   std::string advertise;
   std::size_t max_message_bytes = link_limits{}.max_message_bytes;
 
   mutable std::mutex mutex;                 // for `endpoint` and all below
   std::shared_ptr<cluster::tls_source> tls; ///< null: plain TCP
   caf::actor keeper;                        // null if it has ended
+  caf::actor_addr broker;                   ///< of the links
   bool ended = false;
   problem fatal; ///< why the node left the cluster
 
@@ -73,6 +75,7 @@ struct actors::node_state : std::enable_shared_from_this<actors::node_state> {
 
   /// The pointer in the cluster_node values of users.
   std::weak_ptr<node_state> value;
+  std::shared_ptr<node_state> make_value();
   bool has_value() const;
 
   /// Returns why no tracker can start on the node; else none.

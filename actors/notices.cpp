@@ -1,15 +1,11 @@
 #include "actors/notices.hpp"
 
 #include "actors/callbacks.hpp"
-#include "runtime/own_threads.hpp"
 #include "rollcall/detail/caf_system.hpp"
-
-#include <caf/actor_registry.hpp>
 
 #include <chrono>
 #include <cstdint>
 #include <cstdio>
-#include <fstream>
 #include <map>
 #include <memory>
 #include <mutex>
@@ -180,52 +176,6 @@ void notify(notice x, bool needs_action) {
     queue->push([missing, queue] { deliver(missing); });
   }
   queue->push([x = std::move(x), queue] { deliver(x); });
-}
-
-// -- forgotten trackers and nodes --------------------------------------------------------
-
-namespace {
-
-std::mutex mutex;
-
-std::map<const caf::actor_system*, std::size_t>& counts() {
-  static auto& all = *new std::map<const caf::actor_system*, std::size_t>;
-  return all;
-}
-
-} // namespace
-
-one_of_ours::one_of_ours(const caf::actor_system& system, std::size_t count)
-    : system_(&system), count_(count) {
-  const std::lock_guard guard{mutex};
-  counts()[system_] += count_;
-}
-
-one_of_ours::~one_of_ours() {
-  const std::lock_guard guard{mutex};
-  const auto found = counts().find(system_);
-  if ((found->second -= count_) == 0) counts().erase(found);
-}
-
-bool only_ours_run(caf::actor_system& system) {
-  const auto threads = cluster::own_threads::running_in(system);
-  const auto running = system.registry().running();
-  const std::lock_guard guard{mutex};
-  const auto found = counts().find(&system);
-  return found != counts().end() && running <= found->second + threads;
-}
-
-// CAF does not tell that the destructor of a system has begun, but it waits for a condition in the
-// registry. Linux tells where a thread waits: its system call, and the address as first argument.
-bool is_awaited(caf::actor_system& system) {
-  if (!only_ours_run(system)) return false;
-  std::ifstream main_thread{"/proc/self/syscall"};
-  long call = 0;
-  std::uintptr_t at = 0;
-  if (!(main_thread >> call >> std::hex >> at)) return false; // it runs, or there is no such file
-  const auto& registry = system.registry();
-  const auto begin = reinterpret_cast<std::uintptr_t>(&registry);
-  return at >= begin && at < begin + sizeof registry;
 }
 
 } // namespace actors

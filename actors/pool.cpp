@@ -4,20 +4,30 @@
 #include "actors/callbacks.hpp"
 #include "actors/node_state.hpp"
 #include "actors/notices.hpp"
+#include "actors/reader.hpp"
 #include "actors/shard.hpp"
-#include "actors/supervisor.hpp"
 #include "base/hash.hpp"
+#include "cluster/caf/middleman.hpp"
 
 #include <algorithm>
 #include <utility>
 
 namespace rollcall::actors {
 
+namespace {
+
+constexpr std::size_t around_a_message = 8 * 1024; // names, topic, CAF's header
+
+} // namespace
+
 pool::pool(caf::actor_system& system, tracker_spec spec, const cluster_node& node, bool supervised)
     : system_(system),
       spec_(std::move(spec)),
       node_name_(node.name()),
+      node_(access::state_of(node)),
       supervised_(supervised),
+      deterministic_(compat::is_deterministic(system)),
+      calls_(std::make_shared<async_calls>(node_name_, name())),
       slots_(std::make_unique<slot[]>(spec_.options.pool_size)) {
   const auto& o = spec_.options;
   if (!o.journal_file.empty())
@@ -31,11 +41,10 @@ pool::pool(caf::actor_system& system, tracker_spec spec, const cluster_node& nod
         });
   if (!node) return;
   // A larger message would end the links to its receivers.
-  constexpr std::size_t around = 8 * 1024; // names, topic, CAF's header
   auto& dispatches = spec_.options.limits.max_dispatch_bytes;
-  dispatches = std::min(dispatches, access::state_of(node)->max_message_bytes - around);
-  const std::lock_guard guard{access::state_of(node)->mutex};
-  endpoint_ = access::state_of(node)->endpoint;
+  dispatches = std::min(dispatches, node_->max_message_bytes - around_a_message);
+  const std::lock_guard guard{node_->mutex};
+  endpoint_ = node_->endpoint;
 }
 
 std::size_t shard_number(std::string_view topic, std::size_t pool_size) noexcept {
@@ -94,14 +103,7 @@ std::size_t pool::shard_of_life(const replica_id& x) const {
 
 std::shared_ptr<pool> pool::value() {
   const std::lock_guard guard{mutex_};
-  if (auto x = value_.lock()) return x;
-  auto result = held_by_user<pool>(shared_from_this(), [](pool& x) {
-    if (const auto whole = x.supervisor())
-      compat::anon_send(caf::actor_cast<inner_supervisor>(whole),
-                        call_msg{[](void* y) { static_cast<actors::supervisor*>(y)->unheld(); }});
-  });
-  value_ = result;
-  return result;
+  return share_with_users(shared_from_this(), value_);
 }
 
 bool pool::has_value() const {
@@ -123,8 +125,7 @@ void pool::endpoint_is(caf::actor x) {
   for (std::size_t i = 0; i < size(); ++i) {
     auto why = errc::none;
     if (const auto shard = handle(i, why))
-      compat::anon_send(
-          shard, call_msg{[](void* y) { static_cast<actors::shard*>(y)->endpoint_changed(); }});
+      run_in<actors::shard>(shard, [](actors::shard& y) { y.endpoint_changed(); });
   }
 }
 
@@ -136,6 +137,33 @@ shard_actor pool::supervisor() const {
 void pool::set_supervisor(shard_actor x) {
   const std::lock_guard guard{mutex_};
   supervisor_ = std::move(x);
+  registered_ =
+      compat::register_name(system_, name(), caf::actor_cast<caf::strong_actor_ptr>(supervisor_));
+}
+
+std::size_t pool::references_to_supervisor() const {
+  const std::lock_guard guard{mutex_};
+  return registered_ ? 2 : 1;
+}
+
+reader_actor pool::reader() {
+  const std::lock_guard guard{mutex_};
+  if (!reader_ && !closing_ && supervised_) {
+    const compat::caller_thread caller;
+    reader_ = caf::actor_cast<reader_actor>(system_.spawn<actors::reader>(shared_from_this()));
+  }
+  return reader_;
+}
+
+std::optional<std::size_t> pool::link_limit_of(const caf::strong_actor_ptr& remote) const {
+  if (!node_) return std::nullopt;
+  caf::actor broker;
+  {
+    const std::lock_guard guard{node_->mutex};
+    broker = caf::actor_cast<caf::actor>(node_->broker);
+  }
+  if (!broker || cluster::over_links(broker, remote) != remote) return std::nullopt;
+  return node_->max_message_bytes - around_a_message;
 }
 
 errc pool::observe(const caf::strong_actor_ptr& who) {
@@ -243,7 +271,8 @@ bool pool::wait_callbacks(std::chrono::steady_clock::time_point until) {
       if (auto queue = x.lock()) all.push_back(std::move(queue));
   }
   for (const auto& x : all) x->close();
-  return std::all_of(all.begin(), all.end(), [&](const auto& x) { return x->wait_idle(until); });
+  return std::all_of(all.begin(), all.end(), [&](const auto& x) { return x->wait_idle(until); })
+         && calls_->wait_for_all(until);
 }
 
 void pool::close() {
@@ -251,6 +280,7 @@ void pool::close() {
   for (std::size_t i = 0; i < size(); ++i) publish(i, {});
   std::vector<std::pair<caf::actor, std::shared_ptr<callback_queue>>> workers;
   shard_actor supervisor;
+  reader_actor reader;
   caf::actor endpoint;
   {
     const std::lock_guard guard{mutex_};
@@ -260,6 +290,7 @@ void pool::close() {
     observers_.clear();
     up_.clear();
     std::swap(supervisor, supervisor_);
+    std::swap(reader, reader_);
     for (std::size_t i = 0; i < size(); ++i) slots_[i].life = {};
   }
   // If the end was not requested, notify observers first.
@@ -269,6 +300,9 @@ void pool::close() {
       finish_callbacks(actor);
     else if (queue)
       queue->close();
+  run_in<actors::reader>(reader, [](actors::reader& x) { x.quit(); });
+  if (supervisor)
+    compat::unregister_name(system_, name(), caf::actor_cast<caf::strong_actor_ptr>(supervisor));
   registry::remove(this);
   closed_.store(true, std::memory_order_release);
 }
@@ -289,7 +323,8 @@ using place = std::pair<const caf::actor_system*, std::string>;
 std::mutex mutex;
 
 std::map<place, std::vector<entry>>& entries() {
-  static std::map<place, std::vector<entry>> all;
+  // Never destroyed: a program may stop its trackers in an atexit handler.
+  static auto& all = *new std::map<place, std::vector<entry>>;
   return all;
 }
 

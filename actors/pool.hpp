@@ -5,6 +5,7 @@
 // tracker ends.
 #pragma once
 
+#include "actors/async_calls.hpp"
 #include "actors/call.hpp"
 #include "actors/journal.hpp"
 #include "actors/lease_table.hpp"
@@ -111,6 +112,13 @@ public:
   /// Null without a journal file.
   journal_file* journal() const noexcept { return journal_.get(); }
 
+  /// Null without a cluster.
+  const std::shared_ptr<node_state>& node() const noexcept { return node_; }
+  /// True in a deterministic test fixture.
+  bool deterministic() const noexcept { return deterministic_; }
+  const std::shared_ptr<start_gate>& start() const noexcept { return start_; }
+  async_calls& calls() const noexcept { return *calls_; }
+
   // -- state -------------------------------------------------------------------
   /// Returns none while the tracker runs; else shutting_down or too_many_restarts.
   errc ended() const noexcept { return ended_.load(std::memory_order_acquire); }
@@ -120,6 +128,15 @@ public:
   }
   /// Returns false if the tracker was ended before.
   bool end(errc why) noexcept;
+  /// A call whose shard has ended has no result, which is `timed_out`. If the whole tracker has
+  /// ended, the call did not take place: returns the reason of that end instead.
+  template <class T>
+  expected<T> explain(expected<T> x) const {
+    if (x || code_of(x.error()) != errc::timed_out || ended() == errc::none) return x;
+    return make_error(ended());
+  }
+  bool draining() const noexcept { return draining_.load(); }
+  void set_draining() noexcept { draining_ = true; }
 
   // -- shards --------------------------------------------------------------------
   /// Calls `f(const published_shard*)`; null before the start of the shard.
@@ -152,7 +169,14 @@ public:
   bool has_value() const;
 
   shard_actor supervisor() const;
+  /// Also puts it into CAF's registry.
   void set_supervisor(shard_actor);
+  /// Returns the number of strong references to the supervisor that `set_supervisor` has made.
+  std::size_t references_to_supervisor() const;
+  /// Returns the read-only actor, which the first call spawns. Null once the tracker has ended.
+  reader_actor reader();
+  /// Returns the limit for a message to that actor if a link of the cluster leads to it.
+  std::optional<std::size_t> link_limit_of(const caf::strong_actor_ptr&) const;
 
   // -- observers and helpers -------------------------------------------------------
   /// The observer gets a replica_up for each replica that is up, then all events.
@@ -186,13 +210,18 @@ private:
   caf::actor_system& system_;
   tracker_spec spec_;
   std::string node_name_;
+  const std::shared_ptr<node_state> node_;
   const bool supervised_;
+  const bool deterministic_;
+  const std::shared_ptr<start_gate> start_ = std::make_shared<start_gate>();
+  const std::shared_ptr<async_calls> calls_;
   std::unique_ptr<journal_file> journal_;
   crdt::reader_gate gate_; // of all slots
   std::mutex publishing_;  // one writer at a time uses the gate
   std::unique_ptr<slot[]> slots_;
   std::atomic<errc> ended_{errc::none};
   std::atomic<bool> closed_{false};
+  std::atomic<bool> draining_{false};
   std::atomic<std::size_t> shards_{0};
 
   mutable std::mutex mutex_; // guards all members below, and slot::life
@@ -200,6 +229,8 @@ private:
   caf::actor endpoint_;
   std::weak_ptr<pool> value_;
   shard_actor supervisor_;
+  bool registered_ = false; ///< the supervisor is in CAF's registry
+  reader_actor reader_;
   std::map<std::uint64_t, caf::actor_addr> observers_; ///< by actor
   std::size_t look_for_ended_at_ = 0;
   /// The replica_up of each shard and node that is up.

@@ -21,8 +21,7 @@ shard::shard(caf::actor_config& cfg, std::shared_ptr<pool> x, std::uint32_t numb
       handler_(pool_),
       journal_(pool_->options().limits.max_journal_entries,
                pool_->options().limits.max_journal_bytes),
-      on_down_([this](const caf::actor_addr& who, const caf::error&) { ended(who); }),
-      counted_(system()) {
+      on_down_([this](const caf::actor_addr& who, const caf::error&) { ended(who); }) {
   pool_->shard_begins();
 }
 
@@ -40,6 +39,7 @@ auto shard::handler_of(caf::result<Reply> (*)(Message)) {
     } else {
       const message_scope now{*this};
       something_came_ = true;
+      if (detail::is_incomplete(x)) return make_error(errc::cannot_travel);
       if constexpr (std::is_same_v<Message, permdown_msg> || std::is_same_v<Message, stop_msg>) {
         // In a pool, these end the whole tracker: its supervisor would restart a shard that ends by
         // itself.
@@ -67,7 +67,7 @@ shard::behavior_type shard::behavior_of(const compat::interface<Signatures...>&)
       [this](const call_msg& x) {
         const message_scope now{*this};
         something_came_ = true;
-        if (x.run) x.run(this);
+        if (x.run) x.run();
       },
       [this](const timer_msg& x) { handle(x); },
       [this](const cluster::frame_received& x) { hear(x); },
@@ -367,26 +367,12 @@ void shard::handle(timer_msg x) {
 void shard::tick() {
   set_wall_clock();
   step_and_carry_out(cluster::tick{wall_now_us()});
-  if (number_ == 0) look_whether_awaited();
   if (machine_ && memory_held_.look(machine_->state().table().memory_bytes()))
     give_back_free_memory();
   const auto period = pool_->options().broadcast_period;
   const auto time = steady_now();
   next_tick_ = std::max(next_tick_ + period, time + period / 2);
   set_timer(timer::tick, next_tick_ - time);
-}
-
-/// A value that was declared before its actor system names the tracker until after the end of the
-/// system, so `supervisor::unheld` does not hear of it.
-void shard::look_whether_awaited() {
-  const auto now = steady_now();
-  if (!is_awaited(system()) || !pool_->has_value()) return awaited_since_.reset();
-  if (!awaited_since_) awaited_since_ = now;
-  if (now - *awaited_since_ < 2 * between_looks || std::exchange(awaited_told_, true)) return;
-  notify({notice_level::warning, "forgotten", errc::none, pool_->node_name(), pool_->name(),
-          "the actor system cannot end before this tracker: call stop before, or declare its "
-          "scoped_tracker after the system",
-          true});
 }
 
 // -- the cluster -----------------------------------------------------------------------

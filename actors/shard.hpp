@@ -310,7 +310,6 @@ private:
   std::int64_t wall_offset_ms_ = 0;
   std::uint64_t handler_failures_ = 0;
   std::uint64_t resyncs_ = 0;
-  one_of_ours counted_;
 };
 
 } // namespace rollcall::actors

@@ -194,6 +194,8 @@ std::vector<caf::strong_actor_ptr>
 shard::find(const std::vector<cluster::actor_number>& who) const {
   std::vector<caf::strong_actor_ptr> result(who.size());
   for (std::size_t i = 0; machine_ && i < who.size(); ++i) {
+    if (who[i].actor == reader_number.actor && who[i].life == reader_number.life)
+      result[i] = caf::actor_cast<caf::strong_actor_ptr>(pool_->reader());
     if (who[i].life != machine_->self().inc) continue;
     const auto found = memory_->tracked.find(who[i].actor);
     if (found != memory_->tracked.end())

@@ -274,6 +274,7 @@ void shard::handle(const drain_msg& x, const reply_to<void>& answer) {
   const auto until = steady_now() + lease;
   auto& drain = memory_->drain_until;
   drain = drain ? std::min(*drain, until) : until;
+  pool_->set_draining();
   drains_.push_back(answer);
   step_and_carry_out(cluster::op_drain{lease});
 }
@@ -411,7 +412,7 @@ shard::watch& shard::watched(const caf::actor_addr& who) {
   if (auto strong = caf::actor_cast<caf::strong_actor_ptr>(who))
     at->second.token = compat::monitor(this, caf::actor_cast<caf::actor>(strong), on_down_);
   else
-    compat::send(this, self(), call_msg{[who](void* x) { static_cast<shard*>(x)->ended(who); }});
+    compat::send(this, self(), call_msg{[this, who] { ended(who); }});
   return at->second;
 }
 

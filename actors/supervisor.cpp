@@ -1,7 +1,7 @@
 #include "actors/supervisor.hpp"
 
-#include "actors/notices.hpp"
-#include "actors/shard.hpp"
+#include "actors/node_state.hpp"
+#include "actors/shard_call.hpp"
 #include "runtime/end_reason.hpp"
 
 #include <algorithm>
@@ -20,28 +20,44 @@ std::string words_of(const caf::error& why) {
 
 using namespace std::chrono_literals;
 
-supervisor::supervisor(caf::actor_config& cfg, std::shared_ptr<pool> x)
-    : on_own_threads(cfg),
+supervisor::supervisor(tracker_impl& self, std::shared_ptr<pool> x, bool stops_with_program)
+    : self_(self),
       pool_(std::move(x)),
       on_down_([this](const caf::actor_addr& who, const caf::error& why) { is_down(who, why); }),
       children_(pool_->size()),
-      counted_(system()) {}
-
-supervisor::~supervisor() {
-  // What the application's handler factory has captured may end now, and wait for an actor.
-  cluster::own_threads::may_block();
-}
-
-supervisor::behavior_type supervisor::make_behavior() {
-  compat::set_down_handler(this, on_down_);
-  return behavior_of(shard_interface{});
-}
+      lifetime_(self, stops_with_program) {}
 
 // -- start --------------------------------------------------------------------------
 
-void supervisor::start(reply_to<void> answer) {
-  on_started_ = std::move(answer);
-  start_next();
+void supervisor::start() {
+  const auto me = self_.address();
+  if (pool_->deterministic())
+    compat::at_fixture_teardown(pool_->system(), [me] {
+      if (const auto actor = caf::actor_cast<caf::strong_actor_ptr>(me)) {
+        auto& self = of(*actor->get());
+        self.stopping_ = true;
+        self.abandon();
+      }
+    });
+  else
+    lifetime_.start({
+        .node = pool_->node_name(),
+        .tracker = pool_->name(),
+        // The thread that runs the actor holds one more.
+        .own_references = [this] { return pool_->references_to_supervisor() + 1; },
+        .has_value = [this] { return pool_->has_value(); },
+        .stop = [this] { handle(stop_msg{}, nullptr); },
+    });
+  if (!pool_->node()) return start_next();
+  pool_->node()->start.wait([me](const caf::error& failure) {
+    run_in<supervisor>(me, [failure](supervisor& self) {
+      if (self.stopping_) return;
+      if (failure)
+        self.start_failed(failure);
+      else
+        self.start_next();
+    });
+  });
 }
 
 void supervisor::start_next() {
@@ -49,35 +65,29 @@ void supervisor::start_next() {
   const bool any = std::any_of(children_.begin(), children_.end(),
                                [](const child& x) { return x.state == state::running; });
   if (!any) return start_failed(make_error(errc::ignored));
-  std::exchange(on_started_, nullptr)({});
+  pool_->start()->finish({});
 }
 
 void supervisor::spawn_child(std::size_t number) {
-  const inner_supervisor me{this};
-  const caf::weak_actor_ptr weak{ctrl()};
-  auto handle = system().spawn<shard>(
-      pool_, static_cast<std::uint32_t>(number), [weak](const caf::actor_addr& who) {
-        if (const auto strong = weak.lock())
-          compat::anon_send(caf::actor_cast<inner_supervisor>(strong), call_msg{[who](void* y) {
-                              static_cast<supervisor*>(y)->is_over(who);
-                            }});
+  const auto me = self_.address();
+  auto handle = pool_->system().spawn<shard>(
+      pool_, static_cast<std::uint32_t>(number), [me](const caf::actor_addr& who) {
+        run_in<supervisor>(me, [who](supervisor& self) { self.is_over(who); });
       });
   children_[number] = {.handle = handle, .state = state::starting};
-  compat::monitor(this, handle, on_down_);
-  compat::send(this, handle, call_msg{[me, number](void* x) {
-                 auto* it = static_cast<shard*>(x);
-                 it->start([me, number, who = it->address()](const init_result& result) {
-                   compat::anon_send(me, call_msg{[number, who, result](void* y) {
-                                       static_cast<supervisor*>(y)->started(number, who, result);
-                                     }});
-                 });
-               }});
+  compat::monitor(&self_, handle, on_down_);
+  run_in<shard>(handle, [me, number](shard& it) {
+    it.start([me, number, who = it.address()](const init_result& result) {
+      run_in<supervisor>(me, [=](supervisor& self) { self.started(number, who, result); });
+    });
+  });
 }
 
 void supervisor::started(std::size_t number, const caf::actor_addr& who, const init_result& x) {
+  if (stopping_) return;
   auto& it = children_[number];
-  if (it.handle != who || stopping_) return; // a shard that has ended since
-  const bool first = on_started_ && number == next_;
+  if (it.handle != who) return; // a shard that has ended since
+  const bool first = number == next_;
   switch (x.what()) {
   case init_result::kind::ok:
     it.state = state::running;
@@ -96,7 +106,7 @@ void supervisor::started(std::size_t number, const caf::actor_addr& who, const i
 }
 
 void supervisor::start_failed(caf::error why) {
-  failure_ = std::move(why);
+  exit_reason_ = std::move(why);
   stop(false, nullptr);
 }
 
@@ -133,9 +143,9 @@ void supervisor::ended(child& x) {
     x.state = was;
     return;
   }
-  if (on_started_ && number == next_)
+  if (number == next_)
     return start_failed(
-        make_error(errc::init_failed, "the shard ended within init: " + words_of(why)));
+        make_error(errc::init_failed, "the shard exited during init: " + words_of(why)));
   restart(number, why);
 }
 
@@ -157,6 +167,7 @@ void supervisor::restart(std::size_t number, const caf::error& why) {
 void supervisor::fail() {
   if (!pool_->end(errc::too_many_restarts)) return;
   tell_failure(std::string{describe(errc::too_many_restarts)});
+  exit_reason_ = make_error(errc::too_many_restarts);
   stop(false, nullptr);
 }
 
@@ -169,40 +180,14 @@ void supervisor::tell_failure(std::string why) {
   pool_->emit(x);
 }
 
-// -- forgotten trackers ------------------------------------------------------------
-
-void supervisor::unheld() {
-  if (!std::exchange(looking_, true)) look_whether_forgotten(0);
-}
-
-void supervisor::look_whether_forgotten(unsigned looks) {
-  if (stopping_ || pool_->has_value()) {
-    looking_ = false;
-    return;
-  }
-  looks = only_ours_run(system()) ? looks + 1 : 0;
-  if (looks == 3) {
-    notify(
-        {notice_level::warning, "forgotten", errc::none, pool_->node_name(), pool_->name(),
-         "this tracker runs on, though no value names it, and its actor system cannot end before "
-         "it: call stop before the last value goes, or hold a scoped_tracker",
-         true});
-    return; // reported once
-  }
-  compat::delayed_send(this, inner_supervisor{this}, between_looks, call_msg{[looks](void* x) {
-                         static_cast<supervisor*>(x)->look_whether_forgotten(looks);
-                       }});
-}
-
 // -- the end ------------------------------------------------------------------------
 
 void supervisor::stop(bool bye, reply_to<void> answer) {
   pool_->end(errc::shutting_down);
   if (answer) on_stopped_.push_back(std::move(answer));
   if (std::exchange(stopping_, true)) return;
-  for (const auto& x : children_)
-    if (x.handle)
-      compat::send(this, x.handle, call_msg{[bye](void* y) { static_cast<shard*>(y)->stop(bye); }});
+  lifetime_.cancel();
+  for (const auto& x : children_) run_in<shard>(x.handle, [bye](shard& it) { it.stop(bye); });
   finish_if_all_ended();
 }
 
@@ -210,40 +195,49 @@ void supervisor::finish_if_all_ended() {
   for (const auto& x : children_)
     if (x.handle) return;
   pool_->close();
-  if (auto answer = std::exchange(on_started_, nullptr))
-    answer(failure_ ? failure_ : make_error(errc::shutting_down));
+  pool_->start()->finish(exit_reason_ ? exit_reason_ : make_error(errc::shutting_down));
   for (auto& answer : std::exchange(on_stopped_, {})) answer({});
-  quit();
+  self_.quit(exit_reason_);
 }
 
-void supervisor::on_exit() {
-  // This actor was ended from outside: without it the shards have no supervisor.
-  if (!stopping_ && pool_->end(errc::too_many_restarts))
-    tell_failure("the tracker's actor was ended from outside: start the tracker again");
+void supervisor::abandon() {
+  if (!pool_) return;
+  if (!std::exchange(stopping_, true) && pool_->end(errc::too_many_restarts))
+    tell_failure("the tracker's actor was killed: start the tracker again");
+  lifetime_.cancel();
   for (const auto& x : std::exchange(children_, {}))
     if (x.handle) caf::anon_send_exit(x.handle, caf::exit_reason::kill);
   pool_->close();
-  on_started_ = nullptr;
+  pool_->start()->finish(make_error(errc::shutting_down));
   on_stopped_.clear();
+  open_calls_.clear();
+  // Handles may keep the actor for long. What the application's handler factory has captured ends
+  // now, and may wait for an actor.
+  cluster::own_threads::may_block();
+  pool_ = nullptr;
 }
 
 // -- the tracker as one actor ---------------------------------------------------------
 
 template <class Reply, class Message>
 auto supervisor::handler_of(caf::result<Reply> (*)(Message)) {
-  return [this](const Message& x) -> caf::result<Reply> {
+  return [this](Message& x) -> caf::result<Reply> {
+    if (!pool_) return make_error(errc::shutting_down);
     const auto pass_on = [&](std::size_t number) -> caf::result<Reply> {
       auto why = errc::none;
       const auto to = pool_->handle(number, why);
       if (!to) return make_error(why);
-      return compat::delegate(this, to, x);
+      return compat::delegate(&self_, to, std::move(x));
     };
+    if (detail::is_incomplete(x)) return make_error(errc::cannot_travel);
+    if constexpr (std::is_same_v<Message, subscribe_msg>)
+      if (!x.who) x.who = self_.current_sender();
     if constexpr (requires { x.topic; }) {
       return pass_on(pool_->shard_of(x.topic));
     } else if constexpr (requires { x.lease; }) {
       return pass_on(pool_->shard_of(x.lease));
     } else {
-      auto promise = compat::make_promise<Reply>(this);
+      auto promise = compat::make_promise<Reply>(&self_);
       handle(x, deliver_to<Reply>(promise, [] { return errc::shutting_down; }));
       return promise;
     }
@@ -251,39 +245,86 @@ auto supervisor::handler_of(caf::result<Reply> (*)(Message)) {
 }
 
 template <class... Signatures>
-supervisor::behavior_type supervisor::behavior_of(const compat::interface<Signatures...>&) {
+caf::behavior supervisor::behavior_of(const compat::interface<Signatures...>&) {
   return {
       handler_of(static_cast<Signatures*>(nullptr))...,
       [this](const call_msg& x) {
-        if (x.run) x.run(this);
+        if (pool_) x.run();
       },
   };
 }
 
-/// If a shard dies with the message in its mailbox, it is unknown whether the operation took place.
-caf::error supervisor::no_reply(const caf::error& e) const {
-  if (!compat::is_receiver_down(e)) return e;
-  const auto ended = pool_->ended();
-  return make_error(ended != errc::none ? ended : errc::timed_out);
+caf::behavior supervisor::make_behavior() {
+  compat::set_down_handler(&self_, on_down_);
+  compat::set_exit_handler(&self_, [this](const caf::exit_msg& x) {
+    if (!x.reason || !pool_) return;
+    if (!exit_reason_) exit_reason_ = x.reason;
+    handle(stop_msg{}, nullptr);
+  });
+  return behavior_of(shard_interface{});
 }
 
+// Calls, not requests: CAF searches the open requests of an actor one by one for each response.
+template <class Message, class Sum, class Add>
+void supervisor::ask(std::size_t number, const Message& x,
+                     const std::shared_ptr<gathering<Sum>>& all, Add add) {
+  using reply = reply_of<Message>;
+  const auto part = std::make_shared<reply_to<reply>>(all->template add_part<reply>(add));
+  open_calls_.insert(part);
+  const auto answered = [me = self_.address(), weak = std::weak_ptr{part}](expected<reply> y) {
+    run_in<supervisor>(me, [weak, y = std::move(y)](supervisor& self) {
+      const auto open = weak.lock();
+      if (self.open_calls_.erase(open) != 0) (*open)(self.pool_->explain(y));
+    });
+  };
+  call_shard(*pool_, number, x, std::make_shared<call_result<reply>>(answered));
+}
+
+template <class Message, class Sum, class Add>
+void supervisor::ask_all(const Message& x, const std::shared_ptr<gathering<Sum>>& all, Add add) {
+  for (std::size_t i = 0; i < pool_->size(); ++i) {
+    auto why = errc::none;
+    if (pool_->handle(i, why) || why != errc::ignored) ask(i, x, all, add);
+  }
+  all->asked();
+}
+
+template <class Message>
+void supervisor::tell_all(const Message& x, const reply_to<void>& answer) {
+  ask_all(x, std::make_shared<gathering<void>>(answer), [] {});
+}
+
+void supervisor::handle(const untrack_actor_msg& x, const reply_to<void>& answer) {
+  tell_all(x, answer);
+}
+
+void supervisor::handle(const unsubscribe_msg& x, const reply_to<void>& answer) {
+  tell_all(x, answer);
+}
+
+void supervisor::handle(const info_msg& x, const reply_to<void>& answer) { tell_all(x, answer); }
+
+void supervisor::handle(const drain_msg& x, const reply_to<void>& answer) { tell_all(x, answer); }
+
 void supervisor::handle(const topics_msg& x, const reply_to<topics_reply>& answer) {
-  const auto all = std::make_shared<gathering<topics_reply>>(answer);
+  const auto all = std::make_shared<gathering<topics_reply>>([answer](expected<topics_reply> y) {
+    if (y) std::sort(y->topics.begin(), y->topics.end());
+    answer(std::move(y));
+  });
   ask_all(x, all, [all](const topics_reply& one) {
-    auto& topics = all->sum.topics;
-    const auto middle = static_cast<std::ptrdiff_t>(topics.size());
-    topics.insert(topics.end(), one.topics.begin(), one.topics.end());
-    std::inplace_merge(topics.begin(), topics.begin() + middle, topics.end());
+    all->sum.topics.insert(all->sum.topics.end(), one.topics.begin(), one.topics.end());
   });
 }
 
 void supervisor::handle(const replicas_msg& x, const reply_to<replicas_reply>& answer) {
-  const auto all = std::make_shared<gathering<replicas_reply>>(answer);
+  const auto all = std::make_shared<gathering<replicas_reply>>([answer](expected<replicas_reply> y) {
+    if (y)
+      std::stable_sort(y->replicas.begin(), y->replicas.end(),
+                       [](const auto& a, const auto& b) { return a.shard < b.shard; });
+    answer(std::move(y));
+  });
   ask_all(x, all, [all](const replicas_reply& one) {
-    auto& replicas = all->sum.replicas;
-    replicas.insert(replicas.end(), one.replicas.begin(), one.replicas.end());
-    std::stable_sort(replicas.begin(), replicas.end(),
-                     [](const auto& a, const auto& b) { return a.shard < b.shard; });
+    all->sum.replicas.insert(all->sum.replicas.end(), one.replicas.begin(), one.replicas.end());
   });
 }
 

@@ -1,13 +1,13 @@
-// The supervisor of a pool, which is also the tracker as one actor.
+// The supervisor of a pool: the work of the tracker's actor (`tracker_impl`).
 //
 // Starts the shards in order, restarts those that die (at most pool_size * 2 times in a
 // second; beyond, the tracker fails), and ends them. Forwards operations to their shard;
 // requests that concern all shards are sent to all, and the responses combined.
 #pragma once
 
-#include "actors/notices.hpp"
+#include "actors/lifetime.hpp"
 #include "actors/pool.hpp"
-#include "runtime/own_threads.hpp"
+#include "rollcall/spawn.hpp"
 #include "rollcall/tracker_handler.hpp"
 
 #include <chrono>
@@ -17,33 +17,30 @@
 #include <memory>
 #include <string>
 #include <string_view>
+#include <unordered_set>
 #include <vector>
 
 namespace rollcall::actors {
 
-class supervisor : public cluster::on_own_threads<inner_supervisor::base> {
+class supervisor {
 public:
-  supervisor(caf::actor_config&, std::shared_ptr<pool>);
-  ~supervisor() override;
+  supervisor(tracker_impl& self, std::shared_ptr<pool>, bool stops_with_program);
+  static supervisor& of(caf::abstract_actor&);
 
-  const char* name() const override { return "rollcall.tracker"; }
-  behavior_type make_behavior() override;
-  void on_exit() override;
+  caf::behavior make_behavior();
 
-  /// Replies when all shards have started, or one returned stop.
-  void start(reply_to<void>);
-  /// Replies when all shards have ended; then the supervisor ends, too.
+  /// Starts the shards once the node has started. The pool's start gate gets the result.
+  void start();
+  /// Replies when all shards have ended; then the actor ends, too.
   void stop(bool bye, reply_to<void>);
-  /// No tracker value names the pool any more: from now on the supervisor checks whether it
-  /// is forgotten (notices.hpp), until there is a value again.
-  void unheld();
+  /// Kills the shards that still run, and releases the pool. Idempotent.
+  void abandon();
 
   // -- requests that concern several shards, or any of them
-  /// Sends the message to all shards.
-  template <class Message>
-  void handle(const Message& x, const reply_to<void>& answer) {
-    ask_all(x, std::make_shared<gathering<void>>(answer), [] {});
-  }
+  void handle(const untrack_actor_msg&, const reply_to<void>&);
+  void handle(const unsubscribe_msg&, const reply_to<void>&);
+  void handle(const info_msg&, const reply_to<void>&);
+  void handle(const drain_msg&, const reply_to<void>&);
   void handle(const topics_msg&, const reply_to<topics_reply>&);
   void handle(const replicas_msg&, const reply_to<replicas_reply>&);
   void handle(const stats_msg&, const reply_to<stats_reply>&);
@@ -79,7 +76,6 @@ private:
   void restart(std::size_t number, const caf::error& why);
   void fail();
   void tell_failure(std::string why);
-  void look_whether_forgotten(unsigned looks);
   void finish_if_all_ended();
 
   /// The handler of a message of the interface. One that names a topic or a lease goes to its
@@ -87,43 +83,29 @@ private:
   template <class Reply, class Message>
   auto handler_of(caf::result<Reply> (*signature)(Message));
   template <class... Signatures>
-  behavior_type behavior_of(const compat::interface<Signatures...>&);
+  caf::behavior behavior_of(const compat::interface<Signatures...>&);
 
   /// Sends the message to a shard, and calls `add` with the reply.
   template <class Message, class Sum, class Add>
-  void ask(std::size_t number, const Message& x, const std::shared_ptr<gathering<Sum>>& all,
-           Add add) {
-    auto why = errc::none;
-    const auto to = pool_->handle(number, why);
-    if (to)
-      all->template ask<shard_interface::reply<Message>>(
-          this, to, caf::infinite, x, add,
-          [this, all](const caf::error& e) { all->failure = no_reply(e); });
-    else
-      all->failure = make_error(why);
-  }
+  void ask(std::size_t number, const Message&, const std::shared_ptr<gathering<Sum>>&, Add add);
   /// Shards whose handler returned ignore have no part in the answer.
   template <class Message, class Sum, class Add>
-  void ask_all(const Message& x, const std::shared_ptr<gathering<Sum>>& all, Add add) {
-    for (std::size_t i = 0; i < pool_->size(); ++i) {
-      auto why = errc::none;
-      if (pool_->handle(i, why) || why != errc::ignored) ask(i, x, all, add);
-    }
-    all->asked();
-  }
-  caf::error no_reply(const caf::error&) const;
+  void ask_all(const Message&, const std::shared_ptr<gathering<Sum>>&, Add add);
+  template <class Message>
+  void tell_all(const Message&, const reply_to<void>&);
 
+  tracker_impl& self_;
   std::shared_ptr<pool> pool_;
   compat::down_handler on_down_;
   std::vector<child> children_;
-  reply_to<void> on_started_;
-  std::size_t next_ = 0;
+  std::size_t next_ = 0; ///< the shard whose first start is awaited; then the pool size
   std::vector<reply_to<void>> on_stopped_;
   bool stopping_ = false;
   std::deque<std::chrono::steady_clock::time_point> restarts_;
-  caf::error failure_;
-  one_of_ours counted_;
-  bool looking_ = false; // checks whether it is forgotten
+  caf::error exit_reason_;
+  /// What waits for replies of shards. Calls refer to these weakly, so they end in this actor.
+  std::unordered_set<std::shared_ptr<void>> open_calls_;
+  lifetime_watch lifetime_;
 };
 
 } // namespace rollcall::actors

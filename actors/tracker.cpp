@@ -1,4 +1,4 @@
-// A tracker value: starts and finds trackers, sends operations to the shards as the messages of
+// A tracker value: sends operations to the shards as the messages of
 // messages.hpp and waits for the replies, and reads the tables without a message.
 #include "rollcall/tracker.hpp"
 
@@ -7,14 +7,13 @@
 #include "actors/handler_host.hpp"
 #include "actors/node_state.hpp"
 #include "actors/notices.hpp"
-#include "actors/shard.hpp"
+#include "actors/shard_call.hpp"
 #include "actors/supervisor.hpp"
 #include "rollcall/detail/caf_system.hpp"
 #include "rollcall/scoped.hpp"
 
 #include <algorithm>
 #include <chrono>
-#include <cstdio>
 #include <iterator>
 #include <thread>
 #include <tuple>
@@ -24,118 +23,10 @@ namespace rollcall {
 
 using namespace actors;
 
-// -- start --------------------------------------------------------------------------
-
-namespace {
-
-// The init of a handler may take a while. A start that takes longer than this is assumed to
-// hang, and the caller gets timed_out.
-constexpr auto longest_start = std::chrono::minutes{2};
-
-expected<std::shared_ptr<pool>> prepare(caf::actor_system& system, const tracker_spec& spec,
-                                        const cluster_node& node,
-                                        std::optional<std::size_t> shard) {
-  if (handler_scope::inside(&system)) return make_error(errc::would_deadlock);
-  if (const auto wrong = validate(spec.options)) return make_error(wrong.code, wrong.message);
-  if (shard && *shard >= spec.options.pool_size)
-    return make_error(errc::bad_option, "there is no shard " + std::to_string(*shard)
-                                            + " in a pool of "
-                                            + std::to_string(spec.options.pool_size));
-  if (node) {
-    if (access::state_of(node)->system != &system)
-      return make_error(errc::other_system, "the node was started in another actor system");
-    if (const auto why = access::state_of(node)->refusal())
-      return make_error(why.code, why.message);
-    const auto most = access::state_of(node)->max_message_bytes;
-    if (const auto frame = spec.options.limits.max_frame_bytes; frame > most / 2)
-      return make_error(errc::bad_option,
-                        "limits.max_frame_bytes is " + std::to_string(frame)
-                            + ", and the node's max_message_bytes must be at least twice as "
-                              "large, and is "
-                            + std::to_string(most) + ": raise it, or lower max_frame_bytes");
-  }
-  if (const auto& path = spec.options.journal_file; !path.empty()) {
-    auto* file = std::fopen(path.c_str(), "ae");
-    if (file == nullptr)
-      return make_error(errc::bad_option, "journal_file \"" + path
-                                              + "\" cannot be written: name a file in a directory "
-                                                "where this process may create one");
-    std::fclose(file);
-  }
-  auto result = std::make_shared<pool>(system, spec, node, !shard);
-  if (const auto e = registry::add(result, shard); e != errc::none)
-    return make_error(e, "\"" + spec.options.name + "\" runs in this actor system already");
-  if (node) {
-    access::state_of(node)->add_pool(result);
-    const std::lock_guard guard{access::state_of(node)->mutex};
-    result->endpoint_is(access::state_of(node)->endpoint); // it may have been restarted meanwhile
-  }
-  return result;
-}
-
-} // namespace
-
-expected<tracker> start_tracker(caf::actor_system& system, const tracker_spec& spec,
-                                const cluster_node& node) {
-  auto where = prepare(system, spec, node, std::nullopt);
-  if (!where) return std::move(where.error());
-  const compat::caller_thread caller;
-  const auto whole = system.spawn<supervisor>(*where);
-  (*where)->set_supervisor(whole);
-  auto result = std::make_shared<call_result<void>>();
-  const ticket<void> mine{result, errc::shutting_down};
-  compat::anon_send(whole, call_msg{[mine](void* x) { static_cast<supervisor*>(x)->start(mine); }});
-  auto x = result->wait_until(std::chrono::steady_clock::now() + longest_start);
-  if (x) return access::make_tracker((*where)->value());
-  // Not started, and nothing remains: after a timeout, it ends when init returns.
-  if (code_of(x.error()) == errc::timed_out)
-    compat::anon_send(whole,
-                      call_msg{[](void* y) { static_cast<supervisor*>(y)->stop(false, nullptr); }});
-  return x.error();
-}
-
-expected<tracker> start_tracker(caf::actor_system& system, handler_factory handler,
-                                tracker_options options, const cluster_node& node) {
-  return start_tracker(system, tracker_spec{std::move(handler), std::move(options)}, node);
-}
-
-expected<tracker> find_tracker(caf::actor_system& system, std::string_view name) {
-  auto where = registry::find(system, name);
-  if (!where || where->ended() != errc::none)
-    return make_error(errc::no_such_tracker, "\"" + std::string{name} + "\"");
-  return access::make_tracker(where->value());
-}
-
-expected<shard_actor> spawn_shard(caf::actor_system& system, const tracker_spec& spec,
-                                  std::size_t number, const cluster_node& node) {
-  auto where = prepare(system, spec, node, number);
-  if (!where) return std::move(where.error());
-  const compat::caller_thread caller;
-  const auto one = system.spawn<actors::shard>(*where, static_cast<std::uint32_t>(number));
-  auto result = std::make_shared<call_result<void>>();
-  const ticket<void> mine{result, errc::init_failed};
-  compat::anon_send(one, call_msg{[mine](void* x) {
-                      static_cast<actors::shard*>(x)->start([mine](const init_result& r) {
-                        if (r.what() == init_result::kind::ok)
-                          mine({});
-                        else if (r.what() == init_result::kind::ignore)
-                          mine(make_error(errc::ignored));
-                        else
-                          mine(r.why());
-                      });
-                    }});
-  auto x = result->wait_until(std::chrono::steady_clock::now() + longest_start);
-  if (!x) {
-    if (code_of(x.error()) == errc::timed_out) // it ends when init returns
-      compat::anon_send(one,
-                        call_msg{[](void* y) { static_cast<actors::shard*>(y)->stop(false); }});
-    (*where)->close(); // the shard ends, too; the name is free at once
-    return x.error();
-  }
-  return shard_actor{one};
-}
-
 // -- what it is ---------------------------------------------------------------------
+
+tracker::tracker(std::shared_ptr<pool> x)
+    : pool_(std::move(x)), early_(pool_ && !pool_->start()->is_open()) {}
 
 const std::string& tracker::name() const noexcept {
   static const std::string none;
@@ -156,6 +47,8 @@ const tracker_options& tracker::options() const noexcept {
 
 bool tracker::running() const noexcept { return pool_ && pool_->ended() == errc::none; }
 
+bool tracker::draining() const noexcept { return pool_ && pool_->draining(); }
+
 tracker tracker::with_timeout(millis x) const {
   auto copy = *this;
   copy.timeout_ = x;
@@ -174,6 +67,14 @@ shard_actor tracker::shard(std::size_t number) const {
 
 shard_actor tracker::as_actor() const { return pool_ ? pool_->supervisor() : shard_actor{}; }
 
+shard_actor tracker::route(std::size_t number) const {
+  if (pool_ && !pool_->supervised()) return shard(pool_->first_running());
+  const auto direct = early_ ? shard_actor{} : shard(number);
+  return direct ? direct : as_actor();
+}
+
+reader_actor tracker::reader() const { return pool_ ? pool_->reader() : reader_actor{}; }
+
 // -- operations ---------------------------------------------------------------------
 
 namespace {
@@ -185,14 +86,57 @@ errc refuses_to_ask(const pool* x) noexcept {
   return handler_scope::inside(&x->system()) ? errc::would_deadlock : errc::none;
 }
 
-/// A call without a result did not take place if the tracker ended.
+/// In a deterministic fixture a call has its result at once, or waits for the test itself.
+std::chrono::steady_clock::time_point deadline_of(const pool& where, millis timeout) {
+  return deadline_after(where.deterministic() ? millis{0} : timeout);
+}
+
+caf::error blocked_by_fixture() {
+  return make_error(errc::would_deadlock,
+                    "in a deterministic fixture, a spawned tracker answers only when the test "
+                    "dispatches its messages");
+}
+
 template <class T>
-expected<T> wait_for(const pool& where, call_result<T>& x,
-                     std::chrono::steady_clock::time_point until) {
-  auto result = x.wait_until(until, [&where] { return where.closed(); });
-  if (!result && code_of(result.error()) == errc::timed_out)
-    if (const auto e = where.ended(); e != errc::none) return make_error(e);
+expected<T> wait_for(const pool& where, call_result<T>& x, millis timeout) {
+  auto result = where.explain(
+      x.wait_until(deadline_of(where, timeout), [&where] { return where.closed(); }));
+  if (where.deterministic() && !result && code_of(result.error()) == errc::timed_out)
+    return blocked_by_fixture();
   return result;
+}
+
+/// Calls `send(pool&, message, result)` once the shards have started.
+template <class Reply, class Message, class Send>
+void after_start(const std::shared_ptr<pool>& where, Message x,
+                 const std::shared_ptr<call_result<Reply>>& result, Send send) {
+  if (where->start()->is_open()) return send(*where, std::move(x), result);
+  where->start()->wait([where, x = std::move(x), result, send](const caf::error& failure) {
+    if (failure) return result->set(failure);
+    send(*where, x, result);
+  });
+}
+
+template <class Reply, class Message>
+void send_to_shard(const std::shared_ptr<pool>& where, std::size_t number, Message x,
+                   const std::shared_ptr<call_result<Reply>>& result) {
+  after_start(where, std::move(x), result, [number](const pool& to, Message y, const auto& reply) {
+    call_shard(to, number, std::move(y), reply);
+  });
+}
+
+/// The supervisor asks the shards.
+template <class Reply, class Message>
+void send_to_all(const std::shared_ptr<pool>& where, Message x,
+                 const std::shared_ptr<call_result<Reply>>& result) {
+  if (!where->supervised())
+    return send_to_shard(where, where->first_running(), std::move(x), result);
+  after_start(where, std::move(x), result, [](const pool& to, Message y, const auto& reply) {
+    call<supervisor>(to.supervisor(), reply, errc::timed_out,
+                     [y = std::move(y)](supervisor& self, const ticket<Reply>& mine) {
+                       self.handle(y, mine);
+                     });
+  });
 }
 
 /// Any shard says that it does not have the lease if there is no pool, or no such shard.
@@ -205,53 +149,52 @@ std::size_t shard_with(const pool* where, const lease& x) {
 template <class Reply, class Message>
 expected<Reply> tracker::ask(std::size_t number, Message x) const {
   if (const auto e = refuses_to_ask(pool_.get()); e != errc::none) return make_error(e);
-  const auto until = std::chrono::steady_clock::now() + timeout_;
-  auto why = errc::none;
-  const auto to = pool_->handle(number, why);
-  if (!to) return make_error(why);
   const auto result = std::make_shared<call_result<Reply>>();
-  // If the shard dies with the call in its mailbox, it is unknown whether the call took
-  // place, as after a timeout.
-  compat::anon_send(to, call_msg{[result, x = std::move(x),
-                                  mine = ticket<Reply>{result, errc::timed_out}](void* it) {
-                      if (!result->begins()) return;
-                      auto& one = *static_cast<actors::shard*>(it);
-                      if constexpr (requires { one.handle(x); }) {
-                        auto done = one.handle(x);
-                        one.release_tracks(); // readers see a track before its reply
-                        mine(std::move(done));
-                      } else {
-                        one.handle(x, mine);
-                      }
-                      result->ends();
-                    }});
-  return wait_for(*pool_, *result, until);
+  send_to_shard(pool_, number, std::move(x), result);
+  return wait_for(*pool_, *result, timeout_);
 }
 
-/// The supervisor asks the shards.
 template <class Reply, class Message>
 expected<Reply> tracker::ask_all(Message x) const {
   if (const auto e = refuses_to_ask(pool_.get()); e != errc::none) return make_error(e);
-  const auto until = std::chrono::steady_clock::now() + timeout_;
-  const auto whole = pool_->supervisor();
-  if (!whole) return ask<Reply>(pool_->first_running(), std::move(x)); // a single shard
   const auto result = std::make_shared<call_result<Reply>>();
-  compat::anon_send(
-      caf::actor_cast<inner_supervisor>(whole),
-      call_msg{[result, x = std::move(x), mine = ticket<Reply>{result, errc::timed_out}](void* it) {
-        if (!result->begins()) return;
-        static_cast<supervisor*>(it)->handle(x, mine);
-        result->ends();
-      }});
-  return wait_for(*pool_, *result, until);
+  send_to_all(pool_, std::move(x), result);
+  return wait_for(*pool_, *result, timeout_);
 }
 
-// tracker.hpp calls `ask` for messages of a shard: it is made here for each of them.
+template <class Reply, class Message>
+expected<void> tracker::submit(Message x, std::function<void(expected<Reply>)> done,
+                               bool may_block) const {
+  if (!pool_) return make_error(errc::no_such_tracker);
+  if (const auto e = pool_->ended(); e != errc::none) return make_error(e);
+  auto complete = pool_->calls().begin(may_block);
+  if (!complete) return std::move(complete.error());
+  const auto result = std::make_shared<call_result<Reply>>(
+      [where = pool_->weak_from_this(), complete = std::move(*complete),
+       done = std::move(done)](expected<Reply> y) mutable {
+        if (const auto strong = where.lock()) y = strong->explain(std::move(y));
+        complete([done = std::exchange(done, nullptr), y = std::move(y)]() mutable {
+          if (done) done(std::move(y));
+        });
+      });
+  if constexpr (requires { x.topic; }) {
+    const auto number = shard_of(x.topic);
+    send_to_shard(pool_, number, std::move(x), result);
+  } else if constexpr (requires { x.lease; }) {
+    const auto number = pool_->shard_of(x.lease);
+    send_to_shard(pool_, number, std::move(x), result);
+  } else {
+    send_to_all(pool_, std::move(x), result);
+  }
+  return {};
+}
+
+// tracker.hpp calls `ask` and `submit` for messages of a shard: they are made here for each of them.
 namespace {
 
 template <class... Reply, class... Message>
 constexpr auto all_questions(const compat::interface<caf::result<Reply>(Message)...>&) {
-  return std::tuple{access::ask<Reply, Message>()...};
+  return std::tuple{access::ask<Reply, Message>()..., access::submit<Reply, Message>()...};
 }
 [[gnu::used]] constexpr auto questions = all_questions(shard_interface{});
 
@@ -465,6 +408,13 @@ namespace {
 constexpr const char* no_thread =
     "no thread for callbacks can be started: raise the thread limit of this process";
 
+caf::error refuses_callbacks(const pool* x) {
+  if (const auto e = refuses_to_ask(x); e != errc::none) return make_error(e);
+  if (!x->deterministic()) return {};
+  return make_error(errc::bad_option, "callbacks need threads, which a deterministic test fixture "
+                                      "does not have: subscribe an actor, or use a handler");
+}
+
 } // namespace
 
 expected<std::uint64_t> tracker::do_subscribe(caf::strong_actor_ptr who, selector what) const {
@@ -482,7 +432,7 @@ expected<void> tracker::unsubscribe(std::uint64_t id) const {
 }
 
 expected<subscription> tracker::subscribe(selector what, subscription_callbacks callbacks) const {
-  if (const auto e = refuses_to_ask(pool_.get()); e != errc::none) return make_error(e);
+  if (auto why = refuses_callbacks(pool_.get())) return why;
   const auto worker = spawn_callback_actor(pool_, std::move(callbacks), nullptr);
   if (!worker.queue) return make_error(errc::limit_reached, no_thread);
   auto id = do_subscribe(caf::actor_cast<caf::strong_actor_ptr>(worker.actor), std::move(what));
@@ -500,7 +450,7 @@ expected<void> tracker::do_observe(const caf::strong_actor_ptr& who) const {
 }
 
 expected<subscription> tracker::observe(event_callback callback) const {
-  if (const auto e = refuses_to_ask(pool_.get()); e != errc::none) return make_error(e);
+  if (auto why = refuses_callbacks(pool_.get())) return why;
   const auto worker = spawn_callback_actor(pool_, {}, std::move(callback));
   if (!worker.queue) return make_error(errc::limit_reached, no_thread);
   if (auto x = do_observe(caf::actor_cast<caf::strong_actor_ptr>(worker.actor)); !x) {
@@ -527,13 +477,13 @@ expected<void> end(const std::shared_ptr<pool>& where, bool bye, millis timeout)
   const auto whole = where->supervisor();
   // From now on new operations are refused, also those that wait in mailboxes.
   where->end(errc::shutting_down);
-  const auto until = std::chrono::steady_clock::now() + timeout;
-  auto result = std::make_shared<call_result<void>>();
-  const ticket<void> mine{result, errc::shutting_down};
-  if (whole) // else it has ended, or is about to end
-    compat::anon_send(caf::actor_cast<inner_supervisor>(whole), call_msg{[bye, mine](void* x) {
-                        static_cast<supervisor*>(x)->stop(bye, mine);
-                      }});
+  const auto until = deadline_after(timeout);
+  const auto result = std::make_shared<call_result<void>>();
+  // Unlike other calls, this one takes place even if the caller has given up.
+  run_in<supervisor>(whole, [bye, mine = ticket<void>{result, errc::shutting_down}](supervisor& x) {
+    x.stop(bye, mine);
+  });
+  if (where->deterministic() && where->closed() == errc::none) return blocked_by_fixture();
   // Whatever the reply is, the tracker has ended when all shards have.
   (void)result->wait_until(until, [&] { return where->closed(); });
   while (where->closed() == errc::none) {
@@ -571,7 +521,7 @@ void insist(Stop stop, const std::string& node, const std::string& tracker) {
     const auto x = stop();
     if (x || code_of(x.error()) != errc::timed_out) return;
     actors::notify({notice_level::warning, "slow_end", errc::timed_out, node, tracker,
-                    "it has not ended yet; stop is tried again: " + text_of(x.error()), true});
+                    "the shutdown is taking long, so stop is being retried: " + text_of(x.error()), true});
   }
 }
 

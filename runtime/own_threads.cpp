@@ -17,6 +17,8 @@ std::size_t most() {
 /// Messages that an actor may handle while others wait for a thread.
 constexpr std::size_t most_in_a_row = 128;
 
+thread_local caf::actor_clock* clock_of_fixture = nullptr;
+
 struct all_threads {
   std::mutex mutex;
   std::map<const caf::actor_system*, std::weak_ptr<own_threads>> by_system;
@@ -77,7 +79,8 @@ std::size_t own_threads::running_in(const caf::actor_system& system) {
   return x->threads_;
 }
 
-void own_threads::enter() {
+bool own_threads::enter() {
+  if (deterministic_) return true;
   std::size_t missing = 0;
   {
     const std::lock_guard guard{mutex_};
@@ -86,22 +89,45 @@ void own_threads::enter() {
     threads_ += missing;
   }
   while (missing != 0 && compat::spawn_thread<runner>(system_, shared_from_this())) --missing;
-  if (missing == 0) return;
+  if (missing == 0) return true;
   std::deque<caf::resumable*> left;
+  bool any = false;
   {
     const std::lock_guard guard{mutex_};
     threads_ -= missing;
-    if (threads_ == 0) left.swap(ready_);
+    any = threads_ != 0;
+    if (!any) left.swap(ready_);
   }
   for (auto* x : left) compat::execute_elsewhere(system_, x);
+  return any;
 }
 
 void own_threads::leave() {
+  if (deterministic_) return;
   const std::lock_guard guard{mutex_};
   if (--actors_ == 0) work_.notify_all();
 }
 
+caf::actor_clock* own_threads::fixture_clock() noexcept { return clock_of_fixture; }
+
+// Actors that get messages meanwhile wait for their turn, so the stack does not grow.
+void own_threads::execute_here(caf::resumable* x) {
+  ready_.push_back(x);
+  if (std::exchange(executing_here_, true)) return;
+  const auto alive = shared_from_this(); // the last actor may be destroyed below
+  auto* const outer = std::exchange(clock_of_fixture, &system_.clock());
+  compat::present_thread here{system_};
+  while (!ready_.empty()) {
+    auto* const next = ready_.front();
+    ready_.pop_front();
+    if (!here.run(next, most_in_a_row)) ready_.push_back(next);
+  }
+  clock_of_fixture = outer;
+  executing_here_ = false;
+}
+
 void own_threads::execute(caf::resumable* x) {
+  if (deterministic_) return execute_here(x);
   std::unique_lock lock{mutex_};
   if (threads_ == 0) {
     lock.unlock();

@@ -9,7 +9,10 @@
 //
 // Each actor system has its own threads, since a handler of one may wait for another. They
 // begin with the first of our actors and end with the last. CAF counts them as actors, so they
-// have ended before the actor system does.
+// have ended before the actor system does. Our actors themselves are hidden from that count.
+//
+// In a deterministic test fixture there are no such threads: the thread that sends a message to one
+// of our actors executes that actor at once.
 #pragma once
 
 #include "rollcall/detail/caf_compat.hpp"
@@ -33,11 +36,16 @@ public:
   /// Returns the number of these threads that the actor system counts as running actors.
   static std::size_t running_in(const caf::actor_system&);
 
-  explicit own_threads(caf::actor_system& system) : system_(system) {}
+  explicit own_threads(caf::actor_system& system)
+      : system_(system), deterministic_(compat::is_deterministic(system)) {}
 
-  /// An actor is about to start. If no thread can be started, the application's scheduler
-  /// executes it.
-  void enter();
+  bool is_deterministic() const noexcept { return deterministic_; }
+  /// Returns the clock of the test fixture whose actor this thread executes; else null.
+  static caf::actor_clock* fixture_clock() noexcept;
+
+  /// An actor is about to start. Returns false if no thread can be started: then the
+  /// application's scheduler executes it.
+  bool enter();
   /// It has ended.
   void leave();
   void execute(caf::resumable*) override;
@@ -50,12 +58,36 @@ private:
   struct present;
   void serve();
   void wake_one();
+  void execute_here(caf::resumable*);
 
   caf::actor_system& system_;
+  const bool deterministic_;
+  bool executing_here_ = false;
   mutable std::mutex mutex_;
   std::condition_variable work_;
   std::deque<caf::resumable*> ready_;
   std::size_t actors_ = 0, threads_ = 0, idle_ = 0;
+};
+
+/// Chooses the executor of one actor.
+class placement {
+public:
+  /// `visible_to_tests`: in a deterministic test fixture, the fixture executes this actor, so that a
+  /// test can expect the messages to it.
+  explicit placement(caf::actor_system& system, bool visible_to_tests = false)
+      : threads_(own_threads::of(system)),
+        by_fixture_(visible_to_tests && threads_->is_deterministic()) {}
+
+  compat::executor* executor(compat::executor* caller) const noexcept {
+    return by_fixture_ ? caller : threads_.get();
+  }
+  /// Call it before the launch. Returns true if the actor must be launched as hidden.
+  bool enter() const { return threads_->enter(); }
+  void leave() const { threads_->leave(); }
+
+private:
+  const std::shared_ptr<own_threads> threads_;
+  const bool by_fixture_;
 };
 
 /// An actor that is executed by `own_threads`. `Base`: a class of CAF for event-based actors.
@@ -63,25 +95,25 @@ template <class Base>
 class on_own_threads : public Base {
 public:
   explicit on_own_threads(caf::actor_config& cfg)
-      : Base(cfg), threads_(own_threads::of(this->home_system())) {}
+      : Base(compat::with_default_mailbox(cfg)), placement_(this->home_system()) {}
 
   using Base::enqueue;
-  compat::enqueued enqueue(caf::mailbox_element_ptr x, compat::executor*) override {
-    return Base::enqueue(std::move(x), threads_.get());
+  compat::enqueued enqueue(caf::mailbox_element_ptr x, compat::executor* caller) override {
+    return Base::enqueue(std::move(x), placement_.executor(caller));
   }
-  void launch(compat::executor*, bool lazy, bool hide) override {
-    threads_->enter();
-    Base::launch(threads_.get(), lazy, hide);
+  void launch(compat::executor* caller, bool lazy, bool) override {
+    const bool hide = placement_.enter();
+    Base::launch(placement_.executor(caller), lazy, hide);
   }
 
 protected:
   void on_cleanup(const caf::error& why) override {
     Base::on_cleanup(why);
-    threads_->leave();
+    placement_.leave();
   }
 
 private:
-  const std::shared_ptr<own_threads> threads_;
+  const placement placement_;
 };
 
 } // namespace rollcall::cluster

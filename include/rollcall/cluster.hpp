@@ -62,6 +62,12 @@ public:
   [[nodiscard]] expected<std::vector<cluster_peer>> peers() const;
   [[nodiscard]] expected<cluster_stats> stats() const;
 
+  /// Returns read-only access to a tracker on any node: see `find_reader_msg`.
+  [[nodiscard]] expected<reader_actor> find_reader(const std::string& node,
+                                                   const std::string& tracker) const;
+  /// Returns the actor of this node, for requests that do not block. Null once it has stopped.
+  node_actor as_actor() const;
+
   /// For tests: drops the frames of that peer; its link stays up.
   [[nodiscard]] expected<void> block(const std::string& peer,
                                      block_direction = block_direction::both) const;

@@ -45,8 +45,9 @@
 namespace rollcall {
 
 /// Registers rollcall's message types with CAF. Call it before the first
-/// actor_system_config is constructed. Idempotent.
-void init_types();
+/// actor_system_config is constructed. `CAF_MAIN(caf::id_block::rollcall)` and `config` call it for
+/// you. Idempotent.
+void init_types(); // NOLINT(readability-redundant-declaration)
 
 /// Adds to the config what rollcall needs: its types, its error category, and the
 /// middleman. Switches on its heartbeats (off by default on CAF 0.17), for connections of the

@@ -1,8 +1,8 @@
 // The messages of a shard, and of a tracker as an actor. One struct per operation; the
 // functions of `tracker` offer the same operations.
 //
-//     self->request(tracker.shard_for("lobby"), 5s,
-//                   rollcall::track_msg{self->address(), "lobby", "ada", {{"status", "here"}}})
+//     self->mail(rollcall::track_msg{self->address(), "lobby", "ada", {{"status", "here"}}})
+//       .request(lobby, 5s)
 //       .then([](rollcall::track_reply& r) { ... },
 //             [](caf::error& e) { if (rollcall::code_of(e) == rollcall::errc::already_tracked) ...
 //             });
@@ -15,9 +15,9 @@
 // acknowledged.
 //
 // Errors are those of errc.hpp, as `caf::error` (error.hpp).
-// `update_with_msg`, `subscribe_msg`, `state_msg`, `diff_msg`, `event_msg` and `why_reply`
-// cannot leave the process. For presences, metas and other values in messages of your own, see
-// type_ids.hpp.
+// Every message can be sent to another process. If a part of it cannot be serialized, as the
+// function of an `update_with_msg`, the response is `cannot_travel`. For presences, metas and other
+// values in messages of your own, see type_ids.hpp.
 #pragma once
 
 #include "rollcall/detail/value_inspect.hpp"
@@ -267,9 +267,10 @@ enum class selection : std::uint8_t { topic, prefix, all };
 /// no order. A subscriber's reply to these (CAF sends it when the handler returns)
 /// returns credit: a subscriber that is limits::subscriber_credit diffs behind gets the
 /// state again instead. A subscription does not keep its actor alive, and ends with it.
+/// A subscriber in another process must subscribe at the tracker or its reader, not at a shard.
 /// Errors: limit_reached; bad_topic for an empty topic.
 struct subscribe_msg {
-  caf::strong_actor_ptr who;
+  caf::strong_actor_ptr who{}; ///< empty: the sender
   selection what = selection::all;
   std::string text{};          ///< the topic, or the prefix
   std::uint64_t id = 0;        ///< 0: the receiver chooses one
@@ -350,6 +351,40 @@ using shard_actor = compat::typed_actor<
     caf::result<presences_reply>(find_lease_msg), caf::result<dispatch_reply>(dispatch_msg),
     caf::result<why_reply>(why_msg)>;
 
+/// The handle of a spawned tracker (spawn.hpp), and of `tracker::as_actor`.
+using tracker_actor = shard_actor;
+
+/// The reply of a tracker to that message; `void` if the reply is empty.
+template <class Message>
+using reply_of = compat::interface_of<shard_actor>::reply<Message>;
+
+/// Read-only access to a tracker, for other processes: see `tracker::reader`. The actor behind it
+/// rejects all other messages and ignores exit messages. A process can only end its own
+/// subscriptions. Over a cluster link, a reply above link_limits::max_message_bytes is `too_large`,
+/// and a larger state arrives as a `state_msg` followed by joins.
+using reader_actor = compat::typed_actor<
+    caf::result<presences_reply>(list_msg), caf::result<presences_reply>(get_by_key_msg),
+    caf::result<presences_reply>(dirty_list_msg), caf::result<count_reply>(count_msg),
+    caf::result<topics_reply>(topics_msg), caf::result<replicas_reply>(replicas_msg),
+    caf::result<stats_reply>(stats_msg), caf::result<why_reply>(why_msg),
+    caf::result<subscribe_reply>(subscribe_msg), caf::result<void>(unsubscribe_msg)>;
+
+// -- the node as an actor ----------------------------------------------------------
+
+/// Asks for the reader of a tracker on any node of the cluster -> reader_reply. The handle is valid
+/// while the link lasts. Errors: unreachable if there is no link to that node, no_such_tracker.
+struct find_reader_msg {
+  std::string node;
+  std::string tracker;
+};
+struct reader_reply {
+  reader_actor reader;
+};
+
+/// The handle of a spawned node (spawn.hpp). `stop_msg` stops its trackers, and then the node.
+using node_actor =
+    compat::typed_actor<caf::result<reader_reply>(find_reader_msg), caf::result<void>(stop_msg)>;
+
 } // namespace rollcall
 
 // -- for CAF -----------------------------------------------------------------------
@@ -379,14 +414,14 @@ struct timer_msg;
 #define ROLLCALL_FIELDS_4(a, b, c, d) ROLLCALL_FIELDS_1(a), ROLLCALL_FIELDS_3(b, c, d)
 
 // The order gives the numbers, which other nodes know: add new ones at the end. Messages without
-// fields here have an `inspect` of their own below, or none because they stay in the process.
+// fields here have an `inspect` of their own below, or are internal.
 CAF_BEGIN_TYPE_ID_BLOCK(rollcall, ROLLCALL_FIRST_TYPE_ID + 64)
 
 CAF_ADD_TYPE_ID(rollcall, (rollcall::errc))
 ROLLCALL_MESSAGE(track_msg, who, topic, key, meta)
 ROLLCALL_MESSAGE(track_many_msg, who, topic, keys, meta)
 ROLLCALL_MESSAGE(update_msg, who, topic, key, meta)
-CAF_ADD_TYPE_ID(rollcall, (rollcall::update_with_msg))
+ROLLCALL_MESSAGE(update_with_msg, who, topic, key)
 ROLLCALL_MESSAGE(update_pid_msg, who, topic, key, meta)
 ROLLCALL_MESSAGE(untrack_msg, who, topic, key)
 ROLLCALL_MESSAGE(untrack_pid_msg, who, topic, key)
@@ -402,7 +437,7 @@ CAF_ADD_TYPE_ID(rollcall, (rollcall::subscribe_msg))
 ROLLCALL_MESSAGE(unsubscribe_msg, id)
 ROLLCALL_MESSAGE(observe_msg, who)
 CAF_ADD_TYPE_ID(rollcall, (rollcall::resolve_msg))
-ROLLCALL_MESSAGE(info_msg, content)
+CAF_ADD_TYPE_ID(rollcall, (rollcall::info_msg))
 ROLLCALL_MESSAGE(drain_msg, lease_ms)
 ROLLCALL_MESSAGE(permdown_msg, unused)
 ROLLCALL_MESSAGE(stop_msg, unused)
@@ -428,10 +463,12 @@ ROLLCALL_MESSAGE(untrack_lease_msg, lease)
 ROLLCALL_MESSAGE(find_lease_msg, lease)
 ROLLCALL_MESSAGE(lease_reply, lease, ref)
 ROLLCALL_MESSAGE(renew_reply, renewed, missing)
-ROLLCALL_MESSAGE(dispatch_msg, topic, content, local)
+CAF_ADD_TYPE_ID(rollcall, (rollcall::dispatch_msg))
 ROLLCALL_MESSAGE(dispatch_reply, nodes, actors)
 ROLLCALL_MESSAGE(why_msg, topic, key)
 CAF_ADD_TYPE_ID(rollcall, (rollcall::why_reply))
+ROLLCALL_MESSAGE(find_reader_msg, node, tracker)
+ROLLCALL_MESSAGE(reader_reply, reader)
 
 CAF_END_TYPE_ID_BLOCK(rollcall)
 
@@ -465,17 +502,140 @@ auto inspect(Inspector& f, resolve_reply& x) {
                                  compat::field("actors", x.actors));
 }
 
-template <class Inspector, class T>
-requires compat::is_local_message<T>::value auto inspect(Inspector& f, T&) {
-  return compat::refuse_travel<T>(f);
+namespace detail {
+
+/// Returns the content of a message as it is written: a marker in place of one that cannot be.
+template <class Inspector>
+caf::message writable_content(Inspector& f, const caf::message& content) {
+  if (!compat::fails_to_write(f, content)) return content;
+  return caf::make_message(make_error(errc::cannot_travel));
 }
+
+/// Returns true if a part of the message was left out on its way from another process.
+template <class Message>
+bool is_incomplete([[maybe_unused]] const Message& x) {
+  if constexpr (std::is_same_v<Message, update_with_msg>)
+    return !x.next;
+  else if constexpr (requires { x.content; })
+    return x.content.template match_elements<caf::error>()
+           && code_of(x.content.template get_as<caf::error>(0)) == errc::cannot_travel;
+  else
+    return false;
+}
+
+/// A story_entry, with its enums as numbers. Programs may have an `inspect` of their own for those
+/// types, so there is none here.
+struct story_fields {
+  story_entry entry;
+};
+
+template <class Inspector>
+auto inspect(Inspector& f, story_fields& x) {
+  auto& entry = x.entry;
+  auto what = static_cast<std::uint8_t>(entry.what);
+  auto reason = static_cast<std::uint8_t>(entry.reason);
+  auto cause = static_cast<std::uint8_t>(entry.cause);
+  auto loaded = [&] {
+    entry.what = static_cast<story_event>(what);
+    entry.reason = static_cast<leave_reason>(reason);
+    entry.cause = static_cast<story_cause>(cause);
+  };
+  using compat::field;
+  return compat::fields_and_then(
+      f, "rollcall::story_entry", x, loaded, field("wall_ms", entry.wall_ms),
+      field("steady_ms", entry.steady_ms), field("what", what), field("reason", reason),
+      field("cause", cause), field("who", entry.who), field("ref", entry.ref),
+      field("from", entry.from), field("heard_ms", entry.heard_ms),
+      field("link_lost", entry.link_lost));
+}
+
+/// Adds rollcall's types and its error category to a config of CAF 0.17.
+void add_types(caf::actor_system_config&);
+
+} // namespace detail
+
+template <class Inspector>
+auto inspect(Inspector& f, info_msg& x) {
+  auto content = detail::writable_content(f, x.content);
+  auto loaded = [&] { x.content = std::move(content); };
+  return compat::fields_and_then(f, "rollcall::info_msg", x, loaded,
+                                 compat::field("content", content));
+}
+
+template <class Inspector>
+auto inspect(Inspector& f, dispatch_msg& x) {
+  auto content = detail::writable_content(f, x.content);
+  auto loaded = [&] { x.content = std::move(content); };
+  return compat::fields_and_then(f, "rollcall::dispatch_msg", x, loaded,
+                                 compat::field("topic", x.topic), compat::field("content", content),
+                                 compat::field("local", x.local));
+}
+
+template <class Inspector>
+auto inspect(Inspector& f, why_reply& x) {
+  std::vector<detail::story_fields> story;
+  for (const auto& entry : x.story) story.push_back({entry});
+  auto loaded = [&] {
+    x.story.clear();
+    for (auto& fields : story) x.story.push_back(std::move(fields.entry));
+  };
+  return compat::fields_and_then(f, "rollcall::why_reply", x, loaded, compat::field("story", story));
+}
+
+template <class Inspector>
+auto inspect(Inspector& f, subscribe_msg& x) {
+  auto what = static_cast<std::uint8_t>(x.what);
+  auto loaded = [&] { x.what = static_cast<selection>(what); };
+  return compat::fields_and_then(f, "rollcall::subscribe_msg", x, loaded, compat::field("who", x.who),
+                                 compat::field("what", what), compat::field("text", x.text),
+                                 compat::field("id", x.id),
+                                 compat::field("first_and_last", x.first_and_last));
+}
+
+template <class Inspector>
+auto inspect(Inspector& f, state_msg& x) {
+  return compat::fields(f, "rollcall::state_msg", x, compat::field("id", x.id),
+                        compat::field("shard", x.shard), compat::field("presences", x.presences));
+}
+
+template <class Inspector>
+auto inspect(Inspector& f, diff_msg& x) {
+  diff received;
+  // An inspector that saves only reads the shared diff.
+  auto& changes = compat::is_saving<Inspector> && x.changes ? const_cast<diff&>(*x.changes) : received;
+  auto loaded = [&] { x.changes = std::make_shared<const diff>(std::move(received)); };
+  return compat::fields_and_then(f, "rollcall::diff_msg", x, loaded, compat::field("id", x.id),
+                                 compat::field("shard", x.shard), compat::field("changes", changes));
+}
+
+template <class Inspector>
+auto inspect(Inspector& f, event_msg& x) {
+  auto& event = x.event;
+  auto kind = static_cast<std::uint8_t>(event.kind);
+  auto loaded = [&] { event.kind = static_cast<tracker_event_kind>(kind); };
+  using compat::field;
+  return compat::fields_and_then(f, "rollcall::event_msg", x, loaded, field("kind", kind),
+                                 field("tracker", event.tracker), field("shard", event.shard),
+                                 field("replica", event.replica), field("code", event.code),
+                                 field("text", event.text));
+}
+
+void init_types(); // config.hpp
 
 } // namespace rollcall
 
-// These contain values that only this process can hold.
-ROLLCALL_LOCAL_MESSAGE(rollcall::update_with_msg)
-ROLLCALL_LOCAL_MESSAGE(rollcall::subscribe_msg)
-ROLLCALL_LOCAL_MESSAGE(rollcall::state_msg)
-ROLLCALL_LOCAL_MESSAGE(rollcall::diff_msg)
-ROLLCALL_LOCAL_MESSAGE(rollcall::event_msg)
-ROLLCALL_LOCAL_MESSAGE(rollcall::why_reply)
+// `CAF_MAIN(caf::id_block::rollcall)` must register all of rollcall's blocks of type ids, and some
+// of their types are only known inside the library.
+#if ROLLCALL_CAF_0
+template <>
+inline caf::actor_system_config&
+caf::actor_system_config::add_message_types<caf::id_block::rollcall>() {
+  ::rollcall::detail::add_types(*this);
+  return *this;
+}
+#else
+template <>
+inline void caf::init_global_meta_objects<caf::id_block::rollcall>() {
+  ::rollcall::init_types();
+}
+#endif

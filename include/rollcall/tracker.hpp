@@ -23,8 +23,8 @@
 // wait for the shard, nor does the shard wait for them. They show every change that was
 // acknowledged or reported in a diff. Other operations block until the shard answers, at
 // most for `timeout()` (5 s); then they return `timed_out`, and the operation may still
-// take place. Inside a handler they return `would_deadlock` at once; send messages there
-// (messages.hpp). Inside an actor, prefer messages too.
+// take place. Inside a handler they return `would_deadlock` at once. `async` never blocks, and
+// neither does a message (request.hpp), which is the better choice inside an actor.
 //
 // Errors: those of errc.hpp, in caf::error. All operations return `shutting_down` once
 // stop has been called.
@@ -43,6 +43,7 @@
 
 #include <cstddef>
 #include <functional>
+#include <future>
 #include <map>
 #include <memory>
 #include <optional>
@@ -70,6 +71,23 @@ caf::actor_addr address_of(const Who& who) {
     return caf::actor_cast<caf::actor_addr>(who);
 }
 
+namespace detail {
+
+/// False for a typed handle whose interface lacks the messages of a subscription.
+template <class Who>
+inline constexpr bool can_subscribe = true;
+template <class... Signatures>
+inline constexpr bool can_subscribe<caf::typed_actor<Signatures...>> = std::is_convertible_v<
+    caf::typed_actor<Signatures...>,
+    compat::typed_actor<caf::result<void>(state_msg), caf::result<void>(diff_msg)>>;
+
+template <class Who>
+[[deprecated("a typed subscriber needs result<void>(state_msg) and result<void>(diff_msg) in its "
+             "interface")]] void
+warn_of_missing_handlers() {}
+
+} // namespace detail
+
 class tracker {
 public:
   tracker() = default; ///< no tracker: operations answer no_such_tracker
@@ -81,6 +99,8 @@ public:
   const tracker_options& options() const noexcept;
   /// Returns false once the tracker is being stopped or has failed.
   bool running() const noexcept;
+  /// Returns true once a drain has begun.
+  bool draining() const noexcept;
 
   // -- operations ------------------------------------------------------------
   // `Who`: any handle of a local actor, an actor_addr, or an actor's `self`.
@@ -211,6 +231,31 @@ public:
                                dispatch_msg{std::string{topic}, std::move(content), true});
   }
 
+  // -- without blocking ------------------------------------------------------------
+  // For code outside of actors, including handlers. `Message`: any operation of messages.hpp.
+  // `timeout()` does not apply.
+
+  /// Starts the operation. Unless the result is an error, `done` is called exactly once, on a
+  /// thread for callbacks. The callbacks of one tracker run one at a time. `stop` waits for them,
+  /// unless it is called inside one. Errors: limit_reached if 65,536 calls are in flight.
+  ///     tracker.async(count_msg{"room:1"}, [](expected<count_reply> reply) { ... });
+  template <class Message>
+  [[nodiscard]] expected<void> async(Message message,
+                                     std::function<void(expected<reply_of<Message>>)> done) const {
+    return submit<reply_of<Message>>(std::move(message), std::move(done), true);
+  }
+  /// Starts the operation, and returns its result as a future.
+  template <class Message>
+  [[nodiscard]] std::future<expected<reply_of<Message>>> async(Message message) const {
+    using result = expected<reply_of<Message>>;
+    const auto promise = std::make_shared<std::promise<result>>();
+    auto future = promise->get_future();
+    const auto done = [promise](result x) { promise->set_value(std::move(x)); };
+    if (auto x = submit<reply_of<Message>, Message>(std::move(message), done, false); !x)
+      done(std::move(x.error()));
+    return future;
+  }
+
   // -- subscriptions -------------------------------------------------------------
   /// Subscribes callbacks. Errors: limit_reached, bad_topic.
   [[nodiscard]] expected<subscription> subscribe(selector, subscription_callbacks) const;
@@ -218,6 +263,7 @@ public:
   /// subscription.
   template <class Who> // NOLINTNEXTLINE(performance-unnecessary-value-param): `what` is moved
   [[nodiscard]] expected<std::uint64_t> subscribe_actor(const Who& who, selector what) const {
+    if constexpr (!detail::can_subscribe<Who>) detail::warn_of_missing_handlers<Who>();
     return do_subscribe(caf::actor_cast<caf::strong_actor_ptr>(address_of(who)), std::move(what));
   }
   [[nodiscard]] expected<void> unsubscribe(std::uint64_t id) const;
@@ -265,14 +311,30 @@ public:
   shard_actor shard_for(std::string_view topic) const { return shard(shard_of(topic)); }
   /// An actor that forwards each message to its shard.
   shard_actor as_actor() const;
+  /// Returns the shard of a message with a topic or a lease, and otherwise `as_actor()`.
+  template <class Message>
+  shard_actor actor_for([[maybe_unused]] const Message& x) const {
+    if constexpr (requires { x.topic; })
+      return route(shard_of(x.topic));
+    else if constexpr (requires { x.lease; })
+      return route(x.lease.shard);
+    else
+      return route(pool_size());
+  }
+  /// Returns a handle that can read and subscribe, but cannot change or stop the tracker. Publish
+  /// this one to other processes. Null once the tracker has stopped.
+  reader_actor reader() const;
 
   millis timeout() const noexcept { return timeout_; }
-  /// Returns a handle of the same tracker whose blocking operations wait that long.
+  /// Returns a handle of the same tracker whose blocking operations wait that long;
+  /// `millis::max()` is forever.
   tracker with_timeout(millis) const;
 
 private:
   friend struct actors::access;
-  explicit tracker(std::shared_ptr<actors::pool> x) : pool_(std::move(x)) {}
+  explicit tracker(std::shared_ptr<actors::pool>);
+
+  shard_actor route(std::size_t shard) const;
 
   /// Sends an operation to its shard, and waits for the reply. The message has copies of the
   /// arguments: after a timeout the caller returns while the shard may still use them.
@@ -281,6 +343,9 @@ private:
   /// The same for an operation that concerns all shards.
   template <class Reply, class Message>
   expected<Reply> ask_all(Message) const;
+  /// Sends an operation without waiting. `may_block`: `done` needs a thread for callbacks.
+  template <class Reply, class Message>
+  expected<void> submit(Message, std::function<void(expected<Reply>)> done, bool may_block) const;
 
   expected<std::size_t> do_track_many(const caf::actor_addr&, std::string_view,
                                       std::vector<std::string>, const meta&) const;
@@ -289,6 +354,9 @@ private:
 
   std::shared_ptr<actors::pool> pool_;
   millis timeout_{5000};
+  /// Made before the shards had started. Its requests go through the tracker's actor for good, so
+  /// that none overtakes one that has waited there.
+  bool early_ = false;
 };
 
 /// Starts the shards in order, and waits for the `init` of each handler. Errors:

@@ -97,11 +97,11 @@ TEST_CASE(
   auto t = s.started(options);
   std::atomic<int> got{0};
   auto x = s.get().spawn([&got](caf::event_based_actor*) -> caf::behavior {
-    return {[&got](const rollcall::state_msg&) { ++got; }};
+    return {[&got](const rollcall::actors::call_msg&) { ++got; }};
   });
   s.adopt(x);
   REQUIRE(t.track(x, "room", "x"));
-  const auto message = caf::make_message(rollcall::state_msg{}); // for this process only
+  const auto message = caf::make_message(rollcall::actors::call_msg{}); // for this process only
   CHECK(code(t.dispatch("room", message)) == errc::cannot_travel);
   CHECK(code(t.dispatch("room", text(std::string(2000, 'x')))) == errc::too_large);
   CHECK(code(t.dispatch("", text("x"))) == errc::bad_topic);

@@ -34,6 +34,7 @@ public:
     state->system = &system.get();
     state->endpoint = endpoint;
     state->name = name;
+    state->start.finish({});
     return rollcall::actors::access::make_node(std::move(state));
   }
   /// Drops frames between them from now on.

@@ -161,7 +161,7 @@ TEST_CASE("a restarted shard has its leases again: they can be renewed, and they
   const auto life = t.replicas()->front().id;
   rollcall::compat::anon_send(
       caf::actor_cast<rollcall::actors::inner_shard>(t.shard(0)),
-      rollcall::actors::call_msg{[](void*) { throw std::runtime_error("crash"); }});
+      rollcall::actors::call_msg{[] { throw std::runtime_error("crash"); }});
   CHECK(eventually([&] {
     const auto now = t.replicas();
     return now && now->front().id.inc > life.inc;

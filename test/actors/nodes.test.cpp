@@ -100,7 +100,7 @@ TEST_CASE("a restarted shard has its presences again, and its peers see them in 
   const auto life = a.replicas()->front().id;
   rollcall::compat::anon_send(
       caf::actor_cast<rollcall::actors::inner_shard>(a.shard(0)),
-      rollcall::actors::call_msg{[](void*) { throw std::runtime_error("crash"); }});
+      rollcall::actors::call_msg{[] { throw std::runtime_error("crash"); }});
   CHECK(eventually([&] {
     const auto now = a.replicas();
     return now && now->front().id.inc > life.inc && a.count("room") == 101;
@@ -130,7 +130,7 @@ TEST_CASE("a late observer gets one event for each replica that is already up") 
   net.cut("a", "c");
   rollcall::compat::anon_send(
       caf::actor_cast<rollcall::actors::inner_shard>(c.shard(0)),
-      rollcall::actors::call_msg{[](void*) { throw std::runtime_error("crash"); }});
+      rollcall::actors::call_msg{[] { throw std::runtime_error("crash"); }});
   REQUIRE(a.observe([&](const rollcall::tracker_event& e) {
     events.add(rollcall::to_string(e.kind) + " " + e.replica.name);
   }));
@@ -160,7 +160,7 @@ TEST_CASE("a restarted shard starts only after the old one has cleaned up") {
     for (std::size_t i = 0; i < shards; ++i)
       rollcall::compat::anon_send(
           caf::actor_cast<rollcall::actors::inner_shard>(a.shard(i)),
-          rollcall::actors::call_msg{[](void*) { throw std::runtime_error("crash"); }});
+          rollcall::actors::call_msg{[] { throw std::runtime_error("crash"); }});
     CHECK(eventually([&] { return a.stats() && a.stats()->restarts == round * shards; }));
     const auto lives = a.replicas().value();
     // The other node hears each new life.

@@ -14,7 +14,7 @@ namespace {
 
 void crash(const rollcall::tracker& t, std::size_t shard) {
   rollcall::compat::anon_send(caf::actor_cast<inner_shard>(t.shard(shard)),
-                              call_msg{[](void*) { throw std::runtime_error("crash"); }});
+                              call_msg{[] { throw std::runtime_error("crash"); }});
 }
 
 void kill(const rollcall::tracker& t, std::size_t shard) {
@@ -146,7 +146,7 @@ TEST_CASE("an operation that was lost in a crash returns timed_out") {
   auto t = system.started();
   auto ada = system.idle();
   const auto shard = t.shard(0);
-  rollcall::compat::anon_send(caf::actor_cast<inner_shard>(shard), call_msg{[&](void*) {
+  rollcall::compat::anon_send(caf::actor_cast<inner_shard>(shard), call_msg{[&] {
                                 while (blocked) std::this_thread::sleep_for(1ms);
                                 throw std::runtime_error("crash");
                               }});
@@ -165,7 +165,7 @@ TEST_CASE("a blocking operation returns timed_out after its timeout") {
   test_system system;
   auto t = system.started();
   auto ada = system.idle();
-  rollcall::compat::anon_send(caf::actor_cast<inner_shard>(t.shard(0)), call_msg{[&](void*) {
+  rollcall::compat::anon_send(caf::actor_cast<inner_shard>(t.shard(0)), call_msg{[&] {
                                 while (blocked) std::this_thread::sleep_for(1ms);
                               }});
   CHECK(code(t.with_timeout(20ms).track(ada, "room", "ada")) == errc::timed_out);

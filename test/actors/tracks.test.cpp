@@ -19,7 +19,7 @@ void while_busy(const rollcall::tracker& t, F&& f) {
   std::promise<void> sent; // its end lets the shard go on
   rollcall::compat::anon_send(
       caf::actor_cast<rollcall::actors::inner_shard>(t.shard_for("room")),
-      rollcall::actors::call_msg{[all = sent.get_future().share()](void*) { all.wait(); }});
+      rollcall::actors::call_msg{[all = sent.get_future().share()] { all.wait(); }});
   f();
 }
 

@@ -186,7 +186,7 @@ public:
   void suspend() {
     suspended_ = std::make_shared<std::atomic<bool>>(true);
     rollcall::compat::anon_send(caf::actor_cast<rollcall::actors::inner_shard>(tracker_.shard(0)),
-                                rollcall::actors::call_msg{[x = suspended_](void*) {
+                                rollcall::actors::call_msg{[x = suspended_] {
                                   while (*x) std::this_thread::sleep_for(1ms);
                                 }});
   }

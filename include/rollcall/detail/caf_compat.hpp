@@ -208,6 +208,17 @@ void init_core_types() {
 #endif
 }
 
+/// Returns true if messages of that type can be made. CAF 0.17 needs no registration for that.
+template <class T>
+bool is_registered() {
+#if ROLLCALL_CAF_0
+  return true;
+#else
+  const auto all = caf::detail::global_meta_objects();
+  return caf::type_id_v<T> < all.size() && !all[caf::type_id_v<T>].type_name.empty();
+#endif
+}
+
 /// Call it for each actor_system_config.
 template <class Block>
 void add_types([[maybe_unused]] caf::actor_system_config& cfg) {
@@ -217,6 +228,14 @@ void add_types([[maybe_unused]] caf::actor_system_config& cfg) {
 }
 
 // -- inspect ---------------------------------------------------------------------
+/// True if the inspector reads the value, and false if it fills it.
+template <class Inspector>
+#if ROLLCALL_CAF_0
+inline constexpr bool is_saving = Inspector::reads_state;
+#else
+inline constexpr bool is_saving = !Inspector::is_loading;
+#endif
+
 template <class T>
 struct field_ref {
   const char* name;
@@ -310,6 +329,16 @@ void delayed_send(Self&& self, const Handle& to, std::chrono::duration<Rep, Peri
 #endif
 }
 
+template <class Rep, class Period, class Message>
+void delayed_anon_send(const caf::actor& to, std::chrono::duration<Rep, Period> delay,
+                       Message&& x) {
+#if ROLLCALL_CAF_0
+  caf::delayed_anon_send(to, delay, std::forward<Message>(x));
+#else
+  caf::anon_mail(std::forward<Message>(x)).delay(delay).send(to);
+#endif
+}
+
 /// `timeout`: a duration, or caf::infinite. Continue with `.then(ok, failed)` in an actor,
 /// with `.receive(ok, failed)` in a scoped_actor.
 template <class Self, class Handle, class Timeout, class Message>
@@ -381,10 +410,31 @@ bool has_actor_handle(caf::actor_system&, std::string bytes);
 /// not know.
 std::optional<caf::message> message_of_bytes(caf::actor_system&, std::string_view);
 
+/// Returns true if the inspector writes to the network, and would fail within that message. CAF 1.x
+/// leaves the half-written bytes in its buffer then, which breaks the connection.
+template <class Inspector>
+bool fails_to_write([[maybe_unused]] Inspector& f, [[maybe_unused]] const caf::message& x) {
+#if ROLLCALL_CAF_0
+  if constexpr (std::is_base_of_v<caf::serializer, Inspector>)
+    return f.context() != nullptr && !message_bytes(f.context()->system(), x);
+#else
+  if constexpr (std::is_same_v<Inspector, caf::binary_serializer>)
+    return f.context() != nullptr && !message_bytes(*f.context(), x);
+#endif
+  return false;
+}
+
 // -- monitors --------------------------------------------------------------------
 /// Called when a monitored actor has ended. An actor has one down handler, since CAF 0.17
 /// allows no more.
 using down_handler = std::function<void(const caf::actor_addr&, const caf::error&)>;
+
+/// The type of the message by which a monitor reports.
+#if ROLLCALL_CAF_0
+using monitor_signal = caf::down_msg;
+#else
+using monitor_signal = caf::action;
+#endif
 
 template <class Self>
 void set_down_handler([[maybe_unused]] Self* self, [[maybe_unused]] const down_handler& handler) {
@@ -475,6 +525,15 @@ void ignore_error_messages(Self* self) {
 #pragma GCC diagnostic pop
 }
 
+// -- executors ---------------------------------------------------------------------
+#if ROLLCALL_CAF_0
+using executor = caf::execution_unit;
+using enqueued = void; ///< result of an actor's `enqueue`
+#else
+using executor = caf::scheduler;
+using enqueued = bool;
+#endif
+
 // -- numbered requests -------------------------------------------------------------
 // Requests whose responses the sender recognises itself.
 //
@@ -491,6 +550,21 @@ caf::mailbox_element_ptr make_element(caf::strong_actor_ptr from, caf::message_i
 #else
   return caf::make_mailbox_element(std::move(from), id, std::forward<Message>(x));
 #endif
+}
+
+inline caf::message take_content(caf::mailbox_element& x) {
+#if ROLLCALL_CAF_0
+  return x.move_content_to_message();
+#else
+  return std::move(x.payload);
+#endif
+}
+
+/// Answers a request with that error, in place of its receiver. Ignores other messages.
+inline void reject(const caf::mailbox_element& x, caf::error why) {
+  if (x.sender && x.mid.is_request())
+    x.sender->get()->enqueue(
+        make_element(nullptr, x.mid.response_id(), caf::make_message(std::move(why))), nullptr);
 }
 
 /// Requires a number below `numbered`.

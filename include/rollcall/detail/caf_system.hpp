@@ -6,6 +6,7 @@
 
 #include <cstddef>
 #include <cstring>
+#include <functional>
 #include <optional>
 #include <string>
 #include <string_view>
@@ -164,14 +165,6 @@ private:
 };
 
 // -- executors -------------------------------------------------------------------
-#if ROLLCALL_CAF_0
-using executor = caf::execution_unit;
-using enqueued = void; ///< result of an actor's `enqueue`
-#else
-using executor = caf::scheduler;
-using enqueued = bool;
-#endif
-
 /// An executor of our own. CAF calls `execute`, from any thread, for an actor that has
 /// messages; the callee then owns a reference to it.
 class own_executor : public executor {
@@ -236,6 +229,29 @@ bool spawn_thread(caf::actor_system& system, Args&&... args) {
     return false;
   }
 }
+
+// -- test fixtures ---------------------------------------------------------------------
+/// Returns true if a test fixture of CAF decides when the actors of that system run.
+bool is_deterministic(caf::actor_system&);
+
+/// Calls `f` when that fixture shuts its actor system down.
+void at_fixture_teardown(caf::actor_system&, std::function<void()> f);
+
+/// The deterministic fixture of CAF 1.x keeps the messages of all actors in one queue. An actor
+/// that is made with the returned config has a mailbox of its own there, too.
+inline caf::actor_config& with_default_mailbox(caf::actor_config& cfg) {
+#if !ROLLCALL_CAF_0
+  cfg.mbox_factory = nullptr;
+#endif
+  return cfg;
+}
+
+// -- CAF's registry ----------------------------------------------------------------------
+/// Registers the actor, unless another one has that name. CAF 0.17 takes only names that fit an
+/// atom. Returns false if the actor was not registered.
+bool register_name(caf::actor_system&, const std::string& name, const caf::strong_actor_ptr&);
+/// Removes the name if that actor has it.
+void unregister_name(caf::actor_system&, const std::string& name, const caf::strong_actor_ptr&);
 
 // -- the bytes of a message ----------------------------------------------------------
 /// Returns the bytes that CAF writes for these values, in this order.

@@ -1,0 +1,49 @@
+// The operations of a tracker that are in flight without a waiting thread, and their callbacks.
+//
+// Thread-safety: any thread.
+#pragma once
+
+#include "rollcall/error.hpp"
+
+#include <chrono>
+#include <condition_variable>
+#include <cstddef>
+#include <functional>
+#include <memory>
+#include <mutex>
+#include <string>
+
+namespace rollcall::actors {
+
+class callback_queue;
+
+class async_calls : public std::enable_shared_from_this<async_calls> {
+public:
+  /// Takes the code that hands a result to the caller. Must be called exactly once.
+  using completion = std::function<void(std::function<void()>)>;
+
+  /// As many as a shard takes subscriptions. A caller with more has lost control of its rate.
+  static constexpr std::size_t max_in_flight = 65'536;
+
+  async_calls(std::string node, std::string tracker);
+
+  /// Counts a call. If `has_callback` is set, the completion runs its argument on a callback
+  /// thread, one at a time and in order; otherwise it runs it at once. Errors: limit_reached.
+  expected<completion> begin(bool has_callback);
+
+  /// Waits until all calls have completed, and returns false if the time is up. Inside one of the
+  /// callbacks it returns true at once, since the others wait for that one.
+  bool wait_for_all(std::chrono::steady_clock::time_point until);
+
+private:
+  void complete(std::function<void()> deliver);
+
+  const std::string node_;
+  const std::string tracker_;
+  std::mutex mutex_;
+  std::condition_variable all_completed_;
+  std::size_t in_flight_ = 0;
+  std::shared_ptr<callback_queue> queue_; ///< made for the first callback
+};
+
+} // namespace rollcall::actors

@@ -1,0 +1,26 @@
+// The size of replies and diffs on a cluster link, and how to split those that exceed its limit.
+//
+// Pure: no actor, no clock. Sizes are upper bounds.
+#pragma once
+
+#include "rollcall/presence.hpp"
+
+#include <cstddef>
+#include <vector>
+
+namespace rollcall::actors {
+
+std::size_t encoded_size(const presence&) noexcept;
+std::size_t encoded_size(const std::vector<presence>&) noexcept;
+std::size_t encoded_size(const diff&) noexcept;
+
+/// Keeps the first `max_bytes` of a state in `state`, and returns the rest as joins, in diffs of
+/// about that size.
+std::vector<diff> split_state(std::vector<presence>& state, std::size_t max_bytes);
+
+/// Returns diffs of about `max_bytes` that have the same effect as `changes`. The leaves and joins
+/// of a key stay in one diff, so that an update remains an update, unless that key alone has more
+/// than `max_bytes`.
+std::vector<diff> split_diff(const diff& changes, std::size_t max_bytes);
+
+} // namespace rollcall::actors

@@ -1,0 +1,149 @@
+// The node as a CAF actor, and the functions that start and find nodes. `node_keeper` does the work
+// of that actor.
+#include "actors/access.hpp"
+#include "actors/clock.hpp"
+#include "actors/handler_host.hpp"
+#include "actors/node_keeper.hpp"
+#include "actors/type_registration.hpp"
+#include "base/option_table.hpp"
+#include "rollcall/config.hpp"
+#include "rollcall/detail/caf_system.hpp"
+#include "runtime/own_threads.hpp"
+
+#include <optional>
+#include <utility>
+
+namespace rollcall {
+
+namespace {
+
+expected<cluster::endpoint_config> make_endpoint_config(caf::actor_system& system,
+                                                        cluster_options options) {
+  if (auto missing = actors::check_types_are_registered()) return missing;
+  if (const auto wrong = validate(options)) return make_error(wrong.code, wrong.message);
+  if (compat::is_deterministic(system))
+    return make_error(errc::bad_option,
+                      "a node needs threads and sockets, which a deterministic test fixture does "
+                      "not have: start the tracker without a node");
+  cluster::endpoint_config config;
+  static_cast<cluster_options&>(config) = std::move(options);
+  config.inc = actors::next_incarnation();
+  if (config.tls) {
+    auto tls = read_tls_options(system.config());
+    if (!tls) return std::move(tls.error());
+    if (!tls->any())
+      return make_error(errc::bad_tls, "TLS is on, but no TLS files are set: pass the certificate, "
+                                       "the key and the CA to rollcall::load");
+    config.identity = std::move(*tls);
+  }
+  // Two clusters with the default name may meet by chance.
+  config.mesh.islands_merge = config.cluster_name != cluster_options{}.cluster_name;
+  return config;
+}
+
+} // namespace
+
+struct node_impl::state {
+  state(node_impl& self, cluster_options options, bool stops_with_program)
+      : placement(self.home_system()) {
+    auto& system = self.home_system();
+    node->system = &system;
+    node->name = options.node_name;
+    node->max_message_bytes = options.limits.max_message_bytes;
+    auto config = make_endpoint_config(system, std::move(options));
+    if (config && !actors::nodes::add(system, node))
+      config = make_error(errc::cluster_exists, "this actor system already has a node");
+    if (config) {
+      worker.emplace(self, node, std::move(*config), stops_with_program);
+    } else {
+      node->ended = true;
+      node->start.finish(std::move(config.error()));
+    }
+  }
+
+  cluster::placement placement;
+  const std::shared_ptr<actors::node_state> node = std::make_shared<actors::node_state>();
+  std::optional<actors::node_keeper> worker; ///< empty if the options were rejected
+};
+
+node_impl::node_impl(caf::actor_config& cfg, cluster_options options)
+    : node_impl(cfg, std::move(options), true) {
+  actors::report_unregistered_types();
+}
+
+node_impl::node_impl(caf::actor_config& cfg, cluster_options options, bool stops_with_program)
+    : node_actor::base(compat::with_default_mailbox(cfg)),
+      state_(std::make_unique<state>(*this, std::move(options), stops_with_program)) {}
+
+node_impl::~node_impl() = default;
+
+const char* node_impl::name() const { return "rollcall.node"; }
+
+void node_impl::launch(compat::executor* caller, bool /*lazy*/, bool /*hide*/) {
+  if (state_->worker) {
+    const std::lock_guard guard{state_->node->mutex};
+    state_->node->keeper = caf::actor_cast<caf::actor>(ctrl());
+  }
+  const bool hide = state_->placement.enter();
+  node_actor::base::launch(state_->placement.executor(caller), false, hide);
+}
+
+// The node starts before it reads its mailbox, so early requests need no queue of their own.
+compat::enqueued node_impl::enqueue(caf::mailbox_element_ptr element, compat::executor* caller) {
+  if (!state_->node->start.is_open() && element->mid.is_request())
+    if (const auto failure = state_->node->start.failure()) {
+      compat::reject(*element, failure);
+      return compat::enqueued(false);
+    }
+  return node_actor::base::enqueue(std::move(element), state_->placement.executor(caller));
+}
+
+node_impl::behavior_type node_impl::make_behavior() {
+  if (state_->worker) {
+    do_become(state_->worker->make_behavior(), true);
+    state_->worker->start();
+  } else {
+    quit(state_->node->start.failure());
+  }
+  return behavior_type::make_empty_behavior();
+}
+
+void node_impl::on_exit() {
+  if (state_->worker) state_->worker->abandon();
+}
+
+void node_impl::on_cleanup(const caf::error& reason) {
+  node_actor::base::on_cleanup(reason);
+  state_->placement.leave();
+}
+
+actors::node_keeper& actors::node_keeper::of(caf::abstract_actor& actor) {
+  return dynamic_cast<node_impl&>(actor).state_->worker.value();
+}
+
+expected<std::shared_ptr<actors::node_state>>
+actors::node_keeper::state_of(const node_actor& handle) {
+  if (!handle) return make_error(errc::null_actor, "the node");
+  const auto* actor = dynamic_cast<node_impl*>(caf::actor_cast<caf::abstract_actor*>(handle));
+  if (actor == nullptr) return make_error(errc::not_local, "the node");
+  return actor->state_->node;
+}
+
+expected<cluster_node> find_node(const node_actor& handle) {
+  const auto node = actors::node_keeper::state_of(handle);
+  if (!node) return node.error();
+  if (!(*node)->start.is_open() && actors::handler_scope::inside((*node)->system))
+    return make_error(errc::would_deadlock);
+  const auto started =
+      actors::wait_for_start((*node)->start, actors::deadline_after(millis::max()));
+  if (!started) return started.error();
+  return actors::access::make_node((*node)->make_value());
+}
+
+expected<cluster_node> start_cluster(caf::actor_system& system, cluster_options options) {
+  if (actors::handler_scope::inside(&system)) return make_error(errc::would_deadlock);
+  const compat::caller_thread caller;
+  return find_node(system.spawn<node_impl>(std::move(options), false));
+}
+
+} // namespace rollcall

@@ -1,0 +1,247 @@
+#include "actors/node_keeper.hpp"
+
+#include "actors/notices.hpp"
+#include "actors/pool.hpp"
+#include "actors/supervisor.hpp"
+#include "runtime/end_reason.hpp"
+#include "runtime/own_threads.hpp"
+#include "runtime/user_code.hpp"
+
+namespace rollcall::actors {
+
+namespace {
+
+constexpr std::size_t max_endpoint_restarts = 3;
+constexpr std::chrono::seconds endpoint_restart_window{60};
+/// The port of an endpoint that has exited may not be free at once.
+constexpr std::chrono::seconds longest_wait_for_port{10};
+constexpr std::chrono::milliseconds port_retry_interval{100};
+
+void log_cluster_event(const std::string& node, const cluster_event& event, bool has_links) {
+  switch (event.kind) {
+  case cluster_event_kind::peer_up:
+  case cluster_event_kind::peer_down:
+  case cluster_event_kind::resolved:
+    return;
+  case cluster_event_kind::refused: {
+    const bool absent = event.code == errc::unreachable;
+    auto text = (event.node.empty() ? event.address : event.node + " at " + event.address) + ": "
+                + event.text;
+    if (absent) text += "; this node keeps trying";
+    // Nodes come and go, so an absent peer needs attention only while this node is alone.
+    return notify({notice_level::warning, "refused", event.code, node, {}, std::move(text), false},
+                  !absent || !has_links);
+  }
+  case cluster_event_kind::name_lost:
+    return notify({notice_level::warning, "name_lost", event.code, node, {}, event.text, false});
+  case cluster_event_kind::warning:
+    return notify({notice_level::warning, "warning", event.code, node, {}, event.text, false});
+  case cluster_event_kind::fatal:
+    return notify(
+        {notice_level::error, to_string(event.code), event.code, node, {}, event.text, true});
+  }
+}
+
+} // namespace
+
+node_keeper::node_keeper(node_impl& self, std::shared_ptr<node_state> node,
+                         cluster::endpoint_config config, bool stops_with_program)
+    : self_(self),
+      node_(std::move(node)),
+      config_(std::move(config)),
+      on_down_([this](const caf::actor_addr& actor, const caf::error& reason) {
+        handle_endpoint_exit(actor, reason);
+      }),
+      lifetime_(self, stops_with_program) {}
+
+caf::behavior node_keeper::make_behavior() {
+  compat::set_down_handler(&self_, on_down_);
+  compat::set_exit_handler(&self_, [this](const caf::exit_msg& exit) {
+    if (!exit.reason) return;
+    if (!exit_reason_) exit_reason_ = exit.reason;
+    stop_with_trackers(nullptr);
+  });
+  const auto stopped = [] { return errc::shutting_down; };
+  return {
+      [this](const cluster::endpoint_event& message) { forward_event(message.event); },
+      [](const call_msg& call) { call.run(); },
+      [this, stopped](const stop_msg&) -> caf::result<void> {
+        auto promise = compat::make_promise<void>(&self_);
+        stop_with_trackers(deliver_to<void>(promise, stopped));
+        return promise;
+      },
+      [this, stopped](const find_reader_msg& query) -> caf::result<reader_reply> {
+        auto promise = compat::make_promise<reader_reply>(&self_);
+        find_reader(query, deliver_to<reader_reply>(promise, stopped));
+        return promise;
+      },
+  };
+}
+
+// -- the start ----------------------------------------------------------------------
+
+void node_keeper::start() {
+  if (const auto wrong = open_endpoint(config_)) {
+    exit_reason_ = make_error(wrong.code, wrong.message);
+    return finish();
+  }
+  node_->start.finish({});
+  lifetime_.start({
+      .node = node_->name,
+      .tracker = {},
+      // They are held by the node's state, the endpoint, and the thread that runs the actor.
+      .own_references = [] { return std::size_t{3}; },
+      .has_value = [this] { return node_->has_value(); },
+      .stop =
+          [this] {
+            if (node_->running_pools().empty()) stop(nullptr);
+          },
+  });
+}
+
+problem node_keeper::open_endpoint(const cluster::endpoint_config& config) {
+  cluster::own_threads::may_block(); // while the system looks up and binds the address
+  cluster::started_endpoint started;
+  if (const auto thrown =
+          call_user_code([&] { started = cluster::start_endpoint(self_.home_system(), config); }))
+    return {errc::limit_reached, "the node cannot start (" + *thrown
+                                     + "): raise the limits on threads and memory of this process"};
+  if (started.problem) return started.problem;
+  {
+    const std::lock_guard guard{node_->mutex};
+    node_->tls = started.tls;
+    node_->broker = caf::actor_cast<caf::actor_addr>(started.broker);
+    if (node_->listen.empty()) { // other threads read both without the lock once the node runs
+      node_->listen = std::move(started.listen);
+      node_->advertise = std::move(started.advertise);
+    }
+  }
+  node_->endpoint_is(started.endpoint);
+  endpoint_ = started.endpoint.address();
+  compat::monitor(&self_, started.endpoint, on_down_);
+  compat::anon_send(started.endpoint,
+                    cluster::observe_endpoint{caf::actor_cast<caf::actor>(self_.ctrl())});
+  return {};
+}
+
+void node_keeper::forward_event(const cluster_event& event) {
+  node_->tell(event);
+  log_cluster_event(node_->name, event, node_->has_links());
+}
+
+void node_keeper::find_reader(const find_reader_msg& query, const reply_to<reader_reply>& reply) {
+  const auto found = [query, reply](const reader_actor& handle) {
+    if (handle) return reply(reader_reply{handle});
+    reply(make_error(errc::no_such_tracker, "node \"" + query.node + "\" has no tracker \""
+                                                + query.tracker
+                                                + "\", or runs a release before 0.9.0"));
+  };
+  if (query.node == node_->name) {
+    const auto shards = registry::find(self_.home_system(), query.tracker);
+    return found(shards ? shards->reader() : reader_actor{});
+  }
+  ask_endpoint<cluster::resolved>(
+      cluster::resolve_remote{query.tracker, query.node, {reader_number}},
+      [found, reply](const expected<cluster::resolved>& result) {
+        if (!result) return reply(result.error());
+        found(caf::actor_cast<reader_actor>(result->handles.at(0)));
+      });
+}
+
+// -- an endpoint that exits by itself -----------------------------------------------
+
+void node_keeper::handle_endpoint_exit(const caf::actor_addr& actor, const caf::error& reason) {
+  if (actor != endpoint_) return;
+  endpoint_ = nullptr;
+  if (stopping_) return finish();
+  node_->endpoint_is(nullptr);
+  std::vector<cluster_event> lost_links;
+  {
+    const std::lock_guard guard{node_->mutex};
+    for (const auto& [name, event] : node_->up) lost_links.push_back(event);
+  }
+  for (auto& event : lost_links) {
+    event.kind = cluster_event_kind::peer_down;
+    event.text = "the endpoint of this node exited";
+    node_->tell(event);
+  }
+  if (node_->refusal()) return; // it was no longer part of the cluster
+  const auto now = std::chrono::steady_clock::now();
+  while (!restarts_.empty() && now - restarts_.front() > endpoint_restart_window)
+    restarts_.pop_front();
+  restarts_.push_back(now);
+  if (restarts_.size() > max_endpoint_restarts)
+    return give_up("it exited " + std::to_string(restarts_.size()) + " times within a minute ("
+                   + cluster::end_reason(reason) + ")");
+  cluster_event warning;
+  warning.text = "the endpoint of this node exited (" + cluster::end_reason(reason)
+                 + ") and is restarted: all links are lost for a moment";
+  node_->tell(warning);
+  notify({notice_level::error, "endpoint_restarted", errc::none, node_->name, {}, warning.text});
+  restart_endpoint(now + longest_wait_for_port);
+}
+
+void node_keeper::restart_endpoint(std::chrono::steady_clock::time_point give_up_at) {
+  if (stopping_) return;
+  auto config = config_;
+  config.listen = node_->listen; // the port that the peers know
+  const auto wrong = open_endpoint(config);
+  if (!wrong) return;
+  if (std::chrono::steady_clock::now() >= give_up_at) return give_up(wrong.message);
+  compat::delayed_anon_send(caf::actor_cast<caf::actor>(self_.ctrl()), port_retry_interval,
+                            call_msg{[this, give_up_at] { restart_endpoint(give_up_at); }});
+}
+
+void node_keeper::give_up(const std::string& reason) {
+  cluster_event event;
+  event.kind = cluster_event_kind::fatal;
+  event.node = node_->name;
+  event.code = errc::endpoint_failed;
+  event.text = "the endpoint of this node could not be restarted: " + reason;
+  forward_event(event);
+}
+
+// -- the graceful shutdown ----------------------------------------------------------
+
+/// Trackers announce their shutdown over the links, so the links must close after them.
+void node_keeper::stop_with_trackers(reply_to<void> reply) {
+  if (reply) on_stopped_.push_back(std::move(reply));
+  // The deleter runs when the last tracker has released its copy.
+  const std::shared_ptr<node_keeper> all_stopped{
+      this, [actor = self_.address()](node_keeper* /*unused*/) {
+        run_in<node_keeper>(actor, [](node_keeper& self) { self.stop(nullptr); });
+      }};
+  for (const auto& shards : node_->running_pools())
+    run_in<supervisor>(shards->supervisor(), [all_stopped](supervisor& tracker) {
+      tracker.handle(stop_msg{}, [all_stopped](const expected<void>&) {});
+    });
+}
+
+void node_keeper::stop(reply_to<void> reply) {
+  if (reply) on_stopped_.push_back(std::move(reply));
+  if (std::exchange(stopping_, true)) return;
+  lifetime_.cancel();
+  const auto endpoint = caf::actor_cast<caf::actor>(endpoint_);
+  if (!endpoint) return finish();
+  // Its exit is reported after all its events.
+  compat::anon_send(endpoint, cluster::stop_endpoint{});
+}
+
+void node_keeper::finish() {
+  node_->end();
+  node_->start.finish(exit_reason_ ? exit_reason_ : make_error(errc::shutting_down));
+  for (const auto& reply : std::exchange(on_stopped_, {})) reply({});
+  self_.quit(exit_reason_);
+}
+
+void node_keeper::abandon() {
+  lifetime_.cancel();
+  // Nothing would supervise the endpoint from now on.
+  if (const auto endpoint = caf::actor_cast<caf::actor>(endpoint_); endpoint && !stopping_)
+    compat::anon_send(endpoint, cluster::stop_endpoint{});
+  node_->end();
+  node_->start.finish(make_error(errc::shutting_down));
+  on_stopped_.clear();
+}
+
+} // namespace rollcall::actors

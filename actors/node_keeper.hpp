@@ -1,0 +1,74 @@
+// The work of a node's actor: it starts the endpoint, passes its events on to observers, stops it
+// gracefully, and restarts it if it exits in any other way.
+//
+// Thread-safety: none. It runs in its actor.
+#pragma once
+
+#include "actors/call.hpp"
+#include "actors/lifetime.hpp"
+#include "actors/node_state.hpp"
+#include "cluster/caf/start.hpp"
+#include "rollcall/spawn.hpp"
+
+#include <chrono>
+#include <deque>
+#include <memory>
+#include <string>
+#include <type_traits>
+#include <utility>
+#include <vector>
+
+namespace rollcall::actors {
+
+class node_keeper {
+public:
+  node_keeper(node_impl& self, std::shared_ptr<node_state>, cluster::endpoint_config,
+              bool stops_with_program);
+
+  static node_keeper& of(caf::abstract_actor&);
+  /// Returns the state of a local node, whether it has started or not.
+  static expected<std::shared_ptr<node_state>> state_of(const node_actor&);
+
+  caf::behavior make_behavior();
+  void start();
+  /// Replies when the endpoint has exited. Then the actor exits, too.
+  void stop(reply_to<void>);
+  /// Releases everything when the actor exits, also if it was killed.
+  void abandon();
+
+  /// Sends a request to the endpoint. The error is `shutting_down` while there is no endpoint.
+  template <class Reply, class Message>
+  void ask_endpoint(Message message, const reply_to<Reply>& reply) {
+    const auto endpoint = caf::actor_cast<caf::actor>(endpoint_);
+    if (!endpoint) return reply(make_error(errc::shutting_down));
+    auto request = compat::request(&self_, endpoint, caf::infinite, std::move(message));
+    const auto failed = [reply](const caf::error& why) { reply(why); };
+    if constexpr (std::is_void_v<Reply>)
+      std::move(request).then([reply] { reply({}); }, failed);
+    else
+      std::move(request).then([reply](Reply& result) { reply(std::move(result)); }, failed);
+  }
+  void find_reader(const find_reader_msg&, const reply_to<reader_reply>&);
+
+private:
+  void stop_with_trackers(reply_to<void>);
+  problem open_endpoint(const cluster::endpoint_config&);
+  void forward_event(const cluster_event&);
+  void handle_endpoint_exit(const caf::actor_addr&, const caf::error& reason);
+  void restart_endpoint(std::chrono::steady_clock::time_point give_up_at);
+  void give_up(const std::string& reason);
+  void finish();
+
+  node_impl& self_;
+  std::shared_ptr<node_state> node_;
+  cluster::endpoint_config config_;
+  compat::down_handler on_down_;
+  caf::actor_addr endpoint_;
+  std::deque<std::chrono::steady_clock::time_point> restarts_;
+  std::vector<reply_to<void>> on_stopped_;
+  bool stopping_ = false;
+  caf::error exit_reason_;
+  lifetime_watch lifetime_;
+};
+
+} // namespace rollcall::actors

@@ -1,0 +1,293 @@
+#include "actors/reader.hpp"
+
+#include "actors/message_size.hpp"
+
+#include <string>
+#include <vector>
+
+namespace rollcall::actors {
+
+namespace {
+
+/// Each query can cost a copy of a topic, so a client that never waits must be told to.
+constexpr std::size_t max_open_queries = 65'536;
+
+/// A cluster link also carries gossip, and is closed when its write queue overflows. So this much
+/// may be unanswered for one subscription, and a state that is too large travels in such pieces.
+constexpr std::size_t link_window_bytes = 256 * 1024;
+
+template <class... Messages>
+bool is_one_of(caf::mailbox_element& element) {
+  return (element.content().match_elements<Messages>() || ...);
+}
+
+bool is_query(caf::mailbox_element& element) {
+  return is_one_of<list_msg, get_by_key_msg, dirty_list_msg, count_msg, topics_msg, replicas_msg,
+                   stats_msg, why_msg>(element);
+}
+
+/// Returns an upper bound for a reply that can be large, and 0 for any other.
+std::size_t encoded_size_of_reply(const caf::message& reply) {
+  constexpr std::size_t per_entry = 128;
+  std::size_t sum = 0;
+  if (reply.match_elements<presences_reply>())
+    return encoded_size(reply.get_as<presences_reply>(0).presences);
+  if (reply.match_elements<topics_reply>())
+    for (const auto& [topic, count] : reply.get_as<topics_reply>(0).topics)
+      sum += topic.size() + 2 * sizeof count;
+  if (reply.match_elements<replicas_reply>())
+    for (const auto& replica : reply.get_as<replicas_reply>(0).replicas)
+      sum += replica.id.name.size() + per_entry;
+  if (reply.match_elements<why_reply>())
+    for (const auto& entry : reply.get_as<why_reply>(0).story)
+      sum += entry.who.replica.name.size() + entry.from.size() + per_entry;
+  return sum;
+}
+
+caf::message diff_message(std::uint64_t id, std::uint32_t shard, diff changes) {
+  return caf::make_message(diff_msg{id, shard, std::make_shared<const diff>(std::move(changes))});
+}
+
+} // namespace
+
+reader::reader(caf::actor_config& cfg, const std::shared_ptr<pool>& shards)
+    : on_own_threads(cfg),
+      pool_(shards),
+      on_down_([this](const caf::actor_addr& subscriber, const caf::error&) {
+        // CAF 1.x deadlocks if a monitor is cancelled inside its own handler.
+        auto entry = subscribers_.extract(subscriber);
+        if (entry.empty()) return;
+        for (const auto key : entry.mapped().subscriptions) remove_subscription(key);
+      }) {}
+
+bool reader::is_responsible_for(caf::mailbox_element& element, const caf::node_id& own_node) {
+  if (element.sender && element.sender->node() != own_node)
+    return is_query(element) || is_one_of<subscribe_msg, unsubscribe_msg>(element);
+  if (!is_one_of<subscribe_msg>(element)) return false;
+  const auto& subscriber = element.content().get_as<subscribe_msg>(0).who;
+  return subscriber && subscriber->node() != own_node;
+}
+
+// Messages are wrapped so that CAF's own handling never sees them: it would let an exit message or
+// an error stop this actor, and it searches open requests one by one.
+compat::enqueued reader::enqueue(caf::mailbox_element_ptr element, compat::executor* caller) {
+  if (is_one_of<call_msg, compat::monitor_signal>(*element))
+    return on_own_threads::enqueue(std::move(element), caller);
+  if (pool_.expired() || getf(is_terminated_flag)) {
+    compat::reject(*element, make_error(errc::shutting_down));
+    return compat::enqueued(false);
+  }
+  // If the actor exits before it runs the call, the request still gets a response.
+  struct unread_message {
+    caf::mailbox_element_ptr element;
+    ~unread_message() {
+      if (element) compat::reject(*element, make_error(errc::shutting_down));
+    }
+  };
+  const auto unread = std::make_shared<unread_message>();
+  unread->element = std::move(element);
+  return on_own_threads::enqueue(
+      compat::make_element(nullptr, caf::make_message_id(), call_msg{[this, unread] {
+                             receive(*std::exchange(unread->element, nullptr));
+                           }}),
+      caller);
+}
+
+caf::behavior reader::make_behavior() {
+  compat::set_down_handler(this, on_down_);
+  return {[](const call_msg& call) { call.run(); }};
+}
+
+void reader::on_exit() {
+  for (const auto& [number, open] : std::exchange(queries_, {}))
+    reject(open.from, make_error(errc::shutting_down));
+  deliveries_.clear();
+  subscriptions_.clear();
+  subscribers_.clear();
+  keys_.clear();
+}
+
+// -- queries ------------------------------------------------------------------------
+
+void reader::receive(caf::mailbox_element& element) {
+  if (const auto number = compat::response_number(element))
+    return take_response(*number, compat::take_content(element));
+  const requester from{element.sender, element.mid};
+  auto& content = element.content();
+  const bool local = from.sender && from.sender->node() == node();
+  if (is_query(element)) return ask_tracker({from}, compat::take_content(element));
+  if (is_one_of<subscribe_msg>(element)) return subscribe(from, content.get_as<subscribe_msg>(0));
+  if (is_one_of<unsubscribe_msg>(element))
+    return unsubscribe(from, content.get_as<unsubscribe_msg>(0).id);
+  if (local && is_one_of<state_msg>(element))
+    return pass_on(from, std::move(content.get_mutable_as<state_msg>(0)));
+  if (local && is_one_of<diff_msg>(element)) return pass_on(from, content.get_as<diff_msg>(0));
+  reject(from, caf::make_error(caf::sec::unexpected_message));
+}
+
+void reader::respond(const requester& to, caf::message content) {
+  if (!to.sender || !to.id.is_request()) return;
+  to.sender->get()->enqueue(
+      compat::make_element(caf::strong_actor_ptr{ctrl()}, to.id.response_id(), std::move(content)),
+      nullptr);
+}
+
+void reader::reject(const requester& to, caf::error why) {
+  respond(to, caf::make_message(std::move(why)));
+}
+
+void reader::ask_tracker(query open, caf::message content) {
+  const auto shards = pool_.lock();
+  const auto tracker = shards ? shards->supervisor() : shard_actor{};
+  if (!tracker || queries_.size() >= max_open_queries) {
+    remove_subscription(open.subscription);
+    return reject(open.from,
+                  !tracker ? make_error(errc::shutting_down)
+                           : make_error(errc::limit_reached,
+                                        std::to_string(max_open_queries)
+                                            + " queries are in flight: wait for some responses "
+                                              "before you send more"));
+  }
+  queries_.emplace(++last_request_, std::move(open));
+  compat::numbered_request(this, caf::actor_cast<caf::strong_actor_ptr>(tracker), last_request_,
+                           std::move(content));
+}
+
+void reader::take_response(std::uint64_t number, caf::message content) {
+  if (auto entry = deliveries_.extract(number); !entry.empty()) {
+    const auto& sent = entry.mapped();
+    auto& to = subscriptions_.at(sent.subscription);
+    to.in_flight.erase(number);
+    to.bytes_in_flight -= sent.bytes;
+    respond(sent.shard, {});
+    return send_waiting(sent.subscription, to);
+  }
+  auto entry = queries_.extract(number);
+  if (entry.empty()) return;
+  const auto& [from, key] = entry.mapped();
+  if (content.match_elements<caf::error>()) {
+    remove_subscription(key);
+  } else if (const auto found = subscriptions_.find(key); found != subscriptions_.end()) {
+    content = caf::make_message(subscribe_reply{found->second.id.second});
+  } else if (const auto limit = link_limit_of(from.sender);
+             limit && encoded_size_of_reply(content) > *limit) {
+    return reject(from, make_error(errc::too_large,
+                                   "the reply exceeds max_message_bytes of the cluster link: "
+                                   "subscribe to the topic instead, or raise the limit"));
+  }
+  respond(from, std::move(content));
+}
+
+std::optional<std::size_t> reader::link_limit_of(const caf::strong_actor_ptr& actor) const {
+  const auto shards = pool_.lock();
+  if (!shards || !actor || actor->node() == node()) return std::nullopt;
+  return shards->link_limit_of(actor);
+}
+
+// -- subscriptions ------------------------------------------------------------------
+
+void reader::subscribe(const requester& from, subscribe_msg request) {
+  const auto shards = pool_.lock();
+  if (!shards) return reject(from, make_error(errc::shutting_down));
+  const auto subscriber = request.who ? request.who : from.sender;
+  if (!subscriber) return reject(from, make_error(errc::null_actor));
+  if (subscriptions_.size() >= shards->options().limits.max_subscriptions)
+    return reject(from, make_error(errc::limit_reached,
+                                   "limits.max_subscriptions is reached: raise it, or end some "
+                                   "subscriptions"));
+  const auto key = shards->next_subscription();
+  const caller_id id{from.sender ? from.sender->node() : node(),
+                     request.id != 0 ? request.id : key};
+  if (!keys_.emplace(id, key).second)
+    return reject(from, make_error(errc::bad_option,
+                                   "that subscription id is taken: choose another one, or 0"));
+  const auto address = caf::actor_cast<caf::actor_addr>(subscriber);
+  subscriptions_.emplace(key, subscription{id, address,
+                                           subscriber->node() == node() ? nullptr : subscriber,
+                                           link_limit_of(subscriber)});
+  const auto [watched, is_new] = subscribers_.try_emplace(address);
+  if (is_new)
+    watched->second.monitor =
+        compat::monitor(this, caf::actor_cast<caf::actor>(subscriber), on_down_);
+  watched->second.subscriptions.insert(key);
+  request.who = caf::strong_actor_ptr{ctrl()};
+  request.id = key;
+  ask_tracker({from, key}, caf::make_message(std::move(request)));
+}
+
+void reader::unsubscribe(const requester& from, std::uint64_t id) {
+  const auto found = keys_.find({from.sender ? from.sender->node() : node(), id});
+  if (found != keys_.end()) remove_subscription(found->second);
+  respond(from, {});
+}
+
+void reader::remove_subscription(std::uint64_t key) {
+  auto entry = subscriptions_.extract(key);
+  if (entry.empty()) return;
+  const auto& removed = entry.mapped();
+  keys_.erase(removed.id);
+  for (const auto number : removed.in_flight) deliveries_.erase(number);
+  if (const auto watched = subscribers_.find(removed.subscriber); watched != subscribers_.end()) {
+    watched->second.subscriptions.erase(key);
+    if (watched->second.subscriptions.empty()) {
+      watched->second.monitor.dispose();
+      subscribers_.erase(watched);
+    }
+  }
+  if (const auto shards = pool_.lock())
+    if (const auto tracker = shards->supervisor()) compat::anon_send(tracker, unsubscribe_msg{key});
+}
+
+void reader::pass_on(const requester& shard, state_msg state) {
+  const auto key = state.id;
+  const auto found = subscriptions_.find(key);
+  if (found == subscriptions_.end()) return respond(shard, {});
+  auto& to = found->second;
+  state.id = to.id.second;
+  std::vector<diff> rest;
+  if (to.max_message_bytes && encoded_size(state.presences) > *to.max_message_bytes)
+    rest = split_state(state.presences, link_window_bytes);
+  const auto number = state.shard;
+  const auto bytes = encoded_size(state.presences);
+  to.waiting.push_back({caf::make_message(std::move(state)), bytes, {}});
+  for (auto& piece : rest) {
+    const auto piece_bytes = encoded_size(piece);
+    to.waiting.push_back({diff_message(to.id.second, number, std::move(piece)), piece_bytes, {}});
+  }
+  to.waiting.back().shard = shard;
+  send_waiting(key, to);
+}
+
+void reader::pass_on(const requester& shard, const diff_msg& change) {
+  const auto found = subscriptions_.find(change.id);
+  if (found == subscriptions_.end() || !change.changes) return respond(shard, {});
+  auto& to = found->second;
+  const auto bytes = encoded_size(*change.changes);
+  if (to.max_message_bytes && bytes > *to.max_message_bytes) {
+    for (auto& piece : split_diff(*change.changes, link_window_bytes)) {
+      const auto piece_bytes = encoded_size(piece);
+      to.waiting.push_back(
+          {diff_message(to.id.second, change.shard, std::move(piece)), piece_bytes, {}});
+    }
+    to.waiting.back().shard = shard;
+  } else {
+    to.waiting.push_back(
+        {caf::make_message(diff_msg{to.id.second, change.shard, change.changes}), bytes, shard});
+  }
+  send_waiting(change.id, to);
+}
+
+void reader::send_waiting(std::uint64_t key, subscription& to) {
+  const auto subscriber = caf::actor_cast<caf::strong_actor_ptr>(to.subscriber);
+  if (!subscriber) return; // its monitor will remove the subscription
+  while (!to.waiting.empty() && (!to.max_message_bytes || to.bytes_in_flight < link_window_bytes)) {
+    auto next = std::move(to.waiting.front());
+    to.waiting.pop_front();
+    to.bytes_in_flight += next.bytes;
+    to.in_flight.insert(++last_request_);
+    deliveries_.emplace(last_request_, sent_delivery{key, next.bytes, std::move(next.shard)});
+    compat::numbered_request(this, subscriber, last_request_, std::move(next.content));
+  }
+}
+
+} // namespace rollcall::actors

@@ -1,0 +1,99 @@
+// The actor behind a `reader_actor`: it passes queries on to its tracker and rejects all else.
+//
+// It also serves every subscriber in another process. It subscribes in that actor's place, passes
+// states and diffs on, and answers the shard when the subscriber has answered. So the credit is the
+// same as for a local subscriber, and no handle of a shard leaves the process.
+#pragma once
+
+#include "actors/pool.hpp"
+#include "runtime/own_threads.hpp"
+
+#include <cstddef>
+#include <cstdint>
+#include <deque>
+#include <map>
+#include <memory>
+#include <optional>
+#include <set>
+#include <unordered_map>
+#include <utility>
+
+namespace rollcall::actors {
+
+class reader : public cluster::on_own_threads<caf::event_based_actor> {
+public:
+  reader(caf::actor_config&, const std::shared_ptr<pool>&);
+
+  /// Returns true if the tracker must hand this message to its reader, since it involves an actor
+  /// of another process.
+  static bool is_responsible_for(caf::mailbox_element&, const caf::node_id& own_node);
+
+  const char* name() const override { return "rollcall.reader"; }
+  using on_own_threads::enqueue;
+  compat::enqueued enqueue(caf::mailbox_element_ptr, compat::executor*) override;
+  caf::behavior make_behavior() override;
+  void on_exit() override;
+
+private:
+  /// The sender of a request that has no response yet.
+  struct requester {
+    caf::strong_actor_ptr sender;
+    caf::message_id id;
+  };
+  /// A request that was passed on to the tracker.
+  struct query {
+    requester from;
+    std::uint64_t subscription = 0; ///< set if the request subscribes
+  };
+  /// A state or a diff for a subscriber, or a piece of one.
+  struct delivery {
+    caf::message content;
+    std::size_t bytes = 0;
+    requester shard; ///< set in the last piece: the response returns the shard's credit
+  };
+  /// Callers may choose the ids of their subscriptions, so an id is unique only within a node.
+  using caller_id = std::pair<caf::node_id, std::uint64_t>;
+  struct subscription {
+    caller_id id;
+    caf::actor_addr subscriber;
+    caf::strong_actor_ptr proxy; ///< CAF drops the proxy of a remote actor that nobody holds
+    std::optional<std::size_t> max_message_bytes; ///< set if a cluster link leads to it
+    std::deque<delivery> waiting{};
+    std::size_t bytes_in_flight = 0;
+    std::set<std::uint64_t> in_flight{}; ///< keys of `deliveries_`
+  };
+  struct sent_delivery {
+    std::uint64_t subscription = 0;
+    std::size_t bytes = 0;
+    requester shard;
+  };
+  struct watched_subscriber {
+    compat::monitor_token monitor;
+    std::set<std::uint64_t> subscriptions;
+  };
+
+  void receive(caf::mailbox_element&);
+  void respond(const requester&, caf::message);
+  void reject(const requester&, caf::error);
+  void ask_tracker(query, caf::message);
+  void take_response(std::uint64_t number, caf::message);
+  std::optional<std::size_t> link_limit_of(const caf::strong_actor_ptr&) const;
+
+  void subscribe(const requester&, subscribe_msg);
+  void unsubscribe(const requester&, std::uint64_t id);
+  void remove_subscription(std::uint64_t key);
+  void pass_on(const requester& shard, state_msg);
+  void pass_on(const requester& shard, const diff_msg&);
+  void send_waiting(std::uint64_t key, subscription&);
+
+  const std::weak_ptr<pool> pool_;
+  compat::down_handler on_down_;
+  std::uint64_t last_request_ = 0;
+  std::unordered_map<std::uint64_t, query> queries_;              ///< by request number
+  std::unordered_map<std::uint64_t, sent_delivery> deliveries_;   ///< by request number
+  std::unordered_map<std::uint64_t, subscription> subscriptions_; ///< by their id in the shards
+  std::map<caller_id, std::uint64_t> keys_;                       ///< into `subscriptions_`
+  std::map<caf::actor_addr, watched_subscriber> subscribers_;
+};
+
+} // namespace rollcall::actors

@@ -1,0 +1,258 @@
+// The tracker as a CAF actor, and the functions that start and find trackers. `supervisor` does the
+// work of that actor.
+#include "actors/access.hpp"
+#include "actors/handler_host.hpp"
+#include "actors/node_keeper.hpp"
+#include "actors/reader.hpp"
+#include "actors/shard.hpp"
+#include "actors/supervisor.hpp"
+#include "actors/type_registration.hpp"
+#include "rollcall/detail/caf_system.hpp"
+#include "rollcall/spawn.hpp"
+
+#include <chrono>
+#include <cstdio>
+#include <optional>
+#include <utility>
+
+namespace rollcall {
+
+using namespace actors;
+
+namespace {
+
+/// The `init` of a handler may take a while. A start that takes longer than this is assumed to
+/// hang, and the caller gets timed_out.
+constexpr auto longest_start = std::chrono::minutes{2};
+
+caf::error check_node(const caf::actor_system& system, const tracker_options& options,
+                      const node_state& node) {
+  if (auto failure = node.start.failure()) return failure;
+  if (node.system != &system)
+    return make_error(errc::other_system, "the node was started in another actor system");
+  if (const auto why = node.refusal()) return make_error(why.code, why.message);
+  if (options.limits.max_frame_bytes <= node.max_message_bytes / 2) return {};
+  return make_error(errc::bad_option, "the node's max_message_bytes ("
+                                          + std::to_string(node.max_message_bytes)
+                                          + ") must be at least twice limits.max_frame_bytes ("
+                                          + std::to_string(options.limits.max_frame_bytes)
+                                          + "): raise max_message_bytes, or lower max_frame_bytes");
+}
+
+caf::error check_journal_file(const std::string& path) {
+  if (path.empty()) return {};
+  auto* const file = std::fopen(path.c_str(), "ae");
+  if (file == nullptr)
+    return make_error(errc::bad_option, "journal_file \"" + path
+                                            + "\" cannot be written: name a file in a directory "
+                                              "where this process may create one");
+  (void)std::fclose(file);
+  return {};
+}
+
+/// Checks the spec, and reserves the name. `single_shard` is set for `spawn_shard`.
+expected<std::shared_ptr<pool>> make_pool(caf::actor_system& system, const tracker_spec& spec,
+                                          const cluster_node& node,
+                                          std::optional<std::size_t> single_shard = {}) {
+  if (auto missing = check_types_are_registered()) return missing;
+  const auto& options = spec.options;
+  if (const auto wrong = validate(options)) return make_error(wrong.code, wrong.message);
+  if (single_shard && *single_shard >= options.pool_size)
+    return make_error(errc::bad_option, "there is no shard " + std::to_string(*single_shard)
+                                            + " in a pool of " + std::to_string(options.pool_size));
+  const auto& host = access::state_of(node);
+  if (host)
+    if (auto wrong = check_node(system, options, *host)) return wrong;
+  if (auto wrong = check_journal_file(options.journal_file)) return wrong;
+  auto result = std::make_shared<pool>(system, spec, node, !single_shard);
+  if (const auto code = registry::add(result, single_shard); code != errc::none)
+    return make_error(code, "\"" + options.name + "\" is already running in this actor system");
+  if (host) {
+    host->add_pool(result);
+    const std::lock_guard guard{host->mutex};
+    result->endpoint_is(host->endpoint); // it may have started or restarted in the meantime
+  }
+  return result;
+}
+
+template <class... Reply, class... Message>
+bool is_operation(caf::mailbox_element& element,
+                  const compat::interface<caf::result<Reply>(Message)...>& /*interface*/) {
+  return (element.content().match_elements<Message>() || ...);
+}
+
+} // namespace
+
+// -- the actor ----------------------------------------------------------------------
+
+struct tracker_impl::state {
+  state(tracker_impl& self, expected<std::shared_ptr<actors::pool>> prepared, bool spawned)
+      : placement(self.home_system(), spawned) {
+    if (!prepared) {
+      start->finish(std::move(prepared.error()));
+      return;
+    }
+    shards = *prepared;
+    start = (*prepared)->start();
+    worker.emplace(self, std::move(*prepared), spawned);
+  }
+
+  cluster::placement placement;
+  // Any thread may read these two. `worker` releases the pool when the actor exits.
+  std::shared_ptr<start_gate> start = std::make_shared<start_gate>();
+  std::weak_ptr<actors::pool> shards;
+  std::optional<supervisor> worker; ///< empty if the spec was rejected
+};
+
+tracker_impl::any_node::any_node() : node_(cluster_node{}) {}
+
+tracker_impl::any_node::any_node(cluster_node node) : node_(std::move(node)) {}
+
+tracker_impl::any_node::any_node(const node_actor& node) : any_node() {
+  if (auto found = node_keeper::state_of(node))
+    node_ = access::make_node(std::move(*found));
+  else
+    node_ = std::move(found.error());
+}
+
+tracker_impl::tracker_impl(caf::actor_config& cfg, const tracker_spec& spec, const any_node& node)
+    : tracker_actor::base(cfg),
+      state_(std::make_unique<state>(
+          *this, node.node_ ? make_pool(home_system(), spec, *node.node_) : node.node_.error(),
+          true)) {
+  report_unregistered_types();
+}
+
+tracker_impl::tracker_impl(caf::actor_config& cfg, tracker_options options, const any_node& node)
+    : tracker_impl(cfg, tracker_spec{{}, std::move(options)}, node) {}
+
+tracker_impl::tracker_impl(caf::actor_config& cfg, handler_factory handler, tracker_options options,
+                           const any_node& node)
+    : tracker_impl(cfg, tracker_spec{std::move(handler), std::move(options)}, node) {}
+
+tracker_impl::tracker_impl(caf::actor_config& cfg, std::shared_ptr<actors::pool> shards)
+    : tracker_actor::base(compat::with_default_mailbox(cfg)),
+      state_(std::make_unique<state>(*this, std::move(shards), false)) {}
+
+tracker_impl::~tracker_impl() = default;
+
+const char* tracker_impl::name() const { return "rollcall.tracker"; }
+
+void tracker_impl::launch(compat::executor* caller, bool /*lazy*/, bool /*hide*/) {
+  if (const auto shards = state_->shards.lock()) shards->set_supervisor(tracker_actor{this});
+  const bool hide = state_->placement.enter();
+  tracker_actor::base::launch(state_->placement.executor(caller), false, hide);
+}
+
+compat::enqueued tracker_impl::enqueue(caf::mailbox_element_ptr element, compat::executor* caller) {
+  const auto deliver = [this](caf::mailbox_element_ptr next, compat::executor* from) {
+    if (reader::is_responsible_for(*next, node()))
+      if (const auto shards = state_->shards.lock())
+        if (const auto reader = shards->reader())
+          return caf::actor_cast<caf::abstract_actor*>(reader)->enqueue(std::move(next), from);
+    return tracker_actor::base::enqueue(std::move(next), state_->placement.executor(from));
+  };
+  if (state_->start->is_open() || !is_operation(*element, shard_interface{}))
+    return deliver(std::move(element), caller);
+  state_->start->wait([deliver, alive = caf::strong_actor_ptr{ctrl()},
+                       held = std::make_shared<caf::mailbox_element_ptr>(std::move(element))](
+                          const caf::error& failure) {
+    if (failure)
+      compat::reject(**held, failure);
+    else
+      deliver(std::move(*held), nullptr);
+  });
+  return compat::enqueued(true);
+}
+
+tracker_impl::behavior_type tracker_impl::make_behavior() {
+  if (state_->worker) {
+    do_become(state_->worker->make_behavior(), true);
+    state_->worker->start();
+  } else {
+    quit(state_->start->failure());
+  }
+  return behavior_type::make_empty_behavior();
+}
+
+void tracker_impl::on_exit() {
+  if (state_->worker) state_->worker->abandon();
+}
+
+void tracker_impl::on_cleanup(const caf::error& reason) {
+  tracker_actor::base::on_cleanup(reason);
+  state_->placement.leave();
+}
+
+supervisor& supervisor::of(caf::abstract_actor& actor) {
+  return dynamic_cast<tracker_impl&>(actor).state_->worker.value();
+}
+
+// -- starting and finding -----------------------------------------------------------
+
+expected<tracker> start_tracker(caf::actor_system& system, const tracker_spec& spec,
+                                const cluster_node& node) {
+  if (handler_scope::inside(&system)) return make_error(errc::would_deadlock);
+  const auto shards = make_pool(system, spec, node);
+  if (!shards) return shards.error();
+  const compat::caller_thread caller;
+  const auto actor = system.spawn<tracker_impl>(*shards);
+  const auto started = wait_for_start(*(*shards)->start(), deadline_after(longest_start));
+  if (started) return access::make_tracker((*shards)->value());
+  if (code_of(started.error()) == errc::timed_out) // it exits when `init` returns
+    run_in<supervisor>(actor, [](supervisor& self) { self.stop(false, nullptr); });
+  return started.error();
+}
+
+expected<tracker> start_tracker(caf::actor_system& system, handler_factory handler,
+                                tracker_options options, const cluster_node& node) {
+  return start_tracker(system, tracker_spec{std::move(handler), std::move(options)}, node);
+}
+
+expected<tracker> find_tracker(caf::actor_system& system, std::string_view name) {
+  const auto shards = registry::find(system, name);
+  if (!shards || shards->ended() != errc::none)
+    return make_error(errc::no_such_tracker, "\"" + std::string{name} + "\"");
+  return access::make_tracker(shards->value());
+}
+
+expected<tracker> find_tracker(const tracker_actor& handle) {
+  const auto* actor =
+      handle ? dynamic_cast<tracker_impl*>(caf::actor_cast<caf::abstract_actor*>(handle)) : nullptr;
+  if (actor == nullptr)
+    return make_error(errc::no_such_tracker, "the handle is not a tracker of this process");
+  if (auto failure = actor->state_->start->failure()) return failure;
+  const auto shards = actor->state_->shards.lock();
+  if (!shards || shards->ended() != errc::none)
+    return make_error(errc::no_such_tracker, "the tracker has stopped");
+  return access::make_tracker(shards->value());
+}
+
+expected<shard_actor> spawn_shard(caf::actor_system& system, const tracker_spec& spec,
+                                  std::size_t number, const cluster_node& node) {
+  if (handler_scope::inside(&system)) return make_error(errc::would_deadlock);
+  const auto shards = make_pool(system, spec, node, number);
+  if (!shards) return shards.error();
+  (*shards)->start()->finish({}); // without a supervisor, nobody has the handle before the start
+  const compat::caller_thread caller;
+  const auto actor = system.spawn<shard>(*shards, static_cast<std::uint32_t>(number));
+  const auto result = std::make_shared<call_result<void>>();
+  call<shard>(actor, result, errc::init_failed, [](shard& self, const ticket<void>& reply) {
+    self.start([reply](const init_result& init) {
+      if (init.what() == init_result::kind::ok)
+        reply({});
+      else if (init.what() == init_result::kind::ignore)
+        reply(make_error(errc::ignored));
+      else
+        reply(init.why());
+    });
+  });
+  const auto started = result->wait_until(deadline_after(longest_start));
+  if (started) return shard_actor{actor};
+  if (code_of(started.error()) == errc::timed_out) // it exits when `init` returns
+    run_in<shard>(actor, [](shard& self) { self.stop(false); });
+  (*shards)->close(); // frees the name at once
+  return started.error();
+}
+
+} // namespace rollcall

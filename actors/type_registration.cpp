@@ -1,0 +1,68 @@
+#include "actors/type_registration.hpp"
+
+#include "actors/call.hpp"
+#include "rollcall/config.hpp"
+#include "rollcall/type_ids.hpp"
+
+#include <caf/io/middleman.hpp>
+
+#include <cstdio>
+#include <mutex>
+#include <string>
+
+namespace rollcall {
+
+namespace {
+
+static_assert(caf::id_block::rollcall_cluster::end <= caf::id_block::rollcall_values::begin
+                  && caf::id_block::rollcall_values::end <= caf::id_block::rollcall::begin,
+              "the blocks of type ids must not overlap");
+static_assert(caf::id_block::rollcall::end <= ROLLCALL_FIRST_TYPE_ID + 128,
+              "detail/caf_compat.hpp promises to take no more");
+
+/// The same ids as `caf::id_block::rollcall`, whose registration messages.hpp redirects to here.
+struct message_type_ids {
+  static constexpr auto begin = caf::id_block::rollcall::begin;
+  static constexpr auto end = caf::id_block::rollcall::end;
+};
+
+std::string render_error_code(errc code, const std::string& text) {
+  auto result = "rollcall: " + to_string(code);
+  if (!text.empty()) result += " (" + text + ")";
+  return result;
+}
+
+} // namespace
+
+void init_types() {
+  static std::once_flag done;
+  std::call_once(done, [] {
+    compat::init_core_types<caf::io::middleman>();
+    compat::init_types<caf::id_block::rollcall_cluster>();
+    compat::init_types<caf::id_block::rollcall_values>();
+    compat::init_types<message_type_ids>();
+  });
+}
+
+void detail::add_types(caf::actor_system_config& cfg) {
+  if (compat::is_prepared<errc>(cfg)) return;
+  compat::add_types<caf::id_block::rollcall_cluster>(cfg);
+  compat::add_types<caf::id_block::rollcall_values>(cfg);
+  compat::add_types<message_type_ids>(cfg);
+  compat::add_error_category<errc>(cfg, render_error_code);
+}
+
+caf::error actors::check_types_are_registered() {
+  if (compat::is_registered<actors::call_msg>()) return {};
+  return caf::make_error(caf::sec::unknown_type,
+                         std::string{"rollcall's message types are not registered: write "
+                                     "CAF_MAIN(caf::id_block::rollcall), or call "
+                                     "rollcall::init_types() before you create the config"});
+}
+
+void actors::report_unregistered_types() {
+  if (const auto missing = check_types_are_registered())
+    (void)std::fprintf(stderr, "rollcall: error: %s\n", text_of(missing).c_str());
+}
+
+} // namespace rollcall

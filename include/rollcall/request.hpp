@@ -1,0 +1,32 @@
+// Requests from an actor, in a spelling that compiles on CAF 0.17 and on CAF 1.x.
+//
+//     rollcall::send_request(self, lobby, rollcall::track_msg{self->address(), "room:1", "ada"})
+//         .then([](const rollcall::track_reply& reply) { ... },
+//               [](const caf::error& error) { ... });
+//
+// With a `caf::scoped_actor`, write `.receive` in place of `.then`.
+#pragma once
+
+#include "rollcall/tracker.hpp"
+
+#include <chrono>
+#include <type_traits>
+#include <utility>
+
+namespace rollcall {
+
+/// Sends a request, and returns CAF's handle for the response. `receiver` is the handle of any
+/// actor, or a `tracker`. For a `tracker`, a message with a topic or a lease goes straight to its
+/// shard, so it can overtake an earlier request that concerns all shards.
+template <class Self, class Receiver, class Message, class Timeout = std::chrono::seconds>
+auto send_request(Self&& self, const Receiver& receiver, Message message,
+                  Timeout timeout = std::chrono::seconds{5}) {
+  if constexpr (std::is_same_v<Receiver, tracker>) {
+    const auto shard_or_tracker = receiver.actor_for(message);
+    return compat::request(self, shard_or_tracker, timeout, std::move(message));
+  } else {
+    return compat::request(self, receiver, timeout, std::move(message));
+  }
+}
+
+} // namespace rollcall

@@ -1,0 +1,108 @@
+// Trackers and nodes as ordinary CAF actors.
+//
+//     void caf_main(caf::actor_system& sys) {
+//       auto node = sys.spawn<rollcall::node_impl>(rollcall::cluster_options{.node_name = "a"});
+//       auto lobby = sys.spawn<rollcall::tracker_impl>(rollcall::tracker_options{.name = "lobby"},
+//                                                      node);
+//       sys.spawn(user, lobby);
+//     }
+//     CAF_MAIN(caf::id_block::rollcall, caf::io::middleman)
+//
+// Spawning never blocks. Requests that arrive during the start are answered afterwards, in order.
+// If the start fails, the error is the exit reason, and the response to every request.
+//
+// An exit message with an error, also from a link, stops the actor gracefully and becomes its exit
+// reason. The actors also stop by themselves when the program's own actors have exited and a thread
+// waits for the actor system. That wait is only visible on Linux with glibc. Elsewhere they stop
+// when the program has no actor left and holds no handle of them.
+//
+// In CAF's deterministic test fixture, a tracker uses no thread and follows the fixture's clock.
+#pragma once
+
+#include "rollcall/cluster.hpp"
+#include "rollcall/tracker.hpp"
+
+#include <memory>
+
+namespace rollcall {
+
+namespace actors {
+class node_keeper;
+class supervisor;
+} // namespace actors
+
+/// Spawn it to get a `tracker_actor`. The actor is in CAF's registry under the name of the tracker.
+/// Exit reasons: the errors of `start_tracker` and of its node, and too_many_restarts.
+class tracker_impl : public tracker_actor::base {
+public:
+  /// The node of a tracker: a `node_actor` or a `cluster_node`. The default is no cluster.
+  class any_node {
+  public:
+    any_node();
+    any_node(cluster_node node);      // NOLINT(google-explicit-constructor)
+    any_node(const node_actor& node); // NOLINT(google-explicit-constructor)
+
+  private:
+    friend class tracker_impl;
+    expected<cluster_node> node_;
+  };
+
+  tracker_impl(caf::actor_config& cfg, const tracker_spec& spec, const any_node& node = {});
+  tracker_impl(caf::actor_config& cfg, tracker_options options, const any_node& node = {});
+  tracker_impl(caf::actor_config& cfg, handler_factory handler, tracker_options options,
+               const any_node& node = {});
+  /// For `start_tracker`, whose trackers run until they are stopped.
+  tracker_impl(caf::actor_config& cfg, std::shared_ptr<actors::pool> shards);
+  ~tracker_impl() override;
+
+  const char* name() const override;
+  using tracker_actor::base::enqueue;
+  compat::enqueued enqueue(caf::mailbox_element_ptr element, compat::executor* caller) override;
+  void launch(compat::executor* caller, bool lazy, bool hide) override;
+  void on_exit() override;
+
+protected:
+  behavior_type make_behavior() override;
+  void on_cleanup(const caf::error& reason) override;
+
+private:
+  friend class actors::supervisor;
+  friend expected<tracker> find_tracker(const tracker_actor& handle);
+  struct state;
+  std::unique_ptr<state> state_;
+};
+
+/// Spawn it to get a `node_actor`. A node that is stopped by a message stops its trackers first.
+/// Exit reasons: the errors of `start_cluster`.
+class node_impl : public node_actor::base {
+public:
+  node_impl(caf::actor_config& cfg, cluster_options options);
+  /// For `start_cluster`, whose node runs until it is stopped.
+  node_impl(caf::actor_config& cfg, cluster_options options, bool stops_with_program);
+  ~node_impl() override;
+
+  const char* name() const override;
+  using node_actor::base::enqueue;
+  compat::enqueued enqueue(caf::mailbox_element_ptr element, compat::executor* caller) override;
+  void launch(compat::executor* caller, bool lazy, bool hide) override;
+  void on_exit() override;
+
+protected:
+  behavior_type make_behavior() override;
+  void on_cleanup(const caf::error& reason) override;
+
+private:
+  friend class actors::node_keeper;
+  struct state;
+  std::unique_ptr<state> state_;
+};
+
+/// Returns the `tracker` of a local actor, for reads without a message and for blocking calls.
+/// Never blocks. Errors: no_such_tracker, or the error of a start that has failed.
+[[nodiscard]] expected<tracker> find_tracker(const tracker_actor& handle);
+
+/// Waits until a local node listens, and returns it as a `cluster_node`. Errors: null_actor,
+/// not_local, would_deadlock, or the error of a start that has failed.
+[[nodiscard]] expected<cluster_node> find_node(const node_actor& handle);
+
+} // namespace rollcall

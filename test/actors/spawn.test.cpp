@@ -1,0 +1,228 @@
+// Trackers and nodes that are spawned like any actor.
+#include "actors/lifetime.hpp"
+#include "test/actors/fixture.hpp"
+
+#include <caf/actor_registry.hpp>
+
+#include <atomic>
+#include <future>
+
+using namespace fixture;
+
+namespace {
+
+using rollcall::cluster_options;
+using rollcall::node_impl;
+using rollcall::tracker_impl;
+using rollcall::tracker_options;
+
+/// Waits until the actor has exited, and returns its exit reason.
+template <class Handle>
+caf::error exit_reason_of(const Handle& actor) {
+  const auto reason = std::make_shared<std::promise<caf::error>>();
+  caf::actor_cast<caf::abstract_actor*>(actor)->attach_functor(
+      [reason](const caf::error& why) { reason->set_value(why); });
+  return reason->get_future().get();
+}
+
+caf::strong_actor_ptr registered_lobby(caf::actor_system& system) {
+#if ROLLCALL_CAF_0
+  return system.registry().get(caf::atom("lobby"));
+#else
+  return system.registry().get("lobby");
+#endif
+}
+
+/// A handler whose `init` waits until the test lets it return.
+rollcall::handler_factory slow_start(const std::shared_future<void>& go,
+                                     const rollcall::init_result& result) {
+  return scripted_handler({.init = [go, result](const rollcall::handler_context&) {
+    go.wait();
+    return result;
+  }});
+}
+
+/// A node that watches who leaves "room", and why. It never declares a peer down during a test.
+struct witness {
+  witness()
+      : node(*rollcall::start_cluster(system.get(), {.node_name = "witness"})),
+        lobby(system.started(options(), scripted_handler({.diff = note_leaves()}), *node)) {}
+
+  static tracker_options options() {
+    tracker_options result{.name = "lobby"};
+    result.down_period = result.link_grace = 10min;
+    return result;
+  }
+  decltype(script::diff) note_leaves() {
+    return [this](const rollcall::handler_context&, const rollcall::diff& changes) {
+      for (const auto& left : changes.front().leaves)
+        leaves.add(std::string{to_string(left.reason)});
+    };
+  }
+  cluster_options peer() const { return {.node_name = "peer", .seeds = {node->listen()}}; }
+  bool sees_graceful_shutdown() const {
+    return eventually([&] { return leaves.count("node_left") == 1; });
+  }
+
+  notes leaves;
+  test_system system;
+  rollcall::scoped_node node;
+  rollcall::tracker lobby;
+};
+
+const rollcall::track_lease_msg device{"room", "device", {}, 3'600'000};
+
+} // namespace
+
+TEST_CASE("a spawned tracker answers requests from before its start afterwards, in order") {
+  test_system system;
+  std::promise<void> go;
+  const auto lobby = system.get().spawn<tracker_impl>(
+      slow_start(go.get_future().share(), rollcall::init_result::ok()),
+      tracker_options{.name = "lobby", .pool_size = 4});
+  CHECK(registered_lobby(system.get()) == caf::actor_cast<caf::strong_actor_ptr>(lobby));
+  const auto early = rollcall::find_tracker(lobby)->with_timeout(rollcall::millis{patience});
+  CHECK(early.count("room") == 0);
+
+  const caf::scoped_actor ada{system.get()};
+  auto tracked = rollcall::send_request(
+      ada, lobby, rollcall::track_msg{ada->address(), "room", "ada"}, patience);
+  auto counted = rollcall::send_request(ada, early, rollcall::count_msg{"room"}, patience);
+  auto leased = early.async(device);
+  go.set_value();
+
+  const auto unexpected = [](const caf::error& why) { FAIL(rollcall::render(why)); };
+  std::move(tracked).receive([](const rollcall::track_reply&) {}, unexpected);
+  std::move(counted).receive([](const rollcall::count_reply& reply) { CHECK(reply.count >= 1); },
+                             unexpected);
+  CHECK(leased.get());
+  CHECK(keys(early.list("room")) == "ada device");
+  CHECK(early.stop());
+  CHECK(registered_lobby(system.get()) == nullptr);
+}
+
+TEST_CASE("a failed start is the exit reason of a spawned tracker, and answers its requests") {
+  test_system system;
+  auto& sys = system.get();
+  const auto fails_with = [&](const rollcall::tracker_actor& lobby, errc expected) {
+    CHECK(code(ask<rollcall::count_reply>(sys, lobby, rollcall::count_msg{"room"})) == expected);
+    CHECK(code_of(exit_reason_of(lobby)) == expected);
+    CHECK(code(rollcall::find_tracker(lobby)) == expected);
+  };
+  SECTION("an invalid option") {
+    fails_with(sys.spawn<tracker_impl>(tracker_options{.pool_size = 0}), errc::bad_option);
+  }
+  SECTION("a name that is in use") {
+    const auto first = system.started({.name = "lobby"});
+    fails_with(sys.spawn<tracker_impl>(tracker_options{.name = "lobby"}), errc::tracker_exists);
+    CHECK(registered_lobby(sys) == caf::actor_cast<caf::strong_actor_ptr>(first.as_actor()));
+  }
+  SECTION("a handler that refuses to start") {
+    std::promise<void> go;
+    const auto lobby = sys.spawn<tracker_impl>(
+        slow_start(go.get_future().share(), rollcall::init_result::ignore()), tracker_options{});
+    auto early = rollcall::find_tracker(lobby)->async(device);
+    go.set_value();
+    CHECK(code(early.get()) == errc::ignored);
+    fails_with(lobby, errc::ignored);
+  }
+  SECTION("a node that cannot listen") {
+    const witness other;
+    const auto node =
+        sys.spawn<node_impl>(cluster_options{.node_name = "a", .listen = other.node->listen()});
+    fails_with(sys.spawn<tracker_impl>(tracker_options{}, node), errc::cannot_listen);
+    CHECK(code_of(exit_reason_of(node)) == errc::cannot_listen);
+    CHECK(code(rollcall::find_node(node)) == errc::cannot_listen);
+  }
+  SECTION("a node with an invalid option") {
+    const auto node = sys.spawn<node_impl>(cluster_options{});
+    fails_with(sys.spawn<tracker_impl>(tracker_options{}, node), errc::bad_option);
+  }
+}
+
+TEST_CASE("an exit message or a link stops a tracker gracefully") {
+  witness other;
+  test_system system;
+  auto& sys = system.get();
+  const auto node = sys.spawn<node_impl>(other.peer());
+  const auto appears = [&](const rollcall::tracker_actor& lobby) {
+    REQUIRE(ask<rollcall::lease_reply>(sys, lobby, device));
+    REQUIRE(eventually([&] { return other.lobby.count("room") == 1; }));
+  };
+  const auto shutdown = caf::exit_reason::user_shutdown;
+  SECTION("a tracker of start_tracker") {
+    const auto lobby = system.started(witness::options(), {}, *rollcall::find_node(node));
+    const auto actor = lobby.as_actor();
+    appears(actor);
+    caf::anon_send_exit(actor, shutdown);
+    CHECK(rollcall::compat::is_caf_error(exit_reason_of(actor), shutdown));
+    CHECK(code(lobby.stats()) == errc::shutting_down);
+  }
+  SECTION("a tracker that is linked to the actor that spawned it") {
+    std::promise<rollcall::tracker_actor> spawned;
+    const auto parent = sys.spawn([&](caf::event_based_actor* self) -> caf::behavior {
+      spawned.set_value(self->spawn<tracker_impl, caf::linked>(witness::options(), node));
+      return {[](std::int32_t) {}};
+    });
+    const auto lobby = spawned.get_future().get();
+    appears(lobby);
+    caf::anon_send_exit(parent, shutdown);
+    CHECK(rollcall::compat::is_caf_error(exit_reason_of(lobby), shutdown));
+  }
+  SECTION("a tracker whose node gets the exit message") {
+    const auto lobby = sys.spawn<tracker_impl>(witness::options(), node);
+    appears(lobby);
+    caf::anon_send_exit(node, shutdown);
+    CHECK(rollcall::compat::is_caf_error(exit_reason_of(node), shutdown));
+    CHECK(!exit_reason_of(lobby));
+  }
+  CHECK(other.sees_graceful_shutdown());
+}
+
+TEST_CASE("a spawned tracker and node stop gracefully when the program's own actors have exited") {
+  rollcall::actors::lifetime_watch::sees_waiting_threads = GENERATE(true, false);
+  witness other;
+  std::atomic<bool> ran_to_the_end{false};
+  {
+    test_system system;
+    auto& sys = system.get();
+    const auto node = sys.spawn<node_impl>(other.peer());
+    const auto lobby = sys.spawn<tracker_impl>(witness::options(), node);
+    REQUIRE(ask<rollcall::lease_reply>(sys, lobby, device));
+    REQUIRE(eventually([&] { return other.lobby.count("room") == 1; }));
+    // A program without actors keeps its tracker while it holds the handle and does not wait.
+    std::this_thread::sleep_for(300ms);
+    REQUIRE(ask<rollcall::count_reply>(sys, lobby, rollcall::count_msg{"room"}));
+    // So does a program that waits for its last actor, which holds no handle.
+    sys.spawn([&ran_to_the_end](caf::blocking_actor* self) {
+      std::this_thread::sleep_for(300ms);
+      ran_to_the_end = static_cast<bool>(rollcall::find_tracker(self->system(), "lobby"));
+    });
+  }
+  CHECK(ran_to_the_end);
+  CHECK(other.sees_graceful_shutdown());
+  rollcall::actors::lifetime_watch::sees_waiting_threads = true;
+}
+
+#ifdef __GLIBC__
+TEST_CASE("a spawned tracker runs without a handle until a thread waits for all actors") {
+  test_system system;
+  system.get().spawn<tracker_impl>(tracker_options{.name = "lobby"});
+  std::this_thread::sleep_for(300ms);
+  const auto lobby = rollcall::find_tracker(system.get(), "lobby");
+  REQUIRE(lobby);
+  std::thread{[&] { system.get().await_all_actors_done(); }}.join();
+  CHECK(!lobby->running());
+}
+#endif
+
+TEST_CASE("a spawned node keeps running without trackers while the program holds its handle") {
+  rollcall::actors::lifetime_watch::sees_waiting_threads = GENERATE(true, false);
+  {
+    test_system system;
+    const auto node = system.get().spawn<node_impl>(cluster_options{.node_name = "a"});
+    std::this_thread::sleep_for(300ms);
+    CHECK(rollcall::find_node(node)->peers());
+  }
+  rollcall::actors::lifetime_watch::sees_waiting_threads = true;
+}

@@ -1,0 +1,25 @@
+# Whole programs, for what shows only in a process of its own: `main`, the registration of types, and
+# the exit.
+function(rollcall_spawn_test name)
+  add_executable(spawn_${name} ${name}.cpp)
+  target_link_libraries(spawn_${name} PRIVATE rollcall::rollcall ${ARGN})
+  rollcall_target(spawn_${name})
+  rollcall_light(spawn_${name})
+  add_test(NAME spawn_${name} COMMAND spawn_${name})
+  set_tests_properties(spawn_${name} PROPERTIES TIMEOUT 300)
+endfunction()
+
+rollcall_spawn_test(caf_main)
+set_tests_properties(spawn_caf_main PROPERTIES PASS_REGULAR_EXPRESSION "ada has joined.*ada has left")
+rollcall_spawn_test(stop_at_exit)
+set_tests_properties(spawn_stop_at_exit PROPERTIES ENVIRONMENT
+                     "MALLOC_PERTURB_=165;GLIBC_TUNABLES=glibc.malloc.tcache_count=0")
+
+if(CAF_VERSION VERSION_LESS 1)
+  rollcall_spawn_test(testing_scheduler)
+else()
+  rollcall_spawn_test(unregistered_types)
+  if(TARGET CAF::test)
+    rollcall_spawn_test(deterministic_fixture CAF::test)
+  endif()
+endif()

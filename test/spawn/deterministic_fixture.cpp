@@ -1,0 +1,83 @@
+// CAF 1.x: a tracker in CAF's deterministic fixture behaves the same in every run.
+#include <caf/test/caf_test_main.hpp>
+#include <caf/test/fixture/deterministic.hpp>
+#include <caf/test/test.hpp>
+
+#include <rollcall/rollcall.hpp>
+#include <string>
+
+namespace {
+
+using namespace std::chrono_literals;
+using fixture = caf::test::fixture::deterministic;
+
+caf::behavior member(caf::event_based_actor* self, const rollcall::tracker_actor& lobby,
+                     const std::string& name) {
+  self->mail(rollcall::track_msg{self->address(), "room", name})
+      .request(lobby, 5s)
+      .then([](const rollcall::track_reply&) {});
+  return {[](int) {}};
+}
+
+caf::behavior listener(caf::event_based_actor* self, const rollcall::tracker_actor& lobby,
+                       std::string* log) {
+  self->mail(rollcall::subscribe_msg{})
+      .request(lobby, 5s)
+      .then([](const rollcall::subscribe_reply&) {});
+  return {[](const rollcall::state_msg&) {},
+          [log](const rollcall::diff_msg& change) {
+            for (const auto& one : change.changes->front().joins) *log += "+" + one.key;
+            for (const auto& one : change.changes->front().leaves) *log += "-" + one.key;
+          }};
+}
+
+} // namespace
+
+TEST("a spawned tracker gives the same diffs in 1000 runs, and needs no stop") {
+  for (int run = 0; run < 1000; ++run) {
+    std::string log;
+    fixture test;
+    const auto lobby =
+        test.sys.spawn<rollcall::tracker_impl>(rollcall::tracker_options{.pool_size = 4});
+    const auto watcher = test.sys.spawn(listener, lobby, &log);
+    test.dispatch_messages();
+
+    const auto ada = test.sys.spawn(member, lobby, "ada");
+    test.expect<rollcall::track_msg>().from(ada).to(lobby);
+    const auto bob = test.sys.spawn(member, lobby, "bob");
+    test.dispatch_messages();
+    test.inject_exit(ada);
+    require(rollcall::find_tracker(lobby)->track_lease("room", "device", {}, 10s).has_value());
+    test.advance_time(9s);
+    test.dispatch_messages();
+    require_eq(log, "+ada+bob-ada+device");
+    test.advance_time(2s);
+    test.dispatch_messages();
+    require_eq(log, "+ada+bob-ada+device-device");
+  }
+}
+
+WITH_FIXTURE(fixture) {
+
+  TEST("start_tracker and its blocking calls work in the fixture") {
+    const auto lobby = rollcall::start_tracker(sys, {}, {.name = "lobby", .pool_size = 2});
+    require(lobby.has_value());
+    const auto ada = sys.spawn(member, lobby->as_actor(), "ada");
+    dispatch_messages();
+    check_eq(lobby->count("room"), 1U);
+    check_eq(lobby->stats()->presences, 1U);
+    check(lobby->stop().has_value());
+  }
+
+  TEST("what needs threads or would wait for the test is refused") {
+    const auto lobby = sys.spawn<rollcall::tracker_impl>(rollcall::tracker_options{});
+    dispatch_messages();
+    const auto handle = rollcall::find_tracker(lobby).value();
+    check(rollcall::code_of(handle.stats().error()) == rollcall::errc::would_deadlock);
+    check(!handle.subscribe(rollcall::on_all(), {}));
+    check(!rollcall::start_cluster(sys, {.node_name = "a"}));
+  }
+
+} // WITH_FIXTURE(fixture)
+
+CAF_TEST_MAIN(caf::id_block::rollcall)
