@@ -5,9 +5,9 @@ rollcall_sources(sources *.cpp)
 add_library(rollcall_actors STATIC ${sources})
 target_link_libraries(rollcall_actors PUBLIC rollcall_gossip rollcall_caf fmt::fmt)
 rollcall_target(rollcall_actors)
-rollcall_together(rollcall_actors)
-# g++ 12 warns of a use after free in CAF 1.x's counted pointers when they are inlined. The warning
-# is false.
-if(CMAKE_CXX_COMPILER_ID STREQUAL "GNU" AND CAF_VERSION VERSION_GREATER_EQUAL 1)
-  set_source_files_properties(shard.cpp PROPERTIES COMPILE_OPTIONS -Wno-use-after-free)
-endif()
+# An edit recompiles one group. The behaviors of shard and supervisor take longest to compile.
+rollcall_together(rollcall_actors GROUPS behavior "^shard_behavior"
+                                         shard "^(shard|actor_monitors|subscri|change_|receiver_|open_)"
+                                         supervisor "^(supervisor|pool|reader|spawn)"
+                                         tracker "^(tracker|call|async|roster)"
+                                         node "^(cluster|node|ready|config)")

@@ -19,6 +19,9 @@ set(rollcall_soversion ${PROJECT_VERSION_MAJOR}.${PROJECT_VERSION_MINOR})
 # calls a null pointer in the constructor of rollcall::config or any other
 # caf::actor_system_config.
 function(rollcall_clang_programs library)
+  if(NOT CMAKE_SYSTEM_NAME STREQUAL "Linux")
+    return()
+  endif()
   set(installed $<INSTALL_PREFIX>/${CMAKE_INSTALL_LIBDIR}/cmake/rollcall)
   set(folder $<BUILD_INTERFACE:${PROJECT_SOURCE_DIR}/cmake>$<INSTALL_INTERFACE:${installed}>)
   set(program $<STREQUAL:$<TARGET_PROPERTY:TYPE>,EXECUTABLE>)
@@ -61,7 +64,9 @@ endif()
 foreach(kind IN LISTS rollcall_kinds)
   rollcall_library(${kind})
 endforeach()
-if(TARGET rollcall_shared)
+# The version script needs a GNU linker, and spells names as libstdc++ does. On other systems the shared
+# library exports all names.
+if(TARGET rollcall_shared AND CMAKE_SYSTEM_NAME STREQUAL "Linux")
   target_link_options(rollcall_shared PRIVATE
     -Wl,--version-script=${PROJECT_SOURCE_DIR}/cmake/librollcall.map -Wl,--no-undefined)
   set_target_properties(rollcall_shared PROPERTIES LINK_DEPENDS ${PROJECT_SOURCE_DIR}/cmake/librollcall.map)

@@ -7,6 +7,11 @@ function(rollcall_target target)
     # 105651).
     target_compile_options(${target} PRIVATE -Wno-restrict)
   endif()
+  if(CMAKE_CXX_COMPILER_ID STREQUAL "GNU" AND CMAKE_CXX_COMPILER_VERSION VERSION_GREATER_EQUAL 12
+     AND CAF_VERSION VERSION_GREATER_EQUAL 1)
+    # g++ reports a use after free that cannot happen when it inlines CAF 1.x's reference counting.
+    target_compile_options(${target} PRIVATE -Wno-use-after-free)
+  endif()
   if(ROLLCALL_WERROR)
     target_compile_options(${target} PRIVATE -Werror)
   endif()
@@ -20,29 +25,46 @@ function(rollcall_target target)
   endif()
 endfunction()
 
-# rollcall_together(<target> [ALONE <sources>...]): compiles its files in groups, since the headers of
-# CAF and Boost cost more time than the files. CMAKE_UNITY_BUILD decides instead, if it is set. ALONE:
-# files with names of their own that others have, too.
+# rollcall_together(<target> [ALONE <sources>...] [GROUPS <name> <pattern>...]): makes the target a unity
+# build, since the headers of CAF and Boost take longer to compile than the files. If CMAKE_UNITY_BUILD
+# is set, it decides instead; ROLLCALL_UNITY_PROGRAMS overrides that for executables.
+# ALONE: files that are compiled by themselves.
+# GROUPS: each file joins the first group whose regular expression matches its name, or the group "other".
 function(rollcall_together target)
-  cmake_parse_arguments(arg "" "" "ALONE" ${ARGN})
-  if(NOT DEFINED CMAKE_UNITY_BUILD)
+  cmake_parse_arguments(arg "" "" "ALONE;GROUPS" ${ARGN})
+  get_target_property(type ${target} TYPE)
+  if(NOT DEFINED CMAKE_UNITY_BUILD OR (ROLLCALL_UNITY_PROGRAMS AND type STREQUAL "EXECUTABLE"))
     set_target_properties(${target} PROPERTIES UNITY_BUILD ON UNITY_BUILD_BATCH_SIZE 48)
   endif()
   if(CMAKE_CXX_COMPILER_ID STREQUAL "GNU")
     # It takes the files of a group for headers, which should not use anonymous namespaces.
     target_compile_options(${target} PRIVATE -Wno-subobject-linkage)
   endif()
-  get_target_property(type ${target} TYPE)
   if(type STREQUAL "EXECUTABLE") # where a local name may be that of a constant in another file
     target_compile_options(${target} PRIVATE -Wno-shadow $<$<CXX_COMPILER_ID:GNU>:-Wshadow=local>)
   endif()
   set_source_files_properties(${arg_ALONE} PROPERTIES SKIP_UNITY_BUILD_INCLUSION ON)
+  if(arg_GROUPS)
+    set_target_properties(${target} PROPERTIES UNITY_BUILD_MODE GROUP)
+    get_target_property(sources ${target} SOURCES)
+    foreach(source IN LISTS sources)
+      cmake_path(GET source FILENAME name)
+      set(groups ${arg_GROUPS} other .)
+      list(POP_FRONT groups group pattern)
+      while(NOT name MATCHES "${pattern}")
+        list(POP_FRONT groups group pattern)
+      endwhile()
+      set_source_files_properties(${source} PROPERTIES UNITY_GROUP ${group})
+    endforeach()
+  endif()
 endfunction()
 
 # rollcall_hot(<target>): for code that runs for each presence. In position-independent code g++ does not
 # inline a function that another library might replace. Ours are not meant to be replaced.
 function(rollcall_hot target)
-  target_compile_options(${target} PRIVATE -fno-semantic-interposition)
+  if(NOT APPLE) # Mach-O has no interposition, and clang warns of the option there
+    target_compile_options(${target} PRIVATE -fno-semantic-interposition)
+  endif()
 endfunction()
 
 # rollcall_light(<target>): for a program that includes rollcall/rollcall.hpp and computes little. A
@@ -69,6 +91,19 @@ function(rollcall_link_quickly)
   if(ROLLCALL_GOLD AND PROJECT_IS_TOP_LEVEL AND CMAKE_CXX_COMPILER_ID STREQUAL "GNU" AND NOT ROLLCALL_SANITIZE)
     add_link_options(-fuse-ld=gold)
   endif()
+endfunction()
+
+# rollcall_tests_find_caf(): lets the CMake projects that the tests of this directory configure find the
+# same CAF as this build. Call it after the tests are added.
+function(rollcall_tests_find_caf)
+  set(changes)
+  foreach(prefix IN LISTS CMAKE_PREFIX_PATH CAF_ROOT CAF_DIR)
+    if(prefix)
+      list(APPEND changes CMAKE_PREFIX_PATH=path_list_append:${prefix})
+    endif()
+  endforeach()
+  get_directory_property(tests TESTS)
+  set_property(TEST ${tests} APPEND PROPERTY ENVIRONMENT_MODIFICATION ${changes})
 endfunction()
 
 # rollcall_sources(<var> <glob>...): the sources in a folder.

@@ -2,7 +2,7 @@
 # configuration "all" run with `ctest -C all` (script/test --all).
 set(prefix ${CMAKE_CURRENT_BINARY_DIR}/prefix)
 add_test(NAME install COMMAND ${CMAKE_COMMAND} --install ${PROJECT_BINARY_DIR} --prefix ${prefix})
-set_tests_properties(install PROPERTIES FIXTURES_SETUP installed)
+set_tests_properties(install PROPERTIES FIXTURES_SETUP installed LABELS install)
 
 # rollcall_consumer(<compiler> <standard> <static|shared> [CONFIGURATIONS all])
 find_program(CLANG NAMES clang++-14 clang++)
@@ -95,6 +95,20 @@ add_test(NAME scripts_help COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/scripts-help
                                    ${PROJECT_SOURCE_DIR}/script)
 set_tests_properties(other_caf scripts_help PROPERTIES LABELS install)
 
+# A program never links two CAFs, or another CAF than rollcall was built with.
+add_test(NAME one_caf COMMAND ${CMAKE_COMMAND} -DSOURCE=${PROJECT_SOURCE_DIR} -DPREFIX=${prefix}
+                              -DBUILT_WITH=${CAF_VERSION} -DCOMPILER=${CMAKE_CXX_COMPILER}
+                              -DSCRATCH=${CMAKE_CURRENT_BINARY_DIR}/one_caf
+                              -P ${CMAKE_CURRENT_SOURCE_DIR}/one_caf.cmake)
+set_tests_properties(one_caf PROPERTIES FIXTURES_REQUIRED installed LABELS install)
+
+# Other systems get no options that only GNU linkers know.
+add_test(NAME other_systems COMMAND ${CMAKE_COMMAND} -DSOURCE=${PROJECT_SOURCE_DIR}
+                                    -DCOMPILER=${CMAKE_CXX_COMPILER}
+                                    -DSCRATCH=${CMAKE_CURRENT_BINARY_DIR}/other_systems
+                                    -P ${CMAKE_CURRENT_SOURCE_DIR}/other_systems.cmake)
+set_tests_properties(other_systems PROPERTIES LABELS install)
+
 # The shared library exports the public names only.
 add_test(NAME exported_names COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/exported-names ${CMAKE_NM}
                                      ${prefix}/${CMAKE_INSTALL_LIBDIR}/librollcall.so)
@@ -116,3 +130,9 @@ add_test(NAME parent_is_used CONFIGURATIONS all
          COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/parent-is-used ${CMAKE_COMMAND} ${parent}
                  ${CMAKE_CURRENT_SOURCE_DIR}/user_of_parent)
 set_tests_properties(parent_is_used PROPERTIES FIXTURES_REQUIRED parent LABELS install TIMEOUT 1800)
+
+rollcall_tests_find_caf()
+if(NOT CAF_HEADERS IN_LIST CMAKE_CXX_IMPLICIT_INCLUDE_DIRECTORIES) # these call the compiler directly
+  set_property(TEST headers headers_need_cxx20 compile_time APPEND PROPERTY ENVIRONMENT_MODIFICATION
+               CPLUS_INCLUDE_PATH=path_list_append:${CAF_HEADERS})
+endif()

@@ -1,10 +1,10 @@
 # A project that builds rollcall as a subdirectory, in C++23, and exports a library
-# that links it.
+# that links it. The test sets FETCHCONTENT_SOURCE_DIR_ROLLCALL, so nothing is downloaded.
 cmake_minimum_required(VERSION 3.22)
 project(parent VERSION 1.0 LANGUAGES CXX)
 set(CMAKE_CXX_STANDARD 23)
 include(FetchContent)
-FetchContent_Declare(rollcall URL unused) # the test sets FETCHCONTENT_SOURCE_DIR_ROLLCALL
+FetchContent_Declare(rollcall GIT_REPOSITORY "${ROLLCALL_REPOSITORY}" GIT_TAG v0.9.0)
 FetchContent_MakeAvailable(rollcall)
 
 add_library(guests guests.cpp)
