@@ -24,6 +24,7 @@ option(ROLLCALL_BUILD_EXAMPLES "build the examples" ${PROJECT_IS_TOP_LEVEL})
 option(ROLLCALL_BUILD_SIMULATION "build and install the simulation (std only), for users' tests"
        ${PROJECT_IS_TOP_LEVEL})
 option(ROLLCALL_WITH_CAF "build what needs CAF (off: crdt, gossip and their tests only)" ON)
+option(ROLLCALL_PORTABLE "use only POSIX calls on Linux, as on other systems (base/platform.cpp)" OFF)
 option(ROLLCALL_WERROR "warnings are errors" OFF)
 option(ROLLCALL_FUZZ "build the fuzz targets for libFuzzer (clang)" OFF)
 set(ROLLCALL_FIRST_TYPE_ID "" CACHE STRING "first of rollcall's CAF type ids (include/rollcall/detail/caf_compat.hpp)")
@@ -46,6 +47,9 @@ set(CMAKE_POSITION_INDEPENDENT_CODE ON)
 if(PROJECT_IS_TOP_LEVEL)
   set(CMAKE_EXPORT_COMPILE_COMMANDS ON)
   set(CMAKE_RUNTIME_OUTPUT_DIRECTORY ${PROJECT_BINARY_DIR}/bin)
+  if(NOT DEFINED CMAKE_INSTALL_RPATH_USE_LINK_PATH)
+    set(CMAKE_INSTALL_RPATH_USE_LINK_PATH ON) # installed programs find a CAF outside the system's directories
+  endif()
 endif()
 list(PREPEND CMAKE_MODULE_PATH ${CMAKE_CURRENT_SOURCE_DIR}/cmake)
 include(GNUInstallDirs)
@@ -61,15 +65,17 @@ endif()
 configure_file(cmake/version.hpp.in ${PROJECT_BINARY_DIR}/generated/rollcall/version.hpp @ONLY)
 find_package(Threads REQUIRED)
 
-# The layers, lowest first. Each links only the layers below it. All but cluster/caf
-# and actors build without CAF on their link line, which proves that they do not need
-# it.
 if(ROLLCALL_WITH_CAF)
   find_package(OpenSSL REQUIRED) # CAF's own package names it and does not look for it
   find_package(CAF MODULE REQUIRED) # cmake/FindCAF.cmake
   find_package(fmt REQUIRED)
 endif()
+
+# The layers, lowest first. test/layers checks that each includes only those below it.
 add_subdirectory(base)
+if(ROLLCALL_PORTABLE)
+  target_compile_definitions(rollcall_base PUBLIC ROLLCALL_PORTABLE)
+endif()
 add_subdirectory(crdt)
 if(ROLLCALL_WITH_CAF)
   add_subdirectory(runtime)
@@ -107,6 +113,9 @@ if(ROLLCALL_BUILD_BENCH)
 endif()
 if(ROLLCALL_BUILD_EXAMPLES)
   add_subdirectory(examples)
+endif()
+if(ROLLCALL_BUILD_TESTS)
+  add_subdirectory(test/schedule) # after all tests
 endif()
 if(ROLLCALL_WITH_CAF AND ROLLCALL_INSTALL)
   include(rollcall_install)

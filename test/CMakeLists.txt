@@ -56,6 +56,7 @@ function(rollcall_tests_named name table script)
   set_tests_properties(${name} PROPERTIES LABELS scenarios)
 endfunction()
 
+add_subdirectory(layers)
 rollcall_test(base PURE LIBS rollcall_base rapidcheck)
 rollcall_test(crdt PURE FOLDERS crdt crdt/table LIBS rollcall_crdt rapidcheck)
 rollcall_test(cluster PURE FOLDERS cluster/wire cluster/mesh LIBS rollcall_mesh rapidcheck)
@@ -72,6 +73,13 @@ if(TARGET rollcall_sim AND NOT ROLLCALL_SANITIZE)
   add_test(NAME simulation_mesh_scale COMMAND rollcall_sim --mesh-scale 50)
   set_tests_properties(simulation_scale PROPERTIES LABELS scale TIMEOUT 900 PROCESSORS 2)
   add_test(NAME simulation_seeds COMMAND rollcall_sim --seeds 2000 --from 100000)
+  if(CMAKE_BUILD_TYPE STREQUAL "Release")
+    # If a known seed fails, a change broke it. New seeds differ in each run, to find unknown errors.
+    add_test(NAME simulation_known_seeds_1 COMMAND rollcall_sim --seeds 7000 --from 120000000)
+    add_test(NAME simulation_known_seeds_2 COMMAND rollcall_sim --seeds 7000 --from 120007000)
+    add_test(NAME simulation_new_seeds
+             COMMAND sh -c [[exec "$0" --seeds 3000 --from "$(date +%s)000000"]] $<TARGET_FILE:rollcall_sim>)
+  endif()
 endif()
 if(TARGET rollcall_canaries AND TARGET rollcall_sim)
   # It runs one thread per core.
@@ -145,10 +153,10 @@ endif()
 
 # Faults in clusters of real processes, about two minutes in all. The runs end after a
 # fixed time, so a busy machine runs fewer cycles. docs/testing.md describes longer runs.
-# A failure prints the command that replays it.
+# A failure prints the command that replays it. Each run loads the machine, so one runs at a time.
 function(rollcall_fault_run name)
   add_test(NAME ${name} COMMAND rollcall_faults ${ARGN})
-  set_tests_properties(${name} PROPERTIES LABELS faults RUN_SERIAL TRUE TIMEOUT 600
+  set_tests_properties(${name} PROPERTIES LABELS faults RESOURCE_LOCK fault_run TIMEOUT 600
                        SKIP_REGULAR_EXPRESSION "SKIPPED: no network namespaces")
 endfunction()
 if(TARGET rollcall_faults AND NOT ROLLCALL_SANITIZE)

@@ -1,4 +1,4 @@
-# Runs the commands that the README gives a newcomer, on the oldest supported system.
+# Runs the tests that every change must pass, on the oldest supported system.
 name: test
 on:
   push:
@@ -14,7 +14,7 @@ jobs:
     steps:
       - run: apt-get update -qq && apt-get install -y -qq --no-install-recommends git ca-certificates
       - uses: actions/checkout@v4
-      - run: script/test
+      - run: .ci/run
   all:
     if: github.event_name == 'schedule'
     runs-on: ubuntu-latest

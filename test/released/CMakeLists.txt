@@ -11,7 +11,33 @@ foreach(part IN LISTS parts)
   add_test(NAME released_${part} COMMAND ${CMAKE_COMMAND} --install ${PROJECT_BINARY_DIR}
                                          --prefix ${prefix} --component ${part})
   set_tests_properties(released_${part} PROPERTIES FIXTURES_SETUP released_${part} LABELS released)
+  if(NOT part STREQUAL "tools") # script/test runs a fixture in the same group as the tests that need it
+    set_property(TEST released_${part} APPEND PROPERTY LABELS install)
+  endif()
 endforeach()
+
+# The programs begin with these two headers, which take two thirds of their compile time. g++ compiles
+# them once for all programs, from the installed files, and reads the text if the flags do not match.
+set(speed_up ${CMAKE_CURRENT_BINARY_DIR}/speed_up.cmake)
+set(commands "")
+if(CMAKE_CXX_COMPILER_ID STREQUAL "GNU")
+  set(header ${CMAKE_CURRENT_BINARY_DIR}/common.hpp)
+  file(CONFIGURE OUTPUT ${header} CONTENT "#include <rollcall/error.hpp>\n#include <caf/all.hpp>\n")
+  set(directories ${prefix}/${CMAKE_INSTALL_INCLUDEDIR} ${CAF_HEADERS})
+  list(REMOVE_ITEM directories ${CMAKE_CXX_IMPLICIT_INCLUDE_DIRECTORIES})
+  list(TRANSFORM directories PREPEND -isystem)
+  add_test(NAME released_common_header
+           COMMAND ${CMAKE_CXX_COMPILER} -std=gnu++20 ${directories} -x c++-header ${header} -o ${header}.gch)
+  set_tests_properties(released_common_header PROPERTIES FIXTURES_REQUIRED released_development
+                       FIXTURES_SETUP released_common_header LABELS "install;released")
+  # The program of 0.5.0 begins with another header, which must compile by itself.
+  string(APPEND commands "if(NOT PROJECT_NAME STREQUAL users_of_0_5_0)\n"
+                         "  add_compile_options(\"--include=${header}\")\nendif()\n")
+  if(ROLLCALL_GOLD) # test/install links with the default linker
+    string(APPEND commands "add_link_options(-fuse-ld=gold)\n")
+  endif()
+endif()
+file(CONFIGURE OUTPUT ${speed_up} CONTENT "${commands}")
 
 file(GLOB releases RELATIVE ${CMAKE_CURRENT_SOURCE_DIR} CONFIGURE_DEPENDS [0-9]*)
 foreach(release IN LISTS releases)
@@ -22,11 +48,12 @@ foreach(release IN LISTS releases)
                    --build-generator ${CMAKE_GENERATOR}
                    --build-options -DCMAKE_PREFIX_PATH=${prefix}
                                    -DCMAKE_CXX_COMPILER=${CMAKE_CXX_COMPILER}
+                                   -DCMAKE_PROJECT_INCLUDE=${speed_up}
                                    -DCERTS=${PROJECT_SOURCE_DIR}/script/certs
                                    -DCOMPONENTS=${components} -DBoost_DIR=${Boost_DIR}
                    --test-command ${CMAKE_CTEST_COMMAND} --output-on-failure --timeout 900)
   set_tests_properties(released_${release}_library PROPERTIES
-    FIXTURES_REQUIRED "released_runtime;released_development;released_gateway"
+    FIXTURES_REQUIRED "released_runtime;released_development;released_gateway;released_common_header"
     LABELS "install;released" TIMEOUT 3600)
   if(EXISTS ${folder}/parent)
     add_test(NAME released_${release}_parent
@@ -57,3 +84,5 @@ rollcall_light(released_earlier)
 target_compile_options(released_earlier PRIVATE -Wno-deprecated-declarations)
 add_test(NAME released_earlier COMMAND released_earlier)
 set_tests_properties(released_earlier PROPERTIES LABELS released)
+
+rollcall_tests_find_caf()

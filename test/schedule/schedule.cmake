@@ -1,0 +1,37 @@
+# CTest reads this file after all tests are defined. It adds labels to those that a test has, and
+# ignores the names of tests that a build does not have.
+#
+# A test that is not named here runs in script/test, side by side with other tests that mostly wait.
+
+# These run in `script/test --extended`: long searches, benchmarks, and what needs Chromium or Erlang.
+set_tests_properties(
+  exhaustive exhaustive_canaries canaries simulation_scale simulation_mesh_scale
+  simulation_new_seeds simulation_known_seeds_1 simulation_known_seeds_2
+  crowd gateway_browser phoenix_live
+  PROPERTIES LABELS extended)
+
+# These keep a core busy, like all tests with the label pure, fuzz or install. They run at a low
+# priority, one for each core.
+set_tests_properties(
+  simulation_seeds simulation_mesh_scale
+  simulation_new_seeds simulation_known_seeds_1 simulation_known_seeds_2
+  conformance conformance_unpack conformance_replay conformance_replay_small_pieces
+  conformance_replay_short_log
+  PROPERTIES LABELS compute)
+
+# CTest starts the tests with the highest cost first, so that no long test is left for the end. Only
+# the order of the numbers matters.
+set_tests_properties(exhaustive process PROPERTIES COST 400)
+set_tests_properties(
+  faults_loopback faults_tls faults_namespaces faults_around_a_cut faults_stalls faults_upgrade
+  faults_replay_command
+  PROPERTIES COST 300) # they run one after the other
+set_tests_properties(
+  exhaustive_canaries net net_portable actors hostile released_0.1.0_library
+  released_common_header
+  PROPERTIES COST 200)
+set_tests_properties(
+  canaries simulation_scale simulation_known_seeds_1 simulation_known_seeds_2 crdt simulation cluster
+  container on_call upgrade gateway_browser gateway_channels gateway_hostile gateway_polls gateway_slow
+  released_0.1.0_programs released_0.3.0_library released_0.4.0_library
+  PROPERTIES COST 100)
