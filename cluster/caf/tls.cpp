@@ -15,8 +15,8 @@
 #include <openssl/x509.h>
 #include <openssl/x509_vfy.h>
 #include <openssl/x509v3.h>
+#include <span>
 #include <sys/socket.h>
-#include <sys/stat.h>
 #include <utility>
 #include <vector>
 
@@ -57,7 +57,7 @@ std::string tls_lifetime::warning(time now) const {
   if (const auto why = invalid(now); !why.empty()) return what + " " + why;
   const auto soon = std::min<time::duration>(std::chrono::hours{30 * 24}, (ends - begins) / 3);
   if (now < ends - soon) return {};
-  return what + " ends on " + date(ends) + ": renew it, then send SIGHUP or call reload_tls";
+  return what + " expires on " + date(ends) + ": renew it; the new file is loaded automatically";
 }
 
 bool daily_texts::news(const std::string& text, tls_lifetime::time now) {
@@ -114,8 +114,8 @@ BIO_METHOD* socket_bio() {
 
 /// Translates the TLS alert of the peer to a text about our certificate.
 std::string refused_ours(const char* text) {
-  return std::string{"it refuses our certificate ("} + text
-         + "): does it trust the same CA, and are the clocks right?";
+  return std::string{"the peer rejected the certificate of this node ("} + text
+         + "): check that both nodes trust the same CA and that their clocks are correct";
 }
 
 std::string describe(unsigned long code) {
@@ -124,16 +124,16 @@ std::string describe(unsigned long code) {
   if (ERR_GET_LIB(code) != ERR_LIB_SSL) return printable(text, 128);
   switch (ERR_GET_REASON(code)) {
   case SSL_R_PEER_DID_NOT_RETURN_A_CERTIFICATE:
-    return "it has no certificate: give it one of the cluster's CA";
+    return "the peer has no certificate: give it one that is signed by the cluster's CA";
   case SSL_R_WRONG_VERSION_NUMBER:
   case SSL_R_UNKNOWN_PROTOCOL:
   case SSL_R_HTTP_REQUEST:
   case SSL_R_HTTPS_PROXY_REQUEST:
   case SSL_R_PACKET_LENGTH_TOO_LONG:
   case SSL_R_BAD_PROTOCOL_VERSION_NUMBER:
-    return "it does not speak TLS: give all nodes the same TLS options";
+    return "the peer does not speak TLS: give all nodes the same TLS options";
   case SSL_R_UNEXPECTED_EOF_WHILE_READING:
-    return "it closed the connection";
+    return "the peer closed the connection";
   case SSL_R_TLSV1_ALERT_UNKNOWN_CA:
   case SSL_R_SSLV3_ALERT_CERTIFICATE_EXPIRED:
   case SSL_R_SSLV3_ALERT_CERTIFICATE_REVOKED:
@@ -233,6 +233,24 @@ std::vector<std::string> tls_context::warnings(tls_lifetime::time now) const {
   return all;
 }
 
+namespace {
+
+tls_lifetime::time earliest_end(std::span<const tls_lifetime> all) {
+  auto result = tls_lifetime::time::max();
+  for (const auto& x : all) result = std::min(result, x.ends);
+  return result;
+}
+
+} // namespace
+
+tls_lifetime::time tls_context::certificate_expiry() const {
+  return earliest_end(std::span{lifetimes_}.first(lifetimes_.size() - authorities_.size()));
+}
+
+tls_lifetime::time tls_context::ca_expiry() const {
+  return earliest_end(std::span{lifetimes_}.last(authorities_.size()));
+}
+
 tls_context::~tls_context() { SSL_CTX_free(ctx_); }
 
 std::shared_ptr<const tls_peer> tls_session::peer() const {
@@ -251,7 +269,7 @@ tls_session::tls_session(const tls_context& context, int fd, tls_role role)
     : ssl_(SSL_new(context.ctx_)) {
   auto* bio = ssl_ != nullptr ? BIO_new(socket_bio()) : nullptr;
   if (bio == nullptr) {
-    why_ = "no memory for a TLS session";
+    why_ = "out of memory while starting a TLS session";
     SSL_free(ssl_);
     ssl_ = nullptr;
     ERR_clear_error();
@@ -282,10 +300,11 @@ tls_session::result tls_session::outcome(int returned) {
   const auto verified = SSL_get_verify_result(ssl_);
   const auto code = ERR_peek_error();
   if (verified != X509_V_OK)
-    why_ = std::string{"its certificate is refused ("} + X509_verify_cert_error_string(verified)
-           + "): give it one of the cluster's CA that is in date";
+    why_ = std::string{"the peer's certificate was rejected ("}
+           + X509_verify_cert_error_string(verified)
+           + "): give it a valid certificate that is signed by the cluster's CA";
   else
-    why_ = code != 0 ? describe(code) : "it closed the connection";
+    why_ = code != 0 ? describe(code) : "the peer closed the connection";
   ERR_clear_error();
   return result::failed;
 }
@@ -343,9 +362,9 @@ std::vector<tls_lifetime> check_dates(const tls_options& tls, const certificates
   std::vector<tls_lifetime> all;
   all.emplace_back(named("certificate", tls.certificate), chain.front().get());
   if (now < all.front().begins)
-    refuse_tls(all.front().what + " is not valid yet: wait, or set the clock of this host right");
+    refuse_tls(all.front().what + " is not valid yet: wait, or correct the clock of this host");
   if (const auto why = all.front().invalid(now); !why.empty())
-    refuse_tls(all.front().what + " " + why + ": make a new one");
+    refuse_tls(all.front().what + " " + why + ": issue a new certificate");
   const auto add = [&](const auto& x, const std::string& path) {
     all.emplace_back("the CA \"" + subject_of(x.get()) + "\" in \"" + path + "\"", x.get());
     return all.back().invalid(now);
@@ -357,7 +376,7 @@ std::vector<tls_lifetime> check_dates(const tls_options& tls, const certificates
     why = add(x, tls.ca);
     if (why.empty()) ++valid;
   }
-  if (valid == 0) refuse_tls(all.back().what + " " + why + ": make a new one");
+  if (valid == 0) refuse_tls(all.back().what + " " + why + ": issue a new certificate");
   return all;
 }
 
@@ -390,7 +409,7 @@ certificates check_signed(const tls_options& tls, const certificates& chain, X50
     if (!ctx || !others
         || X509_STORE_CTX_init(ctx.get(), trusted, chain.front().get(), others.get()) != 1
         || X509_STORE_CTX_set_default(ctx.get(), purpose) != 1)
-      refuse_tls("no memory to check the certificate");
+      refuse_tls("out of memory while checking the certificate");
     if (X509_verify_cert(ctx.get()) == 1) {
       verified.clear();
       const std::unique_ptr<STACK_OF(X509), stack_free> found{X509_STORE_CTX_get1_chain(ctx.get())};
@@ -400,8 +419,8 @@ certificates check_signed(const tls_options& tls, const certificates& chain, X50
     }
     if (X509_STORE_CTX_get_error(ctx.get()) == X509_V_ERR_INVALID_PURPOSE)
       refuse_tls(named("certificate", tls.certificate)
-                 + " must be good for both TLS servers and TLS clients (extendedKeyUsage = "
-                   "serverAuth,clientAuth): a node is both");
+                 + " must be valid for both TLS servers and TLS clients (extendedKeyUsage = "
+                   "serverAuth,clientAuth), because a node is both");
     refuse_tls(named("certificate", tls.certificate) + " is not signed by the CA in \"" + tls.ca
                + "\" (" + why_unsigned(ctx.get()) + ")");
   }
@@ -421,14 +440,14 @@ void check_signer(X509_CRL* crl, const tls_options& tls, const certificates& cha
   if (std::any_of(authorities.begin(), authorities.end(), made_it)
       || std::any_of(chain.begin(), chain.end(), made_it))
     return;
-  const auto list = named("CRL", tls.crl) + " has a list of \"" + name_in(name) + "\"";
+  const auto list = named("CRL", tls.crl) + " contains a list issued by \"" + name_in(name) + "\"";
   if (is_known)
     refuse_tls(list + " that the CA of that name in \"" + tls.ca
-               + "\" has not signed: make it with that CA, or remove the list");
+               + "\" has not signed: sign it with that CA, or remove the list");
   // Not to the CA file: that would let all nodes of that CA in.
   refuse_tls(list + ", which is not signed by the CA in \"" + tls.ca
              + "\" and cannot be checked: add the certificate of \"" + name_in(name) + "\" to \""
-             + tls.certificate + "\", behind the own one, or remove the list");
+             + tls.certificate + "\", after this node's certificate, or remove the list");
 }
 
 std::vector<std::shared_ptr<X509_CRL>> read_crls(const tls_options& tls, const certificates& chain,
@@ -441,14 +460,14 @@ std::vector<std::shared_ptr<X509_CRL>> read_crls(const tls_options& tls, const c
   });
   ERR_clear_error();
   if (all.empty())
-    refuse_tls(named("CRL", tls.crl) + " holds no certificate revocation list in PEM form");
+    refuse_tls(named("CRL", tls.crl) + " contains no certificate revocation list in PEM form");
   return all;
 }
 
 ctx_ptr make_context(const tls_identity& own, const shared_certificates& authorities,
                      X509_STORE* trusted) {
   ctx_ptr ctx{SSL_CTX_new(TLS_method())};
-  if (!ctx) refuse_tls("no memory for TLS");
+  if (!ctx) refuse_tls("out of memory while setting up TLS");
   SSL_CTX_set_min_proto_version(ctx.get(), TLS1_2_VERSION);
   SSL_CTX_set_options(ctx.get(),
                       SSL_OP_NO_RENEGOTIATION | SSL_OP_NO_COMPRESSION | SSL_OP_NO_TICKET);
@@ -474,9 +493,10 @@ tls_context::loaded tls_context::load(const tls_options& tls) {
     for (auto& x : read_certificates("CA", tls.ca)) authorities.emplace_back(std::move(x));
     auto lifetimes = check_dates(tls, own.chain, authorities);
     const store_ptr trusted{X509_STORE_new()};
-    if (!trusted) refuse_tls("no memory for the CA");
+    if (!trusted) refuse_tls("out of memory while loading the CA");
     for (const auto& x : authorities)
-      if (X509_STORE_add_cert(trusted.get(), x.get()) != 1) refuse_tls("no memory for the CA");
+      if (X509_STORE_add_cert(trusted.get(), x.get()) != 1)
+        refuse_tls("out of memory while loading the CA");
     // The CA of a cluster may be one of many under the root of a company, which is not trusted.
     X509_STORE_set_flags(trusted.get(), X509_V_FLAG_PARTIAL_CHAIN);
     auto verified = check_signed(tls, own.chain, trusted.get());
@@ -496,7 +516,7 @@ tls_context::loaded tls_context::load(const tls_options& tls) {
     if (result.context->revokes(result.context->own())) {
       result.context = nullptr;
       refuse_tls(named("certificate", tls.certificate) + " is revoked by the CRL in \"" + tls.crl
-                 + "\": make a new one");
+                 + "\": issue a new certificate");
     }
   } catch (const tls_refusal& why) {
     result.problem = {errc::bad_tls, why.text};
@@ -508,8 +528,12 @@ tls_context::loaded tls_context::load(const tls_options& tls) {
 // -- the files in use ---------------------------------------------------------
 
 tls_source::tls_source(tls_options options, std::string node)
-    : options_(std::move(options)), node_(std::move(node)) {
-  problem_ = read();
+    : options_(std::move(options)),
+      node_(std::move(node)),
+      files_({options_.certificate, options_.key, options_.ca, options_.crl}) {
+  auto loaded = load();
+  problem_ = std::move(loaded.problem);
+  if (!problem_) current_ = std::move(loaded.context);
 }
 
 std::shared_ptr<const tls_context> tls_source::current() const {
@@ -517,43 +541,49 @@ std::shared_ptr<const tls_context> tls_source::current() const {
   return current_;
 }
 
-tls_source::file_stamp tls_source::stamp_of(const std::string& path) noexcept {
-  struct stat x {};
-  if (path.empty() || ::stat(path.c_str(), &x) != 0) return {};
-  return {x.st_mtim.tv_sec, x.st_mtim.tv_nsec, x.st_size, x.st_ino};
-}
-
-rollcall::problem tls_source::read() {
-  // Taken before the file is read, so that a concurrent change leads to another read.
-  const auto stamp = stamp_of(options_.crl);
+tls_context::loaded tls_source::load() const {
   auto loaded = tls_context::load(options_);
   if (!loaded.problem && !options_.any_name && !loaded.context->own().has_name(node_))
     loaded.problem = {errc::bad_tls,
-                      "the certificate file \"" + options_.certificate
-                          + "\" does not hold the name of this node, \"" + node_
-                          + "\": make one with that name (as CN, DNS name or URI rollcall:NAME), "
-                            "or allow any name on all nodes (tls-any-name)"};
-  const std::lock_guard lock{mutex_};
-  crl_ = stamp; // so an unreadable file is reported only once
-  if (!loaded.problem) current_ = std::move(loaded.context);
-  return std::move(loaded.problem);
+                      named("certificate", options_.certificate)
+                          + " does not contain the name of this node, \"" + node_
+                          + "\": issue a certificate with that name (as CN, DNS name or URI "
+                            "rollcall:NAME), or set tls-any-name on all nodes"};
+  return loaded;
+}
+
+void tls_source::install(std::shared_ptr<const tls_context> context) {
+  files_.accept();
+  {
+    const std::lock_guard lock{mutex_};
+    current_ = std::move(context);
+  }
+  if (changed_) changed_();
 }
 
 rollcall::problem tls_source::reload() {
   const std::lock_guard reading{reading_};
-  auto wrong = read();
-  if (!wrong && changed_) changed_();
-  return wrong;
+  files_.refresh(); // before the load, so that a concurrent change leads to another one
+  auto loaded = load();
+  if (loaded.problem)
+    files_.reject();
+  else
+    install(std::move(loaded.context));
+  return std::move(loaded.problem);
 }
 
-rollcall::problem tls_source::reload_if_crl_changed() {
-  if (!has_crl()) return {};
-  const auto now = stamp_of(options_.crl);
-  {
-    const std::lock_guard lock{mutex_};
-    if (now == crl_) return {};
+rollcall::problem tls_source::reload_if_changed() {
+  const std::lock_guard reading{reading_};
+  if (!files_.poll()) return {};
+  auto loaded = load();
+  if (files_.refresh()) return {}; // the load may have seen files of two versions
+  if (!loaded.problem) {
+    install(std::move(loaded.context));
+    ++renewals_;
+    return {};
   }
-  return reload();
+  if (!files_.reject()) return {};
+  return {errc::bad_tls, loaded.problem.message + ". The previous TLS files stay in use"};
 }
 
 std::vector<std::string> tls_source::warnings(tls_lifetime::time now) {

@@ -14,8 +14,10 @@
 // Thread-safety: a context, any thread; a session, none.
 #pragma once
 
+#include "base/file_watch.hpp"
 #include "rollcall/cluster_limits.hpp"
 
+#include <atomic>
 #include <chrono>
 #include <cstddef>
 #include <cstdint>
@@ -104,6 +106,9 @@ public:
   const tls_peer& own() const noexcept { return own_; }
   /// Returns the certificates that have ended or end soon, each as a text for operators.
   std::vector<std::string> warnings(tls_lifetime::time now) const;
+  /// Return the earliest expiry in the certificate file, and in the CA file.
+  tls_lifetime::time certificate_expiry() const;
+  tls_lifetime::time ca_expiry() const;
 
 private:
   friend class tls_session;
@@ -120,7 +125,7 @@ private:
   std::vector<std::shared_ptr<X509_crl_st>> crls_;
   std::vector<std::shared_ptr<x509_st>> authorities_; ///< the CAs that we trust
   tls_peer own_;
-  std::vector<tls_lifetime> lifetimes_;
+  std::vector<tls_lifetime> lifetimes_; ///< the certificate file, then one for each authority
   bool any_name_;
 };
 
@@ -177,12 +182,15 @@ public:
 
   const rollcall::problem& problem() const noexcept { return problem_; } ///< of the first read
   std::shared_ptr<const tls_context> current() const;
-  bool has_crl() const noexcept { return !options_.crl.empty(); }
+  /// Returns how often `reload_if_changed` has put new files into use.
+  std::uint64_t renewals() const noexcept { return renewals_; }
 
   /// Reads all files again. If they cannot be used, returns why and changes nothing.
   rollcall::problem reload();
-  /// Does the same if the CRL file has changed since the last read.
-  rollcall::problem reload_if_crl_changed();
+  /// Does the same if a file has changed, and has been stable since the previous call. Files that
+  /// cannot be used are reported once and retried. Call it every `poll_interval`.
+  rollcall::problem reload_if_changed();
+  static constexpr std::chrono::milliseconds poll_interval{2000};
   /// Returns what operators should know of certificates that end, each text once a day. Must be
   /// called by one thread only.
   std::vector<std::string> warnings(tls_lifetime::time now);
@@ -191,26 +199,20 @@ public:
   void on_change(std::function<void()> f) { changed_ = std::move(f); }
 
 private:
-  /// Identifies a version of a file.
-  struct file_stamp {
-    std::int64_t seconds = 0;
-    std::int64_t nanoseconds = 0;
-    std::int64_t size = -1;
-    std::uint64_t inode = 0;
-    friend bool operator==(const file_stamp&, const file_stamp&) = default;
-  };
-  static file_stamp stamp_of(const std::string& path) noexcept;
-  rollcall::problem read();
+  tls_context::loaded load() const;
+  /// Puts a context into use. Requires `reading_`.
+  void install(std::shared_ptr<const tls_context>);
 
   const tls_options options_;
   const std::string node_;
   rollcall::problem problem_;
   std::function<void()> changed_;
   daily_texts warned_;
-  std::mutex reading_;       ///< one read at a time; never taken after `mutex_`
+  std::atomic<std::uint64_t> renewals_{0};
+  std::mutex reading_;       ///< guards `files_`; never taken after `mutex_`
+  file_watch files_;
   mutable std::mutex mutex_; ///< guards what follows
   std::shared_ptr<const tls_context> current_;
-  file_stamp crl_;
 };
 
 } // namespace rollcall::cluster

@@ -52,7 +52,7 @@ std::string name_in(const X509_NAME* x) {
 pem_file::pem_file(const char* what, std::string path) : what_(what), path_(std::move(path)) {
   if (path_.empty())
     refuse_tls(std::string{"no "} + what_
-               + ": TLS needs certificate, key and CA, so give all three or none of them");
+               + " file is set: TLS needs a certificate, a key and a CA, so set all three or none");
   auto file = read_user_file(path_, most_pem_bytes);
   if (!file.why.empty()) refuse_tls("cannot read " + named(what_, path_) + ": " + file.why);
   text_ = pem_lines(without_mark(file.bytes));
@@ -64,7 +64,7 @@ pem_file::pem_file(const char* what, std::string path) : what_(what), path_(std:
 
 bio_ptr pem_file::open() const {
   bio_ptr bio{BIO_new_mem_buf(text_.data(), static_cast<int>(text_.size()))};
-  if (!bio) refuse_tls("no memory to read the TLS files");
+  if (!bio) refuse_tls("out of memory while reading the TLS files");
   return bio;
 }
 
@@ -84,7 +84,7 @@ std::vector<x509_ptr> read_certificates(const char* what, const std::string& pat
   std::vector<x509_ptr> all;
   // The AUX form reads TRUSTED CERTIFICATE blocks as well.
   pem_file{what, path}.each(PEM_read_bio_X509_AUX, [&](X509* x) { all.emplace_back(x); });
-  if (all.empty()) refuse_tls(named(what, path) + " holds no certificate in PEM form");
+  if (all.empty()) refuse_tls(named(what, path) + " contains no certificate in PEM form");
   return all;
 }
 
@@ -100,9 +100,9 @@ key_ptr read_key(const std::string& path, const std::string& passphrase) {
         named("key", path)
         + " is encrypted, and no passphrase was given: set the passphrase, or decrypt the key");
   if (question.asked)
-    refuse_tls(named("key", path) + " is encrypted, and the passphrase does not open it"
-               + (passphrase.ends_with(' ') ? ": remove the blank at its end" : ""));
-  refuse_tls(named("key", path) + " holds no private key in PEM form");
+    refuse_tls(named("key", path) + " is encrypted, and the passphrase does not decrypt it"
+               + (passphrase.ends_with(' ') ? ": remove the trailing space" : ""));
+  refuse_tls(named("key", path) + " contains no private key in PEM form");
 }
 
 tls_identity read_identity(const std::string& certificate, const std::string& key,
@@ -127,7 +127,7 @@ void use(SSL_CTX* ctx, const tls_identity& own) {
     ok = SSL_CTX_add1_chain_cert(ctx, own.chain[i].get()) == 1;
   if (ok) return;
   const auto* reason = ERR_reason_error_string(ERR_peek_error());
-  refuse_tls("OpenSSL does not take the certificate of \""
+  refuse_tls("OpenSSL rejects the certificate of \""
              + name_in(X509_get_subject_name(own.chain.front().get())) + "\" and its key ("
              + (reason != nullptr ? reason : "no reason given") + ")");
 }

@@ -86,10 +86,10 @@ TEST_CASE("an encrypted key needs its passphrase, and no passphrase is ever in a
   CHECK(mentions(refused(x), "is encrypted, and no passphrase was given"));
   x.passphrase = "battery staple";
   const auto text = refused(x);
-  CHECK(mentions(text, "does not open it"));
+  CHECK(mentions(text, "does not decrypt it"));
   CHECK(text.find("battery") == std::string::npos);
   x.passphrase = "correct horse ";
-  CHECK(mentions(refused(x), "remove the blank at its end"));
+  CHECK(mentions(refused(x), "remove the trailing space"));
   x.passphrase = "correct horse";
   CHECK(tls_context::load(x).problem.message == "");
   node a{"a", {}, with(x)};
@@ -172,7 +172,7 @@ TEST_CASE("a node whose certificate lacks its name does not start, unless any_na
   const auto other = made.make("other");
   node a{"a", {}, with(other)};
   CHECK(a.problem().code == errc::bad_tls);
-  CHECK(mentions(a.problem().message, "does not hold the name of this node, \"a\""));
+  CHECK(mentions(a.problem().message, "does not contain the name of this node, \"a\""));
   auto any = other;
   any.any_name = true;
   node b{"b", {}, with(any)};
@@ -206,7 +206,7 @@ TEST_CASE("a peer without a valid certificate of the CA is refused before it is 
   auto foreign = made.make("foreign", {.ca = "ca2"});
   const auto expired = made.make("expired", {.from_days = -10, .to_days = -1});
   for (const auto& [shows, said] :
-       {visitor{{}, "has no certificate"}, visitor{foreign, "its certificate is refused"},
+       {visitor{{}, "has no certificate"}, visitor{foreign, "certificate was rejected"},
         visitor{expired, "certificate has expired"}}) {
     INFO(said);
     raw_tls visit{a.address(), shows};

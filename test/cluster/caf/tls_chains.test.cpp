@@ -98,7 +98,7 @@ TEST_CASE("a list of revoked certificates that cannot be checked is refused with
   const auto own = made.revoke("root", {}) + made.revoke("cluster", {});
   a.crl = made.write("crl", own + made.revoke("other", {}));
   auto why = problem_of(a);
-  CHECK(says(why, "a list of \"CA other\""));
+  CHECK(says(why, "a list issued by \"CA other\""));
   CHECK(says(why, "add the certificate of \"CA other\" to \"" + a.certificate + "\""));
   made.write("a.pem", made.read("a.pem") + made.read("other.pem")); // as it says
   CHECK(problem_of(a) == "");
@@ -155,13 +155,13 @@ TEST_CASE("the own CA of a cluster under the root of a company lets in only its 
   REQUIRE(a.ca == made.path("cluster.pem"));
   CHECK(problem_of(a) == "");
   CHECK(refusal_of(a, b) == "");
-  CHECK(says(refusal_of(a, printer), "its certificate is refused"));
+  CHECK(says(refusal_of(a, printer), "certificate was rejected"));
   // The list of the root cannot be checked without it, and it is not trusted.
   a.crl = made.write("crl", made.revoke("root", {}) + made.revoke("cluster", {"b"}));
   CHECK(says(problem_of(a), "add the certificate of \"CA root\""));
   made.write("a.pem", made.read("a.pem") + made.read("root.pem"));
   CHECK(refusal_of(a, b) == "revoked");
-  CHECK(says(refusal_of(a, printer), "its certificate is refused"));
+  CHECK(says(refusal_of(a, printer), "certificate was rejected"));
 }
 
 TEST_CASE("a CA is changed while the nodes of the old and of the new one are members") {
@@ -221,7 +221,7 @@ TEST_CASE("certificates that end soon, or have ended, are reported") {
   CHECK(loaded.context->warnings(now).empty());
   const auto soon = loaded.context->warnings(now + hours{24 * 280});
   REQUIRE(soon.size() == 2); // the CA has ended long ago
-  CHECK(says(soon[0], "\"" + files.certificate + "\" ends on "));
+  CHECK(says(soon[0], "\"" + files.certificate + "\" expires on "));
   CHECK(says(soon[1], "has expired on"));
   CHECK(says(loaded.context->warnings(now + hours{24 * 301})[0], "has expired on"));
 }
