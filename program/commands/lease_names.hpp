@@ -26,14 +26,13 @@ public:
   using time_point = std::chrono::steady_clock::time_point;
   using duration = std::chrono::milliseconds;
   struct entry {
-    std::string topic, key;
     rollcall::lease lease;
     duration ttl{0};
     time_point deadline; ///< as far as known
   };
 
   /// Adds a lease; replaces one of the same name, topic and key.
-  void add(const std::string& name, entry, time_point now);
+  void add(const std::string& name, std::string topic, std::string key, entry, time_point now);
   /// Returns null if there is none.
   const entry* find(std::string_view name, std::string_view topic, std::string_view key) const;
   /// Returns all leases of that name.
@@ -49,7 +48,10 @@ public:
 private:
   void forget_ended(time_point now);
 
-  std::map<std::string, std::vector<entry>, std::less<>> names_;
+  /// The leases of one name, by topic and key.
+  using entries = std::map<std::pair<std::string, std::string>, entry>;
+
+  std::map<std::string, entries, std::less<>> names_;
   std::size_t size_ = 0;
   std::size_t forget_at_ = 1024;
 };

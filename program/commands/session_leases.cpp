@@ -22,7 +22,7 @@ std::optional<refusal> refused_ttl(const arguments& in) {
 
 session::outcome session::track_lease(arguments& in) {
   if (in.has("as") || in.has("process"))
-    return refusal{"bad_command", R"(give one of "as", "process" and "lease")"};
+    return refusal{"bad_command", R"(only one of "as", "process" and "lease" may be given)"};
   const auto topic = in.text("topic"), key = in.text("key"), name = in.text("lease");
   const auto data = in.meta("meta");
   const auto ttl = in.maybe_time("ttl");
@@ -30,13 +30,13 @@ session::outcome session::track_lease(arguments& in) {
   if (!ttl)
     return refusal{
         to_string(errc::bad_lease),
-        R"(a lease needs a "ttl" like "10s": it ends unless it is renewed in that time)"};
+        R"(a lease needs a "ttl" such as "10s": it expires unless it is renewed in time)"};
   if (const auto* old = leases_.find(name, topic, key); old && tracker_.find(old->lease))
     return to_refusal(errc::already_tracked);
   auto tracked = tracker_.track_lease(topic, key, data, *ttl);
   if (!tracked) return to_refusal(tracked.error());
   const auto now = std::chrono::steady_clock::now();
-  leases_.add(name, {topic, key, tracked->lease, *ttl, now + *ttl}, now);
+  leases_.add(name, topic, key, {tracked->lease, *ttl, now + *ttl}, now);
   out_.write(begin_answer(in).member("ref", to_string(tracked->ref)).close('}').take());
   return std::nullopt;
 }
@@ -76,7 +76,8 @@ session::outcome session::untrack_lease(arguments& in) {
 
 session::outcome session::renew(arguments& in) {
   if (in.has("lease") == in.has("leases"))
-    return refusal{"bad_command", R"("renew" takes "lease", or "leases": a list of names)"};
+    return refusal{"bad_command",
+                   R"("renew" needs either "lease" (a name) or "leases" (an array of names))"};
   std::vector<std::string> names;
   if (in.has("lease"))
     names.push_back(in.text("lease"));
