@@ -4,6 +4,7 @@
 #include <cerrno>
 #include <cstring>
 #include <ei.h>
+#include <fcntl.h>
 #include <netdb.h>
 #include <optional>
 
@@ -34,10 +35,10 @@ std::string reason(int result, int error, const node_name& node) {
     return "epmd on " + node.host + " knows no node \"" + node.alive
            + "\": is it running, with --name " + node.alive + "@" + node.host + "?";
   if (result == ERL_NO_PORT && error == ECONNREFUSED)
-    return "no epmd answers on " + node.host + ": no Erlang node runs there";
+    return "no epmd responds on " + node.host + ": no Erlang node is running there";
   if (result == ERL_ERROR && error == EIO)
-    return "it refuses us: check the cookie, that its --name is " + node.alive + "@" + node.host
-           + ", and that no other node has our name";
+    return "the Erlang node rejected the connection: check the cookie, that its --name is "
+           + node.alive + "@" + node.host + ", and that no other node has this bridge's name";
   return std::strerror(error);
 }
 
@@ -96,7 +97,7 @@ void dialer::dial_now(const std::string& node) const {
   if (!address) return on_result_(node, -1, "cannot resolve " + other.host);
   if (!options_.insecure && !is_loopback(*address))
     return on_result_(node, -1,
-                      "the node is beyond loopback: use a tunnel, or allow it with --insecure");
+                      "the node is not on a loopback address: use a tunnel, or set --insecure");
   ei_cnode self;
   if (::ei_connect_xinit(&self, own.host.c_str(), own.alive.c_str(), options_.name.c_str(), nullptr,
                          options_.cookie.c_str(), options_.creation)
@@ -105,7 +106,10 @@ void dialer::dial_now(const std::string& node) const {
   std::string alive = other.alive;
   errno = 0;
   const int fd = ::ei_xconnect_tmo(&self, &*address, alive.data(), patience_ms);
-  if (fd >= 0) return on_result_(node, fd, {});
+  if (fd >= 0) {
+    ::fcntl(fd, F_SETFD, FD_CLOEXEC); // libei opens its sockets without this flag
+    return on_result_(node, fd, {});
+  }
   const int why = erl_errno != 0 ? erl_errno : errno;
   on_result_(node, -1, reason(fd, why, other));
 }

@@ -47,7 +47,7 @@ void link::read(const on_message& on) {
   // Bounded, so that one link does not delay the others.
   for (int i = 0; i < 64 && broken_.empty(); ++i) {
     const auto n = ::recv(fd_, chunk, sizeof chunk, 0);
-    if (n == 0) return fail("closed by the other side");
+    if (n == 0) return fail("the Erlang node closed the connection");
     if (n < 0) {
       if (errno != EAGAIN && errno != EINTR) fail(std::strerror(errno));
       return;
@@ -64,9 +64,9 @@ void link::take_packets(const on_message& on) {
     std::size_t n = 0;
     for (std::size_t i = 0; i < 4; ++i) n = n << 8 | static_cast<unsigned char>(in_[at + i]);
     if (n > limit::packet_bytes)
-      return fail("it sends a message of " + std::to_string(n >> 20) + " MiB, and at most "
-                  + std::to_string(limit::packet_bytes >> 20)
-                  + " are read: Phoenix sends the state of a shard as one message, so give its "
+      return fail("the Erlang node sent a message of " + std::to_string(n >> 20)
+                  + " MiB, but the limit is " + std::to_string(limit::packet_bytes >> 20)
+                  + " MiB: Phoenix sends the state of a shard as one message, so give its "
                     "tracker a larger pool_size");
     if (in_.size() - at - 4 < n) break;
     if (n != 0) take_packet(std::string_view{in_}.substr(at + 4, n), on);
@@ -139,7 +139,8 @@ void link::send(const erlang_pid& from, std::string_view to_name,
 void link::send_packet(std::string head, std::shared_ptr<const std::string> message) {
   if (!broken_.empty()) return;
   // One message may be larger than the limit: the state of a shard with a million presences is.
-  if (waiting_ > limit::backlog_bytes) return fail("it does not read what is sent to it");
+  if (waiting_ > limit::backlog_bytes)
+    return fail("the Erlang node does not read what is sent to it");
   const auto size = head.size() + message->size();
   head.insert(0, length_of(size));
   waiting_ += head.size() + message->size();

@@ -220,14 +220,14 @@ private:
     const auto& scope = work_->erlang->scope();
     if (scope.pubsubs().empty()) return "no node runs a Phoenix.PubSub: start the application";
     if (!scope.has_pubsub())
-      return "no node has the Phoenix.PubSub " + options_.pubsub + "; there is "
+      return "no node has the Phoenix.PubSub " + options_.pubsub + "; found: "
              + listed(scope.pubsubs()) + ": check --pubsub";
     if (shard != 0)
       return "the tracker has a shard 0, but no shard " + std::to_string(shard)
              + ": set --phoenix-pool-size to its pool_size";
     const auto& trackers = work_->machine.other_trackers();
-    return "no tracker " + options_.tracker + " answers"
-           + (trackers.empty() ? "" : "; heard was " + listed(trackers))
+    return "no tracker " + options_.tracker + " responds"
+           + (trackers.empty() ? "" : "; found: " + listed(trackers))
            + ": check --phoenix-tracker";
   }
 

@@ -11,6 +11,7 @@
 #include "program/monitoring/why.hpp"
 #include "program/settings/version.hpp"
 
+#include <algorithm>
 #include <cstdio>
 #include <string>
 #include <vector>
@@ -22,24 +23,25 @@ constexpr const char* help =
     "\n"
     "Distributed presence tracking: who is here, on every node of a cluster.\n"
     "\n"
-    "  node     one node, driven by JSON Lines on stdin and stdout\n"
-    "  gateway  a node that browsers connect to: Phoenix Channels, HTTP, metrics\n"
-    "  phoenix  a node that is also a member of a Phoenix.Tracker cluster\n"
-    "  peers    which other nodes a running node knows, and why there is no link\n"
-    "  stats    its counters\n"
-    "  why      the history of a key, of a running node or in a journal: why it was, or was not, "
-    "present\n"
-    "  demo     three nodes, some people and some failures, in 40 seconds\n"
+    "Commands:\n"
+    "  node     run a node that is controlled by JSON Lines on stdin and stdout\n"
+    "  gateway  run a node that browsers connect to (Phoenix Channels and HTTP)\n"
+    "  phoenix  run a node that bridges to a Phoenix.Tracker cluster\n"
+    "  peers    list the peers of a running node, and why a link is down\n"
+    "  stats    print the counters of a running node\n"
+    "  why      print the history of a key: when it joined or left, and why\n"
+    "  demo     show three nodes recovering from failures (40 seconds)\n"
     "\n"
-    "rollcall <command> --help tells more; rollcall --version names the version.\n";
+    "Run `rollcall <command> --help` for the options of a command, and `rollcall --version` for\n"
+    "the version.\n";
 
 int phoenix(const std::vector<std::string>& args) {
 #ifdef ROLLCALL_PHOENIX
   return rollcall::tool::run_phoenix(args);
 #else
   static_cast<void>(args);
-  std::fputs("rollcall phoenix: this build is without Erlang's libei; install erlang-dev and build "
-             "again\n",
+  std::fputs("rollcall phoenix: this build does not include the bridge, because Erlang's libei was "
+             "not found: install erlang-dev and rebuild\n",
              stderr);
   return rollcall::tool::exit_bad_arguments;
 #endif
@@ -52,7 +54,9 @@ int main(int argc, char** argv) {
   open_standard_descriptors();
   const std::vector<std::string> words(argv + 1, argv + argc);
   const std::string command = words.empty() ? "" : words.front();
-  const std::vector<std::string> args(words.begin() + (words.empty() ? 0 : 1), words.end());
+  std::vector<std::string> args(words.begin() + (words.empty() ? 0 : 1), words.end());
+  if (command != "why" || args.size() == 1) // "-h" may be a topic or a key
+    std::replace(args.begin(), args.end(), std::string{"-h"}, std::string{"--help"});
   if (say_version(argc, argv, "rollcall")) return exit_ok;
   if (command == "node") return run_node(args);
   if (command == "gateway") return run_gateway(args);
@@ -62,13 +66,14 @@ int main(int argc, char** argv) {
   forget_settings_in_environment(); // so that the demo's nodes join no other cluster
   if (command == "demo") return demo::run_demo(args);
   if (command == "guest" && args.size() == 1) return demo::run_guest(args.front().c_str());
-  if (command == "--help" || command == "help") {
+  if (command == "--help" || command == "-h" || command == "help") {
     std::fputs(help, stdout);
     return exit_ok;
   }
   std::fprintf(stderr, "rollcall: %s%s (see rollcall --help)\n",
-               command.empty() ? "name a command: node, gateway, phoenix, peers, stats, why or demo"
-                               : "no such command: ",
+               command.empty()
+                   ? "missing command: use node, gateway, phoenix, peers, stats, why or demo"
+                   : "unknown command: ",
                command.c_str());
   return exit_bad_arguments;
 }

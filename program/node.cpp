@@ -14,6 +14,7 @@
 #include "program/commands/events.hpp"
 #include "program/monitoring/health.hpp"
 #include "program/process/interrupt.hpp"
+#include "program/process/thread_limit.hpp"
 #include "program/commands/session.hpp"
 
 #include <fmt/format.h>
@@ -61,8 +62,8 @@ const char* serve(session& s, const interrupt& stop, bool no_input) {
     if (!input.read(stop, [&](std::string_view bytes) { lines.feed(bytes, take); })) break;
   if (!s.over() && !stop.asked()) lines.finish(take);
   if (s.over()) return "quit";
-  if (!stop.asked()) return "the input has ended";
-  return stop.terminated() ? "SIGTERM" : "a signal, or nobody reads the output";
+  if (!stop.asked()) return "end of input";
+  return stop.terminated() ? "SIGTERM" : "a signal arrived, or stdout was closed";
 }
 
 /// The reason why the node had to end. Thread-safety: any thread; the first reason is kept.
@@ -83,10 +84,9 @@ private:
 };
 
 /// Handles SIGHUP, so that certificates can be renewed while the node runs.
-void reload(const cluster_node& node, bool tls, health& state, const companion& beside) {
+void reload(const cluster_node& node, bool tls, const companion& beside) {
   if (tls) {
     if (const auto done = node.reload_tls()) {
-      state.read_certificate();
       log_line(log_level::info, "tls_reloaded", {{"name", node.name()}});
     } else {
       log_line(log_level::error, "tls_not_reloaded", {{"why", render(done.error())}});
@@ -143,12 +143,16 @@ int run_node(const node_options& o, const std::string& program, const companion&
   send_notices_to([](const notice& x) { // `events` reports and logs the others
     if (x.what == "message_lost")
       log_seldom(log_level::warning, "message_lost",
-                 {{"why", "a program dispatched a message of a type of its own: stand-ins take two "
-                          "std::string, the topic and the text"}});
+                 {{"why", "a dispatched message has an unsupported type: send two std::string "
+                          "values, the topic and the text"}});
     if (x.what == "journal_in_use")
       log_seldom(log_level::warning, "journal_in_use", {{"why", x.text}});
   });
   if (auto wrong = too_few_descriptors(); !wrong.empty())
+    return say({exit_bad_arguments, program + ": " + wrong});
+  exit_when_threads_run_out(program);
+  if (auto wrong = too_few_threads(threads_at_start(beside.start != nullptr, !o.health.empty()));
+      !wrong.empty())
     return say({exit_bad_arguments, program + ": " + wrong});
   const int lines = take_stdout();
   if (lines < 0)
@@ -187,7 +191,7 @@ int run_node(const node_options& o, const std::string& program, const companion&
 
   auto state = std::make_unique<health>(
       *tracker, *node,
-      health_setup{o.health, o.cluster.seeds, o.tls.certificate, o.alone_after, beside.metrics});
+      health_setup{o.health, o.cluster.seeds, o.alone_after, beside.metrics, beside.https_expiry});
   if (beside.watched_by) beside.watched_by(*state);
   if (!o.health.empty()) {
     if (const auto why = state->serve(); !why.empty()) {
@@ -211,7 +215,7 @@ int run_node(const node_options& o, const std::string& program, const companion&
     line_output out(lines, std::move(how));
     output = &out;
     stop.on_signal([&] { out.stop_waiting(); });
-    stop.on_hangup([&, n = *node] { reload(n, o.tls.any(), *state, beside); });
+    stop.on_hangup([&, n = *node] { reload(n, o.tls.any(), beside); });
     events told(out, o.cluster.node_name, o.tracker.pool_size, *tracker, [&](std::string why) {
       fatal.set(std::move(why));
       code = exit_bad_arguments;
@@ -229,9 +233,8 @@ int run_node(const node_options& o, const std::string& program, const companion&
     if (o.cluster.insecure_plain_tcp && !o.tls.any()) // reported before there are observers
       log_line(
           log_level::warning, "insecure",
-          {{"why",
-            "plain TCP beyond loopback is allowed: every host that can reach the port is trusted; "
-            "set TLS certificate, key and CA instead"}});
+          {{"why", "--insecure allows plain TCP on non-loopback addresses, so every host that can "
+                   "reach the port is trusted: set --tls-cert, --tls-key and --tls-ca instead"}});
     static_cast<void>(tracker->observe([&](const tracker_event& e) { told.on_tracker(e); }));
     static_cast<void>(node->observe([&](const cluster_event& e) { told.on_cluster(e); }));
     state->watch([&] {
@@ -244,6 +247,7 @@ int run_node(const node_options& o, const std::string& program, const companion&
           *tracker, *node, actors, out, [&] { return stop.asked(); }, beside.count,
           beside.operations);
       if (o.test_ops) s.allow_damage();
+      s.on_drain([&] { state->begin_drain(); });
       why_ended = serve(s, stop, o.no_input);
       out.stop_waiting();
       // Load balancers see it first, and clients are served until they have.

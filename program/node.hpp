@@ -7,7 +7,9 @@
 #include "program/settings/options.hpp"
 #include "program/commands/session.hpp"
 
+#include <chrono>
 #include <functional>
+#include <optional>
 #include <string>
 #include <variant>
 #include <vector>
@@ -32,6 +34,8 @@ struct companion {
   std::function<void(const health&)> watched_by{};
   /// Returns further metrics, in the text format of Prometheus.
   std::function<std::string()> metrics{};
+  /// Returns when the certificate of HTTPS expires, if there is one.
+  std::function<std::optional<std::chrono::sys_seconds>()> https_expiry{};
   /// Adds members to the answer of `stats`.
   std::function<void(json_writer&)> count{};
   /// Operations beside those of a node.

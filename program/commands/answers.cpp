@@ -1,5 +1,7 @@
 #include "program/commands/answers.hpp"
 
+#include "program/monitoring/departures.hpp"
+
 #include <string>
 
 namespace rollcall::tool {
@@ -32,7 +34,12 @@ void append(json_writer& out, const story_entry& x) {
     out.key("reason").raw("null");
   out.member("through", through(x));
   if (x.heard_ms != 0) out.member("last_frame", wall_text(x.heard_ms));
-  out.member("text", to_text(x)).close('}');
+  auto text = to_text(x);
+  if (const auto detail = find_departure(x); !detail.empty()) {
+    out.member("detail", detail);
+    text += ": " + detail;
+  }
+  out.member("text", text).close('}');
 }
 
 void append(json_writer& out, const replica_state& r, std::size_t shards) {

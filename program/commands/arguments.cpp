@@ -53,7 +53,7 @@ std::vector<std::string> arguments::texts(std::string_view name) {
       if (one.is_string()) result.emplace_back(one.get_string().c_str(), one.get_string().size());
     if (result.size() == x->get_array().size()) return result;
   }
-  wrong(name, "a list of strings");
+  wrong(name, "an array of strings");
   return {};
 }
 
@@ -61,7 +61,7 @@ std::optional<std::chrono::milliseconds> arguments::maybe_time(std::string_view 
   const auto given = maybe_text(name);
   if (!given) return std::nullopt;
   if (auto time = parse_duration(*given)) return time;
-  wrong(name, "a time like 1500ms, 10s or 20min, of at most a year");
+  wrong(name, "a duration such as 1500ms, 10s or 20min, at most one year");
   return std::nullopt;
 }
 
@@ -85,7 +85,7 @@ std::pair<std::int64_t, std::int64_t> arguments::range(std::string_view name) {
     if (first && count && *first >= 0 && *count >= 0 && *first <= most - *count)
       return {*first, *count};
   }
-  wrong(name, "[first, count], two integers that are not negative");
+  wrong(name, "[first, count], two non-negative integers");
   return {0, 0};
 }
 

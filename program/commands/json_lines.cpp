@@ -15,9 +15,9 @@ namespace json = boost::json;
 namespace {
 
 bad_line no_json(const std::string& why) {
-  return {
-      {},
-      {"bad_json", "not a JSON object (" + why + R"(): write one a line, like {"op":"topics"})"}};
+  return {{},
+          {"bad_json", "not a JSON object (" + why
+                           + R"(): send one object per line, for example {"op":"topics"})"}};
 }
 
 /// Returns false for a value that JSON text cannot hold. Recursion is bounded by max_json_depth.
@@ -51,18 +51,20 @@ std::variant<command, bad_line> parse_command(std::string_view line, std::size_t
   auto read = read_json(line, max_json_depth, number);
   if (const auto* why = std::get_if<std::string>(&read)) return no_json(*why);
   auto* object = std::get<json::value>(read).if_object();
-  if (!object) return no_json("line " + std::to_string(number) + ": a value of another type");
+  if (!object)
+    return no_json("line " + std::to_string(number) + ": the value has another JSON type");
   command result;
   if (auto* id = object->if_contains("id")) {
     result.id = json::serialize(*id);
     if (!is_finite(*id))
       return bad_line{{},
-                      {"bad_command", R"("id" must not hold numbers that large: use a string)"}};
+                      {"bad_command", R"("id" contains a number that is too large: use a string)"}};
   }
   auto* op = object->if_contains("op");
   if (!op || !op->is_string())
-    return bad_line{std::move(result.id),
-                    {"bad_command", R"("op" is missing: name one, like "track" or "list")"}};
+    return bad_line{
+        std::move(result.id),
+        {"bad_command", R"("op" is missing: name an operation, for example "track" or "list")"}};
   result.op = op->get_string();
   result.members = std::move(*object);
   return result;

@@ -34,8 +34,9 @@ session::session(rollcall::tracker t, cluster_node c, stand_ins& actors, line_ou
 void session::take(std::string_view line, bool too_long) {
   ++lines_;
   if (too_long) {
-    out_.write(error_answer({}, {"too_large", "a line has at most " + std::to_string(max_line_bytes)
-                                                  + " bytes: this one was skipped"}));
+    out_.write(
+        error_answer({}, {"too_large", "a line must be at most " + std::to_string(max_line_bytes)
+                                           + " bytes long: this one was skipped"}));
     return;
   }
   if (is_blank(line)) return;
@@ -54,7 +55,7 @@ void session::take(std::string_view line, bool too_long) {
     const auto meant = nearest_name(cmd.op, names);
     const auto way = meant.empty() ? fmt::format("use one of {}", fmt::join(names, ", "))
                                    : fmt::format("did you mean \"{}\"?", meant);
-    return out_.write(error_answer(cmd.id, {"unknown_op", "there is no such op: " + way}));
+    return out_.write(error_answer(cmd.id, {"unknown_op", "unknown op: " + way}));
   }
   outcome refused;
   try {
@@ -66,7 +67,7 @@ void session::take(std::string_view line, bool too_long) {
       if (!refused) refused = ok(in);
     }
   } catch (const std::exception& e) { // probably bad_alloc: only this command fails
-    refused = refusal{"internal", std::string("could not be carried out: ") + e.what()};
+    refused = refusal{"internal", std::string("the command failed: ") + e.what()};
   }
   if (!refused) return;
   if (refused->code == to_string(errc::limit_reached))
@@ -80,7 +81,7 @@ session::found_actor session::actor_for(arguments& in) {
   if (in.has("as") == process.has_value())
     return refusal{
         "bad_command",
-        R"(say who: "as" with a name, "process" with a PID, or "lease" with a name and a "ttl")"};
+        R"(exactly one owner is required: "as" (a name), "process" (a PID), or "lease" (a name, with "ttl"))"};
   if (!process) {
     const auto name = in.text("as");
     if (!in.ok()) return in.problem();
@@ -88,7 +89,7 @@ session::found_actor session::actor_for(arguments& in) {
   }
   if (*process <= 0 || *process > std::numeric_limits<pid_t>::max())
     return refusal{"no_such_process",
-                   "a PID is a positive number: give that of a process that runs on this host"};
+                   "\"process\" must be the PID of a running process on this host"};
   return actors_.of_process(static_cast<pid_t>(*process));
 }
 
@@ -96,7 +97,8 @@ session::found_actor session::actor_known(arguments& in) {
   const auto process = in.maybe_integer("process");
   if (!in.ok()) return in.problem();
   if (in.has("as") == process.has_value())
-    return refusal{"bad_command", R"(say who: "as" with a name, or "process" with a PID)"};
+    return refusal{"bad_command",
+                   R"(exactly one owner is required: "as" (a name) or "process" (a PID))"};
   std::optional<caf::actor> found;
   if (process) {
     if (*process > 0 && *process <= std::numeric_limits<pid_t>::max())

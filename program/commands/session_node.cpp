@@ -60,7 +60,7 @@ session::outcome session::set_blocked(arguments& in, bool blocked) {
   const bool inward = !direction || *direction == "both" || *direction == "in";
   const bool outward = !direction || *direction == "both" || *direction == "out";
   if (!inward && !outward)
-    return refusal{"bad_command", R"("direction" is "in" or "out"; leave it out for both)"};
+    return refusal{"bad_command", R"("direction" must be "in" or "out"; omit it for both)"};
   auto now = blocked_[peer];
   if (inward) now.in = blocked;
   if (outward) now.out = blocked;
@@ -81,7 +81,8 @@ session::outcome session::unblock(arguments& in) { return set_blocked(in, false)
 
 session::outcome session::flip_a_bit(arguments& in) {
   if (!damage_)
-    return refusal{"bad_command", "this op damages the node: start it with --test-ops to allow it"};
+    return refusal{"bad_command",
+                   "this op corrupts data: start the node with --test-ops to allow it"};
   const auto topic = in.text("topic"), key = in.text("key");
   if (!in.ok()) return in.problem();
   auto done = actors::flip_a_bit(tracker_, topic, key);
@@ -120,7 +121,7 @@ session::outcome session::subscribe(arguments& in) {
   if (!to->answer(in, patience)) {
     to->close();
     handle->cancel();
-    return refusal{"timed_out", "no state from every shard in time: subscribe again"};
+    return refusal{"timed_out", "a shard did not send its state in time: subscribe again"};
   }
   feeds_[name] = {std::move(to), *handle};
   return std::nullopt;
@@ -144,8 +145,10 @@ session::outcome session::drain(arguments& in) {
   const auto lease = parse_duration(given);
   if (!lease)
     return refusal{to_string(errc::bad_lease),
-                   "\"lease\" is a time like 1500ms, 30s or 2min, and at most the permdown period"};
+                   "\"lease\" must be a duration such as 30s, at most the permdown period"};
   auto done = tracker_.drain(*lease);
+  // After any other error, such as a timeout, some shards may be draining.
+  if (on_drain_ && (done || code_of(done.error()) != errc::bad_lease)) on_drain_();
   return done ? ok(in) : outcome{to_refusal(done.error())};
 }
 

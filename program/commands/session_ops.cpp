@@ -87,7 +87,8 @@ session::outcome session::track_many(arguments& in) {
     }
     done += n;
     if (interrupted_() && done < count)
-      return refusal{"shutting_down", "the node ends; " + std::to_string(done) + " were tracked"};
+      return refusal{"shutting_down",
+                     "the node is stopping; " + std::to_string(done) + " were tracked"};
   }
   const std::chrono::duration<double, std::milli> took = std::chrono::steady_clock::now() - start;
   out_.write(begin_answer(in).member("count", count).member("ms", took.count()).close('}').take());
@@ -117,7 +118,7 @@ session::outcome session::updated(const arguments& in, const update_reply& x) {
 session::outcome session::untrack(arguments& in) {
   if (in.has("topic") != in.has("key"))
     return refusal{"bad_command",
-                   R"("untrack" takes "topic" and "key", or neither for all of them)"};
+                   R"("untrack" needs both "topic" and "key", or neither to untrack everything)"};
   if (in.has("lease")) return untrack_lease(in);
   const bool all = !in.has("topic");
   const auto topic = all ? std::string{} : in.text("topic"),
@@ -136,7 +137,7 @@ session::outcome session::kill(arguments& in) {
   if (!in.ok()) return in.problem();
   if (!actors_.kill_named(name))
     return refusal{"no_such_actor",
-                   "nothing was tracked as \"" + name + "\", or it was killed before"};
+                   "nothing was tracked as \"" + name + "\", or it was already killed"};
   // The actor has ended, and its monitors were notified. After one more round trip to the
   // shards its presences are gone for the next command.
   static_cast<void>(tracker_.stats());

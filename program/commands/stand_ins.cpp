@@ -41,7 +41,7 @@ caf::behavior stand_in(caf::event_based_actor* self, std::string member, caf::ac
     if (!printer) return;
     if (++*waiting > most_waiting) {
       --*waiting;
-      log_seldom(log_level::warning, "message_lost", {{"why", "nobody reads the output"}});
+      log_seldom(log_level::warning, "message_lost", {{"why", "stdout is not being read"}});
       return;
     }
     json_writer line;
@@ -126,7 +126,7 @@ std::variant<caf::actor, refusal> stand_ins::of_process(pid_t process) {
   ended(ticket);
   if (result == process_watch::result::no_such_process)
     return refusal{"no_such_process", "no process " + std::to_string(process)
-                                          + " on this host: give the PID of one that runs"};
+                                          + " on this host: pass the PID of a running process"};
   return refusal{"limit_reached", "cannot watch process " + std::to_string(process) + ": " + why};
 }
 

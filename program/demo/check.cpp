@@ -58,7 +58,7 @@ listed ask_guests(stage& s, std::vector<row>& rows) {
 } // namespace
 
 bool check(stage& s) {
-  s.headline("Check: what each node lists, against the processes that are there");
+  s.headline("Check: what each node lists, compared with the running processes");
   std::vector<row> rows;
   const auto truth = ask_guests(s, rows);
   std::vector<std::optional<listed>> lists;

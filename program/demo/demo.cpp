@@ -33,26 +33,27 @@ std::variant<demo_options, early_end> parse(const std::vector<std::string>& args
   known.add_options()
     ("web", po::bool_switch(&o.web), "run three nodes and two gateways until Ctrl-C, to watch in a browser")
     ("plain", po::bool_switch(&o.plain), "print one line for each event, without drawing")
-    ("pace", po::value<double>(&o.pace)->value_name("N"), "scales the pauses, 0 to 10; 0: no pauses (default: 1, about 40 s)")
-    ("help", "print this");
+    ("pace", po::value<double>(&o.pace)->value_name("N"), "scale the pauses, 0 to 10; 0 disables them (default: 1, about 40 s)")
+    ("help", "print this help and exit");
   // clang-format on
   po::variables_map values;
   try {
     store_long_options(args, known, values);
     po::notify(values);
   } catch (const po::error& error) {
-    return bad_arguments("rollcall demo", error.what());
+    return bad_arguments("rollcall demo", explain(error));
   }
   if (values.count("help")) {
     std::ostringstream text;
     text << "Usage: rollcall demo [options]\n"
-            "Three nodes on this machine, people who come and go, one node killed, one suspended.\n"
-            "At the end the lists of all nodes are checked; exit code 1 if they are wrong.\n\n"
+            "Runs three nodes on this machine. Users join and leave, one node is killed, one is "
+            "suspended.\n"
+            "At the end it checks the lists of all nodes. The exit code is 1 if they are wrong.\n\n"
          << known;
     return early_end{exit_ok, text.str()};
   }
   if (!(o.pace >= 0 && o.pace <= 10))
-    return bad_arguments("rollcall demo", "--pace: give it a number from 0 to 10");
+    return bad_arguments("rollcall demo", "--pace: must be a number from 0 to 10");
   return o;
 }
 
@@ -76,7 +77,7 @@ int run_demo(const std::vector<std::string>& args) {
     return exit_does_not_hold;
   }
   if (!s.trouble().empty()) {
-    out.print({{"It went wrong: " + s.trouble(), style::bad}});
+    out.print({{"The demo failed: " + s.trouble(), style::bad}});
     out.print("The logs of the nodes: " + s.logs());
   }
   if (agrees)

@@ -147,7 +147,7 @@ void stage::change(std::string_view name, const std::string& status) {
   if (!g || !g->here()) return;
   g->process.write_line(status);
   if (g->process.read_line(g->status, patience) != child_process::read_result::line)
-    return fail(g->name + " ended by itself");
+    return fail(g->name + " exited unexpectedly");
   json_writer out;
   out.open('{').member("op", "update").member("process", g->process.pid()).member("topic", topic);
   out.member("key", g->name).raw_member("meta", status_meta(g->status)).close('}');
@@ -182,13 +182,13 @@ bool stage::all_agree() const {
 
 void stage::send(node& n, const std::string& line) {
   if (n.process.pid() > 0 && !n.process.write_line(line))
-    fail("node " + n.name + " does not listen any more");
+    fail("node " + n.name + " no longer reads commands");
 }
 
 std::optional<json::object> stage::ask(std::size_t which, std::string_view command) {
   answer_.reset();
   if (nodes_[which].process.ask(command) == 0)
-    fail("node " + nodes_[which].name + " does not listen any more");
+    fail("node " + nodes_[which].name + " no longer reads commands");
   until([this] { return answer_.has_value(); }, patience);
   return std::exchange(answer_, std::nullopt);
 }
@@ -224,7 +224,7 @@ void stage::listen(milliseconds at_most) {
     while ((got = n.process.read(x, 0ms)) == child_process::read_result::line)
       hear(n, std::move(x));
     if (got == child_process::read_result::closed && n.state != node_state::killed)
-      fail("node " + n.name + " ended by itself");
+      fail("node " + n.name + " exited unexpectedly");
   }
 }
 

@@ -96,12 +96,12 @@ public:
   void tell() {
     out_.print("");
     out_.print("The page:  http://" + members_[nodes].http + "/");
-    out_.print("the same by another gateway:  http://" + members_[nodes + 1].http + "/");
+    out_.print("the same page on another gateway:  http://" + members_[nodes + 1].http + "/");
     out_.print("");
     for (std::size_t i = 0; i < nodes; ++i)
       out_.print(fmt::format("node {} is process {}{}", members_[i].name, members_[i].process.pid(),
                              i == 1 ? "; kill -9 it and watch the page: it is started again" : ""));
-    out_.print("Ctrl-C ends all.");
+    out_.print("Press Ctrl-C to stop.");
   }
 
   bool run() {
@@ -170,7 +170,7 @@ private:
       if (got != child_process::read_result::closed || stop_was_asked()) continue;
       m.process.end();
       m.back_at = steady_clock::now() + restart_after;
-      out_.print(fmt::format("{} has ended; it comes back in {} s", m.name, restart_after.count()));
+      out_.print(fmt::format("{} has exited; it restarts in {} s", m.name, restart_after.count()));
     }
     return !stop_was_asked();
   }

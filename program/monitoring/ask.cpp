@@ -28,14 +28,17 @@ constexpr const char* usual_address = "127.0.0.1:9100";
 
 constexpr const char* peers_usage =
     "Usage: rollcall peers | stats [--json] [--health HOST:PORT]\n"
-    "Asks a node that runs on this host, and was started with --health HOST:PORT. The default\n"
-    "address is that of the variable ROLLCALL_HEALTH, else 127.0.0.1:9100.\n"
+    "Queries a node on this host that was started with --health HOST:PORT.\n"
     "\n"
-    "  peers  the other nodes that it knows: name, address, state of the link, version of\n"
-    "         rollcall (\"-\": not known, or before 0.4.0), and the reason if there is no link\n"
-    "  stats  its counters\n"
+    "  peers               print one line per peer: name, address, link state, rollcall version\n"
+    "                      (\"-\" if unknown), and the reason if the link is down or relayed\n"
+    "  stats               print the node's counters\n"
     "\n"
-    "Exit code 1: there was no answer.\n";
+    "  --health HOST:PORT  the node's health address (default: $ROLLCALL_HEALTH, or "
+    "127.0.0.1:9100)\n"
+    "  --json              print the reply as JSON\n"
+    "\n"
+    "The exit code is 1 if the node does not respond.\n";
 
 /// A node that listens everywhere is asked by way of loopback.
 std::string reachable(const std::string& text) {
@@ -49,10 +52,10 @@ std::string reachable(const std::string& text) {
 json::object get(const std::string& address, const std::string& target) {
   const auto answer = http_get(address, target);
   if (answer.status == 0) {
-    fmt::print(
-        stderr,
-        "rollcall: no node answers at {}: {}; start it with --health, and name that address\n",
-        address, answer.body);
+    fmt::print(stderr,
+               "rollcall: no node responds at {} ({}): start the node with --health HOST:PORT, and "
+               "pass the same option here\n",
+               address, answer.body);
     return {};
   }
   auto read = read_json(answer.body, 64);
@@ -102,7 +105,7 @@ void print_peers(const json::object& all) {
     fmt::print("{}\n", line);
   }
   if (peers.empty())
-    fmt::print("{} knows no other node: give it a --seed, or itself as a seed to others\n",
+    fmt::print("{} has no peers: start it with --seed, or give other nodes its address as a seed\n",
                string_in(all, "name"));
 }
 
@@ -169,10 +172,9 @@ int ask_why(const std::string& address, const std::string& topic, const std::str
     fmt::print("{} {}\n", string_in(x.get_object(), "at").substr(0, 10),
                string_in(x.get_object(), "text"));
   if (story.empty())
-    fmt::print(
-        "nothing is known of \"{}\" in \"{}\": it was not seen, or longer ago than this node "
-        "remembers\n",
-        key, topic);
+    fmt::print("nothing is known of \"{}\" in \"{}\": this node never saw the key, or no longer "
+               "has its history\n",
+               key, topic);
   return ok;
 }
 

@@ -1,12 +1,14 @@
 #include "program/monitoring/health.hpp"
 
 #include "actors/access.hpp"
+#include "actors/node_state.hpp"
 #include "actors/pool.hpp"
-#include "rollcall/metrics.hpp"
-#include "rollcall/version.hpp"
+#include "cluster/caf/tls.hpp"
 #include "program/commands/answers.hpp"
 #include "program/monitoring/log.hpp"
 #include "program/monitoring/process_figures.hpp"
+#include "rollcall/metrics.hpp"
+#include "rollcall/version.hpp"
 
 #include <algorithm>
 #include <iterator>
@@ -17,6 +19,7 @@ namespace rollcall::tool {
 namespace {
 
 constexpr auto check_again = std::chrono::milliseconds{100};
+constexpr auto report_interval = std::chrono::milliseconds{5000};
 
 http_answer failed(const caf::error& why) {
   json_writer out;
@@ -28,6 +31,13 @@ http_answer failed(const caf::error& why) {
 std::uint64_t lost_records(const tracker& t) {
   const auto* file = actors::access::pool_of(t)->journal();
   return file == nullptr ? 0 : file->lost();
+}
+
+/// Returns null if the node does not use TLS.
+std::shared_ptr<const cluster::tls_source> tls_files_of(const cluster_node& node) {
+  const auto& state = actors::access::state_of(node);
+  const std::lock_guard guard{state->mutex};
+  return state->tls;
 }
 
 /// Returns how many seeds have no link. A seed that is this node itself is not in the list of
@@ -47,9 +57,7 @@ health::health(tracker t, cluster_node n, health_setup setup)
     : tracker_(std::move(t)),
       node_(std::move(n)),
       setup_(std::move(setup)),
-      check_(tracker_, node_, setup_.alone_after) {
-  read_certificate();
-}
+      check_(tracker_, node_, setup_.alone_after) {}
 
 health::~health() {
   retire();
@@ -62,42 +70,46 @@ void health::watch(std::function<void()> caught_up) {
 }
 
 void health::look(const std::function<void()>& caught_up) {
+  bool ready = false;
   std::unique_lock lock{mutex_};
   while (!over_) {
     lock.unlock();
-    auto what = check_.missing();
+    report_journal_losses();
+    report_renewals();
+    auto what = ready ? std::string{} : check_.missing();
     lock.lock();
     if (over_) return;
     missing_ = std::move(what);
-    if (missing_.empty()) break;
-    ended_.wait_for(lock, check_again);
+    if (!ready && missing_.empty()) {
+      ready = true;
+      lock.unlock();
+      caught_up();
+      lock.lock();
+    }
+    ended_.wait_for(lock, ready ? report_interval : check_again, [this] { return over_; });
   }
-  if (over_) return;
-  lock.unlock();
-  caught_up();
-  lock.lock();
-  look_at_journal(lock);
 }
 
 /// Says once a minute that the journal lacks changes, as long as their number grows.
-void health::look_at_journal(std::unique_lock<std::mutex>& lock) {
-  for (std::uint64_t told = 0; !over_; ended_.wait_for(lock, std::chrono::seconds{10})) {
-    const auto lost = lost_records(tracker_);
-    if (lost == told) continue;
-    log_seldom(log_level::warning, "journal_lost",
-               {{"file", tracker_.options().journal_file},
-                {"why", "changes cannot be written, and `rollcall why` will miss them: the disk is "
-                        "full or too slow, the folder is gone, or another node writes the file"}});
-    told = lost;
-  }
+void health::report_journal_losses() {
+  const auto lost = lost_records(tracker_);
+  if (std::exchange(reported_losses_, lost) == lost) return;
+  log_seldom(log_level::warning, "journal_lost",
+             {{"file", tracker_.options().journal_file},
+              {"why", "changes could not be written, so `rollcall why` will miss them: check that "
+                      "the directory exists, that the disk is neither full nor too slow, and that "
+                      "no other node writes this file"}});
 }
 
-void health::read_certificate() {
-  if (!setup_.certificate.empty())
-    certificate_ends_ = certificate_ends(setup_.certificate).value_or(0);
+void health::report_renewals() {
+  const auto files = tls_files_of(node_);
+  const auto count = files == nullptr ? 0 : files->renewals();
+  if (std::exchange(reported_renewals_, count) < count)
+    log_line(log_level::info, "tls_reloaded", {{"name", node_.name()}});
 }
 
 void health::retire() {
+  draining_ = true;
   {
     const std::lock_guard guard{mutex_};
     over_ = true;
@@ -107,9 +119,9 @@ void health::retire() {
 }
 
 std::string health::unready() const {
-  if (!tracker_.running()) return "the tracker has ended";
+  if (!tracker_.running()) return "the tracker has stopped";
   const std::lock_guard guard{mutex_};
-  return missing_;
+  return draining_ && !over_ ? "the node is draining" : missing_;
 }
 
 // -- answers ------------------------------------------------------------------------
@@ -145,9 +157,9 @@ std::optional<http_answer> health::answer_now(const http_question& x) const {
   const bool operation = x.path == "/peers" || x.path == "/stats" || x.path == "/why";
   if (operation && x.from_here) return std::nullopt;
   out.member("error", operation ? "unauthorized" : "not_found");
-  out.member("message", operation ? "this is for programs of the same host: use `rollcall peers`, "
-                                    "`stats` or `why` there"
-                                  : "there are /health, /ready and /metrics");
+  out.member("message", operation ? "this path is only served to the same host: run `rollcall "
+                                    "peers`, `stats` or `why` there"
+                                  : "unknown path: use /health, /ready or /metrics");
   return http_answer{operation ? 403u : 404u, out.close('}').take()};
 }
 
@@ -197,7 +209,8 @@ std::string health::own_metrics() const {
   };
   add("rollcall_build_info", "the version of rollcall; always 1", 1,
       {{"version", ROLLCALL_VERSION_STRING}});
-  add("rollcall_ready", "1 if /ready says yes", unready().empty() ? 1 : 0);
+  add("rollcall_ready", "1 if /ready returns 200, otherwise 0", unready().empty() ? 1 : 0);
+  add("rollcall_draining", "1 if the node is draining or stopping, otherwise 0", draining_ ? 1 : 0);
   if (const auto peers = node_.peers())
     add("rollcall_seeds_without_link", "configured seeds that this node has no link to",
         static_cast<double>(without_link(setup_.seeds, *peers)));
@@ -206,9 +219,18 @@ std::string health::own_metrics() const {
         static_cast<double>(lost_records(tracker_)));
     all.back().kind = metric_kind::counter;
   }
-  if (const auto ends = certificate_ends_.load(); ends != 0)
+  const auto add_expiry = [&](const char* which, std::chrono::sys_seconds when) {
     add("rollcall_certificate_expiry_timestamp_seconds",
-        "when the certificate of this node expires, in Unix time", ends);
+        "earliest expiry of the certificates in use, in Unix time",
+        static_cast<double>(when.time_since_epoch().count()), {{"certificate", which}});
+  };
+  if (const auto files = tls_files_of(node_)) {
+    const auto context = files->current();
+    add_expiry("node", context->certificate_expiry());
+    add_expiry("ca", context->ca_expiry());
+  }
+  if (const auto when = setup_.https_expiry ? setup_.https_expiry() : std::nullopt)
+    add_expiry("https", *when);
   for (const auto& x : process_figures())
     all.push_back(
         {x.name, x.help, x.is_total ? metric_kind::counter : metric_kind::gauge, {}, x.value, {}});

@@ -1,23 +1,25 @@
 // Says how a node is, for load balancers, Prometheus, and people on call.
 //
 //   /health    200 while the program works
-//   /ready     200 once the presences of the other nodes have arrived, until the node begins to
-//   stop;
-//              else 503, with the reason
+//   /ready     200 once the presences of the other nodes have arrived, until the node drains or
+//              stops; otherwise 503, with the reason
 //   /metrics   for Prometheus
 //   /peers /stats /why?topic=…&key=…    the answers of these operations; for programs of this host
 //
 // Thread-safety: any thread.
 #pragma once
 
-#include "rollcall/ready.hpp"
 #include "program/monitoring/http_server.hpp"
+#include "rollcall/ready.hpp"
 
 #include <atomic>
+#include <chrono>
 #include <condition_variable>
+#include <cstdint>
 #include <functional>
 #include <memory>
 #include <mutex>
+#include <optional>
 #include <string>
 #include <thread>
 #include <vector>
@@ -27,9 +29,10 @@ namespace rollcall::tool {
 struct health_setup {
   std::string listen{}; ///< HOST:PORT; empty: nothing is served
   std::vector<std::string> seeds{};
-  std::string certificate{};                   ///< PEM file of the links; may be empty
   millis alone_after{5000};                    ///< see ready_check
   std::function<std::string()> more_metrics{}; ///< in the text format of Prometheus
+  /// Returns when the certificate of HTTPS expires, if there is one.
+  std::function<std::optional<std::chrono::sys_seconds>()> https_expiry{};
 };
 
 class health {
@@ -44,18 +47,19 @@ public:
   /// Begins to listen. Returns what is wrong and what to do; empty without error.
   std::string serve();
   const std::string& address() const noexcept; ///< HOST:PORT; requires `serve`
-  /// The files were read again.
-  void read_certificate();
   /// Says why the node should get no clients; empty if it should.
   std::string unready() const;
   /// The metrics of the process and its settings: what `metrics_of` does not know.
   std::string own_metrics() const;
+  /// From now on the node is not ready, because it rejects new tracks.
+  void begin_drain() noexcept { draining_ = true; }
   /// From now on the node is not ready.
   void retire();
 
 private:
   void look(const std::function<void()>& caught_up);
-  void look_at_journal(std::unique_lock<std::mutex>&);
+  void report_journal_losses();
+  void report_renewals();
   std::optional<http_answer> answer_now(const http_question&) const;
   http_answer answer_later(const http_question&) const;
   std::string metrics_text() const;
@@ -64,8 +68,9 @@ private:
   const cluster_node node_;
   const health_setup setup_;
   ready_check check_;
-  std::atomic<double> certificate_ends_{0};
-  mutable std::mutex mutex_; // for all below
+  std::atomic<bool> draining_{false};
+  std::uint64_t reported_losses_ = 0, reported_renewals_ = 0; ///< used by `watcher_` only
+  mutable std::mutex mutex_;                                  // for all below
   std::condition_variable ended_;
   std::string missing_ = "the node is starting"; ///< empty: ready
   bool over_ = false;

@@ -58,6 +58,9 @@ private:
   std::array<int, 8> kept_{-1, -1, -1, -1, -1, -1, -1, -1};
 };
 
+/// Asio opens its sockets without this flag.
+void close_on_exec(int fd) noexcept { ::fcntl(fd, F_SETFD, FD_CLOEXEC); }
+
 /// A page of a browser that reaches us under a name of its own (DNS rebinding) sends that name.
 bool names_this_host(std::string_view host) {
   auto where = std::string{host};
@@ -98,6 +101,7 @@ struct http_server::impl {
     const auto found = resolver.resolve(where.value.host, std::to_string(where.value.port),
                                         tcp::resolver::passive, error);
     if (!error) acceptor.open(found.begin()->endpoint().protocol(), error);
+    if (!error) close_on_exec(acceptor.native_handle());
     if (!error) acceptor.set_option(tcp::acceptor::reuse_address(true), error);
     if (!error) acceptor.bind(found.begin()->endpoint(), error);
     if (!error) acceptor.listen(128, error);
@@ -114,6 +118,7 @@ struct http_server::impl {
     acceptor.async_accept([this](error_code error, tcp_socket socket) {
       if (error == asio::error::operation_aborted) return;
       if (!error) {
+        close_on_exec(socket.native_handle());
         serve(std::move(socket));
         return accept();
       }
@@ -160,9 +165,11 @@ private:
   void answer() {
     const auto& r = parser_.get();
     const auto target = gateway::parse_url({r.target().data(), r.target().size()});
-    if (!target) return send({400, R"({"error":"bad_request"})"});
-    if (r.method() != http::verb::get && r.method() != http::verb::head)
-      return send({405, R"({"error":"method_not_allowed"})"});
+    if (!target) return send({400, R"({"error":"bad_request","message":"the URL is malformed"})"});
+    // HAProxy checks with OPTIONS unless told otherwise, so it gets the status that GET would.
+    if (r.method() != http::verb::get && r.method() != http::verb::head
+        && r.method() != http::verb::options)
+      return send({405, R"({"error":"method_not_allowed","message":"use GET, HEAD or OPTIONS"})"});
     http_question x;
     for (const auto& part : target->path) x.path += "/" + part;
     x.parameters = target->query;
@@ -189,6 +196,7 @@ private:
     response_ = {static_cast<http::status>(x.status), version, std::move(x.body)};
     response_.set(http::field::server, "rollcall");
     response_.set(http::field::content_type, x.type);
+    response_.set(http::field::allow, "GET, HEAD, OPTIONS");
     response_.set(http::field::cache_control, "no-store");
     response_.set("X-Content-Type-Options", "nosniff");
     response_.keep_alive(false);

@@ -131,7 +131,8 @@ log_writer::log_writer(int fd) {
   setup.patience = std::chrono::milliseconds{300};
   setup.lost = [](std::size_t n) {
     return line_of(log_level::warning, "log_lost",
-                   {{"lines", std::to_string(n)}, {"why", "nobody read the log, or its disk was full"}});
+                   {{"lines", std::to_string(n)},
+                    {"why", "stderr was not read in time, or its disk was full"}});
   };
   auto made = std::make_shared<line_output>(fd, std::move(setup));
   const std::lock_guard guard{writer_mutex};

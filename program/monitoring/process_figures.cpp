@@ -1,16 +1,12 @@
 #include "program/monitoring/process_figures.hpp"
 
 #include <algorithm>
+#include <array>
 #include <cstdio>
 #include <cstdlib>
-#include <ctime>
 #include <filesystem>
-#include <fstream>
 #include <iterator>
 #include <memory>
-#include <openssl/err.h>
-#include <openssl/pem.h>
-#include <openssl/x509.h>
 #include <sstream>
 #include <sys/resource.h>
 #include <system_error>
@@ -21,8 +17,12 @@ namespace rollcall::tool {
 namespace {
 
 std::string read(const char* path) {
-  std::ifstream file(path);
-  return {std::istreambuf_iterator<char>(file), {}};
+  const std::unique_ptr<std::FILE, int (*)(std::FILE*)> file{std::fopen(path, "re"), std::fclose};
+  std::string text;
+  std::array<char, 4096> chunk{};
+  while (const auto n = file ? std::fread(chunk.data(), 1, chunk.size(), file.get()) : 0)
+    text.append(chunk.data(), n);
+  return text;
 }
 
 /// Returns the fields of /proc/self/stat from number 4 on, as proc(5) counts them. The second one
@@ -50,13 +50,13 @@ std::vector<process_figure> process_figures() {
   const auto field = [&](std::size_t number) { return fields[number - 4]; };
   if (fields.size() > 24 - 4) {
     const auto ticks = static_cast<double>(::sysconf(_SC_CLK_TCK));
-    all.push_back({"process_cpu_seconds_total", "processor time used", true,
-                   (field(14) + field(15)) / ticks});
-    all.push_back({"process_virtual_memory_bytes", "address space", false, field(23)});
-    all.push_back({"process_resident_memory_bytes", "memory in use", false,
+    all.push_back(
+        {"process_cpu_seconds_total", "CPU time used", true, (field(14) + field(15)) / ticks});
+    all.push_back({"process_virtual_memory_bytes", "virtual memory size", false, field(23)});
+    all.push_back({"process_resident_memory_bytes", "resident memory size", false,
                    field(24) * static_cast<double>(::sysconf(_SC_PAGESIZE))});
     if (const auto boot = boot_time(); boot != 0)
-      all.push_back({"process_start_time_seconds", "start of the process, in Unix time", false,
+      all.push_back({"process_start_time_seconds", "start time of the process, in Unix time", false,
                      boot + field(22) / ticks});
   }
   std::error_code error;
@@ -69,18 +69,6 @@ std::vector<process_figure> process_figures() {
     all.push_back({"process_max_fds", "limit of open file descriptors", false,
                    static_cast<double>(most.rlim_cur)});
   return all;
-}
-
-std::optional<double> certificate_ends(const std::string& path) {
-  const std::unique_ptr<std::FILE, int (*)(std::FILE*)> file{std::fopen(path.c_str(), "re"),
-                                                             std::fclose};
-  if (!file) return std::nullopt;
-  const std::unique_ptr<X509, void (*)(X509*)> x{
-      PEM_read_X509(file.get(), nullptr, nullptr, nullptr), X509_free};
-  ERR_clear_error();
-  std::tm parts{};
-  if (!x || ASN1_TIME_to_tm(X509_get0_notAfter(x.get()), &parts) != 1) return std::nullopt;
-  return static_cast<double>(::timegm(&parts));
 }
 
 } // namespace rollcall::tool

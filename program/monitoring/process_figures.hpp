@@ -1,7 +1,6 @@
-// What this process uses, as the clients of Prometheus name it, and when a certificate ends.
+// What this process uses, under the names that Prometheus clients give it.
 #pragma once
 
-#include <optional>
 #include <string>
 #include <vector>
 
@@ -15,8 +14,5 @@ struct process_figure {
 };
 /// Reads them from /proc; leaves out what cannot be read.
 std::vector<process_figure> process_figures();
-
-/// Returns when the first certificate in a PEM file expires, in Unix time.
-std::optional<double> certificate_ends(const std::string& path);
 
 } // namespace rollcall::tool

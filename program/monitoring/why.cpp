@@ -26,11 +26,15 @@ namespace json = boost::json;
 constexpr const char* usage =
     "Usage: rollcall why [--health HOST:PORT] TOPIC KEY\n"
     "       rollcall why --journal FILE TOPIC KEY\n"
-    "Why that key was, or was not, present in the topic: a line for each time that it became\n"
-    "visible or ceased to be. A node that runs on this host, with --health HOST:PORT, remembers\n"
-    "the last changes; the file that `rollcall node --journal FILE` writes, and FILE.1 before it,\n"
-    "go further back. The default address is that of the variable ROLLCALL_HEALTH, else\n"
-    "127.0.0.1:9100. Times are UTC.\n";
+    "Prints the history of a key in a topic: when it joined, left, was hidden or became visible\n"
+    "again, and why. Times are UTC.\n"
+    "\n"
+    "  --health HOST:PORT  query a node on this host, which keeps its most recent changes in "
+    "memory\n"
+    "                      (default: $ROLLCALL_HEALTH, or 127.0.0.1:9100)\n"
+    "  --journal FILE      read FILE.1 and FILE, as written by `rollcall node --journal FILE`; "
+    "they\n"
+    "                      reach further back\n";
 
 std::string_view text_in(const json::object& x, std::string_view name) {
   const auto* value = x.if_contains({name.data(), name.size()});
@@ -91,7 +95,7 @@ std::optional<story_entry> entry_of(const json::object& x) {
 std::string kind_of(std::string_view start) {
   for (const std::string_view packed :
        {"\x1f\x8b", "(\xb5/\xfd", "\xfd\x37zXZ", "BZh", "PK\x03\x04"})
-    if (start.starts_with(packed)) return "it is packed: unpack it first";
+    if (start.starts_with(packed)) return "it is compressed: decompress it first";
   return {};
 }
 
@@ -112,7 +116,7 @@ void read_journal(std::string_view line, std::string_view topic, std::string_vie
   const auto at = [&] { return "line " + std::to_string(found.lines) + ": "; };
   const auto* x = std::get<json::value>(parsed).if_object();
   if (x == nullptr || !(x->contains("lost") || x->contains("what")))
-    return refuse(at() + "this is no line of a journal");
+    return refuse(at() + "this is not a journal entry");
   const auto at_ms = static_cast<std::int64_t>(number_in(*x, "wall"));
   if (x->contains("lost")) {
     found.gaps.push_back({found.last_ms, 0, number_in(*x, "lost")});
@@ -123,8 +127,8 @@ void read_journal(std::string_view line, std::string_view topic, std::string_vie
   found.last_ms = at_ms;
   if (text_in(*x, "topic") == topic && text_in(*x, "key") == key) {
     auto e = entry_of(*x);
-    if (!e) return refuse(at() + "a change of a kind that this release does not know");
-    if (e->wall_ms == 0) return refuse(at() + "its time is missing: \"wall\" is no number");
+    if (!e) return refuse(at() + "this release does not know that kind of change");
+    if (e->wall_ms == 0) return refuse(at() + "the time is missing: \"wall\" must be a number");
     found.entries.push_back(std::move(*e));
   }
   ++found.readable;
@@ -170,7 +174,7 @@ int run_why(const std::vector<std::string>& args) {
     return exit_bad_arguments;
   };
   const auto address = take_health_address(rest);
-  if (rest.size() != 2) return refuse("give a topic and a key");
+  if (rest.size() != 2) return refuse("expected two arguments, a topic and a key");
   if (file.empty()) return ask_why(address, rest[0], rest[1]);
   found_story found;
   // FILE.1 exists after the first rotation only.
@@ -189,8 +193,8 @@ int run_why(const std::vector<std::string>& args) {
   for (const auto& x : found.entries)
     fmt::print("{} {}\n", wall_text(x.wall_ms).substr(0, 10), to_text(x));
   if (found.entries.empty())
-    fmt::print("nothing is known of \"{}\" in \"{}\": it was not seen, or longer ago than this "
-               "journal reaches back\n",
+    fmt::print("nothing is known of \"{}\" in \"{}\": the key was never seen, or its history is "
+               "older than this journal\n",
                rest[1], rest[0]);
   const auto time = [](std::int64_t ms, const char* otherwise) {
     return ms == 0 ? std::string{otherwise} : wall_text(ms).substr(0, 19);
@@ -198,10 +202,10 @@ int run_why(const std::vector<std::string>& args) {
   for (const auto& x : found.gaps)
     fmt::print(
         stderr,
-        "the journal has a gap from {} to {}: {} changes, of any key, could not be written\n",
-        time(x.after_ms, "its begin"), time(x.before_ms, "its end"), x.changes);
+        "the journal has a gap from {} to {}: {} changes (to any key) could not be written\n",
+        time(x.after_ms, "its start"), time(x.before_ms, "its end"), x.changes);
   if (found.unreadable != 0)
-    fmt::print(stderr, "{} lines of the file cannot be read and were left out; the first: {}\n",
+    fmt::print(stderr, "{} lines of the file cannot be read and were skipped; the first: {}\n",
                found.unreadable, found.why);
   return exit_ok;
 }

@@ -17,9 +17,10 @@ namespace {
 
 constexpr const char* bridge = "rollcall phoenix";
 constexpr const char* bridge_intro =
-    "A node that is also a member of a Phoenix.Tracker cluster: each side shows the presences\n"
-    "of the other. It takes the options and the JSON Lines of a node, too. Erlang's protocol is\n"
-    "not encrypted: it is used on loopback only, unless --insecure is set.\n";
+    "Runs a node that also joins a Phoenix.Tracker cluster, so that each side sees the presences "
+    "of\n"
+    "the other. It accepts the same options and commands as `rollcall node`. Erlang's protocol is\n"
+    "not encrypted, so the bridge only connects to loopback addresses unless --insecure is set.\n";
 
 struct settings : phoenix::phoenix_options {
   std::string atom_key_list; ///< text of `atom_keys`
@@ -27,31 +28,36 @@ struct settings : phoenix::phoenix_options {
 
 constexpr option_row<settings> bridge_options[] = {
     {nullptr, "erlang-name", "NAME@HOST",
-     "name of this node in the Erlang cluster: bridge@127.0.0.1",
+     "name of this node in the Erlang cluster, for example bridge@127.0.0.1",
      [](settings& x) -> option_value { return &x.erlang_name; }},
     {nullptr, "erlang-cookie-file", "FILE",
-     "holds the cookie of the Erlang cluster, as .erlang.cookie does",
+     "file that contains the cookie of the Erlang cluster, like .erlang.cookie",
      [](settings& x) -> option_value { return &x.cookie_file; }},
     {nullptr, "erlang-node", "NAME@HOST",
-     "a node of the Erlang cluster; the others are found from it; any number of times",
+     "an Erlang node to connect to; the other nodes are discovered through it",
      [](settings& x) -> option_value { return &x.erlang_nodes; }},
-    {nullptr, "pubsub", "NAME", "the Phoenix.PubSub, as in Elixir: MyApp.PubSub, :my_pubsub",
+    {nullptr, "pubsub", "NAME",
+     "name of the Phoenix.PubSub, for example MyApp.PubSub or :my_pubsub",
      [](settings& x) -> option_value { return &x.pubsub; }},
-    {nullptr, "phoenix-tracker", "NAME", "the Phoenix.Tracker: MyApp.Tracker, :my_tracker",
+    {nullptr, "phoenix-tracker", "NAME",
+     "name of the Phoenix.Tracker, for example MyApp.Tracker or :my_tracker",
      [](settings& x) -> option_value { return &x.tracker; }},
-    {nullptr, "phoenix-pool-size", "N", "its pool_size",
+    {nullptr, "phoenix-pool-size", "N", "pool_size of the Phoenix.Tracker, 1 to 1024",
      [](settings& x) -> option_value { return &x.pool_size; }},
-    {nullptr, "phoenix-broadcast-period", "TIME", "its broadcast_period",
+    {nullptr, "phoenix-broadcast-period", "TIME",
+     "broadcast_period of the Phoenix.Tracker, at least 10ms",
      [](settings& x) -> option_value { return &x.broadcast_period; }},
-    {nullptr, "phoenix-down-period", "TIME", "its down_period",
+    {nullptr, "phoenix-down-period", "TIME",
+     "down_period of the Phoenix.Tracker, at least twice its broadcast_period",
      [](settings& x) -> option_value { return &x.down_period; }},
     {nullptr, "to-phoenix", "PATTERN",
-     "topics that Phoenix gets: news, or room:* for all that begin so; any number of times",
+     "topics to publish to Phoenix: a name, or a prefix such as room:*",
      [](settings& x) -> option_value { return &x.to_phoenix; }},
-    {nullptr, "from-phoenix", "PATTERN", "topics of Phoenix that are shown here; any number of times",
+    {nullptr, "from-phoenix", "PATTERN",
+     "Phoenix topics to make visible here: a name, or a prefix such as room:*",
      [](settings& x) -> option_value { return &x.from_phoenix; }},
     {nullptr, "atom-keys", "KEY,KEY",
-     "members of metas whose names are atoms in Phoenix; all others are binaries",
+     "metadata fields whose keys are atoms in Phoenix; all other keys are binaries",
      [](settings& x) -> option_value { return &x.atom_key_list; }},
 };
 
@@ -133,8 +139,8 @@ phoenix::server_events events_to(event_lines& lines) {
   on.name_clash = [&lines](const std::string& node) {
     log_seldom(log_level::error, "erlang_name_clash",
                {{"name", node},
-                {"why", "another member of the Phoenix cluster has our name: give this bridge an "
-                        "--erlang-name of its own"}});
+                {"why", "another member of the Phoenix cluster has the same name: give this bridge "
+                        "a unique --erlang-name"}});
     lines.tell("erlang_name_clash", node);
   };
   return on;
@@ -144,9 +150,9 @@ phoenix::server_events events_to(event_lines& lines) {
 void warn_of_all_topics(const phoenix::phoenix_options& o) {
   if (o.to_phoenix.empty())
     log_line(log_level::warning, "all_topics",
-             {{"why", "Phoenix gets the presences of all topics, and its application may fail at "
-                      "keys that it did not make: choose topics with --to-phoenix PATTERN, and "
-                      "those of the other way with --from-phoenix PATTERN; '*' means all"}});
+             {{"why", "all topics are published to Phoenix, and its application may fail on keys "
+                      "that it did not create: select topics with --to-phoenix PATTERN and "
+                      "--from-phoenix PATTERN ('*' selects all)"}});
 }
 
 void append_members(json_writer& out, const phoenix::phoenix_counters& x) {

@@ -27,8 +27,8 @@ void open_standard_descriptors() noexcept {
 std::string too_few_descriptors() {
   rlimit most{};
   if (::getrlimit(RLIMIT_NOFILE, &most) != 0 || most.rlim_cur >= needed) return {};
-  return fmt::format("this process may open {} file descriptors only, and a node needs {} and one "
-                     "for each peer: raise the limit (ulimit -n)",
+  return fmt::format("this process may open only {} file descriptors, but a node needs {} plus one "
+                     "per peer: raise the limit (ulimit -n)",
                      most.rlim_cur, needed);
 }
 

@@ -41,7 +41,23 @@ parse_long_options(const std::vector<std::string>& args,
   constexpr int style = po::command_line_style::unix_style & ~po::command_line_style::allow_guessing
                         & ~po::command_line_style::allow_short;
   refuse_marks(args);
-  return po::command_line_parser(args).options(known).positional({}).style(style).run();
+  auto parsed = po::command_line_parser(args).options(known).style(style).run();
+  for (const auto& x : parsed.options)
+    if (x.position_key >= 0)
+      throw po::error{"unexpected argument \"" + x.value.front()
+                      + "\": write options as --NAME VALUE"};
+  return parsed;
+}
+/// Returns what is wrong with the arguments, in the words of our other messages.
+inline std::string explain(const boost::program_options::error& error) {
+  namespace po = boost::program_options;
+  if (const auto* x = dynamic_cast<const po::unknown_option*>(&error))
+    return "unknown option " + x->get_option_name();
+  if (const auto* x = dynamic_cast<const po::invalid_syntax*>(&error))
+    return x->get_option_name()
+           + (x->kind() == po::invalid_syntax::extra_parameter ? " takes no value"
+                                                               : " needs a value");
+  return error.what();
 }
 inline void store_long_options(const std::vector<std::string>& args,
                                const boost::program_options::options_description& known,

@@ -9,6 +9,7 @@
 
 #include <boost/program_options.hpp>
 #include <fmt/format.h>
+#include <fmt/ranges.h>
 
 #include <algorithm>
 #include <charconv>
@@ -17,6 +18,7 @@
 #include <optional>
 #include <set>
 #include <sstream>
+#include <utility>
 #include <variant>
 
 namespace rollcall::tool {
@@ -24,6 +26,15 @@ namespace rollcall::tool {
 namespace po = boost::program_options;
 
 namespace {
+
+/// Returns "10.0.0.1:80" for "[10.0.0.1]:80". A template such as [$(POD_IP)]:80 has to work for
+/// both kinds of address.
+std::string without_ipv4_brackets(const std::string& text) {
+  if (!text.starts_with('[')) return text;
+  const auto close = text.find_first_not_of("0123456789.", 1);
+  if (close == text.npos || text[close] != ']') return text;
+  return text.substr(1, close - 1) + text.substr(close + 1);
+}
 
 /// Sets a value from its text. Returns what is wrong; empty without error.
 struct setter {
@@ -39,10 +50,10 @@ struct setter {
     return check();
   }
   std::string operator()(std::size_t* to) const {
-    return number(*to) ? "" : "give it a whole number";
+    return number(*to) ? "" : "must be a whole number";
   }
   std::string operator()(double* to) const {
-    return number(*to) && std::isfinite(*to) ? "" : "give it a number";
+    return number(*to) && std::isfinite(*to) ? "" : "must be a number";
   }
   std::string operator()(bool* to) const {
     auto word = text;
@@ -50,11 +61,11 @@ struct setter {
       if (c >= 'A' && c <= 'Z') c = static_cast<char>(c + 32);
     const auto is = [&](auto... words) { return ((word == words) || ...); };
     *to = is("yes", "on", "true", "1");
-    return *to || is("no", "off", "false", "0") ? "" : "say yes or no";
+    return *to || is("no", "off", "false", "0") ? "" : "must be yes or no";
   }
   std::string operator()(millis* to) const {
     const auto x = parse_duration(text);
-    if (!x) return "write a time like 1500ms, 10s or 20min";
+    if (!x) return "must be a duration such as 1500ms, 10s or 20min";
     *to = *x;
     return {};
   }
@@ -69,8 +80,8 @@ private:
   }
   std::string check() const {
     if (form == option_form::any) return {};
-    if (form == option_form::not_empty) return text.empty() ? "give it some text" : "";
-    if (text.find("://") != text.npos) return "write HOST:PORT, without a scheme";
+    if (form == option_form::not_empty) return text.empty() ? "must not be empty" : "";
+    if (text.find("://") != text.npos) return "must be HOST:PORT, without a scheme";
     const auto zero = form == option_form::listen_address ? cluster::port_zero::allowed
                                                           : cluster::port_zero::refused;
     return cluster::parse_address(text, zero).problem.message;
@@ -79,6 +90,25 @@ private:
 
 std::string did_you_mean(std::string_view name) {
   return name.empty() ? std::string{} : fmt::format(": did you mean \"{}\"?", name);
+}
+
+/// Returns the lines of one option in `--help`, with the words of `right` wrapped.
+std::string two_columns(std::string_view left, const std::string& right) {
+  constexpr std::size_t indent = 34, width = 100;
+  std::string text, line = fmt::format("  {} ", left);
+  const auto end_line = [&] {
+    text += line.erase(line.find_last_not_of(' ') + 1) + '\n';
+    line.clear();
+  };
+  if (line.size() >= indent) end_line();
+  std::istringstream words{right};
+  for (std::string word; words >> word;) {
+    if (line.size() > indent && line.size() + word.size() > width) end_line();
+    line.resize(std::max(line.size(), indent), ' ');
+    line += word + ' ';
+  }
+  end_line();
+  return text;
 }
 
 /// Returns "pool-size" for "ROLLCALL_POOL_SIZE".
@@ -121,7 +151,9 @@ std::set<const option_reader::option*> option_reader::settled() const {
 
 std::string option_reader::set(option& x, const std::string& place, const std::string& text) {
   x.given = text.empty() ? place : fmt::format("{} \"{}\"", place, text);
-  auto why = std::visit(setter{x.form, text}, x.to);
+  const bool is_address = x.form == option_form::address || x.form == option_form::listen_address;
+  const auto value = is_address ? without_ipv4_brackets(text) : text;
+  auto why = std::visit(setter{x.form, value}, x.to);
   if (why.empty()) why = x.check_bounds();
   return why.empty() ? why : fmt::format("{}: {}", x.given, why);
 }
@@ -142,15 +174,15 @@ std::string option_reader::read_arguments(const std::vector<std::string>& args) 
     auto& to = *find(x.string_key);
     const auto place = "--" + x.string_key;
     if (!to.given.empty() && !is_list(to))
-      return fmt::format("option '{}' cannot be specified more than once", place);
+      return fmt::format("{} is given more than once: remove one", place);
     if (auto why = set(to, place, x.value.empty() ? "yes" : x.value.front()); !why.empty())
       return why;
   }
   return {};
 } catch (const po::unknown_option& error) {
-  return error.what() + did_you_mean(nearest(error.get_option_name()));
+  return explain(error) + did_you_mean(nearest(error.get_option_name()));
 } catch (const po::error& error) {
-  return error.what();
+  return explain(error);
 }
 
 std::string option_reader::read_environment(const std::vector<std::string>& variables) {
@@ -166,11 +198,11 @@ std::string option_reader::read_environment(const std::vector<std::string>& vari
       return why;
   }
   if (!links.empty())
-    warnings_.push_back(fmt::format(
-        "ignored: {}{}, which Kubernetes sets for a service with the name of this program; "
-        "enableServiceLinks: false in the pod's specification leaves such variables out",
-        links.front(),
-        links.size() > 1 ? fmt::format(" and {} more", links.size() - 1) : std::string{}));
+    warnings_.push_back(fmt::format("ignored {}{}, which Kubernetes sets for a service named "
+                                    "rollcall: set enableServiceLinks: false in the pod spec",
+                                    links.front(),
+                                    links.size() > 1 ? fmt::format(" and {} more", links.size() - 1)
+                                                     : std::string{}));
   return {};
 }
 
@@ -185,17 +217,18 @@ std::string option_reader::read_variable(std::string_view name, const std::strin
   if (to == nullptr) to = find(flag + "-file");
   if (to == nullptr || flag == "help" || variable_of(flag) != name) {
     const auto meant = flag == "help" ? std::string_view{} : nearest(flag);
-    warnings_.push_back(fmt::format("{} names no option{}", name,
+    warnings_.push_back(fmt::format("{} does not match any option{}", name,
                                     did_you_mean(meant.empty() ? "" : variable_of(meant))));
     return {};
   }
   if (before.contains(to)) return {};
   if (!to->given.empty() && !is_list(*to))
-    return fmt::format("{}: remove it, or {}", name, to->given);
+    return fmt::format("{}: conflicts with {}: remove one of them", name, to->given);
   const std::string place{name};
   if (is_content) {
     const auto path = file_in_memory(value);
-    auto why = path.empty() ? place + ": no memory for a file" : set(*to, place, path);
+    auto why =
+        path.empty() ? place + ": out of memory while storing the value" : set(*to, place, path);
     to->given = place;
     return why;
   }
@@ -219,10 +252,12 @@ std::string option_reader::read_file(const std::string& path) {
     auto flag = x.name;
     std::replace(flag.begin(), flag.end(), '_', '-');
     auto* to = find(flag);
-    if (to == nullptr) return wrong("there is no such option" + did_you_mean(nearest(x.name)));
-    if (flag == "config" || flag == "help") return wrong("this is for the command line only");
+    if (to == nullptr) return wrong("unknown option" + did_you_mean(nearest(x.name)));
+    if (flag == "config" || flag == "help")
+      return wrong("this option is only valid on the command line");
     const auto [first, fresh] = lines.emplace(to, x.line);
-    if (!fresh && !is_list(*to)) return wrong(fmt::format("it is in line {}, too", first->second));
+    if (!fresh && !is_list(*to))
+      return wrong(fmt::format("already set in line {}: remove one", first->second));
     auto values = values_of(x.text, is_list(*to));
     if (!values.why.empty()) return wrong(values.why);
     if (before.contains(to)) continue;
@@ -235,24 +270,44 @@ std::string option_reader::read_file(const std::string& path) {
 
 void option_reader::describe(po::options_description& to) const {
   for (const auto& x : all_) {
-    const auto text = x.usual.empty() ? x.help : fmt::format("{} (default: {})", x.help, x.usual);
     const po::value_semantic* how = nullptr;
     if (!std::holds_alternative<bool*>(x.to))
-      how = po::value<std::vector<std::string>>()->value_name(x.shown);
+      how = po::value<std::vector<std::string>>();
     else if (x.shown == nullptr)
       how = po::bool_switch();
     else
-      how = po::value<bool>()->implicit_value(true)->value_name("[yes|no]");
-    to.add_options()(x.flag, how, text.c_str());
+      how = po::value<bool>()->implicit_value(true);
+    to.add_options()(x.flag, how);
   }
 }
 
+std::string option_reader::usage_of(const option& x) {
+  if (!std::holds_alternative<bool*>(x.to)) return fmt::format("--{} {}", x.flag, x.shown);
+  return fmt::format("--{}{}", x.flag, x.usual.empty() ? "" : "[=yes|no]");
+}
+
+std::string option_reader::description_of(const option& x) {
+  std::vector<std::string> notes;
+  if (!x.usual.empty()) notes.push_back("default: " + x.usual);
+  if (x.most != 0) {
+    const auto bound = [&](std::int64_t n) {
+      return std::holds_alternative<std::size_t*>(x.to) ? std::to_string(n)
+                                                        : format_duration(millis{n});
+    };
+    notes.push_back("range: " + bound(x.least) + " to " + bound(x.most));
+  }
+  if (is_list(x)) notes.emplace_back("may be repeated");
+  return notes.empty() ? x.help : fmt::format("{} ({})", x.help, fmt::join(notes, "; "));
+}
+
 std::string option_reader::help() const {
-  po::options_description known("Options", 100, 60);
-  describe(known);
-  std::ostringstream out;
-  out << known;
-  return out.str();
+  std::string text;
+  std::string_view section;
+  for (const auto& x : all_) {
+    if (std::exchange(section, x.section) != x.section) text += "\n" + x.section + ":\n";
+    text += two_columns(usage_of(x), description_of(x));
+  }
+  return text;
 }
 
 } // namespace rollcall::tool

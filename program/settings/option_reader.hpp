@@ -16,12 +16,14 @@
 
 #include "base/option_table.hpp"
 
+#include <cstdint>
 #include <functional>
 #include <set>
 #include <span>
 #include <string>
 #include <string_view>
 #include <utility>
+#include <variant>
 #include <vector>
 
 namespace boost::program_options {
@@ -38,9 +40,12 @@ public:
   void add(std::span<const option_row<T>> rows, T& to) {
     for (const auto& row : rows)
       if (row.flag != nullptr)
-        all_.push_back({row.flag, row.shown, row.help, shown_default(row, to), row.at(to), row.form,
-                        [&row, &to] { return check_row(row, to).message; }});
+        all_.push_back({row.flag, row.shown, row.help, default_of(row, to), row.at(to), row.form,
+                        [&row, &to] { return check_row(row, to).message; }, row.least, row.most,
+                        section_});
   }
+  /// Sets the heading under which `help` lists the rows that are added next.
+  void begin_section(std::string heading) { section_ = std::move(heading); }
 
   /// All return what is wrong and what to do; empty without error.
   std::string read_arguments(const std::vector<std::string>&);
@@ -56,6 +61,14 @@ public:
   std::string help() const;
 
 private:
+  /// Returns the default as text. A switch has one only if it is on.
+  template <class T>
+  static std::string default_of(const option_row<T>& row, T& defaults) {
+    const auto value = row.at(defaults);
+    const auto* on = std::get_if<bool*>(&value);
+    return on != nullptr && **on ? "yes" : shown_default(row, defaults);
+  }
+
   struct option {
     const char* flag;
     const char* shown;
@@ -64,10 +77,15 @@ private:
     option_value to;
     option_form form;
     std::function<std::string()> check_bounds;
+    std::int64_t least, most; ///< see option_row
+    std::string section;
     std::string given{}; ///< where, and the last value; empty if it was not given
   };
 
   static bool is_list(const option&);
+  /// Return the two columns of `help`: "--pool-size N", and the text with default and range.
+  static std::string usage_of(const option&);
+  static std::string description_of(const option&);
   /// Sets the value. `place`: where it was given.
   static std::string set(option&, const std::string& place, const std::string& text);
   option* find(std::string_view flag);
@@ -81,6 +99,7 @@ private:
   void describe(boost::program_options::options_description&) const;
 
   std::vector<option> all_;
+  std::string section_ = "Options";
   std::vector<std::string> warnings_;
 };
 

@@ -40,8 +40,8 @@ bool is_comment(std::string_view text, std::size_t at) {
 }
 
 std::string problem_of(std::string_view line) {
-  if (line.front() == '[') return "there are no sections: remove this line";
-  if (line.find('\0') != line.npos) return "this is no text file";
+  if (line.front() == '[') return "sections are not supported: remove this line";
+  if (line.find('\0') != line.npos) return "this is not a text file";
   if (!is_utf8(line)) return "this is not UTF-8: save the file as UTF-8";
   return "write NAME = VALUE, and # before a comment";
 }
@@ -122,7 +122,8 @@ setting_values values_of(std::string_view text, bool list) {
       more = list;
       continue;
     }
-    if (has_printed_quote(text.substr(at))) return wrong("write plain quotes, or none");
+    if (has_printed_quote(text.substr(at)))
+      return wrong("typographic quotes are not supported: use plain quotes, or none");
     const auto start = at;
     for (; at < text.size() && !is_comment(text, at); ++at) {
       if (list && (is_blank(text[at]) || text[at] == ',' || (bracket && ends_list(at)))) break;
@@ -132,7 +133,7 @@ setting_values values_of(std::string_view text, bool list) {
     result.all.emplace_back(trimmed(text.substr(start, at - start)));
     more = list;
   }
-  if (bracket) return wrong("write the whole list in one line");
+  if (bracket) return wrong("a list must be written in one line");
   if (result.all.empty() && !list) result.all.emplace_back();
   return result;
 }

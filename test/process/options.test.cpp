@@ -7,6 +7,7 @@
 #include <algorithm>
 #include <filesystem>
 #include <fstream>
+#include <sstream>
 #include <unistd.h>
 
 using namespace rollcall;
@@ -94,7 +95,7 @@ TEST_CASE("invalid periods are refused with the messages of Phoenix") {
 TEST_CASE("an unknown option or an invalid value is refused in one line that names it") {
   CHECK(mentions(bad({"--nmae", "a"}), "did you mean \"name\"?"));
   CHECK(mentions(bad({"--nam", "a"}), "nam"));
-  CHECK(mentions(bad({"stray"}), "positional"));
+  CHECK(mentions(bad({"stray"}), "unexpected argument \"stray\""));
   CHECK(mentions(bad({"--name"}), "name"));
   CHECK(mentions(bad({"--name", ""}), "--name"));
   CHECK(mentions(bad({"--name", "a", "--name", "b"}), "name"));
@@ -102,7 +103,7 @@ TEST_CASE("an unknown option or an invalid value is refused in one line that nam
   CHECK(mentions(bad({"--pool-size", "many"}), "many"));
   CHECK(mentions(bad({"--pool-size", "-1"}), "-1"));
   CHECK(mentions(bad({"--pool-size=4097"}), "--pool-size \"4097\": pool_size must be 1 to 4096"));
-  CHECK(mentions(bad({"--insecure=maybe"}), "--insecure \"maybe\": say yes or no"));
+  CHECK(mentions(bad({"--insecure=maybe"}), "--insecure \"maybe\": must be yes or no"));
   CHECK(mentions(bad({"--drain-on-terminate=30min"}), "--drain-on-terminate \"30min\""));
   CHECK(mentions(bad({"--listen", "here"}), "HOST:PORT"));
   CHECK(mentions(bad({"--seed", "127.0.0.1:70000"}), "HOST:PORT"));
@@ -183,26 +184,26 @@ TEST_CASE("what a settings file cannot mean is refused with its line and the nea
   const struct {
     std::string_view text, why;
   } all[] = {
-      {"\nbrodcast-period = 1s", ", line 2: brodcast-period: there is no such option: did you mean "
+      {"\nbrodcast-period = 1s", ", line 2: brodcast-period: unknown option: did you mean "
                                  "\"broadcast-period\"?"},
-      {"colour = red", ", line 1: colour: there is no such option (see"},
-      {"insecure =", ", line 1: insecure: say yes or no"},
-      {"# two\npool_size = many", ", line 2: pool_size \"many\": give it a whole number"},
-      {"name =", ", line 1: name: give it some text"},
+      {"colour = red", ", line 1: colour: unknown option (see"},
+      {"insecure =", ", line 1: insecure: must be yes or no"},
+      {"# two\npool_size = many", ", line 2: pool_size \"many\": must be a whole number"},
+      {"name =", ", line 1: name: must not be empty"},
       {"log-level = loud", ", line 1: log-level \"loud\": use error"},
-      {"tls-any-name = # later", ", line 1: tls-any-name: say yes or no"},
+      {"tls-any-name = # later", ", line 1: tls-any-name: must be yes or no"},
       {"name = \"a", ", line 1: name: the closing quote is missing"},
       {"name = \"a\" b", "remove what follows"},
       {"name = a // b", "write # before a comment"},
       {"name = \u201Ca\u201D", "plain quotes"},
-      {"name = a\nname = b", ", line 2: name: it is in line 1, too"},
+      {"name = a\nname = b", ", line 2: name: already set in line 1"},
       {"seed = [\n\"10.0.0.1:1\"\n]", "in one line"},
-      {"[rollcall]", ", line 1: there are no sections"},
+      {"[rollcall]", ", line 1: sections are not supported"},
       {"name: a", ", line 1: write NAME = VALUE"},
-      {"config = other.conf", "is for the command line only"},
-      {"help = yes", "is for the command line only"},
+      {"config = other.conf", "is only valid on the command line"},
+      {"help = yes", "is only valid on the command line"},
       {{"\xff\xfen\0a\0", 6}, "UTF-16"},
-      {{"\x1f\x8b\0=\0", 5}, "no text file"},
+      {{"\x1f\x8b\0=\0", 5}, "not a text file"},
       {"name = a\ncluster-name = caf\xe9", ", line 2: this is not UTF-8"},
   };
   for (const auto& [text, why] : all) {
@@ -225,7 +226,7 @@ TEST_CASE("a variable of the environment is written like a line of a settings fi
   CHECK_FALSE(o.cluster.wait_for_name);
   REQUIRE(o.warnings.size() == 2);
   CHECK(mentions(o.warnings[0], "did you mean \"ROLLCALL_SEED\"?"));
-  CHECK(o.warnings[1] == "ROLLCALL_HELP names no option");
+  CHECK(o.warnings[1] == "ROLLCALL_HELP does not match any option");
 }
 
 TEST_CASE("what Kubernetes sets for a service changes no option, also if one has that name") {
@@ -253,6 +254,53 @@ TEST_CASE("the option --help ends with exit code 0") {
   REQUIRE(std::holds_alternative<early_end>(result));
   CHECK(std::get<early_end>(result).code == 0);
   CHECK(mentions(std::get<early_end>(result).text, "--broadcast-period"));
+}
+
+TEST_CASE("--help shows defaults and ranges, in lines of at most 100 characters") {
+  const auto text = std::get<early_end>(parse_node_options({"--help"})).text;
+  std::istringstream lines{text};
+  for (std::string line; std::getline(lines, line);) CHECK(line.size() <= 100);
+  // The words, whatever the line breaks are.
+  std::string words;
+  std::istringstream all{text};
+  for (std::string word; all >> word;) words += word + ' ';
+  const auto entry = [&](const std::string& usage) {
+    const auto at = words.find(usage + ' ');
+    REQUIRE(at != words.npos);
+    return words.substr(at, words.find(')', at) - at);
+  };
+  CHECK(entry("--pool-size N").ends_with("(default: 1; range: 1 to 4096"));
+  CHECK(entry("--flush-interval TIME").ends_with("(default: 25ms; range: 0ms to 1h"));
+  CHECK(entry("--passages[=yes|no]").ends_with("(default: yes"));
+  CHECK(entry("--permdown-on-shutdown[=yes|no]").ends_with("(default: yes"));
+  CHECK(entry("--seed HOST:PORT").ends_with("(may be repeated"));
+  CHECK_FALSE(mentions(text, "(=1)"));
+}
+
+TEST_CASE("mistakes in the form of an argument are named") {
+  CHECK(mentions(bad({"--name"}), "--name needs a value"));
+  CHECK(mentions(bad({"--name="}), "--name needs a value"));
+  CHECK(mentions(bad({"--test-ops=yes"}), "--test-ops takes no value"));
+  CHECK(mentions(bad({"--colour"}), "unknown option --colour"));
+  CHECK(mentions(bad({"--name=a", "--name=b"}), "--name is given more than once"));
+}
+
+TEST_CASE("an address may have brackets whether it is IPv4 or IPv6") {
+  CHECK(good({"--listen=[10.0.0.1]:4001"}).cluster.listen == "10.0.0.1:4001");
+  CHECK(good({"--listen=[fd00::1]:4001"}).cluster.listen == "[fd00::1]:4001");
+  CHECK(good({"--name=[1]:2"}).cluster.node_name == "[1]:2");
+  CHECK(mentions(bad({"--listen=[]:4001"}), "HOST:PORT"));
+  CHECK(mentions(bad({"--listen=[host]:4001"}), "HOST:PORT"));
+}
+
+TEST_CASE("-h is --help for every command") {
+  CHECK(test::run({"-h"}).out == test::run({"--help"}).out);
+  for (const std::string command : {"node", "gateway", "peers", "stats", "why", "demo"}) {
+    const auto done = test::run({command, "-h"});
+    CHECK(done.code == 0);
+    CHECK(done.out.starts_with("Usage: rollcall "));
+    CHECK(done.out == test::run({command, "--help"}).out);
+  }
 }
 
 TEST_CASE("a placeholder of Boost's messages in an argument causes no endless loop") {

@@ -98,7 +98,7 @@ TEST_CASE("the end of a pipe or a file ends a program, unless it reads no input"
     service ignores({command, "--name", "n", "--no-input"}, from_pipe);
     ::close(pipe[0]);
     ::close(pipe[1]);
-    CHECK(reads.ended_because("the input has ended"));
+    CHECK(reads.ended_because("end of input"));
     ignores.terminate();
     CHECK(ignores.ended_because("SIGTERM"));
   }

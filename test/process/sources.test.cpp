@@ -105,7 +105,7 @@ TEST_CASE("a wrong value in the environment is refused by the name of its variab
   const variables set{{"ROLLCALL_POOL_SIZE", "many"}};
   const auto all = run({"node"});
   CHECK(all.code == 2);
-  CHECK(mentions(all.err, "ROLLCALL_POOL_SIZE \"many\": give it a whole number"));
+  CHECK(mentions(all.err, "ROLLCALL_POOL_SIZE \"many\": must be a whole number"));
 }
 
 TEST_CASE("an empty variable is like none, and never a yes") {
@@ -130,8 +130,8 @@ TEST_CASE("what Kubernetes sets for a service called rollcall is a warning, as "
                       {"ROLLCALL_COMMAND", "node"}};
   for (const auto* program : {"node", "gateway"}) {
     const auto all = served({program});
-    CHECK(mentions(all.err, "ignored: ROLLCALL_HTTP_PORT and 8 more"));
-    CHECK(mentions(all.err, "ROLLCALL_CLUSTERNAME names no option: did you mean "
+    CHECK(mentions(all.err, "ignored ROLLCALL_HTTP_PORT and 8 more"));
+    CHECK(mentions(all.err, "ROLLCALL_CLUSTERNAME does not match any option: did you mean "
                             "\\\"ROLLCALL_CLUSTER_NAME\\\"?"));
     CHECK(count(all.err, " warning ") == 2);
   }
@@ -165,7 +165,7 @@ TEST_CASE("a secret can be in the environment, and no program repeats it") {
   const variables also{{"ROLLCALL_JWT_SECRET_FILE", "/some/file"}};
   const auto both = run({"gateway"});
   CHECK(both.code == 2);
-  CHECK(mentions(both.err, "ROLLCALL_JWT_SECRET_FILE: remove it, or ROLLCALL_JWT_SECRET"));
+  CHECK(mentions(both.err, "ROLLCALL_JWT_SECRET_FILE: conflicts with ROLLCALL_JWT_SECRET"));
   CHECK_FALSE(mentions(both.err, "32 bytes"));
 }
 

@@ -64,7 +64,7 @@ TEST_CASE("why takes numbers as other tools write them, and no change without it
   quoted.replace(quoted.find("\"wall\":") + 7, 1, "null,\"x\":1");
   const auto result = why(here.save("journal", saved + quoted));
   CHECK(result.out == "2026-11-28 12:03:01.120 joined on a (a#17)\n");
-  CHECK(mentions(result.err, "line 2: its time is missing"));
+  CHECK(mentions(result.err, "line 2: the time is missing"));
 }
 
 TEST_CASE("why refuses a file that is no journal, and names what it is") {
@@ -77,8 +77,8 @@ TEST_CASE("why refuses a file that is no journal, and names what it is") {
   };
   refused(here.path(), "directory");
   refused(here.path() + "/none", "No such file");
-  refused(here.save("j.gz", "\x1f\x8b\x08 packed"), "unpack it first");
+  refused(here.save("j.gz", "\x1f\x8b\x08 packed"), "decompress it first");
   refused(here.save("utf16", std::string_view{"\xff\xfe{\0\"\0", 6}), "UTF-16");
   refused(here.save("docker.log", "node-1  | " + line(1, "joined")), "line 1, column ");
-  refused(here.save("other.jsonl", "{\"event\":\"ready\"}\n"), "no line of a journal");
+  refused(here.save("other.jsonl", "{\"event\":\"ready\"}\n"), "not a journal entry");
 }

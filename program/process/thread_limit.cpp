@@ -1,0 +1,71 @@
+#include "program/process/thread_limit.hpp"
+
+#include "program/monitoring/log.hpp"
+#include "program/settings/options.hpp"
+
+#include <fmt/format.h>
+
+#include <algorithm>
+#include <cstdlib>
+#include <exception>
+#include <mutex>
+#include <pthread.h>
+#include <thread>
+#include <vector>
+
+namespace rollcall::tool {
+
+namespace {
+
+constexpr const char* raise_thread_limit =
+    "raise the thread limit (ulimit -u, TasksMax of systemd, or the container's PID limit)";
+
+/// Returns how many further threads can run at once, up to `wanted`.
+std::size_t count_startable_threads(std::size_t wanted) {
+  std::vector<pthread_t> started;
+  started.reserve(wanted);
+  std::mutex barrier;
+  const auto wait = [](void* x) -> void* {
+    const std::lock_guard pass{*static_cast<std::mutex*>(x)};
+    return nullptr;
+  };
+  {
+    const std::lock_guard hold{barrier};
+    pthread_t thread{};
+    while (started.size() < wanted && ::pthread_create(&thread, nullptr, wait, &barrier) == 0)
+      started.push_back(thread);
+  }
+  for (const auto thread : started) ::pthread_join(thread, nullptr);
+  return started.size();
+}
+
+} // namespace
+
+std::size_t threads_at_start(bool companion, bool health) {
+  const std::size_t cores = std::thread::hardware_concurrency();
+  const auto pools = 2 * std::max<std::size_t>(4, cores); // CAF's scheduler, and our actors
+  // Network, clock, signals, output, log, callbacks. The number depends on the version of CAF, so
+  // this is a lower bound.
+  constexpr std::size_t others = 11;
+  return pools + others + (companion ? 2 : 0) + (health ? 2 : 0);
+}
+
+std::string too_few_threads(std::size_t needed) {
+  const auto possible = 1 + count_startable_threads(needed - 1);
+  if (possible >= needed) return {};
+  return fmt::format("this process can run only {} threads, but it needs at least {}: {}", possible,
+                     needed, raise_thread_limit);
+}
+
+void exit_when_threads_run_out(const std::string& program) {
+  static const auto message = program + ": a thread could not be started: " + raise_thread_limit;
+  static const std::terminate_handler previous = std::set_terminate([] {
+    if (count_startable_threads(1) == 0) {
+      log_end(message);
+      std::_Exit(exit_bad_arguments);
+    }
+    previous();
+  });
+}
+
+} // namespace rollcall::tool
