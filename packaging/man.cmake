@@ -23,7 +23,7 @@ function(man_page name summary)
 endfunction()
 
 set(sections "SYNOPSIS=${BIN}/rollcall --help")
-foreach(command node gateway phoenix why demo)
+foreach(command node gateway phoenix peers why demo)
   string(TOUPPER ${command} heading)
   list(APPEND sections "ROLLCALL ${heading}=${BIN}/rollcall ${command} --help")
 endforeach()

@@ -2,9 +2,12 @@
 #
 #     docker compose -f packaging/container/compose.yaml up
 #
-# The network of a composition belongs to it alone, so the nodes need no TLS here.
+# The Compose network is private to these containers, so the nodes need no TLS here.
+# There is no `image:`, because Compose cannot build one tag for several services. They share all
+# layers, so rollcall is compiled once.
+name: rollcall
+
 x-node: &node
-  image: rollcall
   build:
     context: ../..
     dockerfile: packaging/container/Containerfile

@@ -1,12 +1,16 @@
-# Three gateways, which are the nodes of one cluster. Before `kubectl apply -f kubernetes.yaml`, make
-# the secrets: a certificate for the links, and a secret for the tokens of clients.
+# Three gateways that form one cluster. Before `kubectl apply -f kubernetes.yaml`:
+#
+# 1. Build the image as rollcall:local and load it into your cluster, or set `image` to your registry.
+# 2. Set --origin to the site whose pages connect. Browsers on other sites get 403.
+# 3. Create two secrets: a certificate for the links, and the key that signs your clients' tokens.
 #
 #     rollcall-certs certs rollcall
 #     kubectl create secret generic rollcall-tls --from-file=tls.crt=certs/rollcall.pem \
 #       --from-file=tls.key=certs/rollcall.key --from-file=ca.crt=certs/ca.pem
 #     openssl rand -base64 32 >secret && kubectl create secret generic rollcall-tokens --from-file=secret
 #
-# Secrets of cert-manager have the same members. TLS of browsers ends at your ingress.
+# A cert-manager secret has the same keys; request the usages "server auth" and "client auth". Pods
+# load a renewed secret by themselves. Your ingress terminates TLS for browsers.
 apiVersion: v1
 kind: Service
 metadata:
@@ -49,10 +53,16 @@ spec:
     spec:
       enableServiceLinks: false
       terminationGracePeriodSeconds: 60
-      securityContext: {runAsNonRoot: true, runAsUser: 65532, runAsGroup: 65532, fsGroup: 65532}
+      securityContext:
+        runAsNonRoot: true
+        runAsUser: 65532
+        runAsGroup: 65532
+        fsGroup: 65532
+        seccompProfile: {type: RuntimeDefault}
       containers:
         - name: rollcall
-          image: rollcall
+          image: rollcall:local
+          imagePullPolicy: IfNotPresent
           env:
             - name: POD_NAME
               valueFrom: {fieldRef: {fieldPath: metadata.name}}
@@ -62,16 +72,17 @@ spec:
             - gateway
             - --name=$(POD_NAME)
             - --cluster-name=rollcall.default
-            - --listen=$(POD_IP):4001
+            - --listen=[$(POD_IP)]:4001 # the brackets suit IPv4 and IPv6
             - --seed=rollcall-nodes:4001
             - --tls-cert=/tls/tls.crt
             - --tls-key=/tls/tls.key
             - --tls-ca=/tls/ca.crt
-            - --tls-any-name # all pods have one certificate
-            - --http=$(POD_IP):8080
+            - --tls-any-name # all pods share one certificate
+            - --http=[::]:8080 # IPv4 and IPv6; write 0.0.0.0 if the kernel has no IPv6
+            - --origin=https://app.example.org
             - --insecure-http
             - --jwt-secret-file=/tokens/secret
-            - --health=0.0.0.0:9100
+            - --health=[::]:9100
           ports:
             - {name: links, containerPort: 4001}
             - {name: http, containerPort: 8080}
@@ -91,7 +102,7 @@ spec:
             allowPrivilegeEscalation: false
             readOnlyRootFilesystem: true
             capabilities: {drop: [ALL]}
-          volumeMounts:
+          volumeMounts: # without subPath, which would keep renewed secrets from the pod
             - {name: tls, mountPath: /tls, readOnly: true}
             - {name: tokens, mountPath: /tokens, readOnly: true}
       volumes:

@@ -69,3 +69,104 @@ tests:
         exp_samples:
           - {labels: '{alertname="RollcallVersionsDiffer"}', value: 1}
           - {labels: '{alertname="RollcallCertificateEnds"}', value: 1}
+  - name: a rolling restart with a drain, under churn, is silent
+    interval: 1m
+    input_series:
+      - {series: 'up{job="rollcall",instance="1"}', values: '1x5 0 1x20'}
+      - {series: 'up{job="rollcall",instance="2"}', values: '1x27'}
+      - {series: 'rollcall_links{job="rollcall",instance="1",node="a"}', values: '1x5 stale 1x20'}
+      - {series: 'rollcall_links{job="rollcall",instance="2",node="b"}', values: '1x5 0 0 1x19'}
+      - {series: 'rollcall_ready{job="rollcall",instance="1",node="a"}', values: '1 1 0x3 stale 0 1x19'}
+      - {series: 'rollcall_draining{job="rollcall",instance="1",node="a"}', values: '0 0 1x3 stale 0x20'}
+      - {series: 'rollcall_presences{job="rollcall",instance="1",tracker="lobby"}', values: '1000x5 stale 0 1000x19'}
+      - {series: 'rollcall_presences{job="rollcall",instance="2",tracker="lobby"}', values: '1040x27'}
+      - {series: 'rollcall_joins_total{job="rollcall",instance="2",tracker="lobby"}', values: '0+50x27'}
+      - {series: 'rollcall_leaves_total{job="rollcall",instance="2",tracker="lobby"}', values: '0+50x27'}
+      - {series: 'rollcall_replicas{job="rollcall",instance="2",state="down",tracker="lobby"}', values: '0x27'}
+      - {series: 'rollcall_links_lost_total{job="rollcall",instance="2",node="b"}', values: '0x27'}
+      - {series: 'rollcall_links_via{job="rollcall",instance="2",node="b"}', values: '0x6 1 0x19'}
+      - {series: 'rollcall_peers_behind{job="rollcall",instance="2",node="b"}', values: '0x6 1 0x19'}
+    promql_expr_test:
+      - expr: count by (alertname) (max_over_time(ALERTS{alertstate="firing"}[27m]))
+        eval_time: 27m
+        exp_samples: []
+  - name: another program of the same job is not our concern
+    interval: 1m
+    input_series:
+      - {series: 'up{job="rollcall",instance="9"}', values: '1 0x10'}
+      - {series: 'process_open_fds{job="rollcall",instance="9"}', values: '99x10'}
+      - {series: 'process_max_fds{job="rollcall",instance="9"}', values: '100x10'}
+    promql_expr_test:
+      - expr: count by (alertname) (max_over_time(ALERTS{alertstate="firing"}[10m]))
+        eval_time: 10m
+        exp_samples: []
+  - name: a killed node
+    interval: 1m
+    input_series:
+      - {series: 'up{job="rollcall",instance="1"}', values: '1x2 0x10'}
+      - {series: 'rollcall_links{job="rollcall",instance="1",node="a"}', values: '1x2 stale'}
+      - {series: 'rollcall_replicas{job="rollcall",instance="2",state="down",tracker="lobby"}', values: '0x2 1x10'}
+    promql_expr_test:
+      - expr: count by (alertname) (max_over_time(ALERTS{alertstate="firing"}[10m]))
+        eval_time: 10m
+        exp_samples:
+          - {labels: '{alertname="RollcallNodeDown"}', value: 1}
+          - {labels: '{alertname="RollcallReplicaDown"}', value: 1}
+  - name: lists that differ by more than their churn, and a node that is behind
+    interval: 1m
+    input_series:
+      - {series: 'rollcall_presences{job="rollcall",instance="1",tracker="lobby"}', values: '1000x10'}
+      - {series: 'rollcall_presences{job="rollcall",instance="2",tracker="lobby"}', values: '992x10'}
+      - {series: 'rollcall_joins_total{job="rollcall",instance="1",tracker="lobby"}', values: '0+1x10'}
+      - {series: 'rollcall_leaves_total{job="rollcall",instance="1",tracker="lobby"}', values: '0+1x10'}
+      - {series: 'rollcall_peers_behind{job="rollcall",instance="2",node="b"}', values: '1x10'}
+    promql_expr_test:
+      - expr: count by (alertname) (max_over_time(ALERTS{alertstate="firing"}[10m]))
+        eval_time: 10m
+        exp_samples:
+          - {labels: '{alertname="RollcallListsDiffer"}', value: 1}
+          - {labels: '{alertname="RollcallNodeBehind"}', value: 1}
+  - name: a misspelled tracker
+    interval: 1m
+    input_series:
+      - {series: 'rollcall_links{job="rollcall",instance="1",node="a"}', values: '2x5'}
+      - {series: 'rollcall_links{job="rollcall",instance="2",node="b"}', values: '2x5'}
+      - {series: 'rollcall_links{job="rollcall",instance="3",node="c"}', values: '2x5'}
+      - {series: 'rollcall_presences{job="rollcall",instance="1",tracker="lobby"}', values: '0x5'}
+      - {series: 'rollcall_presences{job="rollcall",instance="2",tracker="lobby"}', values: '0x5'}
+      - {series: 'rollcall_presences{job="rollcall",instance="3",tracker="loby"}', values: '0x5'}
+    promql_expr_test:
+      - expr: count by (alertname) (max_over_time(ALERTS{alertstate="firing"}[5m]))
+        eval_time: 5m
+        exp_samples:
+          - {labels: '{alertname="RollcallNoCommonTracker"}', value: 1}
+  - name: a flapping link and a lasting relay, but not one outage of many links
+    interval: 1m
+    input_series:
+      - {series: 'rollcall_links_lost_total{job="rollcall",instance="1",node="a"}', values: '0+9x15'}
+      - {series: 'rollcall_links_lost_total{job="rollcall",instance="2",node="b"}', values: '0x5 50x10'}
+      - {series: 'rollcall_links_via{job="rollcall",instance="1",node="a"}', values: '1x15'}
+    promql_expr_test:
+      - expr: count by (alertname) (max_over_time(ALERTS{alertstate="firing"}[15m]))
+        eval_time: 15m
+        exp_samples:
+          - {labels: '{alertname="RollcallLinksFlapping"}', value: 1}
+          - {labels: '{alertname="RollcallLinkRelayed"}', value: 1}
+  - name: an isolated node is told how many links it lacks
+    interval: 1m
+    input_series:
+      - {series: 'rollcall_links{job="rollcall",instance="1",node="a"}', values: '0x5'}
+      - {series: 'rollcall_links{job="rollcall",instance="2",node="b"}', values: '1x5'}
+      - {series: 'rollcall_links{job="rollcall",instance="3",node="c"}', values: '2x5'}
+    alert_rule_test:
+      - eval_time: 5m
+        alertname: RollcallNodesNotLinked
+        exp_alerts:
+          - exp_labels: {job: rollcall, instance: "1", node: a, severity: critical}
+            exp_annotations:
+              summary: a has no link to 2 running node(s)
+              description: Its lists lack their presences. Run `rollcall peers` on its host to see the reason.
+          - exp_labels: {job: rollcall, instance: "2", node: b, severity: critical}
+            exp_annotations:
+              summary: b has no link to 1 running node(s)
+              description: Its lists lack their presences. Run `rollcall peers` on its host to see the reason.
