@@ -184,7 +184,7 @@ TEST_CASE("the bridge reads the environment, too") {
                       {"ROLLCALL_PHOENIX_TRACKER", "no module"}};
   const auto all = run({"phoenix"});
   CHECK(all.code == 2);
-  if (!mentions(all.err, "without Erlang's libei"))
+  if (!mentions(all.err, "Erlang's libei was not found"))
     CHECK(mentions(all.err, "set --phoenix-tracker to the name"));
 }
 

@@ -24,7 +24,8 @@ TEST_CASE("a message larger than 1 GiB ends the link, with the reason") {
   };
   SECTION("at the limit") { CHECK(announce(1U << 30) == ""); }
   SECTION("above it") {
-    CHECK(announce(1025U << 20).starts_with("the Erlang node sent a message of 1025 MiB, but the limit is 1024"));
+    CHECK(announce(1025U << 20)
+              .starts_with("the Erlang node sent a message of 1025 MiB, but the limit is 1024"));
   }
   ::close(ends[1]);
 }
