@@ -6,7 +6,7 @@ target_link_libraries(test_hostile PRIVATE rollcall_process_harness rollcall_mes
 rollcall_target(test_hostile)
 rollcall_together(test_hostile)
 add_test(NAME hostile COMMAND test_hostile)
-set_tests_properties(hostile PROPERTIES LABELS hostile TIMEOUT 600 RUN_SERIAL TRUE)
+set_tests_properties(hostile PROPERTIES LABELS hostile TIMEOUT 600)
 if(TARGET test_simulation)
   add_test(NAME security_commands
            COMMAND ${CMAKE_COMMAND} -DPAGE=${PROJECT_SOURCE_DIR}/SECURITY.md

@@ -4,6 +4,7 @@
 #include <arpa/inet.h>
 #include <netinet/in.h>
 #include <poll.h>
+#include <stdexcept>
 #include <sys/socket.h>
 #include <unistd.h>
 
@@ -37,13 +38,28 @@ bool pass(int from, int to) {
   return ::send(to, chunk, static_cast<std::size_t>(n), MSG_NOSIGNAL) == n;
 }
 
+constexpr std::uint16_t ports_per_block = 250;
+
+/// Returns the first port of a block that no other test process uses. A process holds its block by
+/// binding the first port for UDP until it exits. test/gateway/clients/harness.mjs does the same.
+std::uint16_t claim_port_block() {
+  const int fd = ::socket(AF_INET, SOCK_DGRAM | SOCK_CLOEXEC, 0);
+  for (std::uint16_t first = 20'000; first < 32'500; first += ports_per_block) {
+    const auto at = loopback(first);
+    if (::bind(fd, reinterpret_cast<const sockaddr*>(&at), sizeof at) == 0) return first;
+  }
+  throw std::runtime_error("every block of test ports is taken: run fewer tests at once");
+}
+
 } // namespace
 
 // The ports are below the ephemeral range, so that no outgoing connection takes one.
 std::uint16_t free_port() {
-  static std::uint16_t next = 20'000;
+  static const std::uint16_t first = claim_port_block();
+  static unsigned taken = 0;
   for (;;) {
-    const int fd = bound(++next);
+    const auto next = static_cast<std::uint16_t>(first + taken++ % ports_per_block);
+    const int fd = bound(next);
     if (fd < 0) continue;
     ::close(fd);
     return next;

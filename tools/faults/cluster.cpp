@@ -27,7 +27,7 @@ namespace {
 /// started again.
 std::uint16_t free_port(rollcall::cluster::random_stream& random) {
   for (int tries = 0; tries < 1000; ++tries) {
-    const auto port = static_cast<std::uint16_t>(11000 + random.up_to(20000));
+    const auto port = static_cast<std::uint16_t>(11000 + random.up_to(7999));
     const int fd = ::socket(AF_INET, SOCK_STREAM | SOCK_CLOEXEC, 0);
     sockaddr_in a{};
     a.sin_family = AF_INET;

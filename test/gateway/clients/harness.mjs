@@ -1,6 +1,7 @@
 // Starts gateways as real processes, and connects the real client to them.
 import { spawn } from "node:child_process"
 import { createHmac, sign } from "node:crypto"
+import { createSocket } from "node:dgram"
 import { createServer } from "node:net"
 import { createInterface } from "node:readline"
 import { once } from "node:events"
@@ -11,10 +12,28 @@ export { Presence, LongPoll, WebSocket }
 
 export const patience = 60_000 // the machine may be loaded; no test measures time
 
+// Returns the first port of a block that no other test process uses. A process holds its block by
+// binding the first port for UDP until it exits. test/process/relay.cpp does the same.
+const portsPerBlock = 250
+async function claimPortBlock() {
+  for (let first = 20_000; first < 32_500; first += portsPerBlock) {
+    const socket = createSocket("udp4").bind(first, "127.0.0.1")
+    try {
+      await once(socket, "listening")
+      socket.unref()
+      return first
+    } catch (error) {
+      socket.close()
+      if (error.code !== "EADDRINUSE") throw error
+    }
+  }
+  throw new Error("every block of test ports is taken: run fewer tests at once")
+}
+
 // Returns a port below those that the system hands out, so that it stays free until it is used.
-let lastPort = 20_000 + process.pid % 10_000
+let portBlock, portsTaken = 0
 export async function freePort() {
-  const port = ++lastPort
+  const port = await (portBlock ??= claimPortBlock()) + portsTaken++ % portsPerBlock
   const server = createServer().listen(port, "127.0.0.1")
   try {
     await once(server, "listening")
