@@ -192,7 +192,6 @@ constexpr milliseconds replace_timeout{1000};      ///< until CAF has closed a r
 constexpr milliseconds replace_check_interval{5};
 constexpr int most_looks_for_ticket = 16;
 constexpr milliseconds speak_first_after{100}; ///< without TLS, to a connection that says nothing
-constexpr milliseconds crl_check_interval{10'000}; ///< of the file of revoked certificates
 constexpr std::chrono::hours date_check_interval{1}; ///< of the ends of certificates
 
 } // namespace
@@ -253,7 +252,7 @@ struct gate::core {
   std::vector<handed_over> handed_over_links;
   steady::time_point accept_after{};
   std::shared_ptr<const tls_context> tls; ///< the context that all connections were checked with
-  steady::time_point crl_at{};            ///< when to check its file
+  steady::time_point files_at{};          ///< when to check its files
   steady::time_point dates_at{};          ///< when to check the ends of certificates
 
   void rouse() const {
@@ -535,9 +534,9 @@ bool gate::core::is_finished(handed_over& x) const {
 
 void gate::core::look_at_certificates(steady::time_point now) {
   if (setup.tls == nullptr) return;
-  if (setup.tls->has_crl() && now >= crl_at) {
-    crl_at = now + crl_check_interval;
-    if (auto wrong = setup.tls->reload_if_crl_changed()) refuse({}, std::move(wrong));
+  if (now >= files_at) {
+    files_at = now + tls_source::poll_interval;
+    if (auto wrong = setup.tls->reload_if_changed()) refuse({}, std::move(wrong));
   }
   auto latest = setup.tls->current();
   if (now >= dates_at || latest != tls) {
@@ -580,8 +579,7 @@ void gate::core::run(const std::shared_ptr<core>& self) {
     auto wait = !self->wake ? max_poll_interval : milliseconds{-1};
     if (!self->handed_over_links.empty() || self->accept_after > now) wait = accept_retry_delay;
     if (!self->successors.empty()) wait = replace_check_interval;
-    if (self->setup.tls != nullptr && wait.count() < 0)
-      wait = self->setup.tls->has_crl() ? crl_check_interval : milliseconds{date_check_interval};
+    if (self->setup.tls != nullptr && wait.count() < 0) wait = tls_source::poll_interval;
     if (!self->guests.empty()) {
       const auto left =
           std::chrono::ceil<milliseconds>(self->guests.front().until - now) + milliseconds{1};
