@@ -63,14 +63,14 @@ store::merged merger::merge(remote_slice& s, const delta& d, std::size_t most, c
   }
   // Also after a piece: its leaves are as recent as those at the end of the delta.
   if (result.applied) s.as_of = std::max(s.as_of, as_of);
-  result.limit = limit_;
+  result.exceeded = limit_;
   result.gone = result.applied ? gone_.size() : 0;
   result.moved = s.prefix > before || s.forgotten != forgotten;
   return result;
 }
 
 bool merger::merge(remote_slice& s, const range& r, clock_value as_of, changes& out) {
-  limit_ = {};
+  limit_ = limit::none;
   if (!well_formed(r)) return false;
   steps_ += 1 + r.adds.size() + 2 * r.dead.size();
   if (s.beyond.intervals() + r.dead.size() + 1 > limits_.max_beyond) {
@@ -94,7 +94,7 @@ bool merger::merge(remote_slice& s, const range& r, clock_value as_of, changes& 
   });
   find_born(s, r.adds, r.a, r.b);
   check_limits(s, r.a, r.b, as_of, out);
-  if (!limit_.empty()) return false;
+  if (limit_ != limit::none) return false;
   if (gone_.size() > told) find_updated(s);
   apply(s, out);
   // A range past a gap may move all intervals behind it; eight count as one step.
@@ -106,7 +106,7 @@ bool merger::merge(remote_slice& s, const range& r, clock_value as_of, changes& 
 
 bool merger::merge(remote_slice& s, const part& p, clock_value as_of, std::size_t most,
                    clock_value& done, changes& out) {
-  limit_ = {};
+  limit_ = limit::none;
   if (!well_formed(p) || s.prefix < p.a) return false;
   const auto x = std::max(p.x, done);
   const bool follows = s.progress.answer == p.answer && s.progress.y == x;
@@ -140,7 +140,7 @@ bool merger::merge(remote_slice& s, const part& p, clock_value as_of, std::size_
   }
   find_born(s, p.adds, x, y);
   check_limits(s, x, y, as_of, out);
-  if (!limit_.empty()) return false;
+  if (limit_ != limit::none) return false;
   find_updated(s);
   apply(s, out);
   s.learn(s.prefix, y);
@@ -187,28 +187,28 @@ void merger::find_updated(const remote_slice& s) {
   }
 }
 
-/// Returns the name of the limit that the births would exceed; else empty.
-std::string_view merger::limit_for(const remote_slice& s) const noexcept {
-  if (born_.empty()) return {};
-  if (table_.nearly_full()) return "max_presences";
+/// Returns the limit that the births would exceed, if any.
+limit merger::limit_for(const remote_slice& s) const noexcept {
+  if (born_.empty()) return limit::none;
+  if (table_.nearly_full()) return limit::max_presences;
   const auto after = [&](std::size_t now) { return now - gone_.size() + born_.size(); };
   if (born_.size() > gone_.size()) {
-    if (after(table_.size()) > limits_.max_presences) return "max_presences";
+    if (after(table_.size()) > limits_.max_presences) return limit::max_presences;
     if (after(s.living.size()) > limits_.max_presences_per_replica)
-      return "max_presences_per_replica";
+      return limit::max_presences_per_replica;
   }
   auto cost = table_.cost_of_slice(s.no);
   for (const auto* b : born_) cost += record::cost(b->key.size(), b->meta.size());
-  if (cost <= limits_.max_bytes_per_replica) return {};
+  if (cost <= limits_.max_bytes_per_replica) return limit::none;
   for (const auto& [d, h] : gone_) cost -= table_.cost_of(h);
-  return cost <= limits_.max_bytes_per_replica ? std::string_view{} : "max_bytes_per_replica";
+  return cost <= limits_.max_bytes_per_replica ? limit::none : limit::max_bytes_per_replica;
 }
 
 /// Sets `limit_` for a delta of (x, y]. See merge.hpp: the limits.
 void merger::check_limits(remote_slice& s, clock_value x, clock_value y, clock_value as_of,
                           changes& out) {
   limit_ = limit_for(s);
-  if (limit_.empty() || s.leaving || x > s.prefix || table_.nearly_full()) return;
+  if (limit_ == limit::none || s.leaving || x > s.prefix || table_.nearly_full()) return;
   // A delta that was cut earlier may bring back a presence that one past the gap has replaced.
   if (as_of < s.highest()) return;
   const auto keep = std::max(s.prefix, y);
@@ -216,7 +216,7 @@ void merger::check_limits(remote_slice& s, clock_value x, clock_value y, clock_v
     const auto after = now + born_.size() - gone_.size();
     return after > most ? after - most : 0;
   };
-  const bool all = limit_ == "max_bytes_per_replica";
+  const bool all = limit_ == limit::max_bytes_per_replica;
   const auto need = all ? SIZE_MAX
                         : std::max(excess(table_.size(), limits_.max_presences),
                                    excess(s.living.size(), limits_.max_presences_per_replica));

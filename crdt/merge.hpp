@@ -74,7 +74,7 @@ private:
              changes& out);
   void find_born(const remote_slice&, const std::vector<birth>& adds, clock_value x, clock_value y);
   void find_updated(const remote_slice&);
-  std::string_view limit_for(const remote_slice&) const noexcept;
+  limit limit_for(const remote_slice&) const noexcept;
   void check_limits(remote_slice&, clock_value x, clock_value y, clock_value as_of, changes& out);
   void apply(remote_slice&, changes& out);
   /// `taken`: it updates a presence that was taken over.
@@ -89,7 +89,7 @@ private:
   std::vector<const birth*> born_; ///< ascending
   std::vector<std::pair<const birth*, bool>> twins_; ///< true if the other one was taken over
   std::vector<handle> left_out_;
-  std::string_view limit_; ///< the name of the one that the delta exceeds; else empty
+  limit limit_ = limit::none; ///< the one that the delta exceeds
   std::uint64_t steps_ = 0;
 };
 

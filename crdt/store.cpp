@@ -41,8 +41,7 @@ struct store::parts {
   }
 
   // The own slice.
-  std::string_view limit_reached(const birth&, std::size_t more, std::size_t cost,
-                                 std::size_t freed = 0) const;
+  limit limit_reached(const birth&, std::size_t more, std::size_t cost, std::size_t freed = 0) const;
   bool track_at_once(birth, std::span<const std::string> keys, changes& out);
   birth numbered(birth) const;
   void joined(const birth&, handle, bool seen, changes& out);
@@ -61,22 +60,22 @@ store& store::operator=(store&&) noexcept = default;
 const replica_id& store::self() const noexcept { return p_->own.id; }
 clock_value store::clock() const noexcept { return p_->own.clock; }
 
-/// Returns the name of the limit that refuses so many more presences like this one; else empty.
+/// Returns the limit that refuses so many more presences like this one, if any.
 /// Together they cost `cost`, and what they replace is `freed`.
-std::string_view store::parts::limit_reached(const birth& b, std::size_t more, std::size_t cost,
-                                             std::size_t freed) const {
-  if (table->nearly_full()) return "max_presences";
+limit store::parts::limit_reached(const birth& b, std::size_t more, std::size_t cost,
+                                  std::size_t freed) const {
+  if (table->nearly_full()) return limit::max_presences;
   if (more != 0) {
-    if (table->size() + more > limits.max_presences) return "max_presences";
+    if (table->size() + more > limits.max_presences) return limit::max_presences;
     if (own.living.size() + more > limits.max_presences_per_replica)
-      return "max_presences_per_replica";
+      return limit::max_presences_per_replica;
     if (table->count_of_actor(b.actor) + more > limits.max_presences_per_actor)
-      return "max_presences_per_actor";
+      return limit::max_presences_per_actor;
     if (table->topic_size(b.topic) + more > limits.max_presences_per_topic)
-      return "max_presences_per_topic";
+      return limit::max_presences_per_topic;
   }
   const bool fits = table->cost_of_slice(own.no) - freed + cost <= limits.max_bytes_per_replica;
-  return fits ? std::string_view{} : "max_bytes_per_replica";
+  return fits ? limit::none : limit::max_bytes_per_replica;
 }
 
 /// Returns the birth with the next clock as its dot.
@@ -118,7 +117,7 @@ errc store::track(const birth& x, changes& out) {
   auto& p = *p_;
   // `insert` finds shown presences only; one that was taken over is hidden.
   if (p.own.leaving && p.table->find(p.own.no, x) != 0) return errc::already_tracked;
-  if (!p.limit_reached(x, 1, record::cost(x.key.size(), x.meta.size())).empty())
+  if (p.limit_reached(x, 1, record::cost(x.key.size(), x.meta.size())) != limit::none)
     return p.table->find(p.own.no, x) != 0 ? errc::already_tracked : errc::limit_reached;
   if (p.showing.may_take_over(p.own, x)) p.showing.take_over(p.own, x.topic, x.key, out);
   const auto b = p.numbered(x);
@@ -128,7 +127,7 @@ errc store::track(const birth& x, changes& out) {
   return errc::none;
 }
 
-std::string_view store::limit_for(const birth& x) const {
+limit store::limit_for(const birth& x) const {
   const auto old = p_->table->find(p_->own.no, x);
   return p_->limit_reached(x, old == 0 ? 1 : 0, record::cost(x.key.size(), x.meta.size()),
                            old == 0 ? 0 : p_->table->cost_of(old));
@@ -155,7 +154,7 @@ bool store::parts::track_at_once(birth b, std::span<const std::string> keys, cha
   std::size_t cost = 0;
   for (const auto& key : keys) cost += record::cost(key.size(), b.meta.size());
   if (keys.size() < worth_a_batch || cost > most_bytes || showing.any_leaving()
-      || !limit_reached(b, keys.size(), cost).empty())
+      || limit_reached(b, keys.size(), cost) != limit::none)
     return false;
   const auto clock = own.clock;
   const auto sum = own.sum;
@@ -192,7 +191,8 @@ errc store::update(std::string_view topic, std::string_view key, std::uint64_t a
   if (old == 0) return errc::nopresence;
   const birth next{0, topic, key, actor, meta, std::nullopt, p.table->view(old).ref()};
   const auto cost = record::cost(key.size(), meta.size());
-  if (!p.limit_reached(next, 0, cost, p.table->cost_of(old)).empty()) return errc::limit_reached;
+  if (p.limit_reached(next, 0, cost, p.table->cost_of(old)) != limit::none)
+    return errc::limit_reached;
   const bool taken = p.table->taken(old);
   p.leave(old, leave_reason::updated, out);
   p.table->erase(old);

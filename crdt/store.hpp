@@ -21,6 +21,7 @@
 #pragma once
 
 #include "crdt/delta.hpp"
+#include "crdt/limit.hpp"
 #include "crdt/table/presence_table.hpp"
 #include "rollcall/options.hpp"
 
@@ -80,8 +81,8 @@ public:
              std::string_view meta, changes& out) {
     return track({0, topic, key, actor, meta}, out);
   }
-  /// Returns the name of the limit that refuses to track or update that presence; else empty.
-  std::string_view limit_for(const birth&) const;
+  /// Returns the limit that refuses to track or update that presence, if any.
+  limit limit_for(const birth&) const;
   /// Tracks these keys, from `done` on, as if one by one. All else is that of the birth. Stops at
   /// the first key that is refused; `done` counts those before it.
   errc track_many(birth, std::span<const std::string> keys, std::size_t& done, changes& out);
@@ -122,7 +123,7 @@ public:
     bool moved = false;          ///< the prefix grew
     bool more = false;           ///< only a piece of it was applied
     std::size_t gone = 0;        ///< how many presences it ended
-    std::string_view limit = {}; ///< the name of the limit that kept the delta out, if any
+    limit exceeded = limit::none; ///< the limit that kept the delta out, if any
   };
   merged merge(const delta&, changes& out);
   /// The same, but stops a part when `most` presences (at least 1) have died. `done`

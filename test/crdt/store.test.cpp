@@ -231,7 +231,7 @@ TEST_CASE("own operations past a limit answer limit_reached, and change nothing"
     CHECK(s.track("a", "k", 1, bytes(1), out) == errc::none);
     CHECK(s.track("b", "k", 1, bytes(1), out) == errc::none);
     CHECK(s.track("c", "k", 1, bytes(1), out) == errc::limit_reached);
-    CHECK(s.limit_for({0, "c", "k", 1, {}, {}, {}}) == "max_presences");
+    CHECK(s.limit_for({0, "c", "k", 1, {}, {}, {}}) == crdt::limit::max_presences);
     CHECK(s.track({0, "c", "k", 1, {}, {}, {}}, out) == errc::limit_reached);
     CHECK(s.track("a", "k", 1, bytes(2), out) == errc::already_tracked); // the more precise error
     CHECK(s.clock() == 2);
@@ -245,8 +245,8 @@ TEST_CASE("own operations past a limit answer limit_reached, and change nothing"
     store s{self, few};
     CHECK(s.track("a", "k", 1, bytes(1), out) == errc::none);
     CHECK(s.track("b", "k", 1, bytes(1), out) == errc::limit_reached);
-    CHECK(s.limit_for({0, "b", "k", 1, {}, {}, {}}) == "max_presences_per_actor");
-    CHECK(s.limit_for({0, "a", "k", 1, {}, {}, {}}).empty()); // an update
+    CHECK(s.limit_for({0, "b", "k", 1, {}, {}, {}}) == crdt::limit::max_presences_per_actor);
+    CHECK(s.limit_for({0, "a", "k", 1, {}, {}, {}}) == crdt::limit::none); // an update
     CHECK(s.track("b", "k", 2, bytes(1), out) == errc::none);
     CHECK(s.update("a", "k", 1, bytes(2), out) == errc::none);
   }
@@ -256,7 +256,7 @@ TEST_CASE("own operations past a limit answer limit_reached, and change nothing"
     store s{self, few};
     CHECK(s.track("a", "k", 1, bytes(1), out) == errc::none);
     CHECK(s.track("a", "k", 2, bytes(1), out) == errc::limit_reached);
-    CHECK(s.limit_for({0, "a", "k", 2, {}, {}, {}}) == "max_presences_per_topic");
+    CHECK(s.limit_for({0, "a", "k", 2, {}, {}, {}}) == crdt::limit::max_presences_per_topic);
     CHECK(s.track("b", "k", 2, bytes(1), out) == errc::none);
   }
 }
@@ -268,10 +268,10 @@ TEST_CASE("a full own slice names its limit") {
   few.max_bytes_per_replica = 300;
   store s{self, few};
   const std::string large(250, 'm');
-  CHECK(s.limit_for({0, "a", "k", 1, large, {}, {}}) == "max_bytes_per_replica");
+  CHECK(s.limit_for({0, "a", "k", 1, large, {}, {}}) == crdt::limit::max_bytes_per_replica);
   CHECK(s.track("a", "k", 1, bytes(1), out) == errc::none);
-  CHECK(s.limit_for({0, "b", "k", 1, {}, {}, {}}) == "max_presences_per_replica");
-  CHECK(s.limit_for({0, "a", "k", 1, large, {}, {}}) == "max_bytes_per_replica");
+  CHECK(s.limit_for({0, "b", "k", 1, {}, {}, {}}) == crdt::limit::max_presences_per_replica);
+  CHECK(s.limit_for({0, "a", "k", 1, large, {}, {}}) == crdt::limit::max_bytes_per_replica);
 }
 
 TEST_CASE("no more replicas are held than the limit says") {
