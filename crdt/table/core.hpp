@@ -333,6 +333,11 @@ public:
   /// Frees at most `budget` objects, none of which was retired since the last
   /// call.
   void collect(std::size_t budget);
+  /// Returns true if `collect` has objects to free right now.
+  bool has_backlog() const noexcept {
+    return releasing_ != 0 || unpinned_list_ != 0 || !ripe_.empty()
+           || unpinned_.load(std::memory_order_relaxed) != 0;
+  }
   std::size_t held() const noexcept { return held_; } ///< retired snapshots that lists hold
   /// The snapshot of which some objects have been freed, or 0.
   handle releasing() const noexcept { return releasing_; }

@@ -242,6 +242,8 @@ void presence_table::publish() {
   ++c.version;
 }
 
+bool presence_table::has_garbage() const noexcept { return core_->garbage.has_backlog(); }
+
 /// Call it before the topic is published.
 void presence_table::count_shown(const topic_state& t) {
   const auto* old = t.published.load(std::memory_order_relaxed);

@@ -105,6 +105,9 @@ public:
   /// amount of what no reader can see any more. Call it now and then even when
   /// nothing changed.
   void publish();
+  /// Returns true if another `publish` would free more, for example after a large list was
+  /// released. What lists still hold does not count.
+  bool has_garbage() const noexcept;
 
   std::size_t size() const noexcept;                    ///< all slices, visible or not
   std::size_t topic_size(std::string_view topic) const; ///< visible, as the writer sees it

@@ -131,10 +131,12 @@ TEST_CASE("a large list that is dropped is freed in bounded pieces") {
   f.settle();
   auto objects = f.table->objects();
   CHECK(objects > 30'000);
+  CHECK_FALSE(f.table->has_garbage());
   list = {};
+  CHECK(f.table->has_garbage());
   f.table->publish();
   CHECK(f.table->objects() > objects - 3000);
-  for (int i = 0; i < 100; ++i) f.table->publish();
+  for (int i = 0; i < 100 && f.table->has_garbage(); ++i) f.table->publish();
   CHECK(f.table->objects() == 0);
 }
 
