@@ -1,6 +1,7 @@
 #include "runtime/own_threads.hpp"
 
 #include <algorithm>
+#include <chrono>
 #include <map>
 #include <thread>
 
@@ -16,6 +17,18 @@ std::size_t most() {
 
 /// Messages that an actor may handle while others wait for a thread.
 constexpr std::size_t most_in_a_row = 128;
+
+/// The longest poll. It is about as long as it takes to put a thread to sleep and wake it again.
+constexpr std::chrono::microseconds max_poll{25};
+
+/// Tells the processor that the thread is in a busy wait.
+void pause_processor() noexcept {
+#if defined(__x86_64__) || defined(__i386__)
+  __builtin_ia32_pause();
+#elif defined(__aarch64__)
+  asm volatile("yield");
+#endif
+}
 
 struct all_threads {
   std::mutex mutex;
@@ -112,22 +125,42 @@ void own_threads::execute(caf::resumable* x) {
     here.owes = true;
     return;
   }
-  const bool wake = idle_ != 0;
-  lock.unlock();
-  if (wake) work_.notify_one();
+  wake_one(std::move(lock));
 }
 
 void own_threads::may_block() {
   auto& here = present::get();
   auto* const threads = std::exchange(here.threads, nullptr);
-  if (std::exchange(here.owes, false)) threads->wake_one();
+  if (std::exchange(here.owes, false)) threads->wake_one(std::unique_lock{threads->mutex_});
 }
 
-void own_threads::wake_one() {
-  std::unique_lock lock{mutex_};
-  const bool wake = idle_ != 0;
+/// Signals after it has unlocked, so that the other thread does not run into the lock.
+void own_threads::wake_one(std::unique_lock<std::mutex> lock) {
+  const bool polls = std::exchange(polling_, false);
+  const bool sleeps = idle_ != 0;
   lock.unlock();
-  if (wake) work_.notify_one();
+  if (polls)
+    signals_.fetch_add(1, std::memory_order_relaxed);
+  else if (sleeps)
+    work_.notify_one();
+}
+
+/// Waits for work without sleeping, for at most `max_poll`.
+void own_threads::poll(std::unique_lock<std::mutex>& lock) {
+  const auto seen = signals_.load(std::memory_order_relaxed);
+  polling_ = true;
+  lock.unlock();
+  const auto until = std::chrono::steady_clock::now() + max_poll;
+  bool signaled = false;
+  while (!signaled && std::chrono::steady_clock::now() < until) {
+    pause_processor();
+    signaled = signals_.load(std::memory_order_relaxed) != seen;
+  }
+  // Work that came while this thread was preempted is no success of polling.
+  const bool in_time = signaled && std::chrono::steady_clock::now() < until;
+  lock.lock();
+  polling_ = false;
+  backoff_.record(in_time);
 }
 
 void own_threads::serve() {
@@ -135,6 +168,7 @@ void own_threads::serve() {
   auto& now = present::get();
   std::unique_lock lock{mutex_};
   for (;;) {
+    if (ready_.empty() && !polling_ && backoff_.should_poll()) poll(lock);
     ++idle_;
     work_.wait(lock, [this] { return !ready_.empty() || actors_ == 0; });
     --idle_;

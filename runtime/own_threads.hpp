@@ -14,7 +14,9 @@
 
 #include "rollcall/detail/caf_compat.hpp"
 #include "rollcall/detail/caf_system.hpp"
+#include "runtime/poll_backoff.hpp"
 
+#include <atomic>
 #include <condition_variable>
 #include <cstddef>
 #include <deque>
@@ -49,13 +51,17 @@ private:
   class runner;
   struct present;
   void serve();
-  void wake_one();
+  void poll(std::unique_lock<std::mutex>&);
+  void wake_one(std::unique_lock<std::mutex>);
 
   caf::actor_system& system_;
   mutable std::mutex mutex_;
   std::condition_variable work_;
   std::deque<caf::resumable*> ready_;
   std::size_t actors_ = 0, threads_ = 0, idle_ = 0;
+  bool polling_ = false;              ///< A thread polls, and nobody has given it work yet.
+  std::atomic<unsigned> signals_ = 0; ///< Changes when the polling thread is given work.
+  poll_backoff backoff_;
 };
 
 /// An actor that is executed by `own_threads`. `Base`: a class of CAF for event-based actors.
