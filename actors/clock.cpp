@@ -22,6 +22,12 @@ cluster::instant steady_now() noexcept {
   return duration_cast<cluster::instant>(std::chrono::steady_clock::now().time_since_epoch());
 }
 
+std::chrono::microseconds steady_now_us() noexcept {
+  using std::chrono::duration_cast;
+  return duration_cast<std::chrono::microseconds>(
+      std::chrono::steady_clock::now().time_since_epoch());
+}
+
 std::uint64_t wall_now_us() noexcept {
   using std::chrono::duration_cast;
   const auto wall =

@@ -4,12 +4,15 @@
 #include "base/instant.hpp"
 #include "rollcall/presence.hpp"
 
+#include <chrono>
 #include <cstdint>
 
 namespace rollcall::actors {
 
 /// The steady clock, for `gossip::step`.
 cluster::instant steady_now() noexcept;
+/// The steady clock with a finer resolution, to measure how long a message takes.
+std::chrono::microseconds steady_now_us() noexcept;
 /// The wall clock in µs since 1970; 1 if it is set before 1970.
 std::uint64_t wall_now_us() noexcept;
 

@@ -65,10 +65,9 @@ init_result handler_host::start(std::size_t shard, caf::actor_addr self) {
   return result;
 }
 
-bool handler_host::wants_first_and_last() {
-  bool result = false;
-  if (handler_) (void)guarded(pool_->system(), [&] { result = handler_->wants_first_and_last(); });
-  return result;
+handler_host::failure handler_host::ask_first_and_last() {
+  if (!handler_) return std::nullopt;
+  return guarded(pool_->system(), [&] { first_and_last_ = handler_->wants_first_and_last(); });
 }
 
 handler_host::failure handler_host::handle_diff(const diff& x) {

@@ -51,10 +51,12 @@ public:
   /// Makes the handler and calls its `init`. An exception gives a stop with `init_failed`.
   init_result start(std::size_t shard, caf::actor_addr self);
   bool present() const noexcept { return handler_ != nullptr; }
+  bool wants_first_and_last() const noexcept { return first_and_last_; }
 
   // Each returns the text of the exception, if one was thrown.
   using failure = std::optional<std::string>;
-  bool wants_first_and_last(); ///< false if it throws
+  /// Asks the handler whether it wants `join::first` and `leave::last`, and keeps its answer.
+  failure ask_first_and_last();
   failure handle_diff(const diff&);
   failure handle_info(const info&);
   failure handle_event(const tracker_event&);
@@ -67,6 +69,7 @@ private:
   std::shared_ptr<pool> pool_;
   tracker tracker_; // for the handler_context
   std::unique_ptr<tracker_handler> handler_;
+  bool first_and_last_ = false;
 };
 
 } // namespace rollcall::actors

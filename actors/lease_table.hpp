@@ -49,6 +49,12 @@ public:
   bool holds(std::uint64_t number, std::uint64_t token) const;
   bool contains(std::uint64_t number) const { return leases_.count(number) != 0; }
   std::size_t size() const noexcept { return leases_.size(); }
+  /// Returns an estimate of the heap memory in use, with the allocator's overhead.
+  std::size_t memory_bytes() const noexcept {
+    constexpr auto node = sizeof(decltype(leases_)::value_type) + 3 * sizeof(void*);
+    return leases_.size() * node + leases_.bucket_count() * sizeof(void*)
+           + queue_.capacity() * sizeof(entry);
+  }
   /// Removes all leases for which `keep(number)` is false.
   template <class Predicate>
   void keep_only(Predicate keep) {

@@ -10,8 +10,9 @@
 #include <algorithm>
 #include <cstddef>
 #include <cstdint>
-#include <deque>
 #include <functional>
+#include <list>
+#include <unordered_map>
 #include <utility>
 #include <vector>
 
@@ -22,9 +23,9 @@ public:
   using done = std::function<void(expected<std::vector<presence>>)>;
 
   bool empty() const noexcept { return jobs_.empty(); }
-  /// `who`: the id for `abandon`; 0: none.
+  /// `who`: the id for `abandon`, which has one copy at a time; 0: none.
   void add(std::vector<presence_list>, std::uint64_t who, done);
-  /// Drops the copies of `who`; `done` is not called.
+  /// Drops the copy of `who`, in constant time; `done` is not called.
   void abandon(std::uint64_t who);
   /// Copies at most `budget` presences; calls `done` for complete copies.
   void step(std::size_t budget);
@@ -35,6 +36,7 @@ private:
   struct job {
     std::vector<presence_list> lists;
     std::size_t list = 0;
+    std::size_t total = 0;
     presence_list::iterator at;
     std::vector<presence> made;
     std::uint64_t who = 0;
@@ -43,37 +45,41 @@ private:
   /// Returns true if the job is complete.
   static bool work(job&, std::size_t& budget);
 
-  std::deque<job> jobs_;
+  std::list<job> jobs_;
+  std::unordered_map<std::uint64_t, std::list<job>::iterator> by_id_;
 };
 
 inline void long_copies::add(std::vector<presence_list> lists, std::uint64_t who, done finish) {
-  std::size_t total = 0;
-  for (const auto& x : lists) total += x.size();
+  abandon(who);
   auto& j = jobs_.emplace_back();
+  if (who != 0) by_id_.emplace(who, std::prev(jobs_.end()));
+  for (const auto& x : lists) j.total += x.size();
   j.lists = std::move(lists);
   if (!j.lists.empty()) j.at = j.lists.front().begin();
-  j.made.reserve(total);
   j.who = who;
   j.finish = std::move(finish);
 }
 
 inline void long_copies::abandon(std::uint64_t who) {
-  std::erase_if(jobs_, [who](const job& x) { return x.who == who; });
+  if (const auto found = by_id_.extract(who)) jobs_.erase(found.mapped());
 }
 
 inline void long_copies::step(std::size_t budget) {
   while (!jobs_.empty() && work(jobs_.front(), budget)) {
     auto whole = std::move(jobs_.front());
     jobs_.pop_front();
+    by_id_.erase(whole.who);
     whole.finish(std::move(whole.made)); // may add another job
   }
 }
 
 inline void long_copies::fail(errc why) {
+  by_id_.clear();
   for (auto& x : std::exchange(jobs_, {})) x.finish(make_error(why));
 }
 
 inline bool long_copies::work(job& x, std::size_t& budget) {
+  x.made.reserve(x.total); // not before its turn: many may wait
   while (x.list < x.lists.size()) {
     for (const auto end = x.lists[x.list].end(); x.at != end; ++x.at) {
       if (budget == 0) return false;

@@ -1,483 +1,447 @@
-// What a shard is as an actor: its messages, start and end, steps of the machine, timers, and the
-// endpoint of its node.
+// The life cycle of a shard, its timers and peers, and what follows each step of its state machine.
 #include "actors/shard.hpp"
 
 #include "actors/clock.hpp"
-#include "cluster/gossip/diff_builder.hpp"
-#include "base/free_memory.hpp"
 
 #include <algorithm>
-#include <bit>
-#include <limits>
+#include <cassert>
+#include <utility>
 
 namespace rollcall::actors {
 
-shard::shard(caf::actor_config& cfg, std::shared_ptr<pool> x, std::uint32_t number, farewell over)
-    : on_own_threads(cfg),
-      farewell_(std::move(over)),
-      pool_(std::move(x)),
+namespace {
+
+/// Actors that exit together are untracked in one step, with one diff, up to this number.
+constexpr std::size_t max_exits_per_step = 256;
+
+/// Adds the error code and the text for people.
+tracker_event explain(const cluster::replica_event& event, const pool& home, std::uint32_t shard) {
+  tracker_event result{event.what, home.name(), shard, event.whose, errc::none, {}};
+  if (event.what == tracker_event_kind::name_conflict) {
+    result.code = errc::name_conflict;
+    result.text = describe(errc::name_conflict);
+  } else if (event.what == tracker_event_kind::no_room) {
+    result.code = errc::limit_reached;
+    result.text = "limits." + std::string{event.limit}
+                  + " is reached, so some or all presences of this replica are missing here: "
+                    "raise the limit";
+  } else if (event.what == tracker_event_kind::clock_ahead) {
+    result.text = event.whose.name == home.node_name()
+                      ? "a peer rejects this node, whose start time is more than a day ahead of "
+                        "the peer's clock: "
+                      : "this node rejects the peer, whose start time is more than a day ahead of "
+                        "this node's clock: ";
+    result.text += "correct both clocks, then restart the node that was ahead";
+  }
+  return result;
+}
+
+/// Calls `visit` for each track in the changes: with the presences that it takes over, if any,
+/// followed by its join.
+template <class Visit>
+void for_each_track(const crdt::changes& changes, Visit visit) {
+  if (changes.size() == 1) return visit(changes);
+  crdt::changes track;
+  for (const auto& change : changes) {
+    track.push_back(change);
+    if (!change.join) continue;
+    visit(track);
+    track.clear();
+  }
+  if (!track.empty()) visit(track);
+}
+
+} // namespace
+
+shard::shard(caf::actor_config& config, std::shared_ptr<pool> home, std::uint32_t number,
+             farewell on_exited)
+    : on_own_threads(config),
+      pool_(std::move(home)),
       number_(number),
+      farewell_(std::move(on_exited)),
+      counted_(system()),
       memory_(pool_->memory(number)),
+      requests_(*this),
+      timers_([this](std::optional<cluster::instant> at, timer_msg message) {
+        send_to_self(at, std::move(message));
+      }),
       handler_(pool_),
-      journal_(pool_->options().limits.max_journal_entries,
-               pool_->options().limits.max_journal_bytes),
-      on_down_([this](const caf::actor_addr& who, const caf::error&) { ended(who); }),
-      counted_(system()) {
+      feed_(*this, number, options().limits, memory_->subscriptions, copies_),
+      recorder_(options().limits, pool_->journal()) {
   pool_->shard_begins();
 }
 
 shard::~shard() {
-  if (!over_) pool_->shard_ends();
+  if (phase_ != phase::exited) pool_->shard_ends();
 }
 
-// -- messages -----------------------------------------------------------------------
+// -- init -----------------------------------------------------------------------------
 
-template <class Reply, class Message>
-auto shard::handler_of(caf::result<Reply> (*)(Message)) {
-  return [this](const Message& x) -> caf::result<Reply> {
-    if constexpr (std::is_same_v<Message, track_msg>) {
-      return track_with_others(x);
-    } else {
-      const message_scope now{*this};
-      something_came_ = true;
-      if constexpr (std::is_same_v<Message, permdown_msg> || std::is_same_v<Message, stop_msg>) {
-        // In a pool, these end the whole tracker: its supervisor would restart a shard that ends by
-        // itself.
-        if (const auto whole = pool_->supervisor()) return compat::delegate(this, whole, x);
-        if (pool_->supervised()) return make_error(errc::shutting_down);
-      }
-      if constexpr (requires(shard & me) { me.handle(x); }) {
-        return result_of(handle(x));
-      } else {
-        auto promise = compat::make_promise<Reply>(this);
-        handle(x, deliver_to<Reply>(promise, [home = pool_] {
-                 const auto ended = home->ended();
-                 return ended != errc::none ? ended : errc::timed_out;
-               }));
-        return promise;
-      }
-    }
-  };
-}
-
-template <class... Signatures>
-shard::behavior_type shard::behavior_of(const compat::interface<Signatures...>&) {
-  return {
-      handler_of(static_cast<Signatures*>(nullptr))...,
-      [this](const call_msg& x) {
-        const message_scope now{*this};
-        something_came_ = true;
-        if (x.run) x.run(this);
-      },
-      [this](const timer_msg& x) { handle(x); },
-      [this](const cluster::frame_received& x) { hear(x); },
-      [this](const cluster::link_changed& x) { hear(x); },
-      [this](const cluster::find_actors& x) -> caf::result<cluster::resolved> {
-        return cluster::resolved{find(x.who)};
-      },
-      [this](const cluster::message_for_topic& x) { hand_out(x); },
-  };
-}
-
-shard::behavior_type shard::make_behavior() {
-  compat::set_down_handler(this, on_down_);
-  // The shard ends with the text of the exception, which the supervisor reports. CAF's own
-  // handler would write to stderr.
-  set_exception_handler([](std::exception_ptr& x) -> caf::error {
-    return caf::make_error(caf::sec::runtime_error, what_of(x));
-  });
-  compat::set_default_handler(this, [this](caf::message x) {
-    const message_scope now{*this};
-    something_came_ = true;
-    heard(info{std::move(x)});
-  });
-  return behavior_of(shard_interface{});
-}
-
-// -- start and end ------------------------------------------------------------------
-
-expected<void> shard::handle(const permdown_msg&) {
-  stop(true);
-  return {};
-}
-
-expected<void> shard::handle(const stop_msg&) {
-  stop(pool_->options().permdown_on_shutdown);
-  return {};
-}
-
-errc shard::closed() const noexcept {
-  if (const auto e = pool_->ended(); e != errc::none) return e;
-  return machine_ && !stopped_ ? errc::none : errc::shutting_down;
-}
-
-std::shared_ptr<crdt::presence_table> shard::table() const {
-  return machine_ ? machine_->state().shared_table() : std::make_shared<crdt::presence_table>();
-}
-
-void shard::start(const std::function<void(init_result)>& report) {
+void shard::start(const std::function<void(init_result)>& started) {
   assert(!machine_);
-  auto result = handler_.start(number_, address());
-  if (result.what() != init_result::kind::ok) {
+  auto init = handler_.start(number_, address());
+  if (init.what() != init_result::kind::ok) {
     handler_.end();
-    report(std::move(result));
-    quit();
-    return;
+    started(std::move(init));
+    return quit();
   }
-  const auto& options = pool_->options();
-  const auto first = static_cast<std::uint64_t>(options.broadcast_period.count()) / 4;
-  const auto start = steady_now();
-  next_tick_ = start + millis{random_below(first)};
-  machine_.emplace(replica_id{pool_->node_name(), next_incarnation()}, options, start, next_tick_,
-                   wall_now_us());
+  // The first heartbeat comes at a random time, so that shards do not all send at once.
+  const auto now = steady_now();
+  const auto spread = static_cast<std::uint64_t>(options().broadcast_period.count()) / 4;
+  next_heartbeat_ = now + millis{random_below(spread)};
+  machine_.emplace(replica_id{pool_->node_name(), next_incarnation()}, options(), now,
+                   next_heartbeat_, wall_now_us());
+  phase_ = phase::running;
   pool_->set_life(number_, machine_->self());
-  handler_counts_ = handler_.wants_first_and_last();
-  set_wall_clock();
+  recorder_.set_wall_clock(wall_now_us(), now);
+  report_failure(handler_.ask_first_and_last());
   restore();
   attach_to_endpoint();
-  set_timer(timer::tick, next_tick_ - start);
-  const auto next = result.next();
-  something_came_ = false;
-  if (auto timeout = result.timeout()) set_timer(timer::idle, *timeout);
-  report(std::move(result));
-  if (next) failed(handler_.run(next));
+  timers_.set(timer::heartbeat, next_heartbeat_);
+  if (const auto timeout = init.timeout())
+    timers_.set(timer::init_timeout, steady_now() + *timeout);
+  const auto continuation = init.next();
+  started(std::move(init));
+  if (continuation) report_failure(handler_.run(continuation));
 }
 
-void shard::restore(const presence_view& x) {
-  carry_out(step(cluster::op_restore{
-      {0, x.topic(), x.key(), x.actor(), x.meta().bytes(), x.ref(), x.prev_ref()}}));
-}
-
-// Takes over the presences of the life before. In one piece, however many there are: no
-// message can be handled before the shard is complete.
+/// Takes over what the previous incarnation has left, and makes the shard reachable. This is done
+/// in one piece, since the shard cannot serve a call before it is complete.
 void shard::restore() {
-  const auto old =
-      pool_->read(number_, [](const published_shard* x) { return x ? x->table : nullptr; });
-  const auto taken = old ? own_presences(*old, pool_->node_name()) : takeover{};
-  restoring_ = true;
-  auto tracked = std::exchange(memory_->tracked, {});
-  for (const auto& x : taken.own) {
-    if (restore_lease(x)) continue;
-    const auto who = tracked.find(x.actor());
-    if (who == tracked.end() || !caf::actor_cast<caf::strong_actor_ptr>(who->second)) continue;
-    restore(x);
-    watch_tracked(who->second);
+  auto& monitors = memory_->monitors;
+  auto& leases = memory_->leases;
+  const auto old_table = pool_->read(
+      number_, [](const published_shard* old) { return old != nullptr ? old->table : nullptr; });
+  const auto previous = old_table ? own_presences(*old_table, pool_->node_name()) : takeover{};
+  for (const auto& x : previous.own) {
+    const auto actor = x.actor();
+    if (is_lease(actor) ? !leases.contains(actor) : !monitors.find(actor)) continue;
+    const crdt::birth birth{0, x.topic(), x.key(), actor, x.meta().bytes(), x.ref(), x.prev_ref()};
+    run(cluster::op_restore{birth}, {story_cause::restart});
   }
-  memory_->leases.keep_only(
-      [&](std::uint64_t x) { return machine_->state().table().count_of_actor(x) != 0; });
-  arm_lease_timer();
-  // Until now readers have seen the table of the life before.
-  pool_->publish(number_, {self(), machine_->state().shared_table(), errc::none});
-  restoring_ = false;
+  leases.keep_only([this](std::uint64_t lease) { return table().count_of_actor(lease) != 0; });
+  for (const auto actor : monitors.ids()) release_if_unused(actor);
+  monitors.set_observer(address());
+
+  // Until now, readers have seen the table of the previous incarnation.
+  pool_->publish(number_, {inner_shard{this}, machine_->state().shared_table(), errc::none});
   if (const auto until = memory_->drain_until)
-    carry_out(step(cluster::op_drain{std::max(*until - steady_now(), cluster::instant{1})}));
-  for (auto id : memory_->subscriptions.ids()) {
-    auto& x = *memory_->subscriptions.find(id);
-    x.credit = {};
-    x.later.clear();
-    watch_subscriber(x.who);
-    send_state(x);
-  }
+    run(cluster::op_drain{std::max(*until - steady_now(), cluster::instant{1})});
+  feed_.open(table());
+  schedule_work();
 }
 
-void shard::stop(bool bye) {
-  if (std::exchange(stopped_, true)) return;
-  if (machine_) {
-    if (bye)
-      step_and_carry_out(cluster::say_bye{});
-    else
-      step_and_carry_out(cluster::timer_due{});
-  }
+// -- terminate ------------------------------------------------------------------------
+
+void shard::stop(bool bye) { shut_down(bye, {}); }
+
+void shard::shut_down(bool bye, caf::error reason) {
+  if (phase_ == phase::stopping) return;
+  if (bye)
+    run(cluster::say_bye{});
+  else
+    run(cluster::timer_due{}); // This sends the changes that wait for the next flush.
+  phase_ = phase::stopping;
   pool_->publish(number_, {});
-  quit();
+  quit(std::move(reason));
 }
 
 void shard::on_exit() {
+  if (phase_ == phase::exited) return;
   if (machine_) {
-    // The counters continue in the next life.
-    memory_->before = stats();
-    memory_->before.presences = memory_->before.memory_bytes = 0;
-    memory_->before.fullest_shard = 0;
-    memory_->before.monitored = memory_->before.subscriptions = 0;
+    // The counters continue in the next incarnation. The gauges start again.
+    auto total = stats();
+    total.presences = total.fullest_shard = total.memory_bytes = 0;
+    total.monitored = total.subscriptions = 0;
+    memory_->before = total;
   }
+  phase_ = phase::exited;
   if (endpoint_) compat::anon_send(endpoint_, cluster::detach_shard{pool_->name(), number_});
   endpoint_ = nullptr;
   handler_.end();
   machine_.reset();
-  watches_.clear();
-  idle_watches_ = 0;
-  // It is unknown whether pending operations took place, unless the tracker ends.
+  receivers_.clear();
+
+  // Unless the tracker stops, a caller cannot know whether its operation has taken place.
   const auto ended = pool_->ended();
   const auto why = ended != errc::none ? ended : errc::timed_out;
-  fail_tracks(why);
+  batch_.fail(why);
   copies_.fail(why);
-  for (auto& [actor, answer] : std::exchange(untracking_, {})) answer(make_error(why));
-  for (auto& answer : std::exchange(drains_, {})) answer(make_error(why));
+  requests_.clear();
+  for (auto& [actor, reply] : std::exchange(untrack_replies_, {})) reply(make_error(why));
+  for (auto& reply : std::exchange(drain_replies_, {})) reply(make_error(why));
+
   if (!pool_->supervised()) pool_->close();
-  if (!std::exchange(over_, true)) pool_->shard_ends();
-  const auto bye = std::exchange(farewell_, nullptr);
-  // Timers may keep this object for long, and it must not keep the pool.
+  if (pool_->ended() != errc::none) memory_->monitors.clear(); // No restart will follow.
+  pool_->shard_ends();
+  // Pending timers may keep this object for a long time, and it must not keep the pool.
   memory_ = nullptr;
   pool_ = nullptr;
-  if (bye) bye(address());
+  if (const auto notify_exit = std::exchange(farewell_, nullptr)) notify_exit(address());
 }
 
-// -- steps -------------------------------------------------------------------------
+// -- handle_info: timers, tasks and exits -----------------------------------------------
 
-cluster::actions shard::step(const cluster::event& x) {
-  assert(machine_);
-  return machine_->step(x, steady_now());
+void shard::heartbeat() {
+  recorder_.set_wall_clock(wall_now_us(), steady_now());
+  run(cluster::tick{wall_now_us()});
+  if (table().has_garbage()) timers_.post(task::free_memory);
+  if (memory_watch_.look(memory_bytes())) give_back_free_memory();
+  // Heartbeats keep their phase, so that one delay does not shift all later ones. After a long
+  // pause the phase starts again, and the missed heartbeats are not made up for.
+  const auto period = options().broadcast_period;
+  next_heartbeat_ = std::max(next_heartbeat_ + period, steady_now() + period / 2);
+  timers_.set(timer::heartbeat, next_heartbeat_);
 }
 
-void shard::step_and_carry_out(const cluster::event& x) {
-  if (!machine_
-      || (stopped_ && !std::holds_alternative<cluster::say_bye>(x)
-          && !std::holds_alternative<cluster::timer_due>(x)))
-    return;
-  const message_scope now{*this};
-  carry_out(step(x));
-}
-
-// Order: the machine has published the changes; they are reported to handler and
-// subscribers here; the reply is sent after that. No other step takes place in between, so
-// the handles of the reports stay valid: handlers and subscribers can only send messages.
-void shard::carry_out(cluster::actions todo, const meta* known) {
-  if (!todo.reports.empty() || !todo.events.empty()) journal_changes(todo);
-  todo.reports = reports_by_node(std::move(todo.reports));
-  const bool counts_here = !counting_ && !todo.reports.empty() && wants_first_and_last();
-  if (counts_here) {
-    counting_ = true;
-    expect(todo);
-  }
-  for (const auto& x : todo.reports) feed(x, known);
-  if (counts_here) {
-    counting_ = false;
-    counts_.clear();
-  }
-  if (endpoint_)
-    for (auto& x : todo.frames)
-      compat::anon_send(endpoint_, cluster::send_frame{std::move(x.to), pool_->name(), number_,
-                                                       std::move(x.bytes)});
-  for (const auto& x : todo.events) happened(x);
-  for (auto actor : todo.untracked) {
-    unwatch_tracked(actor);
-    for (std::size_t i = 0; i < untracking_.size();) {
-      if (untracking_[i].first != actor) {
-        ++i;
-        continue;
-      }
-      auto answer = std::move(untracking_[i].second);
-      untracking_.erase(untracking_.begin() + static_cast<std::ptrdiff_t>(i));
-      answer({});
-    }
-  }
-  if (!drains_.empty() && !machine_->drain_waits()) answer_drains();
-  set_flush(todo.wake_at);
-  if (todo.more && !std::exchange(proceeding_, true))
-    compat::send(this, self(), timer_msg{timer::proceed, 0});
-  machine_->take_back(std::move(todo));
-}
-
-void shard::answer_drains() {
-  for (auto& answer : std::exchange(drains_, {})) answer({});
-}
-
-shard::message_scope::message_scope(shard& self, begin how)
-    : self_(self), outermost_(!std::exchange(self.in_turn_, true)) {
-  if (!outermost_) return;
-  began_ = std::chrono::steady_clock::now();
-  if (how == begin::releases || !self.ended_.empty()) self.release_tracks();
-  self.untrack_ended();
-}
-
-shard::message_scope::~message_scope() {
-  if (!outermost_) return;
-  self_.in_turn_ = false;
-  const auto took = std::chrono::duration_cast<std::chrono::microseconds>(
-                        std::chrono::steady_clock::now() - began_)
-                        .count();
-  const auto us = static_cast<std::uint64_t>(took > 0 ? took : 0);
-  const auto slot = static_cast<std::size_t>(std::bit_width(us));
-  auto& counts = self_.own_counts_;
-  ++counts.busy[std::min(slot, counts.busy.size() - 1)];
-  counts.busy_sum_us += us;
-  counts.longest_busy_us = std::max(counts.longest_busy_us, us);
-}
-
-// -- timers --------------------------------------------------------------------------
-
-void shard::set_timer(timer what, millis delay) {
-  const auto generation = ++generations_[static_cast<std::size_t>(what)];
-  compat::delayed_send(this, self(), std::max(delay, millis{0}), timer_msg{what, generation});
-}
-
-void shard::set_flush(std::optional<cluster::instant> at) {
-  if (at == wake_at_) return;
-  wake_at_ = at;
-  if (!at)
-    ++generations_[static_cast<std::size_t>(timer::flush)]; // cancels the pending timer
-  else
-    set_timer(timer::flush, *at - steady_now());
-}
-
-void shard::handle(timer_msg x) {
-  if (!machine_ || stopped_) return;
-  if (x.what == timer::ended || x.what == timer::held) {
-    const message_scope now{*this}; // its begin untracks ended actors and releases held tracks
-    return;
-  }
-  if (x.what == timer::copies) {
-    const message_scope now{*this};
-    copying_ = false;
-    copies_.step(pool_->options().limits.batch);
-    return go_on_copying();
-  }
-  if (x.what == timer::answers) return take_answers();
-  if (x.what == timer::proceed) {
-    proceeding_ = false;
-    step_and_carry_out(cluster::proceed{});
-    return;
-  }
-  if (x.generation != generations_[static_cast<std::size_t>(x.what)]) return;
-  switch (x.what) {
-  case timer::tick:
-    tick();
-    break;
+void shard::on(const timer_fired& fired) {
+  if (!timers_.accept(fired)) return;
+  catch_up();
+  switch (fired.which) {
+  case timer::heartbeat:
+    return heartbeat();
   case timer::flush:
-    wake_at_.reset();
-    step_and_carry_out(cluster::timer_due{});
-    break;
-  case timer::idle:
-    if (!something_came_) heard(info{});
-    break;
+    return run(cluster::timer_due{});
   case timer::leases:
-    end_leases();
-    break;
-  case timer::proceed:
-  case timer::ended:
-  case timer::copies:
-  case timer::held:
-  case timer::answers:
-    break;
+    if (const auto expired = memory_->leases.take_due(steady_now(), options().limits.batch);
+        !expired.empty())
+      run(cluster::op_actors_gone{expired});
+    return schedule_work(); // The timer is due at once if more leases have expired.
+  case timer::init_timeout:
+    if (handler_.present()) report_failure(handler_.handle_info(info{}));
+    return;
   }
 }
 
-// Ticks keep their phase, so that a delay does not shift all later ones. After a long
-// pause the phase starts again; missed ticks are not repeated.
-void shard::tick() {
-  set_wall_clock();
-  step_and_carry_out(cluster::tick{wall_now_us()});
-  if (number_ == 0) look_whether_awaited();
-  if (machine_ && memory_held_.look(machine_->state().table().memory_bytes()))
-    give_back_free_memory();
-  const auto period = pool_->options().broadcast_period;
-  const auto time = steady_now();
-  next_tick_ = std::max(next_tick_ + period, time + period / 2);
-  set_timer(timer::tick, next_tick_ - time);
+void shard::on(task which) {
+  timers_.accept(which);
+  switch (which) {
+  case task::catch_up:
+    return catch_up();
+  case task::proceed:
+    catch_up();
+    return run(cluster::proceed{});
+  case task::copy:
+    catch_up();
+    copies_.step(options().limits.batch);
+    return schedule_work();
+  case task::free_memory:
+    catch_up();
+    machine_->publish(); // Each call frees a bounded amount.
+    if (table().has_garbage()) timers_.post(task::free_memory);
+    return;
+  case task::take_acks:
+    // Acknowledgements are frequent, so they interrupt a batch of tracks only for a resync.
+    for (const auto subscription : feed_.take_acks()) {
+      catch_up();
+      feed_.resync(subscription);
+    }
+    return schedule_work();
+  }
 }
 
-/// A value that was declared before its actor system names the tracker until after the end of the
-/// system, so `supervisor::unheld` does not hear of it.
-void shard::look_whether_awaited() {
-  const auto now = steady_now();
-  if (!is_awaited(system()) || !pool_->has_value()) return awaited_since_.reset();
-  if (!awaited_since_) awaited_since_ = now;
-  if (now - *awaited_since_ < 2 * between_looks || std::exchange(awaited_told_, true)) return;
-  notify({notice_level::warning, "forgotten", errc::none, pool_->node_name(), pool_->name(),
-          "the actor system cannot end before this tracker: call stop before, or declare its "
-          "scoped_tracker after the system",
-          true});
+void shard::on(const actor_exited& exit) {
+  if (!memory_->monitors.remove(exit.actor)) return; // It was released before it exited.
+  for (const auto subscription : memory_->subscriptions.ids_of(exit.actor))
+    feed_.remove(subscription);
+  if (table().count_of_actor(exit.actor) == 0) return;
+  exited_.push_back(exit.actor);
+  if (exited_.size() >= max_exits_per_step)
+    catch_up();
+  else
+    timers_.post(task::catch_up);
 }
 
-// -- the cluster -----------------------------------------------------------------------
+/// Finishes the work that earlier messages have left in order to batch it.
+void shard::catch_up() {
+  release_tracks();
+  if (exited_.empty()) return;
+  const auto actors = std::exchange(exited_, {});
+  run(cluster::op_actors_gone{actors});
+}
+
+/// Makes sure that a message will come for the leases and the copies that wait.
+void shard::schedule_work() {
+  if (const auto at = memory_->leases.wake_at()) timers_.set_no_later_than(timer::leases, *at);
+  if (!copies_.empty()) timers_.post(task::copy);
+}
+
+// -- handle_info: the cluster -----------------------------------------------------------
+
+void shard::on_frame(const cluster::frame_received& frame) {
+  catch_up();
+  run(cluster::frame_in{frame.bytes, frame.from, wall_now_us()},
+      recorder_.note_frame(frame.from, frame.bytes, steady_now()));
+}
+
+void shard::on_link(const cluster::link_changed& link) {
+  catch_up();
+  if (link.up) return run(cluster::link_up{link.node, link.life});
+  recorder_.note_link_lost(link.node);
+  run(cluster::link_down{link.node});
+}
+
+// A new endpoint has no links yet.
+void shard::endpoint_changed() {
+  if (phase_ != phase::running) return;
+  endpoint_ = nullptr;
+  for (const auto& replica : machine_->replicas())
+    if (replica.id.name != pool_->node_name()) run(cluster::link_down{replica.id.name});
+  attach_to_endpoint();
+}
 
 void shard::attach_to_endpoint() {
   endpoint_ = pool_->endpoint();
   if (!endpoint_) return;
-  const auto& o = pool_->options();
+  const auto& o = options();
   compat::anon_send(
       endpoint_,
       cluster::attach_shard{{o.name, static_cast<std::uint32_t>(o.pool_size), o.broadcast_period,
                              o.effective_down_period(), o.permdown_period},
                             number_,
-                            caf::actor_cast<caf::actor>(self())});
+                            caf::actor_cast<caf::actor>(inner_shard{this})});
 }
 
-/// The endpoint was replaced and has no links yet, or there is none at the moment.
-void shard::endpoint_changed() {
-  if (!machine_ || stopped_) return;
-  endpoint_ = nullptr;
-  for (const auto& x : replicas())
-    if (x.id.name != pool_->node_name()) step_and_carry_out(cluster::link_down{x.id.name});
-  attach_to_endpoint();
+// -- steps of the state machine, and handle_diff ------------------------------------------
+
+/// Passes an event to the state machine and commits the step. Does nothing unless the shard runs.
+void shard::run(const cluster::event& event, step_origin origin) {
+  if (phase_ == phase::running) commit(step(event), nullptr, origin);
 }
 
-namespace {
+/// The caller must commit the step before any step other than a track.
+cluster::actions shard::step(const cluster::event& event) {
+  return machine_->step_unpublished(event, steady_now());
+}
 
-/// Reads the kind from the head of a frame; a frame with a wrong head changes nothing.
-story_cause cause_of_frame(std::string_view bytes) noexcept {
-  switch (bytes.size() > 4 ? static_cast<cluster::frame_kind>(bytes[4])
-                           : cluster::frame_kind::heartbeat) {
-  case cluster::frame_kind::pull:
-    return story_cause::pull;
-  case cluster::frame_kind::state:
-    return story_cause::state;
-  case cluster::frame_kind::bye:
-    return story_cause::bye;
-  case cluster::frame_kind::heartbeat:
-    break;
+void shard::release_tracks() {
+  if (!batch_.empty())
+    batch_.release([this](std::span<unpublished_step> steps) { commit(steps, {}); });
+}
+
+void shard::commit(cluster::actions actions, const meta* known, step_origin origin) {
+  assert(batch_.empty());
+  unpublished_step only{std::move(actions), known};
+  commit({&only, 1}, origin);
+}
+
+/// Every change takes this path, in the order that the API promises: readers see it, the handler
+/// gets it, the subscribers get it, and only then does the caller get its reply. No other step
+/// takes place in between, since a handler can only send messages. So the reports stay valid.
+void shard::commit(std::span<unpublished_step> steps, step_origin origin) {
+  machine_->publish();
+  const auto now = steady_now();
+  for (auto& [actions, known] : steps) {
+    recorder_.record(actions, machine_->state(), origin, now);
+    actions.reports = reports_by_node(std::move(actions.reports));
+    for (const auto& x : actions.reports) receivers_.update(table(), x.changes);
   }
-  return story_cause::heartbeat;
+  report(steps);
+  for (auto& [actions, known] : steps) carry_out(std::move(actions));
 }
 
-} // namespace
+/// Calls `handle_diff`, then feeds the subscribers. A diff is built only if somebody wants it.
+void shard::report(std::span<const unpublished_step> steps) {
+  const bool has_handler = handler_.present();
+  if (!has_handler && memory_->subscriptions.empty()) return;
 
-void shard::hear(const cluster::frame_received& x) {
-  if (journals()) {
-    heard_[x.from] = {steady_now(), false};
-    through_ = {cause_of_frame(x.bytes), x.from};
+  // The table already has the changes of all steps. `counts` knows which ones are still to come.
+  std::optional<first_and_last> counts;
+  if (handler_.wants_first_and_last() || memory_->subscriptions.wants_first_and_last()) {
+    counts.emplace();
+    for (const auto& [actions, known] : steps)
+      for (const auto& x : actions.reports) counts->expect(table(), x.changes);
   }
-  step_and_carry_out(cluster::frame_in{x.bytes, x.from, wall_now_us()});
-  through_ = {};
+  const auto build_diff = [&](const crdt::changes& changes, const meta* known) {
+    diffs_.build(table(), changes, known);
+    if (counts) counts->fill_in(table(), diffs_.last());
+  };
+  const auto call_handler = [&](const crdt::changes& changes, const meta* known) {
+    if (counts) counts->passed(table(), changes);
+    if (!has_handler) return;
+    build_diff(changes, known);
+    report_failure(handler_.handle_diff(diffs_.last()));
+  };
+
+  if (const auto& [actions, known] = steps.front(); steps.size() == 1 && actions.tracked <= 1) {
+    for (const auto& x : actions.reports) {
+      call_handler(x.changes, known);
+      if (!feed_.wants(x.changes)) continue;
+      if (!has_handler) build_diff(x.changes, known);
+      feed_.send_diff(diffs_.take());
+    }
+    return;
+  }
+
+  // Of several tracks, the handler gets one diff each. Subscribers get one diff for all of them.
+  // Otherwise a thousand actors that enter a room at once would cause a million messages.
+  crdt::changes all;
+  for (const auto& one : steps)
+    for (const auto& x : one.actions.reports) {
+      if (has_handler || counts)
+        for_each_track(x.changes, [&](const auto& track) { call_handler(track, one.known); });
+      if (!memory_->subscriptions.empty())
+        all.insert(all.end(), x.changes.begin(), x.changes.end());
+    }
+  if (!feed_.wants(all)) return;
+  build_diff(all, nullptr);
+  feed_.send_diff(diffs_.take());
 }
 
-void shard::hear(const cluster::link_changed& x) {
-  // A new link may be that of another life: only a frame shows that this one is back.
-  if (journals() && !x.up) heard_[x.node].link_lost = true;
-  if (x.up)
-    step_and_carry_out(cluster::link_up{x.node, x.life});
-  else
-    step_and_carry_out(cluster::link_down{x.node});
+/// Carries out what a step asks for besides its reports: frames, events, replies and timers.
+void shard::carry_out(cluster::actions actions) {
+  if (endpoint_)
+    for (auto& frame : actions.frames)
+      compat::anon_send(endpoint_, cluster::send_frame{std::move(frame.to), pool_->name(), number_,
+                                                       std::move(frame.bytes)});
+  for (const auto& event : actions.events) {
+    if (event.what == tracker_event_kind::reborn) {
+      pool_->set_life(number_, machine_->self());
+      receivers_.clear();
+    }
+    emit(explain(event, *pool_, number_));
+  }
+  for (const auto actor : actions.untracked) {
+    release_if_unused(actor);
+    while (const auto waiting = untrack_replies_.extract(actor)) waiting.mapped()({});
+  }
+  if (!drain_replies_.empty() && !machine_->drain_waits())
+    for (auto& reply : std::exchange(drain_replies_, {})) reply({});
+  timers_.set(timer::flush, actions.wake_at);
+  if (actions.more) timers_.post(task::proceed);
+  machine_->take_back(std::move(actions));
 }
 
-void shard::happened(const cluster::replica_event& x) {
-  std::string text;
-  if (x.what == tracker_event_kind::reborn)
-    pool_->set_life(number_, machine_->self());
-  else if (x.what == tracker_event_kind::name_conflict)
-    text = describe(errc::name_conflict);
-  else if (x.what == tracker_event_kind::no_room)
-    text = "limits." + std::string{x.limit}
-           + " keeps out all or some of its presences until there is room: raise the limit";
-  else if (x.what == tracker_event_kind::clock_ahead)
-    text = x.whose.name == machine_->self().name
-               ? "this node began more than a day ahead of a peer's clock, which refuses "
-                 "it: set the clocks of both and restart the one that was ahead"
-               : "it began more than a day ahead of this node's clock and is refused: set "
-                 "the clocks of both and restart the one that was ahead";
-  emit(x.what, std::move(text), x.whose);
+/// Removes the lease or the monitor of an actor that has no presence and no subscription left.
+void shard::release_if_unused(std::uint64_t actor) {
+  if (table().count_of_actor(actor) != 0) return;
+  if (is_lease(actor))
+    memory_->leases.remove(actor);
+  else if (!memory_->subscriptions.has_actor(actor))
+    memory_->monitors.remove(actor);
 }
 
-void shard::emit(tracker_event_kind kind, std::string text, replica_id replica) {
-  const auto code = kind == tracker_event_kind::name_conflict ? errc::name_conflict
-                    : kind == tracker_event_kind::no_room     ? errc::limit_reached
-                                                              : errc::none;
-  const tracker_event x{kind, pool_->name(), number_, std::move(replica), code, std::move(text)};
-  pool_->emit(x);
-  if (!handler_.present() || telling_failure_) return;
-  telling_failure_ = kind == tracker_event_kind::handler_failed;
-  failed(handler_.handle_event(x)); // a failure in here is not reported to the handler again
-  telling_failure_ = false;
+// -- events ---------------------------------------------------------------------------
+
+void shard::emit(const tracker_event& event) {
+  pool_->emit(event);
+  if (handler_.present()) report_failure(handler_.handle_event(event));
+}
+
+/// Reports an exception of the handler to the observers and to the handler itself. If the handler
+/// throws again, only the observers learn of that.
+void shard::report_failure(const handler_host::failure& thrown) {
+  if (!thrown) return;
+  const auto tell_observers = [this](const std::string& text) {
+    ++counters_.handler_failures;
+    tracker_event event{
+        tracker_event_kind::handler_failed, pool_->name(), number_, {}, errc::none, text};
+    pool_->emit(event);
+    return event;
+  };
+  const auto event = tell_observers(*thrown);
+  if (!handler_.present()) return;
+  if (const auto again = handler_.handle_event(event)) tell_observers(*again);
 }
 
 } // namespace rollcall::actors

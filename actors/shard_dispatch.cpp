@@ -1,204 +1,187 @@
-// How to reach tracked actors: messages to all of a topic, and handles.
+// The calls that reach tracked actors: `dispatch` sends them a message, `resolve` returns handles.
 #include "actors/notices.hpp"
 #include "actors/shard.hpp"
-#include "base/presence_rules.hpp"
 
+#include <algorithm>
 #include <map>
 #include <memory>
-#include <set>
 #include <string>
-#include <unordered_map>
-#include <unordered_set>
 #include <utility>
 
 namespace rollcall::actors {
 
-// -- messages to a topic ------------------------------------------------------------
+// -- dispatch -------------------------------------------------------------------------
 //
-// The shard of the topic knows its actors. It sends the message to its own actors; the
-// endpoint sends it to the same shard on each other node with actors in the topic, which
-// sends it to these. There is one path from the caller to each actor, so messages of one
-// caller arrive in order.
+// The shard of the topic sends the message to its local actors. The endpoint forwards it to the
+// same shard on each other node that has actors in the topic. There is one path from the caller
+// to each actor, so the messages of one caller arrive in order.
 
-namespace {
+void shard::handle(const dispatch_msg& call, const reply_to<dispatch_reply>& reply) {
+  const auto& limits = options().limits;
+  if (const auto e = why_closed(); e != errc::none) return reply(make_error(e));
+  if (call.topic.empty() || call.topic.size() > limits.max_topic_bytes)
+    return reply(make_error(errc::bad_topic));
+  std::optional<std::string> bytes;
+  if (!call.local) {
+    bytes = compat::message_bytes(pool_->system(), call.content);
+    if (!bytes || (endpoint_ && compat::has_actor_handle(pool_->system(), *bytes)))
+      return reply(make_error(errc::cannot_travel));
+    if (bytes->size() > limits.max_dispatch_bytes)
+      return reply(
+          make_error(errc::too_large, "the message has " + std::to_string(bytes->size())
+                                          + " bytes, and max_dispatch_bytes is "
+                                          + std::to_string(limits.max_dispatch_bytes)
+                                          + ": send a smaller message, or raise the limit"));
+  }
 
-/// The actors in a topic, by replica, without leases and browsers.
-using crowd = std::unordered_map<const replica_id*, std::unordered_set<std::uint64_t>>;
+  const auto receivers = receivers_.find(machine_->state(), call.topic);
+  dispatch_reply reached;
+  reached.actors = deliver(receivers.local, call.content);
+  reached.nodes = reached.actors != 0 ? 1 : 0;
+  if (!bytes || receivers.remote.empty() || !endpoint_) return reply(reached);
 
-crowd crowd_of(const presence_list& all) {
-  crowd result;
-  for (const auto x : all)
-    if (takes_messages(x.actor())) result[&x.replica()].insert(x.actor());
-  return result;
+  cluster::send_dispatch request{{},         pool_->name(),     number_,
+                                 call.topic, std::move(*bytes), limits.max_dispatch_backlog};
+  std::vector<std::size_t> actors_by_node;
+  for (const auto& [node, actors] : receivers.remote) {
+    request.nodes.push_back(node);
+    actors_by_node.push_back(actors);
+  }
+  requests_.send<cluster::dispatched>(
+      endpoint_, std::move(request),
+      [reply, reached, actors_by_node](const expected<cluster::dispatched>& outcome) mutable {
+        // After an error the endpoint has exited, so no other node was reached.
+        const auto nodes = outcome ? std::min(actors_by_node.size(), outcome->sent.size()) : 0;
+        for (std::size_t i = 0; i < nodes; ++i) {
+          if (!outcome->sent[i]) continue;
+          ++reached.nodes;
+          reached.actors += actors_by_node[i];
+        }
+        reply(reached);
+      });
 }
 
-} // namespace
+/// Delivers a message that another node has dispatched.
+void shard::on_dispatch(const cluster::message_for_topic& message) {
+  if (phase_ != phase::running) return;
+  catch_up();
+  const auto receivers = receivers_.find(machine_->state(), message.topic);
+  if (receivers.local.empty()) return;
+  if (const auto content = compat::message_of_bytes(pool_->system(), message.content))
+    deliver(receivers.local, *content);
+  else // The text names no topic, so that all such messages share one log line.
+    notify({notice_level::warning, "message_lost", errc::none, pool_->node_name(), pool_->name(),
+            "a message that another node has dispatched was dropped, because this program does "
+            "not know its type: register the same type with CAF in all programs",
+            false});
+}
 
-std::size_t shard::hand_out(const std::unordered_set<std::uint64_t>& actors,
-                            const caf::message& content) {
+/// Returns the number of actors that were sent the message.
+std::size_t shard::deliver(const std::vector<std::uint64_t>& actors,
+                           const caf::message& content) const {
   std::size_t count = 0;
-  for (const auto id : actors) {
-    const auto found = memory_->tracked.find(id);
-    if (found == memory_->tracked.end()) continue;
-    if (const auto to = caf::actor_cast<caf::strong_actor_ptr>(found->second)) {
-      // Without a sender, so that results of the handler are discarded.
+  for (const auto actor : actors)
+    if (const auto to = memory_->monitors.find(actor)) {
+      // Without a sender, the result of the receiver's handler is discarded.
       compat::anon_send(caf::actor_cast<caf::actor>(to), content);
       ++count;
     }
-  }
   return count;
 }
 
-void shard::handle(const dispatch_msg& what, const reply_to<dispatch_reply>& answer) {
-  const auto& [topic, content, local] = what;
-  const auto& limits = pool_->options().limits;
-  if (const auto e = closed(); e != errc::none) return answer(make_error(e));
-  if (topic.empty() || topic.size() > limits.max_topic_bytes)
-    return answer(make_error(errc::bad_topic));
-  std::optional<std::string> bytes;
-  if (!local) {
-    bytes = compat::message_bytes(pool_->system(), content);
-    if (!bytes || (endpoint_ && compat::has_actor_handle(pool_->system(), *bytes)))
-      return answer(make_error(errc::cannot_travel));
-    if (bytes->size() > limits.max_dispatch_bytes)
-      return answer(make_error(errc::too_large, "max_dispatch_bytes"));
-  }
-  const auto& self = machine_->self();
-  dispatch_reply sum;
-  std::map<std::string, std::size_t> others; // actors, by node
-  const auto list = table()->list(topic);
-  for (const auto& [replica, actors] : crowd_of(list)) {
-    if (*replica != self) {
-      if (replica->name != self.name) others[replica->name] += actors.size();
-      continue;
-    }
-    sum.actors = hand_out(actors, content);
-    if (sum.actors != 0) sum.nodes = 1;
-  }
-  if (local || others.empty() || !endpoint_) return answer(sum);
-  cluster::send_dispatch out;
-  std::vector<std::size_t> counts;
-  for (const auto& [node, count] : others) {
-    out.nodes.push_back(node);
-    counts.push_back(count);
-  }
-  out.tracker = pool_->name();
-  out.shard = number_;
-  out.topic = topic;
-  out.content = std::move(*bytes);
-  out.max_backlog = limits.max_dispatch_backlog;
-  compat::request(this, endpoint_, caf::infinite, std::move(out))
-      .then(
-          [answer, sum, counts](const cluster::dispatched& x) mutable {
-            for (std::size_t i = 0; i < std::min(counts.size(), x.sent.size()); ++i) {
-              if (!x.sent[i]) continue;
-              ++sum.nodes;
-              sum.actors += counts[i];
-            }
-            answer(sum);
-          },
-          [answer, sum](const caf::error&) {
-            answer(sum);
-          }); // the endpoint has ended: there are no links
-}
-
-/// A dispatch of another node.
-void shard::hand_out(const cluster::message_for_topic& x) {
-  if (!machine_ || stopped_) return;
-  const message_scope now{*this};
-  const auto list = table()->list(x.topic);
-  for (const auto& [replica, actors] : crowd_of(list)) {
-    if (*replica != machine_->self()) continue;
-    if (const auto content = compat::message_of_bytes(pool_->system(), x.content))
-      hand_out(actors, *content);
-    else // without the topic, so that it is one notice for all
-      notify({notice_level::warning, "message_lost", errc::none, pool_->node_name(), pool_->name(),
-              "another node has dispatched a message of a type that this program does not know: "
-              "register the type with CAF here, too, in the same form",
-              false});
-  }
-}
-
-// -- handles of tracked actors ------------------------------------------------------
+// -- resolve --------------------------------------------------------------------------
 //
-// Resolves pids to handles of tracked actors, on this node and others.
-//
-// Every node counts its actors from 1, so a number alone identifies nothing. The key is
-// (node, life of a shard, number), and only a shard of that life responds.
+// Every node counts its actors from 1, so an ID alone identifies nothing. A pid also names the
+// node and the incarnation of a shard, and only that incarnation responds.
 
 namespace {
 
-/// The pids that one shard or node is asked for, and their places in the request.
-struct part {
+/// The pids that one shard or node is asked for.
+struct resolve_part {
   std::vector<cluster::actor_number> who;
-  std::vector<std::size_t> places;
+  std::vector<std::size_t> positions; ///< The position of each pid in the caller's list.
+};
+
+/// Collects the results of all parts, and replies after the last one.
+struct resolution {
+  void add(const std::vector<std::size_t>& positions, const expected<cluster::resolved>& result) {
+    for (std::size_t i = 0; i < positions.size(); ++i) {
+      auto& actor = actors[positions[i]];
+      if (!result) {
+        const auto code = code_of(result.error());
+        actor.code = code == errc::none ? errc::unreachable : code;
+      } else if (i < result->handles.size() && result->handles[i]) {
+        actor = {result->handles[i], errc::none};
+      }
+    }
+    finish_part();
+  }
+  void finish_part() {
+    if (--open_parts != 0) return;
+    auto first = actors.empty() ? nullptr : actors.front().handle;
+    reply(resolve_reply{std::move(actors), std::move(first)});
+  }
+
+  reply_to<resolve_reply> reply;
+  std::vector<resolved_actor> actors;
+  std::size_t open_parts = 0;
 };
 
 } // namespace
 
-void shard::handle(const resolve_msg& question, const reply_to<resolve_reply>& answer) {
-  const std::vector<pid>& who = question.who;
-  if (const auto e = closed(); e != errc::none) return answer(make_error(e));
-  if (who.size() > cluster::max_resolved)
-    return answer(make_error(errc::limit_reached, "too many actors at once: ask for at most 4096"));
-  const auto all = std::make_shared<gathering<resolve_reply>>([answer](expected<resolve_reply> x) {
-    if (x && !x->actors.empty()) x->handle = x->actors.front().handle;
-    answer(std::move(x));
-  });
-  all->sum.actors.assign(who.size(), {nullptr, errc::nopresence});
-  std::map<std::size_t, part> here;  // by shard
-  std::map<std::string, part> there; // by node
-  for (std::size_t i = 0; i < who.size(); ++i) {
-    const auto& x = who[i];
-    part* of = nullptr;
-    if (x.replica.name != pool_->node_name())
-      of = &there[x.replica.name];
-    else if (const auto number = pool_->shard_of_life(x.replica); number < pool_->size())
-      of = &here[number];
-    if (of == nullptr) continue;
-    of->who.push_back({x.actor, x.replica.inc});
-    of->places.push_back(i);
+void shard::handle(const resolve_msg& call, const reply_to<resolve_reply>& reply) {
+  if (const auto e = why_closed(); e != errc::none) return reply(make_error(e));
+  if (call.who.size() > cluster::max_resolved)
+    return reply(make_error(errc::limit_reached, "one call can resolve at most "
+                                                     + std::to_string(cluster::max_resolved)
+                                                     + " actors: split the list"));
+  std::map<std::size_t, resolve_part> by_shard;
+  std::map<std::string, resolve_part> by_node;
+  for (std::size_t i = 0; i < call.who.size(); ++i) {
+    const auto& who = call.who[i];
+    resolve_part* part = nullptr;
+    if (who.replica.name != pool_->node_name())
+      part = &by_node[who.replica.name];
+    else if (const auto number = pool_->shard_of_life(who.replica); number < pool_->size())
+      part = &by_shard[number];
+    if (part == nullptr) continue;
+    part->who.push_back({who.actor, who.replica.inc});
+    part->positions.push_back(i);
   }
-  const auto found = [all](const part& of, const std::vector<caf::strong_actor_ptr>& handles) {
-    for (std::size_t i = 0; i < std::min(of.places.size(), handles.size()); ++i)
-      if (handles[i]) all->sum.actors[of.places[i]] = {handles[i], errc::none};
+
+  const auto all = std::make_shared<resolution>();
+  all->reply = reply;
+  all->actors.assign(call.who.size(), {nullptr, errc::nopresence});
+  all->open_parts = by_shard.size() + by_node.size() + 1; // The last line finishes the extra one.
+  const auto add_later = [&all](const resolve_part& part) {
+    return [all, positions = part.positions](const expected<cluster::resolved>& result) {
+      all->add(positions, result);
+    };
   };
-  const auto failed = [all](const part& of, errc code) {
-    for (const auto place : of.places) all->sum.actors[place].code = code;
-  };
-  const auto ask = [&](const auto& to, auto message, const part& of) {
-    all->ask<cluster::resolved>(
-        this, to, caf::infinite, std::move(message),
-        [found, of](const cluster::resolved& x) { found(of, x.handles); },
-        [failed, of](const caf::error& e) {
-          const auto code = code_of(e);
-          failed(of, code == errc::none ? errc::unreachable : code);
-        });
-  };
-  for (const auto& [number, of] : here) {
+  for (const auto& [number, part] : by_shard) {
     auto why = errc::none;
     if (number == number_)
-      found(of, find(of.who));
-    else if (const auto to = pool_->handle(number, why))
-      ask(to, cluster::find_actors{of.who}, of);
-  }
-  for (const auto& [node, of] : there)
-    if (endpoint_)
-      ask(endpoint_, cluster::resolve_remote{pool_->name(), node, of.who}, of);
+      all->add(part.positions, find_actors(part.who));
+    else if (const auto other = pool_->handle(number, why))
+      requests_.send<cluster::resolved>(other, cluster::find_actors{part.who}, add_later(part));
     else
-      failed(of, errc::unreachable);
-  all->asked();
+      all->finish_part();
+  }
+  for (const auto& [node, part] : by_node)
+    if (endpoint_)
+      requests_.send<cluster::resolved>(
+          endpoint_, cluster::resolve_remote{pool_->name(), node, part.who}, add_later(part));
+    else
+      all->add(part.positions, make_error(errc::unreachable));
+  all->finish_part();
 }
 
-std::vector<caf::strong_actor_ptr>
-shard::find(const std::vector<cluster::actor_number>& who) const {
-  std::vector<caf::strong_actor_ptr> result(who.size());
-  for (std::size_t i = 0; machine_ && i < who.size(); ++i) {
-    if (who[i].life != machine_->self().inc) continue;
-    const auto found = memory_->tracked.find(who[i].actor);
-    if (found != memory_->tracked.end())
-      result[i] = caf::actor_cast<caf::strong_actor_ptr>(found->second);
-  }
+/// Returns the handle of each actor that this incarnation tracks, and null for all others.
+cluster::resolved shard::find_actors(const std::vector<cluster::actor_number>& who) const {
+  cluster::resolved result{std::vector<caf::strong_actor_ptr>(who.size())};
+  for (std::size_t i = 0; machine_ && i < who.size(); ++i)
+    if (who[i].life == machine_->self().inc && table().count_of_actor(who[i].actor) != 0)
+      result.handles[i] = memory_->monitors.find(who[i].actor);
   return result;
 }
 

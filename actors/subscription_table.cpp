@@ -109,13 +109,18 @@ std::vector<std::uint64_t> subscription_table::ids() const {
   return result;
 }
 
-std::vector<std::uint64_t> subscription_table::ids_of(const caf::actor_addr& who) const {
+std::vector<std::uint64_t> subscription_table::ids_of(std::uint64_t actor) const {
   std::vector<std::uint64_t> result;
-  for (auto at = by_actor_.lower_bound({who.id(), 0}); at != by_actor_.end(); ++at) {
-    if (at->first != who.id()) break;
+  for (auto at = by_actor_.lower_bound({actor, 0}); at != by_actor_.end(); ++at) {
+    if (at->first != actor) break;
     result.push_back(at->second);
   }
   return result;
+}
+
+bool subscription_table::has_actor(std::uint64_t actor) const {
+  const auto at = by_actor_.lower_bound({actor, 0});
+  return at != by_actor_.end() && at->first == actor;
 }
 
 bool subscription_table::wanted(std::string_view topic) const {

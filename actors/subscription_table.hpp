@@ -32,7 +32,7 @@ namespace rollcall::actors {
 // is being copied, diffs wait behind it. If more wait than the state is large, they are
 // discarded, and the state is copied again.
 //
-// Pure: counts only. The shard sends, queues and copies (shard_feed.cpp).
+// Pure: counts only. The feed sends, queues and copies (subscriber_feed.hpp).
 
 class subscriber_credit {
 public:
@@ -107,7 +107,8 @@ public:
   subscriber* find(std::uint64_t id);
   std::vector<std::uint64_t> ids() const;
   /// Returns the subscriptions of one actor.
-  std::vector<std::uint64_t> ids_of(const caf::actor_addr& who) const;
+  std::vector<std::uint64_t> ids_of(std::uint64_t actor) const;
+  bool has_actor(std::uint64_t actor) const;
 
   bool wants_first_and_last() const noexcept { return counting_ != 0; }
   /// Returns true if a subscriber wants that topic.

@@ -80,6 +80,6 @@ TEST_CASE("the subscriptions of an actor are found without those of others") {
   for (std::uint64_t id = 1; id <= 6; ++id) REQUIRE(add(id, id % 2 == 0 ? ada : bob));
   CHECK_FALSE(add(3, ada));
   REQUIRE(table.remove(4));
-  CHECK(table.ids_of(ada.address()) == std::vector<std::uint64_t>{2, 6});
-  CHECK(table.ids_of(bob.address()) == std::vector<std::uint64_t>{1, 3, 5});
+  CHECK(table.ids_of(ada.id()) == std::vector<std::uint64_t>{2, 6});
+  CHECK(table.ids_of(bob.id()) == std::vector<std::uint64_t>{1, 3, 5});
 }

@@ -1,0 +1,94 @@
+// The messages that a shard receives from itself, and the bookkeeping that keeps them few.
+//
+// CAF cannot cancel a delayed message on every version. So each message of a timer carries a
+// number, and a message whose number is out of date is ignored.
+//
+// Pure: no actor, no clock. Thread-safety: none.
+#pragma once
+
+#include "base/instant.hpp"
+#include "rollcall/messages.hpp"
+
+#include <bitset>
+#include <cstdint>
+#include <functional>
+#include <limits>
+#include <map>
+#include <optional>
+#include <variant>
+
+namespace rollcall::actors {
+
+/// Work that is due at a certain time.
+enum class timer : std::uint8_t {
+  heartbeat,    ///< Fires every `broadcast_period`.
+  flush,        ///< Fires at `actions::wake_at`.
+  leases,       ///< Fires when the next lease may expire.
+  init_timeout, ///< Fires after the timeout that the handler's `init` has asked for.
+};
+
+/// Work that is due once the messages that are in the mailbox now have been handled.
+enum class task : std::uint8_t {
+  catch_up,    ///< Publish the held tracks, and untrack the actors that have exited.
+  proceed,     ///< Let the state machine do the next piece of its long work.
+  copy,        ///< Copy the next piece of a long list.
+  free_memory, ///< Free the next piece of what readers have released.
+  take_acks,   ///< Return credit to the subscribers that have acknowledged messages.
+};
+
+struct timer_fired {
+  timer which = timer::heartbeat;
+  std::uint64_t generation = 0;
+};
+
+/// A monitored actor has exited (actor_monitors.hpp).
+struct actor_exited {
+  std::uint64_t actor = 0;
+};
+
+/// The response to a request of the shard has arrived (open_requests.hpp).
+struct response_arrived {
+  std::uint64_t request = 0;
+  caf::message content;
+};
+
+/// All internal messages of a shard share this type, which has a type ID.
+struct timer_msg {
+  std::variant<timer_fired, task, actor_exited, response_arrived> what;
+};
+
+class shard_timers {
+public:
+  /// Sends the message to the shard at that time or, without a time, at once.
+  using sender = std::function<void(std::optional<cluster::instant>, timer_msg)>;
+
+  explicit shard_timers(sender send) : send_(std::move(send)) {}
+
+  /// Sets the timer, in place of its previous deadline. Without a deadline it cancels the timer.
+  void set(timer, std::optional<cluster::instant> deadline);
+  /// Sets the timer unless it already has an earlier deadline.
+  void set_no_later_than(timer, cluster::instant deadline);
+  void cancel(timer which) { pending_.erase(which); }
+  /// Returns true if the message belongs to the timer's current deadline, which it then clears.
+  bool accept(const timer_fired&);
+
+  /// Sends the task unless it is in the mailbox already.
+  void post(task);
+  /// Notes that the task has left the mailbox, so that it can be posted again.
+  void accept(task which) { posted_.reset(static_cast<std::size_t>(which)); }
+
+private:
+  struct pending {
+    cluster::instant deadline;
+    std::uint64_t generation;
+  };
+
+  sender send_;
+  std::map<timer, pending> pending_;
+  std::uint64_t last_generation_ = 0;
+  std::bitset<std::numeric_limits<std::underlying_type_t<task>>::max() + 1> posted_;
+};
+
+} // namespace rollcall::actors
+
+ROLLCALL_LOCAL_MESSAGE(rollcall::actors::timer_msg)

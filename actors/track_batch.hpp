@@ -1,0 +1,71 @@
+// Tracks that the state machine has carried out, but that are not published or answered yet.
+//
+// Publishing a track costs as much as inserting it, because the next change must copy the tree
+// nodes that readers can see. So tracks that wait in the mailbox together are published together.
+// A shard that dies has published and answered none of the tracks in its batch.
+//
+// Thread-safety: none.
+#pragma once
+
+#include "cluster/gossip/gossip.hpp"
+#include "rollcall/messages.hpp"
+
+#include <cstddef>
+#include <span>
+#include <utility>
+#include <vector>
+
+namespace rollcall::actors {
+
+/// A step of the state machine that is still to be published.
+struct unpublished_step {
+  cluster::actions actions;
+  const meta* known = nullptr; ///< The operation's meta, which a diff shares instead of copying.
+};
+
+class track_batch {
+public:
+  using promise = caf::typed_response_promise<track_reply>;
+
+  /// The size at which a batch of messages is published at the latest. Larger batches
+  /// gain little.
+  static constexpr std::size_t max_size = 32;
+
+  /// Adds the step of a track with that meta.
+  void add(cluster::actions actions, meta data) {
+    steps_.push_back({std::move(actions)});
+    metas_.push_back(std::move(data));
+  }
+  /// Keeps the reply to a track until the batch is published.
+  void defer(promise to, track_reply reply) { replies_.emplace_back(std::move(to), reply); }
+
+  bool empty() const noexcept { return steps_.empty(); }
+  bool full() const noexcept { return steps_.size() >= max_size; }
+
+  /// Calls `publish(std::span<unpublished_step>)`, then sends the replies and empties the batch.
+  template <class Publish>
+  void release(Publish publish) {
+    for (std::size_t i = 0; i < steps_.size(); ++i) steps_[i].known = &metas_[i];
+    publish(std::span{steps_});
+    for (auto& [to, reply] : replies_) to.deliver(reply);
+    clear();
+  }
+  /// Sends this error in place of each reply, and empties the batch.
+  void fail(errc why) {
+    for (auto& [to, reply] : replies_) to.deliver(make_error(why));
+    clear();
+  }
+
+private:
+  void clear() noexcept {
+    steps_.clear();
+    metas_.clear();
+    replies_.clear();
+  }
+
+  std::vector<unpublished_step> steps_;
+  std::vector<meta> metas_; ///< Has one element for each step.
+  std::vector<std::pair<promise, track_reply>> replies_;
+};
+
+} // namespace rollcall::actors

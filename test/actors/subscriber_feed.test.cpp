@@ -1,0 +1,115 @@
+// The feed of a shard, with a real table and a real subscriber.
+#include "actors/subscriber_feed.hpp"
+
+#include "crdt/store.hpp"
+#include "test/actors/fixture.hpp"
+
+using namespace fixture;
+
+namespace {
+
+struct feed_world {
+  feed_world() { feed.open(state.table()); }
+
+  bool subscribe(std::uint64_t id) {
+    return feed.add({id, reader->address(), rollcall::selection::topic, "room", false, {}, {}});
+  }
+  /// Returns true if the feed wanted the change.
+  bool track(const std::string& key, std::string_view topic = "room") {
+    rollcall::crdt::changes changes;
+    REQUIRE(state.track(topic, key, 7, data.bytes(), changes) == errc::none);
+    state.publish();
+    if (!feed.wants(changes)) return false;
+    diffs.build(state.table(), changes, nullptr);
+    feed.send_diff(diffs.take());
+    return true;
+  }
+  /// Returns what the subscriber has received since the last call, as in "1:state(2) 1:+ada ".
+  std::string received() {
+    rollcall::compat::anon_send(caf::actor_cast<caf::actor>(reader), std::string{"end"});
+    std::string text;
+    for (bool more = true; more;)
+      reader->receive(
+          [&](const rollcall::state_msg& x) {
+            text += std::to_string(x.id) + ":state(" + std::to_string(x.presences.size()) + ") ";
+          },
+          [&](const rollcall::diff_msg& x) {
+            text += std::to_string(x.id) + ":" + brief(*x.changes) + " ";
+          },
+          [&](const std::string&) { more = false; });
+    return text;
+  }
+
+  const rollcall::limits limits = [] {
+    rollcall::limits x;
+    x.batch = 4;
+    x.subscriber_credit = 3;
+    return x;
+  }();
+  const meta data{};
+  test_system system;
+  caf::scoped_actor self{system.get()}, reader{system.get()};
+  rollcall::crdt::store state{{"here", {1, 1}}, limits};
+  rollcall::actors::diff_builder diffs;
+  rollcall::actors::subscription_table subscriptions;
+  rollcall::actors::long_copies copies;
+  rollcall::actors::subscriber_feed feed{*self.ptr(), 0, limits, subscriptions, copies};
+};
+
+} // namespace
+
+TEST_CASE_METHOD(feed_world, "feed: a subscriber gets the state, then the diffs of its topic") {
+  CHECK_FALSE(track("ada"));
+  REQUIRE(subscribe(1));
+  CHECK_FALSE(subscribe(1));
+  CHECK(track("bob"));
+  CHECK_FALSE(track("eve", "elsewhere"));
+  feed.remove(1);
+  CHECK_FALSE(track("zoe"));
+  CHECK(received() == "1:state(1) 1:+bob ");
+}
+
+TEST_CASE_METHOD(feed_world, "feed: without credit, the state replaces the missed diffs") {
+  REQUIRE(subscribe(1));
+  for (const auto* key : {"a", "b", "c", "d"}) track(key);
+  CHECK(received() == "1:state(0) 1:+a 1:+b ");
+  CHECK(feed.collect_ack(1));
+  CHECK_FALSE(feed.collect_ack(2));
+  CHECK(feed.take_acks().empty());
+  CHECK(feed.collect_ack(3));
+  REQUIRE(feed.take_acks() == std::vector<std::uint64_t>{1});
+  feed.resync(1);
+  CHECK(received() == "1:state(4) ");
+  CHECK(feed.resyncs() == 1);
+}
+
+TEST_CASE_METHOD(feed_world, "feed: diffs wait behind a large state that is copied in pieces") {
+  for (const auto* key : {"a", "b", "c", "d", "e"}) track(key);
+  REQUIRE(subscribe(1));
+  copies.step(limits.batch);
+  track("late");
+  CHECK(received().empty());
+  copies.step(limits.batch);
+  CHECK(received() == "1:state(5) 1:+late ");
+}
+
+TEST_CASE_METHOD(feed_world, "feed: no state is copied for a subscriber that has left") {
+  for (const auto* key : {"a", "b", "c", "d", "e"}) track(key);
+  for (std::uint64_t id = 1; id <= 100; ++id) REQUIRE(subscribe(id));
+  copies.step(1);
+  for (std::uint64_t id = 1; id <= 100; ++id)
+    if (id != 50) feed.remove(id);
+  copies.step(5);
+  CHECK(copies.empty());
+  CHECK(received() == "50:state(5) ");
+}
+
+TEST_CASE_METHOD(feed_world, "feed: the feed of a restarted shard starts with the state") {
+  REQUIRE(subscribe(1));
+  for (const auto* key : {"a", "b", "c"}) track(key); // This uses up the credit.
+  received();
+  rollcall::actors::subscriber_feed next{*self.ptr(), 0, limits, subscriptions, copies};
+  next.open(state.table());
+  CHECK(received() == "1:state(3) ");
+  CHECK(subscriptions.find(1)->credit.messages() == 1);
+}
