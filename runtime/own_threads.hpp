@@ -17,7 +17,9 @@
 
 #include "rollcall/detail/caf_compat.hpp"
 #include "rollcall/detail/caf_system.hpp"
+#include "runtime/poll_backoff.hpp"
 
+#include <atomic>
 #include <condition_variable>
 #include <cstddef>
 #include <deque>
@@ -57,8 +59,9 @@ private:
   class runner;
   struct present;
   void serve();
-  void wake_one();
   void execute_here(caf::resumable*);
+  void poll(std::unique_lock<std::mutex>&);
+  void wake_one(std::unique_lock<std::mutex>);
 
   caf::actor_system& system_;
   const bool deterministic_;
@@ -67,6 +70,9 @@ private:
   std::condition_variable work_;
   std::deque<caf::resumable*> ready_;
   std::size_t actors_ = 0, threads_ = 0, idle_ = 0;
+  bool polling_ = false;              ///< A thread polls, and nobody has given it work yet.
+  std::atomic<unsigned> signals_ = 0; ///< Changes when the polling thread is given work.
+  poll_backoff backoff_;
 };
 
 /// Chooses the executor of one actor.
