@@ -6,6 +6,7 @@
 #pragma once
 
 #include "actors/start_gate.hpp"
+#include "actors/shard_timers.hpp"
 #include "runtime/gathering.hpp"
 #include "cluster/caf/messages.hpp"
 #include "rollcall/error.hpp"
@@ -224,24 +225,6 @@ requires compat::is_local_message<T>::value auto inspect(Inspector& f, T&) {
 //
 // Those that are not in rollcall/messages.hpp cannot leave the process.
 
-enum class timer : std::uint8_t {
-  tick,
-  flush,
-  proceed,
-  idle,
-  ended,
-  copies,
-  held,
-  leases,
-  answers
-};
-
-/// A timer that a shard set for itself. Messages of old generations are ignored.
-struct timer_msg {
-  timer what = timer::tick;
-  std::uint64_t generation = 0;
-};
-
 /// Shards and supervisors have a function `handle` for each message of it.
 using shard_interface = compat::interface_of<shard_actor>;
 
@@ -258,4 +241,3 @@ inline constexpr cluster::actor_number reader_number{};
 } // namespace rollcall::actors
 
 ROLLCALL_LOCAL_MESSAGE(rollcall::actors::call_msg)
-ROLLCALL_LOCAL_MESSAGE(rollcall::actors::timer_msg)

@@ -8,8 +8,7 @@
 #include "actors/async_calls.hpp"
 #include "actors/call.hpp"
 #include "actors/journal.hpp"
-#include "actors/lease_table.hpp"
-#include "actors/subscription_table.hpp"
+#include "actors/shard_memory.hpp"
 #include "base/instant.hpp"
 #include "crdt/table/presence_table.hpp"
 #include "crdt/table/reader_gate.hpp"
@@ -47,45 +46,6 @@ struct published_shard {
   std::shared_ptr<crdt::presence_table> table;
   errc why = errc::shutting_down;
 };
-
-// -- what a restarted shard takes over from its earlier life ------------------
-
-/// State of a shard that survives its restart. Its presences are taken from the last
-/// published table (own_presences).
-struct shard_memory {
-  /// Local actors with presences, by id. Weak: they are not kept alive.
-  std::unordered_map<std::uint64_t, caf::actor_addr> tracked;
-  lease_table leases;
-  subscription_table subscriptions;
-  std::optional<cluster::instant> drain_until; ///< set while the node drains
-  tracker_stats before;                        ///< counters of earlier lives
-};
-
-// Chooses the presences that a restarted shard takes over from its earlier life, and their order.
-//
-// The source is the table of the last published snapshot: it contains what readers saw,
-// and so all that was acknowledged, and it is consistent whatever state the shard died in.
-//
-// Pure: no CAF, no clock.
-
-struct takeover {
-  std::vector<presence_list> lists; ///< keep the presences of `own` in memory
-  std::vector<presence_view> own;   ///< of the node, in order of ref
-};
-
-/// Returns the presences of the lives of that node. Sorted by ref, so that the new life
-/// tracks them in the order in which they joined.
-inline takeover own_presences(const crdt::presence_table& table, std::string_view node) {
-  takeover result;
-  for (const auto& [topic, count] : table.topics()) {
-    result.lists.push_back(table.list(topic));
-    for (const auto x : result.lists.back())
-      if (x.replica().name == node) result.own.push_back(x);
-  }
-  std::sort(result.own.begin(), result.own.end(),
-            [](const presence_view& a, const presence_view& b) { return a.ref() < b.ref(); });
-  return result;
-}
 
 // -- the tracker --------------------------------------------------------------
 

@@ -272,12 +272,12 @@ bool gossip::impl::merge_some(peer& p, const frame& f, std::size_t bytes, merge_
     at.moved |= did.moved;
     count_gap(p);
     budget -= std::min(budget, did.gone);
-    if (!did.limit.empty()) {
+    if (did.exceeded != crdt::limit::none) {
       // A replica that is not up is evicted; what did not fit is a gap now, and is pulled
       // later.
-      const bool room =
-          p.up() && did.limit == "max_presences" && (st.sweeping() || evict_presences());
-      if (!room) keep_out(d.slice, did.limit);
+      const bool room = p.up() && did.exceeded == crdt::limit::max_presences
+                        && (st.sweeping() || evict_presences());
+      if (!room) keep_out(d.slice, option_name(did.exceeded));
     }
     if (did.more) return false;
     if (st.merge_steps() > most_steps) { // made to be expensive: the rest counts as lost

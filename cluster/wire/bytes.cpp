@@ -50,7 +50,7 @@ opened open(std::string_view bytes, wire_type type, std::uint8_t reader,
   if (crdt::load_le32(bytes.data() + 5) != checksum_of(bytes, uncovered)) return result;
   result.version = static_cast<std::uint8_t>(bytes[2]);
   result.min_reader = static_cast<std::uint8_t>(bytes[3]);
-  result.kind = static_cast<std::uint8_t>(bytes[4]);
+  result.kind = static_cast<std::uint8_t>(bytes[kind_at]);
   if (result.min_reader > result.version) return result;
   result.code = result.min_reader > reader ? errc::unknown_version : errc::none;
   result.body = bytes.substr(head_size);

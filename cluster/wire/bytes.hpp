@@ -175,6 +175,7 @@ inline void writer::field(std::uint64_t tag, std::uint64_t number) {
 enum class wire_type : char { frame = 'F', envelope = 'E', hello = 'H' };
 
 inline constexpr std::size_t head_size = 9;
+inline constexpr std::size_t kind_at = 4;
 inline constexpr std::size_t checksum_at = 5;
 
 /// Returns the low 32 bits of XXH3-64 over `bytes`, with this seed.

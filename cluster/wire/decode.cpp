@@ -678,6 +678,13 @@ private:
 
 } // namespace
 
+std::optional<frame_kind> peek_kind(std::string_view bytes) noexcept {
+  if (bytes.size() < head_size) return std::nullopt;
+  const auto kind = static_cast<std::uint8_t>(bytes[kind_at]);
+  if (kind < 1 || kind >= frame_kind_count) return std::nullopt;
+  return static_cast<frame_kind>(kind);
+}
+
 decoded decode(std::string_view bytes, const limits& x) {
   decoded result;
   if (bytes.size() > max_frame_bytes) {

@@ -91,6 +91,9 @@ struct decoded {
 /// hundred times that of a malicious one.
 decoded decode(std::string_view bytes, const limits&);
 
+/// Returns the kind that the head of a frame names, if this version knows it. Checks nothing else.
+std::optional<frame_kind> peek_kind(std::string_view bytes) noexcept;
+
 // -- the layout of the body, version 1 --------------------------------------------------
 //
 //     frame  = field*                       field = varint tag, varint length, bytes

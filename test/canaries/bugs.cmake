@@ -118,8 +118,8 @@ canary(part_order crdt/merge.cpp
   [[if (x != 0 && !follows && !canary(bug::part_order)) return]])
 
 canary(stale_stay crdt/merge.cpp
-  [[if (limit_.empty() || s.leaving || x > s.prefix || table_.nearly_full()) return;]]
-  [[if (limit_.empty() || s.leaving || x > s.prefix || table_.nearly_full()
+  [[if (limit_ == limit::none || s.leaving || x > s.prefix || table_.nearly_full()) return;]]
+  [[if (limit_ == limit::none || s.leaving || x > s.prefix || table_.nearly_full()
       || canary(bug::stale_stay))
     return;]])
 
