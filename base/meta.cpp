@@ -1,4 +1,5 @@
 #include "base/encoding.hpp"
+#include "base/meta_access.hpp"
 #include "base/text.hpp"
 #include "rollcall/meta.hpp"
 #include "rollcall/options.hpp"
@@ -150,19 +151,24 @@ constexpr rollcall::limits bounds;
 class encoder {
 public:
   std::string out;
+  /// After an error: the path of the value that caused it, and what is wrong with that value.
+  field_path path;
+  std::string problem;
 
   errc value(const meta_value& x, std::size_t depth) {
     if (auto code = std::visit([&](auto& data) { return put(data, depth); }, x.data());
         code != errc::none)
       return code;
-    return out.size() > bounds.max_meta_bytes ? errc::too_large : errc::none;
+    return out.size() > bounds.max_meta_bytes ? too_large() : errc::none;
   }
 
   /// `depth`: the number of enclosing containers.
-  errc map(const meta_value::member* members, std::size_t n, std::size_t depth) {
-    if (depth == bounds.max_meta_depth) return errc::bad_meta;
-    std::vector<const meta_value::member*> sorted(n);
-    for (std::size_t i = 0; i < n; ++i) sorted[i] = members + i;
+  template <class Members>
+  errc map(const Members& members, std::size_t depth) {
+    if (depth == bounds.max_meta_depth) return too_deep();
+    std::vector<const meta_value::member*> sorted;
+    sorted.reserve(members.size());
+    for (const auto& x : members) sorted.push_back(&member_of(x));
     std::stable_sort(sorted.begin(), sorted.end(),
                      [](auto a, auto b) { return a->first < b->first; });
     // If keys are equal, the last one wins.
@@ -176,14 +182,35 @@ public:
     crdt::append_varint(out, kept);
     for (auto member : sorted) {
       text(member->first);
-      if (out.size() > bounds.max_meta_bytes) return errc::too_large;
+      if (out.size() > bounds.max_meta_bytes) return too_large();
     }
     for (auto member : sorted)
-      if (auto code = value(member->second, depth + 1); code != errc::none) return code;
+      if (auto code = value(member->second, depth + 1); code != errc::none) {
+        path.prepend(member->first);
+        return code;
+      }
     return errc::none;
   }
 
+  /// Returns the meta of a map that `map` has encoded with this result.
+  meta finish(errc code) {
+    if (code == errc::none) return detail::meta_access::of_bytes(std::move(out));
+    return detail::meta_access::invalid(code, path.subject() + ' ' + problem);
+  }
+
 private:
+  static const meta_value::member& member_of(const meta_value::member& x) { return x; }
+  static const meta_value::member& member_of(const detail::meta_field& x) { return x.member; }
+
+  errc too_large() {
+    problem = meta_too_large();
+    return errc::too_large;
+  }
+  errc too_deep() {
+    problem = meta_too_deep();
+    return errc::bad_meta;
+  }
+
   void tag(meta_tag x) { out.push_back(static_cast<char>(x)); }
   void text(const std::string& x) {
     crdt::append_varint(out, x.size());
@@ -205,7 +232,10 @@ private:
     return errc::none;
   }
   errc put(double x, std::size_t) {
-    if (std::isnan(x)) return errc::bad_meta;
+    if (std::isnan(x)) {
+      problem = "is NaN, an integer above INT64_MAX or an invalid meta: use null or a string";
+      return errc::bad_meta;
+    }
     tag(meta_tag::real);
     char buf[8];
     crdt::store_le64(buf, std::bit_cast<std::uint64_t>(x == 0 ? 0.0 : x)); // no -0.0
@@ -218,14 +248,17 @@ private:
     return errc::none;
   }
   errc put(const meta_value::array& x, std::size_t depth) {
-    if (depth == bounds.max_meta_depth) return errc::bad_meta;
+    if (depth == bounds.max_meta_depth) return too_deep();
     tag(meta_tag::array);
     crdt::append_varint(out, x.size());
-    for (auto& element : x)
-      if (auto code = value(element, depth + 1); code != errc::none) return code;
+    for (std::size_t i = 0; i < x.size(); ++i)
+      if (auto code = value(x[i], depth + 1); code != errc::none) {
+        path.prepend(i);
+        return code;
+      }
     return errc::none;
   }
-  errc put(const meta_value::map& x, std::size_t depth) { return map(x.data(), x.size(), depth); }
+  errc put(const meta_value::map& x, std::size_t depth) { return map(x, depth); }
 };
 
 } // namespace
@@ -238,22 +271,47 @@ meta_value::meta_value(unsigned long long x) {
     data_ = std::numeric_limits<double>::quiet_NaN();
 }
 
-meta::meta(std::initializer_list<meta_value::member> members) {
-  if (members.size() == 0) return;
+meta_value meta_value::of(const meta& x) {
+  return x.valid() ? x.to_value() : meta_value{std::numeric_limits<double>::quiet_NaN()};
+}
+
+detail::meta_literal::meta_literal(std::initializer_list<meta_literal> all) {
+  if (all.size() == 0) return;
+  const auto* const first = all.begin();
+  if (std::all_of(first, all.end(), [](const meta_literal& x) { return x.is_field; })) {
+    auto& fields = value.data().emplace<meta_value::map>();
+    for (const auto& x : all) {
+      auto& pair = std::get<meta_value::array>(x.value.data());
+      fields.emplace_back(std::move(std::get<std::string>(pair[0].data())), std::move(pair[1]));
+    }
+  } else if (all.size() == 1) {
+    value = std::move(first->value);
+  } else {
+    is_field = all.size() == 2 && std::holds_alternative<std::string>(first->value.data());
+    auto& elements = value.data().emplace<meta_value::array>();
+    for (const auto& x : all) elements.push_back(std::move(x.value));
+  }
+}
+
+meta::meta(std::initializer_list<detail::meta_field> fields) {
+  if (fields.size() == 0) return;
   encoder e;
-  why_ = e.map(members.begin(), members.size(), 0);
-  if (why_ == errc::none) bytes_ = std::make_shared<const std::string>(std::move(e.out));
+  *this = e.finish(e.map(fields, 0));
 }
 
 meta::meta(const meta_value& map) {
   auto members = std::get_if<meta_value::map>(&map.data());
   if (members == nullptr) {
-    why_ = errc::bad_meta;
+    *this = detail::meta_access::invalid(errc::bad_meta, meta_must_be_a_map);
   } else if (!members->empty()) {
     encoder e;
-    why_ = e.map(members->data(), members->size(), 0);
-    if (why_ == errc::none) bytes_ = std::make_shared<const std::string>(std::move(e.out));
+    *this = e.finish(e.map(*members, 0));
   }
+}
+
+std::string meta::why_text() const {
+  if (valid()) return {};
+  return bytes_ ? *bytes_ : std::string{describe(why_)};
 }
 
 meta meta::from_bytes(std::string_view bytes) {
@@ -270,7 +328,7 @@ meta meta::from_trusted_bytes(std::string_view bytes) {
 }
 
 std::string_view meta::bytes() const noexcept {
-  return bytes_ == nullptr ? crdt::empty_map : std::string_view{*bytes_};
+  return bytes_ == nullptr || !valid() ? crdt::empty_map : std::string_view{*bytes_};
 }
 
 // -- reading ------------------------------------------------------------------------
@@ -364,6 +422,11 @@ std::optional<std::int64_t> meta_view::as_int() const noexcept {
 std::optional<double> meta_view::as_double() const noexcept {
   if (type() != kind::real || bytes_.size() != 9) return std::nullopt;
   return std::bit_cast<double>(crdt::load_le64(bytes_.data() + 1));
+}
+
+std::optional<double> meta_view::as_number() const noexcept {
+  if (const auto x = as_int()) return static_cast<double>(*x);
+  return as_double();
 }
 
 std::optional<std::string_view> meta_view::as_string() const noexcept {

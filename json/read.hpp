@@ -14,6 +14,8 @@
 // Pure.
 #pragma once
 
+#include "base/json_syntax.hpp"
+
 #include <boost/json/value.hpp>
 
 #include <cstddef>
@@ -27,9 +29,5 @@ namespace rollcall {
 /// line, if it is a part of a file. Complexity: linear.
 std::variant<boost::json::value, std::string>
 read_json(std::string_view text, std::size_t max_depth, std::size_t first_line = 1);
-
-/// Replaces each half of a surrogate pair without the other by U+FFFD, an escape of the same
-/// length. Returns `text` itself if there is none; else `space` holds the result.
-std::string_view without_half_pairs(std::string_view text, std::string& space);
 
 } // namespace rollcall

@@ -1,5 +1,7 @@
 #include "json/to_meta.hpp"
 
+#include "base/meta_access.hpp"
+
 #include <cmath>
 #include <cstdint>
 #include <utility>
@@ -9,9 +11,6 @@ namespace rollcall {
 namespace json = boost::json;
 
 namespace {
-
-constexpr const char* too_large =
-    "an integer of a meta must fit 64 bits with sign: send it as a string";
 
 std::string text_of(json::string_view x) { return {x.data(), x.size()}; }
 
@@ -27,9 +26,9 @@ std::string convert(const json::value& from, meta_value& to) {
     to = static_cast<long long>(from.get_int64());
     return {};
   case json::kind::uint64: // beyond int64
-    return too_large;
+    return meta_integer_too_large;
   case json::kind::double_:
-    if (std::isnan(from.get_double())) return too_large; // see read_json
+    if (std::isnan(from.get_double())) return meta_integer_too_large; // see read_json
     to = from.get_double();
     return {};
   case json::kind::string:
@@ -65,7 +64,7 @@ std::variant<meta_value, std::string> to_meta_value(const json::value& x) {
 }
 
 std::variant<meta, std::string> to_meta(const json::value& x) {
-  if (!x.is_object()) return R"(a meta is a map: {"status":"online"})";
+  if (!x.is_object()) return meta_must_be_a_map;
   auto value = to_meta_value(x);
   if (auto* wrong = std::get_if<std::string>(&value)) return std::move(*wrong);
   return meta{std::get<meta_value>(value)};

@@ -6,6 +6,7 @@
 #include "rollcall/meta.hpp"
 
 #include <compare>
+#include <concepts>
 #include <cstdint>
 #include <functional>
 #include <optional>
@@ -191,5 +192,19 @@ struct std::hash<rollcall::replica_id> {
     auto h = std::hash<std::string>{}(x.name);
     h ^= x.inc.start_us * 0x9E3779B97F4A7C15ull;
     return h ^ (x.inc.salt * 0xC2B2AE3D27D4EB4Full);
+  }
+};
+
+// These are partial specializations, so that a program's own specialization takes precedence.
+template <std::same_as<rollcall::pid> Pid>
+struct std::hash<Pid> {
+  std::size_t operator()(const Pid& x) const noexcept {
+    return std::hash<rollcall::replica_id>{}(x.replica) ^ (x.actor * 0xD6E8FEB86659FD93ull);
+  }
+};
+template <std::same_as<rollcall::ref> Ref>
+struct std::hash<Ref> {
+  std::size_t operator()(const Ref& x) const noexcept {
+    return (x.inc.start_us * 0x9E3779B97F4A7C15ull) ^ x.inc.salt ^ (x.clock * 0xD6E8FEB86659FD93ull);
   }
 };

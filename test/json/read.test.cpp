@@ -69,7 +69,7 @@ TEST_CASE("json: a byte-order mark at the start is skipped", "[json]") {
 }
 
 TEST_CASE("json: the error says where the text is wrong, and why", "[json]") {
-  CHECK(bad("{'op':1}") == "line 1, column 2: names and texts take double quotes");
+  CHECK(bad("{'op':1}") == "line 1, column 2: names and strings must be in double quotes");
   CHECK(mentions(bad(R"({"a":True})"), "lower case"));
   CHECK(mentions(bad(R"({"a":NaN})"), "line 1, column 6: JSON has no NaN"));
   CHECK(mentions(bad(R"({"a":1,})"), "line 1, column 8: there is a comma too many"));
