@@ -1,14 +1,23 @@
 // How CAF reads and writes the values in messages. Received values are checked: a meta
 // that is not canonical, or a wrong length, makes CAF refuse the message. CAF's log and
-// `deep_to_string` show what `to_string` returns.
+// `deep_to_string` show what `to_string` returns. Binary inspectors get a packed encoding
+// (actors/pack.cpp), and human-readable ones get named fields (actors/readable_values.cpp).
 #pragma once
 
 #include "rollcall/detail/caf_compat.hpp"
+#include "rollcall/detail/meta_inspect.hpp"
 #include "rollcall/lease.hpp"
 #include "rollcall/meta.hpp"
 #include "rollcall/presence.hpp"
 #include "rollcall/stats.hpp"
 
+#if !ROLLCALL_CAF_0
+#  include <caf/deserializer.hpp>
+#  include <caf/inspector_access_base.hpp>
+#  include <caf/serializer.hpp>
+#endif
+
+#include <concepts>
 #include <string>
 #include <string_view>
 
@@ -50,37 +59,56 @@ struct packer<tracker_stats> {
   static bool unpack(std::string_view, tracker_stats&);
 };
 
+#if !ROLLCALL_CAF_0
+/// `Inspector`: caf::serializer or caf::deserializer.
+template <class Inspector, class T>
+bool inspect_readable(Inspector&, const char* type_name, T&);
+bool save_meta_field(caf::serializer&, std::string_view name, const meta&);
+/// `present`: null if the field is mandatory.
+bool load_meta_field(caf::deserializer&, std::string_view name, meta&, bool* present);
+#endif
+
+template <class Inspector, class T>
+auto packed_or_readable(Inspector& f, const char* type_name, T& x) {
+#if !ROLLCALL_CAF_0
+  using base = std::conditional_t<Inspector::is_loading, caf::deserializer, caf::serializer>;
+  if constexpr (std::derived_from<Inspector, base>)
+    if (f.has_human_readable_format()) return inspect_readable<base>(f, type_name, x);
+#endif
+  return packed(f, type_name, x);
+}
+
 } // namespace rollcall::compat
 
 namespace rollcall {
 
 template <class Inspector>
 auto inspect(Inspector& f, meta& x) {
-  return compat::packed(f, "rollcall::meta", x);
+  return compat::packed_or_readable(f, "rollcall::meta", x);
 }
 template <class Inspector>
 auto inspect(Inspector& f, presence& x) {
-  return compat::packed(f, "rollcall::presence", x);
+  return compat::packed_or_readable(f, "rollcall::presence", x);
 }
 template <class Inspector>
 auto inspect(Inspector& f, join& x) {
-  return compat::packed(f, "rollcall::join", x);
+  return compat::packed_or_readable(f, "rollcall::join", x);
 }
 template <class Inspector>
 auto inspect(Inspector& f, leave& x) {
-  return compat::packed(f, "rollcall::leave", x);
+  return compat::packed_or_readable(f, "rollcall::leave", x);
 }
 template <class Inspector>
 auto inspect(Inspector& f, topic_diff& x) {
-  return compat::packed(f, "rollcall::topic_diff", x);
+  return compat::packed_or_readable(f, "rollcall::topic_diff", x);
 }
 template <class Inspector>
 auto inspect(Inspector& f, replica_state& x) {
-  return compat::packed(f, "rollcall::replica_state", x);
+  return compat::packed_or_readable(f, "rollcall::replica_state", x);
 }
 template <class Inspector>
 auto inspect(Inspector& f, tracker_stats& x) {
-  return compat::packed(f, "rollcall::tracker_stats", x);
+  return compat::packed_or_readable(f, "rollcall::tracker_stats", x);
 }
 
 template <class Inspector>
@@ -110,3 +138,49 @@ auto inspect(Inspector& f, ref& x) {
 }
 
 } // namespace rollcall
+
+#if !ROLLCALL_CAF_0
+/// Makes a meta that is a field of a struct a plain JSON object. This is a partial specialization,
+/// so that a program's own specialization takes precedence.
+template <std::same_as<rollcall::meta> Meta>
+struct caf::inspector_access<Meta> {
+  using base = inspector_access_base<Meta>;
+
+  template <class Inspector>
+  static bool apply(Inspector& f, Meta& x) {
+    return inspect(f, x);
+  }
+
+  template <class Inspector>
+  static bool save_field(Inspector& f, std::string_view name, Meta& x) {
+    if constexpr (std::derived_from<Inspector, serializer>)
+      if (f.has_human_readable_format()) return rollcall::compat::save_meta_field(f, name, x);
+    return base::save_field(f, name, x);
+  }
+
+  template <class Inspector, class IsPresent, class Get>
+  static bool save_field(Inspector& f, std::string_view name, IsPresent& is_present, Get& get) {
+    if constexpr (std::derived_from<Inspector, serializer>)
+      if (f.has_human_readable_format() && is_present())
+        return rollcall::compat::save_meta_field(f, name, get());
+    return base::save_field(f, name, is_present, get);
+  }
+
+  /// `set_fallback`: one function if the field is optional, otherwise none.
+  template <class Inspector, class IsValid, class Sync, class... SetFallback>
+  static bool load_field(Inspector& f, std::string_view name, Meta& x, IsValid& is_valid,
+                         Sync& sync, SetFallback&... set_fallback) {
+    if constexpr (std::derived_from<Inspector, deserializer>)
+      if (f.has_human_readable_format()) {
+        bool present = true;
+        auto* const if_optional = sizeof...(SetFallback) == 0 ? nullptr : &present;
+        if (!rollcall::compat::load_meta_field(f, name, x, if_optional)) return false;
+        if (!present) return (set_fallback(), ..., true);
+        if (is_valid(x) && sync()) return true;
+        if (!f.get_error()) f.field_invariant_check_failed(std::string{name});
+        return false;
+      }
+    return base::load_field(f, name, x, is_valid, sync, set_fallback...);
+  }
+};
+#endif
