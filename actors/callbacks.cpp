@@ -1,10 +1,10 @@
 #include "actors/callbacks.hpp"
 
 #include "actors/call.hpp"
-#include "actors/handler_host.hpp"
 #include "actors/notices.hpp"
 #include "actors/pool.hpp"
 #include "runtime/own_threads.hpp"
+#include "runtime/user_code.hpp"
 #include "rollcall/detail/caf_system.hpp"
 
 #include <condition_variable>
@@ -24,18 +24,15 @@ constexpr auto longest_idle = 2s;
 /// Functions that one queue may run before the thread goes to another queue that waits.
 constexpr int most_in_a_row = 16;
 
-thread_local callback_queue* current = nullptr;
-
 } // namespace
 
 /// All queues and threads of the process. Never destroyed, since a thread may still run
 /// while the process ends.
 struct callback_threads {
   std::mutex mutex;
-  std::condition_variable work;  ///< something is in `ready`, or a thread has to end
-  std::condition_variable quiet; ///< a function has ended
+  std::condition_variable work; ///< something is in `ready`, or a thread has to end
   std::deque<std::shared_ptr<callback_queue>> ready;
-  std::size_t threads = 0, idle = 0, queues = 0, waiters = 0;
+  std::size_t threads = 0, idle = 0, queues = 0;
 
   static callback_threads& get() {
     static auto& all = *new callback_threads;
@@ -84,50 +81,20 @@ struct callback_threads {
 
   /// Requires the mutex; releases it meanwhile.
   void run(std::unique_lock<std::mutex>& lock, callback_queue& x) {
-    ++x.busy_;
-    for (int i = 0; !x.closed_ && !x.work_.empty() && (i < most_in_a_row || ready.empty()); ++i) {
+    for (int i = 0; !x.work_.empty() && (i < most_in_a_row || ready.empty()); ++i) {
       auto f = std::move(x.work_.front());
       x.work_.pop_front();
       lock.unlock();
-      current = &x;
-      std::string thrown;
-      bool failed = false;
-      try {
-        f();
-        f = nullptr;
-      } catch (...) {
-        failed = true;
-        thrown = what_of(std::current_exception());
-      }
-      current = nullptr;
-      if (failed) x.close(thrown.empty() ? "an exception without a text" : thrown);
+      x.run(f);
+      f = nullptr;
       lock.lock();
     }
     x.scheduled_ = false;
-    if (x.closed_)
-      release(lock, std::move(x.payload_));
-    else
-      schedule(x);
-    rested(x);
-  }
-
-  /// Destroys the captures of callbacks before waiters are woken.
-  static void release(std::unique_lock<std::mutex>& lock, std::shared_ptr<void> payload) {
-    if (!payload) return;
-    lock.unlock();
-    cluster::own_threads::may_block(); // what the application has captured may wait for an actor
-    payload.reset();
-    lock.lock();
-  }
-
-  /// Requires the mutex.
-  void rested(callback_queue& x) {
-    --x.busy_;
-    if (waiters != 0) quiet.notify_all();
+    schedule(x);
   }
 };
 
-callback_queue::callback_queue(std::shared_ptr<void> payload) : payload_(std::move(payload)) {}
+callback_queue::callback_queue(std::shared_ptr<void> payload) : callback_gate(std::move(payload)) {}
 
 std::shared_ptr<callback_queue> callback_queue::make(std::shared_ptr<void> payload) {
   auto& all = callback_threads::get();
@@ -144,18 +111,12 @@ callback_queue::~callback_queue() {
   if (--all.queues == 0) all.work.notify_all();
 }
 
-void callback_queue::on_close(std::function<void(const std::string&)> f) {
-  auto& all = callback_threads::get();
-  const std::lock_guard guard{all.mutex};
-  on_close_ = std::move(f);
-}
-
 void callback_queue::push(std::function<void()> f) {
   auto& all = callback_threads::get();
   const std::lock_guard guard{all.mutex};
   if (closed_) return;
   work_.push_back(std::move(f));
-  if (busy_ == 0) all.schedule(*this); // else the thread that runs it continues
+  all.schedule(*this);
 }
 
 std::size_t callback_queue::waiting() const {
@@ -164,53 +125,23 @@ std::size_t callback_queue::waiting() const {
   return work_.size();
 }
 
-void callback_queue::close() { close({}); }
-
-void callback_queue::close(const std::string& thrown) {
+void callback_queue::closed(bool captures_left) {
   auto& all = callback_threads::get();
   std::deque<std::function<void()>> dropped; // destroyed without the lock
-  std::unique_lock lock{all.mutex};
-  if (std::exchange(closed_, true)) return;
-  dropped.swap(work_);
-  const auto tell = std::move(on_close_);
-  if (busy_ == 0) {
-    ++busy_;
-    callback_threads::release(lock, std::move(payload_));
-    all.rested(*this);
-  }
-  lock.unlock();
-  if (tell) tell(thrown);
-}
-
-bool callback_queue::at_rest() const {
-  auto& all = callback_threads::get();
   const std::lock_guard guard{all.mutex};
-  return busy_ == 0;
+  closed_ = true;
+  dropped.swap(work_);
+  if (!captures_left) return;
+  work_.emplace_back(); // `run` destroys the captures
+  all.schedule(*this);
 }
 
-bool callback_queue::wait_idle(time_point until) {
-  auto& all = callback_threads::get();
-  std::unique_lock lock{all.mutex};
-  const auto* const me = current;
-  const auto over = [&] {
-    if (busy_ == 0) return true;
-    if (me == nullptr) return false;
-    // A wait for a function that waits for this caller would deadlock.
-    for (const auto* x = this; x != nullptr; x = x->waits_for_)
-      if (x == me) return true;
-    return false;
-  };
-  if (me != nullptr) current->waits_for_ = this;
-  ++all.waiters;
-  if (me != nullptr) all.quiet.notify_all(); // others may now see that they wait for us
-  bool result = true;
-  if (until == time_point::max())
-    all.quiet.wait(lock, over);
-  else
-    result = all.quiet.wait_until(lock, until, over);
-  --all.waiters;
-  if (me != nullptr) current->waits_for_ = nullptr;
-  return result;
+void callback_queue::run(const std::function<void()>& f) {
+  if (!f) return destroy_captures();
+  // It closes inside the call, so that no waiter finds it idle and open in between.
+  (void)call([&] {
+    if (const auto thrown = call_user_code(f)) close(*thrown);
+  });
 }
 
 // -- subscriptions of trackers ---------------------------------------------------------

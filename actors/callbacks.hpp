@@ -9,9 +9,9 @@
 // Thread-safety: any thread. Throws nothing.
 #pragma once
 
+#include "actors/callback_gate.hpp"
 #include "rollcall/subscription.hpp"
 
-#include <chrono>
 #include <cstddef>
 #include <deque>
 #include <functional>
@@ -20,48 +20,32 @@
 
 namespace rollcall::actors {
 
-/// Runs functions one at a time and in order.
-class callback_queue : public std::enable_shared_from_this<callback_queue> {
+/// A gate whose calls wait in a queue, and run one at a time and in order. An exception closes it.
+/// `close` never runs code of the application, so actors may call it: a callback thread destroys the
+/// captures, unless `wait_idle` comes first.
+class callback_queue final : public callback_gate, public std::enable_shared_from_this<callback_queue> {
 public:
   /// Returns null if the process can start no thread. `payload`: released when the queue is
   /// closed and no function runs.
   static std::shared_ptr<callback_queue> make(std::shared_ptr<void> payload);
-  ~callback_queue();
+  ~callback_queue() override;
   callback_queue(const callback_queue&) = delete;
   callback_queue& operator=(const callback_queue&) = delete;
-
-  /// Sets a function that is called once, by the first `close`, in its thread. `thrown`: the
-  /// text of the exception if a function closed the queue by throwing. Must be set before
-  /// the first `push`.
-  void on_close(std::function<void(const std::string& thrown)>);
 
   /// After `close`: does nothing.
   void push(std::function<void()>);
   /// Returns the number of waiting functions.
   std::size_t waiting() const;
-  /// Returns true if no function runs, not even one that calls this.
-  bool at_rest() const;
-
-  /// No function begins after this.
-  void close();
-  /// Waits until no function runs. Does not wait for a function that itself waits for this
-  /// caller: one that calls it, or that waits for one that calls it. Returns false when the
-  /// time is up.
-  using time_point = std::chrono::steady_clock::time_point;
-  bool wait_idle(time_point until = time_point::max());
 
 private:
   explicit callback_queue(std::shared_ptr<void> payload);
   friend struct callback_threads;
-  void close(const std::string& thrown);
+  void closed(bool captures_left) override;
+  void run(const std::function<void()>&);
 
   // Guarded by the one mutex of callback_threads.
   std::deque<std::function<void()>> work_;
-  std::function<void(const std::string&)> on_close_;
-  std::shared_ptr<void> payload_;
-  const callback_queue* waits_for_ = nullptr; // while its function is in wait_idle
-  int busy_ = 0;                              // threads that run a function, or release the payload
-  bool scheduled_ = false;
+  bool scheduled_ = false; // it is in the list of ready queues, or a thread runs it
   bool closed_ = false;
 };
 

@@ -1,16 +1,16 @@
 #include "rollcall/roster.hpp"
 
-#include <algorithm>
-#include <exception>
-#include <mutex>
-#include <set>
+#include "actors/callback_gate.hpp"
+#include "actors/notices.hpp"
+#include "actors/roster_subscribers.hpp"
+#include "actors/roster_table.hpp"
+#include "runtime/user_code.hpp"
+
 #include <utility>
 
 namespace rollcall {
 
 namespace {
-
-roster_meta meta_of(const presence& p) { return {p.meta, p.ref, p.prev_ref, p.who}; }
 
 bool selected(const selector& what, std::string_view topic) {
   switch (what.what) {
@@ -22,10 +22,6 @@ bool selected(const selector& what, std::string_view topic) {
     break;
   }
   return true;
-}
-
-auto find_ref(std::vector<roster_meta>& all, const ref& name) {
-  return std::find_if(all.begin(), all.end(), [&](const roster_meta& x) { return x.ref == name; });
 }
 
 } // namespace
@@ -40,7 +36,7 @@ namespace {
 template <class Presences>
 roster_entries group_all(const Presences& all) {
   roster_entries out;
-  for (const presence& p : all) out[p.key].metas.push_back(meta_of(p));
+  for (const presence& p : all) out[p.key].metas.push_back(actors::roster_meta_of(p));
   return out;
 }
 
@@ -50,7 +46,7 @@ roster_entries group(const std::vector<presence>& all) { return group_all(all); 
 
 roster_entries group(const presence_list& all) {
   roster_entries out;
-  for (const auto p : all) out[std::string(p.key())].metas.push_back(meta_of(p.to_presence()));
+  for (const auto p : all) out[std::string(p.key())].metas.push_back(actors::roster_meta_of(p.to_presence()));
   return out;
 }
 
@@ -58,99 +54,68 @@ struct roster::impl {
   rollcall::tracker tracker;
   std::shared_ptr<roster_handler> handler; // never null
   selector topics;
+  std::shared_ptr<actors::roster_subscribers> subscribers =
+      std::make_shared<actors::roster_subscribers>();
+  subscription feed; // set before `start` returns, and not used by the callbacks
 
-  std::mutex mutex; // guards the members up to the next group
-  std::uint64_t next_id = 1;
-  std::map<std::uint64_t, std::string> topic_of; // by subscriber
-  std::map<std::string, std::map<std::uint64_t, std::shared_ptr<callback>>> subscribers; // by topic
-  subscription feed;
-  bool stopped = false;
-
-  // Used in the roster's actor only.
-  std::map<std::string, roster_metas> told; // what was reported, by topic
+  void report_exception(const char* who, const std::optional<std::string>& thrown) const {
+    if (thrown)
+      actors::notify({notice_level::warning, "callback_failed", errc::none, tracker.node_name(),
+                      tracker.name(),
+                      std::string{who} + " of a roster threw an exception: " + *thrown});
+  }
 
   roster_entries fetch(const std::string& topic, roster_entries entries) const {
     if (entries.empty()) return entries;
-    auto kept = entries; // cheap, since metas are shared
-    try {
-      return handler->fetch(topic, std::move(entries));
-    } catch (const std::exception&) {
-      return kept;
-    }
+    // The handler gets a copy, which is cheap, since metas are shared.
+    report_exception("fetch", call_user_code([&] { entries = handler->fetch(topic, entries); }));
+    return entries;
   }
 
-  bool over() {
-    std::lock_guard guard(mutex);
-    return stopped;
+  class reporter;
+};
+
+/// Receives the state and the diffs. The callbacks of the feed own it, so the subscribers end with
+/// the feed, whether the roster or its tracker was stopped.
+class roster::impl::reporter {
+public:
+  explicit reporter(std::shared_ptr<const impl> x) : roster_(std::move(x)) {}
+  ~reporter() { roster_->subscribers->cancel_all(); }
+  reporter(const reporter&) = delete;
+  reporter& operator=(const reporter&) = delete;
+
+  /// The state of one shard replaces what was reported of it.
+  void report_state(std::uint32_t shard, const std::vector<presence>& all) {
+    report(reported_.diff_to(
+        all, [&](const std::string& topic) { return roster_->tracker.shard_of(topic) == shard; }));
   }
 
-  void tell(const topic_diff& x) {
-    if (over()) return;
-    auto& topic = told[x.topic];
-    for (const auto& p : x.joins) {
-      auto& metas = topic[p.key];
-      if (find_ref(metas, p.ref) == metas.end()) metas.push_back(meta_of(p));
-    }
-    for (const auto& p : x.leaves) {
-      const auto key = topic.find(p.key);
-      if (key == topic.end()) continue;
-      const auto gone = find_ref(key->second, p.ref);
-      if (gone != key->second.end()) key->second.erase(gone);
-      if (key->second.empty()) topic.erase(key);
-    }
-    const roster_diff told_now{x.topic, fetch(x.topic, group_all(x.joins)),
-                               fetch(x.topic, group_all(x.leaves))};
-    std::vector<std::shared_ptr<callback>> all;
-    {
-      std::lock_guard guard(mutex);
-      if (const auto found = subscribers.find(x.topic); found != subscribers.end())
-        for (const auto& [id, one] : found->second) all.push_back(one);
-    }
-    for (const auto& one : all) guarded([&] { (*one)(told_now); });
-    guarded([&] { handler->handle_metas(x.topic, told_now, topic); });
-    if (topic.empty()) told.erase(x.topic);
+  void report(const diff& changes) {
+    for (const auto& one : changes) report(one);
   }
 
-  template <class F>
-  static void guarded(F f) {
-    try {
-      f();
-    } catch (const std::exception&) { // does not affect the other subscribers
+private:
+  static bool stopped() { return actors::callback_gate::current_call_is_cancelled(); }
+
+  void report(const topic_diff& x) {
+    reported_.apply(x);
+    roster_diff changes{x.topic, group_all(x.joins), group_all(x.leaves)};
+    for (auto* entries : {&changes.joins, &changes.leaves}) {
+      if (stopped()) return;
+      *entries = roster_->fetch(x.topic, std::move(*entries));
     }
+    for (const auto& to : roster_->subscribers->of_topic(x.topic)) {
+      if (stopped()) return;
+      roster_->report_exception("a subscriber", to.gate->call([&] { (*to.callback)(changes); }));
+    }
+    if (stopped()) return;
+    const auto& now = reported_.presences_of(x.topic);
+    const auto handle = [&] { roster_->handler->handle_metas(x.topic, changes, now); };
+    roster_->report_exception("handle_metas", call_user_code(handle));
   }
 
-  /// Handles the state of one shard, which replaces what was reported of it.
-  void state(std::uint32_t shard, const std::vector<presence>& all) {
-    std::map<std::string, topic_diff> changes;
-    std::set<std::pair<std::string_view, ref>> present;
-    for (const auto& p : all) {
-      present.emplace(p.topic, p.ref);
-      if (!knows(p)) {
-        auto& one = changes[p.topic];
-        one.topic = p.topic;
-        static_cast<presence&>(one.joins.emplace_back()) = p;
-      }
-    }
-    for (const auto& [topic, keys] : told) {
-      if (tracker.shard_of(topic) != shard) continue;
-      for (const auto& [key, metas] : keys)
-        for (const auto& m : metas)
-          if (present.count({topic, m.ref}) == 0) {
-            auto& one = changes[topic];
-            one.topic = topic;
-            presence& gone = one.leaves.emplace_back();
-            gone = {topic, key, m.who, m.meta, m.ref, m.prev_ref};
-          }
-    }
-    for (const auto& [topic, one] : changes) tell(one);
-  }
-
-  bool knows(const presence& p) {
-    const auto topic = told.find(p.topic);
-    if (topic == told.end()) return false;
-    const auto key = topic->second.find(p.key);
-    return key != topic->second.end() && find_ref(key->second, p.ref) != key->second.end();
-  }
+  std::shared_ptr<const impl> roster_;
+  actors::roster_table reported_;
 };
 
 expected<roster> roster::start(rollcall::tracker t, std::shared_ptr<roster_handler> handler,
@@ -161,22 +126,14 @@ expected<roster> roster::start(rollcall::tracker t, std::shared_ptr<roster_handl
   x.tracker = std::move(t);
   x.handler = handler ? std::move(handler) : std::make_shared<roster_handler>();
   x.topics = topics;
-  try {
-    x.handler->init();
-  } catch (const std::exception& e) {
-    return make_error(errc::init_failed, e.what());
-  }
+  if (const auto thrown = call_user_code([&] { x.handler->init(); }))
+    return make_error(errc::init_failed, *thrown);
+  const auto to = std::make_shared<impl::reporter>(result.impl_);
   auto feed = x.tracker.subscribe(
       std::move(topics),
-      {.state = [self =
-                     result.impl_](std::uint32_t shard,
-                                   const std::vector<presence>& all) { self->state(shard, all); },
-       .diff =
-           [self = result.impl_](std::uint32_t, const diff& changes) {
-             for (const auto& one : changes) self->tell(one);
-           }});
+      {.state = [to](std::uint32_t shard, const auto& all) { to->report_state(shard, all); },
+       .diff = [to](std::uint32_t, const diff& changes) { to->report(changes); }});
   if (!feed) return feed.error();
-  std::lock_guard guard(x.mutex);
   x.feed = *feed;
   return result;
 }
@@ -195,39 +152,21 @@ std::optional<roster_entry> roster::get_by_key(std::string_view topic, std::stri
 }
 
 std::uint64_t roster::subscribe(std::string topic, callback f) const {
-  if (!impl_) return 0;
-  std::lock_guard guard(impl_->mutex);
-  const auto id = impl_->next_id++;
-  impl_->subscribers[topic].emplace(id, std::make_shared<callback>(std::move(f)));
-  impl_->topic_of.emplace(id, std::move(topic));
-  return id;
+  return impl_ ? impl_->subscribers->add(std::move(topic), std::move(f)) : 0;
 }
 
 void roster::unsubscribe(std::uint64_t id) const {
-  if (!impl_) return;
-  std::shared_ptr<callback> gone; // destroyed without the lock
-  std::lock_guard guard(impl_->mutex);
-  const auto topic = impl_->topic_of.find(id);
-  if (topic == impl_->topic_of.end()) return;
-  const auto found = impl_->subscribers.find(topic->second);
-  gone = std::move(found->second.at(id));
-  found->second.erase(id);
-  if (found->second.empty()) impl_->subscribers.erase(found);
-  impl_->topic_of.erase(topic);
+  if (const auto gate = impl_ ? impl_->subscribers->gate_of(id) : nullptr) gate->cancel();
 }
 
 void roster::stop() const {
-  if (!impl_) return;
-  decltype(impl_->subscribers) gone; // destroyed without the lock
-  subscription feed;
-  {
-    std::lock_guard guard(impl_->mutex);
-    impl_->stopped = true;
-    gone.swap(impl_->subscribers);
-    impl_->topic_of.clear();
-    feed = impl_->feed;
-  }
-  feed.cancel(); // waits for a running callback, which takes the lock
+  if (impl_) impl_->feed.cancel();
+}
+
+scoped_subscription::scoped_subscription(const roster& from, std::uint64_t id) {
+  if (!from.impl_) return;
+  value_.id_ = id;
+  value_.gate_ = from.impl_->subscribers->gate_of(id);
 }
 
 const rollcall::tracker& roster::tracker() const noexcept {

@@ -22,6 +22,9 @@
 // Thread-safety: any thread. `init`, `handle_metas`, the callbacks of subscribers and
 // `fetch` for diffs run one at a time; `fetch` for `list` and `get_by_key` runs in the
 // thread of the caller.
+//
+// Errors: an exception of `fetch`, `handle_metas` or a subscriber is reported as the notice
+// `callback_failed` (notices.hpp). The roster and the subscriber keep running.
 #pragma once
 
 #include "rollcall/subscription.hpp"
@@ -34,6 +37,7 @@
 #include <optional>
 #include <string>
 #include <string_view>
+#include <utility>
 #include <vector>
 
 namespace rollcall {
@@ -62,7 +66,8 @@ struct roster_diff {
   roster_entries joins, leaves;
 };
 
-/// The presences of a topic by key, for `handle_metas`.
+/// The presences of a topic by key, for `handle_metas`. The presences of a key are in the order in
+/// which they joined, unless that key has had more than 256 at once.
 using roster_metas = std::map<std::string, std::vector<roster_meta>>;
 
 class roster_handler {
@@ -79,7 +84,6 @@ public:
   /// May run in several threads at once.
   virtual roster_entries fetch(const std::string& topic, roster_entries entries);
   /// Called after the subscribers. `now`: the presences of the topic, with these changes.
-  /// Exceptions are ignored.
   virtual void handle_metas(const std::string& topic, const roster_diff& changes,
                             const roster_metas& now);
 };
@@ -103,15 +107,45 @@ public:
   /// Calls back for each diff of the topic from now on; Phoenix's `presence_diff`.
   /// Returns a number for `unsubscribe`.
   std::uint64_t subscribe(std::string topic, callback) const;
+  /// Ends one subscriber, with the guarantees and the requirement of `subscription::cancel`.
   void unsubscribe(std::uint64_t) const;
 
-  /// No callback begins after the one that may be running.
+  /// Ends all subscribers and the calls of `handle_metas`, in the same way. Stopping the tracker
+  /// does that, too.
   void stop() const;
   const rollcall::tracker& tracker() const noexcept;
 
 private:
+  friend class scoped_roster;
+  friend class scoped_subscription;
   struct impl;
   std::shared_ptr<impl> impl_;
+};
+
+/// Stops a roster at the end of its scope.
+///
+///     const rollcall::scoped_roster people{*rollcall::roster::start(tracker)};
+class scoped_roster {
+public:
+  scoped_roster() = default;
+  explicit scoped_roster(roster x) noexcept : value_(std::move(x)) {}
+  scoped_roster(scoped_roster&& x) noexcept : value_(x.release()) {}
+  /// Stops the roster that this object held before.
+  scoped_roster& operator=(scoped_roster&& x) noexcept {
+    std::exchange(value_, x.release()).stop();
+    return *this;
+  }
+  ~scoped_roster() { value_.stop(); }
+  explicit operator bool() const noexcept { return value_.impl_ != nullptr; }
+
+  const roster& get() const noexcept { return value_; }
+  const roster& operator*() const noexcept { return value_; }
+  const roster* operator->() const noexcept { return &value_; }
+  /// Returns the roster. The destructor then stops nothing.
+  roster release() noexcept { return std::exchange(value_, {}); }
+
+private:
+  roster value_;
 };
 
 /// Groups presences. Requires order of key, then ref.

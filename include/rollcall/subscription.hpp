@@ -60,13 +60,15 @@ using event_callback = std::function<void(const tracker_event&)>;
 inline constexpr std::size_t most_callback_threads = 32;
 
 namespace actors {
+class callback_gate;
 class callback_queue;
 struct access;
 } // namespace actors
+class roster;
 
 /// Names a running subscription or observer. Destroying the value does not end it;
-/// `cancel` and the end of the tracker or node do. Copies name the same one. The value
-/// keeps nothing alive, and may outlive the tracker and the actor system.
+/// `cancel`, a `scoped_subscription` and the end of the tracker or node do. Copies name the same
+/// one. The value keeps nothing alive, and may outlive the tracker and the actor system.
 class subscription {
 public:
   subscription() = default;
@@ -75,17 +77,47 @@ public:
 
   /// Waits for the running callback. After it returns, no callback runs or begins, and
   /// the captures of the callbacks are destroyed. Called inside the callback, it returns
-  /// at once, and no callback begins after that one. Idempotent. Requires that the caller
+  /// at once, and no callback begins after that one. Idempotent. Any thread may call it, even
+  /// several at once, and so may the destructor of a capture. Requires that the caller
   /// holds no lock that the callback takes.
-  void cancel();
+  void cancel() const;
 
 private:
   friend struct actors::access;
-  subscription(std::uint64_t id, std::shared_ptr<actors::callback_queue> x)
-      : id_(id), queue_(std::move(x)) {}
+  friend class scoped_subscription;
+  subscription(std::uint64_t id, const std::shared_ptr<actors::callback_queue>&);
 
   std::uint64_t id_ = 0;
-  std::shared_ptr<actors::callback_queue> queue_;
+  std::weak_ptr<actors::callback_gate> gate_;
+};
+
+/// Cancels a subscription or an observer at the end of its scope. As a data member, declare it
+/// after the members that its callbacks use.
+///
+///     const rollcall::scoped_subscription feed{*tracker.subscribe(rollcall::on_all(), {...})};
+class scoped_subscription {
+public:
+  scoped_subscription() = default;
+  explicit scoped_subscription(subscription x) noexcept : value_(std::move(x)) {}
+  /// Takes a subscriber of a roster. `id` is the result of `roster::subscribe`.
+  scoped_subscription(const roster&, std::uint64_t id);
+  scoped_subscription(scoped_subscription&& x) noexcept : value_(x.release()) {}
+  /// Cancels the subscription that this object held before.
+  scoped_subscription& operator=(scoped_subscription&& x) noexcept {
+    std::exchange(value_, x.release()).cancel();
+    return *this;
+  }
+  ~scoped_subscription() { value_.cancel(); }
+  explicit operator bool() const noexcept { return value_.id() != 0; }
+
+  const subscription& get() const noexcept { return value_; }
+  const subscription& operator*() const noexcept { return value_; }
+  const subscription* operator->() const noexcept { return &value_; }
+  /// Returns the subscription. The destructor then cancels nothing.
+  subscription release() noexcept { return std::exchange(value_, {}); }
+
+private:
+  subscription value_;
 };
 
 } // namespace rollcall
