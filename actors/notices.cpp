@@ -10,6 +10,7 @@
 #include <memory>
 #include <mutex>
 #include <utility>
+#include <vector>
 
 namespace rollcall {
 
@@ -25,9 +26,17 @@ constexpr auto say_again = 60s;
 constexpr std::size_t most_unasked = 100;
 
 struct target {
-  notice_sink sink; ///< empty: no sink, or CAF's log
-  bool caf_log = false;
-  bool chosen = true; ///< by a call of the program
+  target(notice_sink f, bool to_caf_log, bool by_program = true)
+      : caf_log(to_caf_log), chosen(by_program) {
+    if (!f) return;
+    auto owned = std::make_shared<notice_sink>(std::move(f));
+    sink = owned.get();
+    gate = std::make_shared<actors::callback_gate>(std::move(owned));
+  }
+  std::shared_ptr<actors::callback_gate> gate; ///< owns the sink
+  const notice_sink* sink = nullptr;           ///< null: no sink, or CAF's log
+  bool caf_log;
+  bool chosen; ///< by a call of the program
 };
 
 void say_on_stderr(const notice& x) {
@@ -53,6 +62,7 @@ struct notice_state {
   std::mutex mutex;
   std::shared_ptr<const target> to = std::make_shared<const target>(unasked());
   std::weak_ptr<actors::callback_queue> queue; ///< exists while notices wait in it
+  std::vector<std::weak_ptr<actors::callback_gate>> replaced; ///< sinks that may still run
   std::map<std::string, clock::time_point> told;
   std::uint64_t lost = 0;
 
@@ -85,10 +95,12 @@ void deliver(const notice& x) {
     to = all.to;
   }
   if (to->sink) {
-    try {
-      to->sink(x);
-    } catch (...) { // ignored, as documented
-    }
+    bool called = false;
+    (void)to->gate->call([&] { // exceptions are ignored, as documented
+      called = true;
+      (*to->sink)(x);
+    });
+    if (!called) deliver(x); // the sink was replaced meanwhile
   } else if (x.ends && !to->caf_log) {
     say_on_stderr(x);
   }
@@ -97,14 +109,17 @@ void deliver(const notice& x) {
 void replace(target next) {
   auto& all = notice_state::get();
   std::shared_ptr<const target> old; // destroyed without the lock
-  std::shared_ptr<actors::callback_queue> queue;
+  std::vector<std::weak_ptr<actors::callback_gate>> replaced;
   {
     const std::lock_guard guard{all.mutex};
     old = std::exchange(all.to, std::make_shared<const target>(std::move(next)));
-    queue = all.queue.lock();
+    std::erase_if(all.replaced, [](const auto& x) { return x.expired(); });
+    all.replaced.push_back(old->gate);
+    replaced = all.replaced;
     all.told.clear();
   }
-  if (queue && old->sink) (void)queue->wait_idle();
+  for (const auto& x : replaced)
+    if (const auto gate = x.lock()) gate->cancel();
 }
 
 unsigned caf_level(notice_level x) {

@@ -460,13 +460,6 @@ expected<subscription> tracker::observe(event_callback callback) const {
   return access::make_subscription(pool_->next_subscription(), worker.queue);
 }
 
-void subscription::cancel() {
-  if (!queue_) return;
-  queue_->close();
-  (void)queue_->wait_idle();
-  queue_ = nullptr;
-}
-
 // -- the end ------------------------------------------------------------------------
 
 namespace {
