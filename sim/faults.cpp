@@ -83,17 +83,22 @@ links between_halves(const script& s, random& r, bool both_ways) {
   });
 }
 
+void cut_between_halves(script& s, random& r, instant t, bool both_ways) {
+  auto pairs = between_halves(s, r, both_ways);
+  cut(s, t, length(s, r), std::move(pairs));
+}
+
 void partition(script& s, random& r) {
   some(s, r, [&](instant t, int) {
     if (r.below(4) == 0) // each node alone
       cut(s, t, length(s, r), where(s, [](int, int) { return true; }));
     else
-      cut(s, t, length(s, r), between_halves(s, r, true));
+      cut_between_halves(s, r, t, true);
   });
 }
 
 void oneway(script& s, random& r) {
-  some(s, r, [&](instant t, int) { cut(s, t, length(s, r), between_halves(s, r, false)); });
+  some(s, r, [&](instant t, int) { cut_between_halves(s, r, t, false); });
 }
 
 /// Each node hears only its two neighbours. In a chain the nodes at the ends hear only one.
@@ -200,7 +205,8 @@ void drain(script& s, random& r) {
       }
     }
     if (r.below(4) == 0) return;
-    end_and_start(s, r, t + instant{r.pick({0, 30, 1'500, 6'000})}, n, r.below(3) != 0);
+    const bool says_bye = r.below(3) != 0;
+    end_and_start(s, r, t + instant{r.pick({0, 30, 1'500, 6'000})}, n, says_bye);
   });
 }
 
