@@ -1,0 +1,63 @@
+// The system calls that differ between Linux, macOS and FreeBSD.
+//
+// Every descriptor that is created here is non-blocking and is closed on exec. platform.cpp has a
+// branch for Linux and a portable one. Define ROLLCALL_PORTABLE to use the portable branch on
+// Linux.
+//
+// Thread-safety: any thread.
+#pragma once
+
+#include "base/descriptor.hpp"
+
+#include <chrono>
+#include <optional>
+#include <sys/socket.h>
+#include <utility>
+
+namespace rollcall::platform {
+
+/// Creates a stream socket. On failure the result is empty and errno is set.
+descriptor open_socket(int family, int protocol) noexcept;
+
+/// Accepts a connection. On failure the result is empty and errno is set.
+descriptor accept_connection(int listener, sockaddr_storage& from, socklen_t& size) noexcept;
+
+/// Creates two connected local sockets. On failure both are empty.
+std::pair<descriptor, descriptor> open_socket_pair() noexcept;
+
+/// Frees the port of a listening socket that another thread may be polling. Returns false if the
+/// system frees the port only when the socket is closed.
+bool stop_listening(int listener) noexcept;
+
+/// Makes the kernel close an idle connection a little after `timeout` if the peer's host does not
+/// respond. Where possible, it also retransmits every second, so that a connection resumes as soon
+/// as the network does.
+void enable_tcp_keepalive(int fd, std::chrono::milliseconds timeout) noexcept;
+
+/// Returns true if the peer's kernel has acknowledged nothing for `timeout`, or has missed several
+/// retransmissions. The kernel of a suspended process still acknowledges. Returns nullopt if the
+/// system does not report this.
+std::optional<bool> is_path_dead(int fd, std::chrono::milliseconds timeout) noexcept;
+
+/// Returns the poll(2) event for "the peer has closed its end", which does not fire for unread
+/// data. Returns 0 if the system has no such event.
+short peer_closed_event() noexcept;
+
+/// Wakes a thread that waits in poll(2).
+class wakeup {
+public:
+  wakeup() noexcept;
+
+  /// False if the process had no descriptor left. The other functions then do nothing.
+  explicit operator bool() const noexcept { return static_cast<bool>(read_end_); }
+  /// The descriptor to poll. It is readable from `signal` until `reset`.
+  int fd() const noexcept { return read_end_.get(); }
+  void signal() const noexcept;
+  void reset() const noexcept;
+
+private:
+  descriptor read_end_;
+  descriptor write_end_; ///< Empty where one descriptor serves as both ends.
+};
+
+} // namespace rollcall::platform
