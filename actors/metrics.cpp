@@ -63,7 +63,7 @@ std::string bound_text(double x) { return std::isinf(x) ? "+Inf" : fmt::format("
 void add_frames(collector& to, const tracker_stats& s) {
   // All metrics of one name must stand together.
   for (std::size_t i = 0; i < frame_kind_count; ++i) {
-    constexpr auto help = "frames of the protocol";
+    constexpr auto help = "protocol frames, by kind and direction";
     to.counter("rollcall_frames_total", help, s.frames_in[i],
                {{"kind", name_of_frame_kind(i)}, {"direction", "in"}});
     if (i != 0) // sent frames are not refused
@@ -71,7 +71,7 @@ void add_frames(collector& to, const tracker_stats& s) {
                  {{"kind", name_of_frame_kind(i)}, {"direction", "out"}});
   }
   for (std::size_t i = 0; i < frame_kind_count; ++i) {
-    constexpr auto help = "bytes of frames of the protocol";
+    constexpr auto help = "bytes of protocol frames, by kind and direction";
     to.counter("rollcall_frame_bytes_total", help, s.bytes_in[i],
                {{"kind", name_of_frame_kind(i)}, {"direction", "in"}});
     if (i != 0)
@@ -123,7 +123,7 @@ void add_counters(collector& to, const tracker_stats& s) {
     else
       to.gauge(metric_name(c), c.help, static_cast<double>(s.*c.member));
   }
-  constexpr auto help = "times that a limit kept something out, or cut it off";
+  constexpr auto help = "times that a limit rejected or truncated something";
   const auto hit = [&](const char* what, std::uint64_t times) {
     to.counter("rollcall_limits_hit_total", help, times, {{"limit", what}});
   };
@@ -163,7 +163,7 @@ void add_lag(collector& to, const tracker_stats& s) {
   to.histogram("rollcall_propagation_lag_seconds",
                "time from a change on another node to the diff here, by the wall clocks of both",
                static_cast<double>(s.lag_sum_ms) * 1e-3, buckets_of(s.lag, 1e-3));
-  to.gauge("rollcall_longest_propagation_lag_seconds", "the longest of these times",
+  to.gauge("rollcall_longest_propagation_lag_seconds", "longest time from a change on another node to the diff here",
            static_cast<double>(s.longest_lag_ms) * 1e-3);
 }
 
@@ -190,19 +190,19 @@ std::vector<metric> metrics_of(const tracker& t) {
   const auto& s = *counted;
   collector to{{{"tracker", t.name()}}};
 
-  to.gauge("rollcall_topics", "topics with presences", static_cast<double>(t.count_topics()));
+  to.gauge("rollcall_topics", "topics that have at least one presence", static_cast<double>(t.count_topics()));
   std::size_t up = 0;
   for (const auto& r : *replicas) up += r.up;
-  constexpr auto of_replicas = "replicas known, this node's own among them";
+  constexpr auto of_replicas = "known replicas, including this node's own";
   to.gauge("rollcall_replicas", of_replicas, static_cast<double>(up), {{"state", "up"}});
   to.gauge("rollcall_replicas", of_replicas, static_cast<double>(replicas->size() - up),
            {{"state", "down"}});
   to.gauge("rollcall_fullest_shard_presences",
-           "presences of this node in the shard that has most of them: limits are those of a shard",
+           "this node's presences in its fullest shard; limits apply per shard",
            static_cast<double>(s.fullest_shard));
   add_counters(to, s);
   add_frames(to, s);
-  add_refusals(to, "rollcall_tracks_refused_total", "tracks of actors and leases that were refused",
+  add_refusals(to, "rollcall_tracks_refused_total", "rejected tracks of actors and leases",
                s.tracks_refused, {errc::limit_reached, errc::too_large, errc::draining});
   add_busy(to, s);
   add_lag(to, s);
@@ -216,29 +216,33 @@ std::vector<metric> metrics_of(const cluster_node& n) {
   const auto& s = *counted;
   collector to{{{"node", n.name()}}};
   to.gauge("rollcall_links", "links to other nodes", static_cast<double>(s.links_up));
+  to.counter("rollcall_links_lost_total", "links that failed; graceful shutdowns are not counted",
+             s.links_lost);
+  to.gauge("rollcall_peers_behind", "peers whose presences this node shows out of date",
+           static_cast<double>(s.peers_behind));
   to.counter("rollcall_dials_total", "connections attempted", s.dials);
   to.counter("rollcall_dials_failed_total", "connections that failed", s.dials_failed);
-  to.counter("rollcall_handshakes_refused_total", "connections that this node refused",
+  to.counter("rollcall_handshakes_refused_total", "connections that this node rejected",
              s.handshakes_refused);
   add_refusals(
-      to, "rollcall_links_refused_total", "links to other nodes that this node refused", s.refused,
+      to, "rollcall_links_refused_total", "links that this node rejected, by reason", s.refused,
       {errc::name_in_use, errc::cluster_mismatch, errc::version_mismatch, errc::pool_mismatch,
        errc::unreachable, errc::bad_tls, errc::limit_reached, errc::bad_frame});
   to.counter("rollcall_link_frames_total", "frames on links", s.frames_in, {{"direction", "in"}});
   to.counter("rollcall_link_frames_total", "frames on links", s.frames_out, {{"direction", "out"}});
   to.counter("rollcall_link_bytes_total", "bytes on links", s.bytes_in, {{"direction", "in"}});
   to.counter("rollcall_link_bytes_total", "bytes on links", s.bytes_out, {{"direction", "out"}});
-  to.gauge("rollcall_links_via", "links that another node passes on",
+  to.gauge("rollcall_links_via", "links that go through a relay node",
            static_cast<double>(s.links_via));
-  to.gauge("rollcall_passages_open", "links of other nodes that this node passes on",
+  to.gauge("rollcall_passages_open", "links between other nodes that this node is relaying",
            static_cast<double>(s.passages));
-  to.counter("rollcall_passages_total", "links of other nodes that this node has passed on",
+  to.counter("rollcall_passages_total", "links between other nodes that this node has relayed",
              s.passages_opened);
-  to.counter("rollcall_passages_refused_total", "passages beyond a limit, or without a valid ticket",
+  to.counter("rollcall_passages_refused_total", "relay requests that were over a limit or had an invalid ticket",
              s.passages_refused);
-  to.counter("rollcall_passage_bytes_total", "bytes passed on between other nodes",
+  to.counter("rollcall_passage_bytes_total", "bytes relayed between other nodes",
              s.passage_bytes);
-  to.counter("rollcall_link_dropped_total", "frames for which there was no link or no shard",
+  to.counter("rollcall_link_dropped_total", "frames dropped because there was no link or no shard",
              s.dropped());
   return to.take();
 }

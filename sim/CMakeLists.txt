@@ -10,7 +10,8 @@ rollcall_together(rollcall_sim_lib)
 # The random runs of the mesh. Its tests and rollcall_sim link them with the mesh or with its copy that has
 # bugs.
 set(mesh ${CMAKE_CURRENT_LIST_DIR}/mesh)
-add_library(rollcall_mesh_storms OBJECT ${mesh}/cut_storms.cpp ${mesh}/name_storms.cpp ${mesh}/world.cpp)
+add_library(rollcall_mesh_storms OBJECT ${mesh}/cut_storms.cpp ${mesh}/name_storms.cpp
+                                        ${mesh}/narrow_paths.cpp ${mesh}/world.cpp)
 target_link_libraries(rollcall_mesh_storms PRIVATE rollcall_mesh)
 rollcall_target(rollcall_mesh_storms)
 rollcall_together(rollcall_mesh_storms)

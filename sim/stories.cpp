@@ -1,6 +1,7 @@
 #include "sim/stories.hpp"
 
 #include "cluster/gossip/lives.hpp"
+#include "sim/line_runs.hpp"
 #include "sim/world.hpp"
 
 #include <chrono>
@@ -255,6 +256,8 @@ void stale_stay(std::ostream* out) {
        "L1: convergence: dead presences past a gap keep out the delta that would close it");
 }
 
+void slow_join(std::ostream* out) { join_over_slow_line({.peers = 6}, out); }
+
 } // namespace
 
 const std::vector<story>& all_stories() {
@@ -277,6 +280,12 @@ const std::vector<story>& all_stories() {
       {"future_lives", "a life that begins days ahead of the wall clock is refused", future_lives},
       {"stale_stay", "a copy that is full of presences that have died since accepts living ones",
        stale_stay},
+      {"arriving", "no peer is called down while its frame arrives over a slow line", slow_join},
+      {"patient", "no pull is repeated while its response arrives over a slow line", slow_join},
+      {"in_transit", "a large frame is not sent again before it can have arrived", slow_join},
+      {"behind", "a node whose links keep stalling says that it is behind", change_over_narrow_path},
+      {"backlog", "a node whose line is too slow for the changes says that it is behind",
+       overload_slow_line},
   };
   return table;
 }

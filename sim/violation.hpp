@@ -15,9 +15,12 @@
 //   S13 a join takes over exactly one presence of its key from a leaving node, if there is one
 //   S14 the audit never finds a copy wrong
 //   S15 when a drain is acknowledged, all linked peers have heard of it
+//   S16 a node that is ready has what its peers had when it started, or names the peer
 //   L1  after healing, all nodes agree within the heartbeat interval and two broadcast periods
 //   L2  an idle cluster pulls nothing
 //   L3  dead nodes are called down in time, and living ones are not
+//   L4  a copy is current in time, or hidden, or its node says that it is behind
+//   L5  a transfer takes at most 1.5 times the time and 1.2 times the bytes that its line needs
 #pragma once
 
 #include <stdexcept>

@@ -1,6 +1,8 @@
 // The event loop of the simulated cluster, and the inboxes of its processes.
 #include "sim/world.hpp"
 
+#include "sim/promises.hpp"
+
 #include <algorithm>
 
 namespace rollcall::sim {
@@ -124,6 +126,14 @@ void world::take(const happening& e) {
          cluster::frame_in{e.damaged ? *e.damaged : *e.sent->bytes, host_at(e.from).name,
                            wall_clock(h)},
          e.damaged || e.sent->lie ? nullptr : e.sent.get(), e.damaged != nullptr);
+    if (!e.damaged && !e.sent->lie && !e.sent->newer && e.sent->announces)
+      s.lateness->announced(*s.machine, e.sent->sender->id, *e.sent->announces);
+    return check_readiness(e.node);
+  case happening::type::link_receiving:
+    for (int i = 0; i < shards(); ++i) {
+      if (const auto* sender = shard_at(e.from, i).own) shard_at(e.node, i).eyes->hears(*sender, now_);
+      step(e.node, i, cluster::link_receiving{host_at(e.from).name});
+    }
     return;
   case happening::type::link_up:
     for (int i = 0; i < shards(); ++i) step(e.node, i, cluster::link_up{host_at(e.from).name});
@@ -135,6 +145,8 @@ void world::take(const happening& e) {
     s.eyes->ticks(now_);
     step(e.node, e.shard, cluster::tick{wall_clock(host_at(e.node))});
     s.eyes->check_silence(*s.machine, now_);
+    s.lateness->check(*s.machine, options().broadcast_period);
+    check_readiness(e.node);
     return set_tick(e.node, e.shard, now_ + options().broadcast_period);
   case happening::type::flush:
     if (s.flush_set != e.due) return;

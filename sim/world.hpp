@@ -40,6 +40,10 @@ namespace rollcall::sim {
 using link = std::pair<int, int>;
 using links = std::set<link>;
 
+class behind_watch;
+class bottleneck;
+class ready_watch;
+
 class world {
 public:
   world(std::uint64_t seed, settings, std::ostream* story = nullptr);
@@ -108,6 +112,11 @@ public:
   void heal(const links&);
   /// The link holds all frames for this time, and then delivers them at once.
   void clog(const links&, instant length);
+  /// All frames to that node share one line of this bandwidth. Call it once, before frames are sent.
+  void limit_bandwidth(int n, std::size_t bytes_per_second);
+  std::uint64_t bytes_carried_to(int n) const; ///< by its line of limited bandwidth
+  /// A larger frame stalls its link, which times out and reconnects. 0 removes the limit.
+  void limit_packets(const links&, std::size_t max_bytes);
   void heal_all(); ///< ends cuts, slow nodes, and network faults
   /// Returns when the last frame arrives that delays others on its link.
   instant clear_at() const;
@@ -117,6 +126,9 @@ public:
   const tracker_options& options() const noexcept { return settings_.options; }
   bool sees(int n, std::string_view topic, std::string_view key) const;
   std::size_t seen_of(int n, int owner) const; ///< presences of the owner's current life
+  /// Returns true if the readiness check of that node has passed since it started.
+  bool is_ready(int n) const;
+  std::size_t peers_skipped(int n) const; ///< by that check, because they made no progress
   /// Returns true if all running nodes see what the running owners hold.
   bool agreed();
   /// Returns true if no node sees a presence of an ended life.
@@ -148,6 +160,7 @@ private:
       frame,
       link_up,
       link_down,
+      link_receiving,
       tick,
       flush,
       proceed,
@@ -170,6 +183,7 @@ private:
   struct shard {
     std::unique_ptr<cluster::gossip> machine;
     std::unique_ptr<observer> eyes;
+    std::shared_ptr<behind_watch> lateness;
     life* own = nullptr;
     std::map<identity_no, acknowledged> acked; ///< acknowledged presences
     unsigned life_no = 0;                      ///< timers of former lives are ignored
@@ -188,6 +202,9 @@ private:
     std::deque<happening> inbox;
     std::vector<shard> shards;
     listener* hears = nullptr;
+    std::shared_ptr<ready_watch> readiness;
+    std::shared_ptr<bottleneck> line; ///< null: its bandwidth is unlimited
+    bool has_lied = false;            ///< in this life
     std::vector<unsigned> told; ///< by peer: the life that the link leads to; 0: down
   };
   struct way { ///< a direction between two nodes
@@ -195,6 +212,8 @@ private:
     instant last{0}; ///< when its last frame arrives
     instant clogged_until{-1};
     std::vector<happening> stuck;
+    std::size_t max_packet = 0; ///< 0: no limit
+    bool stalled = false;       ///< by a frame over that limit
   };
 
   host& host_at(int n) { return hosts_[static_cast<std::size_t>(n)]; }
@@ -242,6 +261,8 @@ private:
 
   // world_state.cpp
   void check_own(int n, int s) const;
+  void watch_readiness(int n);
+  void check_readiness(int n);
   template <class F>
   void each_shard(F&&) const;
 
@@ -258,6 +279,13 @@ private:
   void relink_all();
   bool connected(int a, int b) const;
   std::shared_ptr<const std::string> corrupt(const std::string&);
+
+  // world_lines.cpp
+  void transmit(happening frame, instant when);
+  void run_line(int n);
+  void stall(int from, int to);
+  void notify(int n, int peer, happening::type);
+  void schedule(instant when, std::function<void()>); ///< like `at`, but not part of a script
 
   // world_lies.cpp
   std::string a_lie(int n, int to, int s, int kind);

@@ -104,6 +104,7 @@ std::string world::a_lie(int n, int to, int s, int kind) {
 }
 
 void world::lie(int n, int kind) {
+  host_at(n).has_lied = true;
   if (!running(n) || paused(n)) return;
   for (int to = 0; to < size(); ++to) {
     if (to == n || !running(to)) continue;

@@ -65,7 +65,7 @@ void world::send(int n, int to, int s, const std::shared_ptr<const letter>& sent
     }
     e.sent = sent;
     if (r_.chance(weather.corruption)) e.damaged = corrupt(*sent->bytes);
-    queue_.push(t, std::move(e));
+    transmit(std::move(e), t);
   }
 }
 
@@ -275,11 +275,7 @@ void world::relink(int a, int b) {
     if (story_)
       say(h.name,
           (what == happening::type::link_up ? "link up to " : "link down to ") + host_at(b).name);
-    happening e;
-    e.what = what;
-    e.node = a;
-    e.from = b;
-    arrive(e);
+    notify(a, b, what);
   };
   const auto was = std::exchange(told, is);
   if (was != 0) pass(happening::type::link_down);

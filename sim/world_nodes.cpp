@@ -1,4 +1,5 @@
 // The processes of a simulated cluster: start, stop, suspension, drain, and crashes of shards.
+#include "sim/promises.hpp"
 #include "sim/world.hpp"
 
 #include <algorithm>
@@ -20,6 +21,7 @@ void world::start(int n) {
   if (h.running) return;
   ++h.life;
   h.running = true;
+  h.has_lied = false;
   h.paused = h.serving = false;
   h.slow_until = instant{-1};
   h.inbox.clear();
@@ -28,6 +30,7 @@ void world::start(int n) {
   views_changed_ = true;
   const auto wall = wall_clock(h);
   for (int s = 0; s < shards(); ++s) begin(n, s, wall + static_cast<std::uint64_t>(s));
+  watch_readiness(n);
   if (settings_.links == link_mode::given) {
     for (int other = 0; other < size(); ++other)
       if (other != n) {
@@ -52,6 +55,7 @@ void world::begin(int n, int s, std::uint64_t start_us) {
   x.machine = std::make_unique<gossip>(id, options(), now_ + offset(h), first_tick + offset(h),
                                        wall_clock(h));
   x.eyes = std::make_unique<observer>(truth_at(s), options(), now_);
+  x.lateness = std::make_shared<behind_watch>();
   x.flush_set.reset();
   x.proceed_set = false;
   if (h.hears != nullptr) h.hears->begins(s, id);

@@ -1,4 +1,5 @@
 // Queries and checks of the state of a simulated cluster: agreement, reads, and leftovers.
+#include "sim/promises.hpp"
 #include "sim/world.hpp"
 
 #include <algorithm>
@@ -33,6 +34,36 @@ void world::check_own(int n, int s) const {
         || i->second.prev_ref != f->prev_ref)
       throw violation("S2: differs from the acknowledged presence: " + to_string(*f));
   }
+}
+
+void world::watch_readiness(int n) {
+  auto watch = std::make_shared<ready_watch>(now_);
+  each_shard([&](const host& h, const shard& x, int s) {
+    if (&h != &host_at(n) && !h.has_lied) watch->require(static_cast<std::size_t>(s), *x.own);
+  });
+  host_at(n).readiness = std::move(watch);
+}
+
+void world::check_readiness(int n) {
+  auto& h = host_at(n);
+  if (h.readiness->is_ready()) return;
+  node_snapshot node{options().name, {}, {}};
+  for (std::size_t other = 0; other < hosts_.size(); ++other) {
+    if (&hosts_[other] == &h) continue;
+    if (hosts_[other].has_lied) h.readiness->excuse(hosts_[other].name);
+    auto& peer = node.peers.emplace_back();
+    peer.name = hosts_[other].name;
+    peer.state = h.told[other] != 0 ? contact_state::linked : contact_state::unreachable;
+    peer.trackers = {node.tracker};
+  }
+  for (auto& x : h.shards) node.shards.push_back(x.machine->replicas());
+  h.readiness->check(node, now_);
+}
+
+bool world::is_ready(int n) const { return running(n) && host_at(n).readiness->is_ready(); }
+
+std::size_t world::peers_skipped(int n) const {
+  return running(n) ? host_at(n).readiness->skipped() : 0;
 }
 
 // -- queries ------------------------------------------------------------------
@@ -90,6 +121,8 @@ void world::check_nothing_left() const {
       bad("S4: slices of dead replicas are held");
     for (auto& id : held)
       if (id != x.machine->self() && st.gap_beyond(id)) bad("S1: a gap is left");
+    if (!h.readiness->is_ready()) bad("S16: a node never becomes ready");
+    if (!x.machine->peers_behind().empty()) bad("L4: an idle node says that it is behind");
     if (st.sweeping()) bad("S4: a sweep does not end");
     if (st.shared_table()->size() != alive[static_cast<std::size_t>(s)])
       bad("S4: the table holds " + std::to_string(st.shared_table()->size()) + " of "

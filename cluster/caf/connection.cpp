@@ -1,11 +1,10 @@
 #include "cluster/caf/connection.hpp"
 
+#include "base/platform.hpp"
 #include "cluster/wire/packet.hpp"
 
 #include <cerrno>
 #include <netdb.h>
-#include <netinet/in.h>
-#include <netinet/tcp.h>
 #include <poll.h>
 #include <string>
 #include <sys/socket.h>
@@ -45,46 +44,10 @@ descriptor begin_to_connect(const address& where) {
   if (::getaddrinfo(where.host.c_str(), std::to_string(where.port).c_str(), &hints, &found) != 0)
     return descriptor{};
   const std::unique_ptr<addrinfo, decltype(&::freeaddrinfo)> all{found, &::freeaddrinfo};
-  descriptor fd{
-      ::socket(found->ai_family, SOCK_STREAM | SOCK_CLOEXEC | SOCK_NONBLOCK, found->ai_protocol)};
+  auto fd = platform::open_socket(found->ai_family, found->ai_protocol);
   if (fd && ::connect(fd.get(), found->ai_addr, found->ai_addrlen) != 0 && errno != EINPROGRESS)
     fd.close();
   return fd;
-}
-
-namespace {
-
-/// While a path is interrupted, TCP doubles the time between retransmissions. After an
-/// interruption of some seconds it would notice the recovery only as long again later.
-/// Linux since 6.15 has a limit for that time; older kernels ignore the option.
-void retry_each_second(int fd) noexcept {
-#ifdef TCP_RTO_MAX_MS
-  constexpr int option = TCP_RTO_MAX_MS;
-#else
-  constexpr int option = 44; // older headers have no name for it
-#endif
-  const int ms = 1000; // the smallest value that it accepts
-  static_cast<void>(::setsockopt(fd, IPPROTO_TCP, option, &ms, sizeof ms));
-}
-
-/// The kernel notices after 6 s that an idle path is dead, also if signs of life are rare because
-/// there are many links. Unacknowledged data stops these probes; then the link's limit of silence
-/// applies.
-void probe_idle_path(int fd) noexcept {
-  const auto set = [fd](int level, int option, int value) {
-    static_cast<void>(::setsockopt(fd, level, option, &value, sizeof value));
-  };
-  set(SOL_SOCKET, SO_KEEPALIVE, 1);
-  set(IPPROTO_TCP, TCP_KEEPIDLE, 3); // seconds
-  set(IPPROTO_TCP, TCP_KEEPINTVL, 1);
-  set(IPPROTO_TCP, TCP_KEEPCNT, 3);
-}
-
-} // namespace
-
-void keep_path_alive(int fd) noexcept {
-  retry_each_second(fd);
-  probe_idle_path(fd);
 }
 
 // -- state -------------------------------------------------------------------------
@@ -144,13 +107,10 @@ std::string connection_state::why_ended() const {
                       : "the connection through " + printable(via_, 64) + " was closed";
 }
 
-bool connection_state::path_is_dead() const noexcept {
-  constexpr unsigned in_vain = 3;
+std::optional<bool> connection_state::path_is_dead(std::chrono::milliseconds timeout) const noexcept {
   const std::lock_guard lock{mutex_};
-  tcp_info info{};
-  socklen_t size = sizeof info;
-  return fd_ >= 0 && ::getsockopt(fd_, IPPROTO_TCP, TCP_INFO, &info, &size) == 0
-         && info.tcpi_retransmits >= in_vain;
+  if (fd_ < 0) return false;
+  return platform::is_path_dead(fd_, timeout);
 }
 
 tcp_connection::~tcp_connection() {
@@ -170,7 +130,6 @@ admission::admission(int fd, tls_role role, std::shared_ptr<const tls_context> t
       dialed_(role == tls_role::client),
       phase_(tls_ != nullptr ? phase::tls : phase::preamble),
       out_(encode(ours)) {
-  keep_path_alive(fd);
   connection_->fd = fd;
   connection_->state = std::make_shared<connection_state>(fd);
   if (tls_ != nullptr) connection_->tls = std::make_unique<tls_session>(*tls_, fd, role);
@@ -293,7 +252,7 @@ admission::state admission::read_theirs() {
   }
   const auto x = decode_preamble(std::string_view{in_}.substr(preamble_head_size));
   if (x.code != errc::none)
-    return fail(errc::bad_frame, "its greeting cannot be read: is it a rollcall node?");
+    return fail(errc::bad_frame, "its preamble cannot be read: check that it is a rollcall node");
   auto found = compare(ours_, x.value);
   self_ = found.self;
   // So that the peer sees the reason, too, and can report it.
@@ -321,7 +280,7 @@ admission::state admission::check_name(const preamble& theirs) {
 
 std::string admission::waiting_for() const {
   if (phase_ == phase::tls) return "the TLS handshake";
-  return "the greeting of a rollcall node";
+  return "the preamble of a rollcall node";
 }
 
 } // namespace rollcall::cluster

@@ -20,6 +20,7 @@
 #include <cstdint>
 #include <memory>
 #include <mutex>
+#include <optional>
 #include <string>
 #include <sys/socket.h>
 #include <utility>
@@ -38,8 +39,6 @@ numeric_address own_end(int fd);
 /// Begins to connect to a numeric address. The socket can be written when it is connected, or when that
 /// has failed. Returns nothing if it is impossible.
 descriptor begin_to_connect(const address&);
-/// Lets the kernel notice within seconds that the path of a connection is dead, or works again.
-void keep_path_alive(int fd) noexcept;
 
 /// Shared state of a socket that CAF owns: who the peer is, whether it has sent anything of
 /// CAF's protocol yet; and a way to cut the connection.
@@ -81,9 +80,8 @@ public:
   const std::string& via() const noexcept { return via_; }
   bool dialed() const noexcept { return dialed_; }
   std::chrono::steady_clock::time_point since() const noexcept { return since_; }
-  /// Returns true if TCP has retransmitted data several times without an acknowledgement.
-  /// If only the process of the peer is suspended, its kernel still acknowledges.
-  bool path_is_dead() const noexcept;
+  /// See `platform::is_path_dead`. False if the connection is closed.
+  std::optional<bool> path_is_dead(std::chrono::milliseconds timeout) const noexcept;
 
 private:
   const std::chrono::steady_clock::time_point since_ = std::chrono::steady_clock::now();

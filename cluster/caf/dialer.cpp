@@ -1,6 +1,7 @@
 #include "cluster/caf/dialer.hpp"
 
 #include "base/descriptor.hpp"
+#include "base/platform.hpp"
 #include "cluster/caf/connection.hpp"
 
 #include <algorithm>
@@ -10,7 +11,6 @@
 #include <mutex>
 #include <netdb.h>
 #include <poll.h>
-#include <sys/eventfd.h>
 #include <sys/socket.h>
 #include <system_error>
 #include <thread>
@@ -61,6 +61,7 @@ dialer::outcome handshake(int fd, const dial_how& how, int cancel_fd) {
     const auto greeting = greet_with(how.ticket);
     static_cast<void>(::send(fd, greeting.data(), greeting.size(), MSG_NOSIGNAL));
   }
+  platform::enable_tcp_keepalive(fd, how.silence_timeout);
   admission by{fd, tls_role::client, how.tls, how.ours};
   const auto end = steady::now() + how.greeting_timeout;
   for (;;) {
@@ -115,8 +116,7 @@ dialer::outcome dial(const address& where, const dial_how& how, int cancel_fd) {
                         "or allow insecure plain TCP");
       continue;
     }
-    descriptor fd{
-        ::socket(i->ai_family, SOCK_STREAM | SOCK_CLOEXEC | SOCK_NONBLOCK, i->ai_protocol)};
+    auto fd = platform::open_socket(i->ai_family, i->ai_protocol);
     if (fd.get() < 0) {
       result = no(errc::unreachable, text_of(errno));
       continue;
@@ -161,10 +161,10 @@ struct dialer::shared {
   /// Performs the request, and returns the call that reports its result.
   using task = std::function<std::function<void()>(int cancel_fd)>;
 
-  explicit shared(std::size_t most) : most_threads(most), cancel{::eventfd(0, EFD_CLOEXEC)} {}
+  explicit shared(std::size_t most) : most_threads(most) {}
 
   std::size_t most_threads;
-  descriptor cancel; ///< readable after `close`
+  platform::wakeup cancel; ///< readable after `close`
   std::mutex mutex;  ///< guards what follows
   std::condition_variable work;
   std::deque<task> tasks;
@@ -183,7 +183,7 @@ struct dialer::shared {
       auto next = std::move(self->tasks.front());
       self->tasks.pop_front();
       lock.unlock();
-      auto tell = next(self->cancel.get());
+      auto tell = next(self->cancel.fd());
       next = nullptr;
       {
         const std::lock_guard call{self->calling};
@@ -227,8 +227,7 @@ struct dialer::shared {
       closed = true;
       forgotten.swap(tasks);
     }
-    const std::uint64_t one = 1;
-    [[maybe_unused]] const auto written = ::write(cancel.get(), &one, sizeof one);
+    cancel.signal();
     work.notify_all();
     const std::lock_guard wait_for_callback{calling};
   }

@@ -15,6 +15,7 @@
 
 #include "cluster/caf/connection.hpp"
 #include "cluster/mesh/address.hpp"
+#include "rollcall/cluster_limits.hpp"
 
 #include <chrono>
 #include <cstddef>
@@ -26,8 +27,9 @@
 namespace rollcall::cluster {
 
 struct dial_how {
-  std::chrono::milliseconds connect_timeout{2000};  ///< for the TCP connection
-  std::chrono::milliseconds greeting_timeout{5000}; ///< for TLS and preamble, after that
+  millis connect_timeout = link_timeouts{}.connect;    ///< for the TCP connection
+  millis greeting_timeout = link_timeouts{}.handshake; ///< for TLS and preamble, after that
+  millis silence_timeout = link_timeouts{}.silence;    ///< for TCP keepalive
   bool loopback_only = true;                        ///< refuse addresses that are not loopback
   std::shared_ptr<const tls_context> tls;           ///< null: plain TCP
   preamble ours;

@@ -67,6 +67,8 @@ caf::behavior endpoint::make_behavior() {
       [this](const send_dispatch& x) { return dispatch(x); },
       [this](const endpoint_tick& x) { on_tick(x); },
       [this](const dial_result& x) { on_probe(x); },
+      [this](const bytes_arriving& x) { on_bytes_arriving(x.node); },
+      [this](const shard_behind& x) { on_shard_behind(x); },
       [this](const summon_node& x) { summon(x); },
       [this](const endpoint_event& x) {
         if (x.event.kind == cluster_event_kind::refused) return on_gate_refused(x.event);
@@ -187,14 +189,20 @@ void endpoint::tell(cluster_event x) {
 peer_list endpoint::list_peers(bool known_only) const {
   peer_list result;
   if (mesh_ == nullptr) return result;
-  for (auto& x : mesh_->peers())
+  const auto behind = peers_behind();
+  for (auto& x : mesh_->peers()) {
+    if (behind.contains(x.name))
+      x.warning = describe_behind(x.name) + (x.warning.empty() ? "" : "; ") + x.warning;
     if (!known_only || !x.name.empty()) result.peers.push_back(std::move(x));
+  }
+  result.contacts = mesh_->contacts();
   return result;
 }
 
 cluster_stats endpoint::stats() const {
   auto result = mesh_ == nullptr ? stats_ : mesh_->stats(stats_);
   result.dropped_unknown += setup_.guard->dropped;
+  result.peers_behind = peers_behind().size();
   const auto passed = setup_.gate->passing().counts();
   result.passages = passed.open;
   result.passages_opened = passed.opened;
@@ -230,6 +238,9 @@ void endpoint::finish() {
 void endpoint::on_exit() {
   dialer_->close();
   setup_.gate->close();
+  // This object lives as long as any handle to it, so its descriptors are released here.
+  dialer_.reset();
+  setup_.gate.reset();
   dialed_.reset();
   // Break the reference cycles between us and our handlers.
   remotes_.clear();
@@ -299,10 +310,10 @@ void endpoint::carry_out(mesh::action& x) {
           },
           [this](mesh::down& a) {
             setup_.gate->linked(a.node, false);
-            setup_.gate->cut_dead(a.node);
+            setup_.gate->cut_dead(a.node, a.cause == mesh::link_end::silent);
             tell_shards(a.node, false);
             tell({cluster_event_kind::peer_down, std::move(a.node), std::move(a.address),
-                  errc::none, std::move(a.reason)});
+                  is_graceful(a.cause) ? errc::shutting_down : errc::none, std::move(a.reason)});
           },
           [this](const mesh::open_passage& a) { open_passage(a); },
           [this](const mesh::fetch_passage& a) { setup_.gate->fetch(a.where, a.ticket); },
@@ -366,7 +377,7 @@ void endpoint::dial(const mesh::dial& x) {
   auto how = dialing();
   how->ticket = x.ticket;
   how->ours.via = x.via;
-  if (!x.ticket.empty()) how->connect_timeout = std::min(how->connect_timeout, passage_patience);
+  if (!x.ticket.empty()) how->connect_timeout = setup_.mesh.times.relay_connect;
   how->take_in = [gate = setup_.gate](const std::shared_ptr<connection_state>& state) {
     return gate->watch(state);
   };
@@ -438,7 +449,7 @@ void endpoint::on_probe(const dial_result& note) {
     return;
   }
   const auto state = x.connection->state;
-  compat::request(this, setup_.broker, setup_.greeting_timeout,
+  compat::request(this, setup_.broker, setup_.mesh.times.handshake,
                   connect_message(system(), *x.connection, i->second, setup_.guard))
       .then(
           [this, dial = note.dial, state](
@@ -457,7 +468,7 @@ void endpoint::on_connected(std::uint64_t dial, const std::shared_ptr<const conn
                             const caf::node_id& node, const caf::strong_actor_ptr& who) {
   if (dials_.erase(dial) == 0 || stopped_) return;
   if (!who || node == system().node()) {
-    step(mesh::dial_failed{dial, "it is a rollcall node, but its endpoint has ended"});
+    step(mesh::dial_failed{dial, "it is a rollcall node, but it is shutting down"});
     return;
   }
   const auto channel = channel_of(who);
@@ -519,16 +530,6 @@ void endpoint::on_bytes(std::string& bytes) {
   }
 }
 
-/// Returns the handle by which our links know the sender of a message; null if it must not count.
-///
-/// Nothing of ours uses the application's connections. But a node of release 0.1 has one route for
-/// both, which changes with each new connection. Without TLS its packets count all the same.
-caf::strong_actor_ptr endpoint::known_sender(const caf::strong_actor_ptr& from) const {
-  if (!from || channels_.count(from.get()) != 0) return from;
-  auto result = over_links(setup_.broker, from);
-  return result.get() == from.get() || setup_.tls == nullptr ? result : nullptr;
-}
-
 void endpoint::on_packet(const caf::strong_actor_ptr& who, std::string& bytes) {
   if (stopped_) return;
   const auto from = known_sender(who);
@@ -569,18 +570,6 @@ mesh::received endpoint::received(channel_id channel, const caf::strong_actor_pt
   auto via = by == nullptr ? std::string{} : by->via();
   remotes_.at(channel).connection = std::move(by);
   return {channel, packet.kind, packet.body, std::move(via)};
-}
-
-/// A packet that came over a connection of the application only. A node of release 0.1 closes the
-/// connection that it dials for a link, if the application was there first. It uses one that we dial.
-void endpoint::on_stray(const caf::strong_actor_ptr& from, std::string_view bytes) {
-  ++stats_.dropped_unknown;
-  const auto packet = open_packet(bytes);
-  if (packet.kind != packet_kind::hello
-      || meter_.take(to_string(from->node()), packet.kind, now()) != mesh::packet_meter::verdict::ok)
-    return;
-  if (auto x = decode_hello(packet.body); x.code == errc::none && x.hello.cluster == setup_.mesh.cluster)
-    step(mesh::heard_of{std::move(x.hello.node), std::move(x.hello.address)});
 }
 
 /// Checks the rate limit of the process, and that a hello has the name that the process

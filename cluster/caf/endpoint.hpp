@@ -23,6 +23,7 @@
 #include <memory>
 #include <mutex>
 #include <optional>
+#include <set>
 #include <string>
 #include <utility>
 #include <vector>
@@ -38,7 +39,6 @@ struct endpoint_setup {
   std::shared_ptr<cluster::gate> gate;
   std::shared_ptr<tls_source> tls;               ///< null: plain TCP
   std::shared_ptr<const connection_guard> guard; ///< complete before endpoint_listens
-  millis greeting_timeout{5000};                 ///< for CAF's handshake
   std::vector<std::string> warnings;             ///< of the start, sent to each observer
 };
 
@@ -67,6 +67,7 @@ private:
     hello::tracker about;
     caf::actor handle;
     compat::monitor_token watch;
+    std::vector<std::string> behind{}; ///< the peers that this shard is behind
   };
   struct blocked {
     bool in = false;
@@ -103,16 +104,22 @@ private:
   bool may_tell();
   void on_packet(const caf::strong_actor_ptr& who, std::string& bytes);
   mesh::received received(channel_id, const caf::strong_actor_ptr& from, const opened_packet&);
-  caf::strong_actor_ptr known_sender(const caf::strong_actor_ptr&) const;
-  void on_stray(const caf::strong_actor_ptr& from, std::string_view bytes);
   channel_id channel_of(const caf::strong_actor_ptr&);
   void forget(channel_id);
+
+  // endpoint_0_1.cpp: peers of release 0.1
+  caf::strong_actor_ptr known_sender(const caf::strong_actor_ptr&) const;
+  void on_stray(const caf::strong_actor_ptr& from, std::string_view bytes);
 
   // endpoint_shards.cpp: frames
   void take_shard(const attach_shard&);
   void drop_shard(const std::string& tracker, std::uint32_t shard);
   void tell_trackers();
   void tell_shards(const std::string& node, bool up);
+  void on_bytes_arriving(const std::string& node);
+  void on_shard_behind(const shard_behind&);
+  std::set<std::string> peers_behind() const; ///< in any shard
+  static std::string describe_behind(const std::string& node);
   void send_out(const send_frame&);
   void on_frame(channel_id, std::string& bytes);
   const caf::actor* find_shard(std::string_view tracker, std::uint32_t shard) const;

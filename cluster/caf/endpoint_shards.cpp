@@ -57,6 +57,40 @@ void endpoint::tell_shards(const std::string& node, bool up) {
     for (const auto& e : entries) compat::send(this, e.handle, message);
 }
 
+/// Bytes of an unfinished message are a sign of life, for the link and for the shards.
+void endpoint::on_bytes_arriving(const std::string& node) {
+  if (mesh_ == nullptr || stopped_ || !mesh_->heard(mesh_->link_to(node), now())) return;
+  const auto message = caf::make_message(link_changed{node, true, mesh_->life_of(node), true});
+  for (const auto& [tracker, entries] : shards_)
+    for (const auto& e : entries) compat::send(this, e.handle, message);
+}
+
+void endpoint::on_shard_behind(const shard_behind& x) {
+  const auto entries = shards_.find(x.tracker);
+  if (entries == shards_.end()) return;
+  const auto entry = std::find_if(entries->second.begin(), entries->second.end(),
+                                  [&](const shard_entry& e) { return e.shard == x.shard; });
+  if (entry == entries->second.end() || entry->behind == x.peers) return;
+  const auto reported = peers_behind();
+  entry->behind = x.peers;
+  for (const auto& node : x.peers)
+    if (!reported.contains(node) && may_tell())
+      tell({cluster_event_kind::warning, node, {}, errc::timed_out, describe_behind(node)});
+}
+
+std::set<std::string> endpoint::peers_behind() const {
+  std::set<std::string> result;
+  for (const auto& [tracker, entries] : shards_)
+    for (const auto& e : entries) result.insert(e.behind.begin(), e.behind.end());
+  return result;
+}
+
+std::string endpoint::describe_behind(const std::string& node) {
+  return "this node is behind " + printable(node, 64)
+         + ", so the presences that it shows of that node are out of date: check the bandwidth "
+           "and the MTU between the two, and the limits of the tracker";
+}
+
 const caf::actor* endpoint::find_shard(std::string_view tracker, std::uint32_t shard) const {
   const auto i = shards_.find(tracker);
   if (i == shards_.end()) return nullptr;

@@ -1,6 +1,7 @@
 #include "cluster/caf/gate.hpp"
 
 #include "base/descriptor.hpp"
+#include "base/platform.hpp"
 #include "cluster/caf/connection.hpp"
 #include "cluster/mesh/address.hpp"
 #include "cluster/wire/packet.hpp"
@@ -8,6 +9,7 @@
 #include <algorithm>
 #include <atomic>
 #include <cerrno>
+#include <condition_variable>
 #include <cstddef>
 #include <functional>
 #include <list>
@@ -17,7 +19,6 @@
 #include <poll.h>
 #include <set>
 #include <string>
-#include <sys/eventfd.h>
 #include <sys/socket.h>
 #include <system_error>
 #include <thread>
@@ -102,13 +103,13 @@ rollcall::problem open_connections::add(const std::shared_ptr<connection_state>&
     if (other->node() == x->node()) {
       if (!x->via().empty() || !other->via().empty()) { // else CAF decides
         if (!replaces(*x, *other))
-          return {errc::unreachable, "there is another connection to it already"};
+          return {errc::unreachable, "another connection to it already exists"};
         replaced.push_back(other); // it makes room
         continue;
       }
       ++of_node;
     } else if (other->caf_node() == x->caf_node()) {
-      return {errc::unreachable, "CAF takes it for " + printable(other->node(), 64)
+      return {errc::unreachable, "it has the same CAF node ID as " + printable(other->node(), 64)
                                      + ", which is connected: start one of them in another PID "
                                        "namespace, or with an init process (docker run --init)"};
     }
@@ -118,14 +119,14 @@ rollcall::problem open_connections::add(const std::shared_ptr<connection_state>&
   }
   if (of_node >= most_per_node_)
     return {errc::limit_reached, printable(x->node(), 64) + " has " + std::to_string(of_node)
-                                     + " connections to this node, and a node may have no more "
-                                       "(max_connections_per_node)"};
+                                     + " connections to this node, which is the limit: raise "
+                                       "max_connections_per_node (--max-connections-per-node)"};
   if (of_certificate >= most_per_certificate_)
     return {errc::limit_reached, std::to_string(of_certificate)
-                                     + " connections show the certificate of "
+                                     + " connections use the certificate of "
                                      + printable(x->node(), 64)
                                      + ": give each node its own, or raise "
-                                       "max_connections_per_certificate"};
+                                       "max_connections_per_certificate (--max-connections-per-certificate)"};
   all_.push_back(x);
   for (const auto& old : replaced) old->cut();
   return {};
@@ -226,12 +227,11 @@ struct gate::core {
 
   explicit core(gate_setup x)
       : setup(std::move(x)),
-        wake(::eventfd(0, EFD_CLOEXEC | EFD_NONBLOCK)),
         connections(setup.ours.node, setup.limits),
         passing(setup.passing, setup.summon) {}
 
   gate_setup setup;
-  descriptor wake; ///< readable when there is something to do
+  platform::wakeup wake; ///< readable when there is something to do
   descriptor listener;
   open_connections connections;
   passages passing;
@@ -242,9 +242,11 @@ struct gate::core {
   struct to_cut {
     std::string node;
     bool dead_only;
+    bool was_silent = false;
   };
   std::vector<to_cut> given_up;
   bool closing = false;
+  std::condition_variable listener_closed;
   std::mutex calling; ///< held while a callback runs; never taken before `mutex`
 
   // Used by the thread only.
@@ -256,10 +258,7 @@ struct gate::core {
   steady::time_point crl_at{};            ///< when to check its file
   steady::time_point dates_at{};          ///< when to check the ends of certificates
 
-  void rouse() const {
-    const std::uint64_t one = 1;
-    [[maybe_unused]] const auto written = ::write(wake.get(), &one, sizeof one);
-  }
+  void rouse() const { wake.signal(); }
 
   bool open_for_all() {
     const std::lock_guard lock{mutex};
@@ -310,8 +309,7 @@ void gate::core::accept_some() {
   for (int i = 0; i < 64; ++i) {
     sockaddr_storage from{};
     socklen_t size = sizeof from;
-    const int fd = ::accept4(listener.get(), reinterpret_cast<sockaddr*>(&from), &size,
-                             SOCK_CLOEXEC | SOCK_NONBLOCK);
+    const int fd = platform::accept_connection(listener.get(), from, size).release();
     if (fd < 0) {
       if (errno == EINTR || errno == ECONNABORTED || errno == EPROTO) continue;
       if (errno == EAGAIN || errno == EWOULDBLOCK) return;
@@ -321,6 +319,7 @@ void gate::core::accept_some() {
                                            + "): give this process more file descriptors"});
       return;
     }
+    platform::enable_tcp_keepalive(fd, setup.silence_timeout);
     make_room();
     const auto ip = numeric(reinterpret_cast<const sockaddr*>(&from), size).ip;
     guests.push_back(
@@ -340,6 +339,7 @@ void gate::core::fetch_some() {
   for (const auto& [go_between, ticket] : all) {
     auto fd = begin_to_connect(go_between);
     if (!fd) continue;
+    platform::enable_tcp_keepalive(fd.get(), setup.silence_timeout);
     make_room();
     const auto now = steady::now();
     guests.push_back({admission{fd.release(), tls_role::server,
@@ -366,7 +366,7 @@ void gate::core::make_room() {
   const rollcall::problem why{errc::limit_reached,
                               "more than " + std::to_string(setup.limits.max_unfinished)
                                   + " connections at a time have not finished their handshake: the "
-                                    "oldest was dropped"};
+                                    "oldest was dropped (raise --max-unfinished if they are your nodes)"};
   // The list is in order of admission, not of arrival.
   const auto oldest = std::min_element(
       handed_over_links.begin(), handed_over_links.end(), [](const auto& x, const auto& y) {
@@ -408,8 +408,8 @@ void gate::core::pass_on(guest& x) {
   const auto ticket =
       std::string_view{greeting, size}.substr(std::min(size, ticket_greeting_size - ticket_size));
   if (!passing.enter(fd, ticket))
-    refuse(x.from, {errc::unreachable, "it came with a ticket for a passage that is not valid: it "
-                                       "was used, or is older than 5 s"});
+    refuse(x.from, {errc::unreachable, "it presented an invalid relay ticket: the ticket "
+                                       "was already used, or is older than 5 s"});
 }
 
 /// Without TLS both sides greet at once, and some programs wait for our greeting. A ticket comes
@@ -505,7 +505,9 @@ void gate::core::look_after_young(steady::time_point now) {
       handed_over_links.push_back({std::move(x), {}, now + setup.greeting_timeout});
     for (const auto& g : std::exchange(given_up, {}))
       connections.cut_if([&](const connection_state& x) {
-        return x.node() == g.node && (!g.dead_only || x.path_is_dead());
+        // Less than the link's timeout, since the last acknowledgement may follow the last byte.
+        const auto timeout = setup.silence_timeout * 4 / 5;
+        return x.node() == g.node && (!g.dead_only || x.path_is_dead(timeout).value_or(g.was_silent));
       });
   }
   admit_successors(now);
@@ -567,7 +569,7 @@ void gate::core::run(const std::shared_ptr<core>& self) {
     self->fetch_some();
     self->look_after_young(now);
     self->look_at_certificates(now);
-    fds.assign({{self->wake.get(), POLLIN, 0},
+    fds.assign({{self->wake.fd(), POLLIN, 0},
                 {now < self->accept_after ? -1 : self->listener.get(), POLLIN, 0}});
     owners.clear();
     for (auto i = self->guests.begin(); i != self->guests.end(); ++i) {
@@ -590,14 +592,17 @@ void gate::core::run(const std::shared_ptr<core>& self) {
     }
     if (::poll(fds.data(), fds.size(), static_cast<int>(wait.count())) < 0 && errno != EINTR)
       std::this_thread::sleep_for(accept_retry_delay);
-    std::uint64_t drained = 0;
-    [[maybe_unused]] const auto got = ::read(self->wake.get(), &drained, sizeof drained);
+    self->wake.reset();
     for (std::size_t i = 0; i < owners.size(); ++i)
       if (fds[i + 2].revents != 0) self->advance(owners[i]);
     if (fds[1].revents != 0) self->accept_some();
   }
+  {
+    const std::lock_guard lock{self->mutex};
+    self->listener.close();
+  }
+  self->listener_closed.notify_all();
   // CAF has this time to send what it has queued.
-  self->listener.close();
   self->guests.clear();
   self->successors.clear();
   self->look_after_young(steady::now());
@@ -623,7 +628,7 @@ gate::opened gate::open(const std::string& host, std::uint16_t port) {
   opened result;
   auto fail = [&](const std::string& reason) {
     result.problem = {errc::cannot_listen, "cannot listen on " + to_string(address{host, port})
-                                               + ": it is in use, or no address of this host; "
+                                               + ": it is in use, or is not an address of this host; "
                                                  "choose another, or port 0 for any free one ("
                                                + reason + ")"};
     return result;
@@ -639,8 +644,7 @@ gate::opened gate::open(const std::string& host, std::uint16_t port) {
   std::string reason = "it has no address";
   descriptor fd;
   for (const auto* i = addresses.get(); i != nullptr; i = i->ai_next) {
-    fd = descriptor{
-        ::socket(i->ai_family, SOCK_STREAM | SOCK_CLOEXEC | SOCK_NONBLOCK, i->ai_protocol)};
+    fd = platform::open_socket(i->ai_family, i->ai_protocol);
     const int on = 1; // reuse the port of a killed process at once
     if (fd && ::setsockopt(fd.get(), SOL_SOCKET, SO_REUSEADDR, &on, sizeof on) == 0
         && ::bind(fd.get(), i->ai_addr, i->ai_addrlen) == 0 && ::listen(fd.get(), 128) == 0)
@@ -701,18 +705,22 @@ std::shared_ptr<const connection_state> gate::connection_of(const std::string& c
   return core_->connections.connection_of(caf_node);
 }
 
-void gate::cut_dead(std::string node) { core_->give_up({std::move(node), true}); }
+void gate::cut_dead(std::string node, bool was_silent) {
+  core_->give_up({std::move(node), true, was_silent});
+}
 
 void gate::cut_all(std::string node) { core_->give_up({std::move(node), false}); }
 
 void gate::close() {
   {
-    const std::lock_guard lock{core_->mutex};
-    // This frees the port. The thread, which may be polling the descriptor, closes it later.
-    if (!std::exchange(core_->closing, true) && core_->listener)
-      ::shutdown(core_->listener.get(), SHUT_RDWR);
+    std::unique_lock lock{core_->mutex};
+    // The thread may be polling the listener, so only the thread closes it.
+    const bool port_is_free = std::exchange(core_->closing, true) || !core_->listener
+                              || platform::stop_listening(core_->listener.get());
+    core_->rouse();
+    if (!port_is_free)
+      core_->listener_closed.wait_for(lock, shutdown_grace, [this] { return !core_->listener; });
   }
-  core_->rouse();
   core_->passing.close();
   const std::lock_guard wait_for_callback{core_->calling};
 }

@@ -44,7 +44,8 @@ struct gate_refusal {
 struct gate_setup {
   std::shared_ptr<tls_source> tls; ///< null: plain TCP
   preamble ours;
-  std::chrono::milliseconds greeting_timeout{5000};
+  std::chrono::milliseconds greeting_timeout = link_timeouts{}.handshake;
+  std::chrono::milliseconds silence_timeout = link_timeouts{}.silence;
   std::chrono::milliseconds link_timeout{10'000};
   link_limits limits;
   std::function<void(std::unique_ptr<tcp_connection>)> admitted;
@@ -89,8 +90,8 @@ public:
 
   /// Cuts the connections to that node that transport nothing any more. Otherwise CAF
   /// would continue to use one of them, as long as TCP retransmits, even after we have
-  /// dialed again.
-  void cut_dead(std::string node);
+  /// dialed again. `was_silent` decides on systems that do not report the state of a connection.
+  void cut_dead(std::string node, bool was_silent);
   /// Cuts all connections to that node.
   void cut_all(std::string node);
 

@@ -12,6 +12,7 @@
 // Type ids: see include/rollcall/detail/caf_compat.hpp.
 #pragma once
 
+#include "base/peer_contact.hpp"
 #include "cluster/wire/hello.hpp"
 #include "rollcall/cluster_state.hpp"
 #include "rollcall/detail/caf_compat.hpp"
@@ -52,6 +53,13 @@ struct send_frame {
   std::shared_ptr<const std::string> bytes;
 };
 
+/// The peers that a shard is behind. It replaces the previous list of that shard.
+struct shard_behind {
+  std::string tracker;
+  std::uint32_t shard = 0;
+  std::vector<std::string> peers;
+};
+
 // -- endpoint -> shard ---------------------------------------------------------
 
 struct frame_received {
@@ -64,6 +72,9 @@ struct link_changed {
   std::string node;
   bool up = false;
   incarnation life{}; ///< of the node, if the link is up
+  /// The link was up already, and is in the middle of receiving a message. It is repeated a few
+  /// times per second while that lasts.
+  bool receiving = false;
 };
 
 // -- handles of remote actors -----------------------------------------------------
@@ -124,6 +135,7 @@ struct get_peers {
 
 struct peer_list {
   std::vector<cluster_peer> peers; ///< by name, then address
+  std::vector<peer_contact> contacts{}; ///< the same peers, for the readiness check
 };
 
 /// For tests: drops the frames of that peer in one direction or both; its link stays up.
@@ -180,6 +192,11 @@ struct summon_node {
   std::string ticket;
 };
 
+/// Network thread -> endpoint: a part of a message has arrived from that node.
+struct bytes_arriving {
+  std::string node;
+};
+
 /// The port is open: the endpoint begins.
 struct endpoint_listens {
   std::uint16_t port = 0;
@@ -216,6 +233,8 @@ ROLLCALL_LOCAL_MESSAGE(rollcall::cluster::dispatched)
 ROLLCALL_LOCAL_MESSAGE(rollcall::cluster::message_for_topic)
 ROLLCALL_LOCAL_MESSAGE(rollcall::cluster::resolved)
 ROLLCALL_LOCAL_MESSAGE(rollcall::cluster::summon_node)
+ROLLCALL_LOCAL_MESSAGE(rollcall::cluster::shard_behind)
+ROLLCALL_LOCAL_MESSAGE(rollcall::cluster::bytes_arriving)
 
 CAF_BEGIN_TYPE_ID_BLOCK(rollcall_cluster, ROLLCALL_FIRST_TYPE_ID)
 
@@ -242,5 +261,7 @@ CAF_ADD_TYPE_ID(rollcall_cluster, (rollcall::cluster::send_dispatch))
 CAF_ADD_TYPE_ID(rollcall_cluster, (rollcall::cluster::dispatched))
 CAF_ADD_TYPE_ID(rollcall_cluster, (rollcall::cluster::message_for_topic))
 CAF_ADD_TYPE_ID(rollcall_cluster, (rollcall::cluster::summon_node))
+CAF_ADD_TYPE_ID(rollcall_cluster, (rollcall::cluster::shard_behind))
+CAF_ADD_TYPE_ID(rollcall_cluster, (rollcall::cluster::bytes_arriving))
 
 CAF_END_TYPE_ID_BLOCK(rollcall_cluster)

@@ -1,5 +1,7 @@
 #include "cluster/caf/middleman.hpp"
 
+#include "base/platform.hpp"
+#include "cluster/wire/arrival_meter.hpp"
 #include "rollcall/detail/caf_system.hpp"
 
 #include <caf/binary_serializer.hpp>
@@ -16,6 +18,7 @@
 
 #include <algorithm>
 #include <cerrno>
+#include <chrono>
 #include <cstring>
 #include <set>
 #include <string>
@@ -207,8 +210,25 @@ private:
     errno = 0;
     const auto result =
         tls_ ? of(tls_->read(to, most, moved)) : plain(::recv(fd, to, most, 0), moved);
-    if (result == net::rw_state::failure) state_->failed(errno);
+    if (result == net::rw_state::failure)
+      state_->failed(errno);
+    else
+      watch_arrival(moved == 0);
     return result;
+  }
+
+  /// Call after each read. `drained`: the read returned nothing.
+  void watch_arrival(bool drained) {
+    // After an empty read CAF waits until the socket is readable. So a second empty read in a row
+    // means that a part of a TLS record has arrived.
+    const bool partial_record = std::exchange(was_drained_, drained) && drained && tls_ != nullptr;
+    const bool must_wait = partial_record || (drained && check_.direct() > 0);
+    if (!must_wait && !arrivals_.is_waiting()) return;
+    const auto now =
+        std::chrono::duration_cast<instant>(std::chrono::steady_clock::now().time_since_epoch());
+    if ((!drained || partial_record) && arrivals_.end_wait(now) && guard_->arriving)
+      guard_->arriving(*state_);
+    if (must_wait) arrivals_.begin_wait(now);
   }
 
   /// No data available is a success with 0 bytes.
@@ -233,6 +253,8 @@ private:
   std::string checked_; ///< for CAF, from `at_` on
   std::size_t at_ = 0;
   bool spoken_ = false;
+  bool was_drained_ = false;
+  arrival_meter arrivals_;
 };
 
 class connection_scribe : public io::scribe {
@@ -282,7 +304,7 @@ public:
     state_->cut();
     if (guard_->cut)
       guard_->cut(*state_, "it does not read: more than " + std::to_string(guard_->max_write_queue)
-                               + " bytes wait for it (max_write_queue)");
+                               + " bytes are queued for it (max_write_queue, --max-write-queue)");
   }
   void graceful_shutdown() override {
     stream_.graceful_shutdown();
@@ -384,8 +406,9 @@ private:
 // -- queue ---------------------------------------------------------------------------
 
 connection_queue::connection_queue() {
-  if (::socketpair(AF_UNIX, SOCK_STREAM | SOCK_CLOEXEC | SOCK_NONBLOCK, 0, ends_) != 0)
-    ends_[0] = ends_[1] = -1;
+  auto [write_end, read_end] = platform::open_socket_pair();
+  ends_[0] = write_end.release();
+  ends_[1] = read_end.release();
 }
 
 connection_queue::~connection_queue() {

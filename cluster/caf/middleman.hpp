@@ -56,6 +56,8 @@ struct connection_guard {
   std::size_t max_write_queue = link_limits{}.max_write_queue;
   /// Called in CAF's network thread when a connection is cut.
   std::function<void(const connection_state&, const std::string& why)> cut;
+  /// Called in CAF's network thread while a message arrives slowly (see `arrival_meter`).
+  std::function<void(const connection_state&)> arriving;
   mutable std::atomic<std::uint64_t> dropped{0}; ///< messages that the rules refused
 };
 

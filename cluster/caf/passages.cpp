@@ -1,6 +1,7 @@
 #include "cluster/caf/passages.hpp"
 
 #include "base/descriptor.hpp"
+#include "base/platform.hpp"
 #include "cluster/caf/connection.hpp"
 #include "cluster/wire/preamble.hpp"
 
@@ -15,8 +16,8 @@
 #include <netinet/tcp.h>
 #include <openssl/crypto.h>
 #include <openssl/rand.h>
+#include <optional>
 #include <poll.h>
-#include <sys/eventfd.h>
 #include <sys/socket.h>
 #include <system_error>
 #include <thread>
@@ -82,7 +83,7 @@ struct passages::core {
 
   const passage_limits limits;
   const summon call_for;
-  descriptor wake; ///< wakes the thread; there before it starts
+  std::optional<platform::wakeup> wake; ///< wakes the thread; there before it starts
 
   mutable std::mutex mutex; ///< guards what follows
   std::list<passage_ticket> tickets;
@@ -101,8 +102,7 @@ struct passages::core {
   std::vector<char> block = std::vector<char>(passage_block);
 
   void rouse() const {
-    const std::uint64_t one = 1;
-    [[maybe_unused]] const auto written = ::write(wake.get(), &one, sizeof one);
+    if (wake) wake->signal();
   }
   std::string new_ticket(passage_ticket);
   void run();
@@ -137,28 +137,28 @@ passages::opened passages::open(const std::string& asker, const std::string& nod
   };
   const auto now = std::chrono::steady_clock::now();
   const std::lock_guard lock{x.mutex};
-  if (x.closing) return no("this node ends");
+  if (x.closing) return no("the relay is shutting down");
   std::erase_if(x.tickets, [&](const passage_ticket& t) { return t.until <= now; });
   const auto waiting = static_cast<std::size_t>(
       std::count_if(x.tickets.begin(), x.tickets.end(),
                     [&](const passage_ticket& t) { return t.passage == 0 && t.asker == asker; }));
   const auto known = x.open_of.find(asker);
   if (waiting + (known == x.open_of.end() ? 0 : known->second) >= x.limits.most_per_node)
-    return no("this node passes on " + std::to_string(x.limits.most_per_node)
-              + " links for it, and no more for one node");
+    return no("the relay already carries " + std::to_string(x.limits.most_per_node)
+              + " links for this node, which is the limit for one node");
   if (x.tickets.size() + x.open >= x.limits.most)
-    return no("this node passes on " + std::to_string(x.limits.most) + " links, and no more");
+    return no("the relay is at its limit of " + std::to_string(x.limits.most) + " links");
   if (!x.thread.joinable()) {
-    if (!x.wake) x.wake = descriptor{::eventfd(0, EFD_CLOEXEC | EFD_NONBLOCK)};
-    if (!x.wake) return no("its process has no file descriptors left");
+    if (!x.wake || !*x.wake) x.wake.emplace();
+    if (!*x.wake) return no("the relay has no file descriptors left");
     try {
       x.thread = std::thread{[&x] { x.run(); }};
     } catch (const std::system_error&) {
-      return no("no thread can be started there");
+      return no("the relay cannot start a thread");
     }
   }
   auto ticket = x.new_ticket({{}, asker, node, std::move(where), 0, now + x.limits.ticket_life});
-  if (ticket.empty()) return no("the system there has no random numbers");
+  if (ticket.empty()) return no("the relay cannot generate random numbers");
   return {std::move(ticket), {}};
 }
 
@@ -213,7 +213,7 @@ void passages::close() {
 
 void passages::core::begin(descriptor fd, passage_ticket t, moment now) {
   set_nodelay(fd.get());
-  keep_path_alive(fd.get());
+  platform::enable_tcp_keepalive(fd.get(), limits.link_silence);
   if (t.passage != 0) {
     for (auto& x : all) {
       if (x.number != t.passage || x.over) continue;
@@ -274,7 +274,7 @@ void passages::core::connect_ends(passage_pair& x, moment now) {
   x.over = ::getsockopt(far.fd.get(), SOL_SOCKET, SO_ERROR, &error, &size) != 0 || error != 0;
   if (x.over) return;
   set_nodelay(far.fd.get());
-  keep_path_alive(far.fd.get());
+  platform::enable_tcp_keepalive(far.fd.get(), limits.link_silence);
   x.carries = true;
   ++opened;
   x.until = now + limits.silence;
@@ -357,11 +357,13 @@ void passages::core::finish(moment now) {
 }
 
 void passages::core::run() {
+  if (!wake) return;
+  const auto& alarm = *wake;
   std::vector<pollfd> fds;
   while (look_at_news(std::chrono::steady_clock::now())) {
     auto now = std::chrono::steady_clock::now();
     finish(now);
-    fds.assign({{wake.get(), POLLIN, 0}});
+    fds.assign({{alarm.fd(), POLLIN, 0}});
     auto next = now + limits.silence;
     for (auto& x : all) {
       next = std::min(next, x.until);
@@ -374,7 +376,7 @@ void passages::core::run() {
         if (may_read && !from.ended && from.rest.empty()) events |= POLLIN;
         if (!to.rest.empty() || (x.connecting && i == 1)) events |= POLLOUT;
         // The asker may give up while the far end is not there yet.
-        if (!x.carries && i == 0) events |= POLLRDHUP;
+        if (!x.carries && i == 0) events |= platform::peer_closed_event();
         // A closed connection is always ready: wait for the other one only.
         fds.push_back({events == 0 ? -1 : from.fd.get(), static_cast<short>(events), 0});
       }
@@ -383,8 +385,7 @@ void passages::core::run() {
     if (::poll(fds.data(), fds.size(), static_cast<int>(std::max<long long>(wait, 0))) < 0
         && errno != EINTR)
       std::this_thread::sleep_for(budget_step);
-    std::uint64_t drained = 0;
-    [[maybe_unused]] const auto got = ::read(wake.get(), &drained, sizeof drained);
+    alarm.reset();
     now = std::chrono::steady_clock::now();
     std::size_t at = 1;
     for (auto& x : all) {

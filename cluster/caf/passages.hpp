@@ -15,6 +15,7 @@
 #pragma once
 
 #include "cluster/mesh/address.hpp"
+#include "cluster/mesh/failure_times.hpp"
 #include "rollcall/options.hpp"
 
 #include <chrono>
@@ -27,19 +28,17 @@
 
 namespace rollcall::cluster {
 
-/// Time to connect to a go-between, and for it to connect to the far end. Short: if the first one
-/// does not work, another one has to within `link_grace`.
-inline constexpr std::chrono::milliseconds passage_patience{1000};
-
 struct passage_limits {
   std::size_t most = 256;         ///< passages and unused tickets
   std::size_t most_per_node = 64; ///< those that one node has asked for
   /// Of all passages that one node has asked for, both ways. The rest waits.
   std::size_t bytes_per_second = 64 * 1024 * 1024;
   std::chrono::milliseconds ticket_life{5000};
-  std::chrono::milliseconds connect_timeout = passage_patience; ///< until the far end is there
-  /// A passage without a byte for this time ends. Links have signs of life at least every 8 s.
-  std::chrono::milliseconds silence{30'000};
+  std::chrono::milliseconds connect_timeout =
+      mesh::failure_times{}.relay_connect; ///< of the far end
+  /// A passage without a byte for this time ends.
+  std::chrono::milliseconds silence = mesh::failure_times{}.relay_silence;
+  std::chrono::milliseconds link_silence = mesh::failure_times{}.silence; ///< for TCP keepalive
 };
 
 struct passage_counts {

@@ -16,7 +16,7 @@ namespace {
 problem check_names(const endpoint_config& config) {
   if (config.node_name.empty() || config.node_name.size() > max_hello_text)
     return {errc::bad_option, "a node name must have 1 to " + std::to_string(max_hello_text)
-                                  + " bytes: give each node a name of its own"};
+                                  + " bytes: give each node a unique name"};
   if (config.cluster_name.size() > max_hello_text)
     return {errc::bad_option, "a cluster name must have at most " + std::to_string(max_hello_text)
                                   + " bytes: shorten it"};
@@ -78,30 +78,33 @@ started_endpoint start_endpoint(caf::actor_system& system, const endpoint_config
   mesh.release = ROLLCALL_VERSION_STRING;
   mesh.wait_for_name = config.wait_for_name;
   mesh.passages = config.passages;
-  // A hello is answered only after a probe, if its name is claimed.
-  mesh.handshake_timeout = std::max(mesh.handshake_timeout, 2 * mesh.probe_timeout);
+  mesh.times = mesh::failure_times{config.timeouts};
+  const auto times = mesh.times;
   if (mesh.seed == 0) mesh.seed = config.inc.start_us ^ config.inc.salt;
   setup.broker = start_links(system);
   result.broker = setup.broker;
-  setup.greeting_timeout = config.greeting_timeout;
   auto& how = setup.dialing;
-  how.connect_timeout = config.connect_timeout;
-  how.greeting_timeout = config.greeting_timeout;
+  how.connect_timeout = times.connect;
+  how.greeting_timeout = times.handshake;
+  how.silence_timeout = times.silence;
   how.loopback_only = !config.identity.any() && !config.insecure_plain_tcp;
   how.ours = {compat::caf_release(), to_string(system.node()), config.node_name, config.inc,
               basp_version()};
   if (config.insecure_plain_tcp && !config.identity.any())
     setup.warnings.push_back("plain TCP beyond loopback is allowed: any host that can reach the "
-                             "port can read and change everything, and end this node; set TLS "
+                             "port can read and change everything, and stop this node; set TLS "
                              "certificate, key and CA instead");
   auto queue = std::make_shared<connection_queue>();
   const auto weak = std::make_shared<caf::weak_actor_ptr>(); // set before the gate opens
   gate_setup entry;
   entry.tls = tls;
   entry.ours = how.ours;
-  entry.greeting_timeout = config.greeting_timeout;
-  // Time for the hello, and for a probe of the present holder of the name.
-  entry.link_timeout = std::max(millis{10'000}, 2 * (mesh.handshake_timeout + mesh.probe_timeout));
+  entry.greeting_timeout = times.handshake;
+  entry.silence_timeout = times.silence;
+  entry.link_timeout = times.link_setup;
+  entry.passing.connect_timeout = times.relay_connect;
+  entry.passing.silence = times.relay_silence;
+  entry.passing.link_silence = times.silence;
   entry.limits = config.limits;
   entry.admitted = [queue](std::unique_ptr<tcp_connection> x) { queue->push(std::move(x)); };
   const auto refused = [weak](gate_refusal x) {
@@ -132,6 +135,10 @@ started_endpoint start_endpoint(caf::actor_system& system, const endpoint_config
   guard->max_write_queue = config.limits.max_write_queue;
   guard->cut = [refused](const connection_state& x, const std::string& why) {
     refused({printable(x.node(), 64), {errc::limit_reached, why}});
+  };
+  guard->arriving = [weak](const connection_state& x) {
+    if (const auto strong = weak->lock())
+      compat::anon_send(caf::actor_cast<caf::actor>(strong), bytes_arriving{x.node()});
   };
   setup.guard = guard;
 

@@ -30,8 +30,6 @@ struct endpoint_config : cluster_options {
   tls_options identity; ///< none: plain TCP
   /// Times and limits of the links. What the options above say, too, comes from them.
   mesh::options mesh;
-  millis connect_timeout = dial_how{}.connect_timeout;
-  millis greeting_timeout = dial_how{}.greeting_timeout; ///< also for CAF's handshake
 };
 
 struct started_endpoint {

@@ -61,10 +61,18 @@ void answer_window::sent(std::size_t bytes, std::uint64_t proof, instant now) {
   ++frames_;
   proof_ = proof;
   last_ = now;
+  // Sending a small frame again is cheap. For the largest ones this is 4 s, which is enough for the
+  // peer to notice that bytes are arriving.
+  constexpr std::size_t small = 16 * 1024, bytes_per_ms = 64;
+  in_transit_until_ = bytes <= small ? now : now + instant{bytes / bytes_per_ms};
 }
 
 bool pull_state::may_ask(instant now, instant period) const noexcept {
   return !open_ || now - open_->at >= period;
+}
+
+bool pull_state::may_be_in_transit(instant now) const noexcept {
+  return open_ && !open_->discarded && now - open_->at < max_transit_time(limits{}.max_frame_bytes);
 }
 
 void pull_state::asked(instant now, std::optional<answer_position> at) {

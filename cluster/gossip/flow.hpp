@@ -13,6 +13,7 @@
 #include "crdt/store.hpp"
 #include "rollcall/stats.hpp"
 
+#include <algorithm>
 #include <cstddef>
 #include <cstdint>
 #include <memory>
@@ -22,6 +23,11 @@
 #include <vector>
 
 namespace rollcall::cluster {
+
+/// Returns the time that so many bytes take at 1 kB/s, the slowest rate that is waited for.
+constexpr instant max_transit_time(std::size_t bytes) noexcept {
+  return instant{static_cast<instant::rep>(bytes)};
+}
 
 /// The frames of one step, in order.
 class outbox {
@@ -88,6 +94,11 @@ public:
 
   /// Call for each pull, with the number that it repeats. Returns false to drop it.
   bool may_answer(std::uint64_t read_proof, std::size_t limit, instant now, instant period);
+  /// Returns true if a pull with that proof was sent before our last frame was read, and that frame
+  /// is large enough to be still on its way.
+  bool is_in_transit(std::uint64_t read_proof, instant now) const noexcept {
+    return frames_ != 0 && read_proof != proof_ && now < in_transit_until_;
+  }
   void sent(std::size_t bytes, std::uint64_t proof, instant now);
   void clear() noexcept { *this = {}; }
   std::size_t unread() const noexcept { return bytes_; }
@@ -96,16 +107,24 @@ private:
   std::size_t bytes_ = 0, frames_ = 0;
   std::uint64_t proof_ = 0;
   instant last_{0};
+  instant in_transit_until_{0};
 };
 
 /// The pull under way to one peer, and the answer that we wait for.
 ///
-/// Each peer has at most one pull under way, for one broadcast period. Each pull brings one frame.
+/// Each peer has at most one pull under way: for one broadcast period, or while its link is
+/// receiving. Each pull brings one frame.
 /// We go on only from the frame that we wait for, or from the first frame of a later answer.
 class pull_state {
 public:
   /// Returns true if a new pull may go out now.
   bool may_ask(instant now, instant period) const noexcept;
+  /// Returns true if the frame that we wait for may still be in transit on a slow link.
+  bool may_be_in_transit(instant now) const noexcept;
+  /// A state frame had to be discarded, so there is no point in waiting for it.
+  void discarded() noexcept {
+    if (open_) open_->discarded = true;
+  }
   void asked(instant now, std::optional<answer_position> at);
 
   /// Returns true for the state frame that we wait for, and for the first frame of a
@@ -130,6 +149,7 @@ private:
     instant at{0};
     std::optional<answer_position> next;
     bool moved = false;
+    bool discarded = false;
   };
   std::optional<pull> open_;
   std::uint64_t read_ = 0;
@@ -151,7 +171,12 @@ public:
   bool cut(std::uint32_t k, const crdt::store&, const limits&, frame& out, instant now);
 
   const crdt::answer_id& id() const noexcept { return id_; }
-  instant last_used() const noexcept { return used_; }
+  /// Records the size of the frame that was cut last.
+  void sent(std::size_t bytes) noexcept { transit_ = max_transit_time(bytes); }
+  /// Returns when the answer is given up if the peer does not ask for more.
+  instant expires_at(instant period) const noexcept {
+    return used_ + std::max(4 * period, transit_);
+  }
 
 private:
   crdt::answer_id id_;
@@ -160,6 +185,7 @@ private:
   std::uint32_t k_ = 0;
   bool started_ = false;
   instant used_{0};
+  instant transit_{0};
 };
 
 } // namespace rollcall::cluster

@@ -53,7 +53,11 @@ void gossip::impl::on(const frame_in& e) {
     p->flow.clear();
   else if (ours != nullptr)
     p->flow.acknowledged(*ours);
-  if (auto clock = find_clock(f.clocks, f.from)) hear_clock(*p, *clock);
+  if (auto clock = find_clock(f.clocks, f.from)) {
+    hear_clock(*p, *clock);
+    // A frame that names us was sent after we started.
+    if (ours != nullptr && !p->life->sync_clock) p->life->sync_clock = *clock;
+  }
 
   switch (f.kind) {
   case frame_kind::heartbeat:
@@ -99,13 +103,15 @@ peer* gossip::impl::admit(const frame& f, bool by_link) {
   }
   auto& p = i->second;
   if (!p.up()) {
+    // A newcomer is ready at the clock of our greeting, so that clock must cover all we have.
+    if (!p.life && st.clock() != flushed) flush(false);
     if (!come_up(p, f)) {
       forget_if_empty(name);
       return nullptr;
     }
     greet(*i);
   }
-  p.life->heard = now;
+  p.life->heard = p.life->last_frame = now;
   if (p.link.up) {
     p.life->node = p.link.node;
     p.link.deadline.reset();
@@ -179,7 +185,9 @@ std::size_t gossip::impl::count_gaps() const {
 }
 
 void gossip::impl::count_gap(peer& p) {
-  if (p.gap == lacks(p)) return;
+  const bool open = lacks(p);
+  if (!open && p.up()) p.life->fresh.close_gap();
+  if (p.gap == open) return;
   p.gap = !p.gap;
   p.gap ? ++gaps : --gaps;
 }
@@ -234,6 +242,7 @@ void gossip::impl::on_heartbeat(peer& p, const frame& f, std::string_view bytes)
 
 void gossip::impl::on_state(peer& p, const frame& f, std::string_view bytes) {
   p.pull.read(f.read_proof);
+  if (p.pending) p.pull.discarded();
   if (p.pending) return; // the next frame is asked for when that one is merged
   merge_position at;
   merge_some(p, f, bytes.size(), at) ? merged(p, f, at) : keep_pending(p, bytes, at);
@@ -241,7 +250,7 @@ void gossip::impl::on_state(peer& p, const frame& f, std::string_view bytes) {
 
 void gossip::impl::merged(peer& p, const frame& f, const merge_position& at) {
   if (f.kind == frame_kind::heartbeat) {
-    if (at.seen) measure_lag(f);
+    if (at.seen) measure_lag(p, f);
     audit(p, f);
     if (lacks(p)) pull(p);
     return;
@@ -329,6 +338,8 @@ void gossip::impl::merge_piece() {
 
 void gossip::impl::pull(peer& p) {
   if (!p.link.up || !p.up() || p.pending || !p.pull.may_ask(now, opt.broadcast_period)) return;
+  // Rule "patient": a second answer would take as long as the first, and delay it.
+  if (p.link.is_receiving(now) && p.pull.may_be_in_transit(now)) return;
   ask(p, std::nullopt); // from the start
 }
 
@@ -347,6 +358,7 @@ void gossip::impl::ask(peer& p, std::optional<answer_position> at) {
 
 void gossip::impl::on_pull(peer& p, const frame& f) {
   if (!p.link.up) return;
+  if (p.answered.is_in_transit(f.read_proof, now)) return; // rule "in_transit"
   if (!p.answered.may_answer(f.read_proof, peer_window, now, opt.broadcast_period)) {
     ++stats.pulls_dropped;
     return;
@@ -367,9 +379,11 @@ void gossip::impl::on_pull(peer& p, const frame& f) {
     p.reply.emplace(crdt::answer_id{st.self(), ++answer_no}, st, clock ? *clock : st.clock());
     if (!p.reply->cut(0, st, cutting, reply, now)) return p.reply.reset();
   }
-  if (!next_reply_end) next_reply_end = now + 4 * opt.broadcast_period;
   reply.read_proof = box.unforeseen();
   const auto bytes = outbox::pack(reply);
+  p.reply->sent(bytes->size());
+  const auto expiry = p.reply->expires_at(opt.broadcast_period);
+  next_reply_end = std::min(expiry, next_reply_end.value_or(expiry));
   p.answered.sent(bytes->size(), reply.read_proof, now);
   box.send(f.from.name, frame_kind::state, bytes);
 }

@@ -168,6 +168,7 @@ void gossip::impl::on(const tick& e) {
   give_up_answers();
   check_graces();
   check_leases();
+  check_freshness();
   ended.forget(now);
 }
 
@@ -208,17 +209,35 @@ void gossip::impl::judge_all() {
 
 /// Gives up answers that were not continued for long.
 void gossip::impl::give_up_answers() {
-  const auto most = 4 * opt.broadcast_period;
   if (!next_reply_end || now <= *next_reply_end) return;
   next_reply_end.reset();
   for (auto& [name, p] : peers) {
     if (!p.reply) continue;
-    const auto end = p.reply->last_used() + most;
+    const auto end = p.reply->expires_at(opt.broadcast_period);
     if (now > end)
       p.reply.reset();
     else
       next_reply_end = std::min(end, next_reply_end.value_or(end));
   }
+}
+
+/// Rule "behind": a copy that is shown although it is out of date is reported.
+void gossip::impl::check_freshness() {
+  if (!std::exchange(link_was_slow, false) && gaps == 0 && !was_behind) return;
+  bool behind = false;
+  for (auto& [name, p] : peers) {
+    if (p.gap) p.life->fresh.check_gap(p.life->copy->prefix, p.life->announced_clock, now);
+    behind = behind || is_behind(p);
+  }
+  out.report_behind = std::exchange(was_behind, behind) || behind;
+}
+
+bool gossip::impl::is_behind(const peer& p) const {
+  if (!p.up() || p.life->lease_over) return false;
+  if (p.life->fresh.is_gap_overdue()) return true;
+  // Frames that are queued on a slow link leave no gap.
+  return p.link.is_receiving(now)
+         && (p.life->fresh.is_lagging() || now - p.life->last_frame > opt.effective_down_period());
 }
 
 // -- lag ----------------------------------------------------------------------
@@ -239,12 +258,14 @@ std::uint64_t gossip::impl::wall_ms() const {
 /// One value for each frame by which readers saw a change. A later change in the same frame
 /// took less time. A frame of a clock that is ahead of ours counts as 0, and a stamp is not
 /// trusted beyond a day.
-void gossip::impl::measure_lag(const frame& f) {
+void gossip::impl::measure_lag(peer& p, const frame& f) {
   constexpr std::uint64_t day = std::chrono::milliseconds{std::chrono::hours{24}}.count();
   const auto seen = wall_ms();
   if (f.oldest_change_ms == 0 || seen == 0) return;
   const bool ahead = f.oldest_change_ms > seen;
   const auto lag = ahead ? 0 : std::min(seen - f.oldest_change_ms, day);
+  const auto lead = ahead ? std::min(f.oldest_change_ms - seen, day) : 0;
+  p.life->fresh.record_lag(instant{static_cast<instant::rep>(lag) - static_cast<instant::rep>(lead)});
   const auto slot = static_cast<std::size_t>(std::bit_width(lag));
   ++stats.lag[std::min(slot, stats.lag.size() - 1)];
   stats.lag_sum_ms += lag;
@@ -285,8 +306,17 @@ std::vector<replica_info> gossip::replicas() const {
   for (auto& [name, p] : impl_->peers)
     if (p.life)
       all.push_back({p.life->id, p.life->up ? replica_status::up : replica_status::down,
-                     p.life->copy->prefix, p.link.up, p.hears_us});
+                     p.life->copy->prefix, p.link.up, p.hears_us,
+                     p.life->sync_clock && p.life->copy->prefix >= *p.life->sync_clock,
+                     p.link.is_receiving(impl_->now)});
   return all;
+}
+
+std::vector<std::string> gossip::peers_behind() const {
+  std::vector<std::string> names;
+  for (auto& [name, p] : impl_->peers)
+    if (impl_->is_behind(p)) names.push_back(name);
+  return names;
 }
 
 gossip::held gossip::holdings() const noexcept {

@@ -99,6 +99,11 @@ struct link_up {
 struct link_down {
   std::string_view node;
 };
+/// The link to that node is in the middle of receiving a message, for any shard. Frames for this
+/// shard may be queued behind it.
+struct link_receiving {
+  std::string_view node;
+};
 /// For tests of the audit: corrupts a copy in memory.
 struct flip_a_bit {
   std::string_view topic, key;
@@ -107,7 +112,7 @@ struct say_bye {}; ///< orderly stop: flushes, says bye to all; afterwards only 
 
 using event = std::variant<op_track, op_track_many, op_update, op_restore, op_untrack,
                            op_untrack_all, op_actors_gone, op_drain, tick, timer_due, proceed,
-                           frame_in, link_up, link_down, flip_a_bit, say_bye>;
+                           frame_in, link_up, link_down, flip_a_bit, say_bye, link_receiving>;
 
 // -- actions: what the shell carries out, in this order -----------------------
 /// Joins and leaves of one slice in one step: one `handle_diff`. The handles are valid
@@ -147,6 +152,8 @@ struct actions {
   /// the value has changed.
   std::optional<instant> wake_at;
   bool more = false; ///< long work is left: send `proceed` soon
+  /// Pass on `gossip::peers_behind`. Set at each tick while the list has entries, and once more.
+  bool report_behind = false;
 };
 
 enum class replica_status : std::uint8_t { up, down };
@@ -158,6 +165,8 @@ struct replica_info {
   /// Whether it takes our frames; false: we began too far ahead of its clock. Empty: it has not
   /// said yet.
   std::optional<bool> hears_us = std::nullopt;
+  bool synced = false;    ///< we have merged all that it had when it first acknowledged us
+  bool receiving = false; ///< its link has recently been in the middle of a message
 };
 
 class gossip {
@@ -187,6 +196,8 @@ public:
   /// Linked peers have yet to hear of the drain. A key that is tracked on another node
   /// after that is taken over there.
   bool drain_waits() const;
+  /// Returns the peers whose presences are shown although our copy is out of date, by name.
+  std::vector<std::string> peers_behind() const;
   /// The counters of the machine; other members are 0.
   const tracker_stats& stats() const noexcept;
 

@@ -96,9 +96,11 @@ struct gossip::impl { // NOLINT(clang-analyzer-optin.performance.Padding): order
   void announce(); ///< a heartbeat to every link
   void judge_all();
   void give_up_answers();
+  void check_freshness();
+  bool is_behind(const peer&) const;
   void hear_wall_clock(std::uint64_t us); ///< at `now`; 0: unknown
   std::uint64_t wall_ms() const;          ///< at `now`; 0: unknown
-  void measure_lag(const frame&);
+  void measure_lag(peer&, const frame&);
 
   // -- local.cpp
   void on(const op_track&);
@@ -155,6 +157,7 @@ struct gossip::impl { // NOLINT(clang-analyzer-optin.performance.Padding): order
   // -- peers.cpp
   void on(const link_up&);
   void on(const link_down&);
+  void on(const link_receiving&);
   void check_graces();
   bool come_up(peer&, const frame&); ///< a new life, or one that is back; false: no room
   void hide(peer&);
@@ -219,6 +222,8 @@ struct gossip::impl { // NOLINT(clang-analyzer-optin.performance.Padding): order
   std::map<std::uint64_t, leave_reason> untracks; ///< actors with presences left to untrack
   std::deque<std::string> merging;                ///< peers that have a frame set aside
   std::optional<instant> conflict_told, room_told, ahead_told;
+  bool was_behind = false;   ///< at the last tick
+  bool link_was_slow = false; ///< a link has been receiving since the last tick
   bool links_missed = false; ///< a link_up had no place; the first frame replaces it
   bool closed = false;       ///< said bye
   bool restored = false;     ///< this life has presences of the one before

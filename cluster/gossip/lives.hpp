@@ -4,6 +4,7 @@
 #pragma once
 
 #include "base/instant.hpp"
+#include "cluster/gossip/freshness.hpp"
 #include "crdt/delta.hpp"
 #include "rollcall/options.hpp"
 #include "rollcall/presence.hpp"
@@ -26,13 +27,17 @@ namespace rollcall::cluster {
 /// The life of a peer whose slice we hold.
 struct peer_life {
   replica_id id;
-  instant heard{0};                         ///< its last frame
+  instant heard{0};                         ///< its last frame, plus time that is no silence
   bool up = true;                           ///< otherwise its slice is hidden
   std::optional<instant> lease;             ///< it drains: its slice is shown until then
   bool lease_over = false;                  ///< hidden, whether up or not
   crdt::clock_value announced_clock = 0;    ///< the highest clock that the owner announced
   const crdt::remote_slice* copy = nullptr; ///< of its slice, held as long as this life is
   incarnation node{};                       ///< the life of the node that sent its last frame
+  instant last_frame{0};
+  /// The clock that it announced when it first acknowledged us.
+  std::optional<crdt::clock_value> sync_clock{};
+  freshness fresh{};
 };
 
 /// The link to a node, if the shell has reported one.
@@ -41,6 +46,13 @@ struct link_state {
   /// With link_grace: down if the link is not back by then, or only with another life of the node.
   std::optional<instant> deadline;
   incarnation node{}; ///< the life of the node that has the link; zero: not known
+  std::optional<instant> received_at{}; ///< the last `link_receiving`
+
+  /// A slow link may deliver nothing for seconds, while TCP retransmits or serves other links.
+  static constexpr instant max_pause{6000};
+  bool is_receiving(instant now) const noexcept {
+    return up && received_at && now - *received_at < max_pause;
+  }
 };
 
 enum class verdict : std::uint8_t { fine, down, permdown };

@@ -54,6 +54,18 @@ void gossip::impl::on(const link_down& e) {
   forget_if_empty(e.node);
 }
 
+/// Rule "arriving": the time in which a link delivers bytes is no silence of the peer, since its
+/// frame may be the one that is arriving, or be queued behind it.
+void gossip::impl::on(const link_receiving& e) {
+  const auto i = peers.find(e.node);
+  if (i == peers.end() || !i->second.link.up) return;
+  auto& p = i->second;
+  if (p.up() && p.life->node == p.link.node && p.link.is_receiving(now))
+    liveness::forgive(*p.life, now - *p.link.received_at, now);
+  p.link.received_at = now;
+  link_was_slow = true;
+}
+
 void gossip::impl::check_graces() {
   if (!next_grace || now < *next_grace) return;
   next_grace.reset();

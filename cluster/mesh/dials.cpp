@@ -67,7 +67,7 @@ bool membership::has_link(const address& where) const {
 
 std::string membership::describe_seed(const name_entry& x) const {
   if (!x.answered) return x.reason.empty() ? "not looked up yet" : x.reason;
-  if (!x.reason.empty()) return x.reason + "; before, it resolved to " + list(x.addresses);
+  if (!x.reason.empty()) return x.reason + "; previously it resolved to " + list(x.addresses);
   const bool ours = std::all_of(x.addresses.begin(), x.addresses.end(),
                                 [&](const address& a) { return book_.is_ours(a, now_); });
   if (ours) return "it resolves to this node alone (" + list(x.addresses) + "): looked up again";
@@ -198,7 +198,7 @@ dial_slots membership::free_slots() const {
     auto& n = result[static_cast<std::size_t>(why)];
     if (n > 0) --n;
   };
-  for (const auto& [id, x] : dials_)
+  for (const auto& [id, x] : dials_.running)
     if (x.via.empty()) take(x.why);
   for (const auto& [channel, x] : links_)
     if (x.verify != 0) take(dial_class::hearsay);
@@ -209,15 +209,15 @@ void membership::start_dials() {
   for (auto key : book_.due(now_, free_slots())) {
     auto& x = *book_.find(key);
     const auto where = *book_.target(x, now_);
-    x.dial = ++last_dial_;
-    dials_.emplace(x.dial, attempt{key, where, peer_book::class_of(x, now_), {}});
+    x.dial = ++dials_.last_id;
+    dials_.running.emplace(x.dial, attempt{key, where, peer_book::class_of(x, now_), {}});
     ++stats_.dials;
     emit(dial{x.dial, where});
   }
 }
 
 void membership::on_dial_done(const dial_done& e) {
-  const auto done = dials_.extract(e.dial);
+  const auto done = dials_.running.extract(e.dial);
   if (done.empty()) return;
   const auto& by = done.mapped();
   auto* x = book_.find(by.dialed);
@@ -237,16 +237,16 @@ void membership::on_dial_done(const dial_done& e) {
   if (x->link != 0) return; // it connected to us in the meantime
   if (greetings_.count(e.channel) != 0) {
     if (!by.via.empty()) return;
-    failed(*x, errc::unreachable, "a handshake with the node there is under way");
+    failed(*x, errc::unreachable, "a handshake with that node is already in progress");
     return;
   }
   x->greeted = e.channel;
-  greetings_.emplace(e.channel, greeting{by, now_ + options_.handshake_timeout});
+  greetings_.emplace(e.channel, greeting{by, now_ + options_.times.hello});
   emit(send{e.channel, pack(packet_kind::hello, encode(hello_to(x->name, 0)))});
 }
 
 void membership::on_dial_failed(const dial_failed& e) {
-  const auto done = dials_.extract(e.dial);
+  const auto done = dials_.running.extract(e.dial);
   if (done.empty()) return;
   ++stats_.dials_failed;
   auto* x = book_.find(done.mapped().dialed);
@@ -254,13 +254,13 @@ void membership::on_dial_failed(const dial_failed& e) {
   const auto& by = done.mapped();
   (by.via.empty() ? x->dial : x->passage) = 0;
   if (!by.via.empty())
-    passage_failed(*x, by.via, e.code, printable(e.reason));
+    relays_.on_attempt_failed(context(), *x, by.via, e.code, printable(e.reason));
   else if (x->link == 0 || !x->via.empty())
     failed(*x, e.code, printable(e.reason));
 }
 
 void membership::on_dial_self(const dial_self& e) {
-  const auto done = dials_.extract(e.dial);
+  const auto done = dials_.running.extract(e.dial);
   if (done.empty()) return;
   const auto& by = done.mapped();
   if (auto* x = book_.find(by.dialed)) (by.via.empty() ? x->dial : x->passage) = 0;
@@ -276,6 +276,7 @@ void membership::forget_own_address(const attempt& x) {
   if (left == nullptr || !left->idle()) return;
   if (left->name.empty()) {
     left->dial_at = until;
+    left->contact = contact_state::unreachable;
     left->reason = "it is this node's own address";
     return;
   }
@@ -288,7 +289,7 @@ void membership::give_up(const greeting& x, errc code, const std::string& reason
   if (p == nullptr) return;
   p->greeted = 0;
   if (!x.by.via.empty())
-    passage_failed(*p, x.by.via, code, reason);
+    relays_.on_attempt_failed(context(), *p, x.by.via, code, reason);
   else if (p->link == 0)
     failed(*p, code, reason);
 }
@@ -301,6 +302,10 @@ void membership::failed(peer& x, errc code, const std::string& reason) {
       && (x.wait.failures() == 0 || peer_book::class_of(x, now_) != dial_class::hearsay);
   x.reason = reason;
   x.why = code;
+  if (code != errc::unreachable && code != errc::bad_frame)
+    x.contact = contact_state::rejected;
+  else if (x.contact != contact_state::left)
+    x.contact = contact_state::unreachable;
   if (tell) {
     const auto where = book_.target(x, now_);
     notice(&x, x.name, where ? to_string(*where) : x.told_address, code, reason);

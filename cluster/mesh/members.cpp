@@ -7,17 +7,18 @@
 
 namespace rollcall::cluster::mesh {
 
-hello membership::own_hello() const {
+hello make_hello(const options& config, const std::vector<hello::tracker>& trackers,
+                 std::size_t links) {
   hello x;
-  x.cluster = options_.cluster;
-  x.node = options_.node;
-  x.inc = options_.inc;
-  x.address = options_.address;
-  x.caf = options_.caf;
-  x.release = options_.release;
-  x.trackers = trackers_;
-  x.links = static_cast<std::uint32_t>(links_.size());
-  x.passages = options_.passages;
+  x.cluster = config.cluster;
+  x.node = config.node;
+  x.inc = config.inc;
+  x.address = config.address;
+  x.caf = config.caf;
+  x.release = config.release;
+  x.trackers = trackers;
+  x.links = static_cast<std::uint32_t>(links);
+  x.passages = config.passages;
   return x;
 }
 
@@ -81,7 +82,7 @@ void membership::answer_knowledge(channel_id channel, const hello& x) {
   if (!x.known && !x.asks) return;
   auto& l = links_.at(channel);
   // If it asks too often, `tell_all` makes up for it.
-  if (!l.answers.allows(now_, most_answers, between_answers)) return;
+  if (!l.answers.allows(now_)) return;
   auto answer = own_hello();
   if (x.asks) list_members(answer, x.node, &x.asks->buckets, x.asks->of);
   if (x.known && x.known->count == 0) {
@@ -96,7 +97,7 @@ void membership::answer_knowledge(channel_id channel, const hello& x) {
     }
   }
   if (answer.members.empty() && !answer.asks) return;
-  l.answers.took_one(now_, between_answers);
+  l.answers.consume(now_);
   emit(send{channel, pack(packet_kind::update, encode(answer))});
 }
 
@@ -145,7 +146,7 @@ void membership::on_update(channel_id channel, const hello& x) {
     return;
   }
   learn_members(x.members);
-  ask_for_passages(channel, x.members);
+  relays_.on_update(context(), channel, x);
   compare(channel, x);
   answer_knowledge(channel, x);
 }
@@ -165,10 +166,11 @@ void membership::learn_members(const std::vector<hello::member>& all) {
     }
     if (p != nullptr) {
       p->heard_of = now_; // the sender has a link with it
+      if (p->contact == contact_state::left) p->contact = contact_state::untried;
       // An attempt where it no longer is may take seconds: its slot stays taken, but it does not
       // count any more.
       if (!book_.knows(m.name, m.address))
-        if (const auto i = dials_.find(std::exchange(p->dial, 0)); i != dials_.end())
+        if (const auto i = dials_.running.find(std::exchange(p->dial, 0)); i != dials_.running.end())
           i->second.dialed = 0;
       // The cause of our failures may be over: try soon, but not with every update.
       if (const auto before = p->dial_at; p->idle() && before > now_ + options_.backoff.first) {

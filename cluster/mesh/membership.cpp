@@ -36,9 +36,10 @@ membership::membership(options x, instant start)
       tick_expected_(start),
       random_(options_.seed),
       book_(options_.backoff, options_.max_peers),
-      notices_(options_.say_again) {
+      liveness_(options_.times),
+      out_(options_.say_again) {
   assert(!options_.node.empty());
-  assert(options_.handshake_timeout > options_.probe_timeout);
+  assert(options_.times.hello > options_.times.probe);
   forget_at_ = start;
   tell_all_at_ = start + tell_all;
   add_seeds();
@@ -69,12 +70,14 @@ actions membership::step(const event& x, instant now) {
   // `tick_period` after the last one, or than now: else it would be late (`absorb_lateness`).
   const auto* packet = std::get_if<received>(&x);
   const bool may_be_sooner = packet == nullptr || packet->kind != packet_kind::alive;
-  if (may_be_sooner && tick_expected_ > std::max(now_, last_tick_ + options_.tick_period))
+  if (!ended_ && may_be_sooner && tick_expected_ > std::max(now_, last_tick_ + options_.tick_period))
     tick_expected_ = std::min(tick_expected_, std::max(now_, earliest_need()));
-  return std::exchange(out_, {});
+  return out_.take();
 }
 
-void membership::emit(action x) { out_.push_back(std::move(x)); }
+step_context membership::context() {
+  return {options_, now_, trackers_, links_, liveness_, book_, dials_, random_, stats_, out_};
+}
 
 // -- time ----------------------------------------------------------------------
 
@@ -83,54 +86,25 @@ void membership::emit(action x) { out_.push_back(std::move(x)); }
 void membership::absorb_lateness() {
   const auto late = now_ - tick_expected_;
   if (late <= std::max(options_.tick_period, millis{100})) return;
-  for (auto& [channel, x] : links_) x.heard = std::min(x.heard + late, now_);
   for (auto& [channel, x] : greetings_) x.until += late;
-  for (auto& [name, x] : contests_) x.until += late;
-  if (doubt_) doubt_->since += late, doubt_->until += late;
-}
-
-/// Returns the time between two signs of life on each of the links there are.
-millis membership::alive_interval() const noexcept {
-  const auto shared =
-      millis{1000} * links_.size() / std::max<std::size_t>(1, options_.alive_per_second);
-  return std::clamp<millis>(shared, options_.alive_interval,
-                            std::max(options_.alive_interval, options_.most_alive_interval));
-}
-
-/// The peer has many links and promises its next sign of life for later than usual.
-void membership::on_alive(channel_id channel, std::string_view promised) {
-  const auto i = links_.find(channel);
-  if (i == links_.end()) return;
-  auto& limit = i->second.silence;
-  limit = options_.silence;
-  const auto x = read_alive(promised);
-  if (!x) {
-    ++stats_.dropped_unknown;
-    return;
-  }
-  const auto most = static_cast<std::uint64_t>(options_.most_alive_interval.count());
-  limit = std::max(limit, millis{std::min(*x, most)} * 5 / 2);
+  liveness_.discount_pause(late, now_);
+  names_.discount_pause(late);
 }
 
 /// Returns when the next tick is needed.
-instant membership::earliest_need() const {
+instant membership::earliest_need() {
   const auto soon = last_tick_ + options_.tick_period;
-  auto first = last_tick_ + options_.alive_interval;
+  auto first = last_tick_ + options_.times.keepalive;
   const auto need = [&](instant at) { first = std::min(first, at); };
   for (const auto& [channel, x] : greetings_) need(x.until);
-  for (const auto& [name, x] : contests_) need(x.until);
   for (const auto& [channel, x] : links_) {
-    need(x.alive_at);
-    need(x.heard + x.silence);
     need(x.verify_at);
-    need(x.ask_at);
     if (x.tell_trackers || !x.tell_members.empty()) need(soon);
   }
-  if (doubt_) need(doubt_->until);
+  need(liveness_.next_due());
+  need(names_.next_due());
+  need(relays_.next_due(context()));
   if (const auto at = book_.next_due(now_, free_slots())) need(*at);
-  if (options_.passages && !links_.empty())
-    for (const auto& [key, x] : book_.all())
-      need(x.tickets.empty() || x.has_a_way() ? passage_due(x) : soon);
   for (const auto& [name, x] : book_.names) {
     if (x.asked != 0 && !x.late) need(x.asked_at + options_.lookup_timeout);
     if (x.asked == 0 && x.seed) need(x.ask_at);
@@ -150,31 +124,12 @@ void membership::on_tick() {
     emit(forget{channel});
     give_up(x, errc::unreachable,
             "it accepts connections, but did not answer within "
-                + in_ms(options_.handshake_timeout));
+                + in_ms(options_.times.hello));
   }
-  std::vector<std::string> silent_holders;
-  for (auto& [name, x] : contests_)
-    if (x.until <= now_) silent_holders.push_back(name);
-  for (const auto& name : silent_holders) end_contest(name);
-  gone.clear();
-  const auto interval = alive_interval();
-  const auto promised =
-      interval == options_.alive_interval ? 0 : static_cast<std::uint64_t>(interval.count());
-  const bool one_is_due = std::any_of(links_.begin(), links_.end(),
-                                      [&](const auto& x) { return x.second.alive_at <= now_; });
-  for (auto& [channel, x] : links_) {
-    if (now_ - x.heard >= x.silence) {
-      gone.push_back(channel);
-    } else if (one_is_due && x.alive_at <= now_ + interval / 2) {
-      // Also if we have just heard from the peer: this keeps the link alive on its side while its
-      // own traffic is queued behind a long transfer. Signs of life that are due soon are sent as
-      // well, so that one tick serves all links.
-      x.alive_at = now_ + interval;
-      emit(send{channel, pack_alive(promised)});
-    }
-  }
-  for (auto channel : gone) take_down(channel, "silent for " + in_ms(links_.at(channel).silence));
-  if (doubt_ && doubt_->until <= now_) settle_doubt();
+  while (auto result = names_.take_expired(now_)) settle_contest(std::move(result));
+  for (const auto channel : liveness_.tick(now_, out_))
+    take_down(channel, link_end::silent, "silent for " + in_ms(liveness_.timeout(channel)));
+  if (const auto why = names_.take_lost_name(context())) lose_name(*why);
   if (ended_) return;
   if (forget_at_ <= now_) {
     book_.forget_gone(now_, forget_after());
@@ -184,7 +139,7 @@ void membership::on_tick() {
   tell_links();
   start_verifying();
   start_dials();
-  seek_passages();
+  relays_.tick(context());
   start_look_ups();
 }
 
@@ -198,10 +153,7 @@ millis membership::forget_after() const {
 /// Reports a refusal, unless the same one was reported recently.
 void membership::notice(peer* about, std::string node, std::string address, errc code,
                         std::string message) {
-  // By peer and not by address, so that a peer with two addresses is reported once.
-  const auto subject = about != nullptr ? "#" + std::to_string(about->key) : node + " " + address;
-  if (!notices_.news(subject, message, now_)) return;
-  emit(refused{std::move(node), std::move(address), code, std::move(message)});
+  out_.report_refusal(about, {std::move(node), std::move(address), code, std::move(message)}, now_);
 }
 
 std::vector<cluster_peer> membership::peers() const {
@@ -221,6 +173,9 @@ std::vector<cluster_peer> membership::peers() const {
     if (x.link == 0 || !x.via.empty()) v.reason = x.reason;
     if (x.link == 0) v.code = x.why;
     if (!x.faults.empty()) v.warning = x.faults.begin()->second;
+    if (x.path.is_failing() && v.warning.empty()
+        && (x.link == 0 || !x.via.empty() || now_ - x.up_since < options_.times.min_path_backoff))
+      v.warning = describe_failing_path(x);
     v.version = x.release;
     v.via = x.via;
     result.push_back(std::move(v));
@@ -230,6 +185,11 @@ std::vector<cluster_peer> membership::peers() const {
     const auto known = std::count_if(x.addresses.begin(), x.addresses.end(),
                                      [&](const address& a) { return has_link(a); });
     if (known > 0) continue; // its addresses without a link are listed above
+    // All nodes may share one list of seeds. Our own name in it is no problem once we have a link.
+    if (!links_.empty() && !x.addresses.empty()
+        && std::all_of(x.addresses.begin(), x.addresses.end(),
+                       [&](const address& a) { return book_.was_ours(a); }))
+      continue;
     result.push_back({{},
                       to_string(name),
                       x.asked != 0 && !x.late ? peer_state::looking_up : peer_state::waiting,
@@ -240,6 +200,28 @@ std::vector<cluster_peer> membership::peers() const {
   std::sort(result.begin(), result.end(), [](const cluster_peer& a, const cluster_peer& b) {
     return std::tie(a.name, a.address) < std::tie(b.name, b.address);
   });
+  return result;
+}
+
+std::vector<peer_contact> membership::contacts() const {
+  std::vector<peer_contact> result;
+  for (const auto& [key, x] : book_.all()) {
+    const auto where = book_.target(x, now_);
+    if (x.name.empty() && !where) continue; // our own address
+    auto& v = result.emplace_back(peer_contact{x.name, where ? to_string(*where) : x.told_address,
+                                               x.contact, x.reason, now_ - x.heard_of});
+    if (x.link == 0) continue;
+    const auto& theirs = links_.at(x.link).trackers;
+    v.state = contact_state::linked;
+    v.absent_for = millis{0};
+    v.shares_no_tracker = shares_no_tracker(theirs);
+    for (const auto& tracker : theirs) v.trackers.push_back(tracker.name);
+  }
+  for (const auto& [name, x] : book_.names) {
+    if (!x.seed || is_numeric(name.host)) continue;
+    const bool tried = x.answered || !x.reason.empty();
+    result.push_back({{}, to_string(name), tried ? contact_state::unreachable : contact_state::untried});
+  }
   return result;
 }
 
@@ -275,7 +257,8 @@ void membership::on_packet(const received& e) {
       ++stats_.dropped_unknown;
     return;
   case packet_kind::alive:
-    return on_alive(e.channel, e.body);
+    if (!liveness_.on_keepalive(e.channel, e.body)) ++stats_.dropped_unknown;
+    return;
   case packet_kind::ping:
     // A ping over a channel without a link gets no answer, so that the peer notices that
     // its link does not exist here.
@@ -287,10 +270,12 @@ void membership::on_packet(const received& e) {
     return;
   case packet_kind::pong:
     if (!linked) return;
-    if (const auto x = read_number(e.body))
-      on_pong(e.channel, *x);
-    else
+    if (const auto x = read_number(e.body)) {
+      relays_.on_pong(context(), e.channel);
+      settle_contest(names_.on_pong(std::string{node_of(e.channel)}, e.channel, *x));
+    } else {
       ++stats_.dropped_unknown;
+    }
     return;
   case packet_kind::bye:
     if (linked) on_bye(e.channel);
@@ -298,10 +283,12 @@ void membership::on_packet(const received& e) {
   case packet_kind::ask_life:
   case packet_kind::vouch:
     if (!linked) return;
-    if (const auto x = read_life(e.body))
-      e.kind == packet_kind::vouch ? on_vouch(e.channel, *x) : on_ask_life(e.channel, *x);
-    else
+    if (const auto x = read_life(e.body); !x)
       ++stats_.dropped_unknown;
+    else if (e.kind == packet_kind::vouch)
+      settle_contest(names_.on_vouch(e.channel, *x));
+    else
+      name_arbiter::on_vouch_request(context(), e.channel, *x);
     return;
   case packet_kind::complaint:
     if (linked) on_complaint(e.channel, e.body);
@@ -310,12 +297,10 @@ void membership::on_packet(const received& e) {
   case packet_kind::passage:
   case packet_kind::come:
     if (!linked) return;
-    if (const auto x = read_passage(e.body); !x)
-      ++stats_.dropped_unknown;
-    else if (e.kind == packet_kind::ask_passage)
-      on_ask_passage(e.channel, *x);
+    if (const auto x = read_passage(e.body))
+      on_relay_packet(e.channel, e.kind, *x);
     else
-      e.kind == packet_kind::passage ? on_passage(e.channel, *x) : on_come(e.channel, *x);
+      ++stats_.dropped_unknown;
     return;
   case packet_kind::frame:
   case packet_kind::dispatch:
@@ -323,6 +308,18 @@ void membership::on_packet(const received& e) {
   case packet_kind::unknown:
     ++stats_.dropped_unknown;
     return;
+  }
+}
+
+void membership::on_relay_packet(channel_id channel, packet_kind kind, const passage_note& x) {
+  if (kind == packet_kind::come) {
+    relays_.on_come(context(), channel, x);
+  } else if (kind == packet_kind::ask_passage) {
+    if (const auto unverified = relays_.on_request(context(), channel, x))
+      links_.at(*unverified).verify_at = now_;
+  } else if (relays_.on_response(context(), channel, x)) {
+    links_.at(channel).verify_at = now_;
+    start_verifying();
   }
 }
 
@@ -340,10 +337,14 @@ void membership::on_hello(channel_id channel, hello x, bool welcome, std::string
     return;
   }
   if (const auto name = node_of(channel); !name.empty() && name != x.node)
-    take_down(channel, "it has changed its name", channel_after::kept); // for the welcome
+    // The channel is kept for the welcome.
+    take_down(channel, link_end::superseded, "it has changed its name", channel_after::kept);
   if (const auto* known = book_.find(x.node); known != nullptr && known->link != 0) {
     if (known->inc != x.inc) {
-      claim(known->link, channel, std::move(x), welcome, std::move(via));
+      if (const auto i = greetings_.find(channel); i != greetings_.end())
+        i->second.until = now_ + options_.times.probe + options_.times.hello;
+      settle_contest(
+          names_.on_claim(context(), known->link, {channel, std::move(x), welcome, std::move(via)}));
       return;
     }
     if (known->link == channel && welcome) {
@@ -354,7 +355,7 @@ void membership::on_hello(channel_id channel, hello x, bool welcome, std::string
     }
     // The peer has lost the link that is still up here, with all messages in flight. CAF may
     // have given it the same connection again: then the welcome goes over this very channel.
-    take_down(known->link, "it has connected again",
+    take_down(known->link, link_end::closed, "it has reconnected",
               known->link == channel ? channel_after::kept : channel_after::forgotten);
   }
   establish(channel, x, welcome, std::move(via));
@@ -412,16 +413,14 @@ void membership::establish(channel_id channel, const hello& x, bool welcome, std
   if (we_dialed && greeted->second.by.via.empty()) l.reached = greeted->second.by.where;
   l.tell_trackers = we_dialed && greeted->second.tell_trackers;
   settle_greeting(channel, *p);
-  contests_.erase(x.node);
+  names_.link_up(x.node);
   assert(p->link == 0);
   p->link = channel;
-  p->inc = x.inc;
+  if (std::exchange(p->inc, x.inc) != x.inc) p->path = {};
   p->up_since = now_;
   p->was_up = true;
   p->via = std::move(via);
-  p->asked = 0;
-  p->tickets.clear();
-  p->ask_wait.reset();
+  p->no_dial_before = now_ + (p->via.empty() ? millis{0} : p->path.next_retry_delay(options_.times));
   if (p->via.empty())
     p->reason.clear();
   else
@@ -432,13 +431,12 @@ void membership::establish(channel_id channel, const hello& x, bool welcome, std
   if (const auto where = parse_address(x.address); !where.problem)
     book_.place_belongs(where.value, *p, peer_book::proof::told);
   l.peer = p->key;
-  l.heard = now_;
-  l.silence = options_.silence;
-  l.alive_at = now_ + options_.alive_interval;
   // The node that a newcomer connects to checks its advertised address. Through a go-between there
   // is nothing to check: the address is known not to work.
   if (!we_dialed && !x.has_links() && p->via.empty()) l.verify_at = now_ + millis{1000};
   links_.emplace(channel, std::move(l));
+  liveness_.link_up(channel, now_);
+  relays_.link_up(context(), channel, x.passages);
   if (!welcome) emit(send{channel, pack(packet_kind::welcome, encode(welcome_for(x)))});
   emit(up{p->name, p->told_address, channel, p->release, p->via});
   // A welcome counts the link that it makes.
@@ -446,8 +444,6 @@ void membership::establish(channel_id channel, const hello& x, bool welcome, std
   if (news || first) tell_others(*p);
   learn_members(x.members);
   compare(channel, x);
-  // A node of release 0.4 does not answer soon after its first list of members.
-  if (options_.passages) links_.at(channel).ask_at = now_ + 2 * between_answers;
   if (welcome) answer_knowledge(channel, x);
 }
 
@@ -461,8 +457,8 @@ void membership::settle_greeting(channel_id channel, peer& found) {
     dialed->greeted = 0;
     if (dialed->key == found.key) return;
     if (!by.via.empty())
-      passage_failed(*dialed, by.via, errc::unreachable,
-                     "at the far end is " + printable(found.name, 64));
+      relays_.on_attempt_failed(context(), *dialed, by.via, errc::unreachable,
+                                "the relay connected us to " + printable(found.name, 64));
     else if (!dialed->name.empty() && dialed->link == 0)
       failed(*dialed, errc::unreachable,
              "at " + to_string(by.where) + " is " + printable(found.name, 64));
@@ -473,7 +469,6 @@ void membership::settle_greeting(channel_id channel, peer& found) {
 void membership::compare(channel_id channel, const hello& x) {
   auto& l = links_.at(channel);
   l.trackers = x.trackers;
-  l.passages = x.passages;
   auto& p = book_.all().at(l.peer);
   compare_trackers(p, l.trackers);
   compare_address(p, x.address);
@@ -484,17 +479,11 @@ void membership::compare(channel_id channel, const hello& x) {
 //
 // Links: how they end, and what the shell asks of them.
 
-bool membership::heard(channel_id channel, instant now) noexcept {
-  const auto i = links_.find(channel);
-  if (i == links_.end()) return false;
-  i->second.heard = std::max(i->second.heard, now);
-  return true;
-}
-
 cluster_stats membership::stats(cluster_stats sum) const noexcept {
   sum.links_up += links_.size();
   for (const auto& [channel, x] : links_)
     if (!book_.all().at(x.peer).via.empty()) ++sum.links_via;
+  sum.links_lost += stats_.links_lost;
   sum.dials += stats_.dials;
   sum.dials_failed += stats_.dials_failed;
   sum.handshakes_refused += stats_.handshakes_refused;
@@ -527,41 +516,32 @@ void membership::on_lost(const channel_lost& e) {
     emit(forget{e.channel});
     give_up(x, errc::unreachable, "lost during the handshake: " + reason);
   }
-  std::vector<std::string> held;
-  for (auto i = contests_.begin(); i != contests_.end();) {
-    if (i->second.claimant == e.channel) {
-      i = contests_.erase(i);
-      continue;
-    }
-    if (i->second.holder == e.channel) held.push_back(i->first);
-    ++i;
-  }
-  for (const auto& name : held) {
-    contests_.at(name).holder_lives = false;
-    end_contest(name);
-  }
-  take_down(e.channel, reason.empty() ? "connection lost" : reason);
+  for (auto& result : names_.on_channel_lost(e.channel)) settle_contest(std::move(result));
+  take_down(e.channel, link_end::closed, reason.empty() ? "connection lost" : reason);
 }
 
-void membership::take_down(channel_id channel, const std::string& reason, channel_after then) {
+void membership::take_down(channel_id channel, link_end cause, const std::string& reason,
+                           channel_after then) {
   const auto i = links_.find(channel);
   if (i == links_.end()) return;
   auto& x = *book_.find(i->second.peer);
   assert(x.link == channel);
+  const auto timeout = liveness_.timeout(channel);
   links_.erase(i);
+  liveness_.link_down(channel);
+  relays_.link_down(channel);
+  names_.link_down(now_);
   x.link = 0;
   x.down_since = now_;
   x.heard_of = now_;
-  last_link_lost_ = now_;
-  x.asked = 0;
-  x.asked_of = 0;
-  x.ask_at = now_;
+  x.contact = cause == link_end::peer_left ? contact_state::left : contact_state::unreachable;
   x.why = errc::unreachable;
   const bool was_direct = std::exchange(x.via, {}).empty();
   if (was_direct) x.next_place = 0; // the place where it was reached
   x.faults.clear();
   if (then == channel_after::forgotten) emit(forget{channel});
-  emit(down{x.name, x.told_address, channel, reason});
+  emit(down{x.name, x.told_address, channel, reason, cause});
+  review_path(x, cause, was_direct, timeout);
   // A short link counts as a failure. Else two nodes that refuse each other's updates would
   // connect and disconnect without any wait.
   if (was_direct && now_ - x.up_since >= options_.backoff.most) x.wait.reset();
@@ -574,14 +554,25 @@ void membership::take_down(channel_id channel, const std::string& reason, channe
   retry_later(x);
 }
 
+/// Counts a link that has failed. If its path keeps failing, a relay is tried before the next dial.
+void membership::review_path(peer& x, link_end cause, bool was_direct, millis timeout) {
+  x.no_dial_before = now_;
+  if (is_graceful(cause)) x.path = {};
+  if (cause != link_end::silent && cause != link_end::closed) return;
+  // A relayed link is also closed when a direct one replaces it.
+  if (was_direct || cause == link_end::silent) ++stats_.links_lost;
+  if (was_direct) x.path.record_failure(now_ - x.up_since, timeout, options_.times);
+  if (!was_direct || !x.path.is_failing()) return;
+  if (auto text = describe_failing_path(x); out_.is_news("path " + x.name, {}, now_))
+    emit(warning{std::move(text)});
+  if (relays_.has_candidate(context()))
+    x.no_dial_before += options_.times.relay_after + options_.second_dialer + options_.times.relay_connect;
+}
+
 void membership::on_bye(channel_id channel) {
   const auto name = std::string{node_of(channel)};
-  if (contests_.count(name) != 0) {
-    contests_.at(name).holder_lives = false;
-    end_contest(name);
-    return;
-  }
-  take_down(channel, "it has left");
+  if (auto result = names_.on_holder_left(name)) return settle_contest(std::move(result));
+  take_down(channel, link_end::peer_left, "it has left");
   // Forget where it was: it returns by itself, or through a node that has it as a seed.
   auto* p = book_.find(name);
   if (p == nullptr || p->is_seed() || !p->idle()) return;
@@ -607,13 +598,12 @@ void membership::on_leave() {
   for (const auto& [channel, x] : links_) all.push_back(channel);
   for (auto channel : all) {
     emit(send{channel, pack(packet_kind::bye)});
-    take_down(channel, "this node leaves");
+    take_down(channel, link_end::node_left, "this node is shutting down");
   }
   for (const auto& [channel, x] : greetings_) emit(forget{channel});
   greetings_.clear();
-  contests_.clear();
-  dials_.clear();
-  doubt_.reset();
+  dials_.running.clear();
+  names_ = {};
   for (auto& [key, x] : book_.all()) x.dial = x.greeted = x.passage = 0;
   ended_ = true;
 }
@@ -640,7 +630,7 @@ void membership::refuse(channel_id channel, const hello& x, const refusal& why) 
   }
   if (!why.self) notice(nullptr, x.node, printable(x.address), why.code, why.message);
   if (links_.count(channel) != 0)
-    take_down(channel, "refused: " + why.message);
+    take_down(channel, link_end::rejected, "refused: " + why.message);
   else
     emit(forget{channel});
 }
@@ -668,148 +658,54 @@ void membership::on_refusal(channel_id channel, refusal x) {
   }
   const auto name = std::string{node_of(channel)};
   if (const auto* p = book_.find(name)) notice(nullptr, name, p->told_address, x.code, x.message);
-  take_down(channel, "it refused us: " + x.message);
+  take_down(channel, link_end::rejected, "it refused us: " + x.message);
   if (x.code == errc::name_in_use) on_name_refused(x);
 }
 
-/// A peer refused us since another life has our name. Without links the name is lost. With
-/// links, ping them: within `probe_timeout` it shows whether one is alive. Links that broke
-/// a moment ago have the same time to come back.
-void membership::on_name_refused(const refusal& x) {
-  if (links_.empty() && !lost_links_lately()) {
-    // If two newcomers greet each other, the younger one ends.
-    if (x.has_links || x.incumbent < options_.inc) lose_name(x);
-    return;
-  }
-  if (doubt_) return;
-  doubt_ = doubt{x, now_, now_ + options_.probe_timeout};
-  for (const auto& [channel, l] : links_)
-    emit(send{channel, pack_number(packet_kind::ping, random_.next())});
-}
+// -- node names ---------------------------------------------------------------
+//
+// Applies the decisions of `name_arbiter` to the links.
 
-bool membership::lost_links_lately() const noexcept {
-  return last_link_lost_ && now_ - *last_link_lost_ < options_.probe_timeout;
-}
-
-/// Ends the wait for our links after a refusal: without a living one the name is lost.
-void membership::settle_doubt() {
-  const auto x = *std::exchange(doubt_, {});
-  const bool alive = std::any_of(links_.begin(), links_.end(),
-                                 [&](const auto& l) { return l.second.heard > x.since; });
-  if (!alive) lose_name(x.why);
+void membership::on_name_refused(const refusal& why) {
+  if (names_.on_own_name_rejected(context(), why)) lose_name(why);
 }
 
 void membership::lose_name(const refusal& why) {
-  doubt_.reset();
   if (options_.wait_for_name) {
-    if (notices_.news("name", why.message, now_)) emit(name_lost{why.message});
+    if (out_.is_news("name", why.message, now_)) emit(name_lost{why.message});
     return;
   }
   emit(name_lost{why.message});
-  end(why);
-}
-
-void membership::end(const refusal& why) {
   on_leave();
   emit(fatal{why.code, why.message});
 }
 
-// -- two lives of one name ----------------------------------------------------
-//
-// Two lives of one name: which of them has the link.
-
-void membership::claim(channel_id holder, channel_id claimant, hello x, bool welcome,
-                       std::string via) {
-  if (const auto i = greetings_.find(claimant); i != greetings_.end())
-    i->second.until = now_ + options_.probe_timeout + options_.handshake_timeout;
-  const auto name = x.node;
-  const auto old = contests_.find(name);
-  if (old != contests_.end()) {
-    if (old->second.claimant != claimant) emit(forget{old->second.claimant});
-    const auto asked = old->second.hello.inc;
-    old->second.claimant = claimant;
-    old->second.hello = std::move(x);
-    old->second.welcome = welcome;
-    old->second.via = std::move(via);
-    // Nobody has vouched yet for a life other than the one that was asked about.
-    old->second.may_win = old->second.may_win && asked == old->second.hello.inc;
-    old->second.vouched = old->second.vouched && old->second.may_win;
-    if (old->second.holder_lives && !old->second.may_win) end_contest(name);
-    return;
-  }
-  const auto nonce = random_.next();
-  // A holder that answers loses the name only to an older life with links, and only if one of our
-  // peers has a link with that life: the life's own word proves nothing.
-  const auto& held = *book_.find(name);
-  const bool may_win = options_.islands_merge && x.has_links() && x.inc < held.inc;
-  if (may_win)
-    for (const auto& [channel, l] : links_)
-      if (channel != holder && channel != claimant)
-        emit(send{channel, pack_life(packet_kind::ask_life, {name, x.inc})});
-  contest c;
-  c.holder = holder;
-  c.claimant = claimant;
-  c.hello = std::move(x);
-  c.welcome = welcome;
-  c.via = std::move(via);
-  c.nonce = nonce;
-  c.until = now_ + options_.probe_timeout;
-  c.may_win = may_win;
-  contests_.emplace(name, std::move(c));
-  emit(send{holder, pack_number(packet_kind::ping, nonce)});
-}
-
-void membership::on_pong(channel_id channel, std::uint64_t nonce) {
-  auto& l = links_.at(channel);
-  l.answered = now_;
-  answer_askers(l);
-  const auto i = contests_.find(std::string{node_of(channel)});
-  if (i == contests_.end()) return;
-  auto& x = i->second;
-  if (x.holder != channel || x.nonce != nonce) return;
-  x.holder_lives = true;
-  if (!x.may_win || x.vouched) end_contest(std::string{i->first});
-}
-
-void membership::on_ask_life(channel_id channel, const named_life& x) {
-  const auto* p = book_.find(x.name);
-  if (p != nullptr && p->link != 0 && p->link != channel && p->inc == x.inc)
-    emit(send{channel, pack_life(packet_kind::vouch, x)});
-}
-
-void membership::on_vouch(channel_id channel, const named_life& x) {
-  const auto i = contests_.find(x.name);
-  if (i == contests_.end() || i->second.hello.inc != x.inc || !i->second.may_win) return;
-  if (channel == i->second.holder || channel == i->second.claimant) return;
-  i->second.vouched = true;
-  if (i->second.holder_lives) end_contest(x.name);
-}
-
-void membership::end_contest(const std::string& name) {
-  auto done = contests_.extract(name);
-  if (done.empty()) return;
-  auto& x = done.mapped();
+void membership::settle_contest(name_arbiter::maybe_result result) {
+  if (!result) return;
+  auto& claim = result->claim;
+  const auto name = claim.hello.node;
   // The holder may have answered, and lost its link since.
-  const auto* holder = x.holder_lives ? book_.find(name) : nullptr;
-  if (holder != nullptr && holder->link == x.holder) {
-    if (!x.vouched) {
-      learn_members(x.hello.members); // its peers belong to this cluster all the same
-      refuse(x.claimant, x.hello, name_in_use(name, holder->inc, true));
+  const auto* holder = result->holder_responded ? book_.find(name) : nullptr;
+  if (holder != nullptr && holder->link == result->holder) {
+    if (!result->claimant_vouched) {
+      learn_members(claim.hello.members); // its peers belong to this cluster all the same
+      refuse(claim.channel, claim.hello, name_in_use(name, holder->inc, true));
       return;
     }
     hello loser;
     loser.node = name;
     loser.address = holder->told_address;
-    refuse(x.holder, loser, name_in_use(name, x.hello.inc, true));
+    refuse(result->holder, loser, name_in_use(name, claim.hello.inc, true));
   }
-  const bool given_up = x.welcome && greetings_.count(x.claimant) == 0;
+  const bool given_up = claim.is_welcome && greetings_.count(claim.channel) == 0;
   // A suspended holder reads this when it wakes. Otherwise it would take its links for living ones,
   // and show its users a cluster that does not see them, until they have been silent for long.
-  if (!given_up && links_.count(x.holder) != 0)
-    emit(send{x.holder, pack_refusal(name_in_use(name, x.hello.inc, true))});
-  take_down(x.holder, "another life of it has connected, and this one does not answer");
+  if (!given_up && links_.count(result->holder) != 0)
+    emit(send{result->holder, pack_refusal(name_in_use(name, claim.hello.inc, true))});
+  take_down(result->holder, link_end::superseded,
+            "it does not respond, and a new incarnation of it has connected");
   if (given_up) return;
-  on_hello(x.claimant, std::move(x.hello), x.welcome, std::move(x.via));
+  on_hello(claim.channel, std::move(claim.hello), claim.is_welcome, std::move(claim.via));
 }
 
 } // namespace rollcall::cluster::mesh

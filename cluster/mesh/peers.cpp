@@ -250,7 +250,7 @@ dial_class peer_book::class_of(const peer& x, instant now) {
 std::vector<peer_key> peer_book::due(instant now, const dial_slots& free) const {
   std::vector<std::tuple<dial_class, std::uint32_t, instant, peer_key>> found;
   for (const auto& [key, x] : peers_)
-    if (x.may_dial() && x.dial_at <= now && target(x, now))
+    if (x.may_dial() && x.dial_due() <= now && target(x, now))
       found.emplace_back(class_of(x, now), x.wait.failures(), x.dial_at, key);
   std::sort(found.begin(), found.end());
   dial_slots taken{};
@@ -267,9 +267,9 @@ std::vector<peer_key> peer_book::due(instant now, const dial_slots& free) const 
 std::optional<instant> peer_book::next_due(instant now, const dial_slots& free) const {
   std::optional<instant> first;
   for (const auto& [key, x] : peers_)
-    if (x.may_dial() && (!first || x.dial_at < *first)
+    if (x.may_dial() && (!first || x.dial_due() < *first)
         && free[static_cast<std::size_t>(class_of(x, now))] > 0 && target(x, now))
-      first = x.dial_at;
+      first = x.dial_due();
   return first;
 }
 

@@ -5,11 +5,14 @@
 #pragma once
 
 #include "base/instant.hpp"
+#include "base/peer_contact.hpp"
 #include "cluster/mesh/address.hpp"
 #include "cluster/mesh/backoff.hpp"
+#include "cluster/mesh/path_health.hpp"
 #include "rollcall/errc.hpp"
 #include "rollcall/presence.hpp"
 
+#include <algorithm>
 #include <array>
 #include <cstdint>
 #include <map>
@@ -119,29 +122,21 @@ struct peer {
   instant down_since{0}; ///< or since when it is known
   instant heard_of{0};   ///< when we last knew of a node that has a link with it
   bool was_up = false;
+  contact_state contact = contact_state::untried; ///< while it has no link
   std::string reason;  ///< why it is not up, or has no direct link
   errc why = errc::unreachable; ///< of the last failed attempt
   std::map<fault, std::string> faults; ///< as people are told
   std::string release; ///< of rollcall, as its last hello says
 
-  // The way through another node (passages.cpp).
+  // The way through another node (relays.hpp).
   std::string via;           ///< the go-between that passes on the link; empty: the link is direct
   std::uint64_t passage = 0; ///< number of the dial through a go-between that is in progress
-  std::uint64_t asked = 0;   ///< number of our last question for a passage
-  std::size_t asked_of = 0;  ///< number of links over which others were asked for it, in vain
-  instant answers_until{0};  ///< those who have a link with it are asked until then
-  std::size_t go_betweens = 0; ///< how many of them were asked, since the last question
-  struct ticket {
-    std::string secret;
-    channel_id from = 0; ///< the link to the go-between
-    instant until{0};
-  };
-  std::vector<ticket> tickets; ///< that were not used yet
-  instant ask_at{0};         ///< the next question comes no earlier
-  backoff ask_wait{{millis{500}, millis{60'000}}};
+  path_health path;          ///< of the direct path
+  instant no_dial_before{0}; ///< keeps a failing path from replacing a relayed link
 
   explicit peer(backoff_bounds bounds) : wait(bounds) {}
   bool is_seed() const noexcept;
+  instant dial_due() const noexcept { return std::max(dial_at, no_dial_before); }
   /// Returns true if it has a link, or a connection that becomes one.
   bool has_a_way() const noexcept { return link != 0 || greeted != 0 || passage != 0; }
   bool idle() const noexcept { return dial == 0 && !has_a_way(); }
@@ -189,6 +184,8 @@ public:
 
   /// Returns true if the address was recently found to be our own.
   bool is_ours(const cluster::address&, instant now) const;
+  /// Returns true if the address was our own when it last responded, however long ago.
+  bool was_ours(const cluster::address& x) const { return ours_.contains(x); }
 
   static dial_class class_of(const peer&, instant now);
   /// Returns the peers to dial now, at most `free` of each class: fewest failures first, then

@@ -26,24 +26,37 @@ std::string text_of(const hello::tracker& t) {
 /// Shows the fault with the peer until it is corrected.
 void membership::warn(peer& about, fault what, std::string message) {
   about.faults[what] = message;
-  if (notices_.news("fault " + message, {}, now_)) emit(warning{std::move(message)});
+  if (out_.is_news("fault " + message, {}, now_)) emit(warning{std::move(message)});
+}
+
+std::string membership::describe_failing_path(const peer& x) const {
+  return "the direct link to " + printable(x.name, 64)
+         + " keeps failing soon after it connects, most likely because the network drops large "
+           "packets: check the MTU of tunnels and overlay networks between the two nodes"
+         + (options_.passages ? "; a third node relays the link if it can" : "");
+}
+
+/// False while one of the nodes has not started a tracker yet.
+bool membership::shares_no_tracker(const std::vector<hello::tracker>& theirs) const {
+  return !theirs.empty() && !trackers_.empty()
+         && std::find_first_of(theirs.begin(), theirs.end(), trackers_.begin(), trackers_.end(),
+                               [](const auto& a, const auto& b) { return a.name == b.name; })
+                == theirs.end();
 }
 
 /// Two nodes without a tracker of the same name do not see each other's presences.
 void membership::compare_trackers(peer& p, const std::vector<hello::tracker>& theirs) {
   p.faults.erase(fault::periods);
-  bool one_in_common = theirs.empty() || trackers_.empty(); // not started yet
   for (const auto& x : theirs)
     for (const auto& ours : trackers_) {
       if (x.name != ours.name) continue;
-      one_in_common = true;
       if (text_of(x) != text_of(ours))
         warn(p, fault::periods,
              "tracker " + printable(ours.name, 64) + " has other periods on "
                  + printable(p.name, 64) + " (" + text_of(x) + ") than on " + options_.node + " ("
                  + text_of(ours) + "): set the same ones on all nodes");
     }
-  if (one_in_common)
+  if (!shares_no_tracker(theirs))
     p.faults.erase(fault::tracker_names);
   else
     warn(p, fault::tracker_names,
@@ -60,7 +73,7 @@ void membership::compare_address(peer& p, const std::string& theirs) {
   else
     warn(p, fault::same_address,
          printable(p.name, 64) + " and " + options_.node + " both advertise " + printable(theirs)
-             + ": give each node an address of its own to advertise");
+             + ": give each node its own address to advertise");
 }
 
 /// The same for nodes that we know from others only: we cannot connect to them, since they
@@ -75,6 +88,7 @@ void membership::compare_members(const hello& x) {
       if (p == nullptr || p->link != 0) continue;
       p->heard_of = now_;
       p->told_address = m.address;
+      p->contact = contact_state::unreachable;
       p->reason = "it advertises our own address";
     }
     if (p != nullptr && p->link == 0) compare_address(*p, m.address);
@@ -108,7 +122,7 @@ void membership::start_verifying() {
       x.verify_at = now_ + verify_after;
       continue;
     }
-    x.verify = ++last_dial_;
+    x.verify = ++dials_.last_id;
     x.verified = where;
     emit(verify{x.verify, where});
   }
@@ -126,14 +140,11 @@ void membership::on_verified(const verified& e) {
         emit(send{channel, pack(packet_kind::complaint, printable(options_.node, 64)
                                                             + std::string{found_again}
                                                             + found.told_address)});
-      for (auto& [key, p] : book_.all()) // those that it may be the go-between for
-        if (std::any_of(p.tickets.begin(), p.tickets.end(),
-                        [from = channel](const peer::ticket& t) { return t.from == from; }))
-          use_ticket(p);
+      relays_.on_address_verified(context(), channel);
       return;
     }
     not_there(channel, x,
-              e.node.empty() ? printable(e.reason) : "there is " + printable(e.node, 64));
+              e.node.empty() ? printable(e.reason) : "that address belongs to " + printable(e.node, 64));
     return;
   }
 }
@@ -164,7 +175,7 @@ void membership::on_complaint(channel_id channel, std::string_view text) {
   }
   faults[fault::ours] = message;
   // Limited by peer, not by text: a peer may send many different texts.
-  if (notices_.news("complaint of " + name, {}, now_)) emit(warning{std::move(message)});
+  if (out_.is_news("complaint of " + name, {}, now_)) emit(warning{std::move(message)});
 }
 
 } // namespace rollcall::cluster::mesh

@@ -188,7 +188,7 @@ basp_check::verdict basp_check::judge_header(std::size_t& prefix) {
   if (x.payload > most)
     return cut("it announces a message of " + std::to_string(x.payload) + " bytes, more than "
                + std::to_string(most)
-               + ": raise max_message_bytes if your own nodes send such messages");
+               + ": raise max_message_bytes (--max-link-message-bytes) if your own nodes send such messages");
   if ((x.payload == 0) != (x.operation == op_heartbeat))
     return cut("a message of CAF's protocol has a payload of the wrong size");
   switch (x.operation) {

@@ -79,7 +79,7 @@ struct named_life {
 std::string pack_life(packet_kind, const named_life&);
 std::optional<named_life> read_life(std::string_view body);
 
-/// What nodes say about a passage (cluster/mesh/passages.cpp).
+/// What nodes say about a passage (cluster/mesh/relays.hpp).
 struct passage_note {
   std::uint64_t number = 0; ///< ask_passage, passage: of the question
   std::string node;         ///< 1 to 256 bytes: the far end, as seen by the receiver of a ticket

@@ -65,7 +65,7 @@ preamble_head read_preamble_head(std::string_view bytes) {
                                               "upgrade this node"};
   else if (result.body > max_preamble_body)
     result.problem = {errc::bad_frame,
-                      "its greeting is too long: check that it is a rollcall node"};
+                      "its preamble is too long: check that it is a rollcall node"};
   return result;
 }
 

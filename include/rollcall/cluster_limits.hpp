@@ -32,6 +32,17 @@ struct link_limits {
   std::size_t max_remote_actors = 65'536;
 };
 
+/// The timeouts of links. The defaults suit one data center or region. Use the same values on all
+/// nodes. docs/design.md lists the times that are derived from them.
+struct link_timeouts {
+  /// A link is closed after this long without a received byte. Must be at least twice `keepalive`.
+  millis silence{5000};
+  /// The interval between keepalives. With more than 32 links it grows, up to four times.
+  millis keepalive{2000};
+  millis connect{2000};   ///< For a TCP connection. Each leg of a relayed link gets half of it.
+  millis handshake{5000}; ///< For TLS and the preamble, once the connection is established.
+};
+
 struct cluster_options {
   std::string node_name{}; ///< unique in the cluster; a restart keeps it
   std::string cluster_name = "rollcall";
@@ -47,6 +58,7 @@ struct cluster_options {
   bool wait_for_name = false;
   /// Pass on links between nodes that cannot reach each other, and use such links.
   bool passages = true;
+  link_timeouts timeouts{};
 };
 
 /// PEM files: the certificate of this node (with intermediate certificates), its key, and

@@ -38,9 +38,9 @@ struct cluster_peer {
 
 enum class cluster_event_kind : std::uint8_t {
   peer_up,   ///< `node`, `version`; `text`: the node that passes on the link, if any
-  peer_down, ///< `node`; `text`: why
+  peer_down, ///< `node`; `text`: why; `code`: shutting_down if either node shut down gracefully
   refused,   ///< `address`, `node` if known, `code`, `text`; it is tried again for ever
-  warning,   ///< `text`
+  warning,   ///< `text`; `code` is timed_out if this node is behind the peer `node`
   resolved,  ///< `address`: the name of a seed; `text`: its addresses now
   name_lost, ///< `node`: our own name, which another node has; `text`
   fatal,     ///< `code`, `text`: this node is no longer part of the cluster
@@ -84,6 +84,9 @@ struct cluster_stats {
   std::uint64_t passages_opened = 0;
   std::uint64_t passages_refused = 0;
   std::uint64_t passage_bytes = 0; ///< that this node has passed on, both ways
+  std::uint64_t links_lost = 0;    ///< links that failed, as opposed to being closed gracefully
+  /// Peers whose presences this node shows now, although its copy of them is out of date.
+  std::uint64_t peers_behind = 0;
 
   /// Returns the number of dropped frames and packets, whatever the reason.
   std::uint64_t dropped() const noexcept {

@@ -4,9 +4,12 @@
 //       return fail(rollcall::render(done.error()));
 //     tracker.list("room:1");          // empty: nobody is there
 //
-// A node is ready when the presences of the nodes that it knows have arrived. Without seeds there
-// is nobody to wait for, and neither if no seed answers for some seconds, since a cluster has a
-// first node. A node that is refused by its seeds is not ready. Once it is ready, a node stays so.
+// A node is ready when it has merged the presences that its peers had when it first heard from
+// them. It waits for as long as they keep arriving. It stops waiting for a linked peer after 20 s
+// without progress, and for a peer that it cannot connect to after 10 s; a `warning` event then
+// names that peer. A node without seeds is ready at once, and so is one whose seeds do not respond
+// for `alone_after`, since every cluster has a first node. A node is not ready if its seeds reject
+// it, or if it has no tracker in common with any peer. Once it is ready, a node stays ready.
 //
 // Thread-safety: a `ready_check` may be used by any thread; calls wait for each other. They block
 // like `tracker::stats`, and must not be made inside a handler.

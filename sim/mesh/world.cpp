@@ -281,7 +281,18 @@ world::connection& world::connect(life& from, life& to, life* via) {
   c.ids[0] = ++last_channel_;
   c.ids[1] = ++last_channel_;
   c.via = via;
+  stall_if_narrow(c);
   return c;
+}
+
+void world::drop_large_packets(std::size_t a, std::size_t b) {
+  narrow_.insert(std::minmax(a, b));
+  for (auto& c : connections_) stall_if_narrow(c);
+}
+
+void world::stall_if_narrow(connection& c) {
+  if (c.via != nullptr || narrow_.count(std::minmax(c.ends[0]->place, c.ends[1]->place)) == 0) return;
+  later(millis{200 + random_.up_to(800)}, [&c] { c.hole = c.stalled = true; });
 }
 
 void world::end_dial(life& x, std::uint64_t id, connection* c, const std::string& why) {
@@ -337,6 +348,7 @@ void world::give_up(life& x, channel_id channel) {
       if (c.ends[end] == &x && c.ids[end] == channel) {
         c.ids[end] = ++last_channel_;
         c.given_up[end] = true;
+        if (c.stalled) close(c);
       }
 }
 

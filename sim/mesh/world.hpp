@@ -98,6 +98,10 @@ public:
   void resume(life&);
   void cut(std::size_t from, std::size_t to) { walls_.insert({from, to}); }
   void heal() { walls_.clear(); }
+  /// The path between two places drops large packets: each direct connection over it completes its
+  /// handshake, and then stalls at its first large frame.
+  void drop_large_packets(std::size_t a, std::size_t b);
+  void carry_large_packets() { narrow_.clear(); }
   /// Returns true if one of them can connect to the other.
   bool can_connect(const life& a, const life& b) const {
     return !walled(a, b) && !walled(b, a) && (!closed.count(a.place) || !closed.count(b.place));
@@ -130,6 +134,7 @@ private:
     bool open = true;
     bool dead_end[2] = {false, false}; ///< its end was notified of the loss
     bool hole = false;                 ///< accepts everything and delivers nothing
+    bool stalled = false;              ///< a hole that is closed when one end gives it up
     millis last_arrival[2] = {millis{0}, millis{0}};
     millis last_at_via[2] = {millis{0}, millis{0}};
   };
@@ -164,6 +169,7 @@ private:
   void packet(life& from, channel_id, std::string bytes);
   void arrive(connection&, std::size_t end, const std::string& bytes);
   void close(connection&);
+  void stall_if_narrow(connection&);
   void give_up(life&, channel_id);
   // passages
   void open(life& go_between, const open_passage&);
@@ -190,6 +196,7 @@ private:
   std::deque<life> lives_;
   std::deque<connection> connections_;
   std::set<std::pair<std::size_t, std::size_t>> walls_;
+  std::set<std::pair<std::size_t, std::size_t>> narrow_; ///< smaller place first
   std::set<std::pair<const life*, std::size_t>> dialing_;
   std::priority_queue<timed> queue_;
   std::uint64_t order_ = 0;

@@ -305,6 +305,36 @@ canary(lease_never_ends cluster/gossip/peers.cpp
   if (canary(bug::lease_never_ends)) return;
 ]])
 
+# -- slow and narrow lines, and readiness -------------------------------------
+
+canary(arriving cluster/gossip/peers.cpp
+  [[if (p.up() && p.life->node == p.link.node && p.link.is_receiving(now))]]
+  [[if (p.up() && p.life->node == p.link.node && p.link.is_receiving(now) && !canary(bug::arriving))]])
+
+canary(patient cluster/gossip/frames.cpp
+  [[&& p.pull.may_be_in_transit(now)) return;]]
+  [[&& p.pull.may_be_in_transit(now) && !canary(bug::patient)) return;]])
+
+canary(in_transit cluster/gossip/frames.cpp
+  [[if (p.answered.is_in_transit(f.read_proof, now)) return;]]
+  [[if (p.answered.is_in_transit(f.read_proof, now) && !canary(bug::in_transit)) return;]])
+
+canary(behind cluster/gossip/peers.cpp
+  [[  // Frames under way were lost with the previous link.]]
+  [[  if (p.life && canary(bug::behind)) p.life->fresh.close_gap();]])
+
+canary(backlog cluster/gossip/gossip.cpp
+  [[(p.life->fresh.is_lagging() ||]]
+  [[((p.life->fresh.is_lagging() && !canary(bug::backlog)) ||]])
+
+canary(early_ready cluster/gossip/readiness.cpp
+  [[if (replica.synced) ++sum.shards_synced;]]
+  [[if (replica.synced || canary(bug::early_ready)) ++sum.shards_synced;]])
+
+canary(unflushed_greeting cluster/gossip/frames.cpp
+  [[if (!p.life && st.clock() != flushed) flush(false);]]
+  [[if (!p.life && st.clock() != flushed && !canary(bug::unflushed_greeting)) flush(false);]])
+
 # -- the mesh: names, addresses, contests -------------------------------------
 
 canary(first_address cluster/mesh/dials.cpp
@@ -355,42 +385,49 @@ canary(age_ends cluster/mesh/membership.cpp
   [[if (why.code == errc::name_in_use && (links_.empty() || canary(bug::age_ends))
         && (x.has_links() || x.inc < options_.inc))]])
 
-canary(strangers_merge cluster/mesh/membership.cpp
-  [[const bool may_win = options_.islands_merge && x.has_links() && x.inc < held.inc;]]
-  [[const bool may_win =
-      (options_.islands_merge || canary(bug::strangers_merge)) && x.has_links() && x.inc < held.inc;]])
+canary(strangers_merge cluster/mesh/names.cpp
+  [[= ctx.config.islands_merge && older_and_linked;]]
+  [[= (ctx.config.islands_merge || canary(bug::strangers_merge)) && older_and_linked;]])
 
-canary(unvouched cluster/mesh/membership.cpp
+canary(unvouched cluster/mesh/names.cpp
 [[
-  c.may_win = may_win;
+  fresh.state = {holder, std::move(claim)};
 ]] [[
-  c.may_win = may_win;
-  c.vouched = may_win && canary(bug::unvouched);
+  fresh.state = {holder, std::move(claim)};
+  fresh.state.claimant_vouched = fresh.claimant_may_win && canary(bug::unvouched);
 ]])
 
-canary(no_vouch cluster/mesh/membership.cpp
+canary(no_vouch cluster/mesh/names.cpp
 [[
-  const auto* p = book_.find(x.name);
-  if (p != nullptr && p->link != 0 && p->link != channel]] [[
-  const auto* p = book_.find(x.name);
+  const auto* known = ctx.peers.find(asked.name);
+]] [[
+  const auto* known = ctx.peers.find(asked.name);
   if (canary(bug::no_vouch)) return;
-  if (p != nullptr && p->link != 0 && p->link != channel]])
+]])
 
 # -- the mesh: links through a third node --------------------------------------
 
 canary(stays_around cluster/mesh/peers.cpp
-  [[if (x.may_dial() && x.dial_at <= now && target(x, now))]]
-  [[if ((canary(bug::stays_around) ? x.idle() : x.may_dial()) && x.dial_at <= now && target(x, now))]])
+  [[if (x.may_dial() && x.dial_due() <= now]]
+  [[if ((canary(bug::stays_around) ? x.idle() : x.may_dial()) && x.dial_due() <= now]])
 
-canary(around_twice cluster/mesh/passages.cpp
-  [[if (!p->via.empty() || !asker.via.empty())]]
-  [[if (!canary(bug::around_twice) && (!p->via.empty() || !asker.via.empty()))]])
+canary(around_twice cluster/mesh/relays.cpp
+  [[if (!target->via.empty() || !ctx.peer_on(channel).via.empty())]]
+  [[if (!canary(bug::around_twice) && (!target->via.empty() || !ctx.peer_on(channel).via.empty()))]])
 
-canary(newcomer_unasked cluster/mesh/passages.cpp
-  [[if (l.ask_at <= now_) ask_newcomer(l);]]
-  [[if (l.ask_at <= now_ && !canary(bug::newcomer_unasked)) ask_newcomer(l);]])
+canary(newcomer_unasked cluster/mesh/relays.cpp
+  [[if (state.ask_at <= ctx.now) ask_one(]]
+  [[if (state.ask_at <= ctx.now && !canary(bug::newcomer_unasked)) ask_one(]])
 
-canary(closing_is_final cluster/mesh/passages.cpp
-  [[if (x.why != errc::unreachable && x.why != errc::bad_tls) return never;]]
-  [[if (x.why != errc::unreachable && (x.why != errc::bad_tls || canary(bug::closing_is_final)))
-    return never;]])
+canary(closing_is_final cluster/mesh/relays.cpp
+  [[&& target.why != errc::bad_tls) return never;]]
+  [[&& (target.why != errc::bad_tls || canary(bug::closing_is_final))) return never;]])
+
+canary(same_path cluster/mesh/path_health.cpp
+  [[score_ + (stalled ? stall_score : 1));]]
+  [[score_ + (stalled ? stall_score : 1));
+    if (canary(bug::same_path)) score_ = 0;]])
+
+canary(path_forgotten cluster/mesh/path_health.cpp
+  [[if (!is_failing()) return millis{0};]]
+  [[if (!is_failing() || canary(bug::path_forgotten)) return millis{0};]])

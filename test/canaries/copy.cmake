@@ -23,4 +23,4 @@ function(canary bug file was becomes)
 endfunction()
 
 include(${CMAKE_CURRENT_LIST_DIR}/bugs.cmake)
-file(WRITE ${TO} "#include \"test/canaries/canary.hpp\"\n#line 1 \"${SOURCE}/${COPIED}\"\n${text}")
+file(WRITE ${TO} "#include \"tools/sim/canary.hpp\"\n#line 1 \"${SOURCE}/${COPIED}\"\n${text}")

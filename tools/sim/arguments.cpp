@@ -60,6 +60,7 @@ po::options_description described() {
   d.add_options()("canary", text(), "with this bug built in (with --seed, --seeds or --story)");
   d.add_options()("canaries", "the number of seeds until each bug that can be built in is caught");
   d.add_options()("cuts", "partial partitions of the mesh instead (with --seed or --seeds)");
+  d.add_options()("lines", "nodes that join over slow lines instead (with --seed or --seeds)");
   d.add_options()("scale", text(),
                   "number of nodes (2 to 1000), for ten virtual minutes; prints a line of JSON");
   d.add_options()(
@@ -100,6 +101,7 @@ arguments read(const po::variables_map& given) {
   a.shrink = given.contains("shrink") || (a.only.empty() && !given.contains("no-shrink"));
   a.canaries = given.contains("canaries");
   a.cuts = given.contains("cuts");
+  a.lines = given.contains("lines");
   if (given.contains("story")) {
     const auto& name = given["story"].as<std::string>();
     a.tale = find_story(name);
@@ -121,6 +123,8 @@ arguments read(const po::variables_map& given) {
                        "sanitizers, or with ROLLCALL_CANARIES=OFF; use one of a release build");
   if (a.cuts && (a.canaries || a.canary || a.tale || given.contains("faults")))
     throw bad_argument("give --cuts alone, with --seed, or with --seeds and --from");
+  if (a.lines && (a.cuts || a.canaries || a.canary || a.tale || given.contains("faults")))
+    throw bad_argument("give --lines alone, with --seed, or with --seeds and --from");
   if (a.verbose && a.only.empty() && !a.tale)
     throw bad_argument("--verbose tells one run: give it with --seed or --story");
   auto mixed = [&](const char* name) {

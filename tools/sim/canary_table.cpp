@@ -54,6 +54,14 @@ constexpr canary_row table[] = {
     {"future_lives", bug::future_lives, false, "lives that begin days ahead of the wall clock are accepted"},
     {"dead_stay", bug::dead_stay, false, "replicas that are down are not evicted for living ones"},
     {"stale_stay", bug::stale_stay, false, "presences past a gap keep out the delta that would close it"},
+    // Errors on slow and narrow lines, and of readiness.
+    {"arriving", bug::arriving, false, "only whole frames are signs of life"},
+    {"patient", bug::patient, false, "a pull is repeated while its response is arriving"},
+    {"in_transit", bug::in_transit, false, "a large frame is sent again before it can have arrived"},
+    {"behind", bug::behind, false, "a link that comes up counts as progress"},
+    {"backlog", bug::backlog, false, "a copy without a gap counts as current, however old it is"},
+    {"early_ready", bug::early_ready, false, "a node is ready once it has heard from its peers"},
+    {"unflushed_greeting", bug::unflushed_greeting, false, "the greeting of a newcomer omits unflushed changes"},
 };
 // clang-format on
 

@@ -1,7 +1,7 @@
 // The bugs that can be built in, by name.
 #pragma once
 
-#include "test/canaries/canary.hpp"
+#include "tools/sim/canary.hpp"
 
 #include <span>
 #include <string_view>

@@ -3,6 +3,7 @@
 #include "tools/sim/arguments.hpp"
 #include "tools/sim/canaries.hpp"
 #include "tools/sim/cuts.hpp"
+#include "tools/sim/lines.hpp"
 #include "tools/sim/mesh_scale.hpp"
 #include "tools/sim/scale.hpp"
 #include "program/settings/version.hpp"
@@ -185,6 +186,7 @@ int main(int argc, char** argv) {
     return result.good() ? 0 : 1;
   }
   if (a.cuts) return run_cuts(a);
+  if (a.lines) return run_lines(a);
   if (!a.tale) return simulate(a);
   const with_canary in{a.canary};
   return tell(*a.tale, a);

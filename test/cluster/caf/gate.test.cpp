@@ -64,7 +64,7 @@ TEST_CASE("a connection that does not finish its handshake is dropped, over TCP 
   for (const bool tls : {false, true}) {
     node a{"a", {}, [&](endpoint_config& c) {
              if (tls) c.identity = made.make("a");
-             c.greeting_timeout = 1s;
+             c.timeouts.handshake = 1s;
            }};
     raw_tcp mute{a.address()};
     raw_tcp slow{a.address()};
@@ -80,7 +80,7 @@ TEST_CASE("a connection that does not finish its handshake is dropped, over TCP 
 }
 
 TEST_CASE("a connection that sends a valid preamble and nothing after it is dropped, too") {
-  node a{"a", {}, [](endpoint_config& c) { c.greeting_timeout = 1s; }};
+  node a{"a", {}, [](endpoint_config& c) { c.timeouts.handshake = 1s; }};
   raw_tcp half{a.address()};
   half.send(encode(stranger()));
   const auto answer = half.all_from_there();
@@ -91,7 +91,7 @@ TEST_CASE("a connection that sends a valid preamble and nothing after it is drop
 TEST_CASE("the number of unfinished connections is limited: the oldest is dropped") {
   node a{"a", {}, [](endpoint_config& c) {
            c.limits.max_unfinished = 8;
-           c.greeting_timeout = 10min;
+           c.timeouts.handshake = 10min;
          }};
   std::vector<std::unique_ptr<raw_tcp>> many;
   const auto come = [&](int n) {
@@ -185,8 +185,8 @@ TEST_CASE("a node that allows plain TCP beyond loopback warns at every start") {
 TEST_CASE("addresses that drop packets, stay silent or close connections delay no link") {
   // All of these dials hang for as long as the test takes.
   const auto patient = [](endpoint_config& c) {
-    c.connect_timeout = 10min;
-    c.greeting_timeout = 10min;
+    c.timeouts.connect = 10min;
+    c.timeouts.handshake = 10min;
   };
   mute_listener hole{0}; // its backlog is full, so the kernel drops other attempts
   raw_tcp filler{hole.address()};

@@ -116,7 +116,7 @@ TEST_CASE("a node that crashed comes back as a new life on its port") {
     CHECK(x->wait_frames(1));
     x->stop();
     REQUIRE(m.wait_links({}));
-    CHECK(says(m, cluster_event_kind::peer_down, errc::none, "it has left"));
+    CHECK(says(m, cluster_event_kind::peer_down, errc::shutting_down, "it has left"));
   }
 }
 

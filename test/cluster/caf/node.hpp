@@ -31,6 +31,7 @@ public:
     std::set<std::string> links;
     std::vector<cluster_event> events;
     unsigned peer_downs = 0;
+    unsigned progress_reports = 0; ///< link_changed with `receiving`
   };
 
   void change(const std::function<void(state&)>& f) {

@@ -28,6 +28,10 @@ public:
         },
         [this](const link_changed& x) {
           to_->change([&](record::state& s) {
+            if (x.receiving) {
+              ++s.progress_reports;
+              return;
+            }
             s.link_changes.push_back(x);
             if (x.up)
               s.links.insert(x.node);
@@ -78,8 +82,8 @@ node::node(std::string name, std::vector<std::string> seeds, const edit& change)
   x.mesh.backoff = {20ms, 500ms};
   x.mesh.second_dialer = 200ms;
   x.mesh.tick_period = 20ms;
-  x.mesh.alive_interval = 200ms;
-  x.mesh.silence = 20s; // long, since a busy machine may be late
+  x.timeouts.keepalive = 200ms;
+  x.timeouts.silence = 20s; // long, since a busy machine may be late
   if (change) change(x);
   started_ = start_endpoint(*system_, x);
   if (started_.problem) return;

@@ -259,7 +259,7 @@ TEST_CASE("a node that an intermediate CA revokes loses its link, and gets no ot
   const auto shown = under_root("b");
   node a{"a", {}, [&](endpoint_config& c) {
            c.identity = files;
-           c.greeting_timeout = 60s;
+           c.timeouts.handshake = 60s;
          }};
   REQUIRE(a.problem().message == "");
   node b{"b", {a.address()}, with(shown)};

@@ -1,9 +1,10 @@
 // The random runs of name_storms.hpp and cut_storms.hpp find each bug that can be built into the
 // mesh (test/canaries), with the expected violation. The same runs pass without the bug.
-#include "test/canaries/canary.hpp"
+#include "tools/sim/canary.hpp"
 #include "test/catch.hpp"
 #include "sim/mesh/cut_storms.hpp"
 #include "sim/mesh/name_storms.hpp"
+#include "sim/mesh/narrow_paths.hpp"
 
 #include <cstdio>
 #include <string>
@@ -37,6 +38,8 @@ constexpr row rows[] = {
     {bug::around_twice, "around_twice", "links", cuts},
     {bug::newcomer_unasked, "newcomer_unasked", "around", cuts},
     {bug::closing_is_final, "closing_is_final", "around", cuts},
+    {bug::same_path, "same_path", "relayed", narrow_path_run},
+    {bug::path_forgotten, "path_forgotten", "flapping", narrow_path_run},
 };
 
 constexpr bool all_have_a_row() {

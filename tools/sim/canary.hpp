@@ -60,6 +60,14 @@ enum class bug : std::uint8_t {
   future_lives,
   dead_stay,
   stale_stay,
+  // slow and narrow lines, and readiness
+  arriving,
+  patient,
+  in_transit,
+  behind,
+  backlog,
+  early_ready,
+  unflushed_greeting,
   end, ///< of the bugs that rollcall_sim runs
   // the membership machine: names, addresses, contests
   lost_in_line,
@@ -77,6 +85,8 @@ enum class bug : std::uint8_t {
   around_twice,
   newcomer_unasked,
   closing_is_final,
+  same_path,
+  path_forgotten,
   mesh_end
 };
 

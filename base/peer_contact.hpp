@@ -1,0 +1,33 @@
+// How far a node has come in connecting to one peer. The membership state machine reports it, and
+// the readiness check reads it.
+#pragma once
+
+#include "rollcall/options.hpp"
+
+#include <cstdint>
+#include <string>
+#include <vector>
+
+namespace rollcall::cluster {
+
+enum class contact_state : std::uint8_t {
+  untried,     ///< No attempt to connect, or to resolve the host name, has finished yet.
+  unreachable, ///< The last attempt failed, or the link was lost.
+  rejected,    ///< A node responds at the address, but one side rejects the other.
+  left,        ///< The peer has shut down gracefully.
+  linked,
+};
+
+struct peer_contact {
+  std::string name; ///< Empty for a seed that has not responded yet.
+  std::string address;
+  contact_state state = contact_state::untried;
+  std::string reason{}; ///< Why there is no link, for people.
+  /// The time since this node, or a peer that told it so, last had a link to the peer.
+  millis absent_for{0};
+  std::vector<std::string> trackers{}; ///< The trackers that a linked peer runs.
+  /// True if both nodes run trackers, and no name is common to both.
+  bool shares_no_tracker = false;
+};
+
+} // namespace rollcall::cluster

@@ -1,0 +1,63 @@
+// Decides whether our copy of a peer's slice is out of date.
+//
+// A link that is up proves little: it may lose every large frame, or be too slow for the rate of
+// changes. So this class looks at progress only.
+//
+// Pure. Thread-safety: none.
+#pragma once
+
+#include "base/instant.hpp"
+#include "crdt/delta.hpp"
+
+#include <algorithm>
+#include <optional>
+
+namespace rollcall::cluster {
+
+/// A copy is behind if a change takes longer than this to be merged.
+inline constexpr instant behind_after{10'000};
+
+class freshness {
+public:
+  /// Call at each tick while the copy has a gap. A gap that is always open is harmless if the
+  /// prefix keeps reaching the announced clock of a moment ago.
+  void check_gap(crdt::clock_value prefix, crdt::clock_value announced, instant now) noexcept {
+    const bool overdue = target_ && now - target_->since > behind_after;
+    if (target_ && prefix < target_->clock) {
+      gap_overdue_ = gap_overdue_ || overdue;
+      return;
+    }
+    gap_overdue_ = gap_overdue_ && overdue;
+    target_ = {std::max(announced, prefix + 1), now};
+  }
+
+  void close_gap() noexcept {
+    target_.reset();
+    gap_overdue_ = false;
+  }
+
+  bool is_gap_overdue() const noexcept { return gap_overdue_; }
+
+  /// Records how long a pushed frame took, by the wall clocks of both nodes.
+  void record_lag(instant lag) noexcept {
+    min_lag_ = std::min(min_lag_, lag);
+    // Subtracting the minimum cancels the offset between the two clocks.
+    lagging_ = lag - min_lag_ > behind_after;
+  }
+
+  /// True if the last pushed frame was queued for too long. Such frames leave no gap.
+  bool is_lagging() const noexcept { return lagging_; }
+
+private:
+  struct target {
+    crdt::clock_value clock;
+    instant since;
+  };
+
+  std::optional<target> target_; ///< The clock that the prefix has to reach next.
+  instant min_lag_ = instant::max();
+  bool gap_overdue_ = false;
+  bool lagging_ = false;
+};
+
+} // namespace rollcall::cluster

@@ -1,0 +1,143 @@
+#include "cluster/gossip/readiness.hpp"
+
+#include <algorithm>
+#include <set>
+#include <string_view>
+#include <utility>
+
+namespace rollcall::cluster {
+
+namespace {
+
+bool is_linked_contact(const peer_contact& peer) { return peer.state == contact_state::linked; }
+
+/// The verdict names the first thing that is missing.
+void keep_waiting(readiness_verdict& verdict, std::string why) {
+  if (verdict.missing.empty()) verdict.missing = std::move(why);
+}
+
+} // namespace
+
+readiness::transfer_map readiness::sum_transfers(const node_snapshot& node) {
+  transfer_map result;
+  for (const auto& replicas : node.shards) {
+    for (const auto& replica : replicas) {
+      auto& sum = result[replica.id.name];
+      // A synced shard keeps merging new changes, which is no progress of the transfer.
+      if (!replica.synced) sum.clock_sum += replica.clock;
+      if (replica.status != replica_status::up) continue;
+      ++sum.shards_heard;
+      if (replica.synced) ++sum.shards_synced;
+      sum.receiving = sum.receiving || replica.receiving;
+      (replica.hears_us.value_or(true) ? sum.accepts_us : sum.rejects_us) = true;
+    }
+  }
+  return result;
+}
+
+/// Returns a problem that cuts this node off from all peers, and that waiting does not solve.
+std::string readiness::find_misconfiguration(const node_snapshot& node,
+                                             const transfer_map& transfers) {
+  if (std::none_of(node.peers.begin(), node.peers.end(), is_linked_contact)) {
+    for (const auto& peer : node.peers)
+      if (peer.state == contact_state::rejected)
+        return "the seed " + peer.address + " refuses this node: " + peer.reason;
+    return {};
+  }
+  bool rejected = false;
+  bool shares_a_tracker = false;
+  const peer_contact* stranger = nullptr;
+  for (const auto& peer : node.peers) {
+    if (!is_linked_contact(peer)) continue;
+    if (const auto i = transfers.find(peer.name); i != transfers.end()) {
+      if (i->second.accepts_us) return {};
+      rejected = rejected || i->second.rejects_us;
+    }
+    if (peer.trackers.empty()) continue;
+    if (peer.shares_no_tracker)
+      stranger = &peer;
+    else
+      shares_a_tracker = true;
+  }
+  if (rejected)
+    return "the others refuse this node, because it started more than a day ahead of their "
+           "clocks: set the clocks, and restart this node if its clock was wrong";
+  if (node.rejects_incarnations)
+    return "this node refuses the others, because they started more than a day ahead of its "
+           "clock: set the clocks, and restart the others if theirs were wrong";
+  if (stranger != nullptr && !shares_a_tracker)
+    return "this node shares no tracker with its peers: it runs " + node.tracker + ", and "
+           + stranger->name + " runs " + stranger->trackers.front()
+           + "; use the same tracker name on all nodes";
+  return {};
+}
+
+const readiness::progress& readiness::record_progress(const peer_contact& peer, const transfer& sum,
+                                                      instant now) {
+  auto& known = progress_.try_emplace(peer.name, progress{sum.clock_sum, now}).first->second;
+  if (is_linked_contact(peer) && !known.first_linked) {
+    known.first_linked = now;
+    known.last_change = now;
+  }
+  if (std::exchange(known.clock_sum, sum.clock_sum) != sum.clock_sum || sum.receiving)
+    known.last_change = now;
+  return known;
+}
+
+void readiness::evaluate_peer(const node_snapshot& node, const peer_contact& peer,
+                              const transfer& sum, instant now, readiness_verdict& verdict) {
+  const auto& known = record_progress(peer, sum, now);
+  if (sum.shards_synced == node.shards.size() || peer.state == contact_state::left) return;
+  const auto stalled_for = now - known.last_change;
+
+  if (!is_linked_contact(peer)) {
+    if (peer.absent_for >= now - start_ + link_timeout) return; // It was gone before we started.
+    const bool may_connect = peer.state != contact_state::rejected && peer.absent_for < link_timeout
+                             && stalled_for < (known.first_linked ? stall_timeout : link_timeout);
+    if (may_connect)
+      keep_waiting(verdict, "there is no link yet to " + peer.name);
+    else
+      verdict.skipped.push_back({peer.name, "there is no link to it (" + peer.reason + ")"});
+    return;
+  }
+
+  const bool runs_tracker =
+      sum.shards_heard > 0
+      || std::find(peer.trackers.begin(), peer.trackers.end(), node.tracker) != peer.trackers.end();
+  if (!runs_tracker) {
+    if (now - known.first_linked.value_or(now) < announcement_delay)
+      keep_waiting(verdict, peer.name + " has not announced the tracker " + node.tracker + " yet");
+  } else if (stalled_for < stall_timeout) {
+    keep_waiting(verdict, "the presences of " + peer.name + " are still arriving");
+  } else {
+    verdict.skipped.push_back({peer.name, "its transfer has made no progress for "
+                                              + std::to_string(stalled_for.count() / 1000) + " s"});
+  }
+}
+
+readiness_verdict readiness::evaluate(const node_snapshot& node, instant now) {
+  auto transfers = sum_transfers(node);
+  if (auto problem = find_misconfiguration(node, transfers); !problem.empty())
+    return {std::move(problem)};
+
+  readiness_verdict verdict;
+  const bool waits_for_seeds = now - start_ < alone_after_;
+  if (waits_for_seeds && !node.peers.empty()
+      && std::none_of(node.peers.begin(), node.peers.end(), is_linked_contact))
+    keep_waiting(verdict, "no seed has answered yet");
+
+  std::set<std::string_view> names;
+  for (const auto& peer : node.peers) {
+    if (!peer.name.empty()) {
+      names.insert(peer.name);
+      evaluate_peer(node, peer, transfers[peer.name], now, verdict);
+    } else if (waits_for_seeds && peer.state == contact_state::untried) {
+      keep_waiting(verdict, "there is no link yet to " + peer.address);
+    }
+  }
+  std::erase_if(progress_, [&](const auto& entry) { return !names.contains(entry.first); });
+  if (!verdict.ready()) verdict.skipped.clear();
+  return verdict;
+}
+
+} // namespace rollcall::cluster

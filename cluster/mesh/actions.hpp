@@ -1,0 +1,200 @@
+// The input and the output of the membership state machine.
+#pragma once
+
+#include "base/instant.hpp"
+#include "cluster/mesh/address.hpp"
+#include "cluster/mesh/peers.hpp"
+#include "cluster/wire/hello.hpp"
+#include "cluster/wire/packet.hpp"
+#include "rollcall/errc.hpp"
+
+#include <cstdint>
+#include <string>
+#include <string_view>
+#include <utility>
+#include <variant>
+#include <vector>
+
+namespace rollcall::cluster::mesh {
+
+// -- events ----------------------------------------------------------------------
+struct tick {};
+struct dial_done {
+  std::uint64_t dial;
+  channel_id channel;
+};
+struct dial_failed {
+  std::uint64_t dial;
+  std::string reason;
+  errc code = errc::unreachable;
+};
+/// That address is our own.
+struct dial_self {
+  std::uint64_t dial;
+};
+/// The addresses of a name: numeric, with the port of the name. If empty, `reason` says why.
+struct looked_up {
+  std::uint64_t look_up;
+  std::vector<cluster::address> addresses;
+  std::string reason;
+};
+/// The node at an address that was to be verified. If `node` is empty, `reason` says why.
+struct verified {
+  std::uint64_t verify;
+  std::string node;
+  std::string reason;
+};
+struct received {
+  channel_id channel; ///< may be new
+  packet_kind kind;   ///< any but `frame`
+  std::string_view body;
+  std::string via{}; ///< of a hello or welcome: the go-between that passes on the channel; empty:
+                     ///< it is direct
+};
+struct channel_lost {
+  channel_id channel;
+  std::string reason;
+};
+struct trackers_changed {
+  std::vector<hello::tracker> trackers;
+};
+/// A node of our cluster that seeks a link with us, but cannot make one from its side.
+struct heard_of {
+  std::string name;
+  std::string address;
+};
+struct leave {}; ///< the node ends in order
+
+using event = std::variant<tick, dial_done, dial_failed, dial_self, looked_up, verified, received,
+                           channel_lost, trackers_changed, heard_of, leave>;
+
+// -- actions ---------------------------------------------------------------------
+/// Requests a connection to a numeric address. The shell answers with dial_done, dial_failed
+/// or dial_self.
+struct dial {
+  std::uint64_t id;
+  cluster::address where;
+  /// If set, `where` is a go-between, which joins the connection with one to the peer. The shell
+  /// first greets it with this ticket; all that follows is said to the peer. If the peer has a
+  /// connection that the peer or we have given up, it is closed before.
+  std::string ticket{};
+  std::string via{}; ///< name of the go-between
+};
+/// Requests the addresses of a name. The shell answers with looked_up.
+struct look_up {
+  std::uint64_t id;
+  cluster::address name;
+};
+/// Requests the name of the node at that address, without a link. The shell answers with
+/// verified.
+struct verify {
+  std::uint64_t id;
+  cluster::address where;
+};
+struct send {
+  channel_id to;
+  std::string bytes;
+};
+/// The machine sends nothing more over this channel, and ignores what comes from there, except
+/// a hello.
+struct forget {
+  channel_id channel;
+};
+struct up {
+  std::string node;
+  std::string address;
+  channel_id channel;
+  std::string release{}; ///< of rollcall; empty if the node does not tell it
+  std::string via{};     ///< the go-between that passes on the link; empty: it is direct
+};
+/// We are the go-between of two peers. The shell answers the question of `asker` with a `passage`:
+/// the same number, the name of `node`, and a new ticket; if it has no room, a refusal. When
+/// `asker` connects to us with the ticket, the shell connects to `node` at `where`. If that is
+/// empty, it sends `node` a `come` with a second ticket and the name of `asker`, and waits for it.
+/// Then it passes on the bytes, until one side closes or one of our links with the two ends
+/// (`down`). A ticket is used once, within 5 s.
+struct open_passage {
+  std::uint64_t number; ///< of the question
+  channel_id to_asker;
+  std::string asker;
+  std::string node;
+  cluster::address where;
+};
+/// A peer reaches us through the go-between at `where`, which cannot connect to us. The shell
+/// connects to it, greets it with the ticket, and then handles the connection as an accepted one.
+struct fetch_passage {
+  cluster::address where;
+  std::string ticket;
+};
+enum class link_end : std::uint8_t {
+  peer_left,  ///< The peer has shut down gracefully.
+  node_left,  ///< This node is shutting down.
+  silent,     ///< Nothing has arrived within the timeout.
+  closed,     ///< The connection has ended, or the peer has made a new one.
+  rejected,   ///< One side has rejected the other.
+  superseded, ///< Another incarnation, or another name, has taken the link's place.
+};
+constexpr bool is_graceful(link_end x) noexcept {
+  return x == link_end::peer_left || x == link_end::node_left;
+}
+struct down {
+  std::string node;
+  std::string address;
+  channel_id channel;
+  std::string reason; ///< for people
+  link_end cause;
+};
+/// There is no link, for this reason. The machine keeps trying.
+struct refused {
+  std::string node; ///< if known
+  std::string address;
+  errc code;
+  std::string message;
+};
+struct warning {
+  std::string message;
+};
+/// The addresses of a seed's name have changed.
+struct resolved {
+  std::string name;
+  std::string message;
+};
+/// Another life has our name: this node ends, or waits for the name (`wait_for_name`).
+struct name_lost {
+  std::string message;
+};
+/// This node cannot be part of the cluster: the machine has ended.
+struct fatal {
+  errc code;
+  std::string message;
+};
+
+using action = std::variant<dial, look_up, verify, send, forget, up, down, open_passage,
+                            fetch_passage, refused, warning, resolved, name_lost, fatal>;
+using actions = std::vector<action>;
+
+/// Collects the actions of one step, and suppresses reports that repeat a recent one.
+class action_list {
+public:
+  explicit action_list(millis repeat_after) : recent_(repeat_after) {}
+
+  void emit(action x) { actions_.push_back(std::move(x)); }
+  actions take() noexcept { return std::exchange(actions_, {}); }
+
+  /// Returns false if the same message about the same subject was reported recently.
+  bool is_news(const std::string& subject, const std::string& message, instant now) {
+    return recent_.news(subject, message, now);
+  }
+  /// `about` may be null. If it is set, a peer with two addresses is reported once.
+  void report_refusal(const peer* about, refused x, instant now) {
+    const auto subject =
+        about != nullptr ? "#" + std::to_string(about->key) : x.node + " " + x.address;
+    if (is_news(subject, x.message, now)) emit(std::move(x));
+  }
+
+private:
+  notice_limiter recent_;
+  actions actions_;
+};
+
+} // namespace rollcall::cluster::mesh

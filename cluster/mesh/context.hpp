@@ -1,0 +1,93 @@
+// What `membership` lends to its parts for the duration of one call: its links and peers, and the
+// means to act.
+#pragma once
+
+#include "base/instant.hpp"
+#include "cluster/mesh/actions.hpp"
+#include "cluster/mesh/liveness.hpp"
+#include "cluster/mesh/options.hpp"
+#include "cluster/mesh/peers.hpp"
+#include "cluster/wire/hello.hpp"
+#include "rollcall/cluster_state.hpp"
+
+#include <algorithm>
+#include <cstdint>
+#include <map>
+#include <string>
+#include <vector>
+
+namespace rollcall::cluster::mesh {
+
+/// A rate limit that allows `Burst` events at once, and then one every `IntervalMs`.
+template <int Burst, int IntervalMs>
+class rate_limit {
+public:
+  static constexpr int burst = Burst;
+  static constexpr millis interval{IntervalMs};
+
+  bool allows(instant now) const noexcept { return busy_until_ <= now + (burst - 1) * interval; }
+  void consume(instant now) noexcept { busy_until_ = std::max(busy_until_, now) + interval; }
+  bool try_consume(instant now) noexcept {
+    if (!allows(now)) return false;
+    consume(now);
+    return true;
+  }
+
+private:
+  instant busy_until_{0};
+};
+
+/// Limits the lists of members that are sent over one link.
+using member_list_limit = rate_limit<4, 250>;
+
+struct link {
+  peer_key peer = 0;
+  address reached; ///< Where the peer has accepted our connection; empty if it never has.
+
+  // -- peer exchange
+  std::vector<hello::tracker> trackers;    ///< The trackers that the peer runs.
+  bool tell_trackers = false;              ///< The next update must list our trackers.
+  std::vector<hello::member> tell_members; ///< The newcomers that the next update lists.
+  member_list_limit answers;
+
+  // -- the check of the peer's advertised address
+  instant verify_at = instant::max(); ///< When the next check starts.
+  std::uint64_t verify = 0;           ///< The ID of the running check, or 0.
+  address verified;                   ///< The address that the running check dials.
+  unsigned verify_failed = 0;         ///< The number of checks in a row that have failed.
+};
+using link_table = std::map<channel_id, link>;
+
+/// A dial that is running, or whose hello awaits a response.
+struct attempt {
+  peer_key dialed;
+  address where;
+  dial_class why = dial_class::hearsay;
+  std::string via{}; ///< The name of the relay at `where`; empty for a direct dial.
+};
+
+struct dial_table {
+  std::map<std::uint64_t, attempt> running; ///< By ID.
+  std::uint64_t last_id = 0;                ///< Address checks take their IDs from here, too.
+};
+
+struct step_context {
+  const options& config;
+  instant now;
+  const std::vector<hello::tracker>& trackers;
+  const link_table& links;
+  const link_liveness& liveness;
+  peer_book& peers;
+  dial_table& dials;
+  random_stream& random;
+  cluster_stats& stats;
+  action_list& out;
+
+  /// Requires a link on the channel.
+  const peer& peer_on(channel_id channel) const { return peers.all().at(links.at(channel).peer); }
+};
+
+/// Returns this node's hello, without members.
+hello make_hello(const options&, const std::vector<hello::tracker>&, std::size_t links);
+
+} // namespace rollcall::cluster::mesh

@@ -1,0 +1,33 @@
+// Recognizes a network path on which links connect, but do not last.
+//
+// The usual cause is a tunnel that drops large packets: the handshake succeeds, and the first large
+// frame stalls the connection. Reconnecting over the same path would repeat that forever.
+//
+// Pure. Thread-safety: none.
+#pragma once
+
+#include "cluster/mesh/failure_times.hpp"
+
+namespace rollcall::cluster::mesh {
+
+class path_health {
+public:
+  /// Records that a direct link has failed at that age. `timeout` was its limit of silence.
+  void record_failure(millis age, millis timeout, const failure_times&) noexcept;
+
+  bool is_failing() const noexcept { return score_ >= failing_score; }
+  /// A relayed link has come up. Returns how long to use it before the direct path is tried again,
+  /// which doubles with each call while the path is failing.
+  millis next_retry_delay(const failure_times&) noexcept;
+
+private:
+  /// Two links that stalled make a failing path. Links that are closed at once count for much less,
+  /// since a short outage of the whole network does that as well.
+  static constexpr unsigned stall_score = 8;
+  static constexpr unsigned failing_score = 2 * stall_score;
+
+  unsigned score_ = 0;
+  millis retry_delay_{0};
+};
+
+} // namespace rollcall::cluster::mesh

@@ -1,0 +1,124 @@
+// Links over a slow line, what a node says while it is behind, and what a stopped node leaves open.
+#include "base/descriptor.hpp"
+#include "test/catch.hpp"
+#include "test/cluster/caf/certs.hpp"
+#include "test/cluster/caf/node.hpp"
+#include "test/cluster/caf/raw.hpp"
+
+#include <array>
+#include <fcntl.h>
+#include <sys/socket.h>
+
+using namespace rollcall;
+using namespace rollcall::cluster;
+using namespace rollcall::cluster::test;
+using namespace std::chrono_literals;
+
+namespace {
+
+/// Forwards one connection to `target` at about 20 kB/s.
+class throttling_proxy {
+public:
+  explicit throttling_proxy(const std::string& target)
+      : thread_([this, far = std::make_shared<raw_tcp>(target)] { forward(far->fd()); }) {}
+  ~throttling_proxy() {
+    stopping_ = true;
+    thread_.join();
+  }
+  throttling_proxy(const throttling_proxy&) = delete;
+  throttling_proxy& operator=(const throttling_proxy&) = delete;
+
+  std::string address() const { return listener_.address(); }
+
+private:
+  void forward(int far) {
+    const descriptor near{listener_.accept_for(60s)};
+    std::array<char, 1000> segment{};
+    while (!stopping_) {
+      for (const auto& [from, to] : {std::pair{near.get(), far}, std::pair{far, near.get()}}) {
+        const auto n = ::recv(from, segment.data(), segment.size(), MSG_DONTWAIT);
+        if (n == 0) return;
+        if (n > 0) ::send(to, segment.data(), static_cast<std::size_t>(n), MSG_NOSIGNAL);
+      }
+      std::this_thread::sleep_for(50ms);
+    }
+  }
+
+  mute_listener listener_;
+  std::atomic<bool> stopping_{false};
+  std::thread thread_;
+};
+
+template <class Condition>
+bool holds_within_a_minute(Condition condition) {
+  for (int i = 0; i < 3000 && !condition(); ++i) std::this_thread::sleep_for(20ms);
+  return condition();
+}
+
+std::size_t count_open_descriptors() {
+  std::size_t open = 0;
+  for (int fd = 0; fd < 4096; ++fd)
+    if (::fcntl(fd, F_GETFD) != -1) ++open;
+  return open;
+}
+
+} // namespace
+
+TEST_CASE("a frame that takes longer than the link's timeout arrives, and the link stays") {
+  const bool with_tls = GENERATE(false, true);
+  certs made;
+  const auto configure = [&](const std::string& name, millis silence) {
+    return [identity = with_tls ? made.make(name) : tls_options{}, silence](endpoint_config& c) {
+      c.identity = identity;
+      c.timeouts.silence = silence;
+      c.timeouts.handshake = 60s;
+      c.mesh.second_dialer = 60s; // Only the connection through the proxy may exist.
+    };
+  };
+  node b{"b", {}, configure("b", 60s)};
+  const throttling_proxy line{b.address()};
+  node a{"a", {line.address()}, configure("a", 4s)};
+  REQUIRE(a.wait_links({"b"}));
+  REQUIRE(b.wait_links({"a"}));
+  b.send("a", std::string(110'000, 'x')); // At least 5.5 s.
+  REQUIRE(
+      a.seen().wait([](const record::state& x) { return !x.frames.empty() || x.peer_downs > 0; }));
+  const auto seen = a.seen().copy();
+  CHECK(seen.peer_downs == 0);
+  CHECK(seen.progress_reports > 0);
+}
+
+TEST_CASE("a shard that is behind shows in an event, a counter and the list of peers") {
+  node a{"a", {}};
+  const node b{"b", {a.address()}};
+  REQUIRE(a.wait_links({"b"}));
+  compat::anon_send(a.endpoint(), shard_behind{"t", 0, {"b"}});
+  REQUIRE(a.wait_event(cluster_event_kind::warning, errc::timed_out));
+  CHECK(a.stats().peers_behind == 1);
+  CHECK(a.peers().peers.at(0).warning.starts_with("this node is behind b"));
+
+  SECTION("until it has caught up") { compat::anon_send(a.endpoint(), shard_behind{"t", 0, {}}); }
+  SECTION("until it stops") { compat::anon_send(a.endpoint(), detach_shard{"t", 0}); }
+  CHECK(a.stats().peers_behind == 0);
+  CHECK(a.peers().peers.at(0).warning.empty());
+}
+
+TEST_CASE("a node that had a link keeps no descriptor after it has stopped") {
+  node seed{"seed", {}};
+  node host{"host", {}}; // Its actor system outlives the nodes that are started in it.
+  const auto before = count_open_descriptors();
+  caf::actor held; // A handle that outlives its endpoint must not keep descriptors either.
+  for (std::uint64_t i = 1; i <= 3; ++i) {
+    endpoint_config config;
+    config.cluster_name = "test";
+    config.node_name = "guest";
+    config.inc = {i, 1};
+    config.seeds = {seed.address()};
+    const auto guest = start_endpoint(host.system(), config);
+    REQUIRE(seed.wait_links({"guest"}));
+    compat::anon_send(guest.endpoint, stop_endpoint{});
+    REQUIRE(seed.wait_links({}));
+    held = guest.endpoint;
+  }
+  CHECK(holds_within_a_minute([&] { return count_open_descriptors() <= before; }));
+}

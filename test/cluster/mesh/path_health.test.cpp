@@ -1,0 +1,79 @@
+// Paths on which links connect, but do not last.
+#include "cluster/mesh/path_health.hpp"
+
+#include "sim/mesh/narrow_paths.hpp"
+#include "sim/mesh/world.hpp"
+#include "test/catch.hpp"
+
+using namespace rollcall;
+using namespace rollcall::cluster;
+using namespace rollcall::cluster::mesh;
+using namespace rollcall::cluster::mesh::test;
+using namespace std::chrono_literals;
+
+TEST_CASE("a link whose path drops large packets is relayed, and is direct again afterwards") {
+  for (std::uint64_t seed = 1; seed <= 200; ++seed) {
+    INFO("seed " << seed);
+    REQUIRE(narrow_path_run(seed).empty());
+  }
+}
+
+TEST_CASE("without a relay, a failing path is dialed at once, so nobody is hidden") {
+  world w{1};
+  const auto with_relays = [](options& config) { config.passages = true; };
+  auto& a = w.start("a", 0, {}, with_relays);
+  w.start("b", 1, {0}, with_relays);
+  w.run(30s);
+  w.drop_large_packets(0, 1);
+  w.run(2min);
+  CHECK(a.machine->stats().links_lost >= 10);
+  CHECK(a.gaps.at("b") < 3s);
+  CHECK(a.machine->peers().front().warning.find("MTU") != std::string::npos);
+}
+
+TEST_CASE("only links that die young, one after the other, make a path failing") {
+  const failure_times times;
+  path_health path;
+  const auto fail_at = [&](millis age) { path.record_failure(age, times.silence, times); };
+  fail_at(6s);
+  fail_at(1min);
+  fail_at(6s);
+  for (int i = 0; i < 6; ++i) fail_at(100ms);
+  CHECK_FALSE(path.is_failing());
+  CHECK(path.next_retry_delay(times) == 0s);
+  fail_at(6s);
+  CHECK(path.next_retry_delay(times) == 30s);
+  fail_at(5min); // The path worked until the next large frame.
+  fail_at(6s);
+  CHECK(path.next_retry_delay(times) == 1min);
+  for (int i = 0; i < 20; ++i) path.next_retry_delay(times);
+  CHECK(path.next_retry_delay(times) == times.max_path_backoff);
+  fail_at(times.stable_link);
+  CHECK_FALSE(path.is_failing());
+  for (int i = 0; i < 16; ++i) fail_at(100ms);
+  CHECK(path.next_retry_delay(times) == 30s);
+}
+
+TEST_CASE("a graceful shutdown is no lost link, and a crash is one") {
+  world w{1};
+  auto& a = w.start("a", 0, {1, 2});
+  auto& b = w.start("b", 1, {0});
+  auto& c = w.start("c", 2, {0});
+  const auto state_of = [&](const std::string& name) {
+    for (const auto& contact : a.machine->contacts())
+      if (contact.name == name) return contact.state;
+    return contact_state::untried;
+  };
+  CHECK(a.machine->contacts().front().state == contact_state::untried);
+  w.run(10s);
+  CHECK(state_of("b") == contact_state::linked);
+  const auto lost_before = a.machine->stats().links_lost;
+  w.leave(b);
+  w.run(10s);
+  CHECK(a.machine->stats().links_lost == lost_before);
+  CHECK(state_of("b") == contact_state::left);
+  w.kill(c);
+  w.run(10s);
+  CHECK(a.machine->stats().links_lost == lost_before + 1);
+  CHECK(state_of("c") == contact_state::unreachable);
+}
