@@ -56,6 +56,8 @@ void add(const fault& f, proxy_rule& r) {
   if (f.kind == fault_kind::loss) r.loss = x;
   if (f.kind == fault_kind::corrupt) r.corrupt = x;
   if (f.kind == fault_kind::hole) r.mute = true;
+  if (f.kind == fault_kind::thin) r.bytes_per_second = f.amount * 125;
+  if (f.kind == fault_kind::narrow) r.max_packet = static_cast<std::size_t>(f.amount);
 }
 
 } // namespace
@@ -160,6 +162,8 @@ std::size_t cluster::inject(const fault& f) {
   case fault_kind::delay:
   case fault_kind::loss:
   case fault_kind::corrupt:
+  case fault_kind::thin:
+  case fault_kind::narrow:
   case fault_kind::reset:
     break; // done by `apply` and `reset_again`
   }

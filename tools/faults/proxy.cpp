@@ -60,6 +60,7 @@ struct stream {
   std::deque<piece> held;
   std::size_t size = 0;
   bool ended = false; ///< its input has ended
+  clock::time_point free_at{}; ///< when a line of limited bandwidth takes the next segment
 };
 
 struct connection {
@@ -112,15 +113,20 @@ struct proxy::state {
 
 namespace {
 
+bool blocked(const stream& s, const proxy_rule& r) {
+  return s.held.empty() || r.hold
+         || (r.max_packet != 0 && s.held.front().bytes.size() > r.max_packet);
+}
+
 /// Returns the time until held bytes may pass, at most `least`.
 void sooner(const stream& s, const proxy_rule& r, clock::time_point now, milliseconds& least) {
-  if (s.held.empty() || r.hold) return;
-  const auto wait = std::chrono::ceil<milliseconds>(s.held.front().due - now);
+  if (blocked(s, r)) return;
+  const auto wait = std::chrono::ceil<milliseconds>(std::max(s.held.front().due, s.free_at) - now);
   least = std::max(milliseconds{0}, std::min(least, wait));
 }
 
 bool due(const stream& s, const proxy_rule& r, clock::time_point now) {
-  return !s.held.empty() && !r.hold && s.held.front().due <= now;
+  return !blocked(s, r) && std::max(s.held.front().due, s.free_at) <= now;
 }
 
 } // namespace
@@ -274,11 +280,15 @@ void proxy::state::write(descriptor& to, stream& s, const proxy_rule& r, connect
   const auto now = clock::now();
   while (due(s, r, now)) {
     auto& bytes = s.held.front().bytes;
-    const auto n = ::send(to.get(), bytes.data(), bytes.size(), MSG_NOSIGNAL);
+    constexpr std::size_t segment = 1448;
+    const auto size = r.bytes_per_second == 0 ? bytes.size() : std::min(bytes.size(), segment);
+    const auto n = ::send(to.get(), bytes.data(), size, MSG_NOSIGNAL);
     if (n < 0) {
       if (errno != EAGAIN && errno != EINTR) c.dead = true;
       return;
     }
+    if (r.bytes_per_second != 0)
+      s.free_at = now + std::chrono::microseconds{n * 1'000'000 / r.bytes_per_second};
     s.size -= static_cast<std::size_t>(n);
     bytes.erase(0, static_cast<std::size_t>(n));
     if (!bytes.empty()) return;

@@ -25,6 +25,8 @@ struct proxy_rule {
   int loss = 0;                       ///< per mille of the pieces are held for 200 ms or more
   int corrupt = 0;                    ///< per mille of the pieces get a flipped bit
   bool mute = false;                  ///< new connections are accepted and never answered
+  std::int64_t bytes_per_second = 0;  ///< of each connection; 0: no limit
+  std::size_t max_packet = 0;         ///< a larger piece is held, with all that follow; 0: no limit
 };
 
 struct proxy_counts {

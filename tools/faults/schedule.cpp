@@ -80,6 +80,10 @@ std::int64_t amount_of(random_stream& random, fault_kind k, const periods& p) {
     return static_cast<std::int64_t>(20 + random.up_to(380));
   case fault_kind::loss:
     return static_cast<std::int64_t>(50 + random.up_to(250));
+  case fault_kind::thin:
+    return std::int64_t{64} << random.up_to(3);
+  case fault_kind::narrow:
+    return static_cast<std::int64_t>(150 + random.up_to(1300));
   case fault_kind::corrupt:
     return static_cast<std::int64_t>(20 + random.up_to(180));
   case fault_kind::clock_jump:
@@ -144,6 +148,8 @@ const std::vector<kind_info>& all_kinds() {
       {k::drain, "drain", "says that it goes, ends before or after its lease, and starts again"},
       {k::deploy, "deploy", "the same, while its keys are tracked elsewhere: none may be absent"},
       {k::link_flap, "link-flap", "its interface goes down and up (needs namespaces)"},
+      {k::thin, "thin", "each connection of a node carries 64 to 512 kbit/s"},
+      {k::narrow, "narrow", "each connection of a node stalls at its first large packet"},
   };
   return all;
 }
@@ -165,6 +171,8 @@ std::string_view missing(fault_kind k, const means& m) {
     return m.patient ? "" : "needs --down-period 10s or more: a silent link lasts 5 s";
   case fault_kind::delay:
   case fault_kind::loss:
+  case fault_kind::thin:
+  case fault_kind::narrow:
   case fault_kind::reset:
   case fault_kind::hole:
   case fault_kind::files_full:

@@ -39,6 +39,8 @@ enum class fault_kind {
   drain,           ///< the node drains, and ends before or after its lease
   deploy,          ///< the same, and its keys are tracked elsewhere before it ends
   link_flap,       ///< the network interface goes down and up
+  thin,            ///< the connections of a node have little bandwidth
+  narrow,          ///< the connections of a node stall at a large packet
 };
 
 struct kind_info {
@@ -74,7 +76,7 @@ struct fault {
   milliseconds at{0};     ///< from the start of the cycle
   milliseconds lasts{0};
   std::int64_t amount = 0; ///< delay: ms; loss, corrupt: per mille; clock: seconds;
-                           ///< drain, deploy: the lease in ms
+                           ///< drain, deploy: the lease in ms; thin: kbit/s; narrow: bytes
 };
 
 struct schedule_settings {
