@@ -88,6 +88,20 @@ expected<std::vector<cluster_peer>> cluster_node::peers() const {
   return std::move(all->peers);
 }
 
+expected<std::vector<cluster::peer_contact>> actors::contacts_of(const cluster_node& node) {
+  const auto& state = access::state_of(node);
+  if (state)
+    if (const auto why = state->refusal()) return make_error(why.code, why.message);
+  auto all = ask<cluster::peer_list>(state, cluster::get_peers{});
+  if (!all) return std::move(all.error());
+  return std::move(all->contacts);
+}
+
+void actors::warn_observers(const cluster_node& node, std::string text) {
+  const cluster_event warning{cluster_event_kind::warning, {}, {}, errc::none, std::move(text)};
+  static_cast<void>(ask<void>(access::state_of(node), cluster::endpoint_event{warning}));
+}
+
 expected<cluster_stats> cluster_node::stats() const {
   auto x = ask<cluster::endpoint_stats>(state_, cluster::get_endpoint_stats{});
   if (!x) return std::move(x.error());

@@ -275,6 +275,7 @@ void shard::on_frame(const cluster::frame_received& frame) {
 
 void shard::on_link(const cluster::link_changed& link) {
   catch_up();
+  if (link.receiving) return run(cluster::link_receiving{link.node});
   if (link.up) return run(cluster::link_up{link.node, link.life});
   recorder_.note_link_lost(link.node);
   run(cluster::link_down{link.node});
@@ -393,6 +394,9 @@ void shard::carry_out(cluster::actions actions) {
     for (auto& frame : actions.frames)
       compat::anon_send(endpoint_, cluster::send_frame{std::move(frame.to), pool_->name(), number_,
                                                        std::move(frame.bytes)});
+  if (endpoint_ && actions.report_behind)
+    compat::anon_send(endpoint_,
+                      cluster::shard_behind{pool_->name(), number_, machine_->peers_behind()});
   for (const auto& event : actions.events) {
     if (event.what == tracker_event_kind::reborn) {
       pool_->set_life(number_, machine_->self());

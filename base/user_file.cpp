@@ -1,24 +1,27 @@
 #include "base/user_file.hpp"
 
+#include "base/descriptor.hpp"
+
 #include <algorithm>
 #include <cerrno>
-#include <fstream>
+#include <fcntl.h>
 #include <system_error>
 
 namespace rollcall {
 
 user_file read_user_file(const std::string& path, std::size_t most) {
-  errno = 0;
-  std::ifstream file{path, std::ios::binary};
+  const descriptor file{::open(path.c_str(), O_RDONLY | O_CLOEXEC)};
+  if (!file) return {{}, std::generic_category().message(errno)};
   std::string bytes;
-  while (file && bytes.size() <= most) {
-    const auto before = bytes.size();
-    bytes.resize(std::min(most + 1, std::max<std::size_t>(2 * before, 64 * 1024)));
-    file.read(bytes.data() + before, static_cast<std::streamsize>(bytes.size() - before));
-    bytes.resize(before + static_cast<std::size_t>(file.gcount()));
+  std::string chunk(std::min<std::size_t>(most + 1, 64 * 1024), '\0');
+  while (bytes.size() <= most) {
+    const auto n = ::read(file.get(), chunk.data(), chunk.size());
+    if (n == 0) break;
+    if (n > 0)
+      bytes.append(chunk, 0, static_cast<std::size_t>(n));
+    else if (errno != EINTR)
+      return {{}, std::generic_category().message(errno)};
   }
-  if (!file && !file.eof())
-    return {{}, std::error_code{errno != 0 ? errno : EIO, std::generic_category()}.message()};
   if (bytes.size() > most)
     return {{}, "it has more than " + std::to_string(most) + " bytes: is it the right file?"};
   if (is_utf16(bytes)) return {{}, "it is UTF-16 text: save it as UTF-8"};

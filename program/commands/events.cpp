@@ -16,11 +16,6 @@ std::string with_code(errc code, const std::string& text) {
   return name + ": " + (text.empty() ? std::string(describe(code)) : text);
 }
 
-/// The reasons of membership::on_bye and on_leave.
-bool is_orderly(std::string_view reason) {
-  return reason == "it has left" || reason == "this node leaves";
-}
-
 } // namespace
 
 events::events(line_output& out, std::string node, std::size_t shards, tracker from,
@@ -115,7 +110,7 @@ void events::on_cluster(const cluster_event& e) {
                  {{"name", e.node}, {"address", e.address}, {"version", e.version}, {"via", e.text}});
     } else {
       const auto level = level_of_loss(e.node);
-      log_line(is_orderly(e.text) ? log_level::info : level, "peer_down",
+      log_line(e.code == errc::shutting_down ? log_level::info : level, "peer_down",
                {{"name", e.node}, {"address", e.address}, {"reason", e.text}});
     }
     return;

@@ -4,7 +4,7 @@
 //     test_exhaustive_canaries
 //
 // Exit code 1 if a bug is not found.
-#include "test/canaries/canary.hpp"
+#include "tools/sim/canary.hpp"
 #include "test/exhaustive/shapes.hpp"
 
 #include <cstdio>
