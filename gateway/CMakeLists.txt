@@ -1,14 +1,11 @@
-# The gateway for browsers, in two libraries: the pure part (frames, channels, rights, gathering: no
-# IO, no CAF), and the server on Boost.Beast.
+# The gateway for browsers, in two libraries: its logic (no IO, no CAF), and the server on Boost.Beast.
 set(Boost_NO_WARN_NEW_VERSIONS ON)
 find_package(Boost 1.81 REQUIRED COMPONENTS json)
 set(rollcall_boost ${Boost_VERSION_MAJOR}.${Boost_VERSION_MINOR} PARENT_SCOPE) # for the package
 find_package(OpenSSL REQUIRED)
 
-set(pure auth/json_web_key.cpp auth/origin.cpp auth/rights.cpp auth/signing_keys.cpp auth/tokens.cpp
-         channels/client.cpp channels/frame.cpp channels/presence_json.cpp channels/realtime.cpp
-         rooms/gatherer.cpp rooms/recent_changes.cpp
-         transport/message_reader.cpp transport/proxies.cpp transport/url.cpp)
+rollcall_sources(pure auth/*.cpp channels/*.cpp engine/*.cpp peers/*.cpp rooms/*.cpp)
+list(APPEND pure transport/long_poll.cpp transport/message_reader.cpp transport/proxies.cpp transport/url.cpp)
 add_library(rollcall_gateway_protocol STATIC ${pure})
 target_link_libraries(rollcall_gateway_protocol PUBLIC rollcall_table rollcall_json Boost::headers Boost::json
                                                 PRIVATE OpenSSL::Crypto)
@@ -21,7 +18,7 @@ add_custom_command(OUTPUT ${page}
                            -P ${CMAKE_CURRENT_SOURCE_DIR}/embed.cmake
                    DEPENDS ${page_sources} ${CMAKE_CURRENT_SOURCE_DIR}/embed.cmake)
 
-rollcall_sources(sources *.cpp api/*.cpp auth/*.cpp channels/*.cpp rooms/*.cpp transport/*.cpp)
+rollcall_sources(sources *.cpp api/*.cpp shell/*.cpp transport/*.cpp)
 foreach(source IN LISTS pure)
   list(REMOVE_ITEM sources ${CMAKE_CURRENT_SOURCE_DIR}/${source})
 endforeach()

@@ -1,11 +1,11 @@
 #include "gateway/core.hpp"
 
 #include "gateway/api/cluster_report.hpp"
-#include "gateway/rooms/hub.hpp"
-#include "gateway/transport/long_poll.hpp"
-#include "gateway/rooms/relay.hpp"
-#include "gateway/rooms/rooms.hpp"
 #include "gateway/auth/tokens.hpp"
+#include "gateway/peers/lease_desk.hpp"
+#include "gateway/shell/hub.hpp"
+#include "gateway/shell/peer_links.hpp"
+#include "gateway/transport/long_poll.hpp"
 
 #include <chrono>
 #include <random>
@@ -17,7 +17,7 @@ namespace {
 
 constexpr std::chrono::seconds time_to_show_a_token{30};
 
-std::string random_hex(std::size_t digits) {
+std::string random_digits(std::size_t digits) {
   constexpr char hex[] = "0123456789abcdef";
   static thread_local std::random_device source; // getrandom(2) on Linux
   std::string out;
@@ -31,33 +31,74 @@ std::string random_hex(std::size_t digits) {
 } // namespace
 
 core::core(gateway_options o, rollcall::tracker t, cluster_node c)
-    : options(std::move(o)),
+    : engine(std::move(o), *this, random_digits(16), std::chrono::steady_clock::now()),
       tracker(std::move(t)),
       cluster(std::move(c)),
-      caught_up(std::make_shared<ready_check>(tracker, cluster)),
+      readiness(std::make_shared<ready_check>(tracker, cluster)),
       proxies(options.trusted_proxies),
       changes(options.client.join_rate) {}
 
-core::~core() { bell->close(); }
+core::~core() {
+  bell->close();
+  stopping = true;
+  alarm_due_ = instant::min(); // `wake_at` does nothing any more
+  // Waiting requests own connections, which must end before `io`.
+  polls.reset();
+  leases.reset();
+}
 
-std::string core::random_token() { return random_hex(32); }
-std::string core::random_key() { return random_hex(16); }
+std::chrono::milliseconds core::wall_time() const {
+  return std::chrono::duration_cast<std::chrono::milliseconds>(
+      std::chrono::system_clock::now().time_since_epoch());
+}
+
+std::string core::random_hex(std::size_t digits) { return random_digits(digits); }
+
+void core::post(task x) { boost::asio::post(io, std::move(x)); }
+
+std::function<void(environment::task)> core::remote_post() {
+  return [to = bell](task x) { to->post(std::move(x)); };
+}
+
+void core::wake_at(instant when) {
+  if (when >= alarm_due_) return;
+  alarm_due_ = when;
+  alarm_.expires_at(when);
+  alarm_.async_wait([this](boost::system::error_code error) {
+    if (error) return;
+    alarm_due_ = instant::max();
+    const auto set_again = [this] {
+      if (const auto next = timers.next_due()) wake_at(*next);
+    };
+    try {
+      timers.run(now());
+    } catch (...) { // out of memory: the other timers must still run
+      set_again();
+      throw;
+    }
+    set_again();
+  });
+}
+
+tracker_port& core::presences() { return *actors; }
+peer_port& core::peers() { return *links; }
+
+bool is_draining(const tracker& t) {
+  return [](const auto& x) {
+    if constexpr (requires { x.draining(); })
+      return x.draining();
+    else
+      return false;
+  }(t);
+}
+
+void core::follow_drain() {
+  if (!stopping && is_draining(tracker)) retire(true);
+}
 
 bool core::needs_token() const noexcept { return verifier != nullptr; }
 
-void core::report_refusal(std::string_view code, const std::string& why) {
-  constexpr std::size_t most = 8;
-  const auto now = std::chrono::steady_clock::now();
-  if (now >= refusals_end) {
-    refusals.clear();
-    refusals_end = now + std::chrono::hours{24};
-  }
-  auto& told = refusals[std::string{code}];
-  if (told.size() < most && told.insert(why).second && options.warned)
-    options.warned("a client was refused: " + why);
-}
-
-decision core::authorize(const credentials& who) const {
+decision core::authorize(const credentials& who) {
   decision decided = grant::all();
   if (verifier) {
     const auto now = std::chrono::system_clock::now().time_since_epoch();
@@ -68,10 +109,11 @@ decision core::authorize(const credentials& who) const {
     const auto shown = std::get<grant>(std::move(decided));
     auto with_claims = who;
     with_claims.claims = shown.claims;
-    decided = options.authorize(with_claims);
+    if (!call_handler("authorize", [&] { decided = options.authorize(with_claims); }))
+      return "the application could not decide";
     if (auto* rights = std::get_if<grant>(&decided)) {
       if (!rights->expires) rights->expires = shown.expires;
-      rights->claims = shown.claims;
+      if (rights->claims.view().size() == 0) rights->claims = shown.claims;
     }
   }
   if (auto* rights = std::get_if<grant>(&decided); rights && !options.joins && !options.events)
@@ -79,7 +121,7 @@ decision core::authorize(const credentials& who) const {
   return decided;
 }
 
-decision core::admit(const credentials& who) const {
+decision core::admit(const credentials& who) {
   auto decided = authorize(who);
   // A handler of joins can give rights to whom it gets, so it gets nobody without a right token.
   if (std::holds_alternative<grant>(decided) || options.authorize || options.joins
@@ -91,7 +133,7 @@ decision core::admit(const credentials& who) const {
   return none;
 }
 
-client_setup core::setup_for(credentials who, serializer form) const {
+client_setup core::setup_for(credentials who, serializer form) {
   client_setup x;
   x.form = form;
   x.asks_joins = options.joins != nullptr;

@@ -1,20 +1,20 @@
 #include "rollcall/gateway.hpp"
 
+#include "base/file_watch.hpp"
 #include "cluster/mesh/address.hpp"
-#include "gateway/rooms/backend.hpp"
-#include "gateway/changed_files.hpp"
 #include "gateway/api/cluster_report.hpp"
+#include "gateway/api/rest.hpp"
+#include "gateway/auth/tokens.hpp"
 #include "gateway/core.hpp"
+#include "gateway/options.hpp"
+#include "gateway/rooms/backend.hpp"
+#include "gateway/rooms/rooms.hpp"
+#include "gateway/shell/exit_guard.hpp"
+#include "gateway/shell/hub.hpp"
+#include "gateway/shell/peer_links.hpp"
 #include "gateway/transport/http_connection.hpp"
 #include "gateway/transport/https.hpp"
-#include "gateway/rooms/hub.hpp"
 #include "gateway/transport/long_poll.hpp"
-#include "gateway/options.hpp"
-#include "gateway/rooms/relay.hpp"
-#include "gateway/api/rest.hpp"
-#include "gateway/rooms/rooms.hpp"
-#include "gateway/channels/session.hpp"
-#include "gateway/auth/tokens.hpp"
 #include "gateway/transport/web_socket.hpp"
 #include "rollcall/detail/caf_system.hpp"
 
@@ -22,10 +22,12 @@
 #include <boost/asio/write.hpp>
 
 #include <algorithm>
+#include <atomic>
+#include <fcntl.h>
 #include <future>
 #include <limits>
 #include <mutex>
-#include <set>
+#include <optional>
 #include <sys/resource.h>
 #include <thread>
 #include <utility>
@@ -40,8 +42,11 @@ using boost::system::error_code;
 namespace {
 
 constexpr auto sweep = std::chrono::seconds{1};
-constexpr int sweeps_between_looks = 3; // at the files of tokens
+constexpr int sweeps_between_looks = 3; // at the files of tokens and HTTPS
 constexpr auto goodbye = std::chrono::milliseconds{500}; // for the last frames at the end
+constexpr auto handover_time = std::chrono::seconds{3}; // for the last events and leases
+/// All seeds may be down, or refuse this node.
+constexpr std::chrono::seconds longest_catch_up{5};
 
 /// Connections beyond the limit, for /health, /ready and /metrics.
 constexpr std::size_t for_operators = 32;
@@ -57,63 +62,8 @@ std::size_t allow_many_files() {
   return all - std::min<std::size_t>(all / 2, 256 + for_operators);
 }
 
-/// Tells the operator what a handler has thrown, each text once: clients can repeat it.
-class thrown_texts {
-public:
-  explicit thrown_texts(std::function<void(const std::string&)> warned)
-      : warned_(std::move(warned)) {}
-  void operator()(const char* handler, const std::exception& e) {
-    constexpr std::size_t most = 64;
-    auto text = std::string{"`"} + handler + "` of the application has thrown: " + e.what();
-    if (warned_ && told_.size() < most && told_.insert(text).second) warned_(text);
-  }
-
-private:
-  std::function<void(const std::string&)> warned_;
-  std::set<std::string> told_;
-};
-
-/// An exception of the application must not keep others from their service.
-template <class Reply, class... Ts, class Tell>
-void guard(std::function<Reply(Ts...)>& f, Reply otherwise, Tell tell) {
-  if (!f) return;
-  f = [f = std::move(f), otherwise = std::move(otherwise), tell](Ts... xs) -> Reply {
-    try {
-      return f(std::forward<Ts>(xs)...);
-    } catch (const std::exception& e) {
-      tell(e);
-      return otherwise;
-    }
-  };
-}
-
-void guard(gateway_options& o) {
-  if (o.warned)
-    o.warned = [warned = std::move(o.warned)](const std::string& text) {
-      try {
-        warned(text);
-      } catch (const std::exception&) { // of a warning: there is nobody to tell
-      }
-    };
-  const std::string why = "the application could not decide";
-  const auto thrown = std::make_shared<thrown_texts>(o.warned);
-  const auto by = [&](const char* handler) {
-    return [thrown, handler](const std::exception& e) { (*thrown)(handler, e); };
-  };
-  guard(o.authorize, decision{why}, by("authorize"));
-  guard(o.unready, why, by("unready"));
-  // It runs in another thread than `warned` may.
-  guard(o.more_metrics, std::string{"# more_metrics has thrown\n"}, [](const std::exception&) {});
-  if (o.fetch)
-    o.fetch = [f = std::move(o.fetch), tell = by("fetch")](const auto& keys, auto done) {
-      try {
-        f(keys, std::move(done));
-      } catch (const std::exception& e) {
-        tell(e);
-        throw;
-      }
-    };
-}
+/// Children of the process must inherit neither the port nor the clients.
+void close_on_exec(int descriptor) { ::fcntl(descriptor, F_SETFD, FD_CLOEXEC); }
 
 } // namespace
 
@@ -123,19 +73,26 @@ struct server::impl {
         acceptor(shared.io),
         pause(shared.io),
         sweeper(shared.io),
-        token_files({shared.options.jwt_secret_file, shared.options.jwt_key_file}) {}
+        catching_up(shared.io),
+        token_files({shared.options.jwt_secret_file, shared.options.jwt_key_file}),
+        https_files({shared.options.http_cert, shared.options.http_key}) {}
 
   core shared;
   tcp_acceptor acceptor;
-  loop_timer pause, sweeper;
+  loop_timer pause, sweeper, catching_up;
   https tls;
   cluster::daily_texts warned;
   std::chrono::steady_clock::time_point warn_at{};
-  changed_files token_files; ///< used by the thread for blocking calls
+  file_watch token_files, https_files; ///< used by the thread for blocking calls
   int sweeps = 0;
   std::string address;
-  std::mutex ending; ///< guards the end of `thread`
+  std::mutex ending; ///< guards `thread` and `ended`
+  bool ended = false;
   std::thread thread;
+  std::promise<void> loop_ended;
+  std::atomic<bool> stop_called{false};
+  std::atomic<std::int64_t> certificate_ends{0}; ///< seconds since 1970; 0: no HTTPS
+  std::optional<exit_guard> at_exit;
 
   /// The files that can be read again while the gateway runs.
   struct files {
@@ -157,9 +114,21 @@ struct server::impl {
   }
 
   void use(files x) {
-    tls = std::move(x.tls);
     shared.verifier = std::move(x.verifier);
+    use(std::move(x.tls));
+  }
+
+  void use(https x) {
+    tls = std::move(x);
+    if (tls.lifetime) certificate_ends = tls.lifetime->ends.time_since_epoch().count();
     warn();
+  }
+
+  /// Returns why a certificate must not replace the one in use; empty if it may.
+  static std::string unusable(const https& x) {
+    if (x.wrong || !x.lifetime) return x.wrong.message;
+    const auto why = x.lifetime->invalid(cluster::tls_lifetime::now());
+    return why.empty() ? why : x.lifetime->what + " " + why + ": make a new one";
   }
 
   /// Tells what an operator should correct, each text once a day.
@@ -172,24 +141,53 @@ struct server::impl {
   }
 
   void tell(const std::string& text) {
-    if (!text.empty() && shared.options.warned && warned.news(text, cluster::tls_lifetime::now()))
-      shared.options.warned(text);
+    if (!text.empty() && warned.news(text, cluster::tls_lifetime::now())) shared.warn(text);
   }
 
   /// Keys of identity providers change, and a program or a volume writes them into the file.
+  /// Runs in the thread for blocking calls.
   void read_changed_tokens() {
+    if (!token_files.poll()) return;
+    const auto& o = shared.options;
+    auto x = tokens::load(o.jwt_secret_file, o.jwt_key_file, o.jwt_audiences);
+    if (const auto* wrong = std::get_if<problem>(&x)) {
+      if (token_files.reject()) warn_later(wrong->message + ". The former keys stay in use");
+      return;
+    }
+    token_files.accept();
+    asio::post(shared.io, [this, fresh = std::get<0>(std::move(x))]() mutable {
+      shared.verifier = std::move(fresh);
+      warn();
+    });
+  }
+
+  /// Runs in the thread for blocking calls.
+  void read_changed_certificate() {
+    if (!https_files.poll()) return;
+    const auto& o = shared.options;
+    auto x = load_https(o.http_cert, o.http_key, o.http_passphrase);
+    if (const auto why = unusable(x); !why.empty()) {
+      if (https_files.reject()) warn_later(why + ". The former certificate stays in use");
+      return;
+    }
+    https_files.accept();
+    asio::post(shared.io, [this, x = std::move(x)]() mutable { use(std::move(x)); });
+  }
+
+  void warn_later(std::string text) {
+    asio::post(shared.io, [this, text = std::move(text)] { shared.warn(text); });
+  }
+
+  /// Tells the engine when the presences of the other nodes have arrived.
+  void catch_up() {
     asio::post(shared.blocking, [this] {
-      if (!token_files.changed()) return;
-      const auto& o = shared.options;
-      using loaded = std::variant<std::unique_ptr<tokens>, problem>;
-      auto x = std::make_shared<loaded>(tokens::load(o.jwt_secret_file, o.jwt_key_file, o.jwt_audiences));
-      asio::post(shared.io, [this, x] {
-        if (auto* fresh = std::get_if<std::unique_ptr<tokens>>(x.get())) {
-          shared.verifier = std::move(*fresh);
-          warn();
-        } else if (shared.options.warned) {
-          shared.options.warned(std::get<problem>(*x).message + ". The former keys stay in use");
-        }
+      asio::post(shared.io, [this, all = shared.readiness->missing().empty()] {
+        if (all || std::chrono::steady_clock::now() >= shared.started + longest_catch_up)
+          return shared.on_caught_up();
+        catching_up.expires_after(std::chrono::milliseconds{20});
+        catching_up.async_wait([this](error_code error) {
+          if (!error) catch_up();
+        });
       });
     });
   }
@@ -209,6 +207,7 @@ struct server::impl {
     if (error) return failed(error);
     const auto endpoint = found.begin()->endpoint();
     acceptor.open(endpoint.protocol(), error);
+    if (!error) close_on_exec(acceptor.native_handle());
     if (!error) acceptor.set_option(tcp::acceptor::reuse_address(true), error);
     if (!error) acceptor.bind(endpoint, error);
     if (!error) acceptor.listen(4096, error);
@@ -223,11 +222,11 @@ struct server::impl {
 
   void accept() {
     acceptor.async_accept([this](error_code error, tcp_socket socket) {
-      if (error == asio::error::operation_aborted || shared.stopping) return;
+      if (error == asio::error::operation_aborted || shared.closing) return;
       if (error) { // out of descriptors: try again later
         pause.expires_after(std::chrono::milliseconds{50});
         return pause.async_wait([this](error_code) {
-          if (!shared.stopping) accept();
+          if (!shared.closing) accept();
         });
       }
       take(std::move(socket));
@@ -236,6 +235,7 @@ struct server::impl {
   }
 
   void take(tcp_socket socket) {
+    close_on_exec(socket.native_handle());
     ++shared.count.accepted;
     const auto most = shared.options.max_connections;
     if (shared.count.connections >= most + for_operators) {
@@ -263,10 +263,15 @@ struct server::impl {
   void watch() {
     sweeper.expires_after(sweep);
     sweeper.async_wait([this](error_code error) {
-      if (error || shared.stopping) return;
+      if (error || shared.closing) return;
       check_web_sockets(shared);
       if (std::chrono::steady_clock::now() >= warn_at) warn();
-      if (shared.verifier && ++sweeps % sweeps_between_looks == 0) read_changed_tokens();
+      shared.follow_drain();
+      if ((shared.verifier || tls.context) && ++sweeps % sweeps_between_looks == 0)
+        asio::post(shared.blocking, [this] {
+          read_changed_tokens();
+          read_changed_certificate();
+        });
       watch();
     });
   }
@@ -275,38 +280,47 @@ struct server::impl {
     while (true) {
       try {
         shared.io.run();
-        return;
+        return loop_ended.set_value();
       } catch (const std::exception&) { // out of memory: this client is lost, the others are served
       }
     }
   }
 
+  /// The process exits. A handler may be waiting for the thread that called `exit`.
+  void halt() {
+    if (is_own_thread()) return;
+    shared.io.stop();
+    if (loop_ended.get_future().wait_for(std::chrono::seconds{2}) != std::future_status::ready) return;
+    const std::lock_guard one_at_a_time{ending};
+    if (thread.joinable()) thread.join();
+    shared.blocking.stop();
+    shared.blocking.join();
+  }
+
   void end() {
+    stop_called = true;
     asio::post(shared.io, [this] {
-      if (std::exchange(shared.stopping, true)) return;
+      if (std::exchange(shared.closing, true)) return;
       error_code ignored;
       acceptor.close(ignored);
       pause.cancel();
       sweeper.cancel();
-      shared.polls->stop();
-      const std::vector<session*> all(shared.sessions.begin(), shared.sessions.end());
-      for (auto* x : all) x->close(1012, "the gateway is stopping");
-      wait_for_sockets(std::chrono::steady_clock::now() + goodbye);
+      shared.retire(is_draining(shared.tracker));
+      wait_for_others(std::chrono::steady_clock::now());
     });
     if (is_own_thread()) return; // in a handler
     const std::lock_guard one_at_a_time{ending};
-    if (!thread.joinable()) return;
-    thread.join();
+    if (std::exchange(ended, true)) return;
+    if (thread.joinable()) thread.join();
     shared.bell->close();
+    shared.retire(false); // if the loop was halted before it came to that
     // Clients that have not answered yet, or wait for an answer that will not come.
     cut_web_sockets(shared);
     for (auto* x : shared.requests)
       if (*x) x->tcp().close();
-    // An actor system does not end before its actors.
-    for (const auto& x : shared.lingering.take_all()) hub::end_member(x);
+    shared.others->say_bye();
     shared.actors->stop();
-    shared.polls->disconnect();
-    shared.others->stop();
+    shared.links->stop();
     shared.blocking.stop();
     shared.blocking.join();
     shared.report.reset(); // no event comes any more
@@ -314,11 +328,15 @@ struct server::impl {
 
   bool is_own_thread() { return shared.io.get_executor().running_in_this_thread(); }
 
-  void wait_for_sockets(std::chrono::steady_clock::time_point until) {
-    const bool done = shared.sockets.empty() && !shared.polls->waits();
-    if (done || std::chrono::steady_clock::now() >= until) return shared.io.stop();
+  /// Ends the loop when clients, tracker and other gateways have the last messages.
+  void wait_for_others(instant began) {
+    const auto waited = std::chrono::steady_clock::now() - began;
+    const bool clients = !shared.sockets.empty() || shared.polls->forwarder().waits();
+    const bool cluster = shared.others->has_unconfirmed() || shared.actors->busy();
+    if (!(clients && waited < goodbye) && !(cluster && waited < handover_time))
+      return shared.io.stop();
     sweeper.expires_after(std::chrono::milliseconds{5});
-    sweeper.async_wait([this, until](error_code) { wait_for_sockets(until); });
+    sweeper.async_wait([this, began](error_code) { wait_for_others(began); });
   }
 };
 
@@ -337,6 +355,11 @@ std::string server::metrics() const {
   return made.get();
 }
 
+std::optional<std::chrono::sys_seconds> server::certificate_expiry() const noexcept {
+  const std::chrono::seconds ends{impl_->certificate_ends.load()};
+  return ends.count() == 0 ? std::nullopt : std::optional{std::chrono::sys_seconds{ends}};
+}
+
 const std::string& server::address() const noexcept { return impl_->address; }
 
 caf::error server::broadcast(const std::string& topic, const std::string& event,
@@ -348,7 +371,8 @@ caf::error server::broadcast(const std::string& topic, const std::string& event,
 caf::error server::broadcast_json(const std::string& topic, const std::string& event,
                                   const std::string& payload) {
   auto& c = impl_->shared;
-  auto x = read_event(topic, event, payload, c.others->max_bytes());
+  if (impl_->stop_called) return make_error(errc::shutting_down, "the gateway has stopped");
+  auto x = read_event(topic, event, payload, c.links->max_bytes());
   if (const auto* why = std::get_if<problem>(&x)) return make_error(why->code, why->message);
   c.bell->post([&c, x = std::get<backend_event>(std::move(x))] { broadcast_event(c, x); });
   return {};
@@ -356,6 +380,7 @@ caf::error server::broadcast_json(const std::string& topic, const std::string& e
 
 caf::error server::disconnect(const std::string& key) {
   if (key.empty() || key.size() > limits{}.max_key_bytes) return make_error(errc::bad_key);
+  if (impl_->stop_called) return make_error(errc::shutting_down, "the gateway has stopped");
   auto& c = impl_->shared;
   c.bell->post([&c, key] { disconnect_key(c, key); });
   return {};
@@ -365,9 +390,8 @@ caf::error server::reload() {
   auto files = impl::read_files(impl_->shared.options);
   if (!files) return std::move(files.error());
   // The old certificate stays in use for an expired one.
-  if (const auto& x = files->tls.lifetime)
-    if (const auto why = x->invalid(cluster::tls_lifetime::now()); !why.empty())
-      return make_error(errc::bad_tls, x->what + " " + why + ": make a new one");
+  if (const auto why = impl::unusable(files->tls); !why.empty())
+    return make_error(errc::bad_tls, why);
   asio::post(impl_->shared.io,
              [raw = impl_.get(), x = std::make_shared<impl::files>(std::move(*files))] {
                raw->use(std::move(*x));
@@ -378,7 +402,9 @@ caf::error server::reload() {
 expected<std::unique_ptr<server>> server::start(caf::actor_system& system, tracker t,
                                                 cluster_node node, gateway_options options) {
   if (auto wrong = validate(options)) return make_error(wrong.code, wrong.message);
-  guard(options);
+  if (const auto owner = t ? t.as_actor() : shard_actor{};
+      owner && &caf::actor_cast<caf::abstract_actor*>(owner)->home_system() != &system)
+    return make_error(errc::other_system, "start the gateway in the actor system of its tracker");
   options.max_connections = std::min(options.max_connections, allow_many_files());
   auto files = impl::read_files(options);
   if (!files) return std::move(files.error());
@@ -386,33 +412,28 @@ expected<std::unique_ptr<server>> server::start(caf::actor_system& system, track
   auto& c = x->shared;
   x->use(std::move(*files));
   if (auto error = x->listen()) return error;
-  c.topics = std::make_unique<rooms>(c);
-  c.polls = std::make_unique<long_polls>(c);
-  const auto post = [&c](std::function<void()> f) { asio::post(c.io, std::move(f)); };
   const compat::caller_thread mine;
-  auto others = relay::start(
-      system, t, c.cluster, post,
-      {[&c](const std::string& topic, const std::string& tail) {
-         c.topics->say(topic, std::make_shared<const std::string>("[null,null," + tail), nullptr);
-       },
-       [&c](const std::string& key) { disconnect_here(c, key); },
-       [&c] { ++c.count.broadcasts_dropped; }});
-  if (!others) return others.error();
-  c.others = std::move(*others);
+  auto links = peer_links::start(system, t, c.cluster, c, c.bell);
+  if (!links) return links.error();
+  c.links = std::move(*links);
   auto report = cluster_report::start(t, c.cluster);
   if (!report) return report.error();
   c.report = std::move(*report);
-  if (auto error = c.polls->connect(system, c.others->gateways())) return error;
-  c.actors =
-      std::make_unique<hub>(system, std::move(t), c.io,
-                            hub::events{[&c](const std::string& topic) { c.topics->state(topic); },
-                                        [&c](const diff& changes) {
-                                          c.polls->joined(changes);
-                                          c.topics->changed(changes);
-                                        }});
+  c.actors = std::make_unique<hub>(
+      system, std::move(t), c.io,
+      hub::events{[&c](const std::string& topic, std::uint64_t id, std::vector<presence> all) {
+                    c.topics->on_state(topic, id, std::move(all));
+                  },
+                  [&c](const diff& changes) { c.on_diff(changes); },
+                  [&c](const std::string& topic, std::uint64_t id, const tracker_answer& why) {
+                    c.topics->on_refused(topic, id, why);
+                  }});
+  c.others->on_peers_changed();
+  x->catch_up();
   x->accept();
   x->watch();
   x->thread = std::thread([raw = x.get()] { raw->run(); });
+  x->at_exit.emplace([raw = x.get()] { raw->halt(); });
   return std::unique_ptr<server>(new server(std::move(x)));
 }
 

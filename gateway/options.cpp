@@ -28,13 +28,13 @@ problem validate(const gateway_options& o) {
               "or allow it with --insecure-http"};
   }
   if (!o.jwt_audiences.empty() && o.jwt_secret_file.empty() && o.jwt_key_file.empty())
-    return bad("--jwt-audience is about tokens: give --jwt-secret-file or --jwt-key-file, too");
+    return bad("--jwt-audience needs tokens: give --jwt-secret-file or --jwt-key-file, too");
   if (o.max_connections == 0 || o.client.max_channels == 0 || o.max_listed == 0)
-    return bad("--max-connections, --max-channels and --max-listed are at least 1");
+    return bad("--max-connections, --max-channels and --max-listed must be at least 1");
   if (o.max_message_bytes < 1024 || o.max_message_bytes > 16 * 1024 * 1024)
-    return bad("--max-message-bytes is between 1024 and 16777216");
+    return bad("--max-message-bytes must be between 1024 and 16777216");
   if (o.max_header_bytes < 1024 || o.max_body_bytes < 1024)
-    return bad("max_header_bytes and max_body_bytes are at least 1024");
+    return bad("max_header_bytes and max_body_bytes must be at least 1024");
   const struct {
     const char* name;
     millis time, least;
@@ -47,12 +47,12 @@ problem validate(const gateway_options& o) {
                {"fetch_timeout", o.fetch_timeout, millis{0}}};
   for (const auto& x : times)
     if (x.time < x.least || x.time > std::chrono::hours{24 * 366})
-      return bad(std::string{x.name} + " is between " + std::to_string(x.least.count())
+      return bad(std::string{x.name} + " must be between " + std::to_string(x.least.count())
                  + " ms and a year");
   if (o.window.least > o.window.most || o.window.least < millis{0} || o.window.settle < millis{0})
-    return bad("window: `least` is at most `most`, and no time is negative");
+    return bad("window: `least` must not exceed `most`, and no duration may be negative");
   if (!(o.client.join_rate > 0) || !(o.client.update_rate > 0) || !(o.message_rate > 0))
-    return bad("a rate is greater than 0 per second");
+    return bad("--join-rate, --update-rate and --message-rate must be greater than 0");
   for (const auto& x : o.origins)
     if (const auto why = origin_problem(x); !why.empty())
       return bad("--origin \"" + x + "\": " + why);

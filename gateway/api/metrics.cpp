@@ -1,5 +1,6 @@
 // The counters of a gateway, its tracker and its links, for Prometheus.
 #include "gateway/api/rest.hpp"
+#include "gateway/engine/handlers.hpp"
 #include "rollcall/metrics.hpp"
 
 #include <string_view>
@@ -16,7 +17,7 @@ std::string replicas_text(const tracker& t) {
   std::vector<metric> out;
   for (const auto& r : *replicas)
     out.push_back({"rollcall_replica_up",
-                   "Whether a replica is up",
+                   "1 if the replica is up, otherwise 0",
                    metric_kind::gauge,
                    {{"node", r.id.name}, {"shard", std::to_string(r.shard)}},
                    r.up ? 1.0 : 0.0});
@@ -37,7 +38,7 @@ std::string counters_text(const core& c) {
       name.remove_prefix(before.size());
       name.remove_suffix(after.size());
       out.push_back({"rollcall_gateway_refused_total",
-                     "What was refused to clients",
+                     "Connections, requests and messages rejected, by reason",
                      metric_kind::counter,
                      {{"reason", std::string{name}}},
                      value});
@@ -46,13 +47,17 @@ std::string counters_text(const core& c) {
   return to_text(out);
 }
 
-void answer_metrics(core& c, respond to) {
-  respond_later(c, std::move(to),
+void answer_metrics(core& c, const api_request&, const respond& to) {
+  respond_later(c, to,
                 [own = counters_text(c), t = c.tracker, node = c.cluster,
                  more = c.options.more_metrics]() -> http_reply {
+                  // This is not the thread in which `warned` may be called.
+                  std::string extra;
+                  if (more && exception_of([&] { extra = more(); }))
+                    extra = "# more_metrics has thrown\n";
                   return {200,
                           own + to_text(metrics_of(t)) + to_text(metrics_of(node))
-                              + replicas_text(t) + (more ? more() : std::string{}),
+                              + replicas_text(t) + extra,
                           "text/plain; version=0.0.4; charset=utf-8",
                           {}};
                 });

@@ -3,8 +3,6 @@
 #include "base/text.hpp"
 #include "gateway/api/cluster_report.hpp"
 #include "gateway/channels/presence_json.hpp"
-#include "gateway/api/rest_events.hpp"
-#include "gateway/api/rest_leases.hpp"
 #include "json/presence.hpp"
 
 #include <boost/asio/post.hpp>
@@ -23,12 +21,6 @@ namespace {
 constexpr std::size_t most_of_a_page = 10'000;
 constexpr std::size_t page_by_default = 1000;
 constexpr std::size_t most_topics_of_a_call = 100;
-
-void append_text(std::string& out, std::string_view name, std::string_view text) {
-  append_json_string(out, name);
-  out += ':';
-  append_json_string(out, text);
-}
 
 /// Writes whole keys, at least one, up to about `limit` presences and most_page_bytes of `out`.
 /// Returns the last key if more follow.
@@ -129,15 +121,6 @@ http_reply topics(const tracker& t, const grant& rights, const std::string& pref
   return {200, out + "}"};
 }
 
-void all_topics(core& c, const api_request& r, const respond& to) {
-  const auto limit = limit_of(r.target);
-  if (!limit) return to(bad_limit());
-  respond_later(c, to,
-                [t = c.tracker, rights = r.rights, prefix = r.target.parameter("prefix"),
-                 after = r.target.parameter("after"),
-                 limit = *limit] { return topics(t, rights, prefix, after, limit); });
-}
-
 /// Takes time in proportion to the number of topics. `people`: presences of the first one.
 std::string fullest(const tracker& t, const grant& rights, const std::string& prefix,
                     std::size_t limit, std::size_t people) {
@@ -175,6 +158,26 @@ std::string fullest(const tracker& t, const grant& rights, const std::string& pr
   return out.close('}').take();
 }
 
+} // namespace
+
+// `to` owns the connection, so it is moved along: connections end in the gateway's thread.
+void respond_later(core& c, respond to, std::function<http_reply()> compute) {
+  boost::asio::post(c.blocking, [&c, to = std::move(to), compute = std::move(compute)]() mutable {
+    auto reply = compute();
+    boost::asio::post(
+        c.io, [to = std::move(to), reply = std::move(reply)]() mutable { to(std::move(reply)); });
+  });
+}
+
+void all_topics(core& c, const api_request& r, const respond& to) {
+  const auto limit = limit_of(r.target);
+  if (!limit) return to(bad_limit());
+  respond_later(c, to,
+                [t = c.tracker, rights = r.rights, prefix = r.target.parameter("prefix"),
+                 after = r.target.parameter("after"),
+                 limit = *limit] { return topics(t, rights, prefix, after, limit); });
+}
+
 void fullest_topics(core& c, const api_request& r, const respond& to) {
   const auto limit = limit_of(r.target), people = limit_of(r.target, "people", 0);
   if (!limit || !people) return to(bad_limit(limit ? "people" : "limit"));
@@ -189,17 +192,16 @@ void fullest_topics(core& c, const api_request& r, const respond& to) {
                 });
 }
 
-void one_topic(core& c, const api_request& r, const std::string& topic, const respond& to) {
+void one_topic(core& c, const api_request& r, const respond& to) {
   const auto limit = limit_of(r.target);
   if (!limit) return to(bad_limit());
-  if (!r.rights.allows(topic, right::read)) return to(unauthorized());
   json_writer out;
-  append_topic(out, c.tracker, topic, r.target.parameter("after"), r.target.parameter("prefix"),
+  append_topic(out, c.tracker, r.parameters[0], r.target.parameter("after"), r.target.parameter("prefix"),
                *limit);
   to({200, out.take()});
 }
 
-void presences(core& c, const api_request& r, const respond& to) {
+void presences_of_topics(core& c, const api_request& r, const respond& to) {
   std::set<std::string> wanted;
   for (const auto& [name, value] : r.target.query)
     if (name == "topic") wanted.insert(value);
@@ -210,7 +212,7 @@ void presences(core& c, const api_request& r, const respond& to) {
   cut.open('[');
   std::size_t left = most_of_a_page;
   for (const auto& topic : wanted) {
-    if (!r.rights.allows(topic, right::read)) return to(unauthorized());
+    if (!r.rights.allows(topic, right::read)) return to(missing_permission(right::read));
     const auto all = c.tracker.list(topic);
     out.key(topic);
     if ((left == 0 || out.text().size() >= most_page_bytes) && !all.empty()) {
@@ -226,103 +228,40 @@ void presences(core& c, const api_request& r, const respond& to) {
   to({200, out.close('}').raw_member("truncated", cut.close(']').text()).close('}').take()});
 }
 
-/// Whether load balancers should send clients here.
-void ready(core& c, const respond& to) {
+void answer_ready(core& c, const api_request&, const respond& to) {
   const auto answer = [](const std::string& why) -> http_reply {
-    if (why.empty()) return {200, R"({"ready":true})"};
-    std::string out = R"({"ready":false,)";
-    append_text(out, "reason", why);
-    return {503, out + "}"};
+    json_writer out;
+    out.open('{').member("ready", why.empty());
+    if (!why.empty()) out.member("reason", why);
+    return {why.empty() ? 200u : 503u, out.close('}').take()};
   };
-  if (c.stopping) return to(answer("the gateway is stopping"));
-  if (c.options.unready) return to(answer(c.options.unready()));
-  respond_later(c, to, [check = c.caught_up, answer] { return answer(check->missing()); });
+  c.follow_drain();
+  if (c.stopping) return to(answer(c.closing ? "the gateway is stopping" : "the node is draining"));
+  if (!c.options.unready)
+    return respond_later(c, to, [check = c.readiness, answer] { return answer(check->missing()); });
+  std::string why = "the application could not decide";
+  c.call_handler("unready", [&] { why = c.options.unready(); });
+  to(answer(why));
 }
 
-void health(core& c, const respond& to) {
-  const bool well = c.tracker.running() && !c.stopping;
-  std::string out = well ? R"({"status":"ok",)" : R"({"status":"ending",)";
-  append_text(out, "name", c.tracker.node_name());
-  out += ',';
-  append_text(out, "tracker", c.tracker.name());
-  out.append(R"(,"connections":)").append(std::to_string(c.count.connections)).append("}");
-  to({well ? 200u : 503u, out});
+void answer_health(core& c, const api_request&, const respond& to) {
+  const bool well = c.tracker.running() && !c.closing;
+  json_writer out;
+  out.open('{').member("status", well ? "ok" : "ending").member("name", c.tracker.node_name());
+  out.member("tracker", c.tracker.name()).member("connections", c.count.connections);
+  to({well ? 200u : 503u, out.close('}').take()});
 }
 
-void not_there(const respond& to) {
-  to(error_reply(404, "not_found", "there is nothing here: see docs/gateway.md"));
-}
-
-void not_allowed(const respond& to, std::string allow) {
-  auto x = error_reply(405, "method_not_allowed", "use one of: " + allow);
-  x.allow = std::move(allow);
-  to(std::move(x));
-}
-
-} // namespace
-
-http_reply error_reply(unsigned status, std::string_view code, std::string_view message) {
-  std::string out = "{";
-  append_text(out, "error", code);
-  out += ',';
-  append_text(out, "message", message);
-  return {status, out + "}"};
-}
-
-// `to` owns the connection, so it is moved along: connections end in the gateway's thread.
-void respond_later(core& c, respond to, std::function<http_reply()> compute) {
-  boost::asio::post(c.blocking, [&c, to = std::move(to), compute = std::move(compute)]() mutable {
-    auto reply = compute();
-    boost::asio::post(
-        c.io, [to = std::move(to), reply = std::move(reply)]() mutable { to(std::move(reply)); });
+void answer_cluster(core& c, const api_request& r, const respond& to) {
+  if (!r.rights.everything && r.rights.topics.empty())
+    return to(error_reply(403, "unauthorized", "the token gives no rights: see its claim topics"));
+  const bool all = r.rights.allows("", right::read); // which only the pattern * matches
+  respond_later(c, to, [&report = *c.report, &kept = c.kept, all] {
+    auto text =
+        kept.get(all ? "cluster" : "cluster without peers", [&] { return report.write(all); });
+    if (!text.empty()) return http_reply{200, std::move(text)};
+    return error_reply(503, "unavailable", "the tracker does not respond: try again");
   });
-}
-
-http_reply unauthorized() {
-  return error_reply(403, "unauthorized", "the token does not give that right for this topic");
-}
-
-void answer_api(core& c, const api_request& r, respond to) {
-  const auto& path = r.target.path;
-  const bool get = r.method == "GET" || r.method == "HEAD";
-  if (path[0] == "health") return get ? health(c, to) : not_allowed(to, "GET");
-  if (path[0] == "ready") return get ? ready(c, to) : not_allowed(to, "GET");
-  if (path[0] == "metrics") return get ? answer_metrics(c, std::move(to)) : not_allowed(to, "GET");
-  if (path.size() == 2 && path[1] == "topics")
-    return get ? all_topics(c, r, to) : not_allowed(to, "GET");
-  if (path.size() == 3 && path[1] == "topics")
-    return get ? one_topic(c, r, path[2], to) : not_allowed(to, "GET");
-  if (path.size() == 4 && path[1] == "topics" && path[3] == "presences")
-    return r.method == "POST" ? begin_lease(c, r, path[2], to) : not_allowed(to, "POST");
-  if (path.size() == 4 && path[1] == "topics" && path[3] == "events")
-    return r.method == "POST" ? to(send_event(c, r, path[2])) : not_allowed(to, "POST");
-  if (path.size() == 3 && path[1] == "connections")
-    return r.method == "DELETE" ? to(end_connections(c, r, path[2])) : not_allowed(to, "DELETE");
-  if (path.size() == 2 && path[1] == "broadcast")
-    return r.method == "POST" ? to(send_realtime(c, r)) : not_allowed(to, "POST");
-  if (path.size() == 5 && path[1] == "broadcast" && path[3] == "events")
-    return r.method == "POST" ? to(send_realtime(c, r, path[2], path[4])) : not_allowed(to, "POST");
-  if (path.size() == 2 && path[1] == "presences")
-    return get ? presences(c, r, to) : not_allowed(to, "GET");
-  if (path.size() == 3 && path[1] == "leases")
-    return r.method == "PUT" || r.method == "DELETE" ? one_lease(c, r, path[2], to)
-                                                     : not_allowed(to, "PUT, DELETE");
-  if (path.size() == 2 && path[1] == "fullest")
-    return get ? fullest_topics(c, r, to) : not_allowed(to, "GET");
-  if (path.size() == 2 && path[1] == "cluster") {
-    if (!get) return not_allowed(to, "GET");
-    if (!r.rights.everything && r.rights.topics.empty())
-      return to(
-          error_reply(403, "unauthorized", "the token gives no rights: see its claim topics"));
-    const bool all = r.rights.allows("", right::read); // which only the pattern * matches
-    return respond_later(c, std::move(to), [&report = *c.report, &kept = c.kept, all] {
-      auto text =
-          kept.get(all ? "cluster" : "cluster without peers", [&] { return report.write(all); });
-      if (!text.empty()) return http_reply{200, std::move(text)};
-      return error_reply(503, "unavailable", "the tracker does not answer");
-    });
-  }
-  not_there(to);
 }
 
 } // namespace rollcall::gateway

@@ -1,45 +1,40 @@
-// The HTTP interface: queries, and presences of clients without a socket.
+// The handlers of HTTP queries. routes.cpp has their paths.
 //
-// Thread-safety: gateway's thread only.
+// Thread-safety: the gateway's thread only.
 #pragma once
 
+#include "gateway/api/http_reply.hpp"
 #include "gateway/core.hpp"
 #include "gateway/transport/url.hpp"
 
 #include <functional>
 #include <string>
 #include <string_view>
+#include <vector>
 
 namespace rollcall::gateway {
 
-struct http_reply {
-  unsigned status = 200;
-  std::string body{};
-  std::string type = "application/json";
-  std::string allow{};   ///< for 405: the allowed methods
-  std::string preload{}; ///< the header Link
-};
-using respond = std::function<void(http_reply)>;
-
-/// `{"error":"…","message":"…"}`
-http_reply error_reply(unsigned status, std::string_view code, std::string_view message);
-/// 403: the token does not grant the right.
-http_reply unauthorized();
-
 struct api_request {
-  std::string_view method; ///< "GET"
   const url& target;
+  const std::vector<std::string>& parameters; ///< the variable segments of the path
   std::string_view body;
   const grant& rights;
 };
 
-/// Computes the reply in the thread for calls that block, and responds in the gateway's.
+/// Computes the response in the thread for calls that block, and responds in the gateway's.
 void respond_later(core&, respond, std::function<http_reply()> compute);
-/// Handles requests to /api, /health and /metrics. Responds now or later.
-void answer_api(core&, const api_request&, respond);
+
+void answer_health(core&, const api_request&, const respond&);
+/// Says whether load balancers should send clients here.
+void answer_ready(core&, const api_request&, const respond&);
+void answer_metrics(core&, const api_request&, const respond&);
+void answer_cluster(core&, const api_request&, const respond&);
+void all_topics(core&, const api_request&, const respond&);
+void fullest_topics(core&, const api_request&, const respond&);
+void one_topic(core&, const api_request&, const respond&);
+void presences_of_topics(core&, const api_request&, const respond&);
+
 /// The counters of the gateway alone, in the text format of Prometheus.
 std::string counters_text(const core&);
-/// /metrics, in the same format.
-void answer_metrics(core&, respond);
 
 } // namespace rollcall::gateway

@@ -1,10 +1,10 @@
 #include "gateway/api/rest_events.hpp"
 
 #include "base/text.hpp"
-#include "gateway/rooms/backend.hpp"
 #include "gateway/channels/frame.hpp"
 #include "gateway/channels/json_parts.hpp"
-#include "gateway/rooms/relay.hpp"
+#include "gateway/rooms/backend.hpp"
+#include "json/ignored_member.hpp"
 #include "json/read.hpp"
 
 #include <variant>
@@ -20,7 +20,12 @@ http_reply bad_event(const problem& why) {
   return error_reply(why.code == errc::too_large ? 413 : 400, to_string(why.code), why.message);
 }
 
-http_reply accepted() { return {202, "{}"}; }
+http_reply accepted_reply(const std::string& warning = {}) {
+  json_writer out;
+  out.open('{');
+  if (!warning.empty()) out.member("warning", warning);
+  return {202, out.close('}').take()};
+}
 
 /// Returns the text of a member, or nothing if it is no text.
 std::string text_of(const json::object& from, json::string_view name) {
@@ -37,44 +42,33 @@ std::variant<backend_event, problem> read_realtime(core& c, const std::string& n
   std::string whole = R"({"type":"broadcast","event":)";
   append_json_string(whole, event);
   whole.append(R"(,"payload":)").append(payload.empty() ? "{}" : payload).append("}");
-  return read_event("realtime:" + name, "broadcast", whole, c.others->max_bytes());
+  return read_event("realtime:" + name, "broadcast", whole, c.env.peers().max_bytes());
 }
 
-} // namespace
-
-http_reply send_event(core& c, const api_request& r, const std::string& topic) {
-  if (!r.rights.allows(topic, right::broadcast)) return unauthorized();
+http_reply publish_event(core& c, const api_request& r, const std::string& topic) {
   const auto read = read_json(r.body, max_frame_depth);
   if (const auto* why = std::get_if<std::string>(&read))
-    return error_reply(400, "bad_json", "the body is not a JSON object: " + *why);
+    return error_reply(400, "bad_json", "the request body must be a JSON object: " + *why);
   const auto* body = std::get<json::value>(read).if_object();
-  if (body == nullptr) return error_reply(400, "bad_json", R"(the body is {"event","payload"})");
+  if (body == nullptr)
+    return error_reply(400, "bad_json", R"(the request body must be {"event","payload"})");
   const auto payload = member_text(r.body, "\"payload\"");
   const auto x = read_event(topic, text_of(*body, "event"), payload.empty() ? "{}" : payload,
-                            c.others->max_bytes());
+                            c.env.peers().max_bytes());
   if (const auto* why = std::get_if<problem>(&x)) return bad_event(*why);
   broadcast_event(c, std::get<backend_event>(x));
-  return accepted();
+  static constexpr std::string_view known[] = {"event", "payload"};
+  return accepted_reply(ignored_member(*body, known));
 }
 
-http_reply end_connections(core& c, const api_request& r, const std::string& key) {
-  if (r.rights.subject != key && !r.rights.allows("*", right::disconnect))
-    return error_reply(403, "unauthorized",
-                       R"(the token needs the right "disconnect" for the topics "*")");
-  if (key.empty() || key.size() > limits{}.max_key_bytes)
-    return error_reply(400, "bad_key", "a key has 1 to 1024 bytes");
-  disconnect_key(c, key);
-  return accepted();
-}
-
-http_reply send_realtime(core& c, const api_request& r) {
+http_reply publish_realtime(core& c, const api_request& r) {
   const auto read = read_json(r.body, max_frame_depth);
   const auto* value = std::get_if<json::value>(&read);
   const auto* body = value == nullptr ? nullptr : value->if_object();
   const auto* list = body == nullptr ? nullptr : body->if_contains("messages");
   if (list == nullptr || !list->is_array())
     return error_reply(400, "bad_json",
-                       R"(the body is {"messages":[{"topic","event","payload"}]})");
+                       R"(the request body must be {"messages":[{"topic","event","payload"}]})");
   // All or none: first they are read.
   std::vector<std::string_view> texts;
   each_part(member_text(r.body, "\"messages\""),
@@ -82,27 +76,61 @@ http_reply send_realtime(core& c, const api_request& r) {
   std::vector<backend_event> events;
   const auto& messages = list->get_array();
   if (texts.size() < messages.size())
-    return error_reply(400, "bad_json", "write the names of members without escapes");
+    return error_reply(400, "bad_json", "write the names of fields without escapes");
   for (std::size_t i = 0; i < messages.size(); ++i) {
     const auto* one = messages[i].if_object();
-    if (one == nullptr) return error_reply(400, "bad_json", "a message is an object");
+    if (one == nullptr) return error_reply(400, "bad_json", "each message must be an object");
     auto x = read_realtime(c, text_of(*one, "topic"), text_of(*one, "event"),
                            member_text(texts[i], "\"payload\""));
     if (const auto* why = std::get_if<problem>(&x)) return bad_event(*why);
     events.push_back(std::get<backend_event>(std::move(x)));
-    if (!r.rights.allows(events.back().topic, right::broadcast)) return unauthorized();
+    if (!r.rights.allows(events.back().topic, right::broadcast))
+      return missing_permission(right::broadcast);
   }
   for (const auto& x : events) broadcast_event(c, x);
-  return accepted();
+  return accepted_reply();
 }
 
-http_reply send_realtime(core& c, const api_request& r, const std::string& name,
-                         const std::string& event) {
-  if (!r.rights.allows("realtime:" + name, right::broadcast)) return unauthorized();
+http_reply publish_realtime(core& c, const api_request& r, const std::string& name,
+                            const std::string& event) {
+  if (!r.rights.allows("realtime:" + name, right::broadcast))
+    return missing_permission(right::broadcast);
   const auto x = read_realtime(c, name, event, r.body);
   if (const auto* why = std::get_if<problem>(&x)) return bad_event(*why);
   broadcast_event(c, std::get<backend_event>(x));
-  return accepted();
+  return accepted_reply();
+}
+
+} // namespace
+
+void send_event(core& c, const api_request& r, const respond& to) {
+  to(publish_event(c, r, r.parameters[0]));
+}
+
+void send_realtime_events(core& c, const api_request& r, const respond& to) {
+  to(publish_realtime(c, r));
+}
+
+void send_realtime_event(core& c, const api_request& r, const respond& to) {
+  to(publish_realtime(c, r, r.parameters[0], r.parameters[1]));
+}
+
+void end_connections(core& c, const api_request& r, const respond& to) {
+  const auto& key = r.parameters[0];
+  if (r.rights.subject != key && !r.rights.allows("*", right::disconnect))
+    return to(error_reply(403, "unauthorized",
+                          R"(the token needs the right "disconnect" for the topics "*")"));
+  if (key.empty() || key.size() > limits{}.max_key_bytes)
+    return to(error_reply(400, "bad_key", "the key must have 1 to 1024 bytes"));
+  disconnect_key(c, key, [to](const std::vector<std::string>& unconfirmed) {
+    if (unconfirmed.empty()) return to(accepted_reply());
+    json_writer out;
+    out.open('{').key("unconfirmed").open('[');
+    for (const auto& node : unconfirmed) out.value(node);
+    out.close(']').member("warning", "the gateways of these nodes have not confirmed the "
+                                     "disconnect: if they are still running, repeat the request");
+    to({202, out.close('}').take()});
+  });
 }
 
 } // namespace rollcall::gateway

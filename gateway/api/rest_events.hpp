@@ -1,24 +1,20 @@
-// Requests by which the backend of an application tells browsers something.
+// The handlers of requests by which the backend tells clients something. routes.cpp has their
+// paths.
 //
-//     POST   /api/topics/{topic}/events            {"event","payload"}
-//     DELETE /api/connections/{key}
-//     POST   /api/broadcast                        of realtime-js:
-//     {"messages":[{"topic","event","payload"}]} POST   /api/broadcast/{topic}/events/{event} of
-//     realtime-js: the payload
-//
-// Thread-safety: gateway's thread only.
+// Thread-safety: the gateway's thread only.
 #pragma once
 
 #include "gateway/api/rest.hpp"
 
-#include <string>
-
 namespace rollcall::gateway {
 
-http_reply send_event(core&, const api_request&, const std::string& topic);
-http_reply end_connections(core&, const api_request&, const std::string& key);
-http_reply send_realtime(core&, const api_request&);
-http_reply send_realtime(core&, const api_request&, const std::string& name,
-                         const std::string& event);
+/// The body is `{"event","payload"}`.
+void send_event(core&, const api_request&, const respond&);
+/// Responds when all gateways have confirmed the disconnect, or names those that have not.
+void end_connections(core&, const api_request&, const respond&);
+/// For realtime-js. The body is `{"messages":[{"topic","event","payload"}]}`.
+void send_realtime_events(core&, const api_request&, const respond&);
+/// For realtime-js. The body is the payload.
+void send_realtime_event(core&, const api_request&, const respond&);
 
 } // namespace rollcall::gateway

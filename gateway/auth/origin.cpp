@@ -71,13 +71,14 @@ bool host_allowed(std::string_view host, const std::vector<std::string>& listed)
 }
 
 std::string origin_problem(std::string_view x) {
-  if (x == "*") return {};
+  // Pages that were opened from a file, and some devices, send the last two.
+  if (x == "*" || x == "null" || x == "file://") return {};
   const auto scheme = x.find("://");
   const auto host = scheme == x.npos ? std::string_view{} : x.substr(scheme + 3);
   if (host.find('*') != host.npos) return "name each host, or allow all origins with * alone";
   if (scheme == 0 || host.empty() || x.find_first_of(" \t,;\"'") != x.npos
       || host.find_first_of("/?#@\\") != host.npos)
-    return "an origin is scheme, host and port only, such as https://example.org";
+    return "an origin must consist of scheme, host and port only, such as https://example.org";
   return {};
 }
 

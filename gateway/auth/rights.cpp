@@ -1,6 +1,7 @@
 #include "gateway/auth/rights.hpp"
 
 #include "base/presence_rules.hpp"
+#include "json/read.hpp"
 #include "json/to_meta.hpp"
 
 #include <boost/json/parse.hpp>
@@ -23,6 +24,15 @@ bool grant::allows(std::string_view topic, right what) const noexcept {
   for (const auto& [pattern, rights] : topics)
     if ((rights & static_cast<unsigned>(what)) != 0 && matches(pattern, topic)) return true;
   return false;
+}
+
+std::string missing_permission_text(right what) {
+  const std::string name = what == right::read        ? "read"
+                           : what == right::track     ? "track"
+                           : what == right::broadcast ? "broadcast"
+                                                      : "disconnect";
+  return "the token does not give the right " + name
+         + " for this topic: add it to the token's claim topics";
 }
 
 namespace {
@@ -49,30 +59,32 @@ std::optional<unsigned> read_rights(const json::value& x) {
 
 std::string wrong_claim(const char* name, const char* form, const json::value& given) {
   const std::string is = given.is_number()   ? json::serialize(given)
-                         : given.is_string() ? "text"
-                         : given.is_array()  ? "a list"
+                         : given.is_string() ? "a string"
+                         : given.is_array()  ? "an array"
                          : given.is_object() ? "that object"
-                                             : "null or a truth value";
-  return std::string{"the claim "} + name + " of the token has to be " + form + ", not " + is;
+                                             : "null or a boolean";
+  return std::string{"the claim "} + name + " of the token must be " + form + ", not " + is;
 }
 
 } // namespace
 
 std::variant<grant, std::string> read_claims(std::string_view claims) {
   json::error_code error;
+  std::string space;
+  claims = without_half_pairs(claims, space);
   const auto value = json::parse({claims.data(), claims.size()}, error);
   if (error || !value.is_object()) return "the claims of the token are not a JSON object";
   const auto& all = value.get_object();
   grant result;
   if (const auto* sub = all.if_contains("sub")) {
     if (!sub->is_string() || sub->get_string().empty())
-      return wrong_claim("sub", "text that is not empty", *sub);
+      return wrong_claim("sub", "a non-empty string", *sub);
     result.subject = std::string{sub->get_string().data(), sub->get_string().size()};
   }
   if (const auto* aud = all.if_contains("aud")) {
     const json::array one{*aud};
     for (const auto& x : aud->is_array() ? aud->get_array() : one) {
-      if (!x.is_string()) return wrong_claim("aud", "text or a list of texts", x);
+      if (!x.is_string()) return wrong_claim("aud", "a string or an array of strings", x);
       result.audiences.emplace_back(x.get_string().data(), x.get_string().size());
     }
   }

@@ -207,7 +207,10 @@ std::string signing_keys::add_secret(std::string_view file) {
 // -- public keys -----------------------------------------------------------------------
 
 bool signing_keys::public_key::is_for(std::string_view algorithm) const {
-  if (!only.empty() && only != algorithm) return false;
+  // RFC 9864 gives EdDSA with this curve a name of its own.
+  const auto plain = [](std::string_view x) { return x == "Ed25519" ? "EdDSA" : x; };
+  algorithm = plain(algorithm);
+  if (!only.empty() && plain(only) != algorithm) return false;
   if (family != "RS PS") return algorithm == family;
   return (algorithm.starts_with("RS") || algorithm.starts_with("PS")) && hash_of(algorithm);
 }

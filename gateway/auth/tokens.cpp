@@ -34,7 +34,7 @@ std::string algorithm_of(std::string_view header) {
 std::string refused_algorithm(std::string_view name) {
   const bool known = name.size() == 5 && name.substr(1, 1) == "S" // HS256, RS384, PS512, ES256
                      && std::string_view{"HRPE"}.find(name[0]) != std::string_view::npos;
-  if (!known && name != "EdDSA")
+  if (!known && name != "EdDSA" && name != "Ed25519")
     return "the token is signed by an algorithm that this gateway does not accept";
   return "the token is signed by " + std::string{name}
          + ", which this gateway does not accept: it has no "
@@ -76,7 +76,7 @@ std::variant<grant, std::string> tokens::check(std::string_view token,
   if (token.size() > max_token_bytes) return "the token is too long";
   const auto header_end = token.find('.');
   const auto claims_end = token.rfind('.');
-  if (header_end == claims_end) return "this is no token: it needs three parts, with dots between";
+  if (header_end == claims_end) return "this is no token: a JWT must have three parts, separated by dots";
   const auto algorithm = algorithm_of(token.substr(0, header_end));
   if (!keys_.accepts(algorithm)) return refused_algorithm(algorithm);
   const auto signature = decode_base64(token.substr(claims_end + 1));

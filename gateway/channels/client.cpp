@@ -22,13 +22,10 @@ void reply(actions& out, const frame& to, bool ok, std::string_view response) {
   out.push_back(send_text{encode_reply(to.join_ref, to.ref, to.topic, ok, response)});
 }
 
-constexpr std::string_view other_key = "with this token the key has to be its claim sub";
+constexpr std::string_view other_key = "the key must be the token's claim sub";
+constexpr std::string_view join_limit = "--join-rate", event_limit = "--update-rate";
 
-std::string_view missing(right x) {
-  return x == right::track  ? "the token does not give the right track for this topic"
-         : x == right::read ? "the token does not give the right read for this topic"
-                            : "the token does not give the right broadcast for this topic";
-}
+std::string missing(right x) { return missing_permission_text(x); }
 
 void refuse(actions& out, const frame& to, std::string_view why, refused::what counted,
             std::string_view message = {}) {
@@ -89,12 +86,13 @@ client::client(const client_limits& limits, grant rights, std::function<std::str
       random_key_(std::move(random_key)),
       setup_(std::move(setup)),
       joins_(limits.join_rate),
-      updates_(limits.update_rate),
-      others_(limits.update_rate) {}
+      updates_(limits.update_rate) {}
 
-bool client::take(token_bucket& from, const frame& f, instant now, actions& out) {
+bool client::take(token_bucket& from, std::string_view limit, const frame& f, instant now,
+                  actions& out) {
   if (from.take(now)) return true;
-  refuse(out, f, "limit_reached", refused::what::rate);
+  refuse(out, f, "limit_reached", refused::what::rate,
+         "too many messages for " + std::string{limit} + ": send fewer per second");
   return false;
 }
 
@@ -171,15 +169,7 @@ void client::handle(frame& f, channel_map::iterator found, instant now, actions&
   } else if (!known.later_key.empty() && f.event == "presence") {
     change_presence(f, known, now, out);
   } else if (f.event == "access_token" && (setup_.check || !known.later_key.empty())) {
-    if (!take(joins_, f, now, out)) return; // a signature takes time
-    const auto* token = f.payload.is_object() ? member(f.payload.get_object(), f.event) : nullptr;
-    const auto why = token != nullptr && token->is_string()
-                         ? renew(string_of(*token), out)
-                         : std::string{R"(the payload is {"access_token": TOKEN})"};
-    if (why.empty())
-      reply(out, f, true, "{}");
-    else
-      refuse(out, f, "unauthorized", refused::what::unauthorized, why);
+    take_token(f, known, now, out);
   } else if (f.event == "update") {
     update(f, known, now, out);
   } else if (f.event == "presence_list") {
@@ -208,15 +198,17 @@ void client::join(frame& f, instant now, actions& out) {
     drop(old, out);
     out.push_back(send_text{text});
   }
-  if (!take(joins_, f, now, out)) return;
+  if (!take(joins_, join_limit, f, now, out)) return;
   const limits sizes;
   const auto wrong = [&](std::string_view why) { refuse(out, f, why, refused::what::payload); };
   if (f.topic.empty()) return wrong("bad_topic");
-  if (f.topic.size() > sizes.max_topic_bytes) return wrong("too_large");
+  if (f.topic.size() > sizes.max_topic_bytes)
+    return refuse(out, f, "too_large", refused::what::payload, "a topic must have at most 1024 bytes");
   const auto* payload = f.payload.if_object();
   if (payload == nullptr) return wrong("bad_payload");
   if (channels_.size() >= limits_.max_channels)
-    return refuse(out, f, "limit_reached", refused::what::channels);
+    return refuse(out, f, "limit_reached", refused::what::channels,
+                  "too many channels for --max-channels: leave another one first");
 
   entry fresh;
   bool track = true;
@@ -230,7 +222,7 @@ void client::join(frame& f, instant now, actions& out) {
     if (const auto& why = fresh.realtime->wrong; !why.empty())
       return refuse(out, f, "bad_payload", refused::what::payload, why);
     if (const auto& token = fresh.realtime->access_token; !token.empty())
-      if (const auto why = renew(token, out); !why.empty())
+      if (const auto why = renew(token, true, out); !why.empty())
         return refuse(out, f, "unauthorized", refused::what::unauthorized, why);
     fresh.key = fresh.realtime->key;
   }
@@ -250,6 +242,7 @@ void client::join(frame& f, instant now, actions& out) {
       if (!fresh.data.valid()) return wrong(to_string(fresh.data.why()));
     }
   }
+  fresh.default_key = fresh.key.empty();
   if (track || fresh.realtime)
     if (const auto why = choose_key(fresh.key); !why.empty())
       return why == "unauthorized"
@@ -267,6 +260,9 @@ void client::join(frame& f, instant now, actions& out) {
   x.id = next_id_++;
   x.join_ref = f.join_ref;
   x.track_ref = f.ref;
+  x.events = token_bucket{limits_.update_rate};
+  x.default_key = fresh.default_key;
+  x.anonymous = fresh.default_key && !grant_.subject;
   const auto at = channels_.emplace(f.topic, std::move(x)).first;
   if (!setup_.asks_joins) return admit(at, fresh, now, out);
   at->second.waiting = std::make_unique<entry>(std::move(fresh));
@@ -309,7 +305,8 @@ void client::admit(channel_map::iterator which, entry& fresh, instant now, actio
   }
   response = with_members(std::move(response), std::exchange(x.response, {}));
   out.push_back(send_text{encode_reply(x.join_ref, x.track_ref, topic, true, response)});
-  out.push_back(start_listening{x.id, topic, x.join_ref});
+  out.push_back(start_listening{x.id, topic, x.join_ref, fresh.realtime.has_value(),
+                                !fresh.realtime || fresh.realtime->presences});
   if (fresh.realtime && fresh.realtime->tables)
     out.push_back(send_text{encode_push("null", "null", topic, "system", no_tables(topic))});
   release_early(which, now, out);
@@ -385,32 +382,102 @@ void client::conclude(const std::string& topic, const channel& x, question& q, a
                                        ok ? response : reason(how.reason, how.message))});
 }
 
-std::string client::renew(const std::string& token, actions& out) {
+// -- tokens
+
+void client::take_token(frame& f, const channel& x, instant now, actions& out) {
+  const bool realtime = !x.later_key.empty();
+  const auto* given = f.payload.is_object() ? member(f.payload.get_object(), f.event) : nullptr;
+  const auto token = given != nullptr && given->is_string() ? string_of(*given) : std::string{};
+  // A signature takes time. realtime-js sends the same token on each of its channels.
+  if (std::hash<std::string>{}(token) != token_ && !take(joins_, join_limit, f, now, out)) return;
+  const auto why = token.empty() ? std::string{R"(the payload must be {"access_token": TOKEN})"}
+                                 : renew(token, realtime, out);
+  if (why.empty()) return reply(out, f, true, "{}");
+  refuse(out, f, "unauthorized", refused::what::unauthorized, why);
+  // realtime-js ignores that reply. Its former user must not stay signed in.
+  if (realtime && setup_.check) sign_out(why, out);
+}
+
+void client::sign_out(std::string_view why, actions& out) {
+  grant none;
+  none.expires = grant_.expires;
+  grant_ = std::move(none);
+  token_ = 0;
+  while (!channels_.empty()) fail(channels_.begin(), "unauthorized", why, out);
+}
+
+std::string client::renew(const std::string& token, bool may_switch, actions& out) {
   const auto hash = std::hash<std::string>{}(token);
   if (!setup_.check || hash == token_) return {};
   auto checked = setup_.check(token);
   if (auto* why = std::get_if<std::string>(&checked)) return std::move(*why);
   auto& fresh = std::get<grant>(checked);
-  for (const auto& [topic, x] : channels_) {
-    const auto& key = x.key.empty() ? x.later_key : x.key;
-    if (fresh.subject && !key.empty() && key != *fresh.subject)
-      return "the token is for another key than this connection uses: connect again";
-  }
+  const auto foreign = [](const grant& rights, const std::string& key) {
+    return rights.subject && !key.empty() && key != *rights.subject;
+  };
+  if (!may_switch)
+    for (const auto& [topic, x] : channels_)
+      if (foreign(fresh, x.key.empty() ? x.later_key : x.key))
+        return "the token is for another key than this connection uses: connect again";
+  const bool other_user = may_switch && grant_.subject && grant_.subject != fresh.subject;
   grant_ = std::move(fresh);
   token_ = hash;
   out.push_back(renewed{});
   for (auto next = channels_.begin(); next != channels_.end();) {
     const auto at = next++;
-    const auto& [topic, x] = *at;
-    if (x.admitted || x.waiting) continue;
-    if ((!x.listens || grant_.allows(topic, right::read))
-        && (x.key.empty() || grant_.allows(topic, right::track)))
+    auto& [topic, x] = *at;
+    const bool by_token = !x.admitted && !x.waiting;
+    if (by_token
+        && ((x.listens && !grant_.allows(topic, right::read))
+            || (!x.key.empty() && !grant_.allows(topic, right::track)))) {
+      const auto text = close_text(topic, x.join_ref);
+      drop(at, out);
+      out.push_back(send_text{text});
       continue;
-    const auto text = close_text(topic, x.join_ref);
-    drop(at, out);
-    out.push_back(send_text{text});
+    }
+    const bool keeps_key = x.waiting ? !foreign(grant_, x.waiting->key)
+                                     : !foreign(grant_, x.key)
+                                           && (x.default_key || !foreign(grant_, x.later_key));
+    if (other_user || (may_switch && !keeps_key)) {
+      fail(at, "user_changed", "the token is for another user: join again", out);
+      continue;
+    }
+    if (x.default_key && foreign(grant_, x.later_key)) { // a guest who is not tracked signs in
+      x.later_key = grant_.subject.value_or("");
+      x.anonymous = false;
+    }
+    if (by_token && !x.listens && grant_.allows(topic, right::read)) {
+      x.listens = true;
+      if (x.joined) out.push_back(start_listening{x.id, topic, x.join_ref});
+    }
   }
   return {};
+}
+
+void client::fail(channel_map::iterator which, std::string_view code, std::string_view message,
+                  actions& out) {
+  const auto& join_ref = which->second.join_ref;
+  auto text = encode_push(join_ref, join_ref, which->first, "phx_error", reason(code, message));
+  drop(which, out);
+  out.push_back(send_text{std::move(text)});
+}
+
+actions client::fail_channel(const std::string& topic, std::string_view code,
+                             std::string_view message) {
+  actions out;
+  if (const auto found = channels_.find(topic); found != channels_.end())
+    fail(found, code, message, out);
+  return out;
+}
+
+bool client::has_channel(channel_id id) const {
+  return std::any_of(channels_.begin(), channels_.end(),
+                     [&](const auto& one) { return one.second.id == id; });
+}
+
+bool client::is_anonymous(const std::string& topic) const {
+  const auto found = channels_.find(topic);
+  return found != channels_.end() && found->second.anonymous;
 }
 
 void client::change_presence(frame& f, channel& x, instant now, actions& out) {
@@ -424,11 +491,11 @@ void client::change_presence(frame& f, channel& x, instant now, actions& out) {
   }
   if (what == nullptr || *what != "track")
     return refuse(out, f, "bad_payload", refused::what::payload,
-                  R"(the payload is {"event":"track","payload":META} or {"event":"untrack"})");
+                  R"(the payload must be {"event":"track","payload":META} or {"event":"untrack"})");
   const auto* data = member(*payload, "payload");
   f.payload = data == nullptr ? json::value(json::object{}) : json::value(*data);
   if (!x.key.empty()) return update(f, x, now, out);
-  if (!take(joins_, f, now, out)) return;
+  if (!take(joins_, join_limit, f, now, out)) return;
   if (!allows(f.topic, x, right::track))
     return refuse(out, f, "unauthorized", refused::what::unauthorized, missing(right::track));
   auto read = to_meta(f.payload);
@@ -561,7 +628,7 @@ actions client::updated(channel_id id, const std::string& topic, const std::stri
 }
 
 void client::say(frame& f, channel& x, instant now, actions& out) {
-  if (!take(others_, f, now, out)) return;
+  if (!take(x.events, event_limit, f, now, out)) return;
   if (!setup_.asks_events && !allows(f.topic, x, right::broadcast))
     return refuse(out, f, "unauthorized", refused::what::unauthorized, missing(right::broadcast));
   if (!f.payload.is_object()) return refuse(out, f, "bad_payload", refused::what::payload);
@@ -587,8 +654,8 @@ void client::say(frame& f, channel& x, instant now, actions& out) {
       now, out);
 }
 
-void client::list(frame& f, const channel& x, instant now, actions& out) {
-  if (!take(others_, f, now, out)) return;
+void client::list(frame& f, channel& x, instant now, actions& out) {
+  if (!take(x.events, event_limit, f, now, out)) return;
   const auto wrong = [&] { refuse(out, f, "bad_payload", refused::what::payload); };
   if (!x.listens)
     return refuse(out, f, "unauthorized", refused::what::unauthorized, missing(right::read));

@@ -12,6 +12,7 @@
 #include "gateway/channels/realtime.hpp"
 #include "gateway/auth/rights.hpp"
 #include "gateway/channels/token_bucket.hpp"
+#include "rollcall/errc.hpp"
 #include "rollcall/gateway_options.hpp"
 #include "rollcall/meta.hpp"
 
@@ -42,7 +43,9 @@ struct send_text {
 struct start_listening {
   channel_id channel = 0;
   std::string topic;
-  std::string join_ref; ///< JSON text
+  std::string join_ref;  ///< JSON text
+  bool realtime = false; ///< the client speaks the dialect of realtime-js
+  bool presences = true; ///< false: events only, until the channel tracks
 };
 struct stop_listening {
   channel_id channel = 0;
@@ -110,6 +113,7 @@ using actions = std::vector<action>;
 struct tracker_answer {
   std::string ref;
   std::string error; ///< empty: success
+  errc code = errc::none; ///< of that error; `none` also for errors of CAF
 };
 
 /// What differs between clients beside their rights.
@@ -147,6 +151,8 @@ public:
   bool uses(std::string_view key) const;
   /// Ends all channels, so that the client does not join them again.
   actions close_channels();
+  /// Ends a channel with `phx_error`, so that the client joins it again.
+  actions fail_channel(const std::string& topic, std::string_view code, std::string_view message);
   /// The connection has ended: stops what was started. Presences are not untracked, since
   /// their actor ends.
   actions ended();
@@ -159,9 +165,12 @@ public:
   const grant& rights() const noexcept { return grant_; }
   /// The form of frames that the client reads. Those of `send_text` have the form of version 2.
   serializer form() const noexcept { return setup_.form; }
+  bool has_channel(channel_id) const;
   std::size_t channels() const noexcept { return channels_.size(); }
   /// Returns topic and key of each presence that is tracked, or about to be.
   std::vector<std::pair<std::string, std::string>> presences() const;
+  /// Returns true if the presence in that topic has a random key, which no later join will use.
+  bool is_anonymous(const std::string& topic) const;
 
 private:
   /// A join that was read, until it is decided.
@@ -169,6 +178,7 @@ private:
     std::string key; ///< of the presence; empty: it only listens
     rollcall::meta data;
     std::optional<realtime_join> realtime; ///< its presence begins later
+    bool default_key = false;              ///< the client has not chosen the key
   };
   /// An event that the application answers.
   struct question {
@@ -188,6 +198,9 @@ private:
     bool joined = false;     ///< false while the decision or the track of the join is pending
     bool tracking = false;   ///< the track of an event is pending
     bool listens = false;
+    bool default_key = false; ///< the client has not chosen the key
+    bool anonymous = false;   ///< the key is random
+    token_bucket events{1};   ///< the rate of its events and pages
     bool to_sender = false;            ///< its events come back
     std::unique_ptr<entry> waiting;    ///< for the decision of the application
     std::vector<question> questions;   ///< in order
@@ -216,22 +229,28 @@ private:
   void conclude(const std::string& topic, const channel&, question&, actions&);
   void change_presence(frame&, channel&, instant now, actions&);
   /// Takes the rights of a later token. Returns why it is refused.
-  std::string renew(const std::string& token, actions&);
+  /// `may_switch`: the token may be of another user, whose channels then replace the present ones.
+  std::string renew(const std::string& token, bool may_switch, actions&);
+  void take_token(frame&, const channel&, instant now, actions&);
+  /// Ends all channels and drops all rights, because the user has signed out.
+  void sign_out(std::string_view why, actions&);
+  void fail(channel_map::iterator, std::string_view code, std::string_view message, actions&);
   void leave(frame&, channel_map::iterator, actions&);
   void update(frame&, channel&, instant now, actions&);
   void say(frame&, channel&, instant now, actions&);
   void release_early(channel_map::iterator, instant now, actions&);
-  void list(frame&, const channel&, instant now, actions&);
+  void list(frame&, channel&, instant now, actions&);
   /// Ends the channel without a message to the client.
   void drop(channel_map::iterator, actions&);
-  static bool take(token_bucket&, const frame&, instant now, actions&);
+  /// `limit`: the option that sets the rate.
+  static bool take(token_bucket&, std::string_view limit, const frame&, instant now, actions&);
 
   const client_limits& limits_;
   grant grant_;
   std::function<std::string()> random_key_;
   const client_setup setup_;
   std::size_t token_ = 0; // hash of the last one that came in a message
-  token_bucket joins_, updates_, others_;
+  token_bucket joins_, updates_;
   channel_map channels_; // by topic
   std::deque<std::string> updating_; // topics whose update waits, in order; they may have ended
   std::size_t early_bytes_ = 0;      // of all messages that wait for an answer to a join

@@ -44,14 +44,14 @@ std::variant<parts, std::string> parts_of(json::value&& x, serializer form) {
   if (form == serializer::v2) {
     auto* list = x.if_array();
     if (list == nullptr || list->size() < 5)
-      return "a frame is [join_ref, ref, topic, event, payload]";
+      return "a frame must be [join_ref, ref, topic, event, payload]";
     auto& all = *list;
     return parts{std::move(all[0]), std::move(all[1]), std::move(all[2]), std::move(all[3]),
                  std::move(all[4])};
   }
   auto* object = x.if_object();
   if (object == nullptr)
-    return R"(a frame is {"topic", "event", "payload", "ref"}; for lists connect with vsn=2.0.0)";
+    return R"(a frame must be {"topic", "event", "payload", "ref"}; for arrays connect with vsn=2.0.0)";
   const auto take = [&](json::string_view name) {
     auto* member = object->if_contains(name);
     return member == nullptr ? json::value{} : std::move(*member);
@@ -71,7 +71,7 @@ std::variant<frame, bad_frame> decode_frame(std::string_view text, serializer fo
   std::string space;
   text = without_half_pairs(text, space);
   auto read = read_json(text, max_frame_depth);
-  if (auto* why = std::get_if<std::string>(&read)) return bad_frame{"a frame is JSON: " + *why};
+  if (auto* why = std::get_if<std::string>(&read)) return bad_frame{"a frame must be JSON: " + *why};
   auto taken = parts_of(std::get<json::value>(std::move(read)), form);
   if (auto* why = std::get_if<std::string>(&taken)) return bad_frame{std::move(*why)};
   auto& x = std::get<parts>(taken);
@@ -85,10 +85,10 @@ std::variant<frame, bad_frame> decode_frame(std::string_view text, serializer fo
     return bad_frame{std::move(why), result.join_ref, result.ref, result.topic};
   };
   if (!join_ref || !ref)
-    return bad("a reference is null, a number or a string of at most 62 bytes");
-  if (!x.topic.is_string() || !x.event.is_string()) return bad("topic and event are strings");
+    return bad("a reference must be null, a number or a string of at most 62 bytes");
+  if (!x.topic.is_string() || !x.event.is_string()) return bad("topic and event must be strings");
   if (x.event.get_string().size() > max_event_bytes)
-    return bad("the name of an event has at most 128 bytes");
+    return bad("the event name must have at most 128 bytes");
   result.event = text_of(x.event);
   // Clients of version 1 know their join by its ref.
   if (form == serializer::v1 && result.event == "phx_join" && result.join_ref == "null")
@@ -102,7 +102,7 @@ std::variant<frame, bad_frame> decode_frame(std::string_view text, serializer fo
 std::variant<frame, bad_frame> decode_binary(std::string_view bytes) {
   constexpr char push = 0, user_broadcast_push = 3, as_json = 1;
   const bool broadcast = !bytes.empty() && bytes[0] == user_broadcast_push;
-  bad_frame bad{broadcast ? "the payload of a binary broadcast has to be JSON"
+  bad_frame bad{broadcast ? "the payload of a binary broadcast must be JSON"
                           : "binary payloads are not supported: send an object, with the bytes as text (base64)"};
   // The kind, the lengths of the parts, for a broadcast the encoding of its payload; the parts.
   const std::size_t count = broadcast ? 5 : 4, head = 1 + count + (broadcast ? 1 : 0);

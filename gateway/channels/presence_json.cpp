@@ -82,11 +82,11 @@ void append_meta(std::string& out, meta_view data, const ref& now,
   out += '}';
 }
 
-std::string state_json(const presence_list& all, const profiles* known) {
+std::string state_json(const member_list& all, const profiles* known) {
   std::string out;
-  out.reserve(all.size() * 96 + 2);
+  out.reserve(all.entries().size() * 96 + 2);
   grouped by_key(out, known);
-  for (const auto p : all) by_key.add(p.key(), p.meta(), p.ref(), p.prev_ref());
+  for (const auto& [id, x] : all.entries()) by_key.add(id.first, x.meta.view(), id.second, x.prev_ref);
   by_key.close();
   return out;
 }

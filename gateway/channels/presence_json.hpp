@@ -5,6 +5,7 @@
 // Pure. Accepts presences and views of a snapshot.
 #pragma once
 
+#include "gateway/rooms/member_list.hpp"
 #include "rollcall/gateway_options.hpp"
 #include "rollcall/presence.hpp"
 #include "rollcall/presence_list.hpp"
@@ -23,7 +24,7 @@ void append_meta(std::string& out, meta_view data, const ref& now, const std::op
                  meta_view more = {});
 
 /// The state of a topic: all presences, grouped by key.
-std::string state_json(const presence_list&, const profiles* = nullptr);
+std::string state_json(const member_list&, const profiles* = nullptr);
 /// `{"joins":{…},"leaves":{…}}`. Both in order of key.
 std::string diff_json(const std::vector<presence>& joins, const std::vector<presence>& leaves,
                       const profiles* = nullptr);

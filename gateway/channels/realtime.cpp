@@ -1,6 +1,7 @@
 #include "gateway/channels/realtime.hpp"
 
-#include "base/text.hpp"
+#include "gateway/channels/frame.hpp"
+#include "json/writer.hpp"
 
 #include <boost/json/serialize.hpp>
 
@@ -26,6 +27,14 @@ bool read_text(const json::value* x, std::string& to) {
   return true;
 }
 
+/// Begins the payload of the event `system`.
+json_writer system_error(std::string_view topic, std::string_view extension) {
+  json_writer out;
+  out.open('{').member("status", "error").member("extension", extension);
+  out.member("channel", topic.substr(prefix.size()));
+  return out;
+}
+
 } // namespace
 
 std::optional<realtime_join> read_realtime_join(std::string_view topic, const json::object& from) {
@@ -33,11 +42,13 @@ std::optional<realtime_join> read_realtime_join(std::string_view topic, const js
   if (!topic.starts_with(prefix) || config == nullptr || !config->is_object()) return std::nullopt;
   realtime_join x;
   if (!read_text(member(member(config, "presence"), "key"), x.key))
-    x.wrong = "config.presence.key is text";
+    x.wrong = "config.presence.key must be a string";
   if (!read_text(from.if_contains("access_token"), x.access_token))
-    x.wrong = "access_token is text";
+    x.wrong = "access_token must be a string";
   if (const auto* self = member(member(config, "broadcast"), "self"))
     x.to_sender = self->is_bool() && self->get_bool();
+  if (const auto* enabled = member(member(config, "presence"), "enabled"))
+    x.presences = *enabled != false;
   // The client compares the list with its own, and joins no channel that lacks one of them.
   json::array tables;
   if (const auto* wanted = member(config, "postgres_changes"); wanted != nullptr)
@@ -54,9 +65,27 @@ std::optional<realtime_join> read_realtime_join(std::string_view topic, const js
 }
 
 std::string no_tables(std::string_view topic) {
-  std::string out = R"({"status":"error","extension":"postgres_changes","channel":)";
-  append_json_string(out, topic.substr(prefix.size()));
-  return out + R"(,"message":"there is no database here: no changes of tables will come"})";
+  return system_error(topic, "postgres_changes")
+      .member("message", "there is no database here: no changes of tables will come")
+      .close('}')
+      .take();
+}
+
+std::string missed_events_tail(std::string_view topic, std::optional<std::uint64_t> count,
+                               bool realtime) {
+  auto out = realtime ? system_error(topic, "broadcast") : json_writer{};
+  if (!realtime) out.open('{');
+  out.raw_member("missed", count ? std::to_string(*count) : "null");
+  out.member("message", count ? "events were dropped: reload what they would have told you"
+                              : "events may have been lost: reload what they would have told you");
+  return encode_tail(topic, realtime ? "system" : "phx_missed", out.close('}').text());
+}
+
+std::string too_many_to_list_tail(std::string_view topic) {
+  auto out = system_error(topic, "presence");
+  out.member("message", "the channel has more members than --max-listed, so its presence state is "
+                        "not updated until it has fewer");
+  return encode_tail(topic, "system", out.close('}').text());
 }
 
 } // namespace rollcall::gateway

@@ -13,6 +13,7 @@
 #include <boost/json/object.hpp>
 #include <boost/json/value.hpp>
 
+#include <cstdint>
 #include <optional>
 #include <string>
 #include <string_view>
@@ -25,6 +26,7 @@ struct realtime_join {
   std::string access_token; ///< a JWT; empty: that of the connection
   bool to_sender = false;   ///< its own broadcasts come back
   bool tables = false;      ///< it wants changes of database tables, too
+  bool presences = true;    ///< false: it wants no presences until it tracks itself
   std::string response;     ///< for the reply: JSON text
 };
 
@@ -33,5 +35,12 @@ std::optional<realtime_join> read_realtime_join(std::string_view topic, const bo
 
 /// What a client gets that wants changes of tables: the payload of the event `system`.
 std::string no_tables(std::string_view topic);
+
+/// Returns the notice that a client has missed events, as by `encode_tail`: the event `system` for
+/// realtime-js, and `phx_missed` for other clients. `count` is empty if the number is unknown.
+std::string missed_events_tail(std::string_view topic, std::optional<std::uint64_t> count,
+                               bool realtime);
+/// Returns the event `system` that says that the topic is too large to list.
+std::string too_many_to_list_tail(std::string_view topic);
 
 } // namespace rollcall::gateway

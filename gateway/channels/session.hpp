@@ -5,13 +5,15 @@
 #pragma once
 
 #include "gateway/channels/client.hpp"
-#include "gateway/core.hpp"
+#include "gateway/engine/engine.hpp"
 #include "gateway/transport/transport.hpp"
 
 #include <memory>
 #include <set>
 #include <string>
 #include <string_view>
+#include <utility>
+#include <vector>
 
 namespace rollcall::gateway {
 
@@ -24,7 +26,7 @@ struct visitor {
 class session : public std::enable_shared_from_this<session> {
 public:
   /// Requires that `to` is valid until `ended` has returned.
-  session(core&, transport& to, visitor);
+  session(engine&, transport& to, visitor);
   ~session();
   /// Starts the timer of the grant, in place of that of an earlier one.
   void begin();
@@ -32,8 +34,11 @@ public:
   void receive(std::string_view text);
   void receive_binary(std::string_view bytes);
   /// The connection has ended: the tracked actor ends after leave_grace.
-  void ended();
+  /// `reason` is for `gateway_options::departed`.
+  void ended(std::string_view reason = "the client closed the connection");
   void close(std::uint16_t code, const std::string& why);
+  /// Ends a channel with `phx_error`, so that the client joins it again.
+  void fail_channel(const std::string& topic, std::string_view code, std::string_view message);
   /// Topic and key of each presence of the client.
   auto presences() const { return client_.presences(); }
   bool uses(std::string_view key) const { return client_.uses(key); }
@@ -41,6 +46,7 @@ public:
   /// leave at once.
   void disconnect();
 
+  std::uint64_t id() const noexcept { return id_; }
   serializer form() const noexcept { return form_; }
 
   // -- for rooms
@@ -71,20 +77,23 @@ private:
   void on(const renewed&) { begin(); }
   void on(ask_application&);
   void on(const refused&);
-  const caf::actor& actor();
+  member_id member();
 
-  core& core_;
+  engine& engine_;
+  const std::uint64_t id_;
   transport* to_;
   const serializer form_; ///< beside `to_`, since each message to a client needs both
   client client_;
-  caf::actor actor_;
+  member_id member_ = 0;
   std::set<std::string> left_behind_;
   std::size_t channels_ = 0; // as in the counters
-  std::unique_ptr<loop_timer> expiry_;
-  std::unique_ptr<loop_timer> wake_; ///< runs if what waits in the client is due
+  timer expiry_;
+  timer wake_; ///< runs if what waits in the client is due
   // Presences whose channel has ended: if the client joins again at once, they are updated.
   std::set<lingering_members::place> leaving_;
-  std::unique_ptr<loop_timer> leave_;
+  timer leave_;
+  /// Topics that the client has left lately, after it was sent diffs: when it left, oldest first.
+  std::vector<std::pair<instant, std::string>> recently_left_;
 };
 
 } // namespace rollcall::gateway

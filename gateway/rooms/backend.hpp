@@ -4,7 +4,7 @@
 // Thread-safety: gateway's thread only, except `read_event`, which is pure.
 #pragma once
 
-#include "gateway/core.hpp"
+#include "gateway/peers/relay.hpp"
 #include "rollcall/options.hpp"
 
 #include <string>
@@ -23,11 +23,12 @@ struct backend_event {
 std::variant<backend_event, problem> read_event(const std::string& topic, const std::string& event,
                                                 std::string_view payload, std::size_t most);
 
-/// To all listeners of the topic.
-void broadcast_event(core&, const backend_event&);
+/// Sends to all listeners of the topic but `except`, on all gateways.
+void broadcast_event(engine&, const backend_event&, const session* except = nullptr);
 /// Ends the connections of all clients that use the key, with their presences.
-void disconnect_key(core&, const std::string& key);
+/// `done`, if given, gets the nodes that have not confirmed it; they are logged in any case.
+void disconnect_key(engine&, const std::string& key, relay::confirmation done = nullptr);
 /// The same, here only.
-void disconnect_here(core&, const std::string& key);
+void disconnect_here(engine&, const std::string& key);
 
 } // namespace rollcall::gateway

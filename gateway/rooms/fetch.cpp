@@ -1,8 +1,5 @@
 #include "gateway/rooms/fetch.hpp"
 
-#include <boost/asio/post.hpp>
-
-#include <exception>
 #include <memory>
 #include <utility>
 
@@ -10,16 +7,18 @@ namespace rollcall::gateway {
 
 namespace {
 
-constexpr std::chrono::minutes no_answer{1};
+constexpr std::chrono::minutes max_lateness{1};
 
-struct fetching {
-  explicit fetching(boost::asio::io_context& io) : timer(io) {}
-  loop_timer timer;
-  std::function<void(profiles)> then; ///< null: it was called
+/// A request for profiles. The action of its timer owns it, so it is destroyed in the gateway's
+/// thread.
+struct profile_request {
+  explicit profile_request(timer_queue& timers) : deadline(timers) {}
+  timer deadline;
+  std::function<void(profiles)> then; ///< null once it was called
   std::function<void(std::optional<profiles>)> late;
 
-  void end(std::optional<profiles> x) {
-    timer.cancel();
+  void finish(std::optional<profiles> x) {
+    deadline.cancel();
     const auto in_time = std::exchange(then, nullptr);
     const auto later = std::exchange(late, nullptr);
     if (in_time) in_time(x ? *x : profiles{});
@@ -29,34 +28,23 @@ struct fetching {
 
 } // namespace
 
-void fetch(core& c, std::vector<std::string> keys, std::function<void(profiles)> then,
+void fetch(engine& e, const std::vector<std::string>& keys, std::function<void(profiles)> then,
            std::function<void(std::optional<profiles>)> late) {
-  auto x = std::make_shared<fetching>(c.io);
+  auto x = std::make_shared<profile_request>(e.timers);
   x->then = std::move(then);
   x->late = std::move(late);
-  x->timer.expires_after(c.options.fetch_timeout);
-  x->timer.async_wait([x, &c](boost::system::error_code error) {
-    if (error || !x->then) return;
-    ++c.count.fetches_late;
-    if (x->late) {
-      x->timer.expires_after(no_answer);
-      x->timer.async_wait([x](boost::system::error_code ended) {
-        if (!ended) x->end(std::nullopt);
-      });
-    }
+  x->deadline.set(e.env.now() + e.options.fetch_timeout, [x, &e] {
+    ++e.count.fetches_late;
+    if (x->late) x->deadline.set(e.env.now() + max_lateness, [x] { x->finish(std::nullopt); });
     std::exchange(x->then, nullptr)({});
   });
-  // The timer alone keeps `x` alive, so that its members are destroyed in this thread.
-  auto done = [bell = c.bell, weak = std::weak_ptr{x}](profiles found) {
-    bell->post([weak, found = std::move(found)]() mutable {
-      if (const auto self = weak.lock()) self->end(std::move(found));
+  const auto done = [post = e.env.remote_post(), weak = std::weak_ptr{x}](profiles found) {
+    post([weak, found = std::move(found)]() mutable {
+      if (const auto self = weak.lock()) self->finish(std::move(found));
     });
   };
-  try {
-    c.options.fetch(keys, std::move(done));
-  } catch (const std::exception&) { // the operator was told: see `guard`
-    boost::asio::post(c.io, [x] { x->end(std::nullopt); });
-  }
+  if (!e.call_handler("fetch", [&] { e.options.fetch(keys, done); }))
+    e.env.post([x] { x->finish(std::nullopt); });
 }
 
 } // namespace rollcall::gateway

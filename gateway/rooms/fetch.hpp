@@ -1,9 +1,9 @@
-// Asks the application for what browsers get of keys beside their metas.
+// Asks the application for the profiles of keys, such as names and avatars.
 //
-// Thread-safety: gateway's thread only.
+// Thread-safety: the gateway's thread only.
 #pragma once
 
-#include "gateway/core.hpp"
+#include "gateway/engine/engine.hpp"
 
 #include <functional>
 #include <optional>
@@ -12,10 +12,10 @@
 
 namespace rollcall::gateway {
 
-/// Calls `then` once, later: with the answer, or with nothing if none comes within `fetch_timeout`.
-/// In that case `late` gets the answer when it comes; nothing if the application has thrown, or is
-/// silent for a minute. Requires that the options have `fetch`.
-void fetch(core&, std::vector<std::string> keys, std::function<void(profiles)> then,
+/// Calls `then` once, later: with the profiles, or with none if they do not come within
+/// `fetch_timeout`. In that case `late` gets them when they come, or nothing if the application has
+/// thrown or stays silent for a minute. Requires that the options have `fetch`.
+void fetch(engine&, const std::vector<std::string>& keys, std::function<void(profiles)> then,
            std::function<void(std::optional<profiles>)> late = nullptr);
 
 } // namespace rollcall::gateway

@@ -18,36 +18,24 @@ std::vector<presence> in_order_of_key(std::map<ref, presence>& from) {
   return result;
 }
 
-constexpr std::size_t most_replicas = 1024; // far more than a topic has at a time
-
 } // namespace
 
-void told_states::add(const ref& x) {
-  if (newest_.size() >= most_replicas) newest_.clear();
-  auto& newest = newest_[x.inc];
-  newest = std::max(newest, x.clock);
-}
-
-bool told_states::may_have(const ref& x) const {
-  const auto found = newest_.find(x.inc);
-  return found != newest_.end() && x.clock <= found->second;
-}
-
 template <class Joins, class Leaves>
-void gatherer::add_all(const Joins& joins, const Leaves& leaves, const told_states& told) {
+void gatherer::add_all(const Joins& joins, const Leaves& leaves) {
   // The ref that listeners have of a presence that was updated since then.
   std::map<ref, std::optional<ref>> known;
   for (const presence& p : leaves) {
     const auto found = joins_.find(p.ref);
-    if (found == joins_.end() || told.may_have(p.ref)) leaves_.emplace(p.ref, p);
-    if (found == joins_.end()) continue;
-    if (told.may_have(p.ref)) unsent_.insert(p.ref);
+    if (found == joins_.end()) {
+      leaves_.emplace(p.ref, p);
+      continue;
+    }
     known.emplace(p.ref, found->second.prev_ref);
     joins_.erase(found);
   }
   for (const presence& p : joins) {
     // the same join again, after its replica was down
-    if (leaves_.erase(p.ref) != 0 && unsent_.erase(p.ref) == 0) continue;
+    if (leaves_.erase(p.ref) != 0) continue;
     auto& now = joins_[p.ref] = p;
     if (!now.prev_ref) continue;
     if (const auto found = known.find(*now.prev_ref); found != known.end())
@@ -55,22 +43,18 @@ void gatherer::add_all(const Joins& joins, const Leaves& leaves, const told_stat
   }
 }
 
-template void gatherer::add_all(const std::vector<join>&, const std::vector<leave>&,
-                                const told_states&);
-template void gatherer::add_all(const std::vector<presence>&, const std::vector<presence>&,
-                                const told_states&);
+template void gatherer::add_all(const std::vector<join>&, const std::vector<leave>&);
+template void gatherer::add_all(const std::vector<presence>&, const std::vector<presence>&);
 
 void gatherer::clear() noexcept {
   joins_.clear();
   leaves_.clear();
-  unsent_.clear();
 }
 
 gatherer::changes gatherer::take() {
   changes result;
   result.joins = in_order_of_key(joins_);
   result.leaves = in_order_of_key(leaves_);
-  unsent_.clear();
   return result;
 }
 

@@ -12,24 +12,9 @@
 #include <cstddef>
 #include <cstdint>
 #include <map>
-#include <set>
 #include <vector>
 
 namespace rollcall::gateway {
-
-/// The presences that some listener may have got in a state.
-///
-/// A state is read from the table, and may be ahead of the changes, which come by messages: it has
-/// presences whose joins are still on their way. If one of them leaves before its join was sent, the
-/// two must not cancel each other out, since that listener would show it for ever.
-class told_states {
-public:
-  void add(const ref&);
-  bool may_have(const ref&) const;
-
-private:
-  std::map<incarnation, std::uint64_t> newest_; ///< clocks: later refs of a replica are greater
-};
 
 class gatherer {
 public:
@@ -37,25 +22,23 @@ public:
     std::vector<presence> joins, leaves; ///< in order of key, then ref
   };
 
-  void add(const topic_diff& x, const told_states& told = {}) { add_all(x.joins, x.leaves, told); }
-  void add(const changes& x, const told_states& told = {}) { add_all(x.joins, x.leaves, told); }
+  void add(const topic_diff& x) { add_all(x.joins, x.leaves); }
+  void add(const changes& x) { add_all(x.joins, x.leaves); }
   bool empty() const noexcept { return joins_.empty() && leaves_.empty(); }
   std::size_t size() const noexcept { return joins_.size() + leaves_.size(); }
   void clear() noexcept;
   changes take();
-  /// Calls `f` with the key of each presence that is new, not updated.
+  /// Calls `f` with each join.
   template <class F>
-  void each_new_key(F f) const {
-    for (const auto& [name, p] : joins_)
-      if (!p.prev_ref) f(p.key);
+  void each_join(F f) const {
+    for (const auto& [name, p] : joins_) f(p);
   }
 
 private:
   template <class Joins, class Leaves>
-  void add_all(const Joins&, const Leaves&, const told_states&);
+  void add_all(const Joins&, const Leaves&);
 
   std::map<ref, presence> joins_, leaves_;
-  std::set<ref> unsent_; ///< of the leaves, those whose joins were not sent: listeners may lack them
 };
 
 /// Returns the time between two messages to the listeners of a topic. The size of a burst is

@@ -23,11 +23,11 @@ void recent_changes::add(const gatherer::changes& x, bool keep, std::size_t most
   }
 }
 
-std::optional<gatherer::changes> recent_changes::since(number last, const told_states& told) const {
+std::optional<gatherer::changes> recent_changes::since(number last) const {
   if (newest_ - last > kept_.size()) return std::nullopt;
   gatherer sum;
   for (auto i = kept_.size() - static_cast<std::size_t>(newest_ - last); i < kept_.size(); ++i)
-    sum.add(kept_[i], told);
+    sum.add(kept_[i]);
   return sum.take();
 }
 

@@ -24,7 +24,7 @@ public:
   /// changes in all.
   void add(const gatherer::changes&, bool keep, std::size_t most);
   /// Returns the sum of all flushes after that one; nothing if some of them were not kept.
-  std::optional<gatherer::changes> since(number, const told_states& = {}) const;
+  std::optional<gatherer::changes> since(number) const;
   /// Forgets all changes; the next flush has a new number.
   void clear() noexcept;
 

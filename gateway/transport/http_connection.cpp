@@ -4,7 +4,7 @@
 #include "gateway/transport/long_poll.hpp"
 #include "gateway/auth/origin.hpp"
 #include "gateway/api/page_files.hpp"
-#include "gateway/api/rest.hpp"
+#include "gateway/api/routes.hpp"
 #include "gateway/auth/tokens.hpp"
 #include "gateway/transport/url.hpp"
 #include "gateway/transport/web_socket.hpp"
@@ -18,6 +18,8 @@
 
 #include <algorithm>
 #include <cctype>
+#include <ctime>
+#include <fmt/format.h>
 #include <optional>
 #include <sys/socket.h>
 #include <utility>
@@ -71,6 +73,25 @@ std::string bad_version(const std::string& given) {
 }
 
 constexpr std::string_view stopping = "the gateway is stopping: connect again";
+constexpr std::string_view too_many_clients =
+    "too many clients for --max-connections: try again later";
+
+/// How long a connection may be idle between two requests. Load balancers keep theirs for up to
+/// 600 s, and a request fails if the gateway closes the connection at the moment it is sent.
+constexpr std::chrono::seconds keep_alive_time{620};
+
+/// Returns the value of the header Date, which does not depend on the locale.
+std::string http_date() {
+  const auto now = std::time(nullptr);
+  std::tm x{};
+  ::gmtime_r(&now, &x);
+  constexpr std::string_view days = "SunMonTueWedThuFriSat";
+  constexpr std::string_view months = "JanFebMarAprMayJunJulAugSepOctNovDec";
+  return fmt::format("{}, {:02} {} {} {:02}:{:02}:{:02} GMT",
+                     days.substr(3 * static_cast<std::size_t>(x.tm_wday), 3), x.tm_mday,
+                     months.substr(3 * static_cast<std::size_t>(x.tm_mon), 3), 1900 + x.tm_year,
+                     x.tm_hour, x.tm_min, x.tm_sec);
+}
 
 class http_connection : public std::enable_shared_from_this<http_connection> {
 public:
@@ -97,6 +118,28 @@ public:
   }
 
 private:
+  /// The time limit for a request begins with its first byte.
+  void wait_for_request() {
+    if (buffer_.size() != 0) return read();
+    stream_.tcp().expires_after(keep_alive_time);
+    stream_.async_read_some(buffer_.prepare(512),
+                            [self = shared_from_this()](error_code error, std::size_t n) {
+                              if (error) return self->stream_.close();
+                              self->buffer_.commit(n);
+                              self->read();
+                            });
+  }
+
+  /// Reads and drops what the client still sends. Closing with unread data would reset the
+  /// connection, and the client would lose the response.
+  void discard_input() {
+    buffer_.clear();
+    stream_.async_read_some(buffer_.prepare(16'384),
+                            [self = shared_from_this()](error_code error, std::size_t) {
+                              if (!error) self->discard_input();
+                            });
+  }
+
   void read() {
     parser_.emplace();
     parser_->header_limit(static_cast<std::uint32_t>(core_.options.max_header_bytes));
@@ -129,10 +172,14 @@ private:
     if (error) {
       if (!parser_->got_some() && error == beast::error::timeout) return; // an idle connection
       ++core_.count.refused_requests;
+      const auto& o = core_.options;
+      unread_input_ = error == http::error::body_limit || error == http::error::header_limit;
       if (error == http::error::body_limit)
-        return refuse(413, "too_large", "the body is too large");
+        return refuse(413, "too_large",
+                      fmt::format("the request body must have at most {} bytes", o.max_body_bytes));
       if (error == http::error::header_limit)
-        return refuse(431, "too_large", "the header is too large");
+        return refuse(431, "too_large",
+                      fmt::format("the header must have at most {} bytes", o.max_header_bytes));
       if (error.category() == http::make_error_code(http::error::bad_method).category())
         return refuse(400, "bad_request", "this is not HTTP/1.1: " + error.message());
       return; // the client is gone or too slow
@@ -152,7 +199,7 @@ private:
     }
     if (!plain_host(view(header[http::field::host]))) {
       ++core_.count.refused_requests;
-      return refuse(400, "bad_request", "the Host header is not HOST or HOST:PORT");
+      return refuse(400, "bad_request", "the Host header must be HOST or HOST:PORT");
     }
     request_ = parser_->release();
     serve();
@@ -161,20 +208,18 @@ private:
   void serve() {
     auto target = parse_url(view(request_.target()));
     if (!target) return refuse(400, "bad_request", "the target is not a path with a query");
-    auto& path = target->path;
-    // supabase-js looks for /realtime/v1/websocket and /realtime/v1/api.
-    if (path.size() > 2 && path[0] == "realtime" && path[1] == "v1") {
-      path.erase(path.begin(), path.begin() + 2);
-      if (path[0] == "websocket") path.insert(path.begin(), "socket");
-    }
-    if (who_ == clients::operators
-        && (path.empty() || (path[0] != "health" && path[0] != "ready" && path[0] != "metrics"))) {
+    const auto& path = target->path;
+    const auto found = find_route(view(request_.method_string()), path);
+    const auto needs = [&](route_access x) {
+      return found.of_path != nullptr && found.of_path->access == x;
+    };
+    if (who_ == clients::operators && !needs(route_access::monitoring)) {
       ++core_.count.refused_connections;
-      return refuse(503, "limit_reached", "too many clients: try again later");
+      return refuse(503, "limit_reached", too_many_clients);
     }
     keep_ = request_.keep_alive() && who_ == clients::all;
     origin_allowed_ = allowed_origin();
-    const bool polls = path.size() == 2 && path[0] == "socket" && path[1] == "longpoll";
+    const bool polls = needs(route_access::long_poll);
     const auto* file = page_file_at(path);
     // Browsers send an origin with a module script. Behind a proxy that ends TLS it is not the own one.
     if (!origin_allowed_ && file == nullptr) {
@@ -187,16 +232,22 @@ private:
       return polls ? refuse_poll(403, 403, "bad_origin", why)
                    : reply(error_reply(403, "bad_origin", why));
     }
-    if (request_.method() == http::verb::options) return preflight();
+    // Only a browser's preflight has an origin. Health checks use OPTIONS, too.
+    const bool is_check = needs(route_access::monitoring) && request_[http::field::origin].empty();
+    if (request_.method() == http::verb::options && !is_check) return preflight();
+    if (found.of_path == nullptr) return page(file, *target);
+    if (!found.method_allowed) return not_allowed(found.allow);
     if (polls) return long_poll(*target);
-    if (core_.stopping && !path.empty() && path[0] == "socket")
-      return refuse(503, "shutting_down", stopping);
-    if (path.size() == 2 && path[0] == "socket" && path[1] == "websocket") return upgrade(*target);
-    const auto method = view(request_.method_string());
-    if (!path.empty()
-        && (path[0] == "api" || path[0] == "health" || path[0] == "ready" || path[0] == "metrics"))
-      return api(*target, method);
-    page(file, *target);
+    if (!needs(route_access::web_socket)) return api(*target, found);
+    core_.follow_drain();
+    if (core_.stopping) return refuse(503, "shutting_down", stopping);
+    upgrade(*target);
+  }
+
+  void not_allowed(const std::string& allow) {
+    auto x = error_reply(405, "method_not_allowed", "use one of: " + allow);
+    x.allow = allow;
+    reply(std::move(x));
   }
 
   static const page_file* page_file_at(const std::vector<std::string>& parts) {
@@ -281,8 +332,6 @@ private:
                                [self = shared_from_this()](std::optional<std::string> json) {
                                  self->answer_poll(json ? *std::move(json) : R"({"status":410})");
                                });
-    if (request_.method() != http::verb::get)
-      return refuse(405, "method_not_allowed", "GET or POST");
     if (!long_polls::is_token(session)) return begin_polls(target);
     stream_.tcp().expires_never();
     const auto poll =
@@ -309,6 +358,7 @@ private:
   }
 
   void begin_polls(const url& target) {
+    core_.follow_drain();
     if (core_.stopping) return refuse_poll(503, 500, "shutting_down", stopping);
     const auto version = target.parameter("vsn");
     const auto form = serializer_of(version);
@@ -318,7 +368,7 @@ private:
     }
     if (core_.count.long_polls >= core_.options.max_connections) {
       ++core_.count.refused_connections;
-      return refuse_poll(503, 500, "limit_reached", "too many clients: try again later");
+      return refuse_poll(503, 500, "limit_reached", too_many_clients);
     }
     auto token = std::string(view(request_["x-phoenix-authtoken"]));
     if (token.empty()) token = bearer();
@@ -351,10 +401,10 @@ private:
   }
 
   // -- other requests
-  void api(const url& target, std::string_view method) {
+  void api(const url& target, const route_match& found) {
     static const grant none;
     decision decided = none;
-    if (target.path[0] == "api") {
+    if (found.of_path->access != route_access::monitoring) {
       // Browsers send no origin when a page reads from its own host.
       const auto& o = core_.options;
       if (!core_.needs_token() && !o.authorize && !stream_.encrypted() && !o.insecure_http
@@ -372,17 +422,18 @@ private:
         core_.report_refusal("unauthorized", *why);
         return reply(error_reply(401, "unauthorized", *why));
       }
-      const bool changes = method != "GET" && method != "HEAD";
+      const bool changes = found.of_path->method != "GET";
       const auto& user = std::get<grant>(decided).subject;
       if (changes
           && !core_.changes.take(user ? "user " + *user : "address " + client_address(),
                                  std::chrono::steady_clock::now())) {
         ++core_.count.refused_rate;
-        return reply(error_reply(429, "limit_reached", "too many changes: wait a second"));
+        return reply(error_reply(429, "limit_reached", "too many requests for --join-rate: wait a second"));
       }
     }
     core_.answering.insert(shared_from_this());
-    answer_api(core_, {method, target, request_.body(), std::get<grant>(decided)},
+    serve_route(core_, *found.of_path,
+               {target, found.parameters, request_.body(), std::get<grant>(decided)},
                [&c = core_, weak = weak_from_this()](http_reply x) {
                  const auto self = weak.lock();
                  if (!self) return;
@@ -415,9 +466,9 @@ private:
 
   void page(const page_file* file, const url& target) {
     if (file == nullptr)
-      return reply(error_reply(404, "not_found", "there is nothing here: see docs/gateway.md"));
+      return reply(error_reply(404, "not_found", "there is nothing here: see docs/gateway-protocol.md"));
     if (request_.method() != http::verb::get && request_.method() != http::verb::head)
-      return refuse(405, "method_not_allowed", "use GET");
+      return not_allowed("GET");
     http_reply x{200, std::string(file->bytes), std::string(file->type)};
     if (target.path.empty()) x.preload = first_people(target);
     reply(std::move(x), true);
@@ -426,6 +477,7 @@ private:
   template <class Response>
   void set_common(Response& r) {
     r.set(http::field::server, "rollcall");
+    r.set(http::field::date, http_date());
     r.set("X-Content-Type-Options", "nosniff");
     r.set("Referrer-Policy", "no-referrer");
     r.set(http::field::cache_control, "no-store");
@@ -444,6 +496,7 @@ private:
     r->set("Content-Security-Policy", is_page ? page_policy : "default-src 'none'");
     if (!x.allow.empty()) r->set(http::field::allow, x.allow);
     if (x.status == 401) r->set(http::field::www_authenticate, "Bearer");
+    if (x.status == 429 || x.status == 503) r->set(http::field::retry_after, "1");
     if (x.status == 426) r->set(http::field::sec_websocket_version, "13");
     if (!x.preload.empty()) r->set(http::field::link, x.preload);
     if (request_.method() == http::verb::head) {
@@ -466,9 +519,14 @@ private:
     auto& out = *r;
     http::async_write(stream_, out, [self = shared_from_this(), r](error_code error, std::size_t) {
       if (error) return;
+      if (self->unread_input_) {
+        self->stream_.end_of_writing();
+        self->stream_.tcp().expires_after(self->core_.options.handshake_timeout);
+        return self->discard_input();
+      }
       if (!self->keep_ || self->core_.stopping) return self->stream_.close();
       self->request_ = {};
-      self->read();
+      self->wait_for_request();
     });
   }
 
@@ -479,6 +537,7 @@ private:
   std::optional<http::request_parser<http::string_body>> parser_;
   http_request request_;
   bool keep_ = false;
+  bool unread_input_ = false; ///< the request was rejected before its end
   bool origin_allowed_ = false;
 };
 

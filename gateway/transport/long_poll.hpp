@@ -8,14 +8,16 @@
 // a half windows ends. One whose client closed the connection of a poll, as a tab does that is
 // closed, ends after two seconds, or when a new presence has the topic and key of one of its own.
 //
+// Each response has a new token, which counts the messages so far. A client that polls with it
+// acknowledges them (poll_queue.hpp), so a response that was lost on its way is sent again.
+//
 // Any gateway may get any request: the token names the gateway that has the session, and the others
 // pass the request on (poll_relay.hpp).
 //
 // Thread-safety: gateway's thread only.
 #pragma once
 
-#include "gateway/core.hpp"
-#include "gateway/transport/poll_relay.hpp"
+#include "gateway/peers/poll_relay.hpp"
 #include "gateway/channels/session.hpp"
 #include "gateway/transport/transport.hpp"
 
@@ -40,10 +42,9 @@ public:
   using answer = poll_relay::answer;
   using place = std::pair<std::string, std::string>; ///< topic and key
 
-  explicit long_polls(core&);
+  explicit long_polls(engine&);
   ~long_polls();
-  /// Shares sessions with the other gateways: see poll_relay::start.
-  caf::error connect(caf::actor_system&, tracker gateways);
+  poll_relay& forwarder() noexcept { return others_; }
 
   /// Returns true if the text has the form of a token, which no JWT has.
   static bool is_token(std::string_view) noexcept;
@@ -68,21 +69,16 @@ public:
 
   /// Ends all sessions. Clients of other gateways poll another one.
   void stop();
-  /// Returns true if a client still waits for another gateway.
-  bool waits() const noexcept { return others_ && others_->waits(); }
-  /// Blocks. Requires that the gateway's thread has ended.
-  void disconnect();
 
 private:
   friend class long_poll_session;
   std::shared_ptr<long_poll_session> find(std::string_view token) const;
   void forget(std::string_view token);
 
-  core& core_;
-  const std::string name_;
+  engine& engine_;
   std::unordered_map<std::string, std::shared_ptr<long_poll_session>> sessions_; // by name
   std::multimap<place, std::weak_ptr<long_poll_session>> abandoned_;
-  std::unique_ptr<poll_relay> others_;
+  poll_relay others_;
 };
 
 } // namespace rollcall::gateway

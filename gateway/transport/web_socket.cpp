@@ -158,10 +158,10 @@ public:
     return state::fine;
   }
   /// Ends the connection at once.
-  void gone() {
+  void gone(std::string_view reason = "the client closed the connection") {
     closing_ = done_ = true;
     queue_.clear();
-    session_->ended();
+    session_->ended(reason);
     stream_.cut();
   }
 
@@ -360,7 +360,8 @@ void check_web_sockets(core& c) {
   for (const auto& [x, stuck] : ended) {
     if (!x) continue;
     if (stuck) ++c.count.closed_slow;
-    x->gone();
+    x->gone(stuck ? "the client read nothing for --send-timeout"
+                  : "the client sent nothing for --idle-timeout");
   }
 }
 

@@ -18,14 +18,17 @@
 #include "rollcall/gateway_options.hpp"
 #include "rollcall/tracker.hpp"
 
+#include <chrono>
 #include <memory>
+#include <optional>
 #include <string>
 
 namespace rollcall::gateway {
 
 class server {
 public:
-  /// Errors: bad_option, bad_address, not_loopback, cannot_listen, bad_tls.
+  /// Raises the soft limit of the process on file descriptors (RLIMIT_NOFILE) to the hard limit.
+  /// Errors: bad_option, bad_address, not_loopback, cannot_listen, bad_tls, other_system.
   static expected<std::unique_ptr<server>> start(caf::actor_system&, tracker, cluster_node,
                                                  gateway_options);
   /// Calls `stop`.
@@ -38,19 +41,22 @@ public:
 
   /// Sends an event to all clients that listen to the topic, on all gateways of the tracker, in the
   /// order of the calls. Errors: bad_topic, bad_meta, too_large, bad_option (the name of the
-  /// event).
+  /// event), shutting_down (after `stop`).
   caf::error broadcast(const std::string& topic, const std::string& event, const meta& payload);
   /// The same, for a payload of any size in JSON text. Errors also: bad_frame (it is not JSON).
   caf::error broadcast_json(const std::string& topic, const std::string& event,
                             const std::string& payload);
   /// Ends the connections of all clients that use this key, on all gateways of the tracker. Their
   /// presences leave at once, and they join no topic again by themselves. A token stays valid:
-  /// who must stay away needs `authorize` or `joins`, too. Errors: bad_key.
+  /// who must stay away needs `authorize` or `joins`, too. A gateway that does not confirm it is
+  /// reported to `warned`. Errors: bad_key, shutting_down.
   caf::error disconnect(const std::string& key);
 
   /// Reads the certificate, the key and those of tokens again, for later connections. If they
   /// cannot be used, returns why and changes nothing. Errors: bad_tls, bad_option.
   caf::error reload();
+  /// Returns when the HTTPS certificate in use expires; nothing without HTTPS.
+  std::optional<std::chrono::sys_seconds> certificate_expiry() const noexcept;
   /// Returns the counters of the gateway, in the text format of Prometheus.
   std::string metrics() const;
   /// Closes the port and asks the clients to reconnect. Returns when all connections and threads

@@ -9,7 +9,7 @@
 //     };
 //
 // All handlers run in the gateway's thread, so they must not block. They may answer later, from any
-// thread.
+// thread. If a handler throws, its request is rejected and `warned` is told.
 //
 // The standard library only.
 #pragma once
@@ -20,6 +20,7 @@
 #include <atomic>
 #include <chrono>
 #include <cstddef>
+#include <cstdint>
 #include <functional>
 #include <map>
 #include <memory>
@@ -36,6 +37,11 @@ namespace rollcall::gateway {
 
 /// `disconnect` is for no topic: a grant has it by the pattern "*".
 enum class right : unsigned char { read = 1, track = 2, broadcast = 4, disconnect = 8 };
+
+/// Combines rights for `grant::topics`: `{"room:*", right::read | right::track}`.
+constexpr unsigned operator|(unsigned x, right y) noexcept { return x | static_cast<unsigned>(y); }
+constexpr unsigned operator|(right x, unsigned y) noexcept { return y | x; }
+constexpr unsigned operator|(right x, right y) noexcept { return static_cast<unsigned>(x) | y; }
 
 /// What a client may do.
 struct grant {
@@ -141,8 +147,8 @@ using profiles = std::map<std::string, rollcall::meta, std::less<>>;
 struct client_limits {
   std::size_t max_channels = 100;
   double join_rate = 100; ///< joins per second
-  /// Updates per second, and of broadcasts and pages as many. Of updates that come faster, the
-  /// newest waits, since it replaces those before it.
+  /// Updates per second and client; excess updates are coalesced. Also the limit on events and
+  /// pages per second in each channel.
   double update_rate = 50;
   bool echo_events = false; ///< events of clients go to their sender, too
 };
@@ -186,7 +192,7 @@ struct gateway_options {
   /// gateway's thread, and in `start`.
   std::function<void(const std::string&)> warned;
   /// Decides who may connect. With files for tokens, it gets only clients whose token is right,
-  /// with its claims.
+  /// with its claims. Those claims are kept unless the returned grant has claims of its own.
   std::function<decision(const credentials&)> authorize;
   /// Says why this node should get no new clients, for /ready; empty if it should. Must not block.
   /// Without it, the gateway looks itself whether the other nodes' presences have arrived.
@@ -204,6 +210,10 @@ struct gateway_options {
   std::function<void(const std::vector<std::string>& keys, std::function<void(profiles)> done)>
       fetch;
   millis fetch_timeout{1000};
+
+  /// Is told why presences of a client are about to leave, such as "the client left the channel".
+  /// `actor` is their `pid::actor`.
+  std::function<void(std::uint64_t actor, std::string_view reason)> departed{};
 };
 
 } // namespace rollcall::gateway

@@ -149,6 +149,28 @@ TEST_CASE("client: joins beyond their rate are refused until time has passed", "
   CHECK(join() == 0);
 }
 
+TEST_CASE_METHOD(fixture, "client: one channel cannot use up the event rate of another", "[gateway]") {
+  c.tracked(join("cursors"), {"r", {}}, now);
+  c.tracked(join("chat"), {"r", {}}, now);
+  for (int i = 0; i < 50; ++i) CHECK(only<broadcast>(say(R"(["1","2","cursors","at",{}])")).size() == 1);
+  CHECK(texts(say(R"(["1","2","cursors","at",{}])")).find("--update-rate") != std::string::npos);
+  CHECK(only<broadcast>(say(R"(["1","2","chat","line",{}])")).size() == 1);
+}
+
+TEST_CASE("client: the right to read, granted by a later token, reaches an open channel", "[gateway]") {
+  const client_limits limits;
+  client_setup setup;
+  setup.check = [](const std::string&) -> std::variant<grant, std::string> { return grant::all(); };
+  grant blind;
+  blind.topics = {{"t", right::track | right::broadcast}};
+  client c{limits, blind, [] { return std::string{"random"}; }, setup};
+  const instant now = instant{} + 1h;
+  const auto id = only<start_tracking>(c.receive(R"(["1","1","t","phx_join",{}])", now)).at(0).channel;
+  CHECK(only<start_listening>(c.tracked(id, {"r", {}}, now)).empty());
+  const auto out = c.receive(R"(["1","2","t","access_token",{"access_token":"x"}])", now);
+  CHECK(only<start_listening>(out).size() == 1);
+}
+
 TEST_CASE("client: no more channels than allowed", "[gateway]") {
   client_limits limits;
   limits.max_channels = 2;
@@ -179,7 +201,7 @@ TEST_CASE_METHOD(fixture, "client: a bad frame is answered, and ends nothing", "
   CHECK(only<refused>(out).size() == 1);
   CHECK(texts(out)
         == R"(["1","7","t","phx_reply",{"status":"error","response":{"reason":"bad_frame",)"
-           R"("message":"topic and event are strings"}}])"
+           R"("message":"topic and event must be strings"}}])"
            "\n");
   CHECK(texts(say("{")).starts_with(R"([null,null,"phoenix","phx_reply",{"status":"error")"));
   CHECK(c.channels() == 1);

@@ -41,30 +41,6 @@ TEST_CASE("gatherer: a presence that joins and leaves within a window is not rep
   CHECK(g.empty());
 }
 
-TEST_CASE("gatherer: a listener whose state was ahead of the changes learns of every leave",
-          "[gateway]") {
-  // The state had "a" with clock 3 and "b", whose joins came later than the state.
-  told_states told;
-  told.add(born("a", 3).ref);
-  told.add(born("b", 4).ref);
-  gatherer g;
-  g.add(change({born("a", 3, 1)}, {born("a", 1)}), told);
-  g.add(change({born("b", 4)}, {}), told);
-  g.add(change({born("a", 5, 3)}, {born("a", 3, 1)}), told);
-  g.add(change({}, {born("b", 4)}), told);
-  const auto x = g.take();
-  REQUIRE(x.joins.size() == 1);
-  CHECK(x.joins[0].ref.clock == 5);
-  CHECK(x.joins[0].prev_ref->clock == 1); // for the others
-  REQUIRE(x.leaves.size() == 3);
-  CHECK(x.leaves[1].ref.clock == 3);
-  CHECK(x.leaves[2].key == "b");
-  // What joins after that is in no state.
-  g.add(change({born("c", 6)}, {}), told);
-  g.add(change({}, {born("c", 6)}), told);
-  CHECK(g.empty());
-}
-
 TEST_CASE("gatherer: a chain of updates is one update, from the first meta to the last",
           "[gateway]") {
   gatherer g;
@@ -101,12 +77,10 @@ TEST_CASE("gatherer: a presence that is hidden and shown again within a window i
 }
 
 TEST_CASE("gatherer: a presence that is shown, hidden and shown again is a join", "[gateway]") {
-  told_states told;
-  told.add(born("a", 1).ref); // before its replica was down
   gatherer g;
-  g.add(change({born("a", 1)}, {}), told);
-  g.add(change({}, {born("a", 1)}), told);
-  g.add(change({born("a", 1)}, {}), told);
+  g.add(change({born("a", 1)}, {}));
+  g.add(change({}, {born("a", 1)}));
+  g.add(change({born("a", 1)}, {}));
   const auto x = g.take();
   CHECK(x.joins.size() == 1);
   CHECK(x.leaves.empty());

@@ -81,8 +81,30 @@ TEST_CASE_METHOD(realtime_client, "realtime: tokens in a join and later renew th
   // The same token is not checked again.
   CHECK(first<refused>(say("access_token", R"({"access_token":"ada"})")) == nullptr);
   CHECK(checked == "bad ada ");
-  CHECK(first<refused>(say("access_token", R"({"access_token":"bob"})")) != nullptr);
-  CHECK(c.rights().subject == "ada");
+}
+
+TEST_CASE_METHOD(realtime_client, "realtime: a guest who signs in is tracked under the new key",
+                 "[gateway]") {
+  say("phx_join", R"({"config":{}})");
+  CHECK(first<refused>(say("access_token", R"({"access_token":"ada"})")) == nullptr);
+  const auto out = say("presence", R"({"event":"track","payload":{}})");
+  REQUIRE(first<start_tracking>(out) != nullptr);
+  CHECK(first<start_tracking>(out)->key == "ada");
+}
+
+TEST_CASE_METHOD(realtime_client, "realtime: nothing of the former user stays", "[gateway]") {
+  for (const std::string next : {R"("bob")", R"("bad")", "null"}) {
+    INFO(next);
+    say("phx_join", R"({"config":{},"access_token":"ada"})");
+    const auto track = say("presence", R"({"event":"track","payload":{}})");
+    c.tracked(first<start_tracking>(track)->channel, {"r", {}}, now);
+    const auto out = say("access_token", R"({"access_token":)" + next + "}");
+    REQUIRE(first<stop_tracking>(out) != nullptr);
+    CHECK(first<stop_tracking>(out)->key == "ada");
+    CHECK(first<stop_listening>(out) != nullptr);
+    CHECK(c.channels() == 0);
+    CHECK_FALSE(c.uses("ada"));
+  }
 }
 
 TEST_CASE_METHOD(realtime_client,

@@ -324,9 +324,9 @@ TEST_CASE("tokens: times, and claims of another form", "[gateway]") {
   CHECK(mentions(at(R"({"exp":100})", 100), "expired"));
   CHECK(at(R"({"nbf":100})", 98) == ""); // two clocks
   CHECK(mentions(at(R"({"nbf":100})", 30), "not valid yet"));
-  CHECK(mentions(at(R"({"exp":1767225600000})", 1),
-                 "exp of the token has to be a number of seconds"));
-  CHECK(mentions(at(R"({"exp":"1767225600"})", 1), "not text"));
+  CHECK(
+      mentions(at(R"({"exp":1767225600000})", 1), "exp of the token must be a number of seconds"));
+  CHECK(mentions(at(R"({"exp":"1767225600"})", 1), "not a string"));
   CHECK(mentions(at(R"({"sub":7})", 1), "sub"));
   CHECK(mentions(at(R"({"topics":["room:*"]})", 1), "topics"));
 }
@@ -344,5 +344,5 @@ TEST_CASE("tokens: only those for this application, if it has a name", "[gateway
   CHECK(given(R"({"aud":"shop"})") == R"(the token is for "shop", which is not in --jwt-audience)");
   CHECK(mentions(given(R"({"aud":[]})"), "needs the claim aud"));
   CHECK(mentions(given(R"({"sub":"ada"})"), "needs the claim aud"));
-  CHECK(mentions(given(R"({"aud":7})"), "text or a list of texts"));
+  CHECK(mentions(given(R"({"aud":7})"), "a string or an array of strings"));
 }

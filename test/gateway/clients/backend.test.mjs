@@ -109,7 +109,10 @@ test("a client that is disconnected between two polls is told at the next one", 
   const last = await poll(token)
   assert.equal(last.status, 200)
   assert.ok(last.messages.some(x => JSON.parse(x)[3] === "phx_close"), last.messages.join())
-  assert.equal((await poll(token)).status, 410)
+  // phoenix.js would drop that message, and join again, if one of its posts failed now.
+  const late = await fetch(`${url}&token=${last.token}`, { method: "POST", body: JSON.stringify(["1", "2", "room", "hello", {}]) })
+  assert.deepEqual(await late.json(), { status: 200 })
+  assert.equal((await poll(last.token)).status, 410)
 })
 
 test("tokens decide who may send events and disconnect", async t => {

@@ -109,8 +109,12 @@ test("a client that abandons its long poll leaves, unless it polls again", async
   t.after(() => a.stop())
   const url = a.url + "/socket/longpoll?vsn=2.0.0"
   const begin = async key => {
-    const { token } = await (await fetch(url)).json()
-    const poll = async signal => (await (await fetch(url + "&token=" + token, { signal })).json()).messages.map(x => JSON.parse(x))
+    let { token } = await (await fetch(url)).json()
+    const poll = async signal => {
+      const answer = await (await fetch(url + "&token=" + token, { signal })).json()
+      token = answer.token
+      return answer.messages.map(x => JSON.parse(x))
+    }
     await fetch(url + "&token=" + token, { method: "POST", body: JSON.stringify(["1", "1", "t", "phx_join", { key }]) })
     while (!(await poll()).some(f => f[3] === "presence_state"));
     return poll

@@ -1,56 +1,10 @@
 // Long polls behind a balancer that sends each request to another gateway.
 import test from "node:test"
 import assert from "node:assert/strict"
-import { createServer, request as ask } from "node:http"
-import { connect as dial, createServer as listen } from "node:net"
-import { once } from "node:events"
 import { LongPoll, Program, connect, join, keys, metas, metric, push, until, within } from "./harness.mjs"
+import { balancer, three, way } from "./network.mjs"
 
 const path = "/socket/longpoll?vsn=2.0.0"
-
-// As nginx does by default: each request goes to the next gateway. If that does not accept the
-// connection, the request goes to the one after it, and a GET also if no answer comes.
-async function balancer(t, gateways) {
-  let next = 0
-  const server = createServer((request, response) => {
-    const parts = []
-    request.on("data", x => parts.push(x)).on("end", () => {
-      const first = next++
-      const pass = tried => {
-        const to = gateways[(first + tried) % gateways.length]
-        const headers = { ...request.headers, host: to.http }
-        const onward = ask(to.url + request.url, { method: request.method, headers, agent: false }, answer => {
-          response.writeHead(answer.statusCode, answer.headers)
-          answer.pipe(response)
-        })
-        onward.on("error", error => {
-          const again = error.code === "ECONNREFUSED" || (request.method === "GET" && !response.headersSent)
-          if (again && !response.destroyed && tried + 1 < gateways.length) return pass(tried + 1)
-          if (!response.headersSent) response.writeHead(502)
-          response.end()
-        })
-        response.on("close", () => onward.destroy())
-        onward.end(Buffer.concat(parts))
-      }
-      pass(0)
-    })
-  })
-  server.listen(0, "127.0.0.1")
-  await once(server, "listening")
-  t.after(() => { server.closeAllConnections?.(); server.close() })
-  return `127.0.0.1:${server.address().port}`
-}
-
-async function three(t, ...args) {
-  const a = await Program.start(["--name", "a", ...args])
-  const b = await Program.start(["--name", "b", "--seed", a.ready.listen, ...args])
-  const c = await Program.start(["--name", "c", "--seed", a.ready.listen, ...args])
-  const all = [a, b, c]
-  t.after(() => Promise.all(all.map(x => x.stop())))
-  for (const x of all)
-    await until(async () => (await (await fetch(x.url + "/api/cluster")).json()).nodes.length === 3, "all nodes")
-  return all
-}
 
 const sessions = x => metric(x, "rollcall_gateway_long_polls")
 const refs = (where, topic) => where.ask("list", { topic }).then(x => x.presences.map(p => p.ref).sort())
@@ -152,27 +106,6 @@ test("the end of another gateway does not end a session", async t => {
   await until(async () => (await home.ask("list", { topic: "room" })).presences.filter(p => p.key === "ada").length === 1, "once")
 })
 
-// A way to a node's port that can be cut: the node advertises it, so all its links pass through.
-async function way(t) {
-  const sockets = new Set()
-  const x = { open: true, to: null }
-  const server = listen(near => {
-    if (!x.open || !x.to) return near.destroy()
-    const far = dial(x.to, "127.0.0.1")
-    for (const [one, other] of [[near, far], [far, near]]) {
-      sockets.add(one)
-      one.on("error", () => {}).on("close", () => { sockets.delete(one); other.destroy() })
-      one.pipe(other)
-    }
-  })
-  server.listen(0, "127.0.0.1")
-  await once(server, "listening")
-  t.after(() => { x.cut(); server.close() })
-  x.address = `127.0.0.1:${server.address().port}`
-  x.cut = () => { x.open = false; for (const s of sockets) s.destroy() }
-  return x
-}
-
 test("a link that breaks between two polls, or during one, is not noticed by anybody", async t => {
   const ways = [await way(t), await way(t)], all = []
   for (const [i, w] of ways.entries()) {
@@ -185,10 +118,12 @@ test("a link that breaks between two polls, or during one, is not noticed by any
 
   // The session is in a, and all its requests go to b, which has just started and does not know a yet.
   const { token } = await (await fetch(a.url + path)).json()
-  const messages = [], url = `${b.url}${path}&token=${token}`
+  const messages = []
+  let url = `${b.url}${path}&token=${token}`
   const poll = async () => {
     const answer = await within(fetch(url).then(x => x.json()), "the answer to a poll")
-    assert.ok([200, 204].includes(answer.status) && answer.token === token, `the session goes on: ${JSON.stringify(answer)}`)
+    assert.ok([200, 204].includes(answer.status) && answer.token.startsWith(token.slice(0, -8)), `the session goes on: ${JSON.stringify(answer)}`)
+    url = `${b.url}${path}&token=${answer.token}`
     messages.push(...answer.messages.map(x => JSON.parse(x)))
   }
   const post = async (...frame) => (await within(fetch(url, { method: "POST", body: JSON.stringify(frame) }).then(x => x.json()), "the answer to a post")).status
@@ -235,7 +170,7 @@ test("a token that is not of a session gives nothing but a new session", async t
   const get = async (where, token) => (await fetch(`${where.url}${path}&token=${token}`)).json()
   const post = async (where, token, ...frame) =>
     (await fetch(`${where.url}${path}&token=${token}`, { method: "POST", body: JSON.stringify(frame) })).json()
-  const { token } = await get(a, "")
+  let { token } = await get(a, "")
   const [gateway, session, secret] = token.split("-")
   const other = secret.replace(/./, x => x === "0" ? "1" : "0")
   const wrong = [
@@ -253,6 +188,7 @@ test("a token that is not of a session gives nothing but a new session", async t
     assert.deepEqual(await post(where, token, "1", "1", "t", "phx_join", { key: "ada" }), { status: 200 })
     const answer = await within(get(where, token), "the reply")
     assert.equal(answer.status, 200)
+    token = answer.token
   }
   assert.equal((await a.ask("count", { topic: "t" })).count, 1)
 })

@@ -1,8 +1,8 @@
 // Access control: tokens, origins, and plain HTTP beyond loopback.
 import test from "node:test"
 import assert from "node:assert/strict"
-import { generateKeyPairSync } from "node:crypto"
-import { mkdtempSync, writeFileSync, rmSync } from "node:fs"
+import { sign as signBytes, generateKeyPairSync } from "node:crypto"
+import { mkdtempSync, readFileSync, writeFileSync, rmSync } from "node:fs"
 import { tmpdir } from "node:os"
 import { join as path } from "node:path"
 import { LongPoll, Program, WebSocket, connect, gateway, join, keys, metric, push, raw, refusal, token, until, within } from "./harness.mjs"
@@ -18,6 +18,30 @@ const soon = () => Math.floor(Date.now() / 1000) + 3600
 const topics = { "room:*": ["read", "track", "broadcast"], "news": ["read"] }
 const good = () => token({ sub: "ada", exp: soon(), topics }, { secret })
 
+test("the manual's sample token is what its code signs, and the gateway accepts it", async t => {
+  const page = readFileSync(process.env.ROLLCALL_DOCS + "/gateway.md", "utf8")
+  const code = page.match(/```js\n(import { createHmac }[^]*?)```/)[1], shown = page.match(/^eyJ.*$/m)[0]
+  const { default: signed } = await import("data:text/javascript," + encodeURIComponent(code + "export default token"))
+  assert.equal(signed, shown)
+  const file = path(folder, "sample")
+  writeFileSync(file, code.match(/"([0-9a-f]{32})"/)[1])
+  const a = await gateway("--jwt-secret-file", file), socket = connect(a, { authToken: shown })
+  t.after(() => { socket.disconnect(); return a.stop() })
+  assert.equal((await join(socket, "room:1").reply).ok.key, "ada")
+})
+
+test("the algorithm Ed25519, and half an emoji in a claim, are accepted", async t => {
+  const { publicKey, privateKey } = generateKeyPairSync("ed25519"), file = path(folder, "ed25519")
+  writeFileSync(file, JSON.stringify({ keys: [{ ...publicKey.export({ format: "jwk" }), alg: "Ed25519" }] }))
+  const a = await gateway("--jwt-key-file", file)
+  t.after(() => a.stop())
+  for (const alg of ["Ed25519", "EdDSA"]) {
+    const text = [{ alg }, { name: "Ada \ud83d", topics: { "*": ["read"] } }].map(x => Buffer.from(JSON.stringify(x)).toString("base64url")).join(".")
+    const authorization = `Bearer ${text}.${signBytes(null, Buffer.from(text), privateKey).toString("base64url")}`
+    assert.equal((await fetch(a.url + "/api/topics", { headers: { authorization } })).status, 200, alg)
+  }
+})
+
 test("a valid token allows what its claims name, and nothing else", async t => {
   const a = await gateway("--jwt-secret-file", file("secret", secret + "\n"))
   t.after(() => a.stop())
@@ -28,7 +52,7 @@ test("a valid token allows what its claims name, and nothing else", async t => {
     assert.equal((await x.reply).ok.key, "ada")
     assert.equal((await push(x.channel, "broadcast", {})).ok !== undefined, true)
     for (const [topic, params, why] of [
-      ["room:2", { key: "bob" }, /the key has to be its claim sub/], ["news", {}, /the right track/], ["other", {}, /the right track/],
+      ["room:2", { key: "bob" }, /the key must be the token's claim sub/], ["news", {}, /the right track/], ["other", {}, /the right track/],
       ["other", { track: false }, /the right read/], ["room", {}, /the right track/],
     ]) {
       const { reason, message } = await refusal(socket, topic, params)

@@ -1,4 +1,4 @@
-#include "gateway/rooms/hub.hpp"
+#include "gateway/shell/hub.hpp"
 
 #include "base/presence_rules.hpp"
 #include "gateway/event_loop.hpp"
@@ -9,6 +9,7 @@
 #include <algorithm>
 #include <atomic>
 #include <chrono>
+#include <deque>
 #include <map>
 #include <mutex>
 #include <optional>
@@ -48,11 +49,15 @@ caf::actor spawn_browser(caf::actor_system& system) {
 
 tracker_answer failed(const caf::error& why) {
   const auto code = code_of(why);
-  return {{}, code == errc::none ? "internal" : to_string(code)};
+  return {{}, code == errc::none ? "internal" : to_string(code), code};
 }
 
 /// Diffs whose answer may wait, and changes in each: a fraction of the credit.
 constexpr std::size_t most_unanswered = 32, most_changes_unanswered = 3;
+
+/// CAF keeps the open requests of an actor in a flat container, so each one costs in proportion to
+/// their number. Further commands wait in the hub.
+constexpr std::size_t max_open_requests = 256;
 
 } // namespace
 
@@ -113,7 +118,7 @@ struct hub::shared final : compat::own_executor, std::enable_shared_from_this<sh
   boost::asio::io_context* io;
   caf::resumable* waiting = nullptr;
 
-  std::vector<command> commands;
+  std::deque<command> commands;
   std::vector<std::function<void()>> results;
   std::optional<loop_timer> answers_due; ///< until `stopped`
   bool stopped = false;
@@ -136,17 +141,22 @@ public:
     event_based_actor::launch(home_.get(), lazy, hide);
   }
 
+  // Each promise keeps this actor alive.
+  void on_exit() override { answer_diffs(); }
+
   caf::behavior make_behavior() override {
     return {
         [this](caf::unit_t) {
-          if (home_->stopped) return;
-          for (auto& x : std::exchange(home_->commands, {})) x(this);
+          run_commands();
           answer_diffs();
         },
-        [this](const state_msg& x) {
+        [this](state_msg& x) {
           const auto found = topics_.find(x.id);
           if (found == topics_.end()) return;
-          home_->deliver([home = home_, topic = found->second] { home->told.state(topic); });
+          home_->deliver(
+              [home = home_, topic = found->second, id = x.id, all = std::move(x.presences)]() mutable {
+                home->told.state(topic, id, std::move(all));
+              });
         },
         [this](const diff_msg& x) {
           home_->deliver([home = home_, all = x.changes] { home->told.changed(*all); });
@@ -176,12 +186,14 @@ public:
   template <class Message, class Ok>
   void ask(const shard_actor& shard, Message x, Ok ok, hub::answer to) {
     if (!shard) {
-      if (to) home_->deliver([to] { to({{}, to_string(errc::shutting_down)}); });
+      if (to) home_->deliver([to] { to({{}, to_string(errc::shutting_down), errc::shutting_down}); });
       return;
     }
+    ++open_requests_;
     compat::request(this, shard, caf::infinite, std::move(x))
-        .then(std::move(ok), [home = home_, to](caf::error& why) {
-          if (to) home->deliver([to, a = failed(why)] { to(a); });
+        .then(counted(std::move(ok), &Ok::operator()), [this, to](caf::error& why) {
+          if (to) home_->deliver([to, a = failed(why)] { to(a); });
+          request_done();
         });
   }
 
@@ -195,6 +207,27 @@ public:
   std::map<std::uint64_t, std::string>& topics() { return topics_; }
 
 private:
+  /// Returns a handler of the same signature that also counts the request as done.
+  template <class Ok, class... Reply>
+  auto counted(Ok ok, void (Ok::*)(Reply...) const) {
+    return [this, ok = std::move(ok)](Reply... reply) {
+      ok(reply...);
+      request_done();
+    };
+  }
+  // In bursts, so that a shard is not woken for each command.
+  void request_done() {
+    if (--open_requests_ <= max_open_requests / 2) run_commands();
+  }
+  void run_commands() {
+    auto& all = home_->commands;
+    while (!home_->stopped && !all.empty() && open_requests_ < max_open_requests) {
+      const auto next = std::move(all.front());
+      all.pop_front();
+      next(this);
+    }
+  }
+
   // The answer to a diff returns its credit, so a gateway that is behind gets the state of a topic in
   // place of more changes. It also wakes the shard, which costs as much as a change. So answers to
   // small diffs wait for the next operation, which wakes it anyway.
@@ -214,12 +247,13 @@ private:
   const std::shared_ptr<hub::shared> home_;
   const std::size_t most_unanswered_ =
       std::min(most_unanswered, home_->tracker.options().limits.subscriber_credit / 4);
+  std::size_t open_requests_ = 0;
   std::vector<caf::response_promise> unanswered_;
   std::map<std::uint64_t, std::string> topics_; // by subscription
 };
 
 hub::hub(caf::actor_system& system, tracker t, boost::asio::io_context& io, events told)
-    : system_(system), shared_(std::make_shared<shared>(system, io)) {
+    : system_(system), node_name_(t.node_name()), shared_(std::make_shared<shared>(system, io)) {
   shared_->told = std::move(told);
   shared_->tracker = std::move(t);
   actor_ = system.spawn<hub_actor>(shared_);
@@ -232,7 +266,13 @@ void hub::stop() {
   shared_->close();
   caf::anon_send_exit(actor_, caf::exit_reason::user_shutdown);
   actor_ = nullptr;
+  // An actor system does not end before its actors.
+  while (!members_.empty()) end_member(members_.begin()->first);
 }
+
+bool hub::busy() const noexcept { return !shared_->commands.empty(); }
+
+presence_list hub::list(const std::string& topic) const { return shared_->tracker.list(topic); }
 
 void hub::push(command x) {
   if (shared_->stopped) return;
@@ -242,14 +282,25 @@ void hub::push(command x) {
   if (shared_->commands.size() == 1) compat::anon_send(actor_, caf::unit);
 }
 
-caf::actor hub::spawn_member() { return spawn_browser(system_); }
-
-void hub::end_member(const caf::actor& x) {
-  caf::anon_send_exit(x, caf::exit_reason::user_shutdown);
+member_id hub::add_member() {
+  auto x = spawn_browser(system_);
+  const auto id = x.id();
+  members_.emplace(id, std::move(x));
+  return id;
 }
 
-void hub::track(const caf::actor& who, std::string topic, std::string key, meta data, answer to) {
-  push([who, topic = std::move(topic), key = std::move(key), data = std::move(data),
+caf::actor hub::actor_of(member_id id) const {
+  const auto found = members_.find(id);
+  return found == members_.end() ? caf::actor{} : found->second;
+}
+
+void hub::end_member(member_id id) {
+  if (const auto x = members_.extract(id))
+    caf::anon_send_exit(x.mapped(), caf::exit_reason::user_shutdown);
+}
+
+void hub::track(member_id id, std::string topic, std::string key, meta data, answer to) {
+  push([who = actor_of(id), topic = std::move(topic), key = std::move(key), data = std::move(data),
         to = std::move(to)](hub_actor* self) {
     self->ask(
         topic, track_msg{who.address(), topic, key, data},
@@ -260,8 +311,8 @@ void hub::track(const caf::actor& who, std::string topic, std::string key, meta 
   });
 }
 
-void hub::update(const caf::actor& who, std::string topic, std::string key, meta data, answer to) {
-  push([who, topic = std::move(topic), key = std::move(key), data = std::move(data),
+void hub::update(member_id id, std::string topic, std::string key, meta data, answer to) {
+  push([who = actor_of(id), topic = std::move(topic), key = std::move(key), data = std::move(data),
         to = std::move(to)](hub_actor* self) {
     self->ask(
         topic, update_msg{who.address(), topic, key, data},
@@ -272,7 +323,9 @@ void hub::update(const caf::actor& who, std::string topic, std::string key, meta
   });
 }
 
-void hub::untrack(const caf::actor& who, std::string topic, std::string key) {
+void hub::untrack(member_id id, std::string topic, std::string key) {
+  const auto who = actor_of(id);
+  if (!who) return;
   push([who, topic = std::move(topic), key = std::move(key)](hub_actor* self) {
     self->tell(topic, untrack_msg{who.address(), topic, key});
   });
@@ -290,33 +343,36 @@ void hub::track_lease(std::string topic, std::string key, meta data, millis ttl,
   });
 }
 
-void hub::find(const lease& which, found to) {
+void hub::find_lease(const lease& which, lease_lookup to) {
   push([which, to = std::move(to)](hub_actor* self) {
+    const auto missing = [to](const tracker_answer& why) { to({}, why); };
+    // The lease may be of a gateway with more shards.
+    if (which.shard >= self->home()->tracker.pool_size())
+      return self->home()->deliver([missing] { missing(failed(make_error(errc::no_such_lease))); });
     self->ask(
         which, find_lease_msg{which},
         [to, home = self->home()](const presences_reply& r) {
-          home->deliver(
-              [to, r] { to(r.presences.empty() ? std::nullopt : std::optional{r.presences[0]}); });
+          home->deliver([to, x = r.presences.at(0)] { to(x, {}); });
         },
-        [to](const tracker_answer&) { to(std::nullopt); });
+        missing);
   });
 }
 
-void hub::renew(const lease& which, std::optional<millis> ttl, answer to) {
+void hub::renew_lease(const lease& which, std::optional<millis> ttl, answer to) {
   push([which, ttl, to = std::move(to)](hub_actor* self) {
     const auto ms = static_cast<std::uint64_t>(ttl.value_or(millis{0}).count());
     self->ask(
         which, renew_msg{{which}, ms},
         [to, home = self->home()](const renew_reply& r) {
           home->deliver([to, ended = !r.missing.empty()] {
-            to({{}, ended ? to_string(errc::no_such_lease) : std::string{}});
+            to(ended ? failed(make_error(errc::no_such_lease)) : tracker_answer{});
           });
         },
         to);
   });
 }
 
-void hub::update(const lease& which, meta data, answer to) {
+void hub::update_lease(const lease& which, meta data, answer to) {
   push([which, data = std::move(data), to = std::move(to)](hub_actor* self) {
     self->ask(
         which, update_lease_msg{which, data},
@@ -327,7 +383,7 @@ void hub::update(const lease& which, meta data, answer to) {
   });
 }
 
-void hub::untrack(const lease& which, answer to) {
+void hub::untrack_lease(const lease& which, answer to) {
   push([which, to = std::move(to)](hub_actor* self) {
     self->ask(
         which, untrack_lease_msg{which},
@@ -345,7 +401,10 @@ void hub::subscribe(std::string topic, std::uint64_t id) {
     x.id = id;
     x.first_and_last = true;
     self->ask(
-        topic, std::move(x), [](const subscribe_reply&) {}, nullptr);
+        topic, std::move(x), [](const subscribe_reply&) {},
+        [home = self->home(), topic, id](const tracker_answer& why) {
+          home->told.refused(topic, id, why);
+        });
   });
 }
 

@@ -1,7 +1,7 @@
 // Passes requests for long-poll sessions on to the gateway that has the session: a balancer may
 // send each request of a client to another one.
 //
-// Each gateway is present under its own random name in the tracker of gateways (relay.hpp). A
+// Each gateway is present under its own random name in the tracker of gateways. A
 // request is a message to the name that is in the client's token, so it reaches members of the
 // cluster only, whatever a client has sent. A long answer comes in parts, each of which is asked
 // for, so that no more than one of them waits in a link.
@@ -11,18 +11,15 @@
 // again. After `link_patience` both sides take the session for lost: the client begins a new one,
 // and the old one ends.
 //
-// Thread-safety: gateway's thread, except `start` and `stop`, which block.
+// Thread-safety: the gateway's thread only.
 #pragma once
 
-#include "gateway/core.hpp"
-#include "gateway/channels/token_bucket.hpp"
-#include "rollcall/subscription.hpp"
+#include "gateway/engine/engine.hpp"
 
 #include <cstddef>
 #include <cstdint>
 #include <functional>
 #include <map>
-#include <memory>
 #include <optional>
 #include <string>
 #include <string_view>
@@ -38,12 +35,7 @@ public:
   using answer = std::function<void(std::optional<std::string> json)>;
   using number = std::uint64_t;
 
-  /// `gateways`: the tracker by which gateways find each other. Errors: as tracker::track.
-  static expected<std::unique_ptr<poll_relay>> start(caf::actor_system&, core&, tracker gateways,
-                                                     std::string name);
-  ~poll_relay();
-  poll_relay(const poll_relay&) = delete;
-  poll_relay& operator=(const poll_relay&) = delete;
+  explicit poll_relay(engine& e) : engine_(e), timer_(e.timers) {}
 
   // -- sessions of another gateway
   number poll(const std::string& gateway, const std::string& token, answer);
@@ -54,17 +46,13 @@ public:
   void hurry();
   bool waits() const noexcept { return !asked_.empty(); }
 
-  /// No answer is given after this.
-  void stop();
+  // -- from the cluster
+  void heard(peer_message);
+  void link_lost(const std::string& node);
+  void link_back(const std::string& node);
 
 private:
-  struct home;
-  struct message {
-    std::string from;
-    std::string what;
-    number id = 0;
-    std::string token;
-    std::string text;
+  struct message : peer_message {
     instant until{}; ///< while it waits for the presence of its sender
   };
   /// A request of ours.
@@ -87,13 +75,7 @@ private:
   using visitor = std::pair<std::string, number>; ///< gateway and its number
   using visits = std::map<visitor, visit>;
 
-  poll_relay(core&, tracker gateways, std::string name);
-  /// Another gateway that is present.
-  struct peer {
-    std::string node;
-    bool repeats = false; ///< it keeps answers until they have arrived
-  };
-  std::optional<peer> find(const std::string& gateway) const;
+  std::optional<peer_gateway> find(const std::string& gateway) const;
   number ask(const std::string& gateway, std::string what, const std::string& token,
              std::string_view text, answer);
   /// Sends the question, if its gateway can be reached now.
@@ -103,32 +85,21 @@ private:
   void send(const std::string& gateway, std::string what, number, const std::string& token,
             std::string text);
 
-  void heard(message);
   void answered(message&);
   void serve(message&);
   void reply(const visitor&, std::optional<std::string> json);
   void send_part(visits::iterator);
   void leave(visits::iterator);
-  void link_lost(const std::string& node);
-  void link_back(const std::string& node);
 
   void watch();
   void sweep();
 
-  core& core_;
-  const tracker gateways_;
-  const std::string name_;
-  const std::size_t part_bytes_;
-  const instant began_ = std::chrono::steady_clock::now();
-  std::shared_ptr<home> home_;
-  caf::actor ear_;
-  subscription links_;
+  engine& engine_;
   std::unordered_map<number, question> asked_;
   visits visits_;
   std::vector<message> early_;              ///< of gateways that are not known yet
   std::map<std::string, instant> unlinked_; ///< nodes whose link was lost, and when
-  loop_timer timer_;
-  bool watching_ = false;
+  timer timer_;
   number last_ = 0;
 };
 

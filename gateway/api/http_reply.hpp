@@ -1,0 +1,34 @@
+// The response to an HTTP request, without the headers that all responses have.
+//
+// Pure.
+#pragma once
+
+#include "gateway/auth/rights.hpp"
+#include "json/writer.hpp"
+
+#include <functional>
+#include <string>
+#include <string_view>
+
+namespace rollcall::gateway {
+
+struct http_reply {
+  unsigned status = 200;
+  std::string body{};
+  std::string type = "application/json";
+  std::string allow{};   ///< for 405: the allowed methods
+  std::string preload{}; ///< the header Link
+};
+using respond = std::function<void(http_reply)>;
+
+/// `{"error":"…","message":"…"}`
+inline http_reply error_reply(unsigned status, std::string_view code, std::string_view message) {
+  json_writer out;
+  return {status, out.open('{').member("error", code).member("message", message).close('}').take()};
+}
+
+inline http_reply missing_permission(right what) {
+  return error_reply(403, "unauthorized", missing_permission_text(what));
+}
+
+} // namespace rollcall::gateway

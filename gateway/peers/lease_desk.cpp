@@ -1,0 +1,386 @@
+#include "gateway/peers/lease_desk.hpp"
+
+#include "base/text.hpp"
+#include "gateway/peers/relay.hpp"
+#include "json/ignored_member.hpp"
+#include "json/read.hpp"
+#include "json/to_meta.hpp"
+#include "json/writer.hpp"
+
+#include <algorithm>
+#include <charconv>
+#include <utility>
+#include <variant>
+#include <vector>
+
+namespace rollcall::gateway {
+
+namespace json = boost::json;
+
+namespace {
+
+constexpr millis max_ttl{std::chrono::hours{24}};
+constexpr millis round_time{500};
+/// Longer than a new gateway waits for the others, and than a crashed one stays listed.
+constexpr std::chrono::seconds search_timeout{7};
+/// The numbers of two searches differ by this, which is more than a search has rounds.
+constexpr std::uint64_t rounds_per_search = 1024;
+
+struct lease_fields {
+  std::optional<std::string> key;
+  std::optional<meta> data;
+  std::optional<millis> ttl;
+  std::string warning;
+};
+
+std::optional<millis> ttl_of(const json::value& x) {
+  if (!x.is_string()) return std::nullopt;
+  const auto ttl = parse_duration({x.get_string().data(), x.get_string().size()});
+  return ttl && *ttl >= min_lease_ttl && *ttl <= max_ttl ? ttl : std::nullopt;
+}
+
+std::variant<lease_fields, http_reply> read_lease_fields(std::string_view body) {
+  const auto read = read_json(body.empty() ? "{}" : body, max_frame_depth);
+  if (const auto* why = std::get_if<std::string>(&read))
+    return error_reply(400, "bad_json", "the request body must be a JSON object: " + *why);
+  const auto* all = std::get<json::value>(read).if_object();
+  if (all == nullptr) return error_reply(400, "bad_json", "the request body must be a JSON object");
+  lease_fields result;
+  if (const auto* x = all->if_contains("key")) {
+    if (!x->is_string())
+      return error_reply(400, "bad_key", "key must be a string of 1 to 1024 bytes");
+    result.key = std::string(x->get_string().data(), x->get_string().size());
+  }
+  if (const auto* x = all->if_contains("meta")) {
+    auto data = to_meta(*x);
+    if (const auto* why = std::get_if<std::string>(&data))
+      return error_reply(400, "bad_meta", *why);
+    result.data = std::get<meta>(std::move(data));
+  }
+  if (const auto* x = all->if_contains("ttl")) {
+    result.ttl = ttl_of(*x);
+    if (!result.ttl)
+      return error_reply(400, "bad_ttl",
+                         R"(ttl must be a duration from 100ms to 24h, such as "10s")");
+  }
+  static constexpr std::string_view known[] = {"key", "meta", "ttl"};
+  result.warning = ignored_member(*all, known);
+  return result;
+}
+
+http_reply no_such_lease() {
+  return error_reply(404, "no_such_lease",
+                     "the lease has expired or does not exist: track the presence again");
+}
+
+http_reply tracker_error(const tracker_answer& x) {
+  constexpr std::string_view rejected = "the tracker rejected the request: see docs/errors.md";
+  switch (x.code) {
+  case errc::no_such_lease:
+    return no_such_lease();
+  case errc::limit_reached:
+    return error_reply(429, x.error, "the tracker is full: raise its limits, or try again later");
+  case errc::too_large:
+    return error_reply(413, x.error, "the meta is larger than max_meta_bytes: send less");
+  case errc::bad_topic:
+  case errc::bad_key:
+  case errc::bad_meta:
+  case errc::bad_lease:
+    return error_reply(400, x.error, rejected);
+  default:
+    return error_reply(503, x.error, "the tracker cannot take the request now: try again");
+  }
+}
+
+/// Returns the body of a response about a lease. Empty values are left out.
+std::string lease_body(const std::string& name, bool renewed, const std::string& ref,
+                       const std::string& warning) {
+  json_writer out;
+  out.open('{').member("lease", name);
+  if (renewed) out.member("renewed", 1);
+  if (!ref.empty()) out.member("ref", ref);
+  if (!warning.empty()) out.member("warning", warning);
+  return out.close('}').take();
+}
+
+/// Reads the JSON object that another gateway has sent. Missing fields are empty.
+class peer_fields {
+public:
+  explicit peer_fields(std::string_view text) {
+    auto read = read_json(text, max_frame_depth + 1);
+    if (auto* x = std::get_if<json::value>(&read); x != nullptr && x->is_object())
+      all_ = std::move(x->get_object());
+  }
+  const json::value& operator[](const char* name) const {
+    const auto* x = all_.if_contains(name);
+    return x == nullptr ? missing_ : *x;
+  }
+  static std::string text(const json::value& x) {
+    return x.is_string() ? std::string{x.get_string().data(), x.get_string().size()} : "";
+  }
+  millis duration(const char* name) const {
+    const auto* x = (*this)[name].if_int64();
+    return std::clamp<millis>(millis{x == nullptr ? 0 : *x}, min_lease_ttl, max_ttl);
+  }
+
+private:
+  json::object all_;
+  json::value missing_;
+};
+
+} // namespace
+
+// -- leases of this gateway --------------------------------------------------------------
+
+lease_desk::record& lease_desk::remember(const std::string& name, millis time_left) {
+  auto& x = records_.try_emplace(name, engine_.timers).first->second;
+  x.expiry.set(engine_.env.now() + time_left, [this, name] { records_.erase(name); });
+  return x;
+}
+
+void lease_desk::create(const std::string& topic, std::string_view body, const grant& rights,
+                        const respond& to) {
+  auto read = read_lease_fields(body);
+  if (auto* wrong = std::get_if<http_reply>(&read)) return to(*wrong);
+  const auto& x = std::get<lease_fields>(read);
+  const auto key = x.key ? *x.key : rights.subject ? *rights.subject : engine_.env.random_hex(16);
+  if (rights.subject && key != *rights.subject)
+    return to(error_reply(403, "unauthorized", "the key must be the token's claim sub"));
+  if (!x.ttl) return to(error_reply(400, "bad_ttl", R"(ttl is missing: give one, such as "10s")"));
+  if (engine_.stopping)
+    return to(error_reply(503, "shutting_down", "the gateway is stopping: try again"));
+  const auto data = x.data.value_or(meta{});
+  engine_.env.presences().track_lease(
+      topic, key, data, *x.ttl,
+      [this, to, topic, key, data, ttl = *x.ttl, warning = x.warning](const lease& which,
+                                                                      const tracker_answer& a) {
+        if (!a.error.empty()) return to(tracker_error(a));
+        if (engine_.stopping) { // too late to hand it over
+          engine_.env.presences().untrack_lease(which, [](const tracker_answer&) {});
+          return to(error_reply(503, "shutting_down", "the gateway is stopping: try again"));
+        }
+        ++engine_.count.leases;
+        auto& made = remember(to_string(which), ttl);
+        made.local = which;
+        made.topic = topic;
+        made.key = key;
+        made.meta = data;
+        made.ttl = ttl;
+        to({201, lease_body(to_string(which), false, a.ref, warning)});
+      });
+}
+
+// A lease without a record may still be in the tracker: the application can create leases, too.
+void lease_desk::serve(const request& r, const local_result& done) {
+  const auto known = records_.find(r.name);
+  if (known != records_.end() && !known->second.local) return;
+  const auto which = known != records_.end() ? known->second.local : parse_lease(r.name);
+  if (!which) return done(std::nullopt);
+  auto& tracker = engine_.env.presences();
+  tracker.find_lease(*which, [this, &tracker, r, which = *which, done](const presence& x,
+                                                                       const tracker_answer& a) {
+    if (a.code == errc::no_such_lease) return done(std::nullopt);
+    if (!a.error.empty()) return; // the tracker is restarting: the next round asks again
+    if (r.rights.subject && *r.rights.subject != x.key) return done(no_such_lease());
+    if (const auto now = records_.find(r.name); now != records_.end() && !now->second.local) return;
+    if (r.remove) { // a token that may not create a presence may still remove it
+      records_.erase(r.name);
+      return tracker.untrack_lease(which, [done, name = r.name](const tracker_answer& end) {
+        done(end.error.empty() ? http_reply{200, lease_body(name, false, {}, {})}
+                               : tracker_error(end));
+      });
+    }
+    if (!r.rights.allows(x.topic, right::track)) return done(missing_permission(right::track));
+    auto read = read_lease_fields(r.body);
+    if (auto* wrong = std::get_if<http_reply>(&read)) return done(*wrong);
+    const auto& wanted = std::get<lease_fields>(read);
+    if (wanted.key && *wanted.key != x.key)
+      return done(error_reply(
+          400, "bad_key", "the key of a lease cannot change: delete it, and create another one"));
+    if (!wanted.data)
+      return renew(r, which, wanted.ttl, lease_body(r.name, true, {}, wanted.warning), done);
+    tracker.update_lease(
+        which, *wanted.data, [this, r, which, wanted, done](const tracker_answer& updated) {
+          if (!updated.error.empty()) return done(tracker_error(updated));
+          if (const auto now = records_.find(r.name); now != records_.end())
+            now->second.meta = wanted.data.value_or(meta{});
+          renew(r, which, wanted.ttl, lease_body(r.name, true, updated.ref, wanted.warning), done);
+        });
+  });
+}
+
+void lease_desk::renew(const request& r, const lease& which, std::optional<millis> ttl,
+                       std::string body, const local_result& done) {
+  if (const auto known = records_.find(r.name); known != records_.end()) {
+    if (!known->second.local) return; // it was handed over meanwhile
+    if (known->second.adopted && !ttl) ttl = known->second.ttl;
+    known->second.ttl = ttl.value_or(known->second.ttl);
+    remember(r.name, known->second.ttl);
+  }
+  engine_.env.presences().renew_lease(
+      which, ttl, [done, body = std::move(body)](const tracker_answer& a) {
+        done(a.error.empty() ? http_reply{200, body} : tracker_error(a));
+      });
+}
+
+// -- the search for a lease ----------------------------------------------------------------
+
+void lease_desk::change(const std::string& name, bool remove, std::string_view body,
+                        const grant& rights, respond to) {
+  if (!parse_lease(name)) return to(no_such_lease());
+  if (remove) body = {};
+  if (auto read = read_lease_fields(body); auto* wrong = std::get_if<http_reply>(&read))
+    return to(*wrong);
+  const auto id = last_search_ += rounds_per_search;
+  searches_[id] = {{name, remove, std::string{body}, rights},
+                   std::move(to),
+                   engine_.env.now() + search_timeout,
+                   id,
+                   {}};
+  begin_round(id);
+}
+
+// Denials count only within one round, because the lease may move between two of them.
+void lease_desk::begin_round(std::uint64_t id) {
+  auto& x = searches_.at(id);
+  const auto round = ++x.round;
+  x.undecided = {engine_.name};
+  for (const auto& other : engine_.env.peers().all())
+    if (other.up && other.confirms) x.undecided.insert(other.name);
+  if (!retry_timer_.pending())
+    retry_timer_.set(engine_.env.now() + round_time, [this] { retry_all(); });
+  const auto ask_others = [this, id, round] {
+    const auto found = searches_.find(id);
+    if (found == searches_.end() || found->second.round != round) return;
+    const auto& r = found->second.what;
+    json_writer out;
+    out.open('{').member("lease", r.name).member("remove", r.remove).member("body", r.body);
+    if (r.rights.subject) out.member("sub", *r.rights.subject);
+    out.key("track").open('[');
+    if (r.rights.everything) out.value("*");
+    for (const auto& [pattern, bits] : r.rights.topics)
+      if ((bits & static_cast<unsigned>(right::track)) != 0) out.value(pattern);
+    out.close(']').close('}');
+    if (!relay::fits({}, out.text(), engine_.env.peers().max_bytes()))
+      return on_result(round, engine_.name,
+                       error_reply(413, "too_large", "the request body is too large: send less"));
+    if (found->second.undecided.size() > 1) ++engine_.count.leases_passed_on;
+    for (const auto& name : found->second.undecided)
+      if (name != engine_.name)
+        engine_.env.peers().send(name, {engine_.name, "lease", round, {}, out.text()});
+  };
+  if (const auto known = records_.find(x.what.name);
+      known != records_.end() && !known->second.local)
+    return ask_others();
+  serve(request{x.what}, [this, round, ask_others](std::optional<http_reply> result) {
+    if (!result) ask_others();
+    on_result(round, engine_.name, std::move(result));
+  });
+}
+
+void lease_desk::on_result(std::uint64_t round, const std::string& gateway,
+                           std::optional<http_reply> result) {
+  const auto found = searches_.find(round - round % rounds_per_search);
+  if (found == searches_.end()) return;
+  auto& x = found->second;
+  if (!result) {
+    if (round != x.round) return;
+    x.undecided.erase(gateway);
+    if (!x.undecided.empty() || !engine_.caught_up) return;
+    result = no_such_lease();
+  }
+  const auto to = std::move(x.to);
+  searches_.erase(found);
+  to(*std::move(result));
+}
+
+void lease_desk::retry_all() {
+  std::vector<std::uint64_t> ids;
+  ids.reserve(searches_.size());
+  for (const auto& [id, x] : searches_) ids.push_back(id);
+  for (const auto id : ids) {
+    const auto found = searches_.find(id);
+    if (found == searches_.end()) continue;
+    if (engine_.env.now() < found->second.deadline)
+      begin_round(id);
+    else
+      on_result(id, {},
+                error_reply(503, "unavailable",
+                            "a gateway that may have the lease does not respond: try again"));
+  }
+}
+
+bool lease_desk::on_message(const peer_message& m) {
+  if (m.what == "lease_reply") {
+    http_reply reply{0, m.text};
+    std::from_chars(m.token.data(), m.token.data() + m.token.size(), reply.status);
+    const bool found = reply.status >= 200 && reply.status < 600;
+    on_result(m.id, m.from, found ? std::optional{std::move(reply)} : std::nullopt);
+    return true;
+  }
+  if (m.what != "lease") return false;
+  const peer_fields in{m.text};
+  request r{
+      peer_fields::text(in["lease"]), in["remove"] == true, peer_fields::text(in["body"]), {}};
+  if (in["sub"].is_string()) r.rights.subject = peer_fields::text(in["sub"]);
+  if (const auto* patterns = in["track"].if_array())
+    for (const auto& x : *patterns)
+      r.rights.topics.emplace_back(peer_fields::text(x), static_cast<unsigned>(right::track));
+  serve(r, [this, from = m.from, round = m.id](std::optional<http_reply> x) {
+    engine_.env.peers().send(from, {engine_.name, "lease_reply", round,
+                                    x ? std::to_string(x->status) : "absent", x ? x->body : ""});
+  });
+  return true;
+}
+
+// -- handover ----------------------------------------------------------------------------
+
+void lease_desk::hand_over(bool draining) {
+  if (records_.empty()) return;
+  const auto heirs = engine_.others->reachable();
+  if (heirs.empty()) return;
+  const auto now = engine_.env.now();
+  std::vector<lease> handed;
+  std::size_t turn = 0;
+  for (auto& [name, x] : records_) {
+    json_writer out;
+    out.open('{').member("lease", name).member("topic", x.topic).member("key", x.key);
+    out.raw_member("meta", x.meta.to_json()).member("ttl", x.ttl.count());
+    out.member("left", std::chrono::ceil<millis>(x.expiry.due() - now).count()).close('}');
+    const auto& heir = heirs[turn++ % heirs.size()];
+    if (!relay::fits(heir, out.text(), engine_.env.peers().max_bytes())) continue;
+    engine_.others->send_lease(heir, out.text());
+    if (const auto local = std::exchange(x.local, std::nullopt)) handed.push_back(*local);
+  }
+  // During a drain the successor takes the presence over, and nobody sees it leave.
+  if (draining) return;
+  engine_.others->confirm_last([this, handed](const std::vector<std::string>&) {
+    for (const auto& x : handed)
+      engine_.env.presences().untrack_lease(x, [](const tracker_answer&) {});
+  });
+}
+
+void lease_desk::adopt(std::string_view description) {
+  const peer_fields in{description};
+  const auto name = peer_fields::text(in["lease"]);
+  auto data = to_meta(in["meta"]);
+  if (!std::holds_alternative<meta>(data) || engine_.stopping) return;
+  const auto time_left = in.duration("left");
+  auto& x = remember(name, time_left);
+  x.topic = peer_fields::text(in["topic"]);
+  x.key = peer_fields::text(in["key"]);
+  x.meta = std::get<meta>(std::move(data));
+  x.ttl = in.duration("ttl");
+  x.adopted = true;
+  engine_.env.presences().track_lease(x.topic, x.key, x.meta, time_left,
+                                      [this, name](const lease& which, const tracker_answer& a) {
+                                        const auto found = records_.find(name);
+                                        if (found == records_.end()) return;
+                                        if (a.error.empty())
+                                          found->second.local = which;
+                                        else
+                                          records_.erase(found);
+                                      });
+}
+
+} // namespace rollcall::gateway

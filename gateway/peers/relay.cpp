@@ -1,0 +1,340 @@
+#include "gateway/peers/relay.hpp"
+
+#include "gateway/peers/lease_desk.hpp"
+#include "gateway/rooms/backend.hpp"
+#include "gateway/rooms/rooms.hpp"
+
+#include <algorithm>
+#include <charconv>
+#include <utility>
+
+namespace rollcall::gateway {
+
+namespace {
+
+constexpr std::size_t message_overhead = 256; // an upper bound
+constexpr std::size_t max_batch_bytes = std::size_t{128} * 1024;
+/// Far below `max_dispatch_backlog`, and below what a receiver queues for a dozen senders.
+constexpr std::size_t max_bytes_in_flight = std::size_t{1024} * 1024;
+constexpr millis first_resend_delay{500}, max_resend_delay{2000};
+constexpr millis tick_interval{250};
+/// How long a receiver remembers its position in the log of a peer that is gone. Far longer than
+/// that peer repeats anything.
+constexpr std::chrono::minutes peer_memory{10};
+
+/// Reads a number and the space after it.
+bool take_number(std::string_view& from, std::uint64_t& x) {
+  const auto* end = from.data() + from.size();
+  const auto [rest, error] = std::from_chars(from.data(), end, x);
+  if (error != std::errc{} || rest == end || *rest != ' ') return false;
+  from.remove_prefix(static_cast<std::size_t>(rest - from.data()) + 1);
+  return true;
+}
+
+/// Reads a length, a space, and that many bytes.
+bool take_sized(std::string_view& from, std::string_view& x) {
+  std::uint64_t size = 0;
+  if (!take_number(from, size) || size > from.size()) return false;
+  x = from.substr(0, size);
+  from.remove_prefix(size);
+  return true;
+}
+
+} // namespace
+
+relay::relay(engine& e, std::size_t log_limit)
+    : engine_(e), log_limit_(log_limit), tick_timer_(e.timers) {}
+
+bool relay::fits(std::string_view topic, std::string_view tail, std::size_t max_bytes) noexcept {
+  return topic.size() + tail.size() + message_overhead <= max_bytes;
+}
+
+// -- publishing ------------------------------------------------------------------------
+
+void relay::send_event(const std::string& topic, const std::string& tail) {
+  if (!fits(topic, tail, engine_.env.peers().max_bytes())) {
+    ++engine_.count.broadcasts_dropped;
+    return publish(kind::too_large, topic, {});
+  }
+  if (has_old_peers_) engine_.env.peers().send_unconfirmed(topic, tail);
+  publish(kind::event, topic, tail);
+}
+
+void relay::send_disconnect(const std::string& key, confirmation done) {
+  if (has_old_peers_) engine_.env.peers().send_unconfirmed({}, key);
+  publish(kind::disconnect, key, {});
+  confirm_last(std::move(done));
+}
+
+void relay::send_lease(const std::string& gateway, const std::string& description) {
+  publish(kind::lease, gateway, description);
+}
+
+void relay::confirm_last(confirmation done) {
+  waiters_.push_back({last_, engine_.env.now() + confirmation_timeout, std::move(done)});
+  notify_waiters();
+  schedule_tick();
+}
+
+void relay::publish(kind what, std::string_view subject, std::string_view text) {
+  last_published_ = engine_.env.now();
+  if (peers_.empty() && log_.empty()) {
+    ++last_;
+    return;
+  }
+  std::string bytes(1, static_cast<char>(what));
+  for (const auto part : {subject, text})
+    bytes.append(std::to_string(part.size())).append(" ").append(part);
+  const auto size = bytes.size();
+  log_.push_back({std::move(bytes), end_offset_, last_published_});
+  ++last_;
+  end_offset_ += size;
+  while (end_offset_ - log_.front().offset > log_limit_ && log_.size() > 1) {
+    for (auto& [name, x] : peers_)
+      if (x.active) skip_to(x, log_begin() + 1);
+    log_.pop_front();
+  }
+  schedule_flush();
+}
+
+// All that is published in one turn of the event loop travels in one message.
+void relay::schedule_flush() {
+  if (std::exchange(flush_due_, true)) return;
+  engine_.env.post([this] {
+    flush_due_ = false;
+    for (auto& [name, x] : peers_) send_pending(name, x);
+    trim_log();
+  });
+}
+
+std::uint64_t relay::offset_of(number n) const noexcept {
+  return n > last_ ? end_offset_ : log_[n - log_begin()].offset;
+}
+
+void relay::send_pending(const std::string& name, peer& x) {
+  if (!x.active || !x.up) return;
+  while (x.sent < last_) {
+    const auto next = std::max(x.sent + 1, x.oldest_needed());
+    if (offset_of(next) - offset_of(x.oldest_needed()) >= max_bytes_in_flight) break;
+    send_batch(name, x);
+  }
+}
+
+// The token has the oldest number that the peer can still get, and the age in milliseconds of the
+// entry before it. A batch may be empty: it then only tells the peer what it has missed.
+void relay::send_batch(const std::string& name, peer& x) {
+  const auto now = engine_.env.now();
+  const auto limit = std::min(max_batch_bytes, engine_.env.peers().max_bytes() / 2);
+  const auto age = std::chrono::duration_cast<millis>(now - x.skipped_at).count();
+  peer_message out{engine_.name, "events", std::max(x.sent + 1, x.oldest_needed()),
+                   std::to_string(x.oldest_needed()) + " " + std::to_string(age) + " "};
+  auto next = out.id;
+  for (; next <= last_; ++next) {
+    const auto& bytes = log_[next - log_begin()].bytes;
+    if (!out.text.empty() && out.text.size() + bytes.size() > limit) break;
+    out.text += bytes;
+  }
+  if (x.sent <= x.acknowledged) x.resend_at = now + x.resend_delay;
+  x.sent = next - 1;
+  engine_.env.peers().send(name, std::move(out));
+  schedule_tick();
+}
+
+void relay::on_ack(peer& x, const peer_message& ack) {
+  if (ack.id <= x.acknowledged || ack.id > last_) return;
+  x.acknowledged = ack.id;
+  x.sent = std::max(x.sent, x.acknowledged);
+  x.resend_delay = first_resend_delay;
+  x.resend_at = engine_.env.now() + x.resend_delay;
+  send_pending(ack.from, x);
+  trim_log();
+  notify_waiters();
+}
+
+void relay::resend_to(const std::string& node) {
+  for (auto& [name, x] : peers_) {
+    if (x.node != node) continue;
+    x.sent = x.acknowledged;
+    send_pending(name, x);
+  }
+}
+
+void relay::skip_to(peer& x, number first) {
+  if (first <= x.oldest_needed()) return;
+  engine_.count.broadcasts_dropped += first - x.oldest_needed();
+  x.skipped_at = log_[first - 1 - log_begin()].published;
+  x.first = first;
+}
+
+void relay::trim_log() {
+  auto needed = last_ + 1;
+  for (const auto& [name, x] : peers_)
+    if (x.active) needed = std::min(needed, x.oldest_needed());
+  while (log_begin() < needed) log_.pop_front();
+}
+
+void relay::notify_waiters() {
+  const auto now = engine_.env.now();
+  while (!waiters_.empty()) {
+    const auto n = waiters_.front().entry;
+    std::vector<std::string> unconfirmed;
+    for (const auto& [name, x] : peers_) {
+      if (!x.listed || x.stopped || (x.first <= n && n <= x.acknowledged)) continue;
+      if (x.active && x.first <= n && now < waiters_.front().deadline) return;
+      unconfirmed.push_back(x.node);
+    }
+    const auto done = std::move(waiters_.front().done);
+    waiters_.pop_front();
+    done(unconfirmed);
+  }
+}
+
+std::vector<std::string> relay::reachable() const {
+  std::vector<std::string> names;
+  for (const auto& [name, x] : peers_)
+    if (x.active && x.up) names.push_back(name);
+  return names;
+}
+
+bool relay::has_unconfirmed() const {
+  return std::any_of(peers_.begin(), peers_.end(), [&](const auto& x) {
+    return x.second.active && x.second.up && x.second.oldest_needed() <= last_;
+  });
+}
+
+void relay::say_bye() {
+  for (const auto& [name, x] : peers_)
+    if (x.up) engine_.env.peers().send(name, {engine_.name, "bye", last_});
+}
+
+// -- receiving -------------------------------------------------------------------------
+
+bool relay::on_message(const peer_message& m) {
+  if (m.what != "events" && m.what != "ack" && m.what != "bye") return false;
+  auto& x = peers_[m.from];
+  x.last_seen = engine_.env.now();
+  if (m.what == "events") {
+    on_events(x, m);
+  } else if (m.what == "ack") {
+    on_ack(x, m);
+  } else {
+    if (x.received < m.id) engine_.topics->report_gap(x.last_seen);
+    x.stopped = true;
+    x.active = x.expected = false;
+    trim_log();
+    notify_waiters();
+  }
+  if (!x.up) schedule_tick();
+  return true;
+}
+
+void relay::on_events(peer& x, const peer_message& m) {
+  x.expected = !x.stopped;
+  std::string_view token = m.token, rest = m.text;
+  std::uint64_t oldest = 0, age = 0;
+  if (!take_number(token, oldest) || !take_number(token, age)) return;
+  if (oldest > x.received + 1) {
+    // The age is capped, so that any number gives a valid time.
+    constexpr std::uint64_t max_age = std::uint64_t{1} << 40;
+    engine_.topics->report_gap(x.last_seen - millis{std::min(age, max_age)});
+    x.received = oldest - 1;
+  }
+  // After a lost message, later ones are ignored until the sender repeats it.
+  for (auto n = m.id; n <= x.received + 1 && !rest.empty(); ++n) {
+    const auto what = static_cast<kind>(rest.front());
+    rest.remove_prefix(1);
+    std::string_view subject, text;
+    if (!take_sized(rest, subject) || !take_sized(rest, text)) break;
+    if (n <= x.received) continue;
+    x.received = n;
+    deliver(what, std::string{subject}, text);
+  }
+  engine_.env.peers().send(m.from, {engine_.name, "ack", x.received});
+}
+
+void relay::deliver(kind what, const std::string& subject, std::string_view text) {
+  switch (what) {
+  case kind::event:
+    return engine_.topics->send_event(subject, text);
+  case kind::too_large:
+    return engine_.topics->report_lost_event(subject);
+  case kind::disconnect:
+    return disconnect_here(engine_, subject);
+  case kind::lease:
+    if (subject == engine_.name) engine_.leases->adopt(text);
+    return;
+  }
+}
+
+void relay::on_unconfirmed(const std::string& topic, const std::string& tail) {
+  if (topic.empty())
+    deliver(kind::disconnect, tail, {});
+  else
+    deliver(kind::event, topic, tail);
+}
+
+// -- peers -----------------------------------------------------------------------------
+
+void relay::on_peers_changed() {
+  const auto now = engine_.env.now();
+  std::map<std::string, peer_gateway> listed;
+  has_old_peers_ = false;
+  for (auto& x : engine_.env.peers().all()) {
+    has_old_peers_ = has_old_peers_ || !x.confirms;
+    if (!x.confirms) continue;
+    peers_[x.name].node = x.node;
+    listed[x.name] = x;
+  }
+  for (auto& [name, x] : peers_) {
+    const auto found = listed.find(name);
+    const bool was_up = x.up;
+    x.listed = found != listed.end();
+    x.up = x.listed && found->second.up;
+    if (was_up || x.up) x.last_seen = now;
+    if (!x.up || was_up || x.stopped) continue;
+    x.expected = true;
+    if (!std::exchange(x.active, true)) {
+      x.first = last_ + 1;
+      x.skipped_at = last_published_;
+    }
+    x.sent = x.acknowledged;
+    x.resend_delay = first_resend_delay;
+    send_pending(name, x);
+  }
+  notify_waiters();
+  schedule_tick();
+}
+
+void relay::schedule_tick() {
+  const auto when = engine_.env.now() + tick_interval;
+  if (!tick_timer_.pending() || tick_timer_.due() > when) tick_timer_.set(when, [this] { tick(); });
+}
+
+void relay::tick() {
+  const auto now = engine_.env.now();
+  bool waits = false, remembers = false;
+  for (auto& [name, x] : peers_) {
+    if (!x.up && now - x.last_seen >= peer_timeout) {
+      if (std::exchange(x.active, false)) skip_to(x, last_ + 1);
+      if (std::exchange(x.expected, false)) engine_.topics->report_gap(now);
+    }
+    if (x.active && x.up && x.acknowledged < last_ && now >= x.resend_at) {
+      x.resend_delay = std::min(2 * x.resend_delay, max_resend_delay);
+      x.sent = x.acknowledged;
+      send_pending(name, x);
+    }
+    waits = waits || (x.up ? x.active && x.acknowledged < last_ : x.active || x.expected);
+    remembers = remembers || !x.listed;
+  }
+  std::erase_if(peers_, [&](const auto& x) {
+    return !x.second.listed && now - x.second.last_seen >= peer_memory;
+  });
+  trim_log();
+  notify_waiters();
+  if (waits || !waiters_.empty())
+    schedule_tick();
+  else if (remembers && !tick_timer_.pending())
+    tick_timer_.set(now + peer_memory, [this] { tick(); });
+}
+
+} // namespace rollcall::gateway

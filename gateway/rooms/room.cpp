@@ -1,0 +1,386 @@
+#include "gateway/rooms/room.hpp"
+
+#include "gateway/channels/frame.hpp"
+#include "gateway/channels/presence_json.hpp"
+#include "gateway/channels/realtime.hpp"
+#include "gateway/channels/session.hpp"
+#include "gateway/rooms/fetch.hpp"
+#include "json/writer.hpp"
+
+#include <algorithm>
+#include <atomic>
+#include <utility>
+
+namespace rollcall::gateway {
+
+namespace {
+
+/// Returns a number far above those that trackers choose, which count from 1. Several gateways may
+/// share a tracker.
+std::uint64_t next_subscription() {
+  static std::atomic<std::uint64_t> next{std::uint64_t{1} << 62};
+  return next++;
+}
+
+constexpr std::size_t max_changes_in_count = 100;
+/// The pause before an application that failed is asked for all profiles again.
+constexpr std::chrono::seconds profile_retry_delay{10};
+/// A state is much larger than a diff, and the application may be late every time.
+constexpr int windows_between_late_profiles = 20;
+
+/// Returns true if the diff may be half of a move. Sent alone, it would show the key twice, or not
+/// at all, until the other half arrives.
+bool may_be_half_of_move(const topic_diff& x) {
+  std::size_t updates = 0;
+  for (const auto& p : x.joins) {
+    if (!p.first && !p.prev_ref) return true;
+    updates += p.prev_ref ? 1 : 0;
+  }
+  return x.leaves.size() != updates;
+}
+
+shared_text share(std::string text) { return std::make_shared<const std::string>(std::move(text)); }
+
+} // namespace
+
+room::room(engine& e, std::string topic)
+    : engine_(e),
+      topic_(std::move(topic)),
+      profiles_(e.options.fetch ? std::make_unique<room_profiles>(e.timers) : nullptr),
+      flush_timer_(e.timers) {}
+
+// -- listeners -------------------------------------------------------------------------
+
+void room::add_listener(session& who, const start_listening& how, bool repeat_state) {
+  listener x;
+  x.who = &who;
+  x.head = "[" + how.join_ref + ",null,";
+  x.since = engine_.env.now();
+  x.realtime = how.realtime;
+  x.wants_presences = how.presences;
+  x.repeat_state = repeat_state;
+  x.got_diff = repeat_state; // those diffs may still be unread at the next join
+  if (listeners_.insert_or_assign(who.id(), std::move(x)).second) ++engine_.count.listeners;
+  schedule();
+}
+
+bool room::remove_listener(const session& who) {
+  const auto removed = listeners_.extract(who.id());
+  if (!removed) return false;
+  --engine_.count.listeners;
+  return removed.mapped().got_diff;
+}
+
+void room::show_presences(const session& who) {
+  const auto found = listeners_.find(who.id());
+  if (found != listeners_.end() && !std::exchange(found->second.wants_presences, true)) schedule();
+}
+
+void room::on_drained(const session& who) {
+  const auto found = listeners_.find(who.id());
+  if (found == listeners_.end()) return;
+  auto& x = found->second;
+  report_missed_events(x);
+  if (!std::exchange(x.behind, false)) return;
+  if (summary_.count) x.last_flush = 0;
+  schedule();
+}
+
+std::vector<std::shared_ptr<session>> room::sessions() const {
+  std::vector<std::shared_ptr<session>> all;
+  all.reserve(listeners_.size());
+  for (const auto& [id, x] : listeners_) all.push_back(x.who->shared_from_this());
+  return all;
+}
+
+// -- events ----------------------------------------------------------------------------
+
+void room::send_event(const shared_text& frame, const session* except) {
+  for (auto& [id, x] : listeners_) {
+    if (x.who == except) continue;
+    if (x.who->behind()) {
+      ++engine_.count.broadcasts_dropped;
+      if (x.missed_events++ == 0) x.who->left_behind(topic_);
+      continue;
+    }
+    report_missed_events(x);
+    x.who->send({{}, frame});
+  }
+}
+
+void room::report_lost_event() {
+  for (auto& [id, x] : listeners_) {
+    ++x.missed_events;
+    report_missed_events(x);
+  }
+}
+
+void room::report_gap(instant until) {
+  for (auto& [id, x] : listeners_) {
+    x.gap = x.gap || x.since <= until;
+    report_missed_events(x);
+  }
+}
+
+void room::report_missed_events(listener& x) {
+  if (x.missed_events == 0 && !x.gap) return;
+  if (x.who->behind()) return x.who->left_behind(topic_);
+  ++engine_.count.missed_notices;
+  const auto count = x.gap ? std::nullopt : std::optional{x.missed_events};
+  x.missed_events = 0;
+  x.gap = false;
+  x.who->send({x.head + missed_events_tail(topic_, count, x.realtime), nullptr});
+}
+
+// -- the tracker -----------------------------------------------------------------------
+
+void room::subscribe() {
+  subscription_ = next_subscription();
+  has_state_ = false;
+  engine_.env.presences().subscribe(topic_, subscription_);
+}
+
+void room::unsubscribe() { engine_.env.presences().unsubscribe(topic_, subscription_); }
+
+void room::on_state(std::vector<presence> all) {
+  has_state_ = true;
+  count_ = all.size();
+  pending_.clear();
+  has_members_ = !is_large();
+  members_.assign(has_members_ ? std::move(all) : std::vector<presence>{});
+  if (profiles_) {
+    profiles_->held.reset();
+    profiles_->complete = false;
+    std::erase_if(profiles_->known, [&](const auto& x) { return !members_.has_key(x.first); });
+  }
+  recent_.clear();
+  if (has_members_) {
+    summary_ = {};
+    resend_state_to_all();
+  }
+  schedule();
+}
+
+void room::on_diff(const topic_diff& x) {
+  if (!has_state_) return; // it belongs to an earlier subscription
+  count_ = count_ + x.joins.size() - x.leaves.size();
+  summary_.joined += x.joins.size();
+  summary_.left += x.leaves.size();
+  if (has_members_ || pending_.size() + x.joins.size() + x.leaves.size() <= max_changes_in_count)
+    pending_.add(x);
+  else
+    summary_.truncated = true;
+  if (!flush_due_) schedule(may_be_half_of_move(x) ? engine_.options.window.settle : millis{0});
+}
+
+// -- flushes ---------------------------------------------------------------------------
+
+// The limit is lower for a topic that is large already, so that a topic near the limit does not
+// send its state again and again.
+bool room::is_large() const noexcept {
+  const auto limit = engine_.options.max_listed;
+  return count_ > (summary_.count ? limit - limit / 10 : limit);
+}
+
+millis room::window() const noexcept {
+  return window_of(count_, listeners_.size(), engine_.options.window);
+}
+
+// No list is sent before the presences of the other nodes have arrived. Otherwise clients that
+// reconnect after a restart of the gateway would see everybody leave and come back.
+void room::schedule(millis settle) {
+  if (flush_due_ || !has_state_ || !engine_.caught_up) return;
+  flush_due_ = true;
+  const auto now = engine_.env.now();
+  const auto when = flush_time(now, last_flush_, window(), settle);
+  if (when > now) return flush_timer_.set(when, [this] { flush(); });
+  engine_.env.post([weak = weak_from_this()] {
+    if (const auto self = weak.lock()) self->flush();
+  });
+}
+
+void room::flush() {
+  flush_due_ = false;
+  if (!has_state_ || (profiles_ && profiles_->fetching)) return; // the response schedules a flush
+  if (is_large()) return send_count();
+  if (!has_members_) { // only a new subscription gives a state that fits the diffs after it
+    unsubscribe();
+    return subscribe();
+  }
+  if (!profiles_ || !fetch_profiles()) send_changes(pending_.take());
+}
+
+void room::resend_state_to_all() noexcept {
+  for (auto& [id, x] : listeners_) x.wants_state = true;
+}
+
+bool room::leave_behind(listener& x, bool for_a_state) {
+  if (!x.who->behind(for_a_state)) return false;
+  ++engine_.count.resyncs;
+  x.behind = true;
+  x.who->left_behind(topic_);
+  return true;
+}
+
+shared_text room::encode_diff(const gatherer::changes& x) const {
+  const auto* known = profiles_ ? &profiles_->known : nullptr;
+  return share(encode_tail(topic_, "presence_diff", diff_json(x.joins, x.leaves, known)));
+}
+
+void room::send_changes(const gatherer::changes& changes) {
+  last_flush_ = engine_.env.now();
+  summary_ = {};
+  const auto changed = changes.joins.size() + changes.leaves.size();
+  const auto max_changes = 2 * count_ + 64; // beyond this the state is smaller
+  const bool state_for_all = changed > max_changes;
+  const auto previous = recent_.newest();
+  // Listeners that need only these changes go first, so that they do not wait for a long state.
+  std::vector<listener*> others;
+  shared_text diff_tail;
+  bool some_are_behind = false;
+  for (auto& [id, x] : listeners_) {
+    if (!x.wants_presences) continue;
+    if (x.behind) {
+      some_are_behind = true;
+    } else if (x.wants_state || state_for_all || x.last_flush != previous) {
+      some_are_behind =
+          some_are_behind || (!x.wants_state && x.last_flush != previous) || x.who->behind();
+      others.push_back(&x);
+    } else if (changed != 0) {
+      if (leave_behind(x, false)) {
+        some_are_behind = true;
+        continue;
+      }
+      if (!diff_tail) {
+        ++engine_.count.diffs_encoded;
+        diff_tail = encode_diff(changes);
+      }
+      x.last_flush = previous + 1;
+      x.got_diff = true;
+      engine_.count.changes_delivered += changed;
+      x.who->send({x.head, diff_tail});
+    }
+  }
+  members_.apply(changes);
+  if (changed != 0) recent_.add(changes, some_are_behind, max_changes);
+  shared_text state;
+  for (auto* x : others) catch_up(*x, x->wants_state || state_for_all, state);
+  if (!profiles_) return;
+  for (const auto& x : changes.leaves)
+    if (!members_.has_key(x.key)) profiles_->known.erase(x.key);
+}
+
+void room::catch_up(listener& x, bool needs_state, shared_text& state) {
+  if (leave_behind(x, true)) return;
+  const auto missed = needs_state ? std::nullopt : recent_.since(x.last_flush);
+  x.last_flush = recent_.newest();
+  if (missed) {
+    engine_.count.changes_delivered += missed->joins.size() + missed->leaves.size();
+    x.got_diff = true;
+    return x.who->send({x.head, encode_diff(*missed), true});
+  }
+  if (!state) {
+    ++engine_.count.states_encoded;
+    const auto* known = profiles_ ? &profiles_->known : nullptr;
+    state = share(encode_tail(topic_, "presence_state", state_json(members_, known)));
+  }
+  x.wants_state = false;
+  x.who->send({x.head, state, true});
+  // Clients hold back diffs that arrive before their first state, and apply them after it. Those
+  // that cannot tell diffs of their earlier channel by `join_ref` are corrected by a second state.
+  if (std::exchange(x.repeat_state, false)) x.who->send({x.head, state, true});
+}
+
+void room::send_count() {
+  last_flush_ = engine_.env.now();
+  const bool first = !summary_.count;
+  const bool changed = summary_.joined + summary_.left != 0 || summary_.count != count_;
+  has_members_ = false;
+  members_.clear();
+  if (profiles_) profiles_->known.clear();
+  if (pending_.size() > max_changes_in_count) {
+    pending_.clear();
+    summary_.truncated = true;
+  }
+  const auto changes = pending_.take();
+  json_writer out;
+  out.open('{').member("listed", false).member("count", count_);
+  out.member("joined", summary_.joined).member("left", summary_.left);
+  out.member("more", summary_.truncated);
+  out.raw_member("changes", diff_json(changes.joins, changes.leaves)).close('}');
+  const auto tail = share(encode_tail(topic_, "presence_count", out.text()));
+  summary_ = {0, 0, false, count_};
+  recent_.clear();
+  for (auto& [id, x] : listeners_) {
+    if (!x.wants_presences) continue;
+    x.wants_state = x.wants_state || first;
+    const bool missed_a_count = x.last_flush == 0;
+    if (x.behind || !(changed || x.wants_state || missed_a_count)) continue;
+    if (leave_behind(x, false)) continue;
+    x.last_flush = recent_.newest();
+    // realtime-js ignores `presence_count`, and would show its last list forever.
+    if (std::exchange(x.wants_state, false) && x.realtime)
+      x.who->send({x.head + too_many_to_list_tail(topic_), nullptr});
+    x.who->send({x.head, tail});
+  }
+}
+
+// -- profiles --------------------------------------------------------------------------
+
+bool room::fetch_profiles() {
+  auto& state = *profiles_;
+  std::vector<std::string> keys;
+  pending_.each_join([&](const presence& x) {
+    if (!x.prev_ref || !members_.has_key(x.key)) keys.push_back(x.key);
+  });
+  if (!state.complete && engine_.env.now() >= state.retry_at) {
+    state.complete = true;
+    for (const auto& [id, x] : members_.entries())
+      if (!state.known.contains(id.first)) keys.push_back(id.first);
+  }
+  if (keys.empty()) return false;
+  std::sort(keys.begin(), keys.end());
+  keys.erase(std::unique(keys.begin(), keys.end()), keys.end());
+  state.fetching = true;
+  state.held = pending_.take();
+  const auto in_time = [weak = weak_from_this()](profiles found) {
+    if (const auto self = weak.lock()) self->on_profiles(std::move(found));
+  };
+  const auto late = [weak = weak_from_this()](std::optional<profiles> found) {
+    if (const auto self = weak.lock()) self->on_late_profiles(std::move(found));
+  };
+  fetch(engine_, keys, in_time, late);
+  return true;
+}
+
+void room::on_profiles(profiles found) {
+  auto& state = *profiles_;
+  state.fetching = false;
+  for (auto& [key, data] : found)
+    if (data.valid()) state.known[key] = std::move(data);
+  // Without held changes, a new state has arrived, whose members need profiles first.
+  const auto held = std::exchange(state.held, std::nullopt);
+  if (held) send_changes(*held);
+  if (!held || !pending_.empty()) schedule(engine_.options.window.settle);
+}
+
+void room::on_late_profiles(std::optional<profiles> found) {
+  auto& state = *profiles_;
+  const auto now = engine_.env.now();
+  if (!found) { // a later flush asks again
+    state.complete = false;
+    state.retry_at = now + profile_retry_delay;
+  }
+  if (!found || found->empty() || !has_members_) return;
+  for (auto& [key, data] : *found)
+    if (data.valid() && members_.has_key(key)) state.known[key] = std::move(data);
+  if (state.late_timer.pending()) return;
+  const instant earliest = state.late_shown_at + windows_between_late_profiles * window();
+  state.late_timer.set(std::max(now, earliest), [this] {
+    profiles_->late_shown_at = engine_.env.now();
+    resend_state_to_all();
+    schedule(engine_.options.window.settle);
+  });
+}
+
+} // namespace rollcall::gateway

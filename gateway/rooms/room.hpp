@@ -1,0 +1,123 @@
+// One topic that clients of this gateway listen to.
+//
+// Changes are collected for a window that grows with members × listeners. They are then encoded
+// once and sent to all listeners. A new listener gets the state instead. A listener that was too
+// slow gets the sum of the changes that it missed (recent_changes.hpp). In a topic with more than
+// `max_listed` members, listeners get `presence_count` instead.
+//
+// Invariant: a listener that applies its state and the diffs after it has exactly `members_`.
+//
+// Thread-safety: the gateway's thread only.
+#pragma once
+
+#include "gateway/engine/engine.hpp"
+#include "gateway/rooms/member_list.hpp"
+#include "gateway/rooms/recent_changes.hpp"
+#include "gateway/rooms/room_profiles.hpp"
+
+#include <cstdint>
+#include <memory>
+#include <optional>
+#include <string>
+#include <unordered_map>
+#include <vector>
+
+namespace rollcall::gateway {
+
+using shared_text = std::shared_ptr<const std::string>;
+
+class room : public std::enable_shared_from_this<room> {
+public:
+  room(engine&, std::string topic);
+
+  // -- listeners
+  /// `repeat_state`: diffs for an earlier channel of this client may have reached the new one.
+  void add_listener(session&, const start_listening&, bool repeat_state);
+  /// Returns true if the listener was ever sent a diff.
+  bool remove_listener(const session&);
+  /// Begins to send presences to a listener that had joined without them.
+  void show_presences(const session&);
+  /// The client has read its queue, so it gets what it missed.
+  void on_drained(const session&);
+  std::vector<std::shared_ptr<session>> sessions() const;
+
+  /// A room is kept without listeners while presences linger in it, to notice their successors.
+  void retain() noexcept { ++holds_; }
+  void release() noexcept { holds_ -= holds_ == 0 ? 0 : 1; }
+  bool unused() const noexcept { return listeners_.empty() && holds_ == 0; }
+
+  // -- events
+  /// Sends a whole frame to all listeners but `except`, which may be null.
+  void send_event(const shared_text& frame, const session* except);
+  /// Tells all listeners that one event could not be delivered.
+  void report_lost_event();
+  /// Tells those who have listened since `until` or longer that they may have missed events.
+  void report_gap(instant until);
+
+  // -- the tracker
+  void subscribe();
+  void unsubscribe();
+  bool has_subscription(std::uint64_t id) const noexcept { return id == subscription_; }
+  void on_state(std::vector<presence>);
+  void on_diff(const topic_diff&);
+  /// Arranges the next flush, at least `settle` from now.
+  void schedule(millis settle = {});
+
+private:
+  struct listener {
+    session* who = nullptr;
+    std::string head; ///< the start of a frame for its channel: `[JOIN_REF,null,`
+    instant since{};
+    recent_changes::number last_flush = 0; ///< the last flush that it got; 0: it missed a count
+    std::uint64_t missed_events = 0;       ///< not reported to it yet
+    bool gap = false;                      ///< it may have missed an unknown number of events
+    bool realtime = false;                 ///< it speaks the dialect of realtime-js
+    bool wants_presences = true;
+    bool wants_state = true;
+    bool repeat_state = false;
+    bool got_diff = false;
+    bool behind = false; ///< it gets no presences until it has read its queue
+  };
+  /// What listeners of a topic that is too large to list have yet to be told.
+  struct summary {
+    std::size_t joined = 0, left = 0;
+    bool truncated = false;           ///< `pending_` does not have all changes
+    std::optional<std::size_t> count; ///< the last count that was sent; empty: the topic is listed
+  };
+
+  bool is_large() const noexcept;
+  millis window() const noexcept;
+  void flush();
+  /// Returns true if the pending changes now wait for the application's profiles.
+  bool fetch_profiles();
+  void on_profiles(profiles);
+  void on_late_profiles(std::optional<profiles>);
+  void send_changes(const gatherer::changes&);
+  /// Sends the state, or the sum of the missed changes. `state` is encoded on first use.
+  void catch_up(listener&, bool needs_state, shared_text& state);
+  void send_count();
+  /// Returns true if the client cannot take more now, and marks the listener.
+  bool leave_behind(listener&, bool for_a_state);
+  void report_missed_events(listener&);
+  void resend_state_to_all() noexcept;
+  shared_text encode_diff(const gatherer::changes&) const;
+
+  engine& engine_;
+  const std::string topic_;
+  std::uint64_t subscription_ = 0;
+  bool has_state_ = false;   ///< the subscription has delivered its first state
+  bool has_members_ = false; ///< `members_` is valid; it is dropped while the topic is large
+  std::size_t count_ = 0;    ///< presences after the last diff
+  std::size_t holds_ = 0;
+  member_list members_; ///< as of the last flush
+  gatherer pending_;    ///< changes since then
+  recent_changes recent_;
+  summary summary_;
+  std::unique_ptr<room_profiles> profiles_;               ///< null without a `fetch` handler
+  std::unordered_map<std::uint64_t, listener> listeners_; ///< by the id of the session
+  instant last_flush_{};
+  bool flush_due_ = false;
+  timer flush_timer_;
+};
+
+} // namespace rollcall::gateway

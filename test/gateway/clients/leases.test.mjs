@@ -1,0 +1,51 @@
+// Leases through any gateway, and across restarts.
+import test from "node:test"
+import assert from "node:assert/strict"
+import { until } from "./harness.mjs"
+import { three } from "./network.mjs"
+
+async function ask(where, method, path, body) {
+  const answer = await fetch(where.url + path, { method, body: body && JSON.stringify(body) })
+  return { status: answer.status, ...(await answer.json()) }
+}
+const listed = async where => (await where.ask("list", { topic: "devices" })).presences
+
+async function device(t) {
+  const all = await three(t)
+  const { lease } = await ask(all[0], "POST", "/api/topics/devices/presences", { key: "pump", meta: { n: 0 }, ttl: "10min" })
+  for (const x of all)
+    await until(async () => (await ask(x, "PUT", "/api/leases/" + lease)).status === 200, "the gateways have found each other")
+  return { all, path: "/api/leases/" + lease }
+}
+
+test("any gateway renews, changes and deletes a lease", async t => {
+  const { all: [a, b, c], path } = await device(t)
+  assert.equal((await ask(b, "PUT", path, { meta: { n: 1 } })).status, 200)
+  assert.deepEqual((await listed(a)).map(p => p.meta), [{ n: 1 }])
+  assert.equal((await ask(c, "PUT", path, { key: "other" })).error, "bad_key")
+  assert.equal((await ask(c, "DELETE", path)).status, 200)
+  assert.deepEqual(await listed(a), [])
+  for (const x of [a, b, c]) assert.equal((await ask(x, "PUT", path)).error, "no_such_lease")
+})
+
+test("a lease survives the shutdown of one gateway after another, and a drain", async t => {
+  const { all: [a, b, c], path } = await device(t)
+  await a.kill("SIGTERM")
+  for (const x of [b, c]) assert.equal((await ask(x, "PUT", path, { meta: { n: 1 } })).status, 200)
+  assert.ok((await b.ask("drain", { lease: "1min" })).ok)
+  assert.equal((await ask(b, "GET", "/ready")).status, 503)
+  await until(async () => (await listed(c)).map(p => p.replica.split("@")[0]).join() === "c", "the lease is on c, once")
+  assert.equal((await ask(b, "PUT", path)).status, 200)
+  await b.kill("SIGTERM")
+  assert.equal((await ask(c, "PUT", path)).status, 200)
+  assert.deepEqual((await listed(c)).map(p => p.meta), [{ n: 1 }])
+})
+
+test("a lease on a gateway that does not respond is not reported as expired", async t => {
+  const { all: [a, b], path } = await device(t)
+  a.child.kill("SIGSTOP")
+  const pending = ask(b, "PUT", path)
+  await new Promise(resolve => setTimeout(resolve, 1200)) // several rounds
+  a.child.kill("SIGCONT")
+  assert.equal((await pending).status, 200)
+})

@@ -1,0 +1,160 @@
+// What a page shows is true: after a rejoin, a lost response, a reload, a restart and a sign-in.
+import test from "node:test"
+import assert from "node:assert/strict"
+import { mkdtempSync, rmSync, writeFileSync } from "node:fs"
+import { tmpdir } from "node:os"
+import { RealtimeClient } from "@supabase/realtime-js"
+import { Presence, WebSocket, connect, gateway, join, keys, metric, patience, raw, token, until } from "./harness.mjs"
+import { three } from "./network.mjs"
+
+const keysAt = async (where, topic) => (await where.ask("list", { topic })).presences.map(p => p.key)
+
+test("diffs for a channel that was left do not stay in the list of the next one", async t => {
+  const a = await gateway()
+  t.after(() => a.stop())
+  const client = await raw(a)
+  client.say("1", "1", "room", "phx_join", { track: false })
+  await client.hear("presence_state")
+  await a.ask("track", { as: "eve", topic: "room", key: "eve" })
+  const stale = await client.hear("presence_diff")
+  assert.equal(stale[0], "1") // by which phoenix.js drops it
+  client.say("1", "2", "room", "phx_leave", {})
+  await client.reply("2")
+  await a.ask("untrack", { as: "eve", topic: "room", key: "eve" })
+  client.say("3", "3", "room", "phx_join", { track: false })
+  // A client that does not filter by join_ref applies the stale diff after the first state.
+  const states = () => client.frames.filter(f => f[0] === "3" && f[3] === "presence_state").map(f => f[4])
+  await until(() => states().length === 2, "a second state")
+  const haunted = Presence.syncDiff(Presence.syncState({}, states()[0]), stale[4])
+  assert.deepEqual(Object.keys(haunted), ["eve"])
+  assert.deepEqual(Object.keys(Presence.syncState(haunted, states()[1])), [])
+})
+
+test("a long-poll response that is lost on its way is sent again", async t => {
+  const a = await gateway()
+  t.after(() => a.stop())
+  const url = token => `${a.url}/socket/longpoll?vsn=2.0.0&token=${token}`
+  const poll = async token => (await fetch(url(token))).json()
+  let { token } = await poll("")
+  const hear = async event => {
+    for (;;) {
+      const answer = await poll(token), before = token
+      token = answer.token
+      if (answer.messages.some(x => JSON.parse(x)[3] === event)) return { answer, before }
+    }
+  }
+  await fetch(url(token), { method: "POST", body: JSON.stringify(["1", "1", "room", "phx_join", { track: false }]) })
+  await hear("presence_state")
+  await a.ask("track", { as: "eve", topic: "room", key: "eve" })
+  const { answer, before } = await hear("presence_diff")
+  assert.deepEqual(await poll(before), answer)
+  assert.equal(await metric(a, "rollcall_gateway_polls_repeated_total"), 1)
+})
+
+test("a channel whose subscription is rejected gets an error, and recovers when there is room", async t => {
+  const a = await gateway("--max-subscriptions", "1")
+  t.after(() => a.stop())
+  const socket = connect(a)
+  t.after(() => socket.disconnect())
+  const first = join(socket, "first", { key: "ada" })
+  await until(() => keys(first.presence).length === 1, "the first state")
+  const second = join(socket, "second", { key: "ada" }), errors = []
+  second.channel.onError(x => errors.push(x))
+  await until(() => errors.length > 0, "the error")
+  assert.equal(errors[0].reason, "limit_reached")
+  assert.match(errors[0].message, /max_subscriptions/)
+  first.channel.leave()
+  await until(() => keys(second.presence).length === 1, "the second state")
+})
+
+test("a tab is not shown twice after a reload on another gateway, or a shutdown", async t => {
+  const [a, b] = await three(t, "--leave-grace", "10min", "--drain-on-terminate", "10min")
+  const open = async (where, payload) => {
+    const x = await raw(where)
+    x.say("1", "1", "room", "phx_join", payload)
+    await x.hear("presence_state")
+    return x
+  }
+  const tab = await open(a, { key: "ada" })
+  await until(async () => (await keysAt(b, "room")).length === 1, "ada")
+  tab.close()
+  await until(async () => await metric(a, "rollcall_gateway_channels") === 0, "the end of the connection")
+  await open(b, { key: "ada" })
+  await until(async () => (await keysAt(b, "room")).length === 1, "ada once")
+
+  await open(a, {})
+  await open(a, { key: "bob" })
+  await until(async () => (await keysAt(b, "room")).length === 3, "all three")
+  await a.kill("SIGTERM")
+  // Nobody can take over a random key.
+  await until(async () => (await keysAt(b, "room")).join() === "ada,bob", "the end of the guest only")
+})
+
+function realtime(t, where, options = {}) {
+  const client = new RealtimeClient(`ws://${where.http}/socket`, {
+    transport: WebSocket, params: { apikey: "any" }, timeout: patience, reconnectAfterMs: () => 100, ...options,
+  })
+  t.after(() => client.disconnect())
+  return client
+}
+
+// Subscribes as Supabase's guide does it.
+function room(client, name, { tracks = false, presence = true } = {}) {
+  const x = { channel: client.channel(name), states: [], heard: [], system: [] }
+  x.channel.on("broadcast", { event: "*" }, m => x.heard.push(m.payload)).on("system", {}, m => x.system.push(m))
+  if (presence) x.channel.on("presence", { event: "sync" }, () => {})
+  x.channel.subscribe(state => {
+    x.states.push(state)
+    if (state === "SUBSCRIBED" && tracks) x.channel.track({})
+  })
+  x.up = () => until(() => x.states.at(-1) === "SUBSCRIBED", `${name} is subscribed`)
+  return x
+}
+
+test("realtime-js: a guest signs in, changes the account and signs out", async t => {
+  const secret = "0123456789abcdef0123456789abcdef", folder = mkdtempSync(tmpdir() + "/rollcall-")
+  t.after(() => rmSync(folder, { recursive: true }))
+  writeFileSync(folder + "/secret", secret)
+  const a = await gateway("--jwt-secret-file", folder + "/secret")
+  t.after(() => a.stop())
+  const guest = token({ topics: { "realtime:news": ["read"] } }, { secret })
+  const user = sub => token({ sub, topics: { "realtime:news": ["read"], "realtime:team": ["read", "track"], [`realtime:${sub}`]: ["read"] } }, { secret })
+  let current = guest
+  const client = realtime(t, a, { params: { apikey: guest }, accessToken: async () => current })
+  const use = next => { current = next; return client.setAuth() }
+  const news = room(client, "news")
+  await news.up()
+
+  await use(user("ada"))
+  const team = room(client, "team", { tracks: true }), inbox = room(client, "ada")
+  await Promise.all([team.up(), inbox.up()])
+  await until(async () => (await keysAt(a, "realtime:team")).join() === "ada", "ada is listed")
+  assert.deepEqual(news.states, ["SUBSCRIBED"])
+
+  await use(user("bob"))
+  await until(async () => (await keysAt(a, "realtime:team")).join() === "bob", "bob instead of ada")
+  await news.up()
+  for (const topic of ["ada", "news"])
+    await a.ask("broadcast", { topic: "realtime:" + topic, event: "broadcast", payload: { event: "x", payload: { topic } } })
+  await until(() => news.heard.length === 1, "the news")
+  assert.deepEqual([inbox.heard, inbox.states.at(-1)], [[], "CLOSED"])
+
+  await use(guest)
+  await until(async () => (await keysAt(a, "realtime:team")).length === 0, "nobody")
+  await news.up()
+})
+
+test("realtime-js is told when a channel is too large to list, and gets no presences unasked", async t => {
+  const a = await gateway("--max-listed", "3")
+  t.after(() => a.stop())
+  const watcher = room(realtime(t, a), "room"), deaf = room(realtime(t, a), "room", { presence: false })
+  await Promise.all([watcher.up(), deaf.up()])
+  await a.ask("track", { as: "x", topic: "realtime:room", key: "x" })
+  await until(() => watcher.channel.presenceState().x, "x")
+  assert.deepEqual(deaf.channel.presenceState(), {})
+  await deaf.channel.track({})
+  await until(() => Object.keys(deaf.channel.presenceState()).length === 2, "the state after track")
+  for (const key of "abc") await a.ask("track", { as: "crowd", topic: "realtime:room", key })
+  await until(() => watcher.system.length === 1, "the notice")
+  assert.match(watcher.system[0].message, /--max-listed/)
+})

@@ -1,0 +1,102 @@
+// Several gateways, and what lies between them and their clients.
+import { createServer, request as ask } from "node:http"
+import { connect as dial, createServer as listen } from "node:net"
+import { once } from "node:events"
+import { spawn, spawnSync } from "node:child_process"
+import { mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs"
+import { tmpdir } from "node:os"
+import { Program, freePort, until } from "./harness.mjs"
+
+// As nginx does by default: each request goes to the next gateway. If that does not accept the
+// connection, the request goes to the one after it, and a GET also if no answer comes.
+export async function balancer(t, gateways) {
+  let next = 0
+  const server = createServer((request, response) => {
+    const parts = []
+    request.on("data", x => parts.push(x)).on("end", () => {
+      const first = next++
+      const pass = tried => {
+        const to = gateways[(first + tried) % gateways.length]
+        const headers = { ...request.headers, host: to.http }
+        const onward = ask(to.url + request.url, { method: request.method, headers, agent: false }, answer => {
+          response.writeHead(answer.statusCode, answer.headers)
+          answer.pipe(response)
+        })
+        onward.on("error", error => {
+          const again = error.code === "ECONNREFUSED" || (request.method === "GET" && !response.headersSent)
+          if (again && !response.destroyed && tried + 1 < gateways.length) return pass(tried + 1)
+          if (!response.headersSent) response.writeHead(502)
+          response.end()
+        })
+        response.on("close", () => onward.destroy())
+        onward.end(Buffer.concat(parts))
+      }
+      pass(0)
+    })
+  })
+  server.listen(0, "127.0.0.1")
+  await once(server, "listening")
+  t.after(() => { server.closeAllConnections?.(); server.close() })
+  return `127.0.0.1:${server.address().port}`
+}
+
+export async function three(t, ...args) {
+  const a = await Program.start(["--name", "a", ...args])
+  const b = await Program.start(["--name", "b", "--seed", a.ready.listen, ...args])
+  const c = await Program.start(["--name", "c", "--seed", a.ready.listen, ...args])
+  const all = [a, b, c]
+  t.after(() => Promise.all(all.map(x => x.stop())))
+  for (const x of all)
+    await until(async () => (await (await fetch(x.url + "/api/cluster")).json()).nodes.length === 3, "all nodes")
+  return all
+}
+
+// A way to a node's port that can be cut: the node advertises it, so all its links pass through.
+export async function way(t) {
+  const sockets = new Set()
+  const x = { open: true, to: null }
+  const server = listen(near => {
+    if (!x.open || !x.to) return near.destroy()
+    const far = dial(x.to, "127.0.0.1")
+    for (const [one, other] of [[near, far], [far, near]]) {
+      sockets.add(one)
+      one.on("error", () => {}).on("close", () => { sockets.delete(one); other.destroy() })
+      one.pipe(other)
+    }
+  })
+  server.listen(0, "127.0.0.1")
+  await once(server, "listening")
+  t.after(() => { x.cut(); server.close() })
+  x.address = `127.0.0.1:${server.address().port}`
+  x.cut = () => { x.open = false; for (const s of sockets) s.destroy() }
+  return x
+}
+
+export const installed = name => [`/usr/sbin/${name}`, `/usr/local/sbin/${name}`, name].find(x => spawnSync(x, ["-v"]).status === 0)
+
+// Runs a proxy with the configuration that docs/behind-a-proxy.md shows, but without TLS and with
+// these gateways. Returns the address of the gateways behind it.
+export async function documentedProxy(t, name, gateways) {
+  const port = await freePort(), folder = mkdtempSync(tmpdir() + "/rollcall-"), file = folder + "/settings"
+  const page = readFileSync(process.env.ROLLCALL_DOCS + "/behind-a-proxy.md", "utf8")
+  const shown = page.match(new RegExp("```" + name + "\n([^]*?)```"))[1]
+    .replace(/^.*127\.0\.0\.1:4010.*\n/m, "")
+    .replace(/^.*127\.0\.0\.1:4000.*\n/m, line => gateways.map((x, i) => line.replace("127.0.0.1:4000", x.http).replace("web1", "web" + i)).join(""))
+    .replace(/^ *ssl_certificate.*\n/gm, "").replace("listen 443 ssl", `listen 127.0.0.1:${port}`).replace(/bind :443.*/, `bind 127.0.0.1:${port}`)
+  const places = ["client_body", "proxy", "fastcgi", "uwsgi", "scgi"].map(x => `${x}_temp_path ${folder}/${x};`).join("\n")
+  mkdirSync(folder + "/logs")
+  writeFileSync(file, name === "haproxy" ? "global\n  maxconn 256\n" + shown : `daemon off; master_process off; pid ${folder}/pid; error_log stderr crit;
+    events { worker_connections 1024; }
+    http { access_log off; ${places}\n${shown}\n}`)
+  const child = spawn(installed(name), name === "haproxy" ? ["-db", "-f", file] : ["-p", folder, "-c", file], { stdio: ["ignore", "ignore", "pipe"] })
+  let log = ""
+  child.stderr.on("data", x => { log += x })
+  const exit = once(child, "exit")
+  t.after(async () => { child.kill("SIGKILL"); await exit; rmSync(folder, { recursive: true }) })
+  const where = `127.0.0.1:${port}${name === "nginx" ? "/presence" : ""}`
+  await until(async () => {
+    if (child.exitCode !== null) throw new Error(`${name} ended: ${log}`)
+    return await fetch(`http://${where}/ready`).then(x => x.status === 200, () => false)
+  }, `${name} responds`)
+  return { http: where, url: "http://" + where, log: () => log }
+}

@@ -1,0 +1,183 @@
+// A gateway as a guest in the process of an application: exceptions, descriptors, restarts, exit.
+#include "rollcall/gateway.hpp"
+#include "rollcall/rollcall.hpp"
+#include "test/catch.hpp"
+#include "test/released/0.3.0/library/page.hpp"
+
+#include <caf/all.hpp>
+
+#include <atomic>
+#include <fcntl.h>
+#include <future>
+#include <mutex>
+#include <string>
+#include <thread>
+#include <vector>
+
+namespace {
+
+namespace web = rollcall::gateway;
+
+struct host_program {
+  host_program() {
+    options.origins = {"https://example.org"}; // of `page`
+    options.warned = [this](const std::string& text) {
+      const std::lock_guard guard(mutex);
+      warnings += text + "\n";
+      throw 1;
+    };
+  }
+
+  const std::string& start() {
+    auto x = web::server::start(system, *guests, {}, options);
+    REQUIRE(x);
+    server = std::move(*x);
+    return server->address();
+  }
+
+  rollcall::config cfg;
+  caf::actor_system system{cfg};
+  rollcall::scoped_tracker guests{*rollcall::start_tracker(system, {}, {.name = "guests"})};
+  web::gateway_options options;
+  std::mutex mutex;
+  std::string warnings;
+  std::unique_ptr<web::server> server;
+};
+
+/// Returns the sockets of this process that are bound to the address.
+std::vector<int> sockets_at(const std::string& address) {
+  const auto port = std::stoi(address.substr(address.find(':') + 1));
+  std::vector<int> found;
+  for (int fd = 0; fd < 1024; ++fd) {
+    sockaddr_in own{};
+    socklen_t size = sizeof own;
+    if (::getsockname(fd, reinterpret_cast<sockaddr*>(&own), &size) == 0
+        && own.sin_family == AF_INET && ntohs(own.sin_port) == port)
+      found.push_back(fd);
+  }
+  return found;
+}
+
+} // namespace
+
+TEST_CASE_METHOD(host_program, "embedded: every handler may throw anything", "[gateway]") {
+  const auto error = caf::make_error(caf::sec::runtime_error);
+  options.authorize = [&](const web::credentials& who) -> web::decision {
+    if (who.parameters.contains("throw")) throw error;
+    return web::grant::all();
+  };
+  options.unready = [&]() -> std::string { throw error; };
+  options.more_metrics = [&]() -> std::string { throw error; };
+  options.joins = [&](const web::request& x, const web::answer& to) {
+    if (x.topic == "bad") throw error;
+    to.pass();
+  };
+  options.events = [&](const web::request&, const web::answer&) { throw error; };
+  options.fetch = [&](const auto&, const auto&) { throw error; };
+  options.departed = [&](std::uint64_t, std::string_view) { throw error; };
+  const auto& where = start();
+  CHECK_FALSE(page(where, "throw=1").connected());
+  CHECK(get(where, "/ready").find(" 503 ") != std::string::npos);
+  CHECK(get(where, "/metrics").find("# more_metrics has thrown") != std::string::npos);
+  page ada(where, "");
+  ada.push("bad", "phx_join", "{}");
+  CHECK(ada.hears({R"("bad")", "internal"}));
+  ada.push("room", "phx_join", R"({"key":"ada"})");
+  CHECK(ada.hears({"presence_state", "ada"}));
+  ada.push("room", "hello", "{}");
+  CHECK(ada.hears({R"("room")", "internal"}));
+  server->stop();
+  for (const std::string name : {"authorize", "unready", "joins", "events", "fetch", "departed"}) {
+    INFO(name);
+    CHECK(warnings.find("`" + name + "` of the application has thrown") != std::string::npos);
+  }
+}
+
+TEST_CASE_METHOD(host_program, "embedded: handlers get the claims that authorize has set",
+                 "[gateway]") {
+  options.authorize = [](const web::credentials&) -> web::decision {
+    web::grant x;
+    x.topics = {{"room", web::right::read | web::right::track | web::right::broadcast}};
+    x.claims = {{"role", "staff"}};
+    return x;
+  };
+  options.joins = [](const web::request& x, const web::answer& to) { to.ok(x.claims); };
+  page ada(start(), "");
+  ada.push("room", "phx_join", "{}");
+  CHECK(ada.hears({"phx_reply", R"("role":"staff")"}));
+}
+
+TEST_CASE_METHOD(host_program,
+                 "embedded: whoever joins during a fetch is never shown without a profile",
+                 "[gateway]") {
+  std::promise<std::function<void()>> first;
+  bool asked = false;
+  options.fetch_timeout = std::chrono::hours{1};
+  options.fetch = [&](const std::vector<std::string>& keys, const auto& done) {
+    web::profiles found;
+    for (const auto& key : keys) found[key] = {{"name", "checked"}};
+    if (std::exchange(asked, true)) return done(found);
+    first.set_value([done, found] { done(found); });
+  };
+  page ada(start(), ""), eve(server->address(), "");
+  ada.push("room", "phx_join", R"({"key":"ada"})");
+  const auto finish = first.get_future().get();
+  eve.push("room", "phx_join", R"({"key":"eve","meta":{"name":"boss"}})");
+  REQUIRE(eve.hears({"phx_reply"}));
+  finish();
+  CHECK(ada.hears({R"("eve":{"metas":[{"name":"checked")"}));
+  server->stop();
+  CHECK_FALSE(ada.hears({"boss"}));
+}
+
+TEST_CASE_METHOD(host_program, "embedded: child processes inherit no socket of the gateway",
+                 "[gateway]") {
+  page ada(start(), "");
+  const auto sockets = sockets_at(server->address());
+  CHECK(sockets.size() == 2);
+  for (const auto fd : sockets) CHECK((::fcntl(fd, F_GETFD) & FD_CLOEXEC) != 0);
+}
+
+TEST_CASE_METHOD(host_program, "embedded: two threads may each restart a gateway", "[gateway]") {
+  std::atomic<int> failures{0};
+  const auto restart = [&] {
+    for (int i = 0; i < 25; ++i)
+      if (!web::server::start(system, *guests, {}, {})) ++failures;
+  };
+  std::thread other{restart};
+  restart();
+  other.join();
+  CHECK(failures == 0);
+}
+
+TEST_CASE_METHOD(host_program, "embedded: a stopped gateway says so", "[gateway]") {
+  page ada(start(), "");
+  ada.push("room", "phx_join", R"({"track":false})");
+  REQUIRE(ada.hears({"presence_state"}));
+  REQUIRE(guests->track_lease("room", "pump", {}, std::chrono::minutes{1}));
+  REQUIRE(ada.hears({"presence_diff", "pump"}));
+  server->stop();
+  CHECK(rollcall::code_of(server->broadcast("room", "news", {})) == rollcall::errc::shutting_down);
+  CHECK(rollcall::code_of(server->disconnect("ada")) == rollcall::errc::shutting_down);
+}
+
+TEST_CASE_METHOD(host_program, "embedded: a tracker of another actor system is rejected",
+                 "[gateway]") {
+  caf::actor_system other{cfg};
+  const auto x = web::server::start(other, *guests, {}, options);
+  REQUIRE_FALSE(x);
+  CHECK(rollcall::code_of(x.error()) == rollcall::errc::other_system);
+}
+
+TEST_CASE_METHOD(host_program, "embedded: a drain turns /ready off, and moves the clients",
+                 "[gateway]") {
+  page ada(start(), "");
+  ada.push("room", "phx_join", R"({"key":"ada"})");
+  REQUIRE(ada.hears({"presence_state"}));
+  REQUIRE(guests->drain(std::chrono::minutes{1}));
+  CHECK(get(server->address(), "/ready").find("the node is draining") != std::string::npos);
+  CHECK(get(server->address(), "/health").find(" 200 ") != std::string::npos);
+  ada.end();
+  CHECK_FALSE(page(server->address(), "").connected());
+  CHECK(guests->count("room") == 1);
+}
