@@ -1,6 +1,7 @@
 # Real clients against real gateways: npm's phoenix under Node.js, and Chromium.
 find_program(NODE node)
-foreach(part backend browser channels harness hostile other_clients polls proxy rest rights slow tls web_chat)
+foreach(part backend browser channels delivery harness hostile http leases lists other_clients polls proxy
+             rest rights slow soak tls web_chat)
   set(program rollcall_program)
   if(part STREQUAL "web_chat")
     set(program example_web_chat)
@@ -14,3 +15,14 @@ foreach(part backend browser channels harness hostile other_clients polls proxy 
   set_tests_properties(gateway_${part} PROPERTIES LABELS gateway TIMEOUT 900
                        SKIP_REGULAR_EXPRESSION "SKIPPED: no Node.js;SKIPPED: no Chromium;SKIPPED: no nginx")
 endforeach()
+
+# The simulation of gateways (sim/gateway), and the comparison of its clients with the real packages.
+if(TARGET rollcall_gateway_sim)
+  add_test(NAME gateway_sim COMMAND rollcall_sim gateway --seeds 1000)
+  add_test(NAME gateway_sim_canaries COMMAND rollcall_sim gateway --canaries --seeds 2000)
+  add_test(NAME gateway_model
+           COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/clients/run $<TARGET_FILE:rollcall_sim>
+                   ${CMAKE_CURRENT_BINARY_DIR}/clients model.test.mjs)
+  set_tests_properties(gateway_sim gateway_sim_canaries gateway_model PROPERTIES LABELS gateway
+                       TIMEOUT 900 SKIP_REGULAR_EXPRESSION "SKIPPED: no Node.js")
+endif()

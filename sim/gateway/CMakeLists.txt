@@ -1,0 +1,8 @@
+# The simulation of gateways and their clients: `rollcall_sim gateway`. It is not installed. The program
+# links the simulated cluster, or its copy that has bugs.
+rollcall_sources(sources ${CMAKE_CURRENT_LIST_DIR}/*.cpp)
+add_library(rollcall_gateway_sim OBJECT ${sources})
+target_link_libraries(rollcall_gateway_sim PUBLIC rollcall_gateway_protocol)
+target_compile_definitions(rollcall_gateway_sim INTERFACE ROLLCALL_GATEWAY_SIM)
+rollcall_target(rollcall_gateway_sim)
+rollcall_together(rollcall_gateway_sim)

@@ -1,0 +1,242 @@
+#include "sim/gateway/connection.hpp"
+
+#include "gateway/transport/long_poll.hpp"
+
+#include <boost/json/parse.hpp>
+#include <boost/json/serialize.hpp>
+
+#include <utility>
+
+namespace rollcall::sim::gateways {
+
+using namespace std::chrono_literals;
+
+namespace {
+
+class client_end : public connection {
+public:
+  client_end(stage& s, gateway::visitor who, callbacks to)
+      : stage_(s), who_(std::move(who)), to_(std::move(to)) {}
+  const std::shared_ptr<gateway_host>& home() const override { return home_; }
+
+protected:
+  /// Closes the connection, and tells the client.
+  void fail() {
+    if (!open_) return;
+    close();
+    to_.closed();
+  }
+
+  stage& stage_;
+  const gateway::visitor who_;
+  const callbacks to_;
+  std::shared_ptr<gateway_host> home_;
+  bool open_ = true;
+};
+
+class socket_model final : public client_end,
+                           private gateway::transport,
+                           public std::enable_shared_from_this<socket_model> {
+public:
+  using client_end::client_end;
+
+  void connect() {
+    home_ = pick_gateway(stage_);
+    if (!home_) return to_client([this] { fail(); });
+    home_->notify_at_end(shared_from_this(), [this] { to_client([this] { fail(); }); });
+    to_gateway([this] {
+      if (home_->logic().stopping) return to_client([this] { fail(); });
+      gateway::transport& self = *this;
+      session_ = std::make_shared<gateway::session>(home_->logic(), self, who_);
+      to_client([this] { to_.opened(); });
+    });
+  }
+
+  void send(std::string frame) override {
+    to_gateway([this, frame = std::move(frame)] {
+      if (session_) session_->receive(frame);
+    });
+  }
+  void close() override {
+    if (std::exchange(open_, false) && home_) to_gateway([this] { session_.reset(); });
+  }
+  void stall(instant length) override { down_.stall_until(stage_.now() + length); }
+
+private:
+  void send(gateway::outgoing x) override {
+    if (!home_->running()) return;
+    waiting_.add(x);
+    to_client([this, x = std::move(x)] {
+      to_gateway([this, x] {
+        waiting_.sent(x);
+        if (waiting_.all == 0 && session_) session_->drained();
+      });
+      to_.received(x.body ? x.head + *x.body : x.head);
+    });
+  }
+  void close(std::uint16_t, const std::string&) override {
+    to_client([this] { fail(); });
+  }
+  gateway::waiting_bytes waiting() const noexcept override { return waiting_; }
+
+  void to_gateway(std::function<void()> f) {
+    up_.send(stage_, [self = shared_from_this(), f = std::move(f)] {
+      self->home_->execute([self, f] { f(); });
+    });
+  }
+  void to_client(std::function<void()> f) {
+    down_.send(stage_, [self = shared_from_this(), f = std::move(f)] {
+      if (self->open_) f();
+    });
+  }
+
+  ordered_path up_, down_;
+  gateway::waiting_bytes waiting_;
+  std::shared_ptr<gateway::session> session_;
+};
+
+class poll_model final : public client_end, public std::enable_shared_from_this<poll_model> {
+public:
+  using client_end::client_end;
+
+  void poll() {
+    request({}, 0);
+    later(20s, [this, number = ++polls_] {
+      if (number == polls_) fail();
+    });
+  }
+
+  void send(std::string frame) override {
+    batch_ += frame + "\n";
+    if (!std::exchange(posting_, true)) later(0ms, [this] { post(); });
+  }
+  void close() override {
+    open_ = false;
+    if (const auto x = waiting_poll_.lock())
+      x->at->execute([x] { x->at->logic().polls->abandoned(x->token, x->number); });
+  }
+  void stall(instant length) override { stalled_until_ = stage_.now() + length; }
+
+private:
+  static constexpr int max_attempts = 3;
+
+  struct exchange {
+    std::shared_ptr<gateway_host> at;
+    std::string token, body; ///< a GET has no body
+    int attempt = 0;
+    std::uint64_t number = 0;
+    bool over = false;
+  };
+
+  void later(instant delay, std::function<void()> f) {
+    stage_.after(delay, [self = shared_from_this(), f = std::move(f)] {
+      if (self->open_) f();
+    });
+  }
+
+  void post() {
+    posting_ = !batch_.empty();
+    if (posting_) request(std::exchange(batch_, {}), 0);
+  }
+
+  void request(const std::string& body, int attempt) {
+    const auto x =
+        std::make_shared<exchange>(exchange{pick_gateway(stage_), token_, body, attempt});
+    if (!x->at) return later(1ms, [this] { fail(); });
+    if (body.empty()) waiting_poll_ = x;
+    (body.empty() ? held_poll_ : held_post_) = x;
+    x->at->notify_at_end(x, [weak = weak_from_this(), raw = x.get()] {
+      if (const auto self = weak.lock()) self->lose(*raw);
+    });
+    later(stage_.up_to(stage_.max_delay_ms),
+          [this, x] { x->at->execute([self = shared_from_this(), x] { self->serve(x); }); });
+  }
+
+  /// What `http_connection` does with the request.
+  void serve(const std::shared_ptr<exchange>& x) {
+    auto& polls = *x->at->logic().polls;
+    const auto respond = [weak = weak_from_this(), held = std::weak_ptr{x}](std::string json) {
+      const auto self = weak.lock();
+      if (const auto y = held.lock(); self && y) self->on_response(y, std::move(json));
+    };
+    if (!x->body.empty())
+      return polls.post(x->token, x->body, [respond](const std::optional<std::string>& json) {
+        respond(json.value_or(R"({"status":410})"));
+      });
+    const auto begin = [respond, who = who_, &e = x->at->logic()] {
+      e.stopping ? respond(R"({"status":500})") : e.polls->begin(who, respond);
+    };
+    if (x->token.empty()) return begin();
+    x->number = polls.poll(x->token, [respond, begin](const std::optional<std::string>& json) {
+      json ? respond(*json) : begin();
+    });
+    if (!open_) polls.abandoned(x->token, x->number);
+  }
+
+  void lose(exchange& x) {
+    if (std::exchange(x.over, true)) return;
+    later(1ms, [this, repeats = x.body.empty() && x.attempt + 1 < max_attempts, n = x.attempt] {
+      repeats ? request({}, n + 1) : fail();
+    });
+  }
+
+  void on_response(const std::shared_ptr<exchange>& x, std::string json) {
+    if (!x->at->running()) return;
+    if (stage_.fault(.02)) return lose(*x);
+    const auto delay = std::max(stage_.up_to(stage_.max_delay_ms), stalled_until_ - stage_.now());
+    later(delay, [this, x, json = std::move(json)] {
+      if (std::exchange(x->over, true)) return;
+      const auto response = boost::json::parse(json).as_object();
+      const auto status = response.at("status").as_int64();
+      if (!x->body.empty()) return status == 200 ? post() : fail();
+      waiting_poll_.reset();
+      if (status == 500 || (status == 410 && !token_.empty())) return fail();
+      if (token_.empty() || stage_.options.bug != canary::unacknowledged)
+        token_ = response.at("token").as_string().c_str();
+      // phoenix.js handles each message in a timer, which a failure cancels.
+      const auto timer_delay = stage_.up_to(stage_.max_delay_ms);
+      handled_at_ = std::max(handled_at_, stage_.now() + timer_delay);
+      for (const auto& m : response.at("messages").as_array())
+        later(handled_at_ - stage_.now(),
+              [this, text = m.is_string() ? std::string{m.as_string().c_str()}
+                                          : boost::json::serialize(m)] { to_.received(text); });
+      if (status == 410) {
+        home_ = x->at;
+        to_.opened();
+      }
+      poll();
+    });
+  }
+
+  std::string token_, batch_;
+  bool posting_ = false;
+  std::uint64_t polls_ = 0;
+  std::shared_ptr<exchange> held_poll_, held_post_;
+  std::weak_ptr<exchange> waiting_poll_;
+  instant stalled_until_{0}, handled_at_{0};
+};
+
+} // namespace
+
+std::shared_ptr<gateway_host> pick_gateway(stage& s) {
+  const auto first = s.chance.below(s.hosts.size());
+  for (std::size_t i = 0; i < s.hosts.size(); ++i)
+    if (const auto& x = s.hosts[(first + i) % s.hosts.size()]) return x;
+  return nullptr;
+}
+
+std::shared_ptr<connection> open_web_socket(stage& s, gateway::visitor who,
+                                            connection::callbacks to) {
+  auto x = std::make_shared<socket_model>(s, std::move(who), std::move(to));
+  x->connect();
+  return x;
+}
+
+std::shared_ptr<connection> open_long_poll(stage& s, gateway::visitor who,
+                                           connection::callbacks to) {
+  auto x = std::make_shared<poll_model>(s, std::move(who), std::move(to));
+  x->poll();
+  return x;
+}
+
+} // namespace rollcall::sim::gateways

@@ -1,0 +1,328 @@
+#include "sim/gateway/host.hpp"
+
+#include "gateway/peers/lease_desk.hpp"
+#include "gateway/peers/relay.hpp"
+#include "gateway/rooms/rooms.hpp"
+
+#include <set>
+#include <utility>
+
+namespace rollcall::sim::gateways {
+
+using namespace std::chrono_literals;
+
+namespace {
+
+constexpr const char* gateway_topic = "gateways";
+/// The engine treats the time zero as "never".
+constexpr gateway::instant engine_epoch = gateway::instant{} + 1h;
+
+gateway::tracker_answer answer_of(errc code) {
+  return code == errc::none ? gateway::tracker_answer{"ref", {}}
+                            : gateway::tracker_answer{{}, to_string(code), code};
+}
+
+} // namespace
+
+gateway_host::gateway_host(stage& s, int node, const gateway::gateway_options& options,
+                           std::size_t log_limit)
+    : stage_(s), node_(node), node_name_(world::name_of(node)), name_(random_hex(16)) {
+  gateway::environment& outside = *this;
+  engine_ = std::make_unique<gateway::engine>(options, outside, name_, now());
+  engine_->others = std::make_unique<gateway::relay>(*engine_, log_limit);
+}
+
+gateway_host::~gateway_host() = default;
+
+// -- the process -----------------------------------------------------------------------
+
+void gateway_host::start() {
+  stage_.say(node_name_, "starts as " + name_);
+  running_ = true;
+  stage_.nodes.listen(node_, this);
+  stage_.nodes.start(node_);
+  stage_.nodes.track(node_, gateway_topic, name_);
+  stage_.after(stage_.up_to(2000), in_gateway([this] { engine_->on_caught_up(); }));
+}
+
+void gateway_host::crash() {
+  stage_.say(node_name_, "crashes");
+  end(false);
+}
+
+void gateway_host::stop_gracefully() {
+  execute([this] {
+    if (std::exchange(draining_, true)) return;
+    stage_.say(node_name_, "drains");
+    stage_.nodes.drain(node_, 5s);
+    stage_.after(200ms, in_gateway([this] {
+                   if (stage_.options.bug == canary::no_handover) return end(true);
+                   engine_->retire(true);
+                   finish_stop(stage_.now() + 3s);
+                 }));
+  });
+}
+
+void gateway_host::finish_stop(instant deadline) {
+  stage_.after(100ms, in_gateway([this, deadline] {
+                 if (engine_->others->has_unconfirmed() && stage_.now() < deadline)
+                   return finish_stop(deadline);
+                 engine_->others->say_bye();
+                 end(true);
+               }));
+}
+
+// The engine stays until the end of the run, because clients may still hold its sessions.
+void gateway_host::end(bool graceful) {
+  if (!std::exchange(running_, false)) return;
+  const auto self = shared_from_this();
+  stage_.nodes.listen(node_, nullptr);
+  if (graceful) stage_.nodes.untrack(node_, gateway_topic, name_);
+  stage_.nodes.stop(node_, graceful);
+  stage_.hosts[static_cast<std::size_t>(node_)] = nullptr;
+  backlog_.clear();
+  engine_->retire(true); // its effects go nowhere
+  for (auto& [owner, f] : std::exchange(at_end_, {}))
+    if (const auto alive = owner.lock()) f();
+  for (const auto& other : stage_.hosts)
+    if (other)
+      other->execute([to = other.get(), name = node_name_] { to->engine_->on_link_lost(name); });
+}
+
+void gateway_host::suspend(instant length) {
+  stage_.say(node_name_, "is suspended for " + std::to_string(length.count()) + " ms");
+  stage_.nodes.pause(node_, length);
+  stage_.after(length, in_gateway([] {}));
+}
+
+void gateway_host::execute(task f) {
+  if (!running_) return;
+  backlog_.push_back(std::move(f));
+  while (running_ && !backlog_.empty() && !stage_.nodes.paused(node_)) {
+    const auto next = std::move(backlog_.front());
+    backlog_.pop_front();
+    next();
+  }
+}
+
+gateway_host::task gateway_host::in_gateway(task f) {
+  return [weak = weak_from_this(), f = std::move(f)]() mutable {
+    if (const auto self = weak.lock()) self->execute(std::move(f));
+  };
+}
+
+void gateway_host::notify_at_end(const std::shared_ptr<void>& owner, task on_end) {
+  std::erase_if(at_end_, [](const auto& x) { return x.first.expired(); });
+  at_end_.emplace_back(owner, std::move(on_end));
+}
+
+// -- environment -----------------------------------------------------------------------
+
+gateway::instant gateway_host::now() const { return engine_epoch + stage_.now(); }
+
+std::string gateway_host::random_hex(std::size_t digits) {
+  std::string out;
+  while (out.size() < digits) out += "0123456789abcdef"[stage_.chance.below(16)];
+  return out;
+}
+
+void gateway_host::post(task f) {
+  if (running_) stage_.after(0ms, in_gateway(std::move(f)));
+}
+
+std::function<void(gateway_host::task)> gateway_host::remote_post() {
+  return [weak = weak_from_this()](task f) {
+    if (const auto self = weak.lock()) self->post(std::move(f));
+  };
+}
+
+void gateway_host::wake_at(gateway::instant when) {
+  const auto due = std::max(stage_.now(), std::chrono::ceil<instant>(when - engine_epoch));
+  if (!running_ || due >= alarm_) return;
+  alarm_ = due;
+  stage_.nodes.at(due, in_gateway([this, due] {
+                    if (due != alarm_) return;
+                    alarm_ = instant::max();
+                    engine_->timers.run(now());
+                    if (const auto next = engine_->timers.next_due()) wake_at(*next);
+                  }));
+}
+
+// -- the tracker -----------------------------------------------------------------------
+
+void gateway_host::begins(int, const replica_id&) {
+  for (const auto& [topic, id] : subscriptions_) send_state(topic, id, {});
+}
+
+void gateway_host::told(int, const diff& changes) {
+  for (const auto& one : changes) {
+    if (subscriptions_.contains(one.topic)) from_shard([this, one] { engine_->on_diff({one}); });
+    if (one.topic != gateway_topic) continue;
+    from_shard([this] {
+      for (auto& [name, until] : seen_until_) until = std::min(until, stage_.now());
+      for (const auto& x : all())
+        if (x.up) seen_until_[x.name] = instant::max();
+      engine_->others->on_peers_changed();
+    });
+  }
+}
+
+bool gateway_host::has_seen(const gateway_host& other, instant since) const {
+  const auto found = seen_until_.find(other.name_);
+  return &other == this || (found != seen_until_.end() && found->second >= since);
+}
+
+presence_list gateway_host::list(const std::string& topic) const {
+  return running_ ? stage_.nodes.presences(node_, topic) : presence_list{};
+}
+
+void gateway_host::reply(const answer& to, errc code) {
+  from_shard([to, code] { to(answer_of(code)); });
+}
+
+void gateway_host::end_member(gateway::member_id who) {
+  if (!running_) return;
+  to_shard([this, who] {
+    if (!draining_) stage_.nodes.untrack_all(node_, who);
+  });
+}
+
+void gateway_host::track(gateway::member_id who, std::string topic, std::string key, meta data,
+                         answer to) {
+  to_shard([=, this] { reply(to, stage_.nodes.track(node_, topic, key, who, &data)); });
+}
+
+void gateway_host::update(gateway::member_id who, std::string topic, std::string key, meta data,
+                          answer to) {
+  to_shard([=, this] { reply(to, stage_.nodes.update(node_, topic, key, who, &data)); });
+}
+
+void gateway_host::untrack(gateway::member_id who, std::string topic, std::string key) {
+  if (running_) to_shard([=, this] { stage_.nodes.untrack(node_, topic, key, who); });
+}
+
+void gateway_host::send_state(const std::string& topic, std::uint64_t id,
+                              std::vector<presence> state) {
+  from_shard([=, this, state = std::move(state)] { engine_->topics->on_state(topic, id, state); });
+}
+
+void gateway_host::subscribe(std::string topic, std::uint64_t id) {
+  if (!running_) return;
+  to_shard([=, this] {
+    if (!stage_.fault(.05)) {
+      subscriptions_[topic] = id;
+      return send_state(topic, id, list(topic).to_vector());
+    }
+    stage_.say(node_name_, "rejects the subscription of " + topic);
+    if (stage_.options.bug != canary::swallowed_refusal)
+      from_shard(
+          [=, this] { engine_->topics->on_refused(topic, id, answer_of(errc::limit_reached)); });
+  });
+}
+
+void gateway_host::unsubscribe(std::string topic, std::uint64_t) {
+  if (running_) to_shard([=, this] { subscriptions_.erase(topic); });
+}
+
+void gateway_host::resync() {
+  execute([this] {
+    for (const auto& [topic, id] : subscriptions_) send_state(topic, id, list(topic).to_vector());
+  });
+}
+
+void gateway_host::track_lease(std::string topic, std::string key, meta data, millis ttl,
+                               lease_answer to) {
+  to_shard([=, this] {
+    const lease which{0, first_lease_number + ++stage_.last_number, stage_.chance.next()};
+    const auto code = stage_.nodes.track(node_, topic, key, which.number, &data);
+    if (code == errc::none) {
+      leases_[which.number] = {{topic, key, {}, data, {}, {}}, ttl, stage_.now() + ttl};
+      expire_lease(which.number);
+    }
+    from_shard([=] { to(which, answer_of(code)); });
+  });
+}
+
+void gateway_host::expire_lease(std::uint64_t number) {
+  const auto found = leases_.find(number);
+  if (found == leases_.end()) return;
+  if (stage_.now() < found->second.ends)
+    return stage_.nodes.at(found->second.ends,
+                           in_gateway([this, number] { expire_lease(number); }));
+  stage_.nodes.untrack_all(node_, number);
+  leases_.erase(found);
+}
+
+void gateway_host::find_lease(const lease& which, lease_lookup to) {
+  to_shard([=, this] {
+    const auto found = leases_.find(which.number);
+    const bool known = found != leases_.end();
+    from_shard([to, known, x = known ? found->second.what : presence{}] {
+      to(x, answer_of(known ? errc::none : errc::no_such_lease));
+    });
+  });
+}
+
+void gateway_host::renew_lease(const lease& which, std::optional<millis> ttl, answer to) {
+  to_shard([=, this] {
+    const auto found = leases_.find(which.number);
+    if (found == leases_.end()) return reply(to, errc::no_such_lease);
+    found->second.ttl = ttl.value_or(found->second.ttl);
+    found->second.ends = stage_.now() + found->second.ttl;
+    reply(to, errc::none);
+  });
+}
+
+void gateway_host::update_lease(const lease& which, meta data, answer to) {
+  to_shard([=, this] {
+    const auto found = leases_.find(which.number);
+    if (found == leases_.end()) return reply(to, errc::no_such_lease);
+    const auto& x = found->second.what;
+    reply(to, stage_.nodes.update(node_, x.topic, x.key, which.number, &data));
+  });
+}
+
+void gateway_host::untrack_lease(const lease& which, answer to) {
+  to_shard([=, this] {
+    if (leases_.erase(which.number) != 0) stage_.nodes.untrack_all(node_, which.number);
+    reply(to, errc::none);
+  });
+}
+
+// -- other gateways --------------------------------------------------------------------
+
+std::vector<gateway::peer_gateway> gateway_host::all() const {
+  std::vector<gateway::peer_gateway> result;
+  if (!running_) return result;
+  std::set<ref> visible;
+  for (const auto x : list(gateway_topic)) visible.insert(x.ref());
+  for (const auto x : stage_.nodes.machine(node_).state().table().dirty_list(gateway_topic))
+    if (x.key() != name_)
+      result.push_back({std::string{x.key()}, x.replica().name, visible.contains(x.ref())});
+  return result;
+}
+
+std::optional<gateway::peer_gateway> gateway_host::find(const std::string& name) const {
+  for (const auto x : list(gateway_topic))
+    if (x.key() == name) return gateway::peer_gateway{name, x.replica().name};
+  return std::nullopt;
+}
+
+void gateway_host::send(const std::string& gateway, gateway::peer_message x) {
+  if (!find(gateway) || stage_.fault(.02)) return;
+  for (const auto& other : stage_.hosts) {
+    if (!other || other->name_ != gateway) continue;
+    to_nodes_[other->node_].send(stage_, [&s = stage_, way = link{node_, other->node_},
+                                          deliver = other->in_gateway([to = other.get(), x] {
+                                            to->engine_->on_message(x);
+                                          })] {
+      if (!s.cuts.contains(way)) deliver();
+    });
+  }
+}
+
+void gateway_host::send_unconfirmed(const std::string&, const std::string&) {
+  stage_.fail("G4: an event was sent unconfirmed, though all gateways confirm");
+}
+
+} // namespace rollcall::sim::gateways

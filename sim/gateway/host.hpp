@@ -1,0 +1,119 @@
+// One run of a gateway process: a real engine, with its environment on the simulated cluster.
+#pragma once
+
+#include "gateway/engine/engine.hpp"
+#include "sim/gateway/stage.hpp"
+
+#include <deque>
+#include <map>
+#include <memory>
+#include <string>
+#include <vector>
+
+namespace rollcall::sim::gateways {
+
+class gateway_host final : public std::enable_shared_from_this<gateway_host>,
+                           private listener,
+                           private gateway::environment,
+                           private gateway::tracker_port,
+                           private gateway::peer_port {
+public:
+  using task = std::function<void()>;
+
+  gateway_host(stage&, int node, const gateway::gateway_options&, std::size_t log_limit);
+  ~gateway_host() override;
+
+  /// Starts the node and the gateway.
+  void start();
+  void crash();
+  /// Drains, hands over and stops, as on SIGTERM.
+  void stop_gracefully();
+  void suspend(instant length);
+  /// Sends the state of each subscription again, as to a subscriber that was too slow.
+  void resync();
+
+  /// Runs the task in the gateway: after a suspension, and never after its end.
+  void execute(task);
+  /// `on_end` is called when the process ends, unless `owner` has expired by then.
+  void notify_at_end(const std::shared_ptr<void>& owner, task on_end);
+
+  bool running() const noexcept { return running_; }
+  int node() const noexcept { return node_; }
+  const std::string& name() const noexcept { return name_; }
+  /// Requires that the gateway is running.
+  gateway::engine& logic() noexcept { return *engine_; }
+  /// Returns true if this gateway has seen the other one up at that time or later.
+  bool has_seen(const gateway_host& other, instant since) const;
+  std::vector<gateway::peer_gateway> all() const override;
+
+private:
+  struct lease_entry {
+    presence what;
+    millis ttl{0};
+    instant ends{0};
+  };
+
+  // -- listener
+  void begins(int, const replica_id&) override;
+  void told(int, const diff&) override;
+  void changed(int, const cluster::replica_event&) override {}
+  void ends(int) override {}
+
+  // -- environment
+  gateway::instant now() const override;
+  millis wall_time() const override { return stage_.now(); }
+  std::string random_hex(std::size_t digits) override;
+  void post(task) override;
+  std::function<void(task)> remote_post() override;
+  void wake_at(gateway::instant) override;
+  gateway::tracker_port& presences() override { return *this; }
+  gateway::peer_port& peers() override { return *this; }
+
+  // -- tracker_port
+  const std::string& node_name() const override { return node_name_; }
+  presence_list list(const std::string& topic) const override;
+  gateway::member_id add_member() override { return ++stage_.last_number; }
+  void end_member(gateway::member_id) override;
+  void track(gateway::member_id, std::string topic, std::string key, meta, answer) override;
+  void update(gateway::member_id, std::string topic, std::string key, meta, answer) override;
+  void untrack(gateway::member_id, std::string topic, std::string key) override;
+  void subscribe(std::string topic, std::uint64_t id) override;
+  void unsubscribe(std::string topic, std::uint64_t id) override;
+  void track_lease(std::string topic, std::string key, meta, millis ttl, lease_answer) override;
+  void find_lease(const lease&, lease_lookup) override;
+  void renew_lease(const lease&, std::optional<millis> ttl, answer) override;
+  void update_lease(const lease&, meta, answer) override;
+  void untrack_lease(const lease&, answer) override;
+
+  // -- peer_port
+  std::optional<gateway::peer_gateway> find(const std::string& name) const override;
+  void send(const std::string& gateway, gateway::peer_message) override;
+  void send_unconfirmed(const std::string&, const std::string&) override;
+  std::size_t max_bytes() const noexcept override { return 4096; }
+
+  /// Returns a task that runs `f` by `execute`.
+  task in_gateway(task f);
+  void to_shard(task f) { to_shard_.send(stage_, in_gateway(std::move(f))); }
+  void from_shard(task f) { from_shard_.send(stage_, in_gateway(std::move(f))); }
+  void reply(const answer&, errc);
+  void send_state(const std::string& topic, std::uint64_t id, std::vector<presence>);
+  void expire_lease(std::uint64_t number);
+  void finish_stop(instant deadline);
+  void end(bool graceful);
+
+  stage& stage_;
+  const int node_;
+  const std::string node_name_, name_;
+  std::unique_ptr<gateway::engine> engine_;
+  bool running_ = false, draining_ = false;
+  std::deque<task> backlog_;
+  ordered_path to_shard_, from_shard_;
+  std::map<int, ordered_path> to_nodes_;
+  std::map<std::string, std::uint64_t> subscriptions_; ///< by topic
+  std::map<std::uint64_t, lease_entry> leases_;        ///< by number
+  std::map<std::string, instant> seen_until_;          ///< other gateways, by name
+  std::vector<std::pair<std::weak_ptr<void>, task>> at_end_;
+  instant alarm_ = instant::max();
+};
+
+} // namespace rollcall::sim::gateways

@@ -1,0 +1,293 @@
+#include "sim/gateway/page.hpp"
+
+#include <boost/json/parse.hpp>
+
+#include <utility>
+
+namespace rollcall::sim::gateways {
+
+using namespace std::chrono_literals;
+
+namespace {
+
+/// Returns the refs in `{key: {"metas": [...]}}`.
+std::set<std::string> refs_in(const boost::json::value& presences) {
+  std::set<std::string> refs;
+  for (const auto& key : presences.as_object())
+    for (const auto& x : key.value().at("metas").as_array())
+      refs.emplace(x.at("phx_ref").as_string().c_str());
+  return refs;
+}
+
+std::set<std::string> refs_in(const presence_list& presences) {
+  std::set<std::string> refs;
+  for (const auto x : presences) refs.insert(to_string(x.ref()));
+  return refs;
+}
+
+void apply_diff(std::set<std::string>& refs, const boost::json::value& diff) {
+  refs.merge(refs_in(diff.at("joins")));
+  for (const auto& x : refs_in(diff.at("leaves"))) refs.erase(x);
+}
+
+} // namespace
+
+page::page(stage& s, std::string key)
+    : stage_(s),
+      key_(std::move(key)),
+      dialect_(s.chance.pick(
+          {dialect::phoenix, dialect::realtime, dialect::version_1, dialect::unfiltered})),
+      polls_(s.chance.chance(.4)),
+      signed_in_(s.chance.chance(.5)) {
+  connect();
+}
+
+// -- the socket ------------------------------------------------------------------------
+
+void page::connect() {
+  gateway::visitor who{gateway::grant::all()};
+  if (signed_in_) who.rights.subject = key_;
+  if (dialect_ == dialect::version_1) who.how.form = gateway::serializer::v1;
+  const connection::callbacks to{
+      [this] {
+        stage_.say(key_, std::string{polls_ ? "polls " : "connects to "}
+                             + world::name_of(connection_->home()->node()));
+        open_ = true;
+        publisher_ = ++stage_.last_number;
+        for (auto& [topic, x] : channels_) join(topic, x);
+      },
+      [this](const std::string& text) { on_frame(text); },
+      [this] {
+        for (const auto& [topic, x] : channels_)
+          if (stage_.calm && x.state == phase::joined)
+            stage_.fail("G6: " + key_ + " will rejoin after a disconnect");
+        on_closed();
+      }};
+  connection_ = (polls_ ? open_long_poll : open_web_socket)(stage_, who, to);
+}
+
+void page::on_closed() {
+  stage_.say(key_, "is disconnected");
+  open_ = false;
+  connection_.reset();
+  for (auto& [topic, x] : channels_) {
+    x.state = phase::errored;
+    // No server can correct diffs of an earlier channel that a client keeps across connections.
+    if (dialect_ == dialect::version_1 || dialect_ == dialect::unfiltered) x.pending_diffs.clear();
+  }
+  stage_.after(10ms + stage_.up_to(1000), [this] { connect(); });
+}
+
+void page::reconnect() {
+  if (!connection_) return;
+  connection_->close();
+  on_closed();
+}
+
+void page::stall(instant length) {
+  if (!connection_) return;
+  stage_.say(key_, "stalls for " + std::to_string(length.count()) + " ms");
+  connection_->stall(length);
+}
+
+void page::push(const std::string& topic, const channel& x, const std::string& event,
+                const std::string& payload, const std::string& ref) {
+  if (!open_) return;
+  auto text =
+      gateway::encode_push(x.join_ref, ref.empty() ? next_ref() : ref, topic, event, payload);
+  stage_.say(key_, "> " + text);
+  connection_->send(dialect_ == dialect::version_1 ? gateway::to_version_1(text) : text);
+}
+
+// -- channels --------------------------------------------------------------------------
+
+void page::mount(const std::string& topic) {
+  leave(topic);
+  auto& x = channels_[topic];
+  x.tracks = stage_.chance.chance(.8);
+  record(topic, R"("mount":true)");
+  if (open_) join(topic, x);
+}
+
+void page::leave(const std::string& topic) {
+  if (const auto x = channels_.extract(topic); x && !x.mapped().join_ref.empty())
+    push(topic, x.mapped(), "phx_leave", "{}");
+}
+
+void page::join(const std::string& topic, channel& x) {
+  x.state = phase::joining;
+  x.join_ref = next_ref();
+  record(topic, R"("join_ref":)" + x.join_ref);
+  const auto key = R"("key":")" + key_ + "\"";
+  push(topic, x, "phx_join",
+       dialect_ == dialect::realtime ? R"({"config":{"presence":{)" + key + "}}}"
+       : x.tracks                    ? "{" + key + "}"
+                                     : R"({"track":false})",
+       x.join_ref);
+  stage_.after(10s, [this, topic, ref = x.join_ref] {
+    const auto found = channels_.find(topic);
+    if (found == channels_.end() || found->second.join_ref != ref
+        || found->second.state != phase::joining)
+      return;
+    push(topic, found->second, "phx_leave", "{}");
+    rejoin_later(topic, found->second);
+  });
+}
+
+void page::rejoin_later(const std::string& topic, channel& x) {
+  x.state = phase::errored;
+  stage_.after(1s, [this, topic, ref = x.join_ref] {
+    const auto found = channels_.find(topic);
+    if (open_ && found != channels_.end() && found->second.join_ref == ref)
+      join(topic, found->second);
+  });
+}
+
+void page::push_meta(const std::string& topic, const channel& x) {
+  const auto data = R"({"n":)" + std::to_string(++stage_.last_number) + "}";
+  if (dialect_ == dialect::realtime)
+    push(topic, x, "presence", R"({"event":"track","payload":)" + data + "}");
+  else
+    push(topic, x, "update", data);
+}
+
+void page::update(const std::string& topic) {
+  if (is_present(topic) && channels_.at(topic).state == phase::joined)
+    push_meta(topic, channels_.at(topic));
+}
+
+void page::send_event(const std::string& topic) {
+  const auto found = channels_.find(topic);
+  if (found == channels_.end() || found->second.state != phase::joined) return;
+  push(topic, found->second, "news", R"({"id":)" + std::to_string(stage_.events.size()) + "}");
+  stage_.events.push_back({topic, nullptr, publisher_, stage_.now()});
+}
+
+bool page::is_present(const std::string& topic) const {
+  const auto found = channels_.find(topic);
+  return found != channels_.end() && found->second.tracks;
+}
+
+// -- frames ----------------------------------------------------------------------------
+
+void page::on_frame(const std::string& text) {
+  stage_.say(key_, "< " + text);
+  const bool v1 = dialect_ == dialect::version_1;
+  auto f = std::get<gateway::frame>(
+      gateway::decode_frame(text, v1 ? gateway::serializer::v1 : gateway::serializer::v2));
+  const auto found = channels_.find(f.topic);
+  if (found == channels_.end()) return;
+  auto& x = found->second;
+  if (stage_.options.bug == canary::stale_diffs && f.event == "presence_diff") f.join_ref = "null";
+  const bool filters = dialect_ == dialect::phoenix || dialect_ == dialect::realtime;
+  const bool outdated = filters && f.join_ref != "null" && f.join_ref != x.join_ref;
+  const bool notice =
+      f.event == "phx_missed" || (f.event == "system" && f.payload.at("extension") == "broadcast");
+  if (f.event.starts_with("presence_")) {
+    if (!outdated) on_presence(x, f);
+    if (stage_.options.recording == nullptr) return;
+    std::string refs;
+    for (const auto& ref : x.refs) refs += (refs.empty() ? "\"" : ",\"") + ref + "\"";
+    record(f.topic, R"("frame":)"
+                        + gateway::encode_push(f.join_ref, f.ref, f.topic, f.event, f.payload_text)
+                        + R"(,"refs":[)" + refs + "]");
+  } else if (outdated) {
+    return;
+  } else if (f.event == "news") {
+    on_event(x, f);
+  } else if (notice) {
+    if (stage_.options.bug != canary::silent_loss) x.told_at = stage_.now();
+  } else if (f.ref != x.join_ref || x.state == phase::errored) {
+    return;
+  } else if (f.event == "phx_close") {
+    channels_.erase(found);
+  } else if (f.event == "phx_error") {
+    rejoin_later(f.topic, x);
+  } else if (f.event == "phx_reply") {
+    on_reply(f.topic, x, f);
+  }
+}
+
+void page::on_reply(const std::string& topic, channel& x, const gateway::frame& f) {
+  if (f.payload.at("status") != "ok") return rejoin_later(topic, x);
+  x.state = phase::joined;
+  x.joined_at = stage_.now();
+  if (dialect_ == dialect::realtime && x.tracks) push_meta(topic, x);
+}
+
+void page::on_presence(channel& x, gateway::frame& f) {
+  const bool repeated = std::exchange(x.after_state, f.event == "presence_state");
+  if (f.event == "presence_count") {
+    x.count = f.payload.at("count").to_number<std::size_t>();
+  } else if (f.event == "presence_diff") {
+    if (x.synced_ref != x.join_ref)
+      x.pending_diffs.push_back(std::move(f.payload));
+    else
+      apply_diff(x.refs, f.payload);
+  } else if (!(repeated && x.synced_ref == x.join_ref
+               && stage_.options.bug == canary::stale_diffs)) {
+    x.synced_ref = x.join_ref;
+    x.count.reset();
+    x.refs = refs_in(f.payload);
+    if (const auto& home = *connection_->home();
+        stage_.options.bug == canary::state_from_table && home.running())
+      x.refs = refs_in(stage_.nodes.presences(home.node(), f.topic));
+    for (const auto& diff : std::exchange(x.pending_diffs, {})) apply_diff(x.refs, diff);
+  }
+}
+
+void page::record(const std::string& topic, const std::string& fields) const {
+  if (stage_.options.recording == nullptr
+      || (dialect_ != dialect::phoenix && dialect_ != dialect::realtime))
+    return;
+  *stage_.options.recording << R"({"page":")" << key_ << R"(","realtime":)"
+                            << (dialect_ == dialect::realtime ? "true" : "false") << R"(,"topic":")"
+                            << topic << "\"," << fields << "}\n";
+}
+
+// -- checks ----------------------------------------------------------------------------
+
+void page::on_event(const channel& x, const gateway::frame& f) {
+  const auto id = f.payload.at("id").to_number<std::size_t>();
+  const auto& event = stage_.events.at(id);
+  // A new connection may go to a gateway that gets an event later than the former one did.
+  const auto stream = event.publisher << 32 | publisher_;
+  const auto [last, first] = last_events_.try_emplace(stream, id);
+  if (!first && id <= last->second)
+    stage_.fail("G4: " + key_ + " got event " + std::to_string(id) + " after event "
+                + std::to_string(last->second));
+  received_.insert(id);
+  if (event.origin && x.state == phase::joined)
+    for (auto earlier = first ? 0 : last->second; earlier < id; ++earlier)
+      if (const auto& y = stage_.events[earlier]; y.origin == event.origin && y.topic == f.topic)
+        check_event(earlier, x);
+  last->second = id;
+}
+
+void page::check_event(std::size_t id, const channel& x) const {
+  const auto& event = stage_.events[id];
+  if (event.at > x.joined_at && !received_.contains(id) && x.told_at < event.at)
+    stage_.fail("G5: " + key_ + " has lost event " + std::to_string(id) + ", and was not told");
+}
+
+void page::check_at_rest() const {
+  for (const auto& [topic, x] : channels_) {
+    const auto who = key_ + " in " + topic;
+    if (!open_ || x.state != phase::joined) stage_.fail("G1: " + who + " has not joined");
+    const auto& home = *connection_->home();
+    const auto truth = refs_in(stage_.nodes.presences(home.node(), topic));
+    if (!x.count && x.synced_ref != x.join_ref) stage_.fail("G3: " + who + " has got no state");
+    if (x.count ? *x.count != truth.size() : x.refs != truth)
+      stage_.fail("G1: " + who + " shows " + std::to_string(x.count.value_or(x.refs.size()))
+                  + " presences that differ from the " + std::to_string(truth.size())
+                  + " real ones");
+    // A gateway cannot know of events that a gateway has published while it was not to be seen, if
+    // that gateway never comes back.
+    for (std::size_t id = 0; id < stage_.events.size(); ++id)
+      if (const auto& e = stage_.events[id];
+          e.origin && e.topic == topic && (e.origin->running() || home.has_seen(*e.origin, e.at)))
+        check_event(id, x);
+  }
+}
+
+} // namespace rollcall::sim::gateways

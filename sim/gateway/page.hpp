@@ -1,0 +1,92 @@
+// A client in a browser. It keeps its channels and lists by the rules of phoenix.js, on which
+// realtime-js is built; test/gateway/clients/model.test.mjs compares it with both packages.
+#pragma once
+
+#include "gateway/channels/frame.hpp"
+#include "sim/gateway/connection.hpp"
+
+#include <boost/json/value.hpp>
+
+#include <map>
+#include <memory>
+#include <optional>
+#include <set>
+#include <string>
+#include <vector>
+
+namespace rollcall::sim::gateways {
+
+enum class dialect : std::uint8_t {
+  phoenix,
+  realtime,
+  version_1,  ///< frames have no `join_ref`
+  unfiltered, ///< version 2, but only lifecycle events are filtered by `join_ref`
+};
+
+class page {
+public:
+  page(stage&, std::string key);
+
+  /// Leaves the topic if it has joined it, and joins it with a new channel and an empty list.
+  void mount(const std::string& topic);
+  void leave(const std::string& topic);
+  void update(const std::string& topic);
+  void send_event(const std::string& topic);
+  /// Closes the connection, and opens another one.
+  void reconnect();
+  void stall(instant length);
+
+  const std::string& key() const noexcept { return key_; }
+  /// Returns true if its token names its key, so that the backend can disconnect it.
+  bool signed_in() const noexcept { return signed_in_; }
+  /// Returns true if it wants to be present in the topic.
+  bool is_present(const std::string& topic) const;
+  /// Checks G1, G3 and G5. Requires that everything is at rest.
+  void check_at_rest() const;
+
+private:
+  enum class phase : std::uint8_t { errored, joining, joined };
+  struct channel {
+    bool tracks = false;
+    phase state = phase::errored;
+    std::string join_ref;
+    // -- the class Presence
+    std::string synced_ref; ///< the join whose state it has
+    std::set<std::string> refs;
+    std::vector<boost::json::value> pending_diffs;
+    std::optional<std::size_t> count; ///< set while the topic is too large to list
+    bool after_state = false;         ///< the last frame was a state
+    // -- events
+    instant joined_at{0};
+    instant told_at{-1}; ///< when it was last told of missed events
+  };
+
+  void connect();
+  void on_closed();
+  void on_frame(const std::string& text);
+  void on_reply(const std::string& topic, channel&, const gateway::frame&);
+  void on_presence(channel&, gateway::frame&);
+  void on_event(const channel&, const gateway::frame&);
+  void join(const std::string& topic, channel&);
+  void rejoin_later(const std::string& topic, channel&);
+  void push(const std::string& topic, const channel&, const std::string& event,
+            const std::string& payload, const std::string& ref = {});
+  void push_meta(const std::string& topic, const channel&);
+  /// Checks that the event has arrived, or was not owed, or that the client was told.
+  void check_event(std::size_t id, const channel&) const;
+  void record(const std::string& topic, const std::string& fields) const;
+  std::string next_ref() { return "\"" + std::to_string(++last_ref_) + "\""; }
+
+  stage& stage_;
+  const std::string key_;
+  const dialect dialect_;
+  const bool polls_, signed_in_;
+  std::shared_ptr<connection> connection_;
+  bool open_ = false;
+  std::uint64_t last_ref_ = 0, publisher_ = 0;
+  std::map<std::string, channel> channels_;          ///< by topic
+  std::set<std::size_t> received_;                   ///< ids of events
+  std::map<std::uint64_t, std::size_t> last_events_; ///< by publisher
+};
+
+} // namespace rollcall::sim::gateways

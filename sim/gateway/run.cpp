@@ -1,0 +1,281 @@
+#include "sim/gateway/run.hpp"
+
+#include "gateway/channels/frame.hpp"
+#include "gateway/peers/lease_desk.hpp"
+#include "gateway/rooms/backend.hpp"
+#include "sim/gateway/page.hpp"
+
+#include <boost/json/parse.hpp>
+
+#include <deque>
+#include <set>
+#include <utility>
+
+namespace rollcall::sim::gateways {
+
+using namespace std::chrono_literals;
+
+namespace {
+
+const std::string room_names[] = {"realtime:a", "realtime:b"};
+const std::string device_key = "device";
+
+/// How much goes wrong in a run.
+enum class severity : std::uint8_t { calm, restarts, faults };
+
+settings cluster_for(std::uint64_t seed) {
+  random r{seed, "cluster"};
+  auto x = settings::calm(r.pick({1, 2, 2, 3, 3}));
+  // Nodes are declared down within seconds, so that they go and come back within one run.
+  x.options.broadcast_period = 1000ms;
+  x.options.max_silent_periods = 2;
+  x.options.down_period = r.pick({3000ms, 5000ms});
+  return x;
+}
+
+class scenario {
+public:
+  scenario(std::uint64_t seed, const run_options& how) : stage_(seed, cluster_for(seed), how) {
+    auto& r = stage_.chance;
+    level_ = r.pick({severity::calm, severity::restarts, severity::faults, severity::faults});
+    stage_.calm = level_ == severity::calm;
+    stage_.max_delay_ms = r.pick({1, 5, 30});
+    options_.max_waiting_bytes = r.pick<std::size_t>({300, 2000, 1'000'000});
+    options_.max_listed = r.pick<std::size_t>({3, 10'000, 10'000, 10'000});
+    options_.leave_grace = r.pick({0ms, 0ms, 2000ms});
+    options_.window.least = r.pick({25ms, 25ms, 300ms});
+    options_.client.update_rate = r.pick({2.0, 50.0});
+    log_limit_ = r.pick<std::size_t>({200, 1'000'000});
+    if (r.chance(.2))
+      options_.fetch = [this](const std::vector<std::string>& keys, const auto& done) {
+        gateway::profiles found;
+        for (const auto& key : keys) found[key] = {{"name", key}};
+        stage_.after(stage_.up_to(stage_.fault(.2) ? 3000 : 50), [found, done] { done(found); });
+      };
+  }
+  // Sessions must end while their gateways exist, and those while the cluster does.
+  ~scenario() {
+    for (const auto& x : all_hosts_) x->crash();
+    stage_.nodes.forget_scripts();
+    pages_.clear();
+    stage_.nodes.forget_scripts();
+    stage_.events.clear();
+  }
+  scenario(const scenario&) = delete;
+  scenario& operator=(const scenario&) = delete;
+
+  void play() {
+    auto& nodes = stage_.nodes;
+    stage_.hosts.resize(static_cast<std::size_t>(nodes.size()));
+    for (int n = 0; n < nodes.size(); ++n) start(n);
+    nodes.run_until(3s);
+    stage_.faulty = level_ == severity::faults;
+    for (int i = 3 + stage_.chance.index(4); i != 0; --i)
+      pages_.emplace_back(stage_, "p" + std::to_string(i)).mount(room_names[0]);
+    request_lease();
+    for (int bursts = 2 + stage_.chance.index(5); bursts != 0; --bursts) {
+      if (!stage_.calm) inject_fault();
+      const auto gap = stage_.chance.pick({5, 30, 300});
+      for (int i = stage_.chance.index(25); i != 0; --i) {
+        act();
+        nodes.run_until(stage_.now() + stage_.up_to(gap));
+      }
+      nodes.run_until(stage_.now() + stage_.up_to(3000));
+    }
+    stage_.faulty = false;
+    nodes.run_until(std::max(faults_end_, stage_.now()));
+    // Long enough for a poll to time out, and then for the session that it has left behind.
+    nodes.run_until(stage_.now() + (stage_.calm ? 18s : 50s));
+    check_at_rest();
+  }
+
+private:
+  void start(int n) {
+    auto& slot = stage_.hosts[static_cast<std::size_t>(n)];
+    if (slot) return stage_.after(500ms, [this, n] { start(n); }); // it is still stopping
+    slot = all_hosts_.emplace_back(std::make_shared<gateway_host>(stage_, n, options_, log_limit_));
+    slot->start();
+    for (const auto& other : stage_.hosts)
+      if (other && !stage_.cuts.contains({other->node(), n}))
+        other->execute([other, n] { other->logic().on_link_restored(world::name_of(n)); });
+    restarting_.erase(n);
+    settled_at_ = stage_.now() + 4s;
+  }
+
+  // -- what people do
+  void act() {
+    auto& r = stage_.chance;
+    auto& who = pages_[r.below(pages_.size())];
+    const auto& topic = room_names[r.chance(.8) ? 0 : 1];
+    const auto choice = r.below(100);
+    if (choice < 20)
+      who.mount(topic);
+    else if (choice < 28)
+      who.leave(topic);
+    else if (choice < 60)
+      who.update(topic);
+    else if (choice < 68)
+      who.send_event(topic);
+    else if (choice < 93)
+      publish(topic, r.pick({1, 1, 1, 8}));
+    else if (choice < 97)
+      who.reconnect();
+    else if (who.signed_in())
+      disconnect(who.key());
+  }
+
+  void publish(const std::string& topic, int count) {
+    const auto at = pick_gateway(stage_);
+    if (!at) return;
+    at->execute([this, at, topic, count] {
+      if (at->logic().stopping) return;
+      const auto publisher =
+          publishers_.try_emplace(at->name(), ++stage_.last_number).first->second;
+      for (int i = 0; i < count; ++i) {
+        const auto id = std::to_string(stage_.events.size());
+        stage_.say(world::name_of(at->node()), "publishes event " + id + " in " + topic);
+        stage_.events.push_back({topic, at, publisher, stage_.now()});
+        broadcast_event(at->logic(),
+                        {topic, gateway::encode_tail(topic, "news", R"({"id":)" + id + "}")});
+      }
+    });
+  }
+
+  void disconnect(const std::string& key) {
+    const auto at = pick_gateway(stage_);
+    if (!at) return;
+    at->execute([this, at, key] {
+      stage_.say(world::name_of(at->node()), "disconnects " + key);
+      std::vector<std::pair<std::shared_ptr<gateway_host>, std::uint64_t>> targets;
+      for (const auto& host : stage_.hosts) {
+        if (!host || !at->has_seen(*host, instant::max())) continue;
+        for (const auto& [id, x] : host->logic().sessions)
+          if (x->uses(key)) targets.emplace_back(host, id);
+      }
+      disconnect_key(
+          at->logic(), key, [this, key, targets](const std::vector<std::string>& silent) {
+            // Events may push a disconnect out of a tiny log.
+            if (stage_.calm && log_limit_ > 1000 && !silent.empty())
+              stage_.fail("G6: a disconnect was not confirmed");
+            for (const auto& [host, id] : targets)
+              if (std::count(silent.begin(), silent.end(), world::name_of(host->node())) == 0
+                  && host->running() && host->logic().sessions.contains(id))
+                stage_.fail("G6: " + key + " is still connected after a confirmed disconnect");
+          });
+    });
+  }
+
+  // -- a device that keeps a lease, and does what the responses tell it
+  void request_lease() {
+    stage_.after(2s, [this] { request_lease(); });
+    const auto at = pick_gateway(stage_);
+    if (!at) return;
+    at->execute([this, at, name = lease_, number = ++lease_requests_] {
+      const auto done = [this, name, number](const gateway::http_reply& x) {
+        stage_.say(device_key, std::to_string(x.status) + " " + x.body);
+        if (x.status == 201 && number == lease_requests_)
+          lease_ = boost::json::parse(x.body).at("lease").as_string().c_str();
+        if (x.status != 404 || name != lease_) return;
+        if (level_ != severity::faults && stage_.hosts.size() > 1)
+          stage_.fail("G7: a lease was lost, though it was renewed in time");
+        lease_.clear();
+      };
+      auto& desk = *at->logic().leases;
+      const auto rights = gateway::grant::all();
+      if (name.empty())
+        desk.create(room_names[1], R"({"key":"device","ttl":"15s"})", rights, done);
+      else
+        desk.change(name, false, {}, rights, done);
+    });
+  }
+
+  // -- faults
+  void inject_fault() {
+    auto& r = stage_.chance;
+    const auto host = pick_gateway(stage_);
+    if (!host || restarting_.contains(host->node())) return;
+    const int n = host->node();
+    const auto length = stage_.up_to(r.pick({500, 6000, 6000, 20'000}));
+    const auto choice = level_ == severity::restarts ? 0 : r.below(8);
+    if (level_ == severity::restarts && (!restarting_.empty() || stage_.now() < settled_at_))
+      return;
+    faults_end_ = std::max(faults_end_, stage_.now() + length + 5s);
+    if (choice <= 1) {
+      restarting_.insert(n);
+      choice == 0 ? host->stop_gracefully() : host->crash();
+      stage_.after(length, [this, n] { start(n); });
+    } else if (choice == 2) {
+      if (!stage_.nodes.paused(n)) host->suspend(length);
+    } else if (choice == 3) {
+      pages_[r.below(pages_.size())].stall(length);
+    } else if (choice == 4) {
+      host->resync();
+    } else if (choice == 5) {
+      stage_.nodes.crash_shard(n, 0);
+    } else if (const int other = r.index(stage_.hosts.size()); other != n) {
+      partition(n, other, length);
+    }
+  }
+
+  void partition(int a, int b, instant length) {
+    const links ways{{a, b}, {b, a}};
+    if (stage_.cuts.contains({a, b})) return;
+    const auto tell = [this, ways](void (gateway::engine::*news)(const std::string&)) {
+      for (const auto& [from, to] : ways)
+        if (const auto x = stage_.hosts[static_cast<std::size_t>(from)])
+          x->execute([x, news, name = world::name_of(to)] { (x->logic().*news)(name); });
+    };
+    stage_.say(world::name_of(a), "loses its link to " + world::name_of(b));
+    stage_.cuts.insert(ways.begin(), ways.end());
+    stage_.nodes.cut(ways);
+    tell(&gateway::engine::on_link_lost);
+    stage_.after(length, [this, ways, tell] {
+      stage_.say("network", "a link is back");
+      for (const auto& x : ways) stage_.cuts.erase(x);
+      stage_.nodes.heal(ways);
+      tell(&gateway::engine::on_link_restored);
+    });
+  }
+
+  void check_at_rest() {
+    for (const auto& x : pages_) x.check_at_rest();
+    for (const auto& topic : room_names) {
+      std::multiset<std::string> wanted;
+      for (const auto& x : pages_)
+        if (x.is_present(topic)) wanted.insert(x.key());
+      if (topic == room_names[1]) wanted.insert(device_key);
+      for (int n = 0; n < stage_.nodes.size(); ++n) {
+        std::multiset<std::string> shown;
+        for (const auto x : stage_.nodes.presences(n, topic)) shown.emplace(x.key());
+        if (shown != wanted)
+          stage_.fail("G2: " + topic + " has " + std::to_string(shown.size()) + " presences on "
+                      + world::name_of(n) + ", and should have " + std::to_string(wanted.size()));
+      }
+    }
+  }
+
+  stage stage_;
+  severity level_ = severity::calm;
+  gateway::gateway_options options_;
+  std::size_t log_limit_ = 0;
+  std::vector<std::shared_ptr<gateway_host>> all_hosts_; ///< also those that have ended
+  std::deque<page> pages_;
+  std::map<std::string, std::uint64_t> publishers_; ///< by the name of the gateway
+  std::set<int> restarting_;
+  instant settled_at_{0}, faults_end_{0};
+  std::string lease_; ///< empty while the device has none
+  std::uint64_t lease_requests_ = 0;
+};
+
+} // namespace
+
+std::string run(std::uint64_t seed, const run_options& how) {
+  try {
+    scenario{seed, how}.play();
+    return {};
+  } catch (const violation& x) {
+    return x.what();
+  }
+}
+
+} // namespace rollcall::sim::gateways

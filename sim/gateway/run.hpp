@@ -1,0 +1,60 @@
+// Simulates gateways and their clients on a simulated cluster, on virtual time, from one seed.
+//
+// The gateways are real engines (gateway/engine) on real gossip machines (sim/world.hpp). Sockets,
+// the balancer, the actors of the tracker and the clients are models. A run checks:
+//
+//   G1  at rest, each client's list is what its gateway's node has
+//   G2  at rest, a topic has exactly the presences of the connected clients and the live leases
+//   G3  a client whose join succeeds gets a state or an error
+//   G4  events of one publisher arrive in order and at most once
+//   G5  a client that has lost an event has been told
+//   G6  a confirmed disconnect has taken effect, and the client does not rejoin by itself
+//   G7  a lease that is renewed in time survives graceful restarts, through any gateway
+#pragma once
+
+#include <cstdint>
+#include <iosfwd>
+#include <string>
+#include <string_view>
+
+namespace rollcall::sim::gateways {
+
+/// Seeded bugs. Each is applied at the boundary of the engine, and undoes one of its safeguards.
+enum class canary : std::uint8_t {
+  none,
+  stale_diffs,       ///< diffs have no `join_ref`, and a client that rejoins gets one state only
+  unacknowledged,    ///< a long-poll response counts as delivered once it is sent
+  state_from_table,  ///< states are read from the table, which is ahead of the diffs
+  swallowed_refusal, ///< a rejected subscription is not reported
+  silent_loss,       ///< clients are not told of missed events
+  no_handover,       ///< a gateway that stops keeps its leases
+};
+
+struct canary_name {
+  canary what;
+  std::string_view name;
+};
+inline constexpr canary_name all_canaries[] = {
+    {canary::stale_diffs, "stale_diffs"},
+    {canary::unacknowledged, "unacknowledged"},
+    {canary::state_from_table, "state_from_table"},
+    {canary::swallowed_refusal, "swallowed_refusal"},
+    {canary::silent_loss, "silent_loss"},
+    {canary::no_handover, "no_handover"},
+};
+
+struct run_options {
+  canary bug = canary::none;
+  std::ostream* story = nullptr; ///< gets what happens, in words
+  /// Gets, as JSON Lines, the frames of the clients that model phoenix.js and realtime-js, and
+  /// their lists after each frame.
+  std::ostream* recording = nullptr;
+};
+
+/// Returns the violated invariant and what happened; empty if the run has passed.
+std::string run(std::uint64_t seed, const run_options& = {});
+
+/// `rollcall_sim gateway ...`. `argv[0]` is "gateway". Returns the exit code.
+int run_command(int argc, char** argv);
+
+} // namespace rollcall::sim::gateways

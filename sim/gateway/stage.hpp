@@ -1,0 +1,73 @@
+// What all parts of a gateway simulation share: the cluster, chance, and the record of events.
+#pragma once
+
+#include "sim/gateway/run.hpp"
+#include "sim/random.hpp"
+#include "sim/violation.hpp"
+#include "sim/world.hpp"
+
+#include <algorithm>
+#include <functional>
+#include <memory>
+#include <ostream>
+#include <string>
+#include <utility>
+#include <vector>
+
+namespace rollcall::sim::gateways {
+
+class gateway_host;
+
+struct published_event {
+  std::string topic;
+  std::shared_ptr<gateway_host> origin; ///< null for an event of a client
+  std::uint64_t publisher = 0;          ///< events with the same number are ordered
+  instant at{0};
+};
+
+struct stage {
+  stage(std::uint64_t seed, const settings& cluster, const run_options& how)
+      : options(how), nodes(seed, cluster), chance(seed, "gateways") {}
+
+  instant now() const noexcept { return nodes.now(); }
+  instant up_to(std::int64_t ms) {
+    return instant{static_cast<std::int64_t>(chance.below(static_cast<std::uint64_t>(ms) + 1))};
+  }
+  void after(instant delay, std::function<void()> f) { nodes.at(now() + delay, std::move(f)); }
+  /// Returns true with this probability while faults are injected.
+  bool fault(double probability) { return faulty && chance.chance(probability); }
+  void say(const std::string& who, const std::string& what) const {
+    if (options.story != nullptr)
+      *options.story << now().count() << " " << who << ": " << what << "\n";
+  }
+  [[noreturn]] void fail(const std::string& what) const {
+    throw violation(what + ", at " + std::to_string(now().count()) + " ms");
+  }
+
+  const run_options options;
+  world nodes;
+  random chance;
+  std::vector<std::shared_ptr<gateway_host>> hosts; ///< by node; null while the node is stopped
+  std::vector<published_event> events;              ///< by id
+  links cuts;                                       ///< where messages of gateways are lost
+  std::uint64_t last_number = 0;                    ///< for actors, refs and publishers
+  std::int64_t max_delay_ms = 1;
+  bool faulty = false; ///< messages are lost, delayed and repeated now
+  bool calm = true;    ///< this run has no faults at all
+};
+
+/// Delivers in order, with random delays.
+class ordered_path {
+public:
+  void send(stage& s, std::function<void()> f) {
+    const auto delay = s.up_to(s.fault(.01) ? 400 : s.max_delay_ms);
+    last_ = std::max(last_, s.now() + delay);
+    s.nodes.at(last_, std::move(f));
+  }
+  void stall_until(instant x) { last_ = std::max(last_, x); }
+
+private:
+  instant last_{0};
+};
+
+} // namespace rollcall::sim::gateways
