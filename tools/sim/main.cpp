@@ -1,4 +1,5 @@
 // rollcall_sim: see --help.
+#include "sim/gateway/run.hpp"
 #include "sim/shrink.hpp"
 #include "tools/sim/arguments.hpp"
 #include "tools/sim/canaries.hpp"
@@ -163,6 +164,10 @@ void tune_malloc(char** argv) {
 
 int main(int argc, char** argv) {
   if (rollcall::tool::say_version(argc, argv, "rollcall_sim")) return 0;
+#ifdef ROLLCALL_GATEWAY_SIM
+  if (argc > 1 && argv[1] == std::string_view{"gateway"})
+    return gateways::run_command(argc - 1, argv + 1);
+#endif
   const auto given = parse(argc, argv);
   if (!given.error.empty()) {
     std::fprintf(stderr, "rollcall_sim: %s\n", given.error.c_str());
