@@ -15,6 +15,7 @@
 #include <cstdlib>
 #include <ctime>
 #include <functional>
+#include <future>
 #include <iostream>
 #include <string>
 #include <thread>
@@ -237,6 +238,118 @@ double trackers(std::int64_t n) {
   return took;
 }
 
+void wait_until(const std::function<bool()>& done) {
+  while (!done()) std::this_thread::sleep_for(1ms);
+}
+
+caf::strong_actor_ptr strong(const caf::actor& x) {
+  return caf::actor_cast<caf::strong_actor_ptr>(x);
+}
+
+/// N actors join and leave under one key of a roster.
+double roster_one_key(std::int64_t n) {
+  const place p{n};
+  std::atomic<std::size_t> changes{0};
+  auto people = roster::start(p.t);
+  require(static_cast<bool>(people), "a roster does not start");
+  people->subscribe("room", [&](const roster_diff& d) {
+    for (const auto* side : {&d.joins, &d.leaves})
+      for (const auto& [key, entry] : *side) changes += entry.metas.size();
+  });
+  const auto took = timed([&] {
+    std::size_t sent = 0;
+    for (const auto& x : p.who) {
+      p.tell(track_msg{x.address(), "room", "guest", {}});
+      if (++sent % 500 == 0) wait_until([&] { return changes >= sent; });
+    }
+    wait_until([&] { return changes >= sent; });
+    for (const auto& x : p.who) caf::anon_send_exit(x, caf::exit_reason::kill);
+    wait_until([&] { return changes >= 2 * sent; });
+  });
+  people->stop();
+  return took;
+}
+
+/// N subscribers of a large room leave before their state has been copied.
+double brief_subscribers(std::int64_t n) {
+  const place p{n};
+  std::vector<std::string> names;
+  for (std::int64_t i = 0; i < 20'000; ++i) names.push_back(number("k", i));
+  require(static_cast<bool>(p.t.track_many(p.who[0], "room", names)), "a track is rejected");
+  // The shard waits in an updater until all messages are in its mailbox.
+  std::promise<void> all_sent;
+  p.tell(update_with_msg{p.who[0].address(), "room", names[0], [&all_sent](meta_view) {
+                           all_sent.get_future().wait();
+                           return meta{};
+                         }});
+  return timed([&] {
+    std::uint64_t id = 0;
+    for (const auto& x : p.who) p.tell(subscribe_msg{strong(x), selection::topic, "room", ++id});
+    for (; id != 0; --id) p.tell(unsubscribe_msg{id});
+    all_sent.set_value();
+    p.wait();
+  });
+}
+
+/// N actors subscribe at once by a message to the tracker's actor.
+double tracker_subscribers(std::int64_t n) {
+  const place p{n};
+  return timed([&] {
+    for (const auto& x : p.who)
+      compat::anon_send(p.t.as_actor(), subscribe_msg{strong(x), selection::topic, "room"});
+    p.wait();
+  });
+}
+
+/// `replicas` of a pool of N shards.
+double pool_replicas(std::int64_t n) {
+  config settings;
+  caf::actor_system system{settings};
+  const auto t =
+      start_tracker(system, {}, {.name = "growth", .pool_size = static_cast<std::size_t>(n)});
+  require(static_cast<bool>(t), "a tracker does not start");
+  const auto took =
+      timed([&] { require(static_cast<bool>(t->with_timeout(60s).replicas()), "no replicas"); });
+  (void)t->stop();
+  return took;
+}
+
+/// A burst of N dispatches to an actor on another node, over loopback.
+double remote_dispatches(std::int64_t n) {
+  config settings_a, settings_b;
+  caf::actor_system a{settings_a}, b{settings_b};
+  const scoped_node node_a{start_cluster(a, {.node_name = "a"}).value()};
+  const scoped_node node_b{
+      start_cluster(b, {.node_name = "b", .seeds = {node_a->listen()}}).value()};
+  tracker_options options{.name = "growth"};
+  options.limits.max_dispatch_backlog = std::size_t{1} << 30; // None may be dropped.
+  const auto from = start_tracker(a, {}, options, *node_a).value();
+  const auto to = start_tracker(b, {}, options, *node_b).value();
+  const auto received = std::make_shared<std::atomic<std::int64_t>>(0);
+  const auto receiver = b.spawn(
+      [received]() -> caf::behavior { return {[received](std::int32_t) { ++*received; }}; });
+  require(static_cast<bool>(to.track(receiver, "room", "bob")), "a track is rejected");
+  wait_until([&] { return from.count("room") == 1; });
+  return timed([&] {
+    const dispatch_msg message{"room", caf::make_message(std::int32_t{1})};
+    for (std::int64_t i = 0; i < n; ++i) compat::anon_send(from.shard(0), message);
+    wait_until([&] { return *received == n; });
+  });
+}
+
+/// 2,000 dispatches to one actor beside N leases. The exponent should be near 0.
+double dispatch_bystanders(std::int64_t n) {
+  place p{0};
+  p.who.push_back(p.system.spawn([]() -> caf::behavior { return {[](std::int32_t) {}}; }));
+  for (std::int64_t i = 0; i < n; ++i) p.tell(track_lease_msg{"room", number("k", i), {}, 600'000});
+  require(static_cast<bool>(p.t.track(p.who[0], "room", "bot")), "a track is rejected");
+  return timed([&] {
+    for (int i = 0; i < 2000; ++i)
+      require(static_cast<bool>(p.t.dispatch("room", caf::make_message(std::int32_t{1}))),
+              "a dispatch is rejected");
+  });
+}
+
 void growth(benchmark::State& state, double (*job)(std::int64_t), std::int64_t n) {
   // The least of some runs: other work on the machine only adds.
   const auto least = [job](std::int64_t size) {
@@ -269,5 +382,11 @@ BENCHMARK_CAPTURE(growth, metas, metas, 600)->Apply(once);
 BENCHMARK_CAPTURE(growth, seeds, seeds, 100)->Apply(once);
 BENCHMARK_CAPTURE(growth, leases, leases, 2000)->Apply(once);
 BENCHMARK_CAPTURE(growth, trackers, trackers, 100)->Apply(once);
+BENCHMARK_CAPTURE(growth, roster_one_key, roster_one_key, 4000)->Apply(once);
+BENCHMARK_CAPTURE(growth, brief_subscribers, brief_subscribers, 1000)->Apply(once);
+BENCHMARK_CAPTURE(growth, tracker_subscribers, tracker_subscribers, 6000)->Apply(once);
+BENCHMARK_CAPTURE(growth, pool_replicas, pool_replicas, 400)->Apply(once);
+BENCHMARK_CAPTURE(growth, remote_dispatches, remote_dispatches, 20'000)->Apply(once);
+BENCHMARK_CAPTURE(growth, dispatch_bystanders, dispatch_bystanders, 10'000)->Apply(once);
 
 } // namespace
