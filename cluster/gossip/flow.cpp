@@ -61,6 +61,7 @@ void answer_window::sent(std::size_t bytes, std::uint64_t proof, instant now) {
   ++frames_;
   proof_ = proof;
   last_ = now;
+  repeats_ = 0;
   // Sending a small frame again is cheap. For the largest ones this is 4 s, which is enough for the
   // peer to notice that bytes are arriving.
   constexpr std::size_t small = 16 * 1024, bytes_per_ms = 64;

@@ -99,12 +99,14 @@ public:
   bool is_in_transit(std::uint64_t read_proof, instant now) const noexcept {
     return frames_ != 0 && read_proof != proof_ && now < in_transit_until_;
   }
+  /// Counts such a pull. Returns their number since our last frame.
+  std::size_t count_repeat() noexcept { return ++repeats_; }
   void sent(std::size_t bytes, std::uint64_t proof, instant now);
   void clear() noexcept { *this = {}; }
   std::size_t unread() const noexcept { return bytes_; }
 
 private:
-  std::size_t bytes_ = 0, frames_ = 0;
+  std::size_t bytes_ = 0, frames_ = 0, repeats_ = 0;
   std::uint64_t proof_ = 0;
   instant last_{0};
   instant in_transit_until_{0};

@@ -358,7 +358,11 @@ void gossip::impl::ask(peer& p, std::optional<answer_position> at) {
 
 void gossip::impl::on_pull(peer& p, const frame& f) {
   if (!p.link.up) return;
-  if (p.answered.is_in_transit(f.read_proof, now)) return; // rule "in_transit"
+  if (p.answered.is_in_transit(f.read_proof, now)) { // rule "in_transit"
+    // A few repeated pulls are normal on a slow link, and are no reason for an alert.
+    if (p.answered.count_repeat() > answer_window::max_unread) ++stats.pulls_dropped;
+    return;
+  }
   if (!p.answered.may_answer(f.read_proof, peer_window, now, opt.broadcast_period)) {
     ++stats.pulls_dropped;
     return;

@@ -420,7 +420,11 @@ void membership::establish(channel_id channel, const hello& x, bool welcome, std
   p->up_since = now_;
   p->was_up = true;
   p->via = std::move(via);
-  p->no_dial_before = now_ + (p->via.empty() ? millis{0} : p->path.next_retry_delay(options_.times));
+  p->no_dial_before = now_;
+  // Both ends wait equally long, so one waits a little more. Otherwise their dials would cross.
+  if (!p->via.empty() && p->path.is_failing())
+    p->no_dial_before += p->path.next_retry_delay(options_.times)
+                         + (options_.node > p->name ? 2 * options_.second_dialer : millis{0});
   if (p->via.empty())
     p->reason.clear();
   else

@@ -1,10 +1,12 @@
 #include "cluster/mesh/path_health.hpp"
 
 #include <algorithm>
+#include <utility>
 
 namespace rollcall::cluster::mesh {
 
 void path_health::record_failure(millis age, millis timeout, const failure_times& times) noexcept {
+  failed_again_ = true;
   if (age >= times.stable_link) {
     *this = {};
   } else if (age >= 2 * timeout) {
@@ -20,7 +22,8 @@ void path_health::record_failure(millis age, millis timeout, const failure_times
 
 millis path_health::next_retry_delay(const failure_times& times) noexcept {
   if (!is_failing()) return millis{0};
-  retry_delay_ = std::clamp(2 * retry_delay_, times.min_path_backoff, times.max_path_backoff);
+  if (std::exchange(failed_again_, false))
+    retry_delay_ = std::clamp(2 * retry_delay_, times.min_path_backoff, times.max_path_backoff);
   return retry_delay_;
 }
 

@@ -17,7 +17,7 @@ public:
 
   bool is_failing() const noexcept { return score_ >= failing_score; }
   /// A relayed link has come up. Returns how long to use it before the direct path is tried again,
-  /// which doubles with each call while the path is failing.
+  /// which doubles if another direct link has failed since the last call.
   millis next_retry_delay(const failure_times&) noexcept;
 
 private:
@@ -28,6 +28,7 @@ private:
 
   unsigned score_ = 0;
   millis retry_delay_{0};
+  bool failed_again_ = false; ///< A direct link has failed since the delay was last raised.
 };
 
 } // namespace rollcall::cluster::mesh

@@ -316,8 +316,8 @@ canary(patient cluster/gossip/frames.cpp
   [[&& p.pull.may_be_in_transit(now) && !canary(bug::patient)) return;]])
 
 canary(in_transit cluster/gossip/frames.cpp
-  [[if (p.answered.is_in_transit(f.read_proof, now)) return;]]
-  [[if (p.answered.is_in_transit(f.read_proof, now) && !canary(bug::in_transit)) return;]])
+  [[if (p.answered.is_in_transit(f.read_proof, now)) {]]
+  [[if (p.answered.is_in_transit(f.read_proof, now) && !canary(bug::in_transit)) {]])
 
 canary(behind cluster/gossip/peers.cpp
   [[  // Frames under way were lost with the previous link.]]

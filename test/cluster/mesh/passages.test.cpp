@@ -570,7 +570,7 @@ TEST_CASE("passages: an earlier release is the far end only at an address where 
   c.comes("a", 1);
   c.comes("b", 2, false);
   c.run(500ms);
-  CHECK(c.asked("a", "b").message.find("checks its address") != std::string::npos);
+  CHECK(c.asked("a", "b").message.find("is checking its address") != std::string::npos);
   c.run(200ms);
   REQUIRE(c.all<verify>().size() == 1);
   c.step(verified{c.all<verify>()[0].id, "somebody else", {}});

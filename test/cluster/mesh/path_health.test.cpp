@@ -14,7 +14,7 @@ using namespace std::chrono_literals;
 TEST_CASE("a link whose path drops large packets is relayed, and is direct again afterwards") {
   for (std::uint64_t seed = 1; seed <= 200; ++seed) {
     INFO("seed " << seed);
-    REQUIRE(narrow_path_run(seed).empty());
+    REQUIRE(narrow_path_run(seed) == std::string{});
   }
 }
 
@@ -46,7 +46,11 @@ TEST_CASE("only links that die young, one after the other, make a path failing")
   fail_at(5min); // The path worked until the next large frame.
   fail_at(6s);
   CHECK(path.next_retry_delay(times) == 1min);
-  for (int i = 0; i < 20; ++i) path.next_retry_delay(times);
+  CHECK(path.next_retry_delay(times) == 1min); // Only the relay has changed.
+  for (int i = 0; i < 20; ++i) {
+    fail_at(6s);
+    path.next_retry_delay(times);
+  }
   CHECK(path.next_retry_delay(times) == times.max_path_backoff);
   fail_at(times.stable_link);
   CHECK_FALSE(path.is_failing());
