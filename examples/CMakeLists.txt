@@ -73,6 +73,15 @@ if(TARGET rollcall_simulation)
   rollcall_example(handler_test LIBS rollcall::rollcall rollcall::simulation)
 endif()
 rollcall_example(chat NO_TEST)
+if(TARGET CAF::net) # CAF 1.x
+  rollcall_example(flow_to_browser NO_TEST LIBS rollcall::rollcall CAF::net)
+  find_package(Python3 COMPONENTS Interpreter QUIET)
+  if(ROLLCALL_BUILD_TESTS AND Python3_FOUND)
+    rollcall_example_test(example_flow_to_browser "ada saw bob join and leave"
+                          ${Python3_EXECUTABLE} ${CMAKE_CURRENT_SOURCE_DIR}/run_flow_to_browser.py
+                          $<TARGET_FILE:example_flow_to_browser>)
+  endif()
+endif()
 if(TARGET rollcall_gateway_component)
   rollcall_example(web_chat NO_TEST LIBS rollcall::gateway) # test/gateway/clients
 endif()
