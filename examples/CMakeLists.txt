@@ -55,7 +55,9 @@ string(REPLACE "<!-- test: program -->\n```cpp\n" "" text "${text}")
 string(FIND "${text}" "\n```" end)
 string(SUBSTRING "${text}" 0 ${end} text)
 file(CONFIGURE OUTPUT ${readme} CONTENT "${text}\n" @ONLY)
-rollcall_example(readme ${readme} EXPECT "room:1: ada is here.*ada")
+rollcall_example(readme ${readme} NO_TEST) # test/docs replays the pages that run these three
+rollcall_example(first_steps NO_TEST)
+rollcall_example(chat NO_TEST)
 
 rollcall_example(lobby EXPECT "room:2: ada left")
 rollcall_example(single EXPECT "copy-17: 1\nscan-3: 0\nleft: scan-3")
@@ -67,12 +69,24 @@ rollcall_example(guide_dispatch guide/dispatch.cpp EXPECT "ada hears: tea is rea
 rollcall_example(guide_roster guide/roster.cpp
                  EXPECT "ada is {\"name\":\"Ada Lovelace\"}, on 2 devices.*left")
 rollcall_example(guide_meta guide/meta.cpp EXPECT "36.*37\nnot equal\nfalse: too_large")
+rollcall_example(guide_typed_meta guide/typed_meta.cpp EXPECT "ada is rated 1500")
+rollcall_example(guide_actor guide/actor.cpp
+                 EXPECT "0 at first\nada joined\nada changed her status\n.*ada left \\(untracked\\)")
+rollcall_example(guide_async guide/async.cpp EXPECT "sensor-1 is tracked\n1 sensor")
+rollcall_example(guide_online guide/online.cpp
+                 EXPECT "^ada is online\n(closing a tab\n){3}ada is offline\n$")
+rollcall_example(remote_query EXPECT "the client sees ada.*node b sees ada")
+if(CAF_VERSION VERSION_GREATER_EQUAL 1)
+  rollcall_example(guide_mail guide/mail.cpp EXPECT "ada is tracked")
+  if(TARGET CAF::test)
+    rollcall_example(actor_test LIBS rollcall::rollcall CAF::test)
+  endif()
+endif()
 
 rollcall_example(fleet EXPECT "all: sensor-1 .*sensor-3 is silent: sensor-1 \\(15 %\\) sensor-2 \\(90 %\\)\n.*sensor-3")
 if(TARGET rollcall_simulation)
   rollcall_example(handler_test LIBS rollcall::rollcall rollcall::simulation)
 endif()
-rollcall_example(chat NO_TEST)
 if(TARGET rollcall_gateway_component)
   rollcall_example(web_chat NO_TEST LIBS rollcall::gateway) # test/gateway/clients
 endif()
@@ -90,8 +104,6 @@ endif()
 if(NOT ROLLCALL_BUILD_TESTS)
   return()
 endif()
-rollcall_example_test(example_chat_two_processes "ada: hello, bob"
-                      ${CMAKE_CURRENT_SOURCE_DIR}/run-chat $<TARGET_FILE:example_chat>)
 rollcall_example_test(example_service "broadcast-period = 1.*name = \"services\""
                       ${CMAKE_CURRENT_SOURCE_DIR}/run-service $<TARGET_FILE:example_service>)
 if(TARGET example_beside)

@@ -29,7 +29,7 @@ public:
       if (battery < 20) static_cast<void>(tracker_.update(known->second, data));
       return;
     }
-    // The device is new, or was silent for so long that its lease has ended.
+    // The device is new, or its lease has expired.
     if (auto l = tracker_.track_lease(topic, device, data, 1s)) leases_[device] = l->lease;
   }
 

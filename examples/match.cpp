@@ -36,9 +36,8 @@ public:
       : caf::event_based_actor(cfg), players_(std::move(players)) {}
 
   caf::behavior make_behavior() override {
-    request(players_.shard_for("lobby"), caf::infinite,
-            rollcall::subscribe_msg{caf::actor_cast<caf::strong_actor_ptr>(address()),
-                                    rollcall::selection::topic, "lobby"})
+    rollcall::send_request(
+        this, players_, rollcall::subscribe_msg{.what = rollcall::selection::topic, .text = "lobby"})
         .then([](const rollcall::subscribe_reply&) {}, failed);
     return {
         [this](const rollcall::state_msg&) { seat(); },
@@ -83,8 +82,8 @@ private:
   void open(std::string white, std::string black) {
     const auto name = fmt::format("table-{}", next_++);
     auto actor = spawn(table);
-    request(
-        players_.shard_for("tables"), caf::infinite,
+    rollcall::send_request(
+        this, players_,
         rollcall::track_msg{actor.address(), "tables", name, {{"white", white}, {"black", black}}})
         .then([](const rollcall::track_reply&) {}, failed);
     print(fmt::format("{}: {} and {}", name, white, black));

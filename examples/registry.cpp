@@ -54,10 +54,10 @@ struct host {
 std::string ask(host& from, int x) {
   caf::scoped_actor self{from.system};
   for (const auto& p : from.services.list(service)) {
-    auto handle = from.services.resolve(p.who()); // get a handle when it is needed
-    if (!handle) continue;                        // it has ended meanwhile
+    auto handle = from.services.resolve(p.who()); // asks the actor's node
+    if (!handle) continue;                        // the actor has exited
     std::string answer;
-    self->request(caf::actor_cast<caf::actor>(*handle), 5s, x)
+    rollcall::send_request(self, caf::actor_cast<caf::actor>(*handle), x)
         .receive([&](int y) { answer = fmt::format("{} says {}", p.key(), y); },
                  [](const caf::error&) {});
     if (!answer.empty()) return answer;
@@ -73,8 +73,11 @@ bool within_a_minute(const auto& condition) {
 } // namespace
 
 int main() {
-  host a{"a"}, b{"b", {a.node.listen()}};
+  host a{"a"};
   a.offer("instance-1");
+  host b{"b", {a.node.listen()}};
+  if (auto ready = rollcall::wait_until_ready(b.services, b.node); !ready)
+    return fmt::print(stderr, "{}\n", rollcall::render(ready.error())), 1;
   b.offer("instance-2");
   if (!within_a_minute([&] { return b.services.count(service) == 2; })) return 1;
 

@@ -1,11 +1,11 @@
-// The frame of a service, to copy: options, a node, a tracker, signals, and an orderly end on
-// every path. Each instance is tracked under "service:double", and shows the others.
+// A service skeleton to copy: options, a node, a tracker, signals, and a clean shutdown on every
+// exit path. Each instance is tracked under "service:double", and shows the others.
 //
 //     example_service --rollcall.node-name=a --rollcall.listen=127.0.0.1:4001
 //     example_service --rollcall.node-name=b --rollcall.seeds='["127.0.0.1:4001"]'
 //
-// --help lists all options, and --dump-config prints those in use. They can also be set in CAF's
-// config file.
+// --long-help lists all options, and --dump-config prints their values. They can also be set in
+// CAF's config file.
 #include <caf/all.hpp>
 #include <fmt/format.h>
 
@@ -24,8 +24,8 @@ struct service_config : rollcall::config {
 
   service_config() {
     opt_group{custom_options_, "service"}.add(
-        drain, "drain", "how long others still show us after SIGTERM, while clients move");
-    set("rollcall.name", "services"); // the tracker; one name on all nodes
+        drain, "drain", "how long other nodes keep listing this one after SIGTERM");
+    set("rollcall.name", "services"); // the tracker's name, the same on all nodes
   }
 };
 
@@ -78,7 +78,7 @@ int main(int argc, char** argv) {
   const worker mine{system}; // ends after the tracker, so that its leave is that of the node
   const auto joined = rollcall::start_cluster(system, *cluster);
   if (!joined) return fail(joined.error());
-  const rollcall::scoped_node node{*joined}; // stops at the end, also after an error
+  const rollcall::scoped_node node{*joined}; // stops the node on every exit path
   const auto started =
       rollcall::start_tracker(system, rollcall::make_handler<watcher>(), *options, *joined);
   if (!started) return fail(started.error());

@@ -21,6 +21,7 @@
 #include <mutex>
 #include <rollcall/gateway.hpp>
 #include <rollcall/rollcall.hpp>
+#include <rollcall/type_ids.hpp>
 #include <string>
 #include <vector>
 
@@ -60,9 +61,13 @@ class conversation {
 public:
   using listener = std::function<void(const meta&)>;
 
-  conversation(caf::actor_system& system, caf::actor whom) : whom_(std::move(whom)) {
-    me_ = system.spawn([waits = waits_](caf::event_based_actor*) -> caf::behavior {
-      return {[waits](const meta& x) { waits->next()(x); }};
+  conversation(caf::actor_system& system, const caf::actor& whom) {
+    me_ = system.spawn([waits = waits_, whom](caf::event_based_actor* self) -> caf::behavior {
+      return {
+          [=](const std::string& room) { send(self, whom, room); },
+          [=](const std::string& room, const meta& line) { send(self, whom, room, line); },
+          [waits](const meta& reply) { waits->next()(reply); },
+      };
     });
   }
   ~conversation() { caf::anon_send_exit(me_, caf::exit_reason::user_shutdown); }
@@ -73,10 +78,24 @@ public:
   template <class... Ts>
   void ask(listener then, const Ts&... what) {
     waits_->add(std::move(then));
-    caf::send_as(me_, whom_, what...);
+    anon_send(me_, what...);
   }
 
 private:
+#if CAF_MAJOR_VERSION >= 1
+  static void send(caf::event_based_actor* self, const caf::actor& to, const auto&... what) {
+    self->mail(what...).send(to);
+  }
+  static void anon_send(const caf::actor& to, const auto&... what) {
+    caf::anon_mail(what...).send(to);
+  }
+#else
+  static void send(caf::event_based_actor* self, const caf::actor& to, const auto&... what) {
+    self->send(to, what...);
+  }
+  static void anon_send(const caf::actor& to, const auto&... what) { caf::anon_send(to, what...); }
+#endif
+
   struct queue {
     void add(listener x) {
       const std::lock_guard guard(mutex);
@@ -92,7 +111,7 @@ private:
     std::deque<listener> all;
   };
   std::shared_ptr<queue> waits_ = std::make_shared<queue>();
-  caf::actor whom_, me_;
+  caf::actor me_;
 };
 
 int fail(const caf::error& why) {

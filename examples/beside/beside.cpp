@@ -35,9 +35,7 @@ struct config : shop_config {
   config(const std::string& name, const std::string& cluster, const std::string& shop) {
     load<caf::io::middleman>(); // before the module that needs it
     load<caf::openssl::manager>();
-    openssl_certificate = shop + "/" + name + ".pem";
-    openssl_key = shop + "/" + name + ".key";
-    openssl_cafile = shop + "/ca.pem";
+    use_tls(shop + "/" + name + ".pem", shop + "/" + name + ".key", shop + "/ca.pem");
     const auto at = cluster + "/" + name;
     if (auto why = rollcall::load(
             *this, {.certificate = at + ".pem", .key = at + ".key", .ca = cluster + "/ca.pem"}))
@@ -82,7 +80,7 @@ void run(const char* const* certificates) {
   auto remote =
       value(caf::openssl::remote_actor(b.system, "127.0.0.1", static_cast<std::uint16_t>(at)));
   caf::scoped_actor self{b.system};
-  self->request(remote, 30s, std::string{"tea"})
+  rollcall::send_request(self, remote, std::string{"tea"}, 30s)
       .receive([](const price& x) { fmt::print("{} costs {} cents\n", x.article, x.cents); },
                [](const caf::error& why) { throw std::runtime_error(rollcall::render(why)); });
   caf::anon_send_exit(tea, caf::exit_reason::user_shutdown);

@@ -17,10 +17,11 @@ class host : public rollcall::tracker_handler {
   void handle_diff(const rollcall::diff& changes) override {
     for (const auto& room : changes)
       for (const auto& p : room.joins) {
-        // `tracker::dispatch` would wait for this shard, and returns would_deadlock here.
+        // A handler must not block, so `dispatch` would return would_deadlock here.
         const auto text = fmt::format("welcome, {}", p.key);
-        caf::anon_send(context().tracker->as_actor(),
-                       rollcall::dispatch_msg{room.topic, caf::make_message(text)});
+        const rollcall::dispatch_msg greeting{room.topic, caf::make_message(text)};
+        if (auto sent = context().tracker->async(greeting, [](const auto&) {}); !sent)
+          fmt::print("{}\n", rollcall::render(sent.error()));
       }
   }
 };
@@ -41,7 +42,7 @@ int main() {
     }};
   });
   bool ok = static_cast<bool>(chat->track(guest, "room:1", "ada"));
-  // Every actor in the room gets it once, on all nodes.
+  // Every actor in the room receives the message once, on all nodes.
   auto sent = chat->dispatch("room:1", caf::make_message(std::string{"tea is ready"}));
   if (sent) fmt::print("sent to {} actors on {} nodes\n", sent->actors, sent->nodes);
   for (int i = 0; i < 6000 && heard < 2; ++i) std::this_thread::sleep_for(10ms);

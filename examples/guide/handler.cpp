@@ -71,9 +71,12 @@ int main() {
   bool ok = true;
   for (int i = 0; i < 10; ++i)
     ok = ok && t->track(someone, fmt::format("house:{}", i % 3), fmt::format("person:{}", i));
+  caf::scoped_actor self{system};
+  const rollcall::info_msg report{caf::make_message(std::string{"report"})};
   for (std::size_t i = 0; i < t->pool_size(); ++i) // one handler for each shard
-    caf::anon_send(t->shard(i), rollcall::info_msg{caf::make_message(std::string{"report"})});
-  while (reports < 2) std::this_thread::sleep_for(1ms);
+    rollcall::send_request(self, t->shard(i), report)
+        .receive([] {}, [&](const caf::error&) { ok = false; });
+  while (ok && reports < 2) std::this_thread::sleep_for(1ms);
   caf::anon_send_exit(someone, caf::exit_reason::user_shutdown);
   return ok && t->stop() ? 0 : 1;
 }

@@ -2,18 +2,15 @@
 function(rollcall_page page)
   cmake_path(GET page STEM name)
   string(REPLACE "-" "_" name ${name})
-  string(TOLOWER docs_${name} test)
+  string(TOLOWER docs_blocks_${name} test)
   add_test(NAME ${test} COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/blocks ${PROJECT_SOURCE_DIR}/${page}
                                 ${PROJECT_BINARY_DIR})
   set_tests_properties(${test} PROPERTIES LABELS docs TIMEOUT 600)
 endfunction()
-foreach(page README.md docs/guide.md docs/gateway.md docs/node.md docs/testing-your-handler.md
-             docs/container.md docs/not-linked.md)
+file(GLOB pages CONFIGURE_DEPENDS RELATIVE ${PROJECT_SOURCE_DIR} ${PROJECT_SOURCE_DIR}/docs/*.md)
+foreach(page README.md ${pages})
   rollcall_page(${page})
 endforeach()
-add_test(NAME readme_two_nodes COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/two-nodes ${PROJECT_SOURCE_DIR}/README.md
-                                       ${PROJECT_BINARY_DIR})
-set_tests_properties(readme_two_nodes PROPERTIES LABELS docs TIMEOUT 300)
 add_test(NAME docs_options COMMAND ${PROJECT_SOURCE_DIR}/script/options-page --check
                                    $<TARGET_FILE:rollcall_program>)
 add_test(NAME docs_links COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/links ${PROJECT_SOURCE_DIR})
@@ -25,7 +22,20 @@ set_tests_properties(docs_way_of_a_track PROPERTIES LABELS docs)
 find_package(Python3 COMPONENTS Interpreter QUIET)
 if(Python3_FOUND)
   add_test(NAME bench_compare COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/bench-compare ${PROJECT_SOURCE_DIR})
-  set_tests_properties(bench_compare PROPERTIES LABELS docs)
+  add_test(NAME docs_api_is_complete COMMAND ${Python3_EXECUTABLE} ${CMAKE_CURRENT_SOURCE_DIR}/api_documented.py
+                                             ${PROJECT_SOURCE_DIR})
+  add_test(NAME docs_answers_are_findable COMMAND ${Python3_EXECUTABLE} ${CMAKE_CURRENT_SOURCE_DIR}/findable.py
+                                                  ${PROJECT_SOURCE_DIR})
+  set_tests_properties(bench_compare docs_api_is_complete docs_answers_are_findable PROPERTIES LABELS docs)
+  if(TARGET example_readme)
+    foreach(page README.md docs/tutorial.md)
+      cmake_path(GET page STEM name)
+      string(TOLOWER docs_terminals_${name} test)
+      add_test(NAME ${test} COMMAND ${Python3_EXECUTABLE} ${CMAKE_CURRENT_SOURCE_DIR}/terminals.py
+                                    ${PROJECT_SOURCE_DIR}/${page} ${PROJECT_BINARY_DIR})
+      set_tests_properties(${test} PROPERTIES LABELS docs TIMEOUT 600)
+    endforeach()
+  endif()
 endif()
-# Runs the two commands of the README in a new Debian system; takes an hour.
+# Runs the two commands of the README in a new Debian system.
 add_test(NAME readme_commands CONFIGURATIONS fresh COMMAND ${PROJECT_SOURCE_DIR}/script/fresh-machine)

@@ -17,4 +17,10 @@ typename Inspector::result_type inspect(Inspector& f, price& x) {
 
 struct shop_config : caf::actor_system_config {
   shop_config() { add_message_type<price>("price"); }
+
+  void use_tls(const std::string& certificate, const std::string& key, const std::string& ca) {
+    openssl_certificate = certificate;
+    openssl_key = key;
+    openssl_cafile = ca;
+  }
 };

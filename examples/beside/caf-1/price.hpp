@@ -2,6 +2,7 @@
 #pragma once
 
 #include <caf/all.hpp>
+#include <caf/openssl/manager.hpp>
 
 #include <string>
 
@@ -22,8 +23,17 @@ bool inspect(Inspector& f, price& x) {
 
 namespace detail {
 struct types_first {
-  types_first() { caf::init_global_meta_objects<caf::id_block::shop>(); }
+  types_first() {
+    caf::init_global_meta_objects<caf::id_block::shop>();
+    caf::openssl::manager::init_global_meta_objects();
+  }
 };
 } // namespace detail
 
-struct shop_config : private detail::types_first, caf::actor_system_config {};
+struct shop_config : private detail::types_first, caf::actor_system_config {
+  void use_tls(const std::string& certificate, const std::string& key, const std::string& ca) {
+    set("caf.openssl.certificate", certificate);
+    set("caf.openssl.key", key);
+    set("caf.openssl.cafile", ca);
+  }
+};

@@ -1,0 +1,99 @@
+#!/usr/bin/env python3
+"""Checks that docs/api.md names everything that the public headers offer, and nothing else.
+
+    api_documented.py ROOT
+
+The page must name each header, each message and reply, each public function, each leave reason
+and each kind of event. Each message or reply that the page names must exist.
+"""
+
+import re
+import sys
+from collections.abc import Iterator
+from pathlib import Path
+
+# Headers whose functions other pages describe: the options, the gateway.
+ELSEWHERE = {"gateway_options.hpp"}
+ENUMS = ["leave_reason", "tracker_event_kind", "cluster_event_kind", "peer_state", "story_event"]
+# What the language, CAF or fmt call, and helpers that only the library has a use for.
+NOT_FOR_USERS = {
+    "begin", "end", "inspect", "format", "parse", "from_string", "from_integer", "dump_content",
+    "requires", "decltype", "noexcept", "static_assert", "void", "bool", "sizeof", "alignas",
+    "explicit", "function", "heard", "set_debug_format",
+}  # fmt: skip
+
+
+def code_of(header: Path) -> str:
+    text = re.sub(r"//.*|\"(?:[^\"\\\n]|\\.)*\"", "", header.read_text(encoding="utf-8"))
+    return re.sub(r"^\s*#(?:.*\\\n)*.*", "", text, flags=re.MULTILINE)
+
+
+def public_functions(code: str) -> Iterator[str]:
+    """Yields the functions that are declared in a public namespace or section of a class."""
+    visible = [True]  # one entry for each open brace
+    statement = ""
+    for token in re.split(r"([{};]|\b(?:public|private|protected):)", code):
+        if token in ("{", ";"):
+            head = re.sub(r"\brequires\s*\(.*\)\s*(?=\[\[)", "", statement, flags=re.DOTALL)
+            head = re.sub(r"template\s*<[^;{]*?>\s*\n|std::function<.*>", "", head)
+            found = re.search(r"[\w>&*\]]\s+[&*]?([a-z]\w*)\(", head.split("=")[0])
+            if visible[-1] and found and not re.search(r"\b(operator|explicit)\b", head):
+                yield found[1]
+            if token == "{":
+                scope = re.search(r"\b(namespace|struct|class)\s+([\w:]+)[^()]*$", head)
+                hidden = not scope or re.search(r"\b(detail|actors|compat|crdt|std)\b", scope[2])
+                visible.append(visible[-1] and not hidden and not head.strip().startswith("class"))
+                if scope and scope[1] == "class" and not hidden:
+                    visible[-1] = False
+            statement = ""
+        elif token == "}":
+            visible.pop()
+            statement = ""
+        elif token in ("public:", "private:", "protected:"):
+            visible[-1] = token == "public:" and visible[-2]
+            statement = ""
+        else:
+            statement += token
+
+
+def offered(headers: list[Path]) -> Iterator[tuple[str, str]]:
+    for header in headers:
+        yield header.name, header.name
+        if header.name in ELSEWHERE:
+            continue
+        code = code_of(header)
+        for name in re.findall(r"\bstruct (\w+_(?:msg|reply)) \{", code):
+            yield header.name, name
+        for name in public_functions(code):
+            if name not in NOT_FOR_USERS:
+                yield header.name, name
+        for enum, body in re.findall(r"enum class (\w+)[^{;]*\{([^}]*)\}", code):
+            if enum in ENUMS:
+                for name in re.findall(r"(\w+)\s*(?:=[^,]*)?(?:,|$)", body.strip()):
+                    yield header.name, name
+
+
+def main() -> int:
+    root = Path(sys.argv[1])
+    page = (root / "docs/api.md").read_text(encoding="utf-8")
+    spans = " ".join(re.findall(r"`([^`\n]+)`", page))
+    named = set(re.findall(r"\w+\.hpp", spans)) | set(re.findall(r"\w+", spans))
+    wanted = sorted(set(offered(sorted((root / "include/rollcall").glob("*.hpp")))))
+    names = {name for _, name in wanted}
+    faults = [f"{name} of {header} is missing" for header, name in wanted if name not in named]
+    faults += [
+        f"{name} does not exist"
+        for name in sorted(named - names)
+        if re.fullmatch(r"\w+_(msg|reply)", name)
+    ]
+    # If these are not found, the headers were not understood.
+    samples = {"track_msg", "count_keys", "update", "start_cluster", "node_down", "peer_up"}
+    faults += [f"this test did not find {name} in the headers" for name in samples - names]
+    for fault in faults:
+        print(f"docs/api.md: {fault}", file=sys.stderr)
+    print(f"docs/api.md: {len(names)} names, {len(faults)} faults")
+    return 1 if faults else 0
+
+
+if __name__ == "__main__":
+    sys.exit(main())
