@@ -33,7 +33,8 @@ def section(page: Path, anchor: str) -> str:
     for heading in re.finditer(r"(?m)^(#+) (.*)$", text):
         if re.sub(r"[^a-z0-9 _-]", "", heading[2].lower()).replace(" ", "-") == anchor:
             end = re.compile(rf"(?m)^#{{1,{len(heading[1])}}} ").search(text, heading.end())
-            return text[heading.start() : end.start() if end else None]
+            first, last = heading.start(), end.start() if end else len(text)
+            return text[first:last]
     return ""
 
 
