@@ -2,14 +2,15 @@
 
 #include "actors/call.hpp"
 #include "actors/notices.hpp"
+#include "base/user_file.hpp"
 #include "runtime/own_threads.hpp"
 
 #include <caf/actor_registry.hpp>
 
 #include <cstdint>
 #include <filesystem>
-#include <fstream>
 #include <optional>
+#include <sstream>
 #include <system_error>
 #include <utility>
 
@@ -27,7 +28,7 @@ bool program_has_actors(caf::actor_system& system) {
 // glibc, this argument is an address inside the condition variable.
 std::optional<bool> waits_in_registry(const std::filesystem::path& thread,
                                       const caf::actor_registry& registry) {
-  std::ifstream file{thread / "syscall"};
+  std::istringstream file{read_user_file(thread / "syscall", 256).bytes};
   std::string call;
   if (!(file >> call)) return std::nullopt;
   std::uintptr_t address = 0;

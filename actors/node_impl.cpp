@@ -68,7 +68,9 @@ struct node_impl::state {
 
 node_impl::node_impl(caf::actor_config& cfg, cluster_options options)
     : node_impl(cfg, std::move(options), true) {
-  actors::report_unregistered_types();
+  state_->node->start.wait([node = state_->node->name](const caf::error& failure) {
+    actors::report_failed_start(node, {}, failure);
+  });
 }
 
 node_impl::node_impl(caf::actor_config& cfg, cluster_options options, bool stops_with_program)

@@ -53,9 +53,9 @@ caf::message diff_message(std::uint64_t id, std::uint32_t shard, diff changes) {
 reader::reader(caf::actor_config& cfg, const std::shared_ptr<pool>& shards)
     : on_own_threads(cfg),
       pool_(shards),
-      on_down_([this](const caf::actor_addr& subscriber, const caf::error&) {
+      on_down_([this](const caf::actor_addr& listener, const caf::error&) {
         // CAF 1.x deadlocks if a monitor is cancelled inside its own handler.
-        auto entry = subscribers_.extract(subscriber);
+        auto entry = subscribers_.extract(listener);
         if (entry.empty()) return;
         for (const auto key : entry.mapped().subscriptions) remove_subscription(key);
       }) {}
@@ -64,8 +64,8 @@ bool reader::is_responsible_for(caf::mailbox_element& element, const caf::node_i
   if (element.sender && element.sender->node() != own_node)
     return is_query(element) || is_one_of<subscribe_msg, unsubscribe_msg>(element);
   if (!is_one_of<subscribe_msg>(element)) return false;
-  const auto& subscriber = element.content().get_as<subscribe_msg>(0).who;
-  return subscriber && subscriber->node() != own_node;
+  const auto& listener = element.content().get_as<subscribe_msg>(0).who;
+  return listener && listener->node() != own_node;
 }
 
 // Messages are wrapped so that CAF's own handling never sees them: it would let an exit message or
@@ -189,8 +189,8 @@ std::optional<std::size_t> reader::link_limit_of(const caf::strong_actor_ptr& ac
 void reader::subscribe(const requester& from, subscribe_msg request) {
   const auto shards = pool_.lock();
   if (!shards) return reject(from, make_error(errc::shutting_down));
-  const auto subscriber = request.who ? request.who : from.sender;
-  if (!subscriber) return reject(from, make_error(errc::null_actor));
+  const auto listener = request.who ? request.who : from.sender;
+  if (!listener) return reject(from, make_error(errc::null_actor));
   if (subscriptions_.size() >= shards->options().limits.max_subscriptions)
     return reject(from, make_error(errc::limit_reached,
                                    "limits.max_subscriptions is reached: raise it, or end some "
@@ -201,14 +201,14 @@ void reader::subscribe(const requester& from, subscribe_msg request) {
   if (!keys_.emplace(id, key).second)
     return reject(from, make_error(errc::bad_option,
                                    "that subscription id is taken: choose another one, or 0"));
-  const auto address = caf::actor_cast<caf::actor_addr>(subscriber);
-  subscriptions_.emplace(key, subscription{id, address,
-                                           subscriber->node() == node() ? nullptr : subscriber,
-                                           link_limit_of(subscriber)});
+  const auto address = caf::actor_cast<caf::actor_addr>(listener);
+  subscriptions_.emplace(key,
+                         subscription{id, address, listener->node() == node() ? nullptr : listener,
+                                      link_limit_of(listener)});
   const auto [watched, is_new] = subscribers_.try_emplace(address);
   if (is_new)
     watched->second.monitor =
-        compat::monitor(this, caf::actor_cast<caf::actor>(subscriber), on_down_);
+        compat::monitor(this, caf::actor_cast<caf::actor>(listener), on_down_);
   watched->second.subscriptions.insert(key);
   request.who = caf::strong_actor_ptr{ctrl()};
   request.id = key;
@@ -278,15 +278,15 @@ void reader::pass_on(const requester& shard, const diff_msg& change) {
 }
 
 void reader::send_waiting(std::uint64_t key, subscription& to) {
-  const auto subscriber = caf::actor_cast<caf::strong_actor_ptr>(to.subscriber);
-  if (!subscriber) return; // its monitor will remove the subscription
+  const auto listener = caf::actor_cast<caf::strong_actor_ptr>(to.subscriber);
+  if (!listener) return; // its monitor will remove the subscription
   while (!to.waiting.empty() && (!to.max_message_bytes || to.bytes_in_flight < link_window_bytes)) {
     auto next = std::move(to.waiting.front());
     to.waiting.pop_front();
     to.bytes_in_flight += next.bytes;
     to.in_flight.insert(++last_request_);
     deliveries_.emplace(last_request_, sent_delivery{key, next.bytes, std::move(next.shard)});
-    compat::numbered_request(this, subscriber, last_request_, std::move(next.content));
+    compat::numbered_request(this, listener, last_request_, std::move(next.content));
   }
 }
 

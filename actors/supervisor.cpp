@@ -258,7 +258,10 @@ caf::behavior supervisor::make_behavior() {
   compat::set_down_handler(&self_, on_down_);
   compat::set_exit_handler(&self_, [this](const caf::exit_msg& x) {
     if (!x.reason || !pool_) return;
-    if (!exit_reason_) exit_reason_ = x.reason;
+    if (!exit_reason_) {
+      exit_reason_ = x.reason;
+      pool_->start()->finish(make_error(errc::shutting_down)); // if it is still starting
+    }
     handle(stop_msg{}, nullptr);
   });
   return behavior_of(shard_interface{});

@@ -120,7 +120,14 @@ tracker_impl::tracker_impl(caf::actor_config& cfg, const tracker_spec& spec, con
       state_(std::make_unique<state>(
           *this, node.node_ ? make_pool(home_system(), spec, *node.node_) : node.node_.error(),
           true)) {
-  report_unregistered_types();
+  const auto its_node = node.node_ ? *node.node_ : cluster_node{};
+  state_->start->wait([host = std::weak_ptr{access::state_of(its_node)},
+                       node_name = its_node.name(),
+                       tracker = spec.options.name](const caf::error& failure) {
+    const auto failed_first = host.lock();
+    if (!failed_first || !failed_first->start.failure())
+      report_failed_start(node_name, tracker, failure);
+  });
 }
 
 tracker_impl::tracker_impl(caf::actor_config& cfg, tracker_options options, const any_node& node)

@@ -1,6 +1,7 @@
 #include "actors/type_registration.hpp"
 
 #include "actors/call.hpp"
+#include "actors/notices.hpp"
 #include "rollcall/config.hpp"
 #include "rollcall/type_ids.hpp"
 
@@ -60,9 +61,16 @@ caf::error actors::check_types_are_registered() {
                                      "rollcall::init_types() before you create the config"});
 }
 
-void actors::report_unregistered_types() {
-  if (const auto missing = check_types_are_registered())
-    (void)std::fprintf(stderr, "rollcall: error: %s\n", text_of(missing).c_str());
+void actors::report_failed_start(const std::string& node, const std::string& tracker,
+                                 const caf::error& failure) {
+  const auto code = code_of(failure);
+  if (!failure || code == errc::shutting_down || code == errc::ignored) return;
+  const notice message{
+      notice_level::error, "start_failed", code, node, tracker, text_of(failure), true};
+  if (check_types_are_registered())
+    (void)std::fprintf(stderr, "%s\n", to_string(message).c_str());
+  else
+    notify(message);
 }
 
 } // namespace rollcall

@@ -4,14 +4,17 @@
 
 #include "rollcall/error.hpp"
 
+#include <string>
+
 namespace rollcall::actors {
 
 /// Returns an error that says how to register the types, unless they are registered. The error is
 /// one of CAF's own, since rollcall's error category is among the missing types.
 caf::error check_types_are_registered();
 
-/// Writes that error to stderr. A program that spawns an actor may crash with its first message,
-/// before it sees the exit reason.
-void report_unregistered_types();
+/// Logs why a spawned tracker or node has failed to start, since nobody may be watching its exit
+/// reason. Missing types are written to stderr at once: the program may crash with its next
+/// message.
+void report_failed_start(const std::string& node, const std::string& tracker, const caf::error&);
 
 } // namespace rollcall::actors

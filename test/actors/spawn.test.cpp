@@ -140,6 +140,23 @@ TEST_CASE("a failed start is the exit reason of a spawned tracker, and answers i
   }
 }
 
+TEST_CASE("a failed start of a spawned actor is logged once") {
+  notes logged;
+  rollcall::send_notices_to([&](const rollcall::notice& notice) {
+    logged.add(notice.what + " " + to_string(notice.code) + " " + notice.tracker);
+  });
+  test_system system;
+  auto& sys = system.get();
+  const auto node = sys.spawn<node_impl>(cluster_options{.node_name = "a", .listen = "nonsense"});
+  CHECK(exit_reason_of(sys.spawn<tracker_impl>(tracker_options{.name = "first"}, node)));
+  CHECK(eventually([&] { return !logged.get().empty(); }));
+  sys.spawn<tracker_impl>(tracker_options{.name = "second", .pool_size = 0});
+  CHECK(eventually([&] { return logged.get().size() >= 2; }));
+  rollcall::send_notices_to(nullptr);
+  CHECK(logged.get()
+        == std::vector<std::string>{"start_failed bad_address ", "start_failed bad_option second"});
+}
+
 TEST_CASE("an exit message or a link stops a tracker gracefully") {
   witness other;
   test_system system;
