@@ -1,6 +1,7 @@
 // When a node counts as ready.
 #include "rollcall/ready.hpp"
 
+#include "actors/access.hpp"
 #include "cluster/caf/messages.hpp"
 #include "test/actors/fixture.hpp"
 #include "test/cluster/gossip/others.hpp"
@@ -120,4 +121,45 @@ TEST_CASE("wait_until_ready returns the error of a node that has left its cluste
   CHECK(code(ready) == errc::name_in_use);
   CHECK(rollcall::render(ready.error())
         == "name_in_use: another living node has the name a: choose another");
+}
+
+TEST_CASE("a node that shares no tracker with its peers is not ready, and says why") {
+  test_system one, two;
+  const auto a = linked_pair::start(one, {.node_name = "a"});
+  const auto lobby = one.started({.name = "lobby"}, {}, *a);
+  const auto b = linked_pair::start(two, {.node_name = "b", .seeds = {a->listen()}});
+  const auto typo = two.started({.name = "loby"}, {}, *b);
+  rollcall::ready_check check{typo, *b, rollcall::millis{patience}};
+  CHECK(eventually(
+      [&] { return check.missing().find("it runs loby, and a runs lobby") != std::string::npos; }));
+}
+
+TEST_CASE("a ready node has every presence that its peer had acknowledged") {
+  test_system one, two;
+  const auto a = linked_pair::start(one, {.node_name = "a"});
+  const auto b = linked_pair::start(two, {.node_name = "b", .seeds = {a->listen()}});
+  // Changes after the first one wait for the flush, and each frame carries only a few presences.
+  rollcall::tracker_options options{.name = "lobby", .flush_interval = 1min};
+  options.limits.max_frame_presences = 8;
+  const auto on_a = one.started(options, {}, *a);
+  for (int i = 0; i < 500; ++i) REQUIRE(on_a.track_lease("room", std::to_string(i), {}, 1h));
+  const auto on_b = two.started(options, {}, *b);
+  REQUIRE(rollcall::wait_until_ready(on_b, *b, rollcall::millis{patience}));
+  CHECK(on_b.list("room").size() == 500);
+}
+
+TEST_CASE("a shard that gets no response to its pulls makes its node say that it is behind") {
+  const linked_pair x;
+  x.b_sends(rollcall::cluster::test::heartbeat(rollcall::cluster::test::b, 5));
+  CHECK(eventually([&] { return x.a->stats()->peers_behind == 1; }));
+}
+
+TEST_CASE("a shard learns that its link is receiving, and does not take that for a new link") {
+  const linked_pair x;
+  x.b_sends(rollcall::cluster::test::heartbeat(rollcall::cluster::test::b, 0));
+  CHECK(eventually([&] {
+    rollcall::compat::anon_send(caf::actor_cast<caf::actor>(x.lobby.shard(0)),
+                                rollcall::cluster::link_changed{"b", true, {}, true});
+    return rollcall::actors::replicas_of(x.lobby, 0)->back().receiving;
+  }));
 }
