@@ -1,6 +1,7 @@
 #include "runtime/own_threads.hpp"
 
 #include <algorithm>
+#include <chrono>
 #include <map>
 #include <thread>
 
@@ -16,6 +17,20 @@ std::size_t most() {
 
 /// Messages that an actor may handle while others wait for a thread.
 constexpr std::size_t most_in_a_row = 128;
+
+thread_local caf::actor_clock* clock_of_fixture = nullptr;
+
+/// The longest poll. It is about as long as it takes to put a thread to sleep and wake it again.
+constexpr std::chrono::microseconds max_poll{25};
+
+/// Tells the processor that the thread is in a busy wait.
+void pause_processor() noexcept {
+#if defined(__x86_64__) || defined(__i386__)
+  __builtin_ia32_pause();
+#elif defined(__aarch64__)
+  asm volatile("yield");
+#endif
+}
 
 struct all_threads {
   std::mutex mutex;
@@ -77,7 +92,8 @@ std::size_t own_threads::running_in(const caf::actor_system& system) {
   return x->threads_;
 }
 
-void own_threads::enter() {
+bool own_threads::enter() {
+  if (deterministic_) return true;
   std::size_t missing = 0;
   {
     const std::lock_guard guard{mutex_};
@@ -86,22 +102,45 @@ void own_threads::enter() {
     threads_ += missing;
   }
   while (missing != 0 && compat::spawn_thread<runner>(system_, shared_from_this())) --missing;
-  if (missing == 0) return;
+  if (missing == 0) return true;
   std::deque<caf::resumable*> left;
+  bool any = false;
   {
     const std::lock_guard guard{mutex_};
     threads_ -= missing;
-    if (threads_ == 0) left.swap(ready_);
+    any = threads_ != 0;
+    if (!any) left.swap(ready_);
   }
   for (auto* x : left) compat::execute_elsewhere(system_, x);
+  return any;
 }
 
 void own_threads::leave() {
+  if (deterministic_) return;
   const std::lock_guard guard{mutex_};
   if (--actors_ == 0) work_.notify_all();
 }
 
+caf::actor_clock* own_threads::fixture_clock() noexcept { return clock_of_fixture; }
+
+// Actors that get messages meanwhile wait for their turn, so the stack does not grow.
+void own_threads::execute_here(caf::resumable* x) {
+  ready_.push_back(x);
+  if (std::exchange(executing_here_, true)) return;
+  const auto alive = shared_from_this(); // the last actor may be destroyed below
+  auto* const outer = std::exchange(clock_of_fixture, &system_.clock());
+  compat::present_thread here{system_};
+  while (!ready_.empty()) {
+    auto* const next = ready_.front();
+    ready_.pop_front();
+    if (!here.run(next, most_in_a_row)) ready_.push_back(next);
+  }
+  clock_of_fixture = outer;
+  executing_here_ = false;
+}
+
 void own_threads::execute(caf::resumable* x) {
+  if (deterministic_) return execute_here(x);
   std::unique_lock lock{mutex_};
   if (threads_ == 0) {
     lock.unlock();
@@ -112,22 +151,42 @@ void own_threads::execute(caf::resumable* x) {
     here.owes = true;
     return;
   }
-  const bool wake = idle_ != 0;
-  lock.unlock();
-  if (wake) work_.notify_one();
+  wake_one(std::move(lock));
 }
 
 void own_threads::may_block() {
   auto& here = present::get();
   auto* const threads = std::exchange(here.threads, nullptr);
-  if (std::exchange(here.owes, false)) threads->wake_one();
+  if (std::exchange(here.owes, false)) threads->wake_one(std::unique_lock{threads->mutex_});
 }
 
-void own_threads::wake_one() {
-  std::unique_lock lock{mutex_};
-  const bool wake = idle_ != 0;
+/// Signals after it has unlocked, so that the other thread does not run into the lock.
+void own_threads::wake_one(std::unique_lock<std::mutex> lock) {
+  const bool polls = std::exchange(polling_, false);
+  const bool sleeps = idle_ != 0;
   lock.unlock();
-  if (wake) work_.notify_one();
+  if (polls)
+    signals_.fetch_add(1, std::memory_order_relaxed);
+  else if (sleeps)
+    work_.notify_one();
+}
+
+/// Waits for work without sleeping, for at most `max_poll`.
+void own_threads::poll(std::unique_lock<std::mutex>& lock) {
+  const auto seen = signals_.load(std::memory_order_relaxed);
+  polling_ = true;
+  lock.unlock();
+  const auto until = std::chrono::steady_clock::now() + max_poll;
+  bool signaled = false;
+  while (!signaled && std::chrono::steady_clock::now() < until) {
+    pause_processor();
+    signaled = signals_.load(std::memory_order_relaxed) != seen;
+  }
+  // Work that came while this thread was preempted is no success of polling.
+  const bool in_time = signaled && std::chrono::steady_clock::now() < until;
+  lock.lock();
+  polling_ = false;
+  backoff_.record(in_time);
 }
 
 void own_threads::serve() {
@@ -135,6 +194,7 @@ void own_threads::serve() {
   auto& now = present::get();
   std::unique_lock lock{mutex_};
   for (;;) {
+    if (ready_.empty() && !polling_ && backoff_.should_poll()) poll(lock);
     ++idle_;
     work_.wait(lock, [this] { return !ready_.empty() || actors_ == 0; });
     --idle_;
