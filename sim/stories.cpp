@@ -161,9 +161,9 @@ void flushed(std::ostream* out) {
   const auto before = pulls(w);
   for (int i = 0; i < 20; ++i) {
     w.run_until(w.now() + 700ms);
+    w.track(0, "t", "first" + std::to_string(i)); // flushed at once, and opens the flush window
+    w.track(0, "t", "a" + std::to_string(i));     // not flushed yet when the frame of n1 arrives
     w.track(1, "t", "b" + std::to_string(i));
-    w.run_until(w.now() + 150ms);
-    w.track(0, "t", "a" + std::to_string(i)); // not flushed yet when the frame of n1 arrives
   }
   w.run_until(w.now() + 10s);
   must(w.agreed(), "L1: convergence: none");
@@ -256,6 +256,18 @@ void stale_stay(std::ostream* out) {
        "L1: convergence: dead presences past a gap keep out the delta that would close it");
 }
 
+/// n1 starts while a change of n0 waits for the flush. The world checks S16.
+void unflushed_greeting(std::ostream* out) {
+  auto s = settings::calm(2);
+  s.options.flush_interval = 200ms;
+  world w{1, s, out};
+  w.start(0);
+  w.run_until(20s);
+  track_three(w, 0);
+  w.start(1);
+  must(w.run_until(21s, [&] { return w.is_ready(1); }), "S16: the new node does not become ready");
+}
+
 void slow_join(std::ostream* out) { join_over_slow_line({.peers = 6}, out); }
 
 } // namespace
@@ -280,6 +292,8 @@ const std::vector<story>& all_stories() {
       {"future_lives", "a life that begins days ahead of the wall clock is refused", future_lives},
       {"stale_stay", "a copy that is full of presences that have died since accepts living ones",
        stale_stay},
+      {"unflushed_greeting", "a new node is not ready without changes that wait for a flush",
+       unflushed_greeting},
       {"arriving", "no peer is called down while its frame arrives over a slow line", slow_join},
       {"patient", "no pull is repeated while its response arrives over a slow line", slow_join},
       {"in_transit", "a large frame is not sent again before it can have arrived", slow_join},
