@@ -28,7 +28,7 @@ TEST_CASE("a start with wrong options fails, and the message says what to do") {
     INFO(x.message);
     CHECK(x.message.find(text) != std::string::npos);
   };
-  check(problem([](auto& c) { c.node_name = ""; }), errc::bad_option, "its own");
+  check(problem([](auto& c) { c.node_name = ""; }), errc::bad_option, "a unique name");
   check(problem([](auto& c) { c.node_name = std::string(300, 'x'); }), errc::bad_option, "256");
   check(problem([](auto& c) { c.listen = "4000"; }), errc::bad_address, "HOST:PORT");
   check(problem([](auto& c) { c.advertise = "here"; }), errc::bad_address, "HOST:PORT");
