@@ -12,8 +12,10 @@ topic_receivers receiver_index::find(const crdt::store& state, std::string_view 
   entry scanned;
   for (const auto presence : state.table().list(topic)) scanned.add(presence);
   auto result = scanned.receivers(state.self());
-  if (scanned.presences >= min_presences && scanned.presences > 2 * result.local.size())
+  if (scanned.presences >= min_presences && scanned.presences > 2 * result.local.size()) {
+    indexed_actors_ += scanned.distinct_actors;
     topics_.emplace(topic, std::move(scanned));
+  }
   return result;
 }
 
@@ -23,17 +25,23 @@ void receiver_index::update(const crdt::presence_table& table, const crdt::chang
     const auto presence = table.view(change.what);
     const auto found = topics_.find(presence.topic());
     if (found == topics_.end()) continue;
+    auto& indexed = found->second;
+    indexed_actors_ -= indexed.distinct_actors;
     if (change.join)
-      found->second.add(presence);
+      indexed.add(presence);
     else
-      found->second.remove(presence);
-    if (found->second.presences < min_presences / 2) topics_.erase(found);
+      indexed.remove(presence);
+    if (indexed.presences < min_presences / 2)
+      topics_.erase(found);
+    else
+      indexed_actors_ += indexed.distinct_actors;
   }
 }
 
 void receiver_index::entry::add(const presence_view& presence) {
   ++presences;
-  if (takes_messages(presence.actor())) ++actors[presence.replica()][presence.actor()];
+  if (!takes_messages(presence.actor())) return;
+  if (++actors[presence.replica()][presence.actor()] == 1) ++distinct_actors;
 }
 
 void receiver_index::entry::remove(const presence_view& presence) {
@@ -45,6 +53,7 @@ void receiver_index::entry::remove(const presence_view& presence) {
   const auto actor = counts.find(presence.actor());
   if (actor == counts.end() || --actor->second != 0) return;
   counts.erase(actor);
+  --distinct_actors;
   if (counts.empty()) actors.erase(replica);
 }
 

@@ -35,9 +35,14 @@ public:
   topic_receivers find(const crdt::store& state, std::string_view topic);
   void update(const crdt::presence_table&, const crdt::changes&);
   /// Call it when presences have changed their replica without a report.
-  void clear() noexcept { topics_.clear(); }
+  void clear() noexcept {
+    topics_.clear();
+    indexed_actors_ = 0;
+  }
 
   std::size_t indexed_topics() const noexcept { return topics_.size(); }
+  /// Returns an estimate of the heap memory in use, with the allocator's overhead.
+  std::size_t memory_bytes() const noexcept { return 512 * topics_.size() + 44 * indexed_actors_; }
 
 private:
   struct entry {
@@ -48,11 +53,13 @@ private:
     void remove(const presence_view&);
     topic_receivers receivers(const replica_id& self) const;
 
-    std::size_t presences = 0; ///< Includes those that receive nothing.
+    std::size_t presences = 0;       ///< Includes those that receive nothing.
+    std::size_t distinct_actors = 0; ///< The sum of the sizes of `actors`.
     std::unordered_map<replica_id, actor_counts> actors;
   };
 
   std::map<std::string, entry, std::less<>> topics_;
+  std::size_t indexed_actors_ = 0; ///< The sum of `distinct_actors` over all topics.
 };
 
 } // namespace rollcall::actors

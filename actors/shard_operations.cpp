@@ -341,7 +341,7 @@ tracker_stats shard::stats() const {
 
 std::size_t shard::memory_bytes() const noexcept {
   return table().memory_bytes() + memory_->monitors.memory_bytes() + memory_->leases.memory_bytes()
-         + recorder_.memory_bytes();
+         + recorder_.memory_bytes() + receivers_.memory_bytes();
 }
 
 // -- subscriptions and events -----------------------------------------------------------

@@ -80,6 +80,7 @@ TEST_CASE_METHOD(indexed_room,
   CHECK(receivers(index).local.empty());
   toggle_many(rollcall::first_lease_number, 200);
   CHECK(index.indexed_topics() == 0);
+  CHECK(index.memory_bytes() == 0);
 }
 
 TEST_CASE_METHOD(indexed_room, "receivers: the index equals a scan after any sequence of changes") {
@@ -101,6 +102,7 @@ TEST_CASE_METHOD(indexed_room, "receivers: the index equals a scan after any seq
     const auto indexed = receivers(index), scanned = receivers(fresh);
     REQUIRE(indexed.local == scanned.local);
     REQUIRE(indexed.remote == scanned.remote);
+    REQUIRE(index.memory_bytes() == fresh.memory_bytes());
   }
   CHECK(index.indexed_topics() == 1);
 }
