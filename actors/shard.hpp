@@ -190,7 +190,6 @@ private:
   const std::uint32_t number_;
   farewell farewell_;
   caf::actor endpoint_; ///< Is null while the node has none.
-  one_of_ours counted_;
   phase phase_ = phase::starting;
 
   // Its state.

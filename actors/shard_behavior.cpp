@@ -56,6 +56,12 @@ auto shard::handler_for(caf::result<Reply> (*)(Message)) {
       return track_in_batch(call);
     } else {
       const call_scope scope{*this};
+      if (detail::is_incomplete(call)) return make_error(errc::cannot_travel);
+      if constexpr (std::is_same_v<Message, subscribe_msg>) {
+        auto for_sender = call;
+        for_sender.who = current_sender();
+        if (!call.who) return result_of(handle(for_sender));
+      }
       if constexpr (std::is_same_v<Message, permdown_msg> || std::is_same_v<Message, stop_msg>) {
         // In a pool, these stop the whole tracker. Its supervisor would restart a single shard.
         if (const auto tracker = pool_->supervisor()) return compat::delegate(this, tracker, call);
@@ -83,7 +89,7 @@ shard::behavior_type shard::behavior_for(const compat::interface<Signatures...>&
       handler_for(static_cast<Signatures*>(nullptr))...,
       [this](const call_msg& x) {
         const call_scope scope{*this};
-        if (x.run) x.run(this);
+        if (x.run) x.run();
       },
       [this](const timer_msg& message) {
         if (phase_ != phase::running) return;

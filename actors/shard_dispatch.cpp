@@ -180,7 +180,9 @@ void shard::handle(const resolve_msg& call, const reply_to<resolve_reply>& reply
 cluster::resolved shard::find_actors(const std::vector<cluster::actor_number>& who) const {
   cluster::resolved result{std::vector<caf::strong_actor_ptr>(who.size())};
   for (std::size_t i = 0; machine_ && i < who.size(); ++i)
-    if (who[i].life == machine_->self().inc && table().count_of_actor(who[i].actor) != 0)
+    if (who[i].actor == reader_number.actor && who[i].life == reader_number.life)
+      result.handles[i] = caf::actor_cast<caf::strong_actor_ptr>(pool_->reader());
+    else if (who[i].life == machine_->self().inc && table().count_of_actor(who[i].actor) != 0)
       result.handles[i] = memory_->monitors.find(who[i].actor);
   return result;
 }

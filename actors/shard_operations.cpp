@@ -397,6 +397,7 @@ void shard::handle(const drain_msg& call, const reply_to<void>& reply) {
   const millis duration{static_cast<millis::rep>(call.lease_ms)};
   const auto until = steady_now() + duration;
   memory_->drain_until = std::min(memory_->drain_until.value_or(until), until);
+  pool_->set_draining();
   drain_replies_.push_back(reply);
   run(cluster::op_drain{duration});
 }

@@ -1,0 +1,97 @@
+// The switches of the bugs that are built into one copy of the sources.
+//
+// A test that was never seen to fail proves nothing. bugs.cmake lists the changes that build the bugs
+// in; rollcall_sim, test_exhaustive_canaries and test_mesh_canaries link the result (the library
+// rollcall_canaries), and enable one bug at a time. The sources of the product have no switches.
+//
+// docs/canaries.md describes each bug and the check that catches it.
+#pragma once
+
+#include <cstdint>
+
+namespace rollcall {
+
+enum class bug : std::uint8_t {
+  none,
+  // rules of the protocol, switched off
+  two_clocks,
+  part_order,
+  unique,
+  ended,
+  flushed,
+  recheck,
+  greet,
+  echo,
+  bump,
+  late,
+  silence,
+  probe,
+  // mistakes of other implementations
+  older_wins,
+  over_a_gap,
+  stale_life,
+  permdown_index,
+  twice_on_up,
+  short_log,
+  lost_chunk,
+  debounce,
+  late_range,
+  // others
+  over_account,
+  dead_uncovered,
+  rebirth_loses,
+  twin_leave,
+  shrinking,
+  many_gaps,
+  checksum,
+  wrong_sum,
+  // presences while a node drains
+  takes_none,
+  takes_all,
+  update_takes,
+  keeps_taken,
+  bye_ends_lease,
+  restart_drops,
+  lease_never_ends,
+  drain_unheard,
+  // malicious members and full tables
+  owner,
+  forged,
+  future_lives,
+  dead_stay,
+  stale_stay,
+  // slow and narrow lines, and readiness
+  arriving,
+  patient,
+  in_transit,
+  behind,
+  backlog,
+  early_ready,
+  unflushed_greeting,
+  end, ///< of the bugs that rollcall_sim runs
+  // the membership machine: names, addresses, contests
+  lost_in_line,
+  no_quota,
+  dead_for_ever,
+  first_address,
+  self_dropped,
+  asked_once,
+  age_ends,
+  unvouched,
+  no_vouch,
+  strangers_merge,
+  // the same: links through a third node
+  stays_around,
+  around_twice,
+  newcomer_unasked,
+  closing_is_final,
+  same_path,
+  path_forgotten,
+  mesh_end
+};
+
+/// The bug that is enabled in this thread.
+[[gnu::tls_model("initial-exec")]] inline constinit thread_local bug canary_alive = bug::none;
+inline bool canary(bug b) noexcept { return canary_alive == b; }
+
+} // namespace rollcall
