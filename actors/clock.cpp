@@ -25,7 +25,8 @@ cluster::instant steady_now() noexcept {
   using std::chrono::duration_cast;
   // The clock of a fixture begins at about 0, which the machines take for "never".
   if (const auto* fixture = cluster::own_threads::fixture_clock())
-    return duration_cast<cluster::instant>(fixture->now().time_since_epoch() + std::chrono::hours{1});
+    return duration_cast<cluster::instant>(fixture->now().time_since_epoch()
+                                           + std::chrono::hours{1});
   return duration_cast<cluster::instant>(std::chrono::steady_clock::now().time_since_epoch());
 }
 

@@ -2,8 +2,8 @@
 
 #include "actors/access.hpp"
 #include "actors/pool.hpp"
+#include "runtime/user_code.hpp"
 
-#include <exception>
 #include <utility>
 
 namespace rollcall {
@@ -22,27 +22,12 @@ const caf::message& info::message() const {
 
 namespace actors {
 
-std::string what_of(std::exception_ptr x) noexcept {
-  try {
-    std::rethrow_exception(std::move(x));
-  } catch (const std::exception& e) {
-    return e.what();
-  } catch (...) {
-    return "an exception that is not a std::exception";
-  }
-}
-
 namespace {
 
 template <class F>
 handler_host::failure guarded(const caf::actor_system& system, F f) {
   const handler_scope here{&system};
-  try {
-    f();
-  } catch (...) {
-    return what_of(std::current_exception());
-  }
-  return std::nullopt;
+  return call_user_code(f);
 }
 
 } // namespace

@@ -41,9 +41,6 @@ private:
 // Exceptions are caught and returned as texts. Blocking calls of rollcall inside the
 // handler are detected (`handler_scope`).
 
-/// Returns the text of an exception.
-std::string what_of(std::exception_ptr) noexcept;
-
 class handler_host {
 public:
   explicit handler_host(std::shared_ptr<pool>);

@@ -2,6 +2,7 @@
 // routes messages.
 #include "actors/clock.hpp"
 #include "actors/shard.hpp"
+#include "runtime/user_code.hpp"
 
 #include <algorithm>
 #include <bit>
@@ -58,9 +59,11 @@ auto shard::handler_for(caf::result<Reply> (*)(Message)) {
       const call_scope scope{*this};
       if (detail::is_incomplete(call)) return make_error(errc::cannot_travel);
       if constexpr (std::is_same_v<Message, subscribe_msg>) {
-        auto for_sender = call;
-        for_sender.who = current_sender();
-        if (!call.who) return result_of(handle(for_sender));
+        if (!call.who) { // The sender subscribes itself.
+          auto for_sender = call;
+          for_sender.who = current_sender();
+          return result_of(handle(for_sender));
+        }
       }
       if constexpr (std::is_same_v<Message, permdown_msg> || std::is_same_v<Message, stop_msg>) {
         // In a pool, these stop the whole tracker. Its supervisor would restart a single shard.
@@ -117,7 +120,7 @@ shard::behavior_type shard::behavior_for(const compat::interface<Signatures...>&
 shard::behavior_type shard::make_behavior() {
   // The supervisor reports the exception's message. CAF's own handler would write to stderr.
   set_exception_handler([](std::exception_ptr& thrown) -> caf::error {
-    return caf::make_error(caf::sec::runtime_error, what_of(thrown));
+    return caf::make_error(caf::sec::runtime_error, exception_message(thrown));
   });
   compat::set_exit_handler(this, [this](const caf::exit_msg& exit) {
     if (!exit.reason) return; // As any actor does, the shard survives a normal exit of a link.

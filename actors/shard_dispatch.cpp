@@ -177,6 +177,7 @@ void shard::handle(const resolve_msg& call, const reply_to<resolve_reply>& reply
 }
 
 /// Returns the handle of each actor that this incarnation tracks, and null for all others.
+/// `reader_number` stands for the tracker's reader.
 cluster::resolved shard::find_actors(const std::vector<cluster::actor_number>& who) const {
   cluster::resolved result{std::vector<caf::strong_actor_ptr>(who.size())};
   for (std::size_t i = 0; machine_ && i < who.size(); ++i)

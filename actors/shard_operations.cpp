@@ -80,7 +80,7 @@ expected<track_reply> shard::handle(const track_msg& call) {
   if (const auto e = locate(call.who, call.topic, call.key).rejected; e != errc::none)
     return reject_track(make_error(e));
   if (const auto e = check_meta(options().limits, call.meta); e != errc::none)
-    return reject_track(make_error(e));
+    return reject_track(make_error(e, call.meta.why_text()));
   const auto joined = track({call.topic, call.key, call.who.id(), call.meta.bytes()}, call.meta);
   if (!joined) return joined.error();
   memory_->monitors.add(call.who);
@@ -157,7 +157,8 @@ expected<update_reply> shard::handle(const update_with_msg& call) {
 
 expected<update_reply> shard::update(const target& which, const meta& data) {
   if (which.rejected != errc::none) return make_error(which.rejected);
-  if (const auto e = check_meta(options().limits, data); e != errc::none) return make_error(e);
+  if (const auto e = check_meta(options().limits, data); e != errc::none)
+    return make_error(e, data.why_text());
   const auto& [topic, key, actor] = which.what;
   const cluster::op_update what{topic, key, actor, data.bytes()};
   auto actions = step(what);
@@ -213,8 +214,9 @@ expected<lease_reply> shard::handle(const track_lease_msg& call) {
   const auto ttl = lease_ttl(call.ttl_ms);
   auto code = why_closed();
   if (code == errc::none) code = check_names(limits, call.topic, call.key);
-  if (code == errc::none) code = check_meta(limits, call.meta);
   if (code != errc::none) return reject_track(make_error(code));
+  if (const auto e = check_meta(limits, call.meta); e != errc::none)
+    return reject_track(make_error(e, call.meta.why_text()));
   if (!ttl) return reject_track(make_error(errc::bad_lease));
   auto& leases = memory_->leases;
   if (leases.size() >= limits.max_leases) return reject_track(limit_error("max_leases"));

@@ -167,3 +167,66 @@ TEST_CASE("a dispatch beside many leases follows every change of its receivers")
   REQUIRE(net.a.untrack(ada));
   CHECK(reaches(0));
 }
+
+TEST_CASE("a handler may throw anything from any of its functions, and the shard goes on") {
+  using throwing = std::function<void()>;
+  const auto [throw_it, message] = GENERATE(table<throwing, std::string>({
+      {[] { throw std::runtime_error{"an exception"}; }, "an exception"},
+      {[] { throw rollcall::make_error(errc::bad_key, "an error of CAF"); }, "an error of CAF"},
+      {[] { throw 42; }, "int"},
+  }));
+  struct always_throws : rollcall::tracker_handler {
+    explicit always_throws(throwing f) : fail(std::move(f)) {}
+    rollcall::init_result init() override { return rollcall::init_result::ok_then(fail); }
+    bool wants_first_and_last() const override {
+      fail();
+      return true;
+    }
+    void handle_diff(const rollcall::diff&) override { fail(); }
+    void handle_info(const rollcall::info&) override { fail(); }
+    void handle_event(const rollcall::tracker_event&) override { fail(); }
+    throwing fail;
+  };
+  const auto has_message = Catch::Matchers::Predicate<std::string>(
+      [message = message](const std::string& text) { return text.find(message) != text.npos; });
+  notes failures;
+  test_system system;
+  const auto t = system.started({}, rollcall::make_handler<always_throws>(throw_it));
+  // Each failure is followed by a second one, when `handle_event` is told about it.
+  CHECK(t.stats()->handler_failures == 4);
+  REQUIRE(t.observe([&](const rollcall::tracker_event& event) { failures.add(event.text); }));
+  const auto ada = system.idle();
+  REQUIRE(t.track(ada, "room", "ada"));
+  REQUIRE(tell(system.get(), t.shard(0), rollcall::info_msg{}) == errc::none);
+  CHECK(eventually([&] { return failures.get().size() == 4; }));
+  for (const auto& text : failures.get()) CHECK_THAT(text, has_message);
+
+  const auto updated = t.update(ada, "room", "ada", [fail = throw_it](rollcall::meta_view) {
+    fail();
+    return meta{};
+  });
+  REQUIRE(code(updated) == errc::updater_failed);
+  CHECK_THAT(rollcall::text_of(updated.error()), has_message);
+
+  const auto not_started =
+      system.start({.name = "other"}, scripted_handler({.init = [fail = throw_it](auto&) {
+                     fail();
+                     return rollcall::init_result::ok();
+                   }}));
+  REQUIRE(code(not_started) == errc::init_failed);
+  CHECK_THAT(rollcall::text_of(not_started.error()), has_message);
+  CHECK(t.stats()->restarts == 0);
+  CHECK(keys(t.list("room")) == "ada");
+}
+
+TEST_CASE("the error for an invalid meta says what is wrong with it") {
+  test_system system;
+  const auto t = system.started();
+  const auto ada = system.idle();
+  const auto invalid = meta::from_json("{no JSON");
+  REQUIRE_FALSE(invalid.why_text().empty());
+  REQUIRE(t.track(ada, "room", "ada"));
+  CHECK(rollcall::text_of(t.track(ada, "room", "bob", invalid).error()) == invalid.why_text());
+  CHECK(rollcall::text_of(t.update(ada, "room", "ada", invalid).error()) == invalid.why_text());
+  CHECK(rollcall::text_of(t.track_lease("room", "bob", invalid, 1h).error()) == invalid.why_text());
+}
