@@ -88,20 +88,19 @@ void callback_gate::destroy_captures() {
   if (has_captures_to_destroy()) destroy_captures(lock);
 }
 
-// Returns with the lock released.
 void callback_gate::destroy_captures(std::unique_lock<std::mutex>& lock) {
   holder_ = &this_thread();
   auto captures = std::move(captures_);
+  auto report = std::exchange(on_close_, nullptr);
   lock.unlock();
   if (captures) cluster::own_threads::may_block(); // a destructor may wait for an actor
   captures.reset();
+  // This may use the actor system, which a waiter may destroy as soon as it wakes.
+  if (report) std::exchange(report, nullptr)({});
   lock.lock();
   holder_ = nullptr;
   finished_ = true;
-  const auto report = std::exchange(on_close_, nullptr);
-  lock.unlock();
   gate_lock::get().released.notify_all();
-  if (report) report({});
 }
 
 bool callback_gate::at_rest() const {
@@ -125,7 +124,7 @@ bool callback_gate::wait_idle(time_point until) {
     if (std::chrono::steady_clock::now() >= until) return false;
     if (has_captures_to_destroy()) {
       destroy_captures(lock);
-      return true;
+      break;
     }
     me.waits_for = this;
     if (until == time_point::max())
