@@ -14,7 +14,8 @@
 
 namespace rollcall::cluster {
 struct replica_info;
-}
+struct peer_contact;
+} // namespace rollcall::cluster
 
 namespace rollcall::actors {
 
@@ -33,6 +34,10 @@ struct access {
   template <class Reply, class Message>
   static constexpr auto ask() {
     return &tracker::ask<Reply, Message>;
+  }
+  template <class Reply, class Message>
+  static constexpr auto submit() {
+    return &tracker::submit<Reply, Message>;
   }
   /// Null for a default-constructed node.
   static const std::shared_ptr<node_state>& state_of(const cluster_node& x) noexcept {
@@ -56,6 +61,11 @@ expected<void> flip_a_bit(const tracker&, std::string_view topic, std::string_vi
 struct replica_infos_msg {};
 using replica_infos = std::vector<cluster::replica_info>;
 expected<replica_infos> replicas_of(const tracker&, std::size_t shard);
+
+/// What a node knows of each peer, for the readiness check. Errors: those of `cluster_node::peers`.
+expected<std::vector<cluster::peer_contact>> contacts_of(const cluster_node&);
+/// Sends a `warning` event to the observers of a node.
+void warn_observers(const cluster_node&, std::string text);
 
 // -- many changes of leases ---------------------------------------------------
 //

@@ -1,19 +1,16 @@
 #include "actors/notices.hpp"
 
 #include "actors/callbacks.hpp"
-#include "runtime/own_threads.hpp"
 #include "rollcall/detail/caf_system.hpp"
-
-#include <caf/actor_registry.hpp>
 
 #include <chrono>
 #include <cstdint>
 #include <cstdio>
-#include <fstream>
 #include <map>
 #include <memory>
 #include <mutex>
 #include <utility>
+#include <vector>
 
 namespace rollcall {
 
@@ -29,9 +26,17 @@ constexpr auto say_again = 60s;
 constexpr std::size_t most_unasked = 100;
 
 struct target {
-  notice_sink sink; ///< empty: no sink, or CAF's log
-  bool caf_log = false;
-  bool chosen = true; ///< by a call of the program
+  target(notice_sink f, bool to_caf_log, bool by_program = true)
+      : caf_log(to_caf_log), chosen(by_program) {
+    if (!f) return;
+    auto owned = std::make_shared<notice_sink>(std::move(f));
+    sink = owned.get();
+    gate = std::make_shared<actors::callback_gate>(std::move(owned));
+  }
+  std::shared_ptr<actors::callback_gate> gate; ///< owns the sink
+  const notice_sink* sink = nullptr;           ///< null: no sink, or CAF's log
+  bool caf_log;
+  bool chosen; ///< by a call of the program
 };
 
 void say_on_stderr(const notice& x) {
@@ -57,6 +62,7 @@ struct notice_state {
   std::mutex mutex;
   std::shared_ptr<const target> to = std::make_shared<const target>(unasked());
   std::weak_ptr<actors::callback_queue> queue; ///< exists while notices wait in it
+  std::vector<std::weak_ptr<actors::callback_gate>> replaced; ///< sinks that may still run
   std::map<std::string, clock::time_point> told;
   std::uint64_t lost = 0;
 
@@ -89,10 +95,12 @@ void deliver(const notice& x) {
     to = all.to;
   }
   if (to->sink) {
-    try {
-      to->sink(x);
-    } catch (...) { // ignored, as documented
-    }
+    bool called = false;
+    (void)to->gate->call([&] { // exceptions are ignored, as documented
+      called = true;
+      (*to->sink)(x);
+    });
+    if (!called) deliver(x); // the sink was replaced meanwhile
   } else if (x.ends && !to->caf_log) {
     say_on_stderr(x);
   }
@@ -101,14 +109,17 @@ void deliver(const notice& x) {
 void replace(target next) {
   auto& all = notice_state::get();
   std::shared_ptr<const target> old; // destroyed without the lock
-  std::shared_ptr<actors::callback_queue> queue;
+  std::vector<std::weak_ptr<actors::callback_gate>> replaced;
   {
     const std::lock_guard guard{all.mutex};
     old = std::exchange(all.to, std::make_shared<const target>(std::move(next)));
-    queue = all.queue.lock();
+    std::erase_if(all.replaced, [](const auto& x) { return x.expired(); });
+    all.replaced.push_back(old->gate);
+    replaced = all.replaced;
     all.told.clear();
   }
-  if (queue && old->sink) (void)queue->wait_idle();
+  for (const auto& x : replaced)
+    if (const auto gate = x.lock()) gate->cancel();
 }
 
 unsigned caf_level(notice_level x) {
@@ -180,52 +191,6 @@ void notify(notice x, bool needs_action) {
     queue->push([missing, queue] { deliver(missing); });
   }
   queue->push([x = std::move(x), queue] { deliver(x); });
-}
-
-// -- forgotten trackers and nodes --------------------------------------------------------
-
-namespace {
-
-std::mutex mutex;
-
-std::map<const caf::actor_system*, std::size_t>& counts() {
-  static auto& all = *new std::map<const caf::actor_system*, std::size_t>;
-  return all;
-}
-
-} // namespace
-
-one_of_ours::one_of_ours(const caf::actor_system& system, std::size_t count)
-    : system_(&system), count_(count) {
-  const std::lock_guard guard{mutex};
-  counts()[system_] += count_;
-}
-
-one_of_ours::~one_of_ours() {
-  const std::lock_guard guard{mutex};
-  const auto found = counts().find(system_);
-  if ((found->second -= count_) == 0) counts().erase(found);
-}
-
-bool only_ours_run(caf::actor_system& system) {
-  const auto threads = cluster::own_threads::running_in(system);
-  const auto running = system.registry().running();
-  const std::lock_guard guard{mutex};
-  const auto found = counts().find(&system);
-  return found != counts().end() && running <= found->second + threads;
-}
-
-// CAF does not tell that the destructor of a system has begun, but it waits for a condition in the
-// registry. Linux tells where a thread waits: its system call, and the address as first argument.
-bool is_awaited(caf::actor_system& system) {
-  if (!only_ours_run(system)) return false;
-  std::ifstream main_thread{"/proc/self/syscall"};
-  long call = 0;
-  std::uintptr_t at = 0;
-  if (!(main_thread >> call >> std::hex >> at)) return false; // it runs, or there is no such file
-  const auto& registry = system.registry();
-  const auto begin = reinterpret_cast<std::uintptr_t>(&registry);
-  return at >= begin && at < begin + sizeof registry;
 }
 
 } // namespace actors

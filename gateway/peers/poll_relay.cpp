@@ -1,0 +1,243 @@
+#include "gateway/peers/poll_relay.hpp"
+
+#include "gateway/transport/long_poll.hpp"
+
+#include <algorithm>
+#include <utility>
+
+namespace rollcall::gateway {
+
+namespace {
+
+constexpr std::size_t most_early = 1024;          // requests
+constexpr std::size_t bytes_around_a_body = 1024; // without the text; an upper bound
+constexpr std::size_t part_bytes = 256 * 1024;
+/// Beyond the time that a poll waits for messages. phoenix.js gives up after 20 s.
+constexpr std::chrono::seconds patience{5};
+/// No presence is shown for so long after the link to its node was lost.
+constexpr std::chrono::minutes forget_links_after{10};
+/// Longest time without a link. The home of a session waits as long for its client.
+constexpr std::chrono::seconds link_patience{2};
+
+} // namespace
+
+// -- messages ----------------------------------------------------------------------------
+
+std::optional<peer_gateway> poll_relay::find(const std::string& gateway) const {
+  return engine_.env.peers().find(gateway);
+}
+
+void poll_relay::send(const std::string& gateway, std::string what, number id,
+                      const std::string& token, std::string text) {
+  engine_.env.peers().send(gateway, {engine_.name, std::move(what), id, token, std::move(text)});
+}
+
+void poll_relay::heard(peer_message given) {
+  message x{std::move(given)};
+  if (x.what == "part" || x.what == "end" || x.what == "gone")
+    answered(x);
+  else
+    serve(x);
+}
+
+void poll_relay::link_lost(const std::string& node) {
+  const auto now = engine_.env.now();
+  std::erase_if(unlinked_, [&](const auto& x) { return now - x.second > forget_links_after; });
+  unlinked_[node] = now;
+  for (auto& [id, x] : asked_) x.doubtful |= x.node == node;
+  engine_.polls->cut_off(node);
+  sweep(); // some questions cannot be repeated
+}
+
+void poll_relay::link_back(const std::string& node) {
+  unlinked_.erase(node);
+  for (auto& [id, x] : asked_)
+    if (x.node == node) ask_now(id, x);
+  for (auto& x : std::exchange(early_, {})) serve(x);
+}
+
+// -- requests of ours --------------------------------------------------------------------
+
+poll_relay::number poll_relay::ask(const std::string& gateway, std::string what,
+                                   const std::string& token, std::string_view text, answer to) {
+  const auto now = engine_.env.now();
+  question x;
+  x.gateway = gateway;
+  if (lost(x, now)) {
+    to(std::nullopt);
+    return 0;
+  }
+  x.token = token;
+  x.what = std::move(what);
+  x.body = text;
+  x.to = std::move(to);
+  x.until = now + engine_.options.poll_window + patience;
+  ++engine_.count.polls_passed_on;
+  const auto id = ++last_;
+  ask_now(id, asked_.emplace(id, std::move(x)).first->second);
+  watch();
+  return id;
+}
+
+void poll_relay::ask_now(number id, question& x) {
+  const auto there = find(x.gateway);
+  if (!there) return;
+  x.node = there->node;
+  if (unlinked_.count(x.node) != 0) {
+    x.doubtful = true;
+    return;
+  }
+  x.text.clear();
+  send(x.gateway, x.what, id, x.token, x.body);
+}
+
+bool poll_relay::lost(const question& x, instant now) const {
+  const auto there = find(x.gateway);
+  // A gateway that has just started does not know the others yet.
+  if (!there) return !x.node.empty() || now - engine_.started >= patience;
+  const auto cut = unlinked_.find(there->node);
+  return cut != unlinked_.end() && (!there->repeats || now - cut->second >= link_patience);
+}
+
+poll_relay::number poll_relay::poll(const std::string& gateway, const std::string& token,
+                                    answer to) {
+  return ask(gateway, "poll", token, {}, std::move(to));
+}
+
+void poll_relay::post(const std::string& gateway, const std::string& token, std::string_view body,
+                      answer to) {
+  if (body.size() + bytes_around_a_body > engine_.env.peers().max_bytes())
+    return to(R"({"status":413})");
+  ask(gateway, "post", token, body, std::move(to));
+}
+
+void poll_relay::abandoned(number poll) {
+  const auto found = asked_.find(poll);
+  if (found == asked_.end()) return;
+  send(found->second.gateway, "left", poll, {}, {});
+  asked_.erase(found);
+}
+
+void poll_relay::hurry() {
+  for (const auto& [id, x] : asked_)
+    if (x.what == "poll") send(x.gateway, "hurry", id, {}, {});
+}
+
+void poll_relay::answered(message& x) {
+  const auto found = asked_.find(x.id);
+  if (found == asked_.end() || found->second.gateway != x.from) return;
+  auto& q = found->second;
+  // The token of an answer is the place of its text, so that none is taken twice.
+  if (!x.token.empty() && x.token != std::to_string(q.text.size())) return;
+  q.text += x.text;
+  if (x.what != "gone") send(x.from, "next", x.id, {}, {});
+  if (x.what == "part") {
+    q.until = engine_.env.now() + patience;
+    return;
+  }
+  auto done = std::move(q);
+  asked_.erase(found);
+  if (x.what == "gone")
+    done.to(std::nullopt);
+  else
+    done.to(std::move(done.text));
+}
+
+// -- requests of other gateways ------------------------------------------------------------
+
+void poll_relay::serve(message& x) {
+  const visitor who{x.from, x.id};
+  const auto known = visits_.find(who);
+  const bool asks = x.what == "poll" || x.what == "post";
+  if (known != visits_.end()) {
+    auto& v = known->second;
+    if (x.what == "left") return leave(known);
+    if (v.answer.empty()) return engine_.polls->hurry(v.token, v.poll);
+    if (asks) v.sent = 0;          // again, since the answer was lost with a link
+    if (x.what == "hurry") return; // it is under way
+    if (v.sent != v.answer.size()) return send_part(known);
+    visits_.erase(known);
+    return;
+  }
+  if (!asks) return;
+  auto from = find(x.from);
+  const auto now = engine_.env.now();
+  if (!from || unlinked_.count(from->node) != 0) { // it has just started, or its link is just back
+    if (x.until == instant{}) x.until = now + patience;
+    if (now < x.until && early_.size() < most_early) early_.push_back(std::move(x));
+    return watch();
+  }
+  auto& v = visits_[who];
+  v.node = std::move(from->node);
+  v.token = x.token;
+  v.until = now + engine_.options.poll_window + 2 * patience;
+  watch();
+  const auto to = [this, who](std::optional<std::string> json) { reply(who, std::move(json)); };
+  if (!engine_.polls->is_here(x.token)) return to(std::nullopt);
+  if (x.what == "post") return engine_.polls->post(x.token, x.text, to);
+  const auto poll = engine_.polls->poll(x.token, to, v.node);
+  if (const auto waits = visits_.find(who); waits != visits_.end()) waits->second.poll = poll;
+}
+
+void poll_relay::reply(const visitor& who, std::optional<std::string> json) {
+  const auto found = visits_.find(who);
+  if (found == visits_.end()) return;
+  if (json) {
+    found->second.answer = *std::move(json);
+    return send_part(found);
+  }
+  visits_.erase(found);
+  send(who.first, "gone", who.second, {}, {});
+}
+
+void poll_relay::send_part(visits::iterator x) {
+  const auto& [gateway, id] = x->first;
+  auto& v = x->second;
+  auto part = v.answer.substr(v.sent, std::min(part_bytes, engine_.env.peers().max_bytes() / 2));
+  const auto place = std::to_string(v.sent);
+  v.sent += part.size();
+  v.until = engine_.env.now() + 2 * patience;
+  send(gateway, v.sent == v.answer.size() ? "end" : "part", id, place, std::move(part));
+}
+
+/// Nobody waits for the answer any more.
+void poll_relay::leave(visits::iterator x) {
+  const auto v = std::move(x->second);
+  visits_.erase(x);
+  engine_.polls->abandoned(v.token, v.poll);
+}
+
+// -- time ----------------------------------------------------------------------------------
+
+void poll_relay::watch() {
+  if (timer_.pending()) return;
+  timer_.set(engine_.env.now() + std::chrono::milliseconds{500}, [this] {
+    sweep();
+    if (!asked_.empty() || !visits_.empty() || !early_.empty()) watch();
+  });
+}
+
+void poll_relay::sweep() {
+  const auto now = engine_.env.now();
+  for (auto& x : std::exchange(early_, {})) serve(x);
+  for (auto next = visits_.begin(); next != visits_.end();) {
+    const auto at = next++;
+    if (now >= at->second.until) leave(at);
+  }
+  std::vector<answer> late, gone;
+  for (auto next = asked_.begin(); next != asked_.end();) {
+    const auto at = next++;
+    if (at->second.node.empty()) ask_now(at->first, at->second);
+    const bool without_home =
+        (at->second.doubtful || at->second.node.empty()) && lost(at->second, now);
+    if (!without_home && now < at->second.until) continue;
+    send(at->second.gateway, "left", at->first, {}, {});
+    (without_home ? gone : late).push_back(std::move(at->second.to));
+    asked_.erase(at);
+  }
+  for (const auto& to : gone) to(std::nullopt);
+  // Messages may be lost, so the client begins again.
+  for (const auto& to : late) to(R"({"status":500})");
+}
+
+} // namespace rollcall::gateway
