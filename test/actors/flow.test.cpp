@@ -5,6 +5,7 @@
 
 #  include "test/actors/fixture.hpp"
 
+#  include <caf/io/middleman.hpp>
 #  include <caf/json_reader.hpp>
 #  include <caf/json_writer.hpp>
 
@@ -154,6 +155,56 @@ TEST_CASE("a flow takes any handle that accepts subscribe_msg, and fails when th
   caf::anon_send_exit(source, caf::exit_reason::kill);
   CHECK(c.after(2).back() == to_string(caf::error{caf::exit_reason::kill}));
   CHECK(has_subscriptions(t, 0));
+}
+
+template <class Handle>
+Handle remote_handle(const Handle& x, test_system& server, test_system& client) {
+  const auto port = server.get().middleman().publish(x, 0, "127.0.0.1");
+  REQUIRE(port);
+  const auto far = client.get().middleman().remote_actor<Handle>("127.0.0.1", *port);
+  REQUIRE(far);
+  return *far;
+}
+
+TEST_CASE("a flow from a reader or from another process behaves as a local one") {
+  const std::string source = GENERATE("local reader", "remote reader", "remote tracker");
+  INFO(source);
+  test_system server;
+  test_system client;
+  rollcall::tracker_options options;
+  options.limits.subscriber_credit = 4;
+  const auto t = server.started(options);
+  const auto connect = [&] {
+    if (source == "local reader") return consumer{server, t.reader()};
+    if (source == "remote reader")
+      return consumer{client, remote_handle(t.reader(), server, client)};
+    return consumer{client, remote_handle(t.as_actor(), server, client)};
+  };
+  const auto cancelled = connect();
+  const auto c = connect();
+  REQUIRE(has_subscriptions(t, 2));
+  caf::anon_mail(std::string{"cancel"}).send(cancelled.actor);
+  REQUIRE(has_subscriptions(t, 1));
+
+  const auto user = server.idle();
+  for (int i = 0; i < 100; ++i) REQUIRE(t.track(user, "room", std::to_string(i)));
+  c.request(1'000'000);
+  REQUIRE(c.after(5) == lines{"state 0", "+0", "+1", "+2", "state 100"});
+  REQUIRE(t.stop());
+  CHECK(c.after(6).back() == "complete");
+}
+
+TEST_CASE("a flow from a tracker that has failed ends with an error") {
+  const bool by_reader = GENERATE(false, true);
+  test_system system;
+  const auto t = system.started();
+  const auto c = by_reader ? consumer{system, t.reader()} : consumer{system, t};
+  c.request(9);
+  REQUIRE(c.after(1) == lines{"state 0"});
+  caf::anon_send_exit(t.as_actor(), caf::exit_reason::kill);
+  const auto seen = c.after(2);
+  REQUIRE(seen.size() == 2);
+  CHECK(seen.back() != "complete");
 }
 
 TEST_CASE("each observer of a flow gets the state, and an actor ends with its flows") {
