@@ -300,7 +300,9 @@ void pool::close() {
       finish_callbacks(actor);
     else if (queue)
       queue->close();
-  run_in<actors::reader>(reader, [](actors::reader& x) { x.quit(); });
+  // Those who monitor the reader, as flows do, can tell a failure from a stop.
+  run_in<actors::reader>(reader, [why = failed ? make_error(ended()) : caf::error{}](
+                                     actors::reader& x) { x.quit(why); });
   if (supervisor)
     compat::unregister_name(system_, name(), caf::actor_cast<caf::strong_actor_ptr>(supervisor));
   registry::remove(this);
