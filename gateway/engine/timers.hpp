@@ -34,7 +34,7 @@ private:
   friend class timer;
   struct entry {
     timer* owner;
-    std::function<void()> action;
+    std::function<void()> callback;
   };
   using entry_map = std::multimap<instant, entry>;
 
@@ -51,9 +51,9 @@ public:
   timer& operator=(const timer&) = delete;
 
   /// Replaces the pending action, if there is one.
-  void set(instant when, std::function<void()> action) {
+  void set(instant when, std::function<void()> callback) {
     cancel();
-    entry_ = queue_.entries_.emplace(when, timer_queue::entry{this, std::move(action)});
+    entry_ = queue_.entries_.emplace(when, timer_queue::entry{this, std::move(callback)});
     if (entry_ == queue_.entries_.begin()) queue_.wake_at_(when);
   }
   void cancel() noexcept {
@@ -76,9 +76,9 @@ inline timer_queue::~timer_queue() {
 inline void timer_queue::run(instant now) {
   while (!entries_.empty() && entries_.begin()->first <= now) {
     auto& first = entries_.begin()->second;
-    const auto action = std::move(first.action);
+    const auto callback = std::move(first.callback);
     first.owner->cancel();
-    action();
+    callback();
   }
 }
 

@@ -335,36 +335,54 @@ bool lease_desk::on_message(const peer_message& m) {
 
 // -- handover ----------------------------------------------------------------------------
 
-void lease_desk::hand_over(bool draining) {
-  if (records_.empty()) return;
-  const auto heirs = engine_.others->reachable();
-  if (heirs.empty()) return;
-  const auto now = engine_.env.now();
-  std::vector<lease> handed;
-  std::size_t turn = 0;
-  for (auto& [name, x] : records_) {
-    json_writer out;
-    out.open('{').member("lease", name).member("topic", x.topic).member("key", x.key);
-    out.raw_member("meta", x.meta.to_json()).member("ttl", x.ttl.count());
-    out.member("left", std::chrono::ceil<millis>(x.expiry.due() - now).count()).close('}');
-    const auto& heir = heirs[turn++ % heirs.size()];
-    if (!relay::fits(heir, out.text(), engine_.env.peers().max_bytes())) continue;
-    engine_.others->send_lease(heir, out.text());
-    if (const auto local = std::exchange(x.local, std::nullopt)) handed.push_back(*local);
-  }
-  // During a drain the successor takes the presence over, and nobody sees it leave.
-  if (draining) return;
-  engine_.others->confirm_last([this, handed](const std::vector<std::string>&) {
-    for (const auto& x : handed)
+bool lease_desk::pass_on(const std::string& name, record& x, std::set<std::string> visited) {
+  visited.insert(engine_.name);
+  auto heirs = engine_.others->reachable();
+  std::erase_if(heirs, [&](const std::string& heir) { return visited.contains(heir); });
+  if (heirs.empty()) return false;
+  json_writer out;
+  out.open('{').member("lease", name).member("topic", x.topic).member("key", x.key);
+  out.raw_member("meta", x.meta.to_json()).member("ttl", x.ttl.count());
+  out.member("left", std::chrono::ceil<millis>(x.expiry.due() - engine_.env.now()).count());
+  out.key("visited").open('[');
+  for (const auto& gateway : visited) out.value(gateway);
+  out.close(']').close('}');
+  const auto& heir = heirs[passed_on_++ % heirs.size()];
+  if (!relay::fits(heir, out.text(), engine_.env.peers().max_bytes())) return false;
+  engine_.others->send_lease(heir, out.text());
+  return true;
+}
+
+// Until then this gateway does not deny having them, because a search may have asked their new
+// gateway before they arrived there.
+void lease_desk::forget_when_confirmed(std::vector<std::string> names, std::vector<lease> untrack) {
+  engine_.others->confirm_last([this, names = std::move(names),
+                                untrack = std::move(untrack)](const std::vector<std::string>&) {
+    for (const auto& name : names)
+      if (records_.contains(name)) remember(name, 4 * round_time);
+    for (const auto& x : untrack)
       engine_.env.presences().untrack_lease(x, [](const tracker_answer&) {});
   });
+}
+
+void lease_desk::hand_over(bool draining) {
+  std::vector<std::string> names;
+  std::vector<lease> untrack;
+  for (auto& [name, x] : records_) {
+    if (!pass_on(name, x, {})) continue;
+    names.push_back(name);
+    // During a drain the successor takes the presence over, and nobody sees it leave.
+    if (const auto local = std::exchange(x.local, std::nullopt); local && !draining)
+      untrack.push_back(*local);
+  }
+  if (!names.empty()) forget_when_confirmed(std::move(names), std::move(untrack));
 }
 
 void lease_desk::adopt(std::string_view description) {
   const peer_fields in{description};
   const auto name = peer_fields::text(in["lease"]);
   auto data = to_meta(in["meta"]);
-  if (!std::holds_alternative<meta>(data) || engine_.stopping) return;
+  if (!std::holds_alternative<meta>(data)) return;
   const auto time_left = in.duration("left");
   auto& x = remember(name, time_left);
   x.topic = peer_fields::text(in["topic"]);
@@ -372,15 +390,26 @@ void lease_desk::adopt(std::string_view description) {
   x.meta = std::get<meta>(std::move(data));
   x.ttl = in.duration("ttl");
   x.adopted = true;
-  engine_.env.presences().track_lease(x.topic, x.key, x.meta, time_left,
-                                      [this, name](const lease& which, const tracker_answer& a) {
-                                        const auto found = records_.find(name);
-                                        if (found == records_.end()) return;
-                                        if (a.error.empty())
-                                          found->second.local = which;
-                                        else
-                                          records_.erase(found);
-                                      });
+  if (engine_.stopping) {
+    std::set<std::string> visited;
+    if (const auto* all = in["visited"].if_array())
+      for (const auto& gateway : *all) visited.insert(peer_fields::text(gateway));
+    pass_on(name, x, std::move(visited));
+    return forget_when_confirmed({name}, {});
+  }
+  auto& tracker = engine_.env.presences();
+  tracker.track_lease(x.topic, x.key, x.meta, time_left,
+                      [this, &tracker, name](const lease& which, const tracker_answer& a) {
+                        const auto found = records_.find(name);
+                        if (found != records_.end() && !engine_.stopping && a.error.empty())
+                          found->second.local = which;
+                        else if (a.error.empty()) // it has expired, or was handed on
+                          tracker.untrack_lease(which, [](const tracker_answer&) {});
+                        else if (a.code == errc::draining) // `hand_over` will pass it on
+                          engine_.retire(true);
+                        else if (!engine_.stopping)
+                          records_.erase(name);
+                      });
 }
 
 } // namespace rollcall::gateway

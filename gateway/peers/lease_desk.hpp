@@ -22,6 +22,7 @@
 #include <set>
 #include <string>
 #include <string_view>
+#include <vector>
 
 namespace rollcall::gateway {
 
@@ -75,6 +76,10 @@ private:
   void serve(const request&, const local_result&);
   void renew(const request&, const lease&, std::optional<millis> ttl, std::string body,
              const local_result&);
+  /// Sends the lease to a gateway that has not had it during this handover. Returns false if there
+  /// is none.
+  bool pass_on(const std::string& name, record&, std::set<std::string> visited);
+  void forget_when_confirmed(std::vector<std::string> names, std::vector<lease> untrack);
   void begin_round(std::uint64_t id);
   void on_result(std::uint64_t round, const std::string& gateway, std::optional<http_reply>);
 
@@ -82,6 +87,7 @@ private:
   std::map<std::string, record> records_;    ///< by the name that the client has
   std::map<std::uint64_t, search> searches_; ///< by their numbers
   std::uint64_t last_search_ = 0;
+  std::size_t passed_on_ = 0; ///< spreads leases over the gateways
   timer retry_timer_;
 };
 

@@ -179,7 +179,8 @@ void relay::notify_waiters() {
     const auto n = waiters_.front().entry;
     std::vector<std::string> unconfirmed;
     for (const auto& [name, x] : peers_) {
-      if (!x.listed || x.stopped || (x.first <= n && n <= x.acknowledged)) continue;
+      // A peer is unlisted for a moment when the tracker of gateways restarts here.
+      if (!(x.listed || x.active) || x.stopped || (x.first <= n && n <= x.acknowledged)) continue;
       if (x.active && x.first <= n && now < waiters_.front().deadline) return;
       unconfirmed.push_back(x.node);
     }

@@ -63,7 +63,7 @@ constexpr option_row<gateway_options> table[] = {
     {nullptr, "join-rate", "N", "per-client limit on joins, and on HTTP writes, per second",
      [](gateway_options& x) -> option_value { return &x.client.join_rate; }},
     {nullptr, "update-rate", "N",
-     "limit on updates per second and client, and on events per second and channel",
+     "limit per second on the updates of a client, and on the events of each channel",
      [](gateway_options& x) -> option_value { return &x.client.update_rate; }},
     {nullptr, "message-rate", "N", "per-client limit on messages per second; over it, reading is paused",
      [](gateway_options& x) -> option_value { return &x.message_rate; }},

@@ -184,6 +184,9 @@ void page::on_frame(const std::string& text) {
   const bool notice =
       f.event == "phx_missed" || (f.event == "system" && f.payload.at("extension") == "broadcast");
   if (f.event.starts_with("presence_")) {
+    const bool is_state = f.event == "presence_state";
+    const bool repeated = std::exchange(x.after_state, is_state) && is_state;
+    if (stage_.options.bug == canary::stale_diffs && repeated && x.synced_ref == x.join_ref) return;
     if (!outdated) on_presence(x, f);
     if (stage_.options.recording == nullptr) return;
     std::string refs;
@@ -216,7 +219,6 @@ void page::on_reply(const std::string& topic, channel& x, const gateway::frame& 
 }
 
 void page::on_presence(channel& x, gateway::frame& f) {
-  const bool repeated = std::exchange(x.after_state, f.event == "presence_state");
   if (f.event == "presence_count") {
     x.count = f.payload.at("count").to_number<std::size_t>();
   } else if (f.event == "presence_diff") {
@@ -224,8 +226,7 @@ void page::on_presence(channel& x, gateway::frame& f) {
       x.pending_diffs.push_back(std::move(f.payload));
     else
       apply_diff(x.refs, f.payload);
-  } else if (!(repeated && x.synced_ref == x.join_ref
-               && stage_.options.bug == canary::stale_diffs)) {
+  } else {
     x.synced_ref = x.join_ref;
     x.count.reset();
     x.refs = refs_in(f.payload);

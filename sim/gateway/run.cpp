@@ -211,6 +211,7 @@ private:
     } else if (choice == 4) {
       host->resync();
     } else if (choice == 5) {
+      stage_.say(world::name_of(n), "restarts its shard");
       stage_.nodes.crash_shard(n, 0);
     } else if (const int other = r.index(stage_.hosts.size()); other != n) {
       partition(n, other, length);

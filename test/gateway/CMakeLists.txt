@@ -16,6 +16,10 @@ foreach(part backend browser channels delivery harness hostile http leases lists
                        SKIP_REGULAR_EXPRESSION "SKIPPED: no Node.js;SKIPPED: no Chromium;SKIPPED: no nginx")
 endforeach()
 
+# This test case ends its process, so it is hidden from the suite.
+add_test(NAME gateway_exit COMMAND test_gateway_sockets "[exit]")
+set_tests_properties(gateway_exit PROPERTIES LABELS gateway TIMEOUT 300)
+
 # The simulation of gateways (sim/gateway), and the comparison of its clients with the real packages.
 if(TARGET rollcall_gateway_sim)
   add_test(NAME gateway_sim COMMAND rollcall_sim gateway --seeds 1000)

@@ -41,6 +41,17 @@ test("a lease survives the shutdown of one gateway after another, and a drain", 
   assert.deepEqual((await listed(c)).map(p => p.meta), [{ n: 1 }])
 })
 
+test("a gateway that drains passes on the leases that it is handed", async t => {
+  const { all: [a, b, c], path } = await device(t)
+  const second = await ask(a, "POST", "/api/topics/devices/presences", { key: "valve", ttl: "10min" }) // one for each
+  await b.ask("drain", { lease: "1min" })
+  await a.kill("SIGTERM")
+  await until(async () => (await listed(c)).map(p => p.replica.split("@")[0]).join() === "c,c", "both are on c")
+  for (const x of [path, "/api/leases/" + second.lease]) assert.equal((await ask(c, "PUT", x)).status, 200)
+  assert.equal((await ask(c, "DELETE", path)).status, 200)
+  assert.equal((await ask(c, "PUT", path)).status, 404)
+})
+
 test("a lease on a gateway that does not respond is not reported as expired", async t => {
   const { all: [a, b], path } = await device(t)
   a.child.kill("SIGSTOP")

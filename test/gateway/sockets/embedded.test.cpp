@@ -7,6 +7,7 @@
 #include <caf/all.hpp>
 
 #include <atomic>
+#include <cstdlib>
 #include <fcntl.h>
 #include <future>
 #include <mutex>
@@ -180,4 +181,26 @@ TEST_CASE_METHOD(host_program, "embedded: a drain turns /ready off, and moves th
   ada.end();
   CHECK_FALSE(page(server->address(), "").connected());
   CHECK(guests->count("room") == 1);
+}
+
+// The handlers of OpenSSL run as late as this test's, and free what a handshake uses.
+TEST_CASE_METHOD(host_program, "embedded: exit() halts the gateway while clients connect",
+                 "[.exit]") {
+  static std::atomic<int> admitted{0};
+  REQUIRE(std::atexit([] {
+            const int before = admitted;
+            std::this_thread::sleep_for(std::chrono::milliseconds{300});
+            std::_Exit(admitted == before ? 0 : 1);
+          })
+          == 0);
+  options.authorize = [](const web::credentials&) -> web::decision {
+    ++admitted;
+    return web::grant::all();
+  };
+  std::thread{[where = start()] {
+    while (page(where, "").connected()) {
+    }
+  }}.detach();
+  while (admitted < 10) std::this_thread::yield();
+  std::exit(2); // NOLINT(concurrency-mt-unsafe): this is what is tested
 }
