@@ -343,8 +343,8 @@ bool room::fetch_profiles() {
   keys.erase(std::unique(keys.begin(), keys.end()), keys.end());
   state.fetching = true;
   state.held = pending_.take();
-  const auto in_time = [weak = weak_from_this()](profiles found) {
-    if (const auto self = weak.lock()) self->on_profiles(std::move(found));
+  const auto in_time = [weak = weak_from_this()](const profiles& found) {
+    if (const auto self = weak.lock()) self->on_profiles(found);
   };
   const auto late = [weak = weak_from_this()](std::optional<profiles> found) {
     if (const auto self = weak.lock()) self->on_late_profiles(std::move(found));
@@ -353,11 +353,11 @@ bool room::fetch_profiles() {
   return true;
 }
 
-void room::on_profiles(profiles found) {
+void room::on_profiles(const profiles& found) {
   auto& state = *profiles_;
   state.fetching = false;
-  for (auto& [key, data] : found)
-    if (data.valid()) state.known[key] = std::move(data);
+  for (const auto& [key, data] : found)
+    if (data.valid()) state.known[key] = data;
   // Without held changes, a new state has arrived, whose members need profiles first.
   const auto held = std::exchange(state.held, std::nullopt);
   if (held) send_changes(*held);

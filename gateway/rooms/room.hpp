@@ -90,7 +90,7 @@ private:
   void flush();
   /// Returns true if the pending changes now wait for the application's profiles.
   bool fetch_profiles();
-  void on_profiles(profiles);
+  void on_profiles(const profiles&);
   void on_late_profiles(std::optional<profiles>);
   void send_changes(const gatherer::changes&);
   /// Sends the state, or the sum of the missed changes. `state` is encoded on first use.

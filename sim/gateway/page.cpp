@@ -194,9 +194,10 @@ void page::on_frame(const std::string& text) {
     record(f.topic, R"("frame":)"
                         + gateway::encode_push(f.join_ref, f.ref, f.topic, f.event, f.payload_text)
                         + R"(,"refs":[)" + refs + "]");
-  } else if (outdated) {
     return;
-  } else if (f.event == "news") {
+  }
+  if (outdated) return;
+  if (f.event == "news") {
     on_event(x, f);
   } else if (notice) {
     if (stage_.options.bug != canary::silent_loss) x.told_at = stage_.now();

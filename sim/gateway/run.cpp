@@ -54,7 +54,7 @@ public:
       };
   }
   // Sessions must end while their gateways exist, and those while the cluster does.
-  ~scenario() {
+  ~scenario() { // NOLINT(bugprone-exception-escape): std::bad_alloc only
     for (const auto& x : all_hosts_) x->crash();
     stage_.nodes.forget_scripts();
     pages_.clear();
@@ -133,7 +133,8 @@ private:
           publishers_.try_emplace(at->name(), ++stage_.last_number).first->second;
       for (int i = 0; i < count; ++i) {
         const auto id = std::to_string(stage_.events.size());
-        stage_.say(world::name_of(at->node()), "publishes event " + id + " in " + topic);
+        stage_.say(world::name_of(at->node()),
+                   ("publishes event " + id).append(" in ").append(topic));
         stage_.events.push_back({topic, at, publisher, stage_.now()});
         broadcast_event(at->logic(),
                         {topic, gateway::encode_tail(topic, "news", R"({"id":)" + id + "}")});
