@@ -1,8 +1,10 @@
 // rollcall_sim: see --help.
+#include "sim/gateway/run.hpp"
 #include "sim/shrink.hpp"
 #include "tools/sim/arguments.hpp"
 #include "tools/sim/canaries.hpp"
 #include "tools/sim/cuts.hpp"
+#include "tools/sim/lines.hpp"
 #include "tools/sim/mesh_scale.hpp"
 #include "tools/sim/scale.hpp"
 #include "program/settings/version.hpp"
@@ -162,6 +164,10 @@ void tune_malloc(char** argv) {
 
 int main(int argc, char** argv) {
   if (rollcall::tool::say_version(argc, argv, "rollcall_sim")) return 0;
+#ifdef ROLLCALL_GATEWAY_SIM
+  if (argc > 1 && argv[1] == std::string_view{"gateway"})
+    return gateways::run_command(argc - 1, argv + 1);
+#endif
   const auto given = parse(argc, argv);
   if (!given.error.empty()) {
     std::fprintf(stderr, "rollcall_sim: %s\n", given.error.c_str());
@@ -185,6 +191,7 @@ int main(int argc, char** argv) {
     return result.good() ? 0 : 1;
   }
   if (a.cuts) return run_cuts(a);
+  if (a.lines) return run_lines(a);
   if (!a.tale) return simulate(a);
   const with_canary in{a.canary};
   return tell(*a.tale, a);
