@@ -83,17 +83,14 @@ void core::wake_at(instant when) {
 tracker_port& core::presences() { return *actors; }
 peer_port& core::peers() { return *links; }
 
-bool is_draining(const tracker& t) {
-  return [](const auto& x) {
-    if constexpr (requires { x.draining(); })
-      return x.draining();
-    else
-      return false;
-  }(t);
-}
-
-void core::follow_drain() {
-  if (!stopping && is_draining(tracker)) retire(true);
+bool core::check_retiring() {
+  // `tracker::drain` takes up to a second to tell the other nodes. A client that arrived there
+  // earlier would not take over its presence.
+  constexpr std::chrono::milliseconds announcement_time{1200};
+  if (stopping || drain_timer_.pending()) return true;
+  if (!tracker.draining()) return false;
+  drain_timer_.set(now() + announcement_time, [this] { retire(true); });
+  return true;
 }
 
 bool core::needs_token() const noexcept { return verifier != nullptr; }

@@ -44,8 +44,9 @@ struct core final : private environment, engine {
   decision admit(const credentials&);
   client_setup setup_for(credentials, serializer);
   bool needs_token() const noexcept;
-  /// Retires the gateway if its tracker has begun to drain.
-  void follow_drain();
+  /// Returns true if the gateway stops or its tracker drains, so that it takes no new clients.
+  /// Once it has seen a drain, it moves its clients and leases to other gateways.
+  bool check_retiring();
 
   // Connections are owned by the handlers of `io` and destroyed with it. Members that they
   // access at their end are declared above it, members with timers below it.
@@ -80,9 +81,7 @@ private:
 
   loop_timer alarm_{io}; ///< for the earliest of `timers`
   instant alarm_due_ = instant::max();
+  timer drain_timer_{timers};
 };
-
-/// Returns true once the tracker has begun to drain.
-bool is_draining(const tracker&);
 
 } // namespace rollcall::gateway

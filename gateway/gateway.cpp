@@ -1,6 +1,7 @@
 #include "rollcall/gateway.hpp"
 
 #include "base/file_watch.hpp"
+#include "base/platform.hpp"
 #include "cluster/mesh/address.hpp"
 #include "gateway/api/cluster_report.hpp"
 #include "gateway/api/rest.hpp"
@@ -23,7 +24,7 @@
 
 #include <algorithm>
 #include <atomic>
-#include <fcntl.h>
+#include <cerrno>
 #include <future>
 #include <limits>
 #include <mutex>
@@ -61,9 +62,6 @@ std::size_t allow_many_files() {
   const std::size_t all = files.rlim_cur;
   return all - std::min<std::size_t>(all / 2, 256 + for_operators);
 }
-
-/// Children of the process must inherit neither the port nor the clients.
-void close_on_exec(int descriptor) { ::fcntl(descriptor, F_SETFD, FD_CLOEXEC); }
 
 } // namespace
 
@@ -206,8 +204,11 @@ struct server::impl {
         resolver.resolve(where.host, std::to_string(where.port), tcp::resolver::passive, error);
     if (error) return failed(error);
     const auto endpoint = found.begin()->endpoint();
-    acceptor.open(endpoint.protocol(), error);
-    if (!error) close_on_exec(acceptor.native_handle());
+    // Not by Asio, whose sockets are inherited by children of the process.
+    auto socket = platform::open_socket(endpoint.protocol().family(), 0);
+    if (!socket) return failed({errno, boost::system::system_category()});
+    acceptor.assign(endpoint.protocol(), socket.get(), error);
+    if (!error) socket.release();
     if (!error) acceptor.set_option(tcp::acceptor::reuse_address(true), error);
     if (!error) acceptor.bind(endpoint, error);
     if (!error) acceptor.listen(4096, error);
@@ -221,21 +222,28 @@ struct server::impl {
   }
 
   void accept() {
-    acceptor.async_accept([this](error_code error, tcp_socket socket) {
-      if (error == asio::error::operation_aborted || shared.closing) return;
-      if (error) { // out of descriptors: try again later
-        pause.expires_after(std::chrono::milliseconds{50});
-        return pause.async_wait([this](error_code) {
-          if (!shared.closing) accept();
-        });
-      }
-      take(std::move(socket));
-      accept();
-    });
+    if (shared.closing) return;
+    sockaddr_storage from{};
+    socklen_t size = sizeof from;
+    auto connection = platform::accept_connection(acceptor.native_handle(), from, size);
+    const int why = errno;
+    const auto again = [this](error_code = {}) { accept(); };
+    if (!connection && (why == EAGAIN || why == ECONNABORTED || why == EINTR))
+      return acceptor.async_wait(tcp_acceptor::wait_read, again);
+    if (!connection) { // out of descriptors: try again later
+      pause.expires_after(std::chrono::milliseconds{50});
+      return pause.async_wait(again);
+    }
+    asio::post(shared.io, again);
+    tcp_socket socket(shared.io);
+    error_code error;
+    socket.assign(from.ss_family == AF_INET6 ? tcp::v6() : tcp::v4(), connection.get(), error);
+    if (error) return;
+    connection.release();
+    take(std::move(socket));
   }
 
   void take(tcp_socket socket) {
-    close_on_exec(socket.native_handle());
     ++shared.count.accepted;
     const auto most = shared.options.max_connections;
     if (shared.count.connections >= most + for_operators) {
@@ -266,7 +274,7 @@ struct server::impl {
       if (error || shared.closing) return;
       check_web_sockets(shared);
       if (std::chrono::steady_clock::now() >= warn_at) warn();
-      shared.follow_drain();
+      shared.check_retiring();
       if ((shared.verifier || tls.context) && ++sweeps % sweeps_between_looks == 0)
         asio::post(shared.blocking, [this] {
           read_changed_tokens();
@@ -305,7 +313,7 @@ struct server::impl {
       acceptor.close(ignored);
       pause.cancel();
       sweeper.cancel();
-      shared.retire(is_draining(shared.tracker));
+      shared.retire(shared.tracker.draining());
       wait_for_others(std::chrono::steady_clock::now());
     });
     if (is_own_thread()) return; // in a handler
@@ -430,7 +438,7 @@ expected<std::unique_ptr<server>> server::start(caf::actor_system& system, track
                   }});
   c.others->on_peers_changed();
   x->catch_up();
-  x->accept();
+  asio::post(c.io, [raw = x.get()] { raw->accept(); });
   x->watch();
   x->thread = std::thread([raw = x.get()] { raw->run(); });
   x->at_exit.emplace([raw = x.get()] { raw->halt(); });

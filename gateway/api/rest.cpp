@@ -235,8 +235,8 @@ void answer_ready(core& c, const api_request&, const respond& to) {
     if (!why.empty()) out.member("reason", why);
     return {why.empty() ? 200u : 503u, out.close('}').take()};
   };
-  c.follow_drain();
-  if (c.stopping) return to(answer(c.closing ? "the gateway is stopping" : "the node is draining"));
+  if (c.check_retiring())
+    return to(answer(c.closing ? "the gateway is stopping" : "the node is draining"));
   if (!c.options.unready)
     return respond_later(c, to, [check = c.readiness, answer] { return answer(check->missing()); });
   std::string why = "the application could not decide";

@@ -398,6 +398,7 @@ void lease_desk::adopt(std::string_view description) {
     return forget_when_confirmed({name}, {});
   }
   auto& tracker = engine_.env.presences();
+  // If the tracker drains, the record stays, and `hand_over` passes it on.
   tracker.track_lease(x.topic, x.key, x.meta, time_left,
                       [this, &tracker, name](const lease& which, const tracker_answer& a) {
                         const auto found = records_.find(name);
@@ -405,9 +406,7 @@ void lease_desk::adopt(std::string_view description) {
                           found->second.local = which;
                         else if (a.error.empty()) // it has expired, or was handed on
                           tracker.untrack_lease(which, [](const tracker_answer&) {});
-                        else if (a.code == errc::draining) // `hand_over` will pass it on
-                          engine_.retire(true);
-                        else if (!engine_.stopping)
+                        else if (a.code != errc::draining && !engine_.stopping)
                           records_.erase(name);
                       });
 }

@@ -239,8 +239,7 @@ private:
     if (!found.method_allowed) return not_allowed(found.allow);
     if (polls) return long_poll(*target);
     if (!needs(route_access::web_socket)) return api(*target, found);
-    core_.follow_drain();
-    if (core_.stopping) return refuse(503, "shutting_down", stopping);
+    if (core_.check_retiring()) return refuse(503, "shutting_down", stopping);
     upgrade(*target);
   }
 
@@ -358,8 +357,7 @@ private:
   }
 
   void begin_polls(const url& target) {
-    core_.follow_drain();
-    if (core_.stopping) return refuse_poll(503, 500, "shutting_down", stopping);
+    if (core_.check_retiring()) return refuse_poll(503, 500, "shutting_down", stopping);
     const auto version = target.parameter("vsn");
     const auto form = serializer_of(version);
     if (!form) {

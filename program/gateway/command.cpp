@@ -2,6 +2,7 @@
 
 #include "gateway/options.hpp"
 #include "rollcall/gateway.hpp"
+#include "program/monitoring/departures.hpp"
 #include "program/monitoring/health.hpp"
 #include "program/monitoring/log.hpp"
 #include "program/node.hpp"
@@ -97,6 +98,7 @@ int run_gateway(const std::vector<std::string>& args) {
   options.warned = [](const std::string& what) {
     log_seldom(log_level::warning, "warning", {{"what", what}});
   };
+  options.departed = record_departure;
   std::unique_ptr<gateway::server> server;
   std::atomic<const health*> state{nullptr}; // null while the node starts
   options.unready = [&] {
@@ -130,6 +132,7 @@ int run_gateway(const std::vector<std::string>& args) {
     const auto key = in.text("key");
     return in.ok() ? done(server->disconnect(key)) : in.problem();
   };
+  beside.https_expiry = [&] { return server->certificate_expiry(); };
   beside.reload = [&] { return server->reload(); };
   beside.describe = [&](json_writer& out) { out.member("http", server->address()); };
   beside.stop = [&] { server->stop(); };
