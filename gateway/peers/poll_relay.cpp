@@ -149,6 +149,9 @@ void poll_relay::serve(message& x) {
   const visitor who{x.from, x.id};
   const auto known = visits_.find(who);
   const bool asks = x.what == "poll" || x.what == "post";
+  // A copy that is still waiting would be carried out a second time, after this one is forgotten.
+  if (asks || x.what == "left")
+    std::erase_if(early_, [&](const message& y) { return y.id == x.id && y.from == x.from; });
   if (known != visits_.end()) {
     auto& v = known->second;
     if (x.what == "left") return leave(known);
