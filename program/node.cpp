@@ -247,7 +247,6 @@ int run_node(const node_options& o, const std::string& program, const companion&
           *tracker, *node, actors, out, [&] { return stop.asked(); }, beside.count,
           beside.operations);
       if (o.test_ops) s.allow_damage();
-      s.on_drain([&] { state->begin_drain(); });
       why_ended = serve(s, stop, o.no_input);
       out.stop_waiting();
       // Load balancers see it first, and clients are served until they have.

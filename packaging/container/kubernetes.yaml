@@ -78,6 +78,7 @@ spec:
             - --tls-key=/tls/tls.key
             - --tls-ca=/tls/ca.crt
             - --tls-any-name # all pods share one certificate
+            - --max-connections-per-certificate=8192
             - --http=[::]:8080 # IPv4 and IPv6; write 0.0.0.0 if the kernel has no IPv6
             - --origin=https://app.example.org
             - --insecure-http

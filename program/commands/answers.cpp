@@ -73,6 +73,8 @@ void append_members(json_writer& out, const cluster_stats& s) {
   out.member("bytes_in", s.bytes_in)
       .member("bytes_out", s.bytes_out)
       .member("dropped", s.dropped())
+      .member("lost", s.links_lost)
+      .member("behind", s.peers_behind)
       .member("via", s.links_via)
       .member("passages", s.passages)
       .member("passages_opened", s.passages_opened)

@@ -45,8 +45,6 @@ public:
 
   /// For tests: allows ops that damage this node.
   void allow_damage() noexcept { damage_ = true; }
-  /// Sets a function that is called when the op `drain` has started a drain.
-  void on_drain(std::function<void()> f) { on_drain_ = std::move(f); }
   /// Executes the command in a line, and writes its answer.
   void take(std::string_view line, bool too_long);
   /// Returns true if a command has ended the session: stop reading.
@@ -109,7 +107,6 @@ private:
   std::function<bool()> interrupted_;
   std::function<void(json_writer&)> count_;
   more_operations more_;
-  std::function<void()> on_drain_;
   bool damage_ = false;
   std::map<std::pair<selection, std::string>, subscribed> feeds_;
   lease_names leases_;

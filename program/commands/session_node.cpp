@@ -147,8 +147,6 @@ session::outcome session::drain(arguments& in) {
     return refusal{to_string(errc::bad_lease),
                    "\"lease\" must be a duration such as 30s, at most the permdown period"};
   auto done = tracker_.drain(*lease);
-  // After any other error, such as a timeout, some shards may be draining.
-  if (on_drain_ && (done || code_of(done.error()) != errc::bad_lease)) on_drain_();
   return done ? ok(in) : outcome{to_refusal(done.error())};
 }
 

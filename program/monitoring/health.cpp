@@ -109,7 +109,7 @@ void health::report_renewals() {
 }
 
 void health::retire() {
-  draining_ = true;
+  stopping_ = true;
   {
     const std::lock_guard guard{mutex_};
     over_ = true;
@@ -121,7 +121,7 @@ void health::retire() {
 std::string health::unready() const {
   if (!tracker_.running()) return "the tracker has stopped";
   const std::lock_guard guard{mutex_};
-  return draining_ && !over_ ? "the node is draining" : missing_;
+  return tracker_.draining() && !over_ ? "the node is draining" : missing_;
 }
 
 // -- answers ------------------------------------------------------------------------
@@ -210,7 +210,8 @@ std::string health::own_metrics() const {
   add("rollcall_build_info", "the version of rollcall; always 1", 1,
       {{"version", ROLLCALL_VERSION_STRING}});
   add("rollcall_ready", "1 if /ready returns 200, otherwise 0", unready().empty() ? 1 : 0);
-  add("rollcall_draining", "1 if the node is draining or stopping, otherwise 0", draining_ ? 1 : 0);
+  add("rollcall_draining", "1 if the node is draining or stopping, otherwise 0",
+      stopping_ || tracker_.draining() ? 1 : 0);
   if (const auto peers = node_.peers())
     add("rollcall_seeds_without_link", "configured seeds that this node has no link to",
         static_cast<double>(without_link(setup_.seeds, *peers)));

@@ -51,8 +51,6 @@ public:
   std::string unready() const;
   /// The metrics of the process and its settings: what `metrics_of` does not know.
   std::string own_metrics() const;
-  /// From now on the node is not ready, because it rejects new tracks.
-  void begin_drain() noexcept { draining_ = true; }
   /// From now on the node is not ready.
   void retire();
 
@@ -68,7 +66,7 @@ private:
   const cluster_node node_;
   const health_setup setup_;
   ready_check check_;
-  std::atomic<bool> draining_{false};
+  std::atomic<bool> stopping_{false};
   std::uint64_t reported_losses_ = 0, reported_renewals_ = 0; ///< used by `watcher_` only
   mutable std::mutex mutex_;                                  // for all below
   std::condition_variable ended_;

@@ -293,6 +293,18 @@ TEST_CASE("an address may have brackets whether it is IPv4 or IPv6") {
   CHECK(mentions(bad({"--listen=[host]:4001"}), "HOST:PORT"));
 }
 
+TEST_CASE("every option of a node and a tracker has a flag") {
+  for (const auto& row : node_option_table()) CHECK(row.flag != nullptr);
+  for (const auto& row : tracker_option_table()) CHECK(row.flag != nullptr);
+  const auto o = good({"--reachable=none", "--max-link-message-bytes=8000000"},
+                      {"ROLLCALL_MAX_CONNECTIONS_PER_CERTIFICATE=500"});
+  CHECK(o.cluster.reachable == remote_actors::none);
+  CHECK(o.cluster.limits.max_message_bytes == 8'000'000);
+  CHECK(o.cluster.limits.max_connections_per_certificate == 500);
+  CHECK(good({}).cluster.reachable == remote_actors::handed_out);
+  CHECK(mentions(bad({"--reachable=some"}), "use none, handed-out or all"));
+}
+
 TEST_CASE("-h is --help for every command") {
   CHECK(test::run({"-h"}).out == test::run({"--help"}).out);
   for (const std::string command : {"node", "gateway", "peers", "stats", "why", "demo"}) {
