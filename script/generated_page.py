@@ -1,6 +1,7 @@
 """What the scripts that generate pages of the manual have in common."""
 
 import difflib
+import re
 import sys
 from collections.abc import Callable
 from pathlib import Path
@@ -11,9 +12,9 @@ ROOT = Path(__file__).resolve().parent.parent
 def cell(text: str) -> str:
     """Returns a description as a table cell of Markdown."""
     parts = text.replace("|", "\\|").split("`")
-    parts[::2] = [x.replace("*", "\\*").replace("<", "&lt;") for x in parts[::2]]
+    parts[::2] = [re.sub(r"--[a-z][a-z-]+", r"`\g<0>`", x.replace("*", "\\*").replace("<", "&lt;")) for x in parts[::2]]
     text = "`".join(parts)
-    if text.split(" ")[0].rstrip(",").isalpha():  # not an identifier
+    if re.match(r"[a-z][a-z-]*\b(?![(.:])", text):  # not an identifier
         text = text[0].upper() + text[1:]
     return text + "." if text and not text.endswith(".") else text
 
