@@ -4,10 +4,12 @@
 #include <caf/io/middleman.hpp>
 #include <fmt/format.h>
 
+#include <chrono>
 #include <cstdint>
 #include <rollcall/rollcall.hpp>
 #include <stdexcept>
 #include <string>
+#include <thread>
 #include <utility>
 
 namespace {
@@ -36,16 +38,14 @@ void plain_client(std::uint16_t port) {
   print_room(system, reader, "the client");
 }
 
-/// This process is a member of the cluster, but does not hold a copy of the presences.
+/// This process is a member of the cluster, but has no tracker and no copy of the presences.
 void other_node(const std::string& seed) {
   rollcall::config cfg;
   caf::actor_system system{cfg};
   const rollcall::scoped_node node{
       value(rollcall::start_cluster(system, {.node_name = "b", .seeds = {seed}}))};
-  const rollcall::scoped_tracker own{
-      value(rollcall::start_tracker(system, {}, {.name = "jobs"}, *node))};
-  if (auto ready = rollcall::wait_until_ready(*own, *node); !ready)
-    throw std::runtime_error(rollcall::render(ready.error()));
+  while (value(node->stats()).links_up == 0) // without a link, find_reader returns `unreachable`
+    std::this_thread::sleep_for(std::chrono::milliseconds{10});
   auto reader = value(node->find_reader("a", "lobby"));
   print_room(system, reader, "node b");
 }
