@@ -57,7 +57,6 @@ string(SUBSTRING "${text}" 0 ${end} text)
 file(CONFIGURE OUTPUT ${readme} CONTENT "${text}\n" @ONLY)
 rollcall_example(readme ${readme} NO_TEST) # test/docs replays the pages that run these three
 rollcall_example(first_steps NO_TEST)
-rollcall_example(chat NO_TEST)
 
 rollcall_example(lobby EXPECT "room:2: ada left")
 rollcall_example(single EXPECT "copy-17: 1\nscan-3: 0\nleft: scan-3")
@@ -86,6 +85,15 @@ endif()
 rollcall_example(fleet EXPECT "all: sensor-1 .*sensor-3 is silent: sensor-1 \\(15 %\\) sensor-2 \\(90 %\\)\n.*sensor-3")
 if(TARGET rollcall_simulation)
   rollcall_example(handler_test LIBS rollcall::rollcall rollcall::simulation)
+endif()
+if(TARGET CAF::net) # CAF 1.x
+  rollcall_example(flow_to_browser NO_TEST LIBS rollcall::rollcall CAF::net)
+  find_package(Python3 COMPONENTS Interpreter QUIET)
+  if(ROLLCALL_BUILD_TESTS AND Python3_FOUND)
+    rollcall_example_test(example_flow_to_browser "ada saw bob join and leave"
+                          ${Python3_EXECUTABLE} ${CMAKE_CURRENT_SOURCE_DIR}/run_flow_to_browser.py
+                          $<TARGET_FILE:example_flow_to_browser>)
+  endif()
 endif()
 if(TARGET rollcall_gateway_component)
   rollcall_example(web_chat NO_TEST LIBS rollcall::gateway) # test/gateway/clients
