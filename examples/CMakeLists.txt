@@ -57,6 +57,7 @@ string(SUBSTRING "${text}" 0 ${end} text)
 file(CONFIGURE OUTPUT ${readme} CONTENT "${text}\n" @ONLY)
 rollcall_example(readme ${readme} NO_TEST) # test/docs replays the pages that run these three
 rollcall_example(first_steps NO_TEST)
+rollcall_example(chat NO_TEST)
 
 rollcall_example(lobby EXPECT "room:2: ada left")
 rollcall_example(single EXPECT "copy-17: 1\nscan-3: 0\nleft: scan-3")
