@@ -27,7 +27,7 @@ if(Python3_FOUND)
   add_test(NAME docs_answers_are_findable COMMAND ${Python3_EXECUTABLE} ${CMAKE_CURRENT_SOURCE_DIR}/findable.py
                                                   ${PROJECT_SOURCE_DIR})
   set_tests_properties(bench_compare docs_api_is_complete docs_answers_are_findable PROPERTIES LABELS docs)
-  if(TARGET example_readme)
+  if(ROLLCALL_BUILD_EXAMPLES)
     foreach(page README.md docs/tutorial.md)
       cmake_path(GET page STEM name)
       string(TOLOWER docs_terminals_${name} test)
