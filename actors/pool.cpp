@@ -24,7 +24,8 @@ pool::pool(caf::actor_system& system, tracker_spec spec, const cluster_node& nod
     : system_(system),
       spec_(std::move(spec)),
       node_name_(node.name()),
-      node_(access::state_of(node)),
+      // Not the user's pointer, which would count as a handle of the node.
+      node_(node ? access::state_of(node)->shared_from_this() : nullptr),
       supervised_(supervised),
       deterministic_(compat::is_deterministic(system)),
       calls_(std::make_shared<async_calls>(node_name_, name())),
