@@ -310,7 +310,10 @@ void endpoint::carry_out(mesh::action& x) {
           },
           [this](mesh::down& a) {
             setup_.gate->linked(a.node, false);
-            setup_.gate->cut_dead(a.node, a.cause == mesh::link_end::silent);
+            if (a.stalled)
+              setup_.gate->cut_all(a.node);
+            else
+              setup_.gate->cut_dead(a.node, a.cause == mesh::link_end::silent);
             tell_shards(a.node, false);
             tell({cluster_event_kind::peer_down, std::move(a.node), std::move(a.address),
                   is_graceful(a.cause) ? errc::shutting_down : errc::none, std::move(a.reason)});

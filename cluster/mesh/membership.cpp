@@ -544,8 +544,9 @@ void membership::take_down(channel_id channel, link_end cause, const std::string
   if (was_direct) x.next_place = 0; // the place where it was reached
   x.faults.clear();
   if (then == channel_after::forgotten) emit(forget{channel});
-  emit(down{x.name, x.told_address, channel, reason, cause});
   review_path(x, cause, was_direct, timeout);
+  const bool stalled = was_direct && cause == link_end::silent && x.path.has_stalled();
+  emit(down{x.name, x.told_address, channel, reason, cause, stalled});
   // A short link counts as a failure. Else two nodes that refuse each other's updates would
   // connect and disconnect without any wait.
   if (was_direct && now_ - x.up_since >= options_.backoff.most) x.wait.reset();

@@ -15,6 +15,7 @@ public:
   /// Records that a direct link has failed at that age. `timeout` was its limit of silence.
   void record_failure(millis age, millis timeout, const failure_times&) noexcept;
 
+  bool has_stalled() const noexcept { return score_ >= stall_score; }
   bool is_failing() const noexcept { return score_ >= failing_score; }
   /// A relayed link has come up. Returns how long to use it before the direct path is tried again,
   /// which doubles if another direct link has failed since the last call.
