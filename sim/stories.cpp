@@ -260,6 +260,7 @@ void stale_stay(std::ostream* out) {
 void unflushed_greeting(std::ostream* out) {
   auto s = settings::calm(2);
   s.options.flush_interval = 200ms;
+  s.options.limits.max_frame_presences = 1; // else the first response brings the later changes too
   world w{1, s, out};
   w.start(0);
   w.run_until(20s);
