@@ -138,3 +138,12 @@ TEST_CASE("a scoped tracker and a scoped node say whether they hold one") {
   const rollcall::scoped_tracker held{system.started()};
   CHECK(held);
 }
+
+TEST_CASE("track takes the meta of another presence") {
+  test_system system;
+  const auto t = system.started();
+  const auto user = system.idle();
+  REQUIRE(t.track(user, "a", "ada", {{"tags", {"x", "y"}}}));
+  for (const auto p : t.list("a")) REQUIRE(t.track(user, "b", p.key(), p.meta()));
+  CHECK(t.list("b").to_vector().at(0).meta.to_json() == R"({"tags":["x","y"]})");
+}
