@@ -470,19 +470,18 @@ test("with --leave-grace a reloaded page takes the place of the old one", async 
 })
 
 test("with --leave-grace a join that is refused leaves the old presence in place", async t => {
-  const a = await gateway("--leave-grace", "1h")
+  const a = await gateway("--leave-grace", "1h", "--max-presences-per-topic", "1")
   t.after(() => a.stop())
   const old = await raw(a)
   old.say("1", "1", "room", "phx_join", { key: "ada" })
   const { ref } = (await old.reply("1"))[4].response
   old.close()
   await old.closed
-  assert.ok((await a.ask("drain", { lease: "30s" })).ok)
   const page = await raw(a)
   t.after(() => page.close())
   for (const n of ["2", "3"]) {
     page.say(n, n, "room", "phx_join", { key: "ada" })
-    assert.equal((await page.reply(n))[4].response.reason, "draining")
+    assert.equal((await page.reply(n))[4].response.reason, "limit_reached")
   }
   // An operation on the same shard, so all that the joins began was carried out before.
   await a.ask("track", { as: "x", topic: "room", key: "y" })
