@@ -3,11 +3,12 @@
 #
 # A test that is not named here runs in script/test, side by side with other tests that mostly wait.
 
-# These run in `script/test --extended`: long searches, benchmarks, and what needs Chromium or Erlang.
+# These run in `script/test --extended`: long searches, benchmarks, what needs Chromium or Erlang, and
+# repetitions of a suite in another variant.
 set_tests_properties(
   exhaustive exhaustive_canaries canaries simulation_scale simulation_mesh_scale
   simulation_new_seeds simulation_known_seeds_1 simulation_known_seeds_2
-  crowd gateway_browser phoenix_live
+  crowd gateway_browser phoenix_live net_portable
   PROPERTIES LABELS extended)
 
 # These keep a core busy, like all tests with the label pure, fuzz or install. They run at a low
@@ -16,7 +17,7 @@ set_tests_properties(
   simulation_seeds simulation_mesh_scale
   simulation_new_seeds simulation_known_seeds_1 simulation_known_seeds_2
   conformance conformance_unpack conformance_replay conformance_replay_small_pieces
-  conformance_replay_short_log
+  conformance_replay_short_log gateway_sim gateway_sim_canaries
   PROPERTIES LABELS compute)
 
 # CTest starts the tests with the highest cost first, so that no long test is left for the end. Only
@@ -27,11 +28,11 @@ set_tests_properties(
   faults_replay_command
   PROPERTIES COST 300) # they run one after the other
 set_tests_properties(
-  exhaustive_canaries net net_portable actors hostile released_0.1.0_library
-  released_common_header
+  exhaustive_canaries net net_portable actors hostile kubernetes alerts_staged
+  released_common_header released_0.1.0_library
   PROPERTIES COST 200)
 set_tests_properties(
   canaries simulation_scale simulation_known_seeds_1 simulation_known_seeds_2 crdt simulation cluster
   container on_call upgrade gateway_browser gateway_channels gateway_hostile gateway_polls gateway_slow
-  released_0.1.0_programs released_0.3.0_library released_0.4.0_library
+  gateway_soak docs_operations released_0.1.0_programs released_0.3.0_library released_0.4.0_library
   PROPERTIES COST 100)

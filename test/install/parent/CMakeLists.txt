@@ -4,7 +4,7 @@ cmake_minimum_required(VERSION 3.22)
 project(parent VERSION 1.0 LANGUAGES CXX)
 set(CMAKE_CXX_STANDARD 23)
 include(FetchContent)
-FetchContent_Declare(rollcall GIT_REPOSITORY "${ROLLCALL_REPOSITORY}" GIT_TAG v0.9.0)
+FetchContent_Declare(rollcall GIT_REPOSITORY "${ROLLCALL_REPOSITORY}" GIT_TAG main)
 FetchContent_MakeAvailable(rollcall)
 
 add_library(guests guests.cpp)
