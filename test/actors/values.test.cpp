@@ -73,7 +73,7 @@ TEST_CASE("counters travel in the form that releases up to 0.3 read") {
 TEST_CASE("rollcall.hpp includes each header of the library") {
   const std::filesystem::path folder{ROLLCALL_SOURCE_DIR "/include/rollcall"};
   std::set<std::string> reached{"rollcall.hpp"},
-      of_others{"gateway.hpp", "gateway_options.hpp", "prometheus.hpp", "type_ids.hpp"};
+      of_others{"flow.hpp", "gateway.hpp", "gateway_options.hpp", "prometheus.hpp", "type_ids.hpp"};
   const std::function<void(const std::string&)> follow = [&](const std::string& name) {
     std::ifstream file{folder / name};
     const std::string before = "#include \"rollcall/";
@@ -137,4 +137,13 @@ TEST_CASE("a scoped tracker and a scoped node say whether they hold one") {
   test_system system;
   const rollcall::scoped_tracker held{system.started()};
   CHECK(held);
+}
+
+TEST_CASE("track takes the meta of another presence") {
+  test_system system;
+  const auto t = system.started();
+  const auto user = system.idle();
+  REQUIRE(t.track(user, "a", "ada", {{"tags", {"x", "y"}}}));
+  for (const auto p : t.list("a")) REQUIRE(t.track(user, "b", p.key(), p.meta()));
+  CHECK(t.list("b").to_vector().at(0).meta.to_json() == R"({"tags":["x","y"]})");
 }
