@@ -5,9 +5,11 @@ rollcall_sources(sources *.cpp)
 add_library(rollcall_actors STATIC ${sources})
 target_link_libraries(rollcall_actors PUBLIC rollcall_gossip rollcall_caf fmt::fmt)
 rollcall_target(rollcall_actors)
-# An edit recompiles one group. The behaviors of shard and supervisor take longest to compile.
-rollcall_together(rollcall_actors GROUPS behavior "^shard_behavior"
+# An edit recompiles one group. The groups take similar times to compile, and each adds the time for
+# CAF's headers. A file that matches no pattern joins the group "other".
+rollcall_together(rollcall_actors GROUPS behaviors "^(shard_behavior|reader)"
                                          shard "^(shard|actor_monitors|subscri|change_|receiver_|open_)"
-                                         supervisor "^(supervisor|pool|reader|spawn)"
-                                         tracker "^(tracker|call|async|roster)"
+                                         supervisor "^(supervisor|pool)"
+                                         callbacks "^(callback|roster|notices)"
+                                         tracker "^(tracker|call|async)"
                                          node "^(cluster|node|ready|config)")
