@@ -2,6 +2,7 @@
 
 #include "gateway/options.hpp"
 #include "rollcall/gateway.hpp"
+#include "program/monitoring/departures.hpp"
 #include "program/monitoring/health.hpp"
 #include "program/monitoring/log.hpp"
 #include "program/node.hpp"
@@ -63,7 +64,7 @@ constexpr option_row<gateway_options> table[] = {
     {nullptr, "join-rate", "N", "per-client limit on joins, and on HTTP writes, per second",
      [](gateway_options& x) -> option_value { return &x.client.join_rate; }},
     {nullptr, "update-rate", "N",
-     "limit on updates per second and client, and on events per second and channel",
+     "limit per second on the updates of a client, and on the events of each channel",
      [](gateway_options& x) -> option_value { return &x.client.update_rate; }},
     {nullptr, "message-rate", "N", "per-client limit on messages per second; over it, reading is paused",
      [](gateway_options& x) -> option_value { return &x.message_rate; }},
@@ -97,6 +98,7 @@ int run_gateway(const std::vector<std::string>& args) {
   options.warned = [](const std::string& what) {
     log_seldom(log_level::warning, "warning", {{"what", what}});
   };
+  options.departed = record_departure;
   std::unique_ptr<gateway::server> server;
   std::atomic<const health*> state{nullptr}; // null while the node starts
   options.unready = [&] {
@@ -130,6 +132,7 @@ int run_gateway(const std::vector<std::string>& args) {
     const auto key = in.text("key");
     return in.ok() ? done(server->disconnect(key)) : in.problem();
   };
+  beside.https_expiry = [&] { return server->certificate_expiry(); };
   beside.reload = [&] { return server->reload(); };
   beside.describe = [&](json_writer& out) { out.member("http", server->address()); };
   beside.stop = [&] { server->stop(); };
