@@ -26,8 +26,8 @@ bool program_has_actors(caf::actor_system& system) {
 // CAF does not show that a thread waits for the actor system. That thread waits on a condition
 // variable inside the registry, and Linux shows the first argument of a blocked system call. With
 // glibc, this argument is an address inside the condition variable.
-std::optional<bool> waits_in_registry(const std::filesystem::path& thread,
-                                      const caf::actor_registry& registry) {
+[[maybe_unused]] std::optional<bool> waits_in_registry(const std::filesystem::path& thread,
+                                                       const caf::actor_registry& registry) {
   std::istringstream file{read_user_file(thread / "syscall", 256).bytes};
   std::string call;
   if (!(file >> call)) return std::nullopt;
