@@ -202,7 +202,7 @@ std::vector<metric> metrics_of(const tracker& t) {
            static_cast<double>(s.fullest_shard));
   add_counters(to, s);
   add_frames(to, s);
-  add_refusals(to, "rollcall_tracks_refused_total", "rejected tracks of actors and leases",
+  add_refusals(to, "rollcall_tracks_refused_total", "rejected requests to track an actor or create a lease",
                s.tracks_refused, {errc::limit_reached, errc::too_large, errc::draining});
   add_busy(to, s);
   add_lag(to, s);

@@ -257,7 +257,7 @@ constexpr option_row<node_settings> rows[] = {
      "if another node uses this node's name, retry until it is free instead of exiting",
      [](node_settings& x) -> option_value { return &x.cluster.wait_for_name; }},
     {"passages", "passages", "",
-     "relay links between nodes that cannot reach each other, and use such relays",
+     "act as a relay for nodes that cannot reach each other, and use other nodes as relays",
      [](node_settings& x) -> option_value { return &x.cluster.passages; }},
     {"link-timeout", "link-timeout", "TIME",
      "close a link after this long without a received byte",

@@ -143,8 +143,8 @@ struct down {
   channel_id channel;
   std::string reason; ///< for people
   link_end cause;
-  /// The link has stalled soon after it connected. The driver must close its connection, so that the
-  /// peer notices at once, even if the peer's kernel still acknowledges small packets.
+  /// The link has stalled soon after it connected. The driver must close its connection, so that
+  /// the peer notices at once, even if the peer's kernel still acknowledges small packets.
   bool stalled = false;
 };
 /// There is no link, for this reason. The machine keeps trying.

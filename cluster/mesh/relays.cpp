@@ -324,7 +324,7 @@ std::optional<channel_id> relay_finder::on_request(const step_context& ctx, chan
     return reject(errc::unreachable, " does not have direct links to both nodes");
   // The target may have just restarted. Its direct link would then replace the relayed one at once.
   if (const auto left = target->up_since + ctx.config.times.relay_after - ctx.now; left > millis{0})
-    return reject(errc::unreachable, " has only just connected to it",
+    return reject(errc::unreachable, " cannot relay yet: its own link to that node is too new",
                   static_cast<std::uint64_t>(left.count()));
   if (ctx.now - ctx.liveness.last_activity(target->link)
       > ctx.liveness.timeout(target->link) * 3 / 5)

@@ -219,7 +219,8 @@ basp_check::verdict basp_check::judge_handshake(std::size_t& prefix) {
   const auto& x = header_;
   const bool from_server = x.operation == op_server_handshake;
   if (from_server != (role_ == basp_role::dialed))
-    return cut("it sends the handshake of the other side");
+    return cut(from_server ? "it sent a server handshake instead of a client handshake"
+                           : "it sent a client handshake instead of a server handshake");
   if (++handshakes_ > (from_server ? 1 : max_handshakes))
     return cut("it repeats the handshake of CAF's protocol");
   if (from_server ? x.data != rules_->version : x.source != 0 || x.dest != 0)

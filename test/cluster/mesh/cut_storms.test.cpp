@@ -2,8 +2,8 @@
 #include "sim/mesh/cut_storms.hpp"
 
 #include "rollcall/options.hpp"
-#include "test/catch.hpp"
 #include "sim/mesh/world.hpp"
+#include "test/catch.hpp"
 
 using namespace rollcall::cluster::mesh;
 using namespace rollcall::cluster::mesh::test;

@@ -1,7 +1,7 @@
 // Nodes that end and start again while nothing is cut: their first links are direct ones, so none
 // has to be replaced.
-#include "test/catch.hpp"
 #include "sim/mesh/world.hpp"
+#include "test/catch.hpp"
 
 using namespace rollcall;
 using namespace rollcall::cluster::mesh;
