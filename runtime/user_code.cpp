@@ -2,9 +2,8 @@
 
 #include "rollcall/error.hpp"
 
-#include <cxxabi.h>
-
 #include <cstdlib>
+#include <cxxabi.h>
 #include <memory>
 #include <string_view>
 #include <typeinfo>
