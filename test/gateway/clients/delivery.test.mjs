@@ -2,7 +2,9 @@
 import test from "node:test"
 import assert from "node:assert/strict"
 import { Program, gateway, metric, raw, until } from "./harness.mjs"
-import { way } from "./network.mjs"
+import { exitAfterTests, way } from "./network.mjs"
+
+exitAfterTests()
 
 const send = (where, method, path, body) => fetch(where.url + path, { method, body: JSON.stringify(body) })
 const named = (client, event) => client.frames.filter(f => f[3] === event).map(f => f[4])

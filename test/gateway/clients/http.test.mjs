@@ -3,7 +3,9 @@ import test from "node:test"
 import assert from "node:assert/strict"
 import { Agent, request } from "node:http"
 import { LongPoll, connect, gateway, join, keys, raw, until } from "./harness.mjs"
-import { documentedProxy, installed, three } from "./network.mjs"
+import { documentedProxy, exitAfterTests, installed, three } from "./network.mjs"
+
+exitAfterTests()
 
 const ask = (where, method, path, { body, agent = false, headers } = {}) => new Promise((resolve, reject) => {
   const [host, port] = where.http.split("/")[0].split(":")

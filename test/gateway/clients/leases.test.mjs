@@ -2,7 +2,9 @@
 import test from "node:test"
 import assert from "node:assert/strict"
 import { until } from "./harness.mjs"
-import { three } from "./network.mjs"
+import { exitAfterTests, three } from "./network.mjs"
+
+exitAfterTests()
 
 async function ask(where, method, path, body) {
   const answer = await fetch(where.url + path, { method, body: body && JSON.stringify(body) })

@@ -5,7 +5,9 @@ import { mkdtempSync, rmSync, writeFileSync } from "node:fs"
 import { tmpdir } from "node:os"
 import { RealtimeClient } from "@supabase/realtime-js"
 import { Presence, WebSocket, connect, gateway, join, keys, metric, patience, raw, token, until } from "./harness.mjs"
-import { three } from "./network.mjs"
+import { exitAfterTests, three } from "./network.mjs"
+
+exitAfterTests()
 
 const keysAt = async (where, topic) => (await where.ask("list", { topic })).presences.map(p => p.key)
 

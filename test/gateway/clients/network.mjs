@@ -5,6 +5,7 @@ import { once } from "node:events"
 import { spawn, spawnSync } from "node:child_process"
 import { mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs"
 import { tmpdir } from "node:os"
+import { after } from "node:test"
 import { Program, freePort, until } from "./harness.mjs"
 
 // As nginx does by default: each request goes to the next gateway. If that does not accept the
@@ -99,4 +100,10 @@ export async function documentedProxy(t, name, gateways) {
     return await fetch(`http://${where}/ready`).then(x => x.status === 200, () => false)
   }, `${name} responds`)
   return { http: where, url: "http://" + where, log: () => log }
+}
+
+// Ends the process soon after its last test, with the result of the tests. The timers of clients can
+// outlive `disconnect`: those of unanswered pushes, and those that reconnect.
+export function exitAfterTests() {
+  after(() => { setTimeout(() => process.exit(), 2000).unref() })
 }

@@ -4,7 +4,9 @@ import test from "node:test"
 import assert from "node:assert/strict"
 import { RealtimeClient } from "@supabase/realtime-js"
 import { LongPoll, Presence, Program, WebSocket, connect, freePort, until } from "./harness.mjs"
-import { documentedProxy, installed } from "./network.mjs"
+import { documentedProxy, exitAfterTests, installed } from "./network.mjs"
+
+exitAfterTests()
 
 if (!installed("nginx")) {
   console.log("SKIPPED: no nginx: script/bootstrap installs it")
