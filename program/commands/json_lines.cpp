@@ -52,7 +52,7 @@ std::variant<command, bad_line> parse_command(std::string_view line, std::size_t
   if (const auto* why = std::get_if<std::string>(&read)) return no_json(*why);
   auto* object = std::get<json::value>(read).if_object();
   if (!object)
-    return no_json("line " + std::to_string(number) + ": the value has another JSON type");
+    return no_json("line " + std::to_string(number) + ": the value is valid JSON, but not an object");
   command result;
   if (auto* id = object->if_contains("id")) {
     result.id = json::serialize(*id);
