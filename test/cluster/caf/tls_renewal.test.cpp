@@ -38,7 +38,7 @@ struct mounted_secret : certs {
     const auto version = "..v" + std::to_string(days);
     fs::create_directories(path("mount/" + version));
     for (const std::string file : {"a.pem", "a.key", "ca.pem"}) {
-      fs::copy_file(path(file), path("mount/" + version) + "/" + file);
+      fs::copy_file(path(file), fs::path{path("mount/" + version)} / file);
       if (!fs::is_symlink(path("mount/" + file)))
         fs::create_symlink("..data/" + file, path("mount/" + file));
     }
