@@ -22,17 +22,18 @@ set_tests_properties(
 
 # CTest starts the tests with the highest cost first, so that no long test is left for the end. Only
 # the order of the numbers matters.
-set_tests_properties(exhaustive process PROPERTIES COST 400)
+set_tests_properties(exhaustive hostile process PROPERTIES COST 400)
 set_tests_properties(
   faults_loopback faults_tls faults_namespaces faults_around_a_cut faults_stalls faults_upgrade
   faults_replay_command
   PROPERTIES COST 300) # they run one after the other
 set_tests_properties(
-  exhaustive_canaries net net_portable actors hostile kubernetes alerts_staged
+  exhaustive_canaries net net_portable actors kubernetes alerts_staged
   released_common_header released_0.1.0_library
   PROPERTIES COST 200)
 set_tests_properties(
   canaries simulation_scale simulation_known_seeds_1 simulation_known_seeds_2 crdt simulation cluster
   container on_call upgrade gateway_browser gateway_channels gateway_hostile gateway_polls gateway_slow
-  gateway_soak docs_operations released_0.1.0_programs released_0.3.0_library released_0.4.0_library
+  gateway_lists gateway_rights gateway_soak beside upstream_actors
+  released_0.1.0_programs released_0.3.0_library released_0.4.0_library
   PROPERTIES COST 100)
