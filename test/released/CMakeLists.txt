@@ -51,10 +51,10 @@ foreach(release IN LISTS releases)
                                    -DCMAKE_PROJECT_INCLUDE=${speed_up}
                                    -DCERTS=${PROJECT_SOURCE_DIR}/script/certs
                                    -DCOMPONENTS=${components} -DBoost_DIR=${Boost_DIR}
-                   --test-command ${CMAKE_CTEST_COMMAND} --output-on-failure --timeout 900)
+                   --test-command ${CMAKE_CTEST_COMMAND} --output-on-failure --timeout 300)
   set_tests_properties(released_${release}_library PROPERTIES
     FIXTURES_REQUIRED "released_runtime;released_development;released_gateway;released_common_header"
-    LABELS "install;released" TIMEOUT 3600)
+    LABELS "install;released" TIMEOUT 600)
   if(EXISTS ${folder}/parent)
     add_test(NAME released_${release}_parent
              COMMAND ${CMAKE_COMMAND} -S ${folder}/parent -B ${work}/parent -G ${CMAKE_GENERATOR}
@@ -65,7 +65,7 @@ foreach(release IN LISTS releases)
     add_test(NAME released_${release}_programs
              COMMAND ${folder}/programs/run ${prefix}/bin ${work}/programs)
     set_tests_properties(released_${release}_programs PROPERTIES
-      FIXTURES_REQUIRED released_tools LABELS released TIMEOUT 1800
+      FIXTURES_REQUIRED released_tools LABELS released TIMEOUT 600
       SKIP_REGULAR_EXPRESSION "SKIPPED: no Node.js")
   endif()
 endforeach()
