@@ -12,7 +12,7 @@ foreach(part backend browser channels delivery harness hostile http leases lists
   add_test(NAME gateway_${part}
            COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/clients/run $<TARGET_FILE:${program}>
                    ${CMAKE_CURRENT_BINARY_DIR}/clients ${part}.test.mjs)
-  set_tests_properties(gateway_${part} PROPERTIES LABELS gateway TIMEOUT 900
+  set_tests_properties(gateway_${part} PROPERTIES LABELS gateway TIMEOUT 600
                        SKIP_REGULAR_EXPRESSION "SKIPPED: no Node.js;SKIPPED: no Chromium;SKIPPED: no nginx")
 endforeach()
 
@@ -28,5 +28,5 @@ if(TARGET rollcall_gateway_sim)
            COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/clients/run $<TARGET_FILE:rollcall_sim>
                    ${CMAKE_CURRENT_BINARY_DIR}/clients model.test.mjs)
   set_tests_properties(gateway_sim gateway_sim_canaries gateway_model PROPERTIES LABELS gateway
-                       TIMEOUT 900 SKIP_REGULAR_EXPRESSION "SKIPPED: no Node.js")
+                       TIMEOUT 600 SKIP_REGULAR_EXPRESSION "SKIPPED: no Node.js")
 endif()

@@ -18,7 +18,7 @@ add_test(NAME alert_rules COMMAND sh -c "command -v promtool >/dev/null || exec 
                                          exec promtool test rules rules.test.yml"
          WORKING_DIRECTORY ${PROJECT_SOURCE_DIR}/packaging/prometheus)
 add_test(NAME alerts_staged COMMAND ${PROJECT_SOURCE_DIR}/packaging/prometheus/try $<TARGET_FILE:rollcall_program>)
-set_tests_properties(kubernetes alert_rules alerts_staged PROPERTIES LABELS "process;extended" TIMEOUT 900)
+set_tests_properties(kubernetes alert_rules alerts_staged PROPERTIES LABELS "process;extended" TIMEOUT 600)
 set_tests_properties(container kubernetes alert_rules alerts_staged PROPERTIES SKIP_REGULAR_EXPRESSION "^SKIPPED")
 
 # The operator's pages of the manual agree with the program.
