@@ -4,16 +4,10 @@
 #include "actors/notices.hpp"
 #include "runtime/user_code.hpp"
 
+#include <algorithm>
 #include <utility>
 
 namespace rollcall::actors {
-
-namespace {
-
-/// The owner of the callback that this thread is running.
-thread_local const async_calls* completing_calls = nullptr;
-
-} // namespace
 
 async_calls::async_calls(std::string node, std::string tracker)
     : node_(std::move(node)), tracker_(std::move(tracker)) {}
@@ -40,21 +34,25 @@ expected<async_calls::completion> async_calls::begin(bool has_callback) {
 }
 
 void async_calls::complete(std::function<void()> deliver) {
-  const auto* const outer = std::exchange(completing_calls, this);
   if (const auto thrown = call_user_code(deliver))
     notify({notice_level::error, "callback_failed", errc::none, node_, tracker_,
             "the callback of an asynchronous call threw an exception: " + *thrown});
   deliver = nullptr; // the captures are gone before `stop` returns
-  completing_calls = outer;
   const std::lock_guard guard{mutex_};
   if (--in_flight_ == 0) all_completed_.notify_all();
 }
 
 bool async_calls::wait_for_all(std::chrono::steady_clock::time_point until) {
-  if (completing_calls == this) return true;
+  // A callback may begin to wait for this thread at any time, and nothing signals that.
+  constexpr std::chrono::milliseconds deadlock_check_interval{10};
   std::shared_ptr<callback_queue> idle; // released without the lock, and its thread with it
   std::unique_lock lock{mutex_};
-  if (!all_completed_.wait_until(lock, until, [this] { return in_flight_ == 0; })) return false;
+  while (in_flight_ != 0) {
+    if (queue_ && queue_->waits_for_this_thread()) return true;
+    const auto now = std::chrono::steady_clock::now();
+    if (now >= until) return false;
+    all_completed_.wait_until(lock, std::min(until, now + deadlock_check_interval));
+  }
   idle = std::exchange(queue_, nullptr);
   return true;
 }

@@ -31,8 +31,8 @@ public:
   /// thread, one at a time and in order; otherwise it runs it at once. Errors: limit_reached.
   expected<completion> begin(bool has_callback);
 
-  /// Waits until all calls have completed, and returns false if the time is up. Inside one of the
-  /// callbacks it returns true at once, since the others wait for that one.
+  /// Waits until all calls have completed, and returns false if the time is up. Returns true early
+  /// if this thread is in one of the callbacks, or one of them waits for this thread.
   bool wait_for_all(std::chrono::steady_clock::time_point until);
 
 private:

@@ -115,6 +115,11 @@ bool callback_gate::is_held_up_by(const thread_state& thread) const {
   return false;
 }
 
+bool callback_gate::waits_for_this_thread() const {
+  const std::lock_guard guard{gate_lock::get().mutex};
+  return is_held_up_by(this_thread());
+}
+
 bool callback_gate::wait_idle(time_point until) {
   auto& me = this_thread();
   auto& all = gate_lock::get();

@@ -52,6 +52,8 @@ public:
   bool wait_idle(time_point until = time_point::max());
   /// Returns true if `wait_idle` would have nothing to wait for, in any thread.
   bool at_rest() const;
+  /// Returns true if the running call is in this thread, or waits for a call that is.
+  bool waits_for_this_thread() const;
 
 protected:
   /// Called once, in the thread that closed the gate. If `captures_left`, no thread is going to

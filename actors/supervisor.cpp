@@ -196,6 +196,11 @@ void supervisor::finish_if_all_ended() {
     if (x.handle) return;
   pool_->close();
   pool_->start()->finish(exit_reason_ ? exit_reason_ : make_error(errc::shutting_down));
+  // Nobody has called `stop`, which waits for the callbacks. They must not outlive the program.
+  if (on_stopped_.empty() && pool_->ended() == errc::shutting_down) {
+    cluster::own_threads::may_block();
+    (void)pool_->wait_callbacks(deadline_after(5s));
+  }
   for (auto& answer : std::exchange(on_stopped_, {})) answer({});
   self_.quit(exit_reason_);
 }

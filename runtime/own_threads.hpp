@@ -78,8 +78,8 @@ private:
 /// Chooses the executor of one actor.
 class placement {
 public:
-  /// `visible_to_tests`: in a deterministic test fixture, the fixture executes this actor, so that a
-  /// test can expect the messages to it.
+  /// `visible_to_tests`: in a deterministic test fixture, the fixture executes this actor, so that
+  /// a test can expect the messages to it.
   explicit placement(caf::actor_system& system, bool visible_to_tests = false)
       : threads_(own_threads::of(system)),
         by_fixture_(visible_to_tests && threads_->is_deterministic()) {}

@@ -74,6 +74,26 @@ TEST_CASE("the callback of async can stop the tracker") {
   CHECK(lobby.stop());
 }
 
+TEST_CASE("a subscription can stop the tracker while the callback of async cancels it") {
+  test_system system;
+  const auto lobby = system.started();
+  std::promise<void> in_subscription;
+  std::promise<void> in_async;
+  std::promise<bool> stopped;
+  auto feed = lobby.subscribe(rollcall::on_all(), {.state = [&](auto /*shard*/, const auto&) {
+                                in_subscription.set_value();
+                                in_async.get_future().wait();
+                                stopped.set_value(static_cast<bool>(lobby.stop()));
+                              }});
+  in_subscription.get_future().wait();
+  REQUIRE(lobby.async(rollcall::count_msg{"room"}, [&](const auto& /*reply*/) {
+    in_async.set_value();
+    feed->cancel();
+  }));
+  CHECK(stopped.get_future().get());
+  CHECK(lobby.stop());
+}
+
 TEST_CASE("send_request finds the shard, and a subscription without an actor is the sender's") {
   test_system system;
   const auto lobby = system.started({.pool_size = 4});

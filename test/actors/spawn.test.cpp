@@ -221,6 +221,19 @@ TEST_CASE("a spawned tracker and node stop gracefully when the program's own act
   rollcall::actors::lifetime_watch::sees_waiting_threads = true;
 }
 
+TEST_CASE("a tracker that stops with the program waits for its callbacks") {
+  const auto finished = std::make_shared<std::atomic<bool>>(false);
+  {
+    test_system system;
+    const auto lobby = system.get().spawn<tracker_impl>(tracker_options{});
+    REQUIRE(rollcall::find_tracker(lobby)->async(device, [finished](const auto& /*reply*/) {
+      std::this_thread::sleep_for(500ms);
+      *finished = true;
+    }));
+  }
+  CHECK(*finished);
+}
+
 #ifdef __GLIBC__
 TEST_CASE("a spawned tracker runs without a handle until a thread waits for all actors") {
   test_system system;

@@ -1,8 +1,8 @@
 // An application with connections of its own (CAF's publish and remote_actor) between the same
 // processes as the links of rollcall. Each works as if it were alone, whichever was first.
+#include "program/process/child_process.hpp"
 #include "test/beside/wire.hpp"
 #include "test/catch.hpp"
-#include "program/process/child_process.hpp"
 
 #include <algorithm>
 #include <cstdlib>
