@@ -81,14 +81,14 @@ void ready_check::heard(const cluster_event&) {}
 expected<void> wait_until_ready(const tracker& t, const cluster_node& n, millis most) {
   if (!t) return make_error(errc::no_such_tracker);
   ready_check check{t, n};
-  for (const auto until = clock::now() + most;; std::this_thread::sleep_for(millis{20})) {
+  for (const auto start = steady_instant();; std::this_thread::sleep_for(millis{20})) {
     // Errors that do not pass are those of the tracker and the node themselves.
     if (auto counted = t.stats(); !counted) return std::move(counted.error());
     if (n)
       if (auto peers = n.peers(); !peers) return std::move(peers.error());
     const auto what = check.missing();
     if (what.empty()) return {};
-    if (clock::now() >= until) return make_error(errc::timed_out, what);
+    if (steady_instant() - start >= most) return make_error(errc::timed_out, what);
   }
 }
 
