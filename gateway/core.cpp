@@ -6,6 +6,7 @@
 #include "gateway/shell/hub.hpp"
 #include "gateway/shell/peer_links.hpp"
 #include "gateway/transport/long_poll.hpp"
+#include "runtime/user_code.hpp"
 
 #include <chrono>
 #include <random>
@@ -79,6 +80,8 @@ void core::wake_at(instant when) {
     set_again();
   });
 }
+
+std::optional<std::string> core::call_application(const task& x) { return call_user_code(x); }
 
 tracker_port& core::presences() { return *actors; }
 peer_port& core::peers() { return *links; }

@@ -17,6 +17,7 @@
 #include <boost/asio/thread_pool.hpp>
 
 #include <cstddef>
+#include <cstdint>
 #include <map>
 #include <memory>
 #include <set>
@@ -58,6 +59,8 @@ struct core final : private environment, engine {
   std::unique_ptr<tokens> verifier; ///< null without tokens
   std::unordered_set<web_socket*> sockets;
   std::unordered_set<net_stream*> requests; ///< connections with HTTP
+  /// Those that wait for their next request, by a number that grows with time.
+  std::map<std::uint64_t, net_stream*> idle_requests;
   bool closing = false;                     ///< `server::stop` was called
   boost::asio::io_context io{1};
   boost::asio::thread_pool blocking{1}; ///< for calls that wait for a shard
@@ -76,6 +79,7 @@ private:
   void post(task) override;
   std::function<void(task)> remote_post() override;
   void wake_at(instant) override;
+  std::optional<std::string> call_application(const task&) override;
   tracker_port& presences() override;
   peer_port& peers() override;
 

@@ -259,7 +259,11 @@ struct server::impl {
     }
     error_code ignored;
     socket.set_option(tcp::no_delay(true), ignored);
-    const bool full = shared.count.connections >= most;
+    bool full = shared.count.connections >= most;
+    if (full && !shared.idle_requests.empty()) { // the connection that has been idle longest gives way
+      shared.idle_requests.extract(shared.idle_requests.begin()).mapped()->close();
+      full = false;
+    }
     if (full)
       tell("no more than " + std::to_string(most)
            + " clients can connect: raise "

@@ -1,7 +1,7 @@
 // The counters of a gateway, its tracker and its links, for Prometheus.
 #include "gateway/api/rest.hpp"
-#include "gateway/engine/handlers.hpp"
 #include "rollcall/metrics.hpp"
+#include "runtime/user_code.hpp"
 
 #include <string_view>
 #include <utility>
@@ -53,7 +53,7 @@ void answer_metrics(core& c, const api_request&, const respond& to) {
                  more = c.options.more_metrics]() -> http_reply {
                   // This is not the thread in which `warned` may be called.
                   std::string extra;
-                  if (more && exception_of([&] { extra = more(); }))
+                  if (more && call_user_code([&] { extra = more(); }))
                     extra = "# more_metrics has thrown\n";
                   return {200,
                           own + to_text(metrics_of(t)) + to_text(metrics_of(node))

@@ -1,7 +1,6 @@
 #include "gateway/engine/engine.hpp"
 
 #include "gateway/channels/session.hpp"
-#include "gateway/engine/handlers.hpp"
 #include "gateway/peers/lease_desk.hpp"
 #include "gateway/peers/relay.hpp"
 #include "gateway/rooms/rooms.hpp"
@@ -81,12 +80,12 @@ void engine::report_refusal(std::string_view code, const std::string& why) {
 
 void engine::warn(const std::string& text) const {
   // If this handler throws, there is nobody left to tell.
-  if (options.warned) exception_of([&] { options.warned(text); });
+  if (options.warned) env.call_application([&] { options.warned(text); });
 }
 
 bool engine::call_handler(const char* handler, const std::function<void()>& call) {
   constexpr std::size_t max_texts = 64; // clients can provoke exceptions
-  const auto thrown = exception_of(call);
+  const auto thrown = env.call_application(call);
   if (!thrown) return true;
   const auto text = std::string{"`"} + handler + "` of the application has thrown: " + *thrown;
   if (logged_exceptions_.size() < max_texts && logged_exceptions_.insert(text).second) warn(text);

@@ -1,7 +1,7 @@
 // Everything that the gateway's logic needs from outside: time, randomness, the tracker and the
 // other gateways. gateway/shell implements it with Asio and CAF, and sim/gateway on virtual time.
 //
-// No function calls back before it returns. Thread-safety: the gateway's thread only.
+// No operation delivers its result before it returns. Thread-safety: the gateway's thread only.
 #pragma once
 
 #include "gateway/channels/client.hpp"
@@ -111,6 +111,8 @@ public:
   virtual std::function<void(task)> remote_post() = 0;
   /// Asks for a call of `timer_queue::run` at that time or earlier.
   virtual void wake_at(instant) = 0;
+  /// Calls code of the application now. Returns the message of the exception if it throws.
+  virtual std::optional<std::string> call_application(const task&) = 0;
 
   virtual tracker_port& presences() = 0;
   virtual peer_port& peers() = 0;

@@ -74,7 +74,6 @@ http_reply no_such_lease() {
 }
 
 http_reply tracker_error(const tracker_answer& x) {
-  constexpr std::string_view rejected = "the tracker rejected the request: see docs/errors.md";
   switch (x.code) {
   case errc::no_such_lease:
     return no_such_lease();
@@ -83,10 +82,12 @@ http_reply tracker_error(const tracker_answer& x) {
   case errc::too_large:
     return error_reply(413, x.error, "the meta is larger than max_meta_bytes: send less");
   case errc::bad_topic:
+    return error_reply(400, x.error, "the topic must have 1 to max_topic_bytes bytes");
   case errc::bad_key:
+    return error_reply(400, x.error, "the key must have 1 to max_key_bytes bytes");
   case errc::bad_meta:
   case errc::bad_lease:
-    return error_reply(400, x.error, rejected);
+    return error_reply(400, x.error, "the tracker cannot store this meta or ttl: check both");
   default:
     return error_reply(503, x.error, "the tracker cannot take the request now: try again");
   }

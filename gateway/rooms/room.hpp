@@ -40,11 +40,7 @@ public:
   /// The client has read its queue, so it gets what it missed.
   void on_drained(const session&);
   std::vector<std::shared_ptr<session>> sessions() const;
-
-  /// A room is kept without listeners while presences linger in it, to notice their successors.
-  void retain() noexcept { ++holds_; }
-  void release() noexcept { holds_ -= holds_ == 0 ? 0 : 1; }
-  bool unused() const noexcept { return listeners_.empty() && holds_ == 0; }
+  bool has_listeners() const noexcept { return !listeners_.empty(); }
 
   // -- events
   /// Sends a whole frame to all listeners but `except`, which may be null.
@@ -108,9 +104,8 @@ private:
   bool has_state_ = false;   ///< the subscription has delivered its first state
   bool has_members_ = false; ///< `members_` is valid; it is dropped while the topic is large
   std::size_t count_ = 0;    ///< presences after the last diff
-  std::size_t holds_ = 0;
-  member_list members_; ///< as of the last flush
-  gatherer pending_;    ///< changes since then
+  member_list members_;      ///< as of the last flush
+  gatherer pending_;         ///< changes since then
   recent_changes recent_;
   summary summary_;
   std::unique_ptr<room_profiles> profiles_;               ///< null without a `fetch` handler

@@ -22,7 +22,7 @@ room& rooms::open(const std::string& topic) {
 
 void rooms::close_if_unused(const std::string& topic) {
   const auto found = rooms_.find(topic);
-  if (found == rooms_.end() || !found->second->unused()) return;
+  if (found == rooms_.end() || found->second->has_listeners() || holds_.contains(topic)) return;
   found->second->unsubscribe();
   rooms_.erase(found);
   engine_.count.rooms = rooms_.size();
@@ -47,10 +47,14 @@ void rooms::on_drained(const session& who, const std::string& topic) {
   if (auto* x = find(topic)) x->on_drained(who);
 }
 
-void rooms::retain(const std::string& topic) { open(topic).retain(); }
+void rooms::retain(const std::string& topic) {
+  open(topic);
+  ++holds_[topic];
+}
 
 void rooms::release(const std::string& topic) {
-  if (auto* x = find(topic)) x->release();
+  if (const auto found = holds_.find(topic); found != holds_.end() && --found->second == 0)
+    holds_.erase(found);
   close_if_unused(topic);
 }
 

@@ -25,6 +25,7 @@ public:
   bool unlisten(const session&, const std::string& topic);
   void show_presences(const session&, const std::string& topic);
   void on_drained(const session&, const std::string& topic);
+  /// A room is kept without listeners while presences linger in it, to notice their successors.
   void retain(const std::string& topic);
   void release(const std::string& topic);
 
@@ -48,6 +49,7 @@ private:
 
   engine& engine_;
   std::unordered_map<std::string, std::shared_ptr<room>> rooms_;
+  std::unordered_map<std::string, std::size_t> holds_; ///< calls of `retain`, by topic
 };
 
 } // namespace rollcall::gateway

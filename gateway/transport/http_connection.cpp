@@ -101,6 +101,7 @@ public:
     core_.requests.insert(&stream_);
   }
   ~http_connection() {
+    end_idle();
     core_.requests.erase(&stream_);
     --core_.count.connections;
   }
@@ -122,12 +123,22 @@ private:
   void wait_for_request() {
     if (buffer_.size() != 0) return read();
     stream_.tcp().expires_after(keep_alive_time);
+    auto& idle = core_.idle_requests;
+    idle_number_ = idle.empty() ? 1 : idle.rbegin()->first + 1;
+    idle.emplace(idle_number_, &stream_);
     stream_.async_read_some(buffer_.prepare(512),
                             [self = shared_from_this()](error_code error, std::size_t n) {
+                              self->end_idle();
                               if (error) return self->stream_.close();
                               self->buffer_.commit(n);
                               self->read();
                             });
+  }
+
+  void end_idle() {
+    const auto found = core_.idle_requests.find(idle_number_);
+    if (found != core_.idle_requests.end() && found->second == &stream_)
+      core_.idle_requests.erase(found);
   }
 
   /// Reads and drops what the client still sends. Closing with unread data would reset the
@@ -464,7 +475,7 @@ private:
 
   void page(const page_file* file, const url& target) {
     if (file == nullptr)
-      return reply(error_reply(404, "not_found", "there is nothing here: see docs/gateway-protocol.md"));
+      return reply(error_reply(404, "not_found", "there is no such route: check the path"));
     if (request_.method() != http::verb::get && request_.method() != http::verb::head)
       return not_allowed("GET");
     http_reply x{200, std::string(file->bytes), std::string(file->type)};
@@ -534,6 +545,7 @@ private:
   beast::flat_buffer buffer_{64 * 1024};
   std::optional<http::request_parser<http::string_body>> parser_;
   http_request request_;
+  std::uint64_t idle_number_ = 0; ///< its key in `idle_requests`
   bool keep_ = false;
   bool unread_input_ = false; ///< the request was rejected before its end
   bool origin_allowed_ = false;

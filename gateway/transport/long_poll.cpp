@@ -84,6 +84,7 @@ public:
   }
   void close(std::uint16_t, const std::string&) override {
     if (std::exchange(closed_, true)) return;
+    closed_at_ = engine_.env.now();
     // The last messages, such as the order to stay away, must reach the client first.
     says_farewell_ = !queue_.empty() && !engine_.stopping;
     // Otherwise the next poll gets 410, and the client rejoins.
@@ -99,6 +100,10 @@ public:
     via_ = via;
     poll_ = std::move(to);
     ++polls_;
+    if (closed_ && engine_.env.now() - closed_at_ > engine_.options.poll_window * 3 / 2) {
+      end(); // polling must not keep a closed session
+      return polls_;
+    }
     switch (queue_.on_poll(position)) {
     case poll_queue::verdict::broken:
       end("the client lost long-poll responses");
@@ -222,6 +227,7 @@ private:
   std::string via_;                       // the node of the last one; empty: this one
   std::vector<long_polls::place> places_; // of its presences, while it is abandoned
   bool answering_ = false, closed_ = false;
+  instant closed_at_{};
   bool says_farewell_ = false; // it was closed with messages that the client must handle
 };
 

@@ -66,6 +66,10 @@ private:
   void post(task) override;
   std::function<void(task)> remote_post() override;
   void wake_at(gateway::instant) override;
+  std::optional<std::string> call_application(const task& f) override {
+    f();
+    return std::nullopt;
+  }
   gateway::tracker_port& presences() override { return *this; }
   gateway::peer_port& peers() override { return *this; }
 

@@ -26,6 +26,14 @@ test("a kept connection outlives the timeout for a request", async t => {
   assert.deepEqual([again.status, again.reused], [200, true])
 })
 
+test("idle kept connections give way to clients", async t => {
+  const a = await gateway("--max-connections", "3"), agents = [1, 2, 3].map(() => new Agent({ keepAlive: true }))
+  t.after(() => { agents.forEach(x => x.destroy()); return a.stop() })
+  for (const agent of agents) await ask(a, "GET", "/health", { agent })
+  for (let i = 0; i < 3; ++i) await until(() => raw(a).catch(() => false), "a place")
+  await assert.rejects(raw(a), { status: 503 })
+})
+
 test("status codes and headers follow from the routes", async t => {
   const a = await gateway("--join-rate", "1")
   t.after(() => a.stop())
