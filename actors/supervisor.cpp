@@ -386,7 +386,7 @@ void supervisor::handle(const resolve_msg& x, const reply_to<resolve_reply>& ans
 
 void supervisor::handle(const observe_msg& x, const reply_to<void>& answer) {
   const auto e = pool_->observe(x.who);
-  answer(e == errc::none ? caf::error{} : make_error(e));
+  answer(e == errc::none ? expected<void>{} : expected<void>{make_error(e)});
 }
 
 void supervisor::handle(const permdown_msg&, const reply_to<void>& answer) { stop(true, answer); }

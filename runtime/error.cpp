@@ -41,7 +41,11 @@ bool explains_itself(errc x) {
 
 caf::error make_error(errc x) { return compat::make_error(x, {}); }
 
-caf::error make_error(errc x, std::string text) { return compat::make_error(x, std::move(text)); }
+caf::error make_error(errc x, std::string text) {
+  // CAF 1.x keeps the text in a message, and a program may make an error before its config.
+  [[maybe_unused]] static const bool registered = (compat::init_core_types<>(), true);
+  return compat::make_error(x, std::move(text));
+}
 
 errc code_of(const caf::error& x) noexcept {
   if (!x) return errc::none;

@@ -133,8 +133,12 @@ if(ROLLCALL_WITH_CAF)
     rollcall_tests_named(limits limits/limits.tsv limits/check.cmake)
     find_program(UNSHARE unshare)
     if(UNSHARE AND NOT ROLLCALL_SANITIZE)
+      set(cases [slow-dns])
+      if(CAF_VERSION VERSION_GREATER_EQUAL 1) # the other case needs the hostile member of CAF 0.17
+        set(cases "look-ups that take minutes*")
+      endif()
       add_test(NAME process_slow_dns COMMAND ${UNSHARE} --net --mount
-               $<TARGET_FILE:test_process> [slow-dns])
+               $<TARGET_FILE:test_process> ${cases})
       set_tests_properties(process_slow_dns PROPERTIES TIMEOUT 200 SKIP_REGULAR_EXPRESSION
                            "SKIPPED: no network namespace;unshare failed;unshare: ")
     endif()

@@ -56,6 +56,8 @@ public:
   /// Calls `handle_info` of the handler of a shard, if there is one.
   template <class T>
   void send(int shard, T what) {
+    // CAF 1.x needs its types for a message, and a simulation has no actor system.
+    [[maybe_unused]] static const bool registered = (compat::init_core_types<>(), true);
     if (auto* x = get(shard)) x->handle_info(info{caf::make_message(std::move(what))});
   }
 
