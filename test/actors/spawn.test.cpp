@@ -92,9 +92,11 @@ TEST_CASE("a spawned tracker answers requests from before its start afterwards, 
   go.set_value();
 
   const auto unexpected = [](const caf::error& why) { FAIL(rollcall::render(why)); };
+  // NOLINTBEGIN(performance-move-const-arg): CAF 1.x requires the move
   std::move(tracked).receive([](const rollcall::track_reply&) {}, unexpected);
   std::move(counted).receive([](const rollcall::count_reply& reply) { CHECK(reply.count >= 1); },
                              unexpected);
+  // NOLINTEND(performance-move-const-arg)
   CHECK(leased.get());
   CHECK(keys(early.list("room")) == "ada device");
   CHECK(early.stop());

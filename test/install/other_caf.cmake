@@ -1,5 +1,6 @@
 # Checks that a CAF that rollcall can not use is refused in one clear line: SOURCE is this project's
 # folder, SCRATCH one for headers that say which CAF they are.
+unset(ENV{CMAKE_PREFIX_PATH}) # it would find the CAF of the build instead
 foreach(case 1706,yes 10100,yes 10000,yes 1705,no 1807,no 1907,no 20000,no)
   string(REGEX MATCH "^([0-9]+),(.*)$" _ ${case})
   set(number ${CMAKE_MATCH_1})

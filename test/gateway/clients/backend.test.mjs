@@ -6,6 +6,9 @@ import { mkdtempSync, writeFileSync } from "node:fs"
 import { tmpdir } from "node:os"
 import { join as path } from "node:path"
 import { LongPoll, Program, WebSocket, connect, end, gateway, join, keys, metric, patience, raw, token, until, within } from "./harness.mjs"
+import { exitAfterTests } from "./network.mjs"
+
+exitAfterTests()
 
 const phoenixChannels = createRequire(import.meta.url)("phoenix-channels")
 

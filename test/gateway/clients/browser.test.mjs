@@ -8,6 +8,9 @@ import { createRequire } from "node:module"
 import { tmpdir } from "node:os"
 import { join as path } from "node:path"
 import { Program, gateway, token, until } from "./harness.mjs"
+import { exitAfterTests } from "./network.mjs"
+
+exitAfterTests()
 
 const chromium = ["/usr/bin/chromium", "/usr/bin/chromium-browser"].find(existsSync)
 if (!chromium) {

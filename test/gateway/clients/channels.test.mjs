@@ -2,6 +2,9 @@
 import test from "node:test"
 import assert from "node:assert/strict"
 import { Program, LongPoll, WebSocket, connect, freePort, gateway, join, keys, metas, metric, push, raw, until, within } from "./harness.mjs"
+import { exitAfterTests } from "./network.mjs"
+
+exitAfterTests()
 
 test("who connects to a gateway that has just started gets the people of the other nodes with the first list", async t => {
   const n = await Program.start(["--name", "n"], { command: "node" })

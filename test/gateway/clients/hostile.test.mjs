@@ -4,6 +4,9 @@ import assert from "node:assert/strict"
 import { connect as dial } from "node:net"
 import { readFileSync } from "node:fs"
 import { LongPoll, connect, gateway, join, keys, metric, push, raw, until, within } from "./harness.mjs"
+import { exitAfterTests } from "./network.mjs"
+
+exitAfterTests()
 
 // Sends the bytes. Returns what the gateway answers until its first answer or the end.
 function send(a, bytes, { until: done = text => text.includes("\r\n\r\n") } = {}) {

@@ -6,6 +6,9 @@ import { execFileSync } from "node:child_process"
 import { RealtimeClient } from "@supabase/realtime-js"
 import { Presence, Socket } from "phoenix"
 import WebSocket from "ws"
+import { exitAfterTests } from "./network.mjs"
+
+exitAfterTests()
 
 // Returns a channel of phoenix.js, or the one inside realtime-js, and a function that reads its list.
 function mount(topic, realtime) {

@@ -8,6 +8,9 @@ import { tmpdir } from "node:os"
 import { join as path } from "node:path"
 import { RealtimeClient } from "@supabase/realtime-js"
 import { Program, WebSocket, connect, gateway, join, keys, metas, patience, end, push, token, until, within } from "./harness.mjs"
+import { exitAfterTests } from "./network.mjs"
+
+exitAfterTests()
 
 const require = createRequire(import.meta.url)
 const old = { "phoenix-socket": require("phoenix-socket"), "phoenix-channels": require("phoenix-channels") }

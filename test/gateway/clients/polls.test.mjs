@@ -3,6 +3,9 @@ import test from "node:test"
 import assert from "node:assert/strict"
 import { LongPoll, Program, connect, join, keys, metas, metric, push, until, within } from "./harness.mjs"
 import { balancer, three, way } from "./network.mjs"
+import { exitAfterTests } from "./network.mjs"
+
+exitAfterTests()
 
 const path = "/socket/longpoll?vsn=2.0.0"
 

@@ -9,6 +9,9 @@ import { mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from "nod
 import { tmpdir } from "node:os"
 import { join as path } from "node:path"
 import { Program, WebSocket, connect, freePort, gateway, join, keys, token, until, within } from "./harness.mjs"
+import { exitAfterTests } from "./network.mjs"
+
+exitAfterTests()
 
 const nginx = ["/usr/sbin/nginx", "/usr/local/sbin/nginx", "nginx"].find(x => spawnSync(x, ["-v"]).status === 0)
 if (!nginx) {

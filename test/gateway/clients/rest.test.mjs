@@ -4,6 +4,9 @@ import assert from "node:assert/strict"
 import { once } from "node:events"
 import { request } from "node:http"
 import { Program, connect, gateway, join, keys, metric, raw, until, within } from "./harness.mjs"
+import { exitAfterTests } from "./network.mjs"
+
+exitAfterTests()
 
 const json = async (a, path, options = {}) => {
   const answer = await fetch(a.url + path, options)

@@ -6,6 +6,9 @@ import { mkdtempSync, readFileSync, writeFileSync, rmSync } from "node:fs"
 import { tmpdir } from "node:os"
 import { join as path } from "node:path"
 import { LongPoll, Program, WebSocket, connect, gateway, join, keys, metric, push, raw, refusal, token, until, within } from "./harness.mjs"
+import { exitAfterTests } from "./network.mjs"
+
+exitAfterTests()
 
 const secret = "a secret of thirty-two bytes, or more"
 const folder = mkdtempSync(path(tmpdir(), "rollcall-"))

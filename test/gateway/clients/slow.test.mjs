@@ -2,6 +2,9 @@
 import test from "node:test"
 import assert from "node:assert/strict"
 import { gateway, raw, until, connect, join, push } from "./harness.mjs"
+import { exitAfterTests } from "./network.mjs"
+
+exitAfterTests()
 
 // Reads at most `bytes` at a time, and pauses in between.
 function slowly(client, bytes, pause) {

@@ -8,6 +8,9 @@ import { mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs"
 import { tmpdir } from "node:os"
 import { join as path } from "node:path"
 import { Program, WebSocket, connect, gateway, join, keys, raw, until, within } from "./harness.mjs"
+import { exitAfterTests } from "./network.mjs"
+
+exitAfterTests()
 
 const folder = mkdtempSync(path(tmpdir(), "rollcall-"))
 test.after(() => rmSync(folder, { recursive: true }))

@@ -6,6 +6,9 @@ import { createServer } from "node:net"
 import { createInterface } from "node:readline"
 import { once } from "node:events"
 import { connect, join, metas, push, refusal, until, within } from "./harness.mjs"
+import { exitAfterTests } from "./network.mjs"
+
+exitAfterTests()
 
 test("a chat whose application stores and answers", async t => {
   const program = spawn(process.env.ROLLCALL, ["127.0.0.1:0"], { stdio: ["pipe", "pipe", "inherit"] })

@@ -64,18 +64,18 @@ std::vector<int> sockets_at(const std::string& address) {
 TEST_CASE_METHOD(host_program, "embedded: every handler may throw anything", "[gateway]") {
   const auto error = caf::make_error(caf::sec::runtime_error);
   options.authorize = [&](const web::credentials& who) -> web::decision {
-    if (who.parameters.contains("throw")) throw error;
+    if (who.parameters.contains("throw")) throw caf::error{error};
     return web::grant::all();
   };
-  options.unready = [&]() -> std::string { throw error; };
-  options.more_metrics = [&]() -> std::string { throw error; };
+  options.unready = [&]() -> std::string { throw caf::error{error}; };
+  options.more_metrics = [&]() -> std::string { throw caf::error{error}; };
   options.joins = [&](const web::request& x, const web::answer& to) {
-    if (x.topic == "bad") throw error;
+    if (x.topic == "bad") throw caf::error{error};
     to.pass();
   };
-  options.events = [&](const web::request&, const web::answer&) { throw error; };
-  options.fetch = [&](const auto&, const auto&) { throw error; };
-  options.departed = [&](std::uint64_t, std::string_view) { throw error; };
+  options.events = [&](const web::request&, const web::answer&) { throw caf::error{error}; };
+  options.fetch = [&](const auto&, const auto&) { throw caf::error{error}; };
+  options.departed = [&](std::uint64_t, std::string_view) { throw caf::error{error}; };
   const auto& where = start();
   CHECK_FALSE(page(where, "throw=1").connected());
   CHECK(get(where, "/ready").find(" 503 ") != std::string::npos);
