@@ -32,7 +32,7 @@ struct notice {
   /// The kind: `refused`, `warning`, `name_in_use`, `name_lost`, `endpoint_restarted`,
   /// `endpoint_failed`, `handler_failed`, `callback_failed`, `shard_restarted`,
   /// `tracker_failed`, `name_conflict`, `forgotten`, `slow_end`, `message_lost`, `journal_in_use`,
-  /// `notices_lost`.
+  /// `start_failed`, `notices_lost`.
   std::string what;
   errc code = errc::none;
   std::string node;    ///< this node

@@ -53,7 +53,7 @@ struct tracker_stats {
   std::uint64_t presences = 0;    ///< of all replicas, now
   /// Of this node, now, in the shard that has most of them: limits are those of a shard.
   std::uint64_t fullest_shard = 0;
-  std::uint64_t memory_bytes = 0; ///< used by presences and their indexes, now
+  std::uint64_t memory_bytes = 0; ///< used by presences, monitors, leases and the journal, now
   std::uint64_t monitored = 0;    ///< local actors that are monitored, now
   std::uint64_t subscriptions = 0;
   std::uint64_t resyncs = 0; ///< times that a slow subscriber got the state again
