@@ -43,22 +43,19 @@ file(GLOB releases RELATIVE ${CMAKE_CURRENT_SOURCE_DIR} CONFIGURE_DEPENDS [0-9]*
 foreach(release IN LISTS releases)
   set(folder ${CMAKE_CURRENT_SOURCE_DIR}/${release})
   set(work ${CMAKE_CURRENT_BINARY_DIR}/${release})
-  # The other program of 0.7.0 is for CAF 0.17, but its check of CAF_VERSION also admits 1.x.
-  set(only_build)
-  set(only_test)
+  # The programs of 0.7.0 take CAF 1.x for 0.17, since CAF_VERSION is smaller there.
   if(release STREQUAL "0.7.0" AND CAF_VERSION VERSION_GREATER_EQUAL 1)
-    set(only_build --build-target config_file)
-    set(only_test -R config_file)
+    continue()
   endif()
   add_test(NAME released_${release}_library
            COMMAND ${CMAKE_CTEST_COMMAND} --build-and-test ${folder}/library ${work}/library
-                   --build-generator ${CMAKE_GENERATOR} ${only_build}
+                   --build-generator ${CMAKE_GENERATOR}
                    --build-options -DCMAKE_PREFIX_PATH=${prefix}
                                    -DCMAKE_CXX_COMPILER=${CMAKE_CXX_COMPILER}
                                    -DCMAKE_PROJECT_INCLUDE=${speed_up}
                                    -DCERTS=${PROJECT_SOURCE_DIR}/script/certs
                                    -DCOMPONENTS=${components} -DBoost_DIR=${Boost_DIR}
-                   --test-command ${CMAKE_CTEST_COMMAND} --output-on-failure --timeout 300 ${only_test})
+                   --test-command ${CMAKE_CTEST_COMMAND} --output-on-failure --timeout 300)
   set_tests_properties(released_${release}_library PROPERTIES
     FIXTURES_REQUIRED "released_runtime;released_development;released_gateway;released_common_header"
     LABELS "install;released" TIMEOUT 600)
