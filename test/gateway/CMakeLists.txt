@@ -1,7 +1,9 @@
 # Real clients against real gateways: npm's phoenix under Node.js, and Chromium.
 find_program(NODE node)
-foreach(part backend browser channels delivery harness hostile http leases lists other_clients polls proxy
-             rest rights slow soak tls web_chat)
+file(GLOB parts CONFIGURE_DEPENDS RELATIVE ${CMAKE_CURRENT_SOURCE_DIR}/clients clients/*.test.mjs)
+list(TRANSFORM parts REPLACE "\\.test\\.mjs$" "")
+list(REMOVE_ITEM parts model) # it runs another program: see below
+foreach(part IN LISTS parts)
   set(program rollcall_program)
   if(part STREQUAL "web_chat")
     set(program example_web_chat)
