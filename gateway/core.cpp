@@ -2,6 +2,7 @@
 
 #include "gateway/api/cluster_report.hpp"
 #include "gateway/auth/tokens.hpp"
+#include "gateway/load/backend_queue.hpp"
 #include "gateway/peers/lease_desk.hpp"
 #include "gateway/shell/hub.hpp"
 #include "gateway/shell/peer_links.hpp"

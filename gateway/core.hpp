@@ -10,6 +10,7 @@
 #include "gateway/event_loop.hpp"
 #include "gateway/options.hpp"
 #include "gateway/transport/proxies.hpp"
+#include "gateway/transport/socket_scheduler.hpp"
 #include "rollcall/cluster.hpp"
 #include "rollcall/ready.hpp"
 #include "rollcall/tracker.hpp"
@@ -63,6 +64,7 @@ struct core final : private environment, engine {
   std::map<std::uint64_t, net_stream*> idle_requests;
   bool closing = false;                     ///< `server::stop` was called
   boost::asio::io_context io{1};
+  socket_scheduler scheduler{io, load};
   boost::asio::thread_pool blocking{1}; ///< for calls that wait for a shard
   kept_answers kept;                    ///< used by that thread
   const std::shared_ptr<doorbell> bell = std::make_shared<doorbell>(io);

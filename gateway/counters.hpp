@@ -17,6 +17,8 @@ struct counters {
   std::uint64_t polls_passed_on = 0, polls_repeated = 0, leases_passed_on = 0;
   std::uint64_t missed_notices = 0, disconnects_unconfirmed = 0, refused_subscriptions = 0;
   std::uint64_t closed_slow = 0, closed_expired = 0, throttled = 0;
+  std::uint64_t events_shed = 0, updates_replaced = 0, refused_backend_events = 0;
+  std::uint64_t refused_tracker_behind = 0, removed = 0;
 };
 
 struct counter_row {
@@ -48,6 +50,10 @@ inline constexpr counter_row counter_table[] = {
      &counters::broadcasts, false},
     {"broadcasts_dropped_total", "Events dropped, counted once per slow client or unreachable gateway",
      &counters::broadcasts_dropped, false},
+    {"events_shed_total", "Client events that were not delivered because the gateway was overloaded",
+     &counters::events_shed, false},
+    {"updates_replaced_total", "Updates that a newer one replaced while the tracker was behind",
+     &counters::updates_replaced, false},
     {"missed_notices_total", "Notices sent to clients that have or may have missed events",
      &counters::missed_notices, false},
     {"polls_passed_on_total", "Long-poll requests forwarded to the gateway that has the session",
@@ -59,7 +65,9 @@ inline constexpr counter_row counter_table[] = {
      &counters::leases_passed_on, false},
     {"disconnected_total", "Clients disconnected by the application",
      &counters::disconnected, false},
-    {"disconnects_unconfirmed_total", "Disconnects that another gateway did not confirm in time",
+    {"removed_total", "Channels closed because the application removed their key from the topic",
+     &counters::removed, false},
+    {"disconnects_unconfirmed_total", "Disconnects and removals that another gateway did not confirm in time",
      &counters::disconnects_unconfirmed, false},
     {"fetches_late_total", "Calls of the fetch handler that exceeded fetch_timeout",
      &counters::fetches_late, false},
@@ -79,6 +87,10 @@ inline constexpr counter_row counter_table[] = {
      &counters::refused_frames, false},
     {"refused_subscriptions_total", "Channels ended with an error because the tracker rejected the subscription",
      &counters::refused_subscriptions, false},
+    {"refused_backend_events_total", "Requests of the backend rejected because too many of its events were waiting",
+     &counters::refused_backend_events, false},
+    {"refused_tracker_behind_total", "Joins rejected because too many operations were waiting for the tracker",
+     &counters::refused_tracker_behind, false},
     {"closed_slow_total", "Connections closed because the client read nothing for --send-timeout",
      &counters::closed_slow, false},
     {"closed_expired_total", "Connections closed because their token expired",

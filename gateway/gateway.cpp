@@ -13,6 +13,7 @@
 #include "gateway/shell/exit_guard.hpp"
 #include "gateway/shell/hub.hpp"
 #include "gateway/shell/peer_links.hpp"
+#include "gateway/shell/publisher_credit.hpp"
 #include "gateway/transport/http_connection.hpp"
 #include "gateway/transport/https.hpp"
 #include "gateway/transport/long_poll.hpp"
@@ -90,6 +91,7 @@ struct server::impl {
   std::promise<void> loop_ended;
   std::atomic<bool> stop_called{false};
   std::atomic<std::int64_t> certificate_ends{0}; ///< seconds since 1970; 0: no HTTPS
+  publisher_credit credit;
   std::optional<exit_guard> at_exit;
 
   /// The files that can be read again while the gateway runs.
@@ -222,25 +224,35 @@ struct server::impl {
   }
 
   void accept() {
+    constexpr int max_in_a_turn = 16; // a turn of a busy gateway takes milliseconds
     if (shared.closing) return;
-    sockaddr_storage from{};
-    socklen_t size = sizeof from;
-    auto connection = platform::accept_connection(acceptor.native_handle(), from, size);
-    const int why = errno;
     const auto again = [this](error_code = {}) { accept(); };
-    if (!connection && (why == EAGAIN || why == ECONNABORTED || why == EINTR))
-      return acceptor.async_wait(tcp_acceptor::wait_read, again);
-    if (!connection) { // out of descriptors: try again later
-      pause.expires_after(std::chrono::milliseconds{50});
-      return pause.async_wait(again);
+    std::vector<tcp_socket> accepted;
+    int why = 0;
+    for (int i = 0; i < max_in_a_turn; ++i) {
+      sockaddr_storage from{};
+      socklen_t size = sizeof from;
+      auto connection = platform::accept_connection(acceptor.native_handle(), from, size);
+      if (!connection) {
+        why = errno;
+        break;
+      }
+      tcp_socket socket(shared.io);
+      error_code error;
+      socket.assign(from.ss_family == AF_INET6 ? tcp::v6() : tcp::v4(), connection.get(), error);
+      if (error) continue;
+      connection.release();
+      accepted.push_back(std::move(socket));
     }
-    asio::post(shared.io, again);
-    tcp_socket socket(shared.io);
-    error_code error;
-    socket.assign(from.ss_family == AF_INET6 ? tcp::v6() : tcp::v4(), connection.get(), error);
-    if (error) return;
-    connection.release();
-    take(std::move(socket));
+    if (why == 0) {
+      asio::post(shared.io, again);
+    } else if (why == EAGAIN || why == ECONNABORTED || why == EINTR) {
+      acceptor.async_wait(tcp_acceptor::wait_read, again);
+    } else { // out of descriptors: try again later
+      pause.expires_after(std::chrono::milliseconds{50});
+      pause.async_wait(again);
+    }
+    for (auto& x : accepted) take(std::move(x));
   }
 
   void take(tcp_socket socket) {
@@ -276,8 +288,10 @@ struct server::impl {
     sweeper.expires_after(sweep);
     sweeper.async_wait([this](error_code error) {
       if (error || shared.closing) return;
+      const auto now = std::chrono::steady_clock::now();
+      shared.load.record_lag(now - sweeper.expiry(), now);
       check_web_sockets(shared);
-      if (std::chrono::steady_clock::now() >= warn_at) warn();
+      if (now >= warn_at) warn();
       shared.check_retiring();
       if ((shared.verifier || tls.context) && ++sweeps % sweeps_between_looks == 0)
         asio::post(shared.blocking, [this] {
@@ -311,6 +325,7 @@ struct server::impl {
 
   void end() {
     stop_called = true;
+    credit.close();
     asio::post(shared.io, [this] {
       if (std::exchange(shared.closing, true)) return;
       error_code ignored;
@@ -344,7 +359,8 @@ struct server::impl {
   void wait_for_others(instant began) {
     const auto waited = std::chrono::steady_clock::now() - began;
     const bool clients = !shared.sockets.empty() || shared.polls->forwarder().waits();
-    const bool cluster = shared.others->has_unconfirmed() || shared.actors->busy();
+    const bool cluster = shared.others->has_unconfirmed() || shared.actors->waiting_operations() != 0
+                         || !shared.http_events->empty() || !shared.application_events->empty();
     if (!(clients && waited < goodbye) && !(cluster && waited < handover_time))
       return shared.io.stop();
     sweeper.expires_after(std::chrono::milliseconds{5});
@@ -386,7 +402,16 @@ caf::error server::broadcast_json(const std::string& topic, const std::string& e
   if (impl_->stop_called) return make_error(errc::shutting_down, "the gateway has stopped");
   auto x = read_event(topic, event, payload, c.links->max_bytes());
   if (const auto* why = std::get_if<problem>(&x)) return make_error(why->code, why->message);
-  c.bell->post([&c, x = std::get<backend_event>(std::move(x))] { broadcast_event(c, x); });
+  auto& checked = std::get<backend_event>(x);
+  const auto bytes = backend_queue::memory_of(checked);
+  if (!impl_->credit.take(bytes, !impl_->is_own_thread())) {
+    if (impl_->stop_called) return make_error(errc::shutting_down, "the gateway has stopped");
+    return make_error(errc::limit_reached, backend_queue::full_text);
+  }
+  c.bell->post([&c, &credit = impl_->credit, bytes,
+                events = std::vector{std::move(checked)}]() mutable {
+    c.application_events->publish(std::move(events), [&credit, bytes] { credit.give_back(bytes); });
+  });
   return {};
 }
 
@@ -394,7 +419,18 @@ caf::error server::disconnect(const std::string& key) {
   if (key.empty() || key.size() > limits{}.max_key_bytes) return make_error(errc::bad_key);
   if (impl_->stop_called) return make_error(errc::shutting_down, "the gateway has stopped");
   auto& c = impl_->shared;
-  c.bell->post([&c, key] { disconnect_key(c, key); });
+  c.bell->post([&c, key] { c.application_events->publish({}, [&c, key] { disconnect_key(c, key); }); });
+  return {};
+}
+
+caf::error server::remove(const std::string& topic, const std::string& key) {
+  if (topic.empty() || topic.size() > limits{}.max_topic_bytes) return make_error(errc::bad_topic);
+  if (key.empty() || key.size() > limits{}.max_key_bytes) return make_error(errc::bad_key);
+  if (impl_->stop_called) return make_error(errc::shutting_down, "the gateway has stopped");
+  auto& c = impl_->shared;
+  c.bell->post([&c, topic, key] {
+    c.application_events->publish({}, [&c, topic, key] { remove_key(c, topic, key); });
+  });
   return {};
 }
 
@@ -425,7 +461,7 @@ expected<std::unique_ptr<server>> server::start(caf::actor_system& system, track
   x->use(std::move(*files));
   if (auto error = x->listen()) return error;
   const compat::caller_thread mine;
-  auto links = peer_links::start(system, t, c.cluster, c, c.bell);
+  auto links = peer_links::start(system, t, c.cluster, c);
   if (!links) return links.error();
   c.links = std::move(*links);
   auto report = cluster_report::start(t, c.cluster);

@@ -44,6 +44,12 @@ std::string counters_text(const core& c) {
                      value});
     }
   }
+  const std::chrono::duration<double> lag = c.load.lag(std::chrono::steady_clock::now());
+  out.push_back({"rollcall_gateway_loop_lag_seconds",
+                 "Longest time that a socket or a timer waited for the event loop in the last 5 to 10 s",
+                 metric_kind::gauge,
+                 {},
+                 lag.count()});
   return to_text(out);
 }
 

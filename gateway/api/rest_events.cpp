@@ -3,6 +3,7 @@
 #include "base/text.hpp"
 #include "gateway/channels/frame.hpp"
 #include "gateway/channels/json_parts.hpp"
+#include "gateway/load/backend_queue.hpp"
 #include "gateway/rooms/backend.hpp"
 #include "json/ignored_member.hpp"
 #include "json/read.hpp"
@@ -27,6 +28,36 @@ http_reply accepted_reply(const std::string& warning = {}) {
   return {202, out.close('}').take()};
 }
 
+/// The events of a request, and the response for the time when they are published.
+struct publication {
+  publication(http_reply error) : reply(std::move(error)) {} // NOLINT(*-explicit-*)
+  publication(std::vector<backend_event> x, const std::string& warning)
+      : events(std::move(x)), reply(accepted_reply(warning)) {}
+
+  std::vector<backend_event> events;
+  http_reply reply;
+};
+
+void publish(core& c, publication x, const respond& to) {
+  if (x.events.empty()) return to(std::move(x.reply));
+  if (c.http_events->rejects()) return to(error_reply(429, "overloaded", backend_queue::full_text));
+  c.http_events->publish(std::move(x.events), [to, reply = std::move(x.reply)] { to(reply); });
+}
+
+/// Returns a confirmation that responds, with the nodes that have not confirmed.
+relay::confirmation responding(const respond& to, const char* what) {
+  return [to, what](const std::vector<std::string>& unconfirmed) {
+    if (unconfirmed.empty()) return to(accepted_reply());
+    json_writer out;
+    out.open('{').key("unconfirmed").open('[');
+    for (const auto& node : unconfirmed) out.value(node);
+    out.close(']').member("warning",
+                          std::string{"the gateways of these nodes have not confirmed the "} + what
+                              + ": if they are still running, repeat the request");
+    to({202, out.close('}').take()});
+  };
+}
+
 /// Returns the text of a member, or nothing if it is no text.
 std::string text_of(const json::object& from, json::string_view name) {
   const auto* x = from.if_contains(name);
@@ -45,7 +76,7 @@ std::variant<backend_event, problem> read_realtime(core& c, const std::string& n
   return read_event("realtime:" + name, "broadcast", whole, c.env.peers().max_bytes());
 }
 
-http_reply publish_event(core& c, const api_request& r, const std::string& topic) {
+publication read_publication(core& c, const api_request& r, const std::string& topic) {
   const auto read = read_json(r.body, max_frame_depth);
   if (const auto* why = std::get_if<std::string>(&read))
     return error_reply(400, "bad_json", "the request body must be a JSON object: " + *why);
@@ -56,12 +87,11 @@ http_reply publish_event(core& c, const api_request& r, const std::string& topic
   const auto x = read_event(topic, text_of(*body, "event"), payload.empty() ? "{}" : payload,
                             c.env.peers().max_bytes());
   if (const auto* why = std::get_if<problem>(&x)) return bad_event(*why);
-  broadcast_event(c, std::get<backend_event>(x));
   static constexpr std::string_view known[] = {"event", "payload"};
-  return accepted_reply(ignored_member(*body, known));
+  return {{std::get<backend_event>(x)}, ignored_member(*body, known)};
 }
 
-http_reply publish_realtime(core& c, const api_request& r) {
+publication read_realtime_batch(core& c, const api_request& r) {
   const auto read = read_json(r.body, max_frame_depth);
   const auto* value = std::get_if<json::value>(&read);
   const auto* body = value == nullptr ? nullptr : value->if_object();
@@ -87,32 +117,30 @@ http_reply publish_realtime(core& c, const api_request& r) {
     if (!r.rights.allows(events.back().topic, right::broadcast))
       return missing_permission(right::broadcast);
   }
-  for (const auto& x : events) broadcast_event(c, x);
-  return accepted_reply();
+  return {std::move(events), {}};
 }
 
-http_reply publish_realtime(core& c, const api_request& r, const std::string& name,
-                            const std::string& event) {
+publication read_realtime_single(core& c, const api_request& r, const std::string& name,
+                                 const std::string& event) {
   if (!r.rights.allows("realtime:" + name, right::broadcast))
     return missing_permission(right::broadcast);
   const auto x = read_realtime(c, name, event, r.body);
   if (const auto* why = std::get_if<problem>(&x)) return bad_event(*why);
-  broadcast_event(c, std::get<backend_event>(x));
-  return accepted_reply();
+  return {{std::get<backend_event>(x)}, {}};
 }
 
 } // namespace
 
 void send_event(core& c, const api_request& r, const respond& to) {
-  to(publish_event(c, r, r.parameters[0]));
+  publish(c, read_publication(c, r, r.parameters[0]), to);
 }
 
 void send_realtime_events(core& c, const api_request& r, const respond& to) {
-  to(publish_realtime(c, r));
+  publish(c, read_realtime_batch(c, r), to);
 }
 
 void send_realtime_event(core& c, const api_request& r, const respond& to) {
-  to(publish_realtime(c, r, r.parameters[0], r.parameters[1]));
+  publish(c, read_realtime_single(c, r, r.parameters[0], r.parameters[1]), to);
 }
 
 void end_connections(core& c, const api_request& r, const respond& to) {
@@ -122,15 +150,18 @@ void end_connections(core& c, const api_request& r, const respond& to) {
                           R"(the token needs the right "disconnect" for the topics "*")"));
   if (key.empty() || key.size() > limits{}.max_key_bytes)
     return to(error_reply(400, "bad_key", "the key must have 1 to 1024 bytes"));
-  disconnect_key(c, key, [to](const std::vector<std::string>& unconfirmed) {
-    if (unconfirmed.empty()) return to(accepted_reply());
-    json_writer out;
-    out.open('{').key("unconfirmed").open('[');
-    for (const auto& node : unconfirmed) out.value(node);
-    out.close(']').member("warning", "the gateways of these nodes have not confirmed the "
-                                     "disconnect: if they are still running, repeat the request");
-    to({202, out.close('}').take()});
-  });
+  disconnect_key(c, key, responding(to, "disconnect"));
+}
+
+void remove_from_topic(core& c, const api_request& r, const respond& to) {
+  const auto &topic = r.parameters[0], &key = r.parameters[1];
+  if (r.rights.subject != key && !r.rights.allows(topic, right::disconnect))
+    return to(missing_permission(right::disconnect));
+  if (topic.empty() || topic.size() > limits{}.max_topic_bytes)
+    return to(error_reply(400, "bad_topic", "the topic must have 1 to 1024 bytes"));
+  if (key.empty() || key.size() > limits{}.max_key_bytes)
+    return to(error_reply(400, "bad_key", "the key must have 1 to 1024 bytes"));
+  remove_key(c, topic, key, responding(to, "removal"));
 }
 
 } // namespace rollcall::gateway

@@ -8,10 +8,12 @@
 
 namespace rollcall::gateway {
 
-/// The body is `{"event","payload"}`.
+/// The body is `{"event","payload"}`. Responds when the event is published.
 void send_event(core&, const api_request&, const respond&);
 /// Responds when all gateways have confirmed the disconnect, or names those that have not.
 void end_connections(core&, const api_request&, const respond&);
+/// Removes a key from one topic, and responds in the same way.
+void remove_from_topic(core&, const api_request&, const respond&);
 /// For realtime-js. The body is `{"messages":[{"topic","event","payload"}]}`.
 void send_realtime_events(core&, const api_request&, const respond&);
 /// For realtime-js. The body is the payload.

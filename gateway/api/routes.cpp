@@ -34,6 +34,7 @@ constexpr route route_table[] = {
     {"GET", "api/topics/*", route_access::read, one_topic},
     {"POST", "api/topics/*/presences", route_access::track, create_lease},
     {"POST", "api/topics/*/events", route_access::broadcast, send_event},
+    {"DELETE", "api/topics/*/connections/*", route_access::token, remove_from_topic},
     {"PUT", "api/leases/*", route_access::token, renew_http_lease},
     {"DELETE", "api/leases/*", route_access::token, delete_lease},
     {"DELETE", "api/connections/*", route_access::token, end_connections},

@@ -98,6 +98,7 @@ bool client::take(token_bucket& from, std::string_view limit, const frame& f, in
 
 actions client::receive(std::string_view text, instant now) {
   actions out;
+  out.reserve(2); // an event and its reply
   take(decode_frame(text, setup_.form), now, out);
   return out;
 }
@@ -627,11 +628,23 @@ actions client::updated(channel_id id, const std::string& topic, const std::stri
   return out;
 }
 
+actions client::replaced(const update_meta& x) {
+  actions out;
+  const auto found = channels_.find(x.topic);
+  if (found != channels_.end() && found->second.id == x.channel)
+    out.push_back(send_text{
+        encode_reply(found->second.join_ref, x.ref, x.topic, true, R"({"replaced":true})")});
+  return out;
+}
+
 void client::say(frame& f, channel& x, instant now, actions& out) {
   if (!take(x.events, event_limit, f, now, out)) return;
   if (!setup_.asks_events && !allows(f.topic, x, right::broadcast))
     return refuse(out, f, "unauthorized", refused::what::unauthorized, missing(right::broadcast));
   if (!f.payload.is_object()) return refuse(out, f, "bad_payload", refused::what::payload);
+  if (setup_.gate != nullptr && !setup_.gate->admits_event(f.topic, f.bytes, x.usage))
+    return reply(out, f, false,
+                 R"({"reason":"overloaded","message":"the event was not sent: send fewer"})");
   auto tail = encode_tail(f.topic, f.event, f.payload_text);
   if (!setup_.asks_events) {
     out.push_back(
@@ -682,10 +695,23 @@ std::vector<std::pair<std::string, std::string>> client::presences() const {
 
 bool client::uses(std::string_view key) const {
   if (grant_.subject && *grant_.subject == key) return true;
-  return std::any_of(channels_.begin(), channels_.end(), [&](const auto& one) {
-    const auto& x = one.second;
-    return x.key == key || x.later_key == key || (x.waiting && x.waiting->key == key);
-  });
+  return std::any_of(channels_.begin(), channels_.end(),
+                     [&](const auto& one) { return uses(one.second, key); });
+}
+
+bool client::uses(const channel& x, std::string_view key) const {
+  return grant_.subject == key || x.key == key || x.later_key == key
+         || (x.waiting && x.waiting->key == key);
+}
+
+actions client::close_channel(const std::string& topic, std::string_view key) {
+  actions out;
+  const auto found = channels_.find(topic);
+  if (found == channels_.end() || !uses(found->second, key)) return out;
+  const auto text = close_text(topic, found->second.join_ref);
+  drop(found, out);
+  out.push_back(send_text{text});
+  return out;
 }
 
 actions client::close_channels() {

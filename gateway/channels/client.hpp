@@ -12,6 +12,7 @@
 #include "gateway/channels/realtime.hpp"
 #include "gateway/auth/rights.hpp"
 #include "gateway/channels/token_bucket.hpp"
+#include "gateway/load/event_gate.hpp"
 #include "rollcall/errc.hpp"
 #include "rollcall/gateway_options.hpp"
 #include "rollcall/meta.hpp"
@@ -124,6 +125,7 @@ struct client_setup {
   std::function<std::variant<grant, std::string>(const std::string& token)> check{};
   bool asks_joins = false, asks_events = false; ///< the application decides
   std::chrono::milliseconds answer_timeout{10'000};
+  event_gate* gate = nullptr; ///< null: every event is admitted
 };
 
 class client {
@@ -143,6 +145,8 @@ public:
   /// The result of an `update_meta`. `ref`: of the action.
   actions updated(channel_id, const std::string& topic, const std::string& ref,
                   const tracker_answer&);
+  /// That `update_meta` is not carried out, because something newer has taken its place.
+  actions replaced(const update_meta&);
   /// The answer to an `ask_application`. The client gets the answers of a channel in the order of
   /// its events.
   actions answered(channel_id, std::uint64_t number, const answer::outcome&, instant now);
@@ -151,6 +155,8 @@ public:
   bool uses(std::string_view key) const;
   /// Ends all channels, so that the client does not join them again.
   actions close_channels();
+  /// Ends the channel of that topic for good, if the client uses that key in it.
+  actions close_channel(const std::string& topic, std::string_view key);
   /// Ends a channel with `phx_error`, so that the client joins it again.
   actions fail_channel(const std::string& topic, std::string_view code, std::string_view message);
   /// The connection has ended: stops what was started. Presences are not untracked, since
@@ -201,6 +207,7 @@ private:
     bool default_key = false; ///< the client has not chosen the key
     bool anonymous = false;   ///< the key is random
     token_bucket events{1};   ///< the rate of its events and pages
+    sender_usage usage;
     bool to_sender = false;            ///< its events come back
     std::unique_ptr<entry> waiting;    ///< for the decision of the application
     std::vector<question> questions;   ///< in order
@@ -235,6 +242,7 @@ private:
   /// Ends all channels and drops all rights, because the user has signed out.
   void sign_out(std::string_view why, actions&);
   void fail(channel_map::iterator, std::string_view code, std::string_view message, actions&);
+  bool uses(const channel&, std::string_view key) const;
   void leave(frame&, channel_map::iterator, actions&);
   void update(frame&, channel&, instant now, actions&);
   void say(frame&, channel&, instant now, actions&);

@@ -1,6 +1,7 @@
 #include "gateway/channels/session.hpp"
 
 #include "base/text.hpp"
+#include "gateway/load/backend_queue.hpp"
 #include "gateway/rooms/backend.hpp"
 #include "gateway/rooms/fetch.hpp"
 #include "gateway/channels/presence_json.hpp"
@@ -25,6 +26,15 @@ using delay_end = std::chrono::duration<std::chrono::steady_clock::rep, std::rat
 /// `send_timeout`.
 constexpr std::chrono::seconds unread_diff_time{60};
 
+constexpr const char* tracker_behind_text =
+    "the tracker is too far behind, so joins are rejected: check that no handler blocks, or add "
+    "gateways";
+
+client_setup with_gate(client_setup how, event_gate& gate) {
+  how.gate = &gate;
+  return how;
+}
+
 } // namespace
 
 session::session(engine& e, transport& to, visitor who)
@@ -33,7 +43,7 @@ session::session(engine& e, transport& to, visitor who)
       to_(&to),
       form_(who.how.form),
       client_(e.options.client, std::move(who.rights), [&e] { return e.env.random_hex(16); },
-              std::move(who.how)),
+              with_gate(std::move(who.how), *e.topics)),
       expiry_(e.timers),
       wake_(e.timers),
       leave_(e.timers) {
@@ -101,7 +111,17 @@ member_id session::member() {
 
 void session::on(send_text& x) { send({std::move(x.text), nullptr}); }
 
+bool session::rejects_joins() {
+  if (engine_.env.presences().waiting_operations() < engine_.capacity.tracker_operations) return false;
+  ++engine_.count.refused_tracker_behind;
+  engine_.report_overload(tracker_behind_text);
+  return true;
+}
+
 void session::on(start_listening& x) {
+  if (!client_.has_channel(x.channel)) return;
+  if (engine_.topics->listeners(x.topic) == 0 && rejects_joins())
+    return fail_channel(x.topic, "overloaded", tracker_behind_text);
   const auto oldest = engine_.env.now() - unread_diff_time;
   std::erase_if(recently_left_, [&](const auto& left) { return left.first < oldest; });
   const bool rejoins =
@@ -123,6 +143,8 @@ void session::fail_channel(const std::string& topic, std::string_view code,
 }
 
 void session::on(start_tracking& x) {
+  if (!leaving_.contains({x.topic, x.key}) && rejects_joins())
+    return carry_out(client_.tracked(x.channel, {{}, "overloaded"}, engine_.env.now()));
   auto answer = [weak = weak_from_this(), id = x.channel](const tracker_answer& a) {
     auto self = weak.lock();
     if (!self || self->to_ == nullptr) return;
@@ -158,6 +180,8 @@ void session::on(start_tracking& x) {
 }
 
 void session::on(stop_tracking& x) {
+  if (const auto waiting = engine_.updates.cancel(id_, x.topic))
+    carry_out(client_.replaced(*waiting));
   leaving_.emplace(std::move(x.topic), std::move(x.key));
   if (leave_.pending()) return;
   leave_.set(std::chrono::ceil<delay_end>(engine_.env.now() + leave_delay), [this] {
@@ -173,17 +197,27 @@ void session::untrack_leaving() {
 }
 
 void session::on(update_meta& x) {
-  engine_.env.presences().update(member(), x.topic, std::move(x.key), std::move(x.meta),
-                       [weak = weak_from_this(), id = x.channel, topic = x.topic,
-                        ref = x.ref](const tracker_answer& answer) {
-                         auto self = weak.lock();
-                         if (self && self->to_ != nullptr)
-                           self->carry_out(self->client_.updated(id, topic, ref, answer));
-                       });
+  if (engine_.updates.try_start()) return start_update(std::move(x));
+  if (const auto older = engine_.updates.push(id_, std::move(x))) {
+    ++engine_.count.updates_replaced;
+    carry_out(client_.replaced(*older));
+  }
+}
+
+void session::start_update(update_meta&& x) {
+  auto answered = [&e = engine_, id = id_, channel = x.channel, topic = x.topic,
+                   ref = std::move(x.ref)](const tracker_answer& answer) {
+    if (auto next = e.updates.finish())
+      e.sessions.at(next->session)->start_update(std::move(next->update));
+    if (const auto found = e.sessions.find(id); found != e.sessions.end())
+      found->second->carry_out(found->second->client_.updated(channel, topic, ref, answer));
+  };
+  engine_.env.presences().update(member(), std::move(x.topic), std::move(x.key), std::move(x.meta),
+                                 std::move(answered));
 }
 
 void session::on(broadcast& x) {
-  broadcast_event(engine_, {std::move(x.topic), std::move(x.tail)}, x.to_sender ? nullptr : this);
+  broadcast_client_event(engine_, x.topic, x.tail, x.to_sender ? nullptr : this);
 }
 
 void session::on(ask_application& x) {
@@ -202,10 +236,12 @@ void session::on(ask_application& x) {
       const auto read = payload.valid()
                             ? read_event(topic, event, payload.to_json(), c.env.peers().max_bytes())
                             : problem{payload.why(), "its payload cannot be sent"};
-      if (const auto* sent = std::get_if<backend_event>(&read))
-        broadcast_event(c, *sent);
+      if (const auto* wrong = std::get_if<problem>(&read))
+        c.warn("the event \"" + event + "\": " + wrong->message);
+      else if (!c.application_events->rejects())
+        c.application_events->publish({std::get<backend_event>(read)}, nullptr);
       else
-        c.warn("the event \"" + event + "\": " + std::get<problem>(read).message);
+        drop_event(c, topic);
     });
   };
   const answer to(std::move(conclude), std::move(tell));
@@ -273,6 +309,15 @@ void session::disconnect() {
   close(1000, "disconnected by the application");
 }
 
+void session::remove(const std::string& topic, const std::string& key) {
+  auto all = client_.close_channel(topic, key);
+  if (all.empty()) return;
+  ++engine_.count.removed;
+  carry_out(std::move(all));
+  if (!leaving_.empty()) engine_.report_departure(member_, "removed by the application");
+  untrack_leaving();
+}
+
 void session::ended(std::string_view reason) {
   if (to_ == nullptr) return;
   // A presence with a random key would be shown beside its successor, which gets another key.
@@ -291,6 +336,7 @@ void session::ended(std::string_view reason) {
   wake_.cancel();
   expiry_.cancel();
   engine_.sessions.erase(id_);
+  engine_.updates.cancel_all(id_);
   if (member_ == 0) return;
   engine_.report_departure(member_, reason);
   untrack_leaving();
@@ -304,15 +350,19 @@ void session::ended(std::string_view reason) {
 bool session::behind(bool for_a_state) const noexcept {
   if (to_ == nullptr) return true;
   const auto x = to_->waiting();
-  return (for_a_state ? x.all : x.all - x.states) >= engine_.options.max_waiting_bytes;
+  if (x.all == 0) return false;
+  const auto limit = engine_.options.max_waiting_bytes;
+  return x.all - x.states >= engine_.load.client_allowance(limit) || (for_a_state && x.all >= limit);
 }
 
-void session::send(outgoing x) {
+void session::send(const outgoing& x) {
   if (to_ == nullptr) return;
-  if (form() == serializer::v1) x = engine_.version_1.of(x);
-  ++engine_.count.messages_out;
-  engine_.count.bytes_out += x.size();
-  to_->send(std::move(x));
+  const auto pass_on = [this](const outgoing& frame) {
+    ++engine_.count.messages_out;
+    engine_.count.bytes_out += frame.size();
+    to_->send(frame);
+  };
+  form() == serializer::v1 ? pass_on(engine_.version_1.of(x)) : pass_on(x);
 }
 
 void session::drained() {

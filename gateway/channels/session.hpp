@@ -45,6 +45,8 @@ public:
   /// Ends the connection because the application wants it. It joins nothing again, and presences
   /// leave at once.
   void disconnect();
+  /// Ends the channel of that topic for good, if the client uses that key in it.
+  void remove(const std::string& topic, const std::string& key);
 
   std::uint64_t id() const noexcept { return id_; }
   serializer form() const noexcept { return form_; }
@@ -53,7 +55,7 @@ public:
   /// Returns true if the queue has reached its limit. States of topics count only if another one
   /// is to be sent: what comes after a large state can still wait behind it.
   bool behind(bool for_a_state = false) const noexcept;
-  void send(outgoing);
+  void send(const outgoing&);
   /// Records that the topic has more to send when the queue is empty.
   void left_behind(const std::string& topic) { left_behind_.insert(topic); }
   /// The transport has sent its queue.
@@ -70,6 +72,9 @@ private:
   void on(start_tracking&);
   void on(stop_tracking&);
   void on(update_meta&);
+  void start_update(update_meta&&);
+  /// Returns true, and counts that, if a join must be rejected because the tracker is far behind.
+  bool rejects_joins();
   void on(broadcast&);
   void on(list_page&);
   void answer_page(const list_page&, const profiles*);

@@ -1,6 +1,7 @@
 #include "gateway/engine/engine.hpp"
 
 #include "gateway/channels/session.hpp"
+#include "gateway/load/backend_queue.hpp"
 #include "gateway/peers/lease_desk.hpp"
 #include "gateway/peers/relay.hpp"
 #include "gateway/rooms/rooms.hpp"
@@ -11,14 +12,20 @@
 
 namespace rollcall::gateway {
 
-engine::engine(gateway_options o, environment& outside, std::string gateway_name, instant now)
+engine::engine(gateway_options o, environment& outside, std::string gateway_name, instant now,
+               const load_limits& sizes)
     : options(std::move(o)),
+      capacity(sizes),
       env(outside),
       name(std::move(gateway_name)),
       started(now),
       timers([this](instant when) { env.wake_at(when); }),
+      load(capacity, env, timers),
+      updates(capacity.updates_in_flight),
       topics(std::make_unique<rooms>(*this)),
       others(std::make_unique<relay>(*this)),
+      http_events(std::make_unique<backend_queue>(*this)),
+      application_events(std::make_unique<backend_queue>(*this)),
       leases(std::make_unique<lease_desk>(*this)),
       polls(std::make_unique<long_polls>(*this)) {}
 
@@ -58,6 +65,8 @@ void engine::on_link_restored(const std::string& node) {
 
 void engine::retire(bool draining) {
   if (std::exchange(stopping, true)) return;
+  http_events->flush();
+  application_events->flush();
   polls->stop();
   std::vector<std::shared_ptr<session>> all;
   all.reserve(sessions.size());
@@ -76,6 +85,13 @@ void engine::report_refusal(std::string_view code, const std::string& why) {
   }
   auto& logged = refusals_[std::string{code}];
   if (logged.size() < max_texts && logged.insert(why).second) warn("a client was refused: " + why);
+}
+
+void engine::report_overload(const char* what) {
+  const auto now = env.now();
+  const auto [last, first] = overloads_.try_emplace(what, now);
+  if (now - std::exchange(last->second, now) > std::chrono::minutes{1} || first)
+    warn(std::string{"the gateway is overloaded: "} + what);
 }
 
 void engine::warn(const std::string& text) const {

@@ -11,6 +11,8 @@
 #include "gateway/counters.hpp"
 #include "gateway/engine/environment.hpp"
 #include "gateway/engine/timers.hpp"
+#include "gateway/load/load_control.hpp"
+#include "gateway/load/update_queue.hpp"
 
 #include <cstdint>
 #include <map>
@@ -22,6 +24,7 @@
 
 namespace rollcall::gateway {
 
+class backend_queue;
 class lease_desk;
 class long_polls;
 class relay;
@@ -30,7 +33,8 @@ class session;
 
 struct engine {
   /// `gateway_name`: 16 random hexadecimal digits. The constructor does not call the environment.
-  engine(gateway_options, environment&, std::string gateway_name, instant now);
+  engine(gateway_options, environment&, std::string gateway_name, instant now,
+         const load_limits& = {});
   ~engine();
   engine(const engine&) = delete;
   engine& operator=(const engine&) = delete;
@@ -50,6 +54,8 @@ struct engine {
   /// Logs why a client was rejected. Each text is logged once a day, and only a few for each
   /// `code`, because clients can vary them.
   void report_refusal(std::string_view code, const std::string& why);
+  /// Logs that the gateway is overloaded, once until it has not been for a minute.
+  void report_overload(const char* what);
   void warn(const std::string& text) const;
   /// Calls a handler of the application. Returns false if it has thrown, and logs that once.
   bool call_handler(const char* handler, const std::function<void()>& call);
@@ -60,11 +66,14 @@ struct engine {
   void linger(member_id, const std::vector<lingering_members::place>&);
 
   const gateway_options options;
+  const load_limits capacity;
   environment& env;
   const std::string name;
   const instant started;
   counters count;
   timer_queue timers;
+  load_control load;
+  update_queue updates;
   bool stopping = false;  ///< `retire` was called
   bool caught_up = false; ///< `on_caught_up` was called
   std::uint64_t last_session_id = 0;
@@ -73,6 +82,8 @@ struct engine {
   version_1_copies version_1;
   std::unique_ptr<rooms> topics;
   std::unique_ptr<relay> others;
+  /// Two queues, so that calls of the application do not wait behind large HTTP requests.
+  std::unique_ptr<backend_queue> http_events, application_events;
   std::unique_ptr<lease_desk> leases;
   std::unique_ptr<long_polls> polls;
 
@@ -83,6 +94,7 @@ private:
   std::map<std::string, std::set<std::string>, std::less<>> refusals_; ///< logged today, by code
   instant refusals_expire_{};
   std::set<std::string> logged_exceptions_;
+  std::map<std::string_view, instant> overloads_; ///< when each text last applied
 };
 
 } // namespace rollcall::gateway

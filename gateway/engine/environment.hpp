@@ -36,6 +36,9 @@ public:
   virtual const std::string& node_name() const = 0;
   virtual presence_list list(const std::string& topic) const = 0;
 
+  /// Returns how many operations have yet to be sent to the tracker.
+  virtual std::size_t waiting_operations() const noexcept = 0;
+
   virtual member_id add_member() = 0;
   /// Ends the member's actor, which removes its presences.
   virtual void end_member(member_id) = 0;

@@ -1,6 +1,6 @@
 #include "gateway/peers/relay.hpp"
 
-#include "gateway/peers/lease_desk.hpp"
+#include "gateway/load/backend_queue.hpp"
 #include "gateway/rooms/backend.hpp"
 #include "gateway/rooms/rooms.hpp"
 
@@ -18,6 +18,10 @@ constexpr std::size_t max_batch_bytes = std::size_t{128} * 1024;
 constexpr std::size_t max_bytes_in_flight = std::size_t{1024} * 1024;
 constexpr millis first_resend_delay{500}, max_resend_delay{2000};
 constexpr millis tick_interval{250};
+/// A message between gateways costs as much as a thousand events in it. So after a burst of this
+/// many messages, they are sent at these intervals, unless they are large.
+constexpr int batch_burst = 10;
+constexpr millis batch_interval{10}, batch_interval_without_listeners{50};
 /// How long a receiver remembers its position in the log of a peer that is gone. Far longer than
 /// that peer repeats anything.
 constexpr std::chrono::minutes peer_memory{10};
@@ -42,8 +46,7 @@ bool take_sized(std::string_view& from, std::string_view& x) {
 
 } // namespace
 
-relay::relay(engine& e, std::size_t log_limit)
-    : engine_(e), log_limit_(log_limit), tick_timer_(e.timers) {}
+relay::relay(engine& e) : engine_(e), tick_timer_(e.timers), batch_timer_(e.timers) {}
 
 bool relay::fits(std::string_view topic, std::string_view tail, std::size_t max_bytes) noexcept {
   return topic.size() + tail.size() + message_overhead <= max_bytes;
@@ -51,23 +54,52 @@ bool relay::fits(std::string_view topic, std::string_view tail, std::size_t max_
 
 // -- publishing ------------------------------------------------------------------------
 
-void relay::send_event(const std::string& topic, const std::string& tail) {
-  if (!fits(topic, tail, engine_.env.peers().max_bytes())) {
-    ++engine_.count.broadcasts_dropped;
-    return publish(kind::too_large, topic, {});
-  }
+bool relay::takes_backend_events() const {
+  return std::none_of(peers_.begin(), peers_.end(), [this](const auto& one) {
+    const peer& x = one.second;
+    if (!x.active || !x.up || x.oldest_needed() > last_) return false;
+    const auto& oldest = log_[x.oldest_needed() - log_begin()];
+    return end_backend_offset_ - oldest.backend_offset >= engine_.capacity.backend_unacknowledged
+           && engine_.env.now() - std::max(x.acknowledged_at, oldest.published) < backend_patience;
+  });
+}
+
+void relay::resume_backend() {
+  engine_.http_events->resume();
+  engine_.application_events->resume();
+}
+
+void relay::send_event(relay_entry what, const std::string& topic, const std::string& tail) {
+  if (!fits(topic, tail, engine_.env.peers().max_bytes())) return send_loss(topic);
   if (has_old_peers_) engine_.env.peers().send_unconfirmed(topic, tail);
-  publish(kind::event, topic, tail);
+  publish(what, topic, tail);
+}
+
+void relay::send_loss(const std::string& topic) {
+  ++engine_.count.broadcasts_dropped;
+  publish(relay_entry::lost_event, topic, {});
 }
 
 void relay::send_disconnect(const std::string& key, confirmation done) {
   if (has_old_peers_) engine_.env.peers().send_unconfirmed({}, key);
-  publish(kind::disconnect, key, {});
+  publish(relay_entry::disconnect, key, {});
   confirm_last(std::move(done));
 }
 
+void relay::send_removal(const std::string& topic, const std::string& key, confirmation done) {
+  std::vector<std::string> old_nodes;
+  if (has_old_peers_)
+    for (const auto& x : engine_.env.peers().all())
+      if (!x.confirms) old_nodes.push_back(x.node);
+  publish(relay_entry::removal, topic, key);
+  confirm_last([old_nodes, done = std::move(done)](std::vector<std::string> unconfirmed) {
+    unconfirmed.insert(unconfirmed.end(), old_nodes.begin(), old_nodes.end());
+    done(unconfirmed);
+  });
+}
+
 void relay::send_lease(const std::string& gateway, const std::string& description) {
-  publish(kind::lease, gateway, description);
+  publish(relay_entry::lease, gateway, description);
 }
 
 void relay::confirm_last(confirmation done) {
@@ -76,20 +108,26 @@ void relay::confirm_last(confirmation done) {
   schedule_tick();
 }
 
-void relay::publish(kind what, std::string_view subject, std::string_view text) {
+void relay::publish(relay_entry what, std::string_view subject, std::string_view text) {
   last_published_ = engine_.env.now();
   if (peers_.empty() && log_.empty()) {
     ++last_;
     return;
   }
-  std::string bytes(1, static_cast<char>(what));
+  std::string bytes;
+  bytes.reserve(subject.size() + text.size() + 16);
+  bytes += static_cast<char>(what);
   for (const auto part : {subject, text})
     bytes.append(std::to_string(part.size())).append(" ").append(part);
   const auto size = bytes.size();
-  log_.push_back({std::move(bytes), end_offset_, last_published_});
+  log_.push_back({std::move(bytes), end_offset_, end_backend_offset_, last_published_});
   ++last_;
   end_offset_ += size;
-  while (end_offset_ - log_.front().offset > log_limit_ && log_.size() > 1) {
+  if (what == relay_entry::backend_event)
+    end_backend_offset_ += size;
+  else if (what != relay_entry::client_event && what != relay_entry::lost_event)
+    last_urgent_ = last_;
+  while (end_offset_ - log_.front().offset > engine_.capacity.relay_log && log_.size() > 1) {
     for (auto& [name, x] : peers_)
       if (x.active) skip_to(x, log_begin() + 1);
     log_.pop_front();
@@ -102,9 +140,18 @@ void relay::schedule_flush() {
   if (std::exchange(flush_due_, true)) return;
   engine_.env.post([this] {
     flush_due_ = false;
-    for (auto& [name, x] : peers_) send_pending(name, x);
-    trim_log();
+    flush();
   });
+}
+
+void relay::flush() {
+  for (auto& [name, x] : peers_) send_pending(name, x);
+  trim_log();
+}
+
+instant relay::next_batch(const peer& x) noexcept {
+  return x.batches_until
+         - batch_burst * (x.listens ? batch_interval : batch_interval_without_listeners);
 }
 
 std::uint64_t relay::offset_of(number n) const noexcept {
@@ -116,6 +163,13 @@ void relay::send_pending(const std::string& name, peer& x) {
   while (x.sent < last_) {
     const auto next = std::max(x.sent + 1, x.oldest_needed());
     if (offset_of(next) - offset_of(x.oldest_needed()) >= max_bytes_in_flight) break;
+    const bool can_wait = next > last_urgent_ && !engine_.stopping
+                          && end_offset_ - offset_of(next) < max_batch_bytes / 2;
+    if (const auto due = next_batch(x); can_wait && engine_.env.now() < due) {
+      if (!batch_timer_.pending() || due < batch_timer_.due())
+        batch_timer_.set(due, [this] { flush(); });
+      break;
+    }
     send_batch(name, x);
   }
 }
@@ -136,6 +190,9 @@ void relay::send_batch(const std::string& name, peer& x) {
   }
   if (x.sent <= x.acknowledged) x.resend_at = now + x.resend_delay;
   x.sent = next - 1;
+  const auto interval = x.listens ? batch_interval : batch_interval_without_listeners;
+  x.batches_until =
+      std::min(std::max(x.batches_until, now) + interval, now + (batch_burst + 1) * interval);
   engine_.env.peers().send(name, std::move(out));
   schedule_tick();
 }
@@ -143,6 +200,10 @@ void relay::send_batch(const std::string& name, peer& x) {
 void relay::on_ack(peer& x, const peer_message& ack) {
   if (ack.id <= x.acknowledged || ack.id > last_) return;
   x.acknowledged = ack.id;
+  x.acknowledged_at = engine_.env.now();
+  if (const bool listens = ack.token != relay_inbox::no_listeners;
+      std::exchange(x.listens, listens) != listens)
+    x.batches_until = {};
   x.sent = std::max(x.sent, x.acknowledged);
   x.resend_delay = first_resend_delay;
   x.resend_at = engine_.env.now() + x.resend_delay;
@@ -219,13 +280,14 @@ bool relay::on_message(const peer_message& m) {
   } else if (m.what == "ack") {
     on_ack(x, m);
   } else {
-    if (x.received < m.id) engine_.topics->report_gap(x.last_seen);
+    if ((x.inbox ? x.inbox->received() : 0) < m.id) engine_.topics->report_gap(x.last_seen);
     x.stopped = true;
     x.active = x.expected = false;
     trim_log();
     notify_waiters();
   }
   if (!x.up) schedule_tick();
+  resume_backend();
   return true;
 }
 
@@ -234,44 +296,30 @@ void relay::on_events(peer& x, const peer_message& m) {
   std::string_view token = m.token, rest = m.text;
   std::uint64_t oldest = 0, age = 0;
   if (!take_number(token, oldest) || !take_number(token, age)) return;
-  if (oldest > x.received + 1) {
+  if (!x.inbox) x.inbox = std::make_shared<relay_inbox>(engine_, m.from);
+  auto& inbox = *x.inbox;
+  if (oldest > inbox.received() + 1) {
     // The age is capped, so that any number gives a valid time.
     constexpr std::uint64_t max_age = std::uint64_t{1} << 40;
     engine_.topics->report_gap(x.last_seen - millis{std::min(age, max_age)});
-    x.received = oldest - 1;
+    inbox.skip_to(oldest);
   }
   // After a lost message, later ones are ignored until the sender repeats it.
-  for (auto n = m.id; n <= x.received + 1 && !rest.empty(); ++n) {
-    const auto what = static_cast<kind>(rest.front());
+  for (auto n = m.id; n <= inbox.received() + 1 && !rest.empty(); ++n) {
+    const auto what = static_cast<relay_entry>(rest.front());
     rest.remove_prefix(1);
     std::string_view subject, text;
     if (!take_sized(rest, subject) || !take_sized(rest, text)) break;
-    if (n <= x.received) continue;
-    x.received = n;
-    deliver(what, std::string{subject}, text);
+    if (n > inbox.received() && !inbox.take(what, std::string{subject}, text)) break;
   }
-  engine_.env.peers().send(m.from, {engine_.name, "ack", x.received});
-}
-
-void relay::deliver(kind what, const std::string& subject, std::string_view text) {
-  switch (what) {
-  case kind::event:
-    return engine_.topics->send_event(subject, text);
-  case kind::too_large:
-    return engine_.topics->report_lost_event(subject);
-  case kind::disconnect:
-    return disconnect_here(engine_, subject);
-  case kind::lease:
-    if (subject == engine_.name) engine_.leases->adopt(text);
-    return;
-  }
+  inbox.acknowledge();
 }
 
 void relay::on_unconfirmed(const std::string& topic, const std::string& tail) {
   if (topic.empty())
-    deliver(kind::disconnect, tail, {});
+    disconnect_here(engine_, tail);
   else
-    deliver(kind::event, topic, tail);
+    engine_.topics->send_relayed_event(topic, tail);
 }
 
 // -- peers -----------------------------------------------------------------------------
@@ -303,6 +351,7 @@ void relay::on_peers_changed() {
     send_pending(name, x);
   }
   notify_waiters();
+  resume_backend();
   schedule_tick();
 }
 
@@ -332,6 +381,7 @@ void relay::tick() {
   });
   trim_log();
   notify_waiters();
+  resume_backend();
   if (waits || !waiters_.empty())
     schedule_tick();
   else if (remembers && !tick_timer_.pending())

@@ -3,11 +3,11 @@
 // Everything that this gateway publishes gets the next number of one log. Each peer acknowledges
 // what it has received, and what stays unacknowledged is sent again. An entry goes to every
 // gateway, even one without listeners, because a client that has just joined there must not miss
-// it.
+// it. That costs little, because a steady stream of events travels in batches.
 //
 //     what     id                     token                          text
 //     events   number of the first    OLDEST AGE: see `send_batch`   entries
-//     ack      last number received
+//     ack      last number delivered  see `relay_inbox`
 //     bye      last number published
 //
 // The log is bounded in bytes, and it is kept for an unreachable peer only for `peer_timeout`. A
@@ -17,12 +17,14 @@
 #pragma once
 
 #include "gateway/engine/engine.hpp"
+#include "gateway/peers/relay_inbox.hpp"
 
 #include <algorithm>
 #include <cstdint>
 #include <deque>
 #include <functional>
 #include <map>
+#include <memory>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -34,21 +36,29 @@ public:
   /// Gets the nodes whose gateways have not confirmed an entry.
   using confirmation = std::function<void(const std::vector<std::string>& unconfirmed)>;
 
-  static constexpr std::size_t max_log_bytes = std::size_t{64} * 1024 * 1024;
   /// Longer than a link needs to come back, and short enough that events are still of use.
   static constexpr std::chrono::seconds peer_timeout{10};
   /// Shorter than the usual timeouts of HTTP clients.
   static constexpr std::chrono::seconds confirmation_timeout{5};
 
-  explicit relay(engine&, std::size_t log_limit = max_log_bytes);
+  /// A peer that acknowledges nothing for this long no longer holds the backend back.
+  static constexpr std::chrono::seconds backend_patience{2};
+
+  explicit relay(engine&);
 
   /// Returns true if an event is small enough for messages of `max_bytes`.
   static bool fits(std::string_view topic, std::string_view tail, std::size_t max_bytes) noexcept;
 
+  /// Returns false while the backend has to wait. Then the relay calls `backend_queue::resume`.
+  bool takes_backend_events() const;
   /// `tail`: see `encode_tail`.
-  void send_event(const std::string& topic, const std::string& tail);
+  void send_event(relay_entry, const std::string& topic, const std::string& tail);
+  /// Tells the listeners of the topic that an event was dropped.
+  void send_loss(const std::string& topic);
   /// `done` may be called before this function returns.
   void send_disconnect(const std::string& key, confirmation done);
+  /// Gateways that do not acknowledge cannot remove, so `done` gets their nodes, too.
+  void send_removal(const std::string& topic, const std::string& key, confirmation done);
   /// Passes a lease to the `lease_desk` of one gateway.
   void send_lease(const std::string& gateway, const std::string& description);
   /// Calls `done` when all gateways have the last entry, or after `confirmation_timeout`.
@@ -70,11 +80,11 @@ public:
 
 private:
   using number = std::uint64_t;
-  enum class kind : char { event = 'e', too_large = 't', disconnect = 'd', lease = 'l' };
 
   struct entry {
     std::string bytes;
-    std::uint64_t offset = 0; ///< the size of all earlier entries
+    std::uint64_t offset = 0;         ///< the size of all earlier entries
+    std::uint64_t backend_offset = 0; ///< the size of those that are events of the backend
     instant published{};
   };
   struct peer {
@@ -90,7 +100,10 @@ private:
     number sent = 0, acknowledged = 0;
     instant resend_at{};
     millis resend_delay{0};
-    number received = 0; ///< the last number of its own log that has arrived here
+    instant acknowledged_at{};
+    bool listens = true;                ///< it has had listeners for recent events
+    instant batches_until{};            ///< each batch adds its interval; see `next_batch`
+    std::shared_ptr<relay_inbox> inbox; ///< for its own log; null until something has arrived
 
     number oldest_needed() const noexcept { return std::max(first, acknowledged + 1); }
   };
@@ -100,13 +113,16 @@ private:
     confirmation done;
   };
 
-  void publish(kind, std::string_view subject, std::string_view text);
+  void publish(relay_entry, std::string_view subject, std::string_view text);
   void schedule_flush();
   void send_pending(const std::string& name, peer&);
   void send_batch(const std::string& name, peer&);
   void on_events(peer&, const peer_message&);
   void on_ack(peer&, const peer_message&);
-  void deliver(kind, const std::string& subject, std::string_view text);
+  /// Returns the earliest time for a batch of events that is not full.
+  static instant next_batch(const peer&) noexcept;
+  void flush();
+  void resume_backend();
   /// Makes the peer skip all entries before `first`.
   void skip_to(peer&, number first);
   void trim_log();
@@ -117,16 +133,16 @@ private:
   std::uint64_t offset_of(number) const noexcept;
 
   engine& engine_;
-  const std::size_t log_limit_;
   std::deque<entry> log_;
   number last_ = 0;
-  std::uint64_t end_offset_ = 0;
+  number last_urgent_ = 0; ///< the last entry that is not an event, and so waits for no batch
+  std::uint64_t end_offset_ = 0, end_backend_offset_ = 0;
   instant last_published_{};
   std::map<std::string, peer> peers_; ///< by name
   bool has_old_peers_ = false;        ///< some gateways do not acknowledge
   std::deque<waiter> waiters_;
   bool flush_due_ = false;
-  timer tick_timer_;
+  timer tick_timer_, batch_timer_;
 };
 
 } // namespace rollcall::gateway

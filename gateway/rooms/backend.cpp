@@ -34,10 +34,22 @@ std::variant<backend_event, problem> read_event(const std::string& topic, const 
   return result;
 }
 
-void broadcast_event(engine& e, const backend_event& x, const session* except) {
+void broadcast_event(engine& e, const backend_event& x) {
   ++e.count.broadcasts;
-  e.topics->send_event(x.topic, x.tail, except);
-  e.others->send_event(x.topic, x.tail);
+  e.topics->send_event(x.topic, x.tail);
+  e.others->send_event(relay_entry::backend_event, x.topic, x.tail);
+}
+
+void broadcast_client_event(engine& e, const std::string& topic, const std::string& tail,
+                            const session* except) {
+  ++e.count.broadcasts;
+  e.topics->send_event(topic, tail, except);
+  e.others->send_event(relay_entry::client_event, topic, tail);
+}
+
+void drop_event(engine& e, const std::string& topic) {
+  e.topics->report_lost_event(topic);
+  e.others->send_loss(topic);
 }
 
 void disconnect_here(engine& e, const std::string& key) {
@@ -50,17 +62,39 @@ void disconnect_here(engine& e, const std::string& key) {
   }
 }
 
+void remove_here(engine& e, const std::string& topic, const std::string& key) {
+  std::vector<std::shared_ptr<session>> all;
+  for (const auto& [id, x] : e.sessions)
+    if (x->uses(key)) all.push_back(x->shared_from_this());
+  for (const auto& x : all) x->remove(topic, key);
+  while (const auto former = e.lingering.replace({topic, key}))
+    e.env.presences().untrack(former, topic, key);
+}
+
+namespace {
+
+/// Returns a confirmation that logs the nodes which have not confirmed, and then calls `done`.
+relay::confirmation logging_unconfirmed(engine& e, const char* what, relay::confirmation done) {
+  return [&e, what, done = std::move(done)](const std::vector<std::string>& nodes) {
+    if (!nodes.empty()) ++e.count.disconnects_unconfirmed;
+    for (const auto& node : nodes)
+      e.warn("the gateway of node " + node + " has not confirmed a " + what
+             + ": if that node is still running, repeat the " + what + " when its link is back");
+    if (done) done(nodes);
+  };
+}
+
+} // namespace
+
 void disconnect_key(engine& e, const std::string& key, relay::confirmation done) {
   disconnect_here(e, key);
-  e.others->send_disconnect(
-      key, [&e, done = std::move(done)](const std::vector<std::string>& nodes) {
-        if (!nodes.empty()) ++e.count.disconnects_unconfirmed;
-        for (const auto& node : nodes)
-          e.warn("the gateway of node " + node
-                 + " has not confirmed a disconnect: if that node is still running, repeat the "
-                   "disconnect when its link is back");
-        if (done) done(nodes);
-      });
+  e.others->send_disconnect(key, logging_unconfirmed(e, "disconnect", std::move(done)));
+}
+
+void remove_key(engine& e, const std::string& topic, const std::string& key,
+                relay::confirmation done) {
+  remove_here(e, topic, key);
+  e.others->send_removal(topic, key, logging_unconfirmed(e, "removal", std::move(done)));
 }
 
 } // namespace rollcall::gateway

@@ -27,6 +27,10 @@ constexpr std::size_t max_changes_in_count = 100;
 constexpr std::chrono::seconds profile_retry_delay{10};
 /// A state is much larger than a diff, and the application may be late every time.
 constexpr int windows_between_late_profiles = 20;
+/// A notice costs as much as an event, so one notice reports all losses of this time.
+constexpr millis lost_event_delay{200};
+/// A diff with no more than this many changes, counted for each listener, never waits.
+constexpr std::size_t small_diff_changes = 256;
 
 /// Returns true if the diff may be half of a move. Sent alone, it would show the key twice, or not
 /// at all, until the other half arrives.
@@ -47,7 +51,8 @@ room::room(engine& e, std::string topic)
     : engine_(e),
       topic_(std::move(topic)),
       profiles_(e.options.fetch ? std::make_unique<room_profiles>(e.timers) : nullptr),
-      flush_timer_(e.timers) {}
+      flush_timer_(e.timers),
+      lost_timer_(e.timers) {}
 
 // -- listeners -------------------------------------------------------------------------
 
@@ -96,6 +101,7 @@ std::vector<std::shared_ptr<session>> room::sessions() const {
 // -- events ----------------------------------------------------------------------------
 
 void room::send_event(const shared_text& frame, const session* except) {
+  const outgoing event{{}, frame};
   for (auto& [id, x] : listeners_) {
     if (x.who == except) continue;
     if (x.who->behind()) {
@@ -104,15 +110,19 @@ void room::send_event(const shared_text& frame, const session* except) {
       continue;
     }
     report_missed_events(x);
-    x.who->send({{}, frame});
+    x.who->send(event);
   }
 }
 
 void room::report_lost_event() {
-  for (auto& [id, x] : listeners_) {
-    ++x.missed_events;
-    report_missed_events(x);
-  }
+  if (lost_events_++ != 0) return;
+  lost_timer_.set(engine_.env.now() + lost_event_delay, [this] {
+    for (auto& [id, x] : listeners_) {
+      x.missed_events += lost_events_;
+      report_missed_events(x);
+    }
+    lost_events_ = 0;
+  });
 }
 
 void room::report_gap(instant until) {
@@ -193,9 +203,19 @@ void room::schedule(millis settle) {
   flush_due_ = true;
   const auto now = engine_.env.now();
   const auto when = flush_time(now, last_flush_, window(), settle);
-  if (when > now) return flush_timer_.set(when, [this] { flush(); });
+  if (when > now) return flush_timer_.set(when, [this] { flush_when_possible(); });
   engine_.env.post([weak = weak_from_this()] {
+    if (const auto self = weak.lock()) self->flush_when_possible();
+  });
+}
+
+// Changes that come meanwhile are merged, so an overloaded gateway sends fewer, newer diffs.
+void room::flush_when_possible() {
+  if (pending_.size() * listeners_.size() <= small_diff_changes || engine_.load.has_room())
+    return flush();
+  engine_.load.defer([weak = weak_from_this()] {
     if (const auto self = weak.lock()) self->flush();
+    return false;
   });
 }
 

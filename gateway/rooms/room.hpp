@@ -40,12 +40,14 @@ public:
   /// The client has read its queue, so it gets what it missed.
   void on_drained(const session&);
   std::vector<std::shared_ptr<session>> sessions() const;
-  bool has_listeners() const noexcept { return !listeners_.empty(); }
+  std::size_t listeners() const noexcept { return listeners_.size(); }
 
   // -- events
   /// Sends a whole frame to all listeners but `except`, which may be null.
   void send_event(const shared_text& frame, const session* except);
-  /// Tells all listeners that one event could not be delivered.
+  /// Returns the usage of the clients of other gateways that send events to this topic.
+  sender_usage& relayed_usage() noexcept { return relayed_usage_; }
+  /// Tells all listeners soon that one event could not be delivered.
   void report_lost_event();
   /// Tells those who have listened since `until` or longer that they may have missed events.
   void report_gap(instant until);
@@ -83,6 +85,8 @@ private:
 
   bool is_large() const noexcept;
   millis window() const noexcept;
+  /// Calls `flush`, now or when the sockets have caught up.
+  void flush_when_possible();
   void flush();
   /// Returns true if the pending changes now wait for the application's profiles.
   bool fetch_profiles();
@@ -113,6 +117,9 @@ private:
   instant last_flush_{};
   bool flush_due_ = false;
   timer flush_timer_;
+  sender_usage relayed_usage_;
+  std::uint64_t lost_events_ = 0; ///< those that `lost_timer_` will report
+  timer lost_timer_;
 };
 
 } // namespace rollcall::gateway

@@ -22,7 +22,7 @@ room& rooms::open(const std::string& topic) {
 
 void rooms::close_if_unused(const std::string& topic) {
   const auto found = rooms_.find(topic);
-  if (found == rooms_.end() || found->second->has_listeners() || holds_.contains(topic)) return;
+  if (found == rooms_.end() || found->second->listeners() != 0 || holds_.contains(topic)) return;
   found->second->unsubscribe();
   rooms_.erase(found);
   engine_.count.rooms = rooms_.size();
@@ -58,10 +58,41 @@ void rooms::release(const std::string& topic) {
   close_if_unused(topic);
 }
 
+std::size_t rooms::listeners(const std::string& topic) const {
+  const auto* x = find(topic);
+  return x == nullptr ? 0 : x->listeners();
+}
+
+bool rooms::admits(load_control::source from, sender_usage& usage, std::size_t cost) {
+  if (engine_.load.admits_client_event(from, usage, cost)) return true;
+  ++engine_.count.events_shed;
+  engine_.report_overload("clients send more events than it can deliver, so those of the busiest "
+                          "senders are shed: add gateways, or lower --update-rate");
+  return false;
+}
+
+bool rooms::admits_event(const std::string& topic, std::size_t bytes, sender_usage& usage) {
+  return !engine_.load.is_shedding()
+         || admits(load_control::source::channel, usage, bytes * listeners(topic));
+}
+
+void rooms::send_relayed_event(const std::string& topic, std::string_view tail) {
+  auto* x = find(topic);
+  if (x == nullptr) return;
+  if (admits(load_control::source::other_gateway, x->relayed_usage(), tail.size() * x->listeners()))
+    send_event(topic, tail);
+  else
+    x->report_lost_event();
+}
+
 void rooms::send_event(const std::string& topic, std::string_view tail, const session* except) {
-  if (auto* x = find(topic))
-    x->send_event(std::make_shared<const std::string>(std::string{"[null,null,"}.append(tail)),
-                  except);
+  auto* x = find(topic);
+  if (x == nullptr) return;
+  constexpr std::string_view head = "[null,null,";
+  auto frame = std::make_shared<std::string>();
+  frame->reserve(head.size() + tail.size());
+  frame->append(head).append(tail);
+  x->send_event(std::move(frame), except);
 }
 
 void rooms::report_lost_event(const std::string& topic) {

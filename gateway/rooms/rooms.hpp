@@ -15,7 +15,7 @@ namespace rollcall::gateway {
 
 class room;
 
-class rooms {
+class rooms final : public event_gate {
 public:
   explicit rooms(engine& e) : engine_(e) {}
 
@@ -28,8 +28,12 @@ public:
   /// A room is kept without listeners while presences linger in it, to notice their successors.
   void retain(const std::string& topic);
   void release(const std::string& topic);
+  std::size_t listeners(const std::string& topic) const;
 
   // -- events
+  bool admits_event(const std::string& topic, std::size_t bytes, sender_usage&) override;
+  /// Sends the event of a client of another gateway, or sheds it and tells the listeners.
+  void send_relayed_event(const std::string& topic, std::string_view tail);
   /// Sends an event to all local listeners but `except`. `tail`: see `encode_tail`.
   void send_event(const std::string& topic, std::string_view tail, const session* except = nullptr);
   void report_lost_event(const std::string& topic);
@@ -44,6 +48,7 @@ public:
 
 private:
   room* find(const std::string& topic) const;
+  bool admits(load_control::source, sender_usage&, std::size_t cost);
   room& open(const std::string& topic);
   void close_if_unused(const std::string& topic);
 

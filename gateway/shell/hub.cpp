@@ -94,7 +94,7 @@ struct hub::shared final : compat::own_executor, std::enable_shared_from_this<sh
       x = std::exchange(waiting, nullptr);
     }
     // Clients are served between two such parts of a long mailbox.
-    constexpr std::size_t most_in_a_row = 128;
+    constexpr std::size_t most_in_a_row = 512;
     if (x != nullptr && !compat::present_thread{system}.run(x, most_in_a_row)) execute(x);
     for (auto& one : std::exchange(results, {})) one();
   }
@@ -270,7 +270,7 @@ void hub::stop() {
   while (!members_.empty()) end_member(members_.begin()->first);
 }
 
-bool hub::busy() const noexcept { return !shared_->commands.empty(); }
+std::size_t hub::waiting_operations() const noexcept { return shared_->commands.size(); }
 
 presence_list hub::list(const std::string& topic) const { return shared_->tracker.list(topic); }
 

@@ -39,6 +39,8 @@ public:
   const std::string& node_name() const override { return node_name_; }
   presence_list list(const std::string& topic) const override;
 
+  std::size_t waiting_operations() const noexcept override;
+
   member_id add_member() override;
   void end_member(member_id) override;
   void track(member_id, std::string topic, std::string key, meta, answer) override;
@@ -54,8 +56,6 @@ public:
   void update_lease(const lease&, meta, answer) override;
   void untrack_lease(const lease&, answer) override;
 
-  /// Returns true while operations have yet to be sent to the tracker.
-  bool busy() const noexcept;
   /// Ends the actor, and all members. No callback or event begins after this. Call it when the
   /// event loop has ended.
   void stop();

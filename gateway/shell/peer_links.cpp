@@ -1,10 +1,9 @@
 #include "gateway/shell/peer_links.hpp"
 
 #include "gateway/peers/relay.hpp"
-#include "gateway/rooms/rooms.hpp"
+#include "gateway/shell/peer_inbox.hpp"
 #include "rollcall/detail/caf_compat.hpp"
 
-#include <atomic>
 #include <map>
 #include <mutex>
 #include <set>
@@ -68,38 +67,6 @@ private:
   std::map<entry_key, entry> entries_;
 };
 
-/// Brings messages from other threads into the gateway's thread, up to a limit of bytes.
-class peer_inbox : public std::enable_shared_from_this<peer_inbox> {
-public:
-  peer_inbox(engine& e, std::shared_ptr<doorbell> bell) : engine_(e), bell_(std::move(bell)) {}
-
-  /// Returns false if the inbox is full.
-  bool put(std::size_t bytes, std::function<void(engine&)> task) {
-    constexpr std::size_t max_bytes = std::size_t{32} * 1024 * 1024, overhead = 256;
-    if (waiting_ + bytes > max_bytes && bytes != 0) return false;
-    waiting_ += bytes += overhead;
-    bell_->post([self = shared_from_this(), bytes, task = std::move(task)] {
-      self->waiting_ -= bytes;
-      task(self->engine_);
-    });
-    return true;
-  }
-
-  /// Records the loss of an event that its sender will not repeat.
-  void count_loss() {
-    if (lost_++ != 0) return;
-    put(0, [self = shared_from_this()](engine& e) {
-      e.count.broadcasts_dropped += self->lost_.exchange(0);
-      e.topics->report_gap(e.env.now());
-    });
-  }
-
-private:
-  engine& engine_;
-  const std::shared_ptr<doorbell> bell_;
-  std::atomic<std::size_t> waiting_{0}, lost_{0};
-};
-
 caf::behavior receive_from_peers(caf::event_based_actor*,
                                  const std::shared_ptr<peer_inbox>& inbox) {
   return {
@@ -131,12 +98,11 @@ peer_links::~peer_links() { stop(); }
 
 expected<std::unique_ptr<peer_links>> peer_links::start(caf::actor_system& system,
                                                         const tracker& beside,
-                                                        const cluster_node& node, engine& e,
-                                                        std::shared_ptr<doorbell> bell) {
+                                                        const cluster_node& node, engine& e) {
   auto gateways = meeting_points::instance().acquire(system, beside, node);
   if (!gateways) return std::move(gateways.error());
   std::unique_ptr<peer_links> x(new peer_links(system, *gateways, e.name));
-  const auto inbox = std::make_shared<peer_inbox>(e, std::move(bell));
+  const auto inbox = std::make_shared<peer_inbox>(e);
   x->receiver_ = system.spawn(
       [inbox](caf::event_based_actor* self) { return receive_from_peers(self, inbox); });
   if (auto ref =

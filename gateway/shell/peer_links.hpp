@@ -6,7 +6,6 @@
 // Thread-safety: the gateway's thread, except `start` and `stop`, which block.
 #pragma once
 
-#include "gateway/doorbell.hpp"
 #include "gateway/engine/engine.hpp"
 #include "rollcall/cluster.hpp"
 #include "rollcall/subscription.hpp"
@@ -22,8 +21,7 @@ public:
   /// Uses the options of the tracker `beside`. The gateways of one actor system share the tracker
   /// of gateways. Errors: those of `start_tracker` and `tracker::track`.
   static expected<std::unique_ptr<peer_links>> start(caf::actor_system&, const tracker& beside,
-                                                     const cluster_node&, engine&,
-                                                     std::shared_ptr<doorbell>);
+                                                     const cluster_node&, engine&);
   ~peer_links() override;
 
   std::vector<peer_gateway> all() const override;

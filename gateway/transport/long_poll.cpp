@@ -57,6 +57,7 @@ public:
       : engine_(e),
         token_(std::move(token)),
         timer_(e.timers),
+        unread_(e.load),
         messages_(e.options.message_rate),
         session_(std::make_shared<session>(e, *this, std::move(who))) {
     ++engine_.count.long_polls;
@@ -72,9 +73,10 @@ public:
   }
 
   // -- transport
-  void send(outgoing x) override {
+  void send(const outgoing& x) override {
     if (closed_) return;
-    queue_.push(std::move(x));
+    queue_.push(x);
+    count_unread();
     // Respond a moment later, so that one response contains messages that come together.
     if (poll_ && !std::exchange(answering_, true))
       engine_.env.post([self = shared_from_this()] {
@@ -104,7 +106,9 @@ public:
       end(); // polling must not keep a closed session
       return polls_;
     }
-    switch (queue_.on_poll(position)) {
+    const auto verdict = queue_.on_poll(position);
+    count_unread();
+    switch (verdict) {
     case poll_queue::verdict::broken:
       end("the client lost long-poll responses");
       return polls_;
@@ -145,7 +149,8 @@ public:
 
   int post(std::string_view body) {
     while (!body.empty() && !closed_) {
-      if (replies_wait(engine_.options.max_waiting_bytes, queue_.waiting())) return 429;
+      if (replies_wait(engine_.load.client_allowance(engine_.options.max_waiting_bytes),
+                       queue_.waiting())) return 429;
       auto end = body.find('\n');
       auto line = body.substr(0, end);
       body.remove_prefix(end == std::string_view::npos ? body.size() : end + 1);
@@ -174,6 +179,8 @@ public:
   }
 
 private:
+  void count_unread() { unread_.set(queue_.waiting().all - queue_.waiting().states); }
+
   void wait_for_client() {
     come_back();
     places_ = session_->presences();
@@ -219,6 +226,7 @@ private:
   engine& engine_;
   const std::string token_;
   timer timer_;
+  load_control::slow_client unread_;
   token_bucket messages_;
   std::shared_ptr<session> session_;
   poll_queue queue_;

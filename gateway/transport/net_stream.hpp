@@ -6,11 +6,16 @@
 #include <boost/asio/buffer.hpp>
 #include <boost/asio/ssl/stream.hpp>
 
+#include <algorithm>
 #include <array>
+#include <cerrno>
 #include <chrono>
 #include <cstddef>
 #include <memory>
+#include <netinet/tcp.h>
+#include <optional>
 #include <span>
+#include <string_view>
 #include <sys/socket.h>
 #include <utility>
 
@@ -93,20 +98,30 @@ public:
         token);
   }
 
-  /// Sends as much as the kernel takes at once, and returns how many bytes that is: for most of
-  /// what is sent, all of it, which then takes neither memory nor a turn of the event loop. Requires
-  /// that nothing else is being written. Over TLS, or before `without_timeouts`, nothing is sent.
-  std::size_t send_now(std::span<const asio::const_buffer> parts) noexcept {
-    if (tls_ || descriptor_ < 0) return 0;
-    std::array<iovec, 24> pieces{};
-    std::size_t n = 0;
-    for (const auto& x : parts)
-      if (x.size() != 0 && n < pieces.size()) pieces[n++] = {const_cast<void*>(x.data()), x.size()};
+  static constexpr std::size_t max_pieces = 64;
+  /// Sends as much as the kernel takes at once, and returns how many bytes that is; nothing if the
+  /// connection is broken. Requires a connection without TLS, after `without_timeouts`.
+  std::optional<std::size_t> send_now(std::span<const std::string_view> pieces) noexcept {
+    std::array<iovec, max_pieces> all; // NOLINT(*-member-init): only the used ones are set
+    const auto count = std::min(pieces.size(), all.size());
+    for (std::size_t i = 0; i < count; ++i)
+      all[i] = {const_cast<char*>(pieces[i].data()), pieces[i].size()};
     msghdr message{};
-    message.msg_iov = pieces.data();
-    message.msg_iovlen = n;
-    const auto sent = ::sendmsg(descriptor_, &message, MSG_NOSIGNAL | MSG_DONTWAIT);
-    return sent < 0 ? 0 : static_cast<std::size_t>(sent); // the next write of Asio reports the error
+    message.msg_iov = all.data();
+    message.msg_iovlen = static_cast<decltype(message.msg_iovlen)>(count);
+    constexpr int flags = MSG_NOSIGNAL | MSG_DONTWAIT;
+    const auto sent = count == 1 ? ::send(descriptor_, all[0].iov_base, all[0].iov_len, flags)
+                                 : ::sendmsg(descriptor_, &message, flags);
+    if (sent >= 0) return static_cast<std::size_t>(sent);
+    if (errno == EAGAIN || errno == EINTR || errno == ENOBUFS) return 0;
+    return std::nullopt;
+  }
+  /// Keeps the kernel from holding megabytes for a slow client, where they would grow old unseen.
+  void limit_unsent_bytes() noexcept {
+#ifdef TCP_NOTSENT_LOWAT
+    const int bytes = 128 * 1024;
+    ::setsockopt(descriptor_, IPPROTO_TCP, TCP_NOTSENT_LOWAT, &bytes, sizeof bytes);
+#endif
   }
 
   /// The client gets the end of the stream after what was written.

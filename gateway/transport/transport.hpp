@@ -49,12 +49,14 @@ inline bool replies_wait(std::size_t max_waiting_bytes, const waiting_bytes& x) 
 class transport {
 public:
   virtual ~transport() = default;
-  virtual void send(outgoing) = 0;
+  virtual void send(const outgoing&) = 0;
   /// Calls `f`. What it sends may go together with what follows from it in this turn of the event
   /// loop: the reply to a join and the state of the topic.
   virtual void together(const std::function<void()>& f) { f(); }
   /// Ends the connection after the waiting messages. `code`: see RFC 6455.
   virtual void close(std::uint16_t code, const std::string& why) = 0;
+  /// Returns what waits because the client has not taken it. What only waits for its turn to be
+  /// written does not count.
   virtual waiting_bytes waiting() const noexcept = 0;
 };
 

@@ -1,7 +1,7 @@
 #include "gateway/transport/web_socket.hpp"
 
 #include "gateway/transport/message_reader.hpp"
-#include "gateway/transport/outgoing_queue.hpp"
+#include "gateway/transport/send_buffer.hpp"
 #include "gateway/channels/session.hpp"
 #include "gateway/channels/token_bucket.hpp"
 
@@ -56,40 +56,19 @@ std::string accepted(const http_request& request, bool with_protocol) {
          + (with_protocol ? "Sec-WebSocket-Protocol: phoenix\r\n" : "") + "\r\n";
 }
 
-/// The header of an unmasked frame (RFC 6455).
-class frame_head {
-public:
-  frame_head() = default;
-  explicit frame_head(const outgoing& x) {
-    const auto size = x.size();
-    const int bytes = size < 126 ? 0 : size < 65536 ? 2 : 8;
-    put(0x80 | static_cast<std::size_t>(x.what));
-    put(bytes == 0 ? size : bytes == 2 ? 126 : 127);
-    for (int i = bytes - 1; i >= 0; --i) put(size >> (8 * i));
-  }
-  std::string_view text() const noexcept { return {bytes_.data(), used_}; }
-
-private:
-  void put(std::size_t x) { bytes_[used_++] = static_cast<char>(x & 0xFF); }
-
-  std::array<char, 10> bytes_{};
-  std::uint8_t used_ = 0;
-};
-
-using parts = std::array<asio::const_buffer, 3>;
-
-parts parts_of(const frame_head& head, const outgoing& x) {
-  return {asio::buffer(head.text()), asio::buffer(x.head),
-          x.body ? asio::buffer(*x.body) : asio::const_buffer{}};
-}
+/// What is encrypted and written in one operation.
+constexpr std::size_t max_tls_chunk_bytes = 64 * 1024;
 
 } // namespace
 
-class web_socket : public transport, public std::enable_shared_from_this<web_socket> {
+class web_socket final : public transport,
+                         public scheduled_socket,
+                         public std::enable_shared_from_this<web_socket> {
 public:
   web_socket(core& c, net_stream stream, visitor who)
       : core_(c),
         stream_(std::move(stream)),
+        unread_(c.load),
         reader_(8 * c.options.max_message_bytes),
         messages_(c.options.message_rate),
         session_(std::make_shared<session>(c, *this, std::move(who))) {
@@ -99,16 +78,18 @@ public:
   ~web_socket() override {
     core_.sockets.erase(this);
     session_->ended();
+    leave_backlog();
     --core_.count.connections;
   }
 
   void start(const http_request& request, bool with_protocol) {
     stream_.without_timeouts(); // `check` looks for silent clients
-    begin_write();
+    stream_.limit_unsent_bytes();
+    begin_wait();
     const auto text = std::make_shared<const std::string>(accepted(request, with_protocol));
     asio::async_write(stream_, asio::buffer(*text),
                       [self = shared_from_this(), text](error_code error, std::size_t) {
-                        self->writing_ = false;
+                        self->blocked_ = false;
                         if (error) return self->gone();
                         self->session_->begin();
                         self->flush(); // what was said meanwhile
@@ -117,17 +98,14 @@ public:
   }
 
   // -- transport: these never end the session before they return
-  void send(outgoing x) override {
-    if (closing_) return;
-    put(std::move(x));
+  void send(const outgoing& x) override {
+    if (!closing_) put(x);
   }
   void together(const std::function<void()>& f) override {
     together_ = true;
     f();
-    asio::post(core_.io, [self = shared_from_this()] {
-      self->together_ = false;
-      self->flush();
-    });
+    together_ = false;
+    if (!buffer_.empty()) request_write();
   }
   void close(std::uint16_t code, const std::string& why) override {
     if (std::exchange(closing_, true)) return;
@@ -139,13 +117,25 @@ public:
     }
     put({std::move(text), nullptr, false, opcode::close});
   }
-  waiting_bytes waiting() const noexcept override { return waiting_; }
+  waiting_bytes waiting() const noexcept override {
+    return blocked_ ? buffer_.waiting() : waiting_bytes{};
+  }
+
+  // -- scheduled_socket
+  void read_turn() override {
+    if (!done_) take(fresh_bytes_ != 0 ? std::span{first_}.first(fresh_bytes_) : std::span{rest_});
+  }
+  void write_turn() override {
+    write_requested_ = false;
+    core_.load.remove_socket();
+    flush();
+  }
 
   enum class state : unsigned char { fine, stuck, silent };
   /// Call it once a second. Asks a client that is silent for a sign of life.
   state check(instant now) {
     const auto& o = core_.options;
-    if (writing_ && now - std::max(write_began_, stream_.moved()) > o.send_timeout)
+    if (blocked_ && now - std::max(written_at_, stream_.moved()) > o.send_timeout)
       return state::stuck;
     if (paused_) heard_ = now; // it may have said something, but is not read
     const auto silence = now - heard_;
@@ -160,7 +150,9 @@ public:
   /// Ends the connection at once.
   void gone(std::string_view reason = "the client closed the connection") {
     closing_ = done_ = true;
-    queue_.clear();
+    buffer_.clear();
+    leave_backlog();
+    unread_.set(0);
     session_->ended(reason);
     stream_.cut();
   }
@@ -177,17 +169,19 @@ private:
     stream_.async_read_some(to, [self = shared_from_this(), begun](error_code error, std::size_t n) {
       if (error) return self->gone();
       if (self->deaf_) return self->read();
-      if (!self->closing_) self->heard_ = std::chrono::steady_clock::now();
+      const auto now = std::chrono::steady_clock::now();
+      const auto before = self->heard_;
+      if (!self->closing_) self->heard_ = now;
       self->asked_ = false;
       if (begun != 0) self->rest_.resize(begun + n);
-      self->take(begun == 0 ? std::span{self->first_}.first(n) : std::span{self->rest_});
+      self->fresh_bytes_ = begun == 0 ? static_cast<std::uint16_t>(n) : std::uint16_t{0};
+      self->core_.scheduler.request_read(self, before, now);
     });
   }
 
   /// Carries out the messages in `from`, then reads on.
   void take(std::span<char> from) {
     bool go_on = true;
-    together_ = true;
     while (go_on && !done_) {
       auto next = reader_.next(from);
       if (const auto* wrong = std::get_if<message_reader::violation>(&next)) {
@@ -201,14 +195,13 @@ private:
       if (const auto* x = std::get_if<message_reader::message>(&next)) handle(*x);
       go_on = may_go_on();
     }
-    together_ = false;
     if (from.empty())
       std::string{}.swap(rest_);
     else if (rest_.empty())
       rest_.assign(from.begin(), from.end());
     else
       rest_.erase(0, rest_.size() - from.size());
-    flush();
+    if (ending_ || deaf_) request_write();
     if (go_on && !done_) read();
   }
 
@@ -234,7 +227,7 @@ private:
   /// down.
   bool may_go_on() {
     if (closing_) return true; // until its close frame comes
-    if (replies_wait(core_.options.max_waiting_bytes, waiting_)) {
+    if (replies_wait(core_.load.client_allowance(core_.options.max_waiting_bytes), waiting())) {
       paused_ = true;
       return false;
     }
@@ -254,41 +247,32 @@ private:
 
   // -- what it gets
 
-  void put(outgoing x) {
-    waiting_.add(x);
-    if (writing_ || together_) return queue_.push(std::move(x));
-    const frame_head head(x);
-    const auto sent = stream_.send_now(parts_of(head, x));
-    if (sent == head.text().size() + x.size())
-      waiting_.sent(x);
-    else
-      finish(std::move(x), sent);
+  void put(const outgoing& x) {
+    const auto before = buffer_.waiting().all;
+    buffer_.push(x);
+    if (blocked_) return count_unread();
+    const auto size = buffer_.waiting().all;
+    backlog_ += size - before;
+    core_.load.add_backlog(size - before);
+    if (!write_requested_ && !together_) request_write();
+    // Only the kernel can tell whether the client has reached its limit.
+    if (size >= core_.options.max_waiting_bytes) write();
   }
 
-  /// Sends what waits, as far as the kernel takes it.
+  void request_write() {
+    auto self = weak_from_this().lock();
+    if (!self || write_requested_ || blocked_ || done_) return;
+    core_.scheduler.request_write(std::move(self), closing_ ? instant{} : written_at_,
+                                  std::chrono::steady_clock::now());
+    write_requested_ = true;
+    core_.load.add_socket();
+  }
+
+  /// Writes what waits, and goes on with whatever has waited for that.
   void flush() {
-    if (writing_ || done_) return;
-    while (!writing_ && !queue_.empty()) {
-      std::array<frame_head, most_together> heads;
-      std::array<asio::const_buffer, 3 * most_together> all;
-      const auto count = std::min(queue_.size(), most_together);
-      for (std::size_t i = 0; i < count; ++i) {
-        heads[i] = frame_head(queue_[i]);
-        std::ranges::copy(parts_of(heads[i], queue_[i]), &all[3 * i]);
-      }
-      auto sent = stream_.send_now(std::span{all}.first(3 * count));
-      for (std::size_t i = 0; i < count && !writing_; ++i) {
-        auto x = queue_.pop();
-        const auto size = heads[i].text().size() + x.size();
-        if (sent < size) {
-          finish(std::move(x), sent);
-        } else {
-          sent -= size;
-          waiting_.sent(x);
-        }
-      }
-    }
-    if (writing_) return;
+    if (blocked_ || done_) return;
+    if (!write()) return gone();
+    if (blocked_) return;
     if (ending_) return gone();
     // A client that still sends would not get the close frame if the connection ended now.
     if (deaf_) return stream_.end_of_writing();
@@ -296,54 +280,99 @@ private:
     session_->drained();
   }
 
-  /// Sends a frame of which the first bytes are sent.
-  void finish(outgoing x, std::size_t sent) {
-    begin_write();
-    current_ = std::move(x);
-    current_head_ = frame_head(current_);
-    auto rest = parts_of(current_head_, current_);
-    for (auto& part : rest) {
-      const auto of_this = std::min(sent, part.size());
-      part += of_this;
-      sent -= of_this;
+  /// Writes as much as the kernel takes, and waits for the socket if something is left. Returns
+  /// false if the connection is broken.
+  bool write() {
+    leave_backlog();
+    bool works = true;
+    if (!buffer_.empty()) {
+      if (stream_.encrypted())
+        write_encrypted();
+      else
+        works = write_plain();
     }
-    asio::async_write(stream_, rest, [self = shared_from_this()](error_code error, std::size_t) {
-      self->writing_ = false;
-      self->waiting_.sent(self->current_);
-      self->current_ = {};
-      if (error) return self->gone();
-      self->flush();
-    });
+    count_unread();
+    return works;
   }
 
-  void begin_write() {
-    writing_ = true;
-    write_began_ = std::chrono::steady_clock::now();
+  bool write_plain() {
+    std::array<std::string_view, net_stream::max_pieces> space;
+    std::optional<std::size_t> sent;
+    for (bool all_taken = true; all_taken && !buffer_.empty();) {
+      const auto pieces = buffer_.peek(space);
+      std::size_t offered = 0;
+      for (const auto x : pieces) offered += x.size();
+      sent = stream_.send_now(pieces);
+      all_taken = sent == offered;
+      buffer_.consume(sent.value_or(0));
+    }
+    written_at_ = std::chrono::steady_clock::now();
+    if (buffer_.empty()) return true;
+    begin_wait();
+    stream_.tcp().socket().async_wait(
+        tcp_socket::wait_write, [self = shared_from_this()](error_code error) {
+          self->blocked_ = false;
+          error ? self->gone() : self->flush();
+        });
+    return sent.has_value();
   }
 
-  static constexpr std::size_t most_together = 8; // frames in one call of the kernel
+  void write_encrypted() {
+    std::array<std::string_view, net_stream::max_pieces> space;
+    auto chunk = std::make_unique<std::string>();
+    chunk->reserve(std::min(buffer_.waiting().all, max_tls_chunk_bytes));
+    for (const auto x : buffer_.peek(space))
+      chunk->append(x.substr(0, max_tls_chunk_bytes - chunk->size()));
+    buffer_.consume(chunk->size());
+    begin_wait();
+    const auto bytes = asio::buffer(*chunk);
+    asio::async_write(stream_, bytes,
+                      [self = shared_from_this(), chunk = std::move(chunk)](error_code error,
+                                                                            std::size_t) {
+                        self->blocked_ = false;
+                        error ? self->gone() : self->after_encrypted_write();
+                      });
+  }
+
+  /// What has come meanwhile takes its turn, like the frames of a connection without TLS.
+  void after_encrypted_write() {
+    if (buffer_.empty() || done_) return flush();
+    unread_.set(0);
+    backlog_ = buffer_.waiting().all;
+    core_.load.add_backlog(backlog_);
+    if (backlog_ >= max_tls_chunk_bytes) return flush();
+    request_write();
+  }
+
+  void begin_wait() {
+    blocked_ = true;
+    written_at_ = std::chrono::steady_clock::now();
+  }
+  void leave_backlog() { core_.load.remove_backlog(std::exchange(backlog_, 0)); }
+  void count_unread() { unread_.set(waiting().all - waiting().states); }
 
   core& core_;
   // What each message to the client needs is together, since it is in no cache.
-  net_stream stream_;
-  waiting_bytes waiting_;
-  bool writing_ = false;  ///< `current_`
-  bool together_ = false; ///< `flush` comes in a moment, and sends all in one call
-  bool closing_ = false;  ///< a close frame was sent, or waits
-  bool paused_ = false;   ///< reads on when the client has its replies
-  bool asked_ = false;    ///< for a sign of life
-  bool ending_ = false;   ///< the client has sent its close frame
-  bool deaf_ = false;     ///< drops what comes until the client closes the connection
+  bool blocked_ = false;         ///< a write has to finish, or the kernel takes no more
+  bool write_requested_ = false; ///< the scheduler will call `write_turn`
+  bool together_ = false;        ///< the turn is requested in a moment
+  bool closing_ = false;         ///< a close frame was sent, or waits
+  bool paused_ = false;          ///< reads on when the client has its replies
+  bool asked_ = false;           ///< for a sign of life
+  bool ending_ = false;          ///< the client has sent its close frame
+  bool deaf_ = false;            ///< drops what comes until the client closes the connection
   bool done_ = false;
+  std::uint16_t fresh_bytes_ = 0; ///< in `first_`; 0 if the last read went to `rest_`
+  std::size_t backlog_ = 0;       ///< this socket's part of the gateway's backlog
+  send_buffer buffer_;
+  net_stream stream_;
+  load_control::slow_client unread_;
   std::array<char, first_bytes> first_{};
   std::string rest_; ///< of what was read: a message whose end is missing, or that has to wait
   message_reader reader_;
   token_bucket messages_;
   std::shared_ptr<session> session_;
-  outgoing_queue queue_;
-  outgoing current_;
-  frame_head current_head_;
-  instant write_began_{}, heard_ = std::chrono::steady_clock::now();
+  instant written_at_{}, heard_ = std::chrono::steady_clock::now();
 };
 
 void serve_web_socket(core& c, net_stream stream, http_request request, visitor who,

@@ -40,8 +40,9 @@ public:
   const std::string& address() const noexcept;
 
   /// Sends an event to all clients that listen to the topic, on all gateways of the tracker, in the
-  /// order of the calls. Errors: bad_topic, bad_meta, too_large, bad_option (the name of the
-  /// event), shutting_down (after `stop`).
+  /// order of the calls. While the gateways are behind with earlier events, the call waits for up
+  /// to 3 s; in a handler it never waits. Errors: bad_topic, bad_meta, too_large, bad_option (the
+  /// name of the event), limit_reached (they are still behind), shutting_down (after `stop`).
   caf::error broadcast(const std::string& topic, const std::string& event, const meta& payload);
   /// The same, for a payload of any size in JSON text. Errors also: bad_frame (it is not JSON).
   caf::error broadcast_json(const std::string& topic, const std::string& event,
@@ -51,6 +52,9 @@ public:
   /// who must stay away needs `authorize` or `joins`, too. A gateway that does not confirm it is
   /// reported to `warned`. Errors: bad_key, shutting_down.
   caf::error disconnect(const std::string& key);
+  /// The same for one topic: closes the channels in which clients use this key, and leaves their
+  /// connections and other channels open. Errors: bad_topic, bad_key, shutting_down.
+  caf::error remove(const std::string& topic, const std::string& key);
 
   /// Reads the certificate, the key and those of tokens again, for later connections. If they
   /// cannot be used, returns why and changes nothing. Errors: bad_tls, bad_option.

@@ -35,7 +35,7 @@ namespace rollcall::gateway {
 
 // -- rights ----------------------------------------------------------------------
 
-/// `disconnect` is for no topic: a grant has it by the pattern "*".
+/// `disconnect` allows removing keys from a topic, and with the pattern "*" ending connections.
 enum class right : unsigned char { read = 1, track = 2, broadcast = 4, disconnect = 8 };
 
 /// Combines rights for `grant::topics`: `{"room:*", right::read | right::track}`.

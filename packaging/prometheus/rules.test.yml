@@ -126,6 +126,18 @@ tests:
         exp_samples:
           - {labels: '{alertname="RollcallListsDiffer"}', value: 1}
           - {labels: '{alertname="RollcallNodeBehind"}', value: 1}
+  - name: a gateway that stays behind and one that keeps shedding, but not a short overload
+    interval: 1m
+    input_series:
+      - {series: 'rollcall_gateway_loop_lag_seconds{job="rollcall",instance="1"}', values: '0.4x10'}
+      - {series: 'rollcall_gateway_events_shed_total{job="rollcall",instance="2"}', values: '0+500x10'}
+      - {series: 'rollcall_gateway_loop_lag_seconds{job="rollcall",instance="3"}', values: '0.04x4 2 0.04x4'}
+      - {series: 'rollcall_gateway_events_shed_total{job="rollcall",instance="3"}', values: '0x4 900x5'}
+    promql_expr_test:
+      - expr: count by (alertname) (max_over_time(ALERTS{alertstate="firing"}[10m]))
+        eval_time: 10m
+        exp_samples:
+          - {labels: '{alertname="RollcallGatewayOverloaded"}', value: 2}
   - name: a misspelled tracker
     interval: 1m
     input_series:

@@ -108,6 +108,13 @@ groups:
         annotations:
           summary: "{{ $labels.instance }} rejects clients: {{ $labels.reason }}"
           description: "The reason unauthorized means invalid tokens or missing permissions. The other reasons are limits."
+      - alert: RollcallGatewayOverloaded
+        expr: rollcall_gateway_loop_lag_seconds > 0.25 or rate(rollcall_gateway_events_shed_total[2m]) > 0
+        for: 3m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.instance }} is overloaded: it is behind, or it sheds events"
+          description: "Add gateways, lower --update-rate, or split large rooms."
       - alert: RollcallInternalFault
         expr: >-
           increase(rollcall_handler_failures_total[10m]) + increase(rollcall_shard_restarts_total[10m])

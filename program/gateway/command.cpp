@@ -132,6 +132,10 @@ int run_gateway(const std::vector<std::string>& args) {
     const auto key = in.text("key");
     return in.ok() ? done(server->disconnect(key)) : in.problem();
   };
+  beside.operations["remove"] = [&](arguments& in) -> std::optional<refusal> {
+    const auto topic = in.text("topic"), key = in.text("key");
+    return in.ok() ? done(server->remove(topic, key)) : in.problem();
+  };
   beside.https_expiry = [&] { return server->certificate_expiry(); };
   beside.reload = [&] { return server->reload(); };
   beside.describe = [&](json_writer& out) { out.member("http", server->address()); };

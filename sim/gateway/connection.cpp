@@ -63,10 +63,11 @@ public:
   void stall(instant length) override { down_.stall_until(stage_.now() + length); }
 
 private:
-  void send(gateway::outgoing x) override {
+  void send(const gateway::outgoing& x) override {
     if (!home_->running()) return;
     waiting_.add(x);
-    to_client([this, x = std::move(x)] {
+    home_->count_write(x.size());
+    to_client([this, x] {
       to_gateway([this, x] {
         waiting_.sent(x);
         if (waiting_.all == 0 && session_) session_->drained();

@@ -25,11 +25,10 @@ gateway::tracker_answer answer_of(errc code) {
 } // namespace
 
 gateway_host::gateway_host(stage& s, int node, const gateway::gateway_options& options,
-                           std::size_t log_limit)
+                           const gateway::load_limits& capacity)
     : stage_(s), node_(node), node_name_(world::name_of(node)), name_(random_hex(16)) {
   gateway::environment& outside = *this;
-  engine_ = std::make_unique<gateway::engine>(options, outside, name_, now());
-  engine_->others = std::make_unique<gateway::relay>(*engine_, log_limit);
+  engine_ = std::make_unique<gateway::engine>(options, outside, name_, now(), capacity);
 }
 
 gateway_host::~gateway_host() = default;
@@ -93,6 +92,29 @@ void gateway_host::suspend(instant length) {
   stage_.say(node_name_, "is suspended for " + std::to_string(length.count()) + " ms");
   stage_.nodes.pause(node_, length);
   stage_.after(length, in_gateway([] {}));
+}
+
+void gateway_host::overload(instant length) {
+  stage_.say(node_name_, "is overloaded for " + std::to_string(length.count()) + " ms");
+  if (std::exchange(overloaded_until_, stage_.now() + length)) return;
+  count_write(stage_.chance.below(3 * engine_->capacity.max_backlog));
+  execute([this] { drain_backlog(); });
+}
+
+void gateway_host::count_write(std::size_t bytes) {
+  if (!overloaded_until_) return;
+  backlog_bytes_ += bytes;
+  engine_->load.add_backlog(bytes);
+}
+
+void gateway_host::drain_backlog() {
+  const bool over = stage_.now() >= overloaded_until_;
+  const auto written = over ? backlog_bytes_ : std::min<std::size_t>(backlog_bytes_, 20);
+  backlog_bytes_ -= written;
+  engine_->load.remove_backlog(written);
+  engine_->load.after_writes(now());
+  if (over) return overloaded_until_.reset();
+  stage_.after(50ms, in_gateway([this] { drain_backlog(); }));
 }
 
 void gateway_host::execute(task f) {
@@ -174,6 +196,14 @@ bool gateway_host::has_seen(const gateway_host& other, instant since) const {
 
 presence_list gateway_host::list(const std::string& topic) const {
   return running_ ? stage_.nodes.presences(node_, topic) : presence_list{};
+}
+
+void gateway_host::to_shard(task f) {
+  ++operations_;
+  to_shard_.send(stage_, in_gateway([this, f = std::move(f)] {
+                   --operations_;
+                   f();
+                 }));
 }
 
 void gateway_host::reply(const answer& to, errc code) {

@@ -20,7 +20,7 @@ class gateway_host final : public std::enable_shared_from_this<gateway_host>,
 public:
   using task = std::function<void()>;
 
-  gateway_host(stage&, int node, const gateway::gateway_options&, std::size_t log_limit);
+  gateway_host(stage&, int node, const gateway::gateway_options&, const gateway::load_limits&);
   ~gateway_host() override;
 
   /// Starts the node and the gateway.
@@ -29,6 +29,10 @@ public:
   /// Drains, hands over and stops, as on SIGTERM.
   void stop_gracefully();
   void suspend(instant length);
+  /// For this time, the sockets are written so slowly that a backlog grows.
+  void overload(instant length);
+  /// Counts bytes that are sent to a WebSocket.
+  void count_write(std::size_t bytes);
   /// Sends the state of each subscription again, as to a subscriber that was too slow.
   void resync();
 
@@ -76,6 +80,7 @@ private:
   // -- tracker_port
   const std::string& node_name() const override { return node_name_; }
   presence_list list(const std::string& topic) const override;
+  std::size_t waiting_operations() const noexcept override { return operations_; }
   gateway::member_id add_member() override { return ++stage_.last_number; }
   void end_member(gateway::member_id) override;
   void track(gateway::member_id, std::string topic, std::string key, meta, answer) override;
@@ -97,11 +102,12 @@ private:
 
   /// Returns a task that runs `f` by `execute`.
   task in_gateway(task f);
-  void to_shard(task f) { to_shard_.send(stage_, in_gateway(std::move(f))); }
+  void to_shard(task f);
   void from_shard(task f) { from_shard_.send(stage_, in_gateway(std::move(f))); }
   void reply(const answer&, errc);
   void send_state(const std::string& topic, std::uint64_t id, std::vector<presence>);
   void expire_lease(std::uint64_t number);
+  void drain_backlog();
   void finish_stop(instant deadline);
   void end(bool graceful);
 
@@ -117,6 +123,8 @@ private:
   std::map<std::uint64_t, lease_entry> leases_;        ///< by number
   std::map<std::string, instant> seen_until_;          ///< other gateways, by name
   std::vector<std::pair<std::weak_ptr<void>, task>> at_end_;
+  std::size_t operations_ = 0, backlog_bytes_ = 0;
+  std::optional<instant> overloaded_until_;
   instant alarm_ = instant::max();
 };
 

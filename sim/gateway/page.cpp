@@ -115,6 +115,7 @@ void page::leave(const std::string& topic) {
 }
 
 void page::join(const std::string& topic, channel& x) {
+  ++joins_;
   x.state = phase::joining;
   x.join_ref = next_ref();
   record(topic, R"("join_ref":)" + x.join_ref);
@@ -159,8 +160,17 @@ void page::update(const std::string& topic) {
 void page::send_event(const std::string& topic) {
   const auto found = channels_.find(topic);
   if (found == channels_.end() || found->second.state != phase::joined) return;
-  push(topic, found->second, "news", R"({"id":)" + std::to_string(stage_.events.size()) + "}");
-  stage_.events.push_back({topic, nullptr, publisher_, stage_.now()});
+  const auto ref = next_ref();
+  const auto id = stage_.events.size();
+  sent_events_[ref] = id;
+  push(topic, found->second, "news", R"({"id":)" + std::to_string(id) + "}", ref);
+  stage_.events.push_back({topic, nullptr, publisher_, stage_.now(), key_});
+}
+
+std::optional<std::uint64_t> page::settled_joins() const {
+  for (const auto& [topic, x] : channels_)
+    if (x.state != phase::joined) return std::nullopt;
+  return joins_;
 }
 
 bool page::is_present(const std::string& topic) const {
@@ -175,6 +185,11 @@ void page::on_frame(const std::string& text) {
   const bool v1 = dialect_ == dialect::version_1;
   auto f = std::get<gateway::frame>(
       gateway::decode_frame(text, v1 ? gateway::serializer::v1 : gateway::serializer::v2));
+  if (const auto sent = sent_events_.extract(f.ref)) {
+    auto& event = stage_.events[sent.mapped()];
+    event.rejected = f.payload.at("status") != "ok";
+    if (!event.rejected) event.accepted_by = connection_->home();
+  }
   const auto found = channels_.find(f.topic);
   if (found == channels_.end()) return;
   auto& x = found->second;
@@ -285,10 +300,15 @@ void page::check_at_rest() const {
                   + " real ones");
     // A gateway cannot know of events that a gateway has published while it was not to be seen, if
     // that gateway never comes back.
-    for (std::size_t id = 0; id < stage_.events.size(); ++id)
-      if (const auto& e = stage_.events[id];
-          e.origin && e.topic == topic && (e.origin->running() || home.has_seen(*e.origin, e.at)))
+    for (std::size_t id = 0; id < stage_.events.size(); ++id) {
+      const auto& e = stage_.events[id];
+      if (e.rejected && received_.contains(id))
+        stage_.fail("G8: " + key_ + " got event " + std::to_string(id) + ", which was rejected");
+      const auto& from = e.origin ? e.origin : e.accepted_by;
+      if (from && e.topic == topic && e.sender != key_
+          && (from->running() || home.has_seen(*from, e.at)))
         check_event(id, x);
+    }
   }
 }
 

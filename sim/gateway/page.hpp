@@ -41,7 +41,9 @@ public:
   bool signed_in() const noexcept { return signed_in_; }
   /// Returns true if it wants to be present in the topic.
   bool is_present(const std::string& topic) const;
-  /// Checks G1, G3 and G5. Requires that everything is at rest.
+  /// Returns how many joins it has sent; nothing while one of them has no reply.
+  std::optional<std::uint64_t> settled_joins() const;
+  /// Checks G1, G3, G5 and G8. Requires that everything is at rest.
   void check_at_rest() const;
 
 private:
@@ -83,8 +85,9 @@ private:
   const bool polls_, signed_in_;
   std::shared_ptr<connection> connection_;
   bool open_ = false;
-  std::uint64_t last_ref_ = 0, publisher_ = 0;
+  std::uint64_t last_ref_ = 0, publisher_ = 0, joins_ = 0;
   std::map<std::string, channel> channels_;          ///< by topic
+  std::map<std::string, std::size_t> sent_events_;   ///< their ids, by ref, until the reply
   std::set<std::size_t> received_;                   ///< ids of events
   std::map<std::uint64_t, std::size_t> last_events_; ///< by publisher
 };

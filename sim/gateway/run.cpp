@@ -1,6 +1,7 @@
 #include "sim/gateway/run.hpp"
 
 #include "gateway/channels/frame.hpp"
+#include "gateway/load/backend_queue.hpp"
 #include "gateway/peers/lease_desk.hpp"
 #include "gateway/rooms/backend.hpp"
 #include "sim/gateway/page.hpp"
@@ -45,7 +46,13 @@ public:
     options_.leave_grace = r.pick({0ms, 0ms, 2000ms});
     options_.window.least = r.pick({25ms, 25ms, 300ms});
     options_.client.update_rate = r.pick({2.0, 50.0});
-    log_limit_ = r.pick<std::size_t>({200, 1'000'000});
+    capacity_.relay_log = r.pick<std::size_t>({200, 1'000'000});
+    capacity_.min_backlog = capacity_.max_backlog = 2000;
+    capacity_.negligible_usage = capacity_.forced_service = capacity_.backend_per_turn = 100;
+    capacity_.backend_unacknowledged = r.pick<std::size_t>({100, 1'000'000});
+    capacity_.relay_inbox = r.pick<std::size_t>({200, 1'000'000});
+    capacity_.updates_in_flight = r.pick<std::size_t>({1, 256});
+    if (level_ == severity::faults && r.chance(.2)) capacity_.tracker_operations = 4;
     if (r.chance(.2))
       options_.fetch = [this](const std::vector<std::string>& keys, const auto& done) {
         gateway::profiles found;
@@ -93,7 +100,7 @@ private:
   void start(int n) {
     auto& slot = stage_.hosts[static_cast<std::size_t>(n)];
     if (slot) return stage_.after(500ms, [this, n] { start(n); }); // it is still stopping
-    slot = all_hosts_.emplace_back(std::make_shared<gateway_host>(stage_, n, options_, log_limit_));
+    slot = all_hosts_.emplace_back(std::make_shared<gateway_host>(stage_, n, options_, capacity_));
     slot->start();
     for (const auto& other : stage_.hosts)
       if (other && !stage_.cuts.contains({other->node(), n}))
@@ -115,13 +122,13 @@ private:
     else if (choice < 60)
       who.update(topic);
     else if (choice < 68)
-      who.send_event(topic);
+      for (int i = r.pick({1, 1, 6}); i != 0; --i) who.send_event(topic);
     else if (choice < 93)
       publish(topic, r.pick({1, 1, 1, 8}));
     else if (choice < 97)
       who.reconnect();
     else if (who.signed_in())
-      disconnect(who.key());
+      r.chance(.5) ? disconnect(who.key()) : remove(topic, who.key());
   }
 
   void publish(const std::string& topic, int count) {
@@ -131,14 +138,18 @@ private:
       if (at->logic().stopping) return;
       const auto publisher =
           publishers_.try_emplace(at->name(), ++stage_.last_number).first->second;
+      if (at->logic().http_events->rejects()) return;
+      std::vector<gateway::backend_event> events;
       for (int i = 0; i < count; ++i) {
         const auto id = std::to_string(stage_.events.size());
         stage_.say(world::name_of(at->node()),
                    ("publishes event " + id).append(" in ").append(topic));
         stage_.events.push_back({topic, at, publisher, stage_.now()});
-        broadcast_event(at->logic(),
-                        {topic, gateway::encode_tail(topic, "news", R"({"id":)" + id + "}")});
+        events.push_back({topic, gateway::encode_tail(topic, "news", R"({"id":)" + id + "}")});
       }
+      ++open_requests_[at.get()];
+      at->logic().http_events->publish(std::move(events),
+                                       [this, at = at.get()] { --open_requests_[at]; });
     });
   }
 
@@ -156,7 +167,7 @@ private:
       disconnect_key(
           at->logic(), key, [this, key, targets](const std::vector<std::string>& silent) {
             // Events may push a disconnect out of a tiny log.
-            if (stage_.calm && log_limit_ > 1000 && !silent.empty())
+            if (stage_.calm && capacity_.relay_log > 1000 && !silent.empty())
               stage_.fail("G6: a disconnect was not confirmed");
             for (const auto& [host, id] : targets)
               if (std::count(silent.begin(), silent.end(), world::name_of(host->node())) == 0
@@ -164,6 +175,38 @@ private:
                 stage_.fail("G6: " + key + " is still connected after a confirmed disconnect");
           });
     });
+  }
+
+  void remove(const std::string& topic, const std::string& key) {
+    const auto at = pick_gateway(stage_);
+    if (!at) return;
+    at->execute([this, at, topic, key] {
+      stage_.say(world::name_of(at->node()), "removes " + key + " from " + topic);
+      std::vector<std::pair<std::shared_ptr<gateway_host>, std::uint64_t>> targets;
+      for (const auto& host : stage_.hosts) {
+        if (!host || !at->has_seen(*host, instant::max())) continue;
+        for (const auto& [id, x] : host->logic().sessions)
+          if (x->uses(key) && is_tracked(*x, topic)) targets.emplace_back(host, id);
+      }
+      const auto joins = joins_of(key);
+      remove_key(at->logic(), topic, key, [=, this](const std::vector<std::string>& silent) {
+        if (!stage_.calm || !silent.empty() || joins != joins_of(key) || !joins) return;
+        for (const auto& [host, id] : targets)
+          if (const auto found = host->logic().sessions.find(id);
+              found != host->logic().sessions.end() && is_tracked(*found->second, topic))
+            stage_.fail("G9: " + key + " is still in its topic after a confirmed removal");
+      });
+    });
+  }
+
+  static bool is_tracked(const gateway::session& who, const std::string& topic) {
+    const auto all = who.presences();
+    return std::any_of(all.begin(), all.end(), [&](const auto& x) { return x.first == topic; });
+  }
+  std::optional<std::uint64_t> joins_of(const std::string& key) const {
+    for (const auto& x : pages_)
+      if (x.key() == key) return x.settled_joins();
+    return std::nullopt;
   }
 
   // -- a device that keeps a lease, and does what the responses tell it
@@ -197,7 +240,7 @@ private:
     if (!host || restarting_.contains(host->node())) return;
     const int n = host->node();
     const auto length = stage_.up_to(r.pick({500, 6000, 6000, 20'000}));
-    const auto choice = level_ == severity::restarts ? 0 : r.below(8);
+    const auto choice = level_ == severity::restarts ? 0 : r.below(10);
     if (level_ == severity::restarts && (!restarting_.empty() || stage_.now() < settled_at_))
       return;
     faults_end_ = std::max(faults_end_, stage_.now() + length + 5s);
@@ -214,6 +257,8 @@ private:
     } else if (choice == 5) {
       stage_.say(world::name_of(n), "restarts its shard");
       stage_.nodes.crash_shard(n, 0);
+    } else if (choice <= 7) {
+      host->overload(std::min<instant>(length, 6s));
     } else if (const int other = r.index(stage_.hosts.size()); other != n) {
       partition(n, other, length);
     }
@@ -241,6 +286,8 @@ private:
 
   void check_at_rest() {
     for (const auto& x : pages_) x.check_at_rest();
+    for (const auto& [host, count] : open_requests_)
+      if (count != 0) stage_.fail("G8: a request of the backend has got no response");
     for (const auto& topic : room_names) {
       std::multiset<std::string> wanted;
       for (const auto& x : pages_)
@@ -259,7 +306,8 @@ private:
   stage stage_;
   severity level_ = severity::calm;
   gateway::gateway_options options_;
-  std::size_t log_limit_ = 0;
+  gateway::load_limits capacity_;
+  std::map<const gateway_host*, int> open_requests_;     ///< those of the backend
   std::vector<std::shared_ptr<gateway_host>> all_hosts_; ///< also those that have ended
   std::deque<page> pages_;
   std::map<std::string, std::uint64_t> publishers_; ///< by the name of the gateway

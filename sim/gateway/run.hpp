@@ -10,6 +10,8 @@
 //   G5  a client that has lost an event has been told
 //   G6  a confirmed disconnect has taken effect, and the client does not rejoin by itself
 //   G7  a lease that is renewed in time survives graceful restarts, through any gateway
+//   G8  an event that was rejected is not delivered, and a request of the backend gets its response
+//   G9  a confirmed removal has closed the channels of that key in that topic
 #pragma once
 
 #include <cstdint>

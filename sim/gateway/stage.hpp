@@ -23,6 +23,10 @@ struct published_event {
   std::shared_ptr<gateway_host> origin; ///< null for an event of a client
   std::uint64_t publisher = 0;          ///< events with the same number are ordered
   instant at{0};
+  /// For an event of a client: its key, and its gateway once the client has been told `ok`.
+  std::string sender{};
+  std::shared_ptr<gateway_host> accepted_by{};
+  bool rejected = false; ///< the client has been told that it was not sent
 };
 
 struct stage {

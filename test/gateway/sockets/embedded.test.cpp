@@ -204,3 +204,42 @@ TEST_CASE_METHOD(host_program, "embedded: exit() halts the gateway while clients
   while (admitted < 10) std::this_thread::yield();
   std::exit(2); // NOLINT(concurrency-mt-unsafe): this is what is tested
 }
+
+TEST_CASE_METHOD(host_program,
+                 "embedded: broadcast waits for a gateway that is behind, and loses nothing",
+                 "[gateway]") {
+  std::promise<void> blocked, go_on;
+  options.events = [&](const web::request&, const web::answer& to) {
+    blocked.set_value();
+    go_on.get_future().wait();
+    to.ok();
+  };
+  options.max_waiting_bytes = std::size_t{64} << 20;
+  page ada(start(), "");
+  ada.push("room", "phx_join", R"({"key":"ada"})");
+  REQUIRE(ada.hears({"presence_state"}));
+  ada.push("room", "block", "{}");
+  blocked.get_future().wait();
+
+  const std::string text(10'000, 'x');
+  int accepted = 0;
+  const auto send = [&] {
+    const auto error = server->broadcast("room", "news", {{"n", accepted}, {"text", text}});
+    if (!error) ++accepted;
+    return rollcall::code_of(error);
+  };
+  auto result = rollcall::errc::none;
+  while (result == rollcall::errc::none && accepted < 100) result = send();
+  go_on.set_value();
+  CHECK(result == rollcall::errc::limit_reached);
+  CHECK(accepted == 26);
+  while (accepted < 200) send();
+
+  // A removal comes after the events that were accepted before it.
+  CHECK(!server->remove("room", "ada"));
+  CHECK(rollcall::code_of(server->remove("room", "")) == rollcall::errc::bad_key);
+  REQUIRE(ada.hears({"phx_close"}));
+  CHECK(server->metrics().find("rollcall_gateway_broadcasts_total 200\n") != std::string::npos);
+  server->stop();
+  for (int n = 0; n < 200; ++n) REQUIRE(ada.hears({("\"n\":" + std::to_string(n) + ",").c_str()}));
+}

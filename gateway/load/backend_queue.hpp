@@ -1,0 +1,61 @@
+// Events of the backend that wait until this gateway and the others can take them.
+//
+// They are published in order, and only as fast as the sockets are written and the healthy
+// gateways acknowledge. The caller learns when that has happened, and so is slowed down.
+//
+// Thread-safety: the gateway's thread only.
+#pragma once
+
+#include "gateway/rooms/backend.hpp"
+
+#include <chrono>
+#include <cstddef>
+#include <deque>
+#include <functional>
+#include <vector>
+
+namespace rollcall::gateway {
+
+class backend_queue {
+public:
+  /// No more events are taken while the oldest have waited for this long.
+  static constexpr std::chrono::seconds max_wait{3};
+  static constexpr const char* full_text =
+      "the backend sends events faster than the gateways can deliver them: wait and send them "
+      "again, or add gateways";
+
+  explicit backend_queue(engine& e) : engine_(e) {}
+
+  /// Returns the memory that an event takes while it waits.
+  static std::size_t memory_of(const backend_event&) noexcept;
+
+  /// Returns true if the caller should reject further events. This counts the rejection.
+  bool rejects();
+  /// Calls `done` when these events and all earlier ones are published, which may be at once.
+  void publish(std::vector<backend_event>, std::function<void()> done);
+  /// The other gateways may be able to take more.
+  void resume();
+  /// Publishes everything now, because the gateway stops.
+  void flush();
+  bool empty() const noexcept { return batches_.empty(); }
+
+private:
+  struct batch {
+    std::vector<backend_event> events;
+    std::size_t published = 0;
+    std::function<void()> done;
+    instant since{};
+  };
+
+  /// Publishes as much as is allowed, or with `all` everything. Returns true if the rest waits for
+  /// this gateway's own sockets.
+  bool advance(bool all);
+
+  engine& engine_;
+  std::deque<batch> batches_;
+  std::size_t bytes_ = 0;
+  bool deferred_ = false;  ///< `load_control` has a step that calls `advance`
+  bool advancing_ = false; ///< `advance` runs, and may be calling a `done`
+};
+
+} // namespace rollcall::gateway

@@ -1,0 +1,118 @@
+// Keeps the gateway from taking more work than it can write to its clients.
+//
+// The measure is the backlog: the bytes that wait for their socket's turn to be written.
+//
+//     backlog           what happens
+//     limit / 4         writes are no longer delayed
+//     limit / 2         events of the backend and large diffs wait (`defer`)
+//     limit             after `burst_time` the gateway is overloaded, and sheds client events
+//     limit * 2         busy clients are not read; while it sheds, this begins at limit * 4
+//
+// Bytes that wait because a client does not read are not part of the backlog, so that slow clients
+// cannot slow down the others. They have a budget of their own (`client_allowance`).
+//
+// Thread-safety: the gateway's thread only.
+#pragma once
+
+#include "gateway/engine/environment.hpp"
+#include "gateway/engine/timers.hpp"
+#include "gateway/load/event_gate.hpp"
+#include "gateway/load/load_limits.hpp"
+
+#include <algorithm>
+#include <chrono>
+#include <cstddef>
+#include <cstdint>
+#include <deque>
+#include <functional>
+#include <optional>
+
+namespace rollcall::gateway {
+
+class load_control {
+public:
+  /// A backlog that is gone within this time is a burst, and nothing of it is shed.
+  static constexpr std::chrono::milliseconds burst_time{100};
+
+  load_control(const load_limits& limits, environment& env, timer_queue& timers)
+      : limits_(limits), env_(env), service_timer_(timers) {}
+
+  // -- the backlog
+  void add_socket() noexcept { ++sockets_; }
+  void add_backlog(std::size_t bytes) noexcept { added_ += bytes; }
+  void remove_socket() noexcept { --sockets_; }
+  void remove_backlog(std::size_t bytes) noexcept { removed_ += bytes; }
+  /// Call it after each turn of writes.
+  void after_writes(instant now);
+  bool may_delay_writes() const noexcept { return backlog() < limit() / 4; }
+  bool may_read() const noexcept { return backlog() < limit() * (shedding_ ? 4 : 2); }
+
+  // -- events of clients
+  enum class source : std::uint8_t { channel, other_gateway };
+  bool is_shedding() const noexcept { return shedding_; }
+  /// Decides on an event that adds `cost` bytes to the backlog. The senders that have asked for the
+  /// most are rejected first.
+  bool admits_client_event(source, sender_usage&, std::size_t cost);
+
+  // -- work that can wait
+  /// Does a part of its work, as long as `has_room`. Returns true if more is left.
+  using step = std::function<bool()>;
+  bool has_room() const noexcept;
+  /// Returns true if an event of the backend may be published now. Otherwise use `defer`.
+  bool admits_backend_event(std::size_t bytes);
+  /// Calls the step when it is its turn. Even an overloaded gateway gives steps a share.
+  void defer(step);
+
+  // -- slow clients
+  /// The bytes that wait because one client does not read.
+  class slow_client {
+  public:
+    explicit slow_client(load_control& load) : load_(load) {}
+    ~slow_client() { set(0); }
+    slow_client(const slow_client&) = delete;
+    slow_client& operator=(const slow_client&) = delete;
+    void set(std::size_t bytes) noexcept;
+
+  private:
+    load_control& load_;
+    std::size_t bytes_ = 0;
+  };
+  /// Returns how many bytes may wait for one slow client now; at most `max_waiting_bytes`.
+  std::size_t client_allowance(std::size_t max_waiting_bytes) const noexcept;
+
+  // -- lag
+  /// Records how long a socket or a timer has waited for the event loop.
+  void record_lag(instant::duration, instant now) noexcept;
+  /// Returns the longest such wait of the last 5 to 10 seconds.
+  instant::duration lag(instant now) const noexcept;
+
+private:
+  std::size_t backlog() const noexcept { return static_cast<std::size_t>(added_ - removed_); }
+  std::size_t limit() const noexcept {
+    return std::min(limits_.min_backlog + limits_.backlog_per_socket * sockets_,
+                    limits_.max_backlog);
+  }
+  void schedule_service();
+  void serve();
+
+  const load_limits limits_;
+  environment& env_;
+  std::uint64_t added_ = 0, removed_ = 0; ///< all bytes that have entered and left the backlog
+  std::size_t sockets_ = 0;               ///< those that have a part of the backlog
+  std::optional<instant> congested_since_;
+  bool shedding_ = false;
+  double mean_channel_usage_ = 0, mean_relayed_usage_ = 0;
+
+  std::deque<step> deferred_;
+  std::optional<std::uint64_t> service_began_; ///< the value of `added_`, while steps run
+  std::size_t backend_bytes_ = 0;              ///< published since the last step or service
+  bool service_posted_ = false;
+  instant next_forced_service_{};
+  timer service_timer_;
+
+  std::size_t slow_bytes_ = 0, slow_clients_ = 0;
+  instant::duration current_lag_{}, previous_lag_{};
+  instant lag_period_began_{};
+};
+
+} // namespace rollcall::gateway

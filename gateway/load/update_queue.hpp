@@ -1,0 +1,83 @@
+// Limits how many updates of clients are at the tracker at once.
+//
+// Further updates wait here in order of arrival. A channel has at most one of them: a newer update
+// takes the place of the older one. So the queue is bounded by the number of channels, and a join
+// never waits behind more than `max_in_flight` updates.
+//
+// Pure.
+#pragma once
+
+#include "gateway/channels/client.hpp"
+
+#include <cstddef>
+#include <cstdint>
+#include <list>
+#include <map>
+#include <optional>
+#include <string>
+#include <utility>
+
+namespace rollcall::gateway {
+
+class update_queue {
+public:
+  struct entry {
+    std::uint64_t session = 0;
+    update_meta update;
+  };
+
+  explicit update_queue(std::size_t max_in_flight) : max_in_flight_(max_in_flight) {}
+
+  /// Returns true if an update may go to the tracker now. Call `finish` when it has its answer.
+  bool try_start() noexcept {
+    if (in_flight_ == max_in_flight_) return false;
+    ++in_flight_;
+    return true;
+  }
+
+  /// Queues an update for which `try_start` has failed. Returns the one that it replaces.
+  std::optional<update_meta> push(std::uint64_t session, update_meta x) {
+    const auto [at, is_new] = index_.try_emplace({session, x.topic});
+    if (!is_new) return std::exchange(at->second->update, std::move(x));
+    at->second = waiting_.insert(waiting_.end(), {session, std::move(x)});
+    return std::nullopt;
+  }
+
+  /// Returns the update that starts in place of the finished one.
+  std::optional<entry> finish() {
+    if (waiting_.empty()) {
+      --in_flight_;
+      return std::nullopt;
+    }
+    auto next = std::move(waiting_.front());
+    waiting_.pop_front();
+    index_.erase({next.session, next.update.topic});
+    return next;
+  }
+
+  /// Removes the waiting update of a channel, and returns it.
+  std::optional<update_meta> cancel(std::uint64_t session, const std::string& topic) {
+    const auto found = index_.extract({session, topic});
+    if (!found) return std::nullopt;
+    auto x = std::move(found.mapped()->update);
+    waiting_.erase(found.mapped());
+    return x;
+  }
+
+  void cancel_all(std::uint64_t session) {
+    for (auto at = index_.lower_bound({session, {}});
+         at != index_.end() && at->first.first == session; at = index_.erase(at))
+      waiting_.erase(at->second);
+  }
+
+  std::size_t size() const noexcept { return waiting_.size(); }
+
+private:
+  std::size_t max_in_flight_;
+  std::size_t in_flight_ = 0;
+  std::list<entry> waiting_;
+  /// The key is the session and the topic.
+  std::map<std::pair<std::uint64_t, std::string>, std::list<entry>::iterator> index_;
+};
+
+} // namespace rollcall::gateway

@@ -1,0 +1,74 @@
+#include "gateway/peers/relay_inbox.hpp"
+
+#include "gateway/peers/lease_desk.hpp"
+#include "gateway/rooms/backend.hpp"
+#include "gateway/rooms/rooms.hpp"
+
+#include <chrono>
+
+namespace rollcall::gateway {
+
+bool relay_inbox::take(relay_entry what, std::string subject, std::string_view text) {
+  if (waiting_bytes_ >= engine_.capacity.relay_inbox) return false;
+  ++received_;
+  if (waiting_.empty()) {
+    if (try_deliver(what, subject, text)) return true;
+    engine_.load.defer([weak = weak_from_this()] {
+      const auto self = weak.lock();
+      return self && self->deliver_waiting();
+    });
+  }
+  waiting_.push_back({received_, what, std::move(subject), std::string{text}});
+  waiting_bytes_ += waiting_.back().memory();
+  return true;
+}
+
+bool relay_inbox::deliver_waiting() {
+  const auto before = waiting_.size();
+  for (; !waiting_.empty(); waiting_.pop_front()) {
+    const auto& x = waiting_.front();
+    if (!try_deliver(x.what, x.subject, x.text)) break;
+    waiting_bytes_ -= x.memory();
+  }
+  if (waiting_.size() != before) acknowledge();
+  return !waiting_.empty();
+}
+
+bool relay_inbox::try_deliver(relay_entry what, const std::string& subject, std::string_view text) {
+  switch (what) {
+  case relay_entry::backend_event:
+  case relay_entry::client_event:
+    if (engine_.topics->listeners(subject) == 0) break;
+    last_listened_ = engine_.env.now();
+    if (what == relay_entry::backend_event) {
+      if (!engine_.load.admits_backend_event(text.size())) return false;
+      engine_.topics->send_event(subject, text);
+    } else {
+      if (!engine_.load.is_shedding() && !engine_.load.may_read()) return false;
+      engine_.topics->send_relayed_event(subject, text);
+    }
+    break;
+  case relay_entry::lost_event:
+    engine_.topics->report_lost_event(subject);
+    break;
+  case relay_entry::disconnect:
+    disconnect_here(engine_, subject);
+    break;
+  case relay_entry::removal:
+    remove_here(engine_, subject, std::string{text});
+    break;
+  case relay_entry::lease:
+    if (subject == engine_.name) engine_.leases->adopt(text);
+    break;
+  }
+  return true;
+}
+
+void relay_inbox::acknowledge() {
+  const auto delivered = waiting_.empty() ? received_ : waiting_.front().number - 1;
+  const bool listened = engine_.env.now() - last_listened_ < std::chrono::seconds{1};
+  engine_.env.peers().send(
+      sender_, {engine_.name, "ack", delivered, std::string{listened ? "" : no_listeners}});
+}
+
+} // namespace rollcall::gateway

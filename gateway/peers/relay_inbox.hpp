@@ -1,0 +1,68 @@
+// Carries out what the relay has received from one other gateway, in order.
+//
+// Events wait here while this gateway's sockets are behind. They are acknowledged only when they
+// are delivered, which slows down the backend at the other gateway.
+//
+// Thread-safety: the gateway's thread only.
+#pragma once
+
+#include "gateway/engine/engine.hpp"
+
+#include <cstddef>
+#include <cstdint>
+#include <deque>
+#include <memory>
+#include <string>
+#include <string_view>
+#include <utility>
+
+namespace rollcall::gateway {
+
+/// The kinds of entries in the log of the relay, with the letters by which they travel.
+enum class relay_entry : char {
+  backend_event = 'e', ///< the subject is the topic, and the text is the tail
+  client_event = 'c',  ///< the same; an overloaded gateway may shed it
+  lost_event = 't',    ///< the subject is the topic of an event that could not be sent
+  disconnect = 'd',    ///< the subject is the key
+  removal = 'r',       ///< the subject is the topic, and the text is the key
+  lease = 'l',         ///< the subject is the gateway that is to adopt it
+};
+
+class relay_inbox : public std::enable_shared_from_this<relay_inbox> {
+public:
+  /// The token of an `ack` from a gateway that has had no listener for any recent event.
+  static constexpr std::string_view no_listeners = "no_listeners";
+
+  relay_inbox(engine& e, std::string sender) : engine_(e), sender_(std::move(sender)) {}
+
+  /// Returns the number of the last entry that was taken or skipped.
+  std::uint64_t received() const noexcept { return received_; }
+  void skip_to(std::uint64_t number) noexcept { received_ = number - 1; }
+  /// Takes the entry after `received`. Returns false if the inbox is full.
+  bool take(relay_entry, std::string subject, std::string_view text);
+  /// Tells the sender what has been delivered.
+  void acknowledge();
+
+private:
+  struct entry {
+    std::uint64_t number;
+    relay_entry what;
+    std::string subject, text;
+
+    std::size_t memory() const noexcept { return sizeof(entry) + subject.size() + text.size(); }
+  };
+
+  /// Returns false if the entry has to wait.
+  bool try_deliver(relay_entry, const std::string& subject, std::string_view text);
+  /// Returns true if entries are left.
+  bool deliver_waiting();
+
+  engine& engine_;
+  const std::string sender_;
+  std::uint64_t received_ = 0;
+  std::deque<entry> waiting_;
+  std::size_t waiting_bytes_ = 0;
+  instant last_listened_{}; ///< when an event last had a listener here
+};
+
+} // namespace rollcall::gateway

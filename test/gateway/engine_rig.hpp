@@ -1,0 +1,210 @@
+// Gateway engines on virtual time, with a tracker, links and sockets that move only when a test
+// says so. sim/gateway runs the same engines under random faults; this is for exact cases.
+#pragma once
+
+#include "gateway/channels/session.hpp"
+#include "gateway/engine/engine.hpp"
+#include "gateway/load/backend_queue.hpp"
+#include "gateway/peers/relay.hpp"
+#include "gateway/rooms/rooms.hpp"
+
+#include <algorithm>
+#include <deque>
+#include <memory>
+#include <string>
+#include <utility>
+#include <vector>
+
+namespace rig {
+
+using namespace rollcall;
+using namespace rollcall::gateway;
+using namespace std::chrono_literals;
+
+class host final : private environment, private tracker_port, private peer_port {
+public:
+  /// `letter`: the name of the gateway consists of it.
+  explicit host(char letter = 'a', const load_limits& capacity = {}, gateway_options options = {})
+      : node_(1, letter) {
+    options.warned = [this](const std::string& text) { warnings.push_back(text); };
+    environment& outside = *this;
+    logic = std::make_unique<engine>(options, outside, std::string(16, letter), time, capacity);
+    logic->on_caught_up();
+  }
+
+  /// Makes the other gateway known to this one.
+  void meet(const host& other) {
+    known_.push_back({other.logic->name, other.node_});
+    logic->others->on_peers_changed();
+  }
+  /// Runs one turn of the event loop. Returns false if nothing was posted.
+  bool turn() {
+    auto all = std::exchange(posted_, {});
+    for (auto& x : all) x();
+    return !all.empty();
+  }
+  void settle() {
+    while (turn()) {
+    }
+  }
+  void advance(instant::duration by) {
+    settle();
+    time += by;
+    logic->timers.run(time);
+    settle();
+  }
+  /// Hands over what this gateway has sent.
+  void deliver_to(host& other) {
+    settle();
+    for (auto& x : std::exchange(sent, {})) other.logic->on_message(std::move(x));
+    other.settle();
+  }
+  /// Lets the tracker answer its oldest operation.
+  void answer_one() {
+    const auto to = std::move(unanswered.front());
+    unanswered.pop_front();
+    to({"ref", {}});
+  }
+  /// Adds a backlog, and lets it last until it counts as an overload.
+  void overload(std::size_t backlog) {
+    logic->load.add_backlog(backlog);
+    logic->load.after_writes(time);
+    time += load_control::burst_time;
+    logic->load.after_writes(time);
+  }
+  void recover(std::size_t backlog) {
+    logic->load.remove_backlog(backlog);
+    logic->load.after_writes(time);
+    settle();
+  }
+
+  instant time = instant{} + 1h;
+  std::vector<std::string> warnings;
+  std::vector<peer_message> sent;
+  std::deque<answer> unanswered; ///< tracks and updates
+  std::vector<meta> updates;     ///< all that have reached the tracker
+
+private:
+  instant now() const override { return time; }
+  millis wall_time() const override { return {}; }
+  std::string random_hex(std::size_t digits) override {
+    const auto x = std::to_string(++last_number_);
+    return std::string(digits - x.size(), '0') + x;
+  }
+  void post(task x) override { posted_.push_back(std::move(x)); }
+  std::function<void(task)> remote_post() override {
+    return [this](task x) { post(std::move(x)); };
+  }
+  void wake_at(instant) override {}
+  std::optional<std::string> call_application(const task& x) override {
+    x();
+    return std::nullopt;
+  }
+  tracker_port& presences() override { return *this; }
+  peer_port& peers() override { return *this; }
+
+  const std::string& node_name() const override { return node_; }
+  presence_list list(const std::string&) const override { return {}; }
+  std::size_t waiting_operations() const noexcept override { return unanswered.size(); }
+  member_id add_member() override { return ++last_number_; }
+  void end_member(member_id) override {}
+  void track(member_id, std::string, std::string, meta, answer to) override {
+    unanswered.push_back(std::move(to));
+  }
+  void update(member_id, std::string, std::string, meta data, answer to) override {
+    updates.push_back(std::move(data));
+    unanswered.push_back(std::move(to));
+  }
+  void untrack(member_id, std::string, std::string) override {}
+  void subscribe(std::string topic, std::uint64_t id) override {
+    post([this, topic, id] { logic->topics->on_state(topic, id, {}); });
+  }
+  void unsubscribe(std::string, std::uint64_t) override {}
+  void track_lease(std::string, std::string, meta, millis, lease_answer) override {}
+  void find_lease(const lease&, lease_lookup) override {}
+  void renew_lease(const lease&, std::optional<millis>, answer) override {}
+  void update_lease(const lease&, meta, answer) override {}
+  void untrack_lease(const lease&, answer) override {}
+
+  std::vector<peer_gateway> all() const override { return known_; }
+  std::optional<peer_gateway> find(const std::string& name) const override {
+    for (const auto& x : known_)
+      if (x.name == name) return x;
+    return std::nullopt;
+  }
+  void send(const std::string&, peer_message x) override { sent.push_back(std::move(x)); }
+  void send_unconfirmed(const std::string&, const std::string&) override {}
+  std::size_t max_bytes() const noexcept override { return 1 << 20; }
+
+  const std::string node_;
+  std::vector<peer_gateway> known_;
+  std::vector<task> posted_;
+  std::uint64_t last_number_ = 0;
+
+public:
+  std::unique_ptr<engine> logic; ///< last, because it uses the other members when it ends
+};
+
+/// A client whose socket takes everything at once, unless it `stalls`.
+class browser final : private transport {
+public:
+  explicit browser(host& at, const client_setup& how = {}) : home_(at), unread_(at.logic->load) {
+    transport& self = *this;
+    session_ = std::make_shared<session>(*at.logic, self, visitor{grant::all(), how});
+  }
+
+  void push(const std::string& topic, const std::string& event, const std::string& payload = "{}") {
+    session_->receive(encode_push("1", std::to_string(++last_ref_), topic, event, payload));
+  }
+  /// Joins with that key, or without a key only listens. Forgets the frames so far.
+  void join(const std::string& topic, const std::string& key = {}) {
+    push(topic, "phx_join", key.empty() ? R"({"track":false})" : R"({"key":")" + key + "\"}");
+    if (!key.empty()) home_.answer_one();
+    home_.advance(1s);
+    frames.clear();
+  }
+  std::size_t count(std::string_view text) const {
+    return static_cast<std::size_t>(std::count_if(
+        frames.begin(), frames.end(), [&](const auto& x) { return x.find(text) != x.npos; }));
+  }
+  void read_all() {
+    waiting_ = {};
+    unread_.set(0);
+    session_->drained();
+  }
+
+  std::vector<std::string> frames;
+  bool stalls = false, closed = false;
+
+private:
+  void send(const outgoing& x) override {
+    frames.push_back(x.body ? x.head + *x.body : x.head);
+    if (stalls) waiting_.add(x);
+    unread_.set(waiting_.all);
+  }
+  void close(std::uint16_t, const std::string&) override { closed = true; }
+  waiting_bytes waiting() const noexcept override { return waiting_; }
+
+  host& home_;
+  waiting_bytes waiting_;
+  load_control::slow_client unread_;
+  std::uint64_t last_ref_ = 0;
+  std::shared_ptr<session> session_;
+};
+
+inline std::string padded(std::size_t bytes) {
+  return R"({"text":")" + std::string(bytes, 'x') + "\"}";
+}
+
+/// Returns events "news" of about 100 bytes, which are numbered from 0.
+inline std::vector<backend_event> news(const std::string& topic, std::size_t count) {
+  std::vector<backend_event> all;
+  all.reserve(count);
+  for (std::size_t i = 0; i < count; ++i)
+    all.push_back(
+        {topic,
+         encode_tail(topic, "news", R"({"n":)" + std::to_string(i) + "," + padded(64).substr(1))});
+  return all;
+}
+
+} // namespace rig

@@ -1,0 +1,183 @@
+// What gateways send each other: events in batches and at the receiver's pace, removals, and
+// forwarded long polls.
+#include "gateway/shell/peer_inbox.hpp"
+#include "gateway/transport/long_poll.hpp"
+#include "test/catch.hpp"
+#include "test/gateway/engine_rig.hpp"
+
+namespace rig {
+
+struct two_gateways {
+  explicit two_gateways(const load_limits& capacity = {}) : a('a', capacity), b('b', capacity) {
+    a.meet(b);
+    b.meet(a);
+  }
+  void exchange(instant::duration time = {}) {
+    a.advance(time);
+    b.advance(time);
+    do {
+      a.deliver_to(b);
+      b.deliver_to(a);
+    } while (!a.sent.empty());
+  }
+
+  host a, b;
+};
+
+TEST_CASE("relay: a lone event waits for nothing, and a stream travels in batches") {
+  two_gateways x;
+  browser listener{x.b};
+  const bool listens = GENERATE(true, false);
+  listener.join(listens ? "room" : "other");
+  std::size_t messages = 0;
+  for (int i = 0; i < 2000; ++i) {
+    broadcast_event(*x.a.logic, news("room", 1)[0]);
+    x.a.settle();
+    if (i == 0) CHECK(x.a.sent.size() == 1);
+    x.a.advance(1ms);
+    x.b.advance(1ms);
+    messages += x.a.sent.size();
+    x.exchange();
+  }
+  CHECK(messages <= (listens ? 215 : 55));
+  x.exchange(50ms);
+  CHECK(listener.count("news") == (listens ? 2000 : 0));
+
+  // A client that joins now misses nothing, though its gateway has had no listener.
+  browser late{x.b};
+  late.push("room", "phx_join", R"({"track":false})");
+  broadcast_event(*x.a.logic, news("room", 1)[0]);
+  x.exchange(50ms);
+  CHECK(late.count("news") == 1);
+}
+
+TEST_CASE("relay: a gateway that is behind slows down the backend of another one") {
+  two_gateways x;
+  browser listener{x.b}, ada{x.b};
+  listener.join("room");
+  ada.join("other", "ada");
+  const auto backlog = load_limits{}.min_backlog * 2;
+  x.b.overload(backlog);
+  bool done = false;
+  x.a.logic->http_events->publish(news("room", 20'000), [&] { done = true; });
+  x.exchange();
+  CHECK(!done);
+  CHECK(x.a.logic->count.broadcasts * 80 < load_limits{}.backend_unacknowledged);
+
+  // The disconnect waits only for the events that were published before it.
+  const auto before = x.a.logic->count.broadcasts;
+  disconnect_key(*x.a.logic, "ada");
+  x.a.deliver_to(x.b);
+  x.b.recover(backlog);
+  CHECK(ada.closed);
+  CHECK(listener.frames.size() == before);
+
+  for (int i = 0; i < 100 && listener.frames.size() < 20'000; ++i) x.exchange(10ms);
+  CHECK(done);
+  CHECK(listener.count("news") == 20'000);
+  CHECK(listener.count("phx_missed") == 0);
+}
+
+TEST_CASE("relay: a gateway that hangs holds nobody back, and its log is limited") {
+  load_limits capacity;
+  capacity.relay_log = 1'000'000;
+  two_gateways x{capacity};
+  browser listener{x.b};
+  listener.join("room");
+  bool done = false;
+  x.a.logic->http_events->publish(news("room", 20'000), [&] { done = true; });
+  for (int i = 0; i < 20 && !done; ++i)
+    for (auto* each : {&x.a, &x.b}) each->advance(relay::backend_patience);
+  CHECK(done);
+  x.a.sent.clear();
+  for (int i = 0; i < 10; ++i) x.exchange(1s);
+  CHECK(listener.count("news") + x.a.logic->count.broadcasts_dropped == 20'000);
+  CHECK(listener.count("news") * 90 < capacity.relay_log);
+  CHECK(listener.count("phx_missed") == 1);
+}
+
+TEST_CASE("relay: what a full inbox does not take is sent again") {
+  load_limits capacity;
+  capacity.relay_inbox = 10'000;
+  two_gateways x{capacity};
+  browser listener{x.b};
+  listener.join("room");
+  const auto backlog = capacity.min_backlog * 2;
+  x.b.overload(backlog);
+  x.a.logic->http_events->publish(news("room", 300), nullptr);
+  x.a.deliver_to(x.b);
+  x.b.recover(backlog);
+  CHECK(listener.frames.size() * 90 < capacity.relay_inbox);
+  for (int i = 0; i < 20; ++i) x.exchange(1s);
+  CHECK(listener.frames.size() == 300);
+}
+
+TEST_CASE("relay: messages wait for the gateway's thread up to a limit") {
+  host a;
+  browser listener{a};
+  listener.join("room");
+  const auto inbox = std::make_shared<peer_inbox>(*a.logic);
+  int accepted = 0, handled = 0;
+  const auto task = [&](engine&) { ++handled; };
+  while (inbox->put(load_limits::mib, task)) ++accepted;
+  CHECK(accepted == 31);
+  inbox->count_loss();
+  a.settle();
+  CHECK(handled == accepted);
+  CHECK(listener.count("phx_missed") == 1);
+  CHECK(inbox->put(load_limits::mib, task));
+}
+
+TEST_CASE("relay: a removal closes the channels of one key in one topic, on all gateways") {
+  two_gateways x;
+  browser here{x.a}, there{x.b}, bob{x.b};
+  for (auto* ada : {&here, &there})
+    for (const auto* topic : {"room", "other"}) ada->join(topic, "ada");
+  bob.join("room", "bob");
+  std::optional<std::vector<std::string>> unconfirmed;
+  remove_key(*x.a.logic, "room", "ada", [&](const auto& nodes) { unconfirmed = nodes; });
+  CHECK(!unconfirmed);
+  x.exchange();
+  CHECK(unconfirmed == std::vector<std::string>{});
+  for (auto* ada : {&here, &there}) {
+    CHECK(ada->frames == std::vector<std::string>{R"([1,1,"room","phx_close",{}])"});
+    CHECK(!ada->closed);
+  }
+  CHECK(bob.frames.empty());
+}
+
+TEST_CASE(
+    "relay: up to 1,024 forwarded requests wait for their sender, and each is carried out once") {
+  host a, b{'b'};
+  a.meet(b);
+  browser listener{b};
+  listener.join("room");
+  std::string token;
+  b.logic->polls->begin({grant::all()}, [&](const std::string& json) {
+    const std::string_view before = R"("token":")";
+    const auto begin = json.find(before) + before.size();
+    token = json.substr(begin, json.find('"', begin) - begin);
+  });
+  const auto ignore = [](const std::optional<std::string>&) {};
+  b.logic->polls->post(token, R"([1,1,"room","phx_join",{"track":false}])", ignore);
+
+  const std::size_t requests = GENERATE(1U, 2000U);
+  a.logic->polls->post(token, R"([1,2,"room","line",{}])", ignore);
+  for (std::size_t i = 1; i < requests; ++i) a.logic->polls->post(token, "\n", ignore);
+  a.deliver_to(b);
+  b.meet(a);
+  if (requests == 1) {
+    // The repetition overtakes the copy that waits, and is answered and forgotten.
+    a.logic->on_link_restored("b");
+    a.deliver_to(b);
+    b.deliver_to(a);
+    a.deliver_to(b);
+    b.advance(500ms);
+  } else {
+    b.advance(500ms);
+    CHECK(b.sent.size() == 1024 + 1); // the responses, and the event for the other gateway
+  }
+  CHECK(listener.count("line") == 1);
+}
+
+} // namespace rig
