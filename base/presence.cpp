@@ -5,8 +5,9 @@
 #include "rollcall/lease.hpp"
 
 #include <charconv>
-#include <cinttypes>
-#include <cstdio>
+#include <charconv>
+#include <cstdint>
+#include <iterator>
 #include <limits>
 
 namespace rollcall {
@@ -31,10 +32,25 @@ std::string_view to_string(leave_reason x) noexcept {
   return "unknown";
 }
 
+namespace {
+
+/// Appends at least 16 digits. A gateway writes several refs for each change, so this avoids printf.
+void append_padded(std::string& out, std::uint64_t x, int base) {
+  char digits[20];
+  const auto size =
+      static_cast<std::size_t>(std::to_chars(digits, std::end(digits), x, base).ptr - digits);
+  out.append(size < 16 ? 16 - size : 0, '0').append(digits, size);
+}
+
+} // namespace
+
 std::string to_string(const incarnation& x) {
-  char buf[48];
-  auto n = std::snprintf(buf, sizeof buf, "%016" PRIu64 "-%016" PRIx64, x.start_us, x.salt);
-  return {buf, static_cast<std::size_t>(n)};
+  std::string out;
+  out.reserve(64); // a ref appends its clock
+  append_padded(out, x.start_us, 10);
+  out += '-';
+  append_padded(out, x.salt, 16);
+  return out;
 }
 
 std::string to_string(const ref& x) { return to_string(x.inc) + '-' + std::to_string(x.clock); }

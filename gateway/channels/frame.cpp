@@ -16,8 +16,15 @@ namespace json = boost::json;
 namespace {
 
 std::optional<std::string> reference(const json::value& x) {
-  if (!x.is_null() && !x.is_string() && !x.is_int64() && !x.is_uint64()) return std::nullopt;
-  auto text = json::serialize(x);
+  std::string text;
+  if (x.is_null())
+    text = "null";
+  else if (const auto* string = x.if_string())
+    append_json_string(text, {string->data(), string->size()});
+  else if (x.is_int64() || x.is_uint64())
+    text = x.is_int64() ? std::to_string(x.get_int64()) : std::to_string(x.get_uint64());
+  else
+    return std::nullopt;
   if (text.size() > max_reference_bytes) return std::nullopt;
   return text;
 }
@@ -177,9 +184,16 @@ std::string encode_push(std::string_view join_ref, std::string_view ref, std::st
 
 std::string encode_reply(std::string_view join_ref, std::string_view ref, std::string_view topic,
                          bool ok, std::string_view response) {
-  std::string payload = ok ? R"({"status":"ok","response":)" : R"({"status":"error","response":)";
-  payload.append(response).append("}");
-  return encode_push(join_ref, ref, topic, "phx_reply", payload);
+  const std::string_view middle = ok ? R"(,"phx_reply",{"status":"ok","response":)"
+                                     : R"(,"phx_reply",{"status":"error","response":)";
+  std::string out;
+  out.reserve(join_ref.size() + ref.size() + topic.size() + middle.size() + response.size() + 8);
+  out += '[';
+  (out += join_ref) += ',';
+  (out += ref) += ',';
+  append_json_string(out, topic);
+  out.append(middle).append(response).append("}]");
+  return out;
 }
 
 std::string reason(std::string_view code) {

@@ -93,11 +93,14 @@ std::string state_json(const member_list& all, const profiles* known) {
 
 std::string diff_json(const std::vector<presence>& joins, const std::vector<presence>& leaves,
                       const profiles* known) {
-  std::string out = R"({"joins":)";
+  std::string out;
+  out.reserve((joins.size() + leaves.size()) * 160 + 32);
+  out += R"({"joins":)";
   append_all(out, joins, known);
   out += R"(,"leaves":)";
   append_all(out, leaves, known);
-  return out + "}";
+  out += '}';
+  return out;
 }
 
 std::vector<std::string> page_keys(const presence_list& all, std::string_view after,

@@ -30,6 +30,10 @@ constexpr const char* tracker_behind_text =
     "the tracker is too far behind, so joins are rejected: check that no handler blocks, or add "
     "gateways";
 
+constexpr const char* updates_replaced_text =
+    "clients send more updates than it can deliver, so newer ones replace older ones: add "
+    "gateways, or lower --update-rate";
+
 client_setup with_gate(client_setup how, event_gate& gate) {
   how.gate = &gate;
   return how;
@@ -197,18 +201,27 @@ void session::untrack_leaving() {
 }
 
 void session::on(update_meta& x) {
-  if (engine_.updates.try_start()) return start_update(std::move(x));
+  // In an overload, several updates are read at once, and only the last of them is of use.
+  const bool overloaded = engine_.load.is_shedding();
+  if (!overloaded && engine_.updates.try_start()) return start_update(std::move(x));
+  if (engine_.updates.size() == 0) engine_.env.post([&e = engine_] { start_waiting_updates(e); });
   if (const auto older = engine_.updates.push(id_, std::move(x))) {
     ++engine_.count.updates_replaced;
+    if (overloaded) engine_.report_overload(updates_replaced_text);
     carry_out(client_.replaced(*older));
   }
+}
+
+void session::start_waiting_updates(engine& e) {
+  while (auto next = e.updates.start_next(e.load.is_shedding() && e.load.reads_are_behind()))
+    e.sessions.at(next->session)->start_update(std::move(next->update));
 }
 
 void session::start_update(update_meta&& x) {
   auto answered = [&e = engine_, id = id_, channel = x.channel, topic = x.topic,
                    ref = std::move(x.ref)](const tracker_answer& answer) {
-    if (auto next = e.updates.finish())
-      e.sessions.at(next->session)->start_update(std::move(next->update));
+    e.updates.finish();
+    start_waiting_updates(e);
     if (const auto found = e.sessions.find(id); found != e.sessions.end())
       found->second->carry_out(found->second->client_.updated(channel, topic, ref, answer));
   };

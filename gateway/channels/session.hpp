@@ -73,6 +73,7 @@ private:
   void on(stop_tracking&);
   void on(update_meta&);
   void start_update(update_meta&&);
+  static void start_waiting_updates(engine&);
   /// Returns true, and counts that, if a join must be rejected because the tracker is far behind.
   bool rejects_joins();
   void on(broadcast&);

@@ -11,12 +11,17 @@ constexpr std::chrono::seconds lag_period{5};
 
 } // namespace
 
-void load_control::after_writes(instant now) {
-  if (backlog() < limit() / 4)
+void load_control::after_turn(instant::duration read_wait, instant now) {
+  added_before_turn_ = added_;
+  reads_behind_ = read_wait >= max_read_wait;
+  if (now - last_congested_ >= calm_time) shedding_ = false;
+  if (reads_behind_ || backlog() >= limit()) {
+    last_congested_ = now;
+    if (!congested_since_) congested_since_ = now;
+    shedding_ = shedding_ || now - *congested_since_ >= burst_time;
+  } else if (read_wait < max_read_wait / 2 && backlog() < limit() / 4) {
     congested_since_.reset();
-  else if (backlog() >= limit() && !congested_since_)
-    congested_since_ = now;
-  shedding_ = congested_since_ && now - *congested_since_ >= burst_time;
+  }
   if (!deferred_.empty() && backlog() < limit() / 2) schedule_service();
 }
 
@@ -28,7 +33,11 @@ bool load_control::admits_client_event(source from, sender_usage& usage, std::si
   // The mean is taken over events, so it is near the usage of those who send most of them.
   auto& mean = from == source::channel ? mean_channel_usage_ : mean_relayed_usage_;
   mean += (usage.bytes - mean) / 64;
-  return backlog() < limit() || usage.bytes <= static_cast<double>(limits_.negligible_usage)
+  // Shedding does not save the time to read an event. So even a gateway that cannot read all of
+  // them delivers some in each turn.
+  const bool has_time = !reads_behind_ || added_ - added_before_turn_ < limits_.forced_service;
+  return (has_time && backlog() < limit())
+         || usage.bytes <= static_cast<double>(limits_.negligible_usage)
          || (usage.bytes < mean / 4 && backlog() < 2 * limit());
 }
 

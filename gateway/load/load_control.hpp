@@ -1,12 +1,14 @@
 // Keeps the gateway from taking more work than it can write to its clients.
 //
-// The measure is the backlog: the bytes that wait for their socket's turn to be written.
+// There are two measures: how long messages wait to be read, and the backlog, which is the bytes
+// that wait for their socket's turn to be written. If either is over its limit for `burst_time`,
+// the gateway is overloaded. It then sheds events of clients whenever one of them is over its
+// limit.
 //
 //     backlog           what happens
 //     limit / 4         writes are no longer delayed
 //     limit / 2         events of the backend and large diffs wait (`defer`)
-//     limit             after `burst_time` the gateway is overloaded, and sheds client events
-//     limit * 2         busy clients are not read; while it sheds, this begins at limit * 4
+//     limit * 2         busy clients are not read; in an overload, this begins at limit * 4
 //
 // Bytes that wait because a client does not read are not part of the backlog, so that slow clients
 // cannot slow down the others. They have a budget of their own (`client_allowance`).
@@ -31,8 +33,11 @@ namespace rollcall::gateway {
 
 class load_control {
 public:
-  /// A backlog that is gone within this time is a burst, and nothing of it is shed.
-  static constexpr std::chrono::milliseconds burst_time{100};
+  static constexpr std::chrono::milliseconds max_read_wait{40};
+  /// What is gone within this time is a burst, and nothing of it is shed.
+  static constexpr std::chrono::milliseconds burst_time{250};
+  /// An overload has ended when both measures have been under their limits for this long.
+  static constexpr std::chrono::milliseconds calm_time{1000};
 
   load_control(const load_limits& limits, environment& env, timer_queue& timers)
       : limits_(limits), env_(env), service_timer_(timers) {}
@@ -42,8 +47,10 @@ public:
   void add_backlog(std::size_t bytes) noexcept { added_ += bytes; }
   void remove_socket() noexcept { --sockets_; }
   void remove_backlog(std::size_t bytes) noexcept { removed_ += bytes; }
-  /// Call it after each turn of writes.
-  void after_writes(instant now);
+  /// Call it after each turn of the sockets. `read_wait` is how long the first socket that is still
+  /// to be read has waited.
+  void after_turn(instant::duration read_wait, instant now);
+  bool reads_are_behind() const noexcept { return reads_behind_; }
   bool may_delay_writes() const noexcept { return backlog() < limit() / 4; }
   bool may_read() const noexcept { return backlog() < limit() * (shedding_ ? 4 : 2); }
 
@@ -99,8 +106,10 @@ private:
   environment& env_;
   std::uint64_t added_ = 0, removed_ = 0; ///< all bytes that have entered and left the backlog
   std::size_t sockets_ = 0;               ///< those that have a part of the backlog
+  std::uint64_t added_before_turn_ = 0;
   std::optional<instant> congested_since_;
-  bool shedding_ = false;
+  instant last_congested_{};
+  bool reads_behind_ = false, shedding_ = false;
   double mean_channel_usage_ = 0, mean_relayed_usage_ = 0;
 
   std::deque<step> deferred_;

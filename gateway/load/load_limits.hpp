@@ -16,7 +16,8 @@ struct load_limits {
   std::size_t max_backlog = 64 * mib;
   /// A sender that asks for fewer bytes per second than this is never shed.
   std::size_t negligible_usage = 32 * kib;
-  /// What deferred work may add to the backlog every 5 ms, even if there is no room.
+  /// What deferred work may add to the backlog every 5 ms even if there is no room, and what events
+  /// may add in each turn even if reads are behind.
   std::size_t forced_service = 256 * kib;
 
   // -- bytes that wait because clients do not read

@@ -8,11 +8,32 @@
 
 #include "gateway/channels/token_bucket.hpp"
 
+#include <algorithm>
+#include <chrono>
+#include <cstddef>
 #include <deque>
 #include <optional>
 #include <utility>
 
 namespace rollcall::gateway {
+
+/// Tells whether a socket is quiet in one direction.
+class traffic_meter {
+public:
+  void add(std::size_t bytes, instant now) noexcept {
+    const auto kept = 1 - std::chrono::duration<float>(now - last_).count();
+    bytes_ = bytes_ * std::max(kept, 0.0F) + static_cast<float>(bytes);
+    last_ = now;
+  }
+  /// Returns true after a pause of that length, and below that many bytes per second.
+  bool is_quiet(instant::duration pause, float bytes, instant now) const noexcept {
+    return now - last_ > pause || bytes_ < bytes;
+  }
+
+private:
+  instant last_{};
+  float bytes_ = 0; ///< those of about the last second
+};
 
 template <class Socket>
 class turn_queue {
@@ -43,6 +64,11 @@ public:
   /// Returns since when the first of the busy sockets has waited.
   std::optional<instant> oldest_busy() const noexcept {
     return busy_.empty() ? std::nullopt : std::optional{busy_.front().since};
+  }
+
+  /// Returns how long the first socket of either line has waited.
+  instant::duration longest_wait(instant now) const noexcept {
+    return now - std::min(quiet_.empty() ? now : quiet_.front().since, oldest_busy().value_or(now));
   }
 
 private:

@@ -30,12 +30,13 @@ public:
 
   /// Returns true if an update may go to the tracker now. Call `finish` when it has its answer.
   bool try_start() noexcept {
-    if (in_flight_ == max_in_flight_) return false;
+    if (in_flight_ >= max_in_flight_ || !waiting_.empty()) return false;
     ++in_flight_;
     return true;
   }
+  void finish() noexcept { --in_flight_; }
 
-  /// Queues an update for which `try_start` has failed. Returns the one that it replaces.
+  /// Queues an update. Returns the one that it replaces.
   std::optional<update_meta> push(std::uint64_t session, update_meta x) {
     const auto [at, is_new] = index_.try_emplace({session, x.topic});
     if (!is_new) return std::exchange(at->second->update, std::move(x));
@@ -43,12 +44,12 @@ public:
     return std::nullopt;
   }
 
-  /// Returns the update that starts in place of the finished one.
-  std::optional<entry> finish() {
-    if (waiting_.empty()) {
-      --in_flight_;
+  /// Returns the next waiting update, if it may go to the tracker now. Call `finish` for it, too.
+  /// `slowly` leaves most of the time to reading, so that newer updates replace those that wait.
+  std::optional<entry> start_next(bool slowly) {
+    if (in_flight_ >= (slowly ? max_in_flight_ / 4 + 1 : max_in_flight_) || waiting_.empty())
       return std::nullopt;
-    }
+    ++in_flight_;
     auto next = std::move(waiting_.front());
     waiting_.pop_front();
     index_.erase({next.session, next.update.topic});

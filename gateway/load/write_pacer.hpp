@@ -1,6 +1,6 @@
 // Decides when busy sockets are written.
 //
-// A write costs about the same for one frame as for thirty. So once writes take more than a third
+// A write costs about the same for one frame as for thirty. So once writes take more than a fifth
 // of the time, they are delayed, and each of them carries more. Below that, nothing waits.
 //
 // Pure.
@@ -15,7 +15,9 @@ namespace rollcall::gateway {
 
 class write_pacer {
 public:
-  static constexpr std::chrono::milliseconds max_delay{40};
+  static constexpr std::chrono::milliseconds max_delay{50};
+  /// The delay while reading is behind, and needs the time.
+  static constexpr std::chrono::milliseconds overload_delay{100};
 
   /// Records that a write has taken the time from `began` to `ended`.
   void record_write(instant began, instant ended) noexcept {
@@ -24,14 +26,15 @@ public:
   }
 
   /// Returns when a socket that has waited since that time is to be written.
-  instant due(instant waiting_since) const noexcept {
+  instant due(instant waiting_since, bool reads_are_behind = false) const noexcept {
+    if (reads_are_behind) return waiting_since + overload_delay;
     return std::min<instant>(repaid_at_ - max_burst, waiting_since + max_delay);
   }
 
 private:
-  static constexpr int time_per_write_time = 3;
-  /// After a pause, writes may take all of the time for half of this.
-  static constexpr std::chrono::milliseconds max_burst{60};
+  static constexpr int time_per_write_time = 5;
+  /// After a pause, writes may take all of the time for a quarter of this.
+  static constexpr std::chrono::milliseconds max_burst{100};
   static constexpr std::chrono::milliseconds max_debt{10};
 
   instant repaid_at_{}; ///< when the writes so far will have taken no more than their share

@@ -59,6 +59,12 @@ constexpr std::size_t most_unanswered = 32, most_changes_unanswered = 3;
 /// their number. Further commands wait in the hub.
 constexpr std::size_t max_open_requests = 256;
 
+/// Waking a shard costs more than an update. So above this rate of updates, the actor runs at these
+/// intervals, unless a large batch is ready. Listeners wait longer for their window anyway.
+constexpr double batching_update_rate = 1000;
+constexpr std::chrono::milliseconds update_batch_interval{5};
+constexpr std::size_t full_update_batch = max_open_requests / 2;
+
 } // namespace
 
 /// Shared by the hub and its actor, which ends after the hub. Executes the actor in the thread of
@@ -66,6 +72,7 @@ constexpr std::size_t max_open_requests = 256;
 struct hub::shared final : compat::own_executor, std::enable_shared_from_this<shared> {
   shared(caf::actor_system& s, boost::asio::io_context& loop) : system(s), io(&loop) {
     answers_due.emplace(loop);
+    batch_due.emplace(loop);
   }
 
   // -- any thread
@@ -74,7 +81,7 @@ struct hub::shared final : compat::own_executor, std::enable_shared_from_this<sh
       const std::lock_guard guard{mutex};
       if (io != nullptr) {
         waiting = x; // the actor never waits twice
-        return boost::asio::post(*io, [self = shared_from_this()] { self->run(); });
+        return boost::asio::post(*io, [self = shared_from_this()] { self->run_when_due(); });
       }
     }
     compat::execute_elsewhere(system, x);
@@ -87,7 +94,19 @@ struct hub::shared final : compat::own_executor, std::enable_shared_from_this<sh
     if (!stopped) results.push_back(std::move(x));
   }
 
+  void run_when_due() {
+    const auto due = last_run + update_batch_interval;
+    if (stopped || last_run >= batching_until || commands.size() >= full_update_batch
+        || due <= std::chrono::steady_clock::now())
+      return run();
+    batch_due->expires_at(due);
+    batch_due->async_wait([self = shared_from_this()](boost::system::error_code error) {
+      if (!error) self->run();
+    });
+  }
+
   void run() {
+    last_run = std::chrono::steady_clock::now();
     caf::resumable* x = nullptr;
     {
       const std::lock_guard guard{mutex};
@@ -104,6 +123,7 @@ struct hub::shared final : compat::own_executor, std::enable_shared_from_this<sh
     commands.clear();
     results.clear();
     answers_due.reset();
+    batch_due.reset();
     caf::resumable* left = nullptr;
     {
       const std::lock_guard guard{mutex};
@@ -120,7 +140,10 @@ struct hub::shared final : compat::own_executor, std::enable_shared_from_this<sh
 
   std::deque<command> commands;
   std::vector<std::function<void()>> results;
-  std::optional<loop_timer> answers_due; ///< until `stopped`
+  std::optional<loop_timer> answers_due, batch_due; ///< until `stopped`
+  instant last_run{};
+  instant batching_until{};
+  token_bucket updates{batching_update_rate};
   bool stopped = false;
   events told;
   rollcall::tracker tracker;
@@ -191,7 +214,7 @@ public:
     }
     ++open_requests_;
     compat::request(this, shard, caf::infinite, std::move(x))
-        .then(counted(std::move(ok), &Ok::operator()), [this, to](caf::error& why) {
+        .then(counted(std::move(ok), &Ok::operator()), [this, to = std::move(to)](caf::error& why) {
           if (to) home_->deliver([to, a = failed(why)] { to(a); });
           request_done();
         });
@@ -222,7 +245,7 @@ private:
   void run_commands() {
     auto& all = home_->commands;
     while (!home_->stopped && !all.empty() && open_requests_ < max_open_requests) {
-      const auto next = std::move(all.front());
+      auto next = std::move(all.front());
       all.pop_front();
       next(this);
     }
@@ -299,28 +322,31 @@ void hub::end_member(member_id id) {
     caf::anon_send_exit(x.mapped(), caf::exit_reason::user_shutdown);
 }
 
-void hub::track(member_id id, std::string topic, std::string key, meta data, answer to) {
-  push([who = actor_of(id), topic = std::move(topic), key = std::move(key), data = std::move(data),
-        to = std::move(to)](hub_actor* self) {
+template <class Reply, class Message>
+void hub::change(member_id id, Message x, answer to) {
+  push([who = actor_of(id), x = std::move(x),
+        to = std::make_shared<const answer>(std::move(to))](hub_actor* self) mutable {
+    x.who = who.address();
+    const auto shard = self->home()->tracker.shard_for(x.topic);
     self->ask(
-        topic, track_msg{who.address(), topic, key, data},
-        [to, home = self->home()](const track_reply& r) {
-          home->deliver([to, text = to_string(r.ref)] { to({text, {}}); });
+        shard, std::move(x),
+        [to, self](const Reply& r) {
+          self->home()->deliver([to, ref = r.ref] { (*to)({to_string(ref), {}}); });
         },
-        to);
+        [to](const tracker_answer& why) { (*to)(why); });
   });
 }
 
+void hub::track(member_id id, std::string topic, std::string key, meta data, answer to) {
+  change<track_reply>(id, track_msg{{}, std::move(topic), std::move(key), std::move(data)},
+                      std::move(to));
+}
+
 void hub::update(member_id id, std::string topic, std::string key, meta data, answer to) {
-  push([who = actor_of(id), topic = std::move(topic), key = std::move(key), data = std::move(data),
-        to = std::move(to)](hub_actor* self) {
-    self->ask(
-        topic, update_msg{who.address(), topic, key, data},
-        [to, home = self->home()](const update_reply& r) {
-          home->deliver([to, text = to_string(r.ref)] { to({text, {}}); });
-        },
-        to);
-  });
+  if (const auto now = std::chrono::steady_clock::now(); !shared_->updates.take(now))
+    shared_->batching_until = now + 10 * update_batch_interval;
+  change<update_reply>(id, update_msg{{}, std::move(topic), std::move(key), std::move(data)},
+                       std::move(to));
 }
 
 void hub::untrack(member_id id, std::string topic, std::string key) {

@@ -64,6 +64,9 @@ private:
   friend class hub_actor;
   using command = std::function<void(hub_actor*)>;
   void push(command);
+  /// Sends a track or an update for that member.
+  template <class Reply, class Message>
+  void change(member_id, Message, answer);
   /// Returns null if the member has ended.
   caf::actor actor_of(member_id) const;
 

@@ -81,7 +81,7 @@ public:
   template <class Buffers, class Token>
   auto async_read_some(const Buffers& to, Token&& token) {
     return asio::async_initiate<Token, void(boost::system::error_code, std::size_t)>(
-        [this, to = first_of<asio::mutable_buffer, 1>(to)](auto handler) {
+        [this, to = first_of<asio::mutable_buffer, 1>(to)[0]](auto handler) {
           // `this->`: otherwise clang 14 calls the capture unused
           this->run([&](auto& stream) { stream.async_read_some(to, io_done{std::move(handler)}); });
         },

@@ -18,7 +18,7 @@ namespace rollcall::gateway {
 
 class scheduled_socket {
 public:
-  virtual void read_turn() = 0;
+  virtual void read_turn(instant now) = 0;
   virtual void write_turn() = 0;
 
 protected:
@@ -32,13 +32,13 @@ public:
   socket_scheduler(boost::asio::io_context& io, load_control& load)
       : io_(io), load_(load), alarm_(io) {}
 
-  /// `last_turn` is when the socket had its last turn of this kind. It tells quiet sockets from
-  /// busy ones.
-  void request_read(socket, instant last_turn, instant now);
-  void request_write(socket, instant last_turn, instant now);
+  /// The meter has what the socket has read, or written, in its earlier turns.
+  void request_read(socket, const traffic_meter&, instant now);
+  void request_write(socket, const traffic_meter&, instant now);
 
 private:
   void post_turn();
+  void poll_and_run_turn();
   void run_turn();
   /// Returns true if busy sockets are to be written now.
   bool writes_are_due(instant now) const noexcept;
@@ -48,6 +48,7 @@ private:
   load_control& load_;
   turn_queue<socket> reads_, writes_;
   write_pacer pacer_;
+  int polls_due_ = 0;      ///< before the next turn
   bool posted_ = false;    ///< a turn is posted, or is running
   bool alarm_set_ = false; ///< `alarm_` will start a turn
   loop_timer alarm_;

@@ -122,8 +122,10 @@ public:
   }
 
   // -- scheduled_socket
-  void read_turn() override {
-    if (!done_) take(fresh_bytes_ != 0 ? std::span{first_}.first(fresh_bytes_) : std::span{rest_});
+  void read_turn(instant now) override {
+    const auto bytes = fresh_bytes_ != 0 ? std::span{first_}.first(fresh_bytes_) : std::span{rest_};
+    read_traffic_.add(bytes.size(), now);
+    if (!done_) take(bytes);
   }
   void write_turn() override {
     write_requested_ = false;
@@ -170,12 +172,11 @@ private:
       if (error) return self->gone();
       if (self->deaf_) return self->read();
       const auto now = std::chrono::steady_clock::now();
-      const auto before = self->heard_;
       if (!self->closing_) self->heard_ = now;
       self->asked_ = false;
       if (begun != 0) self->rest_.resize(begun + n);
       self->fresh_bytes_ = begun == 0 ? static_cast<std::uint16_t>(n) : std::uint16_t{0};
-      self->core_.scheduler.request_read(self, before, now);
+      self->core_.scheduler.request_read(self, self->read_traffic_, now);
     });
   }
 
@@ -262,7 +263,7 @@ private:
   void request_write() {
     auto self = weak_from_this().lock();
     if (!self || write_requested_ || blocked_ || done_) return;
-    core_.scheduler.request_write(std::move(self), closing_ ? instant{} : written_at_,
+    core_.scheduler.request_write(std::move(self), closing_ ? traffic_meter{} : write_traffic_,
                                   std::chrono::steady_clock::now());
     write_requested_ = true;
     core_.load.add_socket();
@@ -285,11 +286,12 @@ private:
   bool write() {
     leave_backlog();
     bool works = true;
-    if (!buffer_.empty()) {
+    if (const auto before = buffer_.waiting().all; before != 0) {
       if (stream_.encrypted())
         write_encrypted();
       else
         works = write_plain();
+      write_traffic_.add(before - buffer_.waiting().all, written_at_);
     }
     count_unread();
     return works;
@@ -372,6 +374,7 @@ private:
   message_reader reader_;
   token_bucket messages_;
   std::shared_ptr<session> session_;
+  traffic_meter read_traffic_, write_traffic_;
   instant written_at_{}, heard_ = std::chrono::steady_clock::now();
 };
 

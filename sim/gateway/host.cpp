@@ -112,7 +112,7 @@ void gateway_host::drain_backlog() {
   const auto written = over ? backlog_bytes_ : std::min<std::size_t>(backlog_bytes_, 20);
   backlog_bytes_ -= written;
   engine_->load.remove_backlog(written);
-  engine_->load.after_writes(now());
+  engine_->load.after_turn({}, now());
   if (over) return overloaded_until_.reset();
   stage_.after(50ms, in_gateway([this] { drain_backlog(); }));
 }

@@ -68,13 +68,13 @@ public:
   /// Adds a backlog, and lets it last until it counts as an overload.
   void overload(std::size_t backlog) {
     logic->load.add_backlog(backlog);
-    logic->load.after_writes(time);
+    logic->load.after_turn({}, time);
     time += load_control::burst_time;
-    logic->load.after_writes(time);
+    logic->load.after_turn({}, time);
   }
   void recover(std::size_t backlog) {
     logic->load.remove_backlog(backlog);
-    logic->load.after_writes(time);
+    logic->load.after_turn({}, time);
     settle();
   }
 

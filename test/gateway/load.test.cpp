@@ -13,7 +13,7 @@ TEST_CASE("load: a burst is not shed, and busy clients are not read while it is 
   browser ada{a};
   ada.join("room");
   a.logic->load.add_backlog(2 * backlog_limit);
-  a.logic->load.after_writes(a.time);
+  a.logic->load.after_turn({}, a.time);
   CHECK(!a.logic->load.may_read());
   ada.push("room", "cursor", padded(100'000));
   CHECK(ada.count(R"("status":"ok")") == 1);
@@ -42,11 +42,45 @@ TEST_CASE("load: an overloaded gateway sheds the busiest channels, and says so")
     REQUIRE(a.logic->load.is_shedding());
   }
   SECTION("it stops shedding when it has caught up") {
+    a.time += load_control::calm_time;
     a.recover(backlog_limit);
     REQUIRE(!a.logic->load.is_shedding());
   }
   busy.push("cursors", "cursor", padded(50'000));
   CHECK(listener.count("cursor\"") == 1);
+}
+
+TEST_CASE("load: while reads are behind, events are shed after a part of each turn") {
+  host a;
+  auto& load = a.logic->load;
+  sender_usage usage;
+  const auto admitted_in_a_turn = [&](instant::duration read_wait) {
+    a.time += load_control::burst_time;
+    load.after_turn(read_wait, a.time);
+    std::size_t count = 0;
+    for (int i = 0; i < 10; ++i)
+      if (load.admits_client_event(load_control::source::channel, usage, 100'000)) {
+        load.add_backlog(100'000);
+        ++count;
+      }
+    load.remove_backlog(count * 100'000);
+    return count;
+  };
+  CHECK(admitted_in_a_turn(100ms) == 10); // so far it is a burst
+  CHECK(admitted_in_a_turn(100ms) == 3);
+  CHECK(admitted_in_a_turn(30ms) == 10);
+  CHECK(admitted_in_a_turn(100ms) == 3);
+}
+
+TEST_CASE("load: in an overload, only the last of the updates that are read together is applied") {
+  host a;
+  browser ada{a};
+  ada.join("room", "ada");
+  a.overload(backlog_limit);
+  for (int n = 1; n <= 5; ++n) ada.push("room", "update", R"({"n":)" + std::to_string(n) + "}");
+  a.settle();
+  CHECK(a.updates == std::vector<meta>{{{"n", 5}}});
+  CHECK(a.warnings.size() == 1);
 }
 
 TEST_CASE("load: the limit of the backlog grows with the sockets, up to its maximum") {
@@ -284,7 +318,20 @@ TEST_CASE("load: quiet sockets do not wait behind busy ones, and do not starve t
   CHECK(order == std::vector{1, -2, 2, -3, 3});
 }
 
-TEST_CASE("load: writes are delayed only after they have taken a third of the time for a while") {
+TEST_CASE("load: a socket is quiet after a pause, or while it carries little") {
+  traffic_meter little, much;
+  auto now = instant{} + 1h;
+  for (int i = 0; i < 100; ++i) {
+    now += 50ms;
+    little.add(70, now);
+    much.add(140, now);
+  }
+  CHECK(little.is_quiet(100ms, 2048, now));
+  CHECK(!much.is_quiet(100ms, 2048, now + 100ms));
+  CHECK(much.is_quiet(100ms, 2048, now + 101ms));
+}
+
+TEST_CASE("load: writes are delayed only after they have taken a fifth of the time for a while") {
   write_pacer pacer;
   auto now = instant{} + 1h;
   const auto write = [&](instant::duration length) {
@@ -294,7 +341,7 @@ TEST_CASE("load: writes are delayed only after they have taken a third of the ti
   for (int i = 0; i < 1000; ++i) {
     write(20ms);
     REQUIRE(pacer.due(now) <= now);
-    now += 41ms;
+    now += 81ms;
   }
   const auto began = now;
   for (int i = 0; i < 10'000; ++i) {
@@ -303,8 +350,8 @@ TEST_CASE("load: writes are delayed only after they have taken a third of the ti
     now = std::max(now, due);
     write(1ms);
   }
-  CHECK(now - began > 29s);
-  CHECK(now - began < 31s);
+  CHECK(now - began > 49s);
+  CHECK(now - began < 51s);
 }
 
 TEST_CASE("load: the lag is the longest wait of the last seconds") {
