@@ -14,6 +14,7 @@ rollcall_target(rollcall_bench)
 rollcall_together(rollcall_bench)
 if(TARGET rollcall_tool)
   add_subdirectory(cluster)
+  add_subdirectory(gateway)
 endif()
 
 add_subdirectory(transfer)
