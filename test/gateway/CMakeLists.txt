@@ -15,7 +15,7 @@ foreach(part IN LISTS parts)
            COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/clients/run $<TARGET_FILE:${program}>
                    ${CMAKE_CURRENT_BINARY_DIR}/clients ${part}.test.mjs)
   set_tests_properties(gateway_${part} PROPERTIES LABELS gateway TIMEOUT 600
-                       SKIP_REGULAR_EXPRESSION "SKIPPED: no Node.js;SKIPPED: no Chromium;SKIPPED: no nginx")
+                       SKIP_REGULAR_EXPRESSION "SKIPPED: no Node.js;SKIPPED: no Chromium;SKIPPED: no nginx;SKIPPED: no older program")
 endforeach()
 
 # This test case ends its process, so it is hidden from the suite.

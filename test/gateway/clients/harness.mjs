@@ -47,10 +47,10 @@ export async function freePort() {
 
 // A `rollcall gateway` or `rollcall node` process. `ask` sends an operation and returns its answer.
 export class Program {
-  static async start(args, { command = "gateway" } = {}) {
+  static async start(args, { command = "gateway", executable = process.env.ROLLCALL } = {}) {
     const program = new Program()
     program.args = args
-    program.child = spawn(process.env.ROLLCALL, [command, ...args], { stdio: ["pipe", "pipe", "pipe"] })
+    program.child = spawn(executable, [command, ...args], { stdio: ["pipe", "pipe", "pipe"] })
     program.log = ""
     program.child.stderr.on("data", chunk => { program.log = (program.log + chunk).slice(-20_000) })
     program.child.stdin.on("error", () => {})

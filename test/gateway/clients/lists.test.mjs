@@ -92,6 +92,41 @@ test("a tab is not shown twice after a reload on another gateway, or a shutdown"
   await until(async () => (await keysAt(b, "room")).join() === "ada,bob", "the end of the guest only")
 })
 
+// The gateway subscribes to a room while a presence lingers in it, to notice a reload on another gateway.
+test("a lingering presence keeps its subscription when one ends whose subscription was rejected", async t => {
+  const secret = "0123456789abcdef0123456789abcdef", folder = mkdtempSync(tmpdir() + "/rollcall-")
+  t.after(() => rmSync(folder, { recursive: true }))
+  writeFileSync(folder + "/secret", secret)
+  for (const grace of [2000, 8000, 32_000]) { // a longer one only if the machine was too slow
+    const a = await gateway("--jwt-secret-file", folder + "/secret", "--leave-grace", grace + "ms", "--max-subscriptions", "1")
+    t.after(() => a.stop())
+    const open = async (topic, sub, right) => {
+      const x = await raw(a, { path: "/socket/websocket?vsn=2.0.0&token=" + token({ sub, topics: { [topic]: [right] } }, { secret }) })
+      x.say("1", "1", topic, "phx_join", { track: right === "track" })
+      assert.equal((await x.reply("1"))[4].status, "ok")
+      return x
+    }
+    const rooms = () => metric(a, "rollcall_gateway_rooms")
+    const occupant = await open("other", "eve", "read")
+    await occupant.hear("presence_state")
+    const ada = await open("room", "ada", "track"), bob = await open("room", "bob", "track")
+    ada.close()
+    await until(() => a.log.includes("max_subscriptions"), "the rejection")
+    occupant.close()
+    await until(async () => await rooms() === 0, "a free subscription")
+    await new Promise(resolve => setTimeout(resolve, grace / 2))
+    const closed = performance.now()
+    bob.close()
+    await until(async () => await metric(a, "rollcall_gateway_channels") === 0, "the end of bob's connection")
+    await until(async () => !(await keysAt(a, "room")).includes("ada"), "the end of ada's grace")
+    const subscribed = await rooms()
+    if (performance.now() - closed > grace - 100) continue
+    assert.equal(subscribed, 1)
+    return until(async () => await rooms() === 0, "the end of bob's grace")
+  }
+  assert.fail("bob's grace always ended before the check")
+})
+
 function realtime(t, where, options = {}) {
   const client = new RealtimeClient(`ws://${where.http}/socket`, {
     transport: WebSocket, params: { apikey: "any" }, timeout: patience, reconnectAfterMs: () => 100, ...options,

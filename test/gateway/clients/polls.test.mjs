@@ -1,7 +1,7 @@
 // Long polls behind a balancer that sends each request to another gateway.
 import test from "node:test"
 import assert from "node:assert/strict"
-import { LongPoll, Program, connect, join, keys, metas, metric, push, until, within } from "./harness.mjs"
+import { LongPoll, Program, connect, gateway, join, keys, metas, metric, push, until, within } from "./harness.mjs"
 import { balancer, three, way } from "./network.mjs"
 import { exitAfterTests } from "./network.mjs"
 
@@ -11,6 +11,33 @@ const path = "/socket/longpoll?vsn=2.0.0"
 
 const sessions = x => metric(x, "rollcall_gateway_long_polls")
 const refs = (where, topic) => where.ask("list", { topic }).then(x => x.presences.map(p => p.ref).sort())
+
+// Disconnects a client that then repeats its last poll without end. Returns the statuses that it gets.
+async function pollAfterDisconnect() {
+  const a = await gateway()
+  try {
+    const poll = async token => (await fetch(`${a.url}${path}&token=${token}`)).json()
+    let { token } = await poll("")
+    await fetch(`${a.url}${path}&token=${token}`, { method: "POST", body: JSON.stringify(["1", "1", "room", "phx_join", { key: "ada" }]) })
+    await until(async () => {
+      const answer = await poll(token)
+      token = answer.token
+      return answer.messages.some(x => JSON.parse(x)[3] === "presence_state")
+    }, "the state")
+    await a.ask("disconnect", { key: "ada" })
+    const statuses = new Set()
+    await until(async () => {
+      await new Promise(resolve => setTimeout(resolve, 200))
+      return statuses.add((await poll(token)).status).has(410)
+    }, "the end of the session")
+    await until(async () => await sessions(a) === 0, "a free place")
+    return [...statuses]
+  } finally {
+    await a.stop()
+  }
+}
+// This takes 15 s, so it runs alongside the other tests. The last test checks the result.
+const statusesAfterDisconnect = pollAfterDisconnect().catch(error => error)
 
 test("long polls need no sticky sessions", async t => {
   const all = await three(t)
@@ -194,4 +221,8 @@ test("a token that is not of a session gives nothing but a new session", async t
     token = answer.token
   }
   assert.equal((await a.ask("count", { topic: "t" })).count, 1)
+})
+
+test("a closed session ends although its client goes on polling", async () => {
+  assert.deepEqual(await statusesAfterDisconnect, [200, 410])
 })
