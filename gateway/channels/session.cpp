@@ -147,8 +147,12 @@ void session::fail_channel(const std::string& topic, std::string_view code,
 }
 
 void session::on(start_tracking& x) {
-  if (!leaving_.contains({x.topic, x.key}) && rejects_joins())
-    return carry_out(client_.tracked(x.channel, {{}, "overloaded"}, engine_.env.now()));
+  if (!leaving_.contains({x.topic, x.key}) && rejects_joins()) {
+    carry_out(client_.tracked(x.channel, {{}, "overloaded"}, engine_.env.now()));
+    // realtime-js does not repeat a track, but tracks again after it has rejoined.
+    if (client_.has_channel(x.channel)) fail_channel(x.topic, "overloaded", tracker_behind_text);
+    return;
+  }
   auto answer = [weak = weak_from_this(), id = x.channel](const tracker_answer& a) {
     auto self = weak.lock();
     if (!self || self->to_ == nullptr) return;

@@ -21,7 +21,7 @@ constexpr millis tick_interval{250};
 /// A message between gateways costs as much as a thousand events in it. So after a burst of this
 /// many messages, they are sent at these intervals, unless they are large.
 constexpr int batch_burst = 10;
-constexpr millis batch_interval{10}, batch_interval_without_listeners{50};
+constexpr millis batch_interval{10}, batch_interval_without_listeners{100};
 /// How long a receiver remembers its position in the log of a peer that is gone. Far longer than
 /// that peer repeats anything.
 constexpr std::chrono::minutes peer_memory{10};

@@ -233,8 +233,14 @@ TEST_CASE("load: joins are rejected while the tracker is far behind") {
   CHECK(a.logic->count.refused_tracker_behind == 8);
   CHECK(a.warnings.size() == 1);
   a.answer_one();
+  ada.push("realtime:a", "phx_join", R"({"config":{}})");
   ada.push("room:9", "phx_join");
   CHECK(a.unanswered.size() == 3);
+
+  // realtime-js repeats a track only after it has rejoined.
+  ada.frames.clear();
+  ada.push("realtime:a", "presence", R"({"event":"track"})");
+  CHECK(ada.count("phx_error") == 1);
 }
 
 TEST_CASE("load: messages that wait for a join or for a handler are limited") {

@@ -39,15 +39,15 @@ TEST_CASE("relay: a lone event waits for nothing, and a stream travels in batche
     messages += x.a.sent.size();
     x.exchange();
   }
-  CHECK(messages <= (listens ? 215 : 55));
-  x.exchange(50ms);
+  CHECK(messages <= (listens ? 215 : 35));
+  x.exchange(100ms);
   CHECK(listener.count("news") == (listens ? 2000 : 0));
 
   // A client that joins now misses nothing, though its gateway has had no listener.
   browser late{x.b};
   late.push("room", "phx_join", R"({"track":false})");
   broadcast_event(*x.a.logic, news("room", 1)[0]);
-  x.exchange(50ms);
+  x.exchange(100ms);
   CHECK(late.count("news") == 1);
 }
 
