@@ -16,6 +16,7 @@ struct counters {
   std::uint64_t refused_rate = 0, refused_channels = 0, refused_payload = 0, refused_frames = 0;
   std::uint64_t polls_passed_on = 0, polls_repeated = 0, leases_passed_on = 0;
   std::uint64_t missed_notices = 0, disconnects_unconfirmed = 0, refused_subscriptions = 0;
+  std::uint64_t streams = 0, stream_resets = 0;
   std::uint64_t closed_slow = 0, closed_expired = 0, throttled = 0;
 };
 
@@ -32,6 +33,9 @@ inline constexpr counter_row counter_table[] = {
     {"channels", "Joined channels", &counters::channels, true},
     {"rooms", "Topics to which this gateway subscribes for its clients", &counters::rooms, true},
     {"listeners", "Channels that receive events and presences", &counters::listeners, true},
+    {"streams", "Open streams of server-sent events", &counters::streams, true},
+    {"stream_resets_total", "Times that a stream fell behind, and had to start again with the state",
+     &counters::stream_resets, false},
     {"accepted_total", "Connections accepted", &counters::accepted, false},
     {"requests_total", "HTTP requests received", &counters::requests, false},
     {"messages_in_total", "Channel messages received from clients", &counters::messages_in, false},

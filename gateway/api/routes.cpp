@@ -27,6 +27,7 @@ constexpr route route_table[] = {
     {"GET", "socket/websocket", route_access::web_socket, nullptr},
     {"GET", "socket/longpoll", route_access::long_poll, nullptr},
     {"POST", "socket/longpoll", route_access::long_poll, nullptr},
+    {"GET", "api/changes", route_access::stream, nullptr},
     {"GET", "api/cluster", route_access::token, answer_cluster},
     {"GET", "api/fullest", route_access::token, fullest_topics},
     {"GET", "api/presences", route_access::token, presences_of_topics},

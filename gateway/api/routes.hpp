@@ -16,6 +16,7 @@ enum class route_access : std::uint8_t {
   monitoring, ///< nothing; it is served even when the gateway is full
   web_socket, ///< the connection authenticates it
   long_poll,  ///< the connection authenticates it
+  stream,     ///< as `token`; the response is a stream, which takes over the connection
   token,      ///< a valid token, if tokens are required
   read,       ///< a token with this right for the topic that is the first parameter
   track,
@@ -23,10 +24,10 @@ enum class route_access : std::uint8_t {
 };
 
 struct route {
-  std::string_view method; ///< "GET" includes HEAD
+  std::string_view method; ///< "GET" includes HEAD if there is a handler
   std::string_view path;   ///< a segment "*" matches any text, and becomes a parameter
   route_access access;
-  void (*handler)(core&, const api_request&, const respond&); ///< null for sockets
+  void (*handler)(core&, const api_request&, const respond&); ///< null for sockets and streams
 };
 
 struct route_match {

@@ -1,6 +1,7 @@
 #include "gateway/engine/engine.hpp"
 
 #include "gateway/channels/session.hpp"
+#include "gateway/follow/followers.hpp"
 #include "gateway/peers/lease_desk.hpp"
 #include "gateway/peers/relay.hpp"
 #include "gateway/rooms/rooms.hpp"
@@ -20,7 +21,8 @@ engine::engine(gateway_options o, environment& outside, std::string gateway_name
       topics(std::make_unique<rooms>(*this)),
       others(std::make_unique<relay>(*this)),
       leases(std::make_unique<lease_desk>(*this)),
-      polls(std::make_unique<long_polls>(*this)) {}
+      polls(std::make_unique<long_polls>(*this)),
+      streams(std::make_unique<followers>(follow_limits::of(options), count)) {}
 
 engine::~engine() = default;
 
@@ -28,6 +30,7 @@ void engine::on_caught_up() {
   caught_up = true;
   topics->flush_all();
   leases->retry_all();
+  streams->on_caught_up(env.now());
 }
 
 void engine::on_diff(const diff& changes) {
@@ -59,6 +62,7 @@ void engine::on_link_restored(const std::string& node) {
 void engine::retire(bool draining) {
   if (std::exchange(stopping, true)) return;
   polls->stop();
+  streams->stop(env.now());
   std::vector<std::shared_ptr<session>> all;
   all.reserve(sessions.size());
   for (const auto& [id, x] : sessions) all.push_back(x->shared_from_this());
@@ -101,6 +105,14 @@ void engine::linger(member_id who, const std::vector<lingering_members::place>& 
   lingering.add(who, places);
   grace_timers_.try_emplace(who, timers)
       .first->second.set(env.now() + options.leave_grace, [this, who] { end_lingering(who); });
+}
+
+void engine::watch_streams() {
+  if (streams->empty() || stream_timer_.pending()) return;
+  stream_timer_.set(env.now() + std::chrono::seconds{1}, [this] {
+    watch_streams(); // first, in case `tick` runs out of memory
+    streams->tick(env.now());
+  });
 }
 
 void engine::end_lingering(member_id who) {

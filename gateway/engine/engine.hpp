@@ -22,6 +22,7 @@
 
 namespace rollcall::gateway {
 
+class followers;
 class lease_desk;
 class long_polls;
 class relay;
@@ -58,6 +59,8 @@ struct engine {
   /// Keeps the presences of a closed connection for `leave_grace`. Requires that their topics were
   /// retained in `topics`.
   void linger(member_id, const std::vector<lingering_members::place>&);
+  /// Calls `followers::tick` once a second for as long as there are streams. Idempotent.
+  void watch_streams();
 
   const gateway_options options;
   environment& env;
@@ -75,11 +78,13 @@ struct engine {
   std::unique_ptr<relay> others;
   std::unique_ptr<lease_desk> leases;
   std::unique_ptr<long_polls> polls;
+  std::unique_ptr<followers> streams;
 
 private:
   void end_lingering(member_id);
 
   std::map<member_id, timer> grace_timers_;
+  timer stream_timer_{timers};
   std::map<std::string, std::set<std::string>, std::less<>> refusals_; ///< logged today, by code
   instant refusals_expire_{};
   std::set<std::string> logged_exceptions_;

@@ -2,6 +2,7 @@
 
 #include "gateway/channels/frame.hpp"
 #include "gateway/channels/session.hpp"
+#include "gateway/follow/followers.hpp"
 #include "gateway/rooms/rooms.hpp"
 #include "json/read.hpp"
 
@@ -41,6 +42,7 @@ void broadcast_event(engine& e, const backend_event& x, const session* except) {
 }
 
 void disconnect_here(engine& e, const std::string& key) {
+  e.streams->disconnect(key, e.env.now());
   std::vector<std::shared_ptr<session>> all;
   for (const auto& [id, x] : e.sessions)
     if (x->uses(key)) all.push_back(x->shared_from_this());

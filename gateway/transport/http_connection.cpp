@@ -6,6 +6,8 @@
 #include "gateway/api/page_files.hpp"
 #include "gateway/api/routes.hpp"
 #include "gateway/auth/tokens.hpp"
+#include "gateway/follow/followers.hpp"
+#include "gateway/transport/event_stream.hpp"
 #include "gateway/transport/url.hpp"
 #include "gateway/transport/web_socket.hpp"
 
@@ -431,7 +433,9 @@ private:
         core_.report_refusal("unauthorized", *why);
         return reply(error_reply(401, "unauthorized", *why));
       }
-      const bool changes = found.of_path->method != "GET";
+      // A stream copies a whole state, so it counts as a write does.
+      const bool streams = found.of_path->access == route_access::stream;
+      const bool changes = found.of_path->method != "GET" || streams;
       const auto& user = std::get<grant>(decided).subject;
       if (changes
           && !core_.changes.take(user ? "user " + *user : "address " + client_address(),
@@ -439,6 +443,7 @@ private:
         ++core_.count.refused_rate;
         return reply(error_reply(429, "limit_reached", "too many requests for --join-rate: wait a second"));
       }
+      if (streams) return follow(target, std::get<grant>(decided));
     }
     core_.answering.insert(shared_from_this());
     serve_route(core_, *found.of_path,
@@ -451,13 +456,29 @@ private:
                });
   }
 
+  void follow(const url& target, const grant& rights) {
+    if (core_.check_retiring()) return refuse(503, "shutting_down", stopping);
+    auto read = read_follow_request(target, rights, client_address());
+    if (auto* refusal = std::get_if<http_reply>(&read)) {
+      if (refusal->status == 403) ++core_.count.refused_unauthorized;
+      return reply(std::move(*refusal));
+    }
+    auto& wanted = std::get<follow_request>(read);
+    if (auto refusal = core_.streams->check_room(wanted)) return reply(*std::move(refusal));
+    http::response<http::string_body> header{http::status::ok, request_.version()};
+    keep_ = false;
+    set_common(header);
+    serve_event_stream(core_, std::move(stream_), header.base(), std::move(wanted));
+  }
+
   void preflight() {
     auto r = std::make_shared<http::response<http::string_body>>(http::status::no_content,
                                                                  request_.version());
     set_common(*r);
     r->set(http::field::access_control_allow_methods, "GET, POST, PUT, DELETE, OPTIONS");
     r->set(http::field::access_control_allow_headers,
-           "content-type, authorization, apikey, x-phoenix-longpoll-token, x-phoenix-authtoken");
+           "content-type, authorization, apikey, x-phoenix-longpoll-token, x-phoenix-authtoken, "
+           "cache-control, last-event-id");
     r->set(http::field::access_control_max_age, "3600");
     write(r);
   }

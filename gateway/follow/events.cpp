@@ -1,0 +1,90 @@
+#include "gateway/follow/events.hpp"
+
+#include "json/presence.hpp"
+#include "json/writer.hpp"
+
+#include <map>
+#include <tuple>
+#include <utility>
+
+namespace rollcall::gateway {
+
+namespace {
+
+json_writer begin_event_data(std::string_view name) {
+  json_writer data;
+  data.open('{').member("event", name);
+  return data;
+}
+
+std::string event_lines(std::string_view name, std::string_view data) {
+  std::string text = "event: ";
+  text.append(name).append("\ndata: ").append(data).append("\n\n");
+  return text;
+}
+
+/// `Presence`: a presence, a join or a leave. It has the same fields as in all other responses.
+template <class Presence>
+void add_presence_event(event_text& to, std::string_view name, const Presence& x) {
+  json_writer fields;
+  append(fields, x);
+  auto data = begin_event_data(name).member("topic", x.topic).take();
+  data.append(",").append(fields.text(), 1); // without its opening brace
+  const auto text = event_lines(name, data);
+  if (to.parts.empty() || to.parts.back().size() >= event_part_bytes) to.parts.emplace_back();
+  to.parts.back() += text;
+  to.bytes += text.size();
+  ++to.events;
+}
+
+void add_topic_events(event_text& to, const topic_diff& changes) {
+  // The tracker reports an update as a leave and a join of the same key and actor.
+  std::map<std::tuple<const std::string&, const pid&>, ref> replaced;
+  for (const auto& x : changes.leaves)
+    if (x.reason == leave_reason::updated) replaced.try_emplace({x.key, x.who}, x.ref);
+  for (const auto& x : changes.joins) {
+    const auto former = replaced.extract({x.key, x.who});
+    if (!former) {
+      add_presence_event(to, "join", x);
+      continue;
+    }
+    // A node that was cut off skips updates, so `prev_ref` may name one that it has never seen.
+    presence updated = x;
+    updated.prev_ref = former.mapped();
+    add_presence_event(to, "update", updated);
+  }
+  for (const auto& x : changes.leaves)
+    if (x.reason != leave_reason::updated || replaced.contains({x.key, x.who}))
+      add_presence_event(to, "leave", x);
+}
+
+} // namespace
+
+event_text state_events(const std::vector<presence>& all) {
+  event_text result;
+  for (const auto& x : all) add_presence_event(result, "present", x);
+  return result;
+}
+
+event_text change_events(const diff& changes) {
+  event_text result;
+  for (const auto& x : changes) add_topic_events(result, x);
+  return result;
+}
+
+std::string reset_event(std::string_view reason) {
+  return event_lines("reset", begin_event_data("reset").member("reason", reason).close('}').text());
+}
+
+std::string synced_event(std::size_t presences) {
+  auto data = begin_event_data("synced");
+  return event_lines("synced", data.member("count", presences).close('}').text());
+}
+
+std::string end_event(std::string_view error, std::string_view message) {
+  auto data = begin_event_data("end");
+  data.member("error", error).member("message", message).close('}');
+  return event_lines("end", data.text());
+}
+
+} // namespace rollcall::gateway

@@ -1,0 +1,260 @@
+#include "gateway/follow/followers.hpp"
+
+#include <algorithm>
+#include <utility>
+
+namespace rollcall::gateway {
+
+namespace {
+
+/// A shard that does not report must not hold a turn forever. Millions of presences take seconds.
+constexpr std::chrono::seconds max_loading_time{60};
+
+bool same_follower_user(const follow_request& a, const follow_request& b) {
+  return a.subject == b.subject && (a.subject || a.address == b.address);
+}
+
+} // namespace
+
+follow_limits follow_limits::of(const gateway_options& options) {
+  constexpr std::size_t times_a_client = 32; // gives the default of `max_change_bytes`
+  follow_limits result;
+  result.max_change_bytes =
+      std::min(options.max_waiting_bytes, result.max_total_bytes / times_a_client) * times_a_client;
+  result.send_timeout = options.send_timeout;
+  return result;
+}
+
+// -- followers come and go ---------------------------------------------------------------
+
+std::optional<http_reply> followers::check_room(const follow_request& request) const {
+  const auto of_user = std::count_if(all_.begin(), all_.end(), [&](const auto& entry) {
+    return same_follower_user(entry.second.request, request);
+  });
+  if (static_cast<std::size_t>(of_user) >= limits_.max_streams_per_user)
+    return error_reply(429, "limit_reached",
+                       "a user may have at most " + std::to_string(limits_.max_streams_per_user)
+                           + " streams on a gateway: follow a prefix instead of many topics");
+  if (all_.size() >= limits_.max_streams)
+    return error_reply(503, "limit_reached",
+                       "a gateway serves at most " + std::to_string(limits_.max_streams)
+                           + " streams: follow a prefix instead of many topics, or add gateways");
+  return std::nullopt;
+}
+
+followers::id followers::open(follow_request request, stream_port& port, instant now,
+                              std::chrono::milliseconds wall_time) {
+  const auto number = ++last_id_;
+  auto& x = all_.emplace(number, follower{number, std::move(request), &port}).first->second;
+  count_.streams = all_.size();
+  // Instants count in nanoseconds, so a time after about the year 2170 might overflow.
+  constexpr std::chrono::seconds farthest = std::chrono::hours{24 * 365 * 200};
+  if (const auto& expires = x.request.expires)
+    x.expires = now + (std::clamp(*expires, std::chrono::seconds{0}, farthest) - wall_time);
+  write(x, std::string{retry_field}, now);
+  return number;
+}
+
+void followers::on_closed(id number, instant now) {
+  if (auto* x = find(number)) forget(*x);
+  give_turns(now);
+}
+
+void followers::disconnect(const std::string& subject, instant now) {
+  for (auto& [number, x] : all_) {
+    if (x.request.subject != subject || !x.farewell.empty()) continue;
+    ++count_.disconnected;
+    end_stream(x, "disconnected", "the backend has disconnected this user", now);
+  }
+  give_turns(now);
+}
+
+void followers::stop(instant now) {
+  for (auto& [number, x] : all_)
+    end_stream(x, "shutting_down", "the gateway is stopping: connect again", now);
+}
+
+followers::follower* followers::find(id number) {
+  const auto found = all_.find(number);
+  return found == all_.end() ? nullptr : &found->second;
+}
+
+void followers::end_stream(follower& x, std::string_view error, std::string_view message,
+                           instant now) {
+  if (!x.farewell.empty()) return;
+  x.farewell = end_event(error, message);
+  drop_subscription(x);
+  if (!x.writing) write(x, x.farewell, now);
+}
+
+void followers::forget(follower& x) {
+  change_backlog(x, [&] { x.backlog.reset(); });
+  const auto number = x.number;
+  std::erase(queued_, number);
+  all_.erase(number);
+  count_.streams = all_.size();
+}
+
+// -- subscriptions -----------------------------------------------------------------------
+
+template <class F>
+void followers::change_backlog(follower& x, F change) {
+  const auto usage_now = [&x] {
+    if (!x.backlog) return usage{};
+    return usage{x.backlog->loading() ? 1U : 0U, x.backlog->state_bytes(),
+                 x.backlog->change_bytes()};
+  };
+  const auto before = usage_now();
+  change();
+  const auto after = usage_now();
+  used_.loading = used_.loading - before.loading + after.loading;
+  used_.state_bytes = used_.state_bytes - before.state_bytes + after.state_bytes;
+  used_.change_bytes = used_.change_bytes - before.change_bytes + after.change_bytes;
+}
+
+void followers::on_caught_up(instant now) {
+  caught_up_ = true;
+  give_turns(now);
+}
+
+void followers::give_turns(instant now) {
+  while (caught_up_ && !queued_.empty() && used_.loading < limits_.max_loading
+         && used_.state_bytes < limits_.max_total_bytes) {
+    auto& x = all_.at(queued_.front());
+    queued_.pop_front();
+    x.subscribed_at = now;
+    const auto shards = x.port->subscribe(x.request.topics);
+    change_backlog(x, [&] { x.backlog.emplace(shards, x.fell_behind ? "behind" : "start"); });
+  }
+}
+
+void followers::drop_subscription(follower& x) {
+  std::erase(queued_, x.number);
+  if (!x.backlog) return;
+  x.port->unsubscribe();
+  change_backlog(x, [&] { x.backlog.reset(); });
+}
+
+void followers::start_over(follower& x, instant now) {
+  ++count_.stream_resets;
+  x.fell_behind = true;
+  drop_subscription(x);
+  send_next(x, now);
+}
+
+void followers::on_state(id number, std::uint32_t shard, event_text state, instant now) {
+  auto* x = find(number);
+  if (x == nullptr || !x->backlog) return;
+  bool fits = false;
+  change_backlog(*x, [&] { fits = x->backlog->add_state(shard, std::move(state)); });
+  if (fits)
+    send_next(*x, now);
+  else
+    start_over(*x, now);
+  give_turns(now);
+}
+
+void followers::on_changes(id number, event_text changes, instant now) {
+  auto* x = find(number);
+  if (x == nullptr || !x->backlog) return;
+  // The check comes first, so that one large diff does not count against a reader that keeps up.
+  if (x->backlog->overflows(limits_.max_change_bytes)) return on_gap(number, now);
+  change_backlog(*x, [&] { x->backlog->add_changes(std::move(changes)); });
+  send_next(*x, now);
+  shed_changes(now);
+  give_turns(now);
+}
+
+/// The reader that is farthest behind gives way.
+void followers::shed_changes(instant now) {
+  const auto waiting = [](const follower& x) { return x.backlog ? x.backlog->change_bytes() : 0; };
+  while (used_.change_bytes > limits_.max_total_bytes) {
+    const auto slowest =
+        std::max_element(all_.begin(), all_.end(), [&](const auto& a, const auto& b) {
+          return waiting(a.second) < waiting(b.second);
+        });
+    start_over(slowest->second, now);
+  }
+}
+
+void followers::on_gap(id number, instant now) {
+  if (auto* x = find(number); x != nullptr && x->backlog) start_over(*x, now);
+  give_turns(now);
+}
+
+void followers::on_refused(id number, errc why, instant now) {
+  auto* x = find(number);
+  if (x == nullptr || !x->backlog) return;
+  if (why == errc::limit_reached)
+    end_stream(*x, "limit_reached",
+               "the tracker has too many subscriptions: raise max_subscriptions, or add gateways",
+               now);
+  else if (why == errc::bad_topic)
+    end_stream(*x, "bad_topic", "the topic is longer than max_topic_bytes: use a shorter one", now);
+  else
+    end_stream(*x, "unavailable", "the tracker does not respond: connect again", now);
+  give_turns(now);
+}
+
+// -- writing -----------------------------------------------------------------------------
+
+void followers::write(follower& x, std::string text, instant now) {
+  x.writing = true;
+  x.wrote_at = now;
+  x.port->write(std::move(text), !x.farewell.empty());
+}
+
+void followers::send_next(follower& x, instant now) {
+  if (now >= x.expires && x.farewell.empty()) {
+    ++count_.closed_expired;
+    end_stream(x, "unauthorized", "the token has expired: connect again with a new one", now);
+  }
+  if (x.writing) return;
+  if (!x.farewell.empty()) return write(x, x.farewell, now);
+  std::string events;
+  if (x.backlog)
+    change_backlog(x, [&] { events = x.backlog->take(); });
+  else if (std::find(queued_.begin(), queued_.end(), x.number) == queued_.end())
+    queued_.push_back(x.number);
+  if (!events.empty())
+    write(x, std::move(events), now);
+  else if (now - x.wrote_at >= limits_.keepalive)
+    write(x, std::string{keepalive_comment}, now);
+}
+
+void followers::on_written(id number, instant now) {
+  auto* x = find(number);
+  if (x == nullptr) return;
+  x->writing = false;
+  send_next(*x, now);
+  give_turns(now);
+}
+
+void followers::tick(instant now) {
+  const bool others_wait = !queued_.empty() && used_.state_bytes >= limits_.max_total_bytes;
+  for (auto next = all_.begin(); next != all_.end();) {
+    auto& x = (next++)->second;
+    if (x.writing && now - x.wrote_at > limits_.send_timeout) {
+      ++count_.closed_slow;
+      drop_subscription(x);
+      x.port->cut();
+      forget(x);
+      continue;
+    }
+    const auto age = now - x.subscribed_at;
+    if (x.backlog && x.backlog->loading() && age > max_loading_time) {
+      end_stream(x, "unavailable", "the tracker does not respond: connect again", now);
+    } else if (others_wait && x.backlog && x.backlog->state_bytes() != 0
+               && age > limits_.send_timeout) {
+      ++count_.closed_slow;
+      end_stream(x, "too_slow",
+                 "the state was not read within --send-timeout, and other streams wait for its "
+                 "memory: read faster, or follow fewer topics",
+                 now);
+    }
+    send_next(x, now);
+  }
+  give_turns(now);
+}
+
+} // namespace rollcall::gateway

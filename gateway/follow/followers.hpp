@@ -1,0 +1,148 @@
+// The clients that follow joins and leaves as server-sent events. This class decides when each of
+// them subscribes, what it is sent, when it gets the state again, and when its stream ends.
+//
+// A follower is in one of these phases:
+//
+//     queued  --its turn-->  subscribed  --any time-->  ending
+//        ^                       |
+//        +----it fell behind-----+
+//
+// A subscription copies a state of any size, so followers take turns. One that fell behind has no
+// subscription and no backlog until it reads again.
+//
+// Pure: time is an argument, and all effects go through a `stream_port`.
+// Thread-safety: the gateway's thread only.
+#pragma once
+
+#include "gateway/api/http_reply.hpp"
+#include "gateway/channels/token_bucket.hpp"
+#include "gateway/counters.hpp"
+#include "gateway/follow/backlog.hpp"
+#include "gateway/follow/request.hpp"
+
+#include <chrono>
+#include <cstddef>
+#include <cstdint>
+#include <deque>
+#include <map>
+#include <optional>
+#include <string>
+#include <string_view>
+
+namespace rollcall::gateway {
+
+/// The connection of a follower, and its subscription. No function calls `followers` before it
+/// returns.
+class stream_port {
+public:
+  stream_port() = default;
+  stream_port(const stream_port&) = delete;
+  stream_port& operator=(const stream_port&) = delete;
+  virtual ~stream_port() = default;
+
+  /// Returns the number of shards that will report a state.
+  virtual std::size_t subscribe(const followed_topics&) = 0;
+  /// Nothing of the subscription is reported after this.
+  virtual void unsubscribe() = 0;
+  /// Sends the text, then calls `on_written`. `last`: it closes the connection instead.
+  virtual void write(std::string text, bool last) = 0;
+  /// Closes the connection at once.
+  virtual void cut() = 0;
+};
+
+struct follow_limits {
+  /// Each stream has its own subscription, so a shard sends each diff up to this many times.
+  std::size_t max_streams = 1024;
+  /// One user must not be able to lock out the backend.
+  std::size_t max_streams_per_user = 128;
+  /// The changes that may wait for one reader. A node that dies causes a burst, which a reader
+  /// should get as leaves and not as a state: this is room for about 130,000 of them.
+  std::size_t max_change_bytes = std::size_t{32} << 20;
+  /// For all readers together, once for their changes and once for their states.
+  std::size_t max_total_bytes = std::size_t{256} << 20;
+  /// The size of a state is not known before it has been copied, so only a few are copied at once.
+  std::size_t max_loading = 4;
+  std::chrono::milliseconds send_timeout{30'000};
+  /// Proxies close a silent connection, most of them after 60 s and some after 30 s.
+  std::chrono::milliseconds keepalive{15'000};
+
+  /// Returns the limits that follow from the options.
+  static follow_limits of(const gateway_options&);
+};
+
+class followers {
+public:
+  using id = std::uint64_t;
+
+  followers(const follow_limits& limits, counters& count) : limits_(limits), count_(count) {}
+
+  const follow_limits& limits() const noexcept { return limits_; }
+  bool empty() const noexcept { return all_.empty(); }
+
+  /// Returns the response that rejects the request, if there is no room for it.
+  std::optional<http_reply> check_room(const follow_request&) const;
+  /// Starts a stream. `wall_time`: since 1970. Requires that `check_room` has returned nothing,
+  /// that `stop` has not been called, and that the port lives until `on_closed`.
+  id open(follow_request, stream_port&, instant now, std::chrono::milliseconds wall_time);
+
+  // -- From the port. Calls for a follower that has been closed or cut are ignored.
+  void on_state(id, std::uint32_t shard, event_text, instant now);
+  void on_changes(id, event_text, instant now);
+  /// The subscription has skipped changes.
+  void on_gap(id, instant now);
+  void on_refused(id, errc, instant now);
+  void on_written(id, instant now);
+  /// The connection is gone, and so is its subscription.
+  void on_closed(id, instant now);
+
+  // -- From the gateway.
+  /// The presences of the other nodes have arrived. An earlier state would show them as absent.
+  void on_caught_up(instant now);
+  /// Checks the timeouts. Call it once a second. Complexity: linear in the number of followers.
+  void tick(instant now);
+  /// Ends the streams whose token has this subject.
+  void disconnect(const std::string& subject, instant now);
+  /// Ends all streams.
+  void stop(instant now);
+
+private:
+  struct follower {
+    id number = 0;
+    follow_request request;
+    stream_port* port = nullptr;
+    instant expires = instant::max();
+    std::optional<event_backlog> backlog{}; ///< exists while it is subscribed
+    std::string farewell{};                 ///< the event `end`; not empty while it is ending
+    bool fell_behind = false;               ///< at least once
+    bool writing = false;
+    instant wrote_at{};
+    instant subscribed_at{};
+  };
+  /// The sum over all backlogs.
+  struct usage {
+    std::size_t loading = 0, state_bytes = 0, change_bytes = 0;
+  };
+
+  follower* find(id);
+  /// Calls `change`, which may modify, create or drop the backlog, and keeps `used_` current.
+  template <class F>
+  void change_backlog(follower&, F change);
+  void drop_subscription(follower&);
+  void start_over(follower&, instant now);
+  void end_stream(follower&, std::string_view error, std::string_view message, instant now);
+  void forget(follower&);
+  void write(follower&, std::string text, instant now);
+  void send_next(follower&, instant now);
+  void shed_changes(instant now);
+  void give_turns(instant now);
+
+  const follow_limits limits_;
+  counters& count_;
+  std::map<id, follower> all_;
+  std::deque<id> queued_; ///< those that can take a state now, the oldest first
+  usage used_;
+  id last_id_ = 0;
+  bool caught_up_ = false;
+};
+
+} // namespace rollcall::gateway

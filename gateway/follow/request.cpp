@@ -1,0 +1,51 @@
+#include "gateway/follow/request.hpp"
+
+#include <algorithm>
+#include <string_view>
+#include <utility>
+#include <vector>
+
+namespace rollcall::gateway {
+
+namespace {
+
+bool may_read_prefix(const grant& rights, std::string_view prefix) {
+  return rights.everything
+         || std::any_of(rights.topics.begin(), rights.topics.end(), [&](const auto& entry) {
+              const auto& [pattern, allowed] = entry;
+              return (allowed & static_cast<unsigned>(right::read)) != 0 && pattern.ends_with('*')
+                     && matches(pattern, prefix);
+            });
+}
+
+} // namespace
+
+std::variant<follow_request, http_reply> read_follow_request(const url& target, const grant& rights,
+                                                             std::string address) {
+  std::vector<followed_topics> named;
+  for (const auto& [name, value] : target.query)
+    if (name == "topic" || name == "prefix") named.push_back({value, name == "prefix"});
+  if (named.size() != 1)
+    return error_reply(400, "bad_request",
+                       "a stream must have exactly one topic or one prefix: use ?topic=room:1, "
+                       "?prefix=room: or, for all topics, ?prefix=");
+  auto& topics = named.front();
+  const auto max_bytes = limits{}.max_topic_bytes;
+  if (topics.text.size() > max_bytes || (topics.text.empty() && !topics.is_prefix))
+    return error_reply(400, "bad_topic",
+                       "the topic or prefix must have 1 to " + std::to_string(max_bytes)
+                           + " bytes");
+  // Permissions are written as "room:*". As a prefix that would match nothing, and never say so.
+  if (topics.is_prefix && topics.text.ends_with('*'))
+    return error_reply(400, "bad_topic", "a prefix is not a pattern: remove the * at its end");
+  if (!topics.is_prefix && !rights.allows(topics.text, right::read))
+    return missing_permission(right::read);
+  if (topics.is_prefix && !may_read_prefix(rights, topics.text))
+    return error_reply(403, "unauthorized",
+                       "the token does not give the right read for all topics with this prefix: "
+                       "give it for \""
+                           + topics.text + "*\", or use a longer prefix");
+  return follow_request{std::move(topics), rights.subject, std::move(address), rights.expires};
+}
+
+} // namespace rollcall::gateway

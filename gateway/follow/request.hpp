@@ -1,0 +1,34 @@
+// What a request for GET /api/changes asks for, and whether its token allows that.
+//
+// Pure.
+#pragma once
+
+#include "gateway/api/http_reply.hpp"
+#include "gateway/transport/url.hpp"
+#include "rollcall/gateway_options.hpp"
+
+#include <chrono>
+#include <optional>
+#include <string>
+#include <variant>
+
+namespace rollcall::gateway {
+
+struct followed_topics {
+  std::string text; ///< the topic, or the prefix
+  bool is_prefix = false;
+};
+
+struct follow_request {
+  followed_topics topics;
+  std::optional<std::string> subject{};          ///< of the token
+  std::string address{};                         ///< of the client; it counts without a subject
+  std::optional<std::chrono::seconds> expires{}; ///< of the token, since 1970
+};
+
+/// Returns the request, or the response that rejects it. A prefix needs the permission `read` for
+/// all topics that can start with it, so that a stream never omits a topic in silence.
+std::variant<follow_request, http_reply> read_follow_request(const url&, const grant&,
+                                                             std::string address);
+
+} // namespace rollcall::gateway

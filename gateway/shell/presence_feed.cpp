@@ -1,0 +1,106 @@
+#include "gateway/shell/presence_feed.hpp"
+
+#include "gateway/follow/followers.hpp"
+
+#include <boost/asio/post.hpp>
+
+#include <atomic>
+#include <cstddef>
+#include <new>
+#include <utility>
+#include <vector>
+
+namespace rollcall::gateway {
+
+/// Carries events from the callbacks of the subscription to the gateway's thread.
+struct presence_feed::channel : std::enable_shared_from_this<channel> {
+  channel(std::shared_ptr<doorbell> to, const follow_limits& bounds, receivers targets)
+      : bell(std::move(to)), limits(bounds), receive(std::move(targets)) {}
+  ~channel() { all_waiting_bytes -= waiting_bytes; }
+  channel(const channel&) = delete;
+  channel& operator=(const channel&) = delete;
+
+  /// Runs `f` in the gateway's thread, unless the feed has been destroyed by then.
+  template <class F>
+  void deliver(F f) {
+    bell->post([self = shared_from_this(), f = std::move(f)]() mutable {
+      if (self->open) f(*self);
+    });
+  }
+
+  void send_state(std::uint32_t shard, const std::vector<presence>& all) {
+    deliver([shard, events = state_events(all)](channel& self) mutable {
+      self.receive.state(shard, std::move(events));
+    });
+  }
+
+  void send_changes(const diff& changes) {
+    if (waiting_bytes > limits.max_change_bytes || all_waiting_bytes > limits.max_total_bytes)
+      return send_gap();
+    auto events = change_events(changes);
+    waiting_bytes += events.bytes;
+    all_waiting_bytes += events.bytes;
+    deliver([events = std::move(events)](channel& self) mutable {
+      self.waiting_bytes -= events.bytes;
+      all_waiting_bytes -= events.bytes;
+      self.receive.changes(std::move(events));
+    });
+  }
+
+  void send_gap() {
+    has_gap = true;
+    deliver([](channel& self) { self.receive.gap(); });
+  }
+
+  /// An exception would end the subscription, and the stream would stay silent forever.
+  template <class F>
+  void run_callback(F send) {
+    if (!open || has_gap) return;
+    try {
+      send();
+    } catch (const std::bad_alloc&) {
+      send_gap();
+    }
+  }
+
+  const std::shared_ptr<doorbell> bell;
+  const follow_limits limits;
+  const receivers receive;
+  std::atomic<bool> open{true};
+  std::atomic<std::size_t> waiting_bytes{0};
+  static inline std::atomic<std::size_t> all_waiting_bytes{0}; ///< of all feeds of the process
+  bool has_gap = false; ///< used by the callbacks, which run one at a time
+};
+
+presence_feed::presence_feed(core& c, const followed_topics& topics, receivers receive)
+    : core_(c),
+      channel_(std::make_shared<channel>(c.bell, c.streams->limits(), std::move(receive))),
+      subscription_(std::make_shared<scoped_subscription>()) {
+  selector wanted{topics.is_prefix ? selection::prefix : selection::topic, topics.text, true};
+  boost::asio::post(c.blocking, [source = c.tracker, wanted = std::move(wanted), to = channel_,
+                                 subscription = subscription_] {
+    if (!to->open) return;
+    subscription_callbacks callbacks;
+    callbacks.state = [to](std::uint32_t shard, const std::vector<presence>& all) {
+      to->run_callback([&] { to->send_state(shard, all); });
+    };
+    callbacks.diff = [to](std::uint32_t, const diff& changes) {
+      to->run_callback([&] { to->send_changes(changes); });
+    };
+    if (auto started = source.subscribe(wanted, std::move(callbacks)))
+      *subscription = scoped_subscription{std::move(*started)};
+    else
+      to->deliver([why = code_of(started.error())](channel& self) { self.receive.refused(why); });
+  });
+}
+
+// Cancelling waits for a running callback. If the thread has stopped, its destructor cancels.
+// NOLINTNEXTLINE(bugprone-exception-escape): std::bad_alloc only
+presence_feed::~presence_feed() {
+  channel_->open = false;
+  boost::asio::post(core_.blocking, [subscription = std::move(subscription_)] {
+    subscription->release().cancel();
+  });
+}
+
+} // namespace rollcall::gateway
