@@ -1,12 +1,15 @@
 // What the page says of a person: a name, one short line, a picture. Keys are often numbers, and
 // metas are whatever an application has, so this looks for the usual members.
 
-const nameFields = ["name", "display_name", "displayName", "full_name", "fullName", "username", "user_name",
-  "userName", "nickname", "nick", "login"];
+const nameFields = ["name", "display_name", "displayName", "full_name", "fullName"];
+const firstNameFields = ["first_name", "firstName", "firstname", "given_name", "givenName"];
+const lastNameFields = ["last_name", "lastName", "lastname", "family_name", "familyName", "surname"];
+const handleFields = ["username", "user_name", "userName", "preferred_username", "nickname", "nick", "login", "handle", "user"];
+const emailFields = ["email", "email_address", "emailAddress"];
 const pictureFields = ["avatar", "avatar_url", "avatarUrl", "picture", "photo", "image"];
 const sinceFields = ["online_at", "onlineAt", "joined_at", "joinedAt", "since"];
 const statusFields = ["status", "state", "presence", "availability"];
-const innerFields = ["user", "profile", "member", "account"];
+const innerFields = ["user", "profile", "member", "account", "user_metadata", "userMetadata", "user_info", "userInfo", "info"];
 const colours = {
   online: "good", here: "good", available: "good", active: "good",
   away: "warn", idle: "warn", brb: "warn", busy: "bad", dnd: "bad", "do not disturb": "bad",
@@ -14,19 +17,22 @@ const colours = {
 
 const isObject = (x) => x !== null && typeof x === "object" && !Array.isArray(x);
 
-// Returns the first member of these names that `good` accepts, also one level deeper. Of everybody
-// in a room, the name is found before anything is seen.
-function find(meta, fields, good) {
+// Returns the first member of these names that `good` accepts, also up to two levels deeper, as in
+// `user.user_metadata`. Of everybody in a room, the name is found before anything is seen.
+function find(meta, fields, good, depth = 2) {
   for (const field of fields) if (Object.hasOwn(meta, field) && good(meta[field])) return meta[field];
+  if (depth === 0) return undefined;
   for (const inner of innerFields) {
-    const from = meta[inner];
-    if (!isObject(from)) continue;
-    for (const field of fields) if (Object.hasOwn(from, field) && good(from[field])) return from[field];
+    const found = isObject(meta[inner]) ? find(meta[inner], fields, good, depth - 1) : undefined;
+    if (found !== undefined) return found;
   }
   return undefined;
 }
 
 const isText = (x) => typeof x === "string" && x.trim() !== "";
+const isIdentifier = (x) => /^[\da-f-]{16,}$/i.test(x);
+// Some identity providers put a UUID where the user name belongs.
+const isName = (x) => isText(x) && !isIdentifier(x);
 
 // A number counts seconds, milliseconds or microseconds; Phoenix writes seconds as text.
 function timeOf(x) {
@@ -45,13 +51,15 @@ function since(meta) {
 }
 
 // Identifiers, addresses and times are for machines.
-const readable = (x) => isText(x) && x.length <= 40 && !/^(\w+:\/\/|data:)/.test(x) && !/^[\da-f-]{16,}$/i.test(x) && Number.isNaN(timeOf(x));
+const readable = (x) => isText(x) && x.length <= 40 && !/^(\w+:\/\/|data:)/.test(x) && !isIdentifier(x) && Number.isNaN(timeOf(x));
 
-function facts(meta, status) {
-  const used = new Set([...nameFields, ...pictureFields, ...sinceFields, ...statusFields, "phx_ref", "phx_ref_prev"]);
+const used = new Set([...nameFields, ...firstNameFields, ...lastNameFields, ...handleFields, ...pictureFields, ...sinceFields,
+  ...statusFields, "phx_ref", "phx_ref_prev"]);
+
+function facts(meta, status, name) {
   const all = status ? [status] : [];
   for (const [field, value] of Object.entries(meta)) {
-    if (used.has(field) || /(^|_)id$|Id$/.test(field)) continue;
+    if (used.has(field) || value === name || /(^|_)id$|Id$/.test(field)) continue;
     if (value === true) all.push(field.replace(/^is_|^is(?=[A-Z])/, "").replaceAll("_", " ").toLowerCase());
     else if (readable(value)) all.push(value);
   }
@@ -59,11 +67,12 @@ function facts(meta, status) {
 }
 
 // Each part keeps its own direction of writing.
-const isolated = (x) => `\u2068${x}\u2069`;
+export const isolated = (x) => `\u2068${x}\u2069`;
 
 function initials(name) {
-  const words = name.split(/[\s_.@:-]+/).map((x) => x.match(/[\p{L}\p{N}]/u)?.[0]).filter(Boolean);
-  return (words.length > 1 ? words[0] + words.at(-1) : words[0] ?? "·").toLocaleUpperCase();
+  const words = name.replace(/(?<=\S)@\S+\.\w+$/, "").split(/[\s_.@:-]+/).map((x) => x.match(/[\p{L}\p{N}]/u)?.[0]).filter(Boolean);
+  const gap = /\p{Script=Arabic}/u.test(name) ? "\u200c" : ""; // two letters would join into a word
+  return (words.length > 1 ? words[0] + gap + words.at(-1) : words[0] ?? "·").toLocaleUpperCase();
 }
 
 function hue(key) {
@@ -72,12 +81,16 @@ function hue(key) {
   return (sum * 137) % 360; // neighbours differ
 }
 
-export const nameOf = (key, metas) => find(metas.at(-1) ?? {}, nameFields, isText)?.trim() ?? key;
+export function nameOf(key, metas) {
+  const meta = metas.at(-1) ?? {}, field = (fields) => find(meta, fields, isName)?.trim();
+  const fromParts = () => [field(firstNameFields), field(lastNameFields)].filter(Boolean).join(" ");
+  return field(nameFields) || fromParts() || field(handleFields) || field(emailFields) || key;
+}
 
 export function describe(key, metas) {
   const meta = metas.at(-1) ?? {}, name = nameOf(key, metas);
   const status = find(meta, statusFields, readable) ?? "";
-  const line = facts(meta, status);
+  const line = facts(meta, status, name);
   if (metas.length > 1) line.push(`${metas.length} connections`);
   const time = since(meta);
   if (time && line.length < 3) line.push(time);

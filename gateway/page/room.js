@@ -4,12 +4,25 @@
 // others come.
 import { get } from "./gateway.js";
 import { pageSize } from "./start.js";
-import { describe, details, nameOf } from "./person.js";
+import { describe, details, isolated, nameOf } from "./person.js";
 import { element, Rows, setClass, setText } from "./rows.js";
 
 const $ = (id) => document.getElementById(id);
 const byName = 500, readAgain = 2000, firstRead = 400, drawAgain = 200;
 const order = new Intl.Collator([], { numeric: true, sensitivity: "base" });
+
+// What the search looks at. A page that does not have the whole list must ask the gateway, which can
+// only find keys.
+const searches = {
+  names: { label: "Find by name or key", note: "", none: (text) => `No name or key here contains “${text}”.` },
+  keys: {
+    label: "Key begins with…",
+    note: "This room is read in pages, so the search looks at the start of keys, not at names. Case matters.",
+    none: (text) => `No key here begins with “${text}”.`,
+  },
+};
+// "jose" finds "José".
+const folded = (text) => text.normalize("NFD").replace(/[\u0300-\u036f]/g, "").toLowerCase();
 
 export const count = (n, one, many) => `${n.toLocaleString()} ${n === 1 ? one : many}`;
 
@@ -78,7 +91,7 @@ export class Room {
     $("find").value = "";
     this.restart();
     setText($("topic-title"), this.topic);
-    for (const id of ["topic-count", "news"]) setText($(id), "");
+    for (const id of ["topic-count", "news", "find-note"]) setText($(id), "");
     $("nobody").hidden = $("pages").hidden = true;
     this.rows.show([]);
     if (channel.people) this.draw();
@@ -109,15 +122,15 @@ export class Room {
 
   draw() {
     this.drawn = true;
-    const people = this.channel.people, wanted = $("find").value.trim().toLocaleLowerCase();
+    const people = this.channel.people, wanted = folded($("find").value.trim());
     const all = inOrder(people);
-    const found = wanted ? all.filter(([key, metas]) => `${nameOf(key, metas)}\n${key}`.toLocaleLowerCase().includes(wanted)) : all;
+    const found = wanted ? all.filter(([key, metas]) => folded(`${nameOf(key, metas)}\n${key}`).includes(wanted)) : all;
     if (this.first >= found.length) this.first = Math.max(0, Math.ceil(found.length / pageSize) - 1) * pageSize;
     let connections = 0;
     for (const metas of people.values()) connections += metas.length;
     this.show(found.slice(this.first, this.first + pageSize), {
       people: people.size, connections, found: found.length, more: this.first + pageSize < found.length,
-    });
+    }, searches.names);
   }
 
   async read() {
@@ -139,22 +152,25 @@ export class Room {
     for (const { key, meta } of page.presences) people.set(key, [...(people.get(key) ?? []), meta]);
     this.next = page.next;
     this.show(page.next === null && !this.after ? inOrder(people) : [...people],
-      { people: page.keys, connections: page.count, found: wanted ? null : page.keys, more: page.next !== null });
+      { people: page.keys, connections: page.count, found: wanted ? null : page.keys, more: page.next !== null }, searches.keys);
   }
 
-  show(rows, { people, connections, found, more }) {
+  show(rows, { people, connections, found, more }, search) {
+    const wanted = $("find").value.trim();
     this.shown = rows.length;
     this.rows.show(rows);
     this.onseen();
     setText($("topic-count"), count(people, "person", "people") + (connections > people ? `, ${count(connections, "connection", "connections")}` : ""));
     document.title = `(${people.toLocaleString()}) ${this.topic}`;
     $("find").hidden = people <= pageSize && !$("find").value;
+    $("find").placeholder = $("find").ariaLabel = search.label;
+    setText($("find-note"), wanted ? search.note : "");
     $("pages").hidden = !more && this.first === 0;
     $("earlier").disabled = this.first === 0;
     $("later").disabled = !more;
     setText($("place"), `${(this.first + 1).toLocaleString()} to ${(this.first + rows.length).toLocaleString()}${found === null ? "" : ` of ${found.toLocaleString()}`}`);
     if (rows.length > 0) $("nobody").hidden = true;
-    else this.empty(people > 0 ? "Nobody of that name is here." : "Nobody is here now. Whoever comes appears at once.");
+    else this.empty(people === 0 ? "Nobody is here now. Whoever comes appears at once." : wanted ? search.none(isolated(wanted)) : "Nobody is left on this page.");
   }
 
   empty(text) {
@@ -165,8 +181,8 @@ export class Room {
 
   // What comes within a second is said together.
   tell(joined, left) {
-    for (const [key, metas] of joined) this.news.push(`${nameOf(key, metas)} joined.`);
-    for (const [key, metas] of left) this.news.push(`${nameOf(key, metas)} left.`);
+    for (const [key, metas] of joined) this.news.push(`${isolated(nameOf(key, metas))} joined.`);
+    for (const [key, metas] of left) this.news.push(`${isolated(nameOf(key, metas))} left.`);
     if (this.news.length === 0) return;
     this.speaker ??= setTimeout(() => {
       const texts = this.news;

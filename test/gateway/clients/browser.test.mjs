@@ -36,7 +36,7 @@ async function open(url, { errors = [], ...options } = {}) {
   await page.goto(url)
   return page
 }
-const text = (page, selector) => page.textContent(selector)
+const text = async (page, selector) => (await page.textContent(selector)).replace(/[\u2068\u2069]/g, "")
 const names = page => page.$$eval("#people .name", all => all.map(x => x.textContent).join())
 const shows = (page, selector, wanted) => until(async () => (await text(page, selector)).includes(wanted), `${selector} shows ${wanted}`)
 const join = async (page, name, room) => {
@@ -118,10 +118,48 @@ test("the fullest room is open, and people are shown as people", async t => {
   assert.deepEqual(errors.filter(x => !x.includes("data:image")), [])
 })
 
+test("names are found where applications keep them, and stand next to their faces", async t => {
+  const a = await gateway()
+  t.after(() => a.stop())
+  const uuid = i => `7c9e6679-7425-40de-944b-e07fc1f90a${10 + i}`
+  const people = [
+    ["ada", { user: "ada", online_at: "2024-05-01T10:00:00Z" }],
+    ["bob@example.org", { email: "bob@example.org" }],
+    ["Carol Shaw", { firstName: "Carol", lastName: "Shaw", username: "cshaw" }],
+    ["Dana Ulery", { email: "d@example.org", user_metadata: { full_name: "Dana Ulery" } }],
+    ["edsger", { preferred_username: "edsger", email: "e@example.org" }],
+    ["Frances Allen", { user: { id: 6, email: "f@example.org", user_metadata: { name: "Frances Allen" } } }],
+    ["Grace", { given_name: "Grace", family_name: "", name: " " }],
+    ["hedy@example.org", { username: uuid(50), user: uuid(51), email: "hedy@example.org" }],
+    ["José", { info: { name: "José" } }],
+    ["דוד לוי", { name: "דוד לוי", status: "away" }],
+    ["محمد علي", { name: "محمد علي" }],
+  ]
+  for (const [i, [, meta]] of people.entries()) await a.ask("track", { as: "x", topic: "room", key: uuid(i), meta })
+  const page = await open(a.url)
+  await shows(page, "#topic-count", `${people.length} people`)
+  assert.deepEqual((await names(page)).split(","), people.map(([name]) => name))
+  assert.equal((await text(page, "#people")).split("bob@example.org").length, 2, "a name is not repeated below itself")
+  const gaps = await page.$$eval("#people summary", all => all.map(row => {
+    const letters = document.createRange()
+    letters.selectNodeContents(row.querySelector(".name"))
+    return letters.getBoundingClientRect().left - row.querySelector(".face").getBoundingClientRect().right
+  }))
+  assert.ok(gaps.every(x => x > 0 && x < 20), `pixels between face and name: ${gaps}`)
+
+  await a.ask("track_many", { as: "many", topic: "room", keys: [0, 60], meta: {} })
+  await page.fill("#find", "jose")
+  await until(async () => await names(page) === "José", "found by name")
+  assert.equal(await page.getAttribute("#find", "placeholder"), "Find by name or key")
+  await page.fill("#find", "zoe")
+  await shows(page, "#nobody", "No name or key here contains “zoe”.")
+  assert.equal(await text(page, "#find-note"), "")
+})
+
 test("a room beyond the limit is read by pages", async t => {
   const a = await gateway("--max-listed", "100")
   t.after(() => a.stop())
-  await a.ask("track_many", { as: "x", topic: "room:big", keys: [100, 150], meta: { status: "online" } })
+  await a.ask("track_many", { as: "x", topic: "room:big", keys: [100, 150], meta: { name: "Ada", status: "online" } })
   const page = await open(a.url)
   await shows(page, "#topic-count", "150 people")
   await shows(page, "#place", "1 to 60 of 150")
@@ -133,7 +171,12 @@ test("a room beyond the limit is read by pages", async t => {
   await page.click("#earlier")
   await shows(page, "#place", "61 to 120 of 150")
   await page.fill("#find", "k24")
-  await until(async () => (await names(page)).split(",").every(x => x.startsWith("k24")), "found by the begin of the key")
+  await until(async () => (await names(page)).split(",").length === 10, "k240 to k249 are found by the begin of the key")
+  assert.equal(await page.getAttribute("#find", "placeholder"), "Key begins with…")
+  // Everybody here has this name, so the page must not say that nobody has.
+  await page.fill("#find", "Ada")
+  await shows(page, "#nobody", "No key here begins with “Ada”.")
+  await shows(page, "#find-note", "not at names")
 })
 
 test("nothing looks alive while the gateway is silent", async t => {
