@@ -94,7 +94,7 @@ export function describe(key, metas) {
   if (metas.length > 1) line.push(`${metas.length} connections`);
   const time = since(meta);
   if (time && line.length < 3) line.push(time);
-  if (line.length === 0 && name !== key) line.push(key);
+  if (line.length === 0 && name !== key && !isIdentifier(key)) line.push(key);
   return {
     name, line: line.map(isolated).join(" · "), colour: colours[status.toLowerCase()] ?? "",
     initials: initials(name), hue: hue(key),

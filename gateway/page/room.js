@@ -44,7 +44,8 @@ function drawPerson(row, metas) {
   if (row.metas === metas) return;
   row.metas = metas;
   const x = describe(row.key, metas);
-  setText(row.name, x.name);
+  // A long address wraps before its @.
+  if (row.name.textContent !== x.name) row.name.replaceChildren(...x.name.split(/(?=@)/).flatMap((part) => [part, element("wbr")]));
   setText(row.line, x.line);
   setClass(row.line, `line ${x.colour}`);
   row.face.style.setProperty("--hue", x.hue);
