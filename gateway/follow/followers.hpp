@@ -55,8 +55,8 @@ struct follow_limits {
   std::size_t max_streams = 1024;
   /// One user must not be able to lock out the backend.
   std::size_t max_streams_per_user = 128;
-  /// The changes that may wait for one reader. A node that dies causes a burst, which a reader
-  /// should get as leaves and not as a state: this is room for about 130,000 of them.
+  /// The changes that may wait for one reader. A node that dies causes a burst in each shard, which
+  /// a reader should get as leaves and not as a state. This is room for about 130,000 of them.
   std::size_t max_change_bytes = std::size_t{32} << 20;
   /// For all readers together, once for their changes and once for their states.
   std::size_t max_total_bytes = std::size_t{256} << 20;
