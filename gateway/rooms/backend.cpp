@@ -2,6 +2,7 @@
 
 #include "gateway/channels/frame.hpp"
 #include "gateway/channels/session.hpp"
+#include "gateway/follow/followers.hpp"
 #include "gateway/rooms/rooms.hpp"
 #include "json/read.hpp"
 
@@ -53,6 +54,7 @@ void drop_event(engine& e, const std::string& topic) {
 }
 
 void disconnect_here(engine& e, const std::string& key) {
+  e.streams->disconnect(key, e.env.now());
   std::vector<std::shared_ptr<session>> all;
   for (const auto& [id, x] : e.sessions)
     if (x->uses(key)) all.push_back(x->shared_from_this());
