@@ -77,8 +77,11 @@ route_match find_route(std::string_view method, std::vector<std::string> path) {
   // supabase-js looks for /realtime/v1/websocket, /realtime/v1/longpoll and /realtime/v1/api.
   if (path.size() > 2 && path[0] == "realtime" && path[1] == "v1") {
     path.erase(path.begin(), path.begin() + 2);
-    if (path[0] != "api" && path[0] != "socket") path.insert(path.begin(), "socket");
+    if (path[0] == "websocket" || path[0] == "longpoll") path.insert(path.begin(), "socket");
+    if (path[0] == "metrics") return {}; // It would bypass a proxy's rule for /metrics.
   }
+  // Health checks may append anything, such as /health/live.
+  if (!path.empty() && (path[0] == "health" || path[0] == "ready")) path.resize(1);
   route_match result;
   for (const auto& row : route_table) {
     auto parameters = match_path(row.path, path);

@@ -9,12 +9,12 @@ namespace rollcall::gateway {
 
 namespace {
 
-bool may_read_prefix(const grant& rights, std::string_view prefix) {
+bool may_read_prefix(const grant& rights, std::string_view start) {
   return rights.everything
          || std::any_of(rights.topics.begin(), rights.topics.end(), [&](const auto& entry) {
               const auto& [pattern, allowed] = entry;
               return (allowed & static_cast<unsigned>(right::read)) != 0 && pattern.ends_with('*')
-                     && matches(pattern, prefix);
+                     && matches(pattern, start);
             });
 }
 

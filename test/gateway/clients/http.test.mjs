@@ -44,6 +44,8 @@ test("status codes and headers follow from the routes", async t => {
     const x = await until(async () => { const y = await ask(a, method, path); return y.status !== 429 && y }, path)
     assert.deepEqual([x.status, x.headers.allow], [405, allow], path)
   }
+  for (const path of ["/health/live", "/realtime/v1/health", "/ready/", "/realtime/v1/ready"])
+    assert.notEqual((await fetch(a.url + path)).status, 404, path)
   for (const path of ["/metrics/x", "/realtime/v1/metrics", "/api", "/api/topics/a/b"])
     assert.equal((await ask(a, "GET", path)).status, 404, path)
   const limited = await until(async () => {
