@@ -4,7 +4,7 @@ find_package(Boost 1.81 REQUIRED COMPONENTS json)
 set(rollcall_boost ${Boost_VERSION_MAJOR}.${Boost_VERSION_MINOR} PARENT_SCOPE) # for the package
 find_package(OpenSSL REQUIRED)
 
-rollcall_sources(pure auth/*.cpp channels/*.cpp engine/*.cpp peers/*.cpp rooms/*.cpp)
+rollcall_sources(pure auth/*.cpp channels/*.cpp engine/*.cpp follow/*.cpp peers/*.cpp rooms/*.cpp)
 list(APPEND pure transport/long_poll.cpp transport/message_reader.cpp transport/proxies.cpp transport/url.cpp)
 add_library(rollcall_gateway_protocol STATIC ${pure})
 target_link_libraries(rollcall_gateway_protocol PUBLIC rollcall_table rollcall_json Boost::headers Boost::json
