@@ -4,6 +4,7 @@
 #include "gateway/auth/tokens.hpp"
 #include "gateway/peers/lease_desk.hpp"
 #include "gateway/shell/hub.hpp"
+#include "gateway/shell/key_fetcher.hpp"
 #include "gateway/shell/peer_links.hpp"
 #include "gateway/transport/long_poll.hpp"
 #include "runtime/user_code.hpp"
@@ -37,7 +38,8 @@ core::core(gateway_options o, rollcall::tracker t, cluster_node c)
       cluster(std::move(c)),
       readiness(std::make_shared<ready_check>(tracker, cluster)),
       proxies(options.trusted_proxies),
-      changes(options.client.join_rate) {}
+      changes(options.client.join_rate),
+      rules(std::get<access_rules>(access_rules::parse(options.allow))) {}
 
 core::~core() {
   bell->close();
@@ -98,11 +100,30 @@ bool core::check_retiring() {
 
 bool core::needs_token() const noexcept { return verifier != nullptr; }
 
+std::string core::missing_keys() const { return provider ? provider->missing() : std::string{}; }
+
+decision core::check_token(const credentials& who) {
+  std::optional<published_keys> published;
+  if (provider)
+    published.emplace(published_keys{provider->keys(), [this] { provider->on_unknown_key(); }});
+  auto decided = verifier->check(who.token, std::chrono::duration_cast<std::chrono::seconds>(wall_time()),
+                                 published ? &*published : nullptr);
+  if (auto* rights = std::get_if<grant>(&decided)) {
+    if (auto why = rules.apply(*rights); !why.empty()) return why;
+    return decided;
+  }
+  // Until a user signs in, supabase-js sends its public API key in place of a token.
+  const auto api_key = who.parameters.find("apikey");
+  const bool has_no_token =
+      who.token.empty() || (api_key != who.parameters.end() && who.token == api_key->second);
+  if (const auto& guest = rules.guest(); guest && has_no_token) return *guest;
+  return decided;
+}
+
 decision core::authorize(const credentials& who) {
   decision decided = grant::all();
   if (verifier) {
-    const auto now = std::chrono::system_clock::now().time_since_epoch();
-    decided = verifier->check(who.token, std::chrono::duration_cast<std::chrono::seconds>(now));
+    decided = check_token(who);
     if (std::holds_alternative<std::string>(decided)) return decided;
   }
   if (options.authorize) {
@@ -116,7 +137,8 @@ decision core::authorize(const credentials& who) {
       if (rights->claims.view().size() == 0) rights->claims = shown.claims;
     }
   }
-  if (auto* rights = std::get_if<grant>(&decided); rights && !options.joins && !options.events)
+  const bool needs_claims = options.joins || options.events || !options.meta_claims.empty();
+  if (auto* rights = std::get_if<grant>(&decided); rights && !needs_claims)
     rights->claims = {}; // each connection would keep them
   return decided;
 }
@@ -139,11 +161,18 @@ client_setup core::setup_for(credentials who, serializer form) {
   x.asks_joins = options.joins != nullptr;
   x.asks_events = options.events != nullptr;
   x.answer_timeout = options.answer_timeout;
+  x.options = &options;
+  x.rules = &rules;
   if (options.authorize)
     x.check = [this, who = std::move(who)](const std::string& token) {
       auto again = who;
       again.token = token;
       return authorize(again);
+    };
+  else if (const auto api_key = who.parameters.find("apikey");
+           rules.guest() && api_key != who.parameters.end())
+    x.check = [this, key = api_key->second](const std::string& token) {
+      return authorize({token, {}, {}, {{"apikey", key}}, {}});
     };
   else if (verifier)
     x.check = [this](const std::string& token) { return authorize({token, {}, {}, {}, {}}); };

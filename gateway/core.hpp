@@ -4,6 +4,7 @@
 #pragma once
 
 #include "gateway/api/kept_answers.hpp"
+#include "gateway/auth/rules.hpp"
 #include "gateway/channels/rate_table.hpp"
 #include "gateway/doorbell.hpp"
 #include "gateway/engine/engine.hpp"
@@ -29,12 +30,14 @@ namespace rollcall::gateway {
 
 class cluster_report;
 class hub;
+class key_fetcher;
 class net_stream;
 class peer_links;
 class tokens;
 class web_socket;
 
 struct core final : private environment, engine {
+  /// Requires options that `validate` has accepted.
   core(gateway_options, rollcall::tracker, cluster_node);
   ~core() override;
 
@@ -45,6 +48,8 @@ struct core final : private environment, engine {
   decision admit(const credentials&);
   client_setup setup_for(credentials, serializer);
   bool needs_token() const noexcept;
+  /// Returns why the gateway cannot verify its provider's tokens yet; empty if it can.
+  std::string missing_keys() const;
   /// Returns true if the gateway stops or its tracker drains, so that it takes no new clients.
   /// Once it has seen a drain, it moves its clients and leases to other gateways.
   bool check_retiring();
@@ -57,6 +62,7 @@ struct core final : private environment, engine {
   const trusted_proxies proxies;
   rate_table changes; ///< by HTTP
   std::unique_ptr<tokens> verifier; ///< null without tokens
+  const access_rules rules;
   std::unordered_set<web_socket*> sockets;
   std::unordered_set<net_stream*> requests; ///< connections with HTTP
   /// Those that wait for their next request, by a number that grows with time.
@@ -71,8 +77,12 @@ struct core final : private environment, engine {
   std::unique_ptr<hub> actors;
   std::unique_ptr<peer_links> links;
   std::unique_ptr<cluster_report> report;
+  std::unique_ptr<key_fetcher> provider; ///< null without `jwt_key_url`
 
 private:
+  /// Returns what the token and the rules allow. Requires a `verifier`.
+  decision check_token(const credentials&);
+
   instant now() const override { return std::chrono::steady_clock::now(); }
   std::chrono::milliseconds wall_time() const override;
   std::string random_hex(std::size_t digits) override;

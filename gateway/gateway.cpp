@@ -12,6 +12,7 @@
 #include "gateway/rooms/rooms.hpp"
 #include "gateway/shell/exit_guard.hpp"
 #include "gateway/shell/hub.hpp"
+#include "gateway/shell/key_fetcher.hpp"
 #include "gateway/shell/peer_links.hpp"
 #include "gateway/transport/http_connection.hpp"
 #include "gateway/transport/https.hpp"
@@ -100,8 +101,8 @@ struct server::impl {
 
   static expected<files> read_files(const gateway_options& o) {
     files x;
-    if (!o.jwt_secret_file.empty() || !o.jwt_key_file.empty()) {
-      auto loaded = tokens::load(o.jwt_secret_file, o.jwt_key_file, o.jwt_audiences);
+    if (verifies_tokens(o)) {
+      auto loaded = tokens::load(o.jwt_secret_file, o.jwt_key_file, o.jwt_audiences, o.jwt_issuers);
       if (auto* wrong = std::get_if<problem>(&loaded))
         return make_error(wrong->code, wrong->message);
       x.verifier = std::get<std::unique_ptr<tokens>>(std::move(loaded));
@@ -147,7 +148,7 @@ struct server::impl {
   void read_changed_tokens() {
     if (!token_files.poll()) return;
     const auto& o = shared.options;
-    auto x = tokens::load(o.jwt_secret_file, o.jwt_key_file, o.jwt_audiences);
+    auto x = tokens::load(o.jwt_secret_file, o.jwt_key_file, o.jwt_audiences, o.jwt_issuers);
     if (const auto* wrong = std::get_if<problem>(&x)) {
       if (token_files.reject()) warn_later(wrong->message + ". The former keys stay in use");
       return;
@@ -372,6 +373,8 @@ std::optional<std::chrono::sys_seconds> server::certificate_expiry() const noexc
   return ends.count() == 0 ? std::nullopt : std::optional{std::chrono::sys_seconds{ends}};
 }
 
+std::string server::missing_keys() const { return impl_->shared.missing_keys(); }
+
 const std::string& server::address() const noexcept { return impl_->address; }
 
 caf::error server::broadcast(const std::string& topic, const std::string& event,
@@ -384,7 +387,7 @@ caf::error server::broadcast_json(const std::string& topic, const std::string& e
                                   const std::string& payload) {
   auto& c = impl_->shared;
   if (impl_->stop_called) return make_error(errc::shutting_down, "the gateway has stopped");
-  auto x = read_event(topic, event, payload, c.links->max_bytes());
+  auto x = read_event(c.options, topic, event, payload, c.links->max_bytes());
   if (const auto* why = std::get_if<problem>(&x)) return make_error(why->code, why->message);
   c.bell->post([&c, x = std::get<backend_event>(std::move(x))] { broadcast_event(c, x); });
   return {};
@@ -407,6 +410,7 @@ caf::error server::reload() {
   asio::post(impl_->shared.io,
              [raw = impl_.get(), x = std::make_shared<impl::files>(std::move(*files))] {
                raw->use(std::move(*x));
+               if (raw->shared.provider) raw->shared.provider->reload();
              });
   return {};
 }
@@ -423,6 +427,12 @@ expected<std::unique_ptr<server>> server::start(caf::actor_system& system, track
   auto x = std::make_unique<impl>(std::move(options), t, std::move(node));
   auto& c = x->shared;
   x->use(std::move(*files));
+  if (!c.options.jwt_key_url.empty()) {
+    auto started = key_fetcher::start(c, c.io);
+    if (const auto* wrong = std::get_if<problem>(&started))
+      return make_error(wrong->code, wrong->message);
+    c.provider = std::get<0>(std::move(started));
+  }
   if (auto error = x->listen()) return error;
   const compat::caller_thread mine;
   auto links = peer_links::start(system, t, c.cluster, c, c.bell);

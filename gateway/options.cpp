@@ -1,13 +1,48 @@
 #include "gateway/options.hpp"
 
 #include "cluster/mesh/address.hpp"
+#include "gateway/auth/claims.hpp"
+#include "gateway/auth/key_url.hpp"
 #include "gateway/auth/origin.hpp"
+#include "gateway/auth/rights.hpp"
+#include "gateway/auth/rules.hpp"
+#include "gateway/auth/sender.hpp"
 #include "gateway/transport/proxies.hpp"
 
 #include <chrono>
 #include <string>
 
 namespace rollcall::gateway {
+
+namespace {
+
+/// Returns what is wrong with the options for tokens, rules and senders; empty if nothing.
+std::string check_access_options(const gateway_options& o) {
+  const std::pair<const char*, bool> need_tokens[] = {
+      {"--jwt-audience", !o.jwt_audiences.empty()},
+      {"--jwt-issuer", !o.jwt_issuers.empty()},
+      {"--allow", !o.allow.empty()},
+      {"--meta-claim", !o.meta_claims.empty() && !o.authorize}};
+  for (const auto& [name, given] : need_tokens)
+    if (given && !verifies_tokens(o))
+      return std::string{name}
+             + " needs tokens: give --jwt-secret-file, --jwt-key-file or --jwt-key-url, too";
+  if (!o.jwt_ca_file.empty() && o.jwt_key_url.empty())
+    return "--jwt-ca-file is only used for --jwt-key-url: give both or none";
+  if (const auto url = parse_https_url(o.jwt_key_url); !o.jwt_key_url.empty())
+    if (const auto* why = std::get_if<std::string>(&url))
+      return "--jwt-key-url: " + *why; // the URL may have a password
+  if (!o.allow.empty() && o.authorize)
+    return "`allow` has no effect with `authorize`, which returns the permissions itself: remove one";
+  if (const auto rules = access_rules::parse(o.allow); const auto* why = std::get_if<std::string>(&rules))
+    return *why;
+  for (const auto& name : o.backend_events)
+    if (const auto why = check_backend_event(name); !why.empty())
+      return "--backend-event \"" + name + "\": " + std::string{why};
+  return check_meta_claims(o.meta_claims);
+}
+
+} // namespace
 
 problem validate(const gateway_options& o) {
   const auto bad = [](std::string text) { return problem{errc::bad_option, std::move(text)}; };
@@ -16,7 +51,7 @@ problem validate(const gateway_options& o) {
   if (o.http_cert.empty() != o.http_key.empty())
     return bad("--http-cert and --http-key go together: give both or none");
   const bool encrypted = !o.http_cert.empty();
-  const bool tokens = !o.jwt_secret_file.empty() || !o.jwt_key_file.empty() || o.authorize;
+  const bool tokens = verifies_tokens(o) || o.authorize;
   if (!cluster::is_loopback(parsed.value.host) && !o.insecure_http) {
     if (!encrypted)
       return {errc::not_loopback,
@@ -24,11 +59,10 @@ problem validate(const gateway_options& o) {
               "TLS, or allow it with --insecure-http"};
     if (!tokens)
       return {errc::not_loopback,
-              "everybody would be allowed everything: give --jwt-secret-file or --jwt-key-file, "
-              "or allow it with --insecure-http"};
+              "everybody would be allowed everything: give --jwt-secret-file, --jwt-key-file or "
+              "--jwt-key-url, or allow it with --insecure-http"};
   }
-  if (!o.jwt_audiences.empty() && o.jwt_secret_file.empty() && o.jwt_key_file.empty())
-    return bad("--jwt-audience needs tokens: give --jwt-secret-file or --jwt-key-file, too");
+  if (auto why = check_access_options(o); !why.empty()) return bad(std::move(why));
   if (o.max_connections == 0 || o.client.max_channels == 0 || o.max_listed == 0)
     return bad("--max-connections, --max-channels and --max-listed must be at least 1");
   if (o.max_message_bytes < 1024 || o.max_message_bytes > 16 * 1024 * 1024)

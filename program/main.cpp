@@ -5,6 +5,7 @@
 #include "program/process/descriptors.hpp"
 #include "program/settings/environment.hpp"
 #include "program/gateway/command.hpp"
+#include "program/gateway/token_command.hpp"
 #include "program/node.hpp"
 #include "program/settings/options.hpp"
 #include "program/phoenix/command.hpp"
@@ -27,6 +28,7 @@ constexpr const char* help =
     "  node     run a node that is controlled by JSON Lines on stdin and stdout\n"
     "  gateway  run a node that browsers connect to (Phoenix Channels and HTTP)\n"
     "  phoenix  run a node that bridges to a Phoenix.Tracker cluster\n"
+    "  token    print a signed token for a gateway that has a secret\n"
     "  peers    list the peers of a running node, and why a link is down\n"
     "  stats    print the counters of a running node\n"
     "  why      print the history of a key: when it joined or left, and why\n"
@@ -60,6 +62,7 @@ int main(int argc, char** argv) {
   if (say_version(argc, argv, "rollcall")) return exit_ok;
   if (command == "node") return run_node(args);
   if (command == "gateway") return run_gateway(args);
+  if (command == "token") return run_token(args);
   if (command == "phoenix") return phoenix(args);
   if (command == "peers" || command == "stats") return run_ask(command, args);
   if (command == "why") return run_why(args);
@@ -72,7 +75,7 @@ int main(int argc, char** argv) {
   }
   std::fprintf(stderr, "rollcall: %s%s (see rollcall --help)\n",
                command.empty()
-                   ? "missing command: use node, gateway, phoenix, peers, stats, why or demo"
+                   ? "missing command: use node, gateway, phoenix, token, peers, stats, why or demo"
                    : "unknown command: ",
                command.c_str());
   return exit_bad_arguments;

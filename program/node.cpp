@@ -191,7 +191,8 @@ int run_node(const node_options& o, const std::string& program, const companion&
 
   auto state = std::make_unique<health>(
       *tracker, *node,
-      health_setup{o.health, o.cluster.seeds, o.alone_after, beside.metrics, beside.https_expiry});
+      health_setup{o.health, o.cluster.seeds, o.alone_after, beside.metrics, beside.https_expiry,
+                   beside.unready});
   if (beside.watched_by) beside.watched_by(*state);
   if (!o.health.empty()) {
     if (const auto why = state->serve(); !why.empty()) {

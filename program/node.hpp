@@ -36,6 +36,8 @@ struct companion {
   std::function<std::string()> metrics{};
   /// Returns when the certificate of HTTPS expires, if there is one.
   std::function<std::optional<std::chrono::sys_seconds>()> https_expiry{};
+  /// Says why this part is not ready; empty if it is. Must not block.
+  std::function<std::string()> unready{};
   /// Adds members to the answer of `stats`.
   std::function<void(json_writer&)> count{};
   /// Operations beside those of a node.

@@ -237,6 +237,7 @@ void answer_ready(core& c, const api_request&, const respond& to) {
   };
   if (c.check_retiring())
     return to(answer(c.closing ? "the gateway is stopping" : "the node is draining"));
+  if (const auto why = c.missing_keys(); !why.empty()) return to(answer(why));
   if (!c.options.unready)
     return respond_later(c, to, [check = c.readiness, answer] { return answer(check->missing()); });
   std::string why = "the application could not decide";
@@ -254,7 +255,8 @@ void answer_health(core& c, const api_request&, const respond& to) {
 
 void answer_cluster(core& c, const api_request& r, const respond& to) {
   if (!r.rights.everything && r.rights.topics.empty())
-    return to(error_reply(403, "unauthorized", "the token gives no rights: see its claim topics"));
+    return to(error_reply(403, "unauthorized",
+                          "the token gives no rights: add the claim topics, or a rule by --allow"));
   const bool all = r.rights.allows("", right::read); // which only the pattern * matches
   respond_later(c, to, [&report = *c.report, &kept = c.kept, all] {
     auto text =

@@ -3,6 +3,7 @@
 #include "base/text.hpp"
 #include "gateway/channels/frame.hpp"
 #include "gateway/channels/json_parts.hpp"
+#include "gateway/channels/realtime.hpp"
 #include "gateway/rooms/backend.hpp"
 #include "json/ignored_member.hpp"
 #include "json/read.hpp"
@@ -35,14 +36,39 @@ std::string text_of(const json::object& from, json::string_view name) {
              : std::string{};
 }
 
+using event_or_error = std::variant<backend_event, http_reply>;
+
+/// Reads an event with the sender of the request, who may be a user and not the backend.
+event_or_error read_posted(core& c, const api_request& r, const std::string& topic,
+                           const std::string& event, std::string_view payload) {
+  const bool backend = is_backend(r.rights);
+  auto x = read_event(c.options, topic, event, payload, c.env.peers().max_bytes(),
+                      backend ? std::string{backend_sender} : client_sender(r.rights, {}));
+  if (const auto* why = std::get_if<problem>(&x)) return bad_event(*why);
+  if (!r.rights.allows(topic, right::broadcast)) return missing_permission(right::broadcast);
+  if (!backend)
+    if (const auto why = check_event(c.options, event, payload, false))
+      return error_reply(403, "unauthorized", why->message);
+  return std::get<backend_event>(std::move(x));
+}
+
+struct realtime_message {
+  std::string channel, event;
+  std::string_view payload;
+  bool is_private = false, persist = false;
+};
+
 /// Reads an event as realtime-js wants to get it.
-std::variant<backend_event, problem> read_realtime(core& c, const std::string& name,
-                                                   const std::string& event,
-                                                   std::string_view payload) {
+event_or_error read_realtime(core& c, const api_request& r, const realtime_message& x) {
+  const auto topic = "realtime:" + x.channel;
+  if (x.persist) return error_reply(400, "unsupported", nothing_is_stored);
+  if (x.is_private)
+    if (const auto why = why_not_private(c.options, c.rules, topic); !why.empty())
+      return error_reply(403, "unauthorized", why);
   std::string whole = R"({"type":"broadcast","event":)";
-  append_json_string(whole, event);
-  whole.append(R"(,"payload":)").append(payload.empty() ? "{}" : payload).append("}");
-  return read_event("realtime:" + name, "broadcast", whole, c.env.peers().max_bytes());
+  append_json_string(whole, x.event);
+  whole.append(R"(,"payload":)").append(x.payload.empty() ? "{}" : x.payload).append("}");
+  return read_posted(c, r, topic, "broadcast", whole);
 }
 
 http_reply publish_event(core& c, const api_request& r, const std::string& topic) {
@@ -53,9 +79,9 @@ http_reply publish_event(core& c, const api_request& r, const std::string& topic
   if (body == nullptr)
     return error_reply(400, "bad_json", R"(the request body must be {"event","payload"})");
   const auto payload = member_text(r.body, "\"payload\"");
-  const auto x = read_event(topic, text_of(*body, "event"), payload.empty() ? "{}" : payload,
-                            c.env.peers().max_bytes());
-  if (const auto* why = std::get_if<problem>(&x)) return bad_event(*why);
+  const auto x =
+      read_posted(c, r, topic, text_of(*body, "event"), payload.empty() ? "{}" : payload);
+  if (const auto* error = std::get_if<http_reply>(&x)) return *error;
   broadcast_event(c, std::get<backend_event>(x));
   static constexpr std::string_view known[] = {"event", "payload"};
   return accepted_reply(ignored_member(*body, known));
@@ -80,12 +106,12 @@ http_reply publish_realtime(core& c, const api_request& r) {
   for (std::size_t i = 0; i < messages.size(); ++i) {
     const auto* one = messages[i].if_object();
     if (one == nullptr) return error_reply(400, "bad_json", "each message must be an object");
-    auto x = read_realtime(c, text_of(*one, "topic"), text_of(*one, "event"),
-                           member_text(texts[i], "\"payload\""));
-    if (const auto* why = std::get_if<problem>(&x)) return bad_event(*why);
+    auto x = read_realtime(c, r,
+                           {text_of(*one, "topic"), text_of(*one, "event"),
+                            member_text(texts[i], "\"payload\""), asks_for(messages[i], "private"),
+                            asks_for(messages[i], "persist")});
+    if (const auto* error = std::get_if<http_reply>(&x)) return *error;
     events.push_back(std::get<backend_event>(std::move(x)));
-    if (!r.rights.allows(events.back().topic, right::broadcast))
-      return missing_permission(right::broadcast);
   }
   for (const auto& x : events) broadcast_event(c, x);
   return accepted_reply();
@@ -95,8 +121,13 @@ http_reply publish_realtime(core& c, const api_request& r, const std::string& na
                             const std::string& event) {
   if (!r.rights.allows("realtime:" + name, right::broadcast))
     return missing_permission(right::broadcast);
-  const auto x = read_realtime(c, name, event, r.body);
-  if (const auto* why = std::get_if<problem>(&x)) return bad_event(*why);
+  const auto is_on = [&](std::string_view parameter) {
+    const auto value = r.target.parameter(parameter);
+    return !value.empty() && value != "false";
+  };
+  const auto x = read_realtime(
+      c, r, {name, event, r.body, is_on("private"), is_on("persist") || is_on("persist[ttl]")});
+  if (const auto* error = std::get_if<http_reply>(&x)) return *error;
   broadcast_event(c, std::get<backend_event>(x));
   return accepted_reply();
 }
@@ -118,8 +149,10 @@ void send_realtime_event(core& c, const api_request& r, const respond& to) {
 void end_connections(core& c, const api_request& r, const respond& to) {
   const auto& key = r.parameters[0];
   if (r.rights.subject != key && !r.rights.allows("*", right::disconnect))
-    return to(error_reply(403, "unauthorized",
-                          R"(the token needs the right "disconnect" for the topics "*")"));
+    return to(
+        error_reply(403, "unauthorized",
+                    R"(the token needs the right "disconnect" for the topics "*": add it to the )"
+                    R"(token's claim topics, or give it by a rule of --allow)"));
   if (key.empty() || key.size() > limits{}.max_key_bytes)
     return to(error_reply(400, "bad_key", "the key must have 1 to 1024 bytes"));
   disconnect_key(c, key, [to](const std::vector<std::string>& unconfirmed) {

@@ -94,8 +94,10 @@ route_match find_route(std::string_view method, std::vector<std::string> path) {
 }
 
 void serve_route(core& c, const route& x, const api_request& r, const respond& to) {
+  if (r.rights.guest && x.method != "GET")
+    return to(error_reply(401, "unauthorized", guests_only_read));
   if (const auto needed = right_of(x.access); needed && !r.rights.allows(r.parameters[0], *needed))
-    return to(missing_permission(*needed));
+    return to(error_reply(403, "unauthorized", missing_permission_text(*needed, r.rights.guest)));
   x.handler(c, r, to);
 }
 

@@ -101,7 +101,7 @@ void add(json_web_keys& to, const json::object& from) {
     to.wrong = "it holds a private key, which belongs to the program that signs: write the public "
                "key into it, without the member d and those after it";
   } else if (auto key = public_key_of(from)) {
-    to.public_keys.push_back({text_of(from, "alg"), std::move(key)});
+    to.public_keys.push_back({text_of(from, "alg"), std::move(key), text_of(from, "kid")});
   }
 }
 
@@ -124,6 +124,16 @@ std::optional<std::string> decode_base64(std::string_view text) {
     out += static_cast<char>(bits >> count & 0xff);
   }
   return out;
+}
+
+std::string encode_base64url(std::string_view bytes) {
+  std::string text((bytes.size() + 2) / 3 * 4 + 1, '\0'); // OpenSSL appends a zero
+  EVP_EncodeBlock(reinterpret_cast<unsigned char*>(text.data()),
+                  reinterpret_cast<const unsigned char*>(bytes.data()),
+                  static_cast<int>(bytes.size()));
+  text.resize((bytes.size() * 4 + 2) / 3);
+  for (auto& c : text) c = c == '+' ? '-' : c == '/' ? '_' : c;
+  return text;
 }
 
 std::optional<json_web_keys> read_json_web_keys(std::string_view text) {

@@ -23,6 +23,7 @@ struct json_web_keys {
   struct public_key {
     std::string algorithm; ///< the only one that the key is for; empty: any that fits
     std::shared_ptr<evp_pkey_st> key;
+    std::string id; ///< its `kid`; may be empty
   };
   std::vector<public_key> public_keys; ///< those for signatures
   std::vector<std::string> secrets;
@@ -34,5 +35,7 @@ std::optional<json_web_keys> read_json_web_keys(std::string_view text);
 
 /// Decodes base64 or base64url, with or without padding. Returns nothing if malformed.
 std::optional<std::string> decode_base64(std::string_view);
+/// Encodes as base64url without padding, as in a token.
+std::string encode_base64url(std::string_view);
 
 } // namespace rollcall::gateway

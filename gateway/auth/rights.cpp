@@ -23,16 +23,33 @@ bool grant::allows(std::string_view topic, right what) const noexcept {
   if (everything) return true;
   for (const auto& [pattern, rights] : topics)
     if ((rights & static_cast<unsigned>(what)) != 0 && matches(pattern, topic)) return true;
+  for (const auto& [name, rights] : literal_topics)
+    if ((rights & static_cast<unsigned>(what)) != 0 && name == topic) return true;
   return false;
 }
 
-std::string missing_permission_text(right what) {
-  const std::string name = what == right::read        ? "read"
-                           : what == right::track     ? "track"
-                           : what == right::broadcast ? "broadcast"
-                                                      : "disconnect";
+std::optional<right> right_named(std::string_view name) noexcept {
+  for (const auto& [one, its_name] : right_names)
+    if (name == its_name) return one;
+  return std::nullopt;
+}
+
+bool is_backend(const grant& rights) noexcept { return rights.allows("*", right::backend); }
+
+bool verifies_tokens(const gateway_options& o) noexcept {
+  return !o.jwt_secret_file.empty() || !o.jwt_key_file.empty() || !o.jwt_key_url.empty();
+}
+
+std::string missing_permission_text(right what, bool guest) {
+  std::string name;
+  for (const auto& [one, its_name] : right_names)
+    if (one == what) name = its_name;
+  const auto rule = "give the gateway the rule --allow \"" + name + " on TOPIC";
+  if (guest)
+    return "guests do not have the right " + name
+           + " for this topic: send a token that has the claim sub, or " + rule + " for guests\"";
   return "the token does not give the right " + name
-         + " for this topic: add it to the token's claim topics";
+         + " for this topic: add it to the token's claim topics, or " + rule + "\"";
 }
 
 namespace {
@@ -44,15 +61,8 @@ std::optional<unsigned> read_rights(const json::value& x) {
   for (const auto& name : *names) {
     const auto* text = name.if_string();
     if (text == nullptr) return std::nullopt;
-    if (*text == "read")
-      result |= static_cast<unsigned>(right::read);
-    else if (*text == "track")
-      result |= static_cast<unsigned>(right::track);
-    else if (*text == "broadcast")
-      result |= static_cast<unsigned>(right::broadcast);
-    else if (*text == "disconnect")
-      result |= static_cast<unsigned>(right::disconnect);
     // an unknown right, of a later version, grants nothing
+    if (const auto one = right_named(text->subview())) result = result | *one;
   }
   return result;
 }
@@ -66,6 +76,17 @@ std::string wrong_claim(const char* name, const char* form, const json::value& g
   return std::string{"the claim "} + name + " of the token must be " + form + ", not " + is;
 }
 
+/// Returns the claims that a meta can hold, so that one unusual claim does not hide the others.
+meta storable_claims(const json::object& all) {
+  meta_value::map kept;
+  for (const auto& claim : all) {
+    auto read = to_meta_value(claim.value());
+    if (claim.value().is_uint64()) read = meta_value{json::serialize(claim.value())};
+    if (auto* value = std::get_if<meta_value>(&read)) kept.emplace_back(claim.key(), std::move(*value));
+  }
+  return meta{meta_value{std::move(kept)}};
+}
+
 } // namespace
 
 std::variant<grant, std::string> read_claims(std::string_view claims) {
@@ -77,9 +98,12 @@ std::variant<grant, std::string> read_claims(std::string_view claims) {
   const auto& all = value.get_object();
   grant result;
   if (const auto* sub = all.if_contains("sub")) {
-    if (!sub->is_string() || sub->get_string().empty())
-      return wrong_claim("sub", "a non-empty string", *sub);
-    result.subject = std::string{sub->get_string().data(), sub->get_string().size()};
+    if (sub->is_int64() || sub->is_uint64()) // the ID of a database row
+      result.subject = json::serialize(*sub);
+    else if (sub->is_string() && !sub->get_string().empty())
+      result.subject = std::string{sub->get_string().data(), sub->get_string().size()};
+    else
+      return wrong_claim("sub", "a non-empty string or an integer", *sub);
   }
   if (const auto* aud = all.if_contains("aud")) {
     const json::array one{*aud};
@@ -111,8 +135,7 @@ std::variant<grant, std::string> read_claims(std::string_view claims) {
       result.topics.emplace_back(std::string{member.key().data(), member.key().size()}, *rights);
     }
   }
-  auto kept = to_meta(value);
-  if (auto* data = std::get_if<meta>(&kept)) result.claims = std::move(*data);
+  result.claims = storable_claims(all);
   return result;
 }
 

@@ -26,6 +26,9 @@ constexpr std::size_t most_keys = 32;
 constexpr std::size_t least_secret_bytes = 32; ///< RFC 7518, 3.2
 /// A shorter reading of a secret would be easier to guess than the secret.
 constexpr std::size_t least_decoded_bytes = 16;
+constexpr int min_rsa_bits = 2048; ///< RFC 7518, 3.3
+/// Shorter keys have been factored, those of 512 bits within hours.
+constexpr int min_unbroken_rsa_bits = 1024;
 
 const unsigned char* bytes_of(std::string_view x) {
   return reinterpret_cast<const unsigned char*>(x.data());
@@ -98,6 +101,25 @@ std::string_view family_of(const EVP_PKEY* key) {
   default:
     return {};
   }
+}
+
+bool is_rsa_below(const EVP_PKEY* key, int bits) {
+  return EVP_PKEY_is_a(key, "RSA") == 1 && EVP_PKEY_get_bits(key) < bits;
+}
+
+std::string short_rsa_key(const EVP_PKEY* key, const char* consequence) {
+  return "it holds an RSA key of " + std::to_string(EVP_PKEY_get_bits(key)) + " bits, which "
+         + consequence + ": replace it with a key of at least 2048 bits";
+}
+
+std::string hmac_of(std::string_view algorithm, std::string_view secret, std::string_view text) {
+  unsigned char made[EVP_MAX_MD_SIZE];
+  unsigned size = 0;
+  if (HMAC(hash_of(algorithm), secret.data(), static_cast<int>(secret.size()), bytes_of(text),
+           text.size(), made, &size)
+      == nullptr)
+    return {};
+  return {reinterpret_cast<char*>(made), size};
 }
 
 bool is_ascii(std::string_view x) {
@@ -215,16 +237,20 @@ bool signing_keys::public_key::is_for(std::string_view algorithm) const {
   return (algorithm.starts_with("RS") || algorithm.starts_with("PS")) && hash_of(algorithm);
 }
 
-std::string signing_keys::add_key(std::string only, std::shared_ptr<EVP_PKEY> key) {
+std::string signing_keys::add_key(std::string only, std::shared_ptr<EVP_PKEY> key, std::string id) {
   const auto family = family_of(key.get());
   if (family.empty())
     return "it holds a key that signs no tokens: give an RSA key, an EC key of the curve P-256, "
            "P-384 or P-521, or an Ed25519 key";
   if (keys_.size() == most_keys)
     return "it holds more than " + std::to_string(most_keys) + " keys: remove old ones";
-  const auto algorithm = only;
-  keys_.push_back({family, std::move(only), std::move(key)});
-  if (!algorithm.empty() && !keys_.back().is_for(algorithm)) keys_.pop_back(); // such as RSA-OAEP
+  public_key fresh{family, std::move(only), std::move(key), std::move(id)};
+  if (!fresh.only.empty() && !fresh.is_for(fresh.only)) return {}; // such as RSA-OAEP
+  if (is_rsa_below(fresh.key.get(), min_unbroken_rsa_bits))
+    return short_rsa_key(fresh.key.get(), "anyone can break");
+  if (is_rsa_below(fresh.key.get(), min_rsa_bits))
+    key_doubt_ = short_rsa_key(fresh.key.get(), "is weak");
+  keys_.push_back(std::move(fresh));
   return {};
 }
 
@@ -289,7 +315,36 @@ std::string signing_keys::add_public_keys(std::string_view file) {
   return why;
 }
 
+std::string signing_keys::add_published_keys(std::string_view response) {
+  auto set = read_json_web_keys(without_mark(response));
+  if (!set) return "the response is not a JSON Web Key Set: give the provider's jwks_uri";
+  if (!set->wrong.empty() && !set->public_keys.empty())
+    return "the key set is unsafe: " + set->wrong;
+  for (auto& x : set->public_keys) {
+    if (is_rsa_below(x.key.get(), min_rsa_bits))
+      key_doubt_ = short_rsa_key(x.key.get(), "is too weak to be used");
+    else if (auto why = add_key(std::move(x.algorithm), std::move(x.key), std::move(x.id));
+             !why.empty())
+      return why;
+  }
+  if (!keys_.empty()) return {};
+  if (!key_doubt_.empty()) return key_doubt_;
+  if (response.find("\"jwks_uri\"") != response.npos)
+    return "the response is an OpenID configuration: give the URL in its field jwks_uri";
+  return "the response has no public key for signatures: give the provider's jwks_uri, or use "
+         "--jwt-secret-file if the provider signs with a secret";
+}
+
+bool signing_keys::has_key_id(std::string_view id) const {
+  return !id.empty()
+         && std::any_of(keys_.begin(), keys_.end(), [&](const auto& x) { return x.id == id; });
+}
+
 // -- signatures ------------------------------------------------------------------------
+
+std::string signing_keys::sign(std::string_view text) const {
+  return hmac_of("HS256", secrets_.front(), text);
+}
 
 bool signing_keys::accepts(std::string_view algorithm) const {
   if (is_secret_algorithm(algorithm)) return !secrets_.empty();
@@ -301,12 +356,9 @@ bool signing_keys::verify(std::string_view algorithm, std::string_view text,
                           std::string_view signature) const {
   if (is_secret_algorithm(algorithm))
     return std::any_of(secrets_.begin(), secrets_.end(), [&](const std::string& secret) {
-      unsigned char made[EVP_MAX_MD_SIZE];
-      unsigned size = 0;
-      return HMAC(hash_of(algorithm), secret.data(), static_cast<int>(secret.size()),
-                  bytes_of(text), text.size(), made, &size)
-                 != nullptr
-             && signature.size() == size && CRYPTO_memcmp(made, signature.data(), size) == 0;
+      const auto made = hmac_of(algorithm, secret, text);
+      return !made.empty() && signature.size() == made.size()
+             && CRYPTO_memcmp(made.data(), signature.data(), made.size()) == 0;
     });
   const bool good = std::any_of(keys_.begin(), keys_.end(), [&](const public_key& x) {
     return x.is_for(algorithm) && verify_by(x.key.get(), algorithm, text, signature);

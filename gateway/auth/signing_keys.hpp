@@ -27,6 +27,17 @@ public:
   const std::string& doubt() const noexcept { return doubt_; }
   /// Adds all public keys in a file: PEM, also certificates, or JSON Web Keys.
   std::string add_public_keys(std::string_view file);
+  /// Adds the public keys of a set that a provider publishes. Its secrets and short RSA keys are
+  /// left out. Errors are whole sentences.
+  std::string add_published_keys(std::string_view response);
+  /// Returns what is weak about the public keys; empty if nothing.
+  const std::string& key_doubt() const noexcept { return key_doubt_; }
+
+  bool has_public_keys() const noexcept { return !keys_.empty(); }
+  /// Returns true if a public key has this `kid`, which is not empty.
+  bool has_key_id(std::string_view id) const;
+  /// Returns the HS256 signature by the secret as it is written in its file. Requires a secret.
+  std::string sign(std::string_view text) const;
 
   /// Returns true if a token may be signed by that algorithm.
   bool accepts(std::string_view algorithm) const;
@@ -39,13 +50,14 @@ private:
     std::string_view family; ///< the algorithms that it fits: "RS PS", "ES256", ...
     std::string only;        ///< the one that it is for; empty: all that fit
     std::shared_ptr<evp_pkey_st> key;
+    std::string id;
     bool is_for(std::string_view algorithm) const;
   };
-  std::string add_key(std::string only, std::shared_ptr<evp_pkey_st>);
+  std::string add_key(std::string only, std::shared_ptr<evp_pkey_st>, std::string id = {});
   std::string add_pem(std::string_view text);
 
   std::vector<std::string> secrets_;
-  std::string doubt_;
+  std::string doubt_, key_doubt_;
   std::vector<public_key> keys_;
 };
 

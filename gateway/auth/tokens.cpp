@@ -17,28 +17,49 @@ constexpr std::size_t max_file_bytes = 256 * 1024;
 /// By how much the clock of the issuer may be ahead of ours.
 constexpr std::chrono::seconds clock_leeway{60};
 
-/// Returns the algorithm that the header of a token names; empty if the header cannot be used.
-std::string algorithm_of(std::string_view header) {
+struct token_header {
+  std::string algorithm; ///< empty if the header cannot be used
+  std::string key_id;
+};
+
+token_header read_token_header(std::string_view header) {
   const auto text = decode_base64(header);
   if (!text) return {};
   boost::json::error_code error;
   const auto value = boost::json::parse({text->data(), text->size()}, error);
-  if (error || !value.is_object()) return {};
-  const auto* name = value.get_object().if_contains("alg");
   // `crit` names extensions that a reader must know. We know none. `typ` is for applications.
-  if (name == nullptr || !name->is_string() || value.get_object().contains("crit")) return {};
-  return {name->get_string().data(), name->get_string().size()};
+  if (error || !value.is_object() || value.get_object().contains("crit")) return {};
+  const auto field = [&](const char* name) {
+    const auto* x = value.get_object().if_contains(name);
+    return x != nullptr && x->is_string() ? std::string{x->get_string().subview()} : std::string{};
+  };
+  return {field("alg"), field("kid")};
+}
+
+bool is_known_algorithm(std::string_view name) {
+  return name == "EdDSA" || name == "Ed25519"
+         || (name.size() == 5 && name.substr(1, 1) == "S" // HS256, RS384, PS512, ES256
+             && std::string_view{"HRPE"}.find(name[0]) != std::string_view::npos);
 }
 
 /// Returns why a token of this algorithm cannot be checked.
 std::string refused_algorithm(std::string_view name) {
-  const bool known = name.size() == 5 && name.substr(1, 1) == "S" // HS256, RS384, PS512, ES256
-                     && std::string_view{"HRPE"}.find(name[0]) != std::string_view::npos;
-  if (!known && name != "EdDSA" && name != "Ed25519")
+  if (!is_known_algorithm(name))
     return "the token is signed by an algorithm that this gateway does not accept";
   return "the token is signed by " + std::string{name}
          + ", which this gateway does not accept: it has no "
-         + (name[0] == 'H' ? "secret (--jwt-secret-file)" : "public key for that (--jwt-key-file)");
+         + (name[0] == 'H' ? "secret (--jwt-secret-file)"
+                           : "public key for that (--jwt-key-file or --jwt-key-url)");
+}
+
+/// Returns why a token is not from one of these issuers; empty if it is.
+std::string check_issuer(const grant& rights, const std::vector<std::string>& issuers) {
+  const auto given = rights.claims.view()["iss"].as_string();
+  if (issuers.empty() || std::find(issuers.begin(), issuers.end(), given) != issuers.end())
+    return {};
+  if (!given) return "the token does not name its issuer: it needs the claim iss, as in --jwt-issuer";
+  return "the token is from \"" + std::string{*given}
+         + "\", which is not in --jwt-issuer: the two must be equal, including a final slash";
 }
 
 /// Reads a file and passes its bytes to `add`. Returns what is wrong.
@@ -55,9 +76,11 @@ problem use_file(const char* option, const std::string& path, Add add) {
 
 std::variant<std::unique_ptr<tokens>, problem> tokens::load(const std::string& secret_file,
                                                             const std::string& key_file,
-                                                            std::vector<std::string> audiences) {
+                                                            std::vector<std::string> audiences,
+                                                            std::vector<std::string> issuers) {
   auto result = std::make_unique<tokens>();
   result->audiences_ = std::move(audiences);
+  result->issuers_ = std::move(issuers);
   auto& keys = result->keys_;
   if (auto wrong = use_file("--jwt-secret-file", secret_file,
                             [&](std::string_view x) { return keys.add_secret(x); }))
@@ -67,22 +90,45 @@ std::variant<std::unique_ptr<tokens>, problem> tokens::load(const std::string& s
     return wrong;
   if (!keys.doubt().empty())
     result->warning_ = "--jwt-secret-file \"" + secret_file + "\": " + keys.doubt();
+  if (!keys.key_doubt().empty())
+    result->warning_ += (keys.doubt().empty() ? "" : ". ")
+                        + ("--jwt-key-file \"" + key_file + "\": " + keys.key_doubt());
   return result;
 }
 
-std::variant<grant, std::string> tokens::check(std::string_view token,
-                                               std::chrono::seconds now) const {
+std::string tokens::sign(std::string_view claims) const {
+  const auto text =
+      encode_base64url(R"({"alg":"HS256","typ":"JWT"})") + '.' + encode_base64url(claims);
+  return text + '.' + encode_base64url(keys_.sign(text));
+}
+
+std::string tokens::check_signature(std::string_view token, const published_keys* published) const {
+  const auto [algorithm, key_id] = read_token_header(token.substr(0, token.find('.')));
+  const auto text = token.substr(0, token.rfind('.'));
+  const auto signature = decode_base64(token.substr(text.size() + 1)).value_or("");
+  if (keys_.verify(algorithm, text, signature)) return {};
+  const bool by_secret = algorithm.starts_with("HS");
+  if (published == nullptr || by_secret || !is_known_algorithm(algorithm)) {
+    if (!keys_.accepts(algorithm)) return refused_algorithm(algorithm);
+    return by_secret ? "the token's signature is invalid: sign it with the secret in --jwt-secret-file"
+                     : "the token's signature is invalid: add the signer's public key to --jwt-key-file";
+  }
+  if (published->keys.verify(algorithm, text, signature)) return {};
+  if (published->keys.has_key_id(key_id))
+    return "the token's signature is invalid: get a new token from the identity provider";
+  published->on_unknown_key();
+  return "the token is signed by a key that the gateway does not have yet: try again in a few "
+         "seconds, and check --jwt-key-url if this persists";
+}
+
+std::variant<grant, std::string> tokens::check(std::string_view token, std::chrono::seconds now,
+                                               const published_keys* published) const {
   if (token.empty()) return "a token is needed: give it as authToken, or as parameter token";
   if (token.size() > max_token_bytes) return "the token is too long";
   const auto header_end = token.find('.');
   const auto claims_end = token.rfind('.');
   if (header_end == claims_end) return "this is no token: a JWT must have three parts, separated by dots";
-  const auto algorithm = algorithm_of(token.substr(0, header_end));
-  if (!keys_.accepts(algorithm)) return refused_algorithm(algorithm);
-  const auto signature = decode_base64(token.substr(claims_end + 1));
-  if (!signature || !keys_.verify(algorithm, token.substr(0, claims_end), *signature))
-    return "the signature of the token is wrong: it was made by another key than those in "
-           + std::string{algorithm.starts_with("HS") ? "--jwt-secret-file" : "--jwt-key-file"};
+  if (auto why = check_signature(token, published); !why.empty()) return why;
   const auto claims = decode_base64(token.substr(header_end + 1, claims_end - header_end - 1));
   if (!claims) return "the claims of the token are not in base64url";
   auto read = read_claims(*claims);
@@ -93,6 +139,7 @@ std::variant<grant, std::string> tokens::check(std::string_view token,
       return "the token has expired: let the client get a new one for each connection, by a "
              "function "
              "as authToken";
+    if (auto why = check_issuer(*rights, issuers_); !why.empty()) return why;
     const auto is_ours = [&](const std::string& x) {
       return std::find(audiences_.begin(), audiences_.end(), x) != audiences_.end();
     };

@@ -1,6 +1,9 @@
 #include "gateway/channels/client.hpp"
 
 #include "base/text.hpp"
+#include "gateway/auth/claims.hpp"
+#include "gateway/auth/rules.hpp"
+#include "gateway/auth/sender.hpp"
 #include "json/to_meta.hpp"
 #include "rollcall/options.hpp"
 
@@ -23,9 +26,11 @@ void reply(actions& out, const frame& to, bool ok, std::string_view response) {
 }
 
 constexpr std::string_view other_key = "the key must be the token's claim sub";
+constexpr std::string_view key_of_guest =
+    "a guest cannot choose its key: omit the key, or send a token that has the claim sub";
 constexpr std::string_view join_limit = "--join-rate", event_limit = "--update-rate";
 
-std::string missing(right x) { return missing_permission_text(x); }
+std::string missing(const grant& in, right x) { return missing_permission_text(x, in.guest); }
 
 void refuse(actions& out, const frame& to, std::string_view why, refused::what counted,
             std::string_view message = {}) {
@@ -86,7 +91,19 @@ client::client(const client_limits& limits, grant rights, std::function<std::str
       random_key_(std::move(random_key)),
       setup_(std::move(setup)),
       joins_(limits.join_rate),
-      updates_(limits.update_rate) {}
+      updates_(limits.update_rate) {
+  name_guest(grant_);
+}
+
+void client::name_guest(grant& rights) const {
+  if (!rights.guest || rights.subject) return;
+  rights.subject = grant_.guest && grant_.subject ? *grant_.subject : "guest:" + random_key_();
+}
+
+meta client::vouched(meta data) const {
+  if (setup_.options == nullptr) return data;
+  return with_claims(std::move(data), setup_.options->meta_claims, grant_);
+}
 
 bool client::take(token_bucket& from, std::string_view limit, const frame& f, instant now,
                   actions& out) {
@@ -224,11 +241,16 @@ void client::join(frame& f, instant now, actions& out) {
     if (const auto& token = fresh.realtime->access_token; !token.empty())
       if (const auto why = renew(token, true, out); !why.empty())
         return refuse(out, f, "unauthorized", refused::what::unauthorized, why);
+    if (fresh.realtime->replay)
+      return refuse(out, f, "unsupported", refused::what::payload, nothing_is_stored);
+    if (fresh.realtime->is_private && setup_.options != nullptr)
+      if (const auto why = why_not_private(*setup_.options, *setup_.rules, f.topic); !why.empty())
+        return refuse(out, f, "unauthorized", refused::what::unauthorized, why);
     fresh.key = fresh.realtime->key;
   }
   const auto needed = track ? right::track : right::read;
   if (!setup_.asks_joins && !grant_.allows(f.topic, needed))
-    return refuse(out, f, "unauthorized", refused::what::unauthorized, missing(needed));
+    return refuse(out, f, "unauthorized", refused::what::unauthorized, missing(grant_, needed));
   if (track) {
     if (const auto* x = member(*payload, "key"); x != nullptr && !x->is_null()) {
       if (!x->is_string() || x->get_string().empty()) return wrong("bad_key");
@@ -239,14 +261,16 @@ void client::join(frame& f, instant now, actions& out) {
       if (const auto* why = std::get_if<std::string>(&read))
         return refuse(out, f, "bad_meta", refused::what::payload, *why);
       fresh.data = std::get<meta>(std::move(read));
-      if (!fresh.data.valid()) return wrong(to_string(fresh.data.why()));
     }
+    fresh.data = vouched(std::move(fresh.data));
+    if (!fresh.data.valid()) return wrong(to_string(fresh.data.why()));
   }
   fresh.default_key = fresh.key.empty();
   if (track || fresh.realtime)
     if (const auto why = choose_key(fresh.key); !why.empty())
       return why == "unauthorized"
-                 ? refuse(out, f, why, refused::what::unauthorized, other_key)
+                 ? refuse(out, f, why, refused::what::unauthorized,
+                          grant_.guest ? key_of_guest : other_key)
                  : refuse(out, f, why, refused::what::payload);
   request what{f.topic, {}, {}, fresh.key, grant_.claims};
   if (setup_.asks_joins) {
@@ -262,7 +286,7 @@ void client::join(frame& f, instant now, actions& out) {
   x.track_ref = f.ref;
   x.events = token_bucket{limits_.update_rate};
   x.default_key = fresh.default_key;
-  x.anonymous = fresh.default_key && !grant_.subject;
+  x.anonymous = fresh.default_key && (!grant_.subject || grant_.guest);
   const auto at = channels_.emplace(f.topic, std::move(x)).first;
   if (!setup_.asks_joins) return admit(at, fresh, now, out);
   at->second.waiting = std::make_unique<entry>(std::move(fresh));
@@ -285,9 +309,9 @@ void client::admit(channel_map::iterator which, entry& fresh, instant now, actio
   const bool track = !fresh.realtime && !fresh.key.empty();
   const auto needed = track ? right::track : right::read;
   if (!allows(topic, x, needed)) {
-    out.push_back(refused{refused::what::unauthorized, std::string{missing(needed)}});
+    out.push_back(refused{refused::what::unauthorized, std::string{missing(grant_, needed)}});
     out.push_back(send_text{encode_reply(x.join_ref, x.track_ref, topic, false,
-                                         reason("unauthorized", missing(needed)))});
+                                         reason("unauthorized", missing(grant_, needed)))});
     return drop(which, out);
   }
   x.listens = allows(topic, x, right::read);
@@ -412,6 +436,7 @@ std::string client::renew(const std::string& token, bool may_switch, actions& ou
   auto checked = setup_.check(token);
   if (auto* why = std::get_if<std::string>(&checked)) return std::move(*why);
   auto& fresh = std::get<grant>(checked);
+  name_guest(fresh);
   const auto foreign = [](const grant& rights, const std::string& key) {
     return rights.subject && !key.empty() && key != *rights.subject;
   };
@@ -419,13 +444,15 @@ std::string client::renew(const std::string& token, bool may_switch, actions& ou
     for (const auto& [topic, x] : channels_)
       if (foreign(fresh, x.key.empty() ? x.later_key : x.key))
         return "the token is for another key than this connection uses: connect again";
-  const bool other_user = may_switch && grant_.subject && grant_.subject != fresh.subject;
+  const bool other_user =
+      may_switch && !grant_.guest && grant_.subject && grant_.subject != fresh.subject;
   grant_ = std::move(fresh);
   token_ = hash;
   out.push_back(renewed{});
   for (auto next = channels_.begin(); next != channels_.end();) {
     const auto at = next++;
     auto& [topic, x] = *at;
+    x.sender.clear();
     const bool by_token = !x.admitted && !x.waiting;
     if (by_token
         && ((x.listens && !grant_.allows(topic, right::read))
@@ -444,7 +471,7 @@ std::string client::renew(const std::string& token, bool may_switch, actions& ou
     }
     if (x.default_key && foreign(grant_, x.later_key)) { // a guest who is not tracked signs in
       x.later_key = grant_.subject.value_or("");
-      x.anonymous = false;
+      x.anonymous = grant_.guest;
     }
     if (by_token && !x.listens && grant_.allows(topic, right::read)) {
       x.listens = true;
@@ -497,11 +524,11 @@ void client::change_presence(frame& f, channel& x, instant now, actions& out) {
   if (!x.key.empty()) return update(f, x, now, out);
   if (!take(joins_, join_limit, f, now, out)) return;
   if (!allows(f.topic, x, right::track))
-    return refuse(out, f, "unauthorized", refused::what::unauthorized, missing(right::track));
+    return refuse(out, f, "unauthorized", refused::what::unauthorized, missing(grant_, right::track));
   auto read = to_meta(f.payload);
   if (const auto* why = std::get_if<std::string>(&read))
     return refuse(out, f, "bad_meta", refused::what::payload, *why);
-  auto& fresh = std::get<meta>(read);
+  auto fresh = vouched(std::get<meta>(std::move(read)));
   if (!fresh.valid()) return refuse(out, f, to_string(fresh.why()), refused::what::payload);
   x.key = x.later_key;
   x.track_ref = f.ref;
@@ -568,6 +595,7 @@ void client::update(frame& f, channel& x, instant now, actions& out) {
   auto* data = std::get_if<meta>(&read);
   if (data == nullptr)
     return refuse(out, f, "bad_meta", refused::what::payload, std::get<std::string>(read));
+  *data = vouched(std::move(*data));
   if (!data->valid()) return refuse(out, f, to_string(data->why()), refused::what::payload);
   if (x.update) {
     reply(out, *x.update, true, R"({"replaced":true})");
@@ -607,8 +635,8 @@ actions client::wake(instant now) {
     updating_.pop_front();
     if (!waits) continue; // the channel has ended
     auto& x = found->second;
-    out.push_back(update_meta{x.id, found->first, x.key, std::get<meta>(to_meta(x.update->payload)),
-                              x.update->ref});
+    out.push_back(update_meta{x.id, found->first, x.key,
+                              vouched(std::get<meta>(to_meta(x.update->payload))), x.update->ref});
     x.update.reset();
   }
   return out;
@@ -627,12 +655,33 @@ actions client::updated(channel_id id, const std::string& topic, const std::stri
   return out;
 }
 
+bool client::may_send(const frame& f, const channel& x, actions& out) const {
+  if (!x.later_key.empty() && f.event == "broadcast" && asks_for(f.payload, "persist")) {
+    refuse(out, f, "unsupported", refused::what::payload, nothing_is_stored);
+    out.push_back(send_text{encode_push("null", "null", f.topic, "system", not_persisted(f.topic))});
+    return false;
+  }
+  if (setup_.options == nullptr) return true;
+  const auto why = check_event(*setup_.options, f.event, f.payload_text, false);
+  if (!why) return true;
+  if (why->unauthorized)
+    refuse(out, f, "unauthorized", refused::what::unauthorized, why->message);
+  else
+    refuse(out, f, "bad_payload", refused::what::payload, why->message);
+  return false;
+}
+
 void client::say(frame& f, channel& x, instant now, actions& out) {
   if (!take(x.events, event_limit, f, now, out)) return;
   if (!setup_.asks_events && !allows(f.topic, x, right::broadcast))
-    return refuse(out, f, "unauthorized", refused::what::unauthorized, missing(right::broadcast));
+    return refuse(out, f, "unauthorized", refused::what::unauthorized, missing(grant_, right::broadcast));
   if (!f.payload.is_object()) return refuse(out, f, "bad_payload", refused::what::payload);
+  if (!may_send(f, x, out)) return;
   auto tail = encode_tail(f.topic, f.event, f.payload_text);
+  if (setup_.options != nullptr && setup_.options->event_sender) {
+    if (x.sender.empty()) x.sender = client_sender(grant_, x.key.empty() ? x.later_key : x.key);
+    add_sender(tail, x.sender);
+  }
   if (!setup_.asks_events) {
     out.push_back(
         broadcast{x.id, f.topic, std::move(tail), x.to_sender || limits_.echo_events});
@@ -658,7 +707,7 @@ void client::list(frame& f, channel& x, instant now, actions& out) {
   if (!take(x.events, event_limit, f, now, out)) return;
   const auto wrong = [&] { refuse(out, f, "bad_payload", refused::what::payload); };
   if (!x.listens)
-    return refuse(out, f, "unauthorized", refused::what::unauthorized, missing(right::read));
+    return refuse(out, f, "unauthorized", refused::what::unauthorized, missing(grant_, right::read));
   const auto* payload = f.payload.if_object();
   if (payload == nullptr) return wrong();
   list_page wanted{f.topic, f.join_ref, f.ref, {}, 100};

@@ -32,6 +32,8 @@
 
 namespace rollcall::gateway {
 
+class access_rules;
+
 // -- actions -----------------------------------------------------------------
 /// Identifies one join of one client. Never reused.
 using channel_id = std::uint64_t;
@@ -124,6 +126,9 @@ struct client_setup {
   std::function<std::variant<grant, std::string>(const std::string& token)> check{};
   bool asks_joins = false, asks_events = false; ///< the application decides
   std::chrono::milliseconds answer_timeout{10'000};
+  /// For senders, claims in metas and private channels. Both or none; they outlive the client.
+  const gateway_options* options = nullptr;
+  const access_rules* rules = nullptr;
 };
 
 class client {
@@ -194,6 +199,7 @@ private:
     std::string key;         ///< of the presence; empty: not tracked
     std::string later_key;   ///< realtime-js: of the presence that an event begins
     std::string response;    ///< of the application to the join: JSON text
+    std::string sender;      ///< of its events: JSON text; empty until the first one
     bool admitted = false;   ///< by the application, with all rights
     bool joined = false;     ///< false while the decision or the track of the join is pending
     bool tracking = false;   ///< the track of an event is pending
@@ -223,6 +229,12 @@ private:
   void admit(channel_map::iterator, entry&, instant now, actions&);
   /// Returns what is wrong with the key, or the rights; empty if nothing.
   std::string_view choose_key(std::string& key) const;
+  /// Gives a guest its random key as subject, so that it can use no other.
+  void name_guest(grant&) const;
+  /// Returns a meta of the client with the claims of `meta_claims`.
+  meta vouched(meta) const;
+  /// Returns false, and replies, if the options do not let a client send this event.
+  bool may_send(const frame&, const channel&, actions&) const;
   bool allows(const std::string& topic, const channel&, right) const noexcept;
   void ask(const std::string& topic, const channel&, std::uint64_t number, request, instant now,
            actions&);

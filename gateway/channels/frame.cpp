@@ -2,6 +2,7 @@
 
 #include "base/text.hpp"
 #include "gateway/channels/json_parts.hpp"
+#include "gateway/channels/realtime.hpp"
 #include "json/read.hpp"
 
 #include <boost/json/serialize.hpp>
@@ -127,6 +128,10 @@ std::variant<frame, bad_frame> decode_binary(std::string_view bytes) {
   if (!broadcast || bytes[6] != as_json) return bad;
   std::string payload = R"({"type":"broadcast","event":)";
   append_json_string(payload, part[3]);
+  if (!part[4].empty())
+    if (const auto metadata = read_json(part[4], max_frame_depth);
+        metadata.index() == 0 && asks_for(std::get<json::value>(metadata), "persist"))
+      payload += R"(,"persist":true)";
   payload.append(R"(,"payload":)").append(rest).append("}");
   auto read = decode_frame(encode_push(bad.join_ref, bad.ref, bad.topic, "broadcast", payload));
   if (auto* wrong = std::get_if<bad_frame>(&read)) {

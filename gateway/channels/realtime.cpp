@@ -27,6 +27,8 @@ bool read_text(const json::value* x, std::string& to) {
   return true;
 }
 
+bool is_set(const json::value* x) { return x != nullptr && !x->is_null() && *x != false; }
+
 /// Begins the payload of the event `system`.
 json_writer system_error(std::string_view topic, std::string_view extension) {
   json_writer out;
@@ -49,6 +51,8 @@ std::optional<realtime_join> read_realtime_join(std::string_view topic, const js
     x.to_sender = self->is_bool() && self->get_bool();
   if (const auto* enabled = member(member(config, "presence"), "enabled"))
     x.presences = *enabled != false;
+  x.is_private = is_set(member(config, "private"));
+  x.replay = is_set(member(member(config, "broadcast"), "replay"));
   // The client compares the list with its own, and joins no channel that lacks one of them.
   json::array tables;
   if (const auto* wanted = member(config, "postgres_changes"); wanted != nullptr)
@@ -62,6 +66,14 @@ std::optional<realtime_join> read_realtime_join(std::string_view topic, const js
   x.tables = !tables.empty();
   x.response = R"({"postgres_changes":)" + json::serialize(tables) + "}";
   return x;
+}
+
+bool asks_for(const json::value& x, std::string_view setting) {
+  return is_set(member(&x, setting));
+}
+
+std::string not_persisted(std::string_view topic) {
+  return system_error(topic, "persist").member("message", nothing_is_stored).close('}').take();
 }
 
 std::string no_tables(std::string_view topic) {

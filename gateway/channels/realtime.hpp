@@ -27,11 +27,20 @@ struct realtime_join {
   bool to_sender = false;   ///< its own broadcasts come back
   bool tables = false;      ///< it wants changes of database tables, too
   bool presences = true;    ///< false: it wants no presences until it tracks itself
+  bool is_private = false;  ///< only authorized clients may reach the channel
+  bool replay = false;      ///< it wants stored messages
   std::string response;     ///< for the reply: JSON text
 };
 
 /// Returns nothing if this is a join of another client.
 std::optional<realtime_join> read_realtime_join(std::string_view topic, const boost::json::object&);
+
+/// Returns true if an object has this setting, such as "persist", and it is neither false nor null.
+bool asks_for(const boost::json::value&, std::string_view setting);
+inline constexpr std::string_view nothing_is_stored =
+    "this gateway stores no messages: remove the settings persist and replay";
+/// Returns the event `system` for a broadcast with `persist`: without `ack`, replies are ignored.
+std::string not_persisted(std::string_view topic);
 
 /// What a client gets that wants changes of tables: the payload of the event `system`.
 std::string no_tables(std::string_view topic);

@@ -200,7 +200,8 @@ void session::on(ask_application& x) {
   auto tell = [post = engine_.env.remote_post(), &c = engine_, topic = x.what.topic](std::string event, meta payload) {
     post([&c, topic, event = std::move(event), payload = std::move(payload)] {
       const auto read = payload.valid()
-                            ? read_event(topic, event, payload.to_json(), c.env.peers().max_bytes())
+                            ? read_event(c.options, topic, event, payload.to_json(),
+                                         c.env.peers().max_bytes())
                             : problem{payload.why(), "its payload cannot be sent"};
       if (const auto* sent = std::get_if<backend_event>(&read))
         broadcast_event(c, *sent);

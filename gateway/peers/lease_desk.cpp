@@ -1,6 +1,7 @@
 #include "gateway/peers/lease_desk.hpp"
 
 #include "base/text.hpp"
+#include "gateway/auth/claims.hpp"
 #include "gateway/peers/relay.hpp"
 #include "json/ignored_member.hpp"
 #include "json/read.hpp"
@@ -66,6 +67,17 @@ std::variant<lease_fields, http_reply> read_lease_fields(std::string_view body) 
   static constexpr std::string_view known[] = {"key", "meta", "ttl"};
   result.warning = ignored_member(*all, known);
   return result;
+}
+
+/// Returns the meta with the claims of `meta_claims`. The backend may set those fields itself.
+meta lease_meta(const meta& given, const gateway_options& options, const grant& rights) {
+  return is_backend(rights) ? given : with_claims(given, options.meta_claims, rights);
+}
+
+/// Returns the body of a request with another meta. Requires a JSON object.
+std::string with_lease_meta(std::string_view body, const meta& data) {
+  // Of two fields with one name, the last one counts.
+  return std::string{body.substr(0, body.rfind('}'))} + R"(,"meta":)" + data.to_json() + "}";
 }
 
 http_reply no_such_lease() {
@@ -150,7 +162,7 @@ void lease_desk::create(const std::string& topic, std::string_view body, const g
   if (!x.ttl) return to(error_reply(400, "bad_ttl", R"(ttl is missing: give one, such as "10s")"));
   if (engine_.stopping)
     return to(error_reply(503, "shutting_down", "the gateway is stopping: try again"));
-  const auto data = x.data.value_or(meta{});
+  const auto data = lease_meta(x.data.value_or(meta{}), engine_.options, rights);
   engine_.env.presences().track_lease(
       topic, key, data, *x.ttl,
       [this, to, topic, key, data, ttl = *x.ttl, warning = x.warning](const lease& which,
@@ -230,10 +242,17 @@ void lease_desk::change(const std::string& name, bool remove, std::string_view b
                         const grant& rights, respond to) {
   if (!parse_lease(name)) return to(no_such_lease());
   if (remove) body = {};
-  if (auto read = read_lease_fields(body); auto* wrong = std::get_if<http_reply>(&read))
-    return to(*wrong);
+  const auto read = read_lease_fields(body);
+  if (const auto* wrong = std::get_if<http_reply>(&read)) return to(*wrong);
+  // The gateway that has the lease does not get the token, so the claims are added here.
+  std::string text{body};
+  if (const auto& given = std::get<lease_fields>(read).data)
+    if (const auto data = lease_meta(*given, engine_.options, rights); data != *given) {
+      if (!data.valid()) return to(tracker_error({{}, to_string(data.why()), data.why()}));
+      text = with_lease_meta(body, data);
+    }
   const auto id = last_search_ += rounds_per_search;
-  searches_[id] = {{name, remove, std::string{body}, rights},
+  searches_[id] = {{name, remove, std::move(text), rights},
                    std::move(to),
                    engine_.env.now() + search_timeout,
                    id,

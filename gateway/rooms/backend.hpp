@@ -4,6 +4,7 @@
 // Thread-safety: gateway's thread only, except `read_event`, which is pure.
 #pragma once
 
+#include "gateway/auth/sender.hpp"
 #include "gateway/peers/relay.hpp"
 #include "rollcall/options.hpp"
 
@@ -18,10 +19,13 @@ struct backend_event {
   std::string tail; ///< `encode_tail`
 };
 
-/// Checks the parts of an event. `payload`: JSON text. `most`: bytes that one message between
-/// gateways may have. Errors: bad_topic, bad_option (the name), bad_frame (no JSON), too_large.
-std::variant<backend_event, problem> read_event(const std::string& topic, const std::string& event,
-                                                std::string_view payload, std::size_t most);
+/// Checks the parts of an event, and adds its sender if the options want that. `payload` and
+/// `sender`: JSON text. `most`: bytes that one message between gateways may have.
+/// Errors: bad_topic, bad_option (the name), bad_frame (the payload), too_large.
+std::variant<backend_event, problem> read_event(const gateway_options&, const std::string& topic,
+                                                const std::string& event, std::string_view payload,
+                                                std::size_t most,
+                                                std::string_view sender = backend_sender);
 
 /// Sends to all listeners of the topic but `except`, on all gateways.
 void broadcast_event(engine&, const backend_event&, const session* except = nullptr);

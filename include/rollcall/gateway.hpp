@@ -28,6 +28,7 @@ namespace rollcall::gateway {
 class server {
 public:
   /// Raises the soft limit of the process on file descriptors (RLIMIT_NOFILE) to the hard limit.
+  /// With `jwt_key_url`, waits for the first response of the provider.
   /// Errors: bad_option, bad_address, not_loopback, cannot_listen, bad_tls, other_system.
   static expected<std::unique_ptr<server>> start(caf::actor_system&, tracker, cluster_node,
                                                  gateway_options);
@@ -53,10 +54,13 @@ public:
   caf::error disconnect(const std::string& key);
 
   /// Reads the certificate, the key and those of tokens again, for later connections. If they
-  /// cannot be used, returns why and changes nothing. Errors: bad_tls, bad_option.
+  /// cannot be used, returns why and changes nothing. Otherwise it also starts a fetch of
+  /// `jwt_key_url`. Errors: bad_tls, bad_option.
   caf::error reload();
   /// Returns when the HTTPS certificate in use expires; nothing without HTTPS.
   std::optional<std::chrono::sys_seconds> certificate_expiry() const noexcept;
+  /// Returns why the keys of `jwt_key_url` are missing, for a readiness probe; empty if they are not.
+  std::string missing_keys() const;
   /// Returns the counters of the gateway, in the text format of Prometheus.
   std::string metrics() const;
   /// Closes the port and asks the clients to reconnect. Returns when all connections and threads

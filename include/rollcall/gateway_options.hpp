@@ -35,8 +35,15 @@ namespace rollcall::gateway {
 
 // -- rights ----------------------------------------------------------------------
 
-/// `disconnect` is for no topic: a grant has it by the pattern "*".
-enum class right : unsigned char { read = 1, track = 2, broadcast = 4, disconnect = 8 };
+/// `disconnect` and `backend` are for no topic: a grant has them by the pattern "*". An HTTP
+/// request with `backend` speaks as the application.
+enum class right : unsigned char {
+  read = 1,
+  track = 2,
+  broadcast = 4,
+  disconnect = 8,
+  backend = 16
+};
 
 /// Combines rights for `grant::topics`: `{"room:*", right::read | right::track}`.
 constexpr unsigned operator|(unsigned x, right y) noexcept { return x | static_cast<unsigned>(y); }
@@ -57,6 +64,10 @@ struct grant {
   /// Begin of the grant.
   std::optional<std::chrono::seconds> not_before;
   rollcall::meta claims; ///< of the token, for handlers
+  /// Like `topics`, but each name is one topic, even if it ends in a star.
+  std::vector<std::pair<std::string, unsigned>> literal_topics{};
+  /// The client has no identity. It gets a random key, and can only read by HTTP.
+  bool guest = false;
 
   bool allows(std::string_view topic, right what) const noexcept;
 
@@ -214,6 +225,19 @@ struct gateway_options {
   /// Is told why presences of a client are about to leave, such as "the client left the channel".
   /// `actor` is their `pid::actor`.
   std::function<void(std::uint64_t actor, std::string_view reason)> departed{};
+
+  // docs/authentication.md describes the following options.
+  std::string jwt_key_url{};              ///< an https URL of a JSON Web Key Set
+  std::string jwt_ca_file{};              ///< the CAs (PEM) for that URL; empty: the system's
+  std::vector<std::string> jwt_issuers{}; ///< a token's `iss` must be one of them; empty: any
+  /// Rules that give permissions, such as "read, track on room:*, user:{sub}".
+  std::vector<std::string> allow{};
+  /// Adds the field `phx_sender` to the payload of each event.
+  bool event_sender = false;
+  /// Names of events that only the backend may send. A star at the end matches any suffix.
+  std::vector<std::string> backend_events{};
+  /// Claims that are copied into each meta, as "CLAIM" or "FIELD=CLAIM".
+  std::vector<std::string> meta_claims{};
 };
 
 } // namespace rollcall::gateway

@@ -40,11 +40,31 @@ constexpr option_row<gateway_options> table[] = {
      "require JWTs signed with the secret in this file (HS256, HS384, HS512)",
      [](gateway_options& x) -> option_value { return &x.jwt_secret_file; }, form::not_empty},
     {nullptr, "jwt-key-file", "FILE",
-     "require JWTs that a public key in this file verifies (PEM, certificates or JSON Web Keys)",
+     "require JWTs, and verify them with the public keys in this file (PEM or JSON Web Keys)",
      [](gateway_options& x) -> option_value { return &x.jwt_key_file; }, form::not_empty},
+    {nullptr, "jwt-key-url", "URL",
+     "require JWTs, and verify them with the JSON Web Key Set at this HTTPS address",
+     [](gateway_options& x) -> option_value { return &x.jwt_key_url; }, form::not_empty},
+    {nullptr, "jwt-ca-file", "FILE",
+     "trust the CAs in this file (PEM) for --jwt-key-url, instead of the system's CAs",
+     [](gateway_options& x) -> option_value { return &x.jwt_ca_file; }, form::not_empty},
+    {nullptr, "jwt-issuer", "NAME", "accept only tokens whose claim iss names this issuer",
+     [](gateway_options& x) -> option_value { return &x.jwt_issuers; }, form::not_empty},
     {nullptr, "jwt-audience", "NAME",
      "accept only tokens whose claim aud names this audience",
      [](gateway_options& x) -> option_value { return &x.jwt_audiences; }},
+    {nullptr, "allow", "RULE",
+     "give permissions by a rule, such as \"read, track on room:*, user:{sub}\"; it may end with "
+     "\"if CLAIM=VALUE\" or \"for guests\"",
+     [](gateway_options& x) -> option_value { return &x.allow; }},
+    {nullptr, "event-sender", "", "name the sender of each event in its field phx_sender",
+     [](gateway_options& x) -> option_value { return &x.event_sender; }},
+    {nullptr, "backend-event", "NAME",
+     "let only the backend send events with this name, which may end with a star",
+     [](gateway_options& x) -> option_value { return &x.backend_events; }},
+    {nullptr, "meta-claim", "[FIELD=]CLAIM",
+     "copy this claim of the token into the client's metas, where the client cannot change it",
+     [](gateway_options& x) -> option_value { return &x.meta_claims; }},
     {nullptr, "origin", "ORIGIN",
      "allow pages from this origin (CORS), for example https://example.org",
      [](gateway_options& x) -> option_value { return &x.origins; }},
@@ -86,7 +106,10 @@ constexpr option_row<gateway_options> table[] = {
 int run_gateway(const std::vector<std::string>& args) {
   gateway_options options;
   more_options more{program, intro,
-                    [&](option_reader& all) { all.add<gateway_options>(table, options); },
+                    [&](option_reader& all) {
+                      all.add<gateway_options>(table, options);
+                      all.keep_lines_whole("allow");
+                    },
                     [&](const node_options&) { return gateway::validate(options).message; }};
   auto parsed = read_options(args, more);
   if (auto* end = std::get_if<early_end>(&parsed)) return say(*end);
@@ -133,6 +156,7 @@ int run_gateway(const std::vector<std::string>& args) {
     return in.ok() ? done(server->disconnect(key)) : in.problem();
   };
   beside.https_expiry = [&] { return server->certificate_expiry(); };
+  beside.unready = [&] { return server->missing_keys(); };
   beside.reload = [&] { return server->reload(); };
   beside.describe = [&](json_writer& out) { out.member("http", server->address()); };
   beside.stop = [&] { server->stop(); };

@@ -130,6 +130,11 @@ bool option_reader::is_list(const option& x) {
   return std::holds_alternative<std::vector<std::string>*>(x.to);
 }
 
+bool option_reader::splits(const option& x, std::string_view text) {
+  return is_list(x)
+         && (!x.whole_lines || text.find_first_of("\"'[") == text.find_first_not_of(" \t"));
+}
+
 option_reader::option* option_reader::find(std::string_view flag) {
   const auto found =
       std::find_if(all_.begin(), all_.end(), [&](auto& x) { return x.flag == flag; });
@@ -232,7 +237,7 @@ std::string option_reader::read_variable(std::string_view name, const std::strin
     to->given = place;
     return why;
   }
-  auto values = values_of(value, is_list(*to));
+  auto values = values_of(value, splits(*to, value));
   if (!values.why.empty()) return fmt::format("{}: {}", place, values.why);
   for (const auto& one : values.all)
     if (auto why = set(*to, place, one); !why.empty()) return why;
@@ -258,7 +263,7 @@ std::string option_reader::read_file(const std::string& path) {
     const auto [first, fresh] = lines.emplace(to, x.line);
     if (!fresh && !is_list(*to))
       return wrong(fmt::format("already set in line {}: remove one", first->second));
-    auto values = values_of(x.text, is_list(*to));
+    auto values = values_of(x.text, splits(*to, x.text));
     if (!values.why.empty()) return wrong(values.why);
     if (before.contains(to)) continue;
     if (values.all.empty()) values.all.emplace_back(); // an empty list is refused as an empty text

@@ -44,6 +44,9 @@ public:
                         [&row, &to] { return check_row(row, to).message; }, row.least, row.most,
                         section_});
   }
+  /// Lets a list take a line of the file, or a variable, as one value with spaces and commas.
+  /// Values in quotes are still a list. Requires that the flag was added.
+  void keep_lines_whole(std::string_view flag) { find(flag)->whole_lines = true; }
   /// Sets the heading under which `help` lists the rows that are added next.
   void begin_section(std::string heading) { section_ = std::move(heading); }
 
@@ -80,9 +83,12 @@ private:
     std::int64_t least, most; ///< see option_row
     std::string section;
     std::string given{}; ///< where, and the last value; empty if it was not given
+    bool whole_lines = false;
   };
 
   static bool is_list(const option&);
+  /// Returns true if the text of a line or variable may hold several values.
+  static bool splits(const option&, std::string_view text);
   /// Return the two columns of `help`: "--pool-size N", and the text with default and range.
   static std::string usage_of(const option&);
   static std::string description_of(const option&);

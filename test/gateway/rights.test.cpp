@@ -33,7 +33,7 @@ TEST_CASE("rights: claims allow what they name, and no more", "[gateway]") {
 
 TEST_CASE("rights: invalid claims are refused", "[gateway]") {
   for (const char* text :
-       {"", "[]", R"({"sub":1})", R"({"sub":""})", R"({"exp":"soon"})", R"({"exp":1e300})",
+       {"", "[]", R"({"sub":1.5})", R"({"sub":""})", R"({"exp":"soon"})", R"({"exp":1e300})",
         R"({"topics":[]})", R"({"topics":{"a":"read"}})", R"({"topics":{"a":[1]}})"}) {
     INFO(text);
     CHECK(std::holds_alternative<std::string>(read_claims(text)));

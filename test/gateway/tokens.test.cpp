@@ -327,7 +327,8 @@ TEST_CASE("tokens: times, and claims of another form", "[gateway]") {
   CHECK(
       mentions(at(R"({"exp":1767225600000})", 1), "exp of the token must be a number of seconds"));
   CHECK(mentions(at(R"({"exp":"1767225600"})", 1), "not a string"));
-  CHECK(mentions(at(R"({"sub":7})", 1), "sub"));
+  CHECK(mentions(at(R"({"sub":7.5})", 1), "sub"));
+  CHECK(std::get<grant>(x->check(token("HS256", secret, R"({"sub":7})"), {})).subject == "7");
   CHECK(mentions(at(R"({"topics":["room:*"]})", 1), "topics"));
 }
 
@@ -345,4 +346,30 @@ TEST_CASE("tokens: only those for this application, if it has a name", "[gateway
   CHECK(mentions(given(R"({"aud":[]})"), "needs the claim aud"));
   CHECK(mentions(given(R"({"sub":"ada"})"), "needs the claim aud"));
   CHECK(mentions(given(R"({"aud":7})"), "a string or an array of strings"));
+}
+
+TEST_CASE("tokens: only those of the issuers, if there are any", "[gateway]") {
+  const files a;
+  const auto x = tokens::load(a.write(secret), "", {}, {"https://a/", "b"});
+  const auto given = [&](const std::string& claims) {
+    return said(*std::get<0>(x), std::get<0>(x)->sign(claims));
+  };
+  CHECK(given(R"({"iss":"b"})") == "");
+  CHECK(mentions(given(R"({"iss":"https://a"})"), "including a final slash"));
+  for (const char* claims : {"{}", R"({"iss":["b"]})"})
+    CHECK(mentions(given(claims), "needs the claim iss"));
+}
+
+TEST_CASE("tokens: a short RSA key is refused or reported", "[gateway]") {
+  const key_ptr broken{EVP_RSA_gen(512), EVP_PKEY_free}, weak{EVP_RSA_gen(1024), EVP_PKEY_free};
+  for (const auto& file : {public_pem(broken), jwk(broken)})
+    CHECK(mentions(refusal("", file), "RSA key of 512 bits"));
+  const auto x = with("", public_pem(weak));
+  CHECK(mentions(x->warning(), "RSA key of 1024 bits"));
+  CHECK(said(*x, token("RS256", weak.get())) == "");
+  signing_keys published;
+  CHECK(published.add_published_keys(R"({"keys":[)" + jwk(weak) + "," + jwk(ec("P-256")) + "]}")
+        == "");
+  CHECK_FALSE(published.accepts("RS256"));
+  CHECK(mentions(published.key_doubt(), "RSA key of 1024 bits"));
 }

@@ -22,7 +22,7 @@ const topics = { "room:*": ["read", "track", "broadcast"], "news": ["read"] }
 const good = () => token({ sub: "ada", exp: soon(), topics }, { secret })
 
 test("the manual's sample token is what its code signs, and the gateway accepts it", async t => {
-  const page = readFileSync(process.env.ROLLCALL_DOCS + "/gateway.md", "utf8")
+  const page = readFileSync(process.env.ROLLCALL_DOCS + "/authentication.md", "utf8")
   const code = page.match(/```js\n(import { createHmac }[^]*?)```/)[1], shown = page.match(/^eyJ.*$/m)[0]
   const { default: signed } = await import("data:text/javascript," + encodeURIComponent(code + "export default token"))
   assert.equal(signed, shown)
@@ -102,7 +102,7 @@ test("a token that is wrong, expired or missing is refused, and nothing is track
     "of another secret": token({ sub: "ada", exp: soon(), topics }, { secret: "another" }),
     expired: token({ sub: "ada", exp: 1000, topics }, { secret }),
     "without a signature": none,
-    "with claims of another form": token({ sub: 7, topics }, { secret }),
+    "with claims of another form": token({ sub: [7], topics }, { secret }),
   }
   for (const [what, text] of Object.entries(bad)) {
     await assert.rejects(raw(a, { path: `/socket/websocket?vsn=2.0.0&token=${text}` }), { status: 403 }, what)

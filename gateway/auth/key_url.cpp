@@ -1,0 +1,76 @@
+#include "gateway/auth/key_url.hpp"
+
+#include <algorithm>
+#include <cctype>
+#include <charconv>
+
+namespace rollcall::gateway {
+
+namespace {
+
+constexpr std::size_t max_url_bytes = 2048; // the usual limit of servers and proxies
+
+bool is_url_text(std::string_view text) {
+  return text.size() <= max_url_bytes
+         && std::all_of(text.begin(), text.end(), [](char c) { return c > ' ' && c < 0x7f; });
+}
+
+bool is_url_host(std::string_view host, bool in_brackets) {
+  return !host.empty() && host.size() <= 253
+         && std::all_of(host.begin(), host.end(), [&](unsigned char c) {
+              return in_brackets ? std::isxdigit(c) != 0 || c == ':' || c == '.'
+                                 : std::isalnum(c) != 0 || c == '-' || c == '.' || c == '_';
+            });
+}
+
+} // namespace
+
+std::variant<https_url, std::string> parse_https_url(std::string_view text) {
+  constexpr std::string_view scheme = "https://";
+  if (!is_url_text(text))
+    return "the URL must have at most 2048 ASCII characters, and no spaces: percent-encode others";
+  if (!text.starts_with(scheme))
+    return "the URL must start with https://, since anyone on the path could replace the keys "
+           "otherwise: use HTTPS, or give a file to --jwt-key-file";
+  text.remove_prefix(scheme.size());
+  text = text.substr(0, text.find('#'));
+  const auto authority = text.substr(0, text.find_first_of("/?"));
+  if (authority.find('@') != authority.npos)
+    return "a user or password in the URL is not supported: remove it";
+  const bool in_brackets = authority.starts_with('[');
+  const auto host_end = authority.find(in_brackets ? ']' : ':');
+  const auto host = in_brackets ? authority.substr(1, host_end - 1) : authority.substr(0, host_end);
+  if (!is_url_host(host, in_brackets) || (in_brackets && host_end == authority.npos))
+    return "the URL has no valid host: write it like https://example.org/.well-known/jwks.json";
+  https_url url{std::string{host}, 443, std::string{authority},
+                std::string{text.substr(authority.size())}};
+  if (!url.target.starts_with('/')) url.target.insert(0, 1, '/');
+  const auto port = authority.substr(host.size() + (in_brackets ? 2 : 0));
+  if (port.empty()) return url;
+  const auto* end = port.data() + port.size();
+  const auto read = std::from_chars(port.data() + 1, end, url.port);
+  if (port.front() != ':' || read.ec != std::errc{} || read.ptr != end || url.port == 0)
+    return "the port must be a number from 1 to 65535";
+  return url;
+}
+
+std::variant<signing_keys, fetch_failure> read_key_response(const https_response& response) {
+  const auto status = response.status;
+  if (status >= 300 && status < 400) {
+    const bool can_show = !response.location.empty() && is_url_text(response.location);
+    return fetch_failure{"the provider redirects" + (can_show ? " to " + response.location : "")
+                         + ", and the gateway follows no redirect: give the final URL"};
+  }
+  if (status != 200) {
+    const bool temporary = status >= 500 || status == 408 || status == 429;
+    return fetch_failure{"the provider responds with status " + std::to_string(status)
+                             + (temporary ? "" : ": check the URL"),
+                         temporary};
+  }
+  signing_keys keys;
+  if (auto why = keys.add_published_keys(response.body); !why.empty())
+    return fetch_failure{std::move(why)};
+  return keys;
+}
+
+} // namespace rollcall::gateway

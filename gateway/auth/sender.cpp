@@ -1,0 +1,113 @@
+#include "gateway/auth/sender.hpp"
+
+#include "base/text.hpp"
+#include "gateway/auth/rights.hpp"
+#include "gateway/channels/json_parts.hpp"
+#include "json/read.hpp"
+
+#include <algorithm>
+#include <utility>
+
+namespace rollcall::gateway {
+
+namespace {
+
+constexpr event_refusal reserved_event{
+    true, "--backend-event reserves this event for the backend: send it by HTTP, with a token that "
+          "has the permission backend"};
+
+/// realtime-js compares the names of events in lower case, which turns two other letters into
+/// ASCII.
+std::string fold_event_name(std::string_view name) {
+  constexpr std::string_view kelvin_sign = "\u212A", dotted_capital_i = "\u0130";
+  std::string folded;
+  while (!name.empty()) {
+    char c = name.front();
+    std::size_t size = 1;
+    if (c >= 'A' && c <= 'Z') {
+      c = static_cast<char>(c - 'A' + 'a');
+    } else if (name.starts_with(kelvin_sign)) {
+      c = 'k';
+      size = kelvin_sign.size();
+    } else if (name.starts_with(dotted_capital_i)) {
+      c = 'i';
+      size = dotted_capital_i.size();
+    }
+    folded += c;
+    name.remove_prefix(size);
+  }
+  return folded;
+}
+
+bool is_reserved_event(const gateway_options& options, std::string_view name) {
+  if (options.backend_events.empty()) return false;
+  const auto folded = fold_event_name(name);
+  return std::any_of(options.backend_events.begin(), options.backend_events.end(),
+                     [&](const std::string& x) { return matches(fold_event_name(x), folded); });
+}
+
+/// Removes the JSON string at the start of `text`, and returns its value.
+std::string take_json_string(std::string_view& text) {
+  std::size_t end = 1;
+  for (; text[end] != '"'; ++end)
+    if (text[end] == '\\') ++end;
+  const auto literal = text.substr(0, end + 1);
+  text.remove_prefix(literal.size());
+  if (literal.find('\\') == literal.npos) return std::string{literal.substr(1, end - 1)};
+  const auto read = read_json(literal, 1);
+  const auto* value = std::get_if<boost::json::value>(&read);
+  return value == nullptr ? std::string{} : std::string{value->get_string().subview()};
+}
+
+} // namespace
+
+std::string client_sender(const grant& rights, std::string_view channel_key) {
+  const auto key = rights.subject ? std::string_view{*rights.subject} : channel_key;
+  std::string text = R"({"key":)";
+  if (key.empty())
+    text += "null";
+  else
+    append_json_string(text, key);
+  return text + (rights.guest ? R"(,"guest":true})" : "}");
+}
+
+void add_sender(std::string& tail, std::string_view sender) {
+  tail.erase(tail.rfind('}'));
+  if (!without_space(tail).ends_with('{')) tail += ',';
+  tail.append(R"("phx_sender":)").append(sender).append("}]");
+}
+
+std::optional<event_refusal> check_event(const gateway_options& options, std::string_view event,
+                                         std::string_view payload, bool from_backend) {
+  if (!from_backend && is_reserved_event(options, event)) return reserved_event;
+  // The events of realtime-js are all named "broadcast", and have their own name in the payload.
+  const bool has_inner_name =
+      !from_backend && !options.backend_events.empty() && fold_event_name(event) == "broadcast";
+  if (!options.event_sender && !has_inner_name) return std::nullopt;
+  if (!without_space(payload).starts_with('{'))
+    return event_refusal{false, "the payload must be a JSON object"};
+  std::optional<event_refusal> refusal;
+  each_part(payload, [&](std::string_view part) {
+    part = without_space(part);
+    if (part.empty()) return;
+    const auto name = take_json_string(part);
+    if (options.event_sender && name == "phx_sender")
+      refusal = {false, "the gateway sets the field phx_sender: remove it from the payload"};
+    if (!has_inner_name || name != "event") return;
+    auto value = without_space(without_space(part).substr(1)); // after the colon
+    if (value.starts_with('"') && is_reserved_event(options, take_json_string(value)))
+      refusal = reserved_event;
+  });
+  return refusal;
+}
+
+std::string_view check_backend_event(std::string_view name) {
+  const auto is_plain = [](char c) { return c > ' ' && c < 0x7f && c != ','; };
+  if (name.empty() || !std::all_of(name.begin(), name.end(), is_plain))
+    return "give one name of ASCII characters, without spaces or commas";
+  if (name.substr(0, name.size() - 1).find('*') != name.npos)
+    return "a star must be the last character";
+  return {};
+}
+
+} // namespace rollcall::gateway

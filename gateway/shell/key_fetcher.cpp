@@ -1,0 +1,83 @@
+#include "gateway/shell/key_fetcher.hpp"
+
+#include <utility>
+
+namespace rollcall::gateway {
+
+key_fetcher::key_fetcher(engine& e, boost::asio::io_context& io, https_client client)
+    : engine_(e),
+      io_(io),
+      client_(std::move(client)),
+      option_("--jwt-key-url \"" + e.options.jwt_key_url + "\""),
+      timer_(e.timers) {}
+
+std::variant<std::unique_ptr<key_fetcher>, problem>
+key_fetcher::start(engine& e, boost::asio::io_context& io) {
+  const auto& options = e.options;
+  auto client = https_client::make(std::get<https_url>(parse_https_url(options.jwt_key_url)),
+                                   options.jwt_ca_file);
+  if (const auto* why = std::get_if<std::string>(&client))
+    return problem{errc::bad_option, "--jwt-ca-file \"" + options.jwt_ca_file + "\": " + *why};
+  auto self = std::make_unique<key_fetcher>(e, io, std::get<https_client>(std::move(client)));
+  std::optional<fetch_failure> failure;
+  boost::asio::io_context first_fetch{1};
+  self->schedule_.begin(e.env.now());
+  self->client_.get(first_fetch,
+                    [&](https_client::result x) { failure = self->take(std::move(x)); });
+  first_fetch.run();
+  if (failure && !failure->temporary)
+    return problem{errc::bad_option, self->option_ + ": " + failure->why};
+  self->conclude(failure);
+  if (options.jwt_issuers.empty() && options.jwt_audiences.empty())
+    e.warn("the gateway accepts every token that the provider signs, even one for another "
+           "application: give --jwt-issuer and --jwt-audience");
+  return self;
+}
+
+std::string key_fetcher::missing() const {
+  // /ready needs no token, so the URL and the cause stay in the log.
+  return has_keys_ ? "" : "the keys of --jwt-key-url have not arrived: see the log";
+}
+
+void key_fetcher::on_unknown_key() {
+  schedule_.on_unknown_key();
+  arm();
+}
+
+void key_fetcher::reload() {
+  schedule_.on_reload();
+  arm();
+}
+
+std::optional<fetch_failure> key_fetcher::take(https_client::result result) {
+  if (auto* failure = std::get_if<fetch_failure>(&result)) return std::move(*failure);
+  auto read = read_key_response(std::get<https_response>(result));
+  if (auto* failure = std::get_if<fetch_failure>(&read)) return std::move(*failure);
+  auto& fresh = std::get<signing_keys>(read);
+  if (!fresh.key_doubt().empty() && fresh.key_doubt() != keys_.key_doubt())
+    engine_.warn(option_ + ": " + fresh.key_doubt());
+  keys_ = std::move(fresh);
+  has_keys_ = true;
+  return std::nullopt;
+}
+
+void key_fetcher::conclude(const std::optional<fetch_failure>& failure) {
+  if (failure && failure->why != failure_)
+    engine_.warn(
+        option_ + ": " + failure->why + ". The gateway keeps trying, and "
+        + (has_keys_ ? "the former keys stay in use" : "is not ready until it has the keys"));
+  failure_ = failure ? failure->why : "";
+  schedule_.end(!failure, engine_.env.now());
+  arm();
+}
+
+void key_fetcher::arm() {
+  const auto due = schedule_.due();
+  if (due == instant::max() || (timer_.pending() && timer_.due() == due)) return;
+  timer_.set(due, [this] {
+    schedule_.begin(engine_.env.now());
+    client_.get(io_, [this](https_client::result x) { conclude(take(std::move(x))); });
+  });
+}
+
+} // namespace rollcall::gateway

@@ -1,0 +1,52 @@
+// Keeps the keys of `gateway_options::jwt_key_url` current. `key_schedule` says when to fetch them.
+//
+// Thread-safety: the gateway's thread only, except `missing`.
+#pragma once
+
+#include "gateway/auth/key_schedule.hpp"
+#include "gateway/engine/engine.hpp"
+#include "gateway/transport/https_client.hpp"
+#include "rollcall/options.hpp"
+
+#include <atomic>
+#include <memory>
+#include <optional>
+#include <string>
+#include <variant>
+
+namespace rollcall::gateway {
+
+class key_fetcher {
+public:
+  /// Fetches the keys once, and waits for that. If the provider is away, the fetcher starts without
+  /// keys. Requires that the gateway's thread has not started. Errors: bad_option.
+  static std::variant<std::unique_ptr<key_fetcher>, problem> start(engine&,
+                                                                   boost::asio::io_context&);
+  key_fetcher(engine&, boost::asio::io_context&, https_client);
+
+  /// Returns the last good keys, which are empty before the first success.
+  const signing_keys& keys() const noexcept { return keys_; }
+  /// Returns why there are no keys; empty if there are.
+  std::string missing() const;
+
+  void on_unknown_key();
+  void reload();
+
+private:
+  /// Takes the keys of a response, or returns why there are none.
+  std::optional<fetch_failure> take(https_client::result);
+  void conclude(const std::optional<fetch_failure>&);
+  void arm();
+
+  engine& engine_;
+  boost::asio::io_context& io_;
+  https_client client_;
+  const std::string option_; ///< the option with its value, for messages
+  key_schedule schedule_;
+  timer timer_;
+  signing_keys keys_;
+  std::atomic<bool> has_keys_ = false;
+  std::string failure_; ///< why the last fetch failed; empty if it did not
+};
+
+} // namespace rollcall::gateway

@@ -1,0 +1,217 @@
+#include "gateway/transport/https_client.hpp"
+
+#include "base/platform.hpp"
+#include "base/user_file.hpp"
+#include "cluster/mesh/address.hpp"
+#include "gateway/event_loop.hpp"
+
+#include <boost/asio/ssl/context.hpp>
+#include <boost/asio/ssl/stream.hpp>
+#include <boost/asio/write.hpp>
+#include <boost/beast/core/flat_buffer.hpp>
+#include <boost/beast/http/parser.hpp>
+#include <boost/beast/http/read.hpp>
+#include <boost/beast/http/string_body.hpp>
+
+#include <cerrno>
+#include <chrono>
+#include <openssl/err.h>
+#include <openssl/x509v3.h>
+#include <utility>
+
+namespace rollcall::gateway {
+
+namespace {
+
+/// The start of a gateway waits for its first request.
+constexpr std::chrono::seconds https_get_timeout{5};
+/// An address that drops packets, as IPv6 does in some networks, must leave time for the next one.
+constexpr std::chrono::milliseconds https_connect_timeout{1500};
+constexpr std::size_t max_ca_file_bytes = std::size_t{4} * 1024 * 1024; // Debian's has 0.2 MiB
+constexpr std::uint32_t max_response_header_bytes = 64 * 1024;          // CDNs add many cookies
+
+/// One request. Its pending operations own it.
+class https_exchange : public std::enable_shared_from_this<https_exchange> {
+public:
+  https_exchange(boost::asio::io_context& io, https_url url,
+                 std::shared_ptr<boost::asio::ssl::context> tls,
+                 std::function<void(https_client::result)> done)
+      : url_(std::move(url)),
+        tls_(std::move(tls)),
+        done_(std::move(done)),
+        resolver_(io),
+        stream_(io, *tls_),
+        deadline_(io),
+        connect_deadline_(io) {}
+
+  void start() try {
+    deadline_.expires_after(https_get_timeout);
+    deadline_.async_wait([self = shared_from_this()](error_code error) {
+      if (!error) self->fail("the provider did not respond within five seconds", true);
+    });
+    resolver_.async_resolve(
+        url_.host, std::to_string(url_.port), resolver::numeric_service,
+        [self = shared_from_this()](error_code error, const resolver::results_type& found) {
+          if (error) return self->fail("cannot look up the host: " + error.message(), true);
+          self->next_address_ = found.begin();
+          self->connect({});
+        });
+  } catch (const boost::system::system_error& error) { // the resolver needs a thread
+    fail(std::string{"cannot look up the host: "} + error.what(), true);
+  }
+
+private:
+  using error_code = boost::system::error_code;
+  using resolver = boost::asio::ip::basic_resolver<boost::asio::ip::tcp, event_loop>;
+
+  bool has_more_addresses() const { return next_address_ != resolver::results_type::iterator{}; }
+
+  void connect(error_code error) {
+    auto& socket = stream_.next_layer();
+    while (done_ && has_more_addresses()) {
+      const auto endpoint = (next_address_++)->endpoint();
+      socket.close(error);
+      // Asio's own sockets would be inherited by children of the process.
+      auto opened = platform::open_socket(endpoint.protocol().family(), 0);
+      if (opened)
+        socket.assign(endpoint.protocol(), opened.get(), error);
+      else
+        error.assign(errno, boost::system::system_category());
+      if (error) continue;
+      opened.release();
+      if (has_more_addresses()) limit_connect();
+      return socket.async_connect(endpoint, [self = shared_from_this()](error_code failed) {
+        self->connect_deadline_.expires_at(loop_timer::time_point::max());
+        if (failed) return self->connect(failed);
+        self->handshake();
+      });
+    }
+    fail("cannot connect: " + error.message(), true);
+  }
+
+  void limit_connect() {
+    connect_deadline_.expires_after(https_connect_timeout);
+    connect_deadline_.async_wait([self = shared_from_this()](error_code error) {
+      if (self->connect_deadline_.expiry() <= loop_timer::clock_type::now())
+        self->stream_.next_layer().cancel(error);
+    });
+  }
+
+  void handshake() {
+    auto* ssl = stream_.native_handle();
+    const auto* host = url_.host.c_str();
+    SSL_set_hostflags(ssl, X509_CHECK_FLAG_NO_PARTIAL_WILDCARDS);
+    const bool named =
+        cluster::is_numeric(url_.host)
+            ? X509_VERIFY_PARAM_set1_ip_asc(SSL_get0_param(ssl), host) == 1
+            : SSL_set1_host(ssl, host) == 1 && SSL_set_tlsext_host_name(ssl, url_.host.data()) == 1;
+    if (!named) return fail("TLS does not accept this host name: check the URL", false);
+    stream_.async_handshake(
+        boost::asio::ssl::stream_base::client,
+        [self = shared_from_this()](error_code error) { self->on_handshake(error); });
+  }
+
+  void on_handshake(error_code error) {
+    if (const auto verdict = SSL_get_verify_result(stream_.native_handle()); verdict != X509_V_OK)
+      return fail(std::string{"the provider's certificate is not trusted ("}
+                      + X509_verify_cert_error_string(verdict)
+                      + "): check the host name, and install ca-certificates or give --jwt-ca-file",
+                  false);
+    if (error && error.category() == boost::asio::error::get_ssl_category())
+      return fail("the TLS handshake failed (" + error.message() + "): check the host and port",
+                  false);
+    if (error) return fail("the TLS handshake was interrupted: " + error.message(), true);
+    request_ = "GET " + url_.target + " HTTP/1.1\r\nHost: " + url_.authority
+               + "\r\nAccept: application/json, application/jwk-set+json\r\n"
+                 "Accept-Encoding: identity\r\nUser-Agent: rollcall\r\nConnection: close\r\n\r\n";
+    boost::asio::async_write(
+        stream_, boost::asio::buffer(request_),
+        [self = shared_from_this()](error_code failed, std::size_t) { self->read(failed); });
+  }
+
+  /// Reads in steps, because Beast 1.81 misses `body_limit` when it parses header and body at once.
+  void read(error_code error) {
+    namespace http = boost::beast::http;
+    if (error == http::error::body_limit || error == http::error::header_limit)
+      return fail("the response is too large for a key set: check the URL", false);
+    if (error) return fail("cannot read the response: " + error.message(), true);
+    if (parser_.is_done()) {
+      auto& message = parser_.get();
+      const auto location = message[http::field::location];
+      return finish(https_response{
+          message.result_int(), {location.data(), location.size()}, std::move(message.body())});
+    }
+    if (!parser_.got_some()) {
+      parser_.header_limit(max_response_header_bytes);
+      parser_.body_limit(max_key_set_bytes);
+    }
+    http::async_read_some(
+        stream_, buffer_, parser_,
+        [self = shared_from_this()](error_code failed, std::size_t) { self->read(failed); });
+  }
+
+  void fail(std::string why, bool temporary) { finish(fetch_failure{std::move(why), temporary}); }
+
+  /// Only the first result counts: it cancels the other operations, which then fail.
+  void finish(https_client::result result) {
+    const auto done = std::exchange(done_, nullptr);
+    if (!done) return;
+    error_code ignored;
+    deadline_.cancel();
+    resolver_.cancel();
+    stream_.next_layer().close(ignored);
+    ERR_clear_error();
+    done(std::move(result));
+  }
+
+  https_url url_;
+  std::shared_ptr<boost::asio::ssl::context> tls_;
+  std::function<void(https_client::result)> done_;
+  resolver resolver_;
+  resolver::results_type::iterator next_address_; ///< it keeps the results alive
+  boost::asio::ssl::stream<tcp_socket> stream_;
+  loop_timer deadline_, connect_deadline_;
+  std::string request_;
+  boost::beast::flat_buffer buffer_{max_key_set_bytes};
+  boost::beast::http::response_parser<boost::beast::http::string_body> parser_;
+};
+
+/// Returns what is wrong with the file.
+std::string trust_ca_file(boost::asio::ssl::context& tls, const std::string& path) {
+  const auto file = read_user_file(path, max_ca_file_bytes);
+  if (!file.why.empty()) return "cannot read it: " + file.why;
+  const auto text = pem_lines(without_mark(file.bytes));
+  if (pem_is_cut(text)) return "it has a block that is cut off: copy the file again";
+  boost::system::error_code error;
+  if (!text.empty()) tls.add_certificate_authority(boost::asio::buffer(text), error);
+  ERR_clear_error();
+  if (!text.empty() && !error) return {};
+  const auto way = way_to_pem(file.bytes, "x509");
+  return way.empty() ? "it holds no certificate: give the CA's certificate in PEM form" : way;
+}
+
+} // namespace
+
+std::variant<https_client, std::string> https_client::make(https_url url,
+                                                           const std::string& ca_file) {
+  using context = boost::asio::ssl::context;
+  https_client client;
+  client.url_ = std::move(url);
+  client.tls_ = std::make_shared<context>(context::tls_client);
+  auto* native = client.tls_->native_handle();
+  SSL_CTX_set_min_proto_version(native, TLS1_2_VERSION);
+  SSL_CTX_set_verify(native, SSL_VERIFY_PEER, nullptr);
+  // A response without a length ends with the connection. If it is cut, its JSON is invalid.
+  SSL_CTX_set_options(native, SSL_OP_IGNORE_UNEXPECTED_EOF);
+  if (ca_file.empty())
+    SSL_CTX_set_default_verify_paths(native);
+  else if (auto why = trust_ca_file(*client.tls_, ca_file); !why.empty())
+    return why;
+  return client;
+}
+
+void https_client::get(boost::asio::io_context& io, std::function<void(result)> done) const {
+  std::make_shared<https_exchange>(io, url_, tls_, std::move(done))->start();
+}
+
+} // namespace rollcall::gateway

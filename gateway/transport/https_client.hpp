@@ -1,0 +1,37 @@
+// Gets one fixed URL over HTTPS. It verifies the server's certificate and name, and uses neither
+// redirects nor proxies.
+//
+// Thread-safety: the thread of the event loop only.
+#pragma once
+
+#include "gateway/auth/key_url.hpp"
+
+#include <boost/asio/io_context.hpp>
+
+#include <functional>
+#include <memory>
+#include <string>
+#include <variant>
+
+namespace boost::asio::ssl {
+class context;
+} // namespace boost::asio::ssl
+
+namespace rollcall::gateway {
+
+class https_client {
+public:
+  using result = std::variant<https_response, fetch_failure>;
+
+  /// `ca_file`: the CAs to trust, in PEM; empty: the system's. Returns what is wrong with the file.
+  static std::variant<https_client, std::string> make(https_url, const std::string& ca_file);
+
+  /// Calls `done` once, within five seconds, unless the event loop stops before.
+  void get(boost::asio::io_context&, std::function<void(result)> done) const;
+
+private:
+  https_url url_;
+  std::shared_ptr<boost::asio::ssl::context> tls_;
+};
+
+} // namespace rollcall::gateway

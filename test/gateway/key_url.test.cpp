@@ -1,0 +1,106 @@
+// The URL of a provider's keys, its responses, and when it is asked.
+#include "gateway/auth/key_url.hpp"
+
+#include "gateway/auth/key_schedule.hpp"
+#include "test/catch.hpp"
+
+#include <random>
+#include <vector>
+
+using namespace rollcall::gateway;
+using namespace std::chrono_literals;
+using Catch::Matchers::Contains;
+
+TEST_CASE("key URL: its parts", "[gateway]") {
+  const auto parts = [](const char* text) {
+    const auto x = std::get<https_url>(parse_https_url(text));
+    return x.host + " " + std::to_string(x.port) + " " + x.authority + " " + x.target;
+  };
+  CHECK(parts("https://example.org") == "example.org 443 example.org /");
+  CHECK(parts("https://example.org?a=/b#c") == "example.org 443 example.org /?a=/b");
+  CHECK(parts("https://example.org:8443/a@b:c") == "example.org 8443 example.org:8443 /a@b:c");
+  CHECK(parts("https://[::1]:1/k") == "::1 1 [::1]:1 /k");
+  const std::pair<const char*, const char*> bad[] = {
+      {"http://example.org", "must start with https"},
+      {"example.org/keys", "must start with https"},
+      {"https://example.org/a b", "no spaces"},
+      {"https://example.org/\r\nHost:x", "no spaces"},
+      {"https://a:b@example.org", "password"},
+      {"https:///keys", "no valid host"},
+      {"https://{tenant}.example.org", "no valid host"},
+      {"https://[::1/keys", "no valid host"},
+      {"https://[::1]80", "port"},
+      {"https://example.org:/", "port"},
+      {"https://example.org:0", "port"},
+      {"https://example.org:65536", "port"}};
+  for (const auto& [text, cause] : bad) {
+    INFO(text);
+    CHECK_THAT(std::get<std::string>(parse_https_url(text)), Contains(cause));
+  }
+}
+
+TEST_CASE("key URL: a response without keys says why", "[gateway]") {
+  const auto failure = [](const https_response& x) {
+    return std::get<fetch_failure>(read_key_response(x));
+  };
+  for (const unsigned status : {408U, 429U, 500U, 503U}) CHECK(failure({status, {}, {}}).temporary);
+  for (const unsigned status : {200U, 301U, 401U, 404U})
+    CHECK_FALSE(failure({status, {}, {}}).temporary);
+  CHECK_THAT(failure({302, "/a\x1b", {}}).why, Contains("redirects, and"));
+  CHECK_THAT(failure({200, {}, "<html>"}).why, Contains("not a JSON Web Key Set"));
+  CHECK_THAT(failure({200, {}, R"({"jwks_uri":"x"})"}).why, Contains("OpenID configuration"));
+  CHECK_THAT(failure({200, {}, R"({"keys":[]})"}).why, Contains("no public key"));
+  CHECK_THAT(failure({200, {}, R"({"kty":"oct","k":"AAAB"})"}).why, Contains("no public key"));
+}
+
+TEST_CASE("key schedule: failures are retried ever more slowly", "[gateway]") {
+  key_schedule schedule;
+  auto now = instant{} + 1h;
+  CHECK(schedule.due() <= now);
+  const auto delay_after = [&](bool succeeded) {
+    schedule.begin(now);
+    CHECK(schedule.due() == instant::max());
+    schedule.end(succeeded, now);
+    const auto before = std::exchange(now, schedule.due());
+    return (now - before) / 1s;
+  };
+  for (const int seconds : {1, 2, 4, 8, 16, 30, 30}) CHECK(delay_after(false) == seconds);
+  CHECK(delay_after(true) == 300);
+  CHECK(delay_after(false) == 1);
+  schedule.begin(now);
+  schedule.on_reload(); // the running fetch may be too early
+  schedule.end(true, now);
+  CHECK(schedule.due() <= now);
+}
+
+TEST_CASE("key schedule: unknown keys are fetched soon, at a bounded rate", "[gateway]") {
+  for (unsigned seed = 1; seed <= 50; ++seed) {
+    INFO("seed " << seed);
+    std::mt19937 random{seed};
+    key_schedule schedule;
+    const auto start = instant{} + 1h;
+    auto fetch_ends = instant::max(), waiting_since = instant::max();
+    long fetches = 0;
+    bool in_time = true;
+    for (auto now = start; now < start + 1000s; now += 100ms) {
+      if (random() % (std::size_t{seed} * seed) == 0) {
+        schedule.on_unknown_key();
+        waiting_since = std::min(waiting_since, now);
+      }
+      if (now >= fetch_ends) {
+        schedule.end(true, now);
+        fetch_ends = instant::max();
+      }
+      if (now >= schedule.due()) {
+        schedule.begin(now);
+        ++fetches;
+        fetch_ends = now + random() % 50 * 100ms;
+        waiting_since = instant::max();
+      }
+      in_time = in_time && waiting_since >= now - key_schedule::client_interval;
+    }
+    CHECK(in_time);
+    CHECK(fetches >= 4);
+    CHECK(fetches <= 1000s / key_schedule::client_interval + 4);
+  }
+}
