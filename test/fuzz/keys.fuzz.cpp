@@ -1,8 +1,10 @@
 // Fuzzes the files that hold the keys and secrets of tokens: JSON Web Keys, PEM, and other bytes.
+// Also fuzzes the URL of a provider's keys, and its response.
 //
 // A file is used or refused with a reason of one line. A public key accepts no signature that it
 // has not made, and no file opens the gateway to tokens that are signed with an empty secret.
 #include "gateway/auth/json_web_key.hpp"
+#include "gateway/auth/key_url.hpp"
 #include "gateway/auth/signing_keys.hpp"
 #include "test/fuzz/target.hpp"
 
@@ -64,6 +66,25 @@ void secret(std::string_view file) {
 void base64(std::string_view text) {
   const auto bytes = decode_base64(text);
   if (bytes) must(bytes->size() <= text.size() * 3 / 4, "base64 becomes shorter");
+  must(decode_base64(encode_base64url(text)) == text, "what is encoded can be decoded");
+}
+
+void response(std::string_view body) {
+  const auto read = read_key_response({200, {}, std::string{body}});
+  if (const auto* keys = std::get_if<signing_keys>(&read))
+    must(keys->has_public_keys() && !keys->accepts("HS256"), "a provider gives only public keys");
+  else
+    check_reason(std::get<fetch_failure>(read).why);
+  check_reason(std::get<fetch_failure>(read_key_response({302, std::string{body}, {}})).why);
+}
+
+void address(std::string_view text) {
+  const auto parsed = parse_https_url(text);
+  const auto* url = std::get_if<https_url>(&parsed);
+  if (url == nullptr) return;
+  must(!url->host.empty() && url->port != 0 && url->target.starts_with('/'), "a URL has its parts");
+  must((url->authority + url->target).find_first_of(" \r\n") == std::string::npos,
+       "a URL cannot add to the request");
 }
 
 } // namespace
@@ -72,9 +93,15 @@ static void run(std::string_view input) {
   source in{input};
   const auto kind = in.below(3);
   const auto file = in.rest();
-  if (kind == 0) return public_keys(file);
-  if (kind == 1) return secret(file);
-  base64(file);
+  if (kind == 0) {
+    public_keys(file);
+    response(file);
+  } else if (kind == 1) {
+    secret(file);
+  } else {
+    base64(file);
+    address(file);
+  }
 }
 
 static std::vector<std::string> seeds() {
@@ -100,6 +127,8 @@ static std::vector<std::string> seeds() {
           "\x01 0123456789abcdefghijklmnopqrstuv\r\n",
           "\x01\"QUFBQUFBQUFBQUFBQUFBQUFBQUE=\"\n",
           "\x01{\"kty\":\"oct\",\"k\":\"QUFBQUFBQUFBQUFBQUFBQUFBQUE\"}",
+          "\x02https://example.org:8443/keys?a=b#c",
+          "\x02https://[::1]:443",
           "\x02QUFBQUFBQUFBQUFBQUFBQUFBQUE="};
 }
 

@@ -1,0 +1,87 @@
+// Fuzzes rules with the claims that they read, and the checks of events.
+//
+// No claim becomes a wildcard or a global permission. An event that is accepted stays valid JSON,
+// has the gateway's sender, and has no reserved name.
+#include "gateway/auth/claims.hpp"
+#include "gateway/auth/rights.hpp"
+#include "gateway/auth/rules.hpp"
+#include "gateway/auth/sender.hpp"
+#include "gateway/channels/frame.hpp"
+#include "test/fuzz/target.hpp"
+
+#include <algorithm>
+
+namespace rollcall::fuzz::of_access {
+
+namespace {
+
+using namespace gateway;
+
+void apply_rule(const std::string& text, std::string_view claims) {
+  const auto parsed = access_rules::parse({text});
+  auto read = read_claims(claims);
+  auto* rights = std::get_if<grant>(&read);
+  if (rights == nullptr) return;
+  if (check_meta_claims({text}).empty())
+    must(with_claims({}, {text}, *rights).view().size() <= 1, "a claim sets one field");
+  const auto* rules = std::get_if<access_rules>(&parsed);
+  rights->topics.clear();
+  if (rules == nullptr || !rules->apply(*rights).empty()) return;
+  must(rights->topics.size() + rights->literal_topics.size() <= max_rule_patterns,
+       "the topics of a token are bounded");
+  if (text.find('*') == text.npos)
+    must(!is_backend(*rights)
+             && std::none_of(rights->topics.begin(), rights->topics.end(),
+                             [](const auto& x) { return x.first.ends_with('*'); }),
+         "only a rule has wildcards");
+  if (const auto& guest = rules->guest())
+    must(guest->guest && !guest->allows("*", right::disconnect), "a guest stays a guest");
+}
+
+void send_event(std::string_view text, serializer form) {
+  gateway_options options;
+  options.event_sender = true;
+  options.backend_events = {"news"};
+  const auto decoded = decode_frame(text, form);
+  const auto* sent = std::get_if<frame>(&decoded);
+  if (sent == nullptr || check_event(options, sent->event, sent->payload_text, false)) return;
+  auto tail = encode_tail("t", sent->event, sent->payload_text);
+  add_sender(tail, "7");
+  const auto again = decode_frame("[null,null," + tail);
+  const auto* received = std::get_if<frame>(&again);
+  must(received != nullptr && received->payload.is_object(), "an event with its sender is a frame");
+  const auto& payload = received->payload.get_object();
+  must(payload.at("phx_sender") == 7, "the sender is the gateway's");
+  const auto* inner = received->event == "broadcast" ? payload.if_contains("event") : nullptr;
+  must(received->event != "news" && (inner == nullptr || *inner != "news"), "names are reserved");
+}
+
+} // namespace
+
+static void run(std::string_view input) {
+  source in{input};
+  const auto kind = in.below(3);
+  const auto text = in.rest();
+  if (kind != 0) return send_event(text, kind == 1 ? serializer::v1 : serializer::v2);
+  const auto first_line = text.substr(0, text.find('\n'));
+  apply_rule(std::string{first_line}, text.substr(first_line.size()));
+}
+
+static std::vector<std::string> seeds() {
+  const std::string zero(1, '\0');
+  const std::string claims = "\n"
+                             R"({"sub":"a*","org":{"id":[1,"*"]},"role":"x y","scope":"a b"})";
+  return {zero + "read, track on user:{sub}, {org.id}" + claims,
+          zero + R"(read on org:{org.id}:* if role="x y" and scope=a)" + claims,
+          zero + "backend, disconnect on * if role" + claims,
+          zero + "read on lobby for guests" + claims,
+          zero + "avatar=org.id" + claims,
+          "\x01"
+              + std::string{R"({"topic":"t","event":"a","payload":{"a":"\""},"p\u0061yload":7})"},
+          "\x02" + std::string{R"([null,"1","t","broadcast", {"\u0065vent":"new","a":[{}]} ])"},
+          "\x02" + std::string{R"([null,"1","t","a",{"phx_sende":{ }}])"}};
+}
+
+static const target me{"access", run, seeds};
+
+} // namespace rollcall::fuzz::of_access
