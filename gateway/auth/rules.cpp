@@ -137,12 +137,11 @@ std::string check_meaning(const access_rule& rule) {
   const auto any_pattern = [&](auto test) {
     return std::any_of(rule.patterns.begin(), rule.patterns.end(), test);
   };
-  const bool is_global = (rule.rights & (right::disconnect | right::backend)) != 0;
-  if (is_global && rule.for_guests)
+  if ((rule.rights & (right::disconnect | right::backend)) != 0 && rule.for_guests)
     return "guests cannot have disconnect or backend: remove that permission";
-  if (is_global
+  if ((rule.rights & static_cast<unsigned>(right::backend)) != 0
       && any_pattern([](const auto& x) { return x.texts != std::vector<std::string>{"*"}; }))
-    return R"(disconnect and backend apply to all topics: give them in a rule with "on *")";
+    return R"(the permission backend applies to all topics: give it in a rule with "on *")";
   if (rule.for_guests && any_pattern([](const auto& x) { return !x.claims.empty(); }))
     return "guests have no claims: remove the claim from the topic";
   return {};
@@ -236,8 +235,10 @@ std::string access_rules::apply(grant& rights) const {
       // Only a star of the rule is a wildcard. A star at the end of a claim is text.
       const bool is_prefix = pattern.texts.back().ends_with('*');
       for (auto& name : *names) {
-        auto& to = !is_prefix && name.ends_with('*') ? rights.literal_topics : rights.topics;
-        to.emplace_back(std::move(name), rule.rights);
+        if (is_prefix || !name.ends_with('*'))
+          rights.topics.emplace_back(std::move(name), rule.rights);
+        else if (name != "*") // `disconnect` for that topic would mean all topics
+          rights.literal_topics.emplace_back(std::move(name), rule.rights);
       }
     }
   }

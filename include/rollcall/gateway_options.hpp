@@ -35,8 +35,8 @@ namespace rollcall::gateway {
 
 // -- rights ----------------------------------------------------------------------
 
-/// `disconnect` and `backend` are for no topic: a grant has them by the pattern "*". An HTTP
-/// request with `backend` speaks as the application.
+/// `disconnect` allows removing keys from a topic, and with the pattern "*" ending connections.
+/// `backend`, with the pattern "*", lets an HTTP request speak as the application.
 enum class right : unsigned char {
   read = 1,
   track = 2,

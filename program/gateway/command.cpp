@@ -155,6 +155,10 @@ int run_gateway(const std::vector<std::string>& args) {
     const auto key = in.text("key");
     return in.ok() ? done(server->disconnect(key)) : in.problem();
   };
+  beside.operations["remove"] = [&](arguments& in) -> std::optional<refusal> {
+    const auto topic = in.text("topic"), key = in.text("key");
+    return in.ok() ? done(server->remove(topic, key)) : in.problem();
+  };
   beside.https_expiry = [&] { return server->certificate_expiry(); };
   beside.unready = [&] { return server->missing_keys(); };
   beside.reload = [&] { return server->reload(); };

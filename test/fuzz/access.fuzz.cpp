@@ -30,7 +30,7 @@ void apply_rule(const std::string& text, std::string_view claims) {
   must(rights->topics.size() + rights->literal_topics.size() <= max_rule_patterns,
        "the topics of a token are bounded");
   if (text.find('*') == text.npos)
-    must(!is_backend(*rights)
+    must(!is_backend(*rights) && !rights->allows("*", right::disconnect)
              && std::none_of(rights->topics.begin(), rights->topics.end(),
                              [](const auto& x) { return x.first.ends_with('*'); }),
          "only a rule has wildcards");
@@ -71,7 +71,7 @@ static std::vector<std::string> seeds() {
   const std::string zero(1, '\0');
   const std::string claims = "\n"
                              R"({"sub":"a*","org":{"id":[1,"*"]},"role":"x y","scope":"a b"})";
-  return {zero + "read, track on user:{sub}, {org.id}" + claims,
+  return {zero + "read, disconnect on user:{sub}, {org.id}" + claims,
           zero + R"(read on org:{org.id}:* if role="x y" and scope=a)" + claims,
           zero + "backend, disconnect on * if role" + claims,
           zero + "read on lobby for guests" + claims,

@@ -47,6 +47,8 @@ TEST_CASE("rules: the value of a claim is literal text", "[gateway]") {
   CHECK_FALSE(reads("read on user:{sub}", R"({"sub":"a*"})", "user:ada"));
   CHECK_FALSE(reads("read on {sub}", R"({"sub":"*"})", "room"));
   CHECK_FALSE(reads("read on {sub}", R"({"sub":"*"})", "")); // which stands for all topics
+  CHECK_FALSE(granted({"disconnect on {sub}"}, R"({"sub":"*"})").allows("*", right::disconnect));
+  CHECK(granted({"disconnect on {sub}:*"}, R"({"sub":"a"})").allows("a:1", right::disconnect));
   CHECK_FALSE(reads("read on org:{org}:*", R"({"sub":"a","org":"*"})", "org:acme:news"));
   CHECK_FALSE(reads("read on {org}", R"({"sub":"a","org":"{sub}"})", "a"));
   CHECK(
@@ -141,7 +143,7 @@ TEST_CASE("rules: a bad one is rejected with its cause", "[gateway]") {
       {"read on a if role!=admin", "CLAIM=VALUE"},
       {"read on a if role=a or role=b", "CLAIM=VALUE"},
       {"read on a if email=*@example.org", "compared as text"},
-      {"disconnect on room:*", "on *"},
+      {"backend on room:*", "on *"},
       {"backend on *, {sub}", "on *"},
       {"backend on * for guests", "guests cannot"},
       {"read on user:{sub} for guests", "guests have no claims"}};
