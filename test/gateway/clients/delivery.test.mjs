@@ -1,20 +1,12 @@
 // Events and disconnects reach every gateway, and a client that misses events is told.
 import test from "node:test"
 import assert from "node:assert/strict"
-import { Program, gateway, metric, raw, until } from "./harness.mjs"
+import { Program, gateway, member, metric, named, until } from "./harness.mjs"
 import { exitAfterTests, way } from "./network.mjs"
 
 exitAfterTests()
 
 const send = (where, method, path, body) => fetch(where.url + path, { method, body: JSON.stringify(body) })
-const named = (client, event) => client.frames.filter(f => f[3] === event).map(f => f[4])
-
-async function member(where, topic, key) {
-  const x = await raw(where)
-  x.say("1", "1", topic, "phx_join", { key })
-  await x.hear("presence_state")
-  return x
-}
 
 // Two gateways whose link can be cut.
 async function two(t, ...args) {

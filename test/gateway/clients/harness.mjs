@@ -175,6 +175,17 @@ export async function raw(where, { path = "/socket/websocket?vsn=2.0.0", protoco
   return socket
 }
 
+// Joins a topic with a raw WebSocket, and waits for the state.
+export async function member(where, topic, key) {
+  const x = await raw(where)
+  x.say("1", "1", topic, "phx_join", { key })
+  await x.hear("presence_state")
+  return x
+}
+
+// Returns the payloads of the frames with this event that a raw WebSocket has received.
+export const named = (client, event) => client.frames.filter(f => f[3] === event).map(f => f[4])
+
 export function token(claims, { secret, key, alg = secret ? "HS256" : "RS256" }) {
   const part = x => Buffer.from(JSON.stringify(x)).toString("base64url")
   const text = `${part({ alg, typ: "JWT" })}.${part(claims)}`

@@ -2,8 +2,8 @@
 // ROLLCALL_OLDER_PROGRAM names the older `rollcall` program. Without it the suite is skipped.
 import test from "node:test"
 import assert from "node:assert/strict"
-import { LongPoll, Program, connect, join, keys, metas, metric, push, raw, until } from "./harness.mjs"
-import { exitAfterTests } from "./network.mjs"
+import { LongPoll, connect, join, keys, member, metas, metric, named, push, until } from "./harness.mjs"
+import { exitAfterTests, linkedPair } from "./network.mjs"
 
 exitAfterTests()
 
@@ -11,35 +11,12 @@ const older = process.env.ROLLCALL_OLDER_PROGRAM
 if (!older) console.log("SKIPPED: no older program: set ROLLCALL_OLDER_PROGRAM")
 
 const send = (where, method, path, body) => fetch(where.url + path, { method, body: JSON.stringify(body) })
-const named = (client, event) => client.frames.filter(f => f[3] === event).map(f => f[4])
 const upTo = n => Array.from({ length: n }, (_, i) => i)
-
-async function member(where, topic, key) {
-  const x = await raw(where)
-  x.say("1", "1", topic, "phx_join", { key })
-  await x.hear("presence_state")
-  return x
-}
-
-// Starts a gateway for each program, and waits until events pass between them in both directions.
-async function linked(t, first, second) {
-  const a = await Program.start(["--name", "a"], { executable: first })
-  const b = await Program.start(["--name", "b", "--seed", a.ready.listen], { executable: second })
-  t.after(() => Promise.all([a.stop(), b.stop()]))
-  for (const [from, to] of [[a, b], [b, a]]) {
-    const topic = "probe:" + to.ready.name, probe = await member(to, topic, "probe")
-    await until(async () => {
-      await from.ask("broadcast", { topic, event: "hello" })
-      return named(probe, "hello").length > 0
-    }, "the gateways have found each other")
-  }
-  return [a, b]
-}
 
 const directions = { "old to new": [older, process.env.ROLLCALL], "new to old": [process.env.ROLLCALL, older] }
 
-for (const [direction, programs] of Object.entries(directions)) {
-  const mixed = (name, body) => test(`${direction}: ${name}`, { skip: !older }, async t => body(t, ...await linked(t, ...programs)))
+for (const [direction, executables] of Object.entries(directions)) {
+  const mixed = (name, body) => test(`${direction}: ${name}`, { skip: !older }, async t => body(t, ...await linkedPair(t, { executables })))
 
   mixed("events of clients and of the backend arrive once and in order", async (t, from, to) => {
     const ada = await member(from, "realtime:room", "ada"), bob = await member(to, "realtime:room", "bob")

@@ -6,7 +6,7 @@ import { spawn, spawnSync } from "node:child_process"
 import { mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs"
 import { tmpdir } from "node:os"
 import { after } from "node:test"
-import { Program, freePort, until } from "./harness.mjs"
+import { Program, freePort, member, named, until } from "./harness.mjs"
 
 // As nginx does by default: each request goes to the next gateway. If that does not accept the
 // connection, the request goes to the one after it, and a GET also if no answer comes.
@@ -39,6 +39,21 @@ export async function balancer(t, gateways) {
   await once(server, "listening")
   t.after(() => { server.closeAllConnections?.(); server.close() })
   return `127.0.0.1:${server.address().port}`
+}
+
+// Starts two gateways, and waits until events pass between them in both directions.
+export async function linkedPair(t, { args = [], executables = [] } = {}) {
+  const a = await Program.start(["--name", "a", ...args], { executable: executables[0] })
+  const b = await Program.start(["--name", "b", "--seed", a.ready.listen, ...args], { executable: executables[1] })
+  t.after(() => Promise.all([a.stop(), b.stop()]))
+  for (const [from, to] of [[a, b], [b, a]]) {
+    const topic = "probe:" + to.ready.name, probe = await member(to, topic, "probe")
+    await until(async () => {
+      await from.ask("broadcast", { topic, event: "hello" })
+      return named(probe, "hello").length > 0
+    }, "the gateways have found each other")
+  }
+  return [a, b]
 }
 
 export async function three(t, ...args) {
