@@ -19,15 +19,15 @@ function repeat(step) {
   return () => { running = false; return loop }
 }
 
-// Lets a process run for only a fifth of the time, and only while this process waits. It is then
+// Lets a process run for only a part of the time, and only while this process waits. It is then
 // slower than its clients on any machine. Returns a function that ends this.
-function slowDown({ child }) {
+function slowDown({ child }, { pauseMs, runMs }) {
   const never = new Int32Array(new SharedArrayBuffer(4))
   return repeat(async () => {
     child.kill("SIGSTOP")
-    await sleep(40)
+    await sleep(pauseMs)
     child.kill("SIGCONT")
-    Atomics.wait(never, 0, 0, 10)
+    Atomics.wait(never, 0, 0, runMs)
   })
 }
 
@@ -57,7 +57,7 @@ test("an overloaded gateway sheds events, says so, and serves everybody else", a
   const text = "x".repeat(30_000), rejections = () => senders.flatMap(x => x.rejections)
   const send = x => x.say("1", String(++x.sent), "busy", "drawing", { text })
 
-  const stops = [slowDown(a), repeat(async () => {
+  const stops = [slowDown(a, { pauseMs: 40, runMs: 10 }), repeat(async () => {
     for (const x of senders) if (x.unanswered() < 3) send(x)
     await sleep(20)
   })]
@@ -131,15 +131,16 @@ test("a burst of the backend gets 429, loses nothing that was accepted, and dela
   }), "the response to a batch")
   const heard = x => named(x, "broadcast").map(m => m.payload)
 
-  // If this process stalls, the queue is short again before it is seen full. Then the burst is repeated.
+  // A gateway that stalls for seconds no longer holds the backend back. Then the burst is repeated.
   for (let round = 1; ; ++round) {
     const ada = await member(b, "realtime:news", "ada"), eve = await member(b, "realtime:news", "eve" + round)
+    const speedUp = slowDown(b, { pauseMs: 250, runMs: 10 })
     let disconnect
     const responses = await Promise.all(batches.map(async batch => {
       const response = await post(batch)
-      if (response.status === 429) disconnect ??= fetch(`${a.url}/api/connections/eve${round}`, { method: "DELETE" })
+      if (response.status === 429) disconnect ??= fetch(`${a.url}/api/connections/eve${round}`, { method: "DELETE" }).finally(speedUp)
       return response
-    }))
+    })).finally(speedUp)
     for (const response of responses.filter(x => x.status !== 202)) {
       assert.deepEqual([response.status, (await response.json()).error], [429, "overloaded"])
       assert.match(response.headers.get("retry-after"), /^[1-9]\d*$/)
@@ -151,6 +152,7 @@ test("a burst of the backend gets 429, loses nothing that was accepted, and dela
     if (disconnect) {
       assert.equal((await disconnect).status, 202)
       await within(eve.closed, "the disconnect")
+      t.diagnostic(`round ${round}: the disconnect came after ${heard(eve).length} of ${heard(ada).length} events`)
       if (heard(eve).length < heard(ada).length) break
     }
     assert.ok(round < 4, disconnect ? "the disconnect waits for all events" : "no request gets 429")
@@ -168,14 +170,14 @@ test("a client that has the reply to its join misses no later event from another
   for (const topic of topics) {
     // The other gateway has had many events of the topic, and no listener for them.
     for (const n of upTo(30)) sender.say("1", "early", topic, "early", { n })
-    await new Promise(resolve => {
+    await within(new Promise(resolve => {
       listener.on("message", function sendAtOnce(data) {
         if (JSON.parse(data)[1] !== topic) return
         listener.off("message", sendAtOnce)
         sender.say("1", "late", topic, "late", { topic })
         resolve()
       }).say("1", topic, topic, "phx_join", { track: false })
-    })
+    }), "the reply to the join")
   }
   await until(() => named(listener, "late").length >= topics.length, "each event that followed a reply")
   assert.deepEqual(named(listener, "late").map(x => x.topic), topics)
