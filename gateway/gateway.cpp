@@ -361,7 +361,7 @@ struct server::impl {
     const auto waited = std::chrono::steady_clock::now() - began;
     const bool clients = !shared.sockets.empty() || shared.polls->forwarder().waits();
     const bool cluster = shared.others->has_unconfirmed() || shared.actors->waiting_operations() != 0
-                         || !shared.http_events->empty() || !shared.application_events->empty();
+                         || !std::ranges::all_of(shared.backend_queues(), &backend_queue::empty);
     if (!(clients && waited < goodbye) && !(cluster && waited < handover_time))
       return shared.io.stop();
     sweeper.expires_after(std::chrono::milliseconds{5});
@@ -422,7 +422,7 @@ caf::error server::disconnect(const std::string& key) {
   if (key.empty() || key.size() > limits{}.max_key_bytes) return make_error(errc::bad_key);
   if (impl_->stop_called) return make_error(errc::shutting_down, "the gateway has stopped");
   auto& c = impl_->shared;
-  c.bell->post([&c, key] { c.application_events->publish({}, [&c, key] { disconnect_key(c, key); }); });
+  c.bell->post([&c, key] { c.application_events->after_accepted([&c, key] { disconnect_key(c, key); }); });
   return {};
 }
 
@@ -432,7 +432,7 @@ caf::error server::remove(const std::string& topic, const std::string& key) {
   if (impl_->stop_called) return make_error(errc::shutting_down, "the gateway has stopped");
   auto& c = impl_->shared;
   c.bell->post([&c, topic, key] {
-    c.application_events->publish({}, [&c, topic, key] { remove_key(c, topic, key); });
+    c.application_events->after_accepted([&c, topic, key] { remove_key(c, topic, key); });
   });
   return {};
 }

@@ -39,10 +39,13 @@ struct publication {
   http_reply reply;
 };
 
-void publish(core& c, publication x, const respond& to) {
+void publish(core& c, const grant& rights, publication x, const respond& to) {
   if (x.events.empty()) return to(std::move(x.reply));
-  if (c.http_events->rejects()) return to(error_reply(429, "overloaded", backend_queue::full_text));
-  c.http_events->publish(std::move(x.events), [to, reply = std::move(x.reply)] { to(reply); });
+  const bool is_user =
+      rights.subject && !is_backend(rights) && !rights.allows("*", right::broadcast);
+  auto& queue = is_user ? *c.user_events : *c.http_events;
+  if (queue.rejects()) return to(error_reply(429, "overloaded", backend_queue::full_text));
+  queue.publish(std::move(x.events), [to, reply = std::move(x.reply)] { to(reply); });
 }
 
 /// Returns a confirmation that responds, with the nodes that have not confirmed.
@@ -163,15 +166,15 @@ publication read_realtime_single(core& c, const api_request& r, const std::strin
 } // namespace
 
 void send_event(core& c, const api_request& r, const respond& to) {
-  publish(c, read_publication(c, r, r.parameters[0]), to);
+  publish(c, r.rights, read_publication(c, r, r.parameters[0]), to);
 }
 
 void send_realtime_events(core& c, const api_request& r, const respond& to) {
-  publish(c, read_realtime_batch(c, r), to);
+  publish(c, r.rights, read_realtime_batch(c, r), to);
 }
 
 void send_realtime_event(core& c, const api_request& r, const respond& to) {
-  publish(c, read_realtime_single(c, r, r.parameters[0], r.parameters[1]), to);
+  publish(c, r.rights, read_realtime_single(c, r, r.parameters[0], r.parameters[1]), to);
 }
 
 void end_connections(core& c, const api_request& r, const respond& to) {

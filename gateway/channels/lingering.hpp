@@ -32,6 +32,13 @@ public:
     if (found == places_.end() || found->first != x) return 0;
     return places_.extract(found).value().second;
   }
+  /// Returns the topics in which that key lingers. Complexity: linear.
+  std::set<std::string> topics_of(const std::string& key) const {
+    std::set<std::string> topics;
+    for (const auto& [where, who] : places_)
+      if (where.second == key) topics.insert(where.first);
+    return topics;
+  }
   /// Undoes `replace`, because the new presence was rejected.
   void keep(const place& x, member_id who) {
     if (members_.contains(who)) places_.emplace(x, who);

@@ -1,7 +1,6 @@
 #include "gateway/channels/session.hpp"
 
 #include "base/text.hpp"
-#include "gateway/load/backend_queue.hpp"
 #include "gateway/rooms/backend.hpp"
 #include "gateway/rooms/fetch.hpp"
 #include "gateway/channels/presence_json.hpp"
@@ -256,10 +255,8 @@ void session::on(ask_application& x) {
                             : problem{payload.why(), "its payload cannot be sent"};
       if (const auto* wrong = std::get_if<problem>(&read))
         c.warn("the event \"" + event + "\": " + wrong->message);
-      else if (!c.application_events->rejects())
-        c.application_events->publish({std::get<backend_event>(read)}, nullptr);
-      else
-        drop_event(c, topic);
+      else // The gateway has admitted the request that causes it, so it does not wait.
+        broadcast_client_event(c, topic, std::get<backend_event>(read).tail, nullptr);
     });
   };
   const answer to(std::move(conclude), std::move(tell));

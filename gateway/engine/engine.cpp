@@ -25,8 +25,9 @@ engine::engine(gateway_options o, environment& outside, std::string gateway_name
       updates(capacity.updates_in_flight),
       topics(std::make_unique<rooms>(*this)),
       others(std::make_unique<relay>(*this)),
-      http_events(std::make_unique<backend_queue>(*this)),
       application_events(std::make_unique<backend_queue>(*this)),
+      http_events(std::make_unique<backend_queue>(*this)),
+      user_events(std::make_unique<backend_queue>(*this)),
       leases(std::make_unique<lease_desk>(*this)),
       polls(std::make_unique<long_polls>(*this)),
       streams(std::make_unique<followers>(follow_limits::of(options), count)) {}
@@ -68,8 +69,7 @@ void engine::on_link_restored(const std::string& node) {
 
 void engine::retire(bool draining) {
   if (std::exchange(stopping, true)) return;
-  http_events->flush();
-  application_events->flush();
+  for (auto* x : backend_queues()) x->flush();
   polls->stop();
   streams->stop(env.now());
   std::vector<std::shared_ptr<session>> all;

@@ -14,6 +14,7 @@
 #include "gateway/load/load_control.hpp"
 #include "gateway/load/update_queue.hpp"
 
+#include <array>
 #include <cstdint>
 #include <map>
 #include <memory>
@@ -65,6 +66,9 @@ struct engine {
   /// Keeps the presences of a closed connection for `leave_grace`. Requires that their topics were
   /// retained in `topics`.
   void linger(member_id, const std::vector<lingering_members::place>&);
+  std::array<backend_queue*, 3> backend_queues() const noexcept {
+    return {application_events.get(), http_events.get(), user_events.get()};
+  }
   /// Calls `followers::tick` once a second for as long as there are streams. Idempotent.
   void watch_streams();
 
@@ -85,8 +89,9 @@ struct engine {
   version_1_copies version_1;
   std::unique_ptr<rooms> topics;
   std::unique_ptr<relay> others;
-  /// Two queues, so that calls of the application do not wait behind large HTTP requests.
-  std::unique_ptr<backend_queue> http_events, application_events;
+  /// Calls of the application do not wait behind large HTTP requests, and requests of the backend
+  /// do not wait behind those of users.
+  std::unique_ptr<backend_queue> application_events, http_events, user_events;
   std::unique_ptr<lease_desk> leases;
   std::unique_ptr<long_polls> polls;
   std::unique_ptr<followers> streams;

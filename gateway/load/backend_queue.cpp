@@ -24,6 +24,13 @@ void backend_queue::publish(std::vector<backend_event> events, std::function<voi
   resume();
 }
 
+void backend_queue::after_accepted(std::function<void()> task) {
+  // Callers that may block stay below this, unless their events are very large.
+  constexpr std::size_t max_bytes_ahead = 2 * load_limits::mib;
+  if (bytes_ > max_bytes_ahead) return task();
+  publish({}, std::move(task));
+}
+
 void backend_queue::resume() {
   if (deferred_ || !advance(false)) return;
   deferred_ = true;

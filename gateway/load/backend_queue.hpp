@@ -33,6 +33,8 @@ public:
   bool rejects();
   /// Calls `done` when these events and all earlier ones are published, which may be at once.
   void publish(std::vector<backend_event>, std::function<void()> done);
+  /// Calls `task` after the events so far, unless it would have to wait for more than a few.
+  void after_accepted(std::function<void()> task);
   /// The other gateways may be able to take more.
   void resume();
   /// Publishes everything now, because the gateway stops.

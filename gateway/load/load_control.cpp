@@ -74,7 +74,7 @@ void load_control::serve() {
   if (deferred_.empty()) return;
   const auto now = env_.now();
   const bool forced = backlog() >= limit() / 2;
-  if (!forced || (now >= next_forced_service_ && backlog() < 2 * limit())) {
+  if (!forced || (now >= next_forced_service_ && backlog() < 5 * limit())) {
     const auto began = added_;
     service_began_ = began;
     for (auto turns = deferred_.size(); turns != 0 && has_room(); --turns) {

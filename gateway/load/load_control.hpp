@@ -9,6 +9,7 @@
 //     limit / 4         writes are no longer delayed
 //     limit / 2         events of the backend and large diffs wait (`defer`)
 //     limit * 2         busy clients are not read; in an overload, this begins at limit * 4
+//     limit * 5         deferred work gets no share any more
 //
 // Bytes that wait because a client does not read are not part of the backlog, so that slow clients
 // cannot slow down the others. They have a budget of their own (`client_allowance`).

@@ -31,7 +31,7 @@ struct load_limits {
   std::size_t tracker_operations = 65'536;
 
   // -- events of the backend
-  /// One TLS record, which is what any listener can take in a turn of the event loop.
+  /// So little that sockets are written, and clients are read, in between.
   std::size_t backend_per_turn = 16 * kib;
   std::size_t backend_queue = 16 * mib;
   /// The backend waits while a healthy gateway has not acknowledged this much of its events.

@@ -65,19 +65,16 @@ bool relay::takes_backend_events() const {
 }
 
 void relay::resume_backend() {
-  engine_.http_events->resume();
-  engine_.application_events->resume();
+  for (auto* x : engine_.backend_queues()) x->resume();
 }
 
 void relay::send_event(relay_entry what, const std::string& topic, const std::string& tail) {
-  if (!fits(topic, tail, engine_.env.peers().max_bytes())) return send_loss(topic);
+  if (!fits(topic, tail, engine_.env.peers().max_bytes())) {
+    ++engine_.count.broadcasts_dropped;
+    return publish(relay_entry::lost_event, topic, {});
+  }
   if (has_old_peers_) engine_.env.peers().send_unconfirmed(topic, tail);
   publish(what, topic, tail);
-}
-
-void relay::send_loss(const std::string& topic) {
-  ++engine_.count.broadcasts_dropped;
-  publish(relay_entry::lost_event, topic, {});
 }
 
 void relay::send_disconnect(const std::string& key, confirmation done) {

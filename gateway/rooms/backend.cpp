@@ -54,10 +54,15 @@ void broadcast_client_event(engine& e, const std::string& topic, const std::stri
   e.others->send_event(relay_entry::client_event, topic, tail);
 }
 
-void drop_event(engine& e, const std::string& topic) {
-  e.topics->report_lost_event(topic);
-  e.others->send_loss(topic);
+namespace {
+
+/// Removes the presences that closed connections have left there for `leave_grace`.
+void end_grace(engine& e, const std::string& topic, const std::string& key) {
+  while (const auto former = e.lingering.replace({topic, key}))
+    e.env.presences().untrack(former, topic, key);
 }
+
+} // namespace
 
 void disconnect_here(engine& e, const std::string& key) {
   e.streams->disconnect(key, e.env.now());
@@ -68,6 +73,7 @@ void disconnect_here(engine& e, const std::string& key) {
     ++e.count.disconnected;
     x->disconnect();
   }
+  for (const auto& topic : e.lingering.topics_of(key)) end_grace(e, topic, key);
 }
 
 void remove_here(engine& e, const std::string& topic, const std::string& key) {
@@ -75,8 +81,7 @@ void remove_here(engine& e, const std::string& topic, const std::string& key) {
   for (const auto& [id, x] : e.sessions)
     if (x->uses(key)) all.push_back(x->shared_from_this());
   for (const auto& x : all) x->remove(topic, key);
-  while (const auto former = e.lingering.replace({topic, key}))
-    e.env.presences().untrack(former, topic, key);
+  end_grace(e, topic, key);
 }
 
 namespace {

@@ -32,8 +32,6 @@ void broadcast_event(engine&, const backend_event&);
 /// Sends the event of a client to all listeners but `except`, which may be null.
 void broadcast_client_event(engine&, const std::string& topic, const std::string& tail,
                             const session* except);
-/// Tells all listeners of the topic, on all gateways, that an event was dropped.
-void drop_event(engine&, const std::string& topic);
 /// Ends the connections of all clients that use the key, with their presences.
 /// `done`, if given, gets the nodes that have not confirmed it; they are logged in any case.
 void disconnect_key(engine&, const std::string& key, relay::confirmation done = nullptr);

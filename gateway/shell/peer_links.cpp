@@ -3,6 +3,7 @@
 #include "gateway/peers/relay.hpp"
 #include "gateway/shell/peer_inbox.hpp"
 #include "rollcall/detail/caf_compat.hpp"
+#include "runtime/own_threads.hpp"
 
 #include <map>
 #include <mutex>
@@ -67,24 +68,36 @@ private:
   std::map<entry_key, entry> entries_;
 };
 
-caf::behavior receive_from_peers(caf::event_based_actor*,
-                                 const std::shared_ptr<peer_inbox>& inbox) {
-  return {
-      [inbox](const std::string& from, const std::string& topic, const std::string& tail) {
-        if (from == unconfirmed_sender) return;
-        const auto size = topic.empty() ? 0 : tail.size(); // a disconnect is never dropped
-        if (!inbox->put(size, [topic, tail](engine& e) { e.others->on_unconfirmed(topic, tail); }))
-          inbox->count_loss();
-      },
-      [inbox](const std::string& from, const std::string& what, std::uint64_t id,
-              const std::string& token, const std::string& text) {
-        // If the inbox is full, the sender repeats the message.
-        inbox->put(text.size(), [m = peer_message{from, what, id, token, text}](engine& e) mutable {
-          e.on_message(std::move(m));
-        });
-      },
-  };
-}
+/// Does not need a worker of the application, all of which may be waiting in `server::broadcast`
+/// for an acknowledgement.
+class peer_receiver : public cluster::on_own_threads<caf::event_based_actor> {
+public:
+  peer_receiver(caf::actor_config& cfg, std::shared_ptr<peer_inbox> inbox)
+      : on_own_threads(cfg), inbox_(std::move(inbox)) {}
+
+  const char* name() const override { return "rollcall.gateway_peers"; }
+
+  caf::behavior make_behavior() override {
+    return {
+        [this](const std::string& from, const std::string& topic, const std::string& tail) {
+          if (from == unconfirmed_sender) return;
+          const auto size = topic.empty() ? 0 : tail.size(); // a disconnect is never dropped
+          if (!inbox_->put(size,
+                           [topic, tail](engine& e) { e.others->on_unconfirmed(topic, tail); }))
+            inbox_->count_loss();
+        },
+        [this](const std::string& from, const std::string& what, std::uint64_t id,
+               const std::string& token, const std::string& text) {
+          // If the inbox is full, the sender repeats the message.
+          inbox_->put(text.size(), [m = peer_message{from, what, id, token, text}](
+                                       engine& e) mutable { e.on_message(std::move(m)); });
+        },
+    };
+  }
+
+private:
+  const std::shared_ptr<peer_inbox> inbox_;
+};
 
 } // namespace
 
@@ -103,8 +116,7 @@ expected<std::unique_ptr<peer_links>> peer_links::start(caf::actor_system& syste
   if (!gateways) return std::move(gateways.error());
   std::unique_ptr<peer_links> x(new peer_links(system, *gateways, e.name));
   const auto inbox = std::make_shared<peer_inbox>(e);
-  x->receiver_ = system.spawn(
-      [inbox](caf::event_based_actor* self) { return receive_from_peers(self, inbox); });
+  x->receiver_ = system.spawn<peer_receiver>(inbox);
   if (auto ref =
           gateways->track(x->receiver_, inbox_topic(e.name), "polls", {{repeats_field, true}});
       !ref)

@@ -16,6 +16,7 @@ https load_https(const std::string& certificate, const std::string& key,
     x.context = std::make_shared<ssl::context>(ssl::context::tls_server);
     x.context->set_options(ssl::context::default_workarounds | ssl::context::no_tlsv1
                            | ssl::context::no_tlsv1_1);
+    SSL_CTX_set_options(x.context->native_handle(), SSL_OP_NO_RENEGOTIATION); // see tls_writer
     cluster::use(x.context->native_handle(), own);
     x.lifetime.emplace("--http-cert \"" + certificate + "\"", own.chain.front().get());
   } catch (const cluster::tls_refusal& why) {

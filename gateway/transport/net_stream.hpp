@@ -2,6 +2,7 @@
 #pragma once
 
 #include "gateway/event_loop.hpp"
+#include "gateway/transport/tls_writer.hpp"
 
 #include <boost/asio/buffer.hpp>
 #include <boost/asio/ssl/stream.hpp>
@@ -66,8 +67,6 @@ public:
   explicit operator bool() const noexcept { return tcp_ != nullptr; }
   executor_type get_executor() noexcept { return tcp_->get_executor(); }
   tcp_stream& tcp() noexcept { return *tcp_; }
-  /// When a part of what is written was begun last: the parts before it are sent.
-  std::chrono::steady_clock::time_point moved() const noexcept { return moved_; }
   /// The stream goes on without the timers of `tcp`, which cost more than the rest of a read.
   void without_timeouts() {
     tcp_->expires_never();
@@ -92,30 +91,24 @@ public:
   auto async_write_some(const Buffers& from, Token&& token) {
     return asio::async_initiate<Token, void(boost::system::error_code, std::size_t)>(
         [this, from = first_of<asio::const_buffer, 8>(from)](auto handler) {
-          moved_ = std::chrono::steady_clock::now();
           this->run([&](auto& stream) { stream.async_write_some(from, io_done{std::move(handler)}); });
         },
         token);
   }
 
   static constexpr std::size_t max_pieces = 64;
-  /// Sends as much as the kernel takes at once, and returns how many bytes that is; nothing if the
-  /// connection is broken. Requires a connection without TLS, after `without_timeouts`.
-  std::optional<std::size_t> send_now(std::span<const std::string_view> pieces) noexcept {
-    std::array<iovec, max_pieces> all; // NOLINT(*-member-init): only the used ones are set
-    const auto count = std::min(pieces.size(), all.size());
-    for (std::size_t i = 0; i < count; ++i)
-      all[i] = {const_cast<char*>(pieces[i].data()), pieces[i].size()};
-    msghdr message{};
-    message.msg_iov = all.data();
-    message.msg_iovlen = static_cast<decltype(message.msg_iovlen)>(count);
-    constexpr int flags = MSG_NOSIGNAL | MSG_DONTWAIT;
-    const auto sent = count == 1 ? ::send(descriptor_, all[0].iov_base, all[0].iov_len, flags)
-                                 : ::sendmsg(descriptor_, &message, flags);
-    if (sent >= 0) return static_cast<std::size_t>(sent);
-    if (errno == EAGAIN || errno == EINTR || errno == ENOBUFS) return 0;
-    return std::nullopt;
+  /// From now on only `send_now` writes. Requires `without_timeouts`, and that no write is running.
+  void write_directly() {
+    if (tls_) tls_writer_ = std::make_unique<tls_writer>(tls_->native_handle());
   }
+  /// Sends as much as the kernel takes at once, and returns how many bytes that is; nothing if the
+  /// connection is broken. Requires `write_directly`.
+  std::optional<std::size_t> send_now(std::span<const std::string_view> pieces) {
+    if (!tls_) return send_to_kernel(pieces);
+    return tls_writer_->write(pieces, [this](std::string_view x) { return send_to_kernel({&x, 1}); });
+  }
+  /// Returns true if `send_now` has taken bytes that the kernel has not. Call it again for them.
+  bool has_unsent() const noexcept { return tls_writer_ && tls_writer_->has_unsent(); }
   /// Keeps the kernel from holding megabytes for a slow client, where they would grow old unseen.
   void limit_unsent_bytes() noexcept {
 #ifdef TCP_NOTSENT_LOWAT
@@ -141,6 +134,21 @@ public:
   }
 
 private:
+  std::optional<std::size_t> send_to_kernel(std::span<const std::string_view> pieces) noexcept {
+    std::array<iovec, max_pieces> all; // NOLINT(*-member-init): only the used ones are set
+    const auto count = std::min(pieces.size(), all.size());
+    for (std::size_t i = 0; i < count; ++i)
+      all[i] = {const_cast<char*>(pieces[i].data()), pieces[i].size()};
+    msghdr message{};
+    message.msg_iov = all.data();
+    message.msg_iovlen = static_cast<decltype(message.msg_iovlen)>(count);
+    constexpr int flags = MSG_NOSIGNAL | MSG_DONTWAIT;
+    const auto sent = count == 1 ? ::send(descriptor_, all[0].iov_base, all[0].iov_len, flags)
+                                 : ::sendmsg(descriptor_, &message, flags);
+    if (sent >= 0) return static_cast<std::size_t>(sent);
+    if (errno == EAGAIN || errno == EINTR || errno == ENOBUFS) return 0;
+    return std::nullopt;
+  }
   /// Returns the first buffers that are not empty: some of it is enough for `_some`.
   template <class Buffer, std::size_t Most, class Buffers>
   static std::array<Buffer, Most> first_of(const Buffers& all) {
@@ -163,7 +171,7 @@ private:
 
   std::unique_ptr<tcp_stream> tcp_; // has a stable address: tls_ refers to it
   std::unique_ptr<asio::ssl::stream<tcp_stream&>> tls_;
-  std::chrono::steady_clock::time_point moved_{};
+  std::unique_ptr<tls_writer> tls_writer_;
   bool untimed_ = false;
   int descriptor_ = -1; ///< of `tcp_`: a thousand listeners are sent a change one after the other,
                         ///< and what it takes to find each socket is in no cache

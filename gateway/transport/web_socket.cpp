@@ -56,9 +56,6 @@ std::string accepted(const http_request& request, bool with_protocol) {
          + (with_protocol ? "Sec-WebSocket-Protocol: phoenix\r\n" : "") + "\r\n";
 }
 
-/// What is encrypted and written in one operation.
-constexpr std::size_t max_tls_chunk_bytes = 64 * 1024;
-
 } // namespace
 
 class web_socket final : public transport,
@@ -85,12 +82,14 @@ public:
   void start(const http_request& request, bool with_protocol) {
     stream_.without_timeouts(); // `check` looks for silent clients
     stream_.limit_unsent_bytes();
-    begin_wait();
+    blocked_ = true;
+    written_at_ = std::chrono::steady_clock::now();
     const auto text = std::make_shared<const std::string>(accepted(request, with_protocol));
     asio::async_write(stream_, asio::buffer(*text),
                       [self = shared_from_this(), text](error_code error, std::size_t) {
                         self->blocked_ = false;
                         if (error) return self->gone();
+                        self->stream_.write_directly();
                         self->session_->begin();
                         self->flush(); // what was said meanwhile
                         if (!self->done_) self->read();
@@ -137,7 +136,7 @@ public:
   /// Call it once a second. Asks a client that is silent for a sign of life.
   state check(instant now) {
     const auto& o = core_.options;
-    if (blocked_ && now - std::max(written_at_, stream_.moved()) > o.send_timeout)
+    if (blocked_ && now - written_at_ > o.send_timeout)
       return state::stuck;
     if (paused_) heard_ = now; // it may have said something, but is not read
     const auto silence = now - heard_;
@@ -285,77 +284,39 @@ private:
   /// false if the connection is broken.
   bool write() {
     leave_backlog();
-    bool works = true;
-    if (const auto before = buffer_.waiting().all; before != 0) {
-      if (stream_.encrypted())
-        write_encrypted();
-      else
-        works = write_plain();
-      write_traffic_.add(before - buffer_.waiting().all, written_at_);
-    }
-    count_unread();
-    return works;
-  }
-
-  bool write_plain() {
+    const auto pending = [this] { return !buffer_.empty() || stream_.has_unsent(); };
+    if (!pending()) return true;
+    const auto before = buffer_.waiting().all;
     std::array<std::string_view, net_stream::max_pieces> space;
     std::optional<std::size_t> sent;
-    for (bool all_taken = true; all_taken && !buffer_.empty();) {
+    for (bool all_taken = true; all_taken && pending();) {
       const auto pieces = buffer_.peek(space);
       std::size_t offered = 0;
       for (const auto x : pieces) offered += x.size();
       sent = stream_.send_now(pieces);
-      all_taken = sent == offered;
+      all_taken = sent == offered && !stream_.has_unsent();
       buffer_.consume(sent.value_or(0));
     }
     written_at_ = std::chrono::steady_clock::now();
-    if (buffer_.empty()) return true;
-    begin_wait();
-    stream_.tcp().socket().async_wait(
-        tcp_socket::wait_write, [self = shared_from_this()](error_code error) {
-          self->blocked_ = false;
-          error ? self->gone() : self->flush();
-        });
+    write_traffic_.add(before - buffer_.waiting().all, written_at_);
+    if (pending()) {
+      blocked_ = true;
+      stream_.tcp().socket().async_wait(tcp_socket::wait_write,
+                                        [self = shared_from_this()](error_code error) {
+                                          self->blocked_ = false;
+                                          error ? self->gone() : self->flush();
+                                        });
+    }
+    count_unread();
     return sent.has_value();
   }
 
-  void write_encrypted() {
-    std::array<std::string_view, net_stream::max_pieces> space;
-    auto chunk = std::make_unique<std::string>();
-    chunk->reserve(std::min(buffer_.waiting().all, max_tls_chunk_bytes));
-    for (const auto x : buffer_.peek(space))
-      chunk->append(x.substr(0, max_tls_chunk_bytes - chunk->size()));
-    buffer_.consume(chunk->size());
-    begin_wait();
-    const auto bytes = asio::buffer(*chunk);
-    asio::async_write(stream_, bytes,
-                      [self = shared_from_this(), chunk = std::move(chunk)](error_code error,
-                                                                            std::size_t) {
-                        self->blocked_ = false;
-                        error ? self->gone() : self->after_encrypted_write();
-                      });
-  }
-
-  /// What has come meanwhile takes its turn, like the frames of a connection without TLS.
-  void after_encrypted_write() {
-    if (buffer_.empty() || done_) return flush();
-    unread_.set(0);
-    backlog_ = buffer_.waiting().all;
-    core_.load.add_backlog(backlog_);
-    if (backlog_ >= max_tls_chunk_bytes) return flush();
-    request_write();
-  }
-
-  void begin_wait() {
-    blocked_ = true;
-    written_at_ = std::chrono::steady_clock::now();
-  }
   void leave_backlog() { core_.load.remove_backlog(std::exchange(backlog_, 0)); }
   void count_unread() { unread_.set(waiting().all - waiting().states); }
 
   core& core_;
   // What each message to the client needs is together, since it is in no cache.
-  bool blocked_ = false;         ///< a write has to finish, or the kernel takes no more
+  bool blocked_ = false;         ///< the kernel takes no more, or the upgrade is being written
   bool write_requested_ = false; ///< the scheduler will call `write_turn`
   bool together_ = false;        ///< the turn is requested in a moment
   bool closing_ = false;         ///< a close frame was sent, or waits

@@ -63,7 +63,8 @@ public:
   caf::error reload();
   /// Returns when the HTTPS certificate in use expires; nothing without HTTPS.
   std::optional<std::chrono::sys_seconds> certificate_expiry() const noexcept;
-  /// Returns why the keys of `jwt_key_url` are missing, for a readiness probe; empty if they are not.
+  /// Returns why the keys of `jwt_key_url` are missing, for a readiness probe; empty if they are
+  /// not.
   std::string missing_keys() const;
   /// Returns the counters of the gateway, in the text format of Prometheus.
   std::string metrics() const;

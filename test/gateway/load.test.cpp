@@ -125,7 +125,7 @@ TEST_CASE("load: deferred work gets a bounded share of an overloaded gateway") {
   a.advance(1ms);
   CHECK(steps == 2);
   for (int i = 0; i < 100; ++i) a.advance(1s);
-  CHECK(steps == 8); // the backlog has doubled
+  CHECK(steps == 32); // the backlog is five times its limit
 }
 
 TEST_CASE("load: large diffs wait for the sockets and are merged, and small ones do not") {
@@ -144,13 +144,13 @@ TEST_CASE("load: large diffs wait for the sockets and are merged, and small ones
     a.logic->on_diff({x});
     a.advance(1s);
   };
-  a.overload(2 * backlog_limit);
+  a.overload(5 * backlog_limit);
   joins("crowd", 300);
   joins("crowd", 300);
   joins("quiet", 1);
   CHECK(crowded.frames.empty());
   CHECK(quiet.count("presence_diff") == 1);
-  a.recover(2 * backlog_limit);
+  a.recover(5 * backlog_limit);
   CHECK(crowded.frames.size() == 1);
   CHECK(a.logic->count.changes_delivered == 601);
 }
@@ -284,7 +284,7 @@ TEST_CASE("load: the queue of the backend is limited in bytes and in time") {
   capacity.backend_queue = 100'000;
   host a{'a', capacity};
   auto& queue = *a.logic->http_events;
-  a.overload(2 * backlog_limit);
+  a.overload(5 * backlog_limit);
   int accepted = 0, published = 0;
   SECTION("bytes") {
     for (; !queue.rejects(); ++accepted) queue.publish(news("room", 100), [&] { ++published; });
@@ -299,16 +299,28 @@ TEST_CASE("load: the queue of the backend is limited in bytes and in time") {
   }
   CHECK(published == 0);
   CHECK(a.logic->count.refused_backend_events == 1);
-  a.recover(2 * backlog_limit);
+  a.recover(5 * backlog_limit);
   CHECK(published == accepted);
   CHECK(!queue.rejects());
+}
+
+TEST_CASE("load: a disconnect follows a few waiting events, and overtakes many") {
+  host a;
+  auto& queue = *a.logic->application_events;
+  a.overload(5 * backlog_limit);
+  const std::size_t count = GENERATE(100U, 50'000U);
+  queue.publish(news("room", count), nullptr);
+  std::optional<std::uint64_t> published_before;
+  queue.after_accepted([&] { published_before = a.logic->count.broadcasts; });
+  a.recover(5 * backlog_limit);
+  CHECK(published_before == (count == 100 ? count : 0));
 }
 
 TEST_CASE("load: a gateway that stops publishes the events that it has accepted") {
   host a;
   browser ada{a};
   ada.join("room");
-  a.overload(2 * backlog_limit);
+  a.overload(5 * backlog_limit);
   a.logic->application_events->publish(news("room", 500), nullptr);
   a.logic->retire(false);
   CHECK(ada.count("news") == 500);

@@ -56,7 +56,7 @@ TEST_CASE("relay: a gateway that is behind slows down the backend of another one
   browser listener{x.b}, ada{x.b};
   listener.join("room");
   ada.join("other", "ada");
-  const auto backlog = load_limits{}.min_backlog * 2;
+  const auto backlog = load_limits{}.min_backlog * 5;
   x.b.overload(backlog);
   bool done = false;
   x.a.logic->http_events->publish(news("room", 20'000), [&] { done = true; });
@@ -102,7 +102,7 @@ TEST_CASE("relay: what a full inbox does not take is sent again") {
   two_gateways x{capacity};
   browser listener{x.b};
   listener.join("room");
-  const auto backlog = capacity.min_backlog * 2;
+  const auto backlog = capacity.min_backlog * 5;
   x.b.overload(backlog);
   x.a.logic->http_events->publish(news("room", 300), nullptr);
   x.a.deliver_to(x.b);

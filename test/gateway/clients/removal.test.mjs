@@ -43,6 +43,13 @@ test("a user leaves one room on all gateways, and stays in the others", async t 
 
   assert.ok((await b.ask("remove", { topic: "room:2", key: "ada" })).ok)
   await until(() => keys(bob.rooms[1].presence).join() === "bob", "by JSON Lines, too")
+  const watcher = join(bob.socket, "room:3", { track: false }), eve = connect(a)
+  await join(eve, "room:3", { key: "eve" }).reply
+  await until(() => keys(watcher.presence).join() === "eve", "eve")
+  eve.disconnect()
+  await until(async () => await metric(a, "rollcall_gateway_channels") === 0, "her tab is closed")
+  assert.ok((await b.ask("disconnect", { key: "eve" })).ok)
+  await until(() => keys(watcher.presence).length === 0, "a disconnect ends the grace, too")
   assert.equal((await b.ask("remove", { topic: "", key: "ada" })).error, "bad_topic")
   assert.equal((await b.ask("remove", { topic: "room:2", key: "" })).error, "bad_key")
 })

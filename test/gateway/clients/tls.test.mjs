@@ -78,3 +78,21 @@ test("an invalid certificate or key is refused at the start", async () => {
     ["--http-cert", cert, "--http-key", other], ["--http-cert", path(folder, "none"), "--http-key", key]])
     await assert.rejects(Program.start(["--name", "a", ...args]), /http-cert|http-key/, args.join(" "))
 })
+
+test("a client that stops reading gets every record whole when it reads on", async t => {
+  const a = await gateway("--http-cert", cert, "--http-key", key, "--max-waiting-bytes", "100000000")
+  t.after(() => a.stop())
+  const socket = new Trusting(`wss://${a.http}/socket/websocket?vsn=2.0.0`)
+  t.after(() => socket.terminate())
+  const frames = []
+  socket.on("message", data => frames.push(JSON.parse(data)))
+  await within(new Promise(resolve => socket.on("open", resolve)), "the upgrade")
+  socket.send(JSON.stringify(["1", "1", "room", "phx_join", { track: false }]))
+  await until(() => frames.length === 2, "the reply and the state")
+  socket.pause()
+  const payloads = Array.from({ length: 600 }, (_, n) => ({ n, text: String(n % 10).repeat(n % 3 === 0 ? 60_000 : n) }))
+  for (const payload of payloads) assert.ok((await a.ask("broadcast", { topic: "room", event: "news", payload })).ok)
+  socket.resume()
+  await until(() => frames.length === 602, "all events")
+  assert.deepEqual(frames.slice(2).map(f => f[4]), payloads)
+})
