@@ -120,6 +120,7 @@ void health::retire() {
 
 std::string health::unready() const {
   if (!tracker_.running()) return "the tracker has stopped";
+  if (auto why = setup_.more_unready ? setup_.more_unready() : ""; !why.empty()) return why;
   const std::lock_guard guard{mutex_};
   return tracker_.draining() && !over_ ? "the node is draining" : missing_;
 }

@@ -33,6 +33,8 @@ struct health_setup {
   std::function<std::string()> more_metrics{}; ///< in the text format of Prometheus
   /// Returns when the certificate of HTTPS expires, if there is one.
   std::function<std::optional<std::chrono::sys_seconds>()> https_expiry{};
+  /// Says why another part of the program is not ready; empty if it is. Must not block.
+  std::function<std::string()> more_unready{};
 };
 
 class health {
