@@ -28,6 +28,9 @@ struct peer_contact {
   std::vector<std::string> trackers{}; ///< The trackers that a linked peer runs.
   /// True if both nodes run trackers, and no name is common to both.
   bool shares_no_tracker = false;
+  /// The trackers of this node that a linked peer is known not to run. The peer has confirmed its
+  /// list after they were started.
+  std::vector<std::string> missing_trackers{};
 };
 
 } // namespace rollcall::cluster

@@ -128,7 +128,9 @@ void endpoint::on_down(const caf::actor_addr& who, const caf::error& why) {
     auto& remote = remotes_.at(channel);
     // CAF 1.x deadlocks if a monitor is cancelled in its own handler.
     remote.watch = {};
-    step(mesh::channel_lost{channel, why_lost(remote.connection.get(), why)});
+    const auto other = setup_.gate->connection_of(to_string(remote.handle->node()));
+    step(mesh::channel_lost{channel, why_lost(remote.connection.get(), why),
+                            other != nullptr && other->via().empty()});
     forget(channel);
     return;
   }
@@ -492,7 +494,12 @@ void endpoint::on_gate_refused(const cluster_event& x) {
       || !refusals_.news(x.address + " " + x.text, {}, now()))
     return;
   ++refusals_told_;
-  tell(x);
+  // A relayed connection comes from the address of the relay, which is not at fault.
+  auto report = x;
+  if (mesh_ != nullptr)
+    if (const auto relay = mesh_->relay_on_host(x.address); !relay.empty())
+      report.address = "through " + printable(relay, 64);
+  tell(std::move(report));
 }
 
 // -- channels ------------------------------------------------------------------------

@@ -38,8 +38,10 @@ class open_connections {
 public:
   using list = std::vector<std::shared_ptr<connection_state>>;
 
-  open_connections(std::string own_name, const link_limits& limits)
+  open_connections(std::string own_name, const link_limits& limits,
+                   std::chrono::milliseconds silence_timeout)
       : own_name_(std::move(own_name)),
+        silence_timeout_(std::max(silence_timeout, link_timeouts{}.silence)),
         most_per_node_(limits.max_connections_per_node),
         most_per_certificate_(limits.max_connections_per_certificate) {}
 
@@ -61,8 +63,10 @@ public:
 private:
   list standing();
   bool replaces(const connection_state& x, const connection_state& old) const;
+  bool is_abandoned(const connection_state& old) const;
 
   const std::string own_name_;
+  std::chrono::milliseconds silence_timeout_; ///< At least the default, as for TCP keepalive.
   std::size_t most_per_node_;
   std::size_t most_per_certificate_;
   mutable std::mutex mutex_; ///< guards what follows
@@ -94,6 +98,15 @@ bool open_connections::replaces(const connection_state& x, const connection_stat
   return x.dialed() == old.dialed() || x.dialed() == (own_name_ < x.node());
 }
 
+/// Returns true if a direct connection carries nothing any more, for example because one end has a
+/// new address. CAF would keep it, and close its successor.
+bool open_connections::is_abandoned(const connection_state& old) const {
+  // An idle connection that works is probed after three fifths of the timeout. A connection that
+  // still has a link gets the time for one lost probe.
+  const auto fifths = linked_.contains(old.node()) ? 4 : 3;
+  return old.path_is_dead(silence_timeout_ * fifths / 5).value_or(false);
+}
+
 rollcall::problem open_connections::add(const std::shared_ptr<connection_state>& x,
                                         list& replaced) {
   const std::lock_guard lock{mutex_};
@@ -105,6 +118,10 @@ rollcall::problem open_connections::add(const std::shared_ptr<connection_state>&
         if (!replaces(*x, *other))
           return {errc::unreachable, "another connection to it already exists"};
         replaced.push_back(other); // it makes room
+        continue;
+      }
+      if (other->caf_node() == x->caf_node() && is_abandoned(*other)) {
+        replaced.push_back(other);
         continue;
       }
       ++of_node;
@@ -226,7 +243,7 @@ struct gate::core {
 
   explicit core(gate_setup x)
       : setup(std::move(x)),
-        connections(setup.ours.node, setup.limits),
+        connections(setup.ours.node, setup.limits, setup.silence_timeout),
         passing(setup.passing, setup.summon) {}
 
   gate_setup setup;

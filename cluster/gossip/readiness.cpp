@@ -11,6 +11,10 @@ namespace {
 
 bool is_linked_contact(const peer_contact& peer) { return peer.state == contact_state::linked; }
 
+bool lists_tracker(const std::vector<std::string>& names, const std::string& tracker) {
+  return std::find(names.begin(), names.end(), tracker) != names.end();
+}
+
 /// The verdict names the first thing that is missing.
 void keep_waiting(readiness_verdict& verdict, std::string why) {
   if (verdict.missing.empty()) verdict.missing = std::move(why);
@@ -101,18 +105,17 @@ void readiness::evaluate_peer(const node_snapshot& node, const peer_contact& pee
     return;
   }
 
-  const bool runs_tracker =
-      sum.shards_heard > 0
-      || std::find(peer.trackers.begin(), peer.trackers.end(), node.tracker) != peer.trackers.end();
-  if (!runs_tracker) {
-    if (now - known.first_linked.value_or(now) < announcement_delay)
-      keep_waiting(verdict, peer.name + " has not announced the tracker " + node.tracker + " yet");
-  } else if (stalled_for < stall_timeout) {
-    keep_waiting(verdict, "the presences of " + peer.name + " are still arriving");
-  } else {
+  if (sum.shards_heard == 0 && lists_tracker(peer.missing_trackers, node.tracker)) return;
+  const bool runs_tracker = sum.shards_heard > 0 || lists_tracker(peer.trackers, node.tracker);
+  const auto unconfirmed = " has not said whether it runs the tracker " + node.tracker;
+  if (stalled_for < stall_timeout)
+    keep_waiting(verdict, runs_tracker ? "the presences of " + peer.name + " are still arriving"
+                                       : peer.name + unconfirmed);
+  else if (runs_tracker)
     verdict.skipped.push_back({peer.name, "its transfer has made no progress for "
                                               + std::to_string(stalled_for.count() / 1000) + " s"});
-  }
+  else
+    verdict.skipped.push_back({peer.name, "it" + unconfirmed});
 }
 
 readiness_verdict readiness::evaluate(const node_snapshot& node, instant now) {

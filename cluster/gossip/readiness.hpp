@@ -49,8 +49,6 @@ public:
   static constexpr instant stall_timeout{20'000};
   /// The longest wait for a link to a known peer. It is long enough to find a relay.
   static constexpr instant link_timeout{10'000};
-  /// A peer announces a new tracker at its next tick, so its list may be that much out of date.
-  static constexpr instant announcement_delay{1000};
 
   /// `alone_after` is the longest wait for the first response of a seed.
   readiness(instant start, instant alone_after) : start_(start), alone_after_(alone_after) {}

@@ -54,6 +54,7 @@ struct received {
 struct channel_lost {
   channel_id channel;
   std::string reason;
+  bool has_direct_connection = false; ///< A direct connection to the same process is open.
 };
 struct trackers_changed {
   std::vector<hello::tracker> trackers;

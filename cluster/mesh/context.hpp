@@ -7,6 +7,7 @@
 #include "cluster/mesh/liveness.hpp"
 #include "cluster/mesh/options.hpp"
 #include "cluster/mesh/peers.hpp"
+#include "cluster/mesh/tracker_check.hpp"
 #include "cluster/wire/hello.hpp"
 #include "rollcall/cluster_state.hpp"
 
@@ -49,6 +50,7 @@ struct link {
   bool tell_trackers = false;              ///< The next update must list our trackers.
   std::vector<hello::member> tell_members; ///< The newcomers that the next update lists.
   member_list_limit answers;
+  tracker_check their_trackers; ///< It starts anew whenever our own trackers change.
 
   // -- the check of the peer's advertised address
   instant verify_at = instant::max(); ///< When the next check starts.
@@ -68,7 +70,7 @@ struct attempt {
 
 struct dial_table {
   std::map<std::uint64_t, attempt> running; ///< By ID.
-  std::uint64_t last_id = 0;                ///< Address checks take their IDs from here, too.
+  std::uint64_t last_id = 0;                ///< Address checks and pings take their IDs from here.
 };
 
 struct step_context {

@@ -311,12 +311,13 @@ void membership::failed(peer& x, errc code, const std::string& reason) {
     notice(&x, x.name, where ? to_string(*where) : x.told_address, code, reason);
   }
   ++x.next_place;
-  retry_later(x);
+  retry_later(x, options_.second_dialer);
 }
 
 /// Sets the time of the next attempt. A peer that was lost recently may return at any moment,
-/// so its wait is at most half of the time since it was lost.
-void membership::retry_later(peer& x) {
+/// so its wait is at most half of the time since it was lost. The node with the larger name waits
+/// longer by `head_start`.
+void membership::retry_later(peer& x, millis head_start) {
   const auto usual = options_.backoff.most;
   const auto gone = now_ - x.down_since;
   auto most = usual;
@@ -338,7 +339,7 @@ void membership::retry_later(peer& x) {
     break;
   }
   x.dial_at = now_ + x.wait.next(random_, most);
-  if (!x.name.empty() && options_.node > x.name) x.dial_at += options_.second_dialer;
+  if (!x.name.empty() && options_.node > x.name) x.dial_at += head_start;
 }
 
 /// A lost peer may return at another address of a seed's name: look that name up soon.

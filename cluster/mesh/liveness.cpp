@@ -42,7 +42,9 @@ millis link_liveness::keepalive_interval() const noexcept {
 
 std::vector<channel_id> link_liveness::tick(instant now, action_list& out) {
   const auto interval = keepalive_interval();
-  const auto promised_ms = interval > failure_times::standard_keepalive
+  // An interval that has grown is promised even below the standard, since the peer's timeout may be
+  // as short as twice the configured interval.
+  const auto promised_ms = interval > std::min(times_.keepalive, failure_times::standard_keepalive)
                                ? static_cast<std::uint64_t>(interval.count())
                                : 0;
   const bool any_is_due = std::any_of(links_.begin(), links_.end(), [&](const auto& entry) {

@@ -113,18 +113,23 @@ void membership::tell_links() {
               ->first;
     tell_all_at_ = now_ + std::min(tell_all, forget_after() / 3);
   }
-  std::vector<channel_id> due;
-  for (auto& [channel, x] : links_)
-    if (x.tell_trackers || !x.tell_members.empty() || channel == all_to) due.push_back(channel);
-  for (auto channel : due) {
-    auto& x = links_.at(channel);
-    auto news = channel == all_to
-                    ? hello_to(book_.find(x.peer)->name, buckets_for(book_.all().size()))
-                    : own_hello();
-    news.members = std::exchange(x.tell_members, {});
-    x.tell_trackers = false;
-    emit(send{channel, pack(packet_kind::update, encode(news))});
+  for (auto& [channel, x] : links_) {
+    if (channel == all_to)
+      send_update(channel, hello_to(book_.find(x.peer)->name, buckets_for(book_.all().size())));
+    else if (x.tell_trackers || !x.tell_members.empty())
+      send_update(channel, own_hello());
+    if (x.their_trackers.next_due() > now_) continue;
+    const auto nonce = x.their_trackers.start_ping(++dials_.last_id, now_);
+    emit(send{channel, pack_number(packet_kind::ping, nonce)});
   }
+}
+
+/// Sends `update` together with all that the peer has not been told yet.
+void membership::send_update(channel_id channel, hello update) {
+  auto& x = links_.at(channel);
+  update.members = std::exchange(x.tell_members, {});
+  x.tell_trackers = false;
+  emit(send{channel, pack(packet_kind::update, encode(update))});
 }
 
 /// Tells all peers of a newcomer: a node that had no link yet, or that we did not know. The peers
@@ -175,7 +180,7 @@ void membership::learn_members(const std::vector<hello::member>& all) {
       // The cause of our failures may be over: try soon, but not with every update.
       if (const auto before = p->dial_at; p->idle() && before > now_ + options_.backoff.first) {
         p->wait.reset();
-        retry_later(*p);
+        retry_later(*p, options_.second_dialer);
         p->dial_at = std::min(p->dial_at, before);
       }
     }

@@ -99,6 +99,7 @@ instant membership::earliest_need() {
   for (const auto& [channel, x] : greetings_) need(x.until);
   for (const auto& [channel, x] : links_) {
     need(x.verify_at);
+    need(x.their_trackers.next_due());
     if (x.tell_trackers || !x.tell_members.empty()) need(soon);
   }
   need(liveness_.next_due());
@@ -216,6 +217,7 @@ std::vector<peer_contact> membership::contacts() const {
     v.absent_for = millis{0};
     v.shares_no_tracker = shares_no_tracker(theirs);
     for (const auto& tracker : theirs) v.trackers.push_back(tracker.name);
+    v.missing_trackers = links_.at(x.link).their_trackers.missing();
   }
   for (const auto& [name, x] : book_.names) {
     if (!x.seed || is_numeric(name.host)) continue;
@@ -264,13 +266,14 @@ void membership::on_packet(const received& e) {
     // its link does not exist here.
     if (!linked) return;
     if (const auto x = read_number(e.body))
-      emit(send{e.channel, pack_number(packet_kind::pong, *x)});
+      on_ping(e.channel, *x);
     else
       ++stats_.dropped_unknown;
     return;
   case packet_kind::pong:
     if (!linked) return;
     if (const auto x = read_number(e.body)) {
+      links_.at(e.channel).their_trackers.on_pong(*x);
       relays_.on_pong(context(), e.channel);
       settle_contest(names_.on_pong(std::string{node_of(e.channel)}, e.channel, *x));
     } else {
@@ -309,6 +312,13 @@ void membership::on_packet(const received& e) {
     ++stats_.dropped_unknown;
     return;
   }
+}
+
+void membership::on_ping(channel_id channel, std::uint64_t nonce) {
+  // The pong confirms our list of trackers (tracker_check.hpp).
+  if (links_.at(channel).tell_trackers) send_update(channel, own_hello());
+  relays_.on_ping(context(), channel, nonce);
+  emit(send{channel, pack_number(packet_kind::pong, nonce)});
 }
 
 void membership::on_relay_packet(channel_id channel, packet_kind kind, const passage_note& x) {
@@ -428,7 +438,7 @@ void membership::establish(channel_id channel, const hello& x, bool welcome, std
   if (p->via.empty())
     p->reason.clear();
   else
-    retry_later(*p);
+    retry_later(*p, options_.second_dialer);
   p->faults.clear();
   p->told_address.clear();
   p->release = printable(x.release, 32);
@@ -473,6 +483,7 @@ void membership::settle_greeting(channel_id channel, peer& found) {
 void membership::compare(channel_id channel, const hello& x) {
   auto& l = links_.at(channel);
   l.trackers = x.trackers;
+  l.their_trackers.compare(trackers_, l.trackers);
   auto& p = book_.all().at(l.peer);
   compare_trackers(p, l.trackers);
   compare_address(p, x.address);
@@ -512,6 +523,10 @@ std::string_view membership::node_of(channel_id channel) const noexcept {
   return book_.all().at(i->second.peer).name;
 }
 
+std::string_view membership::relay_on_host(std::string_view host) {
+  return node_of(relays_.find_active_relay(context(), host));
+}
+
 void membership::on_lost(const channel_lost& e) {
   const auto reason = printable(e.reason);
   if (auto i = greetings_.find(e.channel); i != greetings_.end()) {
@@ -521,7 +536,11 @@ void membership::on_lost(const channel_lost& e) {
     give_up(x, errc::unreachable, "lost during the handshake: " + reason);
   }
   for (auto& result : names_.on_channel_lost(e.channel)) settle_contest(std::move(result));
-  take_down(e.channel, link_end::closed, reason.empty() ? "connection lost" : reason);
+  const auto* linked = book_.find(node_of(e.channel));
+  if (e.has_direct_connection && linked != nullptr && !linked->via.empty())
+    take_down(e.channel, link_end::closed, "a direct link replaces the relayed one");
+  else
+    take_down(e.channel, link_end::closed, reason.empty() ? "connection lost" : reason);
 }
 
 void membership::take_down(channel_id channel, link_end cause, const std::string& reason,
@@ -556,7 +575,9 @@ void membership::take_down(channel_id channel, link_end cause, const std::string
   }
   x.reason = reason;
   look_up_soon(x);
-  retry_later(x);
+  // The peer may have noticed the silence a keepalive interval earlier, so little of its
+  // `link_grace` is left. If our address has changed, it cannot dial us, and depends on our attempt.
+  retry_later(x, cause == link_end::silent ? options_.second_dialer / 4 : options_.second_dialer);
 }
 
 /// Counts a link that has failed. If its path keeps failing, a relay is tried before the next dial.
@@ -594,6 +615,8 @@ void membership::on_trackers(const trackers_changed& e) {
   for (auto& [channel, x] : greetings_) x.tell_trackers = true;
   for (auto& [channel, x] : links_) {
     x.tell_trackers = true;
+    x.their_trackers = {};
+    x.their_trackers.compare(trackers_, x.trackers);
     compare_trackers(book_.all().at(x.peer), x.trackers);
   }
 }

@@ -73,6 +73,9 @@ public:
   incarnation life_of(std::string_view node) const noexcept;
   /// Returns the node at the other end of the link; empty if there is none.
   std::string_view node_of(channel_id) const noexcept;
+  /// Returns the peer at that IP address that is relaying a new connection to us; empty if there is
+  /// none.
+  std::string_view relay_on_host(std::string_view host);
 
   std::vector<cluster_peer> peers() const; ///< by name, then address
   std::vector<peer_contact> contacts() const; ///< the same peers, for the readiness check
@@ -101,6 +104,7 @@ private:
 
   // packets
   void on_packet(const received&);
+  void on_ping(channel_id, std::uint64_t nonce);
   void on_relay_packet(channel_id, packet_kind, const passage_note&);
 
   // hello and welcome
@@ -120,6 +124,7 @@ private:
   hello welcome_for(const hello&) const;
   void answer_knowledge(channel_id, const hello&);
   void tell_links();
+  void send_update(channel_id, hello update);
   void tell_others(const peer& newcomer);
   void on_update(channel_id, const hello&);
   void learn_members(const std::vector<hello::member>&);
@@ -160,7 +165,7 @@ private:
   void give_up(const greeting&, errc, const std::string& reason);
   void forget_own_address(const attempt&);
   void failed(peer&, errc, const std::string& reason);
-  void retry_later(peer&);
+  void retry_later(peer&, millis head_start);
   void look_up_soon(const peer&);
 
   // warnings.cpp: configurations that operators should correct

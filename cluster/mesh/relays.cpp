@@ -21,6 +21,8 @@ constexpr millis better_ticket_wait{250};
 constexpr std::uint64_t ask_again_ms = 2000;
 /// The far end may have dropped a ping because of its rate limit.
 constexpr millis ping_retry{1000};
+/// The number in the ping that a relay sends to the far end before it issues a ticket.
+constexpr std::uint64_t relay_nonce = 0;
 
 /// Returns true if this node cannot find any address of the peer. A relay may be able to.
 bool has_no_address(const step_context& ctx, const peer& target) {
@@ -345,7 +347,7 @@ std::optional<channel_id> relay_finder::on_request(const step_context& ctx, chan
     grant_waiting(ctx, target->link, far_end);
   } else if (!is_pinged) {
     far_end.last_ping = ctx.now;
-    ctx.out.emit(send{target->link, pack_number(packet_kind::ping, 0)});
+    ctx.out.emit(send{target->link, pack_number(packet_kind::ping, relay_nonce)});
   }
   return std::nullopt;
 }
@@ -378,6 +380,22 @@ void relay_finder::on_come(const step_context& ctx, channel_id channel, const pa
     ctx.out.emit(fetch_passage{std::move(where), note.ticket});
   else
     ++ctx.stats.dropped_unknown;
+}
+
+void relay_finder::on_ping(const step_context& ctx, channel_id channel, std::uint64_t nonce) {
+  if (nonce != relay_nonce) return;
+  links_.at(channel).relaying_until = ctx.now + ticket_lifetime + ctx.config.times.handshake;
+}
+
+channel_id relay_finder::find_active_relay(const step_context& ctx, std::string_view host) const {
+  // This is how a socket that listens on [::] reports an IPv4 peer.
+  constexpr std::string_view mapped_ipv4 = "::ffff:";
+  if (host.starts_with(mapped_ipv4)) host.remove_prefix(mapped_ipv4.size());
+  for (const auto& [channel, state] : links_) {
+    if (state.relaying_until <= ctx.now) continue;
+    if (const auto where = dial_address(ctx, channel); where && where->host == host) return channel;
+  }
+  return 0;
 }
 
 } // namespace rollcall::cluster::mesh

@@ -30,6 +30,7 @@
 #include <map>
 #include <optional>
 #include <string>
+#include <string_view>
 #include <vector>
 
 namespace rollcall::cluster::mesh {
@@ -63,6 +64,10 @@ public:
 
   // -- as the far end
   void on_come(const step_context&, channel_id, const passage_note&);
+  void on_ping(const step_context&, channel_id, std::uint64_t nonce);
+  /// Returns the link of a peer at that IP address that has just offered to relay a connection to
+  /// us, or 0. A connection that fails before its preamble has no other sign of being relayed.
+  channel_id find_active_relay(const step_context&, std::string_view host) const;
 
 private:
   /// Limits the questions over one link and the connections that its peer can cause. The rate is
@@ -75,6 +80,7 @@ private:
     instant ask_at = instant::max(); ///< When this peer alone is asked for all missing peers.
     instant last_ping{0};
     instant last_pong{0};
+    instant relaying_until{0}; ///< Until then, a connection from this peer may be a relayed one.
     /// The requests for a relay to this peer that wait for its pong: their IDs, by requester.
     std::map<channel_id, std::uint64_t> waiting;
   };

@@ -32,7 +32,8 @@ void membership::warn(peer& about, fault what, std::string message) {
 std::string membership::describe_failing_path(const peer& x) const {
   return "the direct link to " + printable(x.name, 64)
          + " keeps failing soon after it connects, most likely because the network drops large "
-           "packets: check the MTU of tunnels and overlay networks between the two nodes"
+           "packets: check the MTU of tunnels and overlay networks between the two nodes, "
+           "or raise link-timeout if the path is congested"
          + (options_.passages ? "; a third node relays the link if it can" : "");
 }
 

@@ -49,6 +49,11 @@ void events::is_back(const std::string& node) {
   lost_.erase(node);
 }
 
+bool events::exchange_relayed(const std::string& node, bool relayed) {
+  const std::lock_guard guard(mutex_);
+  return relayed ? !relayed_.insert(node).second : relayed_.erase(node) != 0;
+}
+
 void events::on_tracker(const tracker_event& e) {
   const auto name = to_string(e.kind);
   const auto replica = to_string(e.replica);
@@ -100,6 +105,7 @@ void events::on_cluster(const cluster_event& e) {
     if (up && !e.text.empty()) line.member("via", e.text);
     line.close('}');
     out_.offer(line.take());
+    const bool was_relayed = exchange_relayed(e.node, up && !e.text.empty());
     if (up) {
       is_back(e.node);
       if (e.text.empty())
@@ -109,7 +115,10 @@ void events::on_cluster(const cluster_event& e) {
         log_line(log_level::info, "peer_up",
                  {{"name", e.node}, {"address", e.address}, {"version", e.version}, {"via", e.text}});
     } else {
-      const auto level = level_of_loss(e.node);
+      // A relayed link also ends when a direct one replaces it. If the node is really lost, the
+      // next event about it is the warning.
+      const auto level = was_relayed && e.code != errc::shutting_down ? log_level::info
+                                                                      : level_of_loss(e.node);
       log_line(e.code == errc::shutting_down ? log_level::info : level, "peer_down",
                {{"name", e.node}, {"address", e.address}, {"reason", e.text}});
     }

@@ -33,6 +33,8 @@ private:
   /// Returns the level for an event that tells of the loss of a node.
   log_level level_of_loss(const std::string& node);
   void is_back(const std::string& node);
+  /// Records whether the node now has a relayed link. Returns whether it had one before.
+  bool exchange_relayed(const std::string& node, bool relayed);
 
   line_output& out_;
   const std::string node_;
@@ -41,6 +43,7 @@ private:
   std::mutex mutex_;
   std::function<void(std::string)> on_fatal_;
   std::set<std::string> lost_; ///< nodes of whose loss a warning has told
+  std::set<std::string> relayed_; ///< The nodes that have a relayed link.
 };
 
 } // namespace rollcall::tool

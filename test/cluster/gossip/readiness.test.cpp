@@ -90,6 +90,19 @@ TEST_CASE_METHOD(joining_node, "readiness: a node that shares no tracker is neve
 TEST_CASE_METHOD(joining_node, "readiness: a second tracker that no peer runs yet is ready") {
   node.shards.front().clear();
   b().trackers = {"games"};
+  CHECK(at(0s).missing == "b has not said whether it runs the tracker lobby");
+  CHECK_FALSE(at(10s).ready());
+  b().missing_trackers = {"lobby"};
+  const auto verdict = at(10s);
+  CHECK(verdict.ready());
+  CHECK(verdict.skipped.empty());
+}
+
+TEST_CASE_METHOD(joining_node, "readiness: a peer that never confirms its trackers is named") {
+  node.shards.front().clear();
+  b().trackers.clear();
   CHECK_FALSE(at(0s).ready());
-  CHECK(at(readiness::announcement_delay).ready());
+  const auto verdict = at(readiness::stall_timeout);
+  REQUIRE(verdict.skipped.size() == 1);
+  CHECK(verdict.skipped.front().reason == "it has not said whether it runs the tracker lobby");
 }

@@ -39,6 +39,28 @@ TEST_CASE("a peer with a longer keepalive interval keeps its links to nodes with
   }
 }
 
+TEST_CASE("a short timeout keeps its links when the keepalive interval grows with their number") {
+  const failure_times times{link_timeouts{.silence = 2s, .keepalive = 1s}};
+  for (channel_id links = 1; links <= 40; ++links) {
+    INFO(links << " links");
+    link_liveness hub{times};
+    link_liveness peer{times};
+    for (channel_id channel = 1; channel <= links; ++channel) hub.link_up(channel, 0s);
+    peer.link_up(1, 0s);
+    action_list out{1min};
+    for (instant now{0}; now < 20s; now += 100ms) {
+      REQUIRE(peer.tick(now, out).empty());
+      out.take();
+      for (channel_id channel = 1; channel <= links; ++channel) hub.record_activity(channel, now);
+      hub.tick(now, out);
+      for (const auto& sent : out.take()) {
+        peer.record_activity(1, now);
+        peer.on_keepalive(1, open_packet(std::get<send>(sent).bytes).body);
+      }
+    }
+  }
+}
+
 TEST_CASE("bytes are reported as arriving on a slow connection, and never on a fast one") {
   // Returns the number of reports in ten seconds.
   const auto count_reports = [](millis wait, millis interval) {

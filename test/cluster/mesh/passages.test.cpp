@@ -53,6 +53,8 @@ public:
     now_ = end;
   }
 
+  std::string_view relay_on_host(std::string_view host) { return machine_.relay_on_host(host); }
+
   /// That node connects to us.
   void comes(const std::string& name, channel_id channel, bool passages = true,
              const std::string& via = {}) {
@@ -609,4 +611,32 @@ TEST_CASE("passages: a node comes only to where the go-between has answered, at 
   CHECK(all.size() == 16);
   CHECK(to_string(all.at(0).where) == address_of("c"));
   CHECK(all.at(0).ticket == some_ticket);
+}
+
+TEST_CASE("passages: a relayed link that gives way to a direct connection says so") {
+  desk a{"a"};
+  a.reaches("c", 1);
+  a.comes("b", 2, true, "c");
+  a.step(channel_lost{2, "closed", true});
+  a.step(channel_lost{1, "closed", true});
+  const auto all = a.all<down>();
+  CHECK(all.at(0).reason == "a direct link replaces the relayed one");
+  CHECK(all.at(1).reason == "closed");
+}
+
+TEST_CASE("passages: a peer's host counts as a relay only for a while after the relay's ping") {
+  desk b{"b"};
+  b.reaches("c", 1);
+  b.reaches("d", 2);
+  const auto ping = [&](channel_id channel, std::uint64_t nonce) {
+    const auto bytes = pack_number(packet_kind::ping, nonce);
+    b.step(received{channel, packet_kind::ping, open_packet(bytes).body});
+  };
+  ping(1, 0);
+  ping(2, 17);
+  CHECK(b.relay_on_host("10.0.0.99") == "c");
+  CHECK(b.relay_on_host("::ffff:10.0.0.99") == "c");
+  CHECK(b.relay_on_host("10.0.0.100").empty());
+  b.run(15s);
+  CHECK(b.relay_on_host("10.0.0.99").empty());
 }
