@@ -1,96 +1,95 @@
-// A network line of limited bandwidth, which the connections of several senders share fairly.
+// A network line of limited bandwidth, which the TCP connections of several senders share.
+//
+// The line has one buffer, and drops more segments the fuller it gets. It may also lose
+// segments at random. Each connection retransmits them and controls its window as TCP Reno does.
 #pragma once
 
 #include "base/instant.hpp"
 #include "cluster/wire/arrival_meter.hpp"
+#include "sim/random.hpp"
 
-#include <algorithm>
 #include <cstddef>
 #include <cstdint>
 #include <deque>
 #include <functional>
+#include <limits>
 #include <map>
-#include <utility>
-#include <vector>
 
 namespace rollcall::sim {
+
+struct line_size {
+  std::size_t bytes_per_second = 8000;
+  std::size_t buffer_bytes = std::size_t{16} << 10U;
+  cluster::instant round_trip{0}; ///< Without the time in the buffer.
+  double loss = 0;                ///< The fraction of segments that is lost at random.
+};
 
 class bottleneck {
 public:
   /// The payload of one TCP segment on Ethernet.
   static constexpr std::size_t segment_size = 1448;
 
-  /// One packet on the line.
-  struct segment {
-    int sender = 0;
-    cluster::instant arrival{0};
-    std::vector<std::function<void()>> deliveries{}; ///< Those of the frames that it completes.
-    bool reports_progress = false; ///< The receiver's `arrival_meter` reports this segment.
-  };
+  /// Calls a function at a later virtual time. The line must exist until then.
+  using scheduler = std::function<void(cluster::instant, std::function<void()>)>;
+  /// Called when the receiver's `arrival_meter` reports progress of that sender.
+  using progress_handler = std::function<void(int sender)>;
 
-  explicit bottleneck(std::size_t bytes_per_second) : bytes_per_second_(bytes_per_second) {}
+  bottleneck(const line_size&, std::uint64_t seed, scheduler, progress_handler);
 
-  /// Queues a frame. Returns true if the line was idle, so that the caller must start it.
-  bool push(int sender, std::size_t size, std::function<void()> deliver) {
-    connections_[sender].frames.push_back({size, std::move(deliver)});
-    ++queued_;
-    return !std::exchange(running_, true);
-  }
-
-  /// Returns false, and stops the line, if no frame is queued.
-  bool keep_running() noexcept { return running_ = queued_ > 0; }
-
-  /// Transmits a segment of the next sender in turn. Requires a queued frame.
-  segment transmit(cluster::instant now) {
-    auto turn = connections_.upper_bound(last_sender_);
-    while (turn == connections_.end() || turn->second.frames.empty())
-      turn = turn == connections_.end() ? connections_.begin() : std::next(turn);
-    auto& [sender, from] = *turn;
-    last_sender_ = sender;
-
-    segment result{sender};
-    auto room = segment_size;
-    bool mid_frame = false;
-    while (room > 0 && !from.frames.empty()) {
-      auto& frame = from.frames.front();
-      const auto part = std::min(room, frame.bytes_left);
-      room -= part;
-      frame.bytes_left -= part;
-      mid_frame = frame.bytes_left > 0;
-      if (mid_frame) break;
-      result.deliveries.push_back(std::move(frame.deliver));
-      from.frames.pop_front();
-      --queued_;
-    }
-    const auto size = segment_size - room;
-    bytes_carried_ += size;
-    const auto scaled_ms = size * 1000 + remainder_;
-    remainder_ = scaled_ms % bytes_per_second_;
-    result.arrival = now + cluster::instant{scaled_ms / bytes_per_second_};
-    result.reports_progress = from.meter.end_wait(result.arrival);
-    if (mid_frame) from.meter.begin_wait(result.arrival);
-    return result;
-  }
+  /// Queues a frame. `deliver` is called when it has arrived, after all earlier ones of its sender.
+  void push(int sender, std::size_t size, std::function<void()> deliver, cluster::instant now);
 
   std::uint64_t bytes_carried() const noexcept { return bytes_carried_; }
 
 private:
+  /// Positions in the byte stream of a connection.
+  struct byte_range {
+    std::uint64_t begin = 0;
+    std::uint64_t end = 0;
+  };
+  using range_set =
+      std::map<std::uint64_t, std::uint64_t>; ///< The end of each range, by its begin.
+
   struct queued_frame {
-    std::size_t bytes_left;
+    byte_range bytes;
     std::function<void()> deliver;
   };
+
   struct connection {
+    int sender = 0;
     std::deque<queued_frame> frames;
+    std::uint64_t queued = 0;    ///< The end of the last frame.
+    std::uint64_t sent = 0;      ///< The first byte that was never sent.
+    std::uint64_t delivered = 0; ///< The first byte that the receiver cannot read yet.
+    range_set lost;              ///< The segments to send again.
+    range_set out_of_order;      ///< The segments that have arrived after a gap.
     cluster::arrival_meter meter;
+
+    // Congestion control, in segments.
+    std::size_t in_flight = 0;
+    std::size_t window = 10;
+    std::size_t slow_start_limit = std::numeric_limits<std::size_t>::max();
+    std::size_t acknowledged = 0;   ///< Since the window last grew.
+    std::uint64_t recovery_end = 0; ///< Losses before this byte have already reduced the window.
   };
 
-  std::size_t bytes_per_second_;
-  std::size_t remainder_ = 0; ///< The fraction of a millisecond that earlier segments have used.
+  void fill_window(connection&, cluster::instant now);
+  void transmit(connection&, byte_range, cluster::instant now);
+  void on_arrival(connection&, byte_range, cluster::instant now);
+  void on_acknowledged(connection&, cluster::instant now);
+  void on_loss(connection&, byte_range, bool timed_out, cluster::instant now);
+
+  line_size size_;
+  random random_;
+  scheduler schedule_;
+  progress_handler on_progress_;
   std::map<int, connection> connections_; ///< By sender.
-  std::size_t queued_ = 0;
-  int last_sender_ = -1;
-  bool running_ = false;
+  std::uint64_t idle_at_us_ = 0;          ///< When the buffer will be empty.
   std::uint64_t bytes_carried_ = 0;
 };
+
+/// Returns how long the line takes if each of the senders writes so many bytes at once.
+cluster::instant plain_transfer_time(const line_size&, int senders, std::size_t bytes_each,
+                                     std::uint64_t seed);
 
 } // namespace rollcall::sim

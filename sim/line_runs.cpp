@@ -1,7 +1,9 @@
 #include "sim/line_runs.hpp"
 
+#include "sim/bottleneck.hpp"
 #include "sim/world.hpp"
 
+#include <algorithm>
 #include <chrono>
 #include <string>
 
@@ -27,6 +29,47 @@ void expect_recovery(world& w, instant within) {
   if (says_behind(w, 1)) throw violation("L4: a node that has caught up says that it is behind");
 }
 
+/// Returns what plain TCP connections need for that many bytes from each peer. Losses are random,
+/// so this is the mean of several runs.
+instant needed_time(const line_size& size, const slow_line& line, std::size_t bytes_each) {
+  constexpr int runs = 8;
+  random seeds{line.seed, "plain"};
+  instant sum{0};
+  for (int i = 0; i < runs; ++i)
+    sum += plain_transfer_time(size, line.peers, bytes_each, seeds.next());
+  return sum / runs;
+}
+
+/// n0 changes a presence of 4,000 bytes at that interval, and `check` is called after each change.
+template <class Check>
+void keep_changing(world& w, instant interval, instant duration, Check check) {
+  random source{1};
+  for (const auto end = w.now() + duration; w.now() < end;) {
+    const auto data = random_meta(source, 4000);
+    w.update(0, "t", "busy", 1, &data);
+    w.run_until(w.now() + interval);
+    check();
+  }
+}
+
+/// Changes come at twice the rate of the line, so the backlog grows by half a second each second.
+void expect_backlog(world& w) {
+  keep_changing(w, 250ms, 10s, [&] {
+    if (says_behind(w, 1)) throw violation("L4: a short queue counts as being behind");
+  });
+  keep_changing(w, 250ms, 50s, [] {});
+  if (!says_behind(w, 1))
+    throw violation("L4: a node shows a copy that is 30 s old, and does not say so");
+  expect_recovery(w, 70s);
+}
+
+void start_behind_slow_line(world& w) {
+  w.limit_bandwidth(1, 8000);
+  w.start_all();
+  w.track(0, "t", "busy");
+  w.run_until(20s);
+}
+
 } // namespace
 
 slow_line slow_line::drawn(std::uint64_t seed) {
@@ -38,6 +81,8 @@ slow_line slow_line::drawn(std::uint64_t seed) {
   line.kbit_per_second = source.pick<std::size_t>({64, 128, 384, 2000});
   line.round_trip = instant{source.pick({2, 20, 150, 300})};
   line.kilobytes_per_peer = 600 + source.below(400);
+  line.buffer_time = instant{source.pick({100, 400, 2000})};
+  line.loss_percent = source.pick({0, 0, 1, 5});
   return line;
 }
 
@@ -47,7 +92,7 @@ transfer_cost join_over_slow_line(const slow_line& line, std::ostream* story) {
   cluster.shards = line.shards;
   cluster.weather.delay = line.round_trip / 2;
   cluster.weather.exact = true;
-  cluster.no_false_downs = true;
+  cluster.no_false_downs = !line.starves_connections();
   world w{line.seed, cluster, story};
   const int newcomer = line.peers;
   const auto presences = line.kilobytes_per_peer * 1000 / meta_size;
@@ -63,22 +108,28 @@ transfer_cost join_over_slow_line(const slow_line& line, std::ostream* story) {
 
   const auto bytes_per_second = line.kbit_per_second * 125;
   const auto bytes = presences * meta_size * static_cast<std::size_t>(line.peers);
-  const instant needed{bytes * 1000 / bytes_per_second};
+  const auto buffer = bytes_per_second * static_cast<std::size_t>(line.buffer_time.count()) / 1000;
+  const line_size size{bytes_per_second, std::max(buffer, line_size{}.buffer_bytes),
+                       line.round_trip, line.loss_percent / 100.0};
+  const auto needed = needed_time(size, line, presences * meta_size);
   const auto start = w.now();
-  w.limit_bandwidth(newcomer, bytes_per_second);
+  w.limit_line(newcomer, size);
   w.start(newcomer);
   // The greeting, the pull and the first response are three trips that no bandwidth can shorten.
   const auto handshake = 3 * line.round_trip;
-  if (!w.run_until(start + handshake + needed * 3 / 2, [&] { return w.is_ready(newcomer); }))
-    throw violation("L5: the transfer takes more than 1.5 times what the line needs");
-  if (w.peers_skipped(newcomer) != 0 || !w.agreed())
+  const auto limit = line.starves_connections() ? transfer_cost{2.5, 2} : transfer_cost{1.5, 1.2};
+  const auto deadline =
+      start + handshake + std::chrono::duration_cast<instant>(needed * limit.time);
+  if (!w.run_until(deadline, [&] { return w.is_ready(newcomer) && w.agreed(); }))
+    throw violation("L5: the transfer takes much longer than the line needs");
+  if (w.peers_skipped(newcomer) != 0 && !line.starves_connections())
     throw violation("S16: a node stopped waiting for presences that were still arriving");
-  const auto took = w.now() - start;
+  const auto took = w.now() - start - handshake;
   w.run_until(w.now() + needed); // Duplicate responses would still be queued.
   const transfer_cost cost{static_cast<double>(took.count()) / static_cast<double>(needed.count()),
                            static_cast<double>(w.bytes_carried_to(newcomer))
                                / static_cast<double>(bytes)};
-  if (cost.bytes > 1.2)
+  if (cost.bytes > limit.bytes)
     throw violation("L5: the transfer takes " + std::to_string(cost.bytes) + " times its bytes");
   return cost;
 }
@@ -104,20 +155,25 @@ void change_over_narrow_path(std::ostream* story) {
 
 void overload_slow_line(std::ostream* story) {
   world w{1, settings::calm(2), story};
-  w.limit_bandwidth(1, 8000);
-  w.start_all();
-  w.track(0, "t", "busy");
-  random source{1};
-  // Twice the line's rate: the backlog grows by half a second each second.
-  for (auto at = 20'000ms; at < 80s; at += 250ms) {
-    w.run_until(at);
-    const auto data = random_meta(source, 4000);
-    w.update(0, "t", "busy", 1, &data);
-    if (at < 30s && says_behind(w, 1)) throw violation("L4: a short queue counts as being behind");
-  }
-  if (!says_behind(w, 1))
-    throw violation("L4: a node shows a copy that is 30 s old, and does not say so");
-  expect_recovery(w, 70s);
+  start_behind_slow_line(w);
+  expect_backlog(w);
+}
+
+void set_clocks_on_slow_line(std::ostream* story) {
+  world w{1, settings::calm(2), story};
+  start_behind_slow_line(w);
+  const auto expect_current = [&] {
+    if (says_behind(w, 1)) throw violation("L4: a step of a wall clock counts as being behind");
+  };
+  // With a change each second the link is always receiving. With one each minute it is mostly idle.
+  for (const instant interval : {1s, 60s})
+    for (const int node : {0, 1})
+      for (const std::chrono::microseconds step : {30s, -30s, 3600s, -3600s}) {
+        keep_changing(w, interval, 3 * interval, expect_current);
+        w.step_wall_clock(node, step.count());
+        keep_changing(w, 1s, 5s, expect_current);
+      }
+  expect_backlog(w);
 }
 
 } // namespace rollcall::sim

@@ -269,7 +269,9 @@ void unflushed_greeting(std::ostream* out) {
   must(w.run_until(21s, [&] { return w.is_ready(1); }), "S16: the new node does not become ready");
 }
 
-void slow_join(std::ostream* out) { join_over_slow_line({.peers = 6}, out); }
+void slow_join(std::ostream* out) {
+  join_over_slow_line({.peers = 6, .kbit_per_second = 192}, out);
+}
 
 } // namespace
 
@@ -301,6 +303,8 @@ const std::vector<story>& all_stories() {
       {"behind", "a node whose links keep stalling says that it is behind", change_over_narrow_path},
       {"backlog", "a node whose line is too slow for the changes says that it is behind",
        overload_slow_line},
+      {"clock_step", "a node does not say that it is behind because a wall clock was set",
+       set_clocks_on_slow_line},
   };
   return table;
 }

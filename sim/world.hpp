@@ -43,6 +43,7 @@ using links = std::set<link>;
 class behind_watch;
 class bottleneck;
 class ready_watch;
+struct line_size;
 
 class world {
 public:
@@ -112,8 +113,9 @@ public:
   void heal(const links&);
   /// The link holds all frames for this time, and then delivers them at once.
   void clog(const links&, instant length);
-  /// All frames to that node share one line of this bandwidth. Call it once, before frames are sent.
-  void limit_bandwidth(int n, std::size_t bytes_per_second);
+  /// All frames to that node share one line (bottleneck.hpp). Call it once, before frames are sent.
+  void limit_line(int n, const line_size&);
+  void limit_bandwidth(int n, std::size_t bytes_per_second); ///< the same, without loss or delay
   std::uint64_t bytes_carried_to(int n) const; ///< by its line of limited bandwidth
   /// A larger frame stalls its link, which times out and reconnects. 0 removes the limit.
   void limit_packets(const links&, std::size_t max_bytes);
@@ -282,7 +284,6 @@ private:
 
   // world_lines.cpp
   void transmit(happening frame, instant when);
-  void run_line(int n);
   void stall(int from, int to);
   void notify(int n, int peer, happening::type);
   void schedule(instant when, std::function<void()>); ///< like `at`, but not part of a script

@@ -6,8 +6,15 @@
 
 namespace rollcall::sim {
 
+void world::limit_line(int n, const line_size& size) {
+  host_at(n).line = std::make_shared<bottleneck>(
+      size, r_.next(),
+      [this](instant when, std::function<void()> call) { schedule(when, std::move(call)); },
+      [this, n](int sender) { notify(n, sender, happening::type::link_receiving); });
+}
+
 void world::limit_bandwidth(int n, std::size_t bytes_per_second) {
-  host_at(n).line = std::make_shared<bottleneck>(bytes_per_second);
+  limit_line(n, {.bytes_per_second = bytes_per_second});
 }
 
 std::uint64_t world::bytes_carried_to(int n) const {
@@ -28,19 +35,7 @@ void world::transmit(happening frame, instant when) {
   if (!host_at(frame.node).line) return queue_.push(when, std::move(frame));
   schedule(when, [this, frame = std::move(frame), size] {
     const auto deliver = [this, frame] { queue_.push(now_, happening{frame}); };
-    if (host_at(frame.node).line->push(frame.from, size, deliver)) run_line(frame.node);
-  });
-}
-
-void world::run_line(int n) {
-  auto& line = *host_at(n).line;
-  if (!line.keep_running()) return;
-  auto next = line.transmit(now_);
-  const auto arrival = next.arrival;
-  schedule(arrival, [this, n, next = std::move(next)] {
-    if (next.reports_progress) notify(n, next.sender, happening::type::link_receiving);
-    for (const auto& deliver : next.deliveries) deliver();
-    run_line(n);
+    host_at(frame.node).line->push(frame.from, size, deliver, now_);
   });
 }
 

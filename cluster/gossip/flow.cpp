@@ -62,9 +62,9 @@ void answer_window::sent(std::size_t bytes, std::uint64_t proof, instant now) {
   proof_ = proof;
   last_ = now;
   repeats_ = 0;
-  // Sending a small frame again is cheap. For the largest ones this is 4 s, which is enough for the
-  // peer to notice that bytes are arriving.
-  constexpr std::size_t small = 16 * 1024, bytes_per_ms = 64;
+  // Sending a small frame again is cheap. For the largest ones this is 16 s, which is enough for the
+  // peer to notice that bytes are arriving, even on a congested line.
+  constexpr std::size_t small = 16 * 1024, bytes_per_ms = 16;
   in_transit_until_ = bytes <= small ? now : now + instant{bytes / bytes_per_ms};
 }
 
@@ -72,8 +72,11 @@ bool pull_state::may_ask(instant now, instant period) const noexcept {
   return !open_ || now - open_->at >= period;
 }
 
-bool pull_state::may_be_in_transit(instant now) const noexcept {
-  return open_ && !open_->discarded && now - open_->at < max_transit_time(limits{}.max_frame_bytes);
+bool pull_state::may_be_in_transit(instant now, std::size_t shards) const noexcept {
+  // A lost pull must still be repeated eventually, however large the pool is.
+  constexpr std::size_t max_frames = 8;
+  const auto queued = std::min(shards, max_frames) * limits{}.max_frame_bytes;
+  return open_ && !open_->discarded && now - open_->at < max_transit_time(queued);
 }
 
 void pull_state::asked(instant now, std::optional<answer_position> at) {

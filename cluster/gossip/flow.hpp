@@ -121,8 +121,9 @@ class pull_state {
 public:
   /// Returns true if a new pull may go out now.
   bool may_ask(instant now, instant period) const noexcept;
-  /// Returns true if the frame that we wait for may still be in transit on a slow link.
-  bool may_be_in_transit(instant now) const noexcept;
+  /// Returns true if the frame that we wait for may still be in transit on a slow link. It may
+  /// be queued behind a frame of each other shard.
+  bool may_be_in_transit(instant now, std::size_t shards) const noexcept;
   /// A state frame had to be discarded, so there is no point in waiting for it.
   void discarded() noexcept {
     if (open_) open_->discarded = true;

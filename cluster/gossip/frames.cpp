@@ -112,6 +112,8 @@ peer* gossip::impl::admit(const frame& f, bool by_link) {
     greet(*i);
   }
   p.life->heard = p.life->last_frame = now;
+  p.link.awaits_frame = false;
+  if (!p.link.is_receiving(now)) p.life->fresh.record_idle_link(now);
   if (p.link.up) {
     p.life->node = p.link.node;
     p.link.deadline.reset();
@@ -339,7 +341,7 @@ void gossip::impl::merge_piece() {
 void gossip::impl::pull(peer& p) {
   if (!p.link.up || !p.up() || p.pending || !p.pull.may_ask(now, opt.broadcast_period)) return;
   // Rule "patient": a second answer would take as long as the first, and delay it.
-  if (p.link.is_receiving(now) && p.pull.may_be_in_transit(now)) return;
+  if (p.link.may_be_receiving(now) && p.pull.may_be_in_transit(now, opt.pool_size)) return;
   ask(p, std::nullopt); // from the start
 }
 

@@ -38,15 +38,17 @@ public:
 
   bool is_gap_overdue() const noexcept { return gap_overdue_; }
 
-  /// Records how long a pushed frame took, by the wall clocks of both nodes.
-  void record_lag(instant lag) noexcept {
-    min_lag_ = std::min(min_lag_, lag);
-    // Subtracting the minimum cancels the offset between the two clocks.
-    lagging_ = lag - min_lag_ > behind_after;
+  /// Call for a frame that arrives while the link is not receiving slowly. It had no queue.
+  void record_idle_link(instant now) noexcept {
+    queued_for_ = instant{0};
+    measured_at_ = now;
   }
 
+  /// Call for a pushed frame. `stamp` is the sender's wall clock at the oldest change in it.
+  void record_push(instant stamp, instant now) noexcept;
+
   /// True if the last pushed frame was queued for too long. Such frames leave no gap.
-  bool is_lagging() const noexcept { return lagging_; }
+  bool is_lagging() const noexcept { return queued_for_ > behind_after; }
 
 private:
   struct target {
@@ -55,9 +57,12 @@ private:
   };
 
   std::optional<target> target_; ///< The clock that the prefix has to reach next.
-  instant min_lag_ = instant::max();
+  /// The arrival time minus the stamp, for a frame that is not queued. It cancels the offset
+  /// between the two clocks.
+  std::optional<instant> base_lag_;
+  instant queued_for_{0};  ///< The time that the last frame spent in queues.
+  instant measured_at_{0}; ///< When that frame arrived.
   bool gap_overdue_ = false;
-  bool lagging_ = false;
 };
 
 } // namespace rollcall::cluster

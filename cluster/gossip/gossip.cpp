@@ -52,7 +52,7 @@ actions gossip::step_unpublished(const event& ev, instant now) {
   auto& m = *impl_;
   m.now = now;
   m.out = {};
-  m.out.reports = std::move(m.spare_reports);
+  m.out.reports = m.spare_reports.take();
   m.sweep_now = false;
   const bool closed = m.closed;
   std::visit(
@@ -109,18 +109,12 @@ void gossip::impl::sweep_piece() {
 }
 
 crdt::changes gossip::impl::reuse_changes_buffer() noexcept {
-  return std::exchange(spare_changes, {});
+  return spare_changes.take();
 }
 
-// Most steps report one or two changes. A large buffer is freed.
 void gossip::impl::take_back(actions& x) noexcept {
-  constexpr std::size_t kept_capacity = 64;
-  for (auto& r : x.reports)
-    if (r.changes.capacity() <= kept_capacity) spare_changes = std::move(r.changes);
-  spare_changes.clear();
-  if (x.reports.capacity() > kept_capacity) return;
-  x.reports.clear();
-  spare_reports = std::move(x.reports);
+  for (auto& r : x.reports) spare_changes.keep(r.changes);
+  spare_reports.keep(x.reports);
 }
 
 crdt::changes& gossip::impl::report_of(const replica_id& whose) {
@@ -236,7 +230,7 @@ bool gossip::impl::is_behind(const peer& p) const {
   if (!p.up() || p.life->lease_over) return false;
   if (p.life->fresh.is_gap_overdue()) return true;
   // Frames that are queued on a slow link leave no gap.
-  return p.link.is_receiving(now)
+  return p.link.may_be_receiving(now)
          && (p.life->fresh.is_lagging() || now - p.life->last_frame > opt.effective_down_period());
 }
 
@@ -264,8 +258,9 @@ void gossip::impl::measure_lag(peer& p, const frame& f) {
   if (f.oldest_change_ms == 0 || seen == 0) return;
   const bool ahead = f.oldest_change_ms > seen;
   const auto lag = ahead ? 0 : std::min(seen - f.oldest_change_ms, day);
-  const auto lead = ahead ? std::min(f.oldest_change_ms - seen, day) : 0;
-  p.life->fresh.record_lag(instant{static_cast<instant::rep>(lag) - static_cast<instant::rep>(lead)});
+  // A peer may send any stamp, and arithmetic on it must not overflow.
+  constexpr std::uint64_t max_stamp = std::uint64_t{1} << 56U;
+  p.life->fresh.record_push(instant{std::min(f.oldest_change_ms, max_stamp)}, now);
   const auto slot = static_cast<std::size_t>(std::bit_width(lag));
   ++stats.lag[std::min(slot, stats.lag.size() - 1)];
   stats.lag_sum_ms += lag;

@@ -15,6 +15,7 @@
 #include "cluster/gossip/lives.hpp"
 #include "crdt/slice.hpp"
 
+#include <array>
 #include <deque>
 #include <map>
 #include <memory>
@@ -77,6 +78,21 @@ using peer_map = crdt::indexed_map<std::string, peer>;
 
 /// Returns the clock of the replica, or null if it is not in the list.
 const crdt::clock_value* find_clock(const clock_list&, const replica_id&);
+
+/// Empty buffers of earlier steps. A shard hands back those of a whole batch of tracks at once.
+template <class Buffer>
+struct spare_buffers {
+  std::array<Buffer, 32> all{};
+  std::size_t count = 0;
+
+  Buffer take() noexcept { return count == 0 ? Buffer{} : std::move(all[--count]); }
+  /// Most steps report one or two changes, so a large buffer is not kept.
+  void keep(Buffer& used) noexcept {
+    if (count == all.size() || used.capacity() == 0 || used.capacity() > 64) return;
+    used.clear();
+    all[count++] = std::move(used);
+  }
+};
 
 struct gossip::impl { // NOLINT(clang-analyzer-optin.performance.Padding): ordered by subject
   impl(replica_id self, const tracker_options&, instant first_tick);
@@ -233,9 +249,8 @@ struct gossip::impl { // NOLINT(clang-analyzer-optin.performance.Padding): order
   actions out;
   bool sweep_now = false;
 
-  // buffers of earlier steps
-  std::vector<report> spare_reports;
-  crdt::changes spare_changes;
+  spare_buffers<std::vector<report>> spare_reports;
+  spare_buffers<crdt::changes> spare_changes;
 };
 
 } // namespace rollcall::cluster

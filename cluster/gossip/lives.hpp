@@ -47,11 +47,19 @@ struct link_state {
   std::optional<instant> deadline;
   incarnation node{}; ///< the life of the node that has the link; zero: not known
   std::optional<instant> received_at{}; ///< the last `link_receiving`
+  bool awaits_frame = false;            ///< No frame has arrived since then.
 
   /// A slow link may deliver nothing for seconds, while TCP retransmits or serves other links.
   static constexpr instant max_pause{6000};
   bool is_receiving(instant now) const noexcept {
     return up && received_at && now - *received_at < max_pause;
+  }
+
+  /// On a congested line, repeated losses can hold up the rest of a message for much longer. The
+  /// link survives that if its timeout was raised.
+  static constexpr instant max_stall{20'000};
+  bool may_be_receiving(instant now) const noexcept {
+    return up && received_at && now - *received_at < (awaits_frame ? max_stall : max_pause);
   }
 };
 

@@ -60,9 +60,10 @@ void gossip::impl::on(const link_receiving& e) {
   const auto i = peers.find(e.node);
   if (i == peers.end() || !i->second.link.up) return;
   auto& p = i->second;
-  if (p.up() && p.life->node == p.link.node && p.link.is_receiving(now))
+  if (p.up() && p.life->node == p.link.node && p.link.may_be_receiving(now))
     liveness::forgive(*p.life, now - *p.link.received_at, now);
   p.link.received_at = now;
+  p.link.awaits_frame = true;
   link_was_slow = true;
 }
 

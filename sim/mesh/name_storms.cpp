@@ -292,7 +292,14 @@ std::string storm_of_claims(std::uint64_t seed) {
   for (const auto* x : w.living())
     if (!x->downs.empty())
       return "believed: " + x->config.node + " lost a link: " + x->downs.front();
-  return {};
+
+  // A claim to its own name must not end a node whose links are silent for a moment.
+  auto& target = *w.living()[w.pick(3)];
+  for (std::size_t from = 0; from < 3; ++from) w.cut(from, target.place);
+  stranger::claim_age(w, target, target.config.node);
+  if (auto v = look.run(2400ms); !v.empty()) return v;
+  w.heal();
+  return look.run(5s);
 }
 
 std::string name_storm(std::uint64_t seed) {

@@ -10,7 +10,6 @@ namespace {
 constexpr millis no_answer{2000}; // duration of a dial to an address that drops packets
 constexpr millis no_word{5000};   // and to one that accepts connections and sends nothing
 constexpr millis ticket_lasts{5000};
-constexpr millis passage_patience{1000}; // no_answer, of a go-between or of the far end
 constexpr std::uint64_t no_room_for_ms = 2000; // ask again after this time
 
 template <class... Fs>
@@ -229,19 +228,27 @@ void world::dial_out(life& x, const dial& a) {
           [this, &x, id = a.id] { deliver(x, [this, &x, id] { step(x, dial_self{id}); }); });
     return;
   }
+  const auto& times = x.config.times;
+  const auto connect_timeout = a.ticket.empty() ? times.connect : times.relay_connect;
   if (mute.count(place) != 0) return fail(no_word);
   if (black.count(place) != 0) return fail(no_answer);
   const auto* target = listening(place);
   if (target == nullptr) return fail(millis{1 + random_.up_to(20)});
   if (answering(x, place) == nullptr || target->paused) {
     if (closing_percent == 0 || random_.up_to(99) >= closing_percent)
-      return fail(a.ticket.empty() ? no_answer : passage_patience);
+      return fail(connect_timeout);
     return later(millis{1 + random_.up_to(20)}, [this, &x, id = a.id] {
       deliver(x, [this, &x, id] { step(x, dial_failed{id, "it closed it", errc::bad_tls}); });
     });
   }
+  const auto connect = sites.tcp_connect(x.place, place);
+  if (connect > connect_timeout) return fail(connect_timeout);
+  // A relay gets only the ticket.
+  const auto handshake =
+      a.ticket.empty() ? sites.handshake(x.place, place) : sites.message(x.place, place);
+  if (handshake > times.handshake) return fail(connect + times.handshake);
   if (a.ticket.empty()) dialing_.insert({&x, place});
-  later(millis{1 + random_.up_to(30)}, [this, &x, a] { connected(x, a); });
+  later(connect + handshake + millis{1 + random_.up_to(30)}, [this, &x, a] { connected(x, a); });
 }
 
 void world::connected(life& x, const dial& a) {
@@ -253,6 +260,13 @@ void world::connected(life& x, const dial& a) {
   if (!a.ticket.empty()) return pass(x, a.id, *target, a.ticket);
   auto* c = between(x, *target);
   if (c != nullptr && c->via != nullptr) c = nullptr; // `connect` closes it
+  if (c != nullptr && c->severed_at) {
+    // The driver keeps a connection that has a link until its kernel has missed acknowledgements.
+    if (target->links.contains(x.config.node)
+        && now - *c->severed_at < target->config.times.silence * 4 / 5)
+      return end_dial(x, a.id, nullptr, "it keeps the old connection");
+    c = nullptr;
+  }
   if (c == nullptr) {
     c = &connect(x, *target, nullptr);
     if (dialing_.count({target, x.place}) != 0 && random_.up_to(99) < collision_percent) {
@@ -290,6 +304,17 @@ void world::drop_large_packets(std::size_t a, std::size_t b) {
   for (auto& c : connections_) stall_if_narrow(c);
 }
 
+void world::change_address(life& x, std::size_t new_place) {
+  tell(x, "gets another address");
+  black.insert(std::exchange(x.place, new_place));
+  closed.insert(new_place);
+  for (auto& c : connections_) {
+    if (!c.open || (c.ends[0] != &x && c.ends[1] != &x && c.via != &x)) continue;
+    c.hole = true;
+    c.severed_at = now;
+  }
+}
+
 void world::stall_if_narrow(connection& c) {
   if (c.via != nullptr || narrow_.count(std::minmax(c.ends[0]->place, c.ends[1]->place)) == 0) return;
   later(millis{200 + random_.up_to(800)}, [&c] { c.hole = c.stalled = true; });
@@ -308,22 +333,25 @@ void world::end_dial(life& x, std::uint64_t id, connection* c, const std::string
 
 void world::packet(life& from, channel_id channel, std::string bytes) {
   tell_passage(from, channel, bytes);
-  const auto delayed = [this](millis& last) {
-    return last = std::max(now + millis{1 + random_.up_to(40)}, last);
+  const auto delayed = [this](millis& last, const life& sender, const life& receiver) {
+    const auto far = sites.message(sender.place, receiver.place);
+    return last = std::max(now + far + millis{1 + random_.up_to(40)}, last);
   };
   for (auto& c : connections_) {
     if (!c.open || c.hole) continue;
     for (std::size_t end : {0u, 1u}) {
       if (c.ends[end] != &from || c.ids[end] != channel) continue;
       if (c.via == nullptr) {
-        at(delayed(c.last_arrival[end]),
+        at(delayed(c.last_arrival[end], from, *c.ends[1 - end]),
            [this, &c, end, bytes = std::move(bytes)] { arrive(c, end, bytes); });
         return;
       }
-      at(delayed(c.last_at_via[end]), [this, &c, end, &from, delayed, bytes = std::move(bytes)] {
+      const auto at_via = delayed(c.last_at_via[end], from, *c.via);
+      at(at_via, [this, &c, end, &from, delayed, bytes = std::move(bytes)] {
         if (!c.open || walled(from, *c.via)) return;
         deliver(*c.via, [this, &c, end, delayed, bytes] {
-          at(delayed(c.last_arrival[end]), [this, &c, end, bytes] { arrive(c, end, bytes); });
+          at(delayed(c.last_arrival[end], *c.via, *c.ends[1 - end]),
+             [this, &c, end, bytes] { arrive(c, end, bytes); });
         });
       });
       return;
@@ -400,10 +428,12 @@ void world::open(life& c, const open_passage& a) {
 void world::pass(life& asker, std::uint64_t id, life& c, const std::string& name) {
   auto x = use_ticket(name, asker, c);
   if (!x) return end_dial(asker, id, nullptr, "the ticket is not valid");
+  const auto passage_patience = c.config.times.relay_connect;
   if (!x->where.empty()) {
-    auto* far = answering(c, place_of(x->where));
-    later(far == nullptr ? passage_patience : millis{1 + random_.up_to(30)},
-          [this, &asker, id, &c, far] { join(asker, id, c, far); });
+    const auto connect = sites.tcp_connect(c.place, place_of(x->where));
+    auto* far = connect > passage_patience ? nullptr : answering(c, place_of(x->where));
+    later(far == nullptr ? passage_patience : connect + millis{1 + random_.up_to(30)},
+          [this, &asker, id, &c, far] { shake_hands_through(asker, id, c, far); });
     return;
   }
   const auto link = c.links.find(x->far);
@@ -422,11 +452,23 @@ void world::pass(life& asker, std::uint64_t id, life& c, const std::string& name
 
 /// The far end connects to the go-between.
 void world::fetch(life& x, const fetch_passage& a) {
-  later(millis{1 + random_.up_to(30)}, [this, &x, a] {
+  const auto connect = sites.tcp_connect(x.place, place_of(a.where));
+  const auto greeting = sites.message(x.place, place_of(a.where));
+  later(connect + greeting + millis{1 + random_.up_to(30)}, [this, &x, a] {
     auto* c = answering(x, place_of(a.where));
     if (!x.alive || c == nullptr || c->paused) return;
-    if (const auto used = use_ticket(a.ticket, x, *c)) join(*used->waits, used->dial, *c, &x);
+    if (const auto used = use_ticket(a.ticket, x, *c))
+      shake_hands_through(*used->waits, used->dial, *c, &x);
   });
+}
+
+void world::shake_hands_through(life& asker, std::uint64_t id, life& c, life* far) {
+  auto time = sites.handshake(asker.place, c.place);
+  if (far != nullptr) time += sites.handshake(c.place, far->place);
+  if (far == nullptr || time == millis{0}) return join(asker, id, c, far);
+  const auto timeout = asker.config.times.handshake;
+  later(std::min(time, timeout),
+        [this, &asker, id, &c, end = time > timeout ? nullptr : far] { join(asker, id, c, end); });
 }
 
 void world::join(life& asker, std::uint64_t id, life& c, life* far) {

@@ -5,6 +5,7 @@
 
 #include "cluster/mesh/membership.hpp"
 #include "cluster/wire/preamble.hpp"
+#include "sim/mesh/distance.hpp"
 
 #include <algorithm>
 #include <cstdint>
@@ -87,6 +88,8 @@ public:
   unsigned closing_percent = 0;
   /// Chance in percent that a go-between has no room for another passage.
   unsigned full_percent = 0;
+  /// Adds to the time of connections and packets between two sites.
+  distance sites;
 
   /// Starts a node; `change` may edit its options.
   life& start(const std::string& name, std::size_t place, const std::vector<std::size_t>& seeds,
@@ -102,6 +105,9 @@ public:
   /// handshake, and then stalls at its first large frame.
   void drop_large_packets(std::size_t a, std::size_t b);
   void carry_large_packets() { narrow_.clear(); }
+  /// The host of a running node gets another address. Its connections fall silent. It can dial, but
+  /// it still advertises the old address, at which nothing responds.
+  void change_address(life&, std::size_t new_place);
   /// Returns true if one of them can connect to the other.
   bool can_connect(const life& a, const life& b) const {
     return !walled(a, b) && !walled(b, a) && (!closed.count(a.place) || !closed.count(b.place));
@@ -135,6 +141,7 @@ private:
     bool dead_end[2] = {false, false}; ///< its end was notified of the loss
     bool hole = false;                 ///< accepts everything and delivers nothing
     bool stalled = false;              ///< a hole that is closed when one end gives it up
+    std::optional<millis> severed_at;  ///< when it became a hole by a change of address
     millis last_arrival[2] = {millis{0}, millis{0}};
     millis last_at_via[2] = {millis{0}, millis{0}};
   };
@@ -177,6 +184,7 @@ private:
   std::string new_ticket(ticket);
   std::optional<ticket> use_ticket(const std::string&, const life& holder, const life& at);
   void pass(life& asker, std::uint64_t dial, life& go_between, const std::string& ticket);
+  void shake_hands_through(life& asker, std::uint64_t dial, life& go_between, life* far);
   void join(life& asker, std::uint64_t dial, life& go_between, life* far);
   void close_passages(const life& go_between, const std::string& end);
   bool walled(const life& from, const life& to) const {

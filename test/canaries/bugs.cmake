@@ -308,12 +308,12 @@ canary(lease_never_ends cluster/gossip/peers.cpp
 # -- slow and narrow lines, and readiness -------------------------------------
 
 canary(arriving cluster/gossip/peers.cpp
-  [[if (p.up() && p.life->node == p.link.node && p.link.is_receiving(now))]]
-  [[if (p.up() && p.life->node == p.link.node && p.link.is_receiving(now) && !canary(bug::arriving))]])
+  [[if (p.up() && p.life->node == p.link.node && p.link.may_be_receiving(now))]]
+  [[if (p.up() && p.life->node == p.link.node && p.link.may_be_receiving(now) && !canary(bug::arriving))]])
 
 canary(patient cluster/gossip/frames.cpp
-  [[&& p.pull.may_be_in_transit(now)) return;]]
-  [[&& p.pull.may_be_in_transit(now) && !canary(bug::patient)) return;]])
+  [[&& p.pull.may_be_in_transit(now, opt.pool_size)) return;]]
+  [[&& p.pull.may_be_in_transit(now, opt.pool_size) && !canary(bug::patient)) return;]])
 
 canary(in_transit cluster/gossip/frames.cpp
   [[if (p.answered.is_in_transit(f.read_proof, now)) {]]
@@ -326,6 +326,10 @@ canary(behind cluster/gossip/peers.cpp
 canary(backlog cluster/gossip/gossip.cpp
   [[(p.life->fresh.is_lagging() ||]]
   [[((p.life->fresh.is_lagging() && !canary(bug::backlog)) ||]])
+
+canary(clock_step cluster/gossip/freshness.cpp
+  [[base_lag_ = clock_was_set ?]]
+  [[base_lag_ = clock_was_set && !canary(bug::clock_step) ?]])
 
 canary(early_ready cluster/gossip/readiness.cpp
   [[if (replica.synced) ++sum.shards_synced;]]
@@ -431,3 +435,9 @@ canary(same_path cluster/mesh/path_health.cpp
 canary(path_forgotten cluster/mesh/path_health.cpp
   [[if (!is_failing()) return millis{0};]]
   [[if (!is_failing() || canary(bug::path_forgotten)) return millis{0};]])
+
+# -- the mesh: addresses that change -------------------------------------------
+
+canary(slow_redial cluster/mesh/membership.cpp
+  [[retry_later(x, cause == link_end::silent ?]]
+  [[retry_later(x, cause == link_end::silent && !canary(bug::slow_redial) ?]])

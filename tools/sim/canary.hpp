@@ -66,6 +66,7 @@ enum class bug : std::uint8_t {
   in_transit,
   behind,
   backlog,
+  clock_step,
   early_ready,
   unflushed_greeting,
   end, ///< of the bugs that rollcall_sim runs
@@ -87,6 +88,8 @@ enum class bug : std::uint8_t {
   closing_is_final,
   same_path,
   path_forgotten,
+  // the same: addresses that change
+  slow_redial,
   mesh_end
 };
 

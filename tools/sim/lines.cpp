@@ -20,7 +20,8 @@ int run_lines(const arguments& a) {
       ++failed;
       std::cout << "seed " << line.seed << " (" << line.peers << " peers, " << line.shards
                 << " shards, " << line.kbit_per_second << " kbit/s, round trip "
-                << line.round_trip.count() << " ms): failed: " << broken.what() << '\n';
+                << line.round_trip.count() << " ms, buffer " << line.buffer_time.count() << " ms, "
+                << line.loss_percent << " % loss): failed: " << broken.what() << '\n';
     }
   }
   std::cout << "at most " << highest.time << " times the time and " << highest.bytes

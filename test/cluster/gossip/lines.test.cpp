@@ -1,5 +1,6 @@
 // Transfers over lines of limited bandwidth. The stories cover packet limits and overload.
 #include "cluster/gossip/freshness.hpp"
+#include "sim/bottleneck.hpp"
 #include "sim/line_runs.hpp"
 #include "test/catch.hpp"
 
@@ -13,9 +14,23 @@ TEST_CASE("a node joins over a slow line in about the time and the bytes that th
     INFO("replay: rollcall_sim --lines --verbose --seed " << seed);
     sim::transfer_cost cost;
     REQUIRE_NOTHROW(cost = sim::join_over_slow_line(sim::slow_line::drawn(seed)));
-    // Less than that would mean that the simulated line is faster than it claims.
-    CHECK(cost.time >= 1);
+    // Less than that would mean that bytes bypass the line.
     CHECK(cost.bytes >= 1);
+  }
+}
+
+TEST_CASE("the simulated line has the throughput that TCP has") {
+  constexpr std::size_t megabyte = 1'000'000;
+  SECTION("six connections fill a line, although its buffer overflows") {
+    const auto time = sim::plain_transfer_time({50'000, 16'000, 20ms}, 6, megabyte, 1);
+    CHECK(time >= 120s);
+    CHECK(time <= 126s);
+  }
+  SECTION("loss limits a connection to about 1.2 segments / (round trip * sqrt(loss))") {
+    const auto time =
+        sim::plain_transfer_time({megabyte, megabyte, 300ms, 0.01}, 1, 50 * megabyte, 1);
+    CHECK(time >= 600s); // The formula gives 863 s.
+    CHECK(time <= 1100s);
   }
 }
 
@@ -41,10 +56,31 @@ TEST_CASE("a copy stays behind until it reaches an announced clock in time") {
 TEST_CASE("an offset between two wall clocks is not a backlog") {
   for (const cluster::instant offset : {-1h, 1h}) {
     cluster::freshness copy;
-    copy.record_lag(offset);
-    copy.record_lag(offset + 1s);
+    copy.record_push(offset, 0s);
+    copy.record_push(offset + 1s, 2s);
     CHECK_FALSE(copy.is_lagging());
-    copy.record_lag(offset + 11s);
+    copy.record_push(offset + 2s, 13s);
     CHECK(copy.is_lagging());
   }
+}
+
+TEST_CASE("a clock that is set back neither causes a backlog nor hides one") {
+  cluster::freshness copy;
+  copy.record_push(2h, 0s);
+  copy.record_push(1h, 1s);
+  CHECK_FALSE(copy.is_lagging());
+  copy.record_push(1h + 1s, 20s);
+  CHECK(copy.is_lagging());
+  copy.record_push(1s, 21s);
+  CHECK(copy.is_lagging());
+}
+
+TEST_CASE("a frame that arrives over an idle link ends a backlog") {
+  cluster::freshness copy;
+  copy.record_push(0s, 0s);
+  copy.record_push(1s, 20s);
+  copy.record_idle_link(60s);
+  CHECK_FALSE(copy.is_lagging());
+  copy.record_push(30s, 61s); // The clock was set back while the link was idle.
+  CHECK_FALSE(copy.is_lagging());
 }

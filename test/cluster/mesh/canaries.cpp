@@ -5,6 +5,7 @@
 #include "sim/mesh/cut_storms.hpp"
 #include "sim/mesh/name_storms.hpp"
 #include "sim/mesh/narrow_paths.hpp"
+#include "sim/mesh/wide_area.hpp"
 
 #include <cstdio>
 #include <string>
@@ -40,6 +41,7 @@ constexpr row rows[] = {
     {bug::closing_is_final, "closing_is_final", "around", cuts},
     {bug::same_path, "same_path", "relayed", narrow_path_run},
     {bug::path_forgotten, "path_forgotten", "flapping", narrow_path_run},
+    {bug::slow_redial, "slow_redial", "absent", address_change_run},
 };
 
 constexpr bool all_have_a_row() {
