@@ -11,6 +11,7 @@
 #pragma once
 
 #include "rollcall/detail/caf_compat.hpp"
+#include "rollcall/detail/list_result.hpp"
 #include "rollcall/errc.hpp"
 
 #include <string>
