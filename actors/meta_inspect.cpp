@@ -8,7 +8,6 @@ namespace {
 
 std::string rejection(const caf::error& cause) {
 #if !ROLLCALL_CAF_0
-  if (cause == caf::sec::no_context) return "is an actor handle, which a meta cannot hold";
   if (cause == caf::sec::field_invariant_check_failed) return "violates the invariant of its field";
   // CAF reports a setter that returned false as one of these. An unknown name of an enum is one.
   if (cause == caf::sec::save_callback_failed

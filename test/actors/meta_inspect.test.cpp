@@ -216,4 +216,22 @@ TEST_CASE("the annotations of an inspect function apply to a meta") {
 
 #endif
 
+template <class Handle>
+void check_handle_is_rejected() {
+  const auto problem =
+      "the field \"" + named("value", 0) + "\" " + rollcall::detail::actor_handle_problem;
+  const auto written = meta::from(holder<Handle>{});
+  CHECK(!written.valid());
+  CHECK(written.why_text() == problem);
+  CHECK(problem_of<holder<Handle>>(meta::from(holder<int>{}).view()) == problem);
+}
+
+TEST_CASE("an actor handle in a meta is an error that names the field") {
+  check_handle_is_rejected<caf::actor>();
+  check_handle_is_rejected<caf::actor_addr>();
+  check_handle_is_rejected<caf::strong_actor_ptr>();
+  check_handle_is_rejected<rollcall::node_actor>();
+  CHECK(!meta::from(holder<std::vector<caf::actor>>{{caf::actor{}}}).valid());
+}
+
 } // namespace meta_types

@@ -54,14 +54,29 @@ template <class T>
 inline constexpr bool is_optional<caf::optional<T>> = true;
 #endif
 
+template <class T>
+inline constexpr bool is_actor_handle =
+    std::is_same_v<T, caf::actor> || std::is_same_v<T, caf::actor_addr> //
+    || std::is_same_v<T, caf::strong_actor_ptr> || std::is_same_v<T, caf::weak_actor_ptr>;
+template <class... Signatures>
+inline constexpr bool is_actor_handle<caf::typed_actor<Signatures...>> = true;
+
+/// No node could read a handle back. CAF would also keep the actor alive once it is written.
+inline constexpr const char* actor_handle_problem =
+    "is an actor handle, which a meta cannot hold: remove it, and resolve the presence's pid to "
+    "get "
+    "a handle";
+
 /// Times are here because CAF's text form of a duration is rounded.
 template <class T>
 concept meta_leaf = std::is_arithmetic_v<T> || std::same_as<T, std::string> || is_time<
-    T> || std::same_as<T, meta> || std::same_as<T, meta_value>;
+    T> || std::same_as<T, meta> || std::same_as<T, meta_value> || is_actor_handle<T>;
 
 template <meta_leaf T>
 bool write_leaf(meta_builder& out, const T& x) {
-  if constexpr (requires { x.time_since_epoch(); })
+  if constexpr (is_actor_handle<T>)
+    return out.fail(actor_handle_problem);
+  else if constexpr (requires { x.time_since_epoch(); })
     return write_leaf(out, x.time_since_epoch());
   else if constexpr (is_time<T>)
     return write_leaf(out, x.count());
@@ -78,7 +93,9 @@ bool write_leaf(meta_builder& out, const T& x) {
 template <meta_leaf T>
 bool read_leaf(meta_cursor& in, T& x) {
   using bounds = std::numeric_limits<T>;
-  if constexpr (requires { x.time_since_epoch(); }) {
+  if constexpr (is_actor_handle<T>) {
+    return in.fail(actor_handle_problem);
+  } else if constexpr (requires { x.time_since_epoch(); }) {
     typename T::duration since_epoch{};
     if (!read_leaf(in, since_epoch)) return false;
     x = T{since_epoch};
@@ -136,7 +153,6 @@ public:
 
   /// Enums are then written by name.
   static constexpr bool has_human_readable_format() noexcept { return true; }
-  /// Null, so CAF rejects actor handles. They would mean nothing on another node.
   static caf::actor_system* context() noexcept { return nullptr; }
 
   bool begin_object(caf::type_id_t, std::string_view) { return out_.begin_map(); }
