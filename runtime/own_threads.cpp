@@ -1,7 +1,7 @@
 #include "runtime/own_threads.hpp"
 
 #include <algorithm>
-#include <chrono>
+#include <condition_variable>
 #include <map>
 #include <thread>
 
@@ -19,18 +19,6 @@ std::size_t most() {
 constexpr std::size_t most_in_a_row = 128;
 
 thread_local caf::actor_clock* clock_of_fixture = nullptr;
-
-/// The longest poll. It is about as long as it takes to put a thread to sleep and wake it again.
-constexpr std::chrono::microseconds max_poll{25};
-
-/// Tells the processor that the thread is in a busy wait.
-void pause_processor() noexcept {
-#if defined(__x86_64__) || defined(__i386__)
-  __builtin_ia32_pause();
-#elif defined(__aarch64__)
-  asm volatile("yield");
-#endif
-}
 
 struct all_threads {
   std::mutex mutex;
@@ -55,6 +43,11 @@ struct own_threads::present {
     thread_local present x;
     return x;
   }
+};
+
+struct own_threads::sleeper {
+  std::condition_variable signal;
+  bool woken = false;
 };
 
 class own_threads::runner : public caf::blocking_actor {
@@ -118,7 +111,11 @@ bool own_threads::enter() {
 void own_threads::leave() {
   if (deterministic_) return;
   const std::lock_guard guard{mutex_};
-  if (--actors_ == 0) work_.notify_all();
+  if (--actors_ != 0) return;
+  for (const auto& thread : std::exchange(sleepers_, {})) {
+    thread->woken = true;
+    thread->signal.notify_one();
+  }
 }
 
 caf::actor_clock* own_threads::fixture_clock() noexcept { return clock_of_fixture; }
@@ -160,44 +157,28 @@ void own_threads::may_block() {
   if (std::exchange(here.owes, false)) threads->wake_one(std::unique_lock{threads->mutex_});
 }
 
-/// Signals after it has unlocked, so that the other thread does not run into the lock.
+/// Wakes the thread that slept last, whose caches and heap the actor has probably just used.
+/// Signals after it has unlocked, so that this thread does not run into the lock.
 void own_threads::wake_one(std::unique_lock<std::mutex> lock) {
-  const bool polls = std::exchange(polling_, false);
-  const bool sleeps = idle_ != 0;
+  if (sleepers_.empty()) return;
+  const auto thread = std::move(sleepers_.back());
+  sleepers_.pop_back();
+  thread->woken = true;
   lock.unlock();
-  if (polls)
-    signals_.fetch_add(1, std::memory_order_relaxed);
-  else if (sleeps)
-    work_.notify_one();
-}
-
-/// Waits for work without sleeping, for at most `max_poll`.
-void own_threads::poll(std::unique_lock<std::mutex>& lock) {
-  const auto seen = signals_.load(std::memory_order_relaxed);
-  polling_ = true;
-  lock.unlock();
-  const auto until = std::chrono::steady_clock::now() + max_poll;
-  bool signaled = false;
-  while (!signaled && std::chrono::steady_clock::now() < until) {
-    pause_processor();
-    signaled = signals_.load(std::memory_order_relaxed) != seen;
-  }
-  // Work that came while this thread was preempted is no success of polling.
-  const bool in_time = signaled && std::chrono::steady_clock::now() < until;
-  lock.lock();
-  polling_ = false;
-  backoff_.record(in_time);
+  thread->signal.notify_one();
 }
 
 void own_threads::serve() {
   compat::present_thread here{system_};
   auto& now = present::get();
+  const auto me = std::make_shared<sleeper>();
   std::unique_lock lock{mutex_};
   for (;;) {
-    if (ready_.empty() && !polling_ && backoff_.should_poll()) poll(lock);
-    ++idle_;
-    work_.wait(lock, [this] { return !ready_.empty() || actors_ == 0; });
-    --idle_;
+    while (ready_.empty() && actors_ != 0) {
+      me->woken = false;
+      sleepers_.push_back(me);
+      me->signal.wait(lock, [&] { return me->woken; });
+    }
     if (ready_.empty()) break;
     auto* const next = ready_.front();
     ready_.pop_front();

@@ -17,15 +17,13 @@
 
 #include "rollcall/detail/caf_compat.hpp"
 #include "rollcall/detail/caf_system.hpp"
-#include "runtime/poll_backoff.hpp"
 
-#include <atomic>
-#include <condition_variable>
 #include <cstddef>
 #include <deque>
 #include <memory>
 #include <mutex>
 #include <utility>
+#include <vector>
 
 namespace rollcall::cluster {
 
@@ -58,21 +56,18 @@ public:
 private:
   class runner;
   struct present;
+  struct sleeper;
   void serve();
   void execute_here(caf::resumable*);
-  void poll(std::unique_lock<std::mutex>&);
   void wake_one(std::unique_lock<std::mutex>);
 
   caf::actor_system& system_;
   const bool deterministic_;
   bool executing_here_ = false;
   mutable std::mutex mutex_;
-  std::condition_variable work_;
   std::deque<caf::resumable*> ready_;
-  std::size_t actors_ = 0, threads_ = 0, idle_ = 0;
-  bool polling_ = false;              ///< A thread polls, and nobody has given it work yet.
-  std::atomic<unsigned> signals_ = 0; ///< Changes when the polling thread is given work.
-  poll_backoff backoff_;
+  std::vector<std::shared_ptr<sleeper>> sleepers_; ///< The threads without work, latest last.
+  std::size_t actors_ = 0, threads_ = 0;
 };
 
 /// Chooses the executor of one actor.
