@@ -4,7 +4,7 @@
 //     monitors.add(who);    // when `who` exits, the observer gets timer_msg{actor_exited{id}}
 //
 // Most programs have one actor for each presence, so a monitor must be small. This one takes
-// about 75 bytes, half as much as CAF's own monitor with a hash map to find it. Unlike a monitor
+// about 60 bytes, less than half of CAF's own monitor with a hash map to find it. Unlike a monitor
 // of CAF 1.x, it also frees its memory when it is removed.
 //
 // The message about an exit takes its place in the observer's mailbox, behind all that the actor
@@ -13,6 +13,7 @@
 // Thread-safety: none. The monitored actors may exit in any thread.
 #pragma once
 
+#include "actors/exit_hooks.hpp"
 #include "crdt/table/arena.hpp"
 #include "crdt/table/handle_index.hpp"
 #include "rollcall/detail/caf_compat.hpp"
@@ -51,10 +52,8 @@ public:
 private:
   crdt::handle slot_of(std::uint64_t actor) const;
   caf::actor_addr& address_in(crdt::handle slot) const { return *slots_.at<caf::actor_addr>(slot); }
-  void attach(const caf::actor_addr&) const;
-  void detach(const caf::actor_addr&) const;
 
-  caf::actor_addr observer_;
+  exit_hooks hooks_{nullptr};
   crdt::arena slots_;        ///< Holds the address of each actor.
   crdt::handle_index index_; ///< Finds the slot by the hash of the actor's ID.
 };

@@ -95,12 +95,36 @@ TEST_CASE_METHOD(monitor_world, "monitors: a new observer learns of earlier and 
   CHECK(exits_at(observer) == actor_ids{ada_id});
 }
 
-TEST_CASE_METHOD(monitor_world, "monitors: each takes less than 90 bytes, and gives them back") {
+TEST_CASE_METHOD(monitor_world, "monitors: each takes less than 75 bytes, and gives them back") {
   constexpr std::size_t count = 10'000;
   const auto empty = monitors.memory_bytes();
   for (std::size_t i = 0; i < count; ++i) monitors.add(system.idle().address());
   CHECK(monitors.size() == count);
-  CHECK(monitors.memory_bytes() - empty < 90 * count);
+  CHECK(monitors.memory_bytes() - empty < 75 * count);
   monitors.clear();
   CHECK(monitors.memory_bytes() - empty < 10 * count); // One spare slab remains.
+}
+
+TEST_CASE_METHOD(monitor_world, "monitors: the memory of removed monitors is used again") {
+  std::vector<caf::actor_addr> all(1000);
+  for (auto& one : all) monitors.add(one = system.idle().address());
+  const auto full = monitors.memory_bytes();
+  for (int round = 0; round < 5; ++round) {
+    for (std::size_t i = 0; i < all.size(); i += 2) REQUIRE(monitors.remove(all[i].id()));
+    for (std::size_t i = 0; i < all.size(); i += 2) monitors.add(all[i]);
+  }
+  CHECK(monitors.memory_bytes() <= full + full / 10);
+  CHECK(exits_at(observer).empty());
+}
+
+TEST_CASE_METHOD(monitor_world, "monitors: an actor may exit after its monitors are destroyed") {
+  auto ada = actor();
+  const auto id = (*ada)->id();
+  {
+    rollcall::actors::actor_monitors brief;
+    brief.set_observer(observer->address());
+    brief.add((*ada)->address());
+  }
+  ada = nullptr;
+  CHECK(exits_at(observer) == actor_ids{id});
 }
