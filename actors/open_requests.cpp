@@ -12,20 +12,26 @@ constexpr std::uint64_t open_request_bit = compat::numbered >> 1;
 std::optional<response_arrived> open_requests::intercept(caf::mailbox_element& element) {
   const auto number = compat::response_number(element);
   if (!number || (*number & open_request_bit) == 0) return std::nullopt;
-#if ROLLCALL_CAF_0
-  return response_arrived{*number, element.move_content_to_message()};
-#else
-  return response_arrived{*number, std::move(element.payload)};
-#endif
+  const std::lock_guard guard{mutex_};
+  if (const auto found = unanswered_.extract(*number)) unanswered_bytes_ -= found.mapped();
+  return response_arrived{*number, compat::take_content(element)};
+}
+
+bool open_requests::is_full() const {
+  const std::lock_guard guard{mutex_};
+  return unanswered_bytes_ >= max_bytes;
 }
 
 void open_requests::complete(const response_arrived& response) {
   if (const auto found = callbacks_.extract(response.request)) found.mapped()(response.content);
 }
 
-std::uint64_t open_requests::add(callback then) {
+std::uint64_t open_requests::add(std::size_t bytes, callback then) {
   const auto number = open_request_bit | ++sent_;
   callbacks_.emplace(number, std::move(then));
+  const std::lock_guard guard{mutex_};
+  unanswered_.emplace(number, bytes + overhead_bytes);
+  unanswered_bytes_ += bytes + overhead_bytes;
   return number;
 }
 

@@ -61,6 +61,7 @@ shard::shard(caf::actor_config& config, std::shared_ptr<pool> home, std::uint32_
       farewell_(std::move(on_exited)),
       memory_(pool_->memory(number)),
       requests_(*this),
+      inbound_(pool_->node_name(), pool_->name()),
       timers_([this](std::optional<cluster::instant> at, timer_msg message) {
         send_to_self(at, std::move(message));
       }),
@@ -389,7 +390,7 @@ void shard::report(std::span<const unpublished_step> steps) {
 }
 
 /// Carries out what a step asks for besides its reports: frames, events, replies and timers.
-void shard::carry_out(cluster::actions actions) {
+void shard::carry_out(cluster::actions&& actions) {
   if (endpoint_)
     for (auto& frame : actions.frames)
       compat::anon_send(endpoint_, cluster::send_frame{std::move(frame.to), pool_->name(), number_,

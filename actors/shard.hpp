@@ -21,6 +21,7 @@
 #include "actors/access.hpp"
 #include "actors/change_recorder.hpp"
 #include "actors/handler_host.hpp"
+#include "actors/inbound_dispatches.hpp"
 #include "actors/long_copies.hpp"
 #include "actors/notices.hpp"
 #include "actors/open_requests.hpp"
@@ -155,7 +156,7 @@ private:
   void commit(cluster::actions, const meta* known = nullptr, step_origin = {});
   void commit(std::span<unpublished_step>, step_origin);
   void report(std::span<const unpublished_step>);
-  void carry_out(cluster::actions);
+  void carry_out(cluster::actions&&);
   void emit(const tracker_event&);
   void report_failure(const handler_host::failure&);
   void release_if_unused(std::uint64_t actor);
@@ -204,6 +205,7 @@ private:
   std::vector<reply_to<void>> drain_replies_;
   long_copies copies_;
   open_requests requests_;
+  inbound_dispatches inbound_;
   shard_timers timers_;
   cluster::instant next_heartbeat_{0};
   memory_watch memory_watch_;

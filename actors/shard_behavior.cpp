@@ -128,9 +128,13 @@ shard::behavior_type shard::make_behavior() {
     const call_scope scope{*this};
     shut_down(options().permdown_on_shutdown, exit.reason);
   });
-  compat::set_default_handler(this, [this](caf::message message) {
+  const auto handle_unknown = [this](caf::message message) {
     const call_scope scope{*this};
     static_cast<void>(handle(info_msg{std::move(message)}));
+  };
+  compat::set_default_handler(this, handle_unknown);
+  compat::set_error_handler(this, [handle_unknown](const caf::error& error) {
+    handle_unknown(caf::make_message(error));
   });
   return behavior_for(shard_interface{});
 }
@@ -162,15 +166,20 @@ void shard::send_to_self(std::optional<cluster::instant> at, timer_msg message) 
 }
 
 /// Runs in the sender's thread. Responses to numbered requests bypass CAF's list of open
-/// requests, and many acknowledgements of subscribers share one message.
+/// requests, and many acknowledgements of subscribers share one message. Dispatched messages
+/// from other nodes are limited here, before they reach the mailbox.
 compat::enqueued shard::enqueue(caf::mailbox_element_ptr element, compat::executor* context) {
   if (const auto number = compat::response_number(*element)) {
     timer_msg message{task::take_acks};
-    if (auto response = open_requests::intercept(*element))
+    if (auto response = requests_.intercept(*element))
       message.what = std::move(*response);
     else if (!feed_.collect_ack(*number))
       return compat::enqueued(true);
     element = compat::make_element(nullptr, caf::make_message_id(), std::move(message));
+  } else if (auto& content = element->content();
+             content.match_elements<cluster::message_for_topic>()
+             && !inbound_.admit(content.get_as<cluster::message_for_topic>(0))) {
+    return compat::enqueued(false);
   }
   return on_own_threads::enqueue(std::move(element), context);
 }

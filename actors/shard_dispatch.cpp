@@ -10,6 +10,17 @@
 
 namespace rollcall::actors {
 
+namespace {
+
+caf::error too_many_open_requests() {
+  return make_error(errc::limit_reached,
+                    std::to_string(open_requests::max_bytes >> 20)
+                        + " MiB of dispatch and resolve calls are waiting for other nodes or for "
+                          "this node's links: wait for replies before you send more");
+}
+
+} // namespace
+
 // -- dispatch -------------------------------------------------------------------------
 //
 // The shard of the topic sends the message to its local actors. The endpoint forwards it to the
@@ -35,11 +46,21 @@ void shard::handle(const dispatch_msg& call, const reply_to<dispatch_reply>& rep
   }
 
   const auto receivers = receivers_.find(machine_->state(), call.topic);
+  const bool travels = bytes && !receivers.remote.empty() && endpoint_;
+  if (travels && requests_.is_full()) {
+    // The sender of a message that is not a request gets no reply.
+    const auto refusal = too_many_open_requests();
+    notify({notice_level::warning, "message_lost", errc::limit_reached, pool_->node_name(),
+            pool_->name(), "a dispatch was refused: " + text_of(refusal)});
+    return reply(refusal);
+  }
   dispatch_reply reached;
   reached.actors = deliver(receivers.local, call.content);
   reached.nodes = reached.actors != 0 ? 1 : 0;
-  if (!bytes || receivers.remote.empty() || !endpoint_) return reply(reached);
+  if (!travels) return reply(reached);
 
+  const auto size =
+      call.topic.size() + bytes->size() + receivers.remote.size() * sizeof(std::string);
   cluster::send_dispatch request{{},         pool_->name(),     number_,
                                  call.topic, std::move(*bytes), limits.max_dispatch_backlog};
   std::vector<std::size_t> actors_by_node;
@@ -48,7 +69,7 @@ void shard::handle(const dispatch_msg& call, const reply_to<dispatch_reply>& rep
     actors_by_node.push_back(actors);
   }
   requests_.send<cluster::dispatched>(
-      endpoint_, std::move(request),
+      endpoint_, std::move(request), size,
       [reply, reached, actors_by_node](const expected<cluster::dispatched>& outcome) mutable {
         // After an error the endpoint has exited, so no other node was reached.
         const auto nodes = outcome ? std::min(actors_by_node.size(), outcome->sent.size()) : 0;
@@ -63,6 +84,7 @@ void shard::handle(const dispatch_msg& call, const reply_to<dispatch_reply>& rep
 
 /// Delivers a message that another node has dispatched.
 void shard::on_dispatch(const cluster::message_for_topic& message) {
+  inbound_.release(message);
   if (phase_ != phase::running) return;
   catch_up();
   const auto receivers = receivers_.find(machine_->state(), message.topic);
@@ -98,6 +120,11 @@ namespace {
 
 /// The pids that one shard or node is asked for.
 struct resolve_part {
+  std::size_t bytes() const noexcept {
+    return who.size()
+           * (sizeof(cluster::actor_number) + sizeof(std::size_t) + sizeof(resolved_actor));
+  }
+
   std::vector<cluster::actor_number> who;
   std::vector<std::size_t> positions; ///< The position of each pid in the caller's list.
 };
@@ -135,6 +162,7 @@ void shard::handle(const resolve_msg& call, const reply_to<resolve_reply>& reply
     return reply(make_error(errc::limit_reached, "one call can resolve at most "
                                                      + std::to_string(cluster::max_resolved)
                                                      + " actors: split the list"));
+  if (requests_.is_full()) return reply(too_many_open_requests());
   std::map<std::size_t, resolve_part> by_shard;
   std::map<std::string, resolve_part> by_node;
   for (std::size_t i = 0; i < call.who.size(); ++i) {
@@ -163,14 +191,16 @@ void shard::handle(const resolve_msg& call, const reply_to<resolve_reply>& reply
     if (number == number_)
       all->add(part.positions, find_actors(part.who));
     else if (const auto other = pool_->handle(number, why))
-      requests_.send<cluster::resolved>(other, cluster::find_actors{part.who}, add_later(part));
+      requests_.send<cluster::resolved>(other, cluster::find_actors{part.who}, part.bytes(),
+                                        add_later(part));
     else
       all->finish_part();
   }
   for (const auto& [node, part] : by_node)
     if (endpoint_)
-      requests_.send<cluster::resolved>(
-          endpoint_, cluster::resolve_remote{pool_->name(), node, part.who}, add_later(part));
+      requests_.send<cluster::resolved>(endpoint_,
+                                        cluster::resolve_remote{pool_->name(), node, part.who},
+                                        part.bytes(), add_later(part));
     else
       all->add(part.positions, make_error(errc::unreachable));
   all->finish_part();

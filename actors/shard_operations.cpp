@@ -331,6 +331,7 @@ tracker_stats shard::stats() const {
   auto total = memory_->before;
   total += counters_;
   total.resyncs += feed_.resyncs();
+  total.dispatches_dropped += inbound_.dropped();
   total.subscriptions = memory_->subscriptions.size();
   total.monitored = memory_->monitors.size();
   if (!machine_) return total;

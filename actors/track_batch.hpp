@@ -32,7 +32,7 @@ public:
   static constexpr std::size_t max_size = 32;
 
   /// Adds the step of a track with that meta.
-  void add(cluster::actions actions, meta data) {
+  void add(cluster::actions&& actions, meta data) {
     steps_.push_back({std::move(actions)});
     metas_.push_back(std::move(data));
   }

@@ -56,6 +56,8 @@ constexpr counter all_counters[] = {
      "changes with a negative lag, which means that the clocks of two nodes differ"},
     {"busy_sum_us", &stats::busy_sum_us, total,
      "time that shards spent on messages, in microseconds"},
+    {"dispatches_dropped", &stats::dispatches_dropped, total,
+     "dispatched messages from other nodes that were dropped because a shard was too slow"},
 };
 
 constexpr frame_counter all_frame_counters[] = {

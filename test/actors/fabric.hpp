@@ -47,6 +47,9 @@ public:
         cuts_.erase(pair);
   }
 
+  /// All endpoints stall until the result is unlocked.
+  std::unique_lock<std::mutex> pause() { return std::unique_lock{mutex_}; }
+
   /// Returns the number of dispatches to that node.
   std::size_t dispatches(const std::string& node) {
     const std::lock_guard guard{mutex_};

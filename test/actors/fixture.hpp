@@ -9,6 +9,7 @@
 #include <chrono>
 #include <fstream>
 #include <functional>
+#include <future>
 #include <memory>
 #include <mutex>
 #include <set>
@@ -177,6 +178,12 @@ private:
 
 inline rollcall::handler_factory scripted_handler(script x) {
   return rollcall::make_handler<scripted>(std::move(x));
+}
+
+/// A handler that blocks its shard on an `info_msg` until the promise is fulfilled.
+inline rollcall::handler_factory blocks_on_info(std::promise<void>& go) {
+  return scripted_handler(
+      {.info = [waiting = go.get_future().share()](const auto&, const auto&) { waiting.wait(); }});
 }
 
 /// "+ada -bob", in the order of the diff.

@@ -17,7 +17,7 @@ public:
 
   caf::behavior make_behavior() override {
     return {[this](std::int32_t number) {
-              requests_.send<std::int32_t>(server_, number, [this, number](const auto& reply) {
+              requests_.send<std::int32_t>(server_, number, 0, [this, number](const auto& reply) {
                 responses_->add(std::to_string(number) + ": "
                                 + (reply ? std::to_string(*reply) : to_string(code(reply))));
               });
@@ -30,7 +30,7 @@ public:
   using caf::event_based_actor::enqueue;
   rollcall::compat::enqueued enqueue(caf::mailbox_element_ptr element,
                                      rollcall::compat::executor* context) override {
-    if (auto response = rollcall::actors::open_requests::intercept(*element))
+    if (auto response = requests_.intercept(*element))
       element = rollcall::compat::make_element(nullptr, caf::make_message_id(),
                                                rollcall::actors::timer_msg{std::move(*response)});
     return caf::event_based_actor::enqueue(std::move(element), context);

@@ -516,13 +516,19 @@ void set_exit_handler(Self* self, std::function<void(const caf::exit_msg&)> hand
 #pragma GCC diagnostic pop
 }
 
+/// Sets the handler for errors that are received as messages. CAF's own handler ends the actor.
+template <class Self> // NOLINTNEXTLINE(performance-unnecessary-value-param): copied once
+void set_error_handler(Self* self, std::function<void(const caf::error&)> handler) {
+#pragma GCC diagnostic push
+#pragma GCC diagnostic ignored "-Wdeprecated-declarations"
+  self->set_error_handler([handler](caf::error& x) { handler(x); });
+#pragma GCC diagnostic pop
+}
+
 /// An error that is received as a message does not end the actor.
 template <class Self>
 void ignore_error_messages(Self* self) {
-#pragma GCC diagnostic push
-#pragma GCC diagnostic ignored "-Wdeprecated-declarations"
-  self->set_error_handler([](caf::error&) {});
-#pragma GCC diagnostic pop
+  compat::set_error_handler(self, [](const caf::error&) {});
 }
 
 // -- executors ---------------------------------------------------------------------

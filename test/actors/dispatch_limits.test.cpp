@@ -1,0 +1,80 @@
+// The limits on the queues that a dispatched message passes through.
+#include "actors/inbound_dispatches.hpp"
+#include "actors/open_requests.hpp"
+#include "test/actors/fabric.hpp"
+
+#include <atomic>
+#include <future>
+
+using namespace fixture;
+
+namespace {
+
+caf::actor spawn_text_counter(test_system& system, std::atomic<std::size_t>& received) {
+  const auto actor = system.get().spawn(
+      [&received]() -> caf::behavior { return {[&received](const std::string&) { ++received; }}; });
+  system.adopt(actor);
+  return actor;
+}
+
+} // namespace
+
+TEST_CASE("a shard refuses dispatch and resolve while too much waits for its endpoint") {
+  std::atomic<std::size_t> local{0};
+  std::atomic<std::size_t> remote{0};
+  auto options = patient();
+  options.limits.max_dispatch_bytes = 2 * 1024 * 1024;
+  two_nodes net{options};
+  REQUIRE(net.a.track(spawn_text_counter(net.sa, local), "room", "ada"));
+  REQUIRE(net.b.track(spawn_text_counter(net.sb, remote), "room", "bob"));
+  REQUIRE(eventually([&] { return net.a.count("room") == 2; }));
+  const auto bob = net.a.get_by_key("room", "bob").to_vector().at(0).who;
+
+  auto paused = net.frames.pause();
+  constexpr std::size_t accepted = rollcall::actors::open_requests::max_bytes >> 20;
+  const rollcall::dispatch_msg large{"room", caf::make_message(std::string(1 << 20, 'x'))};
+  std::vector<std::future<rollcall::expected<rollcall::dispatch_reply>>> replies(accepted);
+  for (auto& reply : replies) reply = net.a.async(large);
+  CHECK(code(net.a.dispatch("room", large.content)) == errc::limit_reached);
+  CHECK(code(net.a.resolve(bob)) == errc::limit_reached);
+  CHECK(net.a.dispatch_local("room", large.content));
+  paused.unlock();
+
+  for (auto& reply : replies) CHECK(reply.get());
+  CHECK(net.a.dispatch("room", large.content));
+  CHECK(eventually([&] { return remote == accepted + 1; }));
+  CHECK(eventually([&] { return local >= accepted + 2; }));
+  CHECK(local == accepted + 2); // The refused message has reached nobody.
+}
+
+TEST_CASE("a slow shard drops, counts and logs dispatched messages beyond its limit") {
+  notes logged;
+  rollcall::send_notices_to([&](const rollcall::notice& notice) { logged.add(notice.what); });
+  std::atomic<std::size_t> received{0};
+  test_system system;
+  std::promise<void> go;
+  const auto lobby = system.started({}, blocks_on_info(go));
+  REQUIRE(lobby.track(spawn_text_counter(system, received), "room", "ada"));
+  const auto shard = caf::actor_cast<caf::actor>(lobby.shard(0));
+  // All copies of a message share its content, so the test needs little memory.
+  const auto large =
+      caf::make_message(rollcall::cluster::message_for_topic{"empty", std::string(1 << 20, 'x')});
+  const rollcall::cluster::message_for_topic small{
+      "room",
+      rollcall::compat::message_bytes(system.get(), caf::make_message(std::string{"hi"})).value()};
+
+  rollcall::compat::anon_send(shard, rollcall::info_msg{});
+  rollcall::compat::anon_send(shard, small);
+  for (std::size_t i = 0; i < rollcall::actors::inbound_dispatches::max_bytes >> 20; ++i)
+    rollcall::compat::anon_send(shard, large);
+  rollcall::compat::anon_send(shard, small);
+  rollcall::compat::anon_send(shard, small);
+  CHECK(eventually([&] { return logged.count("message_lost") == 1; }));
+  go.set_value();
+
+  CHECK(lobby.stats()->dispatches_dropped == 2);
+  rollcall::compat::anon_send(shard, small);
+  CHECK(eventually([&] { return received == 2; }));
+  CHECK(lobby.stats()->dispatches_dropped == 2);
+  rollcall::send_notices_to(nullptr);
+}
