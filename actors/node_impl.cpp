@@ -8,9 +8,8 @@
 #include "base/option_table.hpp"
 #include "rollcall/config.hpp"
 #include "rollcall/detail/caf_system.hpp"
-#include "runtime/own_threads.hpp"
 
-#include <optional>
+#include <memory>
 #include <utility>
 
 namespace rollcall {
@@ -43,84 +42,49 @@ expected<cluster::endpoint_config> make_endpoint_config(caf::actor_system& syste
 
 } // namespace
 
-struct node_impl::state {
-  state(node_impl& self, cluster_options options, bool stops_with_program)
-      : placement(self.home_system()) {
-    auto& system = self.home_system();
-    node->system = &system;
-    node->name = options.node_name;
-    node->max_message_bytes = options.limits.max_message_bytes;
-    auto config = make_endpoint_config(system, std::move(options));
-    if (config && !actors::nodes::add(system, node))
-      config = make_error(errc::cluster_exists, "this actor system already has a node");
-    if (config) {
-      worker.emplace(self, node, std::move(*config), stops_with_program);
-    } else {
-      node->ended = true;
-      node->start.finish(std::move(config.error()));
-    }
-  }
-
-  cluster::placement placement;
-  const std::shared_ptr<actors::node_state> node = std::make_shared<actors::node_state>();
-  std::optional<actors::node_keeper> worker; ///< empty if the options were rejected
-};
-
 node_impl::node_impl(caf::actor_config& cfg, cluster_options options)
     : node_impl(cfg, std::move(options), true) {
-  state_->node->start.wait([node = state_->node->name](const caf::error& failure) {
+  node_->start.wait([node = node_->name](const caf::error& failure) {
     actors::report_failed_start(node, {}, failure);
   });
 }
 
 node_impl::node_impl(caf::actor_config& cfg, cluster_options options, bool stops_with_program)
-    : node_actor::base(compat::with_default_mailbox(cfg)),
-      state_(std::make_unique<state>(*this, std::move(options), stops_with_program)) {}
+    : hosting_actor(cfg, false), node_(std::make_shared<actors::node_state>()) {
+  auto& system = home_system();
+  node_->system = &system;
+  node_->name = options.node_name;
+  node_->max_message_bytes = options.limits.max_message_bytes;
+  node_->max_write_queue = options.limits.max_write_queue;
+  auto config = make_endpoint_config(system, std::move(options));
+  if (config && !actors::nodes::add(system, node_))
+    config = make_error(errc::cluster_exists, "this actor system already has a node");
+  if (!config) {
+    node_->ended = true;
+    node_->start.finish(config.error());
+    set_failure(std::move(config.error()));
+    return;
+  }
+  set_work(
+      std::make_unique<actors::node_keeper>(*this, node_, std::move(*config), stops_with_program));
+}
 
 node_impl::~node_impl() = default;
 
 const char* node_impl::name() const { return "rollcall.node"; }
 
-void node_impl::launch(compat::executor* caller, bool /*lazy*/, bool /*hide*/) {
-  if (state_->worker) {
-    const std::lock_guard guard{state_->node->mutex};
-    state_->node->keeper = caf::actor_cast<caf::actor>(ctrl());
-  }
-  const bool hide = state_->placement.enter();
-  node_actor::base::launch(state_->placement.executor(caller), false, hide);
-}
-
 // The node starts before it reads its mailbox, so early requests need no queue of their own.
 compat::enqueued node_impl::enqueue(caf::mailbox_element_ptr element, compat::executor* caller) {
-  if (!state_->node->start.is_open() && element->mid.is_request())
-    if (const auto failure = state_->node->start.failure()) {
+  if (!node_->start.is_open() && element->mid.is_request())
+    if (const auto failure = node_->start.failure()) {
       compat::reject(*element, failure);
       return compat::enqueued(false);
     }
-  return node_actor::base::enqueue(std::move(element), state_->placement.executor(caller));
-}
-
-node_impl::behavior_type node_impl::make_behavior() {
-  if (state_->worker) {
-    do_become(state_->worker->make_behavior(), true);
-    state_->worker->start();
-  } else {
-    quit(state_->node->start.failure());
-  }
-  return behavior_type::make_empty_behavior();
-}
-
-void node_impl::on_exit() {
-  if (state_->worker) state_->worker->abandon();
-}
-
-void node_impl::on_cleanup(const caf::error& reason) {
-  node_actor::base::on_cleanup(reason);
-  state_->placement.leave();
+  return put_in_mailbox(std::move(element), caller);
 }
 
 actors::node_keeper& actors::node_keeper::of(caf::abstract_actor& actor) {
-  return dynamic_cast<node_impl&>(actor).state_->worker.value();
+  return static_cast<node_keeper&>(*dynamic_cast<node_impl&>(actor).work());
 }
 
 expected<std::shared_ptr<actors::node_state>>
@@ -128,7 +92,7 @@ actors::node_keeper::state_of(const node_actor& handle) {
   if (!handle) return make_error(errc::null_actor, "the node");
   const auto* actor = dynamic_cast<node_impl*>(caf::actor_cast<caf::abstract_actor*>(handle));
   if (actor == nullptr) return make_error(errc::not_local, "the node");
-  return actor->state_->node;
+  return actor->node_;
 }
 
 expected<cluster_node> find_node(const node_actor& handle) {

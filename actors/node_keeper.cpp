@@ -3,6 +3,7 @@
 #include "actors/notices.hpp"
 #include "actors/pool.hpp"
 #include "actors/supervisor.hpp"
+#include "cluster/caf/write_queue.hpp"
 #include "runtime/end_reason.hpp"
 #include "runtime/own_threads.hpp"
 #include "runtime/user_code.hpp"
@@ -16,6 +17,8 @@ constexpr std::chrono::seconds endpoint_restart_window{60};
 /// The port of an endpoint that has exited may not be free at once.
 constexpr std::chrono::seconds longest_wait_for_port{10};
 constexpr std::chrono::milliseconds port_retry_interval{100};
+/// The pause before a full write queue is measured again. One window for each pause is 50 MB/s.
+constexpr std::chrono::milliseconds write_queue_interval{5};
 
 void log_cluster_event(const std::string& node, const cluster_event& event, bool has_links) {
   switch (event.kind) {
@@ -56,11 +59,6 @@ node_keeper::node_keeper(node_impl& self, std::shared_ptr<node_state> node,
 
 caf::behavior node_keeper::make_behavior() {
   compat::set_down_handler(&self_, on_down_);
-  compat::set_exit_handler(&self_, [this](const caf::exit_msg& exit) {
-    if (!exit.reason) return;
-    if (!exit_reason_) exit_reason_ = exit.reason;
-    stop_with_trackers(nullptr);
-  });
   const auto stopped = [] { return errc::shutting_down; };
   return {
       [this](const cluster::endpoint_event& message) { forward_event(message.event); },
@@ -79,6 +77,11 @@ caf::behavior node_keeper::make_behavior() {
 }
 
 // -- the start ----------------------------------------------------------------------
+
+void node_keeper::publish_handle() {
+  const std::lock_guard guard{node_->mutex};
+  node_->keeper = caf::actor_cast<caf::actor>(self_.ctrl());
+}
 
 void node_keeper::start() {
   if (const auto wrong = open_endpoint(config_)) {
@@ -125,6 +128,8 @@ problem node_keeper::open_endpoint(const cluster::endpoint_config& config) {
 }
 
 void node_keeper::forward_event(const cluster_event& event) {
+  if (event.kind == cluster_event_kind::peer_down)
+    std::erase_if(pacers_, [](const auto& entry) { return entry.second.is_idle(); });
   node_->tell(event);
   log_cluster_event(node_->name, event, node_->has_links());
 }
@@ -146,6 +151,35 @@ void node_keeper::find_reader(const find_reader_msg& query, const reply_to<reade
         if (!result) return reply(result.error());
         found(caf::actor_cast<reader_actor>(result->handles.at(0)));
       });
+}
+
+// -- the messages of readers --------------------------------------------------------
+
+bool node_keeper::send_paced(const caf::node_id& peer, link_pacer::message message) {
+  auto& pacer = pacers_[peer];
+  const bool accepted = pacer.push(std::move(message));
+  if (pacer.take_measurement_request()) measure_link(peer);
+  return accepted;
+}
+
+void node_keeper::measure_link(const caf::node_id& peer) {
+  const auto report = [actor = self_.address(), peer](std::size_t bytes) {
+    run_in<node_keeper>(actor, [=](node_keeper& self) { self.handle_queue_length(peer, bytes); });
+  };
+  // Only this actor writes `broker`, so it needs no lock to read it.
+  if (const auto broker = caf::actor_cast<caf::actor>(node_->broker))
+    cluster::measure_write_queue(broker, peer, report);
+  else
+    report(0);
+}
+
+void node_keeper::handle_queue_length(const caf::node_id& peer, std::size_t bytes) {
+  auto& pacer = pacers_.at(peer);
+  pacer.set_queue_length(bytes);
+  if (!pacer.take_measurement_request()) return;
+  if (bytes < link_pacer::window_bytes) return measure_link(peer);
+  compat::delayed_anon_send(caf::actor_cast<caf::actor>(self_.ctrl()), write_queue_interval,
+                            call_msg{[this, peer] { measure_link(peer); }});
 }
 
 // -- an endpoint that exits by itself -----------------------------------------------
@@ -203,18 +237,24 @@ void node_keeper::give_up(const std::string& reason) {
 
 // -- the graceful shutdown ----------------------------------------------------------
 
+void node_keeper::exit_gracefully(const caf::error& reason) {
+  if (!exit_reason_) exit_reason_ = reason;
+  stop_with_trackers(nullptr);
+}
+
 /// Trackers announce their shutdown over the links, so the links must close after them.
 void node_keeper::stop_with_trackers(reply_to<void> reply) {
   if (reply) on_stopped_.push_back(std::move(reply));
-  // The deleter runs when the last tracker has released its copy.
+  // The deleter runs when the last tracker has exited.
   const std::shared_ptr<node_keeper> all_stopped{
       this, [actor = self_.address()](node_keeper* /*unused*/) {
         run_in<node_keeper>(actor, [](node_keeper& self) { self.stop(nullptr); });
       }};
   for (const auto& shards : node_->running_pools())
-    run_in<supervisor>(shards->supervisor(), [all_stopped](supervisor& tracker) {
-      tracker.handle(stop_msg{}, [all_stopped](const expected<void>&) {});
-    });
+    if (const auto tracker = shards->supervisor()) {
+      tracker->attach_functor([all_stopped] {});
+      run_in<supervisor>(tracker, [](supervisor& self) { self.handle(stop_msg{}, nullptr); });
+    }
 }
 
 void node_keeper::stop(reply_to<void> reply) {
@@ -231,7 +271,7 @@ void node_keeper::finish() {
   node_->end();
   node_->start.finish(exit_reason_ ? exit_reason_ : make_error(errc::shutting_down));
   for (const auto& reply : std::exchange(on_stopped_, {})) reply({});
-  self_.quit(exit_reason_);
+  quit_after_callbacks(self_, exit_reason_, [this] { return node_->observers_are_done(); });
 }
 
 void node_keeper::abandon() {
@@ -242,6 +282,7 @@ void node_keeper::abandon() {
   node_->end();
   node_->start.finish(make_error(errc::shutting_down));
   on_stopped_.clear();
+  pacers_.clear();
 }
 
 } // namespace rollcall::actors

@@ -4,14 +4,17 @@
 // Thread-safety: none. It runs in its actor.
 #pragma once
 
+#include "actors/actor_work.hpp"
 #include "actors/call.hpp"
 #include "actors/lifetime.hpp"
+#include "actors/link_pacer.hpp"
 #include "actors/node_state.hpp"
 #include "cluster/caf/start.hpp"
 #include "rollcall/spawn.hpp"
 
 #include <chrono>
 #include <deque>
+#include <map>
 #include <memory>
 #include <string>
 #include <type_traits>
@@ -20,7 +23,7 @@
 
 namespace rollcall::actors {
 
-class node_keeper {
+class node_keeper final : public actor_work {
 public:
   node_keeper(node_impl& self, std::shared_ptr<node_state>, cluster::endpoint_config,
               bool stops_with_program);
@@ -29,12 +32,13 @@ public:
   /// Returns the state of a local node, whether it has started or not.
   static expected<std::shared_ptr<node_state>> state_of(const node_actor&);
 
-  caf::behavior make_behavior();
-  void start();
-  /// Replies when the endpoint has exited. Then the actor exits, too.
+  void publish_handle() override;
+  caf::behavior make_behavior() override;
+  void start() override;
+  void exit_gracefully(const caf::error& reason) override;
+  void abandon() override;
+  /// Replies when the endpoint has exited. The actor exits when the observers have returned.
   void stop(reply_to<void>);
-  /// Releases everything when the actor exits, also if it was killed.
-  void abandon();
 
   /// Sends a request to the endpoint. The error is `shutting_down` while there is no endpoint.
   template <class Reply, class Message>
@@ -49,8 +53,12 @@ public:
       std::move(request).then([reply](Reply& result) { reply(std::move(result)); }, failed);
   }
   void find_reader(const find_reader_msg&, const reply_to<reader_reply>&);
+  /// Sends a message of a reader when the link to that peer has room. See `link_pacer::push`.
+  [[nodiscard]] bool send_paced(const caf::node_id& peer, link_pacer::message);
 
 private:
+  void measure_link(const caf::node_id& peer);
+  void handle_queue_length(const caf::node_id& peer, std::size_t bytes);
   void stop_with_trackers(reply_to<void>);
   problem open_endpoint(const cluster::endpoint_config&);
   void forward_event(const cluster_event&);
@@ -69,6 +77,7 @@ private:
   bool stopping_ = false;
   caf::error exit_reason_;
   lifetime_watch lifetime_;
+  std::map<caf::node_id, link_pacer> pacers_;
 };
 
 } // namespace rollcall::actors

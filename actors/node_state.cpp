@@ -109,6 +109,13 @@ bool actors::node_state::end_observers(std::chrono::steady_clock::time_point unt
   return std::all_of(all.begin(), all.end(), [&](const auto& x) { return x->wait_idle(until); });
 }
 
+bool actors::node_state::observers_are_done() const {
+  std::vector<std::shared_ptr<actors::callback_queue>> all; // destroyed without the lock
+  const std::lock_guard guard{mutex};
+  for (const auto& x : late) all.push_back(x.lock());
+  return observers.empty() && std::all_of(all.begin(), all.end(), is_idle);
+}
+
 // -- the state: trackers ------------------------------------------------------------
 
 void actors::node_state::add_pool(const std::shared_ptr<actors::pool>& x) {

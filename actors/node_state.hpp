@@ -34,6 +34,7 @@ struct actors::node_state : std::enable_shared_from_this<actors::node_state> {
   std::string listen; ///< set by the start, as is `advertise`
   std::string advertise;
   std::size_t max_message_bytes = link_limits{}.max_message_bytes;
+  std::size_t max_write_queue = link_limits{}.max_write_queue;
 
   mutable std::mutex mutex;                 // for `endpoint` and all below
   std::shared_ptr<cluster::tls_source> tls; ///< null: plain TCP
@@ -66,6 +67,8 @@ struct actors::node_state : std::enable_shared_from_this<actors::node_state> {
   bool has_links() const;
   /// No callback begins after this. Returns false if one still runs at that time.
   bool end_observers(std::chrono::steady_clock::time_point until);
+  /// Returns true if, after `end`, all observers have had their last events and have returned.
+  bool observers_are_done() const;
 
   // -- trackers ------------------------------------------------------------------
   std::vector<std::weak_ptr<actors::pool>> pools;

@@ -164,7 +164,9 @@ std::optional<std::size_t> pool::link_limit_of(const caf::strong_actor_ptr& remo
     broker = caf::actor_cast<caf::actor>(node_->broker);
   }
   if (!broker || cluster::over_links(broker, remote) != remote) return std::nullopt;
-  return node_->max_message_bytes - around_a_message;
+  // The message must also fit into the write queue, beside the gossip.
+  const auto room = std::max<std::size_t>(node_->max_write_queue / 2, 1024 * 1024);
+  return std::min(node_->max_message_bytes, room) - around_a_message;
 }
 
 errc pool::observe(const caf::strong_actor_ptr& who) {

@@ -1,6 +1,7 @@
 #include "actors/reader.hpp"
 
 #include "actors/message_size.hpp"
+#include "actors/node_keeper.hpp"
 
 #include <string>
 #include <vector>
@@ -9,12 +10,9 @@ namespace rollcall::actors {
 
 namespace {
 
-/// Each query can cost a copy of a topic, so a client that never waits must be told to.
-constexpr std::size_t max_open_queries = 65'536;
-
-/// A cluster link also carries gossip, and is closed when its write queue overflows. So this much
-/// may be unanswered for one subscription, and a state that is too large travels in such pieces.
-constexpr std::size_t link_window_bytes = 256 * 1024;
+/// This much may be unanswered for one subscription on a cluster link. A state that is too large
+/// for one message travels in pieces of this size.
+constexpr std::size_t link_window_bytes = link_pacer::window_bytes;
 
 template <class... Messages>
 bool is_one_of(caf::mailbox_element& element) {
@@ -32,6 +30,7 @@ std::size_t encoded_size_of_reply(const caf::message& reply) {
   std::size_t sum = 0;
   if (reply.match_elements<presences_reply>())
     return encoded_size(reply.get_as<presences_reply>(0).presences);
+  if (reply.match_elements<stats_reply>()) return 2 * sizeof(stats_reply);
   if (reply.match_elements<topics_reply>())
     for (const auto& [topic, count] : reply.get_as<topics_reply>(0).topics)
       sum += topic.size() + 2 * sizeof count;
@@ -46,6 +45,11 @@ std::size_t encoded_size_of_reply(const caf::message& reply) {
 
 caf::message diff_message(std::uint64_t id, std::uint32_t shard, diff changes) {
   return caf::make_message(diff_msg{id, shard, std::make_shared<const diff>(std::move(changes))});
+}
+
+void enqueue_at(const caf::strong_actor_ptr& from, const caf::strong_actor_ptr& to,
+                caf::message_id id, caf::message content) {
+  to->get()->enqueue(compat::make_element(from, id, std::move(content)), nullptr);
 }
 
 } // namespace
@@ -126,10 +130,31 @@ void reader::receive(caf::mailbox_element& element) {
 }
 
 void reader::respond(const requester& to, caf::message content) {
-  if (!to.sender || !to.id.is_request()) return;
-  to.sender->get()->enqueue(
-      compat::make_element(caf::strong_actor_ptr{ctrl()}, to.id.response_id(), std::move(content)),
-      nullptr);
+  if (to.sender && to.id.is_request())
+    enqueue_at(caf::strong_actor_ptr{ctrl()}, to.sender, to.id.response_id(), std::move(content));
+}
+
+/// On a cluster link, the response waits behind the reader's earlier messages to that node.
+void reader::respond_in_turn(const requester& to, caf::message content) {
+  const auto limit = link_limit_of(to.sender);
+  if (!limit || !to.id.is_request()) return respond(to, std::move(content));
+  const auto bytes = encoded_size_of_reply(content);
+  if (bytes > *limit)
+    return reject(to, make_error(errc::too_large,
+                                 "the reply exceeds max_message_bytes of the cluster link, or half "
+                                 "of its max_write_queue: subscribe to the topic instead, or raise "
+                                 "the limit"));
+  const auto send = [self = caf::strong_actor_ptr{ctrl()}, to](caf::message response) {
+    enqueue_at(self, to.sender, to.id.response_id(), std::move(response));
+  };
+  run_in<node_keeper>(node_actor_handle(), [send, content = std::move(content), bytes,
+                                            peer = to.sender->node()](node_keeper& keeper) {
+    if (keeper.send_paced(peer, {[send, content] { send(content); }, bytes, true})) return;
+    send(caf::make_message(make_error(
+        errc::limit_reached, std::to_string(link_pacer::max_response_bytes >> 20)
+                                 + " MiB of responses are waiting for the cluster link: wait for "
+                                   "some of them before you send more queries")));
+  });
 }
 
 void reader::reject(const requester& to, caf::error why) {
@@ -169,13 +194,17 @@ void reader::take_response(std::uint64_t number, caf::message content) {
     remove_subscription(key);
   } else if (const auto found = subscriptions_.find(key); found != subscriptions_.end()) {
     content = caf::make_message(subscribe_reply{found->second.id.second});
-  } else if (const auto limit = link_limit_of(from.sender);
-             limit && encoded_size_of_reply(content) > *limit) {
-    return reject(from, make_error(errc::too_large,
-                                   "the reply exceeds max_message_bytes of the cluster link: "
-                                   "subscribe to the topic instead, or raise the limit"));
+  } else {
+    return respond_in_turn(from, std::move(content));
   }
   respond(from, std::move(content));
+}
+
+caf::actor reader::node_actor_handle() const {
+  const auto shards = pool_.lock();
+  if (!shards) return nullptr;
+  const std::lock_guard guard{shards->node()->mutex};
+  return shards->node()->keeper;
 }
 
 std::optional<std::size_t> reader::link_limit_of(const caf::strong_actor_ptr& actor) const {
@@ -218,7 +247,7 @@ void reader::subscribe(const requester& from, subscribe_msg request) {
 void reader::unsubscribe(const requester& from, std::uint64_t id) {
   const auto found = keys_.find({from.sender ? from.sender->node() : node(), id});
   if (found != keys_.end()) remove_subscription(found->second);
-  respond(from, {});
+  respond_in_turn(from, {});
 }
 
 void reader::remove_subscription(std::uint64_t key) {
@@ -285,8 +314,21 @@ void reader::send_waiting(std::uint64_t key, subscription& to) {
     to.waiting.pop_front();
     to.bytes_in_flight += next.bytes;
     to.in_flight.insert(++last_request_);
-    deliveries_.emplace(last_request_, sent_delivery{key, next.bytes, std::move(next.shard)});
-    compat::numbered_request(this, listener, last_request_, std::move(next.content));
+    auto& sent = deliveries_[last_request_] = {key, next.bytes, std::move(next.shard)};
+    if (!to.max_message_bytes) {
+      compat::numbered_request(this, listener, last_request_, std::move(next.content));
+      continue;
+    }
+    sent.paced = std::make_shared<caf::message>(std::move(next.content));
+    const auto send = [self = caf::strong_actor_ptr{ctrl()}, listener,
+                       id = caf::make_message_id(compat::numbered | last_request_),
+                       paced = std::weak_ptr{sent.paced}] {
+      if (const auto content = paced.lock()) enqueue_at(self, listener, id, std::move(*content));
+    };
+    run_in<node_keeper>(node_actor_handle(),
+                        [send, bytes = next.bytes, peer = listener->node()](node_keeper& keeper) {
+                          static_cast<void>(keeper.send_paced(peer, {send, bytes, false}));
+                        });
   }
 }
 

@@ -3,6 +3,8 @@
 // It also serves every subscriber in another process. It subscribes in that actor's place, passes
 // states and diffs on, and answers the shard when the subscriber has answered. So the credit is the
 // same as for a local subscriber, and no handle of a shard leaves the process.
+//
+// What it sends over a link of the cluster passes through the node's `link_pacer`.
 #pragma once
 
 #include "actors/pool.hpp"
@@ -22,6 +24,9 @@ namespace rollcall::actors {
 
 class reader : public cluster::on_own_threads<caf::event_based_actor> {
 public:
+  /// Each query can cost a copy of a topic, so a client that never waits must be told to.
+  static constexpr std::size_t max_open_queries = 65'536;
+
   reader(caf::actor_config&, const std::shared_ptr<pool>&);
 
   /// Returns true if the tracker must hand this message to its reader, since it involves an actor
@@ -66,6 +71,8 @@ private:
     std::uint64_t subscription = 0;
     std::size_t bytes = 0;
     requester shard;
+    /// The content while it waits for its cluster link. It is dropped with the subscription.
+    std::shared_ptr<caf::message> paced{};
   };
   struct watched_subscriber {
     compat::monitor_token monitor;
@@ -74,10 +81,13 @@ private:
 
   void receive(caf::mailbox_element&);
   void respond(const requester&, caf::message);
+  void respond_in_turn(const requester&, caf::message);
   void reject(const requester&, caf::error);
   void ask_tracker(query, caf::message);
   void take_response(std::uint64_t number, caf::message);
   std::optional<std::size_t> link_limit_of(const caf::strong_actor_ptr&) const;
+  /// Requires a tracker with a node. Returns null if one of them has stopped.
+  caf::actor node_actor_handle() const;
 
   void subscribe(const requester&, subscribe_msg);
   void unsubscribe(const requester&, std::uint64_t id);

@@ -6,6 +6,7 @@
 #include "rollcall/error.hpp"
 
 #include <atomic>
+#include <cstddef>
 #include <functional>
 #include <mutex>
 #include <optional>
@@ -18,21 +19,29 @@ public:
   /// Gets the error of the start, which is empty after a success.
   using waiter = std::function<void(const caf::error&)>;
 
-  /// Returns true once the start has succeeded and all earlier waiters have been called.
+  /// A start takes milliseconds, so only one that hangs lets this many operations arrive. They
+  /// take about 100 MB.
+  static constexpr std::size_t max_held = 262'144;
+
+  /// Returns true once the start has succeeded and all held operations have been released.
   bool is_open() const noexcept { return open_.load(std::memory_order_acquire); }
   /// Returns the error of a start that has failed, and otherwise an empty error.
   caf::error failure() const;
 
-  /// Calls the waiter when the result is known, which may be now. Waiters are called in order.
+  /// Calls the operation when the result is known, which may be now. Operations are called in
+  /// order. If `max_held` are waiting, this one gets `limit_reached` at once.
+  void hold(waiter operation);
+  /// Calls the waiter after the held operations, when the gate has opened or the start has failed.
   void wait(waiter);
-  /// Sets the result and calls the waiters. Only the first result counts.
+  /// Sets the result, and calls the operations and the waiters. Only the first result counts.
   void finish(caf::error result);
 
 private:
   std::atomic<bool> open_{false};
   mutable std::mutex mutex_;
   std::optional<caf::error> result_;
-  bool drained_ = false; ///< `finish` has called the last waiter
+  bool drained_ = false; ///< `finish` has called the last operation
+  std::vector<waiter> held_;
   std::vector<waiter> waiters_;
 };
 

@@ -29,6 +29,8 @@ supervisor::supervisor(tracker_impl& self, std::shared_ptr<pool> x, bool stops_w
 
 // -- start --------------------------------------------------------------------------
 
+void supervisor::publish_handle() { pool_->set_supervisor(tracker_actor{&self_}); }
+
 void supervisor::start() {
   const auto me = self_.address();
   if (pool_->deterministic())
@@ -196,13 +198,19 @@ void supervisor::finish_if_all_ended() {
     if (x.handle) return;
   pool_->close();
   pool_->start()->finish(exit_reason_ ? exit_reason_ : make_error(errc::shutting_down));
-  // Nobody has called `stop`, which waits for the callbacks. They must not outlive the program.
-  if (on_stopped_.empty() && pool_->ended() == errc::shutting_down) {
-    cluster::own_threads::may_block();
-    (void)pool_->wait_callbacks(deadline_after(5s));
-  }
   for (auto& answer : std::exchange(on_stopped_, {})) answer({});
-  self_.quit(exit_reason_);
+  // After a failure, the callbacks stay open until they have been told of it.
+  if (pool_->ended() != errc::shutting_down) return self_.quit(exit_reason_);
+  quit_after_callbacks(self_, exit_reason_, [this] { return pool_->wait_callbacks({}); });
+}
+
+void supervisor::exit_gracefully(const caf::error& reason) {
+  if (!pool_) return;
+  if (!exit_reason_) {
+    exit_reason_ = reason;
+    pool_->start()->finish(make_error(errc::shutting_down)); // if it is still starting
+  }
+  handle(stop_msg{}, nullptr);
 }
 
 void supervisor::abandon() {
@@ -261,14 +269,6 @@ caf::behavior supervisor::behavior_of(const compat::interface<Signatures...>&) {
 
 caf::behavior supervisor::make_behavior() {
   compat::set_down_handler(&self_, on_down_);
-  compat::set_exit_handler(&self_, [this](const caf::exit_msg& x) {
-    if (!x.reason || !pool_) return;
-    if (!exit_reason_) {
-      exit_reason_ = x.reason;
-      pool_->start()->finish(make_error(errc::shutting_down)); // if it is still starting
-    }
-    handle(stop_msg{}, nullptr);
-  });
   return behavior_of(shard_interface{});
 }
 

@@ -5,6 +5,7 @@
 // requests that concern all shards are sent to all, and the responses combined.
 #pragma once
 
+#include "actors/actor_work.hpp"
 #include "actors/lifetime.hpp"
 #include "actors/pool.hpp"
 #include "rollcall/spawn.hpp"
@@ -22,19 +23,21 @@
 
 namespace rollcall::actors {
 
-class supervisor {
+class supervisor final : public actor_work {
 public:
   supervisor(tracker_impl& self, std::shared_ptr<pool>, bool stops_with_program);
   static supervisor& of(caf::abstract_actor&);
 
-  caf::behavior make_behavior();
+  void publish_handle() override;
+  caf::behavior make_behavior() override;
 
   /// Starts the shards once the node has started. The pool's start gate gets the result.
-  void start();
-  /// Replies when all shards have ended; then the actor ends, too.
+  void start() override;
+  void exit_gracefully(const caf::error& reason) override;
+  /// Replies when all shards have ended; the actor ends when the callbacks have returned.
   void stop(bool bye, reply_to<void>);
   /// Kills the shards that still run, and releases the pool. Idempotent.
-  void abandon();
+  void abandon() override;
 
   // -- requests that concern several shards, or any of them
   void handle(const untrack_actor_msg&, const reply_to<void>&);

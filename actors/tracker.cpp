@@ -111,7 +111,7 @@ template <class Reply, class Message, class Send>
 void after_start(const std::shared_ptr<pool>& where, Message x,
                  const std::shared_ptr<call_result<Reply>>& result, Send send) {
   if (where->start()->is_open()) return send(*where, std::move(x), result);
-  where->start()->wait([where, x = std::move(x), result, send](const caf::error& failure) {
+  where->start()->hold([where, x = std::move(x), result, send](const caf::error& failure) {
     if (failure) return result->set(failure);
     send(*where, x, result);
   });

@@ -3,6 +3,7 @@
 #include "actors/access.hpp"
 #include "actors/handler_host.hpp"
 #include "actors/node_keeper.hpp"
+#include "actors/notices.hpp"
 #include "actors/reader.hpp"
 #include "actors/shard.hpp"
 #include "actors/supervisor.hpp"
@@ -85,25 +86,6 @@ bool is_operation(caf::mailbox_element& element,
 
 // -- the actor ----------------------------------------------------------------------
 
-struct tracker_impl::state {
-  state(tracker_impl& self, expected<std::shared_ptr<actors::pool>> prepared, bool spawned)
-      : placement(self.home_system(), spawned) {
-    if (!prepared) {
-      start->finish(std::move(prepared.error()));
-      return;
-    }
-    shards = *prepared;
-    start = (*prepared)->start();
-    worker.emplace(self, std::move(*prepared), spawned);
-  }
-
-  cluster::placement placement;
-  // Any thread may read these two. `worker` releases the pool when the actor exits.
-  std::shared_ptr<start_gate> start = std::make_shared<start_gate>();
-  std::weak_ptr<actors::pool> shards;
-  std::optional<supervisor> worker; ///< empty if the spec was rejected
-};
-
 tracker_impl::any_node::any_node() : node_(cluster_node{}) {}
 
 tracker_impl::any_node::any_node(cluster_node node) : node_(std::move(node)) {}
@@ -116,14 +98,11 @@ tracker_impl::any_node::any_node(const node_actor& node) : any_node() {
 }
 
 tracker_impl::tracker_impl(caf::actor_config& cfg, const tracker_spec& spec, const any_node& node)
-    : tracker_actor::base(cfg),
-      state_(std::make_unique<state>(
-          *this, node.node_ ? make_pool(home_system(), spec, *node.node_) : node.node_.error(),
-          true)) {
+    : hosting_actor(cfg, true) {
+  take_pool(node.node_ ? make_pool(home_system(), spec, *node.node_) : node.node_.error(), true);
   const auto its_node = node.node_ ? *node.node_ : cluster_node{};
-  state_->start->wait([host = std::weak_ptr{access::state_of(its_node)},
-                       node_name = its_node.name(),
-                       tracker = spec.options.name](const caf::error& failure) {
+  start_->wait([host = std::weak_ptr{access::state_of(its_node)}, node_name = its_node.name(),
+                tracker = spec.options.name](const caf::error& failure) {
     const auto failed_first = host.lock();
     if (!failed_first || !failed_first->start.failure())
       report_failed_start(node_name, tracker, failure);
@@ -138,61 +117,52 @@ tracker_impl::tracker_impl(caf::actor_config& cfg, handler_factory handler, trac
     : tracker_impl(cfg, tracker_spec{std::move(handler), std::move(options)}, node) {}
 
 tracker_impl::tracker_impl(caf::actor_config& cfg, std::shared_ptr<actors::pool> shards)
-    : tracker_actor::base(compat::with_default_mailbox(cfg)),
-      state_(std::make_unique<state>(*this, std::move(shards), false)) {}
+    : hosting_actor(cfg, false) {
+  take_pool(std::move(shards), false);
+}
+
+void tracker_impl::take_pool(expected<std::shared_ptr<actors::pool>> shards,
+                             bool stops_with_program) {
+  if (!shards) {
+    start_ = std::make_shared<start_gate>();
+    start_->finish(shards.error());
+    return set_failure(std::move(shards.error()));
+  }
+  shards_ = *shards;
+  start_ = (*shards)->start();
+  set_work(std::make_unique<supervisor>(*this, std::move(*shards), stops_with_program));
+}
 
 tracker_impl::~tracker_impl() = default;
 
 const char* tracker_impl::name() const { return "rollcall.tracker"; }
 
-void tracker_impl::launch(compat::executor* caller, bool /*lazy*/, bool /*hide*/) {
-  if (const auto shards = state_->shards.lock()) shards->set_supervisor(tracker_actor{this});
-  const bool hide = state_->placement.enter();
-  tracker_actor::base::launch(state_->placement.executor(caller), false, hide);
-}
-
 compat::enqueued tracker_impl::enqueue(caf::mailbox_element_ptr element, compat::executor* caller) {
   const auto deliver = [this](caf::mailbox_element_ptr next, compat::executor* from) {
     if (reader::is_responsible_for(*next, node()))
-      if (const auto shards = state_->shards.lock())
+      if (const auto shards = shards_.lock())
         if (const auto reader = shards->reader())
           return caf::actor_cast<caf::abstract_actor*>(reader)->enqueue(std::move(next), from);
-    return tracker_actor::base::enqueue(std::move(next), state_->placement.executor(from));
+    return put_in_mailbox(std::move(next), from);
   };
-  if (state_->start->is_open() || !is_operation(*element, shard_interface{}))
+  if (start_->is_open() || !is_operation(*element, shard_interface{}))
     return deliver(std::move(element), caller);
-  state_->start->wait([deliver, alive = caf::strong_actor_ptr{ctrl()},
-                       held = std::make_shared<caf::mailbox_element_ptr>(std::move(element))](
-                          const caf::error& failure) {
-    if (failure)
-      compat::reject(**held, failure);
-    else
+  start_->hold([this, deliver, alive = caf::strong_actor_ptr{ctrl()},
+                held = std::make_shared<caf::mailbox_element_ptr>(std::move(element))](
+                   const caf::error& failure) {
+    if (!failure)
       deliver(std::move(*held), nullptr);
+    else if ((*held)->mid.is_request())
+      compat::reject(**held, failure);
+    else if (const auto shards = shards_.lock(); shards && !start_->failure())
+      notify({notice_level::warning, "message_lost", code_of(failure), shards->node_name(),
+              shards->name(), text_of(failure)});
   });
   return compat::enqueued(true);
 }
 
-tracker_impl::behavior_type tracker_impl::make_behavior() {
-  if (state_->worker) {
-    do_become(state_->worker->make_behavior(), true);
-    state_->worker->start();
-  } else {
-    quit(state_->start->failure());
-  }
-  return behavior_type::make_empty_behavior();
-}
-
-void tracker_impl::on_exit() {
-  if (state_->worker) state_->worker->abandon();
-}
-
-void tracker_impl::on_cleanup(const caf::error& reason) {
-  tracker_actor::base::on_cleanup(reason);
-  state_->placement.leave();
-}
-
 supervisor& supervisor::of(caf::abstract_actor& actor) {
-  return dynamic_cast<tracker_impl&>(actor).state_->worker.value();
+  return static_cast<supervisor&>(*dynamic_cast<tracker_impl&>(actor).work());
 }
 
 // -- starting and finding -----------------------------------------------------------
@@ -228,8 +198,8 @@ expected<tracker> find_tracker(const tracker_actor& handle) {
       handle ? dynamic_cast<tracker_impl*>(caf::actor_cast<caf::abstract_actor*>(handle)) : nullptr;
   if (actor == nullptr)
     return make_error(errc::no_such_tracker, "the handle is not a tracker of this process");
-  if (auto failure = actor->state_->start->failure()) return failure;
-  const auto shards = actor->state_->shards.lock();
+  if (auto failure = actor->start_->failure()) return failure;
+  const auto shards = actor->shards_.lock();
   if (!shards || shards->ended() != errc::none)
     return make_error(errc::no_such_tracker, "the tracker has stopped");
   return access::make_tracker(shards->value());

@@ -14,7 +14,8 @@
 // An exit message with an error, also from a link, stops the actor gracefully and becomes its exit
 // reason. The actors also stop by themselves when the program's own actors have exited and a thread
 // waits for the actor system. That wait is only visible on Linux with glibc. Elsewhere they stop
-// when the program has no actor left and holds no handle of them.
+// when the program has no actor left and holds no handle of them. A `scoped_actor` counts as an
+// actor of the program, so send them an exit message before `await_all_other_actors_done()`.
 //
 // In CAF's deterministic test fixture, a tracker uses no thread and follows the fixture's clock.
 #pragma once
@@ -27,13 +28,49 @@
 namespace rollcall {
 
 namespace actors {
+class actor_work;
 class node_keeper;
+class start_gate;
 class supervisor;
 } // namespace actors
 
+namespace detail {
+
+/// The base of `tracker_impl` and `node_impl`. It runs their work on rollcall's own threads.
+template <class Handle>
+class hosting_actor : public Handle::base {
+public:
+  ~hosting_actor() override;
+  void launch(compat::executor* caller, bool lazy, bool hide) override;
+  void on_exit() override;
+
+protected:
+  /// `visible_to_tests`: a deterministic test fixture runs this actor, and sees its messages.
+  hosting_actor(caf::actor_config& cfg, bool visible_to_tests);
+
+  /// The constructor must call one of these two. After a failure, the actor exits at once.
+  void set_work(std::unique_ptr<actors::actor_work> work);
+  void set_failure(caf::error reason);
+  actors::actor_work* work() const noexcept;
+
+  compat::enqueued put_in_mailbox(caf::mailbox_element_ptr element, compat::executor* caller);
+  typename Handle::behavior_type make_behavior() override;
+  void on_cleanup(const caf::error& reason) override;
+
+private:
+  using base = typename Handle::base;
+  struct host_state;
+  std::unique_ptr<host_state> host_;
+};
+
+extern template class hosting_actor<tracker_actor>;
+extern template class hosting_actor<node_actor>;
+
+} // namespace detail
+
 /// Spawn it to get a `tracker_actor`. The actor is in CAF's registry under the name of the tracker.
 /// Exit reasons: the errors of `start_tracker` and of its node, and too_many_restarts.
-class tracker_impl : public tracker_actor::base {
+class tracker_impl : public detail::hosting_actor<tracker_actor> {
 public:
   /// The node of a tracker: a `node_actor` or a `cluster_node`. The default is no cluster.
   class any_node {
@@ -58,23 +95,20 @@ public:
   const char* name() const override;
   using tracker_actor::base::enqueue;
   compat::enqueued enqueue(caf::mailbox_element_ptr element, compat::executor* caller) override;
-  void launch(compat::executor* caller, bool lazy, bool hide) override;
-  void on_exit() override;
-
-protected:
-  behavior_type make_behavior() override;
-  void on_cleanup(const caf::error& reason) override;
 
 private:
   friend class actors::supervisor;
   friend expected<tracker> find_tracker(const tracker_actor& handle);
-  struct state;
-  std::unique_ptr<state> state_;
+  void take_pool(expected<std::shared_ptr<actors::pool>> shards, bool stops_with_program);
+
+  // Any thread may read these two. The supervisor releases the pool when the actor exits.
+  std::shared_ptr<actors::start_gate> start_;
+  std::weak_ptr<actors::pool> shards_;
 };
 
 /// Spawn it to get a `node_actor`. A node that is stopped by a message stops its trackers first.
 /// Exit reasons: the errors of `start_cluster`.
-class node_impl : public node_actor::base {
+class node_impl : public detail::hosting_actor<node_actor> {
 public:
   node_impl(caf::actor_config& cfg, cluster_options options);
   /// For `start_cluster`, whose node runs until it is stopped.
@@ -84,17 +118,10 @@ public:
   const char* name() const override;
   using node_actor::base::enqueue;
   compat::enqueued enqueue(caf::mailbox_element_ptr element, compat::executor* caller) override;
-  void launch(compat::executor* caller, bool lazy, bool hide) override;
-  void on_exit() override;
-
-protected:
-  behavior_type make_behavior() override;
-  void on_cleanup(const caf::error& reason) override;
 
 private:
   friend class actors::node_keeper;
-  struct state;
-  std::unique_ptr<state> state_;
+  std::shared_ptr<actors::node_state> node_;
 };
 
 /// Returns the `tracker` of a local actor, for reads without a message and for blocking calls.

@@ -123,3 +123,21 @@ TEST_CASE("a timeout of millis::max() waits forever") {
   for (int i = 0; i < 100; ++i) REQUIRE(lobby.track_lease("room", "ada", {}, 1h));
   CHECK(lobby.stop());
 }
+
+TEST_CASE("wait_until_ready with the largest timeout keeps waiting") {
+  test_system one;
+  test_system two;
+  const rollcall::scoped_node a{*rollcall::start_cluster(one.get(), {.node_name = "a"})};
+  const rollcall::scoped_node b{
+      *rollcall::start_cluster(two.get(), {.node_name = "b", .seeds = {a->listen()}})};
+  // The node is not ready while its only peer runs another tracker.
+  one.started({.name = "other"}, {}, *a);
+  const auto lobby = two.started({.name = "lobby"}, {}, *b);
+  auto ready = std::async(std::launch::async, [&] {
+    return rollcall::wait_until_ready(lobby, *b, rollcall::millis::max());
+  });
+  const bool waited = ready.wait_for(200ms) == std::future_status::timeout;
+  one.started({.name = "lobby"}, {}, *a);
+  CHECK(ready.get());
+  CHECK(waited);
+}

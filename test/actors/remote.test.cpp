@@ -1,10 +1,14 @@
 // Queries and subscriptions from another actor system: over a connection of the application, and
 // over a link of the cluster.
 #include "actors/call.hpp"
+#include "actors/reader.hpp"
 #include "test/actors/fixture.hpp"
 
 #include <caf/io/middleman.hpp>
 
+#include <array>
+#include <atomic>
+#include <future>
 #include <map>
 
 using namespace fixture;
@@ -65,6 +69,55 @@ private:
 bool has_subscriptions(const rollcall::tracker& lobby, std::uint64_t count) {
   return eventually([&] { return lobby.stats()->subscriptions == count; });
 }
+
+/// Sends many requests at once, and counts their results by error code.
+class request_burst {
+public:
+  explicit request_burst(test_system& system) : system_(system.get()) {}
+
+  template <class Message>
+  void send(const rollcall::reader_actor& to, const Message& message, std::size_t count) {
+    // Numbered requests avoid CAF's list of open requests, which is slow when it is long.
+    const auto receiver = caf::actor_cast<caf::strong_actor_ptr>(to);
+    for (std::size_t i = 0; i < count; ++i)
+      receiver->get()->enqueue(
+          rollcall::compat::make_element(caf::actor_cast<caf::strong_actor_ptr>(sink_),
+                                         caf::make_message_id(rollcall::compat::numbered | ++sent_),
+                                         Message{message}),
+          nullptr);
+  }
+  bool reaches(errc code, std::size_t count) const {
+    return eventually([&] { return (*counts_)[static_cast<std::uint8_t>(code)] == count; });
+  }
+  ~request_burst() { caf::anon_send_exit(sink_, caf::exit_reason::kill); }
+
+private:
+  using counts = std::array<std::atomic<std::size_t>, 256>;
+  struct response_counter : caf::event_based_actor {
+    response_counter(caf::actor_config& cfg, std::shared_ptr<counts> to)
+        : caf::event_based_actor(cfg), counted(std::move(to)) {}
+    caf::behavior make_behavior() override {
+      return {[](std::int32_t) {}};
+    }
+    using caf::event_based_actor::enqueue;
+    rollcall::compat::enqueued enqueue(caf::mailbox_element_ptr element,
+                                       rollcall::compat::executor* caller) override {
+      if (!element->mid.is_response())
+        return caf::event_based_actor::enqueue(std::move(element), caller);
+      auto& content = element->content();
+      const bool failed = content.match_elements<caf::error>();
+      const auto code = failed ? code_of(content.get_as<caf::error>(0)) : errc::none;
+      if (!failed || code != errc::none) ++(*counted)[static_cast<std::uint8_t>(code)];
+      return rollcall::compat::enqueued(true);
+    }
+    std::shared_ptr<counts> counted;
+  };
+
+  caf::actor_system& system_;
+  std::shared_ptr<counts> counts_ = std::make_shared<counts>();
+  caf::actor sink_ = system_.spawn<response_counter>(counts_);
+  std::uint64_t sent_ = 0;
+};
 
 } // namespace
 
@@ -208,4 +261,85 @@ TEST_CASE("a node finds the reader of another node, and large results do not bre
 
   REQUIRE(here->stop());
   CHECK(has_subscriptions(lobby, 0));
+}
+
+TEST_CASE("many large replies and states at once do not overflow the write queue of a link") {
+  test_system server;
+  test_system client;
+  rollcall::cluster_options options{.node_name = "server"};
+  options.limits.max_write_queue = 2 * 1024 * 1024;
+  options.timeouts.silence = 10min; // The client stops reading for a while.
+  const rollcall::scoped_node there{*rollcall::start_cluster(server.get(), options)};
+  options.node_name = "client";
+  options.seeds = {there->listen()};
+  const rollcall::scoped_node here{*rollcall::start_cluster(client.get(), options)};
+  std::promise<void> go;
+  const auto lobby = server.started({.name = "lobby"}, blocks_on_info(go), *there);
+  std::vector<std::string> names(20);
+  for (std::size_t i = 0; i < names.size(); ++i) names[i] = std::to_string(i);
+  REQUIRE(lobby.track_many(server.idle(), "room", names, {{"text", std::string(30'000, 'x')}}));
+  REQUIRE(eventually([&] { return static_cast<bool>(here->find_reader("server", "lobby")); }));
+  const auto far = *here->find_reader("server", "lobby");
+  notes link_events;
+  REQUIRE(there->observe(
+      [&](const rollcall::cluster_event& event) { link_events.add(to_string(event.kind)); }));
+
+  // 24 MB of replies and 12 MB of states, which is far more than the sockets buffer.
+  constexpr std::size_t queries = 40;
+  constexpr std::size_t subscribers = 20;
+  rollcall::compat::anon_send(lobby.shard(0), rollcall::info_msg{});
+  request_burst burst{client};
+  burst.send(far, rollcall::list_msg{"room"}, queries);
+  std::atomic<std::size_t> states{0};
+  for (std::size_t i = 0; i < subscribers; ++i) {
+    const auto listener = client.get().spawn([&states]() -> caf::behavior {
+      return {[&states](const rollcall::state_msg& state) {
+        if (state.presences.size() == 20) ++states;
+      }};
+    });
+    client.adopt(listener);
+    burst.send(far, rollcall::subscribe_msg{caf::actor_cast<caf::strong_actor_ptr>(listener)}, 1);
+  }
+  // The reader answers this itself, so all requests have arrived afterwards.
+  CHECK(tell(client.get(), far, rollcall::unsubscribe_msg{}) == errc::none);
+  std::promise<void> read_again;
+  client.get().middleman().backend().post(
+      [paused = read_again.get_future().share()] { paused.wait(); });
+  go.set_value();
+  CHECK(has_subscriptions(lobby, subscribers));
+  std::this_thread::sleep_for(200ms);
+  read_again.set_value();
+  CHECK(burst.reaches(errc::none, queries + subscribers));
+  CHECK(eventually([&] { return states == subscribers; }));
+  CHECK(link_events.count("peer_down") == 0);
+}
+
+TEST_CASE("a reader refuses queries beyond its limit, and answers all others") {
+  test_system system;
+  std::promise<void> go;
+  const auto lobby = system.started({}, blocks_on_info(go));
+  rollcall::compat::anon_send(lobby.shard(0), rollcall::info_msg{});
+  request_burst burst{system};
+  burst.send(lobby.reader(), rollcall::count_msg{"room"},
+             rollcall::actors::reader::max_open_queries + 3);
+  CHECK(burst.reaches(errc::limit_reached, 3));
+  go.set_value();
+  CHECK(burst.reaches(errc::none, rollcall::actors::reader::max_open_queries));
+  CHECK(ask<rollcall::count_reply>(system.get(), lobby.reader(), rollcall::count_msg{"room"}));
+}
+
+TEST_CASE("a reader refuses subscriptions beyond max_subscriptions, until one has ended") {
+  test_system server;
+  test_system client;
+  rollcall::tracker_options options;
+  options.limits.max_subscriptions = 2;
+  const auto lobby = server.started(options);
+  const auto far = connect_to(lobby.reader(), server, client);
+  const remote_listener first{client, far};
+  const remote_listener second{client, far};
+  const auto refused = ask<rollcall::subscribe_reply>(client.get(), far, rollcall::subscribe_msg{});
+  REQUIRE(code(refused) == errc::limit_reached);
+  CHECK(rollcall::text_of(refused.error()).find("max_subscriptions") != std::string::npos);
+  REQUIRE(tell(client.get(), far, rollcall::unsubscribe_msg{first.id}) == errc::none);
+  CHECK(remote_listener{client, far}.reaches(0));
 }

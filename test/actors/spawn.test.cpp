@@ -1,5 +1,8 @@
 // Trackers and nodes that are spawned like any actor.
+#include "actors/access.hpp"
 #include "actors/lifetime.hpp"
+#include "actors/pool.hpp"
+#include "actors/start_gate.hpp"
 #include "test/actors/fixture.hpp"
 
 #include <caf/actor_registry.hpp>
@@ -234,6 +237,110 @@ TEST_CASE("a tracker that stops with the program waits for its callbacks") {
     }));
   }
   CHECK(*finished);
+}
+
+TEST_CASE("a tracker or node that a message stops exits after its running callback") {
+  test_system system;
+  auto& sys = system.get();
+  const auto node = sys.spawn<node_impl>(cluster_options{.node_name = "a"});
+  const auto lobby = sys.spawn<tracker_impl>(tracker_options{}, node);
+  std::atomic<bool> began{false};
+  std::atomic<bool> finished{false};
+  const auto slow = [&](const auto& /*argument*/) {
+    if (began.exchange(true)) return;
+    std::this_thread::sleep_for(300ms);
+    finished = true;
+  };
+  SECTION("the callback of a tracker") {
+    REQUIRE(rollcall::find_tracker(lobby)->async(device, slow));
+    REQUIRE(eventually([&] { return began.load(); }));
+    SECTION("that its node stops") {
+      caf::anon_send_exit(node, caf::exit_reason::user_shutdown);
+      CHECK(exit_reason_of(node));
+    }
+    SECTION("that gets stop_msg") {
+      CHECK(tell(sys, lobby, rollcall::stop_msg{}) == errc::none);
+      CHECK(!exit_reason_of(lobby));
+    }
+  }
+  SECTION("the observer of a node") {
+    REQUIRE(rollcall::find_node(node)->observe(slow));
+    rollcall::actors::warn_observers(*rollcall::find_node(node), "an event");
+    REQUIRE(eventually([&] { return began.load(); }));
+    caf::anon_send_exit(node, caf::exit_reason::user_shutdown);
+    CHECK(exit_reason_of(node));
+  }
+  CHECK(finished);
+  CHECK(eventually([&] { return finished.load(); }));
+}
+
+TEST_CASE("a stray error or an unknown message ends no tracker, shard or node") {
+  notes logged;
+  rollcall::send_notices_to([&](const rollcall::notice& notice) { logged.add(notice.what); });
+  notes infos;
+  test_system system;
+  auto& sys = system.get();
+  const auto node = sys.spawn<node_impl>(cluster_options{.node_name = "a"});
+  const auto lobby = sys.spawn<tracker_impl>(
+      scripted_handler({.info =
+                            [&](const rollcall::handler_context&, const rollcall::info& info) {
+                              if (info.message().match_elements<caf::error>()) infos.add("error");
+                            }}),
+      tracker_options{}, node);
+  REQUIRE(ask<rollcall::lease_reply>(sys, lobby, device));
+  const auto shard = rollcall::find_tracker(lobby)->shard(0);
+  for (const auto& actor : {caf::actor_cast<caf::actor>(node), caf::actor_cast<caf::actor>(lobby),
+                            caf::actor_cast<caf::actor>(shard)}) {
+    rollcall::compat::anon_send(actor, caf::make_error(caf::sec::runtime_error));
+    rollcall::compat::anon_send(actor, std::int32_t{1});
+  }
+  CHECK(ask<rollcall::reader_reply>(sys, node,
+                                    rollcall::find_reader_msg{"a", tracker_options{}.name}));
+  CHECK(ask<rollcall::count_reply>(sys, lobby, rollcall::count_msg{"room"}));
+  CHECK(ask<rollcall::count_reply>(sys, shard, rollcall::count_msg{"room"}));
+  CHECK(infos.count("error") == 1);
+  CHECK(eventually([&] { return logged.count("message_lost") == 2; }));
+  rollcall::send_notices_to(nullptr);
+}
+
+TEST_CASE("a tracker whose start hangs refuses operations beyond a limit, and keeps the others") {
+  constexpr auto limit = rollcall::actors::start_gate::max_held;
+  test_system system;
+  auto& sys = system.get();
+  std::promise<void> go;
+  const auto lobby = sys.spawn<tracker_impl>(
+      slow_start(go.get_future().share(), rollcall::init_result::ok()), tracker_options{});
+  const auto early = rollcall::find_tracker(lobby)->with_timeout(rollcall::millis{patience});
+  // Waiters of the test take the place of most operations, because they are cheaper.
+  std::atomic<std::size_t> released{0};
+  auto& gate = *rollcall::actors::access::pool_of(early)->start();
+  std::size_t added = 0;
+  auto first = early.async(device);
+  for (bool full = false; !full; ++added)
+    gate.hold([&](const caf::error& failure) {
+      if (failure)
+        full = true;
+      else
+        ++released;
+    });
+  CHECK(added == limit); // The last one was refused, since `first` is waiting, too.
+  CHECK(code(ask<rollcall::count_reply>(sys, lobby, rollcall::count_msg{"room"}))
+        == errc::limit_reached);
+  CHECK(code(early.stats()) == errc::limit_reached);
+  go.set_value();
+  CHECK(first.get());
+  CHECK(eventually([&] { return released == added - 1; }));
+  CHECK(early.stats()->presences == 1);
+}
+
+TEST_CASE("await_all_other_actors_done returns after an exit message to the spawned node") {
+  test_system system;
+  const auto node = system.get().spawn<node_impl>(cluster_options{.node_name = "a"});
+  const auto lobby = system.get().spawn<tracker_impl>(tracker_options{}, node);
+  const caf::scoped_actor self{system.get()};
+  self->send_exit(node, caf::exit_reason::user_shutdown);
+  self->await_all_other_actors_done();
+  CHECK(!rollcall::find_tracker(lobby));
 }
 
 #ifdef __GLIBC__

@@ -1,0 +1,127 @@
+// What the actors of trackers and nodes have in common: how they start, run and exit.
+#include "actors/actor_work.hpp"
+#include "actors/call.hpp"
+#include "actors/notices.hpp"
+#include "rollcall/detail/caf_system.hpp"
+#include "rollcall/spawn.hpp"
+#include "runtime/own_threads.hpp"
+
+#include <chrono>
+#include <utility>
+
+namespace rollcall::detail {
+
+template <class Handle>
+struct hosting_actor<Handle>::host_state {
+  cluster::placement placement;
+  std::unique_ptr<actors::actor_work> work{}; ///< Is null if the start has failed at once.
+  caf::error failure{};
+};
+
+template <class Handle>
+hosting_actor<Handle>::hosting_actor(caf::actor_config& cfg, bool visible_to_tests)
+    : base(visible_to_tests ? cfg : compat::with_default_mailbox(cfg)),
+      host_(new host_state{cluster::placement{this->home_system(), visible_to_tests}}) {}
+
+template <class Handle>
+hosting_actor<Handle>::~hosting_actor() = default;
+
+template <class Handle>
+void hosting_actor<Handle>::set_work(std::unique_ptr<actors::actor_work> work) {
+  host_->work = std::move(work);
+}
+
+template <class Handle>
+void hosting_actor<Handle>::set_failure(caf::error reason) {
+  host_->failure = std::move(reason);
+}
+
+template <class Handle>
+actors::actor_work* hosting_actor<Handle>::work() const noexcept {
+  return host_->work.get();
+}
+
+template <class Handle>
+void hosting_actor<Handle>::launch(compat::executor* caller, bool /*lazy*/, bool /*hide*/) {
+  if (host_->work) host_->work->publish_handle();
+  const bool hide = host_->placement.enter();
+  base::launch(host_->placement.executor(caller), false, hide);
+}
+
+template <class Handle>
+compat::enqueued hosting_actor<Handle>::put_in_mailbox(caf::mailbox_element_ptr element,
+                                                       compat::executor* caller) {
+  return base::enqueue(std::move(element), host_->placement.executor(caller));
+}
+
+template <class Handle>
+typename Handle::behavior_type hosting_actor<Handle>::make_behavior() {
+  if (!host_->work) {
+    this->quit(host_->failure);
+    return Handle::behavior_type::make_empty_behavior();
+  }
+  compat::set_exit_handler(this, [this](const caf::exit_msg& exit) {
+    if (exit.reason) host_->work->exit_gracefully(exit.reason);
+  });
+  // CAF's own handler would end the actor at once, and the peers would not learn of it.
+  compat::set_error_handler(this, [this](const caf::error& error) {
+    actors::notify({notice_level::warning,
+                    "message_lost",
+                    errc::none,
+                    {},
+                    {},
+                    std::string{this->name()} + " has ignored an error that was sent to it ("
+                        + render(error) + "): to stop it, send an exit message"});
+  });
+  this->do_become(host_->work->make_behavior(), true);
+  host_->work->start();
+  return Handle::behavior_type::make_empty_behavior();
+}
+
+template <class Handle>
+void hosting_actor<Handle>::on_exit() {
+  if (host_->work) host_->work->abandon();
+}
+
+template <class Handle>
+void hosting_actor<Handle>::on_cleanup(const caf::error& reason) {
+  base::on_cleanup(reason);
+  host_->placement.leave();
+}
+
+template class hosting_actor<tracker_actor>;
+template class hosting_actor<node_actor>;
+
+} // namespace rollcall::detail
+
+namespace rollcall::actors {
+
+namespace {
+
+/// Nothing signals the return of a callback to an actor, so the actor polls.
+struct callback_poll {
+  caf::scheduled_actor* self;
+  caf::error reason;
+  std::function<bool()> callbacks_are_idle;
+  std::chrono::steady_clock::time_point give_up_at;
+
+  void operator()() const {
+    if (callbacks_are_idle() || std::chrono::steady_clock::now() >= give_up_at)
+      return self->quit(reason);
+    compat::delayed_anon_send(caf::actor_cast<caf::actor>(self->ctrl()),
+                              std::chrono::milliseconds{5}, call_msg{*this});
+  }
+};
+
+} // namespace
+
+void quit_after_callbacks(caf::scheduled_actor& self, caf::error reason,
+                          std::function<bool()> callbacks_are_idle) {
+  cluster::own_threads::may_block(); // Closing a subscription may destroy the user's captures.
+  // In a test fixture, time stands still until the test advances it.
+  const millis patience{compat::is_deterministic(self.home_system()) ? 0 : 5000};
+  callback_poll{&self, std::move(reason), std::move(callbacks_are_idle),
+                deadline_after(patience)}();
+}
+
+} // namespace rollcall::actors

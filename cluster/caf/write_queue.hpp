@@ -1,0 +1,17 @@
+// Measures the write queue of a link, so that a sender of much data can wait until it has drained.
+#pragma once
+
+#include "rollcall/detail/caf_compat.hpp"
+
+#include <cstddef>
+#include <functional>
+
+namespace rollcall::cluster {
+
+/// Calls `done` in the I/O thread with the bytes that count against `max_write_queue` on the link
+/// to `peer`, or with 0 if there is no such link. They include the messages sent before this call.
+/// `broker` is the result of `start_links`.
+void measure_write_queue(const caf::actor& broker, const caf::node_id& peer,
+                         std::function<void(std::size_t)> done);
+
+} // namespace rollcall::cluster
