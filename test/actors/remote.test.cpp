@@ -243,8 +243,8 @@ TEST_CASE("a node finds the reader of another node, and large results do not bre
                                                rollcall::find_reader_msg{"server", "lobby"})
                        ->reader;
   notes link_events;
-  REQUIRE(here->observe(
-      [&](const rollcall::cluster_event& event) { link_events.add(to_string(event.kind)); }));
+  const rollcall::scoped_subscription observer{*here->observe(
+      [&](const rollcall::cluster_event& event) { link_events.add(to_string(event.kind)); })};
 
   remote_listener early{client, far};
   std::vector<std::string> names(100);
@@ -281,8 +281,8 @@ TEST_CASE("many large replies and states at once do not overflow the write queue
   REQUIRE(eventually([&] { return static_cast<bool>(here->find_reader("server", "lobby")); }));
   const auto far = *here->find_reader("server", "lobby");
   notes link_events;
-  REQUIRE(there->observe(
-      [&](const rollcall::cluster_event& event) { link_events.add(to_string(event.kind)); }));
+  const rollcall::scoped_subscription observer{*there->observe(
+      [&](const rollcall::cluster_event& event) { link_events.add(to_string(event.kind)); })};
 
   // 24 MB of replies and 12 MB of states, which is far more than the sockets buffer.
   constexpr std::size_t queries = 40;
