@@ -18,7 +18,9 @@ constexpr auto rule_form = R"(write PERMISSIONS on TOPICS, such as "read, track 
 struct rule_word {
   std::string text;
   bool quoted = false; ///< such a word is never a keyword
+  bool after_comma = false;
 
+  bool empty() const noexcept { return text.empty() && !quoted; }
   bool is(std::string_view keyword) const noexcept { return !quoted && text == keyword; }
   bool is_keyword() const noexcept { return is("on") || is("if") || is("for") || is("and"); }
 };
@@ -33,13 +35,14 @@ std::optional<std::vector<rule_word>> split_rule(std::string_view text) {
       in_quotes = !in_quotes;
       words.back().quoted = true;
     } else if (!in_quotes && (c == ' ' || c == '\t' || c == ',')) {
-      words.emplace_back();
+      if (!words.back().empty()) words.emplace_back();
+      if (c == ',') words.back().after_comma = true;
     } else {
       words.back().text += c;
     }
   }
   if (in_quotes) return std::nullopt;
-  std::erase_if(words, [](const rule_word& x) { return x.text.empty() && !x.quoted; });
+  if (words.back().empty()) words.pop_back();
   return words;
 }
 
@@ -56,6 +59,11 @@ bool take_keyword(rule_words& rest, std::string_view keyword) {
   if (rest.empty() || !rest.front().is(keyword)) return false;
   rest = rest.subspan(1);
   return true;
+}
+
+std::string misplaced_word(const rule_word& word) {
+  return "\"" + word.text + "\" is out of place: separate topics with commas, end with "
+         + R"(either "if CLAIM=VALUE" or "for guests", and give each rule by itself)";
 }
 
 // The following functions add to a rule, and return what is wrong.
@@ -116,8 +124,11 @@ std::string add_clauses(access_rule& to, rule_words rest) {
              + "\" is not a permission: use read, track, broadcast, disconnect or backend";
     to.rights = to.rights | *one;
   }
-  for (const auto& word : take_clause(rest))
+  for (const auto& word : take_clause(rest)) {
+    // Otherwise "on staff when role=admin" would give three topics to everybody.
+    if (!to.patterns.empty() && !word.after_comma) return misplaced_word(word);
     if (auto why = add_pattern(to, word.text); !why.empty()) return why;
+  }
   if (to.patterns.empty()) return rule_form;
   if (take_keyword(rest, "for")) {
     to.for_guests = take_keyword(rest, "guests");
@@ -127,9 +138,7 @@ std::string add_clauses(access_rule& to, rule_words rest) {
       if (auto why = add_condition(to, take_clause(rest)); !why.empty()) return why;
     } while (take_keyword(rest, "and"));
   }
-  if (rest.empty()) return {};
-  return "\"" + rest.front().text + "\" is out of place: separate topics with commas, end with "
-         + R"(either "if" or "for guests", and give each rule by itself)";
+  return rest.empty() ? "" : misplaced_word(rest.front());
 }
 
 /// Returns why a well-formed rule cannot do what it says.

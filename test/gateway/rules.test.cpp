@@ -29,7 +29,7 @@ bool reads(const std::string& rule, const std::string& claims, const std::string
 } // namespace
 
 TEST_CASE("rules: they add to the permissions of a token", "[gateway]") {
-  for (const char* rule : {"read,track on room:* hall", " read track\ton room:*, hall,"}) {
+  for (const char* rule : {"read,track on room:* ,hall", " read track\ton room:*, hall,"}) {
     const auto x = granted({rule}, R"({"sub":"ada","topics":{"own":["broadcast"]}})");
     CHECK(x.allows("room:1", right::read));
     CHECK(x.allows("hall", right::track));
@@ -131,6 +131,8 @@ TEST_CASE("rules: a bad one is rejected with its cause", "[gateway]") {
       {"read on user:{}", "encloses no claim"},
       {"read on \"\"", "is empty"},
       {"read on \"a", "closing quote"},
+      {"read on staff when role=admin", "\"when\" is out of place"},
+      {"read on staff, IF role=admin", "out of place"},
       {"read on a and b", "out of place"},
       {"read on a; track on b", "out of place"},
       {"read on a\ntrack on b", "one line"},

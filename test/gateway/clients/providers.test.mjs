@@ -1,7 +1,7 @@
 // Keys by URL, from an identity provider that the test runs on loopback.
 import { describe, test } from "node:test"
 import assert from "node:assert/strict"
-import { connect, freePort, gateway, join, push, refusal, token, until } from "./harness.mjs"
+import { connect, freePort, gateway, join, push, refusal, token, until, within } from "./harness.mjs"
 import { Provider, SigningKey, certificate, file, manualBlocks } from "./identity.mjs"
 import { exitAfterTests } from "./network.mjs"
 
@@ -16,6 +16,22 @@ async function started(t, ...args) {
   const a = await gateway(...args)
   t.after(() => a.stop())
   return a
+}
+// On a busy machine the first fetch may time out, and the keys arrive after the start.
+async function withKeys(t, ...args) {
+  const a = await started(t, ...args)
+  await until(async () => (await fetch(a.url + "/ready")).ok, "the keys")
+  return a
+}
+// Returns the error of a gateway that does not start.
+async function startError(...args) {
+  for (;;) {
+    const a = await gateway(...args).catch(error => error)
+    if (a instanceof Error) return a.message
+    await a.stop()
+    await a.closed
+    assert.match(a.log, /within five seconds/)
+  }
 }
 async function providerOf(t, ...keys) {
   const provider = await Provider.start(t, identity)
@@ -74,11 +90,12 @@ const shapes = {
 describe("an identity provider", { concurrency: 4 }, () => {
   test("an unknown kid causes a fetch at a bounded rate, and a withdrawn key stops working", async t => {
     const next = new SigningKey("next"), last = new SigningKey("last"), provider = await providerOf(t, ec)
-    const a = await started(t, ...provider.options, ...rule)
+    const a = await withKeys(t, ...provider.options, ...rule)
+    const requestsAtStart = provider.requests.length
     await until(() => a.log.includes("even one for another application"), "the warning about iss and aud")
     assert.equal(await rejection(a, ec.token({ sub: "ada" })), "")
     assert.match(await rejection(a, next.token({ sub: "ada" }, { kid: "ec" })), /signature is invalid/)
-    assert.equal(provider.requests.length, 1)
+    assert.equal(provider.requests.length, requestsAtStart)
     const began = performance.now()
     provider.keys = [next.jwk]
     await until(async () => await rejection(a, next.token({ sub: "ada" })) === "", "the new key")
@@ -88,16 +105,16 @@ describe("an identity provider", { concurrency: 4 }, () => {
       assert.notEqual(await rejection(a, last.token({ sub: "ada" }, { kid: `${i}`, jku: provider.origin + "/other", jwk: last.jwk })), "")
     provider.keys = [last.jwk]
     await until(async () => await rejection(a, last.token({ sub: "ada" })) === "", "the key that came within the interval")
-    assert.ok(provider.requests.length <= 2 + (performance.now() - began) / 10_000, `${provider.requests.length} requests`)
+    assert.ok(provider.requests.length <= requestsAtStart + 1 + (performance.now() - began) / 10_000, `${provider.requests.length} requests`)
     assert.deepEqual([...new Set(provider.requests)], ["/keys"])
   })
 
   test("clients are served with the last good keys while the provider hangs or fails", async t => {
     const provider = await providerOf(t, ec), serve = provider.respond, next = new SigningKey("next")
-    const a = await started(t, ...provider.options, ...rule)
-    provider.respond = () => {}
+    const a = await withKeys(t, ...provider.options, ...rule)
+    const held = new Promise(resolve => { provider.respond = resolve })
     assert.match(await rejection(a, next.token({ sub: "bob" })), /does not have yet/)
-    await until(() => provider.requests.length > 1, "the request")
+    await within(held, "the request")
     assert.equal(await rejection(a, ec.token({ sub: "ada" })), "")
     provider.respond = response => response.end("<html>maintenance</html>")
     await until(() => /within five seconds.*former keys stay[^]*not a JSON Web Key Set/.test(a.log), "both warnings")
@@ -127,11 +144,11 @@ describe("an identity provider", { concurrency: 4 }, () => {
   test("a wrong certificate, URL or key set is refused at the start with its cause", async t => {
     const provider = await providerOf(t, ec), otherName = certificate("DNS:id.example.org")
     const misnamed = await Provider.start(t, otherName)
-    await assert.rejects(gateway("--jwt-key-url", provider.origin), /certificate is not trusted.*--jwt-ca-file/)
-    await assert.rejects(gateway(...misnamed.options), /not trusted \(IP address mismatch/)
-    await assert.rejects(gateway(...misnamed.options.map(x => x.replace("127.0.0.1", "localhost"))), /not trusted \(hostname mismatch/)
-    await assert.rejects(gateway("--jwt-key-url", provider.origin, "--jwt-ca-file", file("text")), /--jwt-ca-file.*holds no certificate/)
-    await assert.rejects(gateway("--jwt-key-url", provider.origin.replace("https", "http")), /must start with https/)
+    assert.match(await startError("--jwt-key-url", provider.origin), /certificate is not trusted.*--jwt-ca-file/)
+    assert.match(await startError(...misnamed.options), /not trusted \(IP address mismatch/)
+    assert.match(await startError(...misnamed.options.map(x => x.replace("127.0.0.1", "localhost"))), /not trusted \(hostname mismatch/)
+    assert.match(await startError("--jwt-key-url", provider.origin, "--jwt-ca-file", file("text")), /--jwt-ca-file.*holds no certificate/)
+    assert.match(await startError("--jwt-key-url", provider.origin.replace("https", "http")), /must start with https/)
     assert.deepEqual([...provider.requests, ...misnamed.requests], [])
     const body = x => response => response.end(JSON.stringify(x)), large = JSON.stringify({ keys: [ec.jwk], more: "x".repeat(300_000) })
     for (const [respond, cause] of [
@@ -142,7 +159,7 @@ describe("an identity provider", { concurrency: 4 }, () => {
       [response => { response.write(large); response.end() }, /too large/], // in chunks
     ]) {
       provider.respond = respond
-      await assert.rejects(gateway(...provider.options), cause)
+      assert.match(await startError(...provider.options), cause)
     }
     assert.deepEqual([...new Set(provider.requests)], ["/keys"])
   })
@@ -155,8 +172,8 @@ describe("an identity provider", { concurrency: 4 }, () => {
       response.write('{"keys":')
       response.end(JSON.stringify([...provider.keys, { kty: "oct", k: Buffer.from("published").toString("base64url") }]) + "}")
     }
-    const a = await started(t, ...provider.options.map(x => x.replace("127.0.0.1", "localhost")), "--jwt-secret-file", file(secret), ...rule)
-    assert.deepEqual(names, ["localhost"])
+    const a = await withKeys(t, ...provider.options.map(x => x.replace("127.0.0.1", "localhost")), "--jwt-secret-file", file(secret), ...rule)
+    assert.equal(names[0], "localhost")
     assert.equal(await rejection(a, token({}, { secret })), "")
     assert.match(await rejection(a, token({}, { secret: "published" })), /signature is invalid/)
     provider.keys = [next.jwk]
@@ -172,8 +189,8 @@ describe("an identity provider", { concurrency: 4 }, () => {
       assert.ok(settings.trim().split("\n").length <= 4)
       const [, host, path] = settings.match(/^jwt-key-url = (https:\/\/[^/]+)(\S+)/m)
       const config = file(settings.replace(`jwt-key-url = ${host}`, `jwt-key-url = ${provider.origin}`))
-      const a = await started(t, "--config", config, "--jwt-ca-file", identity.ca)
-      assert.deepEqual(provider.requests, [path])
+      const a = await withKeys(t, "--config", config, "--jwt-ca-file", identity.ca)
+      assert.equal(provider.requests[0], path)
       const signed = changes => key.token({ ...claims, ...times, ...changes }, header)
       const socket = connect(a, { authToken: signed() })
       t.after(() => socket.disconnect())
