@@ -199,6 +199,14 @@ test.describe("server-sent events", { concurrency: true }, () => {
     await within(lasting.closed, "the end of the stream")
   })
 
+  test("rules give the permission to follow, to users and to guests", async t => {
+    const a = await started(t, gateway("--jwt-secret-file", folder + "/secret",
+      "--allow", "read on org:{org}:*", "--allow", "read on lobby for guests"))
+    const status = async (query, org) => (await follow(t, a, query, { bearer: org && token({ sub: "ada", org }, { secret }) })).status
+    assert.deepEqual([await status("prefix=org:1:", "1"), await status("prefix=org:2:", "1"), await status("prefix=org:", "*")], [200, 403, 403])
+    assert.deepEqual([await status("topic=lobby"), await status("prefix=lobby"), await status("topic=org:1:a")], [200, 403, 403])
+  })
+
   test("a subscription that the tracker rejects ends the stream, and a closed stream frees its subscription", async t => {
     const a = await started(t, gateway("--max-subscriptions", "3", "--pool-size", "1"))
     const attempt = async () => {
