@@ -8,7 +8,7 @@
 set_tests_properties(
   exhaustive exhaustive_canaries canaries simulation_scale simulation_mesh_scale
   simulation_new_seeds simulation_known_seeds_1 simulation_known_seeds_2
-  crowd gateway_browser phoenix_live net_portable
+  crowd gateway_browser gateway_live_room phoenix_live net_portable
   PROPERTIES LABELS extended)
 
 # These keep a core busy, like all tests with the label pure, fuzz or install. They run at a low
@@ -34,6 +34,6 @@ set_tests_properties(
 set_tests_properties(
   canaries simulation_scale simulation_known_seeds_1 simulation_known_seeds_2 crdt simulation cluster
   container on_call upgrade gateway_browser gateway_channels gateway_hostile gateway_polls gateway_slow
-  gateway_lists gateway_rights gateway_soak beside upstream_actors
+  gateway_live_room gateway_lists gateway_rights gateway_soak beside upstream_actors
   released_0.1.0_programs released_0.3.0_library released_0.4.0_library
   PROPERTIES COST 100)
