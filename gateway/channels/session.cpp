@@ -1,7 +1,6 @@
 #include "gateway/channels/session.hpp"
 
 #include "base/text.hpp"
-#include "gateway/load/backend_queue.hpp"
 #include "gateway/rooms/backend.hpp"
 #include "gateway/rooms/fetch.hpp"
 #include "gateway/channels/presence_json.hpp"
@@ -29,6 +28,10 @@ constexpr std::chrono::seconds unread_diff_time{60};
 constexpr const char* tracker_behind_text =
     "the tracker is too far behind, so joins are rejected: check that no handler blocks, or add "
     "gateways";
+
+constexpr const char* updates_replaced_text =
+    "clients send more updates than it can deliver, so newer ones replace older ones: add "
+    "gateways, or lower --update-rate";
 
 client_setup with_gate(client_setup how, event_gate& gate) {
   how.gate = &gate;
@@ -143,8 +146,12 @@ void session::fail_channel(const std::string& topic, std::string_view code,
 }
 
 void session::on(start_tracking& x) {
-  if (!leaving_.contains({x.topic, x.key}) && rejects_joins())
-    return carry_out(client_.tracked(x.channel, {{}, "overloaded"}, engine_.env.now()));
+  if (!leaving_.contains({x.topic, x.key}) && rejects_joins()) {
+    carry_out(client_.tracked(x.channel, {{}, "overloaded"}, engine_.env.now()));
+    // realtime-js does not repeat a track, but tracks again after it has rejoined.
+    if (client_.has_channel(x.channel)) fail_channel(x.topic, "overloaded", tracker_behind_text);
+    return;
+  }
   auto answer = [weak = weak_from_this(), id = x.channel](const tracker_answer& a) {
     auto self = weak.lock();
     if (!self || self->to_ == nullptr) return;
@@ -197,18 +204,27 @@ void session::untrack_leaving() {
 }
 
 void session::on(update_meta& x) {
-  if (engine_.updates.try_start()) return start_update(std::move(x));
+  // In an overload, several updates are read at once, and only the last of them is of use.
+  const bool overloaded = engine_.load.is_shedding();
+  if (!overloaded && engine_.updates.try_start()) return start_update(std::move(x));
+  if (engine_.updates.size() == 0) engine_.env.post([&e = engine_] { start_waiting_updates(e); });
   if (const auto older = engine_.updates.push(id_, std::move(x))) {
     ++engine_.count.updates_replaced;
+    if (overloaded) engine_.report_overload(updates_replaced_text);
     carry_out(client_.replaced(*older));
   }
+}
+
+void session::start_waiting_updates(engine& e) {
+  while (auto next = e.updates.start_next(e.load.is_shedding() && e.load.reads_are_behind()))
+    e.sessions.at(next->session)->start_update(std::move(next->update));
 }
 
 void session::start_update(update_meta&& x) {
   auto answered = [&e = engine_, id = id_, channel = x.channel, topic = x.topic,
                    ref = std::move(x.ref)](const tracker_answer& answer) {
-    if (auto next = e.updates.finish())
-      e.sessions.at(next->session)->start_update(std::move(next->update));
+    e.updates.finish();
+    start_waiting_updates(e);
     if (const auto found = e.sessions.find(id); found != e.sessions.end())
       found->second->carry_out(found->second->client_.updated(channel, topic, ref, answer));
   };
@@ -239,10 +255,8 @@ void session::on(ask_application& x) {
                             : problem{payload.why(), "its payload cannot be sent"};
       if (const auto* wrong = std::get_if<problem>(&read))
         c.warn("the event \"" + event + "\": " + wrong->message);
-      else if (!c.application_events->rejects())
-        c.application_events->publish({std::get<backend_event>(read)}, nullptr);
-      else
-        drop_event(c, topic);
+      else // The gateway has admitted the request that causes it, so it does not wait.
+        broadcast_client_event(c, topic, std::get<backend_event>(read).tail, nullptr);
     });
   };
   const answer to(std::move(conclude), std::move(tell));

@@ -47,10 +47,10 @@ export async function freePort() {
 
 // A `rollcall gateway` or `rollcall node` process. `ask` sends an operation and returns its answer.
 export class Program {
-  static async start(args, { command = "gateway" } = {}) {
+  static async start(args, { command = "gateway", executable = process.env.ROLLCALL } = {}) {
     const program = new Program()
     program.args = args
-    program.child = spawn(process.env.ROLLCALL, [command, ...args], { stdio: ["pipe", "pipe", "pipe"] })
+    program.child = spawn(executable, [command, ...args], { stdio: ["pipe", "pipe", "pipe"] })
     program.log = ""
     program.child.stderr.on("data", chunk => { program.log = (program.log + chunk).slice(-20_000) })
     program.child.stdin.on("error", () => {})
@@ -174,6 +174,17 @@ export async function raw(where, { path = "/socket/websocket?vsn=2.0.0", protoco
   socket.reply = ref => until(() => frames.find(f => f[3] === "phx_reply" && f[1] === ref), `a reply to ${ref}`)
   return socket
 }
+
+// Joins a topic with a raw WebSocket, and waits for the state.
+export async function member(where, topic, key) {
+  const x = await raw(where)
+  x.say("1", "1", topic, "phx_join", { key })
+  await x.hear("presence_state")
+  return x
+}
+
+// Returns the payloads of the frames with this event that a raw WebSocket has received.
+export const named = (client, event) => client.frames.filter(f => f[3] === event).map(f => f[4])
 
 export function token(claims, { secret, key, alg = secret ? "HS256" : "RS256" }) {
   const part = x => Buffer.from(JSON.stringify(x)).toString("base64url")
