@@ -108,6 +108,37 @@ TEST_CASE_METHOD(host_program, "embedded: handlers get the claims that authorize
   CHECK(ada.hears({"phx_reply", R"("role":"staff")"}));
 }
 
+TEST_CASE_METHOD(host_program, "embedded: senders and claims in metas work with handlers",
+                 "[gateway]") {
+  options.authorize = [](const web::credentials&) -> web::decision {
+    auto x = web::grant::all();
+    x.claims = {{"role", "staff"}};
+    return x;
+  };
+  options.events = [](const web::request& x, const web::answer& to) {
+    to.broadcast("news", x.payload);
+    to.pass();
+  };
+  options.client.echo_events = options.event_sender = true;
+  options.backend_events = {"news"};
+  options.meta_claims = {"role"};
+  page ada(start(), "");
+  ada.push("room", "phx_join", R"({"key":"ada","meta":{"role":"admin"}})");
+  CHECK(ada.hears({"presence_state", R"("role":"staff")"}));
+  ada.push("room", "news", "{}");
+  CHECK(ada.hears({"unauthorized", "--backend-event"})); // although it has all permissions
+  ada.push("room", "hello", "{}");
+  CHECK(ada.hears({R"("news",{"phx_sender":{"backend":true}})"}));
+  CHECK(ada.hears({R"("hello",{"phx_sender":{"key":"ada"}})"}));
+  CHECK(server->missing_keys().empty());
+
+  options.jwt_secret_file = "secret";
+  options.allow = {"read on *"};
+  const auto both = web::server::start(system, *guests, {}, options);
+  REQUIRE_FALSE(both);
+  CHECK(rollcall::render(both.error()).find("no effect with `authorize`") != std::string::npos);
+}
+
 TEST_CASE_METHOD(host_program,
                  "embedded: whoever joins during a fetch is never shown without a profile",
                  "[gateway]") {
