@@ -131,6 +131,27 @@ test.describe("server-sent events", { concurrency: true }, () => {
     assert.deepEqual([await stream.next(), await stream.next()].map(brief), ["join room ada", "leave room ada moved"])
   })
 
+  test("a page that reloads within --leave-grace does not go offline, on whichever gateway it lands", async t => {
+    const a = await started(t, gateway("--leave-grace", "300s"))
+    const b = await started(t, Program.start(["--name", "b", "--seed", a.ready.listen, "--leave-grace", "300s"]))
+    const stream = await follow(t, a, "topic=room")
+    await stream.state("start")
+    const load = where => {
+      const socket = connect(where)
+      t.after(() => socket.disconnect())
+      join(socket, "room", { key: "ada" })
+      return socket
+    }
+    let page = load(a)
+    assert.equal(brief(await stream.next()), "join room ada first")
+    for (const where of [a, b]) {
+      page.disconnect()
+      await until(async () => await metric(a, "rollcall_gateway_channels") === 0, "the page is gone")
+      page = load(where)
+      assert.deepEqual([await stream.next(), await stream.next()].map(brief), ["join room ada", "leave room ada untracked"])
+    }
+  })
+
   test("a slow reader gets the state again, and one that reads nothing is closed", async t => {
     const a = await started(t, gateway("--max-waiting-bytes", "4096", "--send-timeout", "300s"))
     const b = await started(t, gateway("--send-timeout", "3s"))
