@@ -27,6 +27,7 @@ constexpr route route_table[] = {
     {"GET", "socket/websocket", route_access::web_socket, nullptr},
     {"GET", "socket/longpoll", route_access::long_poll, nullptr},
     {"POST", "socket/longpoll", route_access::long_poll, nullptr},
+    {"GET", "api/changes", route_access::stream, nullptr},
     {"GET", "api/cluster", route_access::token, answer_cluster},
     {"GET", "api/fullest", route_access::token, fullest_topics},
     {"GET", "api/presences", route_access::token, presences_of_topics},
@@ -34,6 +35,7 @@ constexpr route route_table[] = {
     {"GET", "api/topics/*", route_access::read, one_topic},
     {"POST", "api/topics/*/presences", route_access::track, create_lease},
     {"POST", "api/topics/*/events", route_access::broadcast, send_event},
+    {"DELETE", "api/topics/*/connections/*", route_access::token, remove_from_topic},
     {"PUT", "api/leases/*", route_access::token, renew_http_lease},
     {"DELETE", "api/leases/*", route_access::token, delete_lease},
     {"DELETE", "api/connections/*", route_access::token, end_connections},
@@ -75,8 +77,11 @@ route_match find_route(std::string_view method, std::vector<std::string> path) {
   // supabase-js looks for /realtime/v1/websocket, /realtime/v1/longpoll and /realtime/v1/api.
   if (path.size() > 2 && path[0] == "realtime" && path[1] == "v1") {
     path.erase(path.begin(), path.begin() + 2);
-    if (path[0] != "api" && path[0] != "socket") path.insert(path.begin(), "socket");
+    if (path[0] == "websocket" || path[0] == "longpoll") path.insert(path.begin(), "socket");
+    if (path[0] == "metrics") return {}; // It would bypass a proxy's rule for /metrics.
   }
+  // Health checks may append anything, such as /health/live.
+  if (!path.empty() && (path[0] == "health" || path[0] == "ready")) path.resize(1);
   route_match result;
   for (const auto& row : route_table) {
     auto parameters = match_path(row.path, path);

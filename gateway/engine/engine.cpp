@@ -1,6 +1,8 @@
 #include "gateway/engine/engine.hpp"
 
 #include "gateway/channels/session.hpp"
+#include "gateway/follow/followers.hpp"
+#include "gateway/load/backend_queue.hpp"
 #include "gateway/peers/lease_desk.hpp"
 #include "gateway/peers/relay.hpp"
 #include "gateway/rooms/rooms.hpp"
@@ -11,16 +13,23 @@
 
 namespace rollcall::gateway {
 
-engine::engine(gateway_options o, environment& outside, std::string gateway_name, instant now)
+engine::engine(gateway_options o, environment& outside, std::string gateway_name, instant now,
+               const load_limits& sizes)
     : options(std::move(o)),
+      capacity(sizes),
       env(outside),
       name(std::move(gateway_name)),
       started(now),
       timers([this](instant when) { env.wake_at(when); }),
+      load(capacity, env, timers),
+      updates(capacity.updates_in_flight),
       topics(std::make_unique<rooms>(*this)),
       others(std::make_unique<relay>(*this)),
+      http_events(std::make_unique<backend_queue>(*this)),
+      application_events(std::make_unique<backend_queue>(*this)),
       leases(std::make_unique<lease_desk>(*this)),
-      polls(std::make_unique<long_polls>(*this)) {}
+      polls(std::make_unique<long_polls>(*this)),
+      streams(std::make_unique<followers>(follow_limits::of(options), count)) {}
 
 engine::~engine() = default;
 
@@ -28,6 +37,7 @@ void engine::on_caught_up() {
   caught_up = true;
   topics->flush_all();
   leases->retry_all();
+  streams->on_caught_up(env.now());
 }
 
 void engine::on_diff(const diff& changes) {
@@ -58,7 +68,10 @@ void engine::on_link_restored(const std::string& node) {
 
 void engine::retire(bool draining) {
   if (std::exchange(stopping, true)) return;
+  http_events->flush();
+  application_events->flush();
   polls->stop();
+  streams->stop(env.now());
   std::vector<std::shared_ptr<session>> all;
   all.reserve(sessions.size());
   for (const auto& [id, x] : sessions) all.push_back(x->shared_from_this());
@@ -76,6 +89,13 @@ void engine::report_refusal(std::string_view code, const std::string& why) {
   }
   auto& logged = refusals_[std::string{code}];
   if (logged.size() < max_texts && logged.insert(why).second) warn("a client was refused: " + why);
+}
+
+void engine::report_overload(const char* what) {
+  const auto now = env.now();
+  const auto [last, first] = overloads_.try_emplace(what, now);
+  if (now - std::exchange(last->second, now) > std::chrono::minutes{1} || first)
+    warn(std::string{"the gateway is overloaded: "} + what);
 }
 
 void engine::warn(const std::string& text) const {
@@ -101,6 +121,14 @@ void engine::linger(member_id who, const std::vector<lingering_members::place>& 
   lingering.add(who, places);
   grace_timers_.try_emplace(who, timers)
       .first->second.set(env.now() + options.leave_grace, [this, who] { end_lingering(who); });
+}
+
+void engine::watch_streams() {
+  if (streams->empty() || stream_timer_.pending()) return;
+  stream_timer_.set(env.now() + std::chrono::seconds{1}, [this] {
+    watch_streams(); // first, in case `tick` runs out of memory
+    streams->tick(env.now());
+  });
 }
 
 void engine::end_lingering(member_id who) {
