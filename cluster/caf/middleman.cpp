@@ -64,12 +64,20 @@ private:
   caf::io::network::default_multiplexer backend_;
 };
 
+/// The loopback interface does not count, since its address is all zeros on every host.
+bool caf_finds_mac_address() {
+  const auto all = caf::detail::get_mac_addresses();
+  return std::any_of(all.begin(), all.end(), [](const auto& entry) {
+    return entry.second.find_first_not_of("0: ") != std::string::npos;
+  });
+}
+
 } // namespace
 
 void load_middleman(caf::actor_system_config& cfg) {
   cfg.module_factories.emplace_back([](caf::actor_system& sys) -> caf::actor_system::module* {
     const auto backend = get_or(sys.config(), "middleman.network-backend", caf::atom("default"));
-    if (backend == caf::atom("default") && caf::detail::get_mac_addresses().empty())
+    if (backend == caf::atom("default") && !caf_finds_mac_address())
       return new random_id_middleman{sys};
     return caf::io::middleman::make(sys, caf::detail::type_list<>{});
   });
