@@ -205,8 +205,8 @@ TEST_CASE("a peer that pulls and does not read is sent a bounded number of bytes
   CHECK(sent <= 3 * o.limits.max_outstanding_bytes);
   CHECK(g.stats().pulls_dropped > 19'000);
   // Its frames may have been lost: some time later it gets one more.
-  CHECK(of_kind(g.step(frame_in{bytes, "liar"}, 2s), frame_kind::state).size() == 1);
-  CHECK(of_kind(g.step(frame_in{bytes, "liar"}, 2s), frame_kind::state).empty());
+  CHECK(of_kind(g.step(frame_in{bytes, "liar"}, 5s), frame_kind::state).size() == 1);
+  CHECK(of_kind(g.step(frame_in{bytes, "liar"}, 5s), frame_kind::state).empty());
 }
 
 TEST_CASE("a peer that reads what it pulls is not delayed, however long the answer is") {
