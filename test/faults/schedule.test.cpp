@@ -58,7 +58,7 @@ TEST_CASE("schedule: every cycle hits a node, none twice, and every kind has its
         if (f.kind == fault_kind::cut) CHECK(2 * f.nodes.size() <= static_cast<std::size_t>(nodes));
         if (leaves_a_way(f.kind)) {
           CHECK(faults.size() == 1);
-          CHECK(f.nodes.size() >= 2);
+          CHECK((f.nodes.size() == 1) == (f.kind == fault_kind::new_address));
           CHECK(f.nodes.size() < static_cast<std::size_t>(nodes));
         }
         if (f.kind == fault_kind::drain || f.kind == fault_kind::deploy) {
@@ -86,5 +86,8 @@ TEST_CASE("schedule: a fault that the machine does not allow is reported with wh
   CHECK_FALSE(missing(fault_kind::reset, {false, false, true, false}).empty());
   CHECK(missing(fault_kind::cut, {false, false, true, false}).empty());
   CHECK_FALSE(missing(fault_kind::cut_between, {}).empty());
+  CHECK_FALSE(missing(fault_kind::new_address, {.patient = true}).empty());
+  CHECK_FALSE(missing(fault_kind::new_address, {.namespaces = true}).empty());
+  CHECK(missing(fault_kind::new_address, {.namespaces = true, .patient = true}).empty());
   CHECK(missing(fault_kind::cut_between, {.patient = true}).empty());
 }

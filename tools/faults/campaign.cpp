@@ -188,7 +188,13 @@ bool campaign::go_around(std::uint64_t number, const fault& cut, const std::stri
     play({kill});
     passed = settle(number, story + ", " + to_string(kill), moment::healed) && passed;
   }
+  // Two links in a row that fall silent within 10 s would count as a failing path.
+  if (cut.kind == fault_kind::new_address) wait(7s);
   cluster_.undo(cut);
+  if (cut.kind == fault_kind::new_address) { // The way back breaks all its links again.
+    cluster_.keep_shown(cut.nodes);
+    passed = settle(number, story + ", back", moment::beside_a_cut) && passed;
+  }
   passed = settle(number, story + ", healed", moment::cut_healed) && passed;
   cluster_.keep_shown({});
   return passed;

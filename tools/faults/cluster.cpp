@@ -156,20 +156,24 @@ void cluster::link_changed(int n, int other, bool up) {
 
 void cluster::keep_shown(std::vector<int> nodes) {
   kept_ = std::move(nodes);
+  kept_center_ = kept_.size() == 1 ? kept_.front() : -1;
+  for (int n = 0; n < settings_.nodes && kept_center_ >= 0; ++n)
+    if (n != kept_center_) kept_.push_back(n);
   for (const int a : kept_)
     for (const int b : kept_) between(a, b).lost_once = false;
 }
 
 bool cluster::kept_shown(int a, int b) const {
   const auto has = [&](int n) { return std::find(kept_.begin(), kept_.end(), n) != kept_.end(); };
-  return a != b && has(a) && has(b);
+  return a != b && has(a) && has(b) && (kept_center_ < 0 || a == kept_center_ || b == kept_center_);
 }
 
 bool cluster::all_kept(bool pair_state::*what) const {
   return std::all_of(kept_.begin(), kept_.end(), [&](int a) {
     const auto& row = between_[static_cast<std::size_t>(a)];
-    return std::all_of(kept_.begin(), kept_.end(),
-                       [&](int b) { return a == b || row[static_cast<std::size_t>(b)].*what; });
+    return std::all_of(kept_.begin(), kept_.end(), [&](int b) {
+      return !kept_shown(a, b) || row[static_cast<std::size_t>(b)].*what;
+    });
   });
 }
 

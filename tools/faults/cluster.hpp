@@ -78,7 +78,7 @@ public:
   bool all_agree() const;
 
   /// From now on the presences of these nodes may leave each other's lists only if they have had no
-  /// link for `link_grace`.
+  /// link for `link_grace`. For a single node, that applies to its pairs with all other nodes.
   void keep_shown(std::vector<int> nodes);
   /// Returns true if all links between these nodes have been lost since then.
   bool links_lost() const;
@@ -181,6 +181,7 @@ private:
   bool all_kept(bool pair_state::*) const;
   std::vector<std::vector<pair_state>> between_;
   std::vector<int> kept_;   ///< by `keep_shown`
+  int kept_center_ = -1;    ///< if set, only the pairs with this node are kept
   instant next_ways_ = 0;   ///< when to ask for the ways of their links
   std::vector<int> unread_; ///< ends of full pipes
   std::vector<fault> active_;

@@ -42,6 +42,7 @@ bool disturbs(const fault& f, int a, int b) {
   case fault_kind::clock_jump:
   case fault_kind::cut_between:
   case fault_kind::kill_between:
+  case fault_kind::new_address:
     return false;
   default:
     return hits(f, a) || hits(f, b);
@@ -56,7 +57,12 @@ void add(const fault& f, proxy_rule& r) {
   if (f.kind == fault_kind::loss) r.loss = x;
   if (f.kind == fault_kind::corrupt) r.corrupt = x;
   if (f.kind == fault_kind::hole) r.mute = true;
-  if (f.kind == fault_kind::thin) r.bytes_per_second = f.amount * 125;
+  if (f.kind == fault_kind::thin || f.kind == fault_kind::distant)
+    r.bytes_per_second = f.amount * 125;
+  if (f.kind == fault_kind::distant) {
+    r.delay = milliseconds{150};
+    r.loss = 50;
+  }
   if (f.kind == fault_kind::narrow) r.max_packet = static_cast<std::size_t>(f.amount);
 }
 
@@ -154,6 +160,12 @@ std::size_t cluster::inject(const fault& f) {
   case fault_kind::link_flap:
     spaces_->link(n, false);
     break;
+  case fault_kind::bottleneck:
+    spaces_->limit_bandwidth(n, f.amount);
+    break;
+  case fault_kind::new_address:
+    spaces_->change_address(n, true);
+    break;
   case fault_kind::cut:
   case fault_kind::cut_one_way:
   case fault_kind::cut_forgotten:
@@ -164,6 +176,7 @@ std::size_t cluster::inject(const fault& f) {
   case fault_kind::corrupt:
   case fault_kind::thin:
   case fault_kind::narrow:
+  case fault_kind::distant:
   case fault_kind::reset:
     break; // done by `apply` and `reset_again`
   }
@@ -200,12 +213,20 @@ void cluster::undo(const fault& f) {
   case fault_kind::link_flap:
     spaces_->link(n, true);
     break;
+  case fault_kind::bottleneck:
+    spaces_->remove_bandwidth_limit(n);
+    break;
+  case fault_kind::new_address:
+    spaces_->change_address(n, false);
+    break;
   default:
     break;
   }
   std::erase_if(active_, [&](const fault& x) { return x.kind == f.kind && x.nodes == f.nodes; });
   apply();
   if (f.kind == fault_kind::hole) proxy_->close_mute();
+  // A fault that could not be injected must not count as survived.
+  if (spaces_ && failure_.empty()) failure_ = spaces_->failure();
 }
 
 } // namespace rollcall::faults

@@ -23,6 +23,10 @@ const std::string& ip_program() {
   return path;
 }
 
+std::string tc_program() {
+  return std::filesystem::exists("/usr/sbin/tc") ? "/usr/sbin/tc" : "/sbin/tc";
+}
+
 std::string mac(int node) {
   const char digits[] = "0123456789abcdef";
   return std::string{"02:00:00:00:01:"} + digits[node / 16 % 16] + digits[node % 16];
@@ -113,9 +117,33 @@ void namespaces::join(int from, int to) { neighbour(from, to, true); }
 
 void namespaces::link(int node, bool up) {
   run({"-n", name(node), "link", "set", "eth0", up ? "up" : "down"});
-  if (!up) return;
-  for (int n = 0; n < nodes_; ++n) // deleted together with the link
+  if (up) restore_neighbours(node);
+}
+
+/// The kernel deletes the entries when the interface goes down, or loses its last address.
+void namespaces::restore_neighbours(int node) {
+  for (int n = 0; n < nodes_; ++n)
     if (n != node) neighbour(node, n, true);
+}
+
+void namespaces::limit_bandwidth(int node, std::int64_t kbit_per_second) {
+  run({"netns", "exec", name(-1), tc_program(), "qdisc", "add", "dev", "p" + std::to_string(node),
+       "root", "tbf", "rate", std::to_string(kbit_per_second) + "kbit", "burst", "3000", "latency",
+       "400ms"});
+}
+
+void namespaces::remove_bandwidth_limit(int node) {
+  run({"netns", "exec", name(-1), tc_program(), "qdisc", "del", "dev", "p" + std::to_string(node),
+       "root"});
+}
+
+void namespaces::change_address(int node, bool to_spare) {
+  constexpr int spare_offset = 100;
+  const auto original = ip(node) + "/24";
+  const auto spare = ip(node + spare_offset) + "/24";
+  run({"-n", name(node), "addr", "del", to_spare ? original : spare, "dev", "eth0"});
+  run({"-n", name(node), "addr", "add", to_spare ? spare : original, "dev", "eth0"});
+  restore_neighbours(node);
 }
 
 } // namespace rollcall::faults

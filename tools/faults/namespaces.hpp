@@ -6,6 +6,7 @@
 // deleted with the object, or by the next run if this one is killed. Requires root and iproute2.
 #pragma once
 
+#include <cstdint>
 #include <string>
 #include <vector>
 
@@ -27,10 +28,16 @@ public:
   void cut(int from, int to);
   void join(int from, int to);
   void link(int node, bool up);
+  /// All packets to that node pass a line of this bandwidth, with a buffer of 400 ms.
+  void limit_bandwidth(int node, std::int64_t kbit_per_second);
+  void remove_bandwidth_limit(int node);
+  /// Replaces the address of that node by a spare one, or the spare one by the original.
+  void change_address(int node, bool to_spare);
 
 private:
   bool run(const std::vector<std::string>& args);
   void remove_abandoned();
+  void restore_neighbours(int node);
   void neighbour(int of, int to, bool real);
   std::string name(int node) const;
 

@@ -81,6 +81,8 @@ std::int64_t amount_of(random_stream& random, fault_kind k, const periods& p) {
   case fault_kind::loss:
     return static_cast<std::int64_t>(50 + random.up_to(250));
   case fault_kind::thin:
+  case fault_kind::distant:
+  case fault_kind::bottleneck:
     return std::int64_t{64} << random.up_to(3);
   case fault_kind::narrow:
     return static_cast<std::int64_t>(150 + random.up_to(1300));
@@ -110,6 +112,7 @@ bool has_sides(fault_kind k) {
 std::uint64_t targets_of(random_stream& random, fault_kind k, int nodes) {
   const auto n = static_cast<std::uint64_t>(nodes);
   if (has_sides(k)) return 1 + random.up_to(n / 2 - 1);
+  if (k == fault_kind::new_address) return 1;
   if (leaves_a_way(k)) { // one node or more remain as a way; two if they are killed in turn
     const auto rest = k == fault_kind::cut_between || n < 4 ? 1u : 2u;
     return 2 + random.up_to(n - rest - 2);
@@ -150,6 +153,11 @@ const std::vector<kind_info>& all_kinds() {
       {k::link_flap, "link-flap", "its interface goes down and up (needs namespaces)"},
       {k::thin, "thin", "each connection of a node carries 64 to 512 kbit/s"},
       {k::narrow, "narrow", "each connection of a node stalls at its first large packet"},
+      {k::distant, "distant", "like thin, with a round trip of 300 ms and 5 % loss"},
+      {k::bottleneck, "bottleneck",
+       "packets to a node share 64 to 512 kbit/s and a small buffer (needs namespaces)"},
+      {k::new_address, "new-address",
+       "its host gets another IP address (needs namespaces and --down-period 10s)"},
   };
   return all;
 }
@@ -161,11 +169,15 @@ std::string_view name_of(fault_kind k) {
 }
 
 bool leaves_a_way(fault_kind k) {
-  return k == fault_kind::cut_between || k == fault_kind::kill_between;
+  return k == fault_kind::cut_between || k == fault_kind::kill_between
+         || k == fault_kind::new_address;
 }
 
 std::string_view missing(fault_kind k, const means& m) {
   switch (k) {
+  case fault_kind::new_address:
+    if (!m.namespaces) return "needs --network namespaces";
+    [[fallthrough]];
   case fault_kind::cut_between:
   case fault_kind::kill_between:
     return m.patient ? "" : "needs --down-period 10s or more: a silent link lasts 5 s";
@@ -173,6 +185,7 @@ std::string_view missing(fault_kind k, const means& m) {
   case fault_kind::loss:
   case fault_kind::thin:
   case fault_kind::narrow:
+  case fault_kind::distant:
   case fault_kind::reset:
   case fault_kind::hole:
   case fault_kind::files_full:
@@ -186,6 +199,7 @@ std::string_view missing(fault_kind k, const means& m) {
   case fault_kind::clock_restart:
     return m.clock ? "" : "needs libfaketime (Debian: libfaketime)";
   case fault_kind::link_flap:
+  case fault_kind::bottleneck:
     return m.namespaces ? "" : "needs --network namespaces";
   default:
     return "";
@@ -237,7 +251,7 @@ std::string to_string(const fault& f) {
   text += '(';
   for (std::size_t i = 0; i < f.nodes.size(); ++i) text += (i ? "," : "") + node_name(f.nodes[i]);
   if (has_sides(f.kind)) text += f.kind == fault_kind::cut_one_way ? "->" : "|";
-  if (leaves_a_way(f.kind)) text += " apart";
+  if (leaves_a_way(f.kind) && f.nodes.size() > 1) text += " apart";
   if (f.amount != 0) text += " " + std::to_string(f.amount);
   return text + ") " + std::to_string(f.at.count()) + "+" + std::to_string(f.lasts.count()) + " ms";
 }

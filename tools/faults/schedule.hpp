@@ -41,6 +41,9 @@ enum class fault_kind {
   link_flap,       ///< the network interface goes down and up
   thin,            ///< the connections of a node have little bandwidth
   narrow,          ///< the connections of a node stall at a large packet
+  distant,         ///< little bandwidth, a long round trip and loss, all at once
+  bottleneck,      ///< all packets to a node share a slow line, whose buffer overflows
+  new_address,     ///< the host of a running node gets another IP address
 };
 
 struct kind_info {
@@ -60,8 +63,8 @@ struct means {
   bool names = false;      ///< `localhost` can be resolved
   bool patient = false;    ///< the down period is longer than a silent link lasts
 };
-/// Returns true if the fault cuts nodes from each other that all others reach. It is the only one
-/// of its cycle, and the nodes must agree while it lasts.
+/// Returns true if the fault breaks links that can be replaced at once: by a relay, or from a new
+/// address. It is the only one of its cycle, and the nodes must agree while it lasts.
 bool leaves_a_way(fault_kind);
 /// Returns why the fault is not possible in this run; empty if it is.
 std::string_view missing(fault_kind, const means&);
@@ -76,7 +79,8 @@ struct fault {
   milliseconds at{0};     ///< from the start of the cycle
   milliseconds lasts{0};
   std::int64_t amount = 0; ///< delay: ms; loss, corrupt: per mille; clock: seconds;
-                           ///< drain, deploy: the lease in ms; thin: kbit/s; narrow: bytes
+                           ///< drain, deploy: the lease in ms; narrow: bytes;
+                           ///< thin, distant, bottleneck: kbit/s
 };
 
 struct schedule_settings {
