@@ -3,6 +3,7 @@
 // N^e (n log n shows as some 1.1), and `n`, which is 10 N.
 #include "bench/population.hpp"
 #include "cluster/mesh/membership.hpp"
+#include "program/commands/lease_names.hpp"
 #include "rollcall/rollcall.hpp"
 #include "rollcall/roster.hpp"
 
@@ -350,6 +351,21 @@ double dispatch_bystanders(std::int64_t n) {
   });
 }
 
+/// N keys under one lease name of `rollcall node`: each is looked up and added, then all are
+/// renewed, and each is removed.
+double lease_name_keys(std::int64_t n) {
+  tool::lease_names names;
+  const tool::lease_names::time_point now{};
+  return timed([&] {
+    for (std::int64_t i = 0; i < n; ++i)
+      if (names.find("me", "devices", number("k", i)) == nullptr)
+        names.add("me", "devices", number("k", i), {{}, 10min, now + 10min}, now);
+    require(std::ssize(names.all_of("me")) == n, "a lease name has lost keys");
+    names.renewed({"me"}, {}, std::nullopt, now);
+    for (std::int64_t i = 0; i < n; ++i) names.remove("me", "devices", number("k", i));
+  });
+}
+
 void growth(benchmark::State& state, double (*job)(std::int64_t), std::int64_t n) {
   // The least of some runs: other work on the machine only adds.
   const auto least = [job](std::int64_t size) {
@@ -388,5 +404,6 @@ BENCHMARK_CAPTURE(growth, tracker_subscribers, tracker_subscribers, 6000)->Apply
 BENCHMARK_CAPTURE(growth, pool_replicas, pool_replicas, 400)->Apply(once);
 BENCHMARK_CAPTURE(growth, remote_dispatches, remote_dispatches, 20'000)->Apply(once);
 BENCHMARK_CAPTURE(growth, dispatch_bystanders, dispatch_bystanders, 10'000)->Apply(once);
+BENCHMARK_CAPTURE(growth, lease_name_keys, lease_name_keys, 3000)->Apply(once);
 
 } // namespace
