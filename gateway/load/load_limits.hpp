@@ -16,7 +16,8 @@ struct load_limits {
   std::size_t max_backlog = 64 * mib;
   /// A sender that asks for fewer bytes per second than this is never shed.
   std::size_t negligible_usage = 32 * kib;
-  /// What deferred work may add to the backlog every 5 ms, even if there is no room.
+  /// What deferred work may add to the backlog every 5 ms even if there is no room, and what events
+  /// may add in each turn even if reads are behind.
   std::size_t forced_service = 256 * kib;
 
   // -- bytes that wait because clients do not read
@@ -30,7 +31,7 @@ struct load_limits {
   std::size_t tracker_operations = 65'536;
 
   // -- events of the backend
-  /// One TLS record, which is what any listener can take in a turn of the event loop.
+  /// So little that sockets are written, and clients are read, in between.
   std::size_t backend_per_turn = 16 * kib;
   std::size_t backend_queue = 16 * mib;
   /// The backend waits while a healthy gateway has not acknowledged this much of its events.
