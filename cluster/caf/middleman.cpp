@@ -4,6 +4,7 @@
 #include "cluster/wire/arrival_meter.hpp"
 #include "rollcall/detail/caf_system.hpp"
 
+#include <caf/actor_system_config.hpp>
 #include <caf/binary_serializer.hpp>
 #include <caf/io/basp/header.hpp>
 #include <caf/io/basp/version.hpp>
@@ -15,11 +16,15 @@
 #include <caf/io/network/interfaces.hpp>
 #include <caf/io/network/stream_impl.hpp>
 #include <caf/message.hpp>
+#if ROLLCALL_CAF_0
+#  include <caf/detail/get_mac_addresses.hpp>
+#endif
 
 #include <algorithm>
 #include <cerrno>
 #include <chrono>
 #include <cstring>
+#include <random>
 #include <set>
 #include <string>
 #include <sys/socket.h>
@@ -29,6 +34,52 @@
 #include <vector>
 
 namespace rollcall::cluster {
+
+// -- loading the middleman ----------------------------------------------------
+
+#if ROLLCALL_CAF_0
+
+namespace {
+
+/// CAF 0.17 derives its node ID from the PID and from the interfaces that have an IPv4 address. So
+/// all containers of an IPv6-only network would get the same ID. This middleman picks a random one,
+/// as CAF 1.x does.
+class random_id_middleman final : public caf::io::middleman {
+public:
+  explicit random_id_middleman(caf::actor_system& sys) : middleman(sys), backend_(&sys) {}
+
+  caf::io::network::multiplexer& backend() override { return backend_; }
+
+  void init(caf::actor_system_config& cfg) override {
+    middleman::init(cfg);
+    std::random_device random;
+    caf::node_id::default_data::host_id_type host{};
+    for (auto& byte : host) byte = static_cast<std::uint8_t>(random());
+    // The base class has just set the ID, as a friend of the system. No actor has copied it yet.
+    const_cast<caf::node_id&>(system().node()) =
+        caf::make_node_id(static_cast<std::uint32_t>(::getpid()), host);
+  }
+
+private:
+  caf::io::network::default_multiplexer backend_;
+};
+
+} // namespace
+
+void load_middleman(caf::actor_system_config& cfg) {
+  cfg.module_factories.emplace_back([](caf::actor_system& sys) -> caf::actor_system::module* {
+    const auto backend = get_or(sys.config(), "middleman.network-backend", caf::atom("default"));
+    if (backend == caf::atom("default") && caf::detail::get_mac_addresses().empty())
+      return new random_id_middleman{sys};
+    return caf::io::middleman::make(sys, caf::detail::type_list<>{});
+  });
+}
+
+#else
+
+void load_middleman(caf::actor_system_config& cfg) { cfg.load<caf::io::middleman>(); }
+
+#endif
 
 // -- the broker of the links --------------------------------------------------
 

@@ -86,6 +86,9 @@ private:
   int ends_[2] = {-1, -1};
 };
 
+/// Adds CAF's middleman to the modules of a system. Call it once.
+void load_middleman(caf::actor_system_config&);
+
 /// Returns true if the system has a middleman with CAF's default multiplexer.
 bool has_network(caf::actor_system&);
 
