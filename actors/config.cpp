@@ -3,10 +3,9 @@
 #include "base/option_table.hpp"
 #include "base/text.hpp"
 #include "base/user_file.hpp"
+#include "cluster/caf/middleman.hpp"
 #include "cluster/caf/tls.hpp"
 #include "rollcall/detail/caf_system.hpp"
-
-#include <caf/io/middleman.hpp>
 
 #include <algorithm>
 #include <filesystem>
@@ -33,7 +32,7 @@ caf::error load(caf::actor_system_config& cfg, const tls_options& tls) {
   using namespace std::chrono_literals;
   if (!compat::is_prepared<errc>(cfg)) { // a module must not be loaded twice
     detail::add_types(cfg);
-    cfg.load<caf::io::middleman>();
+    cluster::load_middleman(cfg);
     // The defaults of CAF 1.x; on CAF 0.17 both are off. Our links have signs of life of
     // their own (cluster/mesh): these are for an application's connections beside them.
     // Not shorter: CAF sends a packet over each connection, whatever else is sent.
