@@ -35,13 +35,14 @@ constexpr int socket_flags = SOCK_CLOEXEC | SOCK_NONBLOCK;
 
 /// TCP doubles the time between retransmissions, so after an outage of some seconds it would resume
 /// only as many seconds later. Linux 6.15 has a limit for that time; older kernels ignore it.
-void limit_retransmission_interval(int fd) noexcept {
+void limit_retransmission_interval(int fd, int interval_s) noexcept {
 #  ifdef TCP_RTO_MAX_MS
   constexpr int option = TCP_RTO_MAX_MS;
 #  else
   constexpr int option = 44; // Older headers have no name for it.
 #  endif
-  set_socket_option(fd, IPPROTO_TCP, option, 1000); // The smallest value that Linux accepts.
+  // Linux accepts 1 to 120 s, and gives up after about 15 such intervals.
+  set_socket_option(fd, IPPROTO_TCP, option, 1000 * std::min(interval_s, 120));
 }
 
 } // namespace
@@ -80,7 +81,7 @@ wakeup::wakeup() noexcept : read_end_(::eventfd(0, EFD_CLOEXEC | EFD_NONBLOCK)) 
 
 namespace {
 
-void limit_retransmission_interval(int) noexcept {}
+void limit_retransmission_interval(int, int) noexcept {}
 
 /// Takes ownership of a new socket and sets its flags. macOS cannot set them atomically, so a fork
 /// in another thread between the two calls inherits the socket.
@@ -143,7 +144,7 @@ void enable_tcp_keepalive(int fd, std::chrono::milliseconds timeout) noexcept {
   set_socket_option(fd, IPPROTO_TCP, idle_option, probes * interval_s);
   set_socket_option(fd, IPPROTO_TCP, TCP_KEEPINTVL, interval_s);
   set_socket_option(fd, IPPROTO_TCP, TCP_KEEPCNT, probes);
-  limit_retransmission_interval(fd);
+  limit_retransmission_interval(fd, interval_s);
 }
 
 void wakeup::signal() const noexcept {

@@ -30,8 +30,8 @@ std::pair<descriptor, descriptor> open_socket_pair() noexcept;
 bool stop_listening(int listener) noexcept;
 
 /// Makes the kernel close an idle connection a little after `timeout` if the peer's host does not
-/// respond. Where possible, it also retransmits every second, so that a connection resumes as soon
-/// as the network does.
+/// respond. Where possible, it also retransmits every fifth of `timeout`, so that a connection
+/// resumes soon after the network does.
 void enable_tcp_keepalive(int fd, std::chrono::milliseconds timeout) noexcept;
 
 /// Returns true if the peer's kernel has acknowledged nothing for `timeout`, or has missed several
