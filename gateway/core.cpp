@@ -116,7 +116,8 @@ decision core::check_token(const credentials& who) {
   // Until a user signs in, supabase-js sends its public API key in place of a token.
   const auto api_key = who.parameters.find("apikey");
   const bool has_no_token =
-      who.token.empty() || (api_key != who.parameters.end() && who.token == api_key->second);
+      who.token.empty() || who.token == "null" || who.token == "undefined" // from phoenix.js
+      || (api_key != who.parameters.end() && who.token == api_key->second);
   if (const auto& guest = rules.guest(); guest && has_no_token) return *guest;
   return decided;
 }

@@ -27,6 +27,8 @@ std::string check_access_options(const gateway_options& o) {
     if (given && !verifies_tokens(o))
       return std::string{name}
              + " needs tokens: give --jwt-secret-file, --jwt-key-file or --jwt-key-url, too";
+  if (o.jwt_key_file.starts_with("https://") || o.jwt_key_file.starts_with("http://"))
+    return "--jwt-key-file must name a file: give a URL to --jwt-key-url";
   if (!o.jwt_ca_file.empty() && o.jwt_key_url.empty())
     return "--jwt-ca-file is only used for --jwt-key-url: give both or none";
   if (const auto url = parse_https_url(o.jwt_key_url); !o.jwt_key_url.empty())

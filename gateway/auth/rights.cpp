@@ -47,7 +47,8 @@ std::string missing_permission_text(right what, bool guest) {
   const auto rule = "give the gateway the rule --allow \"" + name + " on TOPIC";
   if (guest)
     return "guests do not have the right " + name
-           + " for this topic: send a token that has the claim sub, or " + rule + " for guests\"";
+           + " for this topic: send a token that has the claim sub (with supabase-js, await "
+             "realtime.setAuth() before you subscribe), or " + rule + " for guests\"";
   return "the token does not give the right " + name
          + " for this topic: add it to the token's claim topics, or " + rule + "\"";
 }
@@ -69,6 +70,7 @@ std::optional<unsigned> read_rights(const json::value& x) {
 
 std::string wrong_claim(const char* name, const char* form, const json::value& given) {
   const std::string is = given.is_number()   ? json::serialize(given)
+                         : given == ""       ? "an empty string"
                          : given.is_string() ? "a string"
                          : given.is_array()  ? "an array"
                          : given.is_object() ? "that object"

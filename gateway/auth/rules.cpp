@@ -127,6 +127,10 @@ std::string add_clauses(access_rule& to, rule_words rest) {
   for (const auto& word : take_clause(rest)) {
     // Otherwise "on staff when role=admin" would give three topics to everybody.
     if (!to.patterns.empty() && !word.after_comma) return misplaced_word(word);
+    if (!word.quoted && word.text.find_first_of("$<") != word.text.npos)
+      return "the topic \"" + word.text
+             + "\" has a $ or <: write a claim like user:{sub}, or put a "
+               "literal name in double quotes";
     if (auto why = add_pattern(to, word.text); !why.empty()) return why;
   }
   if (to.patterns.empty()) return rule_form;

@@ -59,6 +59,17 @@ std::string take_json_string(std::string_view& text) {
   return value == nullptr ? std::string{} : std::string{value->get_string().subview()};
 }
 
+/// Returns true if the JSON text is an object with the field `phx_sender`.
+bool has_sender_field(std::string_view value) {
+  bool found = false;
+  if (value.starts_with('{'))
+    each_part(value, [&](std::string_view part) {
+      part = without_space(part);
+      found = found || (!part.empty() && take_json_string(part) == "phx_sender");
+    });
+  return found;
+}
+
 } // namespace
 
 std::string client_sender(const grant& rights, std::string_view channel_key) {
@@ -91,10 +102,12 @@ std::optional<event_refusal> check_event(const gateway_options& options, std::st
     part = without_space(part);
     if (part.empty()) return;
     const auto name = take_json_string(part);
-    if (options.event_sender && name == "phx_sender")
+    auto value = without_space(without_space(part).substr(1)); // after the colon
+    // A callback of realtime-js may look for the sender in the inner payload.
+    if (options.event_sender
+        && (name == "phx_sender" || (name == "payload" && has_sender_field(value))))
       refusal = {false, "the gateway sets the field phx_sender: remove it from the payload"};
     if (!has_inner_name || name != "event") return;
-    auto value = without_space(without_space(part).substr(1)); // after the colon
     if (value.starts_with('"') && is_reserved_event(options, take_json_string(value)))
       refusal = reserved_event;
   });

@@ -117,8 +117,8 @@ std::string tokens::check_signature(std::string_view token, const published_keys
   if (published->keys.has_key_id(key_id))
     return "the token's signature is invalid: get a new token from the identity provider";
   published->on_unknown_key();
-  return "the token is signed by a key that the gateway does not have yet: try again in a few "
-         "seconds, and check --jwt-key-url if this persists";
+  return "the token is signed by a key that the gateway does not know: get a new token or try again "
+         "in a few seconds, and check --jwt-key-url if this persists";
 }
 
 std::variant<grant, std::string> tokens::check(std::string_view token, std::chrono::seconds now,

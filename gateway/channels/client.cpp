@@ -30,7 +30,14 @@ constexpr std::string_view key_of_guest =
     "a guest cannot choose its key: omit the key, or send a token that has the claim sub";
 constexpr std::string_view join_limit = "--join-rate", event_limit = "--update-rate";
 
-std::string missing(const grant& in, right x) { return missing_permission_text(x, in.guest); }
+/// `joins`: the permission is missing for a join, which could do without a presence.
+std::string missing(const grant& in, right x, std::string_view topic, bool joins = false) {
+  std::string text;
+  append_json_string(text, topic.substr(0, 100)); // it is logged
+  text += ": " + missing_permission_text(x, in.guest);
+  if (joins && x == right::track) text += "; to listen without a presence, join with {track:false}";
+  return text;
+}
 
 void refuse(actions& out, const frame& to, std::string_view why, refused::what counted,
             std::string_view message = {}) {
@@ -251,7 +258,8 @@ void client::join(frame& f, instant now, actions& out) {
   }
   const auto needed = track ? right::track : right::read;
   if (!setup_.asks_joins && !grant_.allows(f.topic, needed))
-    return refuse(out, f, "unauthorized", refused::what::unauthorized, missing(grant_, needed));
+    return refuse(out, f, "unauthorized", refused::what::unauthorized,
+                  missing(grant_, needed, f.topic, true));
   if (track) {
     if (const auto* x = member(*payload, "key"); x != nullptr && !x->is_null()) {
       if (!x->is_string() || x->get_string().empty()) return wrong("bad_key");
@@ -310,9 +318,9 @@ void client::admit(channel_map::iterator which, entry& fresh, instant now, actio
   const bool track = !fresh.realtime && !fresh.key.empty();
   const auto needed = track ? right::track : right::read;
   if (!allows(topic, x, needed)) {
-    out.push_back(refused{refused::what::unauthorized, std::string{missing(grant_, needed)}});
+    out.push_back(refused{refused::what::unauthorized, std::string{missing(grant_, needed, topic, true)}});
     out.push_back(send_text{encode_reply(x.join_ref, x.track_ref, topic, false,
-                                         reason("unauthorized", missing(grant_, needed)))});
+                                         reason("unauthorized", missing(grant_, needed, topic, true)))});
     return drop(which, out);
   }
   x.listens = allows(topic, x, right::read);
@@ -525,7 +533,8 @@ void client::change_presence(frame& f, channel& x, instant now, actions& out) {
   if (!x.key.empty()) return update(f, x, now, out);
   if (!take(joins_, join_limit, f, now, out)) return;
   if (!allows(f.topic, x, right::track))
-    return refuse(out, f, "unauthorized", refused::what::unauthorized, missing(grant_, right::track));
+    return refuse(out, f, "unauthorized", refused::what::unauthorized,
+                  missing(grant_, right::track, f.topic));
   auto read = to_meta(f.payload);
   if (const auto* why = std::get_if<std::string>(&read))
     return refuse(out, f, "bad_meta", refused::what::payload, *why);
@@ -684,7 +693,8 @@ bool client::may_send(const frame& f, const channel& x, actions& out) const {
 void client::say(frame& f, channel& x, instant now, actions& out) {
   if (!take(x.events, event_limit, f, now, out)) return;
   if (!setup_.asks_events && !allows(f.topic, x, right::broadcast))
-    return refuse(out, f, "unauthorized", refused::what::unauthorized, missing(grant_, right::broadcast));
+    return refuse(out, f, "unauthorized", refused::what::unauthorized,
+                  missing(grant_, right::broadcast, f.topic));
   if (!f.payload.is_object()) return refuse(out, f, "bad_payload", refused::what::payload);
   if (!may_send(f, x, out)) return;
   if (setup_.gate != nullptr && !setup_.gate->admits_event(f.topic, f.bytes, x.usage))
@@ -720,7 +730,8 @@ void client::list(frame& f, channel& x, instant now, actions& out) {
   if (!take(x.events, event_limit, f, now, out)) return;
   const auto wrong = [&] { refuse(out, f, "bad_payload", refused::what::payload); };
   if (!x.listens)
-    return refuse(out, f, "unauthorized", refused::what::unauthorized, missing(grant_, right::read));
+    return refuse(out, f, "unauthorized", refused::what::unauthorized,
+                  missing(grant_, right::read, f.topic));
   const auto* payload = f.payload.if_object();
   if (payload == nullptr) return wrong();
   list_page wanted{f.topic, f.join_ref, f.ref, {}, 100};

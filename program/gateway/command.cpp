@@ -52,7 +52,7 @@ constexpr option_row<gateway_options> table[] = {
      [](gateway_options& x) -> option_value { return &x.jwt_issuers; }, form::not_empty},
     {nullptr, "jwt-audience", "NAME",
      "accept only tokens whose claim aud names this audience",
-     [](gateway_options& x) -> option_value { return &x.jwt_audiences; }},
+     [](gateway_options& x) -> option_value { return &x.jwt_audiences; }, form::not_empty},
     {nullptr, "allow", "RULE",
      "give permissions by a rule, such as \"read, track on room:*, user:{sub}\"; it may end with "
      "\"if CLAIM=VALUE\" or \"for guests\"",

@@ -126,6 +126,8 @@ TEST_CASE("rules: a bad one is rejected with its cause", "[gateway]") {
       {"read on room:*:chat", "a star must be the last"},
       {"read on user:{sub}*", "put a separator"},
       {"read on user:${sub}", "has a $"},
+      {"read on user:$sub", "write a claim like"},
+      {"read on user:<sub>", "write a claim like"},
       {"read on user:{sub", "encloses no claim"},
       {"read on user:{{sub}}", "encloses no claim"},
       {"read on user:{}", "encloses no claim"},

@@ -71,7 +71,8 @@ TEST_CASE_METHOD(vouched_client, "sender: it is appended, and follows the token"
 
 TEST_CASE_METHOD(vouched_client, "sender: no spelling gets past the checks", "[gateway]") {
   send("phx_join", R"({"track":false})");
-  for (const char* payload : {R"({"phx_sender":1})", R"({"a":"\"","phx\u005fsender" :null})"})
+  for (const char* payload : {R"({"phx_sender":1})", R"({"payload": {"phx_sender":1}})",
+                              R"({"a":"\"","phx\u005fsender" :null})"})
     CHECK_THAT(outcome(send("a", payload)), Contains("the gateway sets the field"));
   for (const char* name : {"kick", "KICK", R"(\u212Aick)", R"(k\u0130ck)", "admin:", "Admin:x"}) {
     INFO(name);

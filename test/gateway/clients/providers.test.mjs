@@ -99,7 +99,7 @@ describe("an identity provider", { concurrency: 4 }, () => {
     const began = performance.now()
     provider.keys = [next.jwk]
     await until(async () => await rejection(a, next.token({ sub: "ada" })) === "", "the new key")
-    assert.match(await rejection(a, ec.token({ sub: "ada" })), /does not have yet/)
+    assert.match(await rejection(a, ec.token({ sub: "ada" })), /does not know/)
     // A token cannot name its own keys.
     for (let i = 0; i < 50; i++)
       assert.notEqual(await rejection(a, last.token({ sub: "ada" }, { kid: `${i}`, jku: provider.origin + "/other", jwk: last.jwk })), "")
@@ -113,7 +113,7 @@ describe("an identity provider", { concurrency: 4 }, () => {
     const provider = await providerOf(t, ec), serve = provider.respond, next = new SigningKey("next")
     const a = await withKeys(t, ...provider.options, ...rule)
     const held = new Promise(resolve => { provider.respond = resolve })
-    assert.match(await rejection(a, next.token({ sub: "bob" })), /does not have yet/)
+    assert.match(await rejection(a, next.token({ sub: "bob" })), /does not know/)
     await within(held, "the request")
     assert.equal(await rejection(a, ec.token({ sub: "ada" })), "")
     provider.respond = response => response.end("<html>maintenance</html>")

@@ -69,8 +69,10 @@ describe("a gateway with rules", { concurrency: 3 }, () => {
       const guest = client(t, a, undefined, { transport })
       assert.match((await refusal(guest, "lobby", { key: "ada" })).message, /a guest cannot choose its key/)
       assert.match((await joined(guest, "lobby")).key, /^guest:[0-9a-f]{16}$/)
-      assert.match((await refusal(guest, "room:1")).message, /--allow "track on TOPIC for guests"/)
+      assert.match((await refusal(guest, "room:1")).message, /^"room:1": .*--allow "track on TOPIC for guests".*{track:false}/)
     }
+    for (const none of [null, undefined])
+      assert.match((await joined(client(t, a, undefined, { authToken: () => none }), "lobby")).key, /^guest:/)
     assert.deepEqual(Object.keys((await http(a, "GET", "topics")).topics), ["lobby"])
     assert.equal((await http(a, "POST", "topics/lobby/presences", undefined, { key: "ada", ttl: "10s" })).status, 401)
     assert.equal((await http(a, "GET", "topics/lobby", signed({ sub: "ada", exp: 1 }))).status, 401) // not a guest
@@ -83,6 +85,9 @@ describe("a gateway with rules", { concurrency: 3 }, () => {
     await assert.rejects(gateway("--allow", "read on *"), /--allow needs tokens/)
     await assert.rejects(gateway(...tokens, "--meta-claim", "name="), /--meta-claim "name=": write one CLAIM/)
     await assert.rejects(gateway("--backend-event", "*:news"), /a star must be the last/)
+    await assert.rejects(gateway(...tokens, "--config", file("jwt-audience =\n")), /must not be empty/)
+    await assert.rejects(gateway("--jwt-key-file", "https://127.0.0.1/keys"), /give a URL to --jwt-key-url/)
+    await assert.rejects(run(process.env.ROLLCALL, ["token", ...tokens, "--claim", "sub="]), /not an empty string/)
     process.env.ROLLCALL_ALLOW = '"read on a, b for guests" "read on c for guests"'
     const starting = started(t, ...tokens)
     delete process.env.ROLLCALL_ALLOW
