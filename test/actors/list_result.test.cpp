@@ -47,7 +47,10 @@ TEST_CASE("a result with a list works like any other expected") {
   CHECK(code(later.get()) == errc::no_such_tracker);
 #if !ROLLCALL_CAF_0
   CHECK(copy.transform([](const list& all) { return all.size(); }).value() == 2);
-  result = copy.or_else([] {});
+  const auto fallback = [](const caf::error&) { return rollcall::expected<list>{list(5)}; };
+  CHECK(rollcall::tracker{}.why("room", "ada").or_else(fallback)->size() == 5);
+  CHECK(result.or_else(fallback)->size() == 2);
+  result = copy.or_else([](const caf::error&) {});
   CHECK(result.value_or(list{}).size() == 2);
 #endif
 }

@@ -9,6 +9,7 @@
 #include "rollcall/detail/caf_includes.hpp"
 
 #include <concepts>
+#include <type_traits>
 #include <utility>
 #include <vector>
 
@@ -56,6 +57,31 @@ public:
   value_type& operator*() & noexcept { return base::operator*(); }
   const value_type& operator*() const& noexcept { return base::operator*(); }
   value_type operator*() && noexcept { return std::move(base::operator*()); }
+
+  // On CAF 1.x, the base's `or_else` rejects a function that returns this class.
+  template <class F>
+  expected or_else(F&& f) & {
+    return base::or_else(returning_base(f));
+  }
+  template <class F>
+  expected or_else(F&& f) const& {
+    return base::or_else(returning_base(f));
+  }
+  template <class F>
+  expected or_else(F&& f) && {
+    return static_cast<base&&>(*this).or_else(returning_base(f));
+  }
+
+private:
+  template <class F>
+  static auto returning_base(F& f) {
+    return [&f]<class Error>(Error&& why) {
+      if constexpr (std::is_void_v<std::invoke_result_t<F&, Error>>)
+        f(std::forward<Error>(why));
+      else
+        return base{static_cast<base&&>(f(std::forward<Error>(why)))};
+    };
+  }
 };
 
 } // namespace caf
