@@ -56,6 +56,11 @@ public:
   /// is to be sent: what comes after a large state can still wait behind it.
   bool behind(bool for_a_state = false) const noexcept;
   void send(const outgoing&);
+  /// Loads what `send` will need into the cache.
+  void prefetch_transport() const noexcept {
+    __builtin_prefetch(to_);
+    if (to_ != nullptr) __builtin_prefetch(reinterpret_cast<const char*>(to_) + 64);
+  }
   /// Records that the topic has more to send when the queue is empty.
   void left_behind(const std::string& topic) { left_behind_.insert(topic); }
   /// The transport has sent its queue.

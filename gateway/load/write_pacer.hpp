@@ -15,7 +15,7 @@ namespace rollcall::gateway {
 
 class write_pacer {
 public:
-  static constexpr std::chrono::milliseconds max_delay{50};
+  static constexpr std::chrono::milliseconds max_delay{70};
   /// The delay while reading is behind, and needs the time.
   static constexpr std::chrono::milliseconds overload_delay{100};
 

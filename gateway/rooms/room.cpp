@@ -65,7 +65,11 @@ void room::add_listener(session& who, const start_listening& how, bool repeat_st
   x.wants_presences = how.presences;
   x.repeat_state = repeat_state;
   x.got_diff = repeat_state; // those diffs may still be unread at the next join
-  if (listeners_.insert_or_assign(who.id(), std::move(x)).second) ++engine_.count.listeners;
+  remove_listener(who);
+  x.index = sessions_.size();
+  sessions_.push_back(&who);
+  listeners_.emplace(who.id(), std::move(x));
+  ++engine_.count.listeners;
   schedule();
 }
 
@@ -73,6 +77,11 @@ bool room::remove_listener(const session& who) {
   const auto removed = listeners_.extract(who.id());
   if (!removed) return false;
   --engine_.count.listeners;
+  if (const auto index = removed.mapped().index; index + 1 != sessions_.size()) {
+    sessions_[index] = sessions_.back();
+    listeners_.at(sessions_[index]->id()).index = index;
+  }
+  sessions_.pop_back();
   return removed.mapped().got_diff;
 }
 
@@ -94,7 +103,7 @@ void room::on_drained(const session& who) {
 std::vector<std::shared_ptr<session>> room::sessions() const {
   std::vector<std::shared_ptr<session>> all;
   all.reserve(listeners_.size());
-  for (const auto& [id, x] : listeners_) all.push_back(x.who->shared_from_this());
+  for (auto* x : sessions_) all.push_back(x->shared_from_this());
   return all;
 }
 
@@ -102,15 +111,21 @@ std::vector<std::shared_ptr<session>> room::sessions() const {
 
 void room::send_event(const shared_text& frame, const session* except) {
   const outgoing event{{}, frame};
-  for (auto& [id, x] : listeners_) {
-    if (x.who == except) continue;
-    if (x.who->behind()) {
-      ++engine_.count.broadcasts_dropped;
-      if (x.missed_events++ == 0) x.who->left_behind(topic_);
+  if (std::exchange(owes_notices_, false))
+    for (auto& [id, x] : listeners_) report_missed_events(x);
+  constexpr std::size_t lookahead = 4;
+  for (std::size_t i = 0; i < sessions_.size(); ++i) {
+    if (i + 2 * lookahead < sessions_.size()) __builtin_prefetch(sessions_[i + 2 * lookahead]);
+    if (i + lookahead < sessions_.size()) sessions_[i + lookahead]->prefetch_transport();
+    auto* const who = sessions_[i];
+    if (who == except) continue;
+    if (!who->behind()) {
+      who->send(event);
       continue;
     }
-    report_missed_events(x);
-    x.who->send(event);
+    ++engine_.count.broadcasts_dropped;
+    owes_notices_ = true;
+    if (listeners_.at(who->id()).missed_events++ == 0) who->left_behind(topic_);
   }
 }
 
@@ -134,7 +149,10 @@ void room::report_gap(instant until) {
 
 void room::report_missed_events(listener& x) {
   if (x.missed_events == 0 && !x.gap) return;
-  if (x.who->behind()) return x.who->left_behind(topic_);
+  if (x.who->behind()) {
+    owes_notices_ = true;
+    return x.who->left_behind(topic_);
+  }
   ++engine_.count.missed_notices;
   const auto count = x.gap ? std::nullopt : std::optional{x.missed_events};
   x.missed_events = 0;

@@ -64,7 +64,8 @@ public:
 private:
   struct listener {
     session* who = nullptr;
-    std::string head; ///< the start of a frame for its channel: `[JOIN_REF,null,`
+    std::size_t index = 0; ///< in `sessions_`
+    std::string head;      ///< the start of a frame for its channel: `[JOIN_REF,null,`
     instant since{};
     recent_changes::number last_flush = 0; ///< the last flush that it got; 0: it missed a count
     std::uint64_t missed_events = 0;       ///< not reported to it yet
@@ -114,6 +115,9 @@ private:
   summary summary_;
   std::unique_ptr<room_profiles> profiles_;               ///< null without a `fetch` handler
   std::unordered_map<std::uint64_t, listener> listeners_; ///< by the id of the session
+  /// The sessions of `listeners_` again. Events go through this, which saves a cache miss for each.
+  std::vector<session*> sessions_;
+  bool owes_notices_ = false; ///< some listener may not have been told of missed events yet
   instant last_flush_{};
   bool flush_due_ = false;
   timer flush_timer_;

@@ -26,14 +26,14 @@ std::vector<life*> start_wide_area_nodes(world& w, std::size_t count, const link
 }
 
 /// Runs the world after a fault, and returns the first violation.
-std::string check_links_return(world& w, millis link_grace) {
+std::string check_links_return(world& w, millis grace) {
   w.run(millis{60'000});
   for (const auto* node : w.living())
     for (const auto& [peer, gap] : node->gaps)
-      if (gap >= link_grace)
+      if (gap >= grace)
         return "absent: " + node->config.node + " had no link to " + peer + " for "
                + std::to_string(gap.count()) + " ms";
-  if (!w.run_until([&] { return w.full_mesh(); }, link_grace))
+  if (!w.run_until([&] { return w.full_mesh(); }, grace))
     return "around: a link is missing\n" + w.broken + w.describe();
   return {};
 }
