@@ -36,7 +36,7 @@ class load_control {
 public:
   static constexpr std::chrono::milliseconds max_read_wait{40};
   /// What is gone within this time is a burst, and nothing of it is shed.
-  static constexpr std::chrono::milliseconds burst_time{250};
+  static constexpr std::chrono::milliseconds burst_time{150};
   /// An overload has ended when both measures have been under their limits for this long.
   static constexpr std::chrono::milliseconds calm_time{1000};
 
