@@ -256,7 +256,7 @@ void answer_health(core& c, const api_request&, const respond& to) {
 void answer_cluster(core& c, const api_request& r, const respond& to) {
   if (!r.rights.everything && r.rights.topics.empty())
     return to(error_reply(403, "unauthorized",
-                          "the token gives no rights: add the claim topics, or a rule by --allow"));
+                          "the token gives no rights: add the claim topics to it, or add a rule with --allow"));
   const bool all = r.rights.allows("", right::read); // which only the pattern * matches
   respond_later(c, to, [&report = *c.report, &kept = c.kept, all] {
     auto text =

@@ -79,7 +79,8 @@ std::string add_pattern(access_rule& to, std::string_view text) {
     return wrong("would also match longer values of the claim: put a separator before the star, as "
                  "in org:{org_id}:*");
   if (text.find("${") != text.npos || text.find("}{") != text.npos)
-    return wrong("has a $ or another claim right before a claim: write it like org:{org_id}:{sub}");
+    return wrong("has a claim directly after a $ or after another claim: remove the $, or separate "
+                 "the claims, as in org:{org_id}:{sub}");
   auto& pattern = to.patterns.emplace_back();
   for (auto rest = text;;) {
     const auto open = rest.find_first_of("{}");

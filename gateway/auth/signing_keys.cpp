@@ -265,8 +265,8 @@ std::string signing_keys::add_pem(std::string_view given) {
     const auto size = static_cast<long>(block.bytes.size());
     std::shared_ptr<EVP_PKEY> key;
     if (block.kind.find("PRIVATE KEY") != std::string::npos)
-      return "it holds a private key, which belongs to the program that signs: write the public "
-             "key into it, made by openssl pkey -in PRIVATE -pubout";
+      return "it holds a private key, which only the issuer of tokens should have: replace it with "
+             "the public key (openssl pkey -in PRIVATE -pubout)";
     if (block.kind == PEM_STRING_X509) {
       x509_ptr x{d2i_X509(nullptr, &from, size), X509_free};
       // The CAs behind a certificate sign no tokens.
