@@ -59,7 +59,7 @@ export class Provider {
       provider.respond(response, request)
     })
     await once(server.listen(port, "127.0.0.1"), "listening")
-    t.after(() => server.close().closeAllConnections())
+    t.after(() => { server.close(); server.closeAllConnections() })
     provider.origin = `https://127.0.0.1:${server.address().port}`
     provider.options = ["--jwt-key-url", provider.origin + "/keys", "--jwt-ca-file", identity.ca]
     return provider
