@@ -98,8 +98,9 @@ void add(json_web_keys& to, const json::object& from) {
   if (text_of(from, "kty") == "oct") {
     if (auto secret = bytes_of(from, "k"); !secret.empty()) to.secrets.push_back(std::move(secret));
   } else if (from.contains("d")) {
-    to.wrong = "it holds a private key, which only the issuer of tokens should have: replace it with "
-               "the public key, which lacks the member d and those after it";
+    to.wrong =
+        "it holds a private key, which only the issuer of tokens should have: replace it with "
+        "the public key, which lacks the member d and those after it";
   } else if (auto key = public_key_of(from)) {
     to.public_keys.push_back({text_of(from, "alg"), std::move(key), text_of(from, "kid")});
   }
