@@ -11,7 +11,7 @@ using namespace fixture;
 namespace {
 
 caf::actor spawn_text_counter(test_system& system, std::atomic<std::size_t>& received) {
-  const auto actor = system.get().spawn(
+  auto actor = system.get().spawn(
       [&received]() -> caf::behavior { return {[&received](const std::string&) { ++received; }}; });
   system.adopt(actor);
   return actor;
