@@ -89,15 +89,16 @@ auto shard::handler_for(caf::result<Reply> (*)(Message)) {
 template <class... Signatures>
 shard::behavior_type shard::behavior_for(const compat::interface<Signatures...>&) {
   return {
-      handler_for(static_cast<Signatures*>(nullptr))...,
-      [this](const call_msg& x) {
-        const call_scope scope{*this};
-        if (x.run) x.run();
-      },
+      // CAF tries the handlers in order, and each exit of a tracked actor is one of these messages.
       [this](const timer_msg& message) {
         if (phase_ != phase::running) return;
         const busy_timer busy{counters_};
         std::visit([this](const auto& what) { this->on(what); }, message.what);
+      },
+      handler_for(static_cast<Signatures*>(nullptr))...,
+      [this](const call_msg& x) {
+        const call_scope scope{*this};
+        if (x.run) x.run();
       },
       [this](const cluster::frame_received& frame) {
         const busy_timer busy{counters_};
