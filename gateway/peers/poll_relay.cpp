@@ -18,6 +18,9 @@ constexpr std::chrono::seconds patience{5};
 constexpr std::chrono::minutes forget_links_after{10};
 /// Longest time without a link. The home of a session waits as long for its client.
 constexpr std::chrono::seconds link_patience{2};
+/// A POST whose response is not confirmed may be repeated, and must not be carried out twice. It is
+/// remembered for much longer than its sender repeats it, since either process may be suspended.
+constexpr std::chrono::minutes unconfirmed_post_time{10};
 
 } // namespace
 
@@ -174,6 +177,7 @@ void poll_relay::serve(message& x) {
   v.node = std::move(from->node);
   v.token = x.token;
   v.until = now + engine_.options.poll_window + 2 * patience;
+  if (x.what == "post" && from->repeats) v.until += unconfirmed_post_time;
   watch();
   const auto to = [this, who](std::optional<std::string> json) { reply(who, std::move(json)); };
   if (!engine_.polls->is_here(x.token)) return to(std::nullopt);
@@ -199,7 +203,7 @@ void poll_relay::send_part(visits::iterator x) {
   auto part = v.answer.substr(v.sent, std::min(part_bytes, engine_.env.peers().max_bytes() / 2));
   const auto place = std::to_string(v.sent);
   v.sent += part.size();
-  v.until = engine_.env.now() + 2 * patience;
+  v.until = std::max(v.until, engine_.env.now() + 2 * patience);
   send(gateway, v.sent == v.answer.size() ? "end" : "part", id, place, std::move(part));
 }
 

@@ -185,6 +185,8 @@ void page::on_frame(const std::string& text) {
   const bool v1 = dialect_ == dialect::version_1;
   auto f = std::get<gateway::frame>(
       gateway::decode_frame(text, v1 ? gateway::serializer::v1 : gateway::serializer::v2));
+  if (f.event == "phx_reply" && !answered_refs_.insert(f.ref).second)
+    stage_.fail("G4: message " + f.ref + " of " + key_ + " was carried out twice");
   if (const auto sent = sent_events_.extract(f.ref)) {
     auto& event = stage_.events[sent.mapped()];
     event.rejected = f.parse_payload().at("status") != "ok";

@@ -89,6 +89,7 @@ private:
   std::uint64_t last_ref_ = 0, publisher_ = 0, joins_ = 0;
   std::map<std::string, channel> channels_;        ///< by topic
   std::map<std::string, std::size_t> sent_events_; ///< their ids, by ref, until the reply
+  std::set<std::string> answered_refs_;            ///< messages that have got their reply
   std::set<std::size_t> received_;                 ///< ids of events
   std::map<std::pair<std::uint64_t, std::string>, std::size_t> last_events_; ///< by publisher
 };

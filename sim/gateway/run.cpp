@@ -241,7 +241,7 @@ private:
     if (!host || restarting_.contains(host->node())) return;
     const int n = host->node();
     const auto length = stage_.up_to(r.pick({500, 6000, 6000, 20'000}));
-    const auto choice = level_ == severity::restarts ? 0 : r.below(12);
+    const auto choice = level_ == severity::restarts ? 0 : r.below(14);
     if (level_ == severity::restarts && (!restarting_.empty() || stage_.now() < settled_at_))
       return;
     faults_end_ = std::max(faults_end_, stage_.now() + length + 5s);
@@ -263,8 +263,16 @@ private:
     } else if (choice <= 9) {
       host->admit_crowd(std::min<instant>(length, 3s));
     } else if (const int other = r.index(stage_.hosts.size()); other != n) {
-      partition(n, other, length);
+      choice <= 11 ? partition(n, other, length) : flap(n, other, stage_.now() + 18s);
     }
+  }
+
+  /// Breaks a link for a moment, again and again. Each time, both ends repeat what is unanswered.
+  void flap(int a, int b, instant until) {
+    faults_end_ = std::max(faults_end_, until + 5s);
+    partition(a, b, stage_.up_to(300));
+    if (const auto pause = 500ms + stage_.up_to(12'000); stage_.now() + pause < until)
+      stage_.after(pause, [=, this] { flap(a, b, until); });
   }
 
   void partition(int a, int b, instant length) {

@@ -6,7 +6,8 @@
 //   G1  at rest, each client's list is what its gateway's node has
 //   G2  at rest, a topic has exactly the presences of the connected clients and the live leases
 //   G3  a client whose join succeeds gets a state or an error
-//   G4  events of one backend, or of one channel of a client, arrive in order and at most once
+//   G4  events of one backend, or of one channel of a client, arrive in order and at most once, and
+//       no message of a client is carried out twice
 //   G5  a client that has lost an event has been told
 //   G6  a confirmed disconnect has taken effect, and the client does not rejoin by itself
 //   G7  a lease that is renewed in time survives graceful restarts, through any gateway

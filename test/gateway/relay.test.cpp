@@ -146,20 +146,47 @@ TEST_CASE("relay: a removal closes the channels of one key in one topic, on all 
   CHECK(bob.frames.empty());
 }
 
+/// Begins a long-poll session that listens to "room", and returns its token.
+static std::string begin_long_poll(host& at) {
+  std::string token;
+  at.logic->polls->begin({grant::all()}, [&](const std::string& json) {
+    const std::string_view before = R"("token":")";
+    const auto begin = json.find(before) + before.size();
+    token = json.substr(begin, json.find('"', begin) - begin);
+  });
+  at.logic->polls->post(token, R"([1,1,"room","phx_join",{"track":false}])", [](const auto&) {});
+  return token;
+}
+
+TEST_CASE("relay: a forwarded POST whose response was lost is carried out once") {
+  two_gateways x;
+  browser listener{x.b};
+  listener.join("room");
+  const auto token = begin_long_poll(x.b);
+  std::optional<std::string> response;
+  x.a.logic->polls->post(token, R"([1,2,"room","line",{}])",
+                         [&](const auto& json) { response = json; });
+  x.a.deliver_to(x.b);
+  // The sender's clock stands still, as that of a suspended process does for its timers.
+  for (auto seconds = GENERATE(1, 12, 120); seconds != 0; --seconds) {
+    x.b.logic->polls->poll(token, [](const auto&) {});
+    x.b.advance(1s);
+    x.b.sent.clear();
+  }
+  x.a.logic->on_link_restored("b");
+  x.exchange();
+  CHECK(response == R"({"status":200})");
+  CHECK(listener.count("line") == 1);
+}
+
 TEST_CASE(
     "relay: up to 1,024 forwarded requests wait for their sender, and each is carried out once") {
   host a, b{'b'};
   a.meet(b);
   browser listener{b};
   listener.join("room");
-  std::string token;
-  b.logic->polls->begin({grant::all()}, [&](const std::string& json) {
-    const std::string_view before = R"("token":")";
-    const auto begin = json.find(before) + before.size();
-    token = json.substr(begin, json.find('"', begin) - begin);
-  });
+  const auto token = begin_long_poll(b);
   const auto ignore = [](const std::optional<std::string>&) {};
-  b.logic->polls->post(token, R"([1,1,"room","phx_join",{"track":false}])", ignore);
 
   const std::size_t requests = GENERATE(1U, 2000U);
   a.logic->polls->post(token, R"([1,2,"room","line",{}])", ignore);
