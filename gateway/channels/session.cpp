@@ -210,7 +210,7 @@ void session::on(update_meta& x) {
   // In an overload, several updates are read at once, and only the last of them is of use.
   const bool overloaded = engine_.load.is_shedding();
   if (!overloaded && engine_.updates.try_start()) return start_update(std::move(x));
-  if (engine_.updates.size() == 0) engine_.env.post([&e = engine_] { start_waiting_updates(e); });
+  if (engine_.updates.size() == 0) engine_.env.post([&e = engine_] { e.start_waiting_updates(); });
   if (const auto older = engine_.updates.push(waiting_updates_, std::move(x))) {
     ++engine_.count.updates_replaced;
     if (overloaded) engine_.report_overload(updates_replaced_text);
@@ -218,25 +218,11 @@ void session::on(update_meta& x) {
   }
 }
 
-void session::start_waiting_updates(engine& e) {
-  const auto start = [&e] {
-    while (auto next = e.updates.start_next()) next->from->owner()->start_update(std::move(next->update));
-  };
-  if (e.updates.is_deferred || e.updates.size() == 0) return;
-  if (!e.load.is_shedding() || e.load.has_room()) return start();
-  // Their diffs would only be merged with later ones. Replacing an update here costs far less.
-  e.load.defer([&e, start] {
-    start();
-    return e.updates.is_deferred = false;
-  });
-  e.updates.is_deferred = true;
-}
-
 void session::start_update(update_meta&& x) try {
   auto answered = [&e = engine_, id = id_, channel = x.channel, topic = x.topic,
                    ref = std::move(x.ref)](const tracker_answer& answer) {
     e.updates.finish();
-    start_waiting_updates(e);
+    e.start_waiting_updates();
     if (const auto found = e.sessions.find(id); found != e.sessions.end())
       found->second->carry_out(found->second->client_.updated(channel, topic, ref, answer));
   };

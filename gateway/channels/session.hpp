@@ -49,6 +49,9 @@ public:
   /// Ends the channel of that topic for good, if the client uses that key in it.
   void remove(const std::string& topic, const std::string& key);
 
+  /// Passes an update on to the tracker. Requires that `update_queue` has let it start.
+  void start_update(update_meta&&);
+
   std::uint64_t id() const noexcept { return id_; }
   serializer form() const noexcept { return form_; }
 
@@ -78,8 +81,6 @@ private:
   void on(start_tracking&);
   void on(stop_tracking&);
   void on(update_meta&);
-  void start_update(update_meta&&);
-  static void start_waiting_updates(engine&);
   /// Returns true, and counts that, if a join must be rejected because the tracker is far behind.
   bool rejects_joins();
   void on(broadcast&);

@@ -130,6 +130,18 @@ bool engine::admits_backend_event(const std::string& topic, std::size_t bytes, b
   return load.admits_backend_event(bytes);
 }
 
+void engine::start_waiting_updates() {
+  if (later_updates_.is_pending() || updates.size() == 0) return;
+  if (!load.is_shedding() || load.has_room()) return start_next_updates();
+  // Their diffs would only be merged with later ones. Replacing a waiting update costs far less.
+  later_updates_.request();
+}
+
+void engine::start_next_updates() {
+  while (auto next = updates.start_next())
+    next->from->owner()->start_update(std::move(next->update));
+}
+
 void engine::watch_streams() {
   if (streams->empty() || stream_timer_.pending()) return;
   stream_timer_.set(env.now() + std::chrono::seconds{1}, [this] {

@@ -11,6 +11,7 @@
 #include "gateway/counters.hpp"
 #include "gateway/engine/environment.hpp"
 #include "gateway/engine/timers.hpp"
+#include "gateway/load/deferred_step.hpp"
 #include "gateway/load/load_control.hpp"
 #include "gateway/load/slow_clients.hpp"
 #include "gateway/load/update_queue.hpp"
@@ -73,6 +74,8 @@ struct engine {
   /// Returns true if an event of the backend may be delivered now. Otherwise use `load.defer`.
   /// `urgent`: a disconnect or a removal waits behind it, so it does not wait for long polls.
   bool admits_backend_event(const std::string& topic, std::size_t bytes, bool urgent);
+  /// Passes waiting updates of clients on to the tracker, now or when the load allows it.
+  void start_waiting_updates();
   /// Calls `followers::tick` once a second for as long as there are streams. Idempotent.
   void watch_streams();
 
@@ -103,7 +106,9 @@ struct engine {
 
 private:
   void end_lingering(member_id);
+  void start_next_updates();
 
+  deferred_step later_updates_{load, [this] { return start_next_updates(), false; }};
   std::map<member_id, timer> grace_timers_;
   timer stream_timer_{timers};
   std::map<std::string, std::set<std::string>, std::less<>> refusals_; ///< logged today, by code

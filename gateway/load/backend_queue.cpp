@@ -15,7 +15,7 @@ bool backend_queue::rejects() {
       || (bytes_ < engine_.capacity.backend_queue
           && engine_.env.now() - batches_.front().since < max_wait))
     return false;
-  advance_later(); // in case there was no memory for that
+  later_.request(); // in case there was no memory for that
   ++engine_.count.refused_backend_events;
   engine_.report_overload(full_text);
   return true;
@@ -38,17 +38,11 @@ void backend_queue::after_accepted(std::function<void()> task) {
 
 void backend_queue::resume() {
   try {
-    if (!deferred_ && advance(false)) advance_later();
+    if (!later_.is_pending() && advance(false)) later_.request();
   } catch (...) { // out of memory: the other events must still be published
-    advance_later();
+    later_.request();
     throw;
   }
-}
-
-void backend_queue::advance_later() {
-  if (deferred_) return;
-  engine_.load.defer([this] { return deferred_ = advance(false); });
-  deferred_ = true;
 }
 
 void backend_queue::flush() { advance(true); }

@@ -7,6 +7,7 @@
 // Thread-safety: the gateway's thread only.
 #pragma once
 
+#include "gateway/load/deferred_step.hpp"
 #include "gateway/rooms/backend.hpp"
 
 #include <chrono>
@@ -50,8 +51,6 @@ private:
     instant since{};
   };
 
-  /// Has `load_control` call `advance` until it returns false. Idempotent.
-  void advance_later();
   /// Publishes as much as is allowed, or with `all` everything. Returns true if the rest waits for
   /// this gateway's own clients.
   bool advance(bool all);
@@ -60,8 +59,8 @@ private:
   std::deque<batch> batches_;
   std::size_t bytes_ = 0;
   std::size_t tasks_ = 0;  ///< batches without events
-  bool deferred_ = false;  ///< `load_control` has a step that calls `advance`
   bool advancing_ = false; ///< `advance` runs, and may be calling a `done`
+  deferred_step later_{engine_.load, [this] { return advance(false); }};
 };
 
 } // namespace rollcall::gateway

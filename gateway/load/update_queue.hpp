@@ -108,8 +108,6 @@ public:
 
   std::size_t size() const noexcept { return size_; }
 
-  bool is_deferred = false; ///< `load_control` has a step that starts the next updates
-
 private:
   std::list<topic_turn>::iterator next_turn_of(const std::string& topic) {
     if (const auto found = open_.find(topic); found != open_.end()) return found->second;
