@@ -566,8 +566,9 @@ void membership::take_down(channel_id channel, link_end cause, const std::string
   if (then == channel_after::forgotten) emit(forget{channel});
   // The peer has given the link up because this process was paused, which is not the path's fault.
   const bool was_paused = resumed_at_ > x.up_since && now_ - resumed_at_ < timeout;
-  if (was_paused) x.path = {};
-  review_path(x, cause, was_direct, timeout);
+  if (was_direct && !was_paused && (cause == link_end::silent || cause == link_end::closed))
+    x.path.record_failure(now_ - x.up_since, timeout, options_.times);
+  review_path(x, cause, was_direct);
   const bool stalled = was_direct && cause == link_end::silent && x.path.has_stalled();
   emit(down{x.name, x.told_address, channel, reason, cause, stalled});
   // A short link counts as a failure. Else two nodes that refuse each other's updates would
@@ -587,13 +588,12 @@ void membership::take_down(channel_id channel, link_end cause, const std::string
 }
 
 /// Counts a link that has failed. If its path keeps failing, a relay is tried before the next dial.
-void membership::review_path(peer& x, link_end cause, bool was_direct, millis timeout) {
+void membership::review_path(peer& x, link_end cause, bool was_direct) {
   x.no_dial_before = now_;
   if (is_graceful(cause)) x.path = {};
   if (cause != link_end::silent && cause != link_end::closed) return;
   // A relayed link is also closed when a direct one replaces it.
   if (was_direct || cause == link_end::silent) ++stats_.links_lost;
-  if (was_direct) x.path.record_failure(now_ - x.up_since, timeout, options_.times);
   if (!was_direct || !x.path.is_failing()) return;
   if (auto text = describe_failing_path(x); out_.is_news("path " + x.name, {}, now_))
     emit(warning{std::move(text)});

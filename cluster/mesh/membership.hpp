@@ -135,7 +135,7 @@ private:
   enum class channel_after { forgotten, kept };
   void take_down(channel_id, link_end, const std::string& reason,
                  channel_after = channel_after::forgotten);
-  void review_path(peer&, link_end, bool was_direct, millis timeout);
+  void review_path(peer&, link_end, bool was_direct);
   void on_bye(channel_id);
   void on_trackers(const trackers_changed&);
   void on_leave();

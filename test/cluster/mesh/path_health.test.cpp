@@ -57,6 +57,26 @@ TEST_CASE("a node that pauses again and again has its direct links back in time"
   }
 }
 
+TEST_CASE("a pause does not make a node forget that a path drops large packets") {
+  world w{1};
+  auto& a = w.start("a", 0, {});
+  w.start("b", 1, {0});
+  w.run(30s);
+  w.drop_large_packets(0, 1);
+  w.run(2min);
+  const auto blames_path = [&] {
+    return a.machine->peers().front().warning.find("MTU") != std::string::npos;
+  };
+  REQUIRE(w.run_until([&] { return a.links.contains("b"); }, 10s));
+  REQUIRE(blames_path());
+  w.pause(a);
+  w.run(6400ms);
+  w.break_connections(100);
+  w.resume(a);
+  w.run(1s);
+  CHECK(blames_path());
+}
+
 TEST_CASE("only links that die young, one after the other, make a path failing") {
   const failure_times times;
   path_health path;
