@@ -250,7 +250,7 @@ callback_worker spawn_callback_actor(const std::shared_ptr<pool>& home, subscrip
        name = home->name(), node = home->node_name()](const std::string& thrown) {
         if (!thrown.empty())
           notify({notice_level::error, "callback_failed", errc::none, node, name,
-                  "a callback threw, and its subscription has ended: " + thrown});
+                  "a callback threw an exception, so its subscription has ended: " + thrown});
         if (const auto strong = actor.lock())
           caf::anon_send_exit(caf::actor_cast<caf::actor>(strong), caf::exit_reason::user_shutdown);
       });

@@ -20,7 +20,7 @@ bool inbound_dispatches::admit(const cluster::message_for_topic& message) {
   }
   ++dropped_;
   notify({notice_level::warning, "message_lost", errc::limit_reached, node_, tracker_,
-          "messages that other nodes have dispatched are dropped, because "
+          "dispatched messages from other nodes are being dropped, because "
               + std::to_string(max_bytes >> 20)
               + " MiB of them are waiting for one shard: dispatch less, or make the tracker's "
                 "handler faster"});

@@ -161,9 +161,11 @@ void add_busy(collector& to, const tracker_stats& s) {
 
 void add_lag(collector& to, const tracker_stats& s) {
   to.histogram("rollcall_propagation_lag_seconds",
-               "time from a change on another node to the diff here, by the wall clocks of both",
+               "time from a change on another node to its diff on this node, measured with the "
+               "wall clocks of both nodes",
                static_cast<double>(s.lag_sum_ms) * 1e-3, buckets_of(s.lag, 1e-3));
-  to.gauge("rollcall_longest_propagation_lag_seconds", "longest time from a change on another node to the diff here",
+  to.gauge("rollcall_longest_propagation_lag_seconds",
+           "longest time from a change on another node to its diff on this node",
            static_cast<double>(s.longest_lag_ms) * 1e-3);
 }
 
@@ -218,7 +220,7 @@ std::vector<metric> metrics_of(const cluster_node& n) {
   to.gauge("rollcall_links", "links to other nodes", static_cast<double>(s.links_up));
   to.counter("rollcall_links_lost_total", "links that failed; graceful shutdowns are not counted",
              s.links_lost);
-  to.gauge("rollcall_peers_behind", "peers whose presences this node shows out of date",
+  to.gauge("rollcall_peers_behind", "peers whose presences are out of date on this node",
            static_cast<double>(s.peers_behind));
   to.counter("rollcall_dials_total", "connections attempted", s.dials);
   to.counter("rollcall_dials_failed_total", "connections that failed", s.dials_failed);

@@ -58,7 +58,7 @@ std::shared_ptr<actors::callback_queue> actors::node_state::add_observer(std::ui
                       errc::none,
                       node,
                       {},
-                      "a callback threw, and its subscription has ended: " + thrown,
+                      "a callback threw an exception, so its subscription has ended: " + thrown,
                       false});
     if (const auto x = weak.lock()) x->remove_observer(id);
   });

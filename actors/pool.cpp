@@ -37,8 +37,9 @@ pool::pool(caf::actor_system& system, tracker_spec spec, const cluster_node& nod
         journal_file::bounds{o.limits.max_journal_file_bytes, o.limits.max_journal_backlog},
         [path = o.journal_file, node = node_name_, tracker = name()] {
           notify({notice_level::warning, "journal_in_use", errc::none, node, tracker,
-                  "another process writes the journal " + path
-                      + ", and changes wait until it ends: give each node a file of its own"});
+                  "another process is writing the journal " + path
+                      + ", so changes are not written until that process exits: give each node its "
+                        "own file"});
         });
   if (!node) return;
   // A larger message would end the links to its receivers.

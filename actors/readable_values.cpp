@@ -188,8 +188,8 @@ bool load_meta_field(caf::deserializer& f, std::string_view name, meta& x, bool*
     meta_value fields;
     if (!load_plain_map(f, fields, 0))
       return reject_field(f, name,
-                          "must be a map of booleans, numbers, strings and such maps: parse any "
-                          "other JSON with meta::from_json");
+                          "must be a map of booleans, numbers, strings and nested maps of these: "
+                          "parse any other JSON with meta::from_json");
     if (!f.end_field()) return false;
     x = meta{fields};
   }

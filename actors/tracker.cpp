@@ -218,8 +218,9 @@ expected<std::size_t> tracker::do_track_many(const caf::actor_addr& who, std::st
     if (!x) return std::move(x.error());
     done += static_cast<std::size_t>(x->count);
     if (x->code != errc::none)
-      return make_error(x->code, "the key after the first " + std::to_string(done)
-                                     + " was refused" + (x->limit.empty() ? "" : ": ") + x->limit);
+      return make_error(x->code, "the first " + std::to_string(done)
+                                     + " keys were tracked, but the next one was refused"
+                                     + (x->limit.empty() ? "" : ": ") + x->limit);
     if (to == keys.end()) return done;
     from = to;
   }

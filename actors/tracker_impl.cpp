@@ -44,9 +44,10 @@ caf::error check_journal_file(const std::string& path) {
   if (path.empty()) return {};
   auto* const file = std::fopen(path.c_str(), "ae");
   if (file == nullptr)
-    return make_error(errc::bad_option, "journal_file \"" + path
-                                            + "\" cannot be written: name a file in a directory "
-                                              "where this process may create one");
+    return make_error(
+        errc::bad_option,
+        "journal_file \"" + path
+            + "\" cannot be written: choose a directory in which this process may create files");
   (void)std::fclose(file);
   return {};
 }

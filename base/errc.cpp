@@ -27,9 +27,8 @@ constexpr entry look_up(errc x) noexcept {
             "the presence belongs to another incarnation of the shard: change it on the node "
             "that tracks it"};
   case errc::updater_failed:
-    return {"updater_failed",
-            "the update function threw an exception, so nothing was changed: make it return a "
-            "meta"};
+    return {"updater_failed", "the update function threw an exception, so nothing was changed: "
+                              "make the function return a meta instead of throwing"};
   case errc::bad_topic:
     return {"bad_topic",
             "the topic is empty or longer than limits.max_topic_bytes: use a non-empty string "

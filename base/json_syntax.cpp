@@ -7,8 +7,8 @@ namespace rollcall {
 
 namespace {
 
-constexpr const char* not_utf8 =
-    "this byte is not UTF-8, or is outside a string: use UTF-8 and straight quotes";
+constexpr const char* not_utf8 = "this byte is not UTF-8, or is a non-ASCII character outside a "
+                                 "string: use UTF-8 and straight quotes";
 
 /// Returns true if the text ends within a character of UTF-8, or has a cut one just before its end.
 bool cut_at_end(std::string_view text) {
@@ -73,7 +73,7 @@ std::string json_cause(std::string_view text, std::size_t at, json_fault fault) 
     return cut_at_end(text) ? not_utf8
                             : "the JSON ends too early: a closing quote or a bracket is missing";
   if (fault == json_fault::extra_data)
-    return "more follows after the value: send one value per line";
+    return "there is extra text after the value: send one value per line";
   const auto before = text.substr(0, at).find_last_not_of(" \t\r\n");
   const char last = before == text.npos ? '\0' : text[before];
   const auto c = static_cast<unsigned char>(rest.front());
@@ -81,7 +81,7 @@ std::string json_cause(std::string_view text, std::size_t at, json_fault fault) 
   // The parser stops behind a sequence of bytes that was not completed.
   if (c >= 0x80 || (at > 0 && static_cast<unsigned char>(text[at - 1]) >= 0x80)) return not_utf8;
   if (c == '\'') return "names and strings must be in double quotes";
-  if ((c == '}' || c == ']') && last == ',') return "there is a comma too many";
+  if ((c == '}' || c == ']') && last == ',') return "a trailing comma is not allowed";
   if (c == '/' || c == '#') return "JSON has no comments";
   // The parser may stop within the word.
   auto start = at;

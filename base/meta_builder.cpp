@@ -19,7 +19,8 @@ bool meta_builder::begin_array() { return begin(meta_value::array{}); }
 bool meta_builder::begin_map() { return begin(meta_value::map{}); }
 
 bool meta_builder::end_container() {
-  if (open_.empty()) return fail("has an inspect function that ends more than it begins");
+  if (open_.empty())
+    return fail("has an inspect function with an end call that has no matching begin call");
   if (auto* fields = std::get_if<meta_value::map>(&open_.back().value.data())) {
     // A meta keeps one value for each name, so the others would be lost.
     std::sort(fields->begin(), fields->end(), [](auto& a, auto& b) { return a.first < b.first; });

@@ -80,7 +80,8 @@ bool meta_cursor::begin_map(std::size_t& size) {
 }
 
 bool meta_cursor::end_container() {
-  if (open_.empty()) return fail("has an inspect function that ends more than it begins");
+  if (open_.empty())
+    return fail("has an inspect function with an end call that has no matching begin call");
   open_.pop_back();
   return true;
 }

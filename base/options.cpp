@@ -25,7 +25,8 @@ constexpr option_row<tracker_options> tracker_rows[] = {
      [](tracker_options& x) -> option_value { return &x.broadcast_period; }, option_form::any, 1,
      an_hour},
     {"max-silent-periods", "max-silent-periods", "N",
-     "an idle node sends a heartbeat after this many periods, or sooner if down-period requires it",
+     "an idle node sends a heartbeat after this many broadcast periods, or sooner if down-period "
+     "requires it",
      [](tracker_options& x) -> option_value { return &x.max_silent_periods; }, option_form::any, 0,
      10'000},
     {"down-period", "down-period", "TIME", "how long a replica may be silent before its presences are hidden",
@@ -42,8 +43,8 @@ constexpr option_row<tracker_options> tracker_rows[] = {
      [](tracker_options& x) -> option_value { return &x.flush_interval; }, option_form::any, 0,
      an_hour},
     {"max-frames-per-second", "max-frames-per-second", "N",
-     "a shard with many peers collects changes for longer, so that it sends no more frames than "
-     "this",
+     "limit on the frames that a shard sends per second; a shard with many peers collects changes "
+     "for longer to stay within it",
      [](tracker_options& x) -> option_value { return &x.max_frames_per_second; }, option_form::any,
      1, 1'000'000},
     {"link-grace", "link-grace", "TIME",
@@ -53,7 +54,8 @@ constexpr option_row<tracker_options> tracker_rows[] = {
      "write all changes of visible presences to this file, for rollcall why",
      [](tracker_options& x) -> option_value { return &x.journal_file; }, option_form::not_empty},
     {"permdown-on-shutdown", "permdown-on-shutdown", "",
-     "when this node stops, its presences leave at once on all nodes, not after link-grace",
+     "when this node stops, all nodes remove its presences immediately instead of waiting for "
+     "link-grace",
      [](tracker_options& x) -> option_value { return &x.permdown_on_shutdown; }},
     // Their bounds are in check_limits.
     {"max-presences", "max-presences", "N", "limit on the presences of all nodes, per shard",
@@ -75,7 +77,7 @@ constexpr option_row<tracker_options> tracker_rows[] = {
     {"max-dispatch-bytes", "max-dispatch-bytes", "N", "size limit of one message to a topic",
      [](tracker_options& x) -> option_value { return &x.limits.max_dispatch_bytes; }},
     {"max-dispatch-backlog", "max-dispatch-backlog", "N",
-     "limit on the bytes of messages to topics that one peer has not delivered yet",
+     "size limit for the dispatched messages that were sent to a peer but are not yet delivered",
      [](tracker_options& x) -> option_value { return &x.limits.max_dispatch_backlog; }},
 };
 
@@ -132,8 +134,9 @@ problem check_limits(const limits& x) {
   // One kilobyte for names, clocks and refs.
   auto largest = x.max_topic_bytes + x.max_key_bytes + x.max_meta_bytes + 1024;
   if (x.max_frame_bytes < largest)
-    return bad("limits.max_frame_bytes must hold one largest presence, " + std::to_string(largest)
-               + " bytes, and is " + std::to_string(x.max_frame_bytes)
+    return bad("limits.max_frame_bytes must fit the largest allowed presence, which takes "
+               + std::to_string(largest) + " bytes, but the limit is "
+               + std::to_string(x.max_frame_bytes)
                + ": raise it, or lower max_topic_bytes, max_key_bytes or max_meta_bytes");
   return {};
 }
@@ -166,13 +169,13 @@ std::string describe_limit(const tracker_options& x, std::string_view name) {
 problem check_count(std::string_view what, std::size_t x, std::size_t least, std::size_t most) {
   if (x >= least && x <= most) return {};
   return bad(std::string{what} + " must be " + std::to_string(least) + " to " + std::to_string(most)
-             + ", and is " + std::to_string(x) + ": use a value in that range");
+             + ", but is " + std::to_string(x) + ": use a value in that range");
 }
 
 problem check_period(std::string_view what, millis x, millis least, millis most) {
   if (x >= least && x <= most) return {};
   return bad(std::string{what} + " must be " + std::to_string(least.count()) + " to "
-             + std::to_string(most.count()) + " ms, and is " + std::to_string(x.count())
+             + std::to_string(most.count()) + " ms, but is " + std::to_string(x.count())
              + " ms: use a value in that range");
 }
 
@@ -222,18 +225,19 @@ constexpr std::int64_t mib = 1024 * 1024;
 
 constexpr option_row<node_settings> rows[] = {
     {"node-name", "name", "NAME",
-     "name of this node, unique in the cluster; keep it after a restart",
+     "name of this node, unique in the cluster; reuse the same name after a restart",
      [](node_settings& x) -> option_value { return &x.cluster.node_name; }, form::not_empty},
-    {"cluster-name", "cluster-name", "NAME", "cluster name; nodes with another one are rejected",
+    {"cluster-name", "cluster-name", "NAME",
+     "cluster name; nodes with a different cluster name are rejected",
      [](node_settings& x) -> option_value { return &x.cluster.cluster_name; }, form::not_empty},
-    {"listen", "listen", "HOST:PORT", "address to listen on; port 0: any free port",
+    {"listen", "listen", "HOST:PORT", "address to listen on; port 0 picks a free port",
      [](node_settings& x) -> option_value { return &x.cluster.listen; }, form::listen_address},
     {"advertise", "advertise", "HOST:PORT",
      "address that other nodes dial, if it is not the listen address",
      [](node_settings& x) -> option_value { return &x.cluster.advertise; }, form::address, 0, 0,
      "where it listens"},
     {"seeds", "seed", "HOST:PORT",
-     "address of a node of the cluster to join; retried forever",
+     "address of a node in the cluster to join; this node never stops trying to connect to it",
      [](node_settings& x) -> option_value { return &x.cluster.seeds; }, form::address},
     {"tls-cert", "tls-cert", "FILE", "certificate of this node (PEM)",
      [](node_settings& x) -> option_value { return &x.tls.certificate; }, form::not_empty},
@@ -242,7 +246,7 @@ constexpr option_row<node_settings> rows[] = {
     {"tls-ca", "tls-ca", "FILE", "the cluster's own CA (PEM)",
      [](node_settings& x) -> option_value { return &x.tls.ca; }, form::not_empty},
     {"tls-crl", "tls-crl", "FILE",
-     "revoked certificates (PEM, signed by the CA); read again when it changes",
+     "certificate revocation list (PEM, signed by the CA); the file is reloaded when it changes",
      [](node_settings& x) -> option_value { return &x.tls.crl; }, form::not_empty},
     {"tls-any-name", "tls-any-name", "",
      "allow certificates that do not contain the name of their node",
@@ -254,7 +258,7 @@ constexpr option_row<node_settings> rows[] = {
      "allow plain TCP on non-loopback addresses: every host that can reach the port is trusted",
      [](node_settings& x) -> option_value { return &x.cluster.insecure_plain_tcp; }},
     {"wait-for-name", "wait-for-name", "",
-     "if another node uses this node's name, retry until it is free instead of exiting",
+     "if another node uses this node's name, retry until the name is free instead of exiting",
      [](node_settings& x) -> option_value { return &x.cluster.wait_for_name; }},
     {"passages", "passages", "",
      "act as a relay for nodes that cannot reach each other, and use other nodes as relays",
@@ -294,7 +298,8 @@ constexpr option_row<node_settings> rows[] = {
     {"max-write-queue", "max-write-queue", "N", "limit on the bytes that are queued for one peer",
      [](node_settings& x) -> option_value { return &x.cluster.limits.max_write_queue; }, form::any,
      1, 1'000'000 * mib},
-    {"max-remote-actors", "max-remote-actors", "N", "limit on the remote actors that have sent messages, per link",
+    {"max-remote-actors", "max-remote-actors", "N",
+     "per-link limit on the remote actors that have sent messages to this node",
      [](node_settings& x) -> option_value { return &x.cluster.limits.max_remote_actors; },
      form::any, 1, 1'000'000'000},
 };

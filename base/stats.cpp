@@ -18,7 +18,7 @@ constexpr counter all_counters[] = {
     {"frames_unknown", &stats::frames_unknown, total,
      "frames from a newer release, which were ignored"},
     {"frames_forged", &stats::frames_forged, total,
-     "frames rejected because their sender is not the node of their link"},
+     "frames rejected because their sender is not the node at the other end of the link"},
     {"frames_costly", &stats::frames_costly, total,
      "frames that were too expensive to merge completely"},
     {"lives_refused", &stats::lives_refused, total,

@@ -111,7 +111,7 @@ std::string way_to_pem(std::string_view x, std::string_view expected) {
       command += " -inform DER";
     }
   }
-  return "it is in " + form + " form: make PEM of it with openssl " + command
+  return "it is in " + form + " form: convert it to PEM with openssl " + command
          + " -in FILE -out NEW_FILE";
 }
 

@@ -28,7 +28,7 @@ std::string check_access_options(const gateway_options& o) {
       return std::string{name}
              + " needs tokens: give --jwt-secret-file, --jwt-key-file or --jwt-key-url, too";
   if (o.jwt_key_file.starts_with("https://") || o.jwt_key_file.starts_with("http://"))
-    return "--jwt-key-file must name a file: give a URL to --jwt-key-url";
+    return "--jwt-key-file must name a file: for a URL, use --jwt-key-url";
   if (!o.jwt_ca_file.empty() && o.jwt_key_url.empty())
     return "--jwt-ca-file is only used for --jwt-key-url: give both or none";
   if (const auto url = parse_https_url(o.jwt_key_url); !o.jwt_key_url.empty())
@@ -61,8 +61,8 @@ problem validate(const gateway_options& o) {
               "TLS, or allow it with --insecure-http"};
     if (!tokens)
       return {errc::not_loopback,
-              "everybody would be allowed everything: give --jwt-secret-file, --jwt-key-file or "
-              "--jwt-key-url, or allow it with --insecure-http"};
+              "without tokens, every client would have all permissions: give --jwt-secret-file, "
+              "--jwt-key-file or --jwt-key-url, or allow it with --insecure-http"};
   }
   if (auto why = check_access_options(o); !why.empty()) return bad(std::move(why));
   if (o.max_connections == 0 || o.client.max_channels == 0 || o.max_listed == 0)

@@ -169,7 +169,7 @@ admission::state admission::step_tls() {
     peer_ = connection_->tls->peer();
     if (peer_ == nullptr) return fail(errc::bad_tls, "it presented no certificate: give it one");
     if (tls_->revokes(*peer_))
-      return fail(errc::bad_tls, "its certificate is revoked: make a new one");
+      return fail(errc::bad_tls, "its certificate is revoked: issue a new certificate");
     return state::done;
   case tls_session::result::want_read:
     wants_ = POLLIN;
@@ -274,8 +274,8 @@ admission::state admission::check_name(const preamble& theirs) {
   return fail(errc::bad_tls,
               "its name is \"" + printable(theirs.node, 64) + "\", but its certificate contains "
                   + holds
-                  + ": make one with that name (as CN, DNS name or URI rollcall:NAME), or allow "
-                    "any name on all nodes (tls-any-name)");
+                  + ": issue a certificate with the node's name (as CN, DNS name or URI "
+                    "rollcall:NAME), or allow any name on all nodes (tls-any-name)");
 }
 
 std::string admission::waiting_for() const {

@@ -110,10 +110,9 @@ dialer::outcome dial(const address& where, const dial_how& how, int cancel_fd) {
   for (const auto* i = all.get(); i != nullptr; i = i->ai_next) {
     const auto there = numeric(i->ai_addr, i->ai_addrlen);
     if (how.loopback_only && !is_loopback(there.ip)) {
-      result = no(errc::not_loopback,
-                  there.ip
-                      + " is beyond loopback, and plain TCP is for loopback only: use TLS, "
-                        "or allow insecure plain TCP");
+      result = no(errc::not_loopback, there.ip
+                                          + " is not a loopback address, and plain TCP is for "
+                                            "loopback only: use TLS, or allow insecure plain TCP");
       continue;
     }
     auto fd = platform::open_socket(i->ai_family, i->ai_protocol);

@@ -594,7 +594,7 @@ bool endpoint::may_say(const caf::strong_actor_ptr& from, const opened_packet& p
   if (allowed == mesh::packet_meter::verdict::cut) {
     const auto name = setup_.gate->name_of(process);
     setup_.gate->cut_all(name);
-    refuse(name, "it sends too many packets besides frames: its connections are cut");
+    refuse(name, "it sends too many packets that are not frames, so its connections were closed");
   }
   if (allowed != mesh::packet_meter::verdict::ok) return false;
   if (packet.kind != packet_kind::hello && packet.kind != packet_kind::welcome

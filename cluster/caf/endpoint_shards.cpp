@@ -292,10 +292,13 @@ endpoint::on_resolve(const std::string& tracker, std::uint64_t actor, const inca
   if (std::any_of(entries->second.begin(), entries->second.end(), is_full)) {
     if (now() >= resolves_quiet_until_) {
       resolves_quiet_until_ = now() + setup_.mesh.say_again;
-      tell({cluster_event_kind::warning, {}, {}, errc::limit_reached,
-            "other nodes resolve actors faster than the tracker " + printable(tracker, 64)
-                + " answers, so their calls fail: resolve fewer actors at once, and check that no "
-                  "handler of the tracker blocks"});
+      tell({cluster_event_kind::warning,
+            {},
+            {},
+            errc::limit_reached,
+            "other nodes send resolve requests faster than the tracker " + printable(tracker, 64)
+                + " can answer them, so their calls fail: resolve fewer actors at once, and check "
+                  "that no handler of the tracker blocks"});
     }
     return make_error(errc::limit_reached);
   }

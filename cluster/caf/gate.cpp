@@ -139,11 +139,11 @@ rollcall::problem open_connections::add(const std::shared_ptr<connection_state>&
                                      + " connections to this node, which is the limit: raise "
                                        "max_connections_per_node (--max-connections-per-node)"};
   if (of_certificate >= most_per_certificate_)
-    return {errc::limit_reached, std::to_string(of_certificate)
-                                     + " connections use the certificate of "
-                                     + printable(x->node(), 64)
-                                     + ": give each node its own, or raise "
-                                       "max_connections_per_certificate (--max-connections-per-certificate)"};
+    return {errc::limit_reached,
+            std::to_string(of_certificate) + " connections use the certificate of "
+                + printable(x->node(), 64)
+                + ": give each node its own certificate, or raise max_connections_per_certificate "
+                  "(--max-connections-per-certificate)"};
   all_.push_back(x);
   for (const auto& old : replaced) old->cut();
   return {};
@@ -379,10 +379,11 @@ void gate::core::make_room() {
       static_cast<std::size_t>(std::count_if(handed_over_links.begin(), handed_over_links.end(),
                                              [](const auto& x) { return !x.from.empty(); }));
   if (guests.size() + strangers < setup.limits.max_unfinished) return;
-  const rollcall::problem why{errc::limit_reached,
-                              "more than " + std::to_string(setup.limits.max_unfinished)
-                                  + " connections at a time have not finished their handshake: the "
-                                    "oldest was dropped (raise --max-unfinished if they are your nodes)"};
+  const rollcall::problem why{
+      errc::limit_reached,
+      "more than " + std::to_string(setup.limits.max_unfinished)
+          + " connections have not finished their handshake, so the oldest was dropped: raise "
+            "--max-unfinished if they come from your nodes"};
   // The list is in order of admission, not of arrival.
   const auto oldest = std::min_element(
       handed_over_links.begin(), handed_over_links.end(), [](const auto& x, const auto& y) {
@@ -501,7 +502,7 @@ rollcall::problem gate::core::add(const std::shared_ptr<connection_state>& x,
   if (auto why = connections.add(x, replaced)) return why;
   if (x->certificate() == nullptr || !setup.tls->current()->revokes(*x->certificate())) return {};
   x->cut();
-  return {errc::bad_tls, "its certificate is revoked: make a new one"};
+  return {errc::bad_tls, "its certificate is revoked: issue a new certificate"};
 }
 
 void gate::core::drop_late(steady::time_point now) {
@@ -572,7 +573,8 @@ void gate::core::look_at_certificates(steady::time_point now) {
     return revoked;
   });
   for (const auto& node : nodes)
-    refuse(printable(node, 64), {errc::bad_tls, "its certificate is revoked: its link is cut"});
+    refuse(printable(node, 64),
+           {errc::bad_tls, "its certificate is revoked, so its link was closed"});
 }
 
 void gate::core::run(const std::shared_ptr<core>& self) {

@@ -344,7 +344,8 @@ public:
       if (!routed_) {
         state_->cut();
         if (guard_->cut)
-          guard_->cut(*state_, "its connection and ours crossed: both are closed and dialed again");
+          guard_->cut(*state_, "both nodes dialed at the same time and their connections crossed, "
+                               "so both connections are closed and retried");
         return false;
       }
     }
@@ -362,7 +363,8 @@ public:
     full_ = true;
     state_->cut();
     if (guard_->cut)
-      guard_->cut(*state_, "it does not read: more than " + std::to_string(guard_->max_write_queue)
+      guard_->cut(*state_, "it is not reading from its connection: more than "
+                               + std::to_string(guard_->max_write_queue)
                                + " bytes are queued for it (max_write_queue, --max-write-queue)");
   }
   void graceful_shutdown() override {

@@ -28,8 +28,8 @@ problem check_loopback(const endpoint_config& config, const address& where, cons
   return {
       errc::not_loopback,
       std::string{what} + " " + to_string(where)
-          + " is beyond loopback, and plain TCP is for loopback only: set TLS certificate, key and "
-            "CA, or allow insecure plain TCP in a network where every host is trusted"};
+          + " is not a loopback address, and plain TCP is for loopback only: set TLS certificate, "
+            "key and CA, or allow insecure plain TCP in a network where every host is trusted"};
 }
 
 } // namespace
@@ -92,9 +92,9 @@ started_endpoint start_endpoint(caf::actor_system& system, const endpoint_config
   how.ours = {compat::caf_release(), to_string(system.node()), config.node_name, config.inc,
               basp_version()};
   if (config.insecure_plain_tcp && !config.identity.any())
-    setup.warnings.push_back("plain TCP beyond loopback is allowed: any host that can reach the "
-                             "port can read and change everything, and stop this node; set TLS "
-                             "certificate, key and CA instead");
+    setup.warnings.push_back(
+        "plain TCP is allowed on non-loopback addresses: any host that can reach the port can read "
+        "and change everything, and stop this node; set TLS certificate, key and CA instead");
   auto queue = std::make_shared<connection_queue>();
   const auto weak = std::make_shared<caf::weak_actor_ptr>(); // set before the gate opens
   gate_setup entry;

@@ -442,8 +442,8 @@ void check_signer(X509_CRL* crl, const tls_options& tls, const certificates& cha
     return;
   const auto list = named("CRL", tls.crl) + " contains a list issued by \"" + name_in(name) + "\"";
   if (is_known)
-    refuse_tls(list + " that the CA of that name in \"" + tls.ca
-               + "\" has not signed: sign it with that CA, or remove the list");
+    refuse_tls(list + ", but the CA of that name in \"" + tls.ca
+               + "\" has not signed the list: sign it with that CA, or remove the list");
   // Not to the CA file: that would let all nodes of that CA in.
   refuse_tls(list + ", which is not signed by the CA in \"" + tls.ca
              + "\" and cannot be checked: add the certificate of \"" + name_in(name) + "\" to \""

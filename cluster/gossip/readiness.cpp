@@ -64,11 +64,12 @@ std::string readiness::find_misconfiguration(const node_snapshot& node,
       shares_a_tracker = true;
   }
   if (rejected)
-    return "the others refuse this node, because it started more than a day ahead of their "
-           "clocks: set the clocks, and restart this node if its clock was wrong";
+    return "the other nodes refuse this node, because its start time is more than a day ahead of "
+           "their clocks: correct the clocks, and restart this node if its clock was wrong";
   if (node.rejects_incarnations)
-    return "this node refuses the others, because they started more than a day ahead of its "
-           "clock: set the clocks, and restart the others if theirs were wrong";
+    return "this node refuses the other nodes, because their start times are more than a day ahead "
+           "of its clock: correct the clocks, and restart the other nodes if their clocks were "
+           "wrong";
   if (stranger != nullptr && !shares_a_tracker)
     return "this node shares no tracker with its peers: it runs " + node.tracker + ", and "
            + stranger->name + " runs " + stranger->trackers.front()

@@ -231,7 +231,8 @@ void membership::on_dial_done(const dial_done& e) {
     i->second.reached = by.where;
     if (owner.key == x->key) return;
     if (!x->name.empty() && x->link == 0)
-      failed(*x, errc::unreachable, "at " + to_string(by.where) + " is " + printable(owner.name));
+      failed(*x, errc::unreachable,
+             "the node at " + to_string(by.where) + " is " + printable(owner.name));
     book_.place_belongs(by.where, owner, peer_book::proof::reached);
     return;
   }

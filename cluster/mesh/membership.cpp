@@ -244,7 +244,8 @@ void membership::on_packet(const received& e) {
     auto x = decode_hello(e.body);
     if (x.code != errc::none) {
       ++stats_.dropped_unknown;
-      refuse(e.channel, {}, {errc::bad_frame, "that hello cannot be read", {}, false});
+      refuse(e.channel, {},
+             {errc::bad_frame, "the handshake message (hello) cannot be read", {}, false});
     } else if (e.kind == packet_kind::update) {
       on_update(e.channel, x.hello);
     } else {
@@ -400,7 +401,7 @@ refusal membership::check(const hello& x) const {
                 "tracker " + printable(ours.name, 64) + " has pool size "
                     + std::to_string(theirs.pool_size) + " on " + who + " and "
                     + std::to_string(ours.pool_size) + " on " + options_.node
-                    + ": give it the same on all nodes",
+                    + ": use the same pool size on all nodes",
                 {},
                 false};
   return {};
@@ -476,7 +477,7 @@ void membership::settle_greeting(channel_id channel, peer& found) {
                                 "the relay connected us to " + printable(found.name, 64));
     else if (!dialed->name.empty() && dialed->link == 0)
       failed(*dialed, errc::unreachable,
-             "at " + to_string(by.where) + " is " + printable(found.name, 64));
+             "the node at " + to_string(by.where) + " is " + printable(found.name, 64));
   }
   if (by.via.empty()) book_.place_belongs(by.where, found, peer_book::proof::reached);
 }

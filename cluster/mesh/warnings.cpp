@@ -55,7 +55,7 @@ void membership::compare_trackers(peer& p, const std::vector<hello::tracker>& th
         warn(p, fault::periods,
              "tracker " + printable(ours.name, 64) + " has other periods on "
                  + printable(p.name, 64) + " (" + text_of(x) + ") than on " + options_.node + " ("
-                 + text_of(ours) + "): set the same ones on all nodes");
+                 + text_of(ours) + "): set the same periods on all nodes");
     }
   if (!shares_no_tracker(theirs))
     p.faults.erase(fault::tracker_names);
@@ -63,8 +63,8 @@ void membership::compare_trackers(peer& p, const std::vector<hello::tracker>& th
     warn(p, fault::tracker_names,
          printable(p.name, 64) + " runs tracker " + printable(theirs.front().name, 64) + ", "
              + options_.node + " runs " + printable(trackers_.front().name, 64)
-             + ", and none has the same name, so neither sees the other's presences; "
-               "give the trackers of all nodes one name");
+             + ", and none has the same name, so neither sees the other's presences; use the same "
+               "tracker name on all nodes");
 }
 
 /// If two nodes advertise one address, other nodes reach one or the other by chance.

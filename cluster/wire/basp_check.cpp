@@ -288,8 +288,7 @@ basp_check::verdict basp_check::judge_payload(std::string_view prefix) {
         && prefix.substr(0, kind) == std::string_view{rules_->own_node}.substr(0, kind))
       peer_node_ = prefix.substr(0, size);
     if (payload_of_handshake(prefix) == verdict::pass) return verdict::pass;
-    return cut("the handshake of CAF's protocol does not come from the node that the greeting "
-               "names");
+    return cut("the handshake of CAF's protocol does not come from the node named in the preamble");
   }
   case op_direct:
     return header_.dest == rules_->endpoint ? payload_to_endpoint(prefix)
@@ -310,7 +309,8 @@ basp_check::verdict basp_check::payload_of_handshake(std::string_view x) const {
 
 /// monitor: sender and receiver. down: the same and a reason.
 basp_check::verdict basp_check::payload_between_nodes(std::string_view x) {
-  if (!begins_with(x, peer_node_)) return cut("it sends in the name of another node");
+  if (!begins_with(x, peer_node_))
+    return cut("it sends messages that claim to come from another node");
   x.remove_prefix(peer_node_.size());
   if (!begins_with(x, rules_->own_node)) {
     return rules_->access == remote_actors::all ? verdict::pass : verdict::drop;

@@ -110,9 +110,9 @@ preamble_check compare(const preamble& ours, const preamble& theirs) {
   if (theirs.life == ours.life && theirs.node == ours.node) return {{}, true};
   return {{errc::unreachable,
            "CAF confuses " + who
-               + " with this node, since both have the same PID and network hardware, as "
-                 "containers may: start one of them with an init process (docker run --init) or "
-                 "in another PID namespace, so that its PID differs"},
+               + " with this node, since both have the same PID and network hardware, which can "
+                 "happen in containers: start one of them with an init process (docker run --init) "
+                 "or in another PID namespace, so that its PID differs"},
           false};
 }
 

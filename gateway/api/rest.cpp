@@ -206,7 +206,8 @@ void presences_of_topics(core& c, const api_request& r, const respond& to) {
   for (const auto& [name, value] : r.target.query)
     if (name == "topic") wanted.insert(value);
   if (wanted.empty() || wanted.size() > most_topics_of_a_call)
-    return to(error_reply(400, "bad_request", "name 1 to 100 topics: ?topic=a&topic=b"));
+    return to(error_reply(400, "bad_request",
+                          "the request must name 1 to 100 topics, as in ?topic=a&topic=b"));
   json_writer out, cut; // the topics in `cut` must be read by pages
   out.open('{').key("presences").open('{');
   cut.open('[');

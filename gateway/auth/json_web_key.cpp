@@ -152,8 +152,8 @@ std::optional<json_web_keys> read_json_web_keys(std::string_view text) {
   }
   ERR_clear_error();
   if (result.wrong.empty() && result.public_keys.empty() && result.secrets.empty())
-    result.wrong = "it is JSON without a key for signatures: a JSON Web Key has kty, and n and e, "
-                   "x and y, or k";
+    result.wrong = "it is JSON without a key for signatures: a JSON Web Key needs the field kty, "
+                   "plus n and e (RSA), x and y (EC), or k (secret)";
   return result;
 }
 

@@ -88,7 +88,7 @@ std::string add_pattern(access_rule& to, std::string_view text) {
     if (open == rest.npos) return {};
     const auto close = rest.find_first_of("{}", open + 1);
     if (rest[open] != '{' || close == rest.npos || rest[close] != '}' || close == open + 1)
-      return wrong("has a brace that encloses no claim: write it like user:{sub}");
+      return wrong("has an unmatched brace or empty braces: write it like user:{sub}");
     pattern.claims.emplace_back(rest.substr(open + 1, close - open - 1));
     pattern.texts.emplace_back();
     rest.remove_prefix(close + 1);
@@ -270,11 +270,11 @@ bool access_rules::is_public(std::string_view topic) const noexcept {
 std::string_view why_not_private(const gateway_options& options, const access_rules& rules,
                                  std::string_view topic) {
   if (!verifies_tokens(options) && !options.authorize && !options.joins)
-    return "the channel cannot be private, because this gateway admits everybody: let it require "
-           "tokens (--jwt-key-url or --jwt-secret-file), or remove the setting private";
+    return "the channel cannot be private, because this gateway admits everybody: make it require "
+           "tokens (--jwt-key-url or --jwt-secret-file), or remove the channel's private option";
   if (rules.is_public(topic))
     return "the channel cannot be private, because --allow opens it for guests: use another "
-           "channel, or remove the setting private";
+           "channel, or remove the channel's private option";
   return {};
 }
 

@@ -153,9 +153,8 @@ bool has_text_before_keys(std::string_view file) {
          && read_json_web_keys(file.substr(json));
 }
 
-constexpr auto text_before_keys =
-    "it has other text before its JSON Web Keys, and JSON allows none, not even a comment: remove "
-    "all before the first {";
+constexpr auto text_before_keys = "it has other text before its JSON Web Keys: remove everything "
+                                  "before the first {, including comments";
 
 using x509_ptr = std::unique_ptr<X509, decltype(&X509_free)>;
 
@@ -240,7 +239,7 @@ bool signing_keys::public_key::is_for(std::string_view algorithm) const {
 std::string signing_keys::add_key(std::string only, std::shared_ptr<EVP_PKEY> key, std::string id) {
   const auto family = family_of(key.get());
   if (family.empty())
-    return "it holds a key that signs no tokens: give an RSA key, an EC key of the curve P-256, "
+    return "it holds a key of an unsupported type: use an RSA key, an EC key on the curve P-256, "
            "P-384 or P-521, or an Ed25519 key";
   if (keys_.size() == most_keys)
     return "it holds more than " + std::to_string(most_keys) + " keys: remove old ones";
@@ -305,7 +304,7 @@ std::string signing_keys::add_public_keys(std::string_view file) {
     for (auto& x : keys->public_keys)
       if (why.empty()) why = add_key(std::move(x.algorithm), std::move(x.key));
     if (why.empty() && keys_.empty())
-      why = "its key cannot sign by the algorithm that it is for: correct or remove the member alg";
+      why = "its key does not match the algorithm in its alg field: correct or remove that field";
   } else if (text[text.find_first_not_of(" \t\r\n")] == '{') {
     why = "its JSON cannot be read: " + std::get<std::string>(read_json(text, max_key_depth));
   } else {

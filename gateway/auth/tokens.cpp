@@ -123,7 +123,7 @@ std::string tokens::check_signature(std::string_view token, const published_keys
 
 std::variant<grant, std::string> tokens::check(std::string_view token, std::chrono::seconds now,
                                                const published_keys* published) const {
-  if (token.empty()) return "a token is needed: give it as authToken, or as parameter token";
+  if (token.empty()) return "a token is needed: pass it as authToken, or in the token parameter";
   if (token.size() > max_token_bytes) return "the token is too long";
   const auto header_end = token.find('.');
   const auto claims_end = token.rfind('.');

@@ -26,7 +26,7 @@ void reply(actions& out, const frame& to, bool ok, std::string_view response) {
   out.push_back(send_text{encode_reply(to.join_ref, to.ref, to.topic, ok, response)});
 }
 
-constexpr std::string_view other_key = "the key must be the token's claim sub";
+constexpr std::string_view other_key = "the key must equal the token's sub claim";
 constexpr std::string_view key_of_guest =
     "a guest cannot choose its key: omit the key, or send a token that has the claim sub";
 constexpr std::string_view join_limit = "--join-rate", event_limit = "--update-rate";
@@ -469,7 +469,7 @@ std::string client::renew(const std::string& token, bool may_switch, actions& ou
   if (!may_switch)
     for (const auto& [topic, x] : channels_)
       if (foreign(fresh, x.key.empty() ? x.later_key : x.key))
-        return "the token is for another key than this connection uses: connect again";
+        return "the token is for a different key than the one this connection uses: connect again";
   const bool other_user =
       may_switch && !grant_.guest && grant_.subject && grant_.subject != fresh.subject;
   grant_ = std::move(fresh);
@@ -728,7 +728,7 @@ void client::say(frame& f, channel& x, instant now, actions& out) {
   }
   if (x.questions.size() >= most_questions)
     return refuse(out, f, "limit_reached", refused::what::rate,
-                  "too many events wait for their answers");
+                  "too many events are waiting for a reply");
   auto read = payload_as_meta(f);
   if (const auto* why = std::get_if<std::string>(&read))
     return refuse(out, f, "bad_payload", refused::what::payload, *why);

@@ -78,7 +78,7 @@ std::string not_persisted(std::string_view topic) {
 
 std::string no_tables(std::string_view topic) {
   return system_error(topic, "postgres_changes")
-      .member("message", "there is no database here: no changes of tables will come")
+      .member("message", "this gateway has no database, so it will never send table changes")
       .close('}')
       .take();
 }
@@ -88,15 +88,15 @@ std::string missed_events_tail(std::string_view topic, std::optional<std::uint64
   auto out = realtime ? system_error(topic, "broadcast") : json_writer{};
   if (!realtime) out.open('{');
   out.raw_member("missed", count ? std::to_string(*count) : "null");
-  out.member("message", count ? "events were dropped: reload what they would have told you"
-                              : "events may have been lost: reload what they would have told you");
+  out.member("message", count ? "events were dropped: reload the data that depends on them"
+                              : "events may have been lost: reload the data that depends on them");
   return encode_tail(topic, realtime ? "system" : "phx_missed", out.close('}').text());
 }
 
 std::string too_many_to_list_tail(std::string_view topic) {
   auto out = system_error(topic, "presence");
   out.member("message", "the channel has more members than --max-listed, so its presence state is "
-                        "not updated until it has fewer");
+                        "not updated until the channel has fewer members");
   return encode_tail(topic, "system", out.close('}').text());
 }
 

@@ -108,7 +108,8 @@ bool engine::call_handler(const char* handler, const std::function<void()>& call
   constexpr std::size_t max_texts = 64; // clients can provoke exceptions
   const auto thrown = env.call_application(call);
   if (!thrown) return true;
-  const auto text = std::string{"`"} + handler + "` of the application has thrown: " + *thrown;
+  const auto text =
+      std::string{"`"} + handler + "` of the application threw an exception: " + *thrown;
   if (logged_exceptions_.size() < max_texts && logged_exceptions_.insert(text).second) warn(text);
   return false;
 }

@@ -248,8 +248,8 @@ void followers::tick(instant now) {
                && age > limits_.send_timeout) {
       ++count_.closed_slow;
       end_stream(x, "too_slow",
-                 "the state was not read within --send-timeout, and other streams wait for its "
-                 "memory: read faster, or follow fewer topics",
+                 "the state was not read within --send-timeout, and other streams need the memory "
+                 "that it occupies: read faster, or follow fewer topics",
                  now);
     }
     send_next(x, now);

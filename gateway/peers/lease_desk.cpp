@@ -163,7 +163,7 @@ void lease_desk::create(const std::string& topic, std::string_view body, const g
   const auto& x = std::get<lease_fields>(read);
   const auto key = x.key ? *x.key : rights.subject ? *rights.subject : engine_.env.random_hex(16);
   if (rights.subject && key != *rights.subject)
-    return to(error_reply(403, "unauthorized", "the key must be the token's claim sub"));
+    return to(error_reply(403, "unauthorized", "the key must equal the token's sub claim"));
   if (!x.ttl) return to(error_reply(400, "bad_ttl", R"(ttl is missing: give one, such as "10s")"));
   if (engine_.stopping)
     return to(error_reply(503, "shutting_down", "the gateway is stopping: try again"));

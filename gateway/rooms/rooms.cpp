@@ -67,8 +67,8 @@ std::size_t rooms::listeners(const std::string& topic) const {
 bool rooms::admits(load_control::source from, sender_usage& usage, std::size_t cost) {
   if (engine_.load.admits_client_event(from, usage, cost)) return true;
   ++engine_.count.events_shed;
-  engine_.report_overload("clients send more events than it can deliver, so those of the busiest "
-                          "senders are shed: add gateways, or lower --update-rate");
+  engine_.report_overload("clients send more events than it can deliver, so events from the "
+                          "busiest senders are dropped: add gateways, or lower --update-rate");
   return false;
 }
 

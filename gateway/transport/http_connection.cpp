@@ -220,7 +220,8 @@ private:
 
   void serve() {
     auto target = parse_url(view(request_.target()));
-    if (!target) return refuse(400, "bad_request", "the target is not a path with a query");
+    if (!target)
+      return refuse(400, "bad_request", "the request target is not a valid path and query");
     const auto& path = target->path;
     const auto found = find_route(view(request_.method_string()), path);
     const auto needs = [&](route_access x) {
@@ -238,9 +239,9 @@ private:
     if (!origin_allowed_ && file == nullptr) {
       ++core_.count.refused_unauthorized;
       const auto origin = std::string(view(request_[http::field::origin]).substr(0, 200));
-      const auto why = "pages of " + origin
-                       + " may not use the gateway: if they are yours, give it " + "--origin "
-                       + origin;
+      const auto why = "pages from " + origin
+                       + " may not use the gateway: if they are yours, start the gateway with "
+                       + "--origin " + origin;
       core_.report_refusal("bad_origin", why);
       return polls ? refuse_poll(403, 403, "bad_origin", why)
                    : reply(error_reply(403, "bad_origin", why));
@@ -306,9 +307,11 @@ private:
   // -- WebSocket
   void upgrade(const url& target) {
     if (!beast::websocket::is_upgrade(request_))
-      return refuse(400, "bad_request", "this is for WebSockets: send an upgrade");
+      return refuse(400, "bad_request",
+                    "this path only accepts WebSocket connections: send an upgrade request");
     if (buffer_.size() != 0)
-      return refuse(400, "bad_request", "wait for the answer before you send more");
+      return refuse(400, "bad_request",
+                    "wait for the response to the upgrade request before you send more data");
     if (request_[http::field::sec_websocket_version] != "13")
       return refuse(426, "bad_request", "only version 13 of WebSockets is supported");
     const auto key = request_[http::field::sec_websocket_key];
@@ -421,9 +424,9 @@ private:
       if (!core_.needs_token() && !o.authorize && !stream_.encrypted() && !o.insecure_http
           && !host_allowed(view(request_[http::field::host]), o.origins)) {
         ++core_.count.refused_unauthorized;
-        return reply(
-            error_reply(403, "bad_origin",
-                        "use an IP address or localhost, or give --origin http://HOST:PORT"));
+        return reply(error_reply(403, "bad_origin",
+                                 "the Host header is not allowed: use an IP address or localhost, "
+                                 "or give --origin http://HOST:PORT"));
       }
       auto token = bearer();
       if (token.empty()) token = std::string(view(request_["apikey"])); // of realtime-js

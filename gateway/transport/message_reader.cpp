@@ -45,7 +45,8 @@ const char* wrong_begin(std::span<char> from, bool has_parts) {
     return (byte(from, 0) & 0x80) == 0 || (byte(from, 1) & 0x7F) > most_of_a_control_frame
                ? "a control frame must not be fragmented or exceed 125 bytes"
                : nullptr;
-  return has_parts == (what == opcode::more) ? nullptr : "a frame does not continue its message";
+  return has_parts == (what == opcode::more) ? nullptr
+                                             : "a continuation frame is missing or unexpected";
 }
 
 void unmask(std::span<char> bytes, const char* key) {

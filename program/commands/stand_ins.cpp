@@ -34,7 +34,8 @@ caf::behavior stand_in(caf::event_based_actor* self, std::string member, caf::ac
   compat::set_default_handler(self, [member](const caf::message&) {
     log_seldom(log_level::warning, "message_lost",
                {{"why", "a program sent {" + member
-                            + "} a message that is not two std::string, the topic and the text"}});
+                            + "} a message of an unsupported type: send two std::string values, "
+                              "the topic and the text"}});
   });
   return {[self, member = std::move(member), printer = std::move(printer),
            waiting = std::move(waiting)](const std::string& topic, const std::string& text) {

@@ -114,7 +114,7 @@ bool check(stage& s) {
     out.print({{"   " + all}, {"all agree.", style::good}});
   else
     out.print({{"   " + all}, {fmt::format("{} wrong.", wrong), style::bad}});
-  if (wrong > 0) s.fail("the nodes do not list what is there");
+  if (wrong > 0) s.fail("the nodes' lists do not match the running processes");
   return wrong == 0;
 }
 

@@ -38,7 +38,7 @@ constexpr option_row<node_options> program_table[] = {
      [](node_options& x) -> option_value { return &x.test_ops; }},
     {nullptr, "config", "FILE",
      "read options from a file of NAME = VALUE lines; the command line and the environment take "
-     "precedence, except that repeatable options add up",
+     "precedence, but the values of a repeatable option are combined",
      [](node_options& x) -> option_value { return &x.config_file; }},
     {nullptr, "help", nullptr, "print this help and exit; -h does the same",
      [](node_options& x) -> option_value { return &x.help; }},

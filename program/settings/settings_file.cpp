@@ -43,7 +43,7 @@ std::string problem_of(std::string_view line) {
   if (line.front() == '[') return "sections are not supported: remove this line";
   if (line.find('\0') != line.npos) return "this is not a text file";
   if (!is_utf8(line)) return "this is not UTF-8: save the file as UTF-8";
-  return "write NAME = VALUE, and # before a comment";
+  return "write NAME = VALUE, or start a comment with #";
 }
 
 /// Returns true for a list as in CAF's config: ["10.0.0.1:4001"]. The bracket of "[::1]:4001"
@@ -128,7 +128,7 @@ setting_values values_of(std::string_view text, bool list) {
     for (; at < text.size() && !is_comment(text, at); ++at) {
       if (list && (is_blank(text[at]) || text[at] == ',' || (bracket && ends_list(at)))) break;
       if (text.substr(at).starts_with("//") && at > start && is_blank(text[at - 1]))
-        return wrong("write # before a comment, or quotes around the value");
+        return wrong("start a comment with #, or put the value in quotes");
     }
     result.all.emplace_back(trimmed(text.substr(start, at - start)));
     more = list;

@@ -89,7 +89,7 @@ TEST_CASE("a limit for peers that is out of its bounds is refused") {
   REQUIRE_FALSE(x);
   CHECK(code_of(x.error()) == errc::bad_option);
   CHECK(text_of(x.error())
-        == "max_unfinished must be 1 to 1000000, and is 0: use a value in that range");
+        == "max_unfinished must be 1 to 1000000, but is 0: use a value in that range");
   CHECK(read_cluster_options(of_file{"rollcall { node-name = \"a\"\n max-unfinished = 1 }"}));
 }
 

@@ -269,7 +269,9 @@ TEST_CASE("a callback that throws ends its subscription, and a notice reports it
     CHECK(eventually([&] { return heard == 3; }));
     CHECK(eventually([&] { return t.stats()->subscriptions == 1; }));
     CHECK(eventually([&] {
-      return told.count("callback_failed a callback threw, and its subscription has ended: ouch")
+      return told.count(
+                 "callback_failed a callback threw an exception, so its subscription has ended: "
+                 "ouch")
              == 1;
     }));
   }

@@ -96,7 +96,7 @@ TEST_CASE("an operation past a limit returns limit_reached, and existing presenc
   const std::string why = "shard 0 of 1 is full, and max_presences_per_actor is 3: raise it "
                           "(--max-presences-per-actor), or track less";
   CHECK(rollcall::render(many.error())
-        == "limit_reached: the key after the first 3 was refused: " + why);
+        == "limit_reached: the first 3 keys were tracked, but the next one was refused: " + why);
   CHECK(rollcall::render(t.track(ada, "hall", "x").error()) == "limit_reached: " + why);
   CHECK(t.stats()->fullest_shard == 3);
   CHECK(keys(t.list("room")) == "a b c");

@@ -57,7 +57,7 @@ TEST_CASE("a node whose clock is so far behind that it refuses all others is not
   const auto in_three_days = std::chrono::duration_cast<std::chrono::microseconds>(now + 72h);
   x.b_sends(rollcall::cluster::test::heartbeat(
       {"b", {static_cast<std::uint64_t>(in_three_days.count()), 1}}, 0));
-  CHECK(x.missing_at_last().find("this node refuses the others") != std::string::npos);
+  CHECK(x.missing_at_last().find("this node refuses the other nodes") != std::string::npos);
 }
 
 TEST_CASE("a node whose clock is so far ahead that all others refuse it is not ready") {
@@ -66,7 +66,7 @@ TEST_CASE("a node whose clock is so far ahead that all others refuse it is not r
   x.b_sends(refusal); // as any node greets a new link
   refusal.clock_ahead = true;
   x.b_sends(refusal);
-  CHECK(x.missing_at_last().find("the others refuse this node") != std::string::npos);
+  CHECK(x.missing_at_last().find("the other nodes refuse this node") != std::string::npos);
 }
 
 TEST_CASE("a node becomes ready though a shard of its tracker takes no part") {

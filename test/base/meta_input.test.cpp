@@ -149,7 +149,7 @@ TEST_CASE("numbers in JSON text are read exactly") {
 TEST_CASE("wrong JSON text gives an invalid meta that says where and why") {
   const std::pair<std::string_view, std::string_view> cases[] = {
       {"", "line 1, column 1: the JSON ends too early"},
-      {"{\n \"é\": 1,\n}", "line 3, column 1: there is a comma too many"},
+      {"{\n \"é\": 1,\n}", "line 3, column 1: a trailing comma is not allowed"},
       {"{'a':1}", "line 1, column 2: names and strings must be in double quotes"},
       {"{a:1}", "line 1, column 2: a name or string in double quotes is expected"},
       {R"({"a":True})", "line 1, column 6: write true, false and null in lower case"},
@@ -160,7 +160,7 @@ TEST_CASE("wrong JSON text gives an invalid meta that says where and why") {
       {R"({"a":"C:\dir"})", "line 1, column 9: this is not a JSON escape"},
       {"{\"a\":\"\n\"}", "line 1, column 7: a control character"},
       {"{\"a\":\"caf\xE9\"}", "line 1, column 10: this byte is not UTF-8"},
-      {"{} {}", "line 1, column 4: more follows"},
+      {"{} {}", "line 1, column 4: there is extra text"},
       {"[1]", "a meta must be a map"},
   };
   for (const auto& [text, message] : cases)

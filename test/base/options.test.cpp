@@ -97,7 +97,7 @@ TEST_CASE("options: the message about an invalid limit names it") {
   CHECK(starts(about([](auto& x) { x.limits.max_replicas = 0; }), "limits.max_replicas"));
   CHECK(starts(about([](auto& x) { x.limits.batch = 0; }), "limits.batch"));
   CHECK(starts(about([](auto& x) { x.limits.max_frame_bytes = 65'536; }),
-               "limits.max_frame_bytes must hold one largest presence"));
+               "limits.max_frame_bytes must fit the largest allowed presence"));
   CHECK(about([](auto& x) {
           x.limits.max_frame_bytes = 65'536;
           x.limits.max_meta_bytes = 1024;

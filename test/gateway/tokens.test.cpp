@@ -277,9 +277,9 @@ TEST_CASE("tokens: a file that cannot verify any token is refused at the start",
   CHECK(mentions(refusal("", private_pem(key)), "private key"));
   CHECK(mentions(refusal("", jwk(key, R"(,"d":"AAAA")")), "private key"));
   CHECK(mentions(refusal("", good + good.substr(0, good.size() / 2)), "cut off"));
-  CHECK(mentions(refusal("", public_pem(ec("secp256k1"))), "signs no tokens"));
+  CHECK(mentions(refusal("", public_pem(ec("secp256k1"))), "unsupported type"));
   CHECK(mentions(refusal("", R"({"keys":[{"kty":"new"}]})"), "without a key"));
-  CHECK(mentions(refusal("", jwk(key, R"(,"alg":"RS256")")), "the member alg"));
+  CHECK(mentions(refusal("", jwk(key, R"(,"alg":"RS256")")), "its alg field"));
   CHECK(mentions(refusal("", R"({"kty":"oct","k":"AAAB"})"), "--jwt-secret-file"));
   for (const auto* text : {"hello\n", "\"{\""}) CHECK(mentions(refusal("", text), "no public key"));
   for (const std::string before :
@@ -290,7 +290,8 @@ TEST_CASE("tokens: a file that cannot verify any token is refused at the start",
       refusal("# mine\n" + std::string{R"({"kty":"oct","k":")"} + base64(secret) + "\"}", ""),
       "before the first {"));
   CHECK(mentions(refusal("", "\n"), "it is empty"));
-  CHECK(mentions(refusal("", R"({"keys":[],})"), "line 1, column 12: there is a comma too many"));
+  CHECK(mentions(refusal("", R"({"keys":[],})"),
+                 "line 1, column 12: a trailing comma is not allowed"));
   for (const auto& none : {std::string{"\n"}, std::string{"  \r\n"}, std::string{"\xef\xbb\xbf \t"},
                            std::string(32, '\0'), std::string{R"({"kty":"oct","k":"AAAA"})"}})
     CHECK(mentions(refusal(none, ""), "it is empty"));

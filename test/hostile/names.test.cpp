@@ -106,7 +106,7 @@ TEST_CASE("with TLS a member can use only the name in its certificate") {
   member evil{honest.a().address(), x};
   static_cast<void>(evil.greet());
   CHECK(evil.is_closed(10s));
-  CHECK(log_has(honest.a(), "make one with that name"));
+  CHECK(log_has(honest.a(), "issue a certificate with the node's name"));
   member itself{honest.a().address(), made.of("evil")};
   CHECK(itself.join()); // with its own name it can join
   honest.load("a stolen name", 10, [&](int) { itself.serve(1ms); });

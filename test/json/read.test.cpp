@@ -72,10 +72,10 @@ TEST_CASE("json: the error says where the text is wrong, and why", "[json]") {
   CHECK(bad("{'op':1}") == "line 1, column 2: names and strings must be in double quotes");
   CHECK(mentions(bad(R"({"a":True})"), "lower case"));
   CHECK(mentions(bad(R"({"a":NaN})"), "line 1, column 6: JSON has no NaN"));
-  CHECK(mentions(bad(R"({"a":1,})"), "line 1, column 8: there is a comma too many"));
+  CHECK(mentions(bad(R"({"a":1,})"), "line 1, column 8: a trailing comma is not allowed"));
   CHECK(mentions(bad(R"({"a":1 // one)"), "no comments"));
   CHECK(mentions(bad(R"({"a":1)"), "ends too early"));
-  CHECK(mentions(bad(R"({"a":1}{"a":2})"), "line 1, column 8: more follows"));
+  CHECK(mentions(bad(R"({"a":1}{"a":2})"), "line 1, column 8: there is extra text"));
   CHECK(mentions(bad("\"caf\xe9\""), "UTF-8"));
   CHECK(mentions(bad({"{\0\"\0", 4}), "UTF-16"));
   CHECK(mentions(bad("\xEF\xBB\xBF{\n  \"name\": \"J\u00f6rg\"\n  \"x\": 1 }"),

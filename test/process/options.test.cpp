@@ -194,7 +194,7 @@ TEST_CASE("what a settings file cannot mean is refused with its line and the nea
       {"tls-any-name = # later", ", line 1: tls-any-name: must be yes or no"},
       {"name = \"a", ", line 1: name: the closing quote is missing"},
       {"name = \"a\" b", "remove what follows"},
-      {"name = a // b", "write # before a comment"},
+      {"name = a // b", "start a comment with #"},
       {"name = \u201Ca\u201D", "plain quotes"},
       {"name = a\nname = b", ", line 2: name: already set in line 1"},
       {"seed = [\n\"10.0.0.1:1\"\n]", "in one line"},

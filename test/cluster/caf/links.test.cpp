@@ -193,7 +193,7 @@ TEST_CASE("a node whose tracker has another pool size is refused until the sizes
   REQUIRE(b.wait_links({}));
   CHECK(b.wait_event(cluster_event_kind::refused, errc::pool_mismatch));
   CHECK(a.wait_event(cluster_event_kind::refused, errc::pool_mismatch));
-  CHECK(says(b, cluster_event_kind::refused, errc::pool_mismatch, "give it the same"));
+  CHECK(says(b, cluster_event_kind::refused, errc::pool_mismatch, "use the same pool size"));
   b.attach("lobby", 4);
   CHECK(b.wait_links({"a"}));
   CHECK(a.wait_links({"b"}));

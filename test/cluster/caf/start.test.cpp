@@ -59,7 +59,7 @@ TEST_CASE("a host that resolves to an address beyond loopback is not dialed with
   const auto x = dial({"192.0.2.1", 9}, dial_how{});
   CHECK(x.connection == nullptr);
   CHECK(x.why.code == errc::not_loopback);
-  CHECK(x.why.message.find("beyond loopback") != std::string::npos);
+  CHECK(x.why.message.find("is not a loopback address") != std::string::npos);
 }
 
 TEST_CASE("a dial succeeds if a node answers, and says why it failed otherwise") {

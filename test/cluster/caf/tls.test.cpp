@@ -268,12 +268,12 @@ TEST_CASE("a node that an intermediate CA revokes loses its link, and gets no ot
   // Its certificate is good when it begins to greet.
   const raw_tls slow{a.address(), shown};
   made.write("crl", made.revoke("root", {}) + made.revoke("cluster", {"b"}));
-  CHECK(a.wait_refusal(errc::bad_tls, "its certificate is revoked: its link is cut"));
+  CHECK(a.wait_refusal(errc::bad_tls, "its certificate is revoked, so its link was closed"));
   CHECK(a.wait_links({"c"}));
   b.stop();
   const auto refusals = [](const record::state& x) {
     return std::count_if(x.events.begin(), x.events.end(), [](const cluster_event& e) {
-      return e.text.find("its certificate is revoked: make a new one") != std::string::npos;
+      return e.text.find("its certificate is revoked: issue a new") != std::string::npos;
     });
   };
   const auto before = refusals(a.seen().copy());

@@ -108,7 +108,7 @@ TEST_CASE("a list of revoked certificates that cannot be checked is refused with
   made.make_ca("root", {.ca = "root"});
   made.write("crl", made.revoke("root", {}));
   made.write("root.pem", before);
-  CHECK(says(problem_of(a), "\"CA root\" that the CA of that name"));
+  CHECK(says(problem_of(a), "\"CA root\", but the CA of that name"));
   made.write("crl", old);
   CHECK(problem_of(a) == "");
 }

@@ -32,7 +32,8 @@ TEST_CASE("a link is cut when more than max_write_queue bytes wait for a peer th
     std::this_thread::sleep_for(5ms);
   }
   CHECK(a.wait_links({}));
-  CHECK(a.wait_refusal(errc::limit_reached, "it does not read: more than 1000000 bytes"));
+  CHECK(a.wait_refusal(errc::limit_reached,
+                       "it is not reading from its connection: more than 1000000 bytes"));
   CHECK(evil.is_closed(20s));
   // Others are served as before.
   node b{"b", {a.address()}, [](endpoint_config& c) { c.cluster_name = "rollcall"; }};

@@ -103,8 +103,8 @@ TEST_CASE("a node with another pool size is refused, also if its tracker starts 
     CHECK(a.links.count("b") == 0);
     CHECK(b.links.count("a") == 0);
     CHECK(b.links.count("c") == 1); // c does not run the tracker
-    CHECK(says(a.refusals, errc::pool_mismatch, "give it the same on all nodes"));
-    CHECK(says(b.refusals, errc::pool_mismatch, "give it the same on all nodes"));
+    CHECK(says(a.refusals, errc::pool_mismatch, "use the same pool size on all nodes"));
+    CHECK(says(b.refusals, errc::pool_mismatch, "use the same pool size on all nodes"));
     CHECK(a.refusals.size() <= 4);
     w.step(b, trackers_changed{{lobby(2)}});
     CHECK(w.run_until([&] { return w.full_mesh(); }, 10s));

@@ -37,7 +37,7 @@ TEST_CASE("two nodes whose trackers have no name in common warn once each") {
   CHECK(b.warnings.empty()); // its trackers may start later
   w.step(b, trackers_changed{{named("hall")}});
   w.run(50s);
-  for (auto* x : {&a, &b}) CHECK(warned(*x, "give the trackers of all nodes one name") == 1);
+  for (auto* x : {&a, &b}) CHECK(warned(*x, "use the same tracker name on all nodes") == 1);
   CHECK(shown(a, "b", "none has the same name"));
   CHECK(shown(b, "a", "none has the same name"));
 }

@@ -55,7 +55,7 @@ test("a valid token allows what its claims name, and nothing else", async t => {
     assert.equal((await x.reply).ok.key, "ada")
     assert.equal((await push(x.channel, "broadcast", {})).ok !== undefined, true)
     for (const [topic, params, why] of [
-      ["room:2", { key: "bob" }, /the key must be the token's claim sub/], ["news", {}, /the track permission/], ["other", {}, /the track permission/],
+      ["room:2", { key: "bob" }, /the key must equal the token's sub claim/], ["news", {}, /the track permission/], ["other", {}, /the track permission/],
       ["other", { track: false }, /the read permission/], ["room", {}, /the track permission/],
     ]) {
       const { reason, message } = await refusal(socket, topic, params)
@@ -262,7 +262,7 @@ test("a client shows a new token on its connection, whose rights and end follow 
     const { ref } = (await x.reply).ok
     await news.reply
     const renew = claims => push(x.channel, "access_token", { access_token: token(claims, { secret }) })
-    for (const [claims, why] of [[{ sub: "ada", exp: 1000, topics }, /has expired/], [{ sub: "bob", topics }, /another key/]]) {
+    for (const [claims, why] of [[{ sub: "ada", exp: 1000, topics }, /has expired/], [{ sub: "bob", topics }, /a different key/]]) {
       const { error } = await renew(claims)
       assert.equal(error.reason, "unauthorized")
       assert.match(error.message, why)

@@ -124,7 +124,7 @@ describe("a gateway with rules", { concurrency: 3 }, () => {
     await assert.rejects(gateway(...tokens, "--meta-claim", "name="), /--meta-claim "name=": write one CLAIM/)
     await assert.rejects(gateway("--backend-event", "*:news"), /a star must be the last/)
     await assert.rejects(gateway(...tokens, "--config", file("jwt-audience =\n")), /must not be empty/)
-    await assert.rejects(gateway("--jwt-key-file", "https://127.0.0.1/keys"), /give a URL to --jwt-key-url/)
+    await assert.rejects(gateway("--jwt-key-file", "https://127.0.0.1/keys"), /for a URL, use --jwt-key-url/)
     await assert.rejects(run(process.env.ROLLCALL, ["token", ...tokens, "--claim", "sub="]), /not an empty string/)
     process.env.ROLLCALL_ALLOW = '"read on a, b for guests" "read on c for guests"'
     const starting = started(t, ...tokens)

@@ -90,7 +90,7 @@ TEST_CASE_METHOD(host_program, "embedded: every handler may throw anything", "[g
   server->stop();
   for (const std::string name : {"authorize", "unready", "joins", "events", "fetch", "departed"}) {
     INFO(name);
-    CHECK(warnings.find("`" + name + "` of the application has thrown") != std::string::npos);
+    CHECK(warnings.find("`" + name + "` of the application threw") != std::string::npos);
   }
 }
 

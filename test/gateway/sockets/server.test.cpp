@@ -198,8 +198,8 @@ TEST_CASE("server: what a handler throws is told once, and clients go on", "[gat
     return std::count_if(told.begin(), told.end(),
                          [&](const std::string& x) { return x.find(what) != std::string::npos; });
   };
-  CHECK(count("`authorize` of the application has thrown: no name") == 1);
-  CHECK(count("`fetch` of the application has thrown: no database") == 1);
+  CHECK(count("`authorize` of the application threw an exception: no name") == 1);
+  CHECK(count("`fetch` of the application threw an exception: no database") == 1);
 }
 
 TEST_CASE("server: its functions may be called by handlers, and by several threads", "[gateway]") {
