@@ -28,7 +28,7 @@ constexpr counter all_counters[] = {
     {"evicted", &stats::evicted, total, "down replicas that were dropped to make room"},
     {"pulls_dropped", &stats::pulls_dropped, total,
      "state requests dropped because the peer did not read the responses"},
-    {"pulls", &stats::pulls, total, "requests for missing changes that were sent"},
+    {"pulls", &stats::pulls, total, "requests that this node sent to get missing changes"},
     {"merges", &stats::merges, total, "deltas merged"},
     {"joins", &stats::joins, total, "joins that became visible"},
     {"leaves", &stats::leaves, total, "leaves that became visible"},

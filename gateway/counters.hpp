@@ -91,7 +91,7 @@ inline constexpr counter_row counter_table[] = {
      &counters::refused_frames, false},
     {"refused_subscriptions_total", "Channels ended with an error because the tracker rejected the subscription",
      &counters::refused_subscriptions, false},
-    {"refused_backend_events_total", "Requests of the backend rejected because too many of its events were waiting",
+    {"refused_backend_events_total", "Backend requests rejected because too many backend events were waiting",
      &counters::refused_backend_events, false},
     {"refused_tracker_behind_total", "Joins rejected because too many operations were waiting for the tracker",
      &counters::refused_tracker_behind, false},

@@ -141,10 +141,12 @@ int run_node(const node_options& o, const std::string& program, const companion&
   set_log_level(parse_log_level(o.log_level).value_or(log_level::info));
   set_log_format(parse_log_format(o.log_format).value_or(log_format::text));
   send_notices_to([](const notice& x) { // `events` reports and logs the others
+    // The library's advice for an unknown type is to register it, which this program cannot do.
+    constexpr const char* unknown_type = "a dispatched message has an unsupported type: send two "
+                                         "std::string values, the topic and the text";
     if (x.what == "message_lost")
       log_seldom(log_level::warning, "message_lost",
-                 {{"why", "a dispatched message has an unsupported type: send two std::string "
-                          "values, the topic and the text"}});
+                 {{"why", x.code == errc::none ? unknown_type : x.text}});
     if (x.what == "journal_in_use")
       log_seldom(log_level::warning, "journal_in_use", {{"why", x.text}});
   });
