@@ -217,7 +217,7 @@ std::string health::own_metrics() const {
     add("rollcall_seeds_without_link", "configured seeds that this node has no link to",
         static_cast<double>(without_link(setup_.seeds, *peers)));
   if (!tracker_.options().journal_file.empty()) {
-    add("rollcall_journal_lost_total", "changes that are missing in the journal file",
+    add("rollcall_journal_lost_total", "changes that are missing from the journal file",
         static_cast<double>(lost_records(tracker_)));
     all.back().kind = metric_kind::counter;
   }
