@@ -152,7 +152,7 @@ void add_busy(collector& to, const tracker_stats& s) {
   // The same numbers as before 0.4: a counter with a label `le` that is no histogram to Prometheus.
   for (const auto& x : buckets)
     to.counter("rollcall_busy_total",
-               "messages that a shard handled in less time than the label le gives, in seconds",
+               "messages that a shard handled within a time limit; the label le is that limit in seconds",
                x.count, {{"le", bound_text(x.upper_bound)}});
   to.histogram("rollcall_busy_seconds", "time that a shard spent handling one message",
                static_cast<double>(s.busy_sum_us) * 1e-6, buckets);

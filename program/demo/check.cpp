@@ -102,7 +102,7 @@ bool check(stage& s) {
         known = known || (g.name == who.first && s.nodes()[g.home].name == who.second);
       if (known) continue;
       ++wrong;
-      out.print({{fmt::format("   node {} lists {} of {}, who was never there", s.nodes()[i].name,
+      out.print({{fmt::format("   node {} wrongly lists {} from node {}", s.nodes()[i].name,
                               who.first, who.second),
                   style::bad}});
     }
