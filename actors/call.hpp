@@ -71,12 +71,13 @@ public:
     std::unique_lock lock{mutex_};
     if (std::exchange(is_set_, true)) return;
     const auto done = std::exchange(done_, nullptr);
-    if (!done) value_.emplace(std::move(x));
+    if (done) {
+      lock.unlock();
+      return done(std::move(x));
+    }
+    value_.emplace(std::move(x));
     lock.unlock();
-    if (done)
-      done(std::move(x)); // NOLINT(bugprone-use-after-move): it was not moved above
-    else
-      ready_.notify_one();
+    ready_.notify_one();
   }
 
   /// `ended` returns none while a result can still come; it is polled. Polling is necessary

@@ -32,6 +32,7 @@ void hosting_actor<Handle>::set_work(std::unique_ptr<actors::actor_work> work) {
 }
 
 template <class Handle>
+// NOLINTNEXTLINE(performance-unnecessary-value-param): it is moved
 void hosting_actor<Handle>::set_failure(caf::error reason) {
   host_->failure = std::move(reason);
 }
