@@ -25,9 +25,11 @@ test("a user leaves one room on all gateways, and stays in the others", async t 
   }
   const bob = await enter(b, "bob")
   const tabs = [await enter(a, "ada"), await enter(b, "ada"), await enter(b, "ada", LongPoll)]
+  const tabsIn = n => bob.rooms[n].presence.state.ada?.metas.length
+  // If b learned of the tab on a only later, it would take that for a reload of the closed tab.
+  await until(() => tabsIn(0) === 3 && tabsIn(1) === 3, "ada three times")
   const closedTab = await enter(b, "ada") // its presences stay for the grace
   closedTab.socket.disconnect()
-  const tabsIn = n => bob.rooms[n].presence.state.ada?.metas.length
   await until(() => tabsIn(0) === 4 && tabsIn(1) === 4, "ada four times")
   let met = false
   bob.rooms[0].channel.on("hello", () => { met = true })
