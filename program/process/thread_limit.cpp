@@ -50,11 +50,11 @@ std::size_t threads_at_start(bool companion, bool health) {
   return pools + others + (companion ? 2 : 0) + (health ? 2 : 0);
 }
 
-std::string too_few_threads(std::size_t needed) {
-  const auto possible = 1 + count_startable_threads(needed - 1);
-  if (possible >= needed) return {};
+std::string too_few_threads(std::size_t wanted) {
+  const auto possible = 1 + count_startable_threads(wanted - 1);
+  if (possible >= wanted) return {};
   return fmt::format("this process can run only {} threads, but it needs at least {}: {}", possible,
-                     needed, raise_thread_limit);
+                     wanted, raise_thread_limit);
 }
 
 void exit_when_threads_run_out(const std::string& program) {

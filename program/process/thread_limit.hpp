@@ -13,7 +13,7 @@ std::size_t threads_at_start(bool companion, bool health);
 
 /// Tries to run that many threads at once, including the caller's. Returns what is wrong and what
 /// to do; empty without error.
-std::string too_few_threads(std::size_t needed);
+std::string too_few_threads(std::size_t wanted);
 
 /// From now on, a thread that cannot be started and whose exception nobody catches ends the
 /// process with a message and exit code 2. Other processes may use up a shared limit at any time.
