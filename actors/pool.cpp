@@ -38,7 +38,7 @@ pool::pool(caf::actor_system& system, tracker_spec spec, const cluster_node& nod
         [path = o.journal_file, node = node_name_, tracker = name()] {
           notify({notice_level::warning, "journal_in_use", errc::none, node, tracker,
                   "another process is writing the journal " + path
-                      + ", so changes are not written until that process exits: give each node its "
+                      + ", so changes are queued until that process exits: give each node its "
                         "own file"});
         });
   if (!node) return;
