@@ -192,7 +192,7 @@ std::string signing_keys::add_secret(std::string_view file) {
   if (plain.empty()) return no_secret;
   if (text.find("-----BEGIN") != std::string_view::npos)
     return "it holds a key or certificate in PEM form: give it to --jwt-key-file";
-  auto shown = text.size();
+  std::size_t shown = 0;
   if (auto keys = read_json_web_keys(text)) {
     if (!keys->wrong.empty()) return keys->wrong;
     if (keys->secrets.empty())

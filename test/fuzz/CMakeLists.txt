@@ -92,22 +92,21 @@ if(TARGET rollcall_phoenix_protocol)
   rollcall_fuzz(phoenix PURE LIBS rollcall_phoenix_protocol)
 endif()
 
-# The reader of CAF's config. The preset `fuzz` builds nothing else of the actors, and omits this
-# target if CAF is not found.
+# The reader of CAF's config. The preset `fuzz` builds the layers that need CAF only for this
+# target, and omits it if CAF is not found.
 if(TARGET rollcall)
   rollcall_fuzz(config LIBS rollcall_actors)
 elseif(ROLLCALL_FUZZ)
   find_package(OpenSSL QUIET)
   find_package(CAF MODULE QUIET)
   if(CAF_FOUND AND OPENSSL_FOUND)
-    set(config_sources actors/config.cpp runtime/error.cpp actors/pack.cpp
-                       cluster/caf/tls.cpp cluster/caf/tls_identity.cpp)
-    list(TRANSFORM config_sources PREPEND ${PROJECT_SOURCE_DIR}/)
-    add_library(rollcall_fuzz_config STATIC ${config_sources})
-    target_link_libraries(rollcall_fuzz_config PUBLIC rollcall_gossip rollcall_mesh CAF::core CAF::io
-                                                      OpenSSL::SSL OpenSSL::Crypto)
-    rollcall_target(rollcall_fuzz_config)
-    rollcall_fuzz(config LIBS rollcall_fuzz_config)
+    foreach(layer runtime cluster/caf actors)
+      add_subdirectory(${PROJECT_SOURCE_DIR}/${layer} ${layer} EXCLUDE_FROM_ALL)
+    endforeach()
+    foreach(layer runtime caf actors) # optimizing them would take minutes
+      target_compile_options(rollcall_${layer} PRIVATE -O0)
+    endforeach()
+    rollcall_fuzz(config LIBS rollcall_actors)
   endif()
 endif()
 
