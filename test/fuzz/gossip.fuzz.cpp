@@ -134,8 +134,9 @@ private:
     }
     for (auto& r : did.reports)
       for (auto& c : r.changes)
-        must(machine.state().table().view(c.what).replica() == r.whose,
-             "a change is reported under its owner");
+        must(machine.state().table().view(c.what).replica() == r.whose
+                 || (!c.join && c.why == leave_reason::moved),
+             "a change is reported under its owner, or under the replica that took it over");
     const auto held = machine.holdings();
     const auto& l = options_.limits;
     must(held.peers <= 2 * l.max_replicas, "peers within their limit");
