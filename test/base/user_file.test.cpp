@@ -35,10 +35,9 @@ TEST_CASE("user_file: other forms of certificates and keys are told with the way
     return way_to_pem(file.append(content), "crl");
   };
   const std::string rest(300, 'x');
-  CHECK(
-      way(std::string("\x02\x01\0", 3) + rest)
-      == "it is in DER form: convert it to PEM with openssl pkey -inform DER "
-         "-in FILE -out NEW_FILE");
+  CHECK(way(std::string("\x02\x01\0", 3) + rest)
+        == "it is in DER form: convert it to PEM with openssl pkey -inform DER "
+           "-in FILE -out NEW_FILE");
   CHECK(way("\x30\x05\xa0" + rest).find("openssl x509 -inform DER ") != std::string::npos);
   CHECK(way("\x30\x05\x02" + rest).find("openssl crl -inform DER ") != std::string::npos);
   CHECK(way("\x02\x01\x03" + rest).find("PKCS #12") != std::string::npos);
