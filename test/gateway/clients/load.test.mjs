@@ -22,13 +22,13 @@ function repeat(step) {
 
 // Lets a process run for only a part of the time, and only while this process waits. It is then
 // slower than its clients on any machine. Returns a function that ends this.
-function slowDown({ child }, { pauseMs, runMs }) {
+function slowDown({ child }, times) {
   const never = new Int32Array(new SharedArrayBuffer(4))
   return repeat(async () => {
     child.kill("SIGSTOP")
-    await sleep(pauseMs)
+    await sleep(times.pauseMs)
     child.kill("SIGCONT")
-    Atomics.wait(never, 0, 0, runMs)
+    Atomics.wait(never, 0, 0, times.runMs)
   })
 }
 
@@ -58,8 +58,16 @@ test("an overloaded gateway sheds events, says so, and serves everybody else", a
   const text = "x".repeat(30_000), rejections = () => senders.flatMap(x => x.rejections)
   const send = x => x.say("1", String(++x.sent), "busy", "drawing", { text })
 
-  const stops = [slowDown(a, { pauseMs: 40, runMs: 10 }), repeat(async () => {
-    for (const x of senders) if (x.unanswered() < 3) send(x)
+  const times = { pauseMs: 40, runMs: 10 }
+  let inFlight = 3, lastShed = { count: 0, at: Date.now() }
+  const stops = [slowDown(a, times), repeat(async () => {
+    const count = rejections().length, keepsUp = count === lastShed.count && Date.now() - lastShed.at > 3000
+    if (keepsUp) { // a fast machine needs more load
+      times.runMs = Math.max(2, times.runMs / 2)
+      inFlight = Math.min(24, inFlight * 2)
+    }
+    if (keepsUp || count !== lastShed.count) lastShed = { count, at: Date.now() }
+    for (const x of senders) if (x.unanswered() < inFlight) send(x)
     await sleep(20)
   })]
   try {
