@@ -144,9 +144,11 @@ int run_node(const node_options& o, const std::string& program, const companion&
     // The library's advice for an unknown type is to register it, which this program cannot do.
     constexpr const char* unknown_type = "a dispatched message has an unsupported type: send two "
                                          "std::string values, the topic and the text";
+    // An ignored caf::error has no code either, but its notice names no tracker.
+    const bool has_unknown_type = x.code == errc::none && !x.tracker.empty();
     if (x.what == "message_lost")
       log_seldom(log_level::warning, "message_lost",
-                 {{"why", x.code == errc::none ? unknown_type : x.text}});
+                 {{"why", has_unknown_type ? unknown_type : x.text}});
     if (x.what == "journal_in_use")
       log_seldom(log_level::warning, "journal_in_use", {{"why", x.text}});
   });
