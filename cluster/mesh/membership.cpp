@@ -17,6 +17,9 @@ namespace {
 
 std::string in_ms(millis x) { return std::to_string(x.count()) + " ms"; }
 
+/// Returns true if the link timed out or its connection was lost.
+bool is_loss(link_end cause) { return cause == link_end::silent || cause == link_end::closed; }
+
 /// Makes a refusal with `name_in_use`. `has_links`: whether the life that holds the name,
 /// `incumbent`, has links, as far as the refusing node knows.
 refusal name_in_use(std::string_view name, incarnation incumbent, bool has_links) {
@@ -567,7 +570,7 @@ void membership::take_down(channel_id channel, link_end cause, const std::string
   if (then == channel_after::forgotten) emit(forget{channel});
   // The peer has given the link up because this process was paused, which is not the path's fault.
   const bool was_paused = resumed_at_ > x.up_since && now_ - resumed_at_ < timeout;
-  if (was_direct && !was_paused && (cause == link_end::silent || cause == link_end::closed))
+  if (was_direct && !was_paused && is_loss(cause))
     x.path.record_failure(now_ - x.up_since, timeout, options_.times);
   review_path(x, cause, was_direct);
   const bool stalled = was_direct && cause == link_end::silent && x.path.has_stalled();
@@ -592,7 +595,7 @@ void membership::take_down(channel_id channel, link_end cause, const std::string
 void membership::review_path(peer& x, link_end cause, bool was_direct) {
   x.no_dial_before = now_;
   if (is_graceful(cause)) x.path = {};
-  if (cause != link_end::silent && cause != link_end::closed) return;
+  if (!is_loss(cause)) return;
   // A relayed link is also closed when a direct one replaces it.
   if (was_direct || cause == link_end::silent) ++stats_.links_lost;
   if (!was_direct || !x.path.is_failing()) return;
