@@ -10,6 +10,7 @@ namespace rollcall::gateway {
 namespace {
 
 constexpr std::size_t most_early = 1024;          // requests
+constexpr std::size_t most_unconfirmed = 16'384;  // POSTs, beyond one request for each session
 constexpr std::size_t bytes_around_a_body = 1024; // without the text; an upper bound
 constexpr std::size_t part_bytes = 256 * 1024;
 /// Beyond the time that a poll waits for messages. phoenix.js gives up after 20 s.
@@ -173,6 +174,9 @@ void poll_relay::serve(message& x) {
     if (now < x.until && early_.size() < most_early) early_.push_back(std::move(x));
     return watch();
   }
+  // Each session has one poll, so only POSTs that are never confirmed can fill the table.
+  if (x.what == "post" && visits_.size() >= engine_.options.max_connections + most_unconfirmed)
+    return send(x.from, "end", x.id, {}, R"({"status":500})");
   auto& v = visits_[who];
   v.node = std::move(from->node);
   v.token = x.token;

@@ -179,6 +179,37 @@ TEST_CASE("relay: a forwarded POST whose response was lost is carried out once")
   CHECK(listener.count("line") == 1);
 }
 
+TEST_CASE("relay: forwarded POSTs whose responses are not confirmed are limited") {
+  gateway_options options;
+  options.max_connections = 10;
+  host a, b{'b', {}, options};
+  a.meet(b);
+  b.meet(a);
+  browser listener{b};
+  listener.join("room");
+  const auto token = begin_long_poll(b);
+  std::size_t refused = 0;
+  const auto post = [&](std::string_view body) {
+    a.logic->polls->post(token, body, [&](const auto& json) {
+      if (json == R"({"status":500})") ++refused;
+    });
+  };
+
+  for (std::size_t i = 0; i < options.max_connections + 16'384; ++i) post("\n");
+  post(R"([1,2,"room","line",{}])");
+  a.deliver_to(b);
+  b.deliver_to(a);
+  CHECK(refused == 1);
+  CHECK(listener.count("line") == 0);
+
+  a.deliver_to(b); // the confirmations
+  post(R"([1,3,"room","line",{}])");
+  a.deliver_to(b);
+  b.deliver_to(a);
+  CHECK(refused == 1);
+  CHECK(listener.count("line") == 1);
+}
+
 TEST_CASE(
     "relay: up to 1,024 forwarded requests wait for their sender, and each is carried out once") {
   host a, b{'b'};
