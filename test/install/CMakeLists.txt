@@ -80,8 +80,10 @@ set_tests_properties(headers_need_cxx20 PROPERTIES
 add_test(NAME compile_time CONFIGURATIONS all
          COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/compile-time ${prefix}/${CMAKE_INSTALL_INCLUDEDIR}
                  ${CMAKE_CXX_COMPILER})
-set_tests_properties(compile_time PROPERTIES FIXTURES_REQUIRED installed LABELS install TIMEOUT 900
-                                             RUN_SERIAL TRUE)
+set_tests_properties(compile_time PROPERTIES FIXTURES_REQUIRED installed LABELS install)
+if(NOT CMAKE_CXX_COMPILER_ID STREQUAL "GNU") # it reads a report of g++
+  set_tests_properties(compile_time PROPERTIES DISABLED TRUE)
+endif()
 
 # The systemd unit starts the program that was installed.
 add_test(NAME systemd_unit COMMAND grep -q "^ExecStart=${prefix}/${CMAKE_INSTALL_BINDIR}/rollcall "
