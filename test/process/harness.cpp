@@ -2,6 +2,7 @@
 
 #include "json/writer.hpp"
 #include "test/catch.hpp"
+#include "test/process/relay.hpp"
 
 #include <boost/json/array.hpp>
 
@@ -67,8 +68,13 @@ node::~node() {
 }
 
 void node::start() {
+  // Nodes keep dialing the port of a node that has ended. The system might give such a port of
+  // another test to this node, which would then join that cluster or lose its name to it.
+  const auto listen = settings_.listen == node_settings{}.listen
+                          ? "127.0.0.1:" + std::to_string(free_port())
+                          : settings_.listen;
   std::vector<std::string> args{settings_.program, "node",     "--name",
-                                settings_.name,    "--listen", settings_.listen};
+                                settings_.name,    "--listen", listen};
   for (const auto& seed : settings_.seeds) args.insert(args.end(), {"--seed", seed});
   for (const auto* list : {&settings_.periods, &settings_.more})
     args.insert(args.end(), list->begin(), list->end());

@@ -45,12 +45,21 @@ export async function freePort() {
   return port
 }
 
+// Returns options that put a program's ports into this process's block. Nodes and clients keep dialing
+// the port of a program that has ended, and the system may give that port to another test's program.
+async function ownPorts(command, args) {
+  const result = []
+  for (const option of command === "gateway" ? ["--listen", "--http"] : ["--listen"])
+    if (!args.includes(option) && !args.includes("--config")) result.push(option, `127.0.0.1:${await freePort()}`)
+  return result
+}
+
 // A `rollcall gateway` or `rollcall node` process. `ask` sends an operation and returns its answer.
 export class Program {
   static async start(args, { command = "gateway", executable = process.env.ROLLCALL } = {}) {
     const program = new Program()
     program.args = args
-    program.child = spawn(executable, [command, ...args], { stdio: ["pipe", "pipe", "pipe"] })
+    program.child = spawn(executable, [command, ...await ownPorts(command, args), ...args], { stdio: ["pipe", "pipe", "pipe"] })
     program.log = ""
     program.child.stderr.on("data", chunk => { program.log = (program.log + chunk).slice(-20_000) })
     program.child.stdin.on("error", () => {})

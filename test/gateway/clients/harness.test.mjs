@@ -15,6 +15,12 @@ test("a node that crashes at its start fails the test with its log, and nothing 
   assert.match(report, /ended before ready: .*--seed/)
 })
 
+test("a gateway gets no port that the system hands out, since another test may still be dialing it", async t => {
+  const a = await gateway()
+  t.after(() => a.stop())
+  for (const address of [a.ready.listen, a.http]) assert.ok(Number(address.split(":").pop()) < 32_768, address)
+})
+
 test("a node that ends fails what waits for its answer", async () => {
   const a = await gateway()
   a.child.kill("SIGSTOP")
