@@ -277,9 +277,10 @@ int run_node(const node_options& o, const std::string& program, const companion&
     out.finish();                   // a slow reader gets the rest: the guard sees its progress
     guard.no_more_progress();
   }
-  log_line(log_level::info, "ended", {{"name", o.cluster.node_name}, {"why", why_ended}});
-  if (const auto why = fatal.get(); !why.empty())
-    return say({exit_bad_arguments, program + ": " + why});
+  const auto failure = fatal.get();
+  log_line(log_level::info, "ended",
+           {{"name", o.cluster.node_name}, {"why", failure.empty() ? why_ended : failure}});
+  if (!failure.empty()) return say({exit_bad_arguments, program + ": " + failure});
   return exit_ok;
 }
 

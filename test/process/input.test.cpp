@@ -76,6 +76,7 @@ TEST_CASE(
   const auto twin = run({"node", "--name", "b", "--seed", a.address(), "--no-input"});
   CHECK(twin.code == 2);
   CHECK(mentions(twin.err, "name_in_use"));
+  CHECK_FALSE(mentions(twin.err, "a signal arrived"));
   CHECK(b.list("lobby") == keys{"ada"});
   b.track("bob", "lobby", "bob");
   CHECK(eventually([&] { return a.list("lobby") == keys{"ada", "bob"}; }));
