@@ -59,7 +59,9 @@ export class Program {
   static async start(args, { command = "gateway", executable = process.env.ROLLCALL } = {}) {
     const program = new Program()
     program.args = args
-    program.child = spawn(executable, [command, ...await ownPorts(command, args), ...args], { stdio: ["pipe", "pipe", "pipe"] })
+    const env = { ...process.env } // as it is at the call
+    const ports = await ownPorts(command, args)
+    program.child = spawn(executable, [command, ...ports, ...args], { env, stdio: ["pipe", "pipe", "pipe"] })
     program.log = ""
     program.child.stderr.on("data", chunk => { program.log = (program.log + chunk).slice(-20_000) })
     program.child.stdin.on("error", () => {})
