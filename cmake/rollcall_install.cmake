@@ -39,6 +39,9 @@ if(NOT IS_ABSOLUTE "${CMAKE_INSTALL_LIBDIR}")
     set(pc_caf_headers " -I${CAF_HEADERS}")
     set(pc_caf_libraries " -L${caf_libraries} -Wl,-rpath,${caf_libraries}")
   endif()
+  if(CMAKE_SYSTEM_NAME STREQUAL "Linux" AND CMAKE_CXX_COMPILER_ID STREQUAL "Clang") # see rollcall_clang_programs
+    set(pc_static " -Wl,--version-script=\${libdir}/cmake/rollcall/caf_statics.map")
+  endif()
   configure_file(${CMAKE_CURRENT_LIST_DIR}/rollcall.pc.in ${PROJECT_BINARY_DIR}/rollcall.pc @ONLY)
   install(FILES ${PROJECT_BINARY_DIR}/rollcall.pc DESTINATION ${CMAKE_INSTALL_LIBDIR}/pkgconfig
           COMPONENT development)

@@ -12,8 +12,8 @@ endforeach()
 # their own, and can be installed side by side.
 set(rollcall_soversion ${PROJECT_VERSION_MAJOR}.${PROJECT_VERSION_MINOR})
 
-# rollcall_clang_programs(<library>): for programs that are built by clang and link
-# the library. Debian's CAF is built by g++, which fills most of a config option's
+# rollcall_clang_programs(<library>): for programs that link the library, if clang has built
+# either of them. Debian's CAF is built by g++, which fills most of a config option's
 # table at compile time; clang fills all of it when the program runs. If both have the
 # table, CAF's library uses the program's, fills only the part that g++ left, and
 # calls a null pointer in the constructor of rollcall::config or any other
@@ -25,8 +25,9 @@ function(rollcall_clang_programs library)
   set(installed $<INSTALL_PREFIX>/${CMAKE_INSTALL_LIBDIR}/cmake/rollcall)
   set(folder $<BUILD_INTERFACE:${PROJECT_SOURCE_DIR}/cmake>$<INSTALL_INTERFACE:${installed}>)
   set(program $<STREQUAL:$<TARGET_PROPERTY:TYPE>,EXECUTABLE>)
+  set(clang $<OR:$<CXX_COMPILER_ID:Clang>,$<STREQUAL:${CMAKE_CXX_COMPILER_ID},Clang>>)
   target_link_options(${library} INTERFACE
-    "$<$<AND:$<CXX_COMPILER_ID:Clang>,${program}>:-Wl,--version-script=${folder}/caf_statics.map>")
+    "$<$<AND:${clang},${program}>:-Wl,--version-script=${folder}/caf_statics.map>")
 endfunction()
 rollcall_clang_programs(rollcall_actors)
 

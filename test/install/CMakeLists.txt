@@ -47,7 +47,7 @@ if(TARGET rollcall_gateway_component)
   rollcall_gateway_consumer(shared ON CONFIGURATIONS all)
 endif()
 
-# README's steps, with README's program.
+# README's steps, with README's program and the system's compiler, whichever has built the library.
 add_test(NAME newcomer COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/newcomer ${CMAKE_COMMAND} ${prefix}
                                ${CMAKE_CURRENT_SOURCE_DIR} ${PROJECT_BINARY_DIR}/examples/readme.cpp
                                ${CMAKE_CURRENT_BINARY_DIR}/newcomer)
