@@ -45,6 +45,9 @@ function(rollcall_test area)
   set_tests_properties(${area} PROPERTIES TIMEOUT 600)
   if(arg_PURE) # these only compute, at a low priority and also under the sanitizers
     set_tests_properties(${area} PROPERTIES LABELS pure TIMEOUT 900)
+    if(ROLLCALL_SANITIZE) # ten times slower
+      set_tests_properties(${area} PROPERTIES TIMEOUT 3600)
+    endif()
     add_dependencies(pure_tests test_${area})
   endif()
 endfunction()
