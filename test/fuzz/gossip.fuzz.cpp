@@ -139,7 +139,9 @@ private:
              "a change is reported under its owner, or under the replica that took it over");
     const auto held = machine.holdings();
     const auto& l = options_.limits;
-    must(held.peers <= 2 * l.max_replicas, "peers within their limit");
+    must(held.lives <= l.max_replicas, "lives within their limit");
+    // Links have places of their own, and `names` has four that can be linked.
+    must(held.peers <= 2 * l.max_replicas + 4, "peers within their limit");
     must(held.ended <= l.max_ended, "ended lives within their limit");
     must(held.answers <= held.peers && held.pulls <= held.peers, "one answer and pull per peer");
     must(held.merging <= held.peers, "one unfinished frame per peer");
