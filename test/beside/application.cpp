@@ -24,6 +24,7 @@
 #include <iostream>
 #include <memory>
 #include <rollcall/detail/caf_compat.hpp>
+#include <rollcall/detail/caf_system.hpp>
 #include <rollcall/rollcall.hpp>
 #include <sstream>
 #include <stdexcept>
@@ -35,7 +36,7 @@ namespace compat = rollcall::compat;
 
 namespace {
 
-constexpr auto patience = 600s; // a busy machine takes long for large texts
+constexpr auto patience = 300s; // a busy machine takes long for large texts
 
 template <class T>
 T value(caf::expected<T> x, const char* what) {
@@ -96,6 +97,9 @@ public:
       tls = {.certificate = at + ".pem", .key = at + ".key", .ca = certificates + "/ca.pem"};
     }
     if (auto why = rollcall::load(cfg_, tls)) throw std::runtime_error(rollcall::render(why));
+    // CAF's timeout closes a connection while a busy machine still sends a large text. CAF 0.17 also
+    // closes a new one if it checks the timeout before the handshake has arrived.
+    compat::set_config(cfg_, compat::config_key("middleman.connection-timeout"), caf::timespan{0});
     system_ = std::make_unique<caf::actor_system>(cfg_);
     service_ = system_->spawn(service);
   }
