@@ -175,8 +175,12 @@ void poll_relay::serve(message& x) {
     return watch();
   }
   // Each session has one poll, so only POSTs that are never confirmed can fill the table.
-  if (x.what == "post" && visits_.size() >= engine_.options.max_connections + most_unconfirmed)
+  if (x.what == "post" && visits_.size() >= engine_.options.max_connections + most_unconfirmed) {
+    engine_.report_overload("other gateways have not confirmed its responses to forwarded "
+                            "long-poll requests, so it rejects further POSTs: check the links "
+                            "between the gateways' nodes");
     return send(x.from, "end", x.id, {}, R"({"status":500})");
+  }
   auto& v = visits_[who];
   v.node = std::move(from->node);
   v.token = x.token;
