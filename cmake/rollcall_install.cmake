@@ -40,7 +40,12 @@ if(NOT IS_ABSOLUTE "${CMAKE_INSTALL_LIBDIR}")
     set(pc_caf_libraries " -L${caf_libraries} -Wl,-rpath,${caf_libraries}")
   endif()
   if(CMAKE_SYSTEM_NAME STREQUAL "Linux" AND CMAKE_CXX_COMPILER_ID STREQUAL "Clang") # see rollcall_clang_programs
-    set(pc_static " -Wl,--version-script=\${libdir}/cmake/rollcall/caf_statics.map")
+    set(script " -Wl,--version-script=\${libdir}/cmake/rollcall/caf_statics.map")
+    if(TARGET rollcall_shared)
+      set(pc_static "${script}")
+    else() # -lrollcall links the static library even without --static
+      string(APPEND pc_caf_libraries "${script}")
+    endif()
   endif()
   configure_file(${CMAKE_CURRENT_LIST_DIR}/rollcall.pc.in ${PROJECT_BINARY_DIR}/rollcall.pc @ONLY)
   install(FILES ${PROJECT_BINARY_DIR}/rollcall.pc DESTINATION ${CMAKE_INSTALL_LIBDIR}/pkgconfig

@@ -61,6 +61,15 @@ if(PKG_CONFIG)
                    ${CMAKE_CXX_COMPILER} ${PROJECT_SOURCE_DIR}/examples/lobby.cpp
                    ${CMAKE_CURRENT_BINARY_DIR}/pkg_config_lobby)
   set_tests_properties(installed_pkg_config PROPERTIES FIXTURES_REQUIRED installed LABELS install)
+  # The two compilers initialize CAF's statics differently: see rollcall_clang_programs.
+  find_program(GXX g++)
+  if(GXX AND CMAKE_CXX_COMPILER_ID STREQUAL "Clang" AND TARGET rollcall_static)
+    add_test(NAME installed_pkg_config_static
+             COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/pkg-config-static ${prefix}/${CMAKE_INSTALL_LIBDIR}
+                     ${GXX} ${PROJECT_BINARY_DIR}/examples/readme.cpp
+                     ${CMAKE_CURRENT_BINARY_DIR}/pkg_config_static)
+    set_tests_properties(installed_pkg_config_static PROPERTIES FIXTURES_REQUIRED installed LABELS install)
+  endif()
 endif()
 
 # Each public header by itself.
