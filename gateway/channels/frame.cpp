@@ -17,6 +17,9 @@ namespace json = boost::json;
 
 namespace {
 
+constexpr const char* bad_reference =
+    "a reference must be null, a number or a string of at most 62 bytes";
+
 std::optional<std::string> reference(const json::value& x) {
   std::string text;
   if (x.is_null())
@@ -107,8 +110,7 @@ std::variant<frame, bad_frame> parse_frame(std::string_view text, serializer for
   const auto bad = [&](std::string why) {
     return bad_frame{std::move(why), result.join_ref, result.ref, result.topic};
   };
-  if (!join_ref || !ref)
-    return bad("a reference must be null, a number or a string of at most 62 bytes");
+  if (!join_ref || !ref) return bad(bad_reference);
   if (!x.topic.is_string() || !x.event.is_string()) return bad("topic and event must be strings");
   if (x.event.get_string().size() > max_event_bytes)
     return bad("the event name must have at most 128 bytes");
@@ -141,14 +143,16 @@ std::variant<frame, bad_frame> decode_binary(std::string_view bytes) {
     rest.remove_prefix(size);
   }
   const auto name = [](std::string_view x) {
-    std::string out;
-    if (x.empty()) return std::string{"null"};
-    append_json_string(out, x);
-    return out;
+    return reference(x.empty() ? json::value() : json::value(json::string_view{x.data(), x.size()}));
   };
-  bad.join_ref = name(part[0]);
-  bad.ref = name(part[1]);
+  const auto join_ref = name(part[0]), ref = name(part[1]);
+  if (join_ref) bad.join_ref = *join_ref;
+  if (ref) bad.ref = *ref;
   bad.topic = part[2];
+  if (!join_ref || !ref) {
+    bad.why = bad_reference;
+    return bad;
+  }
   if (!broadcast || bytes[6] != as_json) return bad;
   std::string payload = R"({"type":"broadcast","event":)";
   append_json_string(payload, part[3]);

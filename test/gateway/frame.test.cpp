@@ -134,3 +134,22 @@ TEST_CASE("frame: a binary broadcast of realtime-js becomes an event", "[gateway
     CHECK(std::get<bad_frame>(why).ref == "\"42\"");
   }
 }
+
+TEST_CASE("frame: the error for a binary frame does not repeat a reference that is too long") {
+  const auto decode = [](const std::string& join_ref, const std::string& ref) {
+    const std::string head{3, char(join_ref.size()), char(ref.size()), 1, 3, 0, 1};
+    return decode_binary(head + join_ref + ref + "t" + "say" + "{}");
+  };
+  const std::string longest(62, 'x');
+  CHECK(std::holds_alternative<frame>(decode(longest, longest)));
+  // Control characters take six bytes each in JSON.
+  for (const auto& too_long : {longest + "x", std::string(11, '\1')}) {
+    const auto first = std::get<bad_frame>(decode(too_long, "42"));
+    CHECK(first.join_ref == "null");
+    CHECK(first.ref == "\"42\"");
+    CHECK(first.why.find("at most 62 bytes") != std::string::npos);
+    const auto second = std::get<bad_frame>(decode("1", too_long));
+    CHECK(second.join_ref == "\"1\"");
+    CHECK(second.ref == "null");
+  }
+}
