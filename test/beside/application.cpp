@@ -145,7 +145,7 @@ public:
       const auto all = tracker_.get_by_key("services", argument);
       check(all.size() == 1, "no such presence");
       const auto who = value(tracker_.resolve((*all.begin()).who()), "resolve");
-      echoes(caf::actor_cast<caf::actor>(who), bytes);
+      echoes("a tracked actor", caf::actor_cast<caf::actor>(who), bytes);
       return {};
     }
     if (command == "block") {
@@ -176,8 +176,8 @@ private:
 
   /// What an application does with the actors of another process.
   void use(std::size_t bytes) {
-    echoes(other_, 1);
-    echoes(other_, bytes);
+    echoes("the service", other_, 1);
+    echoes("the service", other_, bytes);
 
     auto one = make_worker();
     auto end_of_one = end_of(one);
@@ -190,7 +190,7 @@ private:
       self->link_to(there);
       return worker(self);
     });
-    echoes(here, 1); // it runs, and the link exists
+    echoes("the first linked actor", here, 1); // it runs, and the link exists
     auto end_of_here = end_of(here);
     compat::anon_send(there, std::string{"end"});
     check(is_soon(end_of_here), "link: the end of a remote actor did not end the local one");
@@ -199,7 +199,7 @@ private:
       self->link_to(there);
       return worker(self);
     });
-    echoes(here, 1);
+    echoes("the second linked actor", here, 1);
     auto end_of_there = end_of(there);
     compat::anon_send(here, std::string{"end"});
     check(is_soon(end_of_there), "link: the end of a local actor did not end the remote one");
@@ -207,7 +207,7 @@ private:
     auto spawned = value(
         system_->middleman().remote_spawn<caf::actor>(other_.node(), "worker", caf::make_message()),
         "remote_spawn");
-    echoes(spawned, 1);
+    echoes("an actor of remote_spawn", spawned, 1);
     compat::anon_send(spawned, std::string{"end"});
   }
 
@@ -222,14 +222,17 @@ private:
     return result;
   }
 
-  void echoes(const caf::actor& who, std::size_t bytes) {
+  void echoes(const std::string& what, const caf::actor& who, std::size_t bytes) {
     caf::scoped_actor self{*system_};
     const std::string text(bytes, 'x');
     compat::request(self, who, patience, text)
         .receive([&](const std::string& x) { check(x == text, "another text came back"); },
                  [&](const caf::error& why) {
-                   throw std::runtime_error("a text of " + std::to_string(bytes)
-                                            + " bytes: " + rollcall::render(why));
+                   // CAF 0.17 drops a request to a lost actor, so that it only times out.
+                   const bool lost = end_of(who).wait_for(5s) == std::future_status::ready;
+                   throw std::runtime_error("a text of " + std::to_string(bytes) + " bytes to "
+                                            + what + (lost ? ", which is down: " : ": ")
+                                            + rollcall::render(why));
                  });
   }
 

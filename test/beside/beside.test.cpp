@@ -19,7 +19,7 @@ namespace {
 class application {
 public:
   explicit application(const std::string& name, const std::string& certificates = "")
-      : process_({BESIDE_APPLICATION, name, certificates}) {
+      : name_(name), process_({BESIDE_APPLICATION, name, certificates}) {
     REQUIRE(process_.failure().empty());
   }
 
@@ -32,8 +32,8 @@ public:
     return answer.rfind("ok ", 0) == 0 ? answer.substr(3) : answer;
   }
   void tell(const std::string& command) {
-    INFO(command);
-    CHECK(ask(command) == "");
+    INFO("process " << name_ << ", command " << ++told_ << ": " << command);
+    REQUIRE(ask(command) == ""); // each later command could wait for minutes
   }
   bool sees(unsigned presences) {
     for (int i = 0; i < 600; ++i, std::this_thread::sleep_for(100ms))
@@ -42,6 +42,8 @@ public:
   }
 
 private:
+  std::string name_;
+  unsigned told_ = 0;
   rollcall::tool::child_process process_;
 };
 

@@ -43,6 +43,11 @@ wire::~wire() {
   ::close(listener_);
 }
 
+void wire::cut() {
+  cut_ = true;
+  cut_.wait(true);
+}
+
 std::size_t wire::count(const std::string& text) const {
   const std::lock_guard lock{mutex_};
   for (const auto& [known, n] : counts_)
@@ -120,7 +125,7 @@ bool wire::deliver(way& x) {
 
 void wire::run() {
   while (!stop_) {
-    const bool cut = cut_.exchange(false);
+    const bool cut = cut_;
     std::vector<pollfd> all{{listener_, POLLIN, 0}};
     for (auto i = connections_.begin(); i != connections_.end();) {
       if (!cut && deliver(i->there) && deliver(i->back)) {
@@ -132,6 +137,10 @@ void wire::run() {
       ::close(i->client);
       ::close(i->server);
       i = connections_.erase(i);
+    }
+    if (cut) {
+      cut_ = false;
+      cut_.notify_all();
     }
     const bool idle = std::all_of(connections_.begin(), connections_.end(), [](const auto& x) {
       return x.there.chunks.empty() && x.back.chunks.empty();

@@ -36,7 +36,8 @@ public:
   void lead_to(std::uint16_t port) { target_ = port; }
   std::uint16_t port() const noexcept { return port_; }
   std::string address() const { return "127.0.0.1:" + std::to_string(port_); }
-  void cut() { cut_ = true; }
+  /// Returns when the connections are closed, so that no later one is affected.
+  void cut();
 
   std::size_t count(const std::string& text) const;
   std::size_t bytes() const; ///< in both directions
