@@ -25,6 +25,24 @@ function(rollcall_target target)
   endif()
 endfunction()
 
+# rollcall_clang_programs(<library>): for programs that link the library, if clang has built
+# either of them. Debian's CAF is built by g++, which fills most of a config option's
+# table at compile time; clang fills all of it when the program runs. If both have the
+# table, CAF's library uses the program's, fills only the part that g++ left, and
+# calls a null pointer in the constructor of rollcall::config or any other
+# caf::actor_system_config.
+function(rollcall_clang_programs library)
+  if(NOT CMAKE_SYSTEM_NAME STREQUAL "Linux")
+    return()
+  endif()
+  set(installed $<INSTALL_PREFIX>/${CMAKE_INSTALL_LIBDIR}/cmake/rollcall)
+  set(folder $<BUILD_INTERFACE:${PROJECT_SOURCE_DIR}/cmake>$<INSTALL_INTERFACE:${installed}>)
+  set(program $<STREQUAL:$<TARGET_PROPERTY:TYPE>,EXECUTABLE>)
+  set(clang $<OR:$<CXX_COMPILER_ID:Clang>,$<STREQUAL:${CMAKE_CXX_COMPILER_ID},Clang>>)
+  target_link_options(${library} INTERFACE
+    "$<$<AND:${clang},${program}>:-Wl,--version-script=${folder}/caf_statics.map>")
+endfunction()
+
 # rollcall_together(<target> [ALONE <sources>...] [GROUPS <name> <pattern>...]): makes the target a unity
 # build, since the headers of CAF and Boost take longer to compile than the files. If CMAKE_UNITY_BUILD
 # is set, it decides instead.

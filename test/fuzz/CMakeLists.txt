@@ -106,10 +106,8 @@ elseif(ROLLCALL_FUZZ)
     foreach(layer runtime caf actors) # optimizing them would take minutes
       target_compile_options(rollcall_${layer} PRIVATE -O0)
     endforeach()
+    rollcall_clang_programs(rollcall_actors)
     rollcall_fuzz(config LIBS rollcall_actors)
-    # This preset does not include cmake/rollcall_library.cmake: see rollcall_clang_programs there.
-    target_link_options(fuzz_config PRIVATE
-                        -Wl,--version-script=${PROJECT_SOURCE_DIR}/cmake/caf_statics.map)
   endif()
 endif()
 
