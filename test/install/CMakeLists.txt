@@ -65,9 +65,9 @@ if(PKG_CONFIG)
   find_program(GXX g++)
   if(GXX AND CMAKE_CXX_COMPILER_ID STREQUAL "Clang" AND TARGET rollcall_static)
     add_test(NAME installed_pkg_config_static
-             COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/pkg-config-static ${prefix}/${CMAKE_INSTALL_LIBDIR}
+             COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/pkg-config ${prefix}/${CMAKE_INSTALL_LIBDIR}
                      ${GXX} ${PROJECT_BINARY_DIR}/examples/readme.cpp
-                     ${CMAKE_CURRENT_BINARY_DIR}/pkg_config_static)
+                     ${CMAKE_CURRENT_BINARY_DIR}/pkg_config_static static)
     set_tests_properties(installed_pkg_config_static PROPERTIES FIXTURES_REQUIRED installed LABELS install)
   endif()
 endif()
