@@ -21,8 +21,7 @@ expected<async_calls::completion> async_calls::begin(bool has_callback) {
   if (has_callback && !queue_) queue_ = callback_queue::make(nullptr);
   if (has_callback && !queue_)
     return make_error(errc::limit_reached,
-                      "no thread for callbacks can be started: raise the thread limit of this "
-                      "process");
+                      "cannot start a callback thread: raise the thread limit of this process");
   ++in_flight_;
   return completion{[self = shared_from_this(),
                      queue = has_callback ? queue_ : nullptr](std::function<void()> deliver) {

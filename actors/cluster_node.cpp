@@ -141,7 +141,7 @@ cluster_node::observe(std::function<void(const cluster_event&)> callback) const 
   if (!queue)
     return make_error(
         errc::limit_reached,
-        "no thread for callbacks can be started: raise the thread limit of this process");
+        "cannot start a callback thread: raise the thread limit of this process");
   const std::lock_guard guard{state_->mutex};
   if (state_->ended) return node_stopped();
   return actors::access::make_subscription(id, std::move(queue));

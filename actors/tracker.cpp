@@ -407,7 +407,7 @@ expected<std::vector<story_entry>> tracker::why(std::string_view topic,
 namespace {
 
 constexpr const char* no_thread =
-    "no thread for callbacks can be started: raise the thread limit of this process";
+    "cannot start a callback thread: raise the thread limit of this process";
 
 caf::error refuses_callbacks(const pool* x) {
   if (const auto e = refuses_to_ask(x); e != errc::none) return make_error(e);

@@ -152,7 +152,7 @@ struct server::impl {
     const auto& o = shared.options;
     auto x = tokens::load(o.jwt_secret_file, o.jwt_key_file, o.jwt_audiences, o.jwt_issuers);
     if (const auto* wrong = std::get_if<problem>(&x)) {
-      if (token_files.reject()) warn_later(wrong->message + ". The former keys stay in use");
+      if (token_files.reject()) warn_later(wrong->message + ". The previous keys stay in use");
       return;
     }
     token_files.accept();

@@ -32,7 +32,7 @@ bool is_loopback(in_addr x) { return ntohl(x.s_addr) >> 24 == 127; }
 /// `result`: what libei returned; it tells the step that failed.
 std::string reason(int result, int error, const node_name& node) {
   if (result == ERL_NO_PORT && error == EIO)
-    return "epmd on " + node.host + " knows no node \"" + node.alive
+    return "epmd on " + node.host + " has no node named \"" + node.alive
            + "\": is it running, with --name " + node.alive + "@" + node.host + "?";
   if (result == ERL_NO_PORT && error == ECONNREFUSED)
     return "no epmd responds on " + node.host + ": no Erlang node is running there";

@@ -167,7 +167,8 @@ admission::state admission::step_tls() {
   switch (connection_->tls->handshake()) {
   case tls_session::result::done:
     peer_ = connection_->tls->peer();
-    if (peer_ == nullptr) return fail(errc::bad_tls, "it presented no certificate: give it one");
+    if (peer_ == nullptr)
+      return fail(errc::bad_tls, "it presented no certificate: configure one on that node");
     if (tls_->revokes(*peer_))
       return fail(errc::bad_tls, "its certificate is revoked: issue a new certificate");
     return state::done;

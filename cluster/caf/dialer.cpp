@@ -82,8 +82,9 @@ dialer::outcome handshake(int fd, const dial_how& how, int cancel_fd) {
     const int error = wait_until(fd, by.wants(), end, cancel_fd);
     if (error == ETIMEDOUT)
       return no(errc::unreachable,
-                "it accepts connections, but does not answer like a rollcall node: check "
-                "the address, and that both have the same TLS options (waited "
+                "it accepts connections, but does not answer like a rollcall node: check the "
+                "address, that the node is not suspended, and that both have the same TLS options "
+                "(waited "
                     + std::to_string(how.greeting_timeout.count()) + " ms for " + by.waiting_for()
                     + ")");
     if (error != 0) return no(errc::unreachable, text_of(error));

@@ -534,9 +534,9 @@ void gate::core::look_after_young(steady::time_point now) {
     x.state->cut();
     if (!x.from.empty())
       refuse(x.from, {errc::unreachable,
-                      x.spoken ? "it was accepted, but had no link within "
+                      x.spoken ? "it connected, but did not establish a link within "
                                      + std::to_string(setup.link_timeout.count()) + " ms"
-                               : "it was accepted, but sent nothing within "
+                               : "it connected, but sent nothing within "
                                      + std::to_string(setup.greeting_timeout.count()) + " ms"});
     return true;
   });

@@ -100,7 +100,7 @@ preamble_check compare(const preamble& ours, const preamble& theirs) {
   if (both_say ? theirs.basp != ours.basp : theirs.caf != ours.caf)
     return {{errc::version_mismatch,
              who + " is built with CAF " + printable(theirs.caf, 16) + ", this node with CAF "
-                 + ours.caf + ", and the two do not understand each other"
+                 + ours.caf + ", and the two are incompatible"
                  + (both_say ? " (BASP " + std::to_string(theirs.basp) + " and "
                                    + std::to_string(ours.basp) + ")"
                              : std::string{})

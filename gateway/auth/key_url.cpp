@@ -64,7 +64,7 @@ std::variant<signing_keys, fetch_failure> read_key_response(const https_response
   }
   if (status != 200) {
     const bool temporary = status >= 500 || status == 408 || status == 429;
-    return fetch_failure{"the provider responds with status " + std::to_string(status)
+    return fetch_failure{"the provider returned status " + std::to_string(status)
                              + (temporary ? "" : ": check the URL"),
                          temporary};
   }

@@ -65,7 +65,7 @@ void key_fetcher::conclude(const std::optional<fetch_failure>& failure) {
   if (failure && failure->why != failure_)
     engine_.warn(
         option_ + ": " + failure->why + ". The gateway keeps trying, and "
-        + (has_keys_ ? "the former keys stay in use" : "is not ready until it has the keys"));
+        + (has_keys_ ? "the previous keys stay in use" : "is not ready until it has the keys"));
   failure_ = failure ? failure->why : "";
   schedule_.end(!failure, engine_.env.now());
   arm();

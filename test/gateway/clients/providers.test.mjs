@@ -117,7 +117,7 @@ describe("an identity provider", { concurrency: 4 }, () => {
     await within(held, "the request")
     assert.equal(await rejection(a, ec.token({ sub: "ada" })), "")
     provider.respond = response => response.end("<html>maintenance</html>")
-    await until(() => /within five seconds.*former keys stay[^]*not a JSON Web Key Set/.test(a.log), "both warnings")
+    await until(() => /within five seconds.*previous keys stay[^]*not a JSON Web Key Set/.test(a.log), "both warnings")
     assert.equal(await rejection(a, ec.token({ sub: "ada" })), "")
     assert.equal((await fetch(a.url + "/ready")).status, 200)
     provider.keys = [next.jwk]

@@ -188,7 +188,7 @@ test("a key file that is written again is in use without a signal", async t => {
   await until(async () => await status(pairs[1]) === 200, "the new key")
   assert.equal(await status(pairs[0]), 200)
   file("keys.json", "{")
-  await until(() => /keys\.json.*former keys stay in use/.test(a.log), "the warning")
+  await until(() => /keys\.json.*previous keys stay in use/.test(a.log), "the warning")
   assert.equal(await status(pairs[1]), 200)
   file("keys.json", set(pairs[1]))
   await until(async () => await status(pairs[0]) === 401, "the end of the old key")

@@ -86,7 +86,7 @@ TEST_CASE("a node that epmd does not know is named as such", "[phoenix]") {
   d.dial("wrong@127.0.0.1");
   epmd.answer("\x77\x01"); // PORT2_RESP without a port
   const auto text = why.get_future().get();
-  CHECK(text.find("knows no node \"wrong\"") != text.npos);
+  CHECK(text.find("has no node named \"wrong\"") != text.npos);
   CHECK(text.find("cookie") == text.npos);
 }
 
