@@ -31,8 +31,10 @@ caf::behavior user(caf::event_based_actor* self, const tracker_actor& lobby,
 void caf_main(caf::actor_system& system, const config& cfg) {
   const auto options = read_cluster_options(cfg);
   if (!options) return fmt::print(stderr, "{}\n", render(options.error()));
+  const auto tracking = read_tracker_options(cfg, {.name = "lobby"});
+  if (!tracking) return fmt::print(stderr, "{}\n", render(tracking.error()));
   auto node = system.spawn<node_impl>(*options);
-  auto lobby = system.spawn<tracker_impl>(tracker_options{.name = "lobby"}, node);
+  auto lobby = system.spawn<tracker_impl>(*tracking, node);
   auto me = system.spawn(user, lobby, options->node_name);
 
   caf::scoped_actor self{system};
