@@ -19,9 +19,7 @@ expected<async_calls::completion> async_calls::begin(bool has_callback) {
                                                + " asynchronous calls are in flight: wait for "
                                                  "some results before you start more");
   if (has_callback && !queue_) queue_ = callback_queue::make(nullptr);
-  if (has_callback && !queue_)
-    return make_error(errc::limit_reached,
-                      "cannot start a callback thread: raise the thread limit of this process");
+  if (has_callback && !queue_) return make_error(errc::limit_reached, no_callback_thread);
   ++in_flight_;
   return completion{[self = shared_from_this(),
                      queue = has_callback ? queue_ : nullptr](std::function<void()> deliver) {

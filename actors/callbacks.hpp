@@ -20,6 +20,10 @@
 
 namespace rollcall::actors {
 
+/// The text of the `limit_reached` error for a null result of `callback_queue::make`.
+inline constexpr const char* no_callback_thread =
+    "cannot start a callback thread: raise the thread limit of this process";
+
 /// A gate whose calls wait in a queue, and run one at a time and in order. An exception closes it.
 /// `close` never runs code of the application, so actors may call it: a callback thread destroys the
 /// captures, unless `wait_idle` comes first.

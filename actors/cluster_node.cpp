@@ -138,10 +138,7 @@ cluster_node::observe(std::function<void(const cluster_event&)> callback) const 
   static std::atomic<std::uint64_t> last{0};
   const auto id = ++last;
   auto queue = state_->add_observer(id, std::move(callback));
-  if (!queue)
-    return make_error(
-        errc::limit_reached,
-        "cannot start a callback thread: raise the thread limit of this process");
+  if (!queue) return make_error(errc::limit_reached, actors::no_callback_thread);
   const std::lock_guard guard{state_->mutex};
   if (state_->ended) return node_stopped();
   return actors::access::make_subscription(id, std::move(queue));

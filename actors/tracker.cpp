@@ -406,9 +406,6 @@ expected<std::vector<story_entry>> tracker::why(std::string_view topic,
 
 namespace {
 
-constexpr const char* no_thread =
-    "cannot start a callback thread: raise the thread limit of this process";
-
 caf::error refuses_callbacks(const pool* x) {
   if (const auto e = refuses_to_ask(x); e != errc::none) return make_error(e);
   if (!x->deterministic()) return {};
@@ -435,7 +432,7 @@ expected<void> tracker::unsubscribe(std::uint64_t id) const {
 expected<subscription> tracker::subscribe(selector what, subscription_callbacks callbacks) const {
   if (auto why = refuses_callbacks(pool_.get())) return why;
   const auto worker = spawn_callback_actor(pool_, std::move(callbacks), nullptr);
-  if (!worker.queue) return make_error(errc::limit_reached, no_thread);
+  if (!worker.queue) return make_error(errc::limit_reached, actors::no_callback_thread);
   auto id = do_subscribe(caf::actor_cast<caf::strong_actor_ptr>(worker.actor), std::move(what));
   if (!id) {
     access::make_subscription(0, worker.queue).cancel();
@@ -453,7 +450,7 @@ expected<void> tracker::do_observe(const caf::strong_actor_ptr& who) const {
 expected<subscription> tracker::observe(event_callback callback) const {
   if (auto why = refuses_callbacks(pool_.get())) return why;
   const auto worker = spawn_callback_actor(pool_, {}, std::move(callback));
-  if (!worker.queue) return make_error(errc::limit_reached, no_thread);
+  if (!worker.queue) return make_error(errc::limit_reached, actors::no_callback_thread);
   if (auto x = do_observe(caf::actor_cast<caf::strong_actor_ptr>(worker.actor)); !x) {
     access::make_subscription(0, worker.queue).cancel();
     return x.error();
