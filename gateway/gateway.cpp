@@ -168,7 +168,7 @@ struct server::impl {
     const auto& o = shared.options;
     auto x = load_https(o.http_cert, o.http_key, o.http_passphrase);
     if (const auto why = unusable(x); !why.empty()) {
-      if (https_files.reject()) warn_later(why + ". The former certificate stays in use");
+      if (https_files.reject()) warn_later(why + ". The previous certificate stays in use");
       return;
     }
     https_files.accept();
