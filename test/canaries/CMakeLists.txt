@@ -7,6 +7,11 @@ endfunction()
 include(bugs.cmake)
 get_property(files GLOBAL PROPERTY rollcall_files_with_bugs)
 list(REMOVE_DUPLICATES files)
+enable_testing() # This directory is added before the tests.
+add_test(NAME canaries_fit
+         COMMAND ${CMAKE_COMMAND} -DSOURCE=${PROJECT_SOURCE_DIR} "-DFILES=${files}"
+                 -DWORK=${CMAKE_CURRENT_BINARY_DIR}/reformatted -P ${CMAKE_CURRENT_SOURCE_DIR}/fit.cmake)
+set_tests_properties(canaries_fit PROPERTIES LABELS canaries)
 
 set(sources)
 foreach(part crdt wire gossip mesh)
