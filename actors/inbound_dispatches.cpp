@@ -6,9 +6,11 @@ namespace rollcall::actors {
 
 namespace {
 
-std::size_t bytes_in_mailbox(const cluster::message_for_topic& message) noexcept {
+template <class Message>
+std::size_t bytes_in_mailbox(const Message& message) noexcept {
   constexpr std::size_t mailbox_element_bytes = 256;
-  return message.topic.size() + message.content.size() + mailbox_element_bytes;
+  return message.topic.size() + message.content.size() + message.stamp.size()
+         + mailbox_element_bytes;
 }
 
 } // namespace
@@ -27,7 +29,7 @@ bool inbound_dispatches::admit(const cluster::message_for_topic& message) {
   return false;
 }
 
-void inbound_dispatches::release(const cluster::message_for_topic& message) noexcept {
+void inbound_dispatches::release(const cluster::stamped_message& message) noexcept {
   bytes_ -= bytes_in_mailbox(message);
 }
 

@@ -1,4 +1,4 @@
-// Limits the messages that other nodes have dispatched and that wait in a shard's mailbox.
+// Limits the messages that other nodes have dispatched and that a shard has not delivered yet.
 //
 // The endpoint acknowledges a message when it passes it on, so `max_dispatch_backlog` does not slow
 // a sender down when only the shard is slow.
@@ -7,6 +7,7 @@
 #pragma once
 
 #include "cluster/caf/messages.hpp"
+#include "cluster/gossip/dispatch_order.hpp"
 
 #include <atomic>
 #include <cstddef>
@@ -26,8 +27,8 @@ public:
 
   /// Returns false if the limit is reached. The message is then counted and logged as dropped.
   [[nodiscard]] bool admit(const cluster::message_for_topic&);
-  /// Call it when an admitted message has left the mailbox.
-  void release(const cluster::message_for_topic&) noexcept;
+  /// Call it when an admitted message is delivered.
+  void release(const cluster::stamped_message&) noexcept;
   std::uint64_t dropped() const noexcept { return dropped_; }
 
 private:

@@ -51,6 +51,16 @@ void for_each_track(const crdt::changes& changes, Visit visit) {
   if (!track.empty()) visit(track);
 }
 
+/// Returns what continues in the next incarnation: the totals, and the records of their histograms.
+tracker_stats without_gauges(const tracker_stats& stats) {
+  auto result = stats;
+  for (const auto& row : counters())
+    if (row.what == counter::kind::now) result.*row.member = 0;
+  result.longest_busy_us = stats.longest_busy_us;
+  result.longest_lag_ms = stats.longest_lag_ms;
+  return result;
+}
+
 } // namespace
 
 shard::shard(caf::actor_config& config, std::shared_ptr<pool> home, std::uint32_t number,
@@ -108,6 +118,7 @@ void shard::start(const std::function<void(init_result)>& started) {
 /// Takes over what the previous incarnation has left, and makes the shard reachable. This is done
 /// in one piece, since the shard cannot serve a call before it is complete.
 void shard::restore() {
+  memory_->progress.restart();
   auto& monitors = memory_->monitors;
   auto& leases = memory_->leases;
   const auto old_table = pool_->read(
@@ -148,13 +159,7 @@ void shard::shut_down(bool bye, caf::error reason) {
 
 void shard::on_exit() {
   if (phase_ == phase::exited) return;
-  if (machine_) {
-    // The counters continue in the next incarnation. The gauges start again.
-    auto total = stats();
-    total.presences = total.fullest_shard = total.memory_bytes = 0;
-    total.monitored = total.subscriptions = 0;
-    memory_->before = total;
-  }
+  if (machine_) memory_->before = without_gauges(stats());
   phase_ = phase::exited;
   if (endpoint_) compat::anon_send(endpoint_, cluster::detach_shard{pool_->name(), number_});
   endpoint_ = nullptr;
@@ -170,6 +175,7 @@ void shard::on_exit() {
   requests_.clear();
   for (auto& [actor, reply] : std::exchange(untrack_replies_, {})) reply(make_error(why));
   for (auto& reply : std::exchange(drain_replies_, {})) reply(make_error(why));
+  for (auto& [sync, reply] : std::exchange(sync_replies_, {})) reply(make_error(why));
 
   if (!pool_->supervised()) pool_->close();
   if (pool_->ended() != errc::none) memory_->monitors.clear(); // No restart will follow.
@@ -207,6 +213,8 @@ void shard::on(const timer_fired& fired) {
         !expired.empty())
       run(cluster::op_actors_gone{expired});
     return schedule_work(); // The timer is due at once if more leases have expired.
+  case timer::release:
+    return release_dispatches();
   case timer::init_timeout:
     if (handler_.present()) report_failure(handler_.handle_info(info{}));
     return;
@@ -230,6 +238,12 @@ void shard::on(task which) {
     machine_->publish(); // Each call frees a bounded amount.
     if (table().has_garbage()) timers_.post(task::free_memory);
     return;
+  case task::push:
+    catch_up();
+    return push_changes();
+  case task::release:
+    catch_up();
+    return release_dispatches();
   case task::take_acks:
     // Acknowledgements are frequent, so they interrupt a batch of tracks only for a resync.
     for (const auto subscription : feed_.take_acks()) {
@@ -312,7 +326,20 @@ void shard::run(const cluster::event& event, step_origin origin) {
 
 /// The caller must commit the step before any step other than a track.
 cluster::actions shard::step(const cluster::event& event) {
-  return machine_->step_unpublished(event, steady_now());
+  const auto now = steady_now();
+  share_rate(now);
+  return machine_->step_unpublished(event, now);
+}
+
+/// The shards share their links, so the rate of the whole tracker determines how they batch. They
+/// exchange their counts once per millisecond, which keeps the shared counter uncontended.
+void shard::share_rate(cluster::instant now) {
+  if (now == shared_.at) return;
+  const auto own = machine_->local_changes();
+  const auto added = own - shared_.own;
+  const auto before = pool_->memory(0)->tracker_changes.fetch_add(added, std::memory_order_relaxed);
+  machine_->count_other_changes(before - shared_.of_tracker);
+  shared_ = {now, own, before + added};
 }
 
 void shard::release_tracks() {
@@ -405,6 +432,10 @@ void shard::carry_out(cluster::actions&& actions) {
     }
     emit(explain(event, *pool_, number_));
   }
+  share_progress(actions);
+  for (auto& result : actions.synced)
+    if (const auto waiting = sync_replies_.extract(result.number))
+      waiting.mapped()(sync_reply{std::move(result.synced), std::move(result.timed_out)});
   for (const auto actor : actions.untracked) {
     release_if_unused(actor);
     while (const auto waiting = untrack_replies_.extract(actor)) waiting.mapped()({});

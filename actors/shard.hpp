@@ -27,7 +27,9 @@
 #include "actors/open_requests.hpp"
 #include "actors/pool.hpp"
 #include "actors/receiver_index.hpp"
+#include "actors/shard_drains.hpp"
 #include "actors/shard_memory.hpp"
+#include "actors/shard_sync.hpp"
 #include "actors/shard_timers.hpp"
 #include "actors/subscriber_feed.hpp"
 #include "actors/track_batch.hpp"
@@ -109,6 +111,8 @@ public:
 
   void handle(const resolve_msg&, const reply_to<resolve_reply>&);
   void handle(const dispatch_msg&, const reply_to<dispatch_reply>&);
+  void handle(const sync_msg&, const reply_to<sync_reply>&);
+  expected<std::string> handle(const await_drained_msg&);
 
   expected<subscribe_reply> handle(const subscribe_msg&);
   expected<void> handle(const unsubscribe_msg&);
@@ -161,6 +165,7 @@ private:
   void report_failure(const handler_host::failure&);
   void release_if_unused(std::uint64_t actor);
   void schedule_work();
+  void share_rate(cluster::instant now);
 
   // -- shard_operations.cpp
   errc why_closed() const noexcept;
@@ -179,8 +184,17 @@ private:
 
   // -- shard_dispatch.cpp
   std::size_t deliver(const std::vector<std::uint64_t>& actors, const caf::message&) const;
-  void on_dispatch(const cluster::message_for_topic&);
+  std::string stamp_for(std::span<const std::string> nodes);
+  void push_changes();
+  void on_dispatch(cluster::message_for_topic);
+  void share_progress(const cluster::actions&);
+  void release_dispatches();
+  void deliver(const cluster::stamped_message&);
+  void post_to(std::uint32_t other, task) const;
   cluster::resolved find_actors(const std::vector<cluster::actor_number>&) const;
+
+  // -- shard_sync.cpp
+  void begin_sync(const cluster::op_sync&, const reply_to<sync_reply>&);
 
   const tracker_options& options() const noexcept { return pool_->options(); }
   /// Requires that the shard has started.
@@ -197,25 +211,38 @@ private:
   std::optional<cluster::gossip> machine_; ///< Exists from `start` to `on_exit`.
   std::shared_ptr<shard_memory> memory_;   ///< Monitors, leases and subscriptions.
   tracker_stats counters_;                 ///< What the shard itself counts in this incarnation.
+  /// The counts of changes at the last `share_rate`.
+  struct {
+    cluster::instant at{0};
+    std::uint64_t own = 0;
+    std::uint64_t of_tracker = 0;
+  } shared_;
 
   // Work that waits.
   track_batch batch_;
   std::vector<std::uint64_t> exited_; ///< Actors that have exited and are still to be untracked.
   std::multimap<std::uint64_t, reply_to<void>> untrack_replies_; ///< The key is the actor.
   std::vector<reply_to<void>> drain_replies_;
+  std::map<std::uint64_t, reply_to<sync_reply>> sync_replies_; ///< The key is the sync's number.
   long_copies copies_;
   open_requests requests_;
   inbound_dispatches inbound_;
-  shard_timers timers_;
-  cluster::instant next_heartbeat_{0};
-  memory_watch memory_watch_;
+  cluster::dispatch_order order_{
+      number_,
+      pool_->size(), [this](std::uint32_t other) -> auto& {return pool_->memory(other)->progress;
+}
+}; // namespace rollcall::actors
+shard_timers timers_;
+cluster::instant next_heartbeat_{0};
+memory_watch memory_watch_;
 
-  // Those who learn of each change.
-  diff_builder diffs_;
-  handler_host handler_;
-  subscriber_feed feed_;
-  change_recorder recorder_;
-  receiver_index receivers_;
-};
+// Those who learn of each change.
+diff_builder diffs_;
+handler_host handler_;
+subscriber_feed feed_;
+change_recorder recorder_;
+receiver_index receivers_;
+}
+;
 
 } // namespace rollcall::actors

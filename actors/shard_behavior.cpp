@@ -108,9 +108,9 @@ shard::behavior_type shard::behavior_for(const compat::interface<Signatures...>&
         const busy_timer busy{counters_};
         on_link(link);
       },
-      [this](const cluster::message_for_topic& message) {
+      [this](cluster::message_for_topic& message) {
         const busy_timer busy{counters_};
-        on_dispatch(message);
+        on_dispatch(std::move(message));
       },
       [this](const cluster::find_actors& request) -> caf::result<cluster::resolved> {
         return find_actors(request.who);

@@ -1,4 +1,5 @@
 // The calls that reach tracked actors: `dispatch` sends them a message, `resolve` returns handles.
+#include "actors/clock.hpp"
 #include "actors/notices.hpp"
 #include "actors/shard.hpp"
 
@@ -17,6 +18,17 @@ caf::error too_many_open_requests() {
                     std::to_string(open_requests::max_bytes >> 20)
                         + " MiB of dispatch and resolve calls are waiting for other nodes or for "
                           "this node's links: wait for replies before you send more");
+}
+
+/// A link leaves room for the stamp of a few hundred shards. A larger one counts as content.
+caf::error check_stamped_size(const cluster::send_dispatch& message, const limits& limit) {
+  constexpr std::size_t free_stamp_bytes = 4096;
+  const auto size = message.content.size() + message.stamp.size();
+  if (size <= free_stamp_bytes || size - free_stamp_bytes <= limit.max_dispatch_bytes) return {};
+  return make_error(errc::too_large,
+                    "the message has " + std::to_string(size)
+                        + " bytes with the clocks of all shards, which exceeds max_dispatch_bytes: "
+                          "send a smaller message, or raise the limit");
 }
 
 } // namespace
@@ -54,20 +66,25 @@ void shard::handle(const dispatch_msg& call, const reply_to<dispatch_reply>& rep
             pool_->name(), "a dispatch was refused: " + text_of(refusal)});
     return reply(refusal);
   }
+  cluster::send_dispatch request;
+  std::vector<std::size_t> actors_by_node;
+  if (travels) {
+    request = {{},         pool_->name(),     number_,
+               call.topic, std::move(*bytes), limits.max_dispatch_backlog};
+    for (const auto& [node, actors] : receivers.remote) {
+      request.nodes.push_back(node);
+      actors_by_node.push_back(actors);
+    }
+    request.stamp = stamp_for(request.nodes);
+    if (auto refusal = check_stamped_size(request, limits)) return reply(std::move(refusal));
+  }
   dispatch_reply reached;
   reached.actors = deliver(receivers.local, call.content);
   reached.nodes = reached.actors != 0 ? 1 : 0;
   if (!travels) return reply(reached);
 
-  const auto size =
-      call.topic.size() + bytes->size() + receivers.remote.size() * sizeof(std::string);
-  cluster::send_dispatch request{{},         pool_->name(),     number_,
-                                 call.topic, std::move(*bytes), limits.max_dispatch_backlog};
-  std::vector<std::size_t> actors_by_node;
-  for (const auto& [node, actors] : receivers.remote) {
-    request.nodes.push_back(node);
-    actors_by_node.push_back(actors);
-  }
+  const auto size = call.topic.size() + request.content.size() + request.stamp.size()
+                    + request.nodes.size() * sizeof(std::string);
   requests_.send<cluster::dispatched>(
       endpoint_, std::move(request), size,
       [reply, reached, actors_by_node](const expected<cluster::dispatched>& outcome) mutable {
@@ -82,11 +99,56 @@ void shard::handle(const dispatch_msg& call, const reply_to<dispatch_reply>& rep
       });
 }
 
-/// Delivers a message that another node has dispatched.
-void shard::on_dispatch(const cluster::message_for_topic& message) {
-  inbound_.release(message);
+/// Returns the stamp for a message to these nodes, and has the changes that it names sent to them.
+std::string shard::stamp_for(std::span<const std::string> nodes) {
+  auto departure = order_.depart(nodes);
+  for (const auto other : departure.must_push)
+    if (other == number_)
+      push_changes();
+    else
+      post_to(other, task::push);
+  return std::move(departure.stamp);
+}
+
+void shard::push_changes() {
+  const auto nodes = memory_->progress.take_push_requests();
+  run(cluster::op_push{nodes});
+}
+
+void shard::post_to(std::uint32_t other, task which) const {
+  auto why = errc::none;
+  if (const auto to = pool_->handle(other, why)) compat::anon_send(to, timer_msg{which});
+}
+
+void shard::on_dispatch(cluster::message_for_topic message) {
   if (phase_ != phase::running) return;
   catch_up();
+  order_.hold(message.from,
+              {std::move(message.topic), std::move(message.content), std::move(message.stamp)},
+              steady_now());
+  release_dispatches();
+}
+
+void shard::share_progress(const cluster::actions& actions) {
+  for (const auto waiter : memory_->progress.update(*machine_, actions.visible))
+    post_to(waiter, task::release);
+}
+
+void shard::release_dispatches() {
+  const auto released = order_.release(steady_now());
+  for (const auto& node : released.overdue)
+    notify({notice_level::warning, "message_early", errc::timed_out, pool_->node_name(),
+            pool_->name(),
+            "messages that " + node + " has dispatched are delivered before its presences, which "
+                + "have not arrived in time: check the link to that node, whether the tracker has "
+                  "reached a limit, and whether a handler blocks"});
+  for (const auto& message : released.messages) deliver(message);
+  if (released.wake_at) timers_.set_no_later_than(timer::release, *released.wake_at);
+}
+
+/// Delivers a message that another node has dispatched.
+void shard::deliver(const cluster::stamped_message& message) {
+  inbound_.release(message);
   const auto receivers = receivers_.find(machine_->state(), message.topic);
   if (receivers.local.empty()) return;
   if (const auto content = compat::message_of_bytes(pool_->system(), message.content))

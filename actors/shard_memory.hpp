@@ -5,10 +5,13 @@
 #include "actors/lease_table.hpp"
 #include "actors/subscription_table.hpp"
 #include "base/instant.hpp"
+#include "cluster/gossip/dispatch_order.hpp"
 #include "crdt/table/presence_table.hpp"
 #include "rollcall/stats.hpp"
 
 #include <algorithm>
+#include <atomic>
+#include <cstdint>
 #include <optional>
 #include <string_view>
 #include <vector>
@@ -23,6 +26,10 @@ struct shard_memory {
   subscription_table subscriptions;
   std::optional<cluster::instant> drain_until; ///< Set while the node drains.
   tracker_stats before;                        ///< The counters of previous incarnations.
+
+  // The other shards of the tracker access these, too.
+  cluster::shard_progress progress;
+  std::atomic<std::uint64_t> tracker_changes{0}; ///< All shards count in that of shard 0.
 };
 
 // Chooses the presences that a restarted shard takes over from its earlier life, and their order.

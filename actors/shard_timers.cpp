@@ -4,20 +4,20 @@ namespace rollcall::actors {
 
 void shard_timers::set(timer which, std::optional<cluster::instant> deadline) {
   if (!deadline) return cancel(which);
-  const auto found = pending_.find(which);
-  if (found != pending_.end() && found->second.deadline == *deadline) return;
-  pending_.insert_or_assign(which, pending{*deadline, ++last_generation_});
-  send_(deadline, {timer_fired{which, last_generation_}});
+  pending_.insert_or_assign(which, *deadline);
+  if (in_flight_.insert({which, *deadline}).second)
+    send_(deadline, {timer_fired{which, *deadline}});
 }
 
 void shard_timers::set_no_later_than(timer which, cluster::instant deadline) {
   const auto found = pending_.find(which);
-  if (found == pending_.end() || deadline < found->second.deadline) set(which, deadline);
+  if (found == pending_.end() || deadline < found->second) set(which, deadline);
 }
 
 bool shard_timers::accept(const timer_fired& fired) {
+  in_flight_.erase({fired.which, fired.deadline});
   const auto found = pending_.find(fired.which);
-  if (found == pending_.end() || found->second.generation != fired.generation) return false;
+  if (found == pending_.end() || found->second != fired.deadline) return false;
   pending_.erase(found);
   return true;
 }

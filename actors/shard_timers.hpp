@@ -1,7 +1,8 @@
 // The messages that a shard receives from itself, and the bookkeeping that keeps them few.
 //
-// CAF cannot cancel a delayed message on every version. So each message of a timer carries a
-// number, and a message whose number is out of date is ignored.
+// CAF cannot cancel a delayed message on every version. So each message of a timer carries its
+// deadline, and is ignored if the timer has another one by then. A timer that returns to an earlier
+// deadline reuses the message that is still in flight.
 //
 // Pure: no actor, no clock. Thread-safety: none.
 #pragma once
@@ -15,6 +16,8 @@
 #include <limits>
 #include <map>
 #include <optional>
+#include <set>
+#include <utility>
 #include <variant>
 
 namespace rollcall::actors {
@@ -25,6 +28,7 @@ enum class timer : std::uint8_t {
   flush,        ///< Fires at `actions::wake_at`.
   leases,       ///< Fires when the next lease may expire.
   init_timeout, ///< Fires after the timeout that the handler's `init` has asked for.
+  release,      ///< Fires when a dispatched message has been held for too long.
 };
 
 /// Work that is due once the messages that are in the mailbox now have been handled.
@@ -34,11 +38,13 @@ enum class task : std::uint8_t {
   copy,        ///< Copy the next piece of a long list.
   free_memory, ///< Free the next piece of what readers have released.
   take_acks,   ///< Return credit to the subscribers that have acknowledged messages.
+  push,        ///< Send the changes that a dispatch of another shard depends on.
+  release,     ///< Deliver the dispatched messages that waited for another shard.
 };
 
 struct timer_fired {
   timer which = timer::heartbeat;
-  std::uint64_t generation = 0;
+  cluster::instant deadline{0};
 };
 
 /// A monitored actor has exited (actor_monitors.hpp).
@@ -78,14 +84,9 @@ public:
   void accept(task which) { posted_.reset(static_cast<std::size_t>(which)); }
 
 private:
-  struct pending {
-    cluster::instant deadline;
-    std::uint64_t generation;
-  };
-
   sender send_;
-  std::map<timer, pending> pending_;
-  std::uint64_t last_generation_ = 0;
+  std::map<timer, cluster::instant> pending_;
+  std::set<std::pair<timer, cluster::instant>> in_flight_;
   std::bitset<std::numeric_limits<std::underlying_type_t<task>>::max() + 1> posted_;
 };
 

@@ -276,7 +276,7 @@ caf::behavior supervisor::make_behavior() {
 template <class Message, class Sum, class Add>
 void supervisor::ask(std::size_t number, const Message& x,
                      const std::shared_ptr<gathering<Sum>>& all, Add add) {
-  using reply = reply_of<Message>;
+  using reply = Sum;
   const auto part = std::make_shared<reply_to<reply>>(all->template add_part<reply>(add));
   open_calls_.insert(part);
   const auto answered = [me = self_.address(), weak = std::weak_ptr{part}](expected<reply> y) {
@@ -334,6 +334,11 @@ void supervisor::handle(const replicas_msg& x, const reply_to<replicas_reply>& a
   ask_all(x, all, [all](const replicas_reply& one) {
     all->sum.replicas.insert(all->sum.replicas.end(), one.replicas.begin(), one.replicas.end());
   });
+}
+
+void supervisor::handle(const sync_msg& x, const reply_to<sync_reply>& answer) {
+  const auto all = std::make_shared<gathering<sync_reply>>(answer);
+  ask_all(x, all, [all](const sync_reply& one) { add_sync_reply(all->sum, one); });
 }
 
 void supervisor::handle(const stats_msg& x, const reply_to<stats_reply>& answer) {

@@ -46,6 +46,7 @@ public:
   void handle(const drain_msg&, const reply_to<void>&);
   void handle(const topics_msg&, const reply_to<topics_reply>&);
   void handle(const replicas_msg&, const reply_to<replicas_reply>&);
+  void handle(const sync_msg&, const reply_to<sync_reply>&);
   void handle(const stats_msg&, const reply_to<stats_reply>&);
   void handle(const subscribe_msg&, const reply_to<subscribe_reply>&);
   void handle(const renew_msg&, const reply_to<renew_reply>&);

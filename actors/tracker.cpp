@@ -490,6 +490,12 @@ expected<void> end(const std::shared_ptr<pool>& where, bool bye, millis timeout)
 
 } // namespace
 
+expected<sync_reply> tracker::sync(millis limit) const {
+  limit = std::clamp(limit, millis{0}, max_sync_timeout);
+  return with_timeout(std::min(timeout_, millis::max() - limit) + limit)
+      .ask_all<sync_reply>(sync_msg{static_cast<std::uint64_t>(limit.count())});
+}
+
 expected<void> tracker::drain(millis lease) const {
   return ask_all<void>(drain_msg{static_cast<std::uint64_t>(std::max(lease, millis{0}).count())});
 }
@@ -549,6 +555,10 @@ namespace rollcall::actors {
 
 expected<replica_infos> replicas_of(const tracker& t, std::size_t shard) {
   return (t.*access::ask<replica_infos, replica_infos_msg>())(shard, {});
+}
+
+expected<std::string> missing_drained(const tracker& t, std::size_t shard) {
+  return (t.*access::ask<std::string, await_drained_msg>())(shard, {});
 }
 
 expected<lease_changes_reply> change_leases(const tracker& t, std::size_t shard, lease_changes x) {

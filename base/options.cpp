@@ -39,12 +39,13 @@ constexpr option_row<tracker_options> tracker_rows[] = {
      [](tracker_options& x) -> option_value { return &x.clock_sample_periods; }, option_form::any,
      1, 10'000},
     {"flush-interval", "flush-interval", "TIME",
-     "how long changes are collected before they are sent",
+     "how long changes are collected under load before they are sent; a value above the default "
+     "applies at any load",
      [](tracker_options& x) -> option_value { return &x.flush_interval; }, option_form::any, 0,
      an_hour},
     {"max-frames-per-second", "max-frames-per-second", "N",
-     "limit on the frames that a shard sends per second; a shard with many peers collects changes "
-     "for longer to stay within it",
+     "frames per second that a shard aims at while it collects changes for many peers; a value "
+     "below the default applies at any load",
      [](tracker_options& x) -> option_value { return &x.max_frames_per_second; }, option_form::any,
      1, 1'000'000},
     {"link-grace", "link-grace", "TIME",

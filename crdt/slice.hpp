@@ -88,6 +88,8 @@ struct remote_slice : slice {
   bool shown = true;
   /// Only new births are shown: a sweep leaves hidden presences hidden. Implies `shown`.
   bool only_new = false;
+  /// While the slice is leaving: all its presences up to this dot were taken over.
+  dot taken_up_to = 0;
   /// The reason of leaves while the slice is hidden or dropped.
   leave_reason why_hidden = leave_reason::node_down;
 

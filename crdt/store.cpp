@@ -353,6 +353,7 @@ void store::set_leaving(const replica_id& id, bool on) {
   if (!s || s->leaving == on) return;
   if (on) return p_->showing.begin_leaving(*s);
   p_->showing.end_leaving(*s);
+  s->taken_up_to = 0;
   if (s->has_taken) p_->sweeping.turn(*s);
 }
 
@@ -370,6 +371,28 @@ void store::linger(const replica_id& id) {
 }
 
 std::size_t store::lingering() const noexcept { return p_->lingering.size(); }
+
+std::vector<std::pair<replica_id, clock_value>> store::leaving_copies(std::size_t max) {
+  std::vector<std::pair<replica_id, clock_value>> result;
+  const auto add = [&](remote_slice& s) {
+    if (!s.leaving || !s.shown || result.size() == max) return;
+    const bool all_taken = s.living.walk(s.taken_up_to, UINT64_MAX, [&](dot d, handle h) {
+      if (!p_->table->taken(h)) return false;
+      s.taken_up_to = std::min(d, s.prefix); // Presences may still arrive above the prefix.
+      return true;
+    });
+    if (!all_taken) result.emplace_back(s.id, s.prefix);
+  };
+  for (auto& [id, copy] : p_->lingering) add(*copy);
+  for (auto& [id, copy] : p_->copies) add(*copy);
+  return result;
+}
+
+clock_value store::shown_prefix(const replica_id& id) const {
+  const auto ended = p_->lingering.find(id);
+  const auto* s = ended != p_->lingering.end() ? ended->second.get() : p_->copy_of(id);
+  return s != nullptr && s->shown ? s->prefix : 0;
+}
 
 bool store::sweep(std::size_t max, replica_id& whose, changes& out) {
   return p_->sweeping.step(max, whose, out);

@@ -32,6 +32,7 @@
 #include <span>
 #include <string>
 #include <string_view>
+#include <utility>
 #include <vector>
 
 namespace rollcall::crdt {
@@ -150,6 +151,11 @@ public:
   /// The caller limits the number of such slices.
   void linger(const replica_id&);
   std::size_t lingering() const noexcept;
+  /// Returns at most `max` leaving or lingering copies that still show a presence, each with its
+  /// prefix. Complexity: O(copies), amortized.
+  std::vector<std::pair<replica_id, clock_value>> leaving_copies(std::size_t max);
+  /// Returns the prefix of a copy that is shown, which may be lingering. Otherwise returns 0.
+  clock_value shown_prefix(const replica_id&) const;
   /// Does one piece of the work of set_visible and drop: at most `max` presences (at
   /// least 1) of one slice, whose replica is stored in `whose`. Returns false, with
   /// `out` empty, if there was nothing to do:

@@ -53,6 +53,32 @@ deed operation(random r, int shards) {
   return d;
 }
 
+/// Adds dispatches and syncs right after some operations, while their changes are in flight.
+void add_dispatches_and_syncs(script& s, random r) {
+  const auto nodes = static_cast<std::size_t>(s.cluster.nodes);
+  const auto share = r.pick({0., 0., .1, .5}); // They repair gaps, which could hide other bugs.
+  for (std::size_t i = nodes, end = s.deeds.size(); i < end; ++i) {
+    if (!r.chance(share)) continue;
+    auto next = s.deeds[i];
+    next.at += instant{r.pick({0, 0, 1, 20})};
+    next.what = r.pick({deed::type::dispatch, deed::type::dispatch, deed::type::sync});
+    next.topic = "t" + std::to_string(r.below(6));
+    next.amount = 1 + r.index(std::max<std::size_t>(1, nodes - 1));
+    next.length = instant{r.pick({50, 3000, 20'000})};
+    if (next.what == deed::type::sync) next.node = r.index(nodes);
+    s.deeds.push_back(std::move(next));
+  }
+}
+
+bool has_reliable_links(const script& s) {
+  const auto& network = s.cluster.weather;
+  return s.cluster.links == link_mode::given && network.in_order && network.loss == 0
+         && network.duplication == 0 && network.corruption == 0
+         && std::none_of(s.deeds.begin(), s.deeds.end(), [](const deed& d) {
+              return d.on_links() || d.what == deed::type::lie;
+            });
+}
+
 } // namespace
 
 script drawn(std::uint64_t seed, const mix& m) {
@@ -89,10 +115,12 @@ script drawn(std::uint64_t seed, const mix& m) {
     d.at = at;
     d.node = n;
   }
+  add_dispatches_and_syncs(s, random{seed, "order"});
   for (auto* f : chosen(m, plan)) {
     random own{seed, f->name};
     f->arrange(s, own);
   }
+  s.cluster.older = has_reliable_links(s) && plan.below(2) == 0;
   if (std::none_of(s.ends.begin(), s.ends.end(), [](auto e) { return e == ending::runs; }))
     s.ends[must] = ending::runs; // at least one node must run
   return s;

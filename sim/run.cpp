@@ -77,6 +77,7 @@ public:
     must_agree();
     world_.check_reads();
     world_.check_all();
+    must_sync();
   }
 
   double allowed() const {
@@ -127,9 +128,26 @@ private:
       return world_.drain(d.node, d.length);
     case deed::type::end_actor:
       return world_.untrack_all(d.node, d.actor);
+    case deed::type::dispatch:
+      return world_.dispatch(d.node, d.topic, static_cast<int>((d.node + d.amount) % world_.size()));
+    case deed::type::sync:
+      return world_.sync(d.node, d.length);
     case deed::type::lie:
       return world_.lie(d.node, static_cast<int>(d.amount));
     }
+  }
+
+  /// No fault may leave a node unable to sync.
+  void must_sync() {
+    const auto before = world_.count().synced;
+    int running = 0;
+    for (int n = 0; n < world_.size(); ++n) {
+      running += world_.running(n) ? 1 : 0;
+      world_.sync(n, 3 * period());
+    }
+    world_.run_until(world_.now() + 3 * period());
+    if (static_cast<int>(world_.count().synced - before) != running * (running - 1) * world_.shards())
+      throw violation("S19: a sync times out in an idle cluster");
   }
 
   void must_agree() {

@@ -119,6 +119,11 @@ std::string in_words(const deed& d) {
     return who + " drains for " + seconds(d.length);
   case deed::type::end_actor:
     return "actor " + std::to_string(d.actor) + " of " + who + " dies";
+  case deed::type::dispatch:
+    return who + " dispatches to " + d.topic + " on the node " + std::to_string(d.amount)
+           + " places further";
+  case deed::type::sync:
+    return who + " syncs for at most " + seconds(d.length);
   case deed::type::lie:
     return who + " tells a lie of kind " + std::to_string(d.amount);
   }
@@ -134,6 +139,7 @@ std::string in_words(const script& s) {
                      + "\n" + of_weather(c.weather) + "\n" + of_options(c.options) + "\n";
   for (int n = 0; n < c.nodes; ++n)
     if ((c.newer >> n) & 1u) text += node(n) + " speaks a later version\n";
+  if (c.older) text += "each node takes its peers for a release before 0.10.0\n";
   auto deeds = s.deeds;
   std::stable_sort(deeds.begin(), deeds.end(),
                    [](const deed& a, const deed& b) { return a.at < b.at; });

@@ -33,6 +33,8 @@ struct deed {
     end_actor,
     drain, ///< with a lease of `length`
     lie,   ///< of kind `amount`
+    dispatch, ///< to `topic` on the node that is `amount` places further
+    sync,     ///< with a timeout of `length`
   };
   type what = type::start;
   instant at{0};

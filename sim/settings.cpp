@@ -17,7 +17,7 @@ settings settings::drawn(random& r) {
   o.max_silent_periods = r.pick<std::size_t>({2, 5, 10});
   if (r.below(3) == 0) o.down_period = 2 * o.broadcast_period;
   o.permdown_period = o.effective_down_period() + millis{r.pick({30'000, 60'000, 120'000})};
-  o.flush_interval = millis{r.pick({0, 25, 25, 25, 200})};
+  o.flush_interval = millis{r.pick({0, 25, 25, 30, 200})};
   auto& lim = o.limits;
   lim.max_frame_presences = r.pick<std::size_t>({1, 2, 5, 50});
   if (r.below(4) == 0) { // max_frame_bytes must fit the largest presence

@@ -43,6 +43,9 @@ struct settings {
   /// A bug of the shell: machines get the wall clock, which may be set, in place of the steady
   /// clock.
   bool wall_time = false;
+  /// Frames lose the fields of syncs, so each node takes its peers for a release before 0.10.0.
+  /// Syncs then require what TCP gives: links that neither lose, repeat nor reorder frames.
+  bool older = false;
 
   /// Returns a cluster without faults, with default options.
   static settings calm(int nodes = 3);

@@ -153,6 +153,8 @@ void world::take(const happening& e) {
     s.flush_set.reset();
     step(e.node, e.shard, cluster::timer_due{});
     return;
+  case happening::type::task:
+    return e.call();
   case happening::type::proceed:
     s.proceed_set = false;
     step(e.node, e.shard, cluster::proceed{});

@@ -104,6 +104,10 @@ public:
   /// Tracks the keys m<amount> to m1, up to the first that is tracked already.
   void track_many(int n, std::string_view topic, std::int64_t amount, std::uint64_t actor);
   void untrack_all(int n, std::uint64_t actor);
+  /// Sends a message to the shard of that topic on another node. `count` has the outcome.
+  void dispatch(int n, std::string_view topic, int to);
+  /// Starts a sync in each shard. `count` has the outcome.
+  void sync(int n, instant timeout);
   /// Passes any event to the machine, for frames made by tests.
   cluster::actions give(int n, const cluster::event&, int which = 0);
 
@@ -133,6 +137,9 @@ public:
   /// Returns true if the readiness check of that node has passed since it started.
   bool is_ready(int n) const;
   std::size_t peers_skipped(int n) const; ///< by that check, because they made no progress
+  /// Returns true once the peers show no drained presences that this node lacks. The first call
+  /// starts the check (`op_await_drained`), so make it when the node is ready.
+  bool has_drained(int n);
   /// Returns true if all running nodes see what the running owners hold.
   bool agreed();
   /// Returns true if no node sees a presence of an ended life.
@@ -148,6 +155,8 @@ public:
   struct counts {
     std::uint64_t events = 0, frames[cluster::frame_kind_count] = {}, reports = 0, rebirths = 0,
                   refused = 0, downs = 0, unknown = 0;
+    std::uint64_t dispatched = 0, delivered = 0;
+    std::uint64_t synced = 0, sync_timeouts = 0; ///< peers, in the results of all shards
   };
   const counts& count() const noexcept { return count_; }
   std::uint64_t digest() const noexcept { return digest_; }
@@ -168,6 +177,7 @@ private:
       tick,
       flush,
       proceed,
+      task,
     };
     type what = type::call;
     bool script = false;
@@ -184,10 +194,17 @@ private:
     rollcall::ref ref;
     std::optional<rollcall::ref> prev_ref;
   };
+  /// What a replica had acknowledged at some moment.
+  struct history {
+    const life* of = nullptr;
+    crdt::clock_value clock = 0;
+  };
+  struct order_state;
   struct shard {
     std::unique_ptr<cluster::gossip> machine;
     std::unique_ptr<observer> eyes;
     std::shared_ptr<behind_watch> lateness;
+    std::shared_ptr<order_state> order;
     life* own = nullptr;
     std::map<identity_no, acknowledged> acked; ///< acknowledged presences
     unsigned life_no = 0;                      ///< timers of former lives are ignored
@@ -262,6 +279,17 @@ private:
   int shard_of(std::string_view topic) const;
   void absorb(std::uint64_t) noexcept; // adds to the digest
   void absorb(std::string_view) noexcept;
+
+  // world_order.cpp
+  void begin_order(int n, int s);
+  history history_of(int n, int s) const;
+  void check_shows(const char* promise, int n, int s, int owner, const history&);
+  void follow_order(int n, int s, const cluster::actions&);
+  void post(int n, int s, instant when, std::function<void()> task);
+  void release_dispatches(int n, int s);
+  void record_sync(int n, int s, std::uint64_t number);
+  void check_sync(int n, int s, const cluster::sync_result&);
+  void check_nothing_waits(int n, int s) const;
 
   // world_state.cpp
   void check_own(int n, int s) const;

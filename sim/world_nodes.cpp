@@ -56,6 +56,7 @@ void world::begin(int n, int s, std::uint64_t start_us) {
                                        wall_clock(h));
   x.eyes = std::make_unique<observer>(truth_at(s), options(), now_);
   x.lateness = std::make_shared<behind_watch>();
+  begin_order(n, s);
   x.flush_set.reset();
   x.proceed_set = false;
   if (h.hears != nullptr) h.hears->begins(s, id);

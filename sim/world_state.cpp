@@ -123,6 +123,7 @@ void world::check_nothing_left() const {
       if (id != x.machine->self() && st.gap_beyond(id)) bad("S1: a gap is left");
     if (!h.readiness->is_ready()) bad("S16: a node never becomes ready");
     if (!x.machine->peers_behind().empty()) bad("L4: an idle node says that it is behind");
+    check_nothing_waits(static_cast<int>(&h - hosts_.data()), s);
     if (st.sweeping()) bad("S4: a sweep does not end");
     if (st.shared_table()->size() != alive[static_cast<std::size_t>(s)])
       bad("S4: the table holds " + std::to_string(st.shared_table()->size()) + " of "

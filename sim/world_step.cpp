@@ -87,6 +87,7 @@ actions world::step(int n, int s, const event& ev, const letter* read, bool dama
   if (std::holds_alternative<say_bye>(ev)) x.drain_asked.reset(); // it ends without waiting
   if (x.drain_asked && !m.drain_waits()) check_drain(n, s);
   follow_up(n, s, did);
+  follow_order(n, s, did);
   return did;
 }
 

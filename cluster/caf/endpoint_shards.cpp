@@ -178,14 +178,17 @@ dispatched endpoint::dispatch(const send_dispatch& x) {
   payload += x.topic;
   payload += x.content;
   const auto size = payload.size();
-  const auto message =
-      caf::make_message(pack(packet_kind::dispatch, encode(envelope{x.tracker, x.shard, payload})));
+  // Peers acknowledge the payload only, so the stamp takes its share of the limit instead.
+  const auto max_backlog =
+      x.max_backlog - x.max_backlog / (size + x.stamp.size()) * x.stamp.size();
+  const auto message = caf::make_message(
+      pack(packet_kind::dispatch, encode(envelope{x.tracker, x.shard, payload, x.stamp})));
   for (std::size_t i = 0; i < x.nodes.size(); ++i) {
     const auto& node = x.nodes[i];
     const auto remote = remotes_.find(mesh_->link_to(node));
     const auto b = blocked_.find(node);
     if (remote == remotes_.end() || (b != blocked_.end() && b->second.out)) continue;
-    if (!remote->second.backlog.take(size, x.max_backlog)) continue;
+    if (!remote->second.backlog.take(size, max_backlog)) continue;
     compat::send(this, remote->second.handle, message);
     result.sent[i] = true;
   }
@@ -211,7 +214,8 @@ void endpoint::on_dispatch(channel_id channel, const std::string& bytes) {
   const auto* shard = receiver_of(x.envelope, mesh_->node_of(channel));
   if (shard == nullptr) return;
   compat::send(this, *shard,
-               message_for_topic{std::string{topic}, std::string{in.bytes(in.left())}});
+               message_for_topic{std::string{topic}, std::string{in.bytes(in.left())},
+                                 std::string{mesh_->node_of(channel)}, std::string{x.envelope.stamp}});
 }
 
 void endpoint::on_dispatch_done(channel_id channel, std::string_view body) {

@@ -116,6 +116,7 @@ struct send_dispatch {
   std::string topic;
   std::string content;
   std::size_t max_backlog = 0; ///< limit of undelivered bytes to one node
+  std::string stamp{};         ///< see cluster/wire/stamp.hpp
 };
 struct dispatched {
   std::vector<bool> sent; ///< in the order of `nodes`: the link is up, and the limit not reached
@@ -124,6 +125,8 @@ struct dispatched {
 struct message_for_topic {
   std::string topic;
   std::string content;
+  std::string from{}; ///< the node that has dispatched it
+  std::string stamp{};
 };
 
 // -- control -------------------------------------------------------------------

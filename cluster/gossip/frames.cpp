@@ -42,6 +42,7 @@ void gossip::impl::on(const frame_in& e) {
   }
   check_name_conflict(f, e.wall_us);
   if (f.from.name == st.self().name || from_the_future(f, e.wall_us)) return;
+  touch(f.from.name);
   auto* p = admit(f, !e.link.empty());
   if (!p) return;
   const auto* ours = find_clock(f.clocks, st.self());
@@ -53,6 +54,8 @@ void gossip::impl::on(const frame_in& e) {
     p->flow.clear();
   else if (ours != nullptr)
     p->flow.acknowledged(*ours);
+  if (ours != nullptr) p->acks.acknowledged(*ours, now);
+  hear_sync(*p, f, ours);
   if (auto clock = find_clock(f.clocks, f.from)) {
     hear_clock(*p, *clock);
     // A frame that names us was sent after we started.
@@ -93,6 +96,8 @@ peer* gossip::impl::admit(const frame& f, bool by_link) {
       drop(i, true, leave_reason::node_left);
     }
     ended.end(f.from, now);
+    if (i = peers.find(name); i != peers.end()) i->second.link.said_bye = true;
+    syncs.excuse(name);
     return nullptr;
   }
   i = peers.find(name); // it may have been dropped just now
@@ -113,6 +118,7 @@ peer* gossip::impl::admit(const frame& f, bool by_link) {
   }
   p.life->heard = p.life->last_frame = now;
   p.link.awaits_frame = false;
+  p.link.said_bye = false;
   if (!p.link.is_receiving(now)) p.life->fresh.record_idle_link(now);
   if (p.link.up) {
     p.life->node = p.link.node;
@@ -168,6 +174,7 @@ void gossip::impl::correct(peer& p, const frame& f, const incarnation& known) {
   if (p.corrected && now - *p.corrected < opt.broadcast_period) return;
   p.corrected = now;
   auto h = heartbeat();
+  h.answers_syncs = true;
   replica_id higher{f.from.name, known};
   if (!find_clock(h.clocks, higher)) h.clocks.emplace_back(std::move(higher), 0);
   box.send(f.from.name, h);
@@ -224,6 +231,7 @@ frame gossip::impl::heartbeat() const {
 frame gossip::impl::heartbeat_to(const peer& p) const {
   auto f = heartbeat();
   if (p.up()) f.clocks.emplace_back(p.life->id, p.life->copy->prefix);
+  f.answers_syncs = true;
   f.drain_heard = p.up() && p.life->lease;
   return f;
 }
@@ -235,7 +243,8 @@ void gossip::impl::on_heartbeat(peer& p, const frame& f, std::string_view bytes)
   const bool whole = merge_some(p, f, bytes.size(), at);
   for (auto& d : f.deltas)
     if (auto r = std::get_if<crdt::range>(&d.what); r && d.slice == f.from) hear_clock(p, r->b);
-  if (!f.deltas.empty() && p.flow.received(bytes.size(), peer_window) && p.link.up) {
+  if (!f.deltas.empty() && (p.flow.received(bytes.size(), peer_window) || f.wants_ack)
+      && p.link.up) {
     p.flow.told_clocks();
     box.send(f.from.name, heartbeat_to(p));
   }
@@ -331,6 +340,7 @@ void gossip::impl::merge_piece() {
   const auto i = peers.find(name);
   if (i == peers.end() || !i->second.pending) return; // that life is gone
   auto& p = i->second;
+  touch(name);
   if (!merge_some(p, p.pending->what, p.pending->bytes.size(), p.pending->at))
     return merging.push_back(name);
   const auto all = std::move(p.pending);
@@ -339,28 +349,36 @@ void gossip::impl::merge_piece() {
 
 // -- pulls --------------------------------------------------------------------
 
-void gossip::impl::pull(peer& p) {
-  if (!p.link.up || !p.up() || p.pending || !p.pull.may_ask(now, opt.broadcast_period)) return;
+bool gossip::impl::may_pull(const peer& p) const {
+  if (!p.link.up || !p.up() || p.pending || !p.pull.may_ask(now, opt.broadcast_period)) return false;
   // Rule "patient": a second answer would take as long as the first, and delay it.
-  if (p.link.may_be_receiving(now) && p.pull.may_be_in_transit(now, opt.pool_size)) return;
-  ask(p, std::nullopt); // from the start
+  return !p.link.may_be_receiving(now) || !p.pull.may_be_in_transit(now, opt.pool_size);
+}
+
+void gossip::impl::pull(peer& p) {
+  if (may_pull(p)) ask(p, std::nullopt); // from the start
 }
 
 void gossip::impl::ask(peer& p, std::optional<answer_position> at) {
   if (!p.link.up) return p.pull.abandon();
   p.pull.asked(now, at);
   ++stats.pulls;
+  ++p.sync.open_pulls;
+  p.sync.answered_at.reset();
   frame f;
   f.kind = frame_kind::pull;
   f.from = st.self();
   f.clocks = {own_clock(), {p.life->id, p.life->copy->prefix}};
   f.at = std::move(at);
   f.read_proof = p.pull.read();
+  f.answers_syncs = true;
   box.send(p.life->id.name, f);
 }
 
 void gossip::impl::on_pull(peer& p, const frame& f) {
   if (!p.link.up) return;
+  // A peer does not pull again at once if we drop its pull, or while it merges a part in pieces.
+  const auto doubtful = std::exchange(p.sync.doubtful, st.clock());
   if (p.answered.is_in_transit(f.read_proof, now)) { // rule "in_transit"
     // A few repeated pulls are normal on a slow link, and are no reason for an alert.
     if (p.answered.count_repeat() > answer_window::max_unread) ++stats.pulls_dropped;
@@ -389,6 +407,8 @@ void gossip::impl::on_pull(peer& p, const frame& f) {
     p.reply.emplace(crdt::answer_id{st.self(), ++answer_no}, st, clock ? *clock : st.clock());
     if (!p.reply->cut(0, st, size, reply, now)) return p.reply.reset();
   }
+  const auto* part = reply.deltas.empty() ? nullptr : std::get_if<crdt::part>(&reply.deltas[0].what);
+  if (part == nullptr || part->a == 0) p.sync.doubtful = doubtful;
   reply.read_proof = box.unforeseen();
   const auto bytes = outbox::pack(reply);
   p.pace.record_frame({p.reply->last_limit(), bytes->size(), reply.read_proof, reply.at->last, now});

@@ -35,7 +35,7 @@ constexpr bool is_one_of = (std::is_same_v<E, Es> || ...);
 /// The events that have a reply, which is `shutting_down` after bye.
 template <class E>
 constexpr bool is_operation = is_one_of<E, op_track, op_track_many, op_update, op_restore,
-                                        op_untrack, op_untrack_all, op_drain>;
+                                        op_untrack, op_untrack_all, op_drain, op_sync>;
 
 } // namespace
 
@@ -72,6 +72,7 @@ void gossip::impl::finish() {
   if (st.clock() != flushed && oldest_change_ms == 0) oldest_change_ms = wall_ms();
   if (flush_now || (wake_at && *wake_at <= now)) flush(false);
   if (sweep_now) sweep_piece();
+  if (!closed) report_progress();
 
   std::erase_if(out.reports, [](const report& r) { return r.changes.empty(); });
   for (auto& r : out.reports)
@@ -79,7 +80,7 @@ void gossip::impl::finish() {
   out.frames = box.take();
   if (closed) return; // by this step
   out.wake_at = wake_at;
-  for (const auto& t : {next_grace, next_lease})
+  for (const auto& t : {next_grace, next_lease, next_sync_check})
     if (t && (!out.wake_at || *t < *out.wake_at)) out.wake_at = t;
   out.more = !untracks.empty() || !merging.empty() || st.sweeping() || has_drained_presences();
 }
@@ -293,6 +294,9 @@ actions gossip::step(const event& ev, instant now) {
 void gossip::publish() { impl_->st.publish(); }
 bool gossip::draining() const noexcept { return impl_->drain.has_value(); }
 bool gossip::drain_waits() const { return impl_->drain_waits(); }
+bool gossip::has_unsent_changes() const noexcept { return impl_->st.clock() != impl_->flushed; }
+std::uint64_t gossip::local_changes() const noexcept { return impl_->local_changes; }
+void gossip::count_other_changes(std::uint64_t n) noexcept { impl_->unpaced_changes += n; }
 void gossip::take_back(actions x) noexcept { impl_->take_back(x); }
 const replica_id& gossip::self() const noexcept { return impl_->st.self(); }
 const crdt::store& gossip::state() const noexcept { return impl_->st; }

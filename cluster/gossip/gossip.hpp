@@ -75,6 +75,20 @@ struct op_drain {
 };
 /// The most time that `drain_waits` returns true: a peer may have stopped.
 inline constexpr instant most_drain_wait{1'000};
+/// Waits until each linked peer shows our changes so far, and we show its changes. `actions::sync`
+/// is its number, and `actions::synced` of this or a later step has its result. errc: limit_reached.
+struct op_sync {
+  instant timeout;
+  std::span<const std::string> strangers = {}; ///< Linked nodes that do not run this tracker.
+};
+/// The limit on open syncs times their peers. They take about 100 MB then.
+inline constexpr std::size_t max_sync_waits = 262'144;
+/// Sends these nodes the changes that wait for the next flush.
+struct op_push {
+  std::span<const std::string> nodes;
+};
+/// Starts the check whose result is `gossip::missing_drained`. Only the first one has an effect.
+struct op_await_drained {};
 /// Every broadcast_period. `wall_us`: the wall clock in µs, from which the lag of changes is
 /// measured (tracker_stats::lag) and by which our changes are stamped; 0: unknown.
 struct tick {
@@ -112,7 +126,8 @@ struct say_bye {}; ///< orderly stop: flushes, says bye to all; afterwards only 
 
 using event = std::variant<op_track, op_track_many, op_update, op_restore, op_untrack,
                            op_untrack_all, op_actors_gone, op_drain, tick, timer_due, proceed,
-                           frame_in, link_up, link_down, flip_a_bit, say_bye, link_receiving>;
+                           frame_in, link_up, link_down, flip_a_bit, say_bye, link_receiving,
+                           op_sync, op_push, op_await_drained>;
 
 // -- actions: what the shell carries out, in this order -----------------------
 /// Joins and leaves of one slice in one step: one `handle_diff`. The handles are valid
@@ -135,6 +150,22 @@ struct outgoing {
   std::shared_ptr<const std::string> bytes;
 };
 
+/// How far readers see the changes of a peer.
+struct visible_progress {
+  /// The clock of an incarnation from which no more changes will come.
+  static constexpr auto ended = ~crdt::clock_value{0};
+
+  std::string node;
+  std::uint64_t start_us = 0; ///< The start of its incarnation, or 0 if the peer is forgotten.
+  crdt::clock_value clock = 0;
+};
+
+struct sync_result {
+  std::uint64_t number = 0;
+  std::vector<std::string> synced;    ///< Node names, sorted.
+  std::vector<std::string> timed_out; ///< Node names, sorted.
+};
+
 struct actions {
   errc code = errc::none;           ///< of an operation: what to answer
   std::optional<rollcall::ref> ref; ///< of track and update
@@ -147,6 +178,9 @@ struct actions {
   std::vector<outgoing> frames;         ///< 2.
   std::vector<replica_event> events;    ///< 3.
   std::vector<std::uint64_t> untracked; ///< actors whose op_untrack_all is complete
+  std::vector<visible_progress> visible; ///< of the peers that this step concerned
+  std::uint64_t sync = 0;                ///< of op_sync: its number
+  std::vector<sync_result> synced;
   /// When to send `timer_due`: the end of the flush window, of a link's grace or of a
   /// lease. Each step returns the current value: keep one timer, and set it again when
   /// the value has changed.
@@ -198,6 +232,14 @@ public:
   bool drain_waits() const;
   /// Returns the peers whose presences are shown although our copy is out of date, by name.
   std::vector<std::string> peers_behind() const;
+  /// Returns an empty string once the peers show no presences of a leaving node that we lack, and
+  /// we have those that replaced them. Otherwise says what is missing. See `op_await_drained`.
+  std::string missing_drained() const;
+  bool has_unsent_changes() const noexcept;
+  /// Returns the number of local joins, updates and leaves so far.
+  std::uint64_t local_changes() const noexcept;
+  /// Adds changes of the tracker's other shards to the rate that determines the flush window.
+  void count_other_changes(std::uint64_t) noexcept;
   /// The counters of the machine; other members are 0.
   const tracker_stats& stats() const noexcept;
 

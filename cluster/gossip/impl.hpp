@@ -4,6 +4,7 @@
 //   local.cpp    local operations, the flush, lives of our own, the orderly stop
 //   frames.cpp   frames: lives and clocks, deltas, pulls
 //   peers.cpp    links; up, down, permdown; drains and leases; eviction when a limit is reached
+//   sync.cpp     what is visible of each peer; syncs; the wait for drained presences
 //
 // Beside it, and without it: flow.hpp (frames, windows and answers under way), lives.hpp (when a
 // peer is down, and which lives are over).
@@ -11,9 +12,12 @@
 
 #include "base/indexed_map.hpp"
 #include "cluster/gossip/flow.hpp"
+#include "cluster/gossip/flush_pacer.hpp"
 #include "cluster/gossip/gossip.hpp"
 #include "cluster/gossip/lives.hpp"
 #include "cluster/gossip/pace.hpp"
+#include "cluster/gossip/sync_state.hpp"
+#include "cluster/gossip/sync_table.hpp"
 #include "crdt/slice.hpp"
 
 #include <array>
@@ -21,6 +25,7 @@
 #include <map>
 #include <memory>
 #include <optional>
+#include <set>
 #include <span>
 #include <string>
 
@@ -59,6 +64,9 @@ struct peer {
   std::optional<instant> corrected;   ///< when it was last sent a higher life of its name
   std::optional<incarnation> refused; ///< the life too far ahead that was reported last
   std::optional<bool> hears_us;       ///< as in replica_info
+  crdt::clock_value pushed = 0;       ///< Our clock when it was last sent changes before a flush.
+  ack_timer acks;
+  peer_sync sync;
 
   bool up() const noexcept { return life && life->up; }
 
@@ -73,6 +81,15 @@ struct peer {
     pending.reset();
     drain_heard = false;
     hears_us.reset();
+    sync = {};
+    forget_requests();
+  }
+
+  /// Call it when our frames in flight are lost, or will be ignored.
+  void forget_requests() {
+    pushed = 0;
+    acks = {};
+    sync.round.reset();
   }
 };
 
@@ -139,12 +156,15 @@ struct gossip::impl { // NOLINT(clang-analyzer-optin.performance.Padding): order
   void untrack_piece(); ///< of `untracks`
   void finish_untracks(std::uint64_t actor);
   bool flush(bool tick);        ///< pushes the open delta; returns false if it is empty
-  instant flush_window() const; ///< how long changes are gathered
+  bool open_window();           ///< returns true if this flush must be acknowledged
+  void on(const op_push&);
+  bool push_early(peer&);
   struct cut_frames {
     std::vector<outbox::bytes> frames;
     std::size_t bytes = 0;
+    bool has_parts = false;
   };
-  cut_frames cut_open_delta(crdt::clock_value a, std::uint64_t oldest_ms);
+  cut_frames cut_open_delta(crdt::clock_value a, std::uint64_t oldest_ms, bool wants_ack);
   void check_name_conflict(const frame&, std::uint64_t wall_us);
   void be_reborn(const incarnation& above, std::uint64_t most_start_us);
 
@@ -170,6 +190,7 @@ struct gossip::impl { // NOLINT(clang-analyzer-optin.performance.Padding): order
   void merged(peer&, const frame&, const merge_position&); ///< the whole frame
   void audit(peer&, const frame&);                         ///< its sum with that of our copy
   void on_pull(peer&, const frame&);
+  bool may_pull(const peer&) const;
   void pull(peer&);
   void ask(peer&, std::optional<answer_position>);
 
@@ -204,6 +225,23 @@ struct gossip::impl { // NOLINT(clang-analyzer-optin.performance.Padding): order
   void check_leases();
   void drop_drained_piece();
 
+  // -- sync.cpp
+  crdt::clock_value visible_clock(const peer&) const;
+  void touch(std::string_view name);
+  void report_progress();
+  void on(const op_sync&);
+  std::uint64_t open_sync(const std::vector<std::string>& names, instant timeout);
+  void advance_sync(peer&);
+  void collect_syncs();
+  void hear_sync(peer&, const frame&, const crdt::clock_value* ours);
+  void answer_sync(peer&);
+  void sync_by_pull(peer&);
+  void hear_sync_by_pull(peer&, const frame&, const crdt::clock_value* ours);
+  void on(const op_await_drained&);
+  void begin_drain_round();
+  void compare_leaving(const frame&);
+  void end_drain_round();
+
   const tracker_options opt;
   const std::size_t peer_window; ///< bytes under way to a peer: our part of max_outstanding_bytes
   const limits cutting;          ///< limits of our frames
@@ -213,6 +251,14 @@ struct gossip::impl { // NOLINT(clang-analyzer-optin.performance.Padding): order
   peer_map peers;
   lives ended;
   liveness alive;
+
+  flush_pacer pacer{opt};
+  std::uint64_t local_changes = 0;
+  std::uint64_t unpaced_changes = 0; ///< of all shards, since the last flush
+  sync_table syncs;
+  std::optional<instant> next_sync_check; ///< Is set while a sync is open.
+  std::optional<drain_check> drains;
+  std::set<std::string> revealing; ///< peers whose hidden presences the sweep is still showing
 
   crdt::clock_value flushed = 0; ///< the open delta is (flushed, st.clock()]
   std::uint64_t flushed_sum = 0; ///< of the own slice at that clock

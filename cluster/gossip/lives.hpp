@@ -52,6 +52,7 @@ struct link_state {
   incarnation node{}; ///< the life of the node that has the link; zero: not known
   std::optional<instant> received_at{}; ///< the last `link_receiving`
   bool awaits_frame = false;            ///< No frame has arrived since then.
+  bool said_bye = false;                ///< Its shard has shut down, and no other has started.
 
   /// A slow link may deliver nothing for seconds, while TCP retransmits or serves other links.
   static constexpr instant max_pause{6000};

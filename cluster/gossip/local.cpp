@@ -81,7 +81,7 @@ void gossip::impl::on(const op_restore& e) {
   out.prev_ref = e.what.prev_ref;
   // A restored life is announced as a whole: its first presence does not flush at once.
   report_changes(std::move(did));
-  if (std::exchange(flush_now, false)) wake_at = now + flush_window();
+  if (std::exchange(flush_now, false)) wake_at = now + opt.flush_interval;
 }
 
 void gossip::impl::on(const op_untrack& e) {
@@ -141,6 +141,11 @@ void gossip::impl::finish_untracks(std::uint64_t actor) {
 
 void gossip::impl::report_changes(crdt::changes did) {
   if (did.empty()) return;
+  for (const auto& change : did) {
+    if (!change.join && change.why == leave_reason::updated) continue; // Its join is counted.
+    ++local_changes;
+    ++unpaced_changes;
+  }
   if (drain) only_seen(did);
   auto& all = report_of(st.self());
   if (all.empty())
@@ -172,13 +177,49 @@ void gossip::impl::on(const timer_due&) {
   check_leases();
 }
 
-/// The flush window: flush_interval, or longer if a frame per peer and window would
-/// exceed max_frames_per_second.
-instant gossip::impl::flush_window() const {
+bool gossip::impl::open_window() {
   std::int64_t up = 0;
-  for (auto& [name, p] : peers.in_order()) up += p.link.up && p.up();
-  const auto most = static_cast<std::int64_t>(opt.max_frames_per_second);
-  return std::max(instant{opt.flush_interval}, instant{up * 1000 / most});
+  bool slow = false;
+  for (auto& [name, p] : peers.in_order()) {
+    if (!p.link.up || !p.up()) continue;
+    ++up;
+    // An earlier release does not acknowledge on request, so the speed of its link is unknown.
+    slow = slow || p.sync.support != sync_support::native || p.acks.is_slow(now);
+  }
+  pacer.count_changes(std::exchange(unpaced_changes, 0), now);
+  const bool wants_ack = pacer.count_flush(up, now);
+  window_ends = now + (slow ? pacer.full_window(up) : pacer.window(up));
+  return wants_ack;
+}
+
+/// A flush costs a frame for every peer. So if only a few peers need the changes now, they get a
+/// copy, and the window stays open.
+void gossip::impl::on(const op_push& e) {
+  if (st.clock() == flushed) return;
+  const auto push = [this](const std::string& name) {
+    const auto i = peers.find(name);
+    return i == peers.end() || !i->second.link.up || push_early(i->second);
+  };
+  if (2 * e.nodes.size() >= peers.size() || !std::all_of(e.nodes.begin(), e.nodes.end(), push))
+    flush(false);
+}
+
+/// Returns false if the peer cannot be sent the changes in one range.
+bool gossip::impl::push_early(peer& p) {
+  if (!p.up()) return false;
+  auto rest = st.begin_answer(std::max(flushed, p.pushed));
+  if (st.done(rest)) return true;
+  if (!rest.by_log) return false;
+  auto range = st.next_piece(rest, {}, cutting.max_frame_presences, cutting.max_frame_bytes);
+  if (!range || !st.done(rest)) return false;
+  auto f = heartbeat();
+  f.deltas.push_back(std::move(*range));
+  const auto bytes = outbox::pack(f);
+  if (!p.flow.fits(bytes->size(), peer_window)) return false;
+  p.pushed = st.clock();
+  p.flow.sent(p.pushed, bytes->size());
+  box.send(p.life->id.name, f.kind, bytes);
+  return true;
 }
 
 /// Closes the open delta (flushed, clock] and pushes it. It is encoded once and sent to
@@ -191,20 +232,22 @@ bool gossip::impl::flush(bool tick) {
   flushed = b;
   const auto oldest = std::exchange(oldest_change_ms, 0);
   flushed_sum = st.audit_sum(st.self());
-  window_ends = now + flush_window();
+  const bool wants_ack = open_window();
   changed = true; // rule "echo": see the tick
   silent = 0;
 
   auto takes_deltas = [](const peer& p) { return p.link.up && p.up(); };
   const bool wanted = std::any_of(peers.begin(), peers.end(),
                                   [&](const auto& x) { return takes_deltas(x.second); });
-  const auto cut = wanted ? cut_open_delta(a, oldest) : cut_frames{};
+  const auto cut = wanted ? cut_open_delta(a, oldest, wants_ack) : cut_frames{};
   const bool too_large = wanted && cut.frames.empty(); // all peers pull it, without waiting
   std::vector<std::string_view> deltas_to, bare_to;
   for (auto& [name, p] : peers.in_order()) {
     if (!p.link.up) continue;
     if (p.up() && !cut.frames.empty() && p.flow.fits(cut.bytes, peer_window)) {
       p.flow.sent(b, cut.bytes);
+      if (wants_ack) p.acks.requested(b, now);
+      if (cut.has_parts) p.sync.doubtful = b;
       deltas_to.push_back(name);
     } else if (tick || !p.life || (too_large && p.up())) {
       bare_to.push_back(name);
@@ -222,10 +265,11 @@ bool gossip::impl::flush(bool tick) {
 /// Cuts (a, clock] into frames. Returns none if they exceed the send window of a peer:
 /// then only the clocks go out, and each peer pulls at its own pace.
 gossip::impl::cut_frames gossip::impl::cut_open_delta(crdt::clock_value a,
-                                                      std::uint64_t oldest_ms) {
+                                                      std::uint64_t oldest_ms, bool wants_ack) {
   cut_frames cut;
   const crdt::answer_id id{st.self(), ++answer_no};
   auto e = st.begin_answer(a);
+  cut.has_parts = !e.by_log;
   while (!st.done(e)) {
     auto piece = st.next_piece(e, id, cutting.max_frame_presences, cutting.max_frame_bytes);
     if (!piece) return {};
@@ -233,6 +277,7 @@ gossip::impl::cut_frames gossip::impl::cut_open_delta(crdt::clock_value a,
     frame f;
     if (last) {
       f = heartbeat();
+      f.wants_ack = wants_ack;
     } else {
       f.kind = frame_kind::heartbeat;
       f.from = st.self();
@@ -302,6 +347,8 @@ void gossip::impl::be_reborn(const incarnation& above, std::uint64_t most_start_
     p.reply.reset();
     p.pull.abandon();
     p.drain_heard = false;
+    p.forget_requests();
+    p.sync.doubtful = 0;
   }
   flushed_sum = 0;
   ++stats.rebirths;

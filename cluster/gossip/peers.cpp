@@ -36,6 +36,9 @@ void gossip::impl::on(const link_up& e) {
   p.pull.abandon();
   p.flow.clear();
   p.answered.clear();
+  p.forget_requests();
+  p.sync.open_pulls = 0;
+  touch(e.node);
   greet(*i);
 }
 
@@ -120,11 +123,13 @@ void gossip::impl::check_catch_up(peer& p) {
   if (!life.copy->only_new) return;
   if (life.copy->prefix < life.catch_up_clock && now < life.catch_up_deadline) return;
   st.set_visible(life.id, true);
+  revealing.insert(life.id.name);
   sweep_now = true;
 }
 
 void gossip::impl::hide(peer& p) {
   p.life->up = false;
+  touch(p.life->id.name);
   count_gap(p);
   if (!p.life->lease) { // otherwise it is shown until the lease ends
     st.set_leaving(p.life->id, false);
@@ -149,6 +154,7 @@ void gossip::impl::drop(peer_map::iterator i, bool final, leave_reason why) {
   }
   sweep_now = true;
   p.forget_life();
+  touch(id.name);
   count_gap(p);
   p.link.deadline.reset();
   note(tracker_event_kind::replica_permdown, id);

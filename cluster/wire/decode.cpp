@@ -457,7 +457,7 @@ public:
     unsigned seen = 0;
     while (r.field(tag, field)) {
       if ((seen == 0) != (tag == tag_from)) return false;   // the first field, and only once
-      auto bit = tag <= tag_oldest_change ? 1u << tag : 0u; // 0: a field of a later version
+      auto bit = tag < frame_tag_end ? 1u << tag : 0u;      // 0: a field of a later version
       if ((seen & bit) != 0 && tag != tag_range && tag != tag_part) return false;
       seen |= bit;
       if (!read_field(tag, field)) return false;
@@ -489,6 +489,16 @@ private:
     case tag_oldest_change:
       out_.oldest_change_ms = r.varint();
       return r.done();
+    case tag_answers_syncs:
+      return out_.answers_syncs = true;
+    case tag_wants_ack:
+      return out_.wants_ack = true;
+    case tag_sync_request:
+      return mark(r, out_.sync_request.emplace());
+    case tag_sync_response:
+      return mark(r, out_.sync_response.emplace());
+    case tag_leaving:
+      return leaving(r);
     case tag_range:
       return range(r);
     case tag_part:
@@ -501,6 +511,22 @@ private:
     default:
       return true;
     }
+  }
+
+  static bool mark(reader r, sync_mark& out) {
+    out.number = r.varint();
+    out.clock = r.varint();
+    return r.done();
+  }
+
+  bool leaving(reader r) {
+    while (r.ok() && r.left() != 0 && out_.leaving.size() < max_leaving) {
+      auto& [who, clock] = out_.leaving.emplace_back();
+      who.name = r.blob(1, max_name_bytes);
+      who.inc = r.incarnation();
+      clock = r.varint();
+    }
+    return r.done();
   }
 
   void define(reader& r) {

@@ -407,6 +407,8 @@ private:
   std::size_t capacity() {
     auto n = head_size + 96 + 2 + v + 2 * bound(frame_.from) + 3 * v;
     for (auto& [replica, clock] : frame_.clocks) n += bound(replica) + v;
+    n += 8 * v; // the fields of syncs
+    for (auto& [replica, clock] : frame_.leaving) n += bound(replica) + v;
     if (frame_.at) n += bound(frame_.at->answer.from) + 3 * v;
     for (auto& d : frame_.deltas) {
       n += 64 + bound(d.slice) + 5 * v;
@@ -474,6 +476,7 @@ private:
       number(varint_size(frame_.oldest_change_ms));
       number(frame_.oldest_change_ms);
     }
+    sync_fields();
     std::size_t parts = 0;
     for (auto& d : frame_.deltas) {
       if (auto r = std::get_if<crdt::range>(&d.what))
@@ -481,6 +484,30 @@ private:
       else
         part(d, std::get<crdt::part>(d.what), known_[parts++]);
     }
+  }
+
+  void sync_fields() {
+    if (frame_.answers_syncs) number(tag_answers_syncs), number(0);
+    if (frame_.wants_ack) number(tag_wants_ack), number(0);
+    mark(tag_sync_request, frame_.sync_request);
+    mark(tag_sync_response, frame_.sync_response);
+    if (frame_.leaving.empty()) return;
+    auto field = open_field(tag_leaving);
+    for (const auto& [who, clock] : frame_.leaving) {
+      number(who.name.size());
+      bytes(who.name);
+      write_life(who.inc);
+      number(clock);
+    }
+    close_field(field);
+  }
+
+  void mark(frame_tag tag, const std::optional<sync_mark>& x) {
+    if (!x) return;
+    auto field = open_field(tag);
+    number(x->number);
+    number(x->clock);
+    close_field(field);
   }
 
   void word(frame_tag tag, const std::optional<std::uint64_t>& x) {

@@ -46,6 +46,14 @@ struct answer_position {
   bool last = false;   ///< in a state: no piece follows
 };
 
+/// One half of the round trip of a sync.
+struct sync_mark {
+  std::uint64_t number = 0;    ///< The requester chooses it, and the response repeats it.
+  crdt::clock_value clock = 0; ///< The sender's clock, which the receiver must reach.
+
+  friend bool operator==(const sync_mark&, const sync_mark&) = default;
+};
+
 struct frame {
   frame_kind kind = frame_kind::heartbeat;
   replica_id from;
@@ -70,6 +78,14 @@ struct frame {
   std::shared_ptr<const void> storage = nullptr;
   /// Heartbeat: the audit's sum of the sender's own slice, at its clock in `clocks`.
   std::optional<std::uint64_t> sum = std::nullopt;
+  /// The sender responds to `wants_ack` and `sync_request`. Every frame that names the receiver in
+  /// `clocks` has this flag, unless its sender runs a release before 0.10.0.
+  bool answers_syncs = false;
+  bool wants_ack = false; ///< Heartbeat with deltas: the receiver must acknowledge it at once.
+  std::optional<sync_mark> sync_request{};
+  std::optional<sync_mark> sync_response{};
+  /// With `sync_response`: the leaving slices of which the sender shows presences, and their prefixes.
+  clock_list leaving{};
 };
 
 /// Encodes a frame. The views of the deltas need not outlive the call.
@@ -103,6 +119,8 @@ std::optional<frame_kind> peek_kind(std::string_view bytes) noexcept;
 //     drain  = milliseconds
 //     sum    = 8 bytes, little-endian
 //     oldest change = wall time in ms
+//     sync request, sync response = number clock
+//     leaving = (name inc clock)*           it does not use the table of replicas
 //     range  = replica subfield*            bounds = a (b - a)        as_of = (as_of - end)
 //     part   = replica subfield*            bounds = x (y - x) a
 //     births = count birth*
@@ -149,6 +167,12 @@ enum frame_tag : std::uint64_t {
   tag_clock_ahead = 11, ///< a flag: the field is empty
   tag_drain_heard = 12, ///< a flag: the field is empty
   tag_oldest_change = 13,
+  tag_answers_syncs = 14, ///< a flag: the field is empty
+  tag_wants_ack = 15,     ///< a flag: the field is empty
+  tag_sync_request = 16,
+  tag_sync_response = 17,
+  tag_leaving = 18,
+  frame_tag_end, ///< This tag and higher ones belong to later versions.
 };
 
 enum delta_tag : std::uint64_t {
@@ -190,6 +214,9 @@ inline constexpr std::size_t max_frame_bytes = 32u * 1024 * 1024;
 /// (cluster/wire/packing.hpp). Senders cut frames by the unpacked size, so a correct frame is
 /// far below this limit.
 inline constexpr std::size_t max_built_bytes = max_frame_bytes;
+
+/// Limit of `frame::leaving`: more nodes than a deploy stops at once.
+inline constexpr std::size_t max_leaving = 256;
 
 /// Limit of the deltas in a frame. A delta of seven bytes takes half a kilobyte in memory, and
 /// a correct frame has only a few.

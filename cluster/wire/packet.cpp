@@ -226,7 +226,7 @@ std::string printable(std::string_view text, std::size_t most) {
 
 namespace {
 
-enum : std::uint64_t { part_tracker = 1, part_shard = 2, part_payload = 3 };
+enum : std::uint64_t { part_tracker = 1, part_shard = 2, part_payload = 3, part_stamp = 4 };
 
 constexpr std::uint64_t max_shard = 4095;
 
@@ -235,12 +235,13 @@ constexpr std::uint64_t max_shard = 4095;
 std::string encode(const envelope& x) {
   assert(!x.tracker.empty() && x.tracker.size() <= max_name_bytes && x.shard <= max_shard);
   std::string out;
-  out.reserve(head_size + 32 + x.tracker.size() + x.payload.size());
+  out.reserve(head_size + 32 + x.tracker.size() + x.stamp.size() + x.payload.size());
   out.resize(head_size);
   put_head(out.data(), wire_type::envelope, wire_version, wire_version_min, 0);
   writer w{out};
   w.field(part_tracker, x.tracker);
   w.field(part_shard, x.shard);
+  if (!x.stamp.empty()) w.field(part_stamp, x.stamp);
   w.field(part_payload, x.payload);
   const std::string_view all = out;
   seal(out.data(), out.size(), all.substr(all.size() - x.payload.size()));
@@ -257,7 +258,7 @@ decoded_envelope decode_envelope(std::string_view bytes, std::size_t max_payload
   std::uint64_t tag = 0;
   reader body, all{bytes.substr(head_size)};
   while (ok && all.field(tag, body)) {
-    if (tag < part_tracker || tag > part_payload) continue; // a field of a later version
+    if (tag < part_tracker || tag > part_stamp) continue; // a field of a later version
     ok = (seen & (1u << tag)) == 0;
     seen |= 1u << tag;
     if (tag == part_tracker) {
@@ -266,14 +267,16 @@ decoded_envelope decode_envelope(std::string_view bytes, std::size_t max_payload
     } else if (tag == part_shard) {
       x.shard = static_cast<std::uint32_t>(body.varint(max_shard));
       ok = ok && body.done();
+    } else if (tag == part_stamp) {
+      x.stamp = body.bytes(body.left());
     } else {
       x.payload = body.bytes(body.left());
       ok = ok && x.payload.size() <= max_payload;
     }
   }
   const auto head = open(bytes, wire_type::envelope, wire_version, x.payload);
-  const bool whole =
-      ok && all.done() && seen == (1u << part_tracker | 1u << part_shard | 1u << part_payload);
+  constexpr auto required = 1u << part_tracker | 1u << part_shard | 1u << part_payload;
+  const bool whole = ok && all.done() && (seen & required) == required;
   result.code = head.code != errc::none || whole ? head.code : errc::bad_frame;
   if (result.code == errc::none) result.envelope = x;
   return result;

@@ -106,6 +106,7 @@ struct envelope {
   std::string_view tracker; ///< 1 to max_name_bytes bytes
   std::uint32_t shard = 0;  ///< below 4096
   std::string_view payload; ///< a frame, see cluster/wire/frame.hpp; not checked here
+  std::string_view stamp{}; ///< of a dispatch, see cluster/wire/stamp.hpp; not checked here
 };
 
 std::string encode(const envelope&);

@@ -246,6 +246,7 @@ struct why_reply {
 /// sender arrive in order. Errors: bad_topic; cannot_travel (in a cluster also for handles of actors
 /// inside `content`) and too_large (limits::max_dispatch_bytes), both checked even if no actor of
 /// another node is in the topic.
+/// A receiver's node first lists what this tracker had acknowledged, or waits 5 s for that.
 struct dispatch_msg {
   std::string topic;
   caf::message content;
@@ -256,6 +257,21 @@ struct dispatch_msg {
 struct dispatch_reply {
   std::uint64_t nodes = 0;
   std::uint64_t actors = 0;
+};
+
+// -- sync ------------------------------------------------------------------------
+
+/// Waits until every linked peer lists what this tracker had acknowledged before, and this tracker
+/// lists what they had acknowledged -> sync_reply. It takes one round trip. It is not a lock: two
+/// nodes can both sync, find a key absent, and track it. Errors: limit_reached.
+struct sync_msg {
+  std::uint64_t timeout_ms = 3000; ///< The longest wait for a peer. At most a day counts.
+};
+/// Node names, sorted. A node is in neither list if it had no link, does not run this tracker, or
+/// has shut down meanwhile.
+struct sync_reply {
+  std::vector<std::string> synced;
+  std::vector<std::string> timed_out;
 };
 
 // -- subscriptions ---------------------------------------------------------------
@@ -469,6 +485,8 @@ ROLLCALL_MESSAGE(why_msg, topic, key)
 CAF_ADD_TYPE_ID(rollcall, (rollcall::why_reply))
 ROLLCALL_MESSAGE(find_reader_msg, node, tracker)
 ROLLCALL_MESSAGE(reader_reply, reader)
+ROLLCALL_MESSAGE(sync_msg, timeout_ms)
+ROLLCALL_MESSAGE(sync_reply, synced, timed_out)
 
 CAF_END_TYPE_ID_BLOCK(rollcall)
 

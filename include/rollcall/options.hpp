@@ -74,11 +74,12 @@ struct tracker_options {
   std::optional<millis> down_period{}; ///< default: broadcast_period * max_silent_periods * 2
   millis permdown_period{1'200'000};
   std::size_t clock_sample_periods = 2;
-  /// The first change after a quiet time is sent at once; changes that follow within
-  /// this time are sent together. 0: each is sent at once.
+  /// How long a shard collects changes under load: at a high rate, with many peers, or on a slow
+  /// link. Otherwise it sends each change at once. A value above the default applies at any load,
+  /// except to the first change after a quiet time. `dispatch` and `sync` do not wait for it.
   millis flush_interval{25};
-  /// A shard with many peers gathers changes for (peers / this number) seconds, if that is longer
-  /// than flush_interval. So it sends at most about this many frames a second.
+  /// Under load, a shard collects changes for (peers / this number) seconds if that is longer than
+  /// flush_interval. A value below the default applies at any load.
   std::size_t max_frames_per_second = 1000;
   /// A node is down if its link is lost and not back within this time. nullopt: it is
   /// down after `down_period` only, like a node that is silent while its link is up.

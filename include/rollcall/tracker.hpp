@@ -204,6 +204,9 @@ public:
   // -- state -------------------------------------------------------------------
   [[nodiscard]] expected<std::vector<replica_state>> replicas() const;
   [[nodiscard]] expected<tracker_stats> stats() const;
+  /// Exchanges all acknowledged changes with the linked peers: see sync_msg. Peers that do not
+  /// respond within `limit` are named in the reply. The call blocks for at most `limit + timeout()`.
+  [[nodiscard]] expected<sync_reply> sync(millis limit = millis{sync_msg{}.timeout_ms}) const;
   /// Returns the handle of a tracked actor; asks the other node if it is not local. From then on CAF
   /// keeps that actor alive there until it ends by itself, as with every handle that it sends.
   /// Errors: nopresence if it is not tracked (any more), unreachable.

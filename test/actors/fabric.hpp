@@ -24,6 +24,7 @@ public:
           },
           [this, name](const rollcall::cluster::send_frame& x) { pass(name, x); },
           [this, name](const rollcall::cluster::send_dispatch& x) { return pass(name, x); },
+          [](const rollcall::cluster::get_peers&) { return rollcall::cluster::peer_list{}; },
           [](const rollcall::cluster::resolve_remote&) -> caf::result<rollcall::cluster::resolved> {
             return rollcall::make_error(errc::unreachable); // handles cannot be sent here
           },
@@ -80,7 +81,7 @@ private:
       if (!sent) continue;
       ++dispatches_[node];
       rollcall::compat::anon_send(found->second,
-                                  rollcall::cluster::message_for_topic{x.topic, x.content});
+                                  rollcall::cluster::message_for_topic{x.topic, x.content, name, x.stamp});
     }
     return result;
   }

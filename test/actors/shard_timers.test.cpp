@@ -57,6 +57,18 @@ TEST_CASE("timers: set_no_later_than only ever advances a deadline") {
   CHECK(x.times == std::vector<std::optional<instant>>{instant{30}, instant{20}});
 }
 
+TEST_CASE("timers: a distant deadline has one message, however often it is interrupted") {
+  recorded_timers x;
+  for (int at = 1; at <= 10; ++at) {
+    x.timers.set_no_later_than(timer::leases, instant{1000});
+    x.timers.set_no_later_than(timer::leases, instant{at});
+    CHECK(x.timers.accept(x.fired(x.messages.size() - 1)));
+  }
+  x.timers.set(timer::leases, instant{1000});
+  CHECK(x.messages.size() == 11);
+  CHECK(x.timers.accept(x.fired(0)));
+}
+
 TEST_CASE("timers: a task is in the mailbox at most once") {
   recorded_timers x;
   x.timers.post(task::copy);

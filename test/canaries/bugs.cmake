@@ -3,8 +3,8 @@
 #
 #   canary(<bug> <file> <text of the file> <the same with the bug in it, behind its switch>)
 #
-# The text must occur once in the file. The switch is canary(bug::<bug>), see canary.hpp. A bug that
-# needs several changes has several entries.
+# The text must occur once in the file; whitespace is ignored. The switch is canary(bug::<bug>), see
+# canary.hpp. A bug that needs several changes has several entries.
 
 # -- the data layer -----------------------------------------------------------
 
@@ -312,8 +312,8 @@ canary(arriving cluster/gossip/peers.cpp
   [[if (p.up() && p.life->node == p.link.node && p.link.may_be_receiving(now) && !canary(bug::arriving))]])
 
 canary(patient cluster/gossip/frames.cpp
-  [[&& p.pull.may_be_in_transit(now, opt.pool_size)) return;]]
-  [[&& p.pull.may_be_in_transit(now, opt.pool_size) && !canary(bug::patient)) return;]])
+  [[|| !p.pull.may_be_in_transit(now, opt.pool_size);]]
+  [[|| !p.pull.may_be_in_transit(now, opt.pool_size) || canary(bug::patient);]])
 
 canary(in_transit cluster/gossip/frames.cpp
   [[if (p.answered.is_in_transit(f.read_proof, now)) {]]
@@ -349,6 +349,20 @@ canary(early_ready cluster/gossip/readiness.cpp
 canary(unflushed_greeting cluster/gossip/frames.cpp
   [[if (!p.life && st.clock() != flushed) flush(false);]]
   [[if (!p.life && st.clock() != flushed && !canary(bug::unflushed_greeting)) flush(false);]])
+
+# -- order --------------------------------------------------------------------
+
+canary(dispatch_order cluster/gossip/dispatch_order.cpp
+  [[if (progress.clock_ == 0) continue;]]
+  [[if (progress.clock_ == 0 || (shard != shard_ && canary(bug::dispatch_order))) continue;]])
+
+canary(sync_merged cluster/gossip/sync.cpp
+  [[if (visible_clock(p) < owed->clock) return;]]
+  [[if (visible_clock(p) < owed->clock && !canary(bug::sync_merged)) return;]])
+
+canary(sync_fetched cluster/gossip/sync.cpp
+  [[visible_clock(p) >= *round->their_clock]]
+  [[(visible_clock(p) >= *round->their_clock || canary(bug::sync_fetched))]])
 
 # -- the mesh: names, addresses, contests -------------------------------------
 

@@ -71,6 +71,10 @@ enum class bug : std::uint8_t {
   catch_up,
   early_ready,
   unflushed_greeting,
+  // order
+  dispatch_order,
+  sync_merged,
+  sync_fetched,
   end, ///< of the bugs that rollcall_sim runs
   // the membership machine: names, addresses, contests
   lost_in_line,

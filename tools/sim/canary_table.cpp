@@ -65,6 +65,10 @@ constexpr canary_row table[] = {
     {"catch_up", bug::catch_up, false, "a replica that is back is shown before its changes are merged"},
     {"early_ready", bug::early_ready, false, "a node is ready once it has heard from its peers"},
     {"unflushed_greeting", bug::unflushed_greeting, false, "the greeting of a newcomer omits unflushed changes"},
+    // Errors of order.
+    {"dispatch_order", bug::dispatch_order, false, "a dispatch waits only for the changes of its own shard"},
+    {"sync_merged", bug::sync_merged, false, "a peer responds to a sync before it shows the requester's changes"},
+    {"sync_fetched", bug::sync_fetched, false, "a sync completes before the peer's changes are shown"},
 };
 // clang-format on
 

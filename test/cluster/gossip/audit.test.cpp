@@ -12,7 +12,7 @@ namespace {
 const std::string a_meta{rollcall::meta{{"status", "here"}}.bytes()};
 
 struct two {
-  two() {
+  explicit two(const tracker_options& options = {}) : n(options) {
     n.start("a", {1, 1});
     n.start("b", {1, 1});
     n.link();
@@ -72,7 +72,7 @@ TEST_CASE("audit: sums agree after joins, updates, leaves and a new life") {
 }
 
 TEST_CASE("flush: the first change after a quiet time is sent at once, later ones are gathered") {
-  two t;
+  two t{tracker_options{.flush_interval = 50ms}};
   t.n.now += 100ms;
   const auto first = t.n.give("a", op_track{"room", "one", 1, a_meta});
   REQUIRE(first.frames.size() == 1);
@@ -81,8 +81,8 @@ TEST_CASE("flush: the first change after a quiet time is sent at once, later one
   const auto second = t.n.give("a", op_track{"room", "two", 1, a_meta});
   CHECK(second.frames.empty());
   REQUIRE(second.wake_at);
-  CHECK(*second.wake_at == t.n.now + 24ms);
-  t.n.now += 24ms;
+  CHECK(*second.wake_at == t.n.now + 49ms);
+  t.n.now += 49ms;
   CHECK(t.n.give("a", timer_due{}).frames.size() == 1);
 }
 

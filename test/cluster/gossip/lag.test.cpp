@@ -23,7 +23,7 @@ std::uint64_t count(const tracker_stats& s) {
 /// Returns two linked machines. `a_ahead`: how far a's wall clock is ahead of b's.
 regression::net with_wall_clocks(instant a_ahead = 0ms) {
   const auto wall = instant{year_2025_us / 1000} + 1h;
-  regression::net n;
+  regression::net n{{.max_frames_per_second = 500}}; // The window is always 25 ms.
   n.wall_clocks = {{"a", wall + a_ahead}, {"b", wall}};
   n.start("a", {1, 1});
   n.start("b", {1, 1});

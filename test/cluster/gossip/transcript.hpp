@@ -156,7 +156,7 @@ private:
   static std::string says(const replica_id& x) { return test::says(x); }
   static std::string says(const cluster::frame& x) { return test::says(x); }
 
-  regression::net net_;
+  regression::net net_{{.max_frames_per_second = 500}}; ///< The window is always 25 ms.
   std::vector<regression::mail> delayed_;
   std::uint64_t lives_ = 0;
   std::ostringstream out_;

@@ -8,6 +8,7 @@
 //
 // and append the new lines to the file of the version that wrote them (a later
 // version begins a file of its own). Existing lines never change.
+#include "cluster/wire/stamp.hpp"
 #include "test/catch.hpp"
 #include "test/cluster/wire/samples.hpp"
 #include "test/cluster/wire/text.hpp"
@@ -103,6 +104,15 @@ std::vector<recording> samples() {
   out.push_back({"vouch", pack_life(packet_kind::vouch, {"b", {5, 6}})});
   out.push_back({"complaint", pack(packet_kind::complaint, "the address is wrong")});
   out.push_back({"bye_packet", pack(packet_kind::bye)});
+  f = {};
+  f.from = replica("node-b", 7);
+  f.answers_syncs = f.wants_ack = true;
+  f.sync_request = {3, 41};
+  f.sync_response = {300, 42};
+  f.leaving = {{replica("n1"), 5}, {replica("n2"), 500}};
+  add(f);
+  const std::vector<shard_clock> clocks{{0, 1'732'345'678'901'234, 7}, {5, 1'732'345'678'901'999, 300}};
+  out.push_back({"envelope", encode(envelope{"lobby", 3, "a message", encode_stamp(clocks)})});
   return out;
 }
 
@@ -114,6 +124,23 @@ std::string says_all(const frame& f) {
   if (f.read_proof != 0) out += " | read proof " + std::to_string(f.read_proof);
   if (f.clock_ahead) out += " | clock ahead";
   if (f.sum) out += " | sum " + std::to_string(*f.sum);
+  if (f.answers_syncs) out += " | answers syncs";
+  if (f.wants_ack) out += " | wants ack";
+  const auto mark = [](const sync_mark& x) {
+    return std::to_string(x.number) + " " + std::to_string(x.clock);
+  };
+  if (f.sync_request) out += " | sync request " + mark(*f.sync_request);
+  if (f.sync_response) out += " | sync response " + mark(*f.sync_response);
+  for (const auto& [who, clock] : f.leaving)
+    out += " | leaving " + says(who) + " " + std::to_string(clock);
+  return out;
+}
+
+std::string says_all(const envelope& x) {
+  auto out = says(x);
+  for (const auto& [shard, start_us, clock] : decode_stamp(x.stamp, 8))
+    out += " | stamp " + std::to_string(shard) + " " + std::to_string(start_us) + " "
+           + std::to_string(clock);
   return out;
 }
 
@@ -161,7 +188,7 @@ std::string read(const std::string& kind, const std::string& bytes) {
   }
   if (kind == "envelope") {
     const auto x = decode_envelope(bytes);
-    return x.code == errc::none ? says(x.envelope) : "";
+    return x.code == errc::none ? says_all(x.envelope) : "";
   }
   if (kind == "preamble") {
     const auto head = read_preamble_head(bytes);

@@ -1,0 +1,22 @@
+// Finds out whether the peers list presences of a drained node that this node cannot get.
+//
+// This is not part of `ready_check`. A program that waits until it is ready, and only then tracks
+// its keys again, would wait for its own drain to expire.
+#pragma once
+
+#include "rollcall/tracker.hpp"
+
+#include <cstddef>
+#include <string>
+
+namespace rollcall::actors {
+
+/// Returns what is missing, for people. Returns an empty string, from then on, once those presences
+/// have moved or expired. The first call starts the check, so make it when the node is ready.
+std::string missing_drained(const tracker&);
+
+/// The same for one shard.
+struct await_drained_msg {};
+expected<std::string> missing_drained(const tracker&, std::size_t shard);
+
+} // namespace rollcall::actors

@@ -1,0 +1,84 @@
+#include "cluster/gossip/flush_pacer.hpp"
+
+#include <algorithm>
+
+namespace rollcall::cluster {
+
+namespace {
+
+/// Up to this many changes per second are sent one by one to up to `few_peers` peers. That takes
+/// a fraction of one core. A caller that tracks in a loop is faster, so its changes are batched.
+constexpr std::int64_t max_unbatched_rate = 8000;
+constexpr std::int64_t few_peers = 3;
+/// With this many peers, the default window alone gives the default `max_frames_per_second`.
+constexpr std::int64_t many_peers = 25;
+/// The span of the moving average. It is longer than the default window, so that the rate does not
+/// fall to zero between two batches.
+constexpr std::int64_t rate_span_ms = 40;
+/// The window is full long before this rate. The limit lets the average recover soon after a burst.
+constexpr std::int64_t max_counted_rate = 16 * max_unbatched_rate;
+/// More flushes in one millisecond are a burst, which the average would notice too late.
+constexpr unsigned max_flushes_per_ms = 16;
+/// Acknowledgements then add 3 % to the number of frames.
+constexpr unsigned flushes_per_ack = 32;
+
+} // namespace
+
+void ack_timer::requested(crdt::clock_value clock, instant now) noexcept {
+  if (requested_at_) return;
+  requested_at_ = now;
+  clock_ = clock;
+}
+
+void ack_timer::acknowledged(crdt::clock_value clock, instant now) noexcept {
+  if (!requested_at_ || clock < clock_) return;
+  // Batching empties the queue of a slow link, which then looks fast. So batching lasts much longer
+  // than the delay that caused it. The limit is for a peer that was merely suspended.
+  constexpr int penalty = 100;
+  constexpr instant max_penalty{10'000};
+  const auto excess = now - *requested_at_ - max_round_trip;
+  slow_until_ = std::max(slow_until_, now + std::min(penalty * excess, max_penalty));
+  requested_at_.reset();
+}
+
+flush_pacer::flush_pacer(const tracker_options& options) noexcept
+    : flush_interval_(options.flush_interval),
+      max_frames_per_second_(static_cast<std::int64_t>(options.max_frames_per_second)),
+      is_fixed_(options.flush_interval > tracker_options{}.flush_interval
+                || options.max_frames_per_second < tracker_options{}.max_frames_per_second) {}
+
+void flush_pacer::count_changes(std::uint64_t changes, instant now) noexcept {
+  const auto elapsed = std::max<std::int64_t>(0, (now - counted_at_).count());
+  counted_at_ = now;
+  const auto span = std::max(elapsed, rate_span_ms);
+  const auto added = static_cast<std::int64_t>(changes) * 1000;
+  rate_ = std::min((rate_ * (span - elapsed) + added) / span, max_counted_rate);
+}
+
+bool flush_pacer::count_flush(std::int64_t peers, instant now) noexcept {
+  burst_ = now == flushed_at_ ? burst_ + 1 : 1;
+  flushed_at_ = now;
+  return adapts(peers) && ++flushes_ % flushes_per_ack == 0;
+}
+
+bool flush_pacer::adapts(std::int64_t peers) const noexcept {
+  return !is_fixed_ && peers > 0 && peers < many_peers;
+}
+
+instant flush_pacer::full_window(std::int64_t peers) const noexcept {
+  return std::max(flush_interval_, instant{peers * 1000 / max_frames_per_second_});
+}
+
+instant flush_pacer::window(std::int64_t peers) const noexcept {
+  const auto full = full_window(peers);
+  if (!adapts(peers)) return full;
+  // The frames of a cluster grow with the square of its size. The cube makes their total fall.
+  const auto cube = [](std::int64_t x) { return x * x * x; };
+  const auto limit = max_unbatched_rate * cube(few_peers) / cube(std::max(peers, few_peers));
+  if (rate_ <= limit) return std::min(full, instant{burst_ < max_flushes_per_ms ? 0 : 1});
+  // At the limit a frame holds 16 changes. The window then grows with the square of the rate.
+  constexpr std::int64_t first_batch = 16;
+  return std::min(full, instant{first_batch * 1000 * rate_ * rate_ / cube(limit)});
+}
+
+} // namespace rollcall::cluster

@@ -1,0 +1,65 @@
+// Decides for how long a shard collects changes after a flush.
+//
+// A frame for each change gives the shortest delay, and costs CPU time and bytes for each peer. So
+// the window is zero while that cost is small. It grows to the full window with the rate of
+// changes and the number of peers, and while a peer is slow to acknowledge.
+//
+// Pure. Thread-safety: none.
+#pragma once
+
+#include "base/instant.hpp"
+#include "crdt/delta.hpp"
+#include "rollcall/options.hpp"
+
+#include <cstdint>
+#include <optional>
+
+namespace rollcall::cluster {
+
+/// Tells from the delay of acknowledgements whether the link to one peer is slow.
+class ack_timer {
+public:
+  /// Twice the default window. Next to a longer round trip, the window adds little delay.
+  static constexpr instant max_round_trip{50};
+
+  /// A frame up to that clock has asked for an acknowledgement.
+  void requested(crdt::clock_value, instant now) noexcept;
+  void acknowledged(crdt::clock_value, instant now) noexcept;
+  bool is_slow(instant now) const noexcept {
+    return now < slow_until_ || (requested_at_ && now - *requested_at_ > max_round_trip);
+  }
+
+private:
+  std::optional<instant> requested_at_; ///< The time of the oldest open request.
+  crdt::clock_value clock_ = 0;
+  instant slow_until_ = instant::min();
+};
+
+class flush_pacer {
+public:
+  explicit flush_pacer(const tracker_options&) noexcept;
+
+  /// Counts the changes that the shards of the tracker have made since the previous call.
+  void count_changes(std::uint64_t changes, instant now) noexcept;
+  /// Counts a flush. Returns true if its frame must ask for an acknowledgement.
+  bool count_flush(std::int64_t peers, instant now) noexcept;
+
+  /// Returns the longest window, which the options determine.
+  instant full_window(std::int64_t peers) const noexcept;
+  /// Returns the window that follows the last flush if no link is slow.
+  instant window(std::int64_t peers) const noexcept;
+
+private:
+  bool adapts(std::int64_t peers) const noexcept;
+
+  instant flush_interval_;
+  std::int64_t max_frames_per_second_;
+  bool is_fixed_;         ///< The options ask for more batching than the defaults.
+  std::int64_t rate_ = 0; ///< A moving average of the changes per second.
+  instant counted_at_{0};
+  instant flushed_at_{0};
+  unsigned burst_ = 0; ///< The number of flushes in the millisecond `flushed_at_`.
+  unsigned flushes_ = 0;
+};
+
+} // namespace rollcall::cluster

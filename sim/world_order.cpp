@@ -1,0 +1,214 @@
+// Dispatches and syncs, and the checks of what they promise (S18 and S19).
+#include "cluster/gossip/dispatch_order.hpp"
+#include "sim/world.hpp"
+
+#include <algorithm>
+
+namespace rollcall::sim {
+
+using namespace cluster;
+
+struct world::order_state {
+  /// One side of a sync when it began.
+  struct side {
+    history had;
+    std::uint64_t downs = 0;
+    bool is_awaited = false;
+  };
+  struct message {
+    int from;
+    std::vector<history> had; ///< by shard
+    instant arrived;
+  };
+
+  explicit order_state(dispatch_order messages) : order(std::move(messages)) {}
+
+  shard_progress progress;
+  dispatch_order order;
+  std::map<std::string, message> held; ///< The key is the message's topic, which is unique.
+  std::set<std::string> overdue;
+  std::optional<instant> wake_at;
+  std::map<std::uint64_t, std::map<int, side>> syncs; ///< by number, then by node
+  std::uint64_t downs = 0;                            ///< How often it has hidden a peer.
+};
+
+void world::begin_order(int n, int s) {
+  auto& state = shard_at(n, s).order;
+  // As in a tracker, a shard's progress survives its restart, and with it the shards that wait.
+  const auto lookup = [this, n](std::uint32_t other) -> shard_progress& {
+    return shard_at(n, static_cast<int>(other)).order->progress;
+  };
+  dispatch_order fresh{static_cast<std::uint32_t>(s), options().pool_size, lookup};
+  if (!state) state = std::make_shared<order_state>(fresh);
+  state->order = std::move(fresh);
+  state->held.clear();
+  state->overdue.clear();
+  state->wake_at.reset();
+  state->syncs.clear();
+  state->progress.restart();
+  state->progress.update(machine(n, s), {});
+}
+
+world::history world::history_of(int n, int s) const {
+  const auto* own = shard_at(n, s).own;
+  return {own, own->clock};
+}
+
+/// Checks that a shard of node `n` shows the joins and leaves of that history of `owner`.
+void world::check_shows(const char* promise, int n, int s, int owner, const history& had) {
+  if (had.of->over || host_at(owner).has_lied) return;
+  // After its clock was set back, a node is taken for its earlier incarnation until it is reborn.
+  for (const auto& other : truth_at(s).lives())
+    if (other.get() != had.of && other->id.name == had.of->id.name
+        && other->id.inc.start_us >= had.of->id.inc.start_us)
+      return;
+  const auto* copy = machine(n, s).state().find(had.of->id);
+  if (copy != nullptr && (copy->leaving || copy->has_taken)) return; // S12 and S13 apply.
+  const auto& shown = shard_at(n, s).eyes->of(*had.of);
+  for (const auto* presence : had.of->alive)
+    if (presence->dot <= had.clock && find_dot(shown, presence->dot) == nullptr)
+      fail(promise + (" the join of " + to_string(*presence)), machine(n, s));
+  for (const auto* presence : shown)
+    if (presence->died != 0 && presence->died <= had.clock)
+      fail(promise + (" the leave of " + to_string(*presence)), machine(n, s));
+}
+
+void world::follow_order(int n, int s, const actions& did) {
+  auto& state = *shard_at(n, s).order;
+  for (const auto& event : did.events)
+    if (event.what == tracker_event_kind::replica_down) ++state.downs;
+  for (const auto waiter : state.progress.update(machine(n, s), did.visible))
+    post(n, static_cast<int>(waiter), now_,
+         [=, this] { release_dispatches(n, static_cast<int>(waiter)); });
+  if (did.sync != 0) record_sync(n, s, did.sync);
+  for (const auto& result : did.synced) check_sync(n, s, result);
+}
+
+/// Passes a task through the inbox of the shard's present incarnation.
+void world::post(int n, int s, instant when, std::function<void()> task) {
+  happening event;
+  event.what = happening::type::task;
+  event.node = n;
+  event.shard = s;
+  event.life = shard_at(n, s).life_no;
+  event.call = std::move(task);
+  queue_.push(when, std::move(event));
+}
+
+// -- dispatch -----------------------------------------------------------------
+
+// The message has a delay of its own, so it may overtake frames. In a tracker, it overtakes the
+// frames that wait in the mailbox of another shard.
+void world::dispatch(int n, std::string_view topic, int to) {
+  if (n == to || !running(n) || paused(n) || !running(to)) return;
+  if (host_at(n).told[static_cast<std::size_t>(to)] == 0 || way_at(n, to).blocked) return;
+  say(name_of(n), "dispatches to " + name_of(to));
+  const int s = shard_of(topic);
+  const auto departure = shard_at(n, s).order->order.depart({&host_at(to).name, 1});
+  for (const auto number : departure.must_push)
+    post(n, static_cast<int>(number), now_, [this, n, other = static_cast<int>(number)] {
+      const auto nodes = shard_at(n, other).order->progress.take_push_requests();
+      step(n, other, op_push{nodes});
+    });
+  std::vector<history> had(options().pool_size);
+  for (int other = 0; other < shards(); ++other)
+    had[static_cast<std::size_t>(other)] = history_of(n, other);
+  const auto id = std::to_string(++count_.dispatched);
+  const instant delay{1 + r_.index(static_cast<std::size_t>(weather.delay.count()))};
+  post(to, s, now_ + delay, [=, this] {
+    auto& state = *shard_at(to, s).order;
+    state.held.emplace(id, order_state::message{n, had, now_});
+    state.order.hold(name_of(n), {id, {}, departure.stamp}, now_);
+    release_dispatches(to, s);
+  });
+}
+
+/// S18: the node that delivers a message shows what the sender had acknowledged, unless it has
+/// reported that those changes are overdue.
+void world::release_dispatches(int n, int s) {
+  auto& state = *shard_at(n, s).order;
+  const auto released = state.order.release(now_);
+  for (const auto& delivered : released.messages) {
+    const auto message = state.held.at(delivered.topic);
+    state.held.erase(delivered.topic);
+    const auto sender = name_of(message.from);
+    say(name_of(n), "delivers a message of " + sender);
+    ++count_.delivered;
+    if (now_ - message.arrived >= dispatch_order::max_hold
+        && std::count(released.overdue.begin(), released.overdue.end(), sender) != 0)
+      state.overdue.insert(sender);
+    if (state.overdue.contains(sender)) continue;
+    for (int other = 0; other < shards(); ++other)
+      check_shows("S18: a message has overtaken", n, other, message.from,
+                  message.had[static_cast<std::size_t>(other)]);
+  }
+  if (std::exchange(state.wake_at, released.wake_at) != released.wake_at && released.wake_at)
+    post(n, s, *released.wake_at, [=, this] { release_dispatches(n, s); });
+}
+
+// -- sync ---------------------------------------------------------------------
+
+void world::sync(int n, instant timeout) {
+  if (!running(n) || paused(n)) return;
+  say(name_of(n), "syncs");
+  for (int s = 0; s < shards(); ++s) step(n, s, op_sync{timeout});
+}
+
+void world::record_sync(int n, int s, std::uint64_t number) {
+  auto& sides = shard_at(n, s).order->syncs[number];
+  const auto replicas = machine(n, s).replicas();
+  for (int other = 0; other < size(); ++other) {
+    if (!running(other)) continue;
+    const auto is_linked = [&](const replica_info& x) {
+      return x.linked && x.status == replica_status::up && x.id == machine(other, s).self();
+    };
+    sides[other] = {history_of(other, s), shard_at(other, s).order->downs,
+                    std::any_of(replicas.begin(), replicas.end(), is_linked)};
+  }
+}
+
+/// S19: a sync names each linked peer. If it names the peer as synced, each of the two shows what
+/// the other had acknowledged, unless it has declared a node down meanwhile.
+void world::check_sync(int n, int s, const sync_result& result) {
+  auto& open = shard_at(n, s).order->syncs;
+  const auto sides = std::move(open.at(result.number));
+  open.erase(result.number);
+  say(name_of(n), "has synced with " + std::to_string(result.synced.size()) + " peers");
+  count_.synced += result.synced.size();
+  count_.sync_timeouts += result.timed_out.size();
+  const auto check = [&](int reader, int owner) {
+    const auto& before = sides.at(reader);
+    if (!before.had.of->over && shard_at(reader, s).order->downs == before.downs)
+      check_shows("S19: a sync has completed without", reader, s, owner, sides.at(owner).had);
+  };
+  for (const auto& [other, side] : sides) {
+    if (host_at(other).has_lied) continue;
+    const auto name = name_of(other);
+    if (std::binary_search(result.synced.begin(), result.synced.end(), name)) {
+      check(n, other);
+      check(other, n);
+    } else if (side.is_awaited && !side.had.of->over
+               && !truth_at(s).is_below_an_ended(side.had.of->id)
+               && !std::binary_search(result.timed_out.begin(), result.timed_out.end(), name)) {
+      fail("S19: a sync has ignored " + name, machine(n, s));
+    }
+  }
+}
+
+void world::check_nothing_waits(int n, int s) const {
+  const auto& state = *shard_at(n, s).order;
+  if (!state.held.empty()) fail("S18: a message is never delivered", machine(n, s));
+  if (!state.syncs.empty()) fail("S19: a sync never completes", machine(n, s));
+}
+
+bool world::has_drained(int n) {
+  if (!running(n) || paused(n)) return false;
+  bool done = true;
+  for (int s = 0; s < shards(); ++s) {
+    if (!machine(n, s).missing_drained().empty()) step(n, s, op_await_drained{});
+    done = done && machine(n, s).missing_drained().empty();
+  }
+  return done;
+}
+
+} // namespace rollcall::sim

@@ -1,0 +1,172 @@
+// Dispatches that do not overtake tracks, and syncs, between nodes on loopback.
+#include "actors/shard_drains.hpp"
+#include "test/actors/fixture.hpp"
+
+using namespace fixture;
+
+namespace {
+
+using node_names = std::vector<std::string>;
+
+/// A node whose shards flush only their first change by themselves.
+struct unflushed_node {
+  static rollcall::tracker_options never_flush() {
+    return {
+        .pool_size = 4, .broadcast_period = 10min, .permdown_period = 24h, .flush_interval = 1h};
+  }
+
+  explicit unflushed_node(const std::string& name, const unflushed_node* seed = nullptr,
+                          rollcall::handler_factory handler = {}) {
+    rollcall::cluster_options settings{.node_name = name, .listen = "127.0.0.1:0"};
+    if (seed != nullptr) settings.seeds = {seed->node.listen()};
+    const auto started = rollcall::start_cluster(system.get(), settings);
+    REQUIRE(started);
+    node = *started;
+    lobby = system.started(never_flush(), std::move(handler), node);
+    REQUIRE(rollcall::wait_until_ready(lobby, node, patience));
+  }
+
+  ~unflushed_node() { static_cast<void>(node.stop()); }
+
+  rollcall::sync_reply sync(rollcall::millis limit = patience) const {
+    const auto reply = lobby.sync(limit);
+    REQUIRE(reply);
+    return *reply;
+  }
+
+  /// Tracks an actor in "service" that notes how many presences each topic that it is sent has.
+  void serve(notes& log) {
+    const auto service = system.get().spawn([here = lobby, &log]() -> caf::behavior {
+      return {[here, &log](const std::string& topic) {
+        log.add(topic + " " + std::to_string(here.count(topic)));
+      }};
+    });
+    system.adopt(service);
+    REQUIRE(lobby.track(service, "service", "one"));
+    REQUIRE(sync().synced.size() == 1);
+  }
+
+  std::string topic_in_other_shard() const {
+    std::string topic = "inbox";
+    while (lobby.shard_of(topic) == lobby.shard_of("service")) topic += "x";
+    return topic;
+  }
+
+  test_system system;
+  rollcall::cluster_node node;
+  rollcall::tracker lobby;
+};
+
+} // namespace
+
+TEST_CASE("a dispatch does not overtake an acknowledged track in any shard") {
+  notes log;
+  unflushed_node a{"a"};
+  unflushed_node b{"b", &a};
+  b.serve(log);
+  const auto client = a.system.idle();
+  std::vector<std::string> expected;
+  for (int i = 0; i < 200; ++i) {
+    const auto topic = "inbox:" + std::to_string(i);
+    REQUIRE(a.lobby.track(client, topic, "me"));
+    REQUIRE(a.lobby.dispatch("service", caf::make_message(topic)));
+    expected.push_back(topic + " 1");
+  }
+  REQUIRE(eventually([&] { return log.get().size() == expected.size(); }));
+  CHECK(log.get() == expected);
+}
+
+TEST_CASE("a dispatch waits for a busy shard of the receiver, but not forever") {
+  notes log;
+  notes notices;
+  std::promise<void> go;
+  unflushed_node a{"a"};
+  unflushed_node b{"b", &a, blocks_on_info(go)};
+  b.serve(log);
+  const auto topic = b.topic_in_other_shard();
+  rollcall::compat::anon_send(b.lobby.shard_for(topic), rollcall::info_msg{});
+  rollcall::send_notices_to([&](const rollcall::notice& notice) { notices.add(notice.what); });
+  CHECK(a.lobby.track(a.system.idle(), topic, "me"));
+  CHECK(a.lobby.dispatch("service", caf::make_message(topic)));
+  SECTION("the shard continues") {
+    std::this_thread::sleep_for(100ms); // A message that is not held would be delivered now.
+    go.set_value();
+    CHECK(eventually([&] { return !log.get().empty(); }));
+    CHECK(log.count(topic + " 1") == 1);
+  }
+  SECTION("the shard hangs") {
+    CHECK(eventually([&] { return log.count(topic + " 0") == 1; }));
+    CHECK(eventually([&] { return notices.count("message_early") == 1; }));
+    go.set_value();
+  }
+  rollcall::send_notices_to(nullptr);
+}
+
+TEST_CASE("after a sync, both nodes list what either had acknowledged") {
+  unflushed_node a{"a"};
+  CHECK(a.sync().synced.empty());
+  unflushed_node b{"b", &a};
+  const auto ada = a.system.idle();
+  const auto bob = b.system.idle();
+  for (std::size_t i = 1; i <= 40; ++i) {
+    const auto topic = "room:" + std::to_string(i);
+    REQUIRE(a.lobby.track(ada, topic, "ada"));
+    REQUIRE(b.lobby.track(bob, topic, "bob"));
+    REQUIRE(a.sync().synced == node_names{"b"});
+    CHECK(a.lobby.count_presences() == 2 * i);
+    CHECK(b.lobby.count_presences() == 2 * i);
+  }
+}
+
+TEST_CASE("a sync names a peer of which one shard does not respond") {
+  std::promise<void> go;
+  const unflushed_node a{"a"};
+  const unflushed_node b{"b", &a, blocks_on_info(go)};
+  rollcall::compat::anon_send(b.lobby.shard(2), rollcall::info_msg{});
+  const auto reply = a.lobby.sync(200ms);
+  go.set_value();
+  REQUIRE(reply);
+  CHECK(reply->timed_out == node_names{"b"});
+  CHECK(reply->synced.empty());
+  CHECK(a.sync(rollcall::millis::max()).synced == node_names{"b"});
+}
+
+TEST_CASE("a sync waits for exactly the peers that run the tracker") {
+  unflushed_node a{"a"};
+  const auto first = a.system.started({.name = "games"}, {}, a.node);
+  REQUIRE(first.track(a.system.idle(), "chess", "ada"));
+  unflushed_node b{"b", &a};
+  const auto alone = first.sync(patience);
+  REQUIRE(alone);
+  CHECK((alone->synced.empty() && alone->timed_out.empty()));
+  // This tracker has not heard from its peer yet.
+  const auto second = b.system.started({.name = "games"}, {}, b.node);
+  REQUIRE(second.sync(patience));
+  CHECK(second.count("chess") == 1);
+}
+
+TEST_CASE("an open sync fails when its tracker stops") {
+  const unflushed_node a{"a"};
+  const unflushed_node b{"b", &a};
+  REQUIRE(b.node.block("a"));
+  auto reply = std::async(std::launch::async, [&] { return a.lobby.sync(patience); });
+  CHECK(a.sync(100ms).timed_out == node_names{"b"});
+  CHECK(a.lobby.stop());
+  CHECK(code(reply.get()) == errc::shutting_down);
+}
+
+TEST_CASE("a new node learns when the drained presences of its peers have moved") {
+  using rollcall::actors::missing_drained;
+  unflushed_node a{"a"};
+  {
+    unflushed_node old{"b", &a};
+    REQUIRE(old.lobby.track(old.system.idle(), "room", "ada"));
+    REQUIRE(old.lobby.drain(1h));
+    REQUIRE(old.sync().synced.size() == 1);
+  }
+  const unflushed_node b{"b", &a};
+  CHECK(eventually([&] { return missing_drained(b.lobby).starts_with("a still lists"); }));
+  REQUIRE(a.lobby.track(a.system.idle(), "room", "ada"));
+  CHECK(eventually([&] { return missing_drained(b.lobby).empty(); }));
+  CHECK(b.lobby.count("room") == 1);
+}

@@ -1,0 +1,274 @@
+// How long changes, dispatches and syncs take. The simulation checks what they show (S18 and S19).
+// In these clusters a frame takes 1 ms.
+#include "cluster/gossip/dispatch_order.hpp"
+#include "cluster/gossip/flush_pacer.hpp"
+#include "sim/world.hpp"
+#include "test/catch.hpp"
+
+using namespace rollcall;
+using namespace rollcall::cluster;
+using namespace std::chrono_literals;
+
+namespace {
+
+struct running_cluster : sim::world {
+  explicit running_cluster(sim::settings settings) : sim::world{1, std::move(settings)} {
+    start_all();
+    pass(5s);
+  }
+  void pass(instant time) { run_until(now() + time); }
+  /// Returns the key.
+  std::string join(int node, std::string_view topic = "t") {
+    auto key = "k" + std::to_string(++keys);
+    track(node, topic, key);
+    return key;
+  }
+  /// Makes n0 update one presence. Returns the number of heartbeats that it sends.
+  std::uint64_t load(int per_step, instant step, instant duration) {
+    track(0, "t", "busy");
+    const auto before = heartbeats();
+    for (const auto end = now() + duration; now() < end; pass(step))
+      for (int i = 0; i < per_step; ++i) update(0, "t", "busy");
+    return heartbeats() - before;
+  }
+  std::uint64_t heartbeats() const {
+    return machine(0).stats().frames_out[static_cast<std::size_t>(frame_kind::heartbeat)];
+  }
+
+  int keys = 0;
+};
+
+/// Returns a cluster in which only a tick flushes, after the first change.
+sim::settings batching(int nodes, int shards = 1) {
+  auto settings = sim::settings::calm(nodes);
+  settings.shards = shards;
+  settings.options.flush_interval = 1min;
+  return settings;
+}
+
+} // namespace
+
+// -- the flush window ---------------------------------------------------------
+
+TEST_CASE("flush: four nodes send each of 5,000 changes per second at once") {
+  running_cluster w{sim::settings::calm(4)};
+  CHECK(w.load(5, 1ms, 300ms) >= 3 * 1500);
+  CHECK(w.machine(1).stats().longest_lag_ms == 1);
+}
+
+TEST_CASE("flush: the window grows with the rate, and closes again") {
+  running_cluster w{sim::settings::calm(2)};
+  w.load(12, 1ms, 200ms);
+  const auto medium = w.load(12, 1ms, 200ms);
+  CHECK((medium > 20 && medium < 100));
+  w.load(50, 1ms, 100ms);
+  CHECK(w.load(50, 1ms, 200ms) <= 10);
+  w.load(1, 2ms, 100ms);
+  CHECK(w.load(1, 2ms, 200ms) >= 100);
+}
+
+TEST_CASE("flush: a burst is batched before the average rate has risen") {
+  running_cluster w{sim::settings::calm(2)};
+  CHECK(w.load(200, 10ms, 10ms) <= 17);
+}
+
+TEST_CASE("flush: the window grows with the number of peers") {
+  flush_pacer pacer{tracker_options{}};
+  pacer.count_changes(500, 1s);
+  CHECK(pacer.window(7) == 0ms);
+  CHECK(pacer.window(9) == 25ms);
+  pacer.count_changes(1, 1min);
+  CHECK(pacer.window(24) == 0ms);
+  CHECK(pacer.window(99) == 99ms);
+}
+
+TEST_CASE("flush: options that ask for more batching apply at any load") {
+  auto settings = sim::settings::calm(2);
+  SECTION("flush_interval") { settings.options.flush_interval = 100ms; }
+  SECTION("max_frames_per_second") { settings.options.max_frames_per_second = 10; }
+  CHECK(running_cluster{settings}.load(1, 20ms, 1s) <= 12);
+}
+
+TEST_CASE("flush: a slow link carries about as many bytes as with a fixed window") {
+  const auto bytes_with = [](instant flush_interval) {
+    auto settings = sim::settings::calm(2);
+    settings.options.flush_interval = flush_interval;
+    running_cluster w{settings};
+    w.limit_bandwidth(1, 8000);
+    w.load(1, 2ms, 30s);
+    CHECK(w.machine(1).stats().longest_lag_ms < 1500);
+    return static_cast<double>(w.bytes_carried_to(1));
+  };
+  CHECK(bytes_with(25ms) < 1.1 * bytes_with(26ms) * 26 / 25);
+}
+
+// -- dispatch -----------------------------------------------------------------
+
+TEST_CASE("dispatch: the changes of all shards travel with the message") {
+  running_cluster w{batching(2, 3)};
+  for (int i = 0; i < 20; ++i) w.join(0, "t" + std::to_string(i));
+  w.dispatch(0, "service", 1);
+  w.pass(1ms);
+  CHECK(w.count().delivered == 1);
+  CHECK(w.seen_of(1, 0) == 20);
+}
+
+TEST_CASE("dispatch: a message to one of many peers does not end the window of the others") {
+  running_cluster w{batching(6)};
+  w.join(0);
+  const auto key = w.join(0);
+  const auto before = w.heartbeats();
+  for (int i = 0; i < 3; ++i) {
+    w.dispatch(0, "service", 1);
+    w.pass(1ms);
+  }
+  CHECK(w.count().delivered == 3);
+  CHECK(w.heartbeats() == before + 1);
+  CHECK_FALSE(w.sees(2, "t", key));
+}
+
+TEST_CASE("dispatch: the last message of a node that shuts down is not held") {
+  running_cluster w{batching(2, 3)};
+  for (int i = 0; i < 20; ++i) w.join(0, "t" + std::to_string(i));
+  w.dispatch(0, "service", 1);
+  w.stop(0, true);
+  w.pass(1ms);
+  CHECK(w.count().delivered == 1);
+}
+
+TEST_CASE("dispatch: changes that do not arrive delay one message, and only of their node") {
+  running_cluster w{sim::settings::calm(3)};
+  const auto delivered_after = [&](int sender, instant time) {
+    w.dispatch(sender, "service", 1);
+    w.pass(time);
+    return w.count().delivered;
+  };
+  w.weather.loss = 1;
+  w.join(0);
+  CHECK(delivered_after(0, dispatch_order::max_hold - 10ms) == 0);
+  CHECK(delivered_after(2, 1ms) == 1);
+  CHECK(delivered_after(0, 20ms) == 3);
+  CHECK(delivered_after(0, 1ms) == 4);
+  // Once the changes have arrived, messages are held again.
+  w.weather.loss = 0;
+  w.pass(15s);
+  w.weather.loss = 1;
+  w.join(0);
+  CHECK(delivered_after(0, 1s) == 4);
+}
+
+// -- sync ---------------------------------------------------------------------
+
+TEST_CASE("sync: it takes one round trip, also with peers of earlier releases") {
+  auto settings = batching(5);
+  settings.older = GENERATE(false, true);
+  running_cluster w{settings};
+  for (std::uint64_t round = 1; round <= 3; ++round) {
+    for (int node = 0; node < 10; ++node) w.join(node / 2);
+    w.sync(0, 1s);
+    w.pass(2ms);
+    CHECK(w.count().synced == 4 * round);
+    CHECK(w.seen_of(0, 4) == 2 * round);
+    CHECK(w.seen_of(4, 0) == 2 * round);
+  }
+}
+
+TEST_CASE("sync: it repairs frames that were lost before it") {
+  auto settings = sim::settings::calm(2);
+  settings.older = GENERATE(false, true);
+  running_cluster w{settings};
+  w.weather.loss = 1;
+  w.join(0);
+  w.join(1);
+  w.weather.loss = 0;
+  w.sync(0, 200ms);
+  w.pass(200ms);
+  CHECK(w.count().synced == 1);
+}
+
+TEST_CASE("sync: a peer that has no room for our presences is not synced") {
+  auto settings = sim::settings::calm(2);
+  settings.older = GENERATE(false, true);
+  settings.options.limits.max_presences = 3;
+  running_cluster w{settings};
+  for (int i = 0; i < 4; ++i) w.join(i / 2);
+  w.sync(0, 4s);
+  w.pass(4s);
+  CHECK(w.count().sync_timeouts == 1);
+}
+
+TEST_CASE("sync: many calls share their round trips") {
+  running_cluster w{sim::settings::calm(2)};
+  const auto before = w.heartbeats();
+  for (int i = 0; i < 100; ++i) w.sync(0, 1s);
+  w.pass(4ms);
+  CHECK(w.count().synced == 100);
+  CHECK(w.heartbeats() == before + 2);
+}
+
+TEST_CASE("sync: a silent peer times out, and a peer that shuts down does not") {
+  running_cluster w{sim::settings::calm(4)};
+  w.pause(1, 10s);
+  w.stop(2, true);
+  for (std::uint64_t round = 1; round <= 2; ++round) {
+    w.sync(0, 250ms);
+    w.pass(249ms);
+    CHECK(w.count().synced == round - 1);
+    w.pass(1ms);
+    CHECK(w.count().synced == round);
+    CHECK(w.count().sync_timeouts == round);
+  }
+}
+
+TEST_CASE("sync: open syncs are limited") {
+  gossip machine{{"a", {1, 1}}, {}, 0ms, 1500ms};
+  constexpr std::size_t peers = 1024;
+  for (std::size_t i = 0; i < peers; ++i) machine.step(link_up{std::to_string(i)}, 1ms);
+  for (std::size_t i = 0; i < max_sync_waits / peers; ++i) machine.step(op_sync{1s}, 1ms);
+  CHECK(machine.step(op_sync{1s}, 1ms).code == errc::limit_reached);
+  CHECK(machine.step(timer_due{}, 2s).synced.size() == max_sync_waits / peers);
+  CHECK(machine.step(op_sync{1s}, 2s).code == errc::none);
+}
+
+// -- presences that only the peers have -----------------------------------------
+
+TEST_CASE("a new node waits for the drained presences that its peers still show") {
+  running_cluster w{batching(3)};
+  w.track(0, "t", "ada");
+  w.track(0, "t", "bob");
+  w.drain(0, 40s);
+  w.pass(10ms);
+  w.stop(0, GENERATE(true, false));
+  w.pass(10ms);
+  w.start(0);
+  w.pass(10ms);
+  const auto done_within = [&](instant time) {
+    w.has_drained(0);
+    return w.run_until(w.now() + time, [&] { return w.has_drained(0); });
+  };
+  w.track(1, "t", "ada");
+  CHECK_FALSE(done_within(30s));
+  SECTION("until they have moved") {
+    w.track(2, "t", "bob");
+    CHECK(done_within(210ms));
+    CHECK(w.sees(0, "t", "bob"));
+  }
+  SECTION("until they have expired") {
+    CHECK_FALSE(done_within(9s));
+    CHECK(done_within(1200ms));
+  }
+}
+
+TEST_CASE("a new node does not wait for a drain whose presences it has") {
+  running_cluster w{sim::settings::calm(3)};
+  w.join(1);
+  w.drain(1, 40s);
+  w.stop(0, true);
+  w.pass(10ms);
+  w.start(0);
+  w.pass(10ms);
+  if (GENERATE(true, false)) w.stop(1, true);
+  CHECK_FALSE(w.has_drained(0));
+  w.pass(4ms);
+  CHECK(w.has_drained(0));
+}
