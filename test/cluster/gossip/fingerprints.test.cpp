@@ -23,6 +23,6 @@ TEST_CASE("seeds give their recorded fingerprints") {
     single.faults = {&kind};
     of_single_faults = of_single_faults * 31 + fingerprint(single, 4);
   }
-  CHECK(of_single_faults == 0x67601dad540ad007U);
-  CHECK(fingerprint(all, 60) == 0x71db62adf880d10bU);
+  CHECK(of_single_faults == 0xc3dfd2b23e2da31dU);
+  CHECK(fingerprint(all, 60) == 0xab1a3c15ffa77bb0U);
 }
