@@ -9,7 +9,7 @@ rollcall_target(rollcall_actors)
 # CAF's headers. A file that matches no pattern joins the group "other".
 rollcall_together(rollcall_actors GROUPS behaviors "^(shard_behavior|reader)"
                                          shard "^(shard|actor_monitors|exit_hooks|inbound_|subscri|change_|receiver_|open_)"
-                                         supervisor "^(supervisor|pool)"
+                                         supervisor "^(supervisor|pool|router|observers|actor_work)"
                                          callbacks "^(callback|roster|notices)"
                                          tracker "^(tracker|call|async)"
                                          node "^(cluster|node|ready|config)")

@@ -14,7 +14,6 @@
 
 namespace rollcall::cluster {
 struct replica_info;
-struct peer_contact;
 } // namespace rollcall::cluster
 
 namespace rollcall::actors {
@@ -61,11 +60,6 @@ expected<void> flip_a_bit(const tracker&, std::string_view topic, std::string_vi
 struct replica_infos_msg {};
 using replica_infos = std::vector<cluster::replica_info>;
 expected<replica_infos> replicas_of(const tracker&, std::size_t shard);
-
-/// What a node knows of each peer, for the readiness check. Errors: those of `cluster_node::peers`.
-expected<std::vector<cluster::peer_contact>> contacts_of(const cluster_node&);
-/// Sends a `warning` event to the observers of a node.
-void warn_observers(const cluster_node&, std::string text);
 
 // -- many changes of leases ---------------------------------------------------
 //

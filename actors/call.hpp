@@ -226,7 +226,6 @@ requires compat::is_local_message<T>::value auto inspect(Inspector& f, T&) {
 //
 // Those that are not in rollcall/messages.hpp cannot leave the process.
 
-/// Shards and supervisors have a function `handle` for each message of it.
 using shard_interface = compat::interface_of<shard_actor>;
 
 using inner_shard =

@@ -103,6 +103,11 @@ void callback_gate::destroy_captures(std::unique_lock<std::mutex>& lock) {
   gate_lock::get().released.notify_all();
 }
 
+bool callback_gate::is_open() const {
+  const std::lock_guard guard{gate_lock::get().mutex};
+  return !closed_;
+}
+
 bool callback_gate::at_rest() const {
   const std::lock_guard guard{gate_lock::get().mutex};
   return holder_ == nullptr && closed_ == finished_;

@@ -50,6 +50,7 @@ public:
   /// Waits until no call runs and, if the gate is closed, until the captures are destroyed. Returns
   /// false when the time is up. With a time in the past, it runs no code of the application.
   bool wait_idle(time_point until = time_point::max());
+  bool is_open() const;
   /// Returns true if `wait_idle` would have nothing to wait for, in any thread.
   bool at_rest() const;
   /// Returns true if the running call is in this thread, or waits for a call that is.

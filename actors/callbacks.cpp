@@ -201,7 +201,7 @@ public:
     queue_->close();
     // CAF 0.17 answers nothing when a promise is destroyed.
     for (auto& x : std::exchange(waiting_, {})) compat::deliver_done(x);
-    if (auto home = home_.lock()) home->release_worker(key_);
+    if (auto home = home_.lock()) home->workers().remove(key_);
   }
 
 private:
@@ -240,10 +240,10 @@ callback_worker spawn_callback_actor(const std::shared_ptr<pool>& home, subscrip
   callback_worker result;
   result.queue = callback_queue::make(what);
   if (!result.queue) return result;
-  const auto key = home->next_subscription();
+  const auto key = next_subscription_key();
   const compat::caller_thread mine;
   result.actor =
-      home->system().spawn<callback_actor>(std::weak_ptr<pool>{home}, key, result.queue, *what);
+      home->system().spawn<callback_actor>(home->weak_from_this(), key, result.queue, *what);
   what.reset(); // now only the queue owns it
   result.queue->on_close(
       [actor = caf::weak_actor_ptr{actor_cast<caf::strong_actor_ptr>(result.actor).get()},
@@ -254,7 +254,7 @@ callback_worker spawn_callback_actor(const std::shared_ptr<pool>& home, subscrip
         if (const auto strong = actor.lock())
           caf::anon_send_exit(caf::actor_cast<caf::actor>(strong), caf::exit_reason::user_shutdown);
       });
-  if (!home->keep_worker(key, result)) result.queue->close(); // the tracker has ended meanwhile
+  if (!home->workers().add(key, result)) result.queue->close(); // the tracker has ended meanwhile
   return result;
 }
 

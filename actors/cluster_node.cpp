@@ -31,11 +31,6 @@ caf::error node_stopped() {
   return make_error(errc::shutting_down, "the node has been stopped: start it again");
 }
 
-caf::actor keeper_of(const actors::node_state& x) {
-  const std::lock_guard guard{x.mutex};
-  return x.keeper;
-}
-
 /// Calls `f(node_keeper&, reply)` in the node's actor, and waits. If the endpoint has just ended by
 /// itself, waits for its restart. That is rare, so polling is fine.
 template <class Reply, class F>
@@ -44,7 +39,7 @@ expected<Reply> ask_keeper(const std::shared_ptr<actors::node_state>& x, const F
   if (actors::handler_scope::inside(x->system)) return make_error(errc::would_deadlock);
   const auto until = actors::deadline_after(patience);
   for (; std::chrono::steady_clock::now() < until; std::this_thread::sleep_for(5ms)) {
-    const auto keeper = keeper_of(*x);
+    const auto keeper = x->actor();
     if (!keeper) return node_stopped();
     if (const auto why = x->refusal(); why.code == errc::endpoint_failed)
       return make_error(why.code, why.message);
@@ -88,20 +83,6 @@ expected<std::vector<cluster_peer>> cluster_node::peers() const {
   return std::move(all->peers);
 }
 
-expected<std::vector<cluster::peer_contact>> actors::contacts_of(const cluster_node& node) {
-  const auto& state = access::state_of(node);
-  if (state)
-    if (const auto why = state->refusal()) return make_error(why.code, why.message);
-  auto all = ask<cluster::peer_list>(state, cluster::get_peers{});
-  if (!all) return std::move(all.error());
-  return std::move(all->contacts);
-}
-
-void actors::warn_observers(const cluster_node& node, std::string text) {
-  const cluster_event warning{cluster_event_kind::warning, {}, {}, errc::none, std::move(text)};
-  static_cast<void>(ask<void>(access::state_of(node), cluster::endpoint_event{warning}));
-}
-
 expected<cluster_stats> cluster_node::stats() const {
   auto x = ask<cluster::endpoint_stats>(state_, cluster::get_endpoint_stats{});
   if (!x) return std::move(x.error());
@@ -120,7 +101,7 @@ expected<reader_actor> cluster_node::find_reader(const std::string& node,
 }
 
 node_actor cluster_node::as_actor() const {
-  return state_ ? caf::actor_cast<node_actor>(keeper_of(*state_)) : node_actor{};
+  return state_ ? caf::actor_cast<node_actor>(state_->actor()) : node_actor{};
 }
 
 expected<void> cluster_node::block(const std::string& peer, block_direction x) const {
@@ -168,8 +149,10 @@ expected<void> cluster_node::stop() const {
   const auto result = std::make_shared<actors::call_result<void>>();
   // Unlike other calls, this one takes place even if the caller has given up.
   actors::run_in<actors::node_keeper>(
-      keeper_of(*state_), [reply = actors::ticket<void>{result, errc::shutting_down}](
-                              actors::node_keeper& keeper) { keeper.stop(reply); });
+      state_->actor(), [reply = actors::ticket<void>{result, errc::shutting_down}](
+                              actors::node_keeper& keeper) { 
+        keeper.stop({actors::stop_order::kind::node_only}, reply);
+      });
   (void)result->wait_until(until, ended);
   if (ended() == errc::none)
     return make_error(errc::timed_out, "the node has not stopped yet: call stop again");

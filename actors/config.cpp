@@ -153,6 +153,13 @@ caf::settings config::dump_content() const {
   node_settings node;
   node.reachable = "handed-out";
   put_defaults(ours, node_option_table(), std::move(node));
+#if !ROLLCALL_CAF_0
+  // CAF would write 1500 ms as 1.5s, which it cannot read. It does read a duration from a string.
+  for (auto& [key, value] : ours)
+    if (const auto* time = caf::get_if<caf::timespan>(&value);
+        time != nullptr && to_string(value).find('.') != std::string::npos)
+      value = std::to_string(std::chrono::duration_cast<millis>(*time).count()) + "ms";
+#endif
   return result;
 }
 

@@ -19,21 +19,32 @@ namespace rollcall::actors {
 /// While it exists, the thread runs a handler of that actor system.
 class handler_scope {
 public:
-  explicit handler_scope(const void* system) : outer_(std::exchange(current(), system)) {
+  explicit handler_scope(const void* system) 
+      : system_(system), outer_(std::exchange(current(), this)) {
     cluster::own_threads::may_block();
   }
   ~handler_scope() { current() = outer_; }
   handler_scope(const handler_scope&) = delete;
   handler_scope& operator=(const handler_scope&) = delete;
 
-  static bool inside(const void* system) noexcept { return current() == system; }
+  static bool inside(const void* system) noexcept {
+    return current() != nullptr && current()->system_ == system;
+  }
+  /// The result expires with the innermost scope of this thread, which must exist.
+  static std::weak_ptr<void> token() {
+    auto& mine = current()->token_;
+    if (!mine) mine = std::make_shared<char>();
+    return mine;
+  }
 
 private:
-  static const void*& current() noexcept {
-    thread_local const void* value = nullptr;
+  static const handler_scope*& current() noexcept {
+    thread_local const handler_scope* value = nullptr;
     return value;
   }
-  const void* outer_;
+  const void* system_;
+  const handler_scope* outer_;
+  mutable std::shared_ptr<void> token_;
 };
 
 // Runs the handler of a user.

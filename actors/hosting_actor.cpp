@@ -6,10 +6,20 @@
 #include "rollcall/spawn.hpp"
 #include "runtime/own_threads.hpp"
 
-#include <chrono>
 #include <utility>
 
 namespace rollcall::detail {
+
+namespace {
+
+void stop_on_exit(actors::actor_work& work, const caf::exit_msg& exit) {
+  using kind = actors::stop_order::kind;
+  const bool killed = compat::is_caf_error(exit.reason, caf::exit_reason::kill);
+  work.report_if_remote(exit.source);
+  work.stop({killed ? kind::failure : kind::graceful, exit.reason});
+}
+
+} // namespace
 
 template <class Handle>
 struct hosting_actor<Handle>::host_state {
@@ -44,14 +54,23 @@ actors::actor_work* hosting_actor<Handle>::work() const noexcept {
 
 template <class Handle>
 void hosting_actor<Handle>::launch(compat::executor* caller, bool /*lazy*/, bool /*hide*/) {
-  if (host_->work) host_->work->publish_handle();
-  const bool hide = host_->placement.enter();
+  if (host_->work) host_->work->launch();
+  const bool hide = host_->placement.enter(host_->work && !host_->work->is_spawned());
   base::launch(host_->placement.executor(caller), false, hide);
 }
 
 template <class Handle>
 compat::enqueued hosting_actor<Handle>::put_in_mailbox(caf::mailbox_element_ptr element,
                                                        compat::executor* caller) {
+  // CAF would end the actor at once on `kill`, and its monitors would fire while its shards run.
+  if (auto& content = element->content(); host_->work && content.match_elements<caf::exit_msg>()) {
+    const auto exit = content.get_as<caf::exit_msg>(0);
+    if (compat::is_caf_error(exit.reason, caf::exit_reason::kill)
+        && !compat::is_deterministic(this->home_system()))
+      element = compat::make_element(
+          nullptr, caf::make_message_id(),
+          actors::call_msg{[this, exit] { stop_on_exit(*host_->work, exit); }});
+  }
   return base::enqueue(std::move(element), host_->placement.executor(caller));
 }
 
@@ -62,7 +81,7 @@ typename Handle::behavior_type hosting_actor<Handle>::make_behavior() {
     return Handle::behavior_type::make_empty_behavior();
   }
   compat::set_exit_handler(this, [this](const caf::exit_msg& exit) {
-    if (exit.reason) host_->work->exit_gracefully(exit.reason);
+    if (exit.reason) stop_on_exit(*host_->work, exit);
   });
   // CAF's own handler would end the actor at once, and the peers would not learn of it.
   compat::set_error_handler(this, [this](const caf::error& error) {
@@ -81,7 +100,7 @@ typename Handle::behavior_type hosting_actor<Handle>::make_behavior() {
 
 template <class Handle>
 void hosting_actor<Handle>::on_exit() {
-  if (host_->work) host_->work->abandon();
+  if (host_->work) host_->work->exited();
 }
 
 template <class Handle>
@@ -94,35 +113,3 @@ template class hosting_actor<tracker_actor>;
 template class hosting_actor<node_actor>;
 
 } // namespace rollcall::detail
-
-namespace rollcall::actors {
-
-namespace {
-
-/// Nothing signals the return of a callback to an actor, so the actor polls.
-struct callback_poll {
-  caf::scheduled_actor* self;
-  caf::error reason;
-  std::function<bool()> callbacks_are_idle;
-  std::chrono::steady_clock::time_point give_up_at;
-
-  void operator()() const {
-    if (callbacks_are_idle() || std::chrono::steady_clock::now() >= give_up_at)
-      return self->quit(reason);
-    compat::delayed_anon_send(caf::actor_cast<caf::actor>(self->ctrl()),
-                              std::chrono::milliseconds{5}, call_msg{*this});
-  }
-};
-
-} // namespace
-
-void quit_after_callbacks(caf::scheduled_actor& self, caf::error reason,
-                          std::function<bool()> callbacks_are_idle) {
-  cluster::own_threads::may_block(); // Closing a subscription may destroy the user's captures.
-  // In a test fixture, time stands still until the test advances it.
-  const millis patience{compat::is_deterministic(self.home_system()) ? 0 : 5000};
-  callback_poll{&self, std::move(reason), std::move(callbacks_are_idle),
-                deadline_after(patience)}();
-}
-
-} // namespace rollcall::actors

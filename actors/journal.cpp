@@ -199,10 +199,10 @@ journal_file::journal_file(std::string path, bounds b, std::function<void()> in_
       in_use_(std::move(in_use)),
       thread_([this] { run(); }) {}
 
-journal_file::~journal_file() {
+void journal_file::close() {
   {
     const std::lock_guard guard{mutex_};
-    ended_ = true;
+    if (std::exchange(ended_, true)) return;
   }
   wake_.notify_one();
   thread_.join();

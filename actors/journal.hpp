@@ -137,8 +137,9 @@ public:
   };
   /// `in_use`: called once, by the thread of the file, if another process writes the file.
   journal_file(std::string path, bounds, std::function<void()> in_use = nullptr);
-  /// Writes the lines in the buffer.
-  ~journal_file();
+  ~journal_file() { close(); }
+  /// Writes the lines in the buffer, and releases the file. Idempotent.
+  void close();
   journal_file(const journal_file&) = delete;
   journal_file& operator=(const journal_file&) = delete;
 

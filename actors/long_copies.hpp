@@ -21,10 +21,12 @@ namespace rollcall::actors {
 class long_copies {
 public:
   using done = std::function<void(expected<std::vector<presence>>)>;
+  /// Is called once, when the copy has its turn.
+  using source = std::function<std::vector<presence_list>()>;
 
   bool empty() const noexcept { return jobs_.empty(); }
   /// `who`: the id for `abandon`, which has one copy at a time; 0: none.
-  void add(std::vector<presence_list>, std::uint64_t who, done);
+  void add(source, std::uint64_t who, done);
   /// Drops the copy of `who`, in constant time; `done` is not called.
   void abandon(std::uint64_t who);
   /// Copies at most `budget` presences; calls `done` for complete copies.
@@ -34,9 +36,9 @@ public:
 
 private:
   struct job {
+    source pending;
     std::vector<presence_list> lists;
     std::size_t list = 0;
-    std::size_t total = 0;
     presence_list::iterator at;
     std::vector<presence> made;
     std::uint64_t who = 0;
@@ -49,13 +51,11 @@ private:
   std::unordered_map<std::uint64_t, std::list<job>::iterator> by_id_;
 };
 
-inline void long_copies::add(std::vector<presence_list> lists, std::uint64_t who, done finish) {
+inline void long_copies::add(source lists, std::uint64_t who, done finish) {
   abandon(who);
   auto& j = jobs_.emplace_back();
   if (who != 0) by_id_.emplace(who, std::prev(jobs_.end()));
-  for (const auto& x : lists) j.total += x.size();
-  j.lists = std::move(lists);
-  if (!j.lists.empty()) j.at = j.lists.front().begin();
+  j.pending = std::move(lists);
   j.who = who;
   j.finish = std::move(finish);
 }
@@ -79,7 +79,13 @@ inline void long_copies::fail(errc why) {
 }
 
 inline bool long_copies::work(job& x, std::size_t& budget) {
-  x.made.reserve(x.total); // not before its turn: many may wait
+  if (x.pending) {
+    x.lists = std::exchange(x.pending, nullptr)();
+    std::size_t total = 0;
+    for (const auto& list : x.lists) total += list.size();
+    x.made.reserve(total);
+    if (!x.lists.empty()) x.at = x.lists.front().begin();
+  }
   while (x.list < x.lists.size()) {
     for (const auto end = x.lists[x.list].end(); x.at != end; ++x.at) {
       if (budget == 0) return false;

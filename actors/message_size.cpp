@@ -61,7 +61,8 @@ std::size_t encoded_size(const diff& changes) noexcept {
   return sum;
 }
 
-std::vector<diff> split_state(std::vector<presence>& state, std::size_t max_bytes) {
+std::vector<diff> split_state(std::vector<presence>& state, std::size_t max_bytes,
+                              bool mark_first) {
   auto first_join = state.begin();
   for (std::size_t bytes = 0; first_join != state.end(); ++first_join) {
     bytes += encoded_size(*first_join);
@@ -69,8 +70,9 @@ std::vector<diff> split_state(std::vector<presence>& state, std::size_t max_byte
   }
   diff_pieces pieces{max_bytes};
   for (auto next = first_join; next != state.end(); ++next) {
-    auto& place = pieces.place_for(*next);
-    place.joins.push_back(join{std::move(*next), false});
+    const bool repeats_key =
+        next != state.begin() && next[-1].key == next->key && next[-1].topic == next->topic;
+    pieces.place_for(*next).joins.push_back(join{*next, mark_first && !repeats_key});
   }
   state.erase(first_join, state.end());
   return pieces.take();

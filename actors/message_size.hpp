@@ -16,7 +16,8 @@ std::size_t encoded_size(const diff&) noexcept;
 
 /// Keeps the first `max_bytes` of a state in `state`, and returns the rest as joins, in diffs of
 /// about that size.
-std::vector<diff> split_state(std::vector<presence>& state, std::size_t max_bytes);
+std::vector<diff> split_state(std::vector<presence>& state, std::size_t max_bytes,
+                              bool mark_first = false);
 
 /// Returns diffs of about `max_bytes` that have the same effect as `changes`. The leaves and joins
 /// of a key stay in one diff, so that an update remains an update, unless that key alone has more

@@ -27,6 +27,7 @@ expected<cluster::endpoint_config> make_endpoint_config(caf::actor_system& syste
   cluster::endpoint_config config;
   static_cast<cluster_options&>(config) = std::move(options);
   config.inc = actors::next_incarnation();
+  config.network = cluster::network_executor::start(system);
   if (config.tls) {
     auto tls = read_tls_options(system.config());
     if (!tls) return std::move(tls.error());

@@ -49,13 +49,13 @@ void log_cluster_event(const std::string& node, const cluster_event& event, bool
 
 node_keeper::node_keeper(node_impl& self, std::shared_ptr<node_state> node,
                          cluster::endpoint_config config, bool stops_with_program)
-    : self_(self),
+    : actor_work(self, node->name, {}, stops_with_program),
+      self_(self),
       node_(std::move(node)),
       config_(std::move(config)),
       on_down_([this](const caf::actor_addr& actor, const caf::error& reason) {
         handle_endpoint_exit(actor, reason);
-      }),
-      lifetime_(self, stops_with_program) {}
+      }) {}
 
 caf::behavior node_keeper::make_behavior() {
   compat::set_down_handler(&self_, on_down_);
@@ -65,8 +65,11 @@ caf::behavior node_keeper::make_behavior() {
       [](const call_msg& call) { call.run(); },
       [this, stopped](const stop_msg&) -> caf::result<void> {
         auto promise = compat::make_promise<void>(&self_);
-        stop_with_trackers(deliver_to<void>(promise, stopped));
+        stop({}, deliver_to<void>(promise, stopped));
         return promise;
+      },
+      [this](const observe_msg& request) {
+        return result_of(add_observer(request.who ? request.who : self_.current_sender()));
       },
       [this, stopped](const find_reader_msg& query) -> caf::result<reader_reply> {
         auto promise = compat::make_promise<reader_reply>(&self_);
@@ -85,21 +88,13 @@ void node_keeper::publish_handle() {
 
 void node_keeper::start() {
   if (const auto wrong = open_endpoint(config_)) {
-    exit_reason_ = make_error(wrong.code, wrong.message);
-    return finish();
+    const auto reason = make_error(wrong.code, wrong.message);
+    node_->end(wrong); // Whoever learns of the failure may try again at once.
+    node_->start.finish(reason);
+    return stop({stop_order::kind::start_failed, reason});
   }
+  step(lifecycle::event::started);
   node_->start.finish({});
-  lifetime_.start({
-      .node = node_->name,
-      .tracker = {},
-      // They are held by the node's state, the endpoint, and the thread that runs the actor.
-      .own_references = [] { return std::size_t{3}; },
-      .has_value = [this] { return node_->has_value(); },
-      .stop =
-          [this] {
-            if (node_->running_pools().empty()) stop(nullptr);
-          },
-  });
 }
 
 problem node_keeper::open_endpoint(const cluster::endpoint_config& config) {
@@ -130,8 +125,33 @@ problem node_keeper::open_endpoint(const cluster::endpoint_config& config) {
 void node_keeper::forward_event(const cluster_event& event) {
   if (event.kind == cluster_event_kind::peer_down)
     std::erase_if(pacers_, [](const auto& entry) { return entry.second.is_idle(); });
-  node_->tell(event);
+  tell_observers(event);
   log_cluster_event(node_->name, event, node_->has_links());
+  if (event.kind != cluster_event_kind::fatal) return;
+  const stop_order failure{stop_order::kind::failure, make_error(event.code, event.text)};
+  if (is_spawned())
+    stop(failure);
+  else // What the program has started runs until the program stops it.
+    stop_trackers(failure, true, nullptr);
+}
+
+expected<void> node_keeper::add_observer(const caf::strong_actor_ptr& who) {
+  const auto address = caf::actor_cast<caf::actor_addr>(who);
+  if (const auto wrong = check_local(self_.home_system(), address); wrong != errc::none)
+    return make_error(wrong);
+  observer_list::handles used;
+  const auto is_new = observers_.add(address, used);
+  if (!is_new) return is_new.error();
+  if (!*is_new) return {};
+  const std::lock_guard guard{node_->mutex};
+  for (auto& event : node_->take_first_events())
+    compat::anon_send(caf::actor_cast<caf::actor>(who), node_event_msg{std::move(event)});
+  return {};
+}
+
+void node_keeper::tell_observers(const cluster_event& event) {
+  node_->tell(event);
+  for (const auto& observer : observers_.live()) compat::anon_send(observer, node_event_msg{event});
 }
 
 void node_keeper::find_reader(const find_reader_msg& query, const reply_to<reader_reply>& reply) {
@@ -178,8 +198,7 @@ void node_keeper::handle_queue_length(const caf::node_id& peer, std::size_t byte
   pacer.set_queue_length(bytes);
   if (!pacer.take_measurement_request()) return;
   if (bytes < link_pacer::window_bytes) return measure_link(peer);
-  compat::delayed_anon_send(caf::actor_cast<caf::actor>(self_.ctrl()), write_queue_interval,
-                            call_msg{[this, peer] { measure_link(peer); }});
+  run_after(write_queue_interval, [this, peer] { measure_link(peer); });
 }
 
 // -- an endpoint that exits by itself -----------------------------------------------
@@ -187,7 +206,7 @@ void node_keeper::handle_queue_length(const caf::node_id& peer, std::size_t byte
 void node_keeper::handle_endpoint_exit(const caf::actor_addr& actor, const caf::error& reason) {
   if (actor != endpoint_) return;
   endpoint_ = nullptr;
-  if (stopping_) return finish();
+  if (closes_endpoint_) return finish();
   node_->endpoint_is(nullptr);
   std::vector<cluster_event> lost_links;
   {
@@ -197,7 +216,7 @@ void node_keeper::handle_endpoint_exit(const caf::actor_addr& actor, const caf::
   for (auto& event : lost_links) {
     event.kind = cluster_event_kind::peer_down;
     event.text = "the endpoint of this node exited";
-    node_->tell(event);
+    tell_observers(event);
   }
   if (node_->refusal()) return; // it was no longer part of the cluster
   const auto now = std::chrono::steady_clock::now();
@@ -210,20 +229,19 @@ void node_keeper::handle_endpoint_exit(const caf::actor_addr& actor, const caf::
   cluster_event warning;
   warning.text = "the endpoint of this node exited (" + cluster::end_reason(reason)
                  + ") and is restarted: all links are lost for a moment";
-  node_->tell(warning);
+  tell_observers(warning);
   notify({notice_level::error, "endpoint_restarted", errc::none, node_->name, {}, warning.text});
   restart_endpoint(now + longest_wait_for_port);
 }
 
 void node_keeper::restart_endpoint(std::chrono::steady_clock::time_point give_up_at) {
-  if (stopping_) return;
+  if (is_stopping()) return;
   auto config = config_;
   config.listen = node_->listen; // the port that the peers know
   const auto wrong = open_endpoint(config);
   if (!wrong) return;
   if (std::chrono::steady_clock::now() >= give_up_at) return give_up(wrong.message);
-  compat::delayed_anon_send(caf::actor_cast<caf::actor>(self_.ctrl()), port_retry_interval,
-                            call_msg{[this, give_up_at] { restart_endpoint(give_up_at); }});
+  run_after(port_retry_interval, [this, give_up_at] { restart_endpoint(give_up_at); });
 }
 
 void node_keeper::give_up(const std::string& reason) {
@@ -235,53 +253,65 @@ void node_keeper::give_up(const std::string& reason) {
   forward_event(event);
 }
 
-// -- the graceful shutdown ----------------------------------------------------------
+// -- the shutdown -------------------------------------------------------------------
 
-void node_keeper::exit_gracefully(const caf::error& reason) {
-  if (!exit_reason_) exit_reason_ = reason;
-  stop_with_trackers(nullptr);
+/// Trackers announce their shutdown over the links, so the links close after them.
+void node_keeper::stop_children() {
+  using kind = stop_order::kind;
+  const auto& [how, reason] = order();
+  const bool failed = how == kind::failure || how == kind::start_failed;
+  problem why{errc::shutting_down, "the node has been stopped: start it again"};
+  if (failed && code_of(reason) != errc::none)
+    why = {code_of(reason), text_of(reason)};
+  else if (failed)
+    why = {errc::endpoint_failed, "the node was killed: start it again"};
+  {
+    const std::lock_guard guard{node_->mutex};
+    node_->stopping = why;
+  }
+  const std::shared_ptr<node_keeper> all_down{this,
+                                              [actor = self_.address()](node_keeper* /*unused*/) {
+                                                run_in<node_keeper>(actor, [](node_keeper& self) {
+                                                  self.step(lifecycle::event::children_exited);
+                                                });
+                                              }};
+  stop_trackers({how, how == kind::system_end ? caf::error{} : make_error(why.code, why.message)},
+                how == kind::node_only, all_down);
 }
 
-/// Trackers announce their shutdown over the links, so the links must close after them.
-void node_keeper::stop_with_trackers(reply_to<void> reply) {
-  if (reply) on_stopped_.push_back(std::move(reply));
-  // The deleter runs when the last tracker has exited.
-  const std::shared_ptr<node_keeper> all_stopped{
-      this, [actor = self_.address()](node_keeper* /*unused*/) {
-        run_in<node_keeper>(actor, [](node_keeper& self) { self.stop(nullptr); });
-      }};
-  for (const auto& shards : node_->running_pools())
-    if (const auto tracker = shards->supervisor()) {
-      tracker->attach_functor([all_stopped] {});
-      run_in<supervisor>(tracker, [](supervisor& self) { self.handle(stop_msg{}, nullptr); });
-    }
+void node_keeper::stop_trackers(const stop_order& how, bool spawned_only,
+                                const std::shared_ptr<void>& all_down) {
+  for (const auto& shards : node_->all_pools()) {
+    if (!shards->supervised() || (spawned_only && !shards->spawned())) continue;
+    shards->down().wait([all_down](const caf::error& /*none*/) {});
+    if (shards->ended() == errc::none) // Otherwise it keeps its own exit reason.
+      run_in<supervisor>(shards->supervisor(), [how](supervisor& self) { self.stop(how); });
+  }
 }
 
-void node_keeper::stop(reply_to<void> reply) {
-  if (reply) on_stopped_.push_back(std::move(reply));
-  if (std::exchange(stopping_, true)) return;
-  lifetime_.cancel();
+void node_keeper::release() {
+  closes_endpoint_ = true;
   const auto endpoint = caf::actor_cast<caf::actor>(endpoint_);
   if (!endpoint) return finish();
-  // Its exit is reported after all its events.
+  // Its exit is reported after all its events, and after it has closed the port.
   compat::anon_send(endpoint, cluster::stop_endpoint{});
 }
 
 void node_keeper::finish() {
   node_->end();
-  node_->start.finish(exit_reason_ ? exit_reason_ : make_error(errc::shutting_down));
-  for (const auto& reply : std::exchange(on_stopped_, {})) reply({});
-  quit_after_callbacks(self_, exit_reason_, [this] { return node_->observers_are_done(); });
+  step(lifecycle::event::released);
 }
 
 void node_keeper::abandon() {
-  lifetime_.cancel();
-  // Nothing would supervise the endpoint from now on.
-  if (const auto endpoint = caf::actor_cast<caf::actor>(endpoint_); endpoint && !stopping_)
-    compat::anon_send(endpoint, cluster::stop_endpoint{});
+  if (!closes_endpoint_) {
+    stop_trackers({stop_order::kind::failure, make_error(errc::endpoint_failed)}, false, nullptr);
+    compat::anon_send(caf::actor_cast<caf::actor>(endpoint_), cluster::stop_endpoint{});
+  }
   node_->end();
+  node_->end_observers({});
   node_->start.finish(make_error(errc::shutting_down));
-  on_stopped_.clear();
+  config_.network = nullptr;
+  observers_.clear();
   pacers_.clear();
 }
 

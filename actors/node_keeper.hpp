@@ -6,9 +6,9 @@
 
 #include "actors/actor_work.hpp"
 #include "actors/call.hpp"
-#include "actors/lifetime.hpp"
 #include "actors/link_pacer.hpp"
 #include "actors/node_state.hpp"
+#include "actors/observers.hpp"
 #include "cluster/caf/start.hpp"
 #include "rollcall/spawn.hpp"
 
@@ -32,13 +32,8 @@ public:
   /// Returns the state of a local node, whether it has started or not.
   static expected<std::shared_ptr<node_state>> state_of(const node_actor&);
 
-  void publish_handle() override;
   caf::behavior make_behavior() override;
   void start() override;
-  void exit_gracefully(const caf::error& reason) override;
-  void abandon() override;
-  /// Replies when the endpoint has exited. The actor exits when the observers have returned.
-  void stop(reply_to<void>);
 
   /// Sends a request to the endpoint. The error is `shutting_down` while there is no endpoint.
   template <class Reply, class Message>
@@ -57,9 +52,19 @@ public:
   [[nodiscard]] bool send_paced(const caf::node_id& peer, link_pacer::message);
 
 private:
+  void publish_handle() override;
+  void stop_children() override;
+  void release() override;
+  bool callbacks_are_idle() override { return node_->observers_are_done(); }
+  void abandon() override;
+  bool has_value() const override { return node_->has_value(); }
+
   void measure_link(const caf::node_id& peer);
   void handle_queue_length(const caf::node_id& peer, std::size_t bytes);
-  void stop_with_trackers(reply_to<void>);
+  /// `all_down` is destroyed when those trackers are down.
+  void stop_trackers(const stop_order&, bool spawned_only, const std::shared_ptr<void>& all_down);
+  expected<void> add_observer(const caf::strong_actor_ptr&);
+  void tell_observers(const cluster_event&);
   problem open_endpoint(const cluster::endpoint_config&);
   void forward_event(const cluster_event&);
   void handle_endpoint_exit(const caf::actor_addr&, const caf::error& reason);
@@ -73,10 +78,8 @@ private:
   compat::down_handler on_down_;
   caf::actor_addr endpoint_;
   std::deque<std::chrono::steady_clock::time_point> restarts_;
-  std::vector<reply_to<void>> on_stopped_;
-  bool stopping_ = false;
-  caf::error exit_reason_;
-  lifetime_watch lifetime_;
+  bool closes_endpoint_ = false;
+  observer_list observers_{limits{}.max_subscriptions};
   std::map<caf::node_id, link_pacer> pacers_;
 };
 

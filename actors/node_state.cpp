@@ -2,11 +2,30 @@
 
 #include "actors/notices.hpp"
 #include "actors/pool.hpp"
+#include "cluster/caf/middleman.hpp"
 
 #include <algorithm>
 #include <utility>
 
 namespace rollcall {
+
+caf::actor actors::node_state::actor() const {
+  const std::lock_guard guard{mutex};
+  return keeper;
+}
+
+std::optional<std::size_t>
+actors::node_state::link_limit_of(const caf::strong_actor_ptr& remote) const {
+  caf::actor links;
+  {
+    const std::lock_guard guard{mutex};
+    links = caf::actor_cast<caf::actor>(broker);
+  }
+  if (!links || cluster::over_links(links, remote) != remote) return std::nullopt;
+  // The message must also fit into the write queue, beside the gossip.
+  const auto room = std::max<std::size_t>(max_write_queue / 2, 1024 * 1024);
+  return std::min(max_message_bytes, room) - message_overhead;
+}
 
 // -- the state: observers -----------------------------------------------------------
 
@@ -31,6 +50,21 @@ void actors::node_state::tell(const cluster_event& x) {
   if (x.kind == cluster_event_kind::fatal && !fatal) fatal = {x.code, x.text};
   for (const auto& [id, to] : observers) push(to, x);
   if (!observed && early.size() < most_early_events && !is_told_again(x)) early.push_back(x);
+}
+
+void actors::node_state::warn(std::string text) const {
+  compat::anon_send(actor(), cluster::endpoint_event{
+                                 {cluster_event_kind::warning, {}, {}, errc::none, std::move(text)}});
+}
+
+std::vector<cluster_event> actors::node_state::take_first_events() {
+  std::vector<cluster_event> result;
+  for (const auto& [node, x] : up) result.push_back(x);
+  for (const auto& x : warnings) result.push_back(x);
+  observed = true;
+  for (const auto& x : std::exchange(early, {})) result.push_back(x);
+  if (fatal) result.push_back({cluster_event_kind::fatal, name, {}, fatal.code, fatal.message});
+  return result;
 }
 
 /// Returns true if add_observer passes the event to every new observer, however late it comes.
@@ -70,18 +104,7 @@ std::shared_ptr<actors::callback_queue> actors::node_state::add_observer(std::ui
     queue->close();
     return queue;
   }
-  for (const auto& [node, x] : up) push(to, x);
-  for (const auto& x : warnings) push(to, x);
-  observed = true;
-  for (const auto& x : std::exchange(early, {})) push(to, x);
-  if (fatal) {
-    cluster_event x;
-    x.kind = cluster_event_kind::fatal;
-    x.node = name;
-    x.code = fatal.code;
-    x.text = fatal.message;
-    push(to, x);
-  }
+  for (const auto& x : take_first_events()) push(to, x);
   observers.emplace(id, to);
   return queue;
 }
@@ -118,18 +141,17 @@ bool actors::node_state::observers_are_done() const {
 
 // -- the state: trackers ------------------------------------------------------------
 
-void actors::node_state::add_pool(const std::shared_ptr<actors::pool>& x) {
-  const std::lock_guard guard{mutex};
-  std::erase_if(pools, [](const auto& y) { return y.expired(); });
-  pools.push_back(x);
-}
-
-std::vector<std::shared_ptr<actors::pool>> actors::node_state::running_pools() const {
+std::vector<std::shared_ptr<actors::pool>> actors::node_state::all_pools() const {
   std::vector<std::shared_ptr<actors::pool>> result;
   const std::lock_guard guard{mutex};
   for (const auto& y : pools)
-    if (auto strong = y.lock(); strong && strong->closed() == errc::none)
-      result.push_back(std::move(strong));
+    if (auto strong = y.lock()) result.push_back(std::move(strong));
+  return result;
+}
+
+std::vector<std::shared_ptr<actors::pool>> actors::node_state::running_pools() const {
+  auto result = all_pools();
+  std::erase_if(result, [](const auto& x) { return x->closed() != errc::none; });
   return result;
 }
 
@@ -162,15 +184,17 @@ bool actors::node_state::has_value() const {
 
 problem actors::node_state::refusal() const {
   const std::lock_guard guard{mutex};
+  if (stopping) return stopping;
   if (ended) return {errc::shutting_down, "the node has been stopped: start it again"};
   return fatal;
 }
 
-void actors::node_state::end() {
+void actors::node_state::end(const problem& failure) {
   caf::actor last_endpoint, last_keeper; // destroyed without the lock
   {
     const std::lock_guard guard{mutex};
     ended = true;
+    if (failure) stopping = failure;
     last_endpoint = std::exchange(endpoint, nullptr);
     last_keeper = std::exchange(keeper, nullptr);
     for (const auto& [id, x] : observers)

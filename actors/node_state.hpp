@@ -17,6 +17,7 @@
 #include <map>
 #include <memory>
 #include <mutex>
+#include <optional>
 #include <string>
 #include <vector>
 
@@ -41,7 +42,15 @@ struct actors::node_state : std::enable_shared_from_this<actors::node_state> {
   caf::actor keeper;                        // null if it has ended
   caf::actor_addr broker;                   ///< of the links
   bool ended = false;
+  problem stopping; ///< why it accepts no more trackers
   problem fatal; ///< why the node left the cluster
+
+  /// Returns `keeper`.
+  caf::actor actor() const;
+  /// Names, a topic and CAF's header take at most this much of a message.
+  static constexpr std::size_t message_overhead = 8 * 1024;
+  /// Returns the limit for a message to that actor if a link of the cluster leads to it.
+  std::optional<std::size_t> link_limit_of(const caf::strong_actor_ptr&) const;
 
   // -- observers -----------------------------------------------------------------
   using callback = std::function<void(const cluster_event&)>;
@@ -58,6 +67,10 @@ struct actors::node_state : std::enable_shared_from_this<actors::node_state> {
 
   /// Passes the event to all observers.
   void tell(const cluster_event&);
+  /// Sends a `warning` event to the observers and the log.
+  void warn(std::string text) const;
+  /// Returns what a new observer gets first. Requires the mutex.
+  std::vector<cluster_event> take_first_events();
   bool is_told_again(const cluster_event&) const;
   /// The observer gets the present links and warnings first, and the first observer also what
   /// happened before it: a seed that refuses does so within a millisecond. Returns null if no
@@ -72,7 +85,7 @@ struct actors::node_state : std::enable_shared_from_this<actors::node_state> {
 
   // -- trackers ------------------------------------------------------------------
   std::vector<std::weak_ptr<actors::pool>> pools;
-  void add_pool(const std::shared_ptr<actors::pool>&);
+  std::vector<std::shared_ptr<actors::pool>> all_pools() const;
   std::vector<std::shared_ptr<actors::pool>> running_pools() const;
   void endpoint_is(const caf::actor&); ///< sets the endpoint, and attaches all trackers to it
 
@@ -84,7 +97,8 @@ struct actors::node_state : std::enable_shared_from_this<actors::node_state> {
   /// Returns why no tracker can start on the node; else none.
   problem refusal() const;
   /// The endpoint and the keeper have ended. Observers still get the events so far.
-  void end();
+  /// `failure`: why the start has failed, if it has.
+  void end(const problem& failure = {});
 };
 
 /// The nodes of this process, one for each actor system.

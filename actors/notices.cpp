@@ -101,7 +101,7 @@ void deliver(const notice& x) {
       (*to->sink)(x);
     });
     if (!called) deliver(x); // the sink was replaced meanwhile
-  } else if (x.ends && !to->caf_log) {
+  } else if (x.ends) {
     say_on_stderr(x);
   }
 }
@@ -172,11 +172,17 @@ namespace actors {
 void notify(notice x, bool needs_action) {
   auto& all = notice_state::get();
   std::shared_ptr<callback_queue> queue; // may be the last reference: destroyed without the lock
-  const std::lock_guard guard{all.mutex};
+  std::unique_lock lock{all.mutex};
   if (!all.to->sink && !all.to->caf_log && !x.ends) return;
   if (!all.to->chosen && !x.ends && (!needs_action || x.level < notice_level::warning)) return;
   if (!all.news(x)) return;
-  if (all.to->caf_log) return compat::log_to_caf(caf_level(x.level), to_string(x));
+  if (all.to->caf_log) compat::log_to_caf(caf_level(x.level), to_string(x));
+  // CAF's log is off by default, and the program may exit before another thread has run.
+  if (x.ends && (!all.to->sink || !all.to->chosen)) {
+    lock.unlock();
+    return say_on_stderr(x);
+  }
+  if (all.to->caf_log) return;
   queue = all.queue.lock();
   if (!queue) all.queue = queue = callback_queue::make(nullptr);
   if (!queue || queue->waiting() >= most_waiting) {

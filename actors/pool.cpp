@@ -1,34 +1,27 @@
 #include "actors/pool.hpp"
 
 #include "actors/access.hpp"
-#include "actors/callbacks.hpp"
 #include "actors/node_state.hpp"
 #include "actors/notices.hpp"
 #include "actors/reader.hpp"
 #include "actors/shard.hpp"
 #include "base/hash.hpp"
-#include "cluster/caf/middleman.hpp"
 
 #include <algorithm>
 #include <utility>
 
 namespace rollcall::actors {
 
-namespace {
-
-constexpr std::size_t around_a_message = 8 * 1024; // names, topic, CAF's header
-
-} // namespace
-
-pool::pool(caf::actor_system& system, tracker_spec spec, const cluster_node& node, bool supervised)
+pool::pool(caf::actor_system& system, tracker_spec spec, const cluster_node& node, origin made_by)
     : system_(system),
       spec_(std::move(spec)),
       node_name_(node.name()),
       // Not the user's pointer, which would count as a handle of the node.
       node_(node ? access::state_of(node)->shared_from_this() : nullptr),
-      supervised_(supervised),
+      origin_(made_by),
       deterministic_(compat::is_deterministic(system)),
       calls_(std::make_shared<async_calls>(node_name_, name())),
+      observers_(node_name_, options().limits.max_subscriptions),
       slots_(std::make_unique<slot[]>(spec_.options.pool_size)) {
   const auto& o = spec_.options;
   if (!o.journal_file.empty())
@@ -44,7 +37,7 @@ pool::pool(caf::actor_system& system, tracker_spec spec, const cluster_node& nod
   if (!node) return;
   // A larger message would end the links to its receivers.
   auto& dispatches = spec_.options.limits.max_dispatch_bytes;
-  dispatches = std::min(dispatches, node_->max_message_bytes - around_a_message);
+  dispatches = std::min(dispatches, node_->max_message_bytes - node_state::message_overhead);
   const std::lock_guard guard{node_->mutex};
   endpoint_ = node_->endpoint;
 }
@@ -139,150 +132,33 @@ shard_actor pool::supervisor() const {
 void pool::set_supervisor(shard_actor x) {
   const std::lock_guard guard{mutex_};
   supervisor_ = std::move(x);
-  registered_ =
-      compat::register_name(system_, name(), caf::actor_cast<caf::strong_actor_ptr>(supervisor_));
-}
-
-std::size_t pool::references_to_supervisor() const {
-  const std::lock_guard guard{mutex_};
-  return registered_ ? 2 : 1;
+  const auto handle = caf::actor_cast<caf::strong_actor_ptr>(supervisor_);
+  if (!compat::register_name(system_, name(), handle) && spawned())
+    notify({notice_level::warning, "not_registered", errc::bad_option, node_name_, name(),
+            "the tracker is not in CAF's registry, because another actor has its name or the name "
+            "is not an atom (CAF 0.17: at most 10 letters, digits and underscores): rename it, or "
+            "use find_tracker"});
 }
 
 reader_actor pool::reader() {
   const std::lock_guard guard{mutex_};
-  if (!reader_ && !closing_ && supervised_) {
+  if (!reader_ && !closing_ && supervised()) {
     const compat::caller_thread caller;
     reader_ = caf::actor_cast<reader_actor>(system_.spawn<actors::reader>(shared_from_this()));
   }
   return reader_;
 }
 
-std::optional<std::size_t> pool::link_limit_of(const caf::strong_actor_ptr& remote) const {
-  if (!node_) return std::nullopt;
-  caf::actor broker;
-  {
-    const std::lock_guard guard{node_->mutex};
-    broker = caf::actor_cast<caf::actor>(node_->broker);
-  }
-  if (!broker || cluster::over_links(broker, remote) != remote) return std::nullopt;
-  // The message must also fit into the write queue, beside the gossip.
-  const auto room = std::max<std::size_t>(node_->max_write_queue / 2, 1024 * 1024);
-  return std::min(node_->max_message_bytes, room) - around_a_message;
+expected<void> pool::observe(const caf::strong_actor_ptr& who) {
+  auto why = ended();
+  if (why == errc::none) why = check_local(system_, caf::actor_cast<caf::actor_addr>(who));
+  if (why != errc::none) return make_error(why);
+  return observers_.add(who);
 }
 
-errc pool::observe(const caf::strong_actor_ptr& who) {
-  if (const auto e = ended(); e != errc::none) return e;
-  const auto address = caf::actor_cast<caf::actor_addr>(who);
-  if (const auto e = check_local(system_, address); e != errc::none) return e;
-  const std::lock_guard guard{mutex_};
-  // Those that have ended are removed when the number has doubled: seldom, however many come.
-  const auto most = options().limits.max_subscriptions;
-  if (observers_.size() >= std::min(look_for_ended_at_, most)) {
-    std::erase_if(observers_,
-                  [](const auto& x) { return !caf::actor_cast<caf::strong_actor_ptr>(x.second); });
-    look_for_ended_at_ = std::max<std::size_t>(64, 2 * observers_.size());
-  }
-  if (observers_.size() >= most) return errc::limit_reached;
-  if (!observers_.emplace(address.id(), address).second) return errc::none;
-  for (const auto& [where, x] : up_)
-    compat::anon_send(caf::actor_cast<caf::actor>(who), event_msg{x});
-  return errc::none;
-}
-
-void pool::tell_operator(const tracker_event& x) const {
-  switch (x.kind) {
-  case tracker_event_kind::handler_failed:
-  case tracker_event_kind::shard_restarted:
-  case tracker_event_kind::name_conflict:
-  case tracker_event_kind::tracker_failed:
-    return notify({notice_level::error, to_string(x.kind), x.code, node_name(), name(), x.text,
-                   x.kind == tracker_event_kind::tracker_failed});
-  default:
-    return;
-  }
-}
-
-// Sends with the lock held, so that a new observer gets the replicas that are up first, and
-// later events after that.
-void pool::emit(const tracker_event& x) {
-  tell_operator(x);
-  const std::lock_guard guard{mutex_};
-  note_up(x);
-  for (const auto& [id, address] : observers_)
-    if (auto strong = caf::actor_cast<caf::strong_actor_ptr>(address))
-      compat::anon_send(caf::actor_cast<caf::actor>(strong), event_msg{x});
-}
-
-void pool::note_up(const tracker_event& x) {
-  const std::pair where{x.shard, x.replica.name};
-  switch (x.kind) {
-  case tracker_event_kind::replica_up:
-    up_.insert_or_assign(where, x);
-    return;
-  case tracker_event_kind::replica_down:
-  case tracker_event_kind::replica_permdown:
-    if (const auto i = up_.find(where); i != up_.end() && i->second.replica == x.replica)
-      up_.erase(i);
-    return;
-  case tracker_event_kind::shard_restarted: // it starts without peers
-    std::erase_if(up_, [&](const auto& y) { return y.first.first == x.shard; });
-    return;
-  default:
-    return;
-  }
-}
-
-std::uint64_t pool::next_subscription() noexcept {
-  static std::atomic<std::uint64_t> last{
-      0}; // unique over all trackers, since an actor may subscribe to several
-  return ++last;
-}
-
-bool pool::keep_worker(std::uint64_t id, const callback_worker& x) {
-  const std::lock_guard guard{mutex_};
-  if (closing_) return false;
-  workers_.insert_or_assign(id, worker{x.actor, x.queue});
-  return true;
-}
-
-namespace {
-
-bool is_idle(const std::weak_ptr<callback_queue>& x) {
-  const auto queue = x.lock();
-  return !queue || queue->wait_idle({}); // returns at once
-}
-
-} // namespace
-
-void pool::release_worker(std::uint64_t id) {
-  worker last; // destroyed without the lock
-  const std::lock_guard guard{mutex_};
-  const auto found = workers_.find(id);
-  if (found == workers_.end()) return;
-  last = std::move(found->second);
-  workers_.erase(found);
-  std::erase_if(late_, is_idle);
-  if (!is_idle(last.queue)) late_.push_back(last.queue);
-}
-
-bool pool::wait_callbacks(std::chrono::steady_clock::time_point until) {
-  std::vector<std::shared_ptr<callback_queue>> all;
-  {
-    const std::lock_guard guard{mutex_};
-    for (const auto& [id, x] : workers_)
-      if (auto queue = x.queue.lock()) all.push_back(std::move(queue));
-    for (const auto& x : late_)
-      if (auto queue = x.lock()) all.push_back(std::move(queue));
-  }
-  for (const auto& x : all) x->close();
-  return std::all_of(all.begin(), all.end(), [&](const auto& x) { return x->wait_idle(until); })
-         && calls_->wait_for_all(until);
-}
-
-void pool::close() {
+void pool::close(const caf::error& failure) {
   end(errc::shutting_down);
   for (std::size_t i = 0; i < size(); ++i) publish(i, {});
-  std::vector<std::pair<caf::actor, std::shared_ptr<callback_queue>>> workers;
   shard_actor supervisor;
   reader_actor reader;
   caf::actor endpoint;
@@ -290,23 +166,18 @@ void pool::close() {
     const std::lock_guard guard{mutex_};
     closing_ = true;
     std::swap(endpoint, endpoint_);
-    for (const auto& [id, x] : workers_) workers.emplace_back(x.actor, x.queue.lock());
-    observers_.clear();
-    up_.clear();
     std::swap(supervisor, supervisor_);
     std::swap(reader, reader_);
     for (std::size_t i = 0; i < size(); ++i) slots_[i].life = {};
   }
-  // If the end was not requested, notify observers first.
-  const bool failed = ended() != errc::shutting_down;
-  for (const auto& [actor, queue] : workers)
-    if (failed)
-      finish_callbacks(actor);
-    else if (queue)
-      queue->close();
+  observers_.clear();
+  if (failure)
+    workers_.finish(); // Observers are told of the failure first.
+  else
+    workers_.close();
   // Those who monitor the reader, as flows do, can tell a failure from a stop.
-  run_in<actors::reader>(reader, [why = failed ? make_error(ended()) : caf::error{}](
-                                     actors::reader& x) { x.quit(why); });
+  run_in<actors::reader>(reader, [failure](actors::reader& x) { x.quit(failure); });
+  if (journal_ && shards_ == 0) journal_->close();
   if (supervisor)
     compat::unregister_name(system_, name(), caf::actor_cast<caf::strong_actor_ptr>(supervisor));
   registry::remove(this);

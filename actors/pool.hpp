@@ -7,7 +7,9 @@
 
 #include "actors/async_calls.hpp"
 #include "actors/call.hpp"
+#include "actors/callback_workers.hpp"
 #include "actors/journal.hpp"
+#include "actors/observers.hpp"
 #include "actors/shard_memory.hpp"
 #include "base/instant.hpp"
 #include "crdt/table/presence_table.hpp"
@@ -49,26 +51,26 @@ struct published_shard {
 
 // -- the tracker --------------------------------------------------------------
 
-struct callback_worker;
-class callback_queue;
-
 class pool : public std::enable_shared_from_this<pool> {
 public:
-  /// `supervised`: a pool with a supervisor; else a single shard.
-  pool(caf::actor_system&, tracker_spec, const cluster_node&, bool supervised);
+  enum class origin : std::uint8_t { spawn, start_tracker, spawn_shard };
+  pool(caf::actor_system&, tracker_spec, const cluster_node&, origin);
 
   caf::actor_system& system() const noexcept { return system_; }
   const std::string& name() const noexcept { return spec_.options.name; }
   const std::string& node_name() const noexcept { return node_name_; }
   const tracker_options& options() const noexcept { return spec_.options; }
   const handler_factory& handler() const noexcept { return spec_.handler; }
+  /// Destroys what the factory has captured. Requires that no shard runs.
+  void drop_handler() { spec_.handler = {}; }
   std::size_t size() const noexcept { return spec_.options.pool_size; }
   std::size_t shard_of(std::string_view topic) const noexcept {
     return shard_number(topic, size());
   }
   /// A shard refuses the leases of others: any one may answer for a wrong number.
   std::size_t shard_of(const lease& x) const noexcept { return x.shard < size() ? x.shard : first_running(); }
-  bool supervised() const noexcept { return supervised_; }
+  bool supervised() const noexcept { return origin_ != origin::spawn_shard; }
+  bool spawned() const noexcept { return origin_ == origin::spawn; }
   /// Null without a journal file.
   journal_file* journal() const noexcept { return journal_.get(); }
 
@@ -78,9 +80,13 @@ public:
   bool deterministic() const noexcept { return deterministic_; }
   const std::shared_ptr<start_gate>& start() const noexcept { return start_; }
   async_calls& calls() const noexcept { return *calls_; }
+  callback_workers& workers() noexcept { return workers_; }
+  subscription_ids& subscriptions() const noexcept { return *subscriptions_; }
+  /// Is finished after the monitors of the tracker's actor have fired.
+  start_gate& down() noexcept { return down_; }
 
   // -- state -------------------------------------------------------------------
-  /// Returns none while the tracker runs; else shutting_down or too_many_restarts.
+  /// Returns none while the tracker runs; else the error for new requests.
   errc ended() const noexcept { return ended_.load(std::memory_order_acquire); }
   /// Returns none until the last shard has ended, then `ended()`. No reply comes after that.
   errc closed() const noexcept {
@@ -88,6 +94,11 @@ public:
   }
   /// Returns false if the tracker was ended before.
   bool end(errc why) noexcept;
+  /// After `end`: the requests that wait in the mailboxes of the shards fail, too.
+  void reject_queued() noexcept { rejects_queued_ = true; }
+  bool rejects_queued() const noexcept { return rejects_queued_; }
+  /// The number of operations that a test fixture holds in the mailbox of the tracker's actor.
+  std::size_t held_by_fixture = 0;
   /// A call whose shard has ended has no result, which is `timed_out`. If the whole tracker has
   /// ended, the call did not take place: returns the reason of that end instead.
   template <class T>
@@ -131,36 +142,20 @@ public:
   shard_actor supervisor() const;
   /// Also puts it into CAF's registry.
   void set_supervisor(shard_actor);
-  /// Returns the number of strong references to the supervisor that `set_supervisor` has made.
-  std::size_t references_to_supervisor() const;
   /// Returns the read-only actor, which the first call spawns. Null once the tracker has ended.
   reader_actor reader();
-  /// Returns the limit for a message to that actor if a link of the cluster leads to it.
-  std::optional<std::size_t> link_limit_of(const caf::strong_actor_ptr&) const;
 
-  // -- observers and helpers -------------------------------------------------------
-  /// The observer gets a replica_up for each replica that is up, then all events.
-  errc observe(const caf::strong_actor_ptr&);
-  void emit(const tracker_event&);
-  std::uint64_t next_subscription() noexcept;
-  /// Keeps the actor of a subscription with callbacks alive until it is released, or the
-  /// tracker ends. Returns false if the tracker has ended.
-  bool keep_worker(std::uint64_t id, const callback_worker&);
-  void release_worker(std::uint64_t id);
-  /// Waits for running callbacks, after the end. Returns false when the time is up.
-  bool wait_callbacks(std::chrono::steady_clock::time_point until);
+  expected<void> observe(const caf::strong_actor_ptr&);
+  void emit(const tracker_event& x) { observers_.emit(x); }
   /// Ends the tracker: shards are not reachable any more, no callback begins, the name is
-  /// free, and no actor is kept alive.
-  void close();
+  /// free, and no actor is kept alive. After a `failure`, callbacks get the events so far.
+  void close(const caf::error& failure = {});
 
   /// Count the shards whose handler may run; `closed` waits for them.
   void shard_begins() noexcept { ++shards_; }
   void shard_ends() noexcept { --shards_; }
 
 private:
-  void note_up(const tracker_event&);
-  void tell_operator(const tracker_event&) const;
-
   struct slot {
     crdt::read_mostly<published_shard> face;
     std::shared_ptr<shard_memory> memory = std::make_shared<shard_memory>();
@@ -171,15 +166,20 @@ private:
   tracker_spec spec_;
   std::string node_name_;
   const std::shared_ptr<node_state> node_;
-  const bool supervised_;
+  const origin origin_;
   const bool deterministic_;
   const std::shared_ptr<start_gate> start_ = std::make_shared<start_gate>();
   const std::shared_ptr<async_calls> calls_;
+  tracker_observers observers_;
+  callback_workers workers_;
+  const std::shared_ptr<subscription_ids> subscriptions_ = std::make_shared<subscription_ids>();
+  start_gate down_;
   std::unique_ptr<journal_file> journal_;
   crdt::reader_gate gate_; // of all slots
   std::mutex publishing_;  // one writer at a time uses the gate
   std::unique_ptr<slot[]> slots_;
   std::atomic<errc> ended_{errc::none};
+  std::atomic<bool> rejects_queued_{false};
   std::atomic<bool> closed_{false};
   std::atomic<bool> draining_{false};
   std::atomic<std::size_t> shards_{0};
@@ -189,18 +189,7 @@ private:
   caf::actor endpoint_;
   std::weak_ptr<pool> value_;
   shard_actor supervisor_;
-  bool registered_ = false; ///< the supervisor is in CAF's registry
   reader_actor reader_;
-  std::map<std::uint64_t, caf::actor_addr> observers_; ///< by actor
-  std::size_t look_for_ended_at_ = 0;
-  /// The replica_up of each shard and node that is up.
-  std::map<std::pair<std::uint32_t, std::string>, tracker_event> up_;
-  struct worker {
-    caf::actor actor;
-    std::weak_ptr<callback_queue> queue;
-  };
-  std::map<std::uint64_t, worker> workers_;
-  std::vector<std::weak_ptr<callback_queue>> late_; // released while a callback ran
 };
 
 /// The trackers that run in this process, by actor system and name.

@@ -2,6 +2,7 @@
 
 #include "actors/message_size.hpp"
 #include "actors/node_keeper.hpp"
+#include "actors/router.hpp"
 
 #include <string>
 #include <vector>
@@ -43,6 +44,12 @@ std::size_t encoded_size_of_reply(const caf::message& reply) {
   return sum;
 }
 
+caf::error too_many_queries() {
+  return make_error(errc::limit_reached,
+                    std::to_string(reader::max_open_queries)
+                        + " queries are in flight: wait for some responses before you send more");
+}
+
 caf::message diff_message(std::uint64_t id, std::uint32_t shard, diff changes) {
   return caf::make_message(diff_msg{id, shard, std::make_shared<const diff>(std::move(changes))});
 }
@@ -65,8 +72,7 @@ reader::reader(caf::actor_config& cfg, const std::shared_ptr<pool>& shards)
       }) {}
 
 bool reader::is_responsible_for(caf::mailbox_element& element, const caf::node_id& own_node) {
-  if (element.sender && element.sender->node() != own_node)
-    return is_query(element) || is_one_of<subscribe_msg, unsubscribe_msg>(element);
+  if (element.sender && element.sender->node() != own_node) return true;
   if (!is_one_of<subscribe_msg>(element)) return false;
   const auto& listener = element.content().get_as<subscribe_msg>(0).who;
   return listener && listener->node() != own_node;
@@ -74,9 +80,19 @@ bool reader::is_responsible_for(caf::mailbox_element& element, const caf::node_i
 
 // Messages are wrapped so that CAF's own handling never sees them: it would let an exit message or
 // an error stop this actor, and it searches open requests one by one.
-compat::enqueued reader::enqueue(caf::mailbox_element_ptr element, compat::executor* caller) {
+compat::enqueued reader::enqueue(caf::mailbox_element_ptr element, compat::executor* context) {
   if (is_one_of<call_msg, compat::monitor_signal>(*element))
-    return on_own_threads::enqueue(std::move(element), caller);
+    return on_own_threads::enqueue(std::move(element), context);
+  return receive_later(std::move(element), false, context);
+}
+
+void reader::take_from_tracker(const reader_actor& handle, caf::mailbox_element_ptr element) {
+  dynamic_cast<reader&>(*caf::actor_cast<caf::abstract_actor*>(handle))
+      .receive_later(std::move(element), true, nullptr);
+}
+
+compat::enqueued reader::receive_later(caf::mailbox_element_ptr element, bool may_write,
+                                       compat::executor* context) {
   if (pool_.expired() || getf(is_terminated_flag)) {
     compat::reject(*element, make_error(errc::shutting_down));
     return compat::enqueued(false);
@@ -91,10 +107,10 @@ compat::enqueued reader::enqueue(caf::mailbox_element_ptr element, compat::execu
   const auto unread = std::make_shared<unread_message>();
   unread->element = std::move(element);
   return on_own_threads::enqueue(
-      compat::make_element(nullptr, caf::make_message_id(), call_msg{[this, unread] {
-                             receive(*std::exchange(unread->element, nullptr));
+      compat::make_element(nullptr, caf::make_message_id(), call_msg{[this, unread, may_write] {
+                             receive(std::move(unread->element), may_write);
                            }}),
-      caller);
+      context);
 }
 
 caf::behavior reader::make_behavior() {
@@ -108,12 +124,12 @@ void reader::on_exit() {
   deliveries_.clear();
   subscriptions_.clear();
   subscribers_.clear();
-  keys_.clear();
 }
 
 // -- queries ------------------------------------------------------------------------
 
-void reader::receive(caf::mailbox_element& element) {
+void reader::receive(caf::mailbox_element_ptr owned, bool may_write) {
+  auto& element = *owned;
   if (const auto number = compat::response_number(element))
     return take_response(*number, compat::take_content(element));
   const requester from{element.sender, element.mid};
@@ -126,7 +142,11 @@ void reader::receive(caf::mailbox_element& element) {
   if (local && is_one_of<state_msg>(element))
     return pass_on(from, std::move(content.get_mutable_as<state_msg>(0)));
   if (local && is_one_of<diff_msg>(element)) return pass_on(from, content.get_as<diff_msg>(0));
-  reject(from, caf::make_error(caf::sec::unexpected_message));
+  if (is_one_of<ready_msg>(element)) return ask_after_states(from, compat::take_content(element));
+  if (!may_write) return reject(from, caf::make_error(caf::sec::unexpected_message));
+  const auto route = find_route(element);
+  if (const auto shards = pool_.lock()) return route(shards, *this, std::move(owned));
+  reject(from, make_error(errc::shutting_down));
 }
 
 void reader::respond(const requester& to, caf::message content) {
@@ -165,13 +185,8 @@ void reader::ask_tracker(query open, caf::message content) {
   const auto shards = pool_.lock();
   const auto tracker = shards ? shards->supervisor() : shard_actor{};
   if (!tracker || queries_.size() >= max_open_queries) {
-    remove_subscription(open.subscription);
-    return reject(open.from,
-                  !tracker ? make_error(errc::shutting_down)
-                           : make_error(errc::limit_reached,
-                                        std::to_string(max_open_queries)
-                                            + " queries are in flight: wait for some responses "
-                                              "before you send more"));
+    if (open.subscription != 0) remove_subscription(open.subscription);
+    return reject(open.from, tracker ? too_many_queries() : make_error(errc::shutting_down));
   }
   queries_.emplace(++last_request_, std::move(open));
   compat::numbered_request(this, caf::actor_cast<caf::strong_actor_ptr>(tracker), last_request_,
@@ -189,11 +204,11 @@ void reader::take_response(std::uint64_t number, caf::message content) {
   }
   auto entry = queries_.extract(number);
   if (entry.empty()) return;
-  const auto& [from, key] = entry.mapped();
+  const auto& [from, key, id] = entry.mapped();
   if (content.match_elements<caf::error>()) {
     remove_subscription(key);
-  } else if (const auto found = subscriptions_.find(key); found != subscriptions_.end()) {
-    content = caf::make_message(subscribe_reply{found->second.id.second});
+  } else if (key != 0) {
+    content = caf::make_message(subscribe_reply{id});
   } else {
     return respond_in_turn(from, std::move(content));
   }
@@ -202,18 +217,35 @@ void reader::take_response(std::uint64_t number, caf::message content) {
 
 caf::actor reader::node_actor_handle() const {
   const auto shards = pool_.lock();
-  if (!shards) return nullptr;
-  const std::lock_guard guard{shards->node()->mutex};
-  return shards->node()->keeper;
+  return shards ? shards->node()->actor() : nullptr;
 }
 
 std::optional<std::size_t> reader::link_limit_of(const caf::strong_actor_ptr& actor) const {
   const auto shards = pool_.lock();
-  if (!shards || !actor || actor->node() == node()) return std::nullopt;
-  return shards->link_limit_of(actor);
+  if (!shards || !shards->node() || !actor || actor->node() == node()) return std::nullopt;
+  return shards->node()->link_limit_of(actor);
 }
 
 // -- subscriptions ------------------------------------------------------------------
+
+caller reader::caller_of(const requester& from) const {
+  return from.sender ? caller{from.sender->node(), from.sender->id()} : caller{node()};
+}
+
+/// Passes the query on once all that now waits for its sender has been sent.
+void reader::ask_after_states(const requester& from, const caf::message& content) {
+  if (delayed_queries_ >= max_open_queries) return reject(from, too_many_queries());
+  ++delayed_queries_;
+  const std::shared_ptr<reader> ask{this, [from, content](reader* self) {
+                                      --self->delayed_queries_;
+                                      self->ask_tracker({from}, content);
+                                    }};
+  const auto asker = subscribers_.find(caf::actor_cast<caf::actor_addr>(from.sender));
+  if (asker == subscribers_.end()) return;
+  for (const auto key : asker->second.subscriptions)
+    if (auto& waiting = subscriptions_.at(key).waiting; !waiting.empty())
+      waiting.back().ready_requests.push_back(ask);
+}
 
 void reader::subscribe(const requester& from, subscribe_msg request) {
   const auto shards = pool_.lock();
@@ -224,16 +256,13 @@ void reader::subscribe(const requester& from, subscribe_msg request) {
     return reject(from, make_error(errc::limit_reached,
                                    "limits.max_subscriptions is reached: raise it, or end some "
                                    "subscriptions"));
-  const auto key = shards->next_subscription();
-  const caller_id id{from.sender ? from.sender->node() : node(),
-                     request.id != 0 ? request.id : key};
-  if (!keys_.emplace(id, key).second)
-    return reject(from, make_error(errc::bad_option,
-                                   "that subscription id is taken: choose another one, or 0"));
+  const auto claim = ids_->claim(caller_of(from), listener->id(), request.id);
+  if (!claim) return reject(from, claim.error());
+  const auto key = (*claim)->key;
   const auto address = caf::actor_cast<caf::actor_addr>(listener);
-  subscriptions_.emplace(key,
-                         subscription{id, address, listener->node() == node() ? nullptr : listener,
-                                      link_limit_of(listener)});
+  subscriptions_.emplace(key, subscription{*claim, request.first_and_last, address,
+                                           listener->node() == node() ? nullptr : listener,
+                                           link_limit_of(listener)});
   const auto [watched, is_new] = subscribers_.try_emplace(address);
   if (is_new)
     watched->second.monitor =
@@ -241,12 +270,13 @@ void reader::subscribe(const requester& from, subscribe_msg request) {
   watched->second.subscriptions.insert(key);
   request.who = caf::strong_actor_ptr{ctrl()};
   request.id = key;
-  ask_tracker({from, key}, caf::make_message(std::move(request)));
+  ask_tracker({from, key, (*claim)->id}, caf::make_message(std::move(request)));
 }
 
 void reader::unsubscribe(const requester& from, std::uint64_t id) {
-  const auto found = keys_.find({from.sender ? from.sender->node() : node(), id});
-  if (found != keys_.end()) remove_subscription(found->second);
+  const auto claims = ids_->find(caller_of(from), id);
+  if (!claims) return reject(from, claims.error());
+  for (const auto& claim : *claims) remove_subscription(claim->key);
   respond_in_turn(from, {});
 }
 
@@ -254,7 +284,6 @@ void reader::remove_subscription(std::uint64_t key) {
   auto entry = subscriptions_.extract(key);
   if (entry.empty()) return;
   const auto& removed = entry.mapped();
-  keys_.erase(removed.id);
   for (const auto number : removed.in_flight) deliveries_.erase(number);
   if (const auto watched = subscribers_.find(removed.subscriber); watched != subscribers_.end()) {
     watched->second.subscriptions.erase(key);
@@ -264,7 +293,8 @@ void reader::remove_subscription(std::uint64_t key) {
     }
   }
   if (const auto shards = pool_.lock())
-    if (const auto tracker = shards->supervisor()) compat::anon_send(tracker, unsubscribe_msg{key});
+    if (const auto tracker = caf::actor_cast<caf::strong_actor_ptr>(shards->supervisor()))
+      compat::numbered_request(this, tracker, ++last_request_, unsubscribe_msg{key});
 }
 
 void reader::pass_on(const requester& shard, state_msg state) {
@@ -272,16 +302,16 @@ void reader::pass_on(const requester& shard, state_msg state) {
   const auto found = subscriptions_.find(key);
   if (found == subscriptions_.end()) return respond(shard, {});
   auto& to = found->second;
-  state.id = to.id.second;
+  state.id = to.claim->id;
   std::vector<diff> rest;
   if (to.max_message_bytes && encoded_size(state.presences) > *to.max_message_bytes)
-    rest = split_state(state.presences, link_window_bytes);
+    rest = split_state(state.presences, link_window_bytes, to.first_and_last);
   const auto number = state.shard;
   const auto bytes = encoded_size(state.presences);
   to.waiting.push_back({caf::make_message(std::move(state)), bytes, {}});
   for (auto& piece : rest) {
     const auto piece_bytes = encoded_size(piece);
-    to.waiting.push_back({diff_message(to.id.second, number, std::move(piece)), piece_bytes, {}});
+    to.waiting.push_back({diff_message(to.claim->id, number, std::move(piece)), piece_bytes, {}});
   }
   to.waiting.back().shard = shard;
   send_waiting(key, to);
@@ -296,12 +326,12 @@ void reader::pass_on(const requester& shard, const diff_msg& change) {
     for (auto& piece : split_diff(*change.changes, link_window_bytes)) {
       const auto piece_bytes = encoded_size(piece);
       to.waiting.push_back(
-          {diff_message(to.id.second, change.shard, std::move(piece)), piece_bytes, {}});
+          {diff_message(to.claim->id, change.shard, std::move(piece)), piece_bytes, {}});
     }
     to.waiting.back().shard = shard;
   } else {
     to.waiting.push_back(
-        {caf::make_message(diff_msg{to.id.second, change.shard, change.changes}), bytes, shard});
+        {caf::make_message(diff_msg{to.claim->id, change.shard, change.changes}), bytes, shard});
   }
   send_waiting(change.id, to);
 }

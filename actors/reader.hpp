@@ -32,6 +32,8 @@ public:
   /// Returns true if the tracker must hand this message to its reader, since it involves an actor
   /// of another process.
   static bool is_responsible_for(caf::mailbox_element&, const caf::node_id& own_node);
+  /// Takes such a message. One that is not a read goes on to the shards, in its turn.
+  static void take_from_tracker(const reader_actor&, caf::mailbox_element_ptr);
 
   const char* name() const override { return "rollcall.reader"; }
   using on_own_threads::enqueue;
@@ -49,17 +51,18 @@ private:
   struct query {
     requester from;
     std::uint64_t subscription = 0; ///< set if the request subscribes
+    std::uint64_t id = 0;           ///< that the caller knows it by
   };
   /// A state or a diff for a subscriber, or a piece of one.
   struct delivery {
     caf::message content;
     std::size_t bytes = 0;
     requester shard; ///< set in the last piece: the response returns the shard's credit
+    std::vector<std::shared_ptr<void>> ready_requests{}; ///< each goes on with its last copy
   };
-  /// Callers may choose the ids of their subscriptions, so an id is unique only within a node.
-  using caller_id = std::pair<caf::node_id, std::uint64_t>;
   struct subscription {
-    caller_id id;
+    subscription_ids::claim_ptr claim;
+    bool first_and_last = false;
     caf::actor_addr subscriber;
     caf::strong_actor_ptr proxy; ///< CAF drops the proxy of a remote actor that nobody holds
     std::optional<std::size_t> max_message_bytes; ///< set if a cluster link leads to it
@@ -79,7 +82,8 @@ private:
     std::set<std::uint64_t> subscriptions;
   };
 
-  void receive(caf::mailbox_element&);
+  compat::enqueued receive_later(caf::mailbox_element_ptr, bool may_write, compat::executor*);
+  void receive(caf::mailbox_element_ptr, bool may_write);
   void respond(const requester&, caf::message);
   void respond_in_turn(const requester&, caf::message);
   void reject(const requester&, caf::error);
@@ -89,6 +93,8 @@ private:
   /// Requires a tracker with a node. Returns null if one of them has stopped.
   caf::actor node_actor_handle() const;
 
+  caller caller_of(const requester&) const;
+  void ask_after_states(const requester&, const caf::message&);
   void subscribe(const requester&, subscribe_msg);
   void unsubscribe(const requester&, std::uint64_t id);
   void remove_subscription(std::uint64_t key);
@@ -102,7 +108,8 @@ private:
   std::unordered_map<std::uint64_t, query> queries_;              ///< by request number
   std::unordered_map<std::uint64_t, sent_delivery> deliveries_;   ///< by request number
   std::unordered_map<std::uint64_t, subscription> subscriptions_; ///< by their id in the shards
-  std::map<caller_id, std::uint64_t> keys_;                       ///< into `subscriptions_`
+  const std::shared_ptr<subscription_ids> ids_ = std::make_shared<subscription_ids>();
+  std::size_t delayed_queries_ = 0; ///< that wait in `delivery::ready_requests`
   std::map<caf::actor_addr, watched_subscriber> subscribers_;
 };
 

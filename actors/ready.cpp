@@ -1,7 +1,9 @@
 #include "rollcall/ready.hpp"
 
 #include "actors/access.hpp"
-#include "cluster/gossip/readiness.hpp"
+#include "actors/clock.hpp"
+#include "actors/handler_host.hpp"
+#include "actors/ready_requests.hpp"
 
 #include <chrono>
 #include <mutex>
@@ -12,36 +14,23 @@ namespace rollcall {
 
 namespace {
 
-using clock = std::chrono::steady_clock;
-
-cluster::instant steady_instant() {
-  return std::chrono::duration_cast<cluster::instant>(clock::now().time_since_epoch());
-}
-
-/// Collects what the endpoint and the shards know.
-expected<cluster::node_snapshot> take_snapshot(const tracker& here, const cluster_node& node) {
-  auto peers = actors::contacts_of(node);
-  if (!peers) return std::move(peers.error());
-  cluster::node_snapshot result{here.name(), std::move(*peers), {}};
-  if (result.peers.empty()) return result;
-  for (std::size_t i = 0; i < here.pool_size(); ++i) {
-    auto replicas = actors::replicas_of(here, i);
-    if (replicas)
-      result.shards.push_back(std::move(*replicas));
-    else if (code_of(replicas.error()) != errc::ignored)
-      return std::move(replicas.error());
-  }
-  auto counted = here.stats();
-  if (!counted) return std::move(counted.error());
-  result.rejects_incarnations = counted->lives_refused > 0;
-  return result;
+expected<cluster::node_snapshot> take_snapshot(const tracker& here,
+                                               const actors::node_state& node) {
+  const auto shards = actors::access::pool_of(here)->shared_from_this();
+  if (actors::handler_scope::inside(&shards->system())) return make_error(errc::would_deadlock);
+  const auto until = actors::deadline_after(here.timeout());
+  if (auto started = actors::wait_for_start(*shards->start(), until); !started)
+    return std::move(started.error());
+  const auto result = std::make_shared<actors::call_result<cluster::node_snapshot>>();
+  actors::collect_snapshot(shards, node, [result](auto x) { result->set(std::move(x)); });
+  return result->wait_until(until);
 }
 
 } // namespace
 
 struct ready_check::impl {
   impl(tracker t, cluster_node n, millis alone_after)
-      : here(std::move(t)), node(std::move(n)), rules(steady_instant(), alone_after) {}
+      : here(std::move(t)), node(std::move(n)), rules(actors::steady_now(), alone_after) {}
 
   tracker here;
   cluster_node node;
@@ -52,13 +41,8 @@ struct ready_check::impl {
   std::string find_missing() {
     if (!here.running()) return "the tracker has ended";
     if (!node) return {};
-    const auto snapshot = take_snapshot(here, node);
-    if (!snapshot) return render(snapshot.error());
-    auto verdict = rules.evaluate(*snapshot, steady_instant());
-    for (const auto& peer : verdict.skipped)
-      actors::warn_observers(node, "this node is ready without the presences of " + peer.name + ": "
-                                       + peer.reason);
-    return std::move(verdict.missing);
+    const auto& state = *actors::access::state_of(node);
+    return actors::find_missing(rules, take_snapshot(here, state), state);
   }
 };
 
@@ -81,14 +65,14 @@ void ready_check::heard(const cluster_event&) {}
 expected<void> wait_until_ready(const tracker& t, const cluster_node& n, millis most) {
   if (!t) return make_error(errc::no_such_tracker);
   ready_check check{t, n};
-  for (const auto start = steady_instant();; std::this_thread::sleep_for(millis{20})) {
+  for (const auto start = actors::steady_now();; std::this_thread::sleep_for(millis{20})) {
     // Errors that do not pass are those of the tracker and the node themselves.
     if (auto counted = t.stats(); !counted) return std::move(counted.error());
     if (n)
       if (auto peers = n.peers(); !peers) return std::move(peers.error());
     const auto what = check.missing();
     if (what.empty()) return {};
-    if (steady_instant() - start >= most) return make_error(errc::timed_out, what);
+    if (actors::steady_now() - start >= most) return make_error(errc::timed_out, what);
   }
 }
 

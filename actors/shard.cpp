@@ -139,6 +139,9 @@ void shard::restore() {
   if (const auto until = memory_->drain_until)
     run(cluster::op_drain{std::max(*until - steady_now(), cluster::instant{1})});
   feed_.open(table());
+  // The previous incarnation may have exited with such a call in its mailbox.
+  for (const auto key : memory_->subscriptions.ids())
+    static_cast<void>(handle(settle_subscription{key}));
   schedule_work();
 }
 
@@ -161,7 +164,7 @@ void shard::on_exit() {
   if (phase_ == phase::exited) return;
   if (machine_) memory_->before = without_gauges(stats());
   phase_ = phase::exited;
-  if (endpoint_) compat::anon_send(endpoint_, cluster::detach_shard{pool_->name(), number_});
+  if (endpoint_) compat::anon_send(endpoint_, cluster::detach_shard{pool_->name(), address()});
   endpoint_ = nullptr;
   handler_.end();
   machine_.reset();

@@ -114,8 +114,10 @@ public:
   void handle(const sync_msg&, const reply_to<sync_reply>&);
   expected<std::string> handle(const await_drained_msg&);
 
-  expected<subscribe_reply> handle(const subscribe_msg&);
-  expected<void> handle(const unsubscribe_msg&);
+  /// The router turns `subscribe_msg` and `unsubscribe_msg` into these three.
+  void handle(const add_subscription&, const reply_to<void>&);
+  expected<void> handle(const settle_subscription&);
+  expected<void> handle(const remove_subscription&);
   expected<void> handle(const observe_msg&);
   expected<void> handle(const info_msg&);
 
@@ -132,6 +134,8 @@ private:
     errc rejected = errc::none;
     crdt::identity what{}; ///< Is valid unless the call is rejected, until the presence changes.
   };
+
+  bool is_awaited() const override { return !pool_->supervised(); }
 
   // -- shard_behavior.cpp
   class call_scope;
@@ -202,6 +206,7 @@ private:
 
   // Its place in the tracker.
   std::shared_ptr<pool> pool_;
+  const std::weak_ptr<pool> pool_for_senders_ = pool_; ///< `enqueue` runs in any thread.
   const std::uint32_t number_;
   farewell farewell_;
   caf::actor endpoint_; ///< Is null while the node has none.

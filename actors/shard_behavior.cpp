@@ -1,6 +1,7 @@
 // Connects a shard to its mailbox. CAF's templates make this file slow to compile, so it only
 // routes messages.
 #include "actors/clock.hpp"
+#include "actors/router.hpp"
 #include "actors/shard.hpp"
 #include "runtime/user_code.hpp"
 
@@ -55,16 +56,11 @@ auto shard::handler_for(caf::result<Reply> (*)(Message)) {
   return [this](const Message& call) -> caf::result<Reply> {
     if constexpr (std::is_same_v<Message, track_msg>) {
       return track_in_batch(call);
+    } else if constexpr (detail::one_of<Message, subscribe_msg, unsubscribe_msg>) {
+      return make_error(errc::shutting_down); // `enqueue` routes these while the tracker exists.
     } else {
       const call_scope scope{*this};
       if (detail::is_incomplete(call)) return make_error(errc::cannot_travel);
-      if constexpr (std::is_same_v<Message, subscribe_msg>) {
-        if (!call.who) { // The sender subscribes itself.
-          auto for_sender = call;
-          for_sender.who = current_sender();
-          return result_of(handle(for_sender));
-        }
-      }
       if constexpr (std::is_same_v<Message, permdown_msg> || std::is_same_v<Message, stop_msg>) {
         // In a pool, these stop the whole tracker. Its supervisor would restart a single shard.
         if (const auto tracker = pool_->supervisor()) return compat::delegate(this, tracker, call);
@@ -131,6 +127,12 @@ shard::behavior_type shard::make_behavior() {
   });
   const auto handle_unknown = [this](caf::message message) {
     const call_scope scope{*this};
+    // A shard has the same type of handle as its tracker, so `extended` also accepts it.
+    if (message.match_elements<ready_msg>() || message.match_elements<sync_msg>()) {
+      auto request = compat::take_over(*current_mailbox_element(), std::move(message));
+      const auto route = find_route(*request);
+      return route(pool_, *this, std::move(request));
+    }
     static_cast<void>(handle(info_msg{std::move(message)}));
   };
   compat::set_default_handler(this, handle_unknown);
@@ -181,6 +183,11 @@ compat::enqueued shard::enqueue(caf::mailbox_element_ptr element, compat::execut
              content.match_elements<cluster::message_for_topic>()
              && !inbound_.admit(content.get_as<cluster::message_for_topic>(0))) {
     return compat::enqueued(false);
+  } else if (content.match_elements<subscribe_msg>() || content.match_elements<unsubscribe_msg>()) {
+    if (const auto home = pool_for_senders_.lock(); home && !getf(is_terminated_flag)) {
+      route_subscription(home, number_, inner_shard{this}, std::move(element));
+      return compat::enqueued(true);
+    }
   }
   return on_own_threads::enqueue(std::move(element), context);
 }

@@ -1,4 +1,4 @@
-// Sends an operation to a shard or to the supervisor as a call, which needs no sending actor.
+// Sends an operation to a shard as a call, which needs no sending actor.
 #pragma once
 
 #include "actors/call.hpp"
@@ -15,11 +15,8 @@ namespace rollcall::actors {
 /// mailbox, the result is `timed_out`: as after a timeout, the caller cannot know whether the
 /// operation took place.
 template <class Reply, class Message>
-void call_shard(const pool& shards, std::size_t number, Message message,
+void call_shard(const inner_shard& receiver, Message message,
                 const std::shared_ptr<call_result<Reply>>& result) {
-  auto why = errc::none;
-  const auto receiver = shards.handle(number, why);
-  if (!receiver) return result->set(make_error(why));
   call<shard>(receiver, result, errc::timed_out,
               [message = std::move(message)](shard& self, const ticket<Reply>& reply) {
                 if constexpr (requires { self.handle(message); }) {
@@ -30,6 +27,16 @@ void call_shard(const pool& shards, std::size_t number, Message message,
                   self.handle(message, reply);
                 }
               });
+}
+
+template <class Reply, class Message>
+void call_shard(const pool& shards, std::size_t number, Message message,
+                const std::shared_ptr<call_result<Reply>>& result) {
+  auto why = errc::none;
+  if (const auto receiver = shards.handle(number, why))
+    call_shard(receiver, std::move(message), result);
+  else
+    result->set(make_error(why));
 }
 
 } // namespace rollcall::actors

@@ -27,7 +27,7 @@ std::optional<millis> lease_ttl(std::uint64_t ms) noexcept {
 
 /// Returns `none` while the shard accepts calls.
 errc shard::why_closed() const noexcept {
-  if (const auto e = pool_->ended(); e != errc::none) return e;
+  if (pool_->rejects_queued()) return pool_->ended();
   return phase_ == phase::running ? errc::none : errc::shutting_down;
 }
 
@@ -282,7 +282,8 @@ void shard::handle(const dirty_list_msg& call, const reply_to<presences_reply>& 
 /// A long list is copied in pieces, so that the shard handles other messages in between.
 void shard::reply_with(presence_list list, const reply_to<presences_reply>& reply) {
   if (list.size() <= options().limits.batch) return reply(presences_reply{list.to_vector()});
-  copies_.add({std::move(list)}, 0, [reply](expected<std::vector<presence>> copy) {
+  const auto snapshot = [list = std::move(list)] { return std::vector{list}; };
+  copies_.add(snapshot, 0, [reply](expected<std::vector<presence>> copy) {
     if (copy)
       reply(presences_reply{std::move(*copy)});
     else
@@ -349,37 +350,40 @@ std::size_t shard::memory_bytes() const noexcept {
 
 // -- subscriptions and events -----------------------------------------------------------
 
-expected<subscribe_reply> shard::handle(const subscribe_msg& call) {
+void shard::handle(const add_subscription& call, const reply_to<void>& reply) {
+  const auto& [request, claim] = call;
   const auto& limits = options().limits;
-  if (const auto e = why_closed(); e != errc::none) return make_error(e);
-  if (call.what == selection::topic
-      && (call.text.empty() || call.text.size() > limits.max_topic_bytes))
-    return make_error(errc::bad_topic);
-  const auto who = caf::actor_cast<caf::actor_addr>(call.who);
-  if (const auto e = check_local(pool_->system(), who); e != errc::none) return make_error(e);
+  if (const auto e = why_closed(); e != errc::none) return reply(make_error(e));
+  if (request.what == selection::topic
+      && (request.text.empty() || request.text.size() > limits.max_topic_bytes))
+    return reply(make_error(errc::bad_topic));
+  const auto who = caf::actor_cast<caf::actor_addr>(request.who);
+  if (const auto e = check_local(pool_->system(), who); e != errc::none)
+    return reply(make_error(e));
   if (memory_->subscriptions.size() >= limits.max_subscriptions)
-    return limit_error("max_subscriptions");
-  const auto id = call.id != 0 ? call.id : pool_->next_subscription();
-  if (!feed_.add({id, who, call.what, call.text, call.first_and_last, {}, {}}))
-    return make_error(errc::bad_option, "the subscription ID " + std::to_string(id)
-                                            + " is in use: pass 0 to get a new one");
+    return reply(limit_error("max_subscriptions"));
+  feed_.add({claim->key, who, request.what, request.text, request.first_and_last, {}, {}, claim});
   memory_->monitors.add(who);
   schedule_work();
-  return subscribe_reply{id};
+  reply({});
+  static_cast<void>(handle(settle_subscription{claim->key}));
 }
 
-expected<void> shard::handle(const unsubscribe_msg& call) {
-  const auto* subscription = memory_->subscriptions.find(call.id);
+expected<void> shard::handle(const settle_subscription& call) {
+  return feed_.settle(call.key) ? expected<void>{} : handle(remove_subscription{call.key});
+}
+
+expected<void> shard::handle(const remove_subscription& call) {
+  const auto* subscription = memory_->subscriptions.find(call.key);
   if (subscription == nullptr) return {};
   const auto actor = subscription->who.id();
-  feed_.remove(call.id);
+  feed_.remove(call.key);
   if (machine_) release_if_unused(actor); // Otherwise `restore` releases it.
   return {};
 }
 
 expected<void> shard::handle(const observe_msg& call) {
-  if (const auto e = pool_->observe(call.who); e != errc::none) return make_error(e);
-  return {};
+  return pool_->observe(call.who ? call.who : current_sender());
 }
 
 expected<void> shard::handle(const info_msg& call) {

@@ -37,6 +37,12 @@ std::vector<presence_list> lists_for(const subscriber& who, const crdt::presence
   return lists;
 }
 
+std::size_t size_of(const std::vector<presence_list>& lists) {
+  std::size_t total = 0;
+  for (const auto& list : lists) total += list.size();
+  return total;
+}
+
 } // namespace
 
 subscriber_feed::subscriber_feed(caf::local_actor& self, std::uint32_t shard, const limits& limits,
@@ -53,15 +59,30 @@ void subscriber_feed::open(const crdt::presence_table& table) {
     auto& to = *subscriptions_.find(id);
     to.credit = {};
     to.later.clear();
+    if (to.held) to.held->clear();
     send_state(to);
   }
 }
 
 bool subscriber_feed::add(subscriber fresh) {
   const auto id = fresh.id;
+  fresh.held.emplace();
   if (!subscriptions_.add(std::move(fresh))) return false;
   send_state(*subscriptions_.find(id));
   return true;
+}
+
+bool subscriber_feed::settle(std::uint64_t subscription) {
+  auto* to = subscriptions_.find(subscription);
+  if (to == nullptr) return true;
+  const auto state = to->claim->state.load();
+  if (state == subscription_claim::status::confirmed && to->held) {
+    if (const auto receiver = caf::actor_cast<caf::strong_actor_ptr>(to->who))
+      for (auto& [number, message] : *to->held)
+        compat::numbered_request(self_, receiver, number, std::move(message));
+    to->held.reset();
+  }
+  return state != subscription_claim::status::cancelled;
 }
 
 void subscriber_feed::remove(std::uint64_t subscription) {
@@ -94,7 +115,7 @@ void subscriber_feed::send_diff(const shared_diff& all) {
 void subscriber_feed::offer(subscriber& to, const shared_diff& changes, std::size_t bytes) {
   switch (to.credit.offer(bytes, {limits_.subscriber_credit, limits_.subscriber_credit_bytes})) {
   case subscriber_credit::verdict::send:
-    return send(to, bytes, diff_msg{to.id, shard_, changes});
+    return send(to, bytes, diff_msg{to.claim->id, shard_, changes});
   case subscriber_credit::verdict::keep:
     return to.later.push_back(changes);
   case subscriber_credit::verdict::give_up:
@@ -115,33 +136,43 @@ void subscriber_feed::resync(std::uint64_t subscription) {
 
 void subscriber_feed::send_state(subscriber& to) {
   if (!caf::actor_cast<caf::strong_actor_ptr>(to.who)) return; // The shard will hear of its exit.
-  auto lists = lists_for(to, *table_);
-  std::size_t total = 0;
-  for (const auto& list : lists) total += list.size();
-  to.credit.caught_up();
+  const auto lists = lists_for(to, *table_);
+  const auto total = size_of(lists);
   if (total > limits_.batch) {
-    to.credit.copying({std::max(total, limits_.subscriber_credit),
-                       std::max(total * sizeof(presence), limits_.subscriber_credit_bytes)});
-    return copies_.add(std::move(lists), to.id,
+    // A first state shows the moment of subscribing. A subscriber that is behind misses diffs
+    // anyway, so its snapshot is taken when the copy has its turn.
+    long_copies::source source = [this, &to] { return begin_copy(to); };
+    if (!to.credit.behind()) source = [snapshot = source()] { return snapshot; };
+    return copies_.add(std::move(source), to.id,
                        [this, id = to.id](expected<std::vector<presence>> copy) {
                          if (copy) finish_state(id, std::move(*copy));
                        });
   }
+  to.credit.caught_up();
   std::vector<presence> presences;
   presences.reserve(total);
   for (const auto& list : lists)
     for (const auto x : list) presences.push_back(x.to_presence());
-  send(to, 0, state_msg{to.id, shard_, std::move(presences)});
+  send(to, 0, state_msg{to.claim->id, shard_, std::move(presences)});
+}
+
+std::vector<presence_list> subscriber_feed::begin_copy(subscriber& to) {
+  auto lists = lists_for(to, *table_);
+  const auto total = size_of(lists);
+  to.credit.caught_up();
+  to.credit.copying({std::max(total, limits_.subscriber_credit),
+                     std::max(total * sizeof(presence), limits_.subscriber_credit_bytes)});
+  return lists;
 }
 
 // The copy shows the moment at which it was started, and the diffs since then follow it. If these
-// have outgrown the state, they were discarded, and the copy starts again.
+// have outgrown the state, they were discarded, and the acknowledgement causes a resync.
 void subscriber_feed::finish_state(std::uint64_t subscription, std::vector<presence> presences) {
   auto* to = subscriptions_.find(subscription);
   if (to == nullptr) return;
   const auto later = std::exchange(to->later, {});
-  if (!to->credit.copied()) return resync(subscription);
-  send(*to, 0, state_msg{to->id, shard_, std::move(presences)});
+  to->credit.copied();
+  send(*to, 0, state_msg{to->claim->id, shard_, std::move(presences)});
   for (const auto& changes : later) offer(*to, changes, memory_of(*changes));
 }
 
@@ -160,7 +191,10 @@ void subscriber_feed::send(subscriber& to, std::size_t bytes, Message message) {
   }
   to.credit.sent(bytes);
   in_flight_.emplace(++sent_, in_flight{to.id, bytes});
-  compat::numbered_request(self_, receiver, sent_, std::move(message));
+  if (to.held)
+    to.held->emplace_back(sent_, caf::make_message(std::move(message)));
+  else
+    compat::numbered_request(self_, receiver, sent_, std::move(message));
 }
 
 std::vector<std::uint64_t> subscriber_feed::take_acks() {

@@ -18,6 +18,19 @@
 
 namespace rollcall::actors {
 
+// What the router asks of a shard.
+struct add_subscription {
+  subscribe_msg request;
+  std::shared_ptr<const subscription_claim> claim;
+};
+/// The claim is no longer pending.
+struct settle_subscription {
+  std::uint64_t key = 0;
+};
+struct remove_subscription {
+  std::uint64_t key = 0;
+};
+
 class subscriber_feed {
 public:
   /// `self` sends the messages. A state of more than `limits::batch` presences becomes a job of
@@ -28,8 +41,11 @@ public:
   /// Starts to serve this table, and sends its state to the subscribers that exist already.
   void open(const crdt::presence_table&);
 
-  /// Adds the subscriber and sends it the state. Returns false if its ID is in use.
+  /// Adds the subscriber, whose state and diffs are held back until `settle`. Returns false if its
+  /// key is in use.
   bool add(subscriber);
+  /// Sends what was held back if the claim is confirmed. Returns false if it is cancelled.
+  bool settle(std::uint64_t subscription);
   void remove(std::uint64_t subscription);
 
   /// Returns true if a subscriber wants one of these changes. Before `open`, none does.
@@ -56,6 +72,7 @@ private:
 
   void offer(subscriber&, const shared_diff&, std::size_t bytes);
   void send_state(subscriber&);
+  std::vector<presence_list> begin_copy(subscriber&);
   void finish_state(std::uint64_t subscription, std::vector<presence>);
   template <class Message>
   void send(subscriber&, std::size_t bytes, Message);

@@ -1,6 +1,7 @@
 // The subscribers of a shard: what each wants, and how far it may fall behind.
 #pragma once
 
+#include "actors/subscription_ids.hpp"
 #include "cluster/gossip/diff_builder.hpp"
 #include "crdt/store.hpp"
 #include "crdt/table/presence_table.hpp"
@@ -30,7 +31,7 @@ namespace rollcall::actors {
 // (limits::subscriber_credit, subscriber_credit_bytes). Beyond the limit it misses diffs;
 // when it has answered all messages, it gets the state in their place. While a large state
 // is being copied, diffs wait behind it. If more wait than the state is large, they are
-// discarded, and the state is copied again.
+// discarded: the subscriber gets that state, and a newer one when it has answered.
 //
 // Pure: counts only. The feed sends, queues and copies (subscriber_feed.hpp).
 
@@ -62,7 +63,7 @@ public:
   void caught_up() noexcept { behind_ = false; }
   /// A copy of the state begins; diffs up to `size` may wait behind it.
   void copying(const bounds& size) noexcept;
-  /// The copy is complete. Returns false if more came than may wait: copy again.
+  /// The copy is complete. Returns false if more came than may wait.
   bool copied() noexcept;
 
   bool behind() const noexcept { return behind_; }
@@ -86,13 +87,16 @@ private:
 // Sends no messages: `route` calls back for each diff to deliver.
 
 struct subscriber {
-  std::uint64_t id = 0;
+  std::uint64_t id = 0; ///< the key of its claim
   caf::actor_addr who;
   selection what = selection::all;
   std::string text;
   bool first_and_last = false;
   subscriber_credit credit;
   std::vector<std::shared_ptr<const diff>> later; ///< diffs that wait behind a state being copied
+  std::shared_ptr<const subscription_claim> claim{};
+  /// Until the claim is confirmed: the numbered requests that are held back.
+  std::optional<std::vector<std::pair<std::uint64_t, caf::message>>> held{};
 };
 
 using shared_diff = std::shared_ptr<const diff>;

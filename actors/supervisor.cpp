@@ -1,11 +1,10 @@
 #include "actors/supervisor.hpp"
 
 #include "actors/node_state.hpp"
-#include "actors/shard_call.hpp"
+#include "actors/router.hpp"
 #include "runtime/end_reason.hpp"
 
 #include <algorithm>
-#include <map>
 #include <utility>
 
 namespace rollcall::actors {
@@ -20,44 +19,33 @@ std::string words_of(const caf::error& why) {
 
 using namespace std::chrono_literals;
 
-supervisor::supervisor(tracker_impl& self, std::shared_ptr<pool> x, bool stops_with_program)
-    : self_(self),
+supervisor::supervisor(tracker_impl& self, std::shared_ptr<pool> x)
+    : actor_work(self, x->node_name(), x->name(), x->spawned()),
+      self_(self),
       pool_(std::move(x)),
       on_down_([this](const caf::actor_addr& who, const caf::error& why) { is_down(who, why); }),
       children_(pool_->size()),
-      lifetime_(self, stops_with_program) {}
+      ready_(*this, self, pool_) {}
 
 // -- start --------------------------------------------------------------------------
 
-void supervisor::publish_handle() { pool_->set_supervisor(tracker_actor{&self_}); }
+void supervisor::publish_handle() {
+  // CAF runs the monitor that was attached first after all others.
+  if (pool_->node()) self_.attach_functor([home = pool_] { home->down().finish({}); });
+  pool_->set_supervisor(tracker_actor{&self_});
+}
 
 void supervisor::start() {
-  const auto me = self_.address();
-  if (pool_->deterministic())
-    compat::at_fixture_teardown(pool_->system(), [me] {
-      if (const auto actor = caf::actor_cast<caf::strong_actor_ptr>(me)) {
-        auto& self = of(*actor->get());
-        self.stopping_ = true;
-        self.abandon();
-      }
-    });
-  else
-    lifetime_.start({
-        .node = pool_->node_name(),
-        .tracker = pool_->name(),
-        // The thread that runs the actor holds one more.
-        .own_references = [this] { return pool_->references_to_supervisor() + 1; },
-        .has_value = [this] { return pool_->has_value(); },
-        .stop = [this] { handle(stop_msg{}, nullptr); },
-    });
+  if (!pool_) return; // the test fixture has ended
   if (!pool_->node()) return start_next();
-  pool_->node()->start.wait([me](const caf::error& failure) {
+  pool_->node()->start.wait([me = self_.address()](const caf::error& failure) {
     run_in<supervisor>(me, [failure](supervisor& self) {
-      if (self.stopping_) return;
-      if (failure)
-        self.start_failed(failure);
-      else
-        self.start_next();
+      if (self.is_stopping()) return;
+      if (failure) return self.start_failed(failure);
+      // The node may have begun to stop before it could reach this actor.
+      if (const auto why = self.pool_->node()->refusal())
+        return self.start_failed(make_error(why.code, why.message));
+      self.start_next();
     });
   });
 }
@@ -67,6 +55,7 @@ void supervisor::start_next() {
   const bool any = std::any_of(children_.begin(), children_.end(),
                                [](const child& x) { return x.state == state::running; });
   if (!any) return start_failed(make_error(errc::ignored));
+  step(lifecycle::event::started);
   pool_->start()->finish({});
 }
 
@@ -86,7 +75,7 @@ void supervisor::spawn_child(std::size_t number) {
 }
 
 void supervisor::started(std::size_t number, const caf::actor_addr& who, const init_result& x) {
-  if (stopping_) return;
+  if (is_stopping()) return;
   auto& it = children_[number];
   if (it.handle != who) return; // a shard that has ended since
   const bool first = number == next_;
@@ -108,8 +97,7 @@ void supervisor::started(std::size_t number, const caf::actor_addr& who, const i
 }
 
 void supervisor::start_failed(caf::error why) {
-  exit_reason_ = std::move(why);
-  stop(false, nullptr);
+  stop({stop_order::kind::start_failed, std::move(why)});
 }
 
 // -- ends of shards -------------------------------------------------------------------------
@@ -140,7 +128,7 @@ void supervisor::ended(child& x) {
   const auto was = std::exchange(x.state, state::absent);
   const auto why = std::exchange(x.why, caf::error{});
   x.handle = inner_shard{};
-  if (stopping_) return finish_if_all_ended();
+  if (is_stopping()) return finish_if_all_ended();
   if (was == state::ignored) {
     x.state = was;
     return;
@@ -155,7 +143,8 @@ void supervisor::restart(std::size_t number, const caf::error& why) {
   const auto time = std::chrono::steady_clock::now();
   while (!restarts_.empty() && time - restarts_.front() > 1s) restarts_.pop_front();
   restarts_.push_back(time);
-  if (restarts_.size() > pool_->size() * 2) return fail();
+  if (restarts_.size() > pool_->size() * 2)
+    return stop({stop_order::kind::failure, make_error(errc::too_many_restarts)});
   ++pool_->memory(number)->before.restarts;
   tracker_event x;
   x.kind = tracker_event_kind::shard_restarted;
@@ -166,29 +155,32 @@ void supervisor::restart(std::size_t number, const caf::error& why) {
   spawn_child(number);
 }
 
-void supervisor::fail() {
-  if (!pool_->end(errc::too_many_restarts)) return;
-  tell_failure(std::string{describe(errc::too_many_restarts)});
-  exit_reason_ = make_error(errc::too_many_restarts);
-  stop(false, nullptr);
-}
+// -- the end ------------------------------------------------------------------------
 
-void supervisor::tell_failure(std::string why) {
+void supervisor::fail(const caf::error& why) {
+  const bool killed = code_of(why) == errc::none;
   tracker_event x;
   x.kind = tracker_event_kind::tracker_failed;
   x.tracker = pool_->name();
-  x.code = errc::too_many_restarts;
-  x.text = std::move(why);
-  pool_->emit(x);
+  x.code = killed ? errc::shutting_down : code_of(why);
+  x.text = killed ? "the tracker's actor was killed: start the tracker again" : text_of(why);
+  if (x.text.empty()) x.text = describe(x.code);
+  if (pool_->end(x.code)) pool_->emit(x);
+  pool_->reject_queued();
 }
 
-// -- the end ------------------------------------------------------------------------
-
-void supervisor::stop(bool bye, reply_to<void> answer) {
+void supervisor::stop_children() {
+  using kind = stop_order::kind;
+  const auto how = order().how;
+  if (how == kind::failure) fail(order().reason);
   pool_->end(errc::shutting_down);
-  if (answer) on_stopped_.push_back(std::move(answer));
-  if (std::exchange(stopping_, true)) return;
-  lifetime_.cancel();
+  const auto why = make_error(pool_->ended());
+  // Whoever learns of a failed start may try again at once, so that result waits for `release`.
+  if (how != kind::start_failed) pool_->start()->finish(why);
+  ready_.answer_all(why);
+  const bool bye = how == kind::permdown
+                   || (how != kind::failure && how != kind::start_failed
+                       && pool_->options().permdown_on_shutdown);
   for (const auto& x : children_) run_in<shard>(x.handle, [bye](shard& it) { it.stop(bye); });
   finish_if_all_ended();
 }
@@ -196,208 +188,54 @@ void supervisor::stop(bool bye, reply_to<void> answer) {
 void supervisor::finish_if_all_ended() {
   for (const auto& x : children_)
     if (x.handle) return;
-  pool_->close();
-  pool_->start()->finish(exit_reason_ ? exit_reason_ : make_error(errc::shutting_down));
-  for (auto& answer : std::exchange(on_stopped_, {})) answer({});
-  // After a failure, the callbacks stay open until they have been told of it.
-  if (pool_->ended() != errc::shutting_down) return self_.quit(exit_reason_);
-  quit_after_callbacks(self_, exit_reason_, [this] { return pool_->wait_callbacks({}); });
+  step(lifecycle::event::children_exited);
 }
 
-void supervisor::exit_gracefully(const caf::error& reason) {
-  if (!pool_) return;
-  if (!exit_reason_) {
-    exit_reason_ = reason;
-    pool_->start()->finish(make_error(errc::shutting_down)); // if it is still starting
-  }
-  handle(stop_msg{}, nullptr);
+void supervisor::release() {
+  cluster::own_threads::may_block(); // for the journal, and for destructors of the application
+  pool_->close(order().how == stop_order::kind::failure ? order().reason : caf::error{});
+  pool_->drop_handler();
+  pool_->start()->finish(order().reason);
+  step(lifecycle::event::released);
+}
+
+bool supervisor::callbacks_are_idle() {
+  const auto& workers = pool_->workers();
+  return workers.empty() && workers.wait_idle({}) && pool_->calls().wait_for_all({});
 }
 
 void supervisor::abandon() {
   if (!pool_) return;
-  if (!std::exchange(stopping_, true) && pool_->end(errc::too_many_restarts))
-    tell_failure("the tracker's actor was killed: start the tracker again");
-  lifetime_.cancel();
+  if (!is_stopping()) fail({});
   for (const auto& x : std::exchange(children_, {}))
     if (x.handle) caf::anon_send_exit(x.handle, caf::exit_reason::kill);
-  pool_->close();
+  pool_->close(is_stopping() ? caf::error{} : caf::error{caf::exit_reason::kill});
   pool_->start()->finish(make_error(errc::shutting_down));
-  on_stopped_.clear();
-  open_calls_.clear();
-  // Handles may keep the actor for long. What the application's handler factory has captured ends
-  // now, and may wait for an actor.
-  cluster::own_threads::may_block();
-  pool_ = nullptr;
+  ready_.answer_all(make_error(errc::shutting_down));
+  pool_ = nullptr; // Handles may keep the actor for long.
 }
 
-// -- the tracker as one actor ---------------------------------------------------------
-
-template <class Reply, class Message>
-auto supervisor::handler_of(caf::result<Reply> (*)(Message)) {
-  return [this](Message& x) -> caf::result<Reply> {
-    if (!pool_) return make_error(errc::shutting_down);
-    const auto pass_on = [&](std::size_t number) -> caf::result<Reply> {
-      auto why = errc::none;
-      const auto to = pool_->handle(number, why);
-      if (!to) return make_error(why);
-      return compat::delegate(&self_, to, std::move(x));
-    };
-    if (detail::is_incomplete(x)) return make_error(errc::cannot_travel);
-    if constexpr (std::is_same_v<Message, subscribe_msg>)
-      if (!x.who) x.who = self_.current_sender();
-    if constexpr (requires { x.topic; }) {
-      return pass_on(pool_->shard_of(x.topic));
-    } else if constexpr (requires { x.lease; }) {
-      return pass_on(pool_->shard_of(x.lease));
-    } else {
-      auto promise = compat::make_promise<Reply>(&self_);
-      handle(x, deliver_to<Reply>(promise, [] { return errc::shutting_down; }));
-      return promise;
-    }
-  };
-}
-
-template <class... Signatures>
-caf::behavior supervisor::behavior_of(const compat::interface<Signatures...>&) {
-  return {
-      handler_of(static_cast<Signatures*>(nullptr))...,
-      [this](const call_msg& x) {
-        if (pool_) x.run();
-      },
-  };
-}
+// -- messages -------------------------------------------------------------------------
 
 caf::behavior supervisor::make_behavior() {
   compat::set_down_handler(&self_, on_down_);
-  return behavior_of(shard_interface{});
-}
-
-// Calls, not requests: CAF searches the open requests of an actor one by one for each response.
-template <class Message, class Sum, class Add>
-void supervisor::ask(std::size_t number, const Message& x,
-                     const std::shared_ptr<gathering<Sum>>& all, Add add) {
-  using reply = Sum;
-  const auto part = std::make_shared<reply_to<reply>>(all->template add_part<reply>(add));
-  open_calls_.insert(part);
-  const auto answered = [me = self_.address(), weak = std::weak_ptr{part}](expected<reply> y) {
-    run_in<supervisor>(me, [weak, y = std::move(y)](supervisor& self) {
-      const auto open = weak.lock();
-      if (self.open_calls_.erase(open) != 0) (*open)(self.pool_->explain(y));
-    });
-  };
-  call_shard(*pool_, number, x, std::make_shared<call_result<reply>>(answered));
-}
-
-template <class Message, class Sum, class Add>
-void supervisor::ask_all(const Message& x, const std::shared_ptr<gathering<Sum>>& all, Add add) {
-  for (std::size_t i = 0; i < pool_->size(); ++i) {
-    auto why = errc::none;
-    if (pool_->handle(i, why) || why != errc::ignored) ask(i, x, all, add);
-  }
-  all->asked();
-}
-
-template <class Message>
-void supervisor::tell_all(const Message& x, const reply_to<void>& answer) {
-  ask_all(x, std::make_shared<gathering<void>>(answer), [] {});
-}
-
-void supervisor::handle(const untrack_actor_msg& x, const reply_to<void>& answer) {
-  tell_all(x, answer);
-}
-
-void supervisor::handle(const unsubscribe_msg& x, const reply_to<void>& answer) {
-  tell_all(x, answer);
-}
-
-void supervisor::handle(const info_msg& x, const reply_to<void>& answer) { tell_all(x, answer); }
-
-void supervisor::handle(const drain_msg& x, const reply_to<void>& answer) { tell_all(x, answer); }
-
-void supervisor::handle(const topics_msg& x, const reply_to<topics_reply>& answer) {
-  const auto all = std::make_shared<gathering<topics_reply>>([answer](expected<topics_reply> y) {
-    if (y) std::sort(y->topics.begin(), y->topics.end());
-    answer(std::move(y));
+  // Operations come through the mailbox only in a test fixture, so that a test can expect them.
+  compat::set_default_handler(&self_, [this](caf::message content) {
+    auto element = compat::take_over(*self_.current_mailbox_element(), std::move(content));
+    if (!pool_) return compat::reject(*element, make_error(errc::shutting_down));
+    if (const auto route = find_route(*element)) {
+      --pool_->held_by_fixture;
+      return route(pool_, self_, std::move(element));
+    }
+    notify({notice_level::warning, "unexpected_message", errc::none, pool_->node_name(),
+            pool_->name(),
+            "the tracker has ignored a message that is not in its interface: wrap messages for "
+            "the handler in an info_msg"});
+    compat::reject(*element, caf::make_error(caf::sec::unexpected_message));
   });
-  ask_all(x, all, [all](const topics_reply& one) {
-    all->sum.topics.insert(all->sum.topics.end(), one.topics.begin(), one.topics.end());
-  });
-}
-
-void supervisor::handle(const replicas_msg& x, const reply_to<replicas_reply>& answer) {
-  const auto all = std::make_shared<gathering<replicas_reply>>([answer](expected<replicas_reply> y) {
-    if (y)
-      std::stable_sort(y->replicas.begin(), y->replicas.end(),
-                       [](const auto& a, const auto& b) { return a.shard < b.shard; });
-    answer(std::move(y));
-  });
-  ask_all(x, all, [all](const replicas_reply& one) {
-    all->sum.replicas.insert(all->sum.replicas.end(), one.replicas.begin(), one.replicas.end());
-  });
-}
-
-void supervisor::handle(const sync_msg& x, const reply_to<sync_reply>& answer) {
-  const auto all = std::make_shared<gathering<sync_reply>>(answer);
-  ask_all(x, all, [all](const sync_reply& one) { add_sync_reply(all->sum, one); });
-}
-
-void supervisor::handle(const stats_msg& x, const reply_to<stats_reply>& answer) {
-  const auto all = std::make_shared<gathering<stats_reply>>(answer);
-  ask_all(x, all, [all](const stats_reply& one) { all->sum.stats += one.stats; });
-}
-
-void supervisor::handle(const subscribe_msg& x, const reply_to<subscribe_reply>& answer) {
-  auto one = x;
-  if (one.id == 0) one.id = pool_->next_subscription();
-  const auto all = std::make_shared<gathering<subscribe_reply>>(answer);
-  all->sum.id = one.id;
-  const auto add = [](const subscribe_reply&) {};
-  if (x.what != selection::topic) return ask_all(one, all, add);
-  ask(pool_->shard_of(x.text), one, all, add);
-  all->asked();
-}
-
-/// Many leases in one message save messages, but other messages must not wait long.
-void supervisor::handle(const renew_msg& x, const reply_to<renew_reply>& answer) {
-  constexpr std::size_t most = 4096;
-  const auto all = std::make_shared<gathering<renew_reply>>(answer);
-  const auto send = [&](std::size_t number, const renew_msg& part) {
-    ask(number, part, all, [all](const renew_reply& one) {
-      all->sum.renewed += one.renewed;
-      all->sum.missing.insert(all->sum.missing.end(), one.missing.begin(), one.missing.end());
-    });
-  };
-  std::map<std::size_t, renew_msg> parts;
-  for (const auto& one : x.leases) {
-    const auto number = pool_->shard_of(one);
-    auto& part = parts[number];
-    part.ttl_ms = x.ttl_ms;
-    part.leases.push_back(one);
-    if (part.leases.size() < most) continue;
-    send(number, part);
-    part.leases.clear();
-  }
-  if (parts.empty()) parts[pool_->first_running()].ttl_ms = x.ttl_ms; // so that the time is checked
-  for (const auto& [number, part] : parts) send(number, part);
-  all->asked();
-}
-
-/// Any shard can resolve pids of all.
-void supervisor::handle(const resolve_msg& x, const reply_to<resolve_reply>& answer) {
-  const auto all = std::make_shared<gathering<resolve_reply>>(answer);
-  ask(pool_->first_running(), x, all, [all](const resolve_reply& one) { all->sum = one; });
-  all->asked();
-}
-
-void supervisor::handle(const observe_msg& x, const reply_to<void>& answer) {
-  const auto e = pool_->observe(x.who);
-  answer(e == errc::none ? expected<void>{} : expected<void>{make_error(e)});
-}
-
-void supervisor::handle(const permdown_msg&, const reply_to<void>& answer) { stop(true, answer); }
-
-void supervisor::handle(const stop_msg&, const reply_to<void>& answer) {
-  stop(pool_->options().permdown_on_shutdown, answer);
+  return {[this](const call_msg& x) {
+    if (pool_) x.run();
+  }};
 }
 
 } // namespace rollcall::actors

@@ -7,7 +7,7 @@
 #include "actors/handler_host.hpp"
 #include "actors/node_state.hpp"
 #include "actors/notices.hpp"
-#include "actors/shard_call.hpp"
+#include "actors/router.hpp"
 #include "actors/supervisor.hpp"
 #include "rollcall/detail/caf_system.hpp"
 #include "rollcall/scoped.hpp"
@@ -25,8 +25,7 @@ using namespace actors;
 
 // -- what it is ---------------------------------------------------------------------
 
-tracker::tracker(std::shared_ptr<pool> x)
-    : pool_(std::move(x)), early_(pool_ && !pool_->start()->is_open()) {}
+tracker::tracker(std::shared_ptr<pool> x) : pool_(std::move(x)) {}
 
 const std::string& tracker::name() const noexcept {
   static const std::string none;
@@ -69,7 +68,9 @@ shard_actor tracker::as_actor() const { return pool_ ? pool_->supervisor() : sha
 
 shard_actor tracker::route(std::size_t number) const {
   if (pool_ && !pool_->supervised()) return shard(pool_->first_running());
-  const auto direct = early_ ? shard_actor{} : shard(number);
+  // A request must not overtake those that wait at the tracker's actor, nor a stop.
+  const bool others_wait = !running() || !pool_->start()->is_open() || pool_->held_by_fixture != 0;
+  const auto direct = others_wait ? shard_actor{} : shard(number);
   return direct ? direct : as_actor();
 }
 
@@ -106,60 +107,49 @@ expected<T> wait_for(const pool& where, call_result<T>& x, millis timeout) {
   return result;
 }
 
-/// Calls `send(pool&, message, result)` once the shards have started.
+/// Calls `send(pool, message, result)` once the shards have started.
 template <class Reply, class Message, class Send>
 void after_start(const std::shared_ptr<pool>& where, Message x,
                  const std::shared_ptr<call_result<Reply>>& result, Send send) {
-  if (where->start()->is_open()) return send(*where, std::move(x), result);
+  if (where->start()->is_open()) return send(where, std::move(x), result);
   where->start()->hold([where, x = std::move(x), result, send](const caf::error& failure) {
     if (failure) return result->set(failure);
-    send(*where, x, result);
+    send(where, x, result);
   });
 }
 
+template <class Reply, class Message, class Send>
+expected<Reply> ask_by(const tracker& t, Message x, Send send) {
+  auto* const where = access::pool_of(t);
+  if (const auto e = refuses_to_ask(where); e != errc::none) return make_error(e);
+  const auto result = std::make_shared<call_result<Reply>>();
+  after_start(where->shared_from_this(), std::move(x), result, send);
+  return wait_for(*where, *result, t.timeout());
+}
+
+/// For operations whose message does not name their shard.
 template <class Reply, class Message>
-void send_to_shard(const std::shared_ptr<pool>& where, std::size_t number, Message x,
-                   const std::shared_ptr<call_result<Reply>>& result) {
-  after_start(where, std::move(x), result, [number](const pool& to, Message y, const auto& reply) {
-    call_shard(to, number, std::move(y), reply);
+expected<Reply> ask_shard(const tracker& t, std::size_t number, Message x) {
+  return ask_by<Reply>(t, std::move(x), [number](const auto& to, Message y, const auto& result) {
+    call_shard(*to, number, std::move(y), result);
   });
 }
 
-/// The supervisor asks the shards.
-template <class Reply, class Message>
-void send_to_all(const std::shared_ptr<pool>& where, Message x,
-                 const std::shared_ptr<call_result<Reply>>& result) {
-  if (!where->supervised())
-    return send_to_shard(where, where->first_running(), std::move(x), result);
-  after_start(where, std::move(x), result, [](const pool& to, Message y, const auto& reply) {
-    call<supervisor>(to.supervisor(), reply, errc::timed_out,
-                     [y = std::move(y)](supervisor& self, const ticket<Reply>& mine) {
-                       self.handle(y, mine);
-                     });
+/// Requires that this thread runs a handler. See handler_futures.hpp.
+void fail_if_handler_waits(const pool& where, std::function<void(caf::error)> fail) {
+  run_in<supervisor>(where.supervisor(), [call = handler_scope::token(), fail](supervisor& self) {
+    self.futures().watch(call, [fail] {
+      fail(make_error(errc::would_deadlock, "the operation cannot run before the handler that "
+                                            "started it has returned: pass a callback to async"));
+    });
   });
-}
-
-/// Any shard says that it does not have the lease if there is no pool, or no such shard.
-std::size_t shard_with(const pool* where, const lease& x) {
-  return where == nullptr ? 0 : where->shard_of(x);
 }
 
 } // namespace
 
 template <class Reply, class Message>
-expected<Reply> tracker::ask(std::size_t number, Message x) const {
-  if (const auto e = refuses_to_ask(pool_.get()); e != errc::none) return make_error(e);
-  const auto result = std::make_shared<call_result<Reply>>();
-  send_to_shard(pool_, number, std::move(x), result);
-  return wait_for(*pool_, *result, timeout_);
-}
-
-template <class Reply, class Message>
-expected<Reply> tracker::ask_all(Message x) const {
-  if (const auto e = refuses_to_ask(pool_.get()); e != errc::none) return make_error(e);
-  const auto result = std::make_shared<call_result<Reply>>();
-  send_to_all(pool_, std::move(x), result);
-  return wait_for(*pool_, *result, timeout_);
+expected<Reply> tracker::ask(Message x) const {
+  return ask_by<Reply>(*this, std::move(x), route_call<Reply, Message>);
 }
 
 template <class Reply, class Message>
@@ -167,7 +157,7 @@ expected<void> tracker::submit(Message x, std::function<void(expected<Reply>)> d
                                bool may_block) const {
   if (!pool_) return make_error(errc::no_such_tracker);
   if (const auto e = pool_->ended(); e != errc::none) return make_error(e);
-  auto complete = pool_->calls().begin(may_block);
+  auto complete = pool_->calls().begin(may_block && !pool_->deterministic());
   if (!complete) return std::move(complete.error());
   const auto result = std::make_shared<call_result<Reply>>(
       [where = pool_->weak_from_this(), complete = std::move(*complete),
@@ -177,14 +167,9 @@ expected<void> tracker::submit(Message x, std::function<void(expected<Reply>)> d
           if (done) done(std::move(y));
         });
       });
-  if constexpr (requires { x.topic; }) {
-    const auto number = shard_of(x.topic);
-    send_to_shard(pool_, number, std::move(x), result);
-  } else if constexpr (requires { x.lease; }) {
-    const auto number = pool_->shard_of(x.lease);
-    send_to_shard(pool_, number, std::move(x), result);
-  } else {
-    send_to_all(pool_, std::move(x), result);
+  after_start(pool_->shared_from_this(), std::move(x), result, route_call<Reply, Message>);
+  if (!may_block && handler_scope::inside(&pool_->system()) && !pool_->deterministic()) {
+    fail_if_handler_waits(*pool_, [result](caf::error why) { result->set(std::move(why)); });
   }
   return {};
 }
@@ -196,11 +181,9 @@ template <class... Reply, class... Message>
 constexpr auto all_questions(const compat::interface<caf::result<Reply>(Message)...>&) {
   return std::tuple{access::ask<Reply, Message>()..., access::submit<Reply, Message>()...};
 }
-[[gnu::used]] constexpr auto questions = all_questions(shard_interface{});
+[[gnu::used]] constexpr auto questions = all_questions(compat::interface_of<extended_tracker_actor>{});
 
 } // namespace
-
-template expected<void> tracker::ask_all(untrack_actor_msg) const;
 
 expected<std::size_t> tracker::do_track_many(const caf::actor_addr& who, std::string_view topic,
                                              std::vector<std::string> keys,
@@ -211,7 +194,7 @@ expected<std::size_t> tracker::do_track_many(const caf::actor_addr& who, std::st
   for (auto from = keys.begin();;) {
     const auto to = keys.end() - from > piece ? from + piece : keys.end();
     auto x = ask<track_many_reply>(
-        shard_of(topic), track_many_msg{who, std::string{topic},
+        track_many_msg{who, std::string{topic},
                                         std::vector<std::string>(std::make_move_iterator(from),
                                                                  std::make_move_iterator(to)),
                                         data});
@@ -238,33 +221,33 @@ std::uint64_t ms_of(millis x) { return static_cast<std::uint64_t>(std::max(x, mi
 
 expected<lease_reply> tracker::track_lease(std::string_view topic, std::string_view key,
                                            const meta& data, millis ttl) const {
-  return ask<lease_reply>(shard_of(topic),
-                          track_lease_msg{std::string{topic}, std::string{key}, data, ms_of(ttl)});
+  return ask<lease_reply>(track_lease_msg{std::string{topic}, std::string{key}, data, ms_of(ttl)});
 }
 
 expected<renew_reply> tracker::renew(const std::vector<lease>& which,
                                      std::optional<millis> ttl) const {
-  return ask_all<renew_reply>(renew_msg{which, ttl ? ms_of(*ttl) : 0});
+  return ask<renew_reply>(renew_msg{which, ttl ? ms_of(*ttl) : 0});
 }
 
 expected<void> tracker::renew(const lease& which, std::optional<millis> ttl) const {
   const auto x =
-      ask<renew_reply>(shard_with(pool_.get(), which), renew_msg{{which}, ttl ? ms_of(*ttl) : 0});
+      ask_shard<renew_reply>(*this, pool_ ? pool_->shard_of(which) : 0,
+                             renew_msg{{which}, ttl ? ms_of(*ttl) : 0});
   if (!x) return x.error();
   if (x->renewed == 0) return make_error(errc::no_such_lease);
   return {};
 }
 
 expected<update_reply> tracker::update(const lease& which, const meta& data) const {
-  return ask<update_reply>(shard_with(pool_.get(), which), update_lease_msg{which, data});
+  return ask<update_reply>(update_lease_msg{which, data});
 }
 
 expected<void> tracker::untrack(const lease& which) const {
-  return ask<void>(shard_with(pool_.get(), which), untrack_lease_msg{which});
+  return ask<void>(untrack_lease_msg{which});
 }
 
 expected<presence> tracker::find(const lease& which) const {
-  auto x = ask<presences_reply>(shard_with(pool_.get(), which), find_lease_msg{which});
+  auto x = ask<presences_reply>(find_lease_msg{which});
   if (!x) return std::move(x.error());
   return std::move(x->presences.front());
 }
@@ -370,19 +353,19 @@ std::size_t tracker::count_presences() const {
 // -- state --------------------------------------------------------------------------
 
 expected<std::vector<replica_state>> tracker::replicas() const {
-  auto x = ask_all<replicas_reply>(replicas_msg{});
+  auto x = ask<replicas_reply>(replicas_msg{});
   if (!x) return std::move(x.error());
   return std::move(x->replicas);
 }
 
 expected<tracker_stats> tracker::stats() const {
-  auto x = ask_all<stats_reply>(stats_msg{});
+  auto x = ask<stats_reply>(stats_msg{});
   if (!x) return std::move(x.error());
   return x->stats;
 }
 
 expected<std::vector<resolved_actor>> tracker::resolve(std::vector<pid> who) const {
-  auto x = ask_all<resolve_reply>(resolve_msg{std::move(who)});
+  auto x = ask<resolve_reply>(resolve_msg{std::move(who)});
   if (!x) return std::move(x.error());
   return std::move(x->actors);
 }
@@ -397,7 +380,7 @@ expected<caf::strong_actor_ptr> tracker::resolve(const pid& who) const {
 
 expected<std::vector<story_entry>> tracker::why(std::string_view topic,
                                                 std::string_view key) const {
-  auto x = ask<why_reply>(shard_of(topic), why_msg{std::string{topic}, std::string{key}});
+  auto x = ask<why_reply>(why_msg{std::string{topic}, std::string{key}});
   if (!x) return std::move(x.error());
   return std::move(x->story);
 }
@@ -417,16 +400,16 @@ caf::error refuses_callbacks(const pool* x) {
 
 expected<std::uint64_t> tracker::do_subscribe(caf::strong_actor_ptr who, selector what) const {
   if (const auto e = refuses_to_ask(pool_.get()); e != errc::none) return make_error(e);
-  const auto id = pool_->next_subscription();
-  auto x = ask_all<subscribe_reply>(
+  const auto id = next_subscription_key();
+  auto x = ask<subscribe_reply>(
       subscribe_msg{std::move(who), what.what, std::move(what.text), id, what.first_and_last});
   if (x) return id;
-  (void)unsubscribe(id); // all shards or none
+  (void)async(unsubscribe_msg{id}); // after a timeout, the shards may still take it
   return std::move(x.error());
 }
 
 expected<void> tracker::unsubscribe(std::uint64_t id) const {
-  return ask_all<void>(unsubscribe_msg{id});
+  return ask<void>(unsubscribe_msg{id});
 }
 
 expected<subscription> tracker::subscribe(selector what, subscription_callbacks callbacks) const {
@@ -443,8 +426,7 @@ expected<subscription> tracker::subscribe(selector what, subscription_callbacks 
 
 expected<void> tracker::do_observe(const caf::strong_actor_ptr& who) const {
   if (const auto e = refuses_to_ask(pool_.get()); e != errc::none) return make_error(e);
-  if (const auto e = pool_->observe(who); e != errc::none) return make_error(e);
-  return {};
+  return pool_->observe(who);
 }
 
 expected<subscription> tracker::observe(event_callback callback) const {
@@ -455,24 +437,25 @@ expected<subscription> tracker::observe(event_callback callback) const {
     access::make_subscription(0, worker.queue).cancel();
     return x.error();
   }
-  return access::make_subscription(pool_->next_subscription(), worker.queue);
+  return access::make_subscription(next_subscription_key(), worker.queue);
 }
 
 // -- the end ------------------------------------------------------------------------
 
 namespace {
 
-expected<void> end(const std::shared_ptr<pool>& where, bool bye, millis timeout) {
+expected<void> end(const std::shared_ptr<pool>& where, stop_order::kind how, millis timeout) {
   if (!where) return make_error(errc::no_such_tracker);
   if (handler_scope::inside(&where->system())) return make_error(errc::would_deadlock);
   const auto whole = where->supervisor();
   // From now on new operations are refused, also those that wait in mailboxes.
   where->end(errc::shutting_down);
+  where->reject_queued();
   const auto until = deadline_after(timeout);
   const auto result = std::make_shared<call_result<void>>();
   // Unlike other calls, this one takes place even if the caller has given up.
-  run_in<supervisor>(whole, [bye, mine = ticket<void>{result, errc::shutting_down}](supervisor& x) {
-    x.stop(bye, mine);
+  run_in<supervisor>(whole, [how, mine = ticket<void>{result, errc::shutting_down}](supervisor& x) {
+    x.stop({how}, mine);
   });
   if (where->deterministic() && where->closed() == errc::none) return blocked_by_fixture();
   // Whatever the reply is, the tracker has ended when all shards have.
@@ -483,7 +466,8 @@ expected<void> end(const std::shared_ptr<pool>& where, bool bye, millis timeout)
                         "a handler has not returned yet, so its shard still runs: call stop again");
     std::this_thread::sleep_for(std::chrono::milliseconds{1});
   }
-  if (!where->wait_callbacks(until))
+  where->workers().close();
+  if (!where->workers().wait_idle(until) || !where->calls().wait_for_all(until))
     return make_error(errc::timed_out, "a callback has not returned yet: call stop again");
   return {};
 }
@@ -493,17 +477,19 @@ expected<void> end(const std::shared_ptr<pool>& where, bool bye, millis timeout)
 expected<sync_reply> tracker::sync(millis limit) const {
   limit = std::clamp(limit, millis{0}, max_sync_timeout);
   return with_timeout(std::min(timeout_, millis::max() - limit) + limit)
-      .ask_all<sync_reply>(sync_msg{static_cast<std::uint64_t>(limit.count())});
+      .ask<sync_reply>(sync_msg{static_cast<std::uint64_t>(limit.count())});
 }
 
 expected<void> tracker::drain(millis lease) const {
-  return ask_all<void>(drain_msg{static_cast<std::uint64_t>(std::max(lease, millis{0}).count())});
+  return ask<void>(drain_msg{static_cast<std::uint64_t>(std::max(lease, millis{0}).count())});
 }
 
-expected<void> tracker::graceful_permdown() const { return end(pool_, true, timeout_); }
+expected<void> tracker::graceful_permdown() const {
+  return end(pool_, stop_order::kind::permdown, timeout_);
+}
 
 expected<void> tracker::stop() const {
-  return end(pool_, pool_ && pool_->options().permdown_on_shutdown, timeout_);
+  return end(pool_, stop_order::kind::graceful, timeout_);
 }
 
 // -- values that stop what they name --------------------------------------------------
@@ -554,20 +540,19 @@ std::string name_for_topic(std::string_view name, std::string_view topic, std::s
 namespace rollcall::actors {
 
 expected<replica_infos> replicas_of(const tracker& t, std::size_t shard) {
-  return (t.*access::ask<replica_infos, replica_infos_msg>())(shard, {});
+  return ask_shard<replica_infos>(t, shard, replica_infos_msg{});
 }
 
 expected<std::string> missing_drained(const tracker& t, std::size_t shard) {
-  return (t.*access::ask<std::string, await_drained_msg>())(shard, {});
+  return ask_shard<std::string>(t, shard, await_drained_msg{});
 }
 
 expected<lease_changes_reply> change_leases(const tracker& t, std::size_t shard, lease_changes x) {
-  return (t.*access::ask<lease_changes_reply, lease_changes>())(shard, std::move(x));
+  return ask_shard<lease_changes_reply>(t, shard, std::move(x));
 }
 
 expected<void> flip_a_bit(const tracker& t, std::string_view topic, std::string_view key) {
-  return (t.*access::ask<void, damage>())(t.shard_of(topic),
-                                          {std::string{topic}, std::string{key}});
+  return ask_shard<void>(t, t.shard_of(topic), damage{std::string{topic}, std::string{key}});
 }
 
 } // namespace rollcall::actors

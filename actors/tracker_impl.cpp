@@ -5,7 +5,7 @@
 #include "actors/node_keeper.hpp"
 #include "actors/notices.hpp"
 #include "actors/reader.hpp"
-#include "actors/shard.hpp"
+#include "actors/router.hpp"
 #include "actors/supervisor.hpp"
 #include "actors/type_registration.hpp"
 #include "rollcall/detail/caf_system.hpp"
@@ -52,9 +52,17 @@ caf::error check_journal_file(const std::string& path) {
   return {};
 }
 
+caf::error name_is_taken(const caf::actor_system& system, const std::string& name) {
+  auto text = "\"" + name + "\" is already running in this actor system";
+  if (compat::config_value<std::string>(system.config(), "rollcall.name") == name)
+    text += ": the option rollcall.name gives that name to every result of read_tracker_options, "
+            "so set the name of a second tracker after you have read its options";
+  return make_error(errc::tracker_exists, text);
+}
+
 /// Checks the spec, and reserves the name. `single_shard` is set for `spawn_shard`.
 expected<std::shared_ptr<pool>> make_pool(caf::actor_system& system, const tracker_spec& spec,
-                                          const cluster_node& node,
+                                          const cluster_node& node, pool::origin made_by,
                                           std::optional<std::size_t> single_shard = {}) {
   if (auto missing = check_types_are_registered()) return missing;
   const auto& options = spec.options;
@@ -66,21 +74,20 @@ expected<std::shared_ptr<pool>> make_pool(caf::actor_system& system, const track
   if (host)
     if (auto wrong = check_node(system, options, *host)) return wrong;
   if (auto wrong = check_journal_file(options.journal_file)) return wrong;
-  auto result = std::make_shared<pool>(system, spec, node, !single_shard);
-  if (const auto code = registry::add(result, single_shard); code != errc::none)
-    return make_error(code, "\"" + options.name + "\" is already running in this actor system");
-  if (host) {
-    host->add_pool(result);
-    const std::lock_guard guard{host->mutex};
-    result->endpoint_is(host->endpoint); // it may have started or restarted in the meantime
+  auto result = std::make_shared<pool>(system, spec, node, made_by);
+  if (!host) {
+    if (registry::add(result, single_shard) != errc::none)
+      return name_is_taken(system, options.name);
+    return result;
   }
+  // Under one lock, so that a node either waits for the tracker, or the tracker never has the name.
+  const std::lock_guard guard{host->mutex};
+  if (const auto& why = host->stopping) return make_error(why.code, why.message);
+  if (registry::add(result, single_shard) != errc::none) return name_is_taken(system, options.name);
+  std::erase_if(host->pools, [](const auto& other) { return other.expired(); });
+  host->pools.push_back(result);
+  result->endpoint_is(host->endpoint); // it may have started or restarted in the meantime
   return result;
-}
-
-template <class... Reply, class... Message>
-bool is_operation(caf::mailbox_element& element,
-                  const compat::interface<caf::result<Reply>(Message)...>& /*interface*/) {
-  return (element.content().match_elements<Message>() || ...);
 }
 
 } // namespace
@@ -100,7 +107,8 @@ tracker_impl::any_node::any_node(const node_actor& node) : any_node() {
 
 tracker_impl::tracker_impl(caf::actor_config& cfg, const tracker_spec& spec, const any_node& node)
     : hosting_actor(cfg, true) {
-  take_pool(node.node_ ? make_pool(home_system(), spec, *node.node_) : node.node_.error(), true);
+  take_pool(node.node_ ? make_pool(home_system(), spec, *node.node_, pool::origin::spawn)
+                       : node.node_.error());
   const auto its_node = node.node_ ? *node.node_ : cluster_node{};
   start_->wait([host = std::weak_ptr{access::state_of(its_node)}, node_name = its_node.name(),
                 tracker = spec.options.name](const caf::error& failure) {
@@ -119,11 +127,10 @@ tracker_impl::tracker_impl(caf::actor_config& cfg, handler_factory handler, trac
 
 tracker_impl::tracker_impl(caf::actor_config& cfg, std::shared_ptr<actors::pool> shards)
     : hosting_actor(cfg, false) {
-  take_pool(std::move(shards), false);
+  take_pool(std::move(shards));
 }
 
-void tracker_impl::take_pool(expected<std::shared_ptr<actors::pool>> shards,
-                             bool stops_with_program) {
+void tracker_impl::take_pool(expected<std::shared_ptr<actors::pool>> shards) {
   if (!shards) {
     start_ = std::make_shared<start_gate>();
     start_->finish(shards.error());
@@ -131,7 +138,7 @@ void tracker_impl::take_pool(expected<std::shared_ptr<actors::pool>> shards,
   }
   shards_ = *shards;
   start_ = (*shards)->start();
-  set_work(std::make_unique<supervisor>(*this, std::move(*shards), stops_with_program));
+  set_work(std::make_unique<supervisor>(*this, std::move(*shards)));
 }
 
 tracker_impl::~tracker_impl() = default;
@@ -139,15 +146,23 @@ tracker_impl::~tracker_impl() = default;
 const char* tracker_impl::name() const { return "rollcall.tracker"; }
 
 compat::enqueued tracker_impl::enqueue(caf::mailbox_element_ptr element, compat::executor* caller) {
-  const auto deliver = [this](caf::mailbox_element_ptr next, compat::executor* from) {
-    if (reader::is_responsible_for(*next, node()))
-      if (const auto shards = shards_.lock())
-        if (const auto reader = shards->reader())
-          return caf::actor_cast<caf::abstract_actor*>(reader)->enqueue(std::move(next), from);
-    return put_in_mailbox(std::move(next), from);
+  const auto route = find_route(*element);
+  if (route == nullptr) return put_in_mailbox(std::move(element), caller);
+  const auto deliver = [this, route](caf::mailbox_element_ptr next, compat::executor* from) {
+    const auto shards = shards_.lock();
+    if (!shards || getf(is_terminated_flag)) return put_in_mailbox(std::move(next), from);
+    if (shards->deterministic()) {
+      ++shards->held_by_fixture;
+      return put_in_mailbox(std::move(next), from);
+    }
+    if (const auto relay =
+            reader::is_responsible_for(*next, node()) ? shards->reader() : reader_actor{})
+      reader::take_from_tracker(relay, std::move(next));
+    else
+      route(shards, *this, std::move(next));
+    return compat::enqueued(true);
   };
-  if (start_->is_open() || !is_operation(*element, shard_interface{}))
-    return deliver(std::move(element), caller);
+  if (start_->is_open()) return deliver(std::move(element), caller);
   start_->hold([this, deliver, alive = caf::strong_actor_ptr{ctrl()},
                 held = std::make_shared<caf::mailbox_element_ptr>(std::move(element))](
                    const caf::error& failure) {
@@ -171,14 +186,16 @@ supervisor& supervisor::of(caf::abstract_actor& actor) {
 expected<tracker> start_tracker(caf::actor_system& system, const tracker_spec& spec,
                                 const cluster_node& node) {
   if (handler_scope::inside(&system)) return make_error(errc::would_deadlock);
-  const auto shards = make_pool(system, spec, node);
+  const auto shards = make_pool(system, spec, node, pool::origin::start_tracker);
   if (!shards) return shards.error();
   const compat::caller_thread caller;
   const auto actor = system.spawn<tracker_impl>(*shards);
   const auto started = wait_for_start(*(*shards)->start(), deadline_after(longest_start));
   if (started) return access::make_tracker((*shards)->value());
   if (code_of(started.error()) == errc::timed_out) // it exits when `init` returns
-    run_in<supervisor>(actor, [](supervisor& self) { self.stop(false, nullptr); });
+    run_in<supervisor>(actor, [](supervisor& self) {
+      self.stop({stop_order::kind::start_failed, make_error(errc::timed_out)});
+    });
   return started.error();
 }
 
@@ -209,7 +226,7 @@ expected<tracker> find_tracker(const tracker_actor& handle) {
 expected<shard_actor> spawn_shard(caf::actor_system& system, const tracker_spec& spec,
                                   std::size_t number, const cluster_node& node) {
   if (handler_scope::inside(&system)) return make_error(errc::would_deadlock);
-  const auto shards = make_pool(system, spec, node, number);
+  const auto shards = make_pool(system, spec, node, pool::origin::spawn_shard, number);
   if (!shards) return shards.error();
   (*shards)->start()->finish({}); // without a supervisor, nobody has the handle before the start
   const compat::caller_thread caller;

@@ -27,6 +27,15 @@ struct message_type_ids {
   static constexpr auto end = caf::id_block::rollcall::end;
 };
 
+template <class Handle>
+void init_handle_type() {
+#if !ROLLCALL_CAF_0
+  static_assert(caf::type_id_v<Handle> >= caf::id_block::rollcall_values::end);
+  const auto object = caf::detail::make_meta_object<Handle>(caf::type_name_v<Handle>);
+  caf::detail::set_global_meta_objects(caf::type_id_v<Handle>, caf::make_span(&object, 1));
+#endif
+}
+
 std::string render_error_code(errc code, const std::string& text) {
   auto result = "rollcall: " + to_string(code);
   if (!text.empty()) result += " (" + text + ")";
@@ -42,6 +51,9 @@ void init_types() {
     compat::init_types<caf::id_block::rollcall_cluster>();
     compat::init_types<caf::id_block::rollcall_values>();
     compat::init_types<message_type_ids>();
+    init_handle_type<tracker_actor>();
+    init_handle_type<reader_actor>();
+    init_handle_type<node_actor>();
   });
 }
 

@@ -66,6 +66,11 @@ bool register_name(caf::actor_system& system, const std::string& name,
   return true;
 }
 
+std::vector<caf::strong_actor_ptr> system_servers(caf::actor_system& system) {
+  return {system.registry().get(registry_key("ConfigServ").value()),
+          system.registry().get(registry_key("SpawnServ").value())};
+}
+
 void unregister_name(caf::actor_system& system, const std::string& name,
                      const caf::strong_actor_ptr& actor) {
   const auto key = registry_key(name);

@@ -52,20 +52,6 @@ public:
           },
           no_reply);
   }
-  /// Counts a reply that comes by other means than a request. Call the result with it.
-  template <class Reply, class Add>
-  std::function<void(expected<Reply>)> add_part(Add add) {
-    ++left_;
-    return [me = this->shared_from_this(), add](expected<Reply> reply) {
-      if (!reply)
-        me->failure = std::move(reply.error());
-      else if constexpr (std::is_void_v<Reply>)
-        add();
-      else
-        add(*reply);
-      me->one_less();
-    };
-  }
   /// No more questions follow.
   void asked() { one_less(); }
   /// Answers with this error now, without the replies that are missing.

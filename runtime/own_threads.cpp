@@ -72,46 +72,43 @@ std::shared_ptr<own_threads> own_threads::of(caf::actor_system& system) {
   return result;
 }
 
-std::size_t own_threads::running_in(const caf::actor_system& system) {
-  auto& all = all_threads::get();
-  std::shared_ptr<own_threads> x;
-  {
-    const std::lock_guard guard{all.mutex};
-    const auto found = all.by_system.find(&system);
-    if (found != all.by_system.end()) x = found->second.lock();
-  }
-  if (x == nullptr) return 0;
-  const std::lock_guard guard{x->mutex_};
-  return x->threads_;
+std::size_t own_threads::awaited_actors() const {
+  const std::lock_guard guard{mutex_};
+  return awaited_;
 }
 
-bool own_threads::enter() {
-  if (deterministic_) return true;
+void own_threads::wait_until_unused() {
+  std::unique_lock lock{mutex_};
+  unused_.wait(lock, [this] { return actors_ == 0 && threads_ == 0; });
+}
+
+void own_threads::enter(bool awaited) {
+  if (deterministic_) return;
   std::size_t missing = 0;
   {
     const std::lock_guard guard{mutex_};
     ++actors_;
+    if (awaited) ++awaited_;
     missing = most() - threads_;
     threads_ += missing;
   }
   while (missing != 0 && compat::spawn_thread<runner>(system_, shared_from_this())) --missing;
-  if (missing == 0) return true;
+  if (missing == 0) return;
   std::deque<caf::resumable*> left;
-  bool any = false;
   {
     const std::lock_guard guard{mutex_};
     threads_ -= missing;
-    any = threads_ != 0;
-    if (!any) left.swap(ready_);
+    if (threads_ == 0) left.swap(ready_);
   }
   for (auto* x : left) compat::execute_elsewhere(system_, x);
-  return any;
 }
 
-void own_threads::leave() {
+void own_threads::leave(bool awaited) {
   if (deterministic_) return;
   const std::lock_guard guard{mutex_};
+  if (awaited) --awaited_;
   if (--actors_ != 0) return;
+  unused_.notify_all();
   for (const auto& thread : std::exchange(sleepers_, {})) {
     thread->woken = true;
     thread->signal.notify_one();
@@ -193,7 +190,7 @@ void own_threads::serve() {
     lock.lock();
     if (!done) ready_.push_back(next);
   }
-  --threads_;
+  if (--threads_ == 0) unused_.notify_all();
 }
 
 } // namespace rollcall::cluster

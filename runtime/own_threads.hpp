@@ -8,8 +8,8 @@
 // application may also keep its workers busy for long, and our links must not suffer.
 //
 // Each actor system has its own threads, since a handler of one may wait for another. They
-// begin with the first of our actors and end with the last. CAF counts them as actors, so they
-// have ended before the actor system does. Our actors themselves are hidden from that count.
+// begin with the first of our actors and end with the last. They are hidden from CAF's count of
+// running actors, and so are our actors unless the program has to stop them (`placement::enter`).
 //
 // In a deterministic test fixture there are no such threads: the thread that sends a message to one
 // of our actors executes that actor at once.
@@ -18,6 +18,7 @@
 #include "rollcall/detail/caf_compat.hpp"
 #include "rollcall/detail/caf_system.hpp"
 
+#include <condition_variable>
 #include <cstddef>
 #include <deque>
 #include <memory>
@@ -33,8 +34,6 @@ class own_threads final : public compat::own_executor,
 public:
   /// Returns the threads of that actor system; the same for all actors that run there.
   static std::shared_ptr<own_threads> of(caf::actor_system&);
-  /// Returns the number of these threads that the actor system counts as running actors.
-  static std::size_t running_in(const caf::actor_system&);
 
   explicit own_threads(caf::actor_system& system)
       : system_(system), deterministic_(compat::is_deterministic(system)) {}
@@ -43,11 +42,14 @@ public:
   /// Returns the clock of the test fixture whose actor this thread executes; else null.
   static caf::actor_clock* fixture_clock() noexcept;
 
-  /// An actor is about to start. Returns false if no thread can be started: then the
-  /// application's scheduler executes it.
-  bool enter();
+  /// An actor is about to start. If no thread can be started, the application's scheduler executes
+  /// it. `awaited`: it is in CAF's count of running actors.
+  void enter(bool awaited);
   /// It has ended.
-  void leave();
+  void leave(bool awaited);
+  std::size_t awaited_actors() const;
+  /// Waits until no actor and no thread is left.
+  void wait_until_unused();
   void execute(caf::resumable*) override;
   /// Call it in a handler before code that may take long, or wait for other actors, such as that of
   /// users. Else the actor that this handler has sent a message may have to wait for its end.
@@ -67,7 +69,8 @@ private:
   mutable std::mutex mutex_;
   std::deque<caf::resumable*> ready_;
   std::vector<std::shared_ptr<sleeper>> sleepers_; ///< The threads without work, latest last.
-  std::size_t actors_ = 0, threads_ = 0;
+  std::size_t actors_ = 0, threads_ = 0, awaited_ = 0;
+  std::condition_variable unused_;
 };
 
 /// Chooses the executor of one actor.
@@ -82,13 +85,19 @@ public:
   compat::executor* executor(compat::executor* caller) const noexcept {
     return by_fixture_ ? caller : threads_.get();
   }
-  /// Call it before the launch. Returns true if the actor must be launched as hidden.
-  bool enter() const { return threads_->enter(); }
-  void leave() const { threads_->leave(); }
+  /// Call it before the launch. `awaited`: the actor system waits for this actor, as for those of
+  /// the program. Returns true if the actor must be launched as hidden.
+  bool enter(bool awaited) {
+    awaited_ = awaited && !threads_->is_deterministic();
+    threads_->enter(awaited_);
+    return !awaited_;
+  }
+  void leave() const { threads_->leave(awaited_); }
 
 private:
   const std::shared_ptr<own_threads> threads_;
   const bool by_fixture_;
+  bool awaited_ = false;
 };
 
 /// An actor that is executed by `own_threads`. `Base`: a class of CAF for event-based actors.
@@ -103,18 +112,19 @@ public:
     return Base::enqueue(std::move(x), placement_.executor(caller));
   }
   void launch(compat::executor* caller, bool lazy, bool) override {
-    const bool hide = placement_.enter();
+    const bool hide = placement_.enter(is_awaited());
     Base::launch(placement_.executor(caller), lazy, hide);
   }
 
 protected:
+  virtual bool is_awaited() const { return false; }
   void on_cleanup(const caf::error& why) override {
     Base::on_cleanup(why);
     placement_.leave();
   }
 
 private:
-  const placement placement_;
+  placement placement_;
 };
 
 } // namespace rollcall::cluster

@@ -116,7 +116,7 @@ private:
 
   // endpoint_shards.cpp: frames
   void take_shard(const attach_shard&);
-  void drop_shard(const std::string& tracker, std::uint32_t shard);
+  void drop_shard(const std::string& tracker, const caf::actor_addr& shard);
   void tell_trackers();
   void tell_shards(const std::string& node, bool up);
   void on_bytes_arriving(const std::string& node);

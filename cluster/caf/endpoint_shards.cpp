@@ -31,11 +31,11 @@ void endpoint::take_shard(const attach_shard& x) {
       compat::send(this, x.handle, link_changed{peer.name, true, mesh_->life_of(peer.name)});
 }
 
-void endpoint::drop_shard(const std::string& tracker, std::uint32_t shard) {
+void endpoint::drop_shard(const std::string& tracker, const caf::actor_addr& shard) {
   const auto i = shards_.find(tracker);
   if (i == shards_.end()) return;
   std::erase_if(i->second, [&](shard_entry& e) {
-    if (e.shard != shard) return false;
+    if (e.handle != shard) return false;
     e.watch.dispose();
     return true;
   });

@@ -39,9 +39,10 @@ struct attach_shard {
   caf::actor handle;
 };
 
+/// It names the actor, so that a late one cannot detach a successor.
 struct detach_shard {
   std::string tracker;
-  std::uint32_t shard = 0;
+  caf::actor_addr shard;
 };
 
 /// A frame for the same shard on the nodes `to`. It is dropped for nodes without a link;

@@ -1,6 +1,7 @@
 #include "cluster/caf/middleman.hpp"
 
 #include "base/platform.hpp"
+#include "cluster/caf/link_proxy.hpp"
 #include "cluster/wire/arrival_meter.hpp"
 #include "rollcall/detail/caf_system.hpp"
 
@@ -95,17 +96,26 @@ namespace {
 
 namespace io = caf::io;
 
-caf::strong_actor_ptr config_server(caf::actor_system& system) {
-#if ROLLCALL_CAF_0
-  return system.registry().get(caf::atom("ConfigServ"));
-#else
-  return system.registry().get("ConfigServ");
-#endif
-}
-
 class link_broker : public io::basp_broker {
 public:
-  explicit link_broker(caf::actor_config& cfg) : io::basp_broker(cfg) {}
+  link_broker(caf::actor_config& cfg, std::shared_ptr<network_executor> executor)
+      : io::basp_broker(cfg),
+        executor_(executor->shared_from_this()),
+        keeps_executor_running_(std::move(executor)) {}
+
+  using io::basp_broker::by_id;
+  using io::basp_broker::enqueue;
+  compat::enqueued enqueue(caf::mailbox_element_ptr element, compat::executor*) override {
+    // NOLINTNEXTLINE(bugprone-parent-virtual-call): the broker's own function ignores the executor
+    return caf::scheduled_actor::enqueue(std::move(element), executor_.get());
+  }
+
+  caf::strong_actor_ptr make_proxy(caf::node_id node, caf::actor_id actor) override {
+    if (actor == caf::invalid_actor_id || !instance.tbl().lookup_direct(node))
+      return io::basp_broker::make_proxy(std::move(node), actor);
+    caf::actor_config cfg;
+    return caf::make_actor<link_proxy, caf::strong_actor_ptr>(actor, node, &system(), cfg, this);
+  }
 
   const char* name() const override { return "rollcall.links"; }
 
@@ -130,6 +140,7 @@ public:
     for (auto* x : workers_) instance.hub().push(x);
     workers_.clear();
     io::basp_broker::on_exit();
+    keeps_executor_running_ = nullptr;
   }
 
   // CAF would spawn an actor for each node that it learns of, which asks for its spawn server, and
@@ -140,7 +151,7 @@ public:
 private:
   /// Messages to the server keep their order: it answers, and then gets CAF's message and ours.
   void keep_published_port() {
-    const auto server = caf::actor_cast<caf::actor>(config_server(system()));
+    const auto server = caf::actor_cast<caf::actor>(compat::system_servers(system()).front());
     compat::request(
         this, server, caf::infinite,
         caf::make_message(caf::get_atom_v, std::string{"basp.default-connectivity-tcp"}))
@@ -149,15 +160,17 @@ private:
         });
   }
 
+  const std::shared_ptr<network_executor> executor_;
+  std::shared_ptr<network_executor> keeps_executor_running_;
   std::vector<io::basp::worker*> workers_;
 };
 
 } // namespace
 
-caf::actor start_links(caf::actor_system& system) {
+caf::actor start_links(caf::actor_system& system, std::shared_ptr<network_executor> executor) {
   // Hidden, as CAF's own brokers: an application that waits for all actors does not wait for it.
   caf::actor_config cfg{&system.middleman().backend()};
-  return system.spawn_impl<link_broker, caf::hidden>(cfg);
+  return system.spawn_impl<link_broker, caf::hidden + caf::lazy_init>(cfg, std::move(executor));
 }
 
 void end_links(const caf::actor& broker) {
@@ -224,6 +237,11 @@ public:
       const auto dropped = check_.dropped();
       const bool ok = check_.take({scratch_.data(), n}, checked_);
       guard_->dropped += check_.dropped() - dropped;
+      if (check_.has_turned_away_actor() && !std::exchange(reported_full_, true) && guard_->cut)
+        guard_->cut(*state_, std::to_string(guard_->rules->max_remote_actors)
+                                 + " of its actors have used this link and still run, so messages of "
+                                   "further actors are dropped: let those actors quit, or raise "
+                                   "max_remote_actors");
       if (!ok) {
         state_->cut();
         if (guard_->cut) guard_->cut(*state_, check_.why());
@@ -312,6 +330,7 @@ private:
   std::string checked_; ///< for CAF, from `at_` on
   std::size_t at_ = 0;
   bool spoken_ = false;
+  bool reported_full_ = false;
   bool was_drained_ = false;
   arrival_meter arrivals_;
 };
@@ -323,15 +342,44 @@ public:
       : io::scribe(net::conn_hdl_from_socket(x.fd)),
         state_(x.state),
         guard_(guard),
-        stream_(where, std::exchange(x.fd, -1), std::move(x.tls), x.state, guard, role) {}
+        stream_(where, std::exchange(x.fd, -1), std::move(x.tls), x.state, guard, role) {
+#if ROLLCALL_CAF_0
+    accepted_ = role == basp_role::accepted;
+    route_->connections.push_back(state_);
+#endif
+  }
 
-  ~connection_scribe() override { state_->closed(); }
+  ~connection_scribe() override {
+    state_->closed();
+#if ROLLCALL_CAF_0
+    route_->cut();
+#endif
+  }
 
   void configure_read(io::receive_policy::config how) override {
     stream_.configure_read(how);
     if (!std::exchange(started_, true)) stream_.start(this);
   }
-#if !ROLLCALL_CAF_0
+#if ROLLCALL_CAF_0
+  /// CAF 0.17 moves from a lost connection to another one of that node, and keeps its proxies. The
+  /// peer may have dropped its own, and messages are lost, but no monitor would fire here.
+  bool consume(caf::execution_unit* context, const void* bytes, std::size_t n) override {
+    // A handshake has a header and a payload. A dialer that has no route to us repeats it.
+    constexpr unsigned handshake = 2;
+    const caf::intrusive_ptr<connection_scribe> alive{this};
+    const bool result = io::scribe::consume(context, bytes, n);
+    if (consumed_ == (accepted_ ? 2 * handshake : handshake)) {
+      route_->has_carried_messages = true;
+    } else if (++consumed_ % handshake == 0 && accepted_ && !detached()) {
+      auto& broker = static_cast<link_broker&>(*parent());
+      if (consumed_ == handshake)
+        note_previous_route(broker);
+      else if (previous_)
+        succeed_previous_route(broker);
+    }
+    return result;
+  }
+#else
   /// CAF 1.x has one connection for each node. It ignores the handshake on a further one, as if two
   /// nodes dial each other at one moment, and then knows no sender for the messages there. It uses
   /// the sender of a message that it cannot read, without a check for null. So such a connection is
@@ -383,6 +431,39 @@ public:
   void remove_from_loop() override { stream_.passivate(); }
 
 private:
+#if ROLLCALL_CAF_0
+  /// Connections that end together. If two nodes dial at once, each direction has its own.
+  struct route {
+    void cut() const {
+      for (const auto& connection : connections)
+        if (const auto open = connection.lock(); open && !open->is_closed()) open->cut();
+    }
+    std::vector<std::weak_ptr<connection_state>> connections;
+    bool has_carried_messages = false;
+  };
+
+  void note_previous_route(link_broker& broker) {
+    const auto& table = broker.instance.tbl();
+    const auto current = table.lookup_direct(table.lookup_direct(hdl()));
+    if (!current || *current == hdl()) return;
+    auto found = broker.by_id(*current);
+    if (!found) return;
+    const auto& other = static_cast<connection_scribe&>(*found);
+    if (!other.accepted_ || other.route_->has_carried_messages) previous_ = other.route_;
+  }
+
+  void succeed_previous_route(link_broker& broker) {
+    const auto previous = std::exchange(previous_, nullptr);
+    if (previous->has_carried_messages) {
+      previous->cut();
+      broker.purge_state(broker.instance.tbl().lookup_direct(hdl()));
+    } else {
+      previous->connections.push_back(state_);
+      route_ = previous;
+    }
+  }
+#endif
+
   /// CAF has two write buffers, which it swaps at each write and never shrinks. After some
   /// small writes in a row a large buffer is replaced by a small one.
   void shrink_buffer() {
@@ -399,10 +480,14 @@ private:
 
   bool started_ = false;
   bool full_ = false;
-#if !ROLLCALL_CAF_0
+#if ROLLCALL_CAF_0
+  bool accepted_ = false;
+  std::shared_ptr<route> route_ = std::make_shared<route>();
+  std::shared_ptr<route> previous_; ///< that CAF used when this connection came
+#else
   bool routed_ = false; ///< CAF knows the node of this connection
-  unsigned consumed_ = 0;
 #endif
+  unsigned consumed_ = 0;
   unsigned small_writes_ = 0; ///< in a row, with a large buffer
   std::shared_ptr<connection_state> state_;
   std::shared_ptr<const connection_guard> guard_;

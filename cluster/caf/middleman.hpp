@@ -3,6 +3,7 @@
 #pragma once
 
 #include "cluster/caf/connection.hpp"
+#include "cluster/caf/network_executor.hpp"
 #include "cluster/wire/basp_check.hpp"
 #include "rollcall/detail/caf_compat.hpp"
 
@@ -25,9 +26,8 @@ namespace rollcall::cluster {
 // the application's connections to the same processes do not affect each other: neither finds a
 // route, a handle or a server of the other. Handles of one remote actor are equal all the same.
 
-/// Starts a broker, which runs in CAF's network thread. Requires a system with a middleman (see
-/// `has_network`). End it with `end_links`.
-caf::actor start_links(caf::actor_system&);
+/// Starts a broker, which runs in CAF's network thread. End it with `end_links`.
+caf::actor start_links(caf::actor_system&, std::shared_ptr<network_executor>);
 
 /// Closes all connections of the broker after what waits for them has been written. All handles
 /// that came over them are dead then.
@@ -54,7 +54,7 @@ caf::strong_actor_ptr over_links(const caf::actor& broker, const caf::strong_act
 struct connection_guard {
   std::shared_ptr<const basp_rules> rules;
   std::size_t max_write_queue = link_limits{}.max_write_queue;
-  /// Called in CAF's network thread when a connection is cut.
+  /// Called in CAF's network thread when a connection is cut, or reaches a limit.
   std::function<void(const connection_state&, const std::string& why)> cut;
   /// Called in CAF's network thread while a message arrives slowly (see `arrival_meter`).
   std::function<void(const connection_state&)> arriving;

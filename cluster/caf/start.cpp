@@ -82,7 +82,10 @@ started_endpoint start_endpoint(caf::actor_system& system, const endpoint_config
   mesh.times = mesh::failure_times{config.timeouts};
   const auto times = mesh.times;
   if (mesh.seed == 0) mesh.seed = config.inc.start_us ^ config.inc.salt;
-  setup.broker = start_links(system);
+  const problem no_descriptors{errc::cannot_listen, "this process has no file descriptors left"};
+  auto network = config.network ? config.network : network_executor::start(system);
+  if (!network) return fail(no_descriptors);
+  setup.broker = start_links(system, std::move(network));
   result.broker = setup.broker;
   auto& how = setup.dialing;
   how.connect_timeout = times.connect;
@@ -152,7 +155,7 @@ started_endpoint start_endpoint(caf::actor_system& system, const endpoint_config
   guard->rules = std::make_shared<const basp_rules>(std::move(rules));
   gate::opened open;
   if (!queue->ok())
-    open.problem = {errc::cannot_listen, "this process has no file descriptors left"};
+    open.problem = no_descriptors;
   else
     open = listening->open(listen.value.host, listen.value.port);
   if (open.problem) {

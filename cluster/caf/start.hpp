@@ -13,6 +13,7 @@
 
 #include "cluster/caf/dialer.hpp"
 #include "cluster/caf/messages.hpp"
+#include "cluster/caf/network_executor.hpp"
 #include "cluster/caf/tls.hpp"
 #include "cluster/mesh/membership.hpp"
 #include "rollcall/cluster.hpp"
@@ -33,6 +34,8 @@ struct endpoint_config : cluster_options {
   mesh::options mesh;
   /// So many actors that peers want resolved may wait for one shard: eight calls of the largest size.
   std::size_t max_open_resolves = 8 * max_resolved;
+  /// Set it if the actor system may begin to end before `start_endpoint` runs.
+  std::shared_ptr<network_executor> network;
 };
 
 struct started_endpoint {

@@ -261,7 +261,10 @@ basp_check::verdict basp_check::judge_message(std::size_t& prefix) {
 /// node reports the end of the actor.
 bool basp_check::may_send(std::uint64_t actor) {
   if (actors_.count(actor) != 0) return true;
-  if (actors_.size() >= rules_->max_remote_actors) return false;
+  if (actors_.size() >= rules_->max_remote_actors) {
+    turned_away_ = true;
+    return false;
+  }
   actors_.insert(actor);
   return true;
 }

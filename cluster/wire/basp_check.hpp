@@ -103,6 +103,8 @@ public:
 
   const std::string& why() const noexcept { return why_; }
   std::uint64_t dropped() const noexcept { return dropped_; } ///< messages
+  /// Returns true once `max_remote_actors` has kept an actor out.
+  bool has_turned_away_actor() const noexcept { return turned_away_; }
 
 private:
   enum class phase : std::uint8_t { header, prefix, pass, skip, broken };
@@ -146,6 +148,7 @@ private:
   std::uint64_t peer_endpoint_ = 0;
   std::string why_;
   std::uint64_t dropped_ = 0;
+  bool turned_away_ = false;
 
   std::string sent_header_;
   std::size_t sent_left_ = 0;

@@ -437,7 +437,9 @@ void hub::subscribe(std::string topic, std::uint64_t id) {
 void hub::unsubscribe(std::string topic, std::uint64_t id) {
   push([topic = std::move(topic), id](hub_actor* self) {
     self->topics().erase(id);
-    self->tell(topic, unsubscribe_msg{id});
+    // The ID is this actor's own, so the request needs a sender.
+    self->ask(
+        topic, unsubscribe_msg{id}, [] {}, [](const tracker_answer&) {});
   });
 }
 

@@ -85,8 +85,8 @@ public:
 
   /// Closes the links and the port, and stops dialing. After it has succeeded, no
   /// callback of an observer runs or begins (called inside a callback: none begins after
-  /// that one). Idempotent. Stop the trackers first. The actor system cannot end before
-  /// the node has been stopped.
+  /// that one). Idempotent. It stops spawned trackers: stop the others first. The actor system
+  /// cannot end before a node of `start_cluster` has been stopped.
   [[nodiscard]] expected<void> stop() const;
 
 private:

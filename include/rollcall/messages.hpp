@@ -20,6 +20,7 @@
 // values in messages of your own, see type_ids.hpp.
 #pragma once
 
+#include "rollcall/cluster_state.hpp"
 #include "rollcall/detail/value_inspect.hpp"
 #include "rollcall/error.hpp"
 #include "rollcall/lease.hpp"
@@ -278,24 +279,27 @@ struct sync_reply {
 
 enum class selection : std::uint8_t { topic, prefix, all };
 
-/// -> subscribe_reply, then to `who`: for each shard a `state_msg`, then
+/// -> subscribe_reply, and only then to `who`: for each shard a `state_msg`, then
 /// `diff_msg` for each change, without gap or overlap. Between shards there is
 /// no order. A subscriber's reply to these (CAF sends it when the handler returns)
 /// returns credit: a subscriber that is limits::subscriber_credit diffs behind gets the
 /// state again instead. A subscription does not keep its actor alive, and ends with it.
 /// A subscriber in another process must subscribe at the tracker or its reader, not at a shard.
-/// Errors: limit_reached; bad_topic for an empty topic.
+/// It also ends with the tracker or reader that it was made at, so monitor that handle.
+/// Errors: limit_reached; bad_topic for an empty topic; bad_option if `who` has that ID already.
 struct subscribe_msg {
   caf::strong_actor_ptr who{}; ///< empty: the sender
   selection what = selection::all;
   std::string text{};          ///< the topic, or the prefix
-  std::uint64_t id = 0;        ///< 0: the receiver chooses one
+  std::uint64_t id = 0;        ///< 0: the receiver chooses one; else private to `who`
   bool first_and_last = false; ///< set join::first and leave::last
 };
 struct subscribe_reply {
   std::uint64_t id = 0;
 };
-/// -> unit. Idempotent: succeeds even if there is no such subscription.
+/// -> unit. Idempotent: succeeds even if there is no such subscription. An ID that a subscriber has
+/// chosen counts only from that actor, or from the one that subscribed it. Without a sender, the
+/// ID must belong to a single actor: otherwise the error is bad_option.
 struct unsubscribe_msg {
   std::uint64_t id = 0;
 };
@@ -314,12 +318,23 @@ struct diff_msg {
   std::shared_ptr<const diff> changes; ///< the topics of this subscription only
 };
 
-/// -> unit; then an `event_msg` to `who` for each tracker_event.
+/// -> unit; then an `event_msg` to `who` for each tracker_event. A node sends a `node_event_msg`
+/// for each cluster_event. Both begin with the peers that are up.
 struct observe_msg {
-  caf::strong_actor_ptr who;
+  caf::strong_actor_ptr who; ///< empty: the sender
 };
 struct event_msg {
   tracker_event event;
+};
+struct node_event_msg {
+  cluster_event event;
+};
+
+/// -> unit, once the tracker has the presences of its peers (ready.hpp). A reader also waits until
+/// it has sent the sender all pieces of the states that it has begun to send.
+/// Errors: timed_out, with what is missing; limit_reached; the error of a node that has failed.
+struct ready_msg {
+  std::uint64_t timeout_ms = 30'000;
 };
 
 // -- the rest --------------------------------------------------------------------
@@ -370,14 +385,10 @@ using shard_actor = compat::typed_actor<
 /// The handle of a spawned tracker (spawn.hpp), and of `tracker::as_actor`.
 using tracker_actor = shard_actor;
 
-/// The reply of a tracker to that message; `void` if the reply is empty.
-template <class Message>
-using reply_of = compat::interface_of<shard_actor>::reply<Message>;
-
 /// Read-only access to a tracker, for other processes: see `tracker::reader`. The actor behind it
 /// rejects all other messages and ignores exit messages. A process can only end its own
 /// subscriptions. Over a cluster link, a reply above link_limits::max_message_bytes is `too_large`,
-/// and a larger state arrives as a `state_msg` followed by joins.
+/// and a larger state arrives as a `state_msg` followed by joins: see `ready_msg`.
 using reader_actor = compat::typed_actor<
     caf::result<presences_reply>(list_msg), caf::result<presences_reply>(get_by_key_msg),
     caf::result<presences_reply>(dirty_list_msg), caf::result<count_reply>(count_msg),
@@ -400,6 +411,48 @@ struct reader_reply {
 /// The handle of a spawned node (spawn.hpp). `stop_msg` stops its trackers, and then the node.
 using node_actor =
     compat::typed_actor<caf::result<reader_reply>(find_reader_msg), caf::result<void>(stop_msg)>;
+
+// -- further messages of the same actors ---------------------------------------------
+// The handles above never change, since programs implement them and connect to them by their type.
+// These have all messages, and may gain more in a later release.
+//
+//     self->mail(rollcall::ready_msg{}).request(rollcall::extended(lobby), caf::infinite)
+
+using extended_tracker_actor = compat::extended<tracker_actor, caf::result<void>(ready_msg),
+                                                caf::result<sync_reply>(sync_msg)>;
+using extended_reader_actor = compat::extended<reader_actor, caf::result<void>(ready_msg)>;
+using extended_node_actor = compat::extended<node_actor, caf::result<void>(observe_msg)>;
+
+/// Requires an actor of rollcall 0.10 or later.
+inline extended_tracker_actor extended(const tracker_actor& x) {
+  return caf::actor_cast<extended_tracker_actor>(x);
+}
+inline extended_reader_actor extended(const reader_actor& x) {
+  return caf::actor_cast<extended_reader_actor>(x);
+}
+inline extended_node_actor extended(const node_actor& x) {
+  return caf::actor_cast<extended_node_actor>(x);
+}
+
+/// The reply of a tracker to that message; `void` if the reply is empty.
+template <class Message>
+using reply_of = compat::interface_of<extended_tracker_actor>::reply<Message>;
+
+namespace detail {
+
+/// Returns the topic or the lease that selects the shard of a message.
+template <class Message>
+auto shard_key(const Message& x) -> decltype((x.topic)) {
+  return x.topic;
+}
+template <class Message>
+auto shard_key(const Message& x) -> decltype((x.lease)) {
+  return x.lease;
+}
+template <class Message>
+concept names_one_shard = requires(Message x) { detail::shard_key(x); };
+
+} // namespace detail
 
 } // namespace rollcall
 
@@ -487,6 +540,8 @@ ROLLCALL_MESSAGE(find_reader_msg, node, tracker)
 ROLLCALL_MESSAGE(reader_reply, reader)
 ROLLCALL_MESSAGE(sync_msg, timeout_ms)
 ROLLCALL_MESSAGE(sync_reply, synced, timed_out)
+ROLLCALL_MESSAGE(ready_msg, timeout_ms)
+CAF_ADD_TYPE_ID(rollcall, (rollcall::node_event_msg))
 
 CAF_END_TYPE_ID_BLOCK(rollcall)
 
@@ -638,6 +693,23 @@ auto inspect(Inspector& f, event_msg& x) {
                                  field("text", event.text));
 }
 
+template <class Inspector>
+auto inspect(Inspector& f, node_event_msg& x) {
+  auto& event = x.event;
+  auto kind = static_cast<std::uint8_t>(event.kind);
+  auto loaded = [&] { event.kind = static_cast<cluster_event_kind>(kind); };
+  using compat::field;
+  return compat::fields_and_then(f, "rollcall::node_event_msg", x, loaded, field("kind", kind),
+                                 field("node", event.node), field("address", event.address),
+                                 field("code", event.code), field("text", event.text),
+                                 field("version", event.version));
+}
+
+#if !ROLLCALL_CAF_0
+/// Lets CAF's `println` print a topic or a key as it prints a string.
+inline std::string_view make_format_arg(const text_field& x) noexcept { return x; }
+#endif
+
 void init_types(); // config.hpp
 
 } // namespace rollcall
@@ -656,4 +728,25 @@ template <>
 inline void caf::init_global_meta_objects<caf::id_block::rollcall>() {
   ::rollcall::init_types();
 }
+
+// These are partial specializations, so that a program's own type ID for a handle takes precedence.
+#  define ROLLCALL_HANDLE(handle, number)                                                          \
+    template <std::same_as<rollcall::handle> T>                                                    \
+    struct caf::type_id<T> {                                                                       \
+      static constexpr type_id_t value = ROLLCALL_FIRST_TYPE_ID + (number);                        \
+    };                                                                                             \
+    template <std::same_as<rollcall::handle> T>                                                    \
+    struct caf::type_name<T> {                                                                     \
+      static constexpr std::string_view value = "rollcall::" #handle;                              \
+    };
+ROLLCALL_HANDLE(tracker_actor, 61)
+ROLLCALL_HANDLE(reader_actor, 62)
+ROLLCALL_HANDLE(node_actor, 63)
+#  undef ROLLCALL_HANDLE
+
+/// A topic or a key is sent as a `std::string`, unless the program has given its type an ID.
+template <std::same_as<rollcall::text_field> T>
+struct caf::detail::implicit_conversions<T> {
+  using type = std::conditional_t<has_type_id_v<T>, T, std::string>;
+};
 #endif

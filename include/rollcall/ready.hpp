@@ -12,7 +12,7 @@
 // it, or if it has no tracker in common with any peer. Once it is ready, a node stays ready.
 //
 // Thread-safety: a `ready_check` may be used by any thread; calls wait for each other. They block
-// like `tracker::stats`, and must not be made inside a handler.
+// like `tracker::stats`, and must not be made inside a handler. An actor sends `ready_msg` instead.
 #pragma once
 
 #include "rollcall/cluster.hpp"
@@ -23,10 +23,15 @@
 
 namespace rollcall {
 
+namespace detail {
+inline constexpr millis default_alone_after{5000};
+} // namespace detail
+
 class ready_check {
 public:
   /// `alone_after`: how long to wait for the first answer of a seed.
-  explicit ready_check(tracker, cluster_node = {}, millis alone_after = millis{5000});
+  explicit ready_check(tracker, cluster_node = {},
+                       millis alone_after = detail::default_alone_after);
   ~ready_check();
   ready_check(ready_check&&) noexcept;
   ready_check& operator=(ready_check&&) noexcept;

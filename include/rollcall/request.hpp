@@ -16,14 +16,15 @@
 namespace rollcall {
 
 /// Sends a request, and returns CAF's handle for the response. `receiver` is the handle of any
-/// actor, or a `tracker`. For a `tracker`, a message with a topic or a lease goes straight to its
-/// shard, so it can overtake an earlier request that concerns all shards.
+/// actor, or a `tracker`. For a message that only the `extended` handle has, it uses that handle.
 template <class Self, class Receiver, class Message, class Timeout = std::chrono::seconds>
 auto send_request(Self&& self, const Receiver& receiver, Message message,
                   Timeout timeout = std::chrono::seconds{5}) {
   if constexpr (std::is_same_v<Receiver, tracker>) {
     const auto shard_or_tracker = receiver.actor_for(message);
-    return compat::request(self, shard_or_tracker, timeout, std::move(message));
+    return compat::request(self, extended(shard_or_tracker), timeout, std::move(message));
+  } else if constexpr (detail::one_of<Receiver, tracker_actor, reader_actor, node_actor>) {
+    return compat::request(self, extended(receiver), timeout, std::move(message));
   } else {
     return compat::request(self, receiver, timeout, std::move(message));
   }

@@ -12,10 +12,11 @@
 // If the start fails, the error is the exit reason, and the response to every request.
 //
 // An exit message with an error, also from a link, stops the actor gracefully and becomes its exit
-// reason. The actors also stop by themselves when the program's own actors have exited and a thread
-// waits for the actor system. That wait is only visible on Linux with glibc. Elsewhere they stop
-// when the program has no actor left and holds no handle of them. A `scoped_actor` counts as an
-// actor of the program, so send them an exit message before `await_all_other_actors_done()`.
+// reason. The actors also stop gracefully when their actor system ends. They are not among the
+// actors that `await_all_actors_done()` waits for.
+//
+// When a monitor fires, even after `kill`, the actor's name, port, shards and callbacks have been
+// released, so a supervisor can spawn it again at once. See "Supervision" in docs/guide.md.
 //
 // In CAF's deterministic test fixture, a tracker uses no thread and follows the fixture's clock.
 #pragma once
@@ -69,7 +70,8 @@ extern template class hosting_actor<node_actor>;
 } // namespace detail
 
 /// Spawn it to get a `tracker_actor`. The actor is in CAF's registry under the name of the tracker.
-/// Exit reasons: the errors of `start_tracker` and of its node, and too_many_restarts.
+/// Exit reasons: the errors of `start_tracker` and of its node, too_many_restarts, shutting_down if
+/// its node has stopped, and endpoint_failed if its node was killed.
 class tracker_impl : public detail::hosting_actor<tracker_actor> {
 public:
   /// The node of a tracker: a `node_actor` or a `cluster_node`. The default is no cluster.
@@ -99,15 +101,15 @@ public:
 private:
   friend class actors::supervisor;
   friend expected<tracker> find_tracker(const tracker_actor& handle);
-  void take_pool(expected<std::shared_ptr<actors::pool>> shards, bool stops_with_program);
+  void take_pool(expected<std::shared_ptr<actors::pool>> shards);
 
   // Any thread may read these two. The supervisor releases the pool when the actor exits.
   std::shared_ptr<actors::start_gate> start_;
   std::weak_ptr<actors::pool> shards_;
 };
 
-/// Spawn it to get a `node_actor`. A node that is stopped by a message stops its trackers first.
-/// Exit reasons: the errors of `start_cluster`.
+/// Spawn it to get a `node_actor`. A node exits after its trackers.
+/// Exit reasons: the errors of `start_cluster`, name_in_use and endpoint_failed.
 class node_impl : public detail::hosting_actor<node_actor> {
 public:
   node_impl(caf::actor_config& cfg, cluster_options options);

@@ -109,7 +109,7 @@ enum class tracker_event_kind : std::uint8_t {
   name_conflict,    ///< `replica`: two nodes keep taking this name from each other
   handler_failed,   ///< `text`: what handle_diff or handle_info threw; no presence is lost
   shard_restarted,  ///< `text`: why the shard ended
-  tracker_failed,   ///< `code`, `text`: too_many_restarts; the tracker has ended
+  tracker_failed,   ///< `code`, `text`: why the tracker has ended; shutting_down if it was killed
   no_room,          ///< `replica`, `text`: a limit keeps out the replica, or part of it
   clock_ahead, ///< `replica`, `text`: its incarnation is more than a day ahead of another clock
 };

@@ -74,6 +74,8 @@ public:
   subscription() = default;
 
   std::uint64_t id() const noexcept { return id_; }
+  /// Returns false once it has ended: by `cancel`, by an exception, or with its tracker or node.
+  bool active() const;
 
   /// Waits for the running callback. After it returns, no callback runs or begins, and
   /// the captures of the callbacks are destroyed. Called inside the callback, it returns

@@ -14,7 +14,7 @@
 // A tracker is a named pool of shards, each an actor that owns a part of the
 // topics. This value is a cheap handle; it picks the shard itself, without a routing
 // hop. Destroying it does not stop the tracker: call `stop`. An actor system does not
-// end before its trackers have ended.
+// end before the trackers of `start_tracker` have ended.
 //
 // Tracked actors are local actors. They are monitored and never kept alive: when one
 // ends, its presences leave. Actors of other nodes appear as numbers (`pid`).
@@ -111,7 +111,7 @@ public:
   [[nodiscard]] expected<ref> track(const Who& who, std::string_view topic, std::string_view key,
                                     const meta& data = {}) const {
     auto x = ask<track_reply>(
-        shard_of(topic), track_msg{address_of(who), std::string{topic}, std::string{key}, data});
+        track_msg{address_of(who), std::string{topic}, std::string{key}, data});
     if (!x) return std::move(x.error());
     return x->ref;
   }
@@ -128,7 +128,7 @@ public:
   [[nodiscard]] expected<update_reply> update(const Who& who, std::string_view topic,
                                               std::string_view key, const meta& data) const {
     return ask<update_reply>(
-        shard_of(topic), update_msg{address_of(who), std::string{topic}, std::string{key}, data});
+        update_msg{address_of(who), std::string{topic}, std::string{key}, data});
   }
   /// `next` runs in the shard. If it throws, nothing changes: updater_failed. This is a
   /// template so that `{}` means an empty meta and not an empty function.
@@ -136,31 +136,28 @@ public:
   requires(std::is_invocable_r_v<meta, F&, meta_view> && !std::is_convertible_v<F, meta>)
       [[nodiscard]] expected<update_reply> update(const Who& who, std::string_view topic,
                                                   std::string_view key, F next) const {
-    return ask<update_reply>(shard_of(topic),
-                             update_with_msg{address_of(who), std::string{topic}, std::string{key},
+    return ask<update_reply>(update_with_msg{address_of(who), std::string{topic}, std::string{key},
                                              updater{std::move(next)}});
   }
   /// Idempotent: succeeds even if there is no such presence.
   template <class Who>
   [[nodiscard]] expected<void> untrack(const Who& who, std::string_view topic,
                                        std::string_view key) const {
-    return ask<void>(shard_of(topic),
-                     untrack_msg{address_of(who), std::string{topic}, std::string{key}});
+    return ask<void>(untrack_msg{address_of(who), std::string{topic}, std::string{key}});
   }
   /// Untracks the actor in all topics. Returns when all shards have done so.
   template <class Who>
   [[nodiscard]] expected<void> untrack(const Who& who) const {
-    return ask_all<void>(untrack_actor_msg{address_of(who)});
+    return ask<void>(untrack_actor_msg{address_of(who)});
   }
   /// The same, by number. Errors: not_local, not_owner.
   [[nodiscard]] expected<update_reply> update(const pid& who, std::string_view topic,
                                               std::string_view key, const meta& data) const {
-    return ask<update_reply>(shard_of(topic),
-                             update_pid_msg{who, std::string{topic}, std::string{key}, data});
+    return ask<update_reply>(update_pid_msg{who, std::string{topic}, std::string{key}, data});
   }
   [[nodiscard]] expected<void> untrack(const pid& who, std::string_view topic,
                                        std::string_view key) const {
-    return ask<void>(shard_of(topic), untrack_pid_msg{who, std::string{topic}, std::string{key}});
+    return ask<void>(untrack_pid_msg{who, std::string{topic}, std::string{key}});
   }
 
   // -- leases (lease.hpp): presences without an actor ------------------------------
@@ -224,14 +221,12 @@ public:
   ///     tracker.dispatch("room:1", caf::make_message(chat{"hello"}));
   [[nodiscard]] expected<dispatch_reply> dispatch(std::string_view topic,
                                                   caf::message content) const {
-    return ask<dispatch_reply>(shard_of(topic),
-                               dispatch_msg{std::string{topic}, std::move(content), false});
+    return ask<dispatch_reply>(dispatch_msg{std::string{topic}, std::move(content), false});
   }
   /// The same, to actors of this node only.
   [[nodiscard]] expected<dispatch_reply> dispatch_local(std::string_view topic,
                                                         caf::message content) const {
-    return ask<dispatch_reply>(shard_of(topic),
-                               dispatch_msg{std::string{topic}, std::move(content), true});
+    return ask<dispatch_reply>(dispatch_msg{std::string{topic}, std::move(content), true});
   }
 
   // -- without blocking ------------------------------------------------------------
@@ -247,7 +242,8 @@ public:
                                      std::function<void(expected<reply_of<Message>>)> done) const {
     return submit<reply_of<Message>>(std::move(message), std::move(done), true);
   }
-  /// Starts the operation, and returns its result as a future.
+  /// Starts the operation, and returns its result as a future. A handler that waits for that future
+  /// gets would_deadlock within a second, and the operation takes place when it has returned.
   template <class Message>
   [[nodiscard]] std::future<expected<reply_of<Message>>> async(Message message) const {
     using result = expected<reply_of<Message>>;
@@ -317,10 +313,8 @@ public:
   /// Returns the shard of a message with a topic or a lease, and otherwise `as_actor()`.
   template <class Message>
   shard_actor actor_for([[maybe_unused]] const Message& x) const {
-    if constexpr (requires { x.topic; })
-      return route(shard_of(x.topic));
-    else if constexpr (requires { x.lease; })
-      return route(x.lease.shard);
+    if constexpr (detail::names_one_shard<Message>)
+      return route(detail::shard_key(x));
     else
       return route(pool_size());
   }
@@ -338,14 +332,13 @@ private:
   explicit tracker(std::shared_ptr<actors::pool>);
 
   shard_actor route(std::size_t shard) const;
+  shard_actor route(std::string_view topic) const { return route(shard_of(topic)); }
+  shard_actor route(const lease& x) const { return route(x.shard); }
 
-  /// Sends an operation to its shard, and waits for the reply. The message has copies of the
+  /// Sends an operation, and waits for the reply. The message has copies of the
   /// arguments: after a timeout the caller returns while the shard may still use them.
   template <class Reply, class Message>
-  expected<Reply> ask(std::size_t shard, Message) const;
-  /// The same for an operation that concerns all shards.
-  template <class Reply, class Message>
-  expected<Reply> ask_all(Message) const;
+  expected<Reply> ask(Message) const;
   /// Sends an operation without waiting. `may_block`: `done` needs a thread for callbacks.
   template <class Reply, class Message>
   expected<void> submit(Message, std::function<void(expected<Reply>)> done, bool may_block) const;
@@ -357,9 +350,6 @@ private:
 
   std::shared_ptr<actors::pool> pool_;
   millis timeout_{5000};
-  /// Made before the shards had started. Its requests go through the tracker's actor for good, so
-  /// that none overtakes one that has waited there.
-  bool early_ = false;
 };
 
 /// Starts the shards in order, and waits for the `init` of each handler. Errors:

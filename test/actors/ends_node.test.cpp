@@ -293,21 +293,14 @@ TEST_CASE("a notice reports a running tracker or node to which no handle is left
   CHECK(rollcall::actors::access::make_node(node).stop());
 }
 
-TEST_CASE("a notice reports a tracker whose value was declared before the waiting actor system") {
-  notice_notes told;
-  rollcall::tracker lobby;
-  std::thread other;
-  bool reported = false;
+TEST_CASE("an actor system waits for a started tracker until it is stopped") {
+  std::future<bool> kept_running;
   {
     bare_system x;
-    auto started = rollcall::start_tracker(x.system, {}, {.name = "lobby"});
-    REQUIRE(started);
-    lobby = *started;
-    other = std::thread([&] {
-      reported = eventually([&] { return told.count("forgotten local/lobby") == 1; });
-      (void)lobby.stop(); // else the system would wait for ever
+    kept_running = std::async(std::launch::async, [lobby = *rollcall::start_tracker(x.system, {})] {
+      std::this_thread::sleep_for(300ms);
+      return lobby.running() && lobby.with_timeout(patience).stop();
     });
   }
-  other.join();
-  CHECK(reported);
+  CHECK(kept_running.get());
 }

@@ -18,9 +18,9 @@ public:
     auto endpoint = system.get().spawn([this, name](caf::event_based_actor*) -> caf::behavior {
       return {
           [this, name](const rollcall::cluster::attach_shard& x) { attach(name, x); },
-          [this, name](const rollcall::cluster::detach_shard& x) {
+          [this](const rollcall::cluster::detach_shard& x) {
             const std::lock_guard guard{mutex_};
-            shards_.erase({name, x.tracker, x.shard});
+            std::erase_if(shards_, [&](const auto& entry) { return entry.second == x.shard; });
           },
           [this, name](const rollcall::cluster::send_frame& x) { pass(name, x); },
           [this, name](const rollcall::cluster::send_dispatch& x) { return pass(name, x); },

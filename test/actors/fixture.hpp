@@ -108,6 +108,15 @@ errc tell(caf::actor_system& system, const Handle& to, Message x) {
   return result;
 }
 
+/// Waits until the actor has exited, and returns its exit reason.
+template <class Handle>
+caf::error exit_reason_of(const Handle& actor) {
+  const auto reason = std::make_shared<std::promise<caf::error>>();
+  caf::actor_cast<caf::abstract_actor*>(actor)->attach_functor(
+      [reason](const caf::error& why) { reason->set_value(why); });
+  return reason->get_future().get();
+}
+
 inline std::size_t threads_of_process() {
   std::ifstream in{"/proc/self/status"};
   for (std::string line; std::getline(in, line);)

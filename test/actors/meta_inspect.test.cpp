@@ -111,7 +111,10 @@ TEST_CASE("each kind of field keeps its value in a meta") {
 }
 
 TEST_CASE("reading a struct is tolerant of numbers and of unknown fields") {
-  const meta x{{named("name", 0), "ada"}, {named("rating", 1), 1500.0}, {"phx_ref", "x"}};
+  const meta x{{named("name", 0), "ada"},
+               {named("rating", 1), 1500.0},
+               {"phx_ref", "x"},
+               {named("unknown", 2), nullptr}}; // CAF 0.17 needs every position.
   CHECK((*x.view().as<player>() == player{"ada", 1500, {}}));
   CHECK(*meta{{"n", 1500}}.view()["n"].as<double>() == 1500.0);
   CHECK_FALSE(*x.view()["missing"].as<std::optional<int>>());

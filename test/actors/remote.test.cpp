@@ -9,6 +9,7 @@
 #include <array>
 #include <atomic>
 #include <future>
+#include <list>
 #include <map>
 
 using namespace fixture;
@@ -254,6 +255,23 @@ TEST_CASE("a node finds the reader of another node, and large results do not bre
   remote_listener late{client, far};
   CHECK(late.reaches(100)); // a state of 3 MB
   CHECK(late.states == 1);
+  // The reply to a `ready_msg` marks the end of a state that comes in pieces.
+  std::promise<std::size_t> complete;
+  client.adopt(client.get().spawn([&](caf::event_based_actor* self) -> caf::behavior {
+    const auto keys = std::make_shared<std::size_t>(0);
+    rollcall::send_request(self, far, rollcall::subscribe_msg{.first_and_last = true}, patience)
+        .then([](const rollcall::subscribe_reply&) {});
+    return {[&, self, keys](const rollcall::state_msg& state) {
+              *keys = state.presences.size();
+              rollcall::send_request(self, far, rollcall::ready_msg{}, patience).then([&, keys] {
+                complete.set_value(*keys);
+              });
+            },
+            [keys](const rollcall::diff_msg& piece) {
+              for (const auto& one : piece.changes->at(0).joins) *keys += one.first ? 1 : 0;
+            }};
+  }));
+  CHECK(complete.get_future().get() == 100);
   CHECK(code(ask<rollcall::presences_reply>(client.get(), far, rollcall::list_msg{"room"}))
         == errc::too_large);
   CHECK(ask<rollcall::count_reply>(client.get(), far, rollcall::count_msg{"room"})->count == 100);
@@ -261,6 +279,30 @@ TEST_CASE("a node finds the reader of another node, and large results do not bre
 
   REQUIRE(here->stop());
   CHECK(has_subscriptions(lobby, 0));
+  CHECK(exit_reason_of(far));
+  CHECK(code(ask<rollcall::count_reply>(client.get(), far, rollcall::count_msg{"room"}))
+        == errc::unreachable);
+}
+
+TEST_CASE("a link that reaches max_remote_actors says so") {
+  std::atomic<bool> reported{false};
+  test_system server;
+  test_system client;
+  rollcall::cluster_options options{.node_name = "server"};
+  options.limits.max_remote_actors = 16;
+  const rollcall::scoped_node there{*rollcall::start_cluster(server.get(), options)};
+  const rollcall::scoped_node here{
+      *rollcall::start_cluster(client.get(), {.node_name = "client", .seeds = {there->listen()}})};
+  server.started({.name = "lobby"}, {}, *there);
+  REQUIRE(there->observe([&](const rollcall::cluster_event& event) {
+    if (event.text.find("max_remote_actors") != std::string::npos) reported = true;
+  }));
+  REQUIRE(eventually([&] { return static_cast<bool>(here->find_reader("server", "lobby")); }));
+  const auto far = *here->find_reader("server", "lobby");
+  std::list<caf::scoped_actor> askers;
+  while (askers.size() < 16)
+    rollcall::compat::send(askers.emplace_back(client.get()), far, rollcall::count_msg{"room"});
+  CHECK(eventually([&] { return reported.load(); }));
 }
 
 TEST_CASE("many large replies and states at once do not overflow the write queue of a link") {

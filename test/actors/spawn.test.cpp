@@ -1,6 +1,6 @@
 // Trackers and nodes that are spawned like any actor.
 #include "actors/access.hpp"
-#include "actors/lifetime.hpp"
+#include "actors/node_state.hpp"
 #include "actors/pool.hpp"
 #include "actors/start_gate.hpp"
 #include "test/actors/fixture.hpp"
@@ -18,15 +18,6 @@ using rollcall::cluster_options;
 using rollcall::node_impl;
 using rollcall::tracker_impl;
 using rollcall::tracker_options;
-
-/// Waits until the actor has exited, and returns its exit reason.
-template <class Handle>
-caf::error exit_reason_of(const Handle& actor) {
-  const auto reason = std::make_shared<std::promise<caf::error>>();
-  caf::actor_cast<caf::abstract_actor*>(actor)->attach_functor(
-      [reason](const caf::error& why) { reason->set_value(why); });
-  return reason->get_future().get();
-}
 
 caf::strong_actor_ptr registered_lobby(caf::actor_system& system) {
 #if ROLLCALL_CAF_0
@@ -196,13 +187,12 @@ TEST_CASE("an exit message or a link stops a tracker gracefully") {
     appears(lobby);
     caf::anon_send_exit(node, shutdown);
     CHECK(rollcall::compat::is_caf_error(exit_reason_of(node), shutdown));
-    CHECK(!exit_reason_of(lobby));
+    CHECK(code_of(exit_reason_of(lobby)) == errc::shutting_down);
   }
   CHECK(other.sees_graceful_shutdown());
 }
 
 TEST_CASE("a spawned tracker and node stop gracefully when the program's own actors have exited") {
-  rollcall::actors::lifetime_watch::sees_waiting_threads = GENERATE(true, false);
   witness other;
   std::atomic<bool> ran_to_the_end{false};
   {
@@ -223,7 +213,6 @@ TEST_CASE("a spawned tracker and node stop gracefully when the program's own act
   }
   CHECK(ran_to_the_end);
   CHECK(other.sees_graceful_shutdown());
-  rollcall::actors::lifetime_watch::sees_waiting_threads = true;
 }
 
 TEST_CASE("a tracker that stops with the program waits for its callbacks") {
@@ -265,7 +254,7 @@ TEST_CASE("a tracker or node that a message stops exits after its running callba
   }
   SECTION("the observer of a node") {
     REQUIRE(rollcall::find_node(node)->observe(slow));
-    rollcall::actors::warn_observers(*rollcall::find_node(node), "an event");
+    rollcall::actors::access::state_of(*rollcall::find_node(node))->warn("an event");
     REQUIRE(eventually([&] { return began.load(); }));
     caf::anon_send_exit(node, caf::exit_reason::user_shutdown);
     CHECK(exit_reason_of(node));
@@ -331,37 +320,4 @@ TEST_CASE("a tracker whose start hangs refuses operations beyond a limit, and ke
   CHECK(first.get());
   CHECK(eventually([&] { return released == added - 1; }));
   CHECK(early.stats()->presences == 1);
-}
-
-TEST_CASE("await_all_other_actors_done returns after an exit message to the spawned node") {
-  test_system system;
-  const auto node = system.get().spawn<node_impl>(cluster_options{.node_name = "a"});
-  const auto lobby = system.get().spawn<tracker_impl>(tracker_options{}, node);
-  const caf::scoped_actor self{system.get()};
-  self->send_exit(node, caf::exit_reason::user_shutdown);
-  self->await_all_other_actors_done();
-  CHECK(!rollcall::find_tracker(lobby));
-}
-
-#ifdef __GLIBC__
-TEST_CASE("a spawned tracker runs without a handle until a thread waits for all actors") {
-  test_system system;
-  system.get().spawn<tracker_impl>(tracker_options{.name = "lobby"});
-  std::this_thread::sleep_for(300ms);
-  const auto lobby = rollcall::find_tracker(system.get(), "lobby");
-  REQUIRE(lobby);
-  std::thread{[&] { system.get().await_all_actors_done(); }}.join();
-  CHECK(!lobby->running());
-}
-#endif
-
-TEST_CASE("a spawned node keeps running without trackers while the program holds its handle") {
-  rollcall::actors::lifetime_watch::sees_waiting_threads = GENERATE(true, false);
-  {
-    test_system system;
-    const auto node = system.get().spawn<node_impl>(cluster_options{.node_name = "a"});
-    std::this_thread::sleep_for(300ms);
-    CHECK(rollcall::find_node(node)->peers());
-  }
-  rollcall::actors::lifetime_watch::sees_waiting_threads = true;
 }

@@ -12,7 +12,12 @@ struct feed_world {
   feed_world() { feed.open(state.table()); }
 
   bool subscribe(std::uint64_t id) {
-    return feed.add({id, reader->address(), rollcall::selection::topic, "room", false, {}, {}});
+    const auto claim = std::make_shared<rollcall::actors::subscription_claim>();
+    claim->id = id;
+    claim->state = rollcall::actors::subscription_claim::status::confirmed;
+    return feed.add(
+               {id, reader->address(), rollcall::selection::topic, "room", false, {}, {}, claim})
+           && feed.settle(id);
   }
   /// Returns true if the feed wanted the change.
   bool track(const std::string& key, std::string_view topic = "room") {
@@ -112,4 +117,21 @@ TEST_CASE_METHOD(feed_world, "feed: the feed of a restarted shard starts with th
   next.open(state.table());
   CHECK(received() == "1:state(3) ");
   CHECK(subscriptions.find(1)->credit.messages() == 1);
+}
+
+TEST_CASE_METHOD(feed_world,
+                 "feed: a first state is sent however many diffs come during its copy") {
+  for (int i = 0; i < 5; ++i) track(std::to_string(i));
+  REQUIRE(subscribe(1));
+  for (int i = 5; i < 20; ++i) track(std::to_string(i));
+  copies.step(5);
+  CHECK(received() == "1:state(5) ");
+  feed.collect_ack(1);
+  REQUIRE(feed.take_acks() == std::vector<std::uint64_t>{1});
+  feed.resync(1);
+  for (int i = 20; i < 60; ++i) track(std::to_string(i)); // The copy waits for its turn.
+  copies.step(1);
+  track("late");
+  copies.step(60);
+  CHECK(received() == "1:state(60) 1:+late ");
 }

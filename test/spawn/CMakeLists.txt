@@ -14,11 +14,17 @@ set_tests_properties(spawn_caf_main PROPERTIES PASS_REGULAR_EXPRESSION "ada has 
 rollcall_spawn_test(stop_at_exit)
 set_tests_properties(spawn_stop_at_exit PROPERTIES ENVIRONMENT
                      "MALLOC_PERTURB_=165;GLIBC_TUNABLES=glibc.malloc.tcache_count=0")
+rollcall_spawn_test(program_end)
+foreach(variant unprivileged no_await await_all await_others)
+  add_test(NAME spawn_program_end_${variant} COMMAND spawn_program_end ${variant})
+endforeach()
 
 if(CAF_VERSION VERSION_LESS 1)
   rollcall_spawn_test(testing_scheduler)
 else()
   rollcall_spawn_test(unregistered_types)
+  rollcall_spawn_test(handles_in_messages)
+  set_tests_properties(spawn_handles_in_messages PROPERTIES PASS_REGULAR_EXPRESSION "<ada>.*all is well")
   if(TARGET CAF::test)
     rollcall_spawn_test(deterministic_fixture CAF::test)
   endif()

@@ -5,6 +5,7 @@
 
 #include <rollcall/rollcall.hpp>
 #include <string>
+#include <thread>
 
 namespace {
 
@@ -73,9 +74,13 @@ WITH_FIXTURE(fixture) {
     const auto lobby = sys.spawn<rollcall::tracker_impl>(rollcall::tracker_options{});
     dispatch_messages();
     const auto handle = rollcall::find_tracker(lobby).value();
-    check(rollcall::code_of(handle.stats().error()) == rollcall::errc::would_deadlock);
+    std::thread::id callback_thread;
+    const auto note_thread = [&](const auto&) { callback_thread = std::this_thread::get_id(); };
+    check(handle.async(rollcall::stats_msg{}, note_thread).has_value());
+    check(callback_thread == std::this_thread::get_id());
     check(!handle.subscribe(rollcall::on_all(), {}));
     check(!rollcall::start_cluster(sys, {.node_name = "a"}));
+    check(rollcall::code_of(handle.stop().error()) == rollcall::errc::would_deadlock);
   }
 
 } // WITH_FIXTURE(fixture)

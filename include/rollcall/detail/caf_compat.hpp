@@ -38,6 +38,7 @@
 //
 //   from  0   messages of the endpoint        cluster/caf/messages.hpp
 //   from 48   values                          type_ids.hpp
+//   from 61   handles (CAF 1.x)               messages.hpp
 //   from 64   errc, and messages of a shard   messages.hpp
 #ifndef ROLLCALL_FIRST_TYPE_ID
 #  define ROLLCALL_FIRST_TYPE_ID (caf::first_custom_type_id + 1000)
@@ -383,16 +384,6 @@ auto make_promise(Self* self) {
 #endif
 }
 
-/// Returns true if messages wait in the mailbox. Call it while the actor handles one.
-template <class Self>
-bool more_waits(Self* self) {
-#if ROLLCALL_CAF_0
-  return !self->mailbox().empty();
-#else
-  return self->mailbox().size() > 0;
-#endif
-}
-
 /// Returns true if the actor runs in this actor system. False for proxies of remote
 /// actors, and for actors of another actor system in this process.
 inline bool lives_in(const caf::actor_system& system, const caf::actor_addr& who) {
@@ -571,6 +562,30 @@ inline void reject(const caf::mailbox_element& x, caf::error why) {
   if (x.sender && x.mid.is_request())
     x.sender->get()->enqueue(
         make_element(nullptr, x.mid.response_id(), caf::make_message(std::move(why))), nullptr);
+}
+
+/// Returns a copy of the element, and leaves it to the copy's receiver to respond.
+inline caf::mailbox_element_ptr take_over(caf::mailbox_element& x, caf::message content) {
+  auto result = make_element(x.sender, x.mid, std::move(content));
+#if ROLLCALL_CAF_0
+  result->stages = std::exchange(x.stages, {});
+#endif
+  x.mid.mark_as_answered();
+  return result;
+}
+
+/// Does what CAF does with the result of a handler for that element. Any thread may call it.
+inline void respond(caf::strong_actor_ptr self, caf::mailbox_element& x, caf::message result) {
+#if ROLLCALL_CAF_0
+  if (!x.stages.empty()) { // of a composed actor
+    const auto next = std::move(x.stages.back());
+    x.stages.pop_back();
+    return next->enqueue(take_over(x, std::move(result)), nullptr);
+  }
+#endif
+  if (x.sender && !x.mid.is_answered() && (x.mid.is_request() || !result.empty()))
+    x.sender->get()->enqueue(make_element(std::move(self), x.mid.response_id(), std::move(result)),
+                             nullptr);
 }
 
 /// Requires a number below `numbered`.

@@ -215,12 +215,12 @@ private:
 #endif
 };
 
-/// Spawns an actor with a thread of its own, derived from caf::blocking_actor. Returns false
+/// Spawns a hidden actor with a thread of its own, derived from caf::blocking_actor. Returns false
 /// if the process can start no thread.
 template <class Actor, class... Args>
 bool spawn_thread(caf::actor_system& system, Args&&... args) {
   try {
-    system.spawn<Actor, caf::detached>(std::forward<Args>(args)...);
+    system.spawn<Actor, caf::detached + caf::hidden>(std::forward<Args>(args)...);
     return true;
   } catch (const std::system_error&) {
 #if ROLLCALL_CAF_0
@@ -250,6 +250,8 @@ inline caf::actor_config& with_default_mailbox(caf::actor_config& cfg) {
 /// Registers the actor, unless another one has that name. CAF 0.17 takes only names that fit an
 /// atom. Returns false if the actor was not registered.
 bool register_name(caf::actor_system&, const std::string& name, const caf::strong_actor_ptr&);
+/// Returns CAF's config server and spawn server. They may be null once the system is ending.
+std::vector<caf::strong_actor_ptr> system_servers(caf::actor_system&);
 /// Removes the name if that actor has it.
 void unregister_name(caf::actor_system&, const std::string& name, const caf::strong_actor_ptr&);
 

@@ -75,6 +75,7 @@ public:
   const rollcall::problem& problem() const { return started_.problem; }
   const std::string& address() const { return started_.listen; }
   const caf::actor& endpoint() const { return started_.endpoint; }
+  const caf::actor& shard() const { return recorder_; }
   const caf::actor& links() const { return started_.broker; } ///< the broker
   caf::actor_system& system() { return *system_; }
   record& seen() { return *record_; }

@@ -98,7 +98,11 @@ TEST_CASE("a shard that is behind shows in an event, a counter and the list of p
   CHECK(a.peers().peers.at(0).warning.starts_with("this node is behind b"));
 
   SECTION("until it has caught up") { compat::anon_send(a.endpoint(), shard_behind{"t", 0, {}}); }
-  SECTION("until it stops") { compat::anon_send(a.endpoint(), detach_shard{"t", 0}); }
+  SECTION("until it stops") {
+    compat::anon_send(a.endpoint(), detach_shard{"t", a.links().address()}); // not this shard
+    CHECK(a.stats().peers_behind == 1);
+    compat::anon_send(a.endpoint(), detach_shard{"t", a.shard().address()});
+  }
   CHECK(a.stats().peers_behind == 0);
   CHECK(a.peers().peers.at(0).warning.empty());
 }

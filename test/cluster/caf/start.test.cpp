@@ -223,7 +223,7 @@ TEST_CASE("links leave the port that CAF publishes for automatic connections") {
   for (int i = 0; i < 6000 && before == empty; ++i, std::this_thread::sleep_for(10ms))
     before = published();
   CHECK(before != empty);
-  const auto links = start_links(system);
+  const auto links = start_links(system, network_executor::start(system));
   // Once it has answered, with an error, it has started.
   compat::request(self, links, 60s, unpublish_message(self->address(), 1))
       .receive([] {}, [](const caf::error&) {});

@@ -1,0 +1,69 @@
+// Decides whose subscription an ID names.
+//
+// An ID that a subscriber chooses is private to it, and to the actor that subscribed for it. An ID
+// that rollcall hands out is unique, so anyone in the same process who was given it may use it.
+// Inside rollcall, each subscription goes by a key that is unique in the process.
+//
+// Thread-safety: any thread.
+#pragma once
+
+#include "rollcall/error.hpp"
+
+#include <atomic>
+#include <cstddef>
+#include <cstdint>
+#include <map>
+#include <memory>
+#include <mutex>
+#include <optional>
+#include <tuple>
+#include <vector>
+
+namespace rollcall::actors {
+
+/// Returns a new key. Keys are far above the IDs that programs count up themselves.
+std::uint64_t next_subscription_key() noexcept;
+
+/// The actor that sends a request.
+struct caller {
+  caf::node_id process{};
+  caf::actor_id actor = 0; ///< Is 0 for a function call or an anonymous message.
+};
+
+/// The ID stays in use until the claim is cancelled or destroyed. The shards share it.
+struct subscription_claim {
+  enum class status : std::uint8_t { pending, confirmed, cancelled };
+
+  std::uint64_t key = 0;
+  std::uint64_t id = 0;
+  caller requester;
+  caf::actor_id subscriber = 0;
+  std::optional<std::size_t> shard; ///< Is empty if it covers all shards.
+  /// While it is pending, the shards hold back the subscription's messages.
+  std::atomic<status> state{status::pending};
+};
+
+class subscription_ids : public std::enable_shared_from_this<subscription_ids> {
+public:
+  using claim_ptr = std::shared_ptr<subscription_claim>;
+
+  /// If `id` is 0, the key is the ID. Errors: bad_option if the subscriber has that ID already.
+  expected<claim_ptr> claim(const caller& requester, caf::actor_id subscriber, std::uint64_t id,
+                            std::optional<std::size_t> shard = {});
+  /// Returns the subscriptions that this caller means by the ID. Errors: bad_option if the caller
+  /// is not an actor, and several subscribers have chosen the ID.
+  expected<std::vector<claim_ptr>> find(const caller&, std::uint64_t id) const;
+  void cancel(subscription_claim&);
+
+private:
+  /// Process, ID, actor, key.
+  using position = std::tuple<caf::node_id, std::uint64_t, caf::actor_id, std::uint64_t>;
+  using index = std::map<position, std::weak_ptr<subscription_claim>>;
+  static std::vector<claim_ptr> claims_of(const index&, const caller&, std::uint64_t id);
+
+  mutable std::mutex mutex_; ///< The destructor of a claim takes it.
+  index by_subscriber_;
+  index by_requester_; ///< Only those that one actor has made for another.
+};
+
+} // namespace rollcall::actors

@@ -1,0 +1,36 @@
+// Runs the broker of the links in CAF's network thread, also while the actor system ends.
+//
+// CAF wakes that thread through a pipe, which it closes first when the system ends. The thread then
+// runs for as long as it has descriptors to watch. This executor has a descriptor of its own, so a
+// node can still send its last frames.
+//
+// Thread-safety: any thread.
+#pragma once
+
+#include "base/platform.hpp"
+#include "rollcall/detail/caf_system.hpp"
+
+#include <memory>
+#include <mutex>
+#include <vector>
+
+namespace rollcall::cluster {
+
+class network_executor final : public compat::own_executor,
+                               public std::enable_shared_from_this<network_executor> {
+public:
+  /// The executor runs until all copies of the result are gone. `shared_from_this` does not prolong
+  /// that. Returns null if the system has no network, or the process has no descriptor left.
+  static std::shared_ptr<network_executor> start(caf::actor_system&);
+
+  void execute(caf::resumable*) override;
+
+private:
+  class reader;
+
+  std::mutex mutex_;
+  std::shared_ptr<const platform::wakeup> wakeup_; ///< Is null once the executor has stopped.
+  std::vector<caf::resumable*> ready_;
+};
+
+} // namespace rollcall::cluster
