@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <arpa/inet.h>
 #include <netinet/in.h>
+#include <netinet/tcp.h>
 #include <poll.h>
 #include <stdexcept>
 #include <sys/socket.h>
@@ -81,12 +82,24 @@ void relay::close_all() {
   listener_ = -1;
 }
 
+void relay::reset(side which) {
+  const std::lock_guard guard{mutex_};
+  for (auto& [a, b] : pairs_)
+    for (int* end : {&a, &b})
+      if (which != (end == &a ? side::server : side::client)) {
+        ::shutdown(*end, SHUT_RDWR);
+        ::close(std::exchange(*end, -1));
+      }
+}
+
 void relay::take_one() {
   const int a = ::accept4(listener_, nullptr, nullptr, SOCK_CLOEXEC);
   if (a < 0) return;
   const int b = ::socket(AF_INET, SOCK_STREAM | SOCK_CLOEXEC, 0);
   const auto to = loopback(target_);
   if (::connect(b, reinterpret_cast<const sockaddr*>(&to), sizeof to) == 0) {
+    const int yes = 1;
+    for (const int fd : {a, b}) ::setsockopt(fd, IPPROTO_TCP, TCP_NODELAY, &yes, sizeof yes);
     pairs_.emplace_back(a, b);
     return;
   }
@@ -96,6 +109,7 @@ void relay::take_one() {
 
 void relay::run() {
   while (!stop_) {
+    std::unique_lock lock{mutex_};
     if (cut_) close_all();
     if (!cut_ && listener_ < 0 && (listener_ = bound(port_)) >= 0) ::listen(listener_, 128);
     std::vector<pollfd> all;
@@ -104,7 +118,9 @@ void relay::run() {
       all.push_back({b, POLLIN, 0});
     }
     if (listener_ >= 0) all.push_back({listener_, POLLIN, 0});
+    lock.unlock();
     if (::poll(all.data(), all.size(), 10) <= 0) continue;
+    lock.lock();
     for (std::size_t i = pairs_.size(); i-- > 0;) {
       const auto [a, b] = pairs_[i];
       if ((all[2 * i].revents == 0 || pass(a, b)) && (all[2 * i + 1].revents == 0 || pass(b, a)))

@@ -3,6 +3,7 @@
 
 #include <atomic>
 #include <cstdint>
+#include <mutex>
 #include <string>
 #include <thread>
 #include <utility>
@@ -25,6 +26,9 @@ public:
   /// Closes all connections, and refuses new ones until `heal`.
   void cut() { cut_ = true; }
   void heal() { cut_ = false; }
+  enum class side { both, client, server };
+  /// Ends the open connections on that side. The other side learns of it when it next sends.
+  void reset(side);
 
 private:
   void run();
@@ -35,6 +39,7 @@ private:
   int listener_ = -1;
   std::vector<std::pair<int, int>> pairs_; ///< both ends
   std::atomic<bool> cut_{false}, stop_{false};
+  std::mutex mutex_;
   std::thread thread_;
 };
 

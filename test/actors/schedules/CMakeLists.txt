@@ -1,0 +1,12 @@
+# Random schedules on real actors. main.cpp says how to run more of them.
+rollcall_sources(sources *.cpp)
+add_executable(test_schedules ${sources} ${PROJECT_SOURCE_DIR}/test/process/relay.cpp)
+target_link_libraries(test_schedules PRIVATE rollcall_actors)
+rollcall_target(test_schedules)
+rollcall_together(test_schedules)
+rollcall_light(test_schedules)
+
+add_test(NAME schedules COMMAND test_schedules 1 60)
+set_tests_properties(schedules PROPERTIES LABELS threads TIMEOUT 900)
+# Builds the tests with the label threads, for the sanitizers.
+add_custom_target(thread_tests DEPENDS test_schedules)
