@@ -75,6 +75,8 @@ rollcall_example(guide_actor guide/actor.cpp
 rollcall_example(guide_async guide/async.cpp EXPECT "sensor-1 is tracked\n1 sensor")
 rollcall_example(guide_online guide/online.cpp
                  EXPECT "^ada is online\n(closing a tab\n){3}ada is offline\n$")
+rollcall_example(guide_supervision guide/supervision.cpp EXPECT "recovered from every order")
+rollcall_example(guide_recipes guide/recipes.cpp EXPECT "job-17 is done")
 rollcall_example(remote_query EXPECT "the client sees ada.*node b sees ada")
 if(CAF_VERSION VERSION_GREATER_EQUAL 1)
   rollcall_example(guide_mail guide/mail.cpp EXPECT "ada is tracked")

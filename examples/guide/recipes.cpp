@@ -1,0 +1,70 @@
+// A client waits until its tracker is ready, picks one worker on another node, and gets an answer.
+#include <caf/all.hpp>
+#include <fmt/core.h>
+
+#include <cstdlib>
+#include <rollcall/rollcall.hpp>
+#include <string>
+
+using namespace rollcall;
+
+namespace {
+
+void failed(const caf::error& why) {
+  fmt::print(stderr, "{}\n", render(why));
+  std::_Exit(EXIT_FAILURE);
+}
+
+caf::behavior worker(caf::event_based_actor* self, const tracker_actor& jobs) {
+  return {[=](const std::string& job, const std::string& reply_topic) {
+    send_request(self, jobs, dispatch_msg{reply_topic, caf::make_message(job + " is done")})
+        .then([](const dispatch_reply&) {}, failed);
+  }};
+}
+
+void submit(caf::event_based_actor* self, const tracker_actor& jobs, const std::string& job) {
+  const auto pick = [=](const presences_reply& workers) {
+    const auto& all = workers.presences;
+    if (all.empty()) return failed(make_error(errc::nopresence, "there is no worker"));
+    const auto& chosen = all[std::hash<std::string>{}(job) % all.size()];
+    send_request(self, jobs,
+                 dispatch_msg{"worker:" + chosen.key, caf::make_message(job, "reply:" + job)})
+        .then([](const dispatch_reply&) {}, failed);
+  };
+  send_request(self, jobs, track_msg{self->address(), "reply:" + job, "client"})
+      .then(
+          [=](const track_reply&) {
+            send_request(self, jobs, list_msg{"workers"}).then(pick, failed);
+          },
+          failed);
+}
+
+caf::behavior client(caf::event_based_actor* self, const tracker_actor& jobs) {
+  send_request(self, jobs, ready_msg{}, caf::infinite)
+      .then([=] { submit(self, jobs, "job-17"); }, failed);
+  return {[self](const std::string& answer) {
+    fmt::print("{}\n", answer);
+    self->quit();
+  }};
+}
+
+} // namespace
+
+int main() {
+  config config_a;
+  config config_b;
+  caf::actor_system a{config_a};
+  caf::actor_system b{config_b};
+  const tracker_options options{.name = "jobs", .pool_size = 4};
+  const auto node_a = a.spawn<node_impl>(cluster_options{.node_name = "a"});
+  const auto jobs_a = a.spawn<tracker_impl>(options, node_a);
+  const auto w1 = a.spawn(worker, jobs_a);
+  for (const auto* topic : {"worker:w1", "workers"})
+    if (const auto done = find_tracker(jobs_a)->track(w1, topic, "w1"); !done) failed(done.error());
+
+  const auto seed = find_node(node_a)->listen();
+  const auto node = b.spawn<node_impl>(cluster_options{.node_name = "b", .seeds = {seed}});
+  const auto jobs = b.spawn<tracker_impl>(options, node);
+  const auto asker = b.spawn(client, jobs);
+  b.await_all_actors_done();
+}
