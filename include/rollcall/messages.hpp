@@ -729,14 +729,16 @@ inline void caf::init_global_meta_objects<caf::id_block::rollcall>() {
   ::rollcall::init_types();
 }
 
+namespace caf {
+
 // These are partial specializations, so that a program's own type ID for a handle takes precedence.
 #  define ROLLCALL_HANDLE(handle, number)                                                          \
     template <std::same_as<rollcall::handle> T>                                                    \
-    struct caf::type_id<T> {                                                                       \
+    struct type_id<T> {                                                                            \
       static constexpr type_id_t value = ROLLCALL_FIRST_TYPE_ID + (number);                        \
     };                                                                                             \
     template <std::same_as<rollcall::handle> T>                                                    \
-    struct caf::type_name<T> {                                                                     \
+    struct type_name<T> {                                                                          \
       static constexpr std::string_view value = "rollcall::" #handle;                              \
     };
 ROLLCALL_HANDLE(tracker_actor, 61)
@@ -744,9 +746,13 @@ ROLLCALL_HANDLE(reader_actor, 62)
 ROLLCALL_HANDLE(node_actor, 63)
 #  undef ROLLCALL_HANDLE
 
+namespace detail {
 /// A topic or a key is sent as a `std::string`, unless the program has given its type an ID.
 template <std::same_as<rollcall::text_field> T>
-struct caf::detail::implicit_conversions<T> {
+struct implicit_conversions<T> {
   using type = std::conditional_t<has_type_id_v<T>, T, std::string>;
 };
+} // namespace detail
+
+} // namespace caf
 #endif
