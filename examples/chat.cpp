@@ -2,6 +2,7 @@
 #include <caf/all.hpp>
 #include <fmt/format.h>
 
+#include <cstdlib>
 #include <iostream>
 #include <rollcall/rollcall.hpp>
 #include <string>
@@ -28,21 +29,25 @@ caf::behavior user(caf::event_based_actor* self, const tracker_actor& lobby,
   };
 }
 
-void caf_main(caf::actor_system& system, const config& cfg) {
-  const auto options = read_cluster_options(cfg);
-  if (!options) return fmt::print(stderr, "{}\n", render(options.error()));
-  const auto tracking = read_tracker_options(cfg, {.name = "lobby"});
-  if (!tracking) return fmt::print(stderr, "{}\n", render(tracking.error()));
-  auto node = system.spawn<node_impl>(*options);
-  auto lobby = system.spawn<tracker_impl>(*tracking, node);
-  auto me = system.spawn(user, lobby, options->node_name);
+template <class T>
+T or_exit(caf::expected<T> result) {
+  if (result) return *result;
+  fmt::print(stderr, "{}\n", render(result.error()));
+  std::exit(1);
+}
 
-  caf::scoped_actor self{system};
+void caf_main(caf::actor_system& system, const config& cfg) {
+  const auto options = or_exit(read_cluster_options(cfg));
+  const auto tracking = or_exit(read_tracker_options(cfg, {.name = "lobby"}));
+  auto node = system.spawn<node_impl>(options);
+  auto lobby = system.spawn<tracker_impl>(tracking, node);
+  const auto name = or_exit(find_node(node)).name(); // waits until the node listens
+  auto me = system.spawn(user, lobby, name);
+
+  const auto room = or_exit(find_tracker(lobby));
   for (std::string line; std::getline(std::cin, line);)
-    send_request(self, lobby, dispatch_msg{"room:1", caf::make_message(options->node_name, line)})
-        .receive([](const dispatch_reply&) {},
-                 [](const caf::error& why) { fmt::print(stderr, "{}\n", render(why)); });
-  self->send_exit(me, caf::exit_reason::user_shutdown);
+    or_exit(room.dispatch("room:1", caf::make_message(name, line)));
+  caf::anon_send_exit(me, caf::exit_reason::user_shutdown);
 }
 
 CAF_MAIN()

@@ -13,7 +13,7 @@
 
 namespace {
 
-/// Starts what the config describes, prints it, and stops it.
+/// Starts what the config describes, and prints it.
 int run(caf::actor_system_config& cfg) {
   // Options of the file and the command line override the program's own defaults.
   auto tracker = rollcall::read_tracker_options(cfg, {.name = "lobby", .pool_size = 2});
@@ -23,13 +23,13 @@ int run(caf::actor_system_config& cfg) {
     return 2;
   }
   caf::actor_system system(cfg);
-  auto node = rollcall::start_cluster(system, *cluster);
+  auto node = rollcall::find_node(system.spawn<rollcall::node_impl>(*cluster));
   if (!node) return fmt::print(stderr, "{}\n", rollcall::render(node.error())), 1;
-  auto t = rollcall::start_tracker(system, {}, *tracker, *node);
+  auto t = rollcall::find_tracker(system.spawn<rollcall::tracker_impl>(*tracker, *node));
   if (!t) return fmt::print(stderr, "{}\n", rollcall::render(t.error())), 1;
   fmt::print("{} on {}: {} shards, a period of {} ms, {} seeds\n", t->name(), node->name(),
              t->pool_size(), t->options().broadcast_period.count(), cluster->seeds.size());
-  return t->stop() && node->stop() ? 0 : 1;
+  return 0;
 }
 
 /// The program's own options, and perhaps message types, by the means of CAF. Its options are in

@@ -17,9 +17,9 @@ int fail(const caf::error& why) {
 int main() {
   rollcall::config cfg;
   caf::actor_system system{cfg};
-  auto lobby = rollcall::start_tracker(system, {}, {.name = "lobby"});
+  auto actor = system.spawn<rollcall::tracker_impl>(rollcall::tracker_options{.name = "lobby"});
+  auto lobby = rollcall::find_tracker(actor); // a handle for code outside actors
   if (!lobby) return fail(lobby.error());
-  const rollcall::scoped_tracker guard{*lobby}; // stops the tracker at the end of main
 
   auto ada = system.spawn(user);
   auto bob = system.spawn(user);

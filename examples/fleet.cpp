@@ -50,12 +50,14 @@ void show(const char* when, const rollcall::tracker& view) {
 int main() {
   rollcall::config cfg_a, cfg_b;
   caf::actor_system system_a(cfg_a), system_b(cfg_b);
-  auto a = rollcall::start_cluster(system_a, {.node_name = "front"});
+  auto a = rollcall::find_node(
+      system_a.spawn<rollcall::node_impl>(rollcall::cluster_options{.node_name = "front"}));
   if (!a) return fmt::print("{}\n", rollcall::render(a.error())), 1;
-  auto b = rollcall::start_cluster(system_b, {.node_name = "office", .seeds = {a->listen()}});
-  if (!b) return fmt::print("{}\n", rollcall::render(b.error())), 1;
-  auto front = rollcall::start_tracker(system_a, {}, {.name = "fleet"}, *a);
-  auto office = rollcall::start_tracker(system_b, {}, {.name = "fleet"}, *b);
+  auto b = system_b.spawn<rollcall::node_impl>(
+      rollcall::cluster_options{.node_name = "office", .seeds = {a->listen()}});
+  const rollcall::tracker_options options{.name = "fleet"};
+  auto front = rollcall::find_tracker(system_a.spawn<rollcall::tracker_impl>(options, *a));
+  auto office = rollcall::find_tracker(system_b.spawn<rollcall::tracker_impl>(options, b));
   if (!front || !office) return 1;
 
   front_end devices(*front);
@@ -78,8 +80,5 @@ int main() {
   show("sensor-3 is silent", *office);
   ok = ok && tell_until(15, true, [&] { return office->count(topic) == 3; });
   show("and back", *office);
-
-  ok = office->stop() && b->stop() && ok;
-  ok = front->stop() && a->stop() && ok;
   return ok ? 0 : 1;
 }

@@ -80,9 +80,10 @@ int main(int argc, char** argv) {
   cfg.load<caf::net::middleman>();
   caf::actor_system system{cfg};
 
-  const auto started = rollcall::start_tracker(system, {}, {.name = "lobby"});
+  const auto started = rollcall::find_tracker(
+      system.spawn<rollcall::tracker_impl>(rollcall::tracker_options{.name = "lobby"}));
   if (!started) return fail(started.error());
-  const rollcall::scoped_tracker lobby{*started};
+  const rollcall::scoped_tracker lobby{*started}; // stopping it completes the browsers' flows
 
   const auto port =
       static_cast<std::uint16_t>(argc > 1 ? std::strtoul(argv[1], nullptr, 10) : 8080);

@@ -25,11 +25,10 @@ caf::behavior user(caf::event_based_actor*) {
 int main() {
   rollcall::config cfg;
   caf::actor_system system(cfg);
-  // Another process would do the same with another name, and .seeds = {node->listen()}.
-  auto node = rollcall::start_cluster(system, {.node_name = "a"});
-  if (!node) return fmt::print(stderr, "{}\n", rollcall::render(node.error())), 1;
-  auto lobby = rollcall::start_tracker(system, rollcall::make_handler<announcer>(),
-                                       {.name = "lobby"}, *node);
+  // Another process would do the same with another name, and with this node's address as a seed.
+  auto node = system.spawn<rollcall::node_impl>(rollcall::cluster_options{.node_name = "a"});
+  auto lobby = rollcall::find_tracker(system.spawn<rollcall::tracker_impl>(
+      rollcall::make_handler<announcer>(), rollcall::tracker_options{.name = "lobby"}, node));
   if (!lobby) return fmt::print(stderr, "{}\n", rollcall::render(lobby.error())), 1;
 
   auto ada = system.spawn(user), bob = system.spawn(user);
@@ -45,6 +44,5 @@ int main() {
   while (lobby->count("room:2") > 0) std::this_thread::yield(); // ada's end is her leave
   ok = ok && lobby->untrack(bob) && lobby->count("room:1") == 0;
   caf::anon_send_exit(bob, caf::exit_reason::user_shutdown);
-  ok = ok && lobby->stop() && node->stop();
   return ok ? 0 : 1;
 }

@@ -110,12 +110,11 @@ int main(int argc, char** argv) {
   rollcall::cluster_options options;
   options.node_name = "match";
   options.seeds.assign(argv + 1, argv + argc);
-  auto node = rollcall::start_cluster(system, options);
+  auto node = rollcall::find_node(system.spawn<rollcall::node_impl>(options));
   if (!node) return fail(node.error());
-  const rollcall::scoped_node leave{*node};
-  auto players = rollcall::start_tracker(system, {}, {.name = "lobby"}, *node);
+  auto players = rollcall::find_tracker(
+      system.spawn<rollcall::tracker_impl>(rollcall::tracker_options{.name = "lobby"}, *node));
   if (!players) return fail(players.error());
-  const rollcall::scoped_tracker stop{*players};
 
   auto actor = system.spawn<referee>(*players);
   for (std::string line; std::getline(std::cin, line);) {

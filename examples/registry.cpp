@@ -25,17 +25,17 @@ caf::behavior worker(caf::event_based_actor*) {
 /// One host: an actor system with a node and a tracker in it.
 struct host {
   explicit host(const std::string& name, std::vector<std::string> seeds = {}) {
-    auto joined = rollcall::start_cluster(system, {.node_name = name, .seeds = std::move(seeds)});
+    auto joined = rollcall::find_node(system.spawn<rollcall::node_impl>(
+        rollcall::cluster_options{.node_name = name, .seeds = std::move(seeds)}));
     if (!joined) throw std::runtime_error(rollcall::render(joined.error()));
     node = *joined;
-    auto started = rollcall::start_tracker(system, {}, {.name = "services"}, node);
+    auto started = rollcall::find_tracker(
+        system.spawn<rollcall::tracker_impl>(rollcall::tracker_options{.name = "services"}, node));
     if (!started) throw std::runtime_error(rollcall::render(started.error()));
     services = *started;
   }
   ~host() {
     for (const auto& x : workers) caf::anon_send_exit(x, caf::exit_reason::kill);
-    static_cast<void>(services.stop());
-    static_cast<void>(node.stop());
   }
 
   void offer(const std::string& instance) {

@@ -42,8 +42,9 @@ void plain_client(std::uint16_t port) {
 void other_node(const std::string& seed) {
   rollcall::config cfg;
   caf::actor_system system{cfg};
-  const rollcall::scoped_node node{
-      value(rollcall::start_cluster(system, {.node_name = "b", .seeds = {seed}}))};
+  const auto node = rollcall::find_node(system.spawn<rollcall::node_impl>(
+      rollcall::cluster_options{.node_name = "b", .seeds = {seed}}));
+  if (!node) throw std::runtime_error(rollcall::render(node.error()));
   while (value(node->stats()).links_up == 0) // without a link, find_reader returns `unreachable`
     std::this_thread::sleep_for(std::chrono::milliseconds{10});
   auto reader = value(node->find_reader("a", "lobby"));
@@ -53,15 +54,16 @@ void other_node(const std::string& seed) {
 void run() {
   rollcall::config cfg;
   caf::actor_system system{cfg};
-  const rollcall::scoped_node node{value(rollcall::start_cluster(system, {.node_name = "a"}))};
-  const rollcall::scoped_tracker lobby{
-      value(rollcall::start_tracker(system, {}, {.name = "lobby"}, *node))};
+  const auto node = system.spawn<rollcall::node_impl>(rollcall::cluster_options{.node_name = "a"});
+  const auto lobby = rollcall::find_tracker(
+      system.spawn<rollcall::tracker_impl>(rollcall::tracker_options{.name = "lobby"}, node));
+  if (!lobby) throw std::runtime_error(rollcall::render(lobby.error()));
   const caf::scoped_actor ada{system};
   value(lobby->track(ada->address(), "room:1", "ada"));
 
   const auto port = value(system.middleman().publish(lobby->reader(), 0, "127.0.0.1"));
   plain_client(port);
-  other_node(node->listen());
+  other_node(value(rollcall::find_node(node)).listen());
 }
 
 } // namespace

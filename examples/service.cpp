@@ -76,13 +76,12 @@ int main(int argc, char** argv) {
 
   caf::actor_system system{cfg};
   const worker mine{system}; // ends after the tracker, so that its leave is that of the node
-  const auto joined = rollcall::start_cluster(system, *cluster);
-  if (!joined) return fail(joined.error());
-  const rollcall::scoped_node node{*joined}; // stops the node on every exit path
-  const auto started =
-      rollcall::start_tracker(system, rollcall::make_handler<watcher>(), *options, *joined);
+  const auto node = rollcall::find_node(system.spawn<rollcall::node_impl>(*cluster));
+  if (!node) return fail(node.error());
+  const auto started = rollcall::find_tracker(
+      system.spawn<rollcall::tracker_impl>(rollcall::make_handler<watcher>(), *options, *node));
   if (!started) return fail(started.error());
-  const rollcall::scoped_tracker services{*started};
+  const rollcall::scoped_tracker services{*started}; // stops it before the worker exits
 
   const auto tracked = services->track(mine.actor, topic, node->name());
   if (!tracked) return fail(tracked.error());

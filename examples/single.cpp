@@ -9,7 +9,8 @@
 int main() {
   rollcall::config cfg;
   caf::actor_system system(cfg);
-  auto jobs = rollcall::start_tracker(system, {}, {.name = "jobs"}); // no cluster node
+  auto jobs = rollcall::find_tracker(
+      system.spawn<rollcall::tracker_impl>(rollcall::tracker_options{.name = "jobs"})); // no node
   if (!jobs) return fmt::print(stderr, "{}\n", rollcall::render(jobs.error())), 1;
 
   auto job = [](caf::event_based_actor*) -> caf::behavior { return {[](caf::unit_t) {}}; };
@@ -28,5 +29,5 @@ int main() {
   while (jobs->count("queue:disk") > 1) std::this_thread::yield();
   fmt::print("left: {}\n", (*jobs->list("queue:disk").begin()).key());
   caf::anon_send_exit(scan, caf::exit_reason::user_shutdown);
-  return ok && jobs->stop() ? 0 : 1;
+  return ok ? 0 : 1;
 }

@@ -51,15 +51,15 @@ struct host {
     options.node_name = name;
     options.seeds = std::move(seeds);
     options.tls = true;
-    node = rollcall::scoped_node{value(rollcall::start_cluster(system, options))};
-    shops = rollcall::scoped_tracker{
-        value(rollcall::start_tracker(system, {}, {.name = "shops"}, *node))};
+    node = value(rollcall::find_node(system.spawn<rollcall::node_impl>(options)));
+    shops = value(rollcall::find_tracker(
+        system.spawn<rollcall::tracker_impl>(rollcall::tracker_options{.name = "shops"}, node)));
   }
 
   config cfg;
   caf::actor_system system{cfg};
-  rollcall::scoped_node node; // the last member is destroyed first
-  rollcall::scoped_tracker shops;
+  rollcall::cluster_node node;
+  rollcall::tracker shops;
 };
 
 caf::behavior shop(caf::event_based_actor*) {
@@ -67,16 +67,16 @@ caf::behavior shop(caf::event_based_actor*) {
 }
 
 void run(const char* const* certificates) {
-  host a{"a", certificates}, b{"b", certificates, {a.node->listen()}};
+  host a{"a", certificates}, b{"b", certificates, {a.node.listen()}};
 
   // Host a sells tea: an actor at a port of the application, tracked with that port.
   auto tea = a.system.spawn(shop);
   const auto port = value(caf::openssl::publish(tea, 0, "127.0.0.1"));
-  value(a.shops->track(tea, "shops", "tea", {{"port", static_cast<std::int64_t>(port)}}));
+  value(a.shops.track(tea, "shops", "tea", {{"port", static_cast<std::int64_t>(port)}}));
 
   // Host b finds the presence, connects, and asks by a message of the application.
-  while (b.shops->count("shops") == 0) std::this_thread::sleep_for(10ms);
-  const auto at = (*b.shops->list("shops").begin()).meta()["port"].as_int().value_or(0);
+  while (b.shops.count("shops") == 0) std::this_thread::sleep_for(10ms);
+  const auto at = (*b.shops.list("shops").begin()).meta()["port"].as_int().value_or(0);
   auto remote =
       value(caf::openssl::remote_actor(b.system, "127.0.0.1", static_cast<std::uint16_t>(at)));
   caf::scoped_actor self{b.system};
