@@ -1,8 +1,9 @@
 // An application with connections of its own (CAF's publish and remote_actor) between the same
 // processes as the links of rollcall. Each works as if it were alone, whichever was first.
 #include "program/process/child_process.hpp"
-#include "test/beside/wire.hpp"
 #include "test/catch.hpp"
+#include "test/certificates.hpp"
+#include "test/process/relay.hpp"
 
 #include <algorithm>
 #include <cstdlib>
@@ -53,15 +54,15 @@ std::uint16_t port_of(const std::string& answer) {
   return static_cast<std::uint16_t>(std::strtoul(answer.c_str() + at, nullptr, 10));
 }
 
-/// Two applications. Every connection between them goes over a wire of its own.
+/// Two applications. Every connection between them goes over a proxy of its own.
 struct pair {
   explicit pair(std::chrono::milliseconds delay = {}, const std::string& certificates = "",
                 const std::vector<std::string>& texts = {})
       : a("a", certificates), b("b", certificates) {
     for (auto* x : {&a, &b}) {
-      services.push_back(std::make_unique<wire>(delay, texts));
+      services.push_back(std::make_unique<relay>(std::uint16_t{0}, relay_options{delay, 0, texts}));
       services.back()->lead_to(port_of(x->ask("serve")));
-      links.push_back(std::make_unique<wire>(delay, texts));
+      links.push_back(std::make_unique<relay>(std::uint16_t{0}, relay_options{delay, 0, texts}));
     }
   }
 
@@ -88,23 +89,12 @@ struct pair {
   }
 
   application a, b;
-  std::vector<std::unique_ptr<wire>> services, links;
+  std::vector<std::unique_ptr<relay>> services, links;
 };
 
-void cut(const std::vector<std::unique_ptr<wire>>& all) {
-  for (const auto& x : all) x->cut();
+void cut(const std::vector<std::unique_ptr<relay>>& all) {
+  for (const auto& x : all) x->reset();
 }
-
-struct certificates {
-  certificates() {
-    const auto make =
-        std::string{ROLLCALL_SOURCE_DIR "/script/certs "} + path + " a b >/dev/null 2>&1";
-    REQUIRE(std::system(make.c_str()) == 0);
-  }
-  ~certificates() { std::filesystem::remove_all(path); }
-  std::string path =
-      std::filesystem::temp_directory_path() / ("beside-" + std::to_string(getpid()));
-};
 
 /// Returns true if the bytes of one direction begin with records of TLS, as far as they are whole.
 bool is_tls(std::string_view x) {
@@ -154,12 +144,12 @@ TEST_CASE("an application uses its own connections beside rollcall, in either or
 }
 
 TEST_CASE("with TLS, nothing of rollcall travels over the application's connections") {
-  const certificates made;
+  const certificates made{"a b"};
   // What only rollcall sends: a key, a meta, the name of its tracker, its type ids.
   const std::vector<std::string> ours{"key-of-a", "key-of-b", "meta-of", "services", "rollcall"};
   const bool application_first = GENERATE(true, false);
   CAPTURE(application_first);
-  pair x{50ms, made.path, ours};
+  pair x{50ms, made.directory(), ours};
   if (application_first) x.connect();
   x.join();
   x.use_rollcall();
@@ -179,7 +169,7 @@ TEST_CASE("with TLS, nothing of rollcall travels over the application's connecti
     bytes += w->bytes();
     for (const auto& record : w->record()) CHECK(is_tls(record));
   }
-  CHECK(bytes > 2'000'000); // the wires did record
+  CHECK(bytes > 2'000'000); // the proxies did record
   CHECK(x.services[0]->bytes() > 100'000'000);
 }
 

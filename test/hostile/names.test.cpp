@@ -2,7 +2,8 @@
 // certificate.
 #include "cluster/wire/packet.hpp"
 #include "test/catch.hpp"
-#include "test/hostile/certificates.hpp"
+#include "test/certificates.hpp"
+#include "test/hostile/member.hpp"
 #include "test/hostile/honest.hpp"
 #include "test/hostile/member.hpp"
 
@@ -96,43 +97,51 @@ TEST_CASE("a thousand connections that make no link do not keep a new node out")
   honest.must_be_whole();
 }
 
+static member::identity certified(const certificates& made, const std::string& name) {
+  member::identity x;
+  x.name = name;
+  x.certificate = made.path(name + ".pem");
+  x.key = made.path(name + ".key");
+  x.ca = made.path("ca.pem");
+  return x;
+}
+
 TEST_CASE("with TLS a member can use only the name in its certificate") {
   const certificates made{"a b c evil"};
-  if (!made.ok()) return;
   honest_cluster honest{[&](const std::string& name) { return made.options(name); }};
-  auto x = made.of("evil");
+  auto x = certified(made, "evil");
   x.name = "b";
   x.life = {1, 1};
   member evil{honest.a().address(), x};
   static_cast<void>(evil.greet());
   CHECK(evil.is_closed(10s));
   CHECK(log_has(honest.a(), "issue a certificate with the node's name"));
-  member itself{honest.a().address(), made.of("evil")};
+  member itself{honest.a().address(), certified(made, "evil")};
   CHECK(itself.join()); // with its own name it can join
   honest.load("a stolen name", 10, [&](int) { itself.serve(1ms); });
   honest.must_be_whole();
 }
 
 TEST_CASE("certificates are renewed on SIGHUP, and revoked ones lose their links") {
-  const certificates made{"a b c evil"};
-  if (!made.ok() || !made.revoke("")) return;
+  const certificates made{"a b c d evil"};
+  made.revoke("");
   honest_cluster honest{[&](const std::string& name) {
     auto options = made.options(name);
     options.insert(options.end(), {"--tls-crl", made.path("crl.pem")});
     return options;
   }};
-  member evil{honest.a().address(), made.of("evil")};
+  member evil{honest.a().address(), certified(made, "evil")};
   REQUIRE(evil.join());
-  REQUIRE(made.revoke("evil"));
+  made.revoke("evil");
   // Node a reads the new list without a signal.
   const auto end = std::chrono::steady_clock::now() + 60s;
   while (!evil.is_closed(0s) && std::chrono::steady_clock::now() < end) evil.serve(200ms);
   CHECK(evil.is_closed(0s));
   CHECK(log_has(honest.a(), "certificate is revoked"));
-  member again{honest.a().address(), made.of("evil")};
+  member again{honest.a().address(), certified(made, "evil")};
   CHECK_FALSE(again.greet());
   // After SIGHUP, a uses its new certificate for new links. Existing links stay up.
-  REQUIRE(made.make("a"));
+  made.make("a");
   ::kill(honest.a().ready().at("pid").to_number<pid_t>(), SIGHUP);
   CHECK(log_has(honest.a(), "tls_reloaded"));
   node d({.name = "d", .seeds = {honest.a().address()}, .more = made.options("d")});

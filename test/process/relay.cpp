@@ -2,7 +2,9 @@
 
 #include <algorithm>
 #include <arpa/inet.h>
+#include <cerrno>
 #include <netinet/in.h>
+#include <netinet/tcp.h>
 #include <poll.h>
 #include <stdexcept>
 #include <sys/socket.h>
@@ -11,6 +13,9 @@
 namespace rollcall::test {
 
 namespace {
+
+constexpr std::size_t most_recorded = 1 << 20;
+constexpr std::size_t most_waiting = 16 << 20;
 
 sockaddr_in loopback(std::uint16_t port) {
   sockaddr_in x{};
@@ -21,21 +26,13 @@ sockaddr_in loopback(std::uint16_t port) {
 }
 
 int bound(std::uint16_t port) {
-  const int fd = ::socket(AF_INET, SOCK_STREAM | SOCK_CLOEXEC, 0);
+  const int fd = ::socket(AF_INET, SOCK_STREAM | SOCK_CLOEXEC | SOCK_NONBLOCK, 0);
   const int yes = 1;
   ::setsockopt(fd, SOL_SOCKET, SO_REUSEADDR, &yes, sizeof yes);
   const auto at = loopback(port);
   if (::bind(fd, reinterpret_cast<const sockaddr*>(&at), sizeof at) == 0) return fd;
   ::close(fd);
   return -1;
-}
-
-/// Passes on what there is to read. Returns false if the connection has ended.
-bool pass(int from, int to) {
-  char chunk[65536];
-  const auto n = ::recv(from, chunk, sizeof chunk, 0);
-  if (n <= 0) return false;
-  return ::send(to, chunk, static_cast<std::size_t>(n), MSG_NOSIGNAL) == n;
 }
 
 constexpr std::uint16_t ports_per_block = 250;
@@ -66,56 +63,172 @@ std::uint16_t free_port() {
   }
 }
 
-relay::relay(std::uint16_t target)
-    : target_(target), port_(free_port()), thread_([this] { run(); }) {}
+relay::relay(std::uint16_t target, relay_options options)
+    : target_(target), port_(free_port()), options_(std::move(options)) {
+  for (const auto& x : options_.texts) counts_.emplace_back(x, 0);
+  set_listening(true);
+  thread_ = std::thread{[this] { run(); }};
+}
 
 relay::~relay() {
   stop_ = true;
   thread_.join();
+  set_listening(false);
 }
 
-void relay::close_all() {
-  for (const auto& [a, b] : pairs_) ::close(a), ::close(b);
-  pairs_.clear();
-  if (listener_ >= 0) ::close(listener_);
-  listener_ = -1;
+void relay::set_listening(bool wanted) {
+  if (!wanted && listener_ >= 0) ::close(std::exchange(listener_, -1));
+  if (wanted && listener_ < 0 && (listener_ = bound(port_)) >= 0) ::listen(listener_, 128);
+}
+
+void relay::close_side(side which) {
+  const auto close = [](int& fd, way& read, way& written) {
+    ::close(fd);
+    fd = read.from = written.to = -1; // so the next delivery fails, which ends the connection
+    read.chunks.clear(), written.chunks.clear();
+    read.waiting = written.waiting = 0;
+  };
+  for (auto& x : connections_) {
+    if (which != side::server) close(x.client, x.there, x.back);
+    if (which != side::client) close(x.server, x.back, x.there);
+  }
+  connections_.remove_if([](const connection& x) { return x.client < 0 && x.server < 0; });
+}
+
+void relay::reset(side which) {
+  reset_side_ = which;
+  reset_ = true;
+  reset_.wait(true);
+}
+
+std::size_t relay::count(const std::string& text) const {
+  const std::lock_guard lock{mutex_};
+  for (const auto& [known, n] : counts_)
+    if (known == text) return n;
+  return 0;
+}
+
+std::size_t relay::bytes() const {
+  const std::lock_guard lock{mutex_};
+  return bytes_;
+}
+
+std::vector<std::string> relay::record() const {
+  const std::lock_guard lock{mutex_};
+  return records_;
 }
 
 void relay::take_one() {
-  const int a = ::accept4(listener_, nullptr, nullptr, SOCK_CLOEXEC);
-  if (a < 0) return;
-  const int b = ::socket(AF_INET, SOCK_STREAM | SOCK_CLOEXEC, 0);
+  const int client = ::accept4(listener_, nullptr, nullptr, SOCK_CLOEXEC);
+  if (client < 0) return;
+  const int server = ::socket(AF_INET, SOCK_STREAM | SOCK_CLOEXEC, 0);
   const auto to = loopback(target_);
-  if (::connect(b, reinterpret_cast<const sockaddr*>(&to), sizeof to) == 0) {
-    pairs_.emplace_back(a, b);
+  if (::connect(server, reinterpret_cast<const sockaddr*>(&to), sizeof to) != 0) {
+    ::close(client);
+    ::close(server);
     return;
   }
-  ::close(a);
-  ::close(b);
+  const int yes = 1;
+  for (const int fd : {client, server}) ::setsockopt(fd, IPPROTO_TCP, TCP_NODELAY, &yes, sizeof yes);
+  auto& x = connections_.emplace_back(connection{client, server});
+  const std::lock_guard lock{mutex_};
+  x.there.record = records_.size();
+  x.back.record = x.there.record + 1;
+  records_.resize(records_.size() + 2);
+}
+
+void relay::note(way& x, const std::string& chunk) {
+  const std::lock_guard lock{mutex_};
+  bytes_ += chunk.size();
+  auto& record = records_[x.record];
+  record.append(chunk, 0, most_recorded - std::min(most_recorded, record.size()));
+  // A text may begin in one chunk and end in the next one.
+  std::size_t longest = 1;
+  const auto all = x.end + chunk;
+  for (auto& [text, n] : counts_) {
+    longest = std::max(longest, text.size());
+    const auto known = x.end.size() - std::min(x.end.size(), text.size() - 1);
+    for (auto i = all.find(text, known); i != all.npos; i = all.find(text, i + 1)) ++n;
+  }
+  x.end = all.substr(all.size() - std::min(all.size(), longest - 1));
+}
+
+bool relay::receive(way& x) {
+  const auto rate = options_.bytes_per_second;
+  std::string chunk(rate == 0 ? 256 * 1024 : 1000, '\0'); // a slow line delivers small packets
+  const auto n = ::recv(x.from, chunk.data(), chunk.size(), MSG_DONTWAIT);
+  if (n <= 0) return false;
+  chunk.resize(static_cast<std::size_t>(n));
+  note(x, chunk);
+  x.waiting += chunk.size();
+  auto due = clock::now() + options_.delay;
+  if (!x.chunks.empty()) due = std::max(due, x.chunks.back().first);
+  if (rate != 0) due += std::chrono::microseconds{chunk.size() * 1'000'000 / rate};
+  x.chunks.emplace_back(due, std::move(chunk));
+  return true;
+}
+
+/// Sends what is due, as far as the receiver takes it.
+bool relay::deliver(way& x) {
+  while (!x.chunks.empty() && x.chunks.front().first <= clock::now()) {
+    auto& chunk = x.chunks.front().second;
+    const auto n = ::send(x.to, chunk.data(), chunk.size(), MSG_NOSIGNAL | MSG_DONTWAIT);
+    if (n < 0) return errno == EAGAIN;
+    x.waiting -= static_cast<std::size_t>(n);
+    chunk.erase(0, static_cast<std::size_t>(n));
+    if (!chunk.empty()) return true;
+    x.chunks.pop_front();
+  }
+  return true;
 }
 
 void relay::run() {
   while (!stop_) {
-    if (cut_) close_all();
-    if (!cut_ && listener_ < 0 && (listener_ = bound(port_)) >= 0) ::listen(listener_, 128);
-    std::vector<pollfd> all;
-    for (const auto& [a, b] : pairs_) {
-      all.push_back({a, POLLIN, 0});
-      all.push_back({b, POLLIN, 0});
+    const bool resets = reset_;
+    set_listening(!cut_);
+    if (resets) {
+      close_side(reset_side_);
+      reset_ = false;
+      reset_.notify_all();
     }
-    if (listener_ >= 0) all.push_back({listener_, POLLIN, 0});
-    if (::poll(all.data(), all.size(), 10) <= 0) continue;
-    for (std::size_t i = pairs_.size(); i-- > 0;) {
-      const auto [a, b] = pairs_[i];
-      if ((all[2 * i].revents == 0 || pass(a, b)) && (all[2 * i + 1].revents == 0 || pass(b, a)))
+    std::vector<pollfd> all{{listener_, POLLIN, 0}};
+    for (auto i = connections_.begin(); i != connections_.end();) {
+      if (deliver(i->there) && deliver(i->back)) {
+        for (auto* x : {&i->there, &i->back})
+          all.push_back({x->waiting < most_waiting ? x->from : -1, POLLIN, 0});
+        ++i;
         continue;
-      ::close(a);
-      ::close(b);
-      pairs_.erase(pairs_.begin() + static_cast<std::ptrdiff_t>(i));
+      }
+      ::close(i->client);
+      ::close(i->server);
+      i = connections_.erase(i);
     }
-    if (listener_ >= 0 && all.back().revents != 0) take_one();
+    const bool idle = std::all_of(connections_.begin(), connections_.end(), [](const auto& x) {
+      return x.there.chunks.empty() && x.back.chunks.empty();
+    });
+    if (::poll(all.data(), all.size(), idle ? 10 : 1) <= 0) continue;
+    std::size_t at = 1;
+    for (auto i = connections_.begin(); i != connections_.end();) {
+      const bool open = (all[at].revents == 0 || receive(i->there))
+                        && (all[at + 1].revents == 0 || receive(i->back));
+      at += 2;
+      if (open) {
+        ++i;
+        continue;
+      }
+      // What was sent before the end still arrives.
+      while (!i->there.chunks.empty() || !i->back.chunks.empty()) {
+        if (!deliver(i->there) || !deliver(i->back)) break;
+        std::this_thread::sleep_for(std::chrono::milliseconds{1});
+        if (stop_ || reset_) break;
+      }
+      ::close(i->client);
+      ::close(i->server);
+      i = connections_.erase(i);
+    }
+    if (all[0].revents != 0) take_one();
   }
-  close_all();
+  for (const auto& x : connections_) ::close(x.client), ::close(x.server);
 }
 
 } // namespace rollcall::test

@@ -1,6 +1,7 @@
 // Real nodes with TLS, and without it beyond loopback: who may join, and what the nodes log.
 // script/certs makes the certificates.
 #include "test/catch.hpp"
+#include "test/certificates.hpp"
 #include "test/process/harness.hpp"
 
 #include <algorithm>
@@ -14,34 +15,6 @@ using namespace rollcall::test;
 using namespace std::chrono_literals;
 
 namespace {
-
-class certs {
-public:
-  certs()
-      : directory_(
-          (std::filesystem::temp_directory_path() / ("rollcall-tls-" + std::to_string(::getpid())))
-              .string()) {}
-  ~certs() {
-    std::error_code ignored;
-    std::filesystem::remove_all(directory_, ignored);
-  }
-  certs(const certs&) = delete;
-  certs& operator=(const certs&) = delete;
-
-  bool make(const std::string& names, const std::string& in = "") const {
-    const auto command = std::string{ROLLCALL_SOURCE_DIR "/script/certs "} + directory_ + in + " "
-                         + names + " >/dev/null 2>&1";
-    return std::system(command.c_str()) == 0;
-  }
-  std::string path(const std::string& file) const { return directory_ + "/" + file; }
-  std::vector<std::string> options(const std::string& name) const {
-    return {"--tls-cert",        path(name + ".pem"), "--tls-key",
-            path(name + ".key"), "--tls-ca",          path("ca.pem")};
-  }
-
-private:
-  std::string directory_;
-};
 
 finished start(std::vector<std::string> options) {
   std::vector<std::string> args{"node", "--name", "a"};
@@ -67,11 +40,7 @@ TEST_CASE("beyond loopback a node needs TLS or --insecure") {
 
 TEST_CASE(
     "processes with certificates of script/certs form a cluster, and one without is refused") {
-  const certs made;
-  if (!made.make("a b")) {
-    WARN("skipped: script/certs does not work here (is there an openssl?)");
-    return;
-  }
+  const certificates made{"a b"};
   auto incomplete = made.options("a");
   incomplete.resize(4);
   const auto refused = start(incomplete);
