@@ -1,5 +1,6 @@
 // The encoding of values in messages to other processes, whole messages as bytes, and messages as text
 // for CAF's log. All lengths are checked; a wrong one makes CAF refuse the message.
+#include "base/enum_names.hpp"
 #include "base/text.hpp"
 #include "cluster/wire/bytes.hpp"
 #include "rollcall/detail/caf_system.hpp"
@@ -69,8 +70,9 @@ constexpr std::uint64_t tracker_stats::*sent_counters[] = {
 
 template <class Stats, class F>
 void each_counter(Stats& x, F f) {
+  constexpr std::size_t sent_frame_kinds = 5; // Earlier releases read exactly these.
   for (const auto& c : frame_counters())
-    for (auto& count : x.*c.member) f(count);
+    for (std::size_t kind = 0; kind < sent_frame_kinds; ++kind) f((x.*c.member)[kind]);
   for (const auto member : sent_counters) f(x.*member);
   for (auto& count : x.busy) f(count);
   for (auto& count : x.lag) f(count);
@@ -132,8 +134,7 @@ void get(reader& in, join& x) {
 
 void get(reader& in, leave& x) {
   get(in, static_cast<presence&>(x));
-  x.reason =
-      static_cast<leave_reason>(in.varint(static_cast<std::uint64_t>(leave_reason::superseded)));
+  x.reason = static_cast<leave_reason>(in.varint(count_of_values<leave_reason>() - 1));
   x.last = in.varint(1) == 1;
 }
 

@@ -158,6 +158,9 @@ constexpr entry look_up(errc x) noexcept {
   return {"unknown", "this release does not know the error code: upgrade rollcall"};
 }
 
+static_assert(look_up(static_cast<errc>(errc_count)).name == "unknown",
+              "errc_count in errc.hpp must be derived from the last code");
+
 } // namespace
 
 std::string to_string(errc x) { return std::string{look_up(x).name}; }

@@ -121,7 +121,8 @@ struct presence {
 };
 
 /// Why a presence left. The node that tracked the presence reports the first four to the
-/// others; each node finds out the rest by itself.
+/// others; each node finds out the rest by itself. The numbers are sent between processes, so a new
+/// reason must be added at the end.
 enum class leave_reason : std::uint8_t {
   untracked,  ///< `untrack`; also if its node could no longer say which of these it was
   ended,      ///< its actor or process ended, or its lease ran out

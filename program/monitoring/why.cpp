@@ -1,5 +1,6 @@
 #include "program/monitoring/why.hpp"
 
+#include "base/enum_names.hpp"
 #include "json/read.hpp"
 #include "program/monitoring/ask.hpp"
 #include "program/commands/json_lines.hpp"
@@ -64,21 +65,16 @@ incarnation incarnation_in(const json::object& x, std::string_view name) {
 
 /// Reads the value of that name. Returns false if there is none.
 template <class Enum>
-bool read_enum(const json::object& x, std::string_view name, Enum last, Enum& to) {
-  const auto text = text_in(x, name);
-  for (int i = 0; i <= static_cast<int>(last); ++i)
-    if (to_string(static_cast<Enum>(i)) == text) {
-      to = static_cast<Enum>(i);
-      return true;
-    }
-  return false;
+bool read_enum(const json::object& x, std::string_view name, Enum& to) {
+  const auto found = value_named<Enum>(text_in(x, name));
+  if (found) to = *found;
+  return found.has_value();
 }
 
 std::optional<story_entry> entry_of(const json::object& x) {
   story_entry e;
-  if (!read_enum(x, "what", story_event::shown, e.what)
-      || !read_enum(x, "reason", leave_reason::superseded, e.reason)
-      || !read_enum(x, "cause", story_cause::drain, e.cause))
+  if (!read_enum(x, "what", e.what) || !read_enum(x, "reason", e.reason)
+      || !read_enum(x, "cause", e.cause))
     return std::nullopt;
   e.wall_ms = static_cast<std::int64_t>(number_in(x, "wall"));
   e.steady_ms = static_cast<std::int64_t>(number_in(x, "steady"));
