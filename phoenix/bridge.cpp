@@ -286,11 +286,4 @@ term bridge::next_ref() {
   return x;
 }
 
-std::vector<std::string> bridge::outgoing_ids() const {
-  std::vector<std::string> all;
-  all.reserve(shard_of_.size());
-  for (const auto& [id, x] : shard_of_) all.push_back(id);
-  return all;
-}
-
 } // namespace rollcall::phoenix

@@ -109,8 +109,6 @@ public:
   std::size_t incoming_count() const noexcept { return held_; }
   std::uint64_t next_id() const noexcept { return next_id_; }
   const bridge_counters& counters() const noexcept { return counters_; }
-  /// Returns the ids of our presences in Phoenix.
-  std::vector<std::string> outgoing_ids() const;
   /// Returns the names of other trackers that were heard.
   const std::set<std::string>& other_trackers() const noexcept { return other_trackers_; }
 
