@@ -8,7 +8,7 @@
 set_tests_properties(
   exhaustive exhaustive_canaries canaries simulation_scale simulation_scale_threads simulation_mesh_scale
   simulation_new_seeds simulation_known_seeds_1 simulation_known_seeds_2
-  crowd gateway_browser gateway_live_room phoenix_live net_portable
+  crowd gateway_browser gateway_live_room gateway_quickstart phoenix_live net_portable
   PROPERTIES LABELS extended)
 
 # These keep a core busy, like all tests with the label pure, fuzz or install. They run at a low
@@ -17,7 +17,7 @@ set_tests_properties(
   simulation_seeds simulation_mesh_scale
   simulation_new_seeds simulation_known_seeds_1 simulation_known_seeds_2
   conformance conformance_unpack conformance_replay conformance_replay_small_pieces
-  conformance_replay_short_log gateway_sim gateway_sim_canaries
+  conformance_replay_short_log gateway_sim gateway_sim_canaries alerts_recorded
   PROPERTIES LABELS compute)
 
 # CTest starts the tests with the highest cost first, so that no long test is left for the end. Only
@@ -25,15 +25,16 @@ set_tests_properties(
 set_tests_properties(simulation_scale exhaustive hostile process PROPERTIES COST 400)
 set_tests_properties(
   faults_loopback faults_tls faults_namespaces faults_around_a_cut faults_stalls faults_upgrade
-  faults_replay_command
+  faults_replay_command faults_mixed
   PROPERTIES COST 300) # they run one after the other
 set_tests_properties(
-  cluster simulation net net_portable actors kubernetes alerts_staged
+  cluster simulation net net_portable actors kubernetes alerts_staged alerts_fresh schedules gateway_deploy
   released_common_header released_0.1.0_library
   PROPERTIES COST 200)
 set_tests_properties(
   canaries exhaustive_canaries simulation_known_seeds_1 simulation_known_seeds_2 crdt phoenix
   container on_call upgrade gateway_browser gateway_channels gateway_hostile gateway_polls gateway_slow
   gateway_live_room gateway_lists gateway_rights gateway_soak beside upstream_actors
-  released_0.1.0_programs released_0.3.0_library released_0.4.0_library
+  released_0.1.0_programs released_0.3.0_library released_0.4.0_library released_0.9.0_library
+  gateway_access gateway_quickstart turnover
   PROPERTIES COST 100)
