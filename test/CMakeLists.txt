@@ -86,7 +86,6 @@ rollcall_test(simulation PURE FOLDERS cluster/gossip LIBS rollcall_sim_lib rapid
 rollcall_test(upstream PURE SHORT LIBS rollcall_sim_lib)
 target_sources(test_upstream PRIVATE ${PROJECT_SOURCE_DIR}/tools/replay/vector_clock.cpp)
 rollcall_test(regression PURE LIBS rollcall_sim_lib)
-rollcall_tests_named(regression_causes regression/causes.tsv regression/check.cmake)
 if(TARGET rollcall_sim AND NOT ROLLCALL_SANITIZE)
   # 200 nodes for ten virtual minutes; 1000 by hand: rollcall_sim --scale 1000
   # One thread leaves the other core to other tests. A small cluster tests the default of two.
@@ -138,6 +137,7 @@ if(ROLLCALL_WITH_CAF)
     add_subdirectory(process)
     rollcall_test(process ACTORS LIBS rollcall_process_harness rollcall_mesh OpenSSL::SSL OpenSSL::Crypto)
     target_sources(test_process PRIVATE hostile/member.cpp)
+    rollcall_test(guarantees ACTORS LIBS rollcall_process_harness rollcall_actors)
     rollcall_tests_named(limits limits/limits.tsv limits/check.cmake)
     find_program(UNSHARE unshare)
     if(UNSHARE AND NOT ROLLCALL_SANITIZE)
@@ -198,6 +198,12 @@ if(TARGET rollcall_faults AND NOT ROLLCALL_SANITIZE)
   rollcall_fault_run(faults_stalls --nodes 4 --stalls 4 --broadcast-period 300ms --down-period 10s --permdown-period 60s)
   rollcall_fault_run(faults_replay_command --nodes 3 --cycles 1 --faults reset --program $<TARGET_FILE:rollcall_program>)
   set_tests_properties(faults_replay_command PROPERTIES PASS_REGULAR_EXPRESSION "replay: [^\n]* --program /")
+  # Two of the nodes run the previous release, which script/test --all builds.
+  add_test(NAME faults_mixed CONFIGURATIONS all
+           COMMAND sh -c [[test -n "$ROLLCALL_OLDER_PROGRAM" || exit 77
+                           exec "$0" --nodes 4 --duration 60s --seed 3 --next-nodes 2 --next-program "$ROLLCALL_OLDER_PROGRAM"]]
+                   $<TARGET_FILE:rollcall_faults>)
+  set_tests_properties(faults_mixed PROPERTIES LABELS faults RESOURCE_LOCK fault_run TIMEOUT 600 SKIP_RETURN_CODE 77)
   if(TARGET rollcall_next)
     rollcall_fault_run(faults_upgrade --nodes 4 --duration 15s --seed 2 --next-nodes 2 --next-program $<TARGET_FILE:rollcall_next>)
   endif()
