@@ -17,5 +17,3 @@ if(TARGET rollcall_tool)
   add_subdirectory(cluster)
   add_subdirectory(gateway)
 endif()
-
-add_subdirectory(transfer)

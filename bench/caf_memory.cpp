@@ -1,6 +1,7 @@
 // memory_per_actor/N: a tracker holds N presences, each with an actor of its own. The counter
 // `bytes` is the growth of the resident memory divided by N, without the actors themselves. The
-// counter `reported` is `tracker_stats::memory_bytes` divided by N.
+// counter `reported` is `tracker_stats::memory_bytes` divided by N. The counter `actor` is the
+// resident memory of one idle actor.
 #include "base/free_memory.hpp"
 #include "bench/population.hpp"
 #include "rollcall/rollcall.hpp"
@@ -37,6 +38,7 @@ void memory_per_actor(benchmark::State& state) {
   // An actor allocates its behavior when it first runs, which must not be counted.
   std::vector<caf::actor> actors;
   actors.reserve(n);
+  const auto without_actors = resident_bytes();
   std::atomic<std::uint32_t> started{0};
   for (std::uint32_t i = 0; i < n; ++i)
     actors.push_back(system.spawn([&started]() -> caf::behavior {
@@ -59,6 +61,7 @@ void memory_per_actor(benchmark::State& state) {
   const auto stats = tracker->stats();
   if (!stats || stats->presences != n) return state.SkipWithError("a track has failed");
   state.counters["bytes"] = (resident_bytes() - before) / n;
+  state.counters["actor"] = (before - without_actors) / n;
   state.counters["reported"] = static_cast<double>(stats->memory_bytes) / n;
 }
 BENCHMARK(memory_per_actor)

@@ -113,6 +113,11 @@ endif()
 if(NOT ROLLCALL_BUILD_TESTS)
   return()
 endif()
+foreach(name readme chat)
+  rollcall_example_test(example_${name}_bad_option "bad_option.*status 1"
+                        sh -c [["$0" --rollcall.node-name=a --rollcall.pool-size=0 </dev/null 2>&1 || echo "status $?"]]
+                        $<TARGET_FILE:example_${name}>)
+endforeach()
 rollcall_example_test(example_service "broadcast-period = 1.*name = \"services\""
                       ${CMAKE_CURRENT_SOURCE_DIR}/run-service $<TARGET_FILE:example_service>)
 if(TARGET example_beside)

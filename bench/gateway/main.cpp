@@ -34,7 +34,7 @@ po::options_description describe_options(settings& given, std::vector<std::strin
   add("list", "print the names of the chosen rows");
   add("only", po::value(&patterns), "the same as ROW");
   add("short", "run fewer, shorter and smaller rows");
-  add("program", po::value(&given.server.program), "the rollcall program (default: of this build)");
+  add("program", po::value(&given.server.program), "path of rollcall (default: of this build)");
   add("gateway-arg", po::value(&given.server.gateway_args),
       "pass an argument to each gateway, as in --gateway-arg=--pool-size=2");
   add("port", po::value(&given.server.port), "measure the running server on this loopback port");

@@ -4,64 +4,17 @@
 
 #include <fmt/core.h>
 
-#include <csignal>
-#include <cstdio>
 #include <cstdlib>
 #include <ctime>
-#include <fcntl.h>
 #include <filesystem>
 #include <fstream>
 #include <stdexcept>
-#include <sys/prctl.h>
-#include <sys/wait.h>
 #include <unistd.h>
 
 namespace fanout {
 
-/// A process that is killed with its owner, also if the benchmark itself is killed.
-class servers::child {
-public:
-  explicit child(std::vector<std::string> command) {
-    std::vector<char*> argv;
-    argv.reserve(command.size() + 1);
-    for (auto& word : command) argv.push_back(word.data());
-    argv.push_back(nullptr);
-    std::array<int, 2> ends{};
-    if (pipe2(ends.data(), O_CLOEXEC) != 0) throw_errno("pipe2");
-    pid_ = fork();
-    if (pid_ < 0) throw_errno("fork");
-    if (pid_ == 0) {
-      prctl(PR_SET_PDEATHSIG, SIGKILL);
-      dup2(ends[1], STDOUT_FILENO);
-      execvp(argv[0], argv.data());
-      std::perror(argv[0]);
-      _exit(127);
-    }
-    close(ends[1]);
-    output_ = ends[0];
-  }
-  child(const child&) = delete;
-  child& operator=(const child&) = delete;
-
-  ~child() {
-    kill(pid_, SIGKILL);
-    waitpid(pid_, nullptr, 0);
-    close(output_);
-  }
-
-  pid_t pid() const { return pid_; }
-
-  /// Returns the next line of its output, or an empty string if it has exited.
-  std::string read_line() const {
-    std::string line;
-    for (char c = 0; read(output_, &c, 1) == 1 && c != '\n';) line += c;
-    return line;
-  }
-
-private:
-  pid_t pid_ = 0;
-  int output_ = -1;
-};
+using rollcall::tool::child_process;
+using namespace std::chrono_literals;
 
 namespace {
 
@@ -126,17 +79,15 @@ servers servers::floor(const server_options& options, bool tls) {
 std::string servers::start(std::vector<std::string> command, bool tls) {
   const temporary_directory directory; // a server has read its files when it names its addresses
   if (tls) {
-    const auto cert = directory.path + "/cert.pem";
-    const auto key = directory.path + "/key.pem";
-    child{{"openssl", "genpkey", "-algorithm", "EC", "-pkeyopt", "ec_paramgen_curve:P-256", "-out",
-           key}}
-        .read_line();
-    child{{"openssl", "req", "-x509", "-subj", "/CN=localhost", "-key", key, "-out", cert}}
-        .read_line();
-    command.insert(command.end(), {"--http-cert", cert, "--http-key", key});
+    if (child_process{{ROLLCALL_CERTS, directory.path, "localhost"}}.wait(1min) != 0)
+      throw std::runtime_error("script/certs did not make a certificate");
+    const auto files = directory.path + "/localhost";
+    command.insert(command.end(), {"--http-cert", files + ".pem", "--http-key", files + ".key"});
   }
-  const auto& started = children_.emplace_back(std::make_shared<child>(std::move(command)));
-  auto line = started->read_line();
+  const auto& started = children_.emplace_back(std::make_shared<child_process>(command));
+  if (!started->failure().empty()) throw std::runtime_error(started->failure());
+  std::string line;
+  started->read_line(line, 1min);
   ports_.push_back(port_in(line, "http"));
   pids_.push_back(started->pid());
   return line;

@@ -1,6 +1,8 @@
 // The servers of one row: processes that the benchmark starts, or one that is already running.
 #pragma once
 
+#include "program/process/child_process.hpp"
+
 #include <cstdint>
 #include <memory>
 #include <string>
@@ -35,14 +37,12 @@ public:
   double peak_memory_mb() const { return largest_status_mb("VmHWM:"); }
 
 private:
-  class child;
-
   /// Starts a server, and returns the line in which it names its addresses.
   std::string start(std::vector<std::string> command, bool tls);
   void wait_until_linked(bool tls) const;
   double largest_status_mb(const std::string& field) const;
 
-  std::vector<std::shared_ptr<child>> children_;
+  std::vector<std::shared_ptr<rollcall::tool::child_process>> children_;
   std::vector<std::uint16_t> ports_;
   std::vector<pid_t> pids_;
 };

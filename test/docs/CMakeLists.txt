@@ -24,9 +24,8 @@ if(Python3_FOUND)
   add_test(NAME bench_compare COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/bench-compare ${PROJECT_SOURCE_DIR})
   add_test(NAME docs_api_is_complete COMMAND ${Python3_EXECUTABLE} ${CMAKE_CURRENT_SOURCE_DIR}/api_documented.py
                                              ${PROJECT_SOURCE_DIR})
-  add_test(NAME docs_answers_are_findable COMMAND ${Python3_EXECUTABLE} ${CMAKE_CURRENT_SOURCE_DIR}/findable.py
-                                                  ${PROJECT_SOURCE_DIR})
-  set_tests_properties(bench_compare docs_api_is_complete docs_answers_are_findable PROPERTIES LABELS docs)
+  add_test(NAME docs_figures COMMAND ${PROJECT_SOURCE_DIR}/bench/report --check)
+  set_tests_properties(bench_compare docs_api_is_complete docs_figures PROPERTIES LABELS docs)
   if(ROLLCALL_BUILD_EXAMPLES)
     foreach(page README.md docs/tutorial.md)
       cmake_path(GET page STEM name)
