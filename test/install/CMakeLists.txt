@@ -53,6 +53,15 @@ add_test(NAME newcomer COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/newcomer ${CMAKE_COMM
                                ${CMAKE_CURRENT_BINARY_DIR}/newcomer)
 set_tests_properties(newcomer PROPERTIES FIXTURES_REQUIRED installed LABELS install)
 
+# The package also works in a project that asks for old policies.
+file(CONFIGURE OUTPUT old_policies/CMakeLists.txt
+     CONTENT "cmake_minimum_required(VERSION 3.2)\nproject(x CXX)\nfind_package(rollcall REQUIRED)\n")
+if(CMAKE_VERSION VERSION_LESS 4) # later versions reject such a project
+  add_test(NAME installed_with_old_policies
+           COMMAND ${CMAKE_COMMAND} -S old_policies -B old_policies/build -Wno-dev -DCMAKE_PREFIX_PATH=${prefix})
+  set_tests_properties(installed_with_old_policies PROPERTIES FIXTURES_REQUIRED installed LABELS install)
+endif()
+
 # The same without CMake.
 find_program(PKG_CONFIG pkg-config)
 if(PKG_CONFIG)
