@@ -129,7 +129,8 @@ void relay::take_one() {
     return;
   }
   const int yes = 1;
-  for (const int fd : {client, server}) ::setsockopt(fd, IPPROTO_TCP, TCP_NODELAY, &yes, sizeof yes);
+  for (const int fd : {client, server})
+    ::setsockopt(fd, IPPROTO_TCP, TCP_NODELAY, &yes, sizeof yes);
   auto& x = connections_.emplace_back(connection{client, server});
   const std::lock_guard lock{mutex_};
   x.there.record = records_.size();

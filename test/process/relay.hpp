@@ -27,9 +27,9 @@ namespace rollcall::test {
 std::uint16_t free_port();
 
 struct relay_options {
-  std::chrono::milliseconds delay{};  ///< in each direction
-  std::size_t bytes_per_second = 0;   ///< in each direction of each connection; 0: no limit
-  std::vector<std::string> texts{};   ///< what `count` knows
+  std::chrono::milliseconds delay{}; ///< in each direction
+  std::size_t bytes_per_second = 0;  ///< in each direction of each connection; 0: no limit
+  std::vector<std::string> texts{};  ///< what `count` knows
 };
 
 class relay {
