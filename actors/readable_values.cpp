@@ -5,6 +5,7 @@
 // has no null in arrays, copies bytes that are not UTF-8, and writes a vertical tab as "\v", which
 // is not JSON. The reader cannot tell the type of an array element. So such a field is written in
 // its nearest readable form, and its exact bytes follow in hexadecimal as the field "@NAME-bytes".
+#include "base/enum_names.hpp"
 #include "base/utf8.hpp"
 #include "rollcall/detail/value_inspect.hpp"
 #include "rollcall/error.hpp"
@@ -226,11 +227,9 @@ template <class Inspector>
 bool readable_fields(Inspector& f, leave& x) {
   const auto get = [&x] { return std::string{to_string(x.reason)}; };
   const auto set = [&x](const std::string& name) {
-    for (int i = 0; i <= static_cast<int>(leave_reason::superseded); ++i) {
-      x.reason = static_cast<leave_reason>(i);
-      if (to_string(x.reason) == name) return true;
-    }
-    return false;
+    const auto found = value_named<leave_reason>(name);
+    if (found) x.reason = *found;
+    return found.has_value();
   };
   return readable_fields(f, static_cast<presence&>(x)) && f.field("reason", get, set)(f)
          && one_field(f, "last", x.last);

@@ -1,13 +1,10 @@
 // Links over a slow line, what a node says while it is behind, and what a stopped node leaves open.
-#include "base/descriptor.hpp"
 #include "test/catch.hpp"
 #include "test/cluster/caf/certs.hpp"
 #include "test/cluster/caf/node.hpp"
-#include "test/cluster/caf/raw.hpp"
+#include "test/process/relay.hpp"
 
-#include <array>
 #include <fcntl.h>
-#include <sys/socket.h>
 
 using namespace rollcall;
 using namespace rollcall::cluster;
@@ -15,39 +12,6 @@ using namespace rollcall::cluster::test;
 using namespace std::chrono_literals;
 
 namespace {
-
-/// Forwards one connection to `target` at about 20 kB/s.
-class throttling_proxy {
-public:
-  explicit throttling_proxy(const std::string& target)
-      : thread_([this, far = std::make_shared<raw_tcp>(target)] { forward(far->fd()); }) {}
-  ~throttling_proxy() {
-    stopping_ = true;
-    thread_.join();
-  }
-  throttling_proxy(const throttling_proxy&) = delete;
-  throttling_proxy& operator=(const throttling_proxy&) = delete;
-
-  std::string address() const { return listener_.address(); }
-
-private:
-  void forward(int far) {
-    const descriptor near{listener_.accept_for(60s)};
-    std::array<char, 1000> segment{};
-    while (!stopping_) {
-      for (const auto& [from, to] : {std::pair{near.get(), far}, std::pair{far, near.get()}}) {
-        const auto n = ::recv(from, segment.data(), segment.size(), MSG_DONTWAIT);
-        if (n == 0) return;
-        if (n > 0) ::send(to, segment.data(), static_cast<std::size_t>(n), MSG_NOSIGNAL);
-      }
-      std::this_thread::sleep_for(50ms);
-    }
-  }
-
-  mute_listener listener_;
-  std::atomic<bool> stopping_{false};
-  std::thread thread_;
-};
 
 template <class Condition>
 bool holds_within_a_minute(Condition condition) {
@@ -76,7 +40,8 @@ TEST_CASE("a frame that takes longer than the link's timeout arrives, and the li
     };
   };
   node b{"b", {}, configure("b", 60s)};
-  const throttling_proxy line{b.address()};
+  const auto port = std::stoi(b.address().substr(b.address().rfind(':') + 1));
+  const rollcall::test::relay line{static_cast<std::uint16_t>(port), {.bytes_per_second = 20'000}};
   node a{"a", {line.address()}, configure("a", 4s)};
   REQUIRE(a.wait_links({"b"}));
   REQUIRE(b.wait_links({"a"}));
