@@ -4,9 +4,8 @@ find_package(Boost 1.81 REQUIRED COMPONENTS json)
 set(rollcall_boost ${Boost_VERSION_MAJOR}.${Boost_VERSION_MINOR} PARENT_SCOPE) # for the package
 find_package(OpenSSL REQUIRED)
 
-rollcall_sources(pure auth/*.cpp channels/*.cpp engine/*.cpp follow/*.cpp load/*.cpp peers/*.cpp rooms/*.cpp)
-list(APPEND pure transport/long_poll.cpp transport/message_reader.cpp transport/proxies.cpp transport/url.cpp
-                 transport/send_buffer.cpp)
+rollcall_sources(pure auth/*.cpp basics/*.cpp channels/*.cpp engine/*.cpp events/*.cpp follow/*.cpp load/*.cpp
+                 peers/*.cpp rooms/*.cpp sessions/*.cpp transport/*.cpp)
 add_library(rollcall_gateway_protocol STATIC ${pure})
 target_link_libraries(rollcall_gateway_protocol PUBLIC rollcall_table rollcall_json Boost::headers Boost::json
                                                 PRIVATE OpenSSL::Crypto)
@@ -19,10 +18,7 @@ add_custom_command(OUTPUT ${page}
                            -P ${CMAKE_CURRENT_SOURCE_DIR}/embed.cmake
                    DEPENDS ${page_sources} ${CMAKE_CURRENT_SOURCE_DIR}/embed.cmake)
 
-rollcall_sources(sources *.cpp api/*.cpp shell/*.cpp transport/*.cpp)
-foreach(source IN LISTS pure)
-  list(REMOVE_ITEM sources ${CMAKE_CURRENT_SOURCE_DIR}/${source})
-endforeach()
+rollcall_sources(sources *.cpp api/*.cpp net/*.cpp server/*.cpp shell/*.cpp)
 add_library(rollcall_gateway STATIC ${sources} ${page})
 target_link_libraries(rollcall_gateway PUBLIC rollcall_gateway_protocol rollcall_actors Boost::headers
                                               Threads::Threads

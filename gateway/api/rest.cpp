@@ -1,8 +1,8 @@
 #include "gateway/api/rest.hpp"
 
 #include "base/text.hpp"
-#include "gateway/api/cluster_report.hpp"
-#include "gateway/channels/presence_json.hpp"
+#include "gateway/rooms/presence_json.hpp"
+#include "gateway/shell/cluster_report.hpp"
 #include "json/presence.hpp"
 
 #include <boost/asio/post.hpp>

@@ -3,9 +3,9 @@
 // Thread-safety: the gateway's thread only.
 #pragma once
 
-#include "gateway/api/http_reply.hpp"
-#include "gateway/core.hpp"
-#include "gateway/transport/url.hpp"
+#include "gateway/basics/http_reply.hpp"
+#include "gateway/basics/url.hpp"
+#include "gateway/shell/core.hpp"
 
 #include <functional>
 #include <string>

@@ -1,11 +1,11 @@
 #include "gateway/api/rest_events.hpp"
 
 #include "base/text.hpp"
+#include "gateway/basics/json_parts.hpp"
 #include "gateway/channels/frame.hpp"
-#include "gateway/channels/json_parts.hpp"
 #include "gateway/channels/realtime.hpp"
-#include "gateway/load/backend_queue.hpp"
-#include "gateway/rooms/backend.hpp"
+#include "gateway/events/backend.hpp"
+#include "gateway/events/backend_queue.hpp"
 #include "json/ignored_member.hpp"
 #include "json/read.hpp"
 

@@ -7,7 +7,7 @@
 // Pure.
 #pragma once
 
-#include "gateway/channels/token_bucket.hpp"
+#include "gateway/basics/token_bucket.hpp"
 
 #include <algorithm>
 #include <chrono>

@@ -2,7 +2,7 @@
 
 #include "base/text.hpp"
 #include "gateway/auth/rights.hpp"
-#include "gateway/channels/json_parts.hpp"
+#include "gateway/basics/json_parts.hpp"
 #include "json/read.hpp"
 
 #include <algorithm>

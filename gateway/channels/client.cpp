@@ -4,7 +4,7 @@
 #include "gateway/auth/claims.hpp"
 #include "gateway/auth/rules.hpp"
 #include "gateway/auth/sender.hpp"
-#include "gateway/channels/json_parts.hpp"
+#include "gateway/basics/json_parts.hpp"
 #include "json/to_meta.hpp"
 #include "rollcall/options.hpp"
 

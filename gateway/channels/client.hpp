@@ -8,10 +8,10 @@
 // `start_tracking` than `stop_tracking`.
 #pragma once
 
+#include "gateway/auth/rights.hpp"
+#include "gateway/basics/token_bucket.hpp"
 #include "gateway/channels/frame.hpp"
 #include "gateway/channels/realtime.hpp"
-#include "gateway/auth/rights.hpp"
-#include "gateway/channels/token_bucket.hpp"
 #include "gateway/load/event_gate.hpp"
 #include "rollcall/errc.hpp"
 #include "rollcall/gateway_options.hpp"

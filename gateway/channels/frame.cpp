@@ -1,7 +1,7 @@
 #include "gateway/channels/frame.hpp"
 
 #include "base/text.hpp"
-#include "gateway/channels/json_parts.hpp"
+#include "gateway/basics/json_parts.hpp"
 #include "gateway/channels/plain_frame.hpp"
 #include "gateway/channels/realtime.hpp"
 #include "json/read.hpp"

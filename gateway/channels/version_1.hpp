@@ -3,8 +3,8 @@
 // Thread-safety: gateway's thread only.
 #pragma once
 
+#include "gateway/basics/transport.hpp"
 #include "gateway/channels/frame.hpp"
-#include "gateway/transport/transport.hpp"
 
 #include <memory>
 #include <string>

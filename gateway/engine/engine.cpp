@@ -1,11 +1,11 @@
 #include "gateway/engine/engine.hpp"
 
-#include "gateway/channels/session.hpp"
+#include "gateway/events/backend_queue.hpp"
 #include "gateway/follow/followers.hpp"
-#include "gateway/load/backend_queue.hpp"
 #include "gateway/peers/lease_desk.hpp"
 #include "gateway/peers/relay.hpp"
 #include "gateway/rooms/rooms.hpp"
+#include "gateway/sessions/session.hpp"
 #include "gateway/transport/long_poll.hpp"
 
 #include <utility>

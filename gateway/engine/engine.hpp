@@ -6,15 +6,15 @@
 // Thread-safety: the gateway's thread only.
 #pragma once
 
-#include "gateway/channels/lingering.hpp"
+#include "gateway/basics/counters.hpp"
+#include "gateway/basics/environment.hpp"
+#include "gateway/basics/timers.hpp"
 #include "gateway/channels/version_1.hpp"
-#include "gateway/counters.hpp"
-#include "gateway/engine/environment.hpp"
-#include "gateway/engine/timers.hpp"
 #include "gateway/load/deferred_step.hpp"
 #include "gateway/load/load_control.hpp"
 #include "gateway/load/slow_clients.hpp"
-#include "gateway/load/update_queue.hpp"
+#include "gateway/sessions/lingering.hpp"
+#include "gateway/sessions/update_queue.hpp"
 
 #include <array>
 #include <cstdint>

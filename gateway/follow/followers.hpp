@@ -14,9 +14,9 @@
 // Thread-safety: the gateway's thread only.
 #pragma once
 
-#include "gateway/api/http_reply.hpp"
-#include "gateway/channels/token_bucket.hpp"
-#include "gateway/counters.hpp"
+#include "gateway/basics/counters.hpp"
+#include "gateway/basics/http_reply.hpp"
+#include "gateway/basics/token_bucket.hpp"
 #include "gateway/follow/backlog.hpp"
 #include "gateway/follow/request.hpp"
 

@@ -3,8 +3,8 @@
 // Pure.
 #pragma once
 
-#include "gateway/api/http_reply.hpp"
-#include "gateway/transport/url.hpp"
+#include "gateway/basics/http_reply.hpp"
+#include "gateway/basics/url.hpp"
 #include "rollcall/gateway_options.hpp"
 
 #include <chrono>

@@ -16,12 +16,12 @@
 // Thread-safety: the gateway's thread only.
 #pragma once
 
-#include "gateway/engine/environment.hpp"
-#include "gateway/engine/timers.hpp"
+#include "gateway/basics/environment.hpp"
+#include "gateway/basics/load_limits.hpp"
+#include "gateway/basics/timers.hpp"
 #include "gateway/load/event_gate.hpp"
 #include "gateway/load/lag_meter.hpp"
-#include "gateway/load/load_limits.hpp"
-#include "gateway/load/update_queue.hpp"
+#include "gateway/sessions/update_queue.hpp"
 
 #include <algorithm>
 #include <chrono>

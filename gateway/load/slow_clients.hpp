@@ -6,7 +6,7 @@
 // Pure.
 #pragma once
 
-#include "gateway/load/load_limits.hpp"
+#include "gateway/basics/load_limits.hpp"
 
 #include <algorithm>
 #include <cstddef>

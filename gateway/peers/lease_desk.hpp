@@ -11,7 +11,7 @@
 // Thread-safety: the gateway's thread only.
 #pragma once
 
-#include "gateway/api/http_reply.hpp"
+#include "gateway/basics/http_reply.hpp"
 #include "gateway/engine/engine.hpp"
 
 #include <cstdint>

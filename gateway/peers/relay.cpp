@@ -1,7 +1,7 @@
 #include "gateway/peers/relay.hpp"
 
-#include "gateway/load/backend_queue.hpp"
-#include "gateway/rooms/backend.hpp"
+#include "gateway/events/backend.hpp"
+#include "gateway/events/backend_queue.hpp"
 #include "gateway/rooms/rooms.hpp"
 
 #include <algorithm>

@@ -1,7 +1,7 @@
 #include "gateway/peers/relay_inbox.hpp"
 
+#include "gateway/events/backend.hpp"
 #include "gateway/peers/lease_desk.hpp"
-#include "gateway/rooms/backend.hpp"
 #include "gateway/rooms/rooms.hpp"
 
 #include <chrono>

@@ -1,10 +1,10 @@
 #include "gateway/rooms/room.hpp"
 
 #include "gateway/channels/frame.hpp"
-#include "gateway/channels/presence_json.hpp"
 #include "gateway/channels/realtime.hpp"
-#include "gateway/channels/session.hpp"
 #include "gateway/rooms/fetch.hpp"
+#include "gateway/rooms/presence_json.hpp"
+#include "gateway/sessions/session.hpp"
 #include "json/writer.hpp"
 
 #include <algorithm>

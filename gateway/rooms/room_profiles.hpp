@@ -1,7 +1,7 @@
 // The profiles, such as names and avatars, that the application has supplied for a room's members.
 #pragma once
 
-#include "gateway/engine/timers.hpp"
+#include "gateway/basics/timers.hpp"
 #include "gateway/rooms/gatherer.hpp"
 
 #include <optional>

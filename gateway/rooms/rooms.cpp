@@ -1,7 +1,7 @@
 #include "gateway/rooms/rooms.hpp"
 
-#include "gateway/channels/session.hpp"
 #include "gateway/rooms/room.hpp"
+#include "gateway/sessions/session.hpp"
 
 #include <new>
 #include <utility>

@@ -1,7 +1,7 @@
 #include "gateway/shell/hub.hpp"
 
 #include "base/presence_rules.hpp"
-#include "gateway/event_loop.hpp"
+#include "gateway/net/event_loop.hpp"
 #include "rollcall/detail/caf_system.hpp"
 
 #include <boost/asio/post.hpp>

@@ -7,7 +7,7 @@
 // Thread-safety: gateway's thread only. Callbacks and events run there, too.
 #pragma once
 
-#include "gateway/engine/environment.hpp"
+#include "gateway/basics/environment.hpp"
 #include "rollcall/tracker.hpp"
 
 #include <boost/asio/io_context.hpp>

@@ -5,7 +5,7 @@
 
 #include "gateway/auth/key_schedule.hpp"
 #include "gateway/engine/engine.hpp"
-#include "gateway/transport/https_client.hpp"
+#include "gateway/net/https_client.hpp"
 #include "rollcall/options.hpp"
 
 #include <atomic>

@@ -6,9 +6,9 @@
 // Thread-safety: the gateway's thread only. The receivers run there, too.
 #pragma once
 
-#include "gateway/core.hpp"
 #include "gateway/follow/events.hpp"
 #include "gateway/follow/request.hpp"
+#include "gateway/shell/core.hpp"
 
 #include <cstdint>
 #include <functional>

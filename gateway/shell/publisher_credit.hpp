@@ -3,7 +3,7 @@
 // Thread-safety: any thread.
 #pragma once
 
-#include "gateway/load/backend_queue.hpp"
+#include "gateway/events/backend_queue.hpp"
 
 #include <condition_variable>
 #include <cstddef>

@@ -2,8 +2,8 @@
 
 #include "base/text.hpp"
 #include "gateway/auth/json_web_key.hpp"
-#include "gateway/channels/session.hpp"
-#include "gateway/channels/token_bucket.hpp"
+#include "gateway/basics/token_bucket.hpp"
+#include "gateway/sessions/session.hpp"
 #include "gateway/transport/poll_queue.hpp"
 
 #include <algorithm>

@@ -17,10 +17,10 @@
 // Thread-safety: gateway's thread only.
 #pragma once
 
+#include "gateway/basics/transport.hpp"
 #include "gateway/load/poll_backpressure.hpp"
-#include "gateway/peers/poll_relay.hpp"
-#include "gateway/channels/session.hpp"
-#include "gateway/transport/transport.hpp"
+#include "gateway/sessions/session.hpp"
+#include "gateway/transport/poll_relay.hpp"
 
 #include <cstdint>
 #include <functional>

@@ -8,7 +8,7 @@
 // Pure.
 #pragma once
 
-#include "gateway/transport/transport.hpp"
+#include "gateway/basics/transport.hpp"
 
 #include <cstddef>
 #include <cstdint>

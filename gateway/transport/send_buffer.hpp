@@ -7,7 +7,7 @@
 // Pure. Complexity: amortized O(1) for each byte that is copied, and for each shared frame.
 #pragma once
 
-#include "gateway/transport/transport.hpp"
+#include "gateway/basics/transport.hpp"
 
 #include <cstddef>
 #include <cstdint>

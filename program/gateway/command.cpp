@@ -1,12 +1,12 @@
 #include "program/gateway/command.hpp"
 
-#include "gateway/options.hpp"
-#include "rollcall/gateway.hpp"
+#include "gateway/shell/options.hpp"
+#include "program/commands/session.hpp"
 #include "program/monitoring/departures.hpp"
 #include "program/monitoring/health.hpp"
 #include "program/monitoring/log.hpp"
 #include "program/node.hpp"
-#include "program/commands/session.hpp"
+#include "rollcall/gateway.hpp"
 
 #include <algorithm>
 #include <atomic>

@@ -1,8 +1,8 @@
 #include "program/monitoring/http_server.hpp"
 
 #include "cluster/mesh/address.hpp"
-#include "gateway/event_loop.hpp"
-#include "gateway/transport/url.hpp"
+#include "gateway/basics/url.hpp"
+#include "gateway/net/event_loop.hpp"
 
 #include <boost/asio/ip/tcp.hpp>
 #include <boost/asio/post.hpp>

@@ -1,7 +1,7 @@
 // The two transports between a simulated client and the gateways, as the client uses them.
 #pragma once
 
-#include "gateway/channels/session.hpp"
+#include "gateway/sessions/session.hpp"
 #include "sim/gateway/host.hpp"
 
 #include <functional>

@@ -1,9 +1,9 @@
 #include "sim/gateway/run.hpp"
 
 #include "gateway/channels/frame.hpp"
-#include "gateway/load/backend_queue.hpp"
+#include "gateway/events/backend.hpp"
+#include "gateway/events/backend_queue.hpp"
 #include "gateway/peers/lease_desk.hpp"
-#include "gateway/rooms/backend.hpp"
 #include "sim/gateway/page.hpp"
 
 #include <boost/json/parse.hpp>

@@ -2,9 +2,9 @@
 //
 // For any input, everything that is sent is a frame, a channel has at most one presence, only what
 // was started is stopped, and after the end no topic is listened to.
-#include "gateway/channels/client.hpp"
 #include "gateway/auth/origin.hpp"
-#include "gateway/transport/url.hpp"
+#include "gateway/basics/url.hpp"
+#include "gateway/channels/client.hpp"
 #include "test/fuzz/target.hpp"
 
 #include <map>

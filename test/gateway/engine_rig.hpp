@@ -2,11 +2,11 @@
 // says so. sim/gateway runs the same engines under random faults; this is for exact cases.
 #pragma once
 
-#include "gateway/channels/session.hpp"
 #include "gateway/engine/engine.hpp"
-#include "gateway/load/backend_queue.hpp"
+#include "gateway/events/backend_queue.hpp"
 #include "gateway/peers/relay.hpp"
 #include "gateway/rooms/rooms.hpp"
+#include "gateway/sessions/session.hpp"
 
 #include <algorithm>
 #include <deque>

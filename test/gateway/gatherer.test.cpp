@@ -1,6 +1,6 @@
 #include "gateway/rooms/gatherer.hpp"
 
-#include "gateway/channels/presence_json.hpp"
+#include "gateway/rooms/presence_json.hpp"
 #include "test/catch.hpp"
 
 using namespace rollcall;

@@ -1,5 +1,5 @@
 // Answers that take long are kept for a while.
-#include "gateway/api/kept_answers.hpp"
+#include "gateway/shell/kept_answers.hpp"
 
 #include "test/catch.hpp"
 

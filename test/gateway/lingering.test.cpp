@@ -1,5 +1,5 @@
 // Presences of clients whose connection has closed.
-#include "gateway/channels/lingering.hpp"
+#include "gateway/sessions/lingering.hpp"
 
 #include "test/catch.hpp"
 

@@ -1,7 +1,7 @@
 // The address of a client behind proxies, and limits by client.
 #include "gateway/transport/proxies.hpp"
 
-#include "gateway/channels/rate_table.hpp"
+#include "gateway/basics/rate_table.hpp"
 #include "test/catch.hpp"
 
 using namespace rollcall::gateway;

@@ -2,7 +2,7 @@
 
 #include "gateway/auth/json_web_key.hpp"
 #include "gateway/auth/origin.hpp"
-#include "gateway/transport/url.hpp"
+#include "gateway/basics/url.hpp"
 #include "test/catch.hpp"
 
 using namespace rollcall::gateway;

@@ -1,4 +1,4 @@
-#include "gateway/engine/timers.hpp"
+#include "gateway/basics/timers.hpp"
 
 #include "test/catch.hpp"
 

@@ -3,7 +3,7 @@
 cmake_minimum_required(VERSION 3.22)
 include(${CMAKE_CURRENT_LIST_DIR}/../upstream/test_names.cmake)
 
-file(READ ${CMAKE_CURRENT_LIST_DIR}/../../gateway/load/load_limits.hpp header)
+file(READ ${CMAKE_CURRENT_LIST_DIR}/../../gateway/basics/load_limits.hpp header)
 string(REGEX MATCHALL "\n  std::size_t [a-z_]+ =" untested "${header}")
 list(TRANSFORM untested REPLACE "\n  std::size_t ([a-z_]+) =" "\\1")
 if(NOT untested)

@@ -1,6 +1,6 @@
 // A WebSocket of the gateway over loopback, without a tracker. The client is a bare socket, and
 // the event loop runs only when the test says so.
-#include "gateway/transport/web_socket.hpp"
+#include "gateway/server/web_socket.hpp"
 
 #include "test/catch.hpp"
 

@@ -1,7 +1,7 @@
 // Rate limits of clients, each by its name, whatever connections it uses. Pure.
 #pragma once
 
-#include "gateway/channels/token_bucket.hpp"
+#include "gateway/basics/token_bucket.hpp"
 
 #include <cstddef>
 #include <string>

@@ -7,8 +7,8 @@
 // Thread-safety: the gateway's thread only.
 #pragma once
 
+#include "gateway/events/backend.hpp"
 #include "gateway/load/deferred_step.hpp"
-#include "gateway/rooms/backend.hpp"
 
 #include <chrono>
 #include <cstddef>

@@ -1,8 +1,8 @@
 // An HTTP connection, up to the upgrade to a WebSocket.
 #pragma once
 
-#include "gateway/core.hpp"
-#include "gateway/transport/net_stream.hpp"
+#include "gateway/net/net_stream.hpp"
+#include "gateway/shell/core.hpp"
 
 #include <cstdint>
 

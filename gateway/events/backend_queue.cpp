@@ -1,6 +1,6 @@
-#include "gateway/load/backend_queue.hpp"
+#include "gateway/events/backend_queue.hpp"
 
-#include "gateway/engine/scope_exit.hpp"
+#include "gateway/basics/scope_exit.hpp"
 
 #include <utility>
 

@@ -1,9 +1,9 @@
 // A client on a WebSocket.
 #pragma once
 
-#include "gateway/core.hpp"
-#include "gateway/transport/net_stream.hpp"
-#include "gateway/channels/session.hpp"
+#include "gateway/net/net_stream.hpp"
+#include "gateway/sessions/session.hpp"
+#include "gateway/shell/core.hpp"
 
 #include <boost/beast/http/message.hpp>
 #include <boost/beast/http/string_body.hpp>

@@ -1,15 +1,15 @@
-#include "gateway/transport/http_connection.hpp"
+#include "gateway/server/http_connection.hpp"
 
-#include "gateway/auth/json_web_key.hpp"
-#include "gateway/transport/long_poll.hpp"
-#include "gateway/auth/origin.hpp"
 #include "gateway/api/page_files.hpp"
 #include "gateway/api/routes.hpp"
+#include "gateway/auth/json_web_key.hpp"
+#include "gateway/auth/origin.hpp"
 #include "gateway/auth/tokens.hpp"
+#include "gateway/basics/url.hpp"
 #include "gateway/follow/followers.hpp"
-#include "gateway/transport/event_stream.hpp"
-#include "gateway/transport/url.hpp"
-#include "gateway/transport/web_socket.hpp"
+#include "gateway/server/event_stream.hpp"
+#include "gateway/server/web_socket.hpp"
+#include "gateway/transport/long_poll.hpp"
 
 #include <boost/asio/write.hpp>
 #include <boost/beast/core/flat_buffer.hpp>

@@ -1,4 +1,4 @@
-#include "gateway/transport/socket_scheduler.hpp"
+#include "gateway/net/socket_scheduler.hpp"
 
 #include <boost/asio/post.hpp>
 

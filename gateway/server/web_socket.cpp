@@ -1,10 +1,10 @@
-#include "gateway/transport/web_socket.hpp"
+#include "gateway/server/web_socket.hpp"
 
+#include "gateway/basics/scope_exit.hpp"
+#include "gateway/basics/token_bucket.hpp"
+#include "gateway/sessions/session.hpp"
 #include "gateway/transport/message_reader.hpp"
 #include "gateway/transport/send_buffer.hpp"
-#include "gateway/channels/session.hpp"
-#include "gateway/channels/token_bucket.hpp"
-#include "gateway/engine/scope_exit.hpp"
 
 #include <boost/asio/post.hpp>
 #include <boost/asio/write.hpp>

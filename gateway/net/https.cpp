@@ -1,4 +1,4 @@
-#include "gateway/transport/https.hpp"
+#include "gateway/net/https.hpp"
 
 #include "cluster/caf/tls_identity.hpp"
 

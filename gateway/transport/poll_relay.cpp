@@ -1,4 +1,4 @@
-#include "gateway/peers/poll_relay.hpp"
+#include "gateway/transport/poll_relay.hpp"
 
 #include "gateway/transport/long_poll.hpp"
 

@@ -1,8 +1,8 @@
 // A TCP connection with or without TLS, as one type, so that the code above is compiled once.
 #pragma once
 
-#include "gateway/event_loop.hpp"
-#include "gateway/transport/tls_writer.hpp"
+#include "gateway/net/event_loop.hpp"
+#include "gateway/net/tls_writer.hpp"
 
 #include <boost/asio/buffer.hpp>
 #include <boost/asio/ssl/stream.hpp>

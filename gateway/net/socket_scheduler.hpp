@@ -3,8 +3,8 @@
 // Thread-safety: the gateway's thread only.
 #pragma once
 
-#include "gateway/event_loop.hpp"
 #include "gateway/load/socket_turns.hpp"
+#include "gateway/net/event_loop.hpp"
 
 namespace rollcall::gateway {
 

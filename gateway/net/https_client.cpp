@@ -1,9 +1,9 @@
-#include "gateway/transport/https_client.hpp"
+#include "gateway/net/https_client.hpp"
 
 #include "base/platform.hpp"
 #include "base/user_file.hpp"
 #include "cluster/mesh/address.hpp"
-#include "gateway/event_loop.hpp"
+#include "gateway/net/event_loop.hpp"
 
 #include <boost/asio/ssl/context.hpp>
 #include <boost/asio/ssl/stream.hpp>

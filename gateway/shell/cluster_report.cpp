@@ -1,4 +1,4 @@
-#include "gateway/api/cluster_report.hpp"
+#include "gateway/shell/cluster_report.hpp"
 
 #include "json/cluster.hpp"
 

@@ -1,9 +1,9 @@
-#include "gateway/channels/session.hpp"
+#include "gateway/sessions/session.hpp"
 
 #include "base/text.hpp"
-#include "gateway/rooms/backend.hpp"
+#include "gateway/events/backend.hpp"
 #include "gateway/rooms/fetch.hpp"
-#include "gateway/channels/presence_json.hpp"
+#include "gateway/rooms/presence_json.hpp"
 #include "gateway/rooms/rooms.hpp"
 
 #include <algorithm>

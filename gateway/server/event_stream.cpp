@@ -1,4 +1,4 @@
-#include "gateway/transport/event_stream.hpp"
+#include "gateway/server/event_stream.hpp"
 
 #include "gateway/follow/followers.hpp"
 #include "gateway/shell/presence_feed.hpp"

@@ -1,4 +1,4 @@
-#include "gateway/transport/url.hpp"
+#include "gateway/basics/url.hpp"
 
 namespace rollcall::gateway {
 

@@ -1,4 +1,4 @@
-#include "gateway/channels/presence_json.hpp"
+#include "gateway/rooms/presence_json.hpp"
 
 #include "base/text.hpp"
 

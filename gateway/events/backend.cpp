@@ -1,10 +1,10 @@
-#include "gateway/rooms/backend.hpp"
+#include "gateway/events/backend.hpp"
 
 #include "base/user_file.hpp"
 #include "gateway/channels/frame.hpp"
-#include "gateway/channels/session.hpp"
 #include "gateway/follow/followers.hpp"
 #include "gateway/rooms/rooms.hpp"
+#include "gateway/sessions/session.hpp"
 #include "json/read.hpp"
 
 #include <memory>

@@ -2,9 +2,9 @@
 // it is sent.
 #pragma once
 
-#include "gateway/core.hpp"
 #include "gateway/follow/request.hpp"
-#include "gateway/transport/net_stream.hpp"
+#include "gateway/net/net_stream.hpp"
+#include "gateway/shell/core.hpp"
 
 #include <boost/beast/http/message.hpp>
 

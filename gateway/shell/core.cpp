@@ -1,9 +1,9 @@
-#include "gateway/core.hpp"
+#include "gateway/shell/core.hpp"
 
-#include "gateway/api/cluster_report.hpp"
 #include "gateway/auth/tokens.hpp"
-#include "gateway/load/backend_queue.hpp"
+#include "gateway/events/backend_queue.hpp"
 #include "gateway/peers/lease_desk.hpp"
+#include "gateway/shell/cluster_report.hpp"
 #include "gateway/shell/hub.hpp"
 #include "gateway/shell/key_fetcher.hpp"
 #include "gateway/shell/peer_links.hpp"

@@ -4,9 +4,9 @@
 // Thread-safety: gateway's thread only.
 #pragma once
 
+#include "gateway/basics/transport.hpp"
 #include "gateway/channels/client.hpp"
 #include "gateway/engine/engine.hpp"
-#include "gateway/transport/transport.hpp"
 
 #include <memory>
 #include <set>

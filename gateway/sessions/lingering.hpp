@@ -6,7 +6,7 @@
 // Pure.
 #pragma once
 
-#include "gateway/engine/environment.hpp"
+#include "gateway/basics/environment.hpp"
 
 #include <map>
 #include <set>

@@ -1,4 +1,4 @@
-#include "gateway/options.hpp"
+#include "gateway/shell/options.hpp"
 
 #include "cluster/mesh/address.hpp"
 #include "gateway/auth/claims.hpp"

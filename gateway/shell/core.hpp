@@ -3,15 +3,15 @@
 // Thread-safety: gateway's thread only, except `bell` and `blocking`.
 #pragma once
 
-#include "gateway/api/kept_answers.hpp"
 #include "gateway/auth/rules.hpp"
-#include "gateway/channels/rate_table.hpp"
-#include "gateway/doorbell.hpp"
+#include "gateway/basics/rate_table.hpp"
 #include "gateway/engine/engine.hpp"
-#include "gateway/event_loop.hpp"
-#include "gateway/options.hpp"
+#include "gateway/net/doorbell.hpp"
+#include "gateway/net/event_loop.hpp"
+#include "gateway/net/socket_scheduler.hpp"
+#include "gateway/shell/kept_answers.hpp"
+#include "gateway/shell/options.hpp"
 #include "gateway/transport/proxies.hpp"
-#include "gateway/transport/socket_scheduler.hpp"
 #include "rollcall/cluster.hpp"
 #include "rollcall/ready.hpp"
 #include "rollcall/tracker.hpp"
