@@ -5,6 +5,7 @@
 #include "cluster/mesh/address.hpp"
 #include "gateway/api/rest.hpp"
 #include "gateway/auth/tokens.hpp"
+#include "gateway/engine/removal.hpp"
 #include "gateway/events/backend.hpp"
 #include "gateway/net/https.hpp"
 #include "gateway/rooms/rooms.hpp"

@@ -1,6 +1,7 @@
 #include "gateway/api/rest.hpp"
 
 #include "base/text.hpp"
+#include "gateway/auth/missing_permission.hpp"
 #include "gateway/rooms/presence_json.hpp"
 #include "gateway/shell/cluster_report.hpp"
 #include "json/presence.hpp"

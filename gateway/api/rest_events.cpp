@@ -1,9 +1,11 @@
 #include "gateway/api/rest_events.hpp"
 
 #include "base/text.hpp"
+#include "gateway/auth/missing_permission.hpp"
 #include "gateway/basics/json_parts.hpp"
 #include "gateway/channels/frame.hpp"
 #include "gateway/channels/realtime.hpp"
+#include "gateway/engine/removal.hpp"
 #include "gateway/events/backend.hpp"
 #include "gateway/events/backend_queue.hpp"
 #include "json/ignored_member.hpp"

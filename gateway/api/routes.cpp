@@ -1,6 +1,7 @@
 #include "gateway/api/routes.hpp"
 
 #include "gateway/api/rest_events.hpp"
+#include "gateway/auth/missing_permission.hpp"
 #include "gateway/peers/lease_desk.hpp"
 
 #include <optional>

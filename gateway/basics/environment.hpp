@@ -4,8 +4,10 @@
 // No operation delivers its result before it returns. Thread-safety: the gateway's thread only.
 #pragma once
 
-#include "gateway/channels/client.hpp"
+#include "gateway/basics/instant.hpp"
+#include "gateway/basics/tracker_answer.hpp"
 #include "rollcall/lease.hpp"
+#include "rollcall/options.hpp"
 #include "rollcall/presence_list.hpp"
 
 #include <chrono>

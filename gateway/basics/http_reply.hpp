@@ -3,7 +3,6 @@
 // Pure.
 #pragma once
 
-#include "gateway/auth/rights.hpp"
 #include "json/writer.hpp"
 
 #include <functional>
@@ -25,10 +24,6 @@ using respond = std::function<void(http_reply)>;
 inline http_reply error_reply(unsigned status, std::string_view code, std::string_view message) {
   json_writer out;
   return {status, out.open('{').member("error", code).member("message", message).close('}').take()};
-}
-
-inline http_reply missing_permission(const grant& rights, right what, std::string_view topic) {
-  return error_reply(403, "unauthorized", missing_permission_text(rights, what, topic));
 }
 
 } // namespace rollcall::gateway

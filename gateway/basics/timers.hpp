@@ -3,7 +3,7 @@
 // Thread-safety: the gateway's thread only.
 #pragma once
 
-#include "gateway/basics/token_bucket.hpp"
+#include "gateway/basics/instant.hpp"
 
 #include <functional>
 #include <map>

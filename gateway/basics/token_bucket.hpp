@@ -1,12 +1,12 @@
 // A rate limit: `rate` actions a second, with bursts of the same number.
 #pragma once
 
+#include "gateway/basics/instant.hpp"
+
 #include <algorithm>
 #include <chrono>
 
 namespace rollcall::gateway {
-
-using instant = std::chrono::steady_clock::time_point;
 
 class token_bucket {
 public:

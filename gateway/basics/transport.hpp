@@ -1,8 +1,6 @@
 // The transport to a client: a WebSocket or long polls.
 #pragma once
 
-#include "gateway/transport/message_reader.hpp"
-
 #include <cstddef>
 #include <cstdint>
 #include <functional>
@@ -10,6 +8,8 @@
 #include <string>
 
 namespace rollcall::gateway {
+
+enum class opcode : std::uint8_t { more = 0, text = 1, binary = 2, close = 8, ping = 9, pong = 10 };
 
 /// A frame. `body` may be shared by listeners of a topic.
 struct outgoing {

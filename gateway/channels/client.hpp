@@ -10,6 +10,7 @@
 
 #include "gateway/auth/rights.hpp"
 #include "gateway/basics/token_bucket.hpp"
+#include "gateway/basics/tracker_answer.hpp"
 #include "gateway/channels/frame.hpp"
 #include "gateway/channels/realtime.hpp"
 #include "gateway/load/event_gate.hpp"
@@ -112,13 +113,6 @@ using action =
                  update_meta, broadcast, list_page, close_connection, renewed,
                  ask_application, refused>;
 using actions = std::vector<action>;
-
-/// The result of an operation: the ref as text, or the name of an error.
-struct tracker_answer {
-  std::string ref;
-  std::string error; ///< empty: success
-  errc code = errc::none; ///< of that error; `none` also for errors of CAF
-};
 
 /// What differs between clients beside their rights.
 struct client_setup {

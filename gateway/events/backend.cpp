@@ -2,14 +2,9 @@
 
 #include "base/user_file.hpp"
 #include "gateway/channels/frame.hpp"
-#include "gateway/follow/followers.hpp"
-#include "gateway/rooms/rooms.hpp"
-#include "gateway/sessions/session.hpp"
 #include "json/read.hpp"
 
-#include <memory>
 #include <utility>
-#include <vector>
 
 namespace rollcall::gateway {
 
@@ -39,75 +34,6 @@ std::variant<backend_event, problem> read_event(const gateway_options& options,
     return problem{errc::too_large, "an event must have at most " + std::to_string(most)
                                         + " bytes with its topic (max_dispatch_bytes)"};
   return result;
-}
-
-void broadcast_event(engine& e, const backend_event& x) {
-  ++e.count.broadcasts;
-  e.topics->send_event(x.topic, x.tail);
-  e.others->send_event(relay_entry::backend_event, x.topic, x.tail);
-}
-
-void broadcast_client_event(engine& e, const std::string& topic, const std::string& tail,
-                            const session* except) {
-  ++e.count.broadcasts;
-  e.topics->send_event(topic, tail, except);
-  e.others->send_event(relay_entry::client_event, topic, tail);
-}
-
-namespace {
-
-/// Removes the presences that closed connections have left there for `leave_grace`.
-void end_grace(engine& e, const std::string& topic, const std::string& key) {
-  while (const auto former = e.lingering.replace({topic, key}))
-    e.env.presences().untrack(former, topic, key);
-}
-
-} // namespace
-
-void disconnect_here(engine& e, const std::string& key) {
-  e.streams->disconnect(key, e.env.now());
-  std::vector<std::shared_ptr<session>> all;
-  for (const auto& [id, x] : e.sessions)
-    if (x->uses(key)) all.push_back(x->shared_from_this());
-  for (const auto& x : all) {
-    ++e.count.disconnected;
-    x->disconnect();
-  }
-  for (const auto& topic : e.lingering.topics_of(key)) end_grace(e, topic, key);
-}
-
-void remove_here(engine& e, const std::string& topic, const std::string& key) {
-  std::vector<std::shared_ptr<session>> all;
-  for (const auto& [id, x] : e.sessions)
-    if (x->uses(key)) all.push_back(x->shared_from_this());
-  for (const auto& x : all) x->remove(topic, key);
-  end_grace(e, topic, key);
-}
-
-namespace {
-
-/// Returns a confirmation that logs the nodes which have not confirmed, and then calls `done`.
-relay::confirmation logging_unconfirmed(engine& e, const char* what, relay::confirmation done) {
-  return [&e, what, done = std::move(done)](const std::vector<std::string>& nodes) {
-    if (!nodes.empty()) ++e.count.disconnects_unconfirmed;
-    for (const auto& node : nodes)
-      e.warn("the gateway of node " + node + " has not confirmed a " + what
-             + ": if that node is still running, repeat the " + what + " when its link is back");
-    if (done) done(nodes);
-  };
-}
-
-} // namespace
-
-void disconnect_key(engine& e, const std::string& key, relay::confirmation done) {
-  disconnect_here(e, key);
-  e.others->send_disconnect(key, logging_unconfirmed(e, "disconnect", std::move(done)));
-}
-
-void remove_key(engine& e, const std::string& topic, const std::string& key,
-                relay::confirmation done) {
-  remove_here(e, topic, key);
-  e.others->send_removal(topic, key, logging_unconfirmed(e, "removal", std::move(done)));
 }
 
 } // namespace rollcall::gateway

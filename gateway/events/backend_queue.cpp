@@ -12,18 +12,19 @@ std::size_t backend_queue::memory_of(const backend_event& x) noexcept {
 
 bool backend_queue::rejects() {
   if (empty()
-      || (bytes_ < engine_.capacity.backend_queue
-          && engine_.env.now() - batches_.front().since < max_wait))
+      || (bytes_ < context_.capacity.backend_queue
+          && context_.env.now() - batches_.front().since < max_wait))
     return false;
   later_.request(); // in case there was no memory for that
-  ++engine_.count.refused_backend_events;
-  engine_.report_overload(full_text);
+  ++context_.count.refused_backend_events;
+  context_.report_overload(full_text);
   return true;
 }
 
 void backend_queue::publish(std::vector<backend_event> events, std::function<void()> done) {
   const auto& added =
-      batches_.emplace_back(batch{std::move(events), 0, std::move(done), engine_.env.now()}).events;
+      batches_.emplace_back(batch{std::move(events), 0, std::move(done), context_.env.now()})
+          .events;
   for (const auto& x : added) bytes_ += memory_of(x);
   if (added.empty()) ++tasks_;
   resume();
@@ -61,12 +62,12 @@ bool backend_queue::advance(bool all) {
     }
     const auto& next = first.events[first.published];
     if (!all) {
-      if (!engine_.others->takes_backend_events()) break; // The relay calls `resume`.
-      if (!engine_.admits_backend_event(next.topic, next.tail.size(), tasks_ != 0)) return true;
+      if (!events_.takes_backend_events()) break; // The relay calls `resume`.
+      if (!load_.admits_backend_event(next.topic, next.tail.size(), tasks_ != 0)) return true;
     }
     ++first.published;
     bytes_ -= memory_of(next);
-    broadcast_event(engine_, next);
+    events_.send(next);
   }
   return false;
 }

@@ -7,7 +7,7 @@
 // Thread-safety: the gateway's thread only.
 #pragma once
 
-#include "gateway/events/backend.hpp"
+#include "gateway/events/broadcaster.hpp"
 #include "gateway/load/deferred_step.hpp"
 
 #include <chrono>
@@ -26,7 +26,8 @@ public:
       "the backend sends events faster than the gateways can deliver them: wait and send them "
       "again, or add gateways";
 
-  explicit backend_queue(engine& e) : engine_(e) {}
+  backend_queue(context& c, load_control& load, broadcaster& events)
+      : context_(c), load_(load), events_(events) {}
 
   /// Returns the memory that an event takes while it waits.
   static std::size_t memory_of(const backend_event&) noexcept;
@@ -55,12 +56,14 @@ private:
   /// this gateway's own clients.
   bool advance(bool all);
 
-  engine& engine_;
+  context& context_;
+  load_control& load_;
+  broadcaster& events_;
   std::deque<batch> batches_;
   std::size_t bytes_ = 0;
   std::size_t tasks_ = 0;  ///< batches without events
   bool advancing_ = false; ///< `advance` runs, and may be calling a `done`
-  deferred_step later_{engine_.load, [this] { return advance(false); }};
+  deferred_step later_{load_, [this] { return advance(false); }};
 };
 
 } // namespace rollcall::gateway

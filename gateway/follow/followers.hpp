@@ -16,7 +16,7 @@
 
 #include "gateway/basics/counters.hpp"
 #include "gateway/basics/http_reply.hpp"
-#include "gateway/basics/token_bucket.hpp"
+#include "gateway/basics/instant.hpp"
 #include "gateway/follow/backlog.hpp"
 #include "gateway/follow/request.hpp"
 

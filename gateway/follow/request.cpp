@@ -1,5 +1,7 @@
 #include "gateway/follow/request.hpp"
 
+#include "gateway/auth/missing_permission.hpp"
+
 #include <algorithm>
 #include <string_view>
 #include <utility>

@@ -3,7 +3,7 @@
 // Pure.
 #pragma once
 
-#include "gateway/basics/token_bucket.hpp"
+#include "gateway/basics/instant.hpp"
 
 #include <algorithm>
 #include <chrono>

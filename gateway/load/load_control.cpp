@@ -40,7 +40,8 @@ bool load_control::has_room() const noexcept {
   return deferred_.empty() && backlog() < limit() / 2;
 }
 
-bool load_control::admits_backend_event(std::size_t bytes) {
+bool load_control::admits_backend_event(const std::string& topic, std::size_t bytes, bool urgent) {
+  if (!urgent && !full_polls_.empty() && full_polls_.delays(topic, env_.now())) return false;
   if (!has_room() || backend_bytes_ >= limits_.backend_per_turn) return false;
   schedule_service();
   backend_bytes_ += bytes;

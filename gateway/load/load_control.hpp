@@ -21,7 +21,7 @@
 #include "gateway/basics/timers.hpp"
 #include "gateway/load/event_gate.hpp"
 #include "gateway/load/lag_meter.hpp"
-#include "gateway/sessions/update_queue.hpp"
+#include "gateway/load/poll_backpressure.hpp"
 
 #include <algorithm>
 #include <chrono>
@@ -30,6 +30,8 @@
 #include <functional>
 #include <list>
 #include <optional>
+#include <string>
+#include <utility>
 
 namespace rollcall::gateway {
 
@@ -48,9 +50,13 @@ public:
   /// Steps that find no room, or can do nothing, are called at this interval.
   static constexpr std::chrono::milliseconds retry_interval{5};
 
-  load_control(const load_limits& limits, const update_queue& updates, environment& env,
-               timer_queue& timers)
-      : limits_(limits), updates_(updates), env_(env), service_timer_(timers) {}
+  /// `waiting_updates` returns how many updates of clients wait for the tracker.
+  load_control(const load_limits& limits, std::function<std::size_t()> waiting_updates,
+               environment& env, timer_queue& timers)
+      : limits_(limits),
+        waiting_updates_(std::move(waiting_updates)),
+        env_(env),
+        service_timer_(timers) {}
 
   // -- the backlog
   void add_socket() noexcept { ++sockets_; }
@@ -72,7 +78,7 @@ public:
   bool read_is_due(instant::duration waited) const noexcept {
     // A few waiting updates must not count. Late reads would then keep the overload from ending.
     const bool work_waits = backlog() >= limit() / 2 || !deferred_.empty()
-                            || updates_.size() > limits_.updates_in_flight;
+                            || waiting_updates_() > limits_.updates_in_flight;
     return may_read() && (!shedding_ || !work_waits || waited >= overload_read_wait);
   }
 
@@ -89,7 +95,9 @@ public:
   using step = std::function<bool()>;
   bool has_room() const noexcept;
   /// Returns true if an event of the backend may be published now. Otherwise use `defer`.
-  bool admits_backend_event(std::size_t bytes);
+  /// `urgent`: a disconnect or a removal waits behind it, so it does not wait for long polls.
+  bool admits_backend_event(const std::string& topic, std::size_t bytes, bool urgent);
+  poll_backpressure& full_polls() noexcept { return full_polls_; }
   /// Calls the step when it is its turn. Even an overloaded gateway gives steps a share.
   void defer(step);
 
@@ -110,7 +118,7 @@ private:
   void retry_service(instant now);
 
   const load_limits limits_;
-  const update_queue& updates_;
+  const std::function<std::size_t()> waiting_updates_;
   environment& env_;
   std::uint64_t added_ = 0, removed_ = 0; ///< all bytes that have entered and left the backlog
   std::size_t sockets_ = 0;               ///< those that have a part of the backlog
@@ -128,6 +136,7 @@ private:
   timer service_timer_;
 
   lag_meter lag_;
+  poll_backpressure full_polls_;
 };
 
 } // namespace rollcall::gateway

@@ -8,7 +8,7 @@
 // Pure.
 #pragma once
 
-#include "gateway/basics/token_bucket.hpp"
+#include "gateway/basics/instant.hpp"
 
 #include <chrono>
 #include <functional>

@@ -2,7 +2,7 @@
 
 #include "base/text.hpp"
 #include "gateway/auth/claims.hpp"
-#include "gateway/peers/relay.hpp"
+#include "gateway/auth/missing_permission.hpp"
 #include "json/ignored_member.hpp"
 #include "json/read.hpp"
 #include "json/to_meta.hpp"
@@ -151,8 +151,8 @@ private:
 // -- leases of this gateway --------------------------------------------------------------
 
 lease_desk::record& lease_desk::remember(const std::string& name, millis time_left) {
-  auto& x = records_.try_emplace(name, engine_.timers).first->second;
-  x.expiry.set(engine_.env.now() + time_left, [this, name] { records_.erase(name); });
+  auto& x = records_.try_emplace(name, context_.timers).first->second;
+  x.expiry.set(context_.env.now() + time_left, [this, name] { records_.erase(name); });
   return x;
 }
 
@@ -161,23 +161,23 @@ void lease_desk::create(const std::string& topic, std::string_view body, const g
   auto read = read_lease_fields(body);
   if (auto* wrong = std::get_if<http_reply>(&read)) return to(*wrong);
   const auto& x = std::get<lease_fields>(read);
-  const auto key = x.key ? *x.key : rights.subject ? *rights.subject : engine_.env.random_hex(16);
+  const auto key = x.key ? *x.key : rights.subject ? *rights.subject : context_.env.random_hex(16);
   if (rights.subject && key != *rights.subject)
     return to(error_reply(403, "unauthorized", "the key must equal the token's sub claim"));
   if (!x.ttl) return to(error_reply(400, "bad_ttl", R"(ttl is missing: give one, such as "10s")"));
-  if (engine_.stopping)
+  if (context_.stopping)
     return to(error_reply(503, "shutting_down", "the gateway is stopping: try again"));
-  const auto data = lease_meta(x.data.value_or(meta{}), engine_.options, rights);
-  engine_.env.presences().track_lease(
+  const auto data = lease_meta(x.data.value_or(meta{}), context_.options, rights);
+  context_.env.presences().track_lease(
       topic, key, data, *x.ttl,
       [this, to, topic, key, data, ttl = *x.ttl, warning = x.warning](const lease& which,
                                                                       const tracker_answer& a) {
         if (!a.error.empty()) return to(tracker_error(a));
-        if (engine_.stopping) { // too late to hand it over
-          engine_.env.presences().untrack_lease(which, [](const tracker_answer&) {});
+        if (context_.stopping) { // too late to hand it over
+          context_.env.presences().untrack_lease(which, [](const tracker_answer&) {});
           return to(error_reply(503, "shutting_down", "the gateway is stopping: try again"));
         }
-        ++engine_.count.leases;
+        ++context_.count.leases;
         auto& made = remember(to_string(which), ttl);
         made.local = which;
         made.topic = topic;
@@ -194,7 +194,7 @@ void lease_desk::serve(const request& r, const local_result& done) {
   if (known != records_.end() && !known->second.local) return;
   const auto which = known != records_.end() ? known->second.local : parse_lease(r.name);
   if (!which) return done(std::nullopt);
-  auto& tracker = engine_.env.presences();
+  auto& tracker = context_.env.presences();
   tracker.find_lease(*which, [this, &tracker, r, which = *which, done](const presence& x,
                                                                        const tracker_answer& a) {
     if (a.code == errc::no_such_lease) return done(std::nullopt);
@@ -213,7 +213,7 @@ void lease_desk::serve(const request& r, const local_result& done) {
     auto read = read_lease_fields(r.body);
     if (auto* wrong = std::get_if<http_reply>(&read)) return done(*wrong);
     auto& wanted = std::get<lease_fields>(read);
-    if (engine_.stopping) // `hand_over` has left the lease here
+    if (context_.stopping) // `hand_over` has left the lease here
       wanted.warning.append(wanted.warning.empty() ? "" : "; ").append(lease_will_be_lost);
     if (wanted.key && *wanted.key != x.key)
       return done(error_reply(
@@ -238,7 +238,7 @@ void lease_desk::renew(const request& r, const lease& which, std::optional<milli
     known->second.ttl = ttl.value_or(known->second.ttl);
     remember(r.name, known->second.ttl);
   }
-  engine_.env.presences().renew_lease(
+  context_.env.presences().renew_lease(
       which, ttl, [done, body = std::move(body)](const tracker_answer& a) {
         done(a.error.empty() ? http_reply{200, body} : tracker_error(a));
       });
@@ -255,14 +255,14 @@ void lease_desk::change(const std::string& name, bool remove, std::string_view b
   // The gateway that has the lease does not get the token, so the claims are added here.
   std::string text{body};
   if (const auto& given = std::get<lease_fields>(read).data)
-    if (const auto data = lease_meta(*given, engine_.options, rights); data != *given) {
+    if (const auto data = lease_meta(*given, context_.options, rights); data != *given) {
       if (!data.valid()) return to(tracker_error({{}, to_string(data.why()), data.why()}));
       text = with_lease_meta(body, data);
     }
   const auto id = last_search_ += rounds_per_search;
   searches_[id] = {{name, remove, std::move(text), rights},
                    std::move(to),
-                   engine_.env.now() + search_timeout,
+                   context_.env.now() + search_timeout,
                    id,
                    {}};
   begin_round(id);
@@ -272,11 +272,11 @@ void lease_desk::change(const std::string& name, bool remove, std::string_view b
 void lease_desk::begin_round(std::uint64_t id) {
   auto& x = searches_.at(id);
   const auto round = ++x.round;
-  x.undecided = {engine_.name};
-  for (const auto& other : engine_.env.peers().all())
+  x.undecided = {context_.name};
+  for (const auto& other : context_.env.peers().all())
     if (other.up && other.confirms) x.undecided.insert(other.name);
   if (!retry_timer_.pending())
-    retry_timer_.set(engine_.env.now() + round_time, [this] { retry_all(); });
+    retry_timer_.set(context_.env.now() + round_time, [this] { retry_all(); });
   const auto ask_others = [this, id, round] {
     const auto found = searches_.find(id);
     if (found == searches_.end() || found->second.round != round) return;
@@ -294,20 +294,20 @@ void lease_desk::begin_round(std::uint64_t id) {
     out.close(']').key("track_literal").open('[');
     write_trackable(r.rights.literal_topics);
     out.close(']').close('}');
-    if (!relay::fits({}, out.text(), engine_.env.peers().max_bytes()))
-      return on_result(round, engine_.name,
+    if (!relay::fits({}, out.text(), context_.env.peers().max_bytes()))
+      return on_result(round, context_.name,
                        error_reply(413, "too_large", "the request body is too large: send less"));
-    if (found->second.undecided.size() > 1) ++engine_.count.leases_passed_on;
+    if (found->second.undecided.size() > 1) ++context_.count.leases_passed_on;
     for (const auto& name : found->second.undecided)
-      if (name != engine_.name)
-        engine_.env.peers().send(name, {engine_.name, "lease", round, {}, out.text()});
+      if (name != context_.name)
+        context_.env.peers().send(name, {context_.name, "lease", round, {}, out.text()});
   };
   if (const auto known = records_.find(x.what.name);
       known != records_.end() && !known->second.local)
     return ask_others();
   serve(request{x.what}, [this, round, ask_others](std::optional<http_reply> result) {
     if (!result) ask_others();
-    on_result(round, engine_.name, std::move(result));
+    on_result(round, context_.name, std::move(result));
   });
 }
 
@@ -319,7 +319,7 @@ void lease_desk::on_result(std::uint64_t round, const std::string& gateway,
   if (!result) {
     if (round != x.round) return;
     x.undecided.erase(gateway);
-    if (!x.undecided.empty() || !engine_.caught_up) return;
+    if (!x.undecided.empty() || !context_.caught_up) return;
     result = no_such_lease();
   }
   const auto to = std::move(x.to);
@@ -334,7 +334,7 @@ void lease_desk::retry_all() {
   for (const auto id : ids) {
     const auto found = searches_.find(id);
     if (found == searches_.end()) continue;
-    if (engine_.env.now() < found->second.deadline)
+    if (context_.env.now() < found->second.deadline)
       begin_round(id);
     else
       on_result(id, {},
@@ -364,8 +364,8 @@ bool lease_desk::on_message(const peer_message& m) {
   read_trackable("track", r.rights.topics);
   read_trackable("track_literal", r.rights.literal_topics);
   serve(r, [this, from = m.from, round = m.id](std::optional<http_reply> x) {
-    engine_.env.peers().send(from, {engine_.name, "lease_reply", round,
-                                    x ? std::to_string(x->status) : "absent", x ? x->body : ""});
+    context_.env.peers().send(from, {context_.name, "lease_reply", round,
+                                     x ? std::to_string(x->status) : "absent", x ? x->body : ""});
   });
   return true;
 }
@@ -373,32 +373,32 @@ bool lease_desk::on_message(const peer_message& m) {
 // -- handover ----------------------------------------------------------------------------
 
 bool lease_desk::pass_on(const std::string& name, record& x, std::set<std::string> visited) {
-  visited.insert(engine_.name);
-  auto heirs = engine_.others->reachable();
+  visited.insert(context_.name);
+  auto heirs = others_.reachable();
   std::erase_if(heirs, [&](const std::string& heir) { return visited.contains(heir); });
   if (heirs.empty()) return false;
   json_writer out;
   out.open('{').member("lease", name).member("topic", x.topic).member("key", x.key);
   out.raw_member("meta", x.meta.to_json()).member("ttl", x.ttl.count());
-  out.member("left", std::chrono::ceil<millis>(x.expiry.due() - engine_.env.now()).count());
+  out.member("left", std::chrono::ceil<millis>(x.expiry.due() - context_.env.now()).count());
   out.key("visited").open('[');
   for (const auto& gateway : visited) out.value(gateway);
   out.close(']').close('}');
   const auto& heir = heirs[passed_on_++ % heirs.size()];
-  if (!relay::fits(heir, out.text(), engine_.env.peers().max_bytes())) return false;
-  engine_.others->send_lease(heir, out.text());
+  if (!relay::fits(heir, out.text(), context_.env.peers().max_bytes())) return false;
+  others_.send_lease(heir, out.text());
   return true;
 }
 
 // Until then this gateway does not deny having them, because a search may have asked their new
 // gateway before they arrived there.
 void lease_desk::forget_when_confirmed(std::vector<std::string> names, std::vector<lease> untrack) {
-  engine_.others->confirm_last([this, names = std::move(names),
-                                untrack = std::move(untrack)](const std::vector<std::string>&) {
+  others_.confirm_last([this, names = std::move(names),
+                        untrack = std::move(untrack)](const std::vector<std::string>&) {
     for (const auto& name : names)
       if (records_.contains(name)) remember(name, 4 * round_time);
     for (const auto& x : untrack)
-      engine_.env.presences().untrack_lease(x, [](const tracker_answer&) {});
+      context_.env.presences().untrack_lease(x, [](const tracker_answer&) {});
   });
 }
 
@@ -427,23 +427,23 @@ void lease_desk::adopt(std::string_view description) {
   x.meta = std::get<meta>(std::move(data));
   x.ttl = in.duration("ttl");
   x.adopted = true;
-  if (engine_.stopping) {
+  if (context_.stopping) {
     std::set<std::string> visited;
     if (const auto* all = in["visited"].if_array())
       for (const auto& gateway : *all) visited.insert(peer_fields::text(gateway));
     pass_on(name, x, std::move(visited));
     return forget_when_confirmed({name}, {});
   }
-  auto& tracker = engine_.env.presences();
+  auto& tracker = context_.env.presences();
   // If the tracker drains, the record stays, and `hand_over` passes it on.
   tracker.track_lease(x.topic, x.key, x.meta, time_left,
                       [this, &tracker, name](const lease& which, const tracker_answer& a) {
                         const auto found = records_.find(name);
-                        if (found != records_.end() && !engine_.stopping && a.error.empty())
+                        if (found != records_.end() && !context_.stopping && a.error.empty())
                           found->second.local = which;
                         else if (a.error.empty()) // it has expired, or was handed on
                           tracker.untrack_lease(which, [](const tracker_answer&) {});
-                        else if (a.code != errc::draining && !engine_.stopping)
+                        else if (a.code != errc::draining && !context_.stopping)
                           records_.erase(name);
                       });
 }

@@ -11,8 +11,9 @@
 // Thread-safety: the gateway's thread only.
 #pragma once
 
+#include "gateway/basics/context.hpp"
 #include "gateway/basics/http_reply.hpp"
-#include "gateway/engine/engine.hpp"
+#include "gateway/peers/relay.hpp"
 
 #include <cstdint>
 #include <functional>
@@ -28,7 +29,7 @@ namespace rollcall::gateway {
 
 class lease_desk {
 public:
-  explicit lease_desk(engine& e) : engine_(e), retry_timer_(e.timers) {}
+  lease_desk(context& e, relay& others) : context_(e), others_(others), retry_timer_(e.timers) {}
 
   /// `POST /api/topics/{topic}/presences`
   void create(const std::string& topic, std::string_view body, const grant&, const respond&);
@@ -83,7 +84,8 @@ private:
   void begin_round(std::uint64_t id);
   void on_result(std::uint64_t round, const std::string& gateway, std::optional<http_reply>);
 
-  engine& engine_;
+  context& context_;
+  relay& others_;
   std::map<std::string, record> records_;    ///< by the name that the client has
   std::map<std::uint64_t, search> searches_; ///< by their numbers
   std::uint64_t last_search_ = 0;

@@ -1,9 +1,5 @@
 #include "gateway/peers/relay.hpp"
 
-#include "gateway/events/backend.hpp"
-#include "gateway/events/backend_queue.hpp"
-#include "gateway/rooms/rooms.hpp"
-
 #include <algorithm>
 #include <charconv>
 #include <utility>
@@ -46,7 +42,8 @@ bool take_sized(std::string_view& from, std::string_view& x) {
 
 } // namespace
 
-relay::relay(engine& e) : engine_(e), tick_timer_(e.timers), batch_timer_(e.timers) {}
+relay::relay(context& e, relay_targets local)
+    : context_(e), local_(std::move(local)), tick_timer_(e.timers), batch_timer_(e.timers) {}
 
 bool relay::fits(std::string_view topic, std::string_view tail, std::size_t max_bytes) noexcept {
   return topic.size() + tail.size() + message_overhead <= max_bytes;
@@ -59,26 +56,22 @@ bool relay::takes_backend_events() const {
     const peer& x = one.second;
     if (!x.active || !x.up || x.oldest_needed() > last_) return false;
     const auto& oldest = log_[x.oldest_needed() - log_begin()];
-    return end_backend_offset_ - oldest.backend_offset >= engine_.capacity.backend_unacknowledged
-           && engine_.env.now() - std::max(x.acknowledged_at, oldest.published) < backend_patience;
+    return end_backend_offset_ - oldest.backend_offset >= context_.capacity.backend_unacknowledged
+           && context_.env.now() - std::max(x.acknowledged_at, oldest.published) < backend_patience;
   });
 }
 
-void relay::resume_backend() {
-  for (auto* x : engine_.backend_queues()) x->resume();
-}
-
 void relay::send_event(relay_entry what, const std::string& topic, const std::string& tail) {
-  if (!fits(topic, tail, engine_.env.peers().max_bytes())) {
-    ++engine_.count.broadcasts_dropped;
+  if (!fits(topic, tail, context_.env.peers().max_bytes())) {
+    ++context_.count.broadcasts_dropped;
     return publish(relay_entry::lost_event, topic, {});
   }
-  if (has_old_peers_) engine_.env.peers().send_unconfirmed(topic, tail);
+  if (has_old_peers_) context_.env.peers().send_unconfirmed(topic, tail);
   publish(what, topic, tail);
 }
 
 void relay::send_disconnect(const std::string& key, confirmation done) {
-  if (has_old_peers_) engine_.env.peers().send_unconfirmed({}, key);
+  if (has_old_peers_) context_.env.peers().send_unconfirmed({}, key);
   publish(relay_entry::disconnect, key, {});
   confirm_last(std::move(done));
 }
@@ -86,7 +79,7 @@ void relay::send_disconnect(const std::string& key, confirmation done) {
 void relay::send_removal(const std::string& topic, const std::string& key, confirmation done) {
   std::vector<std::string> old_nodes;
   if (has_old_peers_)
-    for (const auto& x : engine_.env.peers().all())
+    for (const auto& x : context_.env.peers().all())
       if (!x.confirms) old_nodes.push_back(x.node);
   publish(relay_entry::removal, topic, key);
   confirm_last([old_nodes, done = std::move(done)](std::vector<std::string> unconfirmed) {
@@ -100,13 +93,13 @@ void relay::send_lease(const std::string& gateway, const std::string& descriptio
 }
 
 void relay::confirm_last(confirmation done) {
-  waiters_.push_back({last_, engine_.env.now() + confirmation_timeout, std::move(done)});
+  waiters_.push_back({last_, context_.env.now() + confirmation_timeout, std::move(done)});
   notify_waiters();
   schedule_tick();
 }
 
 void relay::publish(relay_entry what, std::string_view subject, std::string_view text) {
-  last_published_ = engine_.env.now();
+  last_published_ = context_.env.now();
   if (peers_.empty() && log_.empty()) {
     ++last_;
     return;
@@ -124,7 +117,7 @@ void relay::publish(relay_entry what, std::string_view subject, std::string_view
     end_backend_offset_ += size;
   else if (what != relay_entry::client_event && what != relay_entry::lost_event)
     last_urgent_ = last_;
-  while (end_offset_ - log_.front().offset > engine_.capacity.relay_log && log_.size() > 1) {
+  while (end_offset_ - log_.front().offset > context_.capacity.relay_log && log_.size() > 1) {
     for (auto& [name, x] : peers_)
       if (x.active) skip_to(x, log_begin() + 1);
     log_.pop_front();
@@ -135,7 +128,7 @@ void relay::publish(relay_entry what, std::string_view subject, std::string_view
 // All that is published in one turn of the event loop travels in one message.
 void relay::schedule_flush() {
   if (flush_due_) return;
-  engine_.env.post([this] {
+  context_.env.post([this] {
     flush_due_ = false;
     flush();
   });
@@ -161,9 +154,9 @@ void relay::send_pending(const std::string& name, peer& x) {
   while (x.sent < last_) {
     const auto next = std::max(x.sent + 1, x.oldest_needed());
     if (offset_of(next) - offset_of(x.oldest_needed()) >= max_bytes_in_flight) break;
-    const bool can_wait = next > last_urgent_ && !engine_.stopping
+    const bool can_wait = next > last_urgent_ && !context_.stopping
                           && end_offset_ - offset_of(next) < max_batch_bytes / 2;
-    if (const auto due = next_batch(x); can_wait && engine_.env.now() < due) {
+    if (const auto due = next_batch(x); can_wait && context_.env.now() < due) {
       if (!batch_timer_.pending() || due < batch_timer_.due())
         batch_timer_.set(due, [this] { flush(); });
       break;
@@ -175,10 +168,10 @@ void relay::send_pending(const std::string& name, peer& x) {
 // The token has the oldest number that the peer can still get, and the age in milliseconds of the
 // entry before it. A batch may be empty: it then only tells the peer what it has missed.
 void relay::send_batch(const std::string& name, peer& x) {
-  const auto now = engine_.env.now();
-  const auto limit = std::min(max_batch_bytes, engine_.env.peers().max_bytes() / 2);
+  const auto now = context_.env.now();
+  const auto limit = std::min(max_batch_bytes, context_.env.peers().max_bytes() / 2);
   const auto age = std::chrono::duration_cast<millis>(now - x.skipped_at).count();
-  peer_message out{engine_.name, "events", std::max(x.sent + 1, x.oldest_needed()),
+  peer_message out{context_.name, "events", std::max(x.sent + 1, x.oldest_needed()),
                    std::to_string(x.oldest_needed()) + " " + std::to_string(age) + " "};
   auto next = out.id;
   for (; next <= last_; ++next) {
@@ -191,20 +184,20 @@ void relay::send_batch(const std::string& name, peer& x) {
   const auto interval = x.listens ? batch_interval : batch_interval_without_listeners;
   x.batches_until =
       std::min(std::max(x.batches_until, now) + interval, now + (batch_burst + 1) * interval);
-  engine_.env.peers().send(name, std::move(out));
+  context_.env.peers().send(name, std::move(out));
   schedule_tick();
 }
 
 void relay::on_ack(peer& x, const peer_message& ack) {
   if (ack.id <= x.acknowledged || ack.id > last_) return;
   x.acknowledged = ack.id;
-  x.acknowledged_at = engine_.env.now();
+  x.acknowledged_at = context_.env.now();
   if (const bool listens = ack.token != relay_inbox::no_listeners;
       std::exchange(x.listens, listens) != listens)
     x.batches_until = {};
   x.sent = std::max(x.sent, x.acknowledged);
   x.resend_delay = first_resend_delay;
-  x.resend_at = engine_.env.now() + x.resend_delay;
+  x.resend_at = context_.env.now() + x.resend_delay;
   send_pending(ack.from, x);
   trim_log();
   notify_waiters();
@@ -220,7 +213,7 @@ void relay::resend_to(const std::string& node) {
 
 void relay::skip_to(peer& x, number first) {
   if (first <= x.oldest_needed()) return;
-  engine_.count.broadcasts_dropped += first - x.oldest_needed();
+  context_.count.broadcasts_dropped += first - x.oldest_needed();
   x.skipped_at = log_[first - 1 - log_begin()].published;
   x.first = first;
 }
@@ -233,7 +226,7 @@ void relay::trim_log() {
 }
 
 void relay::notify_waiters() {
-  const auto now = engine_.env.now();
+  const auto now = context_.env.now();
   while (!waiters_.empty()) {
     const auto n = waiters_.front().entry;
     std::vector<std::string> unconfirmed;
@@ -264,7 +257,7 @@ bool relay::has_unconfirmed() const {
 
 void relay::say_bye() {
   for (const auto& [name, x] : peers_)
-    if (x.up) engine_.env.peers().send(name, {engine_.name, "bye", last_});
+    if (x.up) context_.env.peers().send(name, {context_.name, "bye", last_});
 }
 
 // -- receiving -------------------------------------------------------------------------
@@ -272,20 +265,20 @@ void relay::say_bye() {
 bool relay::on_message(const peer_message& m) {
   if (m.what != "events" && m.what != "ack" && m.what != "bye") return false;
   auto& x = peers_[m.from];
-  x.last_seen = engine_.env.now();
+  x.last_seen = context_.env.now();
   if (m.what == "events") {
     on_events(x, m);
   } else if (m.what == "ack") {
     on_ack(x, m);
   } else {
-    if ((x.inbox ? x.inbox->received() : 0) < m.id) engine_.topics->report_gap(x.last_seen);
+    if ((x.inbox ? x.inbox->received() : 0) < m.id) local_.topics.report_gap(x.last_seen);
     x.stopped = true;
     x.active = x.expected = false;
     trim_log();
     notify_waiters();
   }
   if (!x.up) schedule_tick();
-  resume_backend();
+  local_.resume_backend();
   return true;
 }
 
@@ -294,12 +287,12 @@ void relay::on_events(peer& x, const peer_message& m) {
   std::string_view token = m.token, rest = m.text;
   std::uint64_t oldest = 0, age = 0;
   if (!take_number(token, oldest) || !take_number(token, age)) return;
-  if (!x.inbox) x.inbox = std::make_shared<relay_inbox>(engine_, m.from);
+  if (!x.inbox) x.inbox = std::make_shared<relay_inbox>(context_, local_, m.from);
   auto& inbox = *x.inbox;
   if (oldest > inbox.received() + 1) {
     // The age is capped, so that any number gives a valid time.
     constexpr std::uint64_t max_age = std::uint64_t{1} << 40;
-    engine_.topics->report_gap(x.last_seen - millis{std::min(age, max_age)});
+    local_.topics.report_gap(x.last_seen - millis{std::min(age, max_age)});
     inbox.skip_to(oldest);
   }
   // After a lost message, later ones are ignored until the sender repeats it.
@@ -315,18 +308,18 @@ void relay::on_events(peer& x, const peer_message& m) {
 
 void relay::on_unconfirmed(const std::string& topic, const std::string& tail) {
   if (topic.empty())
-    disconnect_here(engine_, tail);
+    local_.disconnect(tail);
   else
-    engine_.topics->send_relayed_event(topic, tail);
+    local_.topics.send_relayed_event(topic, tail);
 }
 
 // -- peers -----------------------------------------------------------------------------
 
 void relay::on_peers_changed() {
-  const auto now = engine_.env.now();
+  const auto now = context_.env.now();
   std::map<std::string, peer_gateway> listed;
   has_old_peers_ = false;
-  for (auto& x : engine_.env.peers().all()) {
+  for (auto& x : context_.env.peers().all()) {
     has_old_peers_ = has_old_peers_ || !x.confirms;
     if (!x.confirms) continue;
     peers_[x.name].node = x.node;
@@ -349,22 +342,22 @@ void relay::on_peers_changed() {
     send_pending(name, x);
   }
   notify_waiters();
-  resume_backend();
+  local_.resume_backend();
   schedule_tick();
 }
 
 void relay::schedule_tick() {
-  const auto when = engine_.env.now() + tick_interval;
+  const auto when = context_.env.now() + tick_interval;
   if (!tick_timer_.pending() || tick_timer_.due() > when) tick_timer_.set(when, [this] { tick(); });
 }
 
 void relay::tick() {
-  const auto now = engine_.env.now();
+  const auto now = context_.env.now();
   bool waits = false, remembers = false;
   for (auto& [name, x] : peers_) {
     if (!x.up && now - x.last_seen >= peer_timeout) {
       if (std::exchange(x.active, false)) skip_to(x, last_ + 1);
-      if (std::exchange(x.expected, false)) engine_.topics->report_gap(now);
+      if (std::exchange(x.expected, false)) local_.topics.report_gap(now);
     }
     if (x.active && x.up && x.acknowledged < last_ && now >= x.resend_at) {
       x.resend_delay = std::min(2 * x.resend_delay, max_resend_delay);
@@ -379,7 +372,7 @@ void relay::tick() {
   });
   trim_log();
   notify_waiters();
-  resume_backend();
+  local_.resume_backend();
   if (waits || !waiters_.empty())
     schedule_tick();
   else if (remembers && !tick_timer_.pending())

@@ -16,7 +16,7 @@
 // Thread-safety: the gateway's thread only.
 #pragma once
 
-#include "gateway/engine/engine.hpp"
+#include "gateway/basics/context.hpp"
 #include "gateway/peers/relay_inbox.hpp"
 
 #include <algorithm>
@@ -44,12 +44,12 @@ public:
   /// A peer that acknowledges nothing for this long no longer holds the backend back.
   static constexpr std::chrono::seconds backend_patience{2};
 
-  explicit relay(engine&);
+  relay(context&, relay_targets);
 
   /// Returns true if an event is small enough for messages of `max_bytes`.
   static bool fits(std::string_view topic, std::string_view tail, std::size_t max_bytes) noexcept;
 
-  /// Returns false while the backend has to wait. Then the relay calls `backend_queue::resume`.
+  /// Returns false while the backend has to wait. Then the relay calls `resume_backend`.
   bool takes_backend_events() const;
   /// `tail`: see `encode_tail`.
   void send_event(relay_entry, const std::string& topic, const std::string& tail);
@@ -120,7 +120,6 @@ private:
   /// Returns the earliest time for a batch of events that is not full.
   static instant next_batch(const peer&) noexcept;
   void flush();
-  void resume_backend();
   /// Makes the peer skip all entries before `first`.
   void skip_to(peer&, number first);
   void trim_log();
@@ -130,7 +129,8 @@ private:
   number log_begin() const noexcept { return last_ + 1 - log_.size(); }
   std::uint64_t offset_of(number) const noexcept;
 
-  engine& engine_;
+  context& context_;
+  const relay_targets local_;
   std::deque<entry> log_;
   number last_ = 0;
   number last_urgent_ = 0; ///< the last entry that is not an event, and so waits for no batch

@@ -1,22 +1,18 @@
 #include "gateway/peers/relay_inbox.hpp"
 
-#include "gateway/events/backend.hpp"
-#include "gateway/peers/lease_desk.hpp"
-#include "gateway/rooms/rooms.hpp"
-
 #include <chrono>
 
 namespace rollcall::gateway {
 
 bool relay_inbox::take(relay_entry what, std::string subject, std::string_view text) {
-  if (waiting_bytes_ >= engine_.capacity.relay_inbox) return false;
+  if (waiting_bytes_ >= context_.capacity.relay_inbox) return false;
   // An entry counts as received only once nothing can throw. Until then, the sender repeats it.
   const auto number = received_ + 1;
   if (what == relay_entry::disconnect || what == relay_entry::removal || what == relay_entry::lease)
     last_urgent_ = number;
   if (!waiting_.empty() || !try_deliver(number, what, subject, text)) {
     if (waiting_.empty())
-      engine_.load.defer([weak = weak_from_this()] {
+      local_.load.defer([weak = weak_from_this()] {
         const auto self = weak.lock();
         return self && self->deliver_waiting();
       });
@@ -43,27 +39,28 @@ bool relay_inbox::try_deliver(std::uint64_t number, relay_entry what, const std:
   switch (what) {
   case relay_entry::backend_event:
   case relay_entry::client_event:
-    if (engine_.topics->listeners(subject) == 0) break;
-    last_listened_ = engine_.env.now();
+    if (local_.topics.listeners(subject) == 0) break;
+    last_listened_ = context_.env.now();
     if (what == relay_entry::backend_event) {
-      if (!engine_.admits_backend_event(subject, text.size(), number < last_urgent_)) return false;
-      engine_.topics->send_event(subject, text);
+      if (!local_.load.admits_backend_event(subject, text.size(), number < last_urgent_))
+        return false;
+      local_.topics.send_event(subject, text);
     } else {
-      if (!engine_.load.is_shedding() && !engine_.load.may_read()) return false;
-      engine_.topics->send_relayed_event(subject, text);
+      if (!local_.load.is_shedding() && !local_.load.may_read()) return false;
+      local_.topics.send_relayed_event(subject, text);
     }
     break;
   case relay_entry::lost_event:
-    engine_.topics->report_lost_event(subject);
+    local_.topics.report_lost_event(subject);
     break;
   case relay_entry::disconnect:
-    disconnect_here(engine_, subject);
+    local_.disconnect(subject);
     break;
   case relay_entry::removal:
-    remove_here(engine_, subject, std::string{text});
+    local_.remove(subject, std::string{text});
     break;
   case relay_entry::lease:
-    if (subject == engine_.name) engine_.leases->adopt(text);
+    if (subject == context_.name) local_.adopt_lease(text);
     break;
   }
   return true;
@@ -71,9 +68,9 @@ bool relay_inbox::try_deliver(std::uint64_t number, relay_entry what, const std:
 
 void relay_inbox::acknowledge() {
   const auto delivered = waiting_.empty() ? received_ : waiting_.front().number - 1;
-  const bool listened = engine_.env.now() - last_listened_ < std::chrono::seconds{1};
-  engine_.env.peers().send(
-      sender_, {engine_.name, "ack", delivered, std::string{listened ? "" : no_listeners}});
+  const bool listened = context_.env.now() - last_listened_ < std::chrono::seconds{1};
+  context_.env.peers().send(
+      sender_, {context_.name, "ack", delivered, std::string{listened ? "" : no_listeners}});
 }
 
 } // namespace rollcall::gateway

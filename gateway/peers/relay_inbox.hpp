@@ -6,11 +6,13 @@
 // Thread-safety: the gateway's thread only.
 #pragma once
 
-#include "gateway/engine/engine.hpp"
+#include "gateway/basics/context.hpp"
+#include "gateway/rooms/rooms.hpp"
 
 #include <cstddef>
 #include <cstdint>
 #include <deque>
+#include <functional>
 #include <memory>
 #include <string>
 #include <string_view>
@@ -28,12 +30,24 @@ enum class relay_entry : char {
   lease = 'l',         ///< the subject is the gateway that is to adopt it
 };
 
+/// The parts of this gateway to which the relay delivers.
+struct relay_targets {
+  rooms& topics;
+  load_control& load;
+  std::function<void(const std::string& key)> disconnect;
+  std::function<void(const std::string& topic, const std::string& key)> remove;
+  std::function<void(std::string_view description)> adopt_lease;
+  /// Called when the result of `relay::takes_backend_events` may have changed.
+  std::function<void()> resume_backend;
+};
+
 class relay_inbox : public std::enable_shared_from_this<relay_inbox> {
 public:
   /// The token of an `ack` from a gateway that has had no listener for any recent event.
   static constexpr std::string_view no_listeners = "no_listeners";
 
-  relay_inbox(engine& e, std::string sender) : engine_(e), sender_(std::move(sender)) {}
+  relay_inbox(context& c, const relay_targets& local, std::string sender)
+      : context_(c), local_(local), sender_(std::move(sender)) {}
 
   /// Returns the number of the last entry that was taken or skipped.
   std::uint64_t received() const noexcept { return received_; }
@@ -58,7 +72,8 @@ private:
   /// Returns true if entries are left.
   bool deliver_waiting();
 
-  engine& engine_;
+  context& context_;
+  const relay_targets& local_;
   const std::string sender_;
   std::uint64_t received_ = 0;
   std::uint64_t last_urgent_ = 0; ///< the number of the last disconnect, removal or lease

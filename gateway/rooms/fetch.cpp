@@ -28,7 +28,7 @@ struct profile_request {
 
 } // namespace
 
-void fetch(engine& e, const std::vector<std::string>& keys, std::function<void(profiles)> then,
+void fetch(context& e, const std::vector<std::string>& keys, std::function<void(profiles)> then,
            std::function<void(std::optional<profiles>)> late) {
   auto x = std::make_shared<profile_request>(e.timers);
   x->then = std::move(then);

@@ -4,7 +4,6 @@
 #include "gateway/channels/realtime.hpp"
 #include "gateway/rooms/fetch.hpp"
 #include "gateway/rooms/presence_json.hpp"
-#include "gateway/sessions/session.hpp"
 #include "json/writer.hpp"
 
 #include <algorithm>
@@ -47,8 +46,9 @@ shared_text share(std::string text) { return std::make_shared<const std::string>
 
 } // namespace
 
-room::room(engine& e, std::string topic)
-    : engine_(e),
+room::room(context& e, load_control& load, std::string topic)
+    : context_(e),
+      load_(load),
       topic_(std::move(topic)),
       profiles_(e.options.fetch ? std::make_unique<room_profiles>(e.timers) : nullptr),
       flush_timer_(e.timers),
@@ -56,11 +56,11 @@ room::room(engine& e, std::string topic)
 
 // -- listeners -------------------------------------------------------------------------
 
-void room::add_listener(session& who, const start_listening& how, bool repeat_state) {
+void room::add_listener(recipient& who, const start_listening& how, bool repeat_state) {
   listener x;
   x.who = &who;
   x.head = "[" + how.join_ref + ",null,";
-  x.since = engine_.env.now();
+  x.since = context_.env.now();
   x.realtime = how.realtime;
   x.wants_presences = how.presences;
   x.repeat_state = repeat_state;
@@ -69,14 +69,14 @@ void room::add_listener(session& who, const start_listening& how, bool repeat_st
   positions_.emplace(who.id(), listeners_.size());
   sessions_.push_back(&who);
   listeners_.push_back(std::move(x));
-  ++engine_.count.listeners;
+  ++context_.count.listeners;
   schedule();
 }
 
-bool room::remove_listener(const session& who) {
+bool room::remove_listener(const recipient& who) {
   const auto removed = positions_.extract(who.id());
   if (!removed) return false;
-  --engine_.count.listeners;
+  --context_.count.listeners;
   const auto position = removed.mapped();
   const bool got_diff = listeners_[position].got_diff;
   if (position + 1 != listeners_.size()) {
@@ -89,11 +89,11 @@ bool room::remove_listener(const session& who) {
   return got_diff;
 }
 
-void room::show_presences(const session& who) {
+void room::show_presences(const recipient& who) {
   if (auto* x = find(who); x != nullptr && !std::exchange(x->wants_presences, true)) schedule();
 }
 
-void room::on_drained(const session& who) {
+void room::on_drained(const recipient& who) {
   auto* x = find(who);
   if (x == nullptr) return;
   report_missed_events(*x);
@@ -102,14 +102,7 @@ void room::on_drained(const session& who) {
   schedule();
 }
 
-std::vector<std::shared_ptr<session>> room::sessions() const {
-  std::vector<std::shared_ptr<session>> all;
-  all.reserve(listeners_.size());
-  for (auto* x : sessions_) all.push_back(x->shared_from_this());
-  return all;
-}
-
-room::listener* room::find(const session& who) {
+room::listener* room::find(const recipient& who) {
   const auto found = positions_.find(who.id());
   return found == positions_.end() ? nullptr : &listeners_[found->second];
 }
@@ -123,7 +116,7 @@ void room::prefetch_after(std::size_t position) const noexcept {
 
 // -- events ----------------------------------------------------------------------------
 
-void room::send_event(const shared_text& frame, const session* except) {
+void room::send_event(const shared_text& frame, const recipient* except) {
   const outgoing event{{}, frame};
   if (std::exchange(owes_notices_, false))
     for (auto& x : listeners_) report_missed_events(x);
@@ -135,7 +128,7 @@ void room::send_event(const shared_text& frame, const session* except) {
       who->send(event);
       continue;
     }
-    ++engine_.count.broadcasts_dropped;
+    ++context_.count.broadcasts_dropped;
     owes_notices_ = true;
     if (listeners_[i].missed_events++ == 0) who->left_behind(topic_);
   }
@@ -144,7 +137,7 @@ void room::send_event(const shared_text& frame, const session* except) {
 void room::report_lost_event() {
   ++lost_events_;
   if (lost_timer_.pending()) return;
-  lost_timer_.set(engine_.env.now() + lost_event_delay, [this] {
+  lost_timer_.set(context_.env.now() + lost_event_delay, [this] {
     for (auto& x : listeners_) {
       x.missed_events += lost_events_;
       report_missed_events(x);
@@ -166,7 +159,7 @@ void room::report_missed_events(listener& x) {
     owes_notices_ = true;
     return x.who->left_behind(topic_);
   }
-  ++engine_.count.missed_notices;
+  ++context_.count.missed_notices;
   const auto count = x.gap ? std::nullopt : std::optional{x.missed_events};
   x.missed_events = 0;
   x.gap = false;
@@ -178,10 +171,10 @@ void room::report_missed_events(listener& x) {
 void room::subscribe() {
   subscription_ = next_subscription();
   has_state_ = false;
-  engine_.env.presences().subscribe(topic_, subscription_);
+  context_.env.presences().subscribe(topic_, subscription_);
 }
 
-void room::unsubscribe() { engine_.env.presences().unsubscribe(topic_, subscription_); }
+void room::unsubscribe() { context_.env.presences().unsubscribe(topic_, subscription_); }
 
 void room::on_state(std::vector<presence> all) {
   has_state_ = true;
@@ -211,7 +204,7 @@ void room::on_diff(const topic_diff& x) {
     pending_.add(x);
   else
     summary_.truncated = true;
-  if (!flush_due_) schedule(may_be_half_of_move(x) ? engine_.options.window.settle : millis{0});
+  if (!flush_due_) schedule(may_be_half_of_move(x) ? context_.options.window.settle : millis{0});
 }
 
 // -- flushes ---------------------------------------------------------------------------
@@ -219,24 +212,24 @@ void room::on_diff(const topic_diff& x) {
 // The limit is lower for a topic that is large already, so that a topic near the limit does not
 // send its state again and again.
 bool room::is_large() const noexcept {
-  const auto limit = engine_.options.max_listed;
+  const auto limit = context_.options.max_listed;
   return count_ > (summary_.count ? limit - limit / 10 : limit);
 }
 
 millis room::window() const noexcept {
-  return window_of(count_, listeners_.size(), engine_.options.window);
+  return window_of(count_, listeners_.size(), context_.options.window);
 }
 
 // No list is sent before the presences of the other nodes have arrived. Otherwise clients that
 // reconnect after a restart of the gateway would see everybody leave and come back.
 void room::schedule(millis settle) {
-  if (flush_due_ || !has_state_ || !engine_.caught_up) return;
-  const auto now = engine_.env.now();
+  if (flush_due_ || !has_state_ || !context_.caught_up) return;
+  const auto now = context_.env.now();
   const auto when = flush_time(now, last_flush_, window(), settle);
   if (when > now)
     flush_timer_.set(when, [this] { flush_when_possible(); });
   else
-    engine_.env.post([weak = weak_from_this()] {
+    context_.env.post([weak = weak_from_this()] {
       if (const auto self = weak.lock()) self->flush_when_possible();
     });
   flush_due_ = true;
@@ -244,10 +237,9 @@ void room::schedule(millis settle) {
 
 // Changes that come meanwhile are merged, so an overloaded gateway sends fewer, newer diffs.
 void room::flush_when_possible() {
-  if (pending_.size() * listeners_.size() <= small_diff_changes || engine_.load.has_room())
-    return flush();
+  if (pending_.size() * listeners_.size() <= small_diff_changes || load_.has_room()) return flush();
   flush_due_ = false; // in case `defer` runs out of memory
-  engine_.load.defer([weak = weak_from_this()] {
+  load_.defer([weak = weak_from_this()] {
     if (const auto self = weak.lock()) self->flush();
     return false;
   });
@@ -271,7 +263,7 @@ void room::resend_state_to_all() noexcept {
 
 bool room::leave_behind(listener& x, bool for_a_state) {
   if (!x.who->behind(for_a_state)) return false;
-  ++engine_.count.resyncs;
+  ++context_.count.resyncs;
   x.behind = true;
   x.who->left_behind(topic_);
   return true;
@@ -283,7 +275,7 @@ shared_text room::encode_diff(const gatherer::changes& x) const {
 }
 
 void room::send_changes(const gatherer::changes& changes) {
-  last_flush_ = engine_.env.now();
+  last_flush_ = context_.env.now();
   summary_ = {};
   const auto changed = changes.joins.size() + changes.leaves.size();
   const auto max_changes = 2 * count_ + 64; // beyond this the state is smaller
@@ -309,12 +301,12 @@ void room::send_changes(const gatherer::changes& changes) {
         continue;
       }
       if (!diff.body) {
-        ++engine_.count.diffs_encoded;
+        ++context_.count.diffs_encoded;
         diff.body = encode_diff(changes);
       }
       x.last_flush = previous + 1;
       x.got_diff = true;
-      engine_.count.changes_delivered += changed;
+      context_.count.changes_delivered += changed;
       diff.head = x.head;
       x.who->send(diff);
     }
@@ -333,12 +325,12 @@ void room::catch_up(listener& x, bool needs_state, shared_text& state) {
   const auto missed = needs_state ? std::nullopt : recent_.since(x.last_flush);
   x.last_flush = recent_.newest();
   if (missed) {
-    engine_.count.changes_delivered += missed->joins.size() + missed->leaves.size();
+    context_.count.changes_delivered += missed->joins.size() + missed->leaves.size();
     x.got_diff = true;
     return x.who->send({x.head, encode_diff(*missed), true});
   }
   if (!state) {
-    ++engine_.count.states_encoded;
+    ++context_.count.states_encoded;
     const auto* known = profiles_ ? &profiles_->known : nullptr;
     state = share(encode_tail(topic_, "presence_state", state_json(members_, known)));
   }
@@ -350,7 +342,7 @@ void room::catch_up(listener& x, bool needs_state, shared_text& state) {
 }
 
 void room::send_count() {
-  last_flush_ = engine_.env.now();
+  last_flush_ = context_.env.now();
   const bool first = !summary_.count;
   const bool changed = summary_.joined + summary_.left != 0 || summary_.count != count_;
   has_members_ = false;
@@ -391,7 +383,7 @@ bool room::fetch_profiles() {
   pending_.each_join([&](const presence& x) {
     if (!x.prev_ref || !members_.has_key(x.key)) keys.push_back(x.key);
   });
-  if (!state.complete && engine_.env.now() >= state.retry_at) {
+  if (!state.complete && context_.env.now() >= state.retry_at) {
     state.complete = true;
     for (const auto& [id, x] : members_.entries())
       if (!state.known.contains(id.first)) keys.push_back(id.first);
@@ -407,7 +399,7 @@ bool room::fetch_profiles() {
   const auto late = [weak = weak_from_this()](std::optional<profiles> found) {
     if (const auto self = weak.lock()) self->on_late_profiles(std::move(found));
   };
-  fetch(engine_, keys, in_time, late);
+  fetch(context_, keys, in_time, late);
   return true;
 }
 
@@ -419,12 +411,12 @@ void room::on_profiles(const profiles& found) {
   // Without held changes, a new state has arrived, whose members need profiles first.
   const auto held = std::exchange(state.held, std::nullopt);
   if (held) send_changes(*held);
-  if (!held || !pending_.empty()) schedule(engine_.options.window.settle);
+  if (!held || !pending_.empty()) schedule(context_.options.window.settle);
 }
 
 void room::on_late_profiles(std::optional<profiles> found) {
   auto& state = *profiles_;
-  const auto now = engine_.env.now();
+  const auto now = context_.env.now();
   if (!found) { // a later flush asks again
     state.complete = false;
     state.retry_at = now + profile_retry_delay;
@@ -435,9 +427,9 @@ void room::on_late_profiles(std::optional<profiles> found) {
   if (state.late_timer.pending()) return;
   const instant earliest = state.late_shown_at + windows_between_late_profiles * window();
   state.late_timer.set(std::max(now, earliest), [this] {
-    profiles_->late_shown_at = engine_.env.now();
+    profiles_->late_shown_at = context_.env.now();
     resend_state_to_all();
-    schedule(engine_.options.window.settle);
+    schedule(context_.options.window.settle);
   });
 }
 

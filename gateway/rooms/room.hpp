@@ -10,9 +10,12 @@
 // Thread-safety: the gateway's thread only.
 #pragma once
 
-#include "gateway/engine/engine.hpp"
+#include "gateway/basics/context.hpp"
+#include "gateway/channels/client.hpp"
+#include "gateway/load/load_control.hpp"
 #include "gateway/rooms/member_list.hpp"
 #include "gateway/rooms/recent_changes.hpp"
+#include "gateway/rooms/recipient.hpp"
 #include "gateway/rooms/room_profiles.hpp"
 
 #include <cstdint>
@@ -28,23 +31,23 @@ using shared_text = std::shared_ptr<const std::string>;
 
 class room : public std::enable_shared_from_this<room> {
 public:
-  room(engine&, std::string topic);
+  room(context&, load_control&, std::string topic);
 
   // -- listeners
   /// `repeat_state`: diffs for an earlier channel of this client may have reached the new one.
-  void add_listener(session&, const start_listening&, bool repeat_state);
+  void add_listener(recipient&, const start_listening&, bool repeat_state);
   /// Returns true if the listener was ever sent a diff.
-  bool remove_listener(const session&);
+  bool remove_listener(const recipient&);
   /// Begins to send presences to a listener that had joined without them.
-  void show_presences(const session&);
+  void show_presences(const recipient&);
   /// The client has read its queue, so it gets what it missed.
-  void on_drained(const session&);
-  std::vector<std::shared_ptr<session>> sessions() const;
+  void on_drained(const recipient&);
+  std::vector<recipient*> sessions() const { return sessions_; }
   std::size_t listeners() const noexcept { return listeners_.size(); }
 
   // -- events
   /// Sends a whole frame to all listeners but `except`, which may be null.
-  void send_event(const shared_text& frame, const session* except);
+  void send_event(const shared_text& frame, const recipient* except);
   /// Returns the usage of the clients of other gateways that send events to this topic.
   sender_usage& relayed_usage() noexcept { return relayed_usage_; }
   /// Tells all listeners soon that one event could not be delivered.
@@ -63,7 +66,7 @@ public:
 
 private:
   struct listener {
-    session* who = nullptr;
+    recipient* who = nullptr;
     std::string head; ///< the start of a frame for its channel: `[JOIN_REF,null,`
     instant since{};
     recent_changes::number last_flush = 0; ///< the last flush that it got; 0: it missed a count
@@ -83,7 +86,7 @@ private:
     std::optional<std::size_t> count; ///< the last count that was sent; empty: the topic is listed
   };
 
-  listener* find(const session&);
+  listener* find(const recipient&);
   /// Loads into the cache what a loop over the listeners will soon need.
   void prefetch_after(std::size_t position) const noexcept;
   bool is_large() const noexcept;
@@ -105,7 +108,8 @@ private:
   void resend_state_to_all() noexcept;
   shared_text encode_diff(const gatherer::changes&) const;
 
-  engine& engine_;
+  context& context_;
+  load_control& load_;
   const std::string topic_;
   std::uint64_t subscription_ = 0;
   bool has_state_ = false;   ///< the subscription has delivered its first state
@@ -119,7 +123,7 @@ private:
   std::vector<listener> listeners_;
   std::unordered_map<std::uint64_t, std::size_t> positions_; ///< there, by the id of the session
   /// The sessions of `listeners_` again. Events go through this, which saves a cache miss for each.
-  std::vector<session*> sessions_;
+  std::vector<recipient*> sessions_;
   bool owes_notices_ = false; ///< some listener may not have been told of missed events yet
   instant last_flush_{};
   bool flush_due_ = false;

@@ -1,7 +1,6 @@
 #include "gateway/rooms/rooms.hpp"
 
 #include "gateway/rooms/room.hpp"
-#include "gateway/sessions/session.hpp"
 
 #include <new>
 #include <utility>
@@ -15,8 +14,8 @@ room* rooms::find(const std::string& topic) const {
 
 room& rooms::open(const std::string& topic) {
   if (auto* x = find(topic)) return *x;
-  auto& x = *rooms_.emplace(topic, std::make_shared<room>(engine_, topic)).first->second;
-  engine_.count.rooms = rooms_.size();
+  auto& x = *rooms_.emplace(topic, std::make_shared<room>(context_, load_, topic)).first->second;
+  context_.count.rooms = rooms_.size();
   x.subscribe();
   return x;
 }
@@ -26,25 +25,25 @@ void rooms::close_if_unused(const std::string& topic) {
   if (found == rooms_.end() || found->second->listeners() != 0 || holds_.contains(topic)) return;
   found->second->unsubscribe();
   rooms_.erase(found);
-  engine_.count.rooms = rooms_.size();
+  context_.count.rooms = rooms_.size();
 }
 
-void rooms::listen(session& who, const start_listening& how, bool repeat_state) {
+void rooms::listen(recipient& who, const start_listening& how, bool repeat_state) {
   open(how.topic).add_listener(who, how, repeat_state);
 }
 
-bool rooms::unlisten(const session& who, const std::string& topic) {
+bool rooms::unlisten(const recipient& who, const std::string& topic) {
   auto* x = find(topic);
   const bool got_diff = x != nullptr && x->remove_listener(who);
   close_if_unused(topic);
   return got_diff;
 }
 
-void rooms::show_presences(const session& who, const std::string& topic) {
+void rooms::show_presences(const recipient& who, const std::string& topic) {
   if (auto* x = find(topic)) x->show_presences(who);
 }
 
-void rooms::on_drained(const session& who, const std::string& topic) {
+void rooms::on_drained(const recipient& who, const std::string& topic) {
   if (auto* x = find(topic)) x->on_drained(who);
 }
 
@@ -65,15 +64,15 @@ std::size_t rooms::listeners(const std::string& topic) const {
 }
 
 bool rooms::admits(load_control::source from, sender_usage& usage, std::size_t cost) {
-  if (engine_.load.admits_client_event(from, usage, cost)) return true;
-  ++engine_.count.events_shed;
-  engine_.report_overload("clients send more events than it can deliver, so events from the "
-                          "busiest senders are dropped: add gateways, or lower --update-rate");
+  if (load_.admits_client_event(from, usage, cost)) return true;
+  ++context_.count.events_shed;
+  context_.report_overload("clients send more events than it can deliver, so events from the "
+                           "busiest senders are dropped: add gateways, or lower --update-rate");
   return false;
 }
 
 bool rooms::admits_event(const std::string& topic, std::size_t bytes, sender_usage& usage) {
-  return !engine_.load.is_shedding()
+  return !load_.is_shedding()
          || admits(load_control::source::channel, usage, bytes * listeners(topic));
 }
 
@@ -86,7 +85,7 @@ void rooms::send_relayed_event(const std::string& topic, std::string_view tail) 
     x->report_lost_event();
 }
 
-void rooms::send_event(const std::string& topic, std::string_view tail, const session* except) {
+void rooms::send_event(const std::string& topic, std::string_view tail, const recipient* except) {
   auto* x = find(topic);
   if (x == nullptr) return;
   constexpr std::string_view head = "[null,null,";
@@ -96,7 +95,7 @@ void rooms::send_event(const std::string& topic, std::string_view tail, const se
     frame->append(head).append(tail);
     x->send_event(std::move(frame), except);
   } catch (const std::bad_alloc&) { // Some listeners may have the event, so it cannot be repeated.
-    ++engine_.count.broadcasts_dropped;
+    ++context_.count.broadcasts_dropped;
     x->report_lost_event();
   }
 }
@@ -128,14 +127,14 @@ void rooms::on_refused(const std::string& topic, std::uint64_t subscription,
       why.code == errc::limit_reached
           ? "the tracker has too many subscriptions: raise max_subscriptions, or add gateways"
           : "the tracker cannot deliver the presences of this topic now: join again";
-  engine_.report_refusal("subscription", message);
-  for (const auto& who : x->sessions()) {
-    ++engine_.count.refused_subscriptions;
+  context_.report_refusal("subscription", message);
+  for (auto* who : x->sessions()) {
+    ++context_.count.refused_subscriptions;
     who->fail_channel(topic, why.error, message);
   }
   if (auto* held = find(topic)) held->unsubscribe();
   rooms_.erase(topic); // even if presences linger in it: the next listener must subscribe anew
-  engine_.count.rooms = rooms_.size();
+  context_.count.rooms = rooms_.size();
 }
 
 void rooms::flush_all() {

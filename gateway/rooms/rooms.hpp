@@ -4,7 +4,10 @@
 // Thread-safety: the gateway's thread only.
 #pragma once
 
-#include "gateway/engine/engine.hpp"
+#include "gateway/basics/context.hpp"
+#include "gateway/channels/client.hpp"
+#include "gateway/load/load_control.hpp"
+#include "gateway/rooms/recipient.hpp"
 
 #include <memory>
 #include <string>
@@ -17,14 +20,14 @@ class room;
 
 class rooms final : public event_gate {
 public:
-  explicit rooms(engine& e) : engine_(e) {}
+  rooms(context& c, load_control& load) : context_(c), load_(load) {}
 
   // -- listeners; see the functions of `room`
-  void listen(session&, const start_listening&, bool repeat_state);
+  void listen(recipient&, const start_listening&, bool repeat_state);
   /// Returns true if the listener was ever sent a diff.
-  bool unlisten(const session&, const std::string& topic);
-  void show_presences(const session&, const std::string& topic);
-  void on_drained(const session&, const std::string& topic);
+  bool unlisten(const recipient&, const std::string& topic);
+  void show_presences(const recipient&, const std::string& topic);
+  void on_drained(const recipient&, const std::string& topic);
   /// A room is kept without listeners while presences linger in it, to notice their successors.
   void retain(const std::string& topic);
   void release(const std::string& topic);
@@ -35,7 +38,8 @@ public:
   /// Sends the event of a client of another gateway, or sheds it and tells the listeners.
   void send_relayed_event(const std::string& topic, std::string_view tail);
   /// Sends an event to all local listeners but `except`. `tail`: see `encode_tail`.
-  void send_event(const std::string& topic, std::string_view tail, const session* except = nullptr);
+  void send_event(const std::string& topic, std::string_view tail,
+                  const recipient* except = nullptr);
   void report_lost_event(const std::string& topic);
   void report_gap(instant until);
 
@@ -52,7 +56,8 @@ private:
   room& open(const std::string& topic);
   void close_if_unused(const std::string& topic);
 
-  engine& engine_;
+  context& context_;
+  load_control& load_;
   std::unordered_map<std::string, std::shared_ptr<room>> rooms_;
   std::unordered_map<std::string, std::size_t> holds_; ///< calls of `retain`, by topic
 };

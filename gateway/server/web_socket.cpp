@@ -75,7 +75,7 @@ public:
         unread_(c.slow),
         reader_(8 * c.options.max_message_bytes),
         messages_(c.options.message_rate),
-        session_(std::make_shared<session>(c, *this, std::move(who))) {
+        session_(std::make_shared<session>(*c.sessions, *this, std::move(who))) {
     ++core_.count.connections;
     core_.sockets.insert(this);
   }

@@ -40,17 +40,16 @@ client_setup with_gate(client_setup how, event_gate& gate) {
 
 } // namespace
 
-session::session(engine& e, transport& to, visitor who)
-    : engine_(e),
-      id_(++e.last_session_id),
-      to_(&to),
-      form_(who.how.form),
-      client_(e.options.client, std::move(who.rights), [&e] { return e.env.random_hex(16); },
-              with_gate(std::move(who.how), *e.topics)),
-      expiry_(e.timers),
-      wake_(e.timers),
-      leave_(e.timers) {
-  engine_.sessions.emplace(id_, this);
+session::session(session_table& table, transport& to, visitor who)
+    : recipient(table.context_, table.slow_, table.version_1_, ++table.last_id_, to, who.how.form),
+      table_(table),
+      client_(context_.options.client, std::move(who.rights),
+              [&env = context_.env] { return env.random_hex(16); },
+              with_gate(std::move(who.how), table.topics_)),
+      expiry_(context_.timers),
+      wake_(context_.timers),
+      leave_(context_.timers) {
+  table_.all_.emplace(id_, this);
 }
 
 // NOLINTNEXTLINE(bugprone-exception-escape): std::bad_alloc only
@@ -61,33 +60,33 @@ void session::begin() {
   const auto& expires = client_.rights().expires;
   if (!expires || to_ == nullptr) return;
   // In milliseconds: a time far ahead would overflow in nanoseconds.
-  const auto left = std::chrono::milliseconds{*expires} - engine_.env.wall_time();
+  const auto left = std::chrono::milliseconds{*expires} - context_.env.wall_time();
   // Timers count in nanoseconds, so a time that is years away is not set.
   if (left > std::chrono::hours{24 * 365}) return;
-  expiry_.set(engine_.env.now() + std::max(left, millis{0}), [this] {
-    ++engine_.count.closed_expired;
+  expiry_.set(context_.env.now() + std::max(left, millis{0}), [this] {
+    ++context_.count.closed_expired;
     shared_from_this()->close(1008, "the token has expired");
   });
 }
 
 void session::receive(std::string_view text) {
   if (to_ == nullptr) return;
-  ++engine_.count.messages_in;
-  carry_out(text.size() > engine_.options.max_message_bytes
+  ++context_.count.messages_in;
+  carry_out(text.size() > context_.options.max_message_bytes
                 ? client::reject(text, "too_large", too_large(), client_.form())
-                : client_.receive(text, engine_.env.now()));
+                : client_.receive(text, context_.env.now()));
 }
 
 void session::receive_binary(std::string_view bytes) {
   if (to_ == nullptr) return;
-  ++engine_.count.messages_in;
-  carry_out(bytes.size() > engine_.options.max_message_bytes
+  ++context_.count.messages_in;
+  carry_out(bytes.size() > context_.options.max_message_bytes
                 ? client::reject_binary(bytes, "too_large", too_large())
-                : client_.receive_binary(bytes, engine_.env.now()));
+                : client_.receive_binary(bytes, context_.env.now()));
 }
 
 std::string session::too_large() const {
-  return "a message must have at most " + std::to_string(engine_.options.max_message_bytes)
+  return "a message must have at most " + std::to_string(context_.options.max_message_bytes)
          + " bytes (--max-message-bytes)";
 }
 
@@ -96,7 +95,7 @@ void session::carry_out(actions all) {
     if (to_ == nullptr) return;
     std::visit([this](auto& one) { on(one); }, x);
   }
-  engine_.count.channels += client_.channels() - channels_;
+  context_.count.channels += client_.channels() - channels_;
   channels_ = client_.channels();
   arm();
 }
@@ -104,11 +103,11 @@ void session::carry_out(actions all) {
 void session::arm() {
   const auto when = client_.wake_time();
   if (!when || (wake_.pending() && wake_.due() <= *when)) return;
-  wake_.set(*when, [this] { shared_from_this()->carry_out(client_.wake(engine_.env.now())); });
+  wake_.set(*when, [this] { shared_from_this()->carry_out(client_.wake(context_.env.now())); });
 }
 
 member_id session::member() {
-  if (member_ == 0) member_ = engine_.env.presences().add_member();
+  if (member_ == 0) member_ = context_.env.presences().add_member();
   return member_;
 }
 
@@ -118,29 +117,29 @@ void session::on(send_text& x) {
 }
 
 bool session::rejects_joins() {
-  if (engine_.env.presences().waiting_operations() < engine_.capacity.tracker_operations) return false;
-  ++engine_.count.refused_tracker_behind;
-  engine_.report_overload(tracker_behind_text);
+  if (context_.env.presences().waiting_operations() < context_.capacity.tracker_operations) return false;
+  ++context_.count.refused_tracker_behind;
+  context_.report_overload(tracker_behind_text);
   return true;
 }
 
 void session::on(start_listening& x) {
   if (!client_.has_channel(x.channel)) return;
-  if (engine_.topics->listeners(x.topic) == 0 && rejects_joins())
+  if (table_.topics_.listeners(x.topic) == 0 && rejects_joins())
     return fail_channel(x.topic, "overloaded", tracker_behind_text);
-  const auto oldest = engine_.env.now() - unread_diff_time;
+  const auto oldest = context_.env.now() - unread_diff_time;
   std::erase_if(recently_left_, [&](const auto& left) { return left.first < oldest; });
   const bool rejoins =
       std::erase_if(recently_left_, [&](const auto& left) { return left.second == x.topic; }) != 0;
-  engine_.topics->listen(*this, x, rejoins);
+  table_.topics_.listen(*this, x, rejoins);
 }
 
 void session::on(stop_listening& x) {
   left_behind_.erase(x.topic);
-  if (!engine_.topics->unlisten(*this, x.topic)) return;
-  if (recently_left_.size() >= engine_.options.client.max_channels)
+  if (!table_.topics_.unlisten(*this, x.topic)) return;
+  if (recently_left_.size() >= context_.options.client.max_channels)
     recently_left_.erase(recently_left_.begin());
-  recently_left_.emplace_back(engine_.env.now(), std::move(x.topic));
+  recently_left_.emplace_back(context_.env.now(), std::move(x.topic));
 }
 
 void session::fail_channel(const std::string& topic, std::string_view code,
@@ -150,7 +149,7 @@ void session::fail_channel(const std::string& topic, std::string_view code,
 
 void session::on(start_tracking& x) {
   if (!leaving_.contains({x.topic, x.key}) && rejects_joins()) {
-    carry_out(client_.tracked(x.channel, {{}, "overloaded"}, engine_.env.now()));
+    carry_out(client_.tracked(x.channel, {{}, "overloaded"}, context_.env.now()));
     // realtime-js does not repeat a track, but tracks again after it has rejoined.
     if (client_.has_channel(x.channel)) fail_channel(x.topic, "overloaded", tracker_behind_text);
     return;
@@ -159,11 +158,11 @@ void session::on(start_tracking& x) {
     auto self = weak.lock();
     if (!self || self->to_ == nullptr) return;
     self->to_->together([&] {
-      self->carry_out(self->client_.tracked(id, a, self->engine_.env.now()));
+      self->carry_out(self->client_.tracked(id, a, self->context_.env.now()));
     });
   };
-  engine_.topics->show_presences(*this, x.topic);
-  auto& tracker = engine_.env.presences();
+  table_.topics_.show_presences(*this, x.topic);
+  auto& tracker = context_.env.presences();
   const lingering_members::place place{x.topic, x.key};
   if (leaving_.erase(place) != 0) {
     tracker.update(member(), x.topic, x.key, x.meta,
@@ -176,26 +175,26 @@ void session::on(start_tracking& x) {
                    });
     return;
   }
-  const auto former = engine_.lingering.replace(place);
+  const auto former = table_.lingering_.replace(place);
   if (former == 0)
     return tracker.track(member(), x.topic, x.key, std::move(x.meta), std::move(answer));
   tracker.track(member(), x.topic, x.key, std::move(x.meta),
-                [&e = engine_, place, former, answer](const tracker_answer& a) {
+                [&e = table_, place, former, answer](const tracker_answer& a) {
                   if (a.error.empty())
-                    e.env.presences().untrack(former, place.first, place.second);
+                    e.context_.env.presences().untrack(former, place.first, place.second);
                   else
-                    e.lingering.keep(place, former);
+                    e.lingering_.keep(place, former);
                   answer(a);
                 });
 }
 
 void session::on(stop_tracking& x) {
-  if (const auto waiting = engine_.updates.cancel(waiting_updates_, x.topic))
+  if (const auto waiting = table_.updates_.cancel(waiting_updates_, x.topic))
     carry_out(client_.replaced(*waiting));
   leaving_.emplace(std::move(x.topic), std::move(x.key));
   if (leave_.pending()) return;
-  leave_.set(std::chrono::ceil<delay_end>(engine_.env.now() + leave_delay), [this] {
-    if (!leaving_.empty()) engine_.report_departure(member_, "the client left the channel");
+  leave_.set(std::chrono::ceil<delay_end>(context_.env.now() + leave_delay), [this] {
+    if (!leaving_.empty()) context_.report_departure(member_, "the client left the channel");
     untrack_leaving();
   });
 }
@@ -203,53 +202,54 @@ void session::on(stop_tracking& x) {
 void session::untrack_leaving() {
   leave_.cancel();
   for (const auto& [topic, key] : std::exchange(leaving_, {}))
-    engine_.env.presences().untrack(member_, topic, key);
+    context_.env.presences().untrack(member_, topic, key);
 }
 
 void session::on(update_meta& x) {
   // In an overload, several updates are read at once, and only the last of them is of use.
-  const bool overloaded = engine_.load.is_shedding();
-  if (!overloaded && engine_.updates.try_start()) return start_update(std::move(x));
-  if (engine_.updates.size() == 0) engine_.env.post([&e = engine_] { e.start_waiting_updates(); });
-  if (const auto older = engine_.updates.push(waiting_updates_, std::move(x))) {
-    ++engine_.count.updates_replaced;
-    if (overloaded) engine_.report_overload(updates_replaced_text);
+  const bool overloaded = table_.load_.is_shedding();
+  if (!overloaded && table_.updates_.try_start()) return start_update(std::move(x));
+  if (table_.updates_.size() == 0) context_.env.post([&e = table_] { e.start_waiting_updates(); });
+  if (const auto older = table_.updates_.push(waiting_updates_, std::move(x))) {
+    ++context_.count.updates_replaced;
+    if (overloaded) context_.report_overload(updates_replaced_text);
     carry_out(client_.replaced(*older));
   }
 }
 
 void session::start_update(update_meta&& x) try {
-  auto answered = [&e = engine_, id = id_, channel = x.channel, topic = x.topic,
+  auto answered = [&e = table_, id = id_, channel = x.channel, topic = x.topic,
                    ref = std::move(x.ref)](const tracker_answer& answer) {
-    e.updates.finish();
+    e.updates_.finish();
     e.start_waiting_updates();
-    if (const auto found = e.sessions.find(id); found != e.sessions.end())
+    if (const auto found = e.all_.find(id); found != e.all_.end())
       found->second->carry_out(found->second->client_.updated(channel, topic, ref, answer));
   };
-  engine_.env.presences().update(member(), std::move(x.topic), std::move(x.key), std::move(x.meta),
+  context_.env.presences().update(member(), std::move(x.topic), std::move(x.key), std::move(x.meta),
                                  std::move(answered));
 } catch (...) { // out of memory: no answer will come
-  engine_.updates.finish();
+  table_.updates_.finish();
   throw;
 }
 
 void session::on(broadcast& x) {
-  broadcast_client_event(engine_, x.topic, x.tail, x.to_sender ? nullptr : this);
+  table_.events_.send_client_event(x.topic, x.tail, x.to_sender ? nullptr : this);
 }
 
 void session::on(ask_application& x) {
   // The application may destroy the answer in any thread, but sessions end in this one.
-  auto conclude = [post = engine_.env.remote_post(), weak = weak_from_this(), id = x.channel,
+  auto conclude = [post = context_.env.remote_post(), weak = weak_from_this(), id = x.channel,
                    number = x.number](answer::outcome how) {
     post([weak, id, number, how = std::move(how)] {
       auto self = weak.lock();
       if (self && self->to_ != nullptr)
         self->carry_out(
-            self->client_.answered(id, number, how, self->engine_.env.now()));
+            self->client_.answered(id, number, how, self->context_.env.now()));
     });
   };
-  auto tell = [post = engine_.env.remote_post(), &c = engine_, topic = x.what.topic](std::string event, meta payload) {
-    post([&c, topic, event = std::move(event), payload = std::move(payload)] {
+  auto tell = [post = context_.env.remote_post(), &c = context_, &events = table_.events_,
+               topic = x.what.topic](std::string event, meta payload) {
+    post([&c, &events, topic, event = std::move(event), payload = std::move(payload)] {
       const auto read = payload.valid()
                             ? read_event(c.options, topic, event, payload.to_json(),
                                          c.env.peers().max_bytes())
@@ -257,27 +257,27 @@ void session::on(ask_application& x) {
       if (const auto* wrong = std::get_if<problem>(&read))
         c.warn("the event \"" + event + "\": " + wrong->message);
       else // The gateway has admitted the request that causes it, so it does not wait.
-        broadcast_client_event(c, topic, std::get<backend_event>(read).tail, nullptr);
+        events.send_client_event(topic, std::get<backend_event>(read).tail, nullptr);
     });
   };
   const answer to(std::move(conclude), std::move(tell));
-  const auto& o = engine_.options;
+  const auto& o = context_.options;
   const bool joins = x.number == 0;
-  if (!engine_.call_handler(joins ? "joins" : "events", [&] { (joins ? o.joins : o.events)(x.what, to); }))
+  if (!context_.call_handler(joins ? "joins" : "events", [&] { (joins ? o.joins : o.events)(x.what, to); }))
     to.refuse("internal");
 }
 
 void session::on(list_page& x) {
-  if (!engine_.options.fetch) return answer_page(x, nullptr);
-  auto keys = page_keys(engine_.env.presences().list(x.topic), x.after, x.limit);
+  if (!context_.options.fetch) return answer_page(x, nullptr);
+  auto keys = page_keys(context_.env.presences().list(x.topic), x.after, x.limit);
   if (keys.empty()) return answer_page(x, nullptr);
-  fetch(engine_, keys, [weak = weak_from_this(), x](const profiles& found) {
+  fetch(context_, keys, [weak = weak_from_this(), x](const profiles& found) {
     if (auto self = weak.lock()) self->answer_page(x, &found);
   });
 }
 
 void session::answer_page(const list_page& x, const profiles* known) {
-  const auto all = engine_.env.presences().list(x.topic);
+  const auto all = context_.env.presences().list(x.topic);
   const auto page = page_json(all, x.after, x.limit, known);
   std::string response = R"({"presences":)" + page.presences + R"(,"next":)";
   if (page.next.empty())
@@ -291,9 +291,9 @@ void session::answer_page(const list_page& x, const profiles* known) {
 void session::on(close_connection& x) { close(x.code, x.why); }
 
 void session::on(const refused& x) {
-  auto& c = engine_.count;
+  auto& c = context_.count;
   if (!x.text.empty())
-    engine_.report_refusal(x.why == refused::what::frame ? "bad_frame" : "missing_right", x.text);
+    context_.report_refusal(x.why == refused::what::frame ? "bad_frame" : "missing_right", x.text);
   switch (x.why) {
   case refused::what::unauthorized:
     ++c.refused_unauthorized;
@@ -328,9 +328,9 @@ void session::disconnect() {
 void session::remove(const std::string& topic, const std::string& key) {
   auto all = client_.close_channel(topic, key);
   if (all.empty()) return;
-  ++engine_.count.removed;
+  ++context_.count.removed;
   carry_out(std::move(all));
-  if (!leaving_.empty()) engine_.report_departure(member_, "removed by the application");
+  if (!leaving_.empty()) context_.report_departure(member_, "removed by the application");
   untrack_leaving();
 }
 
@@ -338,52 +338,34 @@ void session::ended(std::string_view reason) {
   if (to_ == nullptr) return;
   // A presence with a random key would be shown beside its successor, which gets another key.
   std::vector<lingering_members::place> kept;
-  const bool lingers = engine_.options.leave_grace.count() != 0 && !engine_.stopping;
+  const bool lingers = context_.options.leave_grace.count() != 0 && !context_.stopping;
   for (auto& x : client_.presences()) {
-    if ((lingers || engine_.stopping) && client_.is_anonymous(x.first))
+    if ((lingers || context_.stopping) && client_.is_anonymous(x.first))
       leaving_.insert(std::move(x));
     else if (lingers)
       kept.push_back(std::move(x));
   }
-  for (const auto& [topic, key] : kept) engine_.topics->retain(topic);
+  for (const auto& [topic, key] : kept) table_.topics_.retain(topic);
   carry_out(client_.ended());
   to_ = nullptr;
   left_behind_.clear();
   wake_.cancel();
   expiry_.cancel();
-  engine_.sessions.erase(id_);
-  engine_.updates.cancel_all(waiting_updates_);
+  table_.all_.erase(id_);
+  table_.updates_.cancel_all(waiting_updates_);
   if (member_ == 0) return;
-  engine_.report_departure(member_, reason);
+  context_.report_departure(member_, reason);
   untrack_leaving();
   if (kept.empty())
-    engine_.env.presences().end_member(member_);
+    context_.env.presences().end_member(member_);
   else
-    engine_.linger(member_, kept);
+    table_.linger(member_, kept);
   member_ = 0;
-}
-
-bool session::behind(bool for_a_state) const noexcept {
-  if (to_ == nullptr) return true;
-  const auto x = to_->waiting();
-  if (x.all == 0) return false;
-  const auto limit = engine_.options.max_waiting_bytes;
-  return x.all - x.states >= engine_.slow.allowance() || (for_a_state && x.all >= limit);
-}
-
-void session::send(const outgoing& x) {
-  if (to_ == nullptr) return;
-  const auto pass_on = [this](const outgoing& frame) {
-    ++engine_.count.messages_out;
-    engine_.count.bytes_out += frame.size();
-    to_->send(frame);
-  };
-  form() == serializer::v1 ? pass_on(engine_.version_1.of(x)) : pass_on(x);
 }
 
 void session::drained() {
   if (left_behind_.empty()) return;
-  for (const auto& topic : std::exchange(left_behind_, {})) engine_.topics->on_drained(*this, topic);
+  for (const auto& topic : std::exchange(left_behind_, {})) table_.topics_.on_drained(*this, topic);
 }
 
 } // namespace rollcall::gateway

@@ -6,7 +6,8 @@
 
 #include "gateway/basics/transport.hpp"
 #include "gateway/channels/client.hpp"
-#include "gateway/engine/engine.hpp"
+#include "gateway/rooms/recipient.hpp"
+#include "gateway/sessions/session_table.hpp"
 
 #include <memory>
 #include <set>
@@ -23,10 +24,10 @@ struct visitor {
   client_setup how{};
 };
 
-class session : public std::enable_shared_from_this<session> {
+class session final : public recipient, public std::enable_shared_from_this<session> {
 public:
   /// Requires that `to` is valid until `ended` has returned.
-  session(engine&, transport& to, visitor);
+  session(session_table&, transport& to, visitor);
   ~session();
   /// Starts the timer of the grant, in place of that of an earlier one.
   void begin();
@@ -37,8 +38,8 @@ public:
   /// `reason` is for `gateway_options::departed`.
   void ended(std::string_view reason = "the client closed the connection");
   void close(std::uint16_t code, const std::string& why);
-  /// Ends a channel with `phx_error`, so that the client joins it again.
-  void fail_channel(const std::string& topic, std::string_view code, std::string_view message);
+  void fail_channel(const std::string& topic, std::string_view code,
+                    std::string_view message) override;
   /// Topic and key of each presence of the client.
   auto presences() const { return client_.presences(); }
   auto topics() const { return client_.topics(); }
@@ -52,21 +53,6 @@ public:
   /// Passes an update on to the tracker. Requires that `update_queue` has let it start.
   void start_update(update_meta&&);
 
-  std::uint64_t id() const noexcept { return id_; }
-  serializer form() const noexcept { return form_; }
-
-  // -- for rooms
-  /// Returns true if the queue has reached its limit. States of topics count only if another one
-  /// is to be sent: what comes after a large state can still wait behind it.
-  bool behind(bool for_a_state = false) const noexcept;
-  void send(const outgoing&);
-  /// Loads what `send` will need into the cache.
-  void prefetch_transport() const noexcept {
-    __builtin_prefetch(to_);
-    if (to_ != nullptr) __builtin_prefetch(reinterpret_cast<const char*>(to_) + 64);
-  }
-  /// Records that the topic has more to send when the queue is empty.
-  void left_behind(const std::string& topic) { left_behind_.insert(topic); }
   /// The transport has sent its queue.
   void drained();
 
@@ -92,14 +78,10 @@ private:
   void on(const refused&);
   member_id member();
 
-  engine& engine_;
-  const std::uint64_t id_;
-  transport* to_;
-  const serializer form_; ///< beside `to_`, since each message to a client needs both
+  session_table& table_;
   client client_;
   member_id member_ = 0;
   update_queue::sender waiting_updates_{this};
-  std::set<std::string> left_behind_;
   std::size_t channels_ = 0; // as in the counters
   timer expiry_;
   timer wake_; ///< runs if what waits in the client is due

@@ -5,6 +5,7 @@
 
 #include "gateway/auth/rules.hpp"
 #include "gateway/basics/rate_table.hpp"
+#include "gateway/channels/client.hpp"
 #include "gateway/engine/engine.hpp"
 #include "gateway/net/doorbell.hpp"
 #include "gateway/net/event_loop.hpp"

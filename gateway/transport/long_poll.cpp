@@ -53,19 +53,20 @@ std::string no_messages(const std::string& token) {
 
 class long_poll_session : public transport, public std::enable_shared_from_this<long_poll_session> {
 public:
-  long_poll_session(engine& e, std::string token, visitor who)
-      : engine_(e),
+  long_poll_session(context& e, long_polls& owner, std::string token, visitor who)
+      : context_(e),
+        owner_(owner),
         token_(std::move(token)),
         timer_(e.timers),
-        unread_(e.slow),
-        pressure_(e.polls->backpressure()),
+        unread_(owner.slow_),
+        pressure_(owner.backpressure_),
         messages_(e.options.message_rate),
-        session_(std::make_shared<session>(e, *this, std::move(who))) {
-    ++engine_.count.long_polls;
+        session_(std::make_shared<session>(owner.clients_, *this, std::move(who))) {
+    ++context_.count.long_polls;
   }
   ~long_poll_session() override {
     session_->ended();
-    --engine_.count.long_polls;
+    --context_.count.long_polls;
   }
 
   void begin() {
@@ -80,7 +81,7 @@ public:
     count_unread();
     // Respond a moment later, so that one response contains messages that come together.
     if (!poll_ || answering_) return;
-    engine_.env.post([self = shared_from_this()] {
+    context_.env.post([self = shared_from_this()] {
       self->answering_ = false;
       if (!self->queue_.empty()) self->answer();
     });
@@ -88,12 +89,12 @@ public:
   }
   void close(std::uint16_t, const std::string&) override {
     if (std::exchange(closed_, true)) return;
-    closed_at_ = engine_.env.now();
+    closed_at_ = context_.env.now();
     pressure_.release();
     // The last messages, such as the order to stay away, must reach the client first.
-    says_farewell_ = !queue_.empty() && !engine_.stopping;
+    says_farewell_ = !queue_.empty() && !context_.stopping;
     // Otherwise the next poll gets 410, and the client rejoins.
-    if (!says_farewell_) engine_.env.post([self = shared_from_this()] { self->end(); });
+    if (!says_farewell_) context_.env.post([self = shared_from_this()] { self->end(); });
   }
   waiting_bytes waiting() const noexcept override { return queue_.waiting(); }
 
@@ -105,12 +106,12 @@ public:
     via_ = via;
     poll_ = std::move(to);
     ++polls_;
-    if (closed_ && engine_.env.now() - closed_at_ > engine_.options.poll_window * 3 / 2) {
+    if (closed_ && context_.env.now() - closed_at_ > context_.options.poll_window * 3 / 2) {
       end(); // polling must not keep a closed session
       return polls_;
     }
     const auto verdict = queue_.on_poll(position);
-    if (verdict == poll_queue::verdict::proceed) pressure_.on_acknowledged(engine_.env.now());
+    if (verdict == poll_queue::verdict::proceed) pressure_.on_acknowledged(context_.env.now());
     count_unread();
     switch (verdict) {
     case poll_queue::verdict::broken:
@@ -121,7 +122,7 @@ public:
       watch();
       return polls_;
     case poll_queue::verdict::repeat:
-      ++engine_.count.polls_repeated;
+      ++context_.count.polls_repeated;
       break;
     case poll_queue::verdict::proceed:
       break;
@@ -131,7 +132,7 @@ public:
     else if (closed_)
       arm(says_farewell_ ? farewell_time : millis{0}, [](long_poll_session& x) { x.end(); });
     else
-      arm(engine_.options.poll_window, [](long_poll_session& x) { x.answer(); });
+      arm(context_.options.poll_window, [](long_poll_session& x) { x.answer(); });
     session_->drained();
     return polls_;
   }
@@ -153,14 +154,14 @@ public:
 
   int post(std::string_view body) {
     while (!body.empty() && !closed_) {
-      if (replies_wait(engine_.slow.allowance(), queue_.waiting())) return 429;
+      if (replies_wait(owner_.slow_.allowance(), queue_.waiting())) return 429;
       auto end = body.find('\n');
       auto line = body.substr(0, end);
       body.remove_prefix(end == std::string_view::npos ? body.size() : end + 1);
       if (!line.empty() && line.back() == '\r') line.remove_suffix(1);
       if (line.empty()) continue;
-      if (!messages_.take(engine_.env.now())) {
-        ++engine_.count.throttled;
+      if (!messages_.take(context_.env.now())) {
+        ++context_.count.throttled;
         return 429;
       }
       // phoenix.js sends binary messages as base64. Others begin with a bracket.
@@ -179,7 +180,7 @@ public:
     come_back();
     if (poll_) std::exchange(poll_, nullptr)(status(410));
     session_->ended(reason);
-    engine_.polls->forget(token_);
+    owner_.forget(token_);
   }
 
 private:
@@ -187,20 +188,20 @@ private:
     const auto bytes = queue_.waiting().all - queue_.waiting().states;
     unread_.set(bytes);
     // The last quarter of the queue is left to diffs and to events of clients, which do not wait.
-    if (closed_ || bytes < engine_.slow.share() / 4 * 3) return;
-    if (const auto now = engine_.env.now(); pressure_.may_hold(now))
+    if (closed_ || bytes < owner_.slow_.share() / 4 * 3) return;
+    if (const auto now = context_.env.now(); pressure_.may_hold(now))
       pressure_.hold(session_->topics(), now);
   }
 
   void wait_for_client() {
     come_back();
     places_ = session_->presences();
-    for (const auto& x : places_) engine_.polls->abandoned_.emplace(x, weak_from_this());
+    for (const auto& x : places_) owner_.abandoned_.emplace(x, weak_from_this());
     arm(abandoned_time, [](long_poll_session& x) { x.end(); });
   }
 
   void come_back() {
-    auto& all = engine_.polls->abandoned_;
+    auto& all = owner_.abandoned_;
     for (const auto& place : std::exchange(places_, {}))
       for (auto [x, last] = all.equal_range(place); x != last;)
         x = x->second.lock().get() == this ? all.erase(x) : std::next(x);
@@ -221,21 +222,22 @@ private:
     });
     std::string out = messages.empty() ? R"({"status":204,"token":")" : R"({"status":200,"token":")";
     out.append(token_for(position)).append(R"(","messages":[)").append(messages).append("]}");
-    pressure_.on_response(engine_.env.now());
+    pressure_.on_response(context_.env.now());
     watch();
     std::exchange(poll_, nullptr)(std::move(out));
   }
 
   // Without a poll for one and a half windows the client is gone.
   void watch() {
-    arm(engine_.options.poll_window * 3 / 2, [](long_poll_session& x) { x.end(); });
+    arm(context_.options.poll_window * 3 / 2, [](long_poll_session& x) { x.end(); });
   }
 
   void arm(std::chrono::milliseconds time, void (*then)(long_poll_session&)) {
-    timer_.set(engine_.env.now() + time, [this, then] { then(*shared_from_this()); });
+    timer_.set(context_.env.now() + time, [this, then] { then(*shared_from_this()); });
   }
 
-  engine& engine_;
+  context& context_;
+  long_polls& owner_;
   const std::string token_;
   timer timer_;
   slow_clients::entry unread_;
@@ -252,7 +254,9 @@ private:
   bool says_farewell_ = false; // it was closed with messages that the client must handle
 };
 
-long_polls::long_polls(engine& e) : engine_(e), others_(e) {}
+long_polls::long_polls(context& c, session_table& clients, slow_clients& slow,
+                       poll_backpressure& backpressure)
+    : context_(c), clients_(clients), slow_(slow), backpressure_(backpressure), others_(c, *this) {}
 long_polls::~long_polls() = default;
 
 bool long_polls::is_token(std::string_view x) noexcept {
@@ -265,7 +269,7 @@ bool long_polls::is_token(std::string_view x) noexcept {
 }
 
 bool long_polls::is_here(std::string_view token) const noexcept {
-  return is_token(token) && gateway_of(token) == engine_.name;
+  return is_token(token) && gateway_of(token) == context_.name;
 }
 
 std::shared_ptr<long_poll_session> long_polls::find(std::string_view token) const {
@@ -280,9 +284,9 @@ std::shared_ptr<long_poll_session> long_polls::find(std::string_view token) cons
 }
 
 void long_polls::begin(visitor who, const respond& to) {
-  const auto session = engine_.env.random_hex(name_digits);
-  const auto token = with_cursor(engine_.name + '-' + session + '-' + engine_.env.random_hex(secret_digits), 0);
-  auto x = std::make_shared<long_poll_session>(engine_, token, std::move(who));
+  const auto session = context_.env.random_hex(name_digits);
+  const auto token = with_cursor(context_.name + '-' + session + '-' + context_.env.random_hex(secret_digits), 0);
+  auto x = std::make_shared<long_poll_session>(context_, *this, token, std::move(who));
   sessions_.emplace(session, x);
   x->begin();
   to(R"({"status":410,"token":")" + token + R"(","messages":[]})");
@@ -291,7 +295,7 @@ void long_polls::begin(visitor who, const respond& to) {
 std::uint64_t long_polls::poll(const std::string& token, answer to, const std::string& via) {
   if (const auto x = find(token)) return x->poll(cursor_of(token), std::move(to), via);
   if (is_token(token) && !is_here(token)) {
-    if (!engine_.stopping) return others_.poll(std::string{gateway_of(token)}, token, std::move(to));
+    if (!context_.stopping) return others_.poll(std::string{gateway_of(token)}, token, std::move(to));
     to(no_messages(token)); // it polls another gateway
     return 0;
   }

@@ -43,10 +43,9 @@ public:
   using answer = poll_relay::answer;
   using place = std::pair<std::string, std::string>; ///< topic and key
 
-  explicit long_polls(engine&);
+  long_polls(context&, session_table&, slow_clients&, poll_backpressure&);
   ~long_polls();
   poll_relay& forwarder() noexcept { return others_; }
-  poll_backpressure& backpressure() noexcept { return backpressure_; }
 
   /// Returns true if the text has the form of a token, which no JWT has.
   static bool is_token(std::string_view) noexcept;
@@ -77,8 +76,10 @@ private:
   std::shared_ptr<long_poll_session> find(std::string_view token) const;
   void forget(std::string_view token);
 
-  engine& engine_;
-  poll_backpressure backpressure_;
+  context& context_;
+  session_table& clients_;
+  slow_clients& slow_;
+  poll_backpressure& backpressure_;
   std::unordered_map<std::string, std::shared_ptr<long_poll_session>> sessions_; // by name
   std::multimap<place, std::weak_ptr<long_poll_session>> abandoned_;
   poll_relay others_;

@@ -9,6 +9,8 @@
 // invalid UTF-8: whoever parses it refuses that.
 #pragma once
 
+#include "gateway/basics/transport.hpp"
+
 #include <cstddef>
 #include <cstdint>
 #include <span>
@@ -17,8 +19,6 @@
 #include <variant>
 
 namespace rollcall::gateway {
-
-enum class opcode : std::uint8_t { more = 0, text = 1, binary = 2, close = 8, ping = 9, pong = 10 };
 
 class message_reader {
 public:

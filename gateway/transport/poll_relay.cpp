@@ -28,12 +28,12 @@ constexpr std::chrono::minutes unconfirmed_post_time{10};
 // -- messages ----------------------------------------------------------------------------
 
 std::optional<peer_gateway> poll_relay::find(const std::string& gateway) const {
-  return engine_.env.peers().find(gateway);
+  return context_.env.peers().find(gateway);
 }
 
 void poll_relay::send(const std::string& gateway, std::string what, number id,
                       const std::string& token, std::string text) {
-  engine_.env.peers().send(gateway, {engine_.name, std::move(what), id, token, std::move(text)});
+  context_.env.peers().send(gateway, {context_.name, std::move(what), id, token, std::move(text)});
 }
 
 void poll_relay::heard(peer_message given) {
@@ -45,11 +45,11 @@ void poll_relay::heard(peer_message given) {
 }
 
 void poll_relay::link_lost(const std::string& node) {
-  const auto now = engine_.env.now();
+  const auto now = context_.env.now();
   std::erase_if(unlinked_, [&](const auto& x) { return now - x.second > forget_links_after; });
   unlinked_[node] = now;
   for (auto& [id, x] : asked_) x.doubtful |= x.node == node;
-  engine_.polls->cut_off(node);
+  polls_.cut_off(node);
   sweep(); // some questions cannot be repeated
 }
 
@@ -64,7 +64,7 @@ void poll_relay::link_back(const std::string& node) {
 
 poll_relay::number poll_relay::ask(const std::string& gateway, std::string what,
                                    const std::string& token, std::string_view text, answer to) {
-  const auto now = engine_.env.now();
+  const auto now = context_.env.now();
   question x;
   x.gateway = gateway;
   if (lost(x, now)) {
@@ -75,8 +75,8 @@ poll_relay::number poll_relay::ask(const std::string& gateway, std::string what,
   x.what = std::move(what);
   x.body = text;
   x.to = std::move(to);
-  x.until = now + engine_.options.poll_window + patience;
-  ++engine_.count.polls_passed_on;
+  x.until = now + context_.options.poll_window + patience;
+  ++context_.count.polls_passed_on;
   const auto id = ++last_;
   ask_now(id, asked_.emplace(id, std::move(x)).first->second);
   watch();
@@ -98,7 +98,7 @@ void poll_relay::ask_now(number id, question& x) {
 bool poll_relay::lost(const question& x, instant now) const {
   const auto there = find(x.gateway);
   // A gateway that has just started does not know the others yet.
-  if (!there) return !x.node.empty() || now - engine_.started >= patience;
+  if (!there) return !x.node.empty() || now - context_.started >= patience;
   const auto cut = unlinked_.find(there->node);
   return cut != unlinked_.end() && (!there->repeats || now - cut->second >= link_patience);
 }
@@ -110,7 +110,7 @@ poll_relay::number poll_relay::poll(const std::string& gateway, const std::strin
 
 void poll_relay::post(const std::string& gateway, const std::string& token, std::string_view body,
                       answer to) {
-  if (body.size() + bytes_around_a_body > engine_.env.peers().max_bytes())
+  if (body.size() + bytes_around_a_body > context_.env.peers().max_bytes())
     return to(R"({"status":413})");
   ask(gateway, "post", token, body, std::move(to));
 }
@@ -136,7 +136,7 @@ void poll_relay::answered(message& x) {
   q.text += x.text;
   if (x.what != "gone") send(x.from, "next", x.id, {}, {});
   if (x.what == "part") {
-    q.until = engine_.env.now() + patience;
+    q.until = context_.env.now() + patience;
     return;
   }
   auto done = std::move(q);
@@ -159,7 +159,7 @@ void poll_relay::serve(message& x) {
   if (known != visits_.end()) {
     auto& v = known->second;
     if (x.what == "left") return leave(known);
-    if (v.answer.empty()) return engine_.polls->hurry(v.token, v.poll);
+    if (v.answer.empty()) return polls_.hurry(v.token, v.poll);
     if (asks) v.sent = 0;          // again, since the answer was lost with a link
     if (x.what == "hurry") return; // it is under way
     if (v.sent != v.answer.size()) return send_part(known);
@@ -168,29 +168,29 @@ void poll_relay::serve(message& x) {
   }
   if (!asks) return;
   auto from = find(x.from);
-  const auto now = engine_.env.now();
+  const auto now = context_.env.now();
   if (!from || unlinked_.count(from->node) != 0) { // it has just started, or its link is just back
     if (x.until == instant{}) x.until = now + patience;
     if (now < x.until && early_.size() < most_early) early_.push_back(std::move(x));
     return watch();
   }
   // Each session has one poll, so only POSTs that are never confirmed can fill the table.
-  if (x.what == "post" && visits_.size() >= engine_.options.max_connections + most_unconfirmed) {
-    engine_.report_overload("other gateways have not confirmed its responses to forwarded "
-                            "long-poll requests, so it rejects further POSTs: check the links "
-                            "between the gateways' nodes");
+  if (x.what == "post" && visits_.size() >= context_.options.max_connections + most_unconfirmed) {
+    context_.report_overload("other gateways have not confirmed its responses to forwarded "
+                             "long-poll requests, so it rejects further POSTs: check the links "
+                             "between the gateways' nodes");
     return send(x.from, "end", x.id, {}, R"({"status":500})");
   }
   auto& v = visits_[who];
   v.node = std::move(from->node);
   v.token = x.token;
-  v.until = now + engine_.options.poll_window + 2 * patience;
+  v.until = now + context_.options.poll_window + 2 * patience;
   if (x.what == "post" && from->repeats) v.until += unconfirmed_post_time;
   watch();
   const auto to = [this, who](std::optional<std::string> json) { reply(who, std::move(json)); };
-  if (!engine_.polls->is_here(x.token)) return to(std::nullopt);
-  if (x.what == "post") return engine_.polls->post(x.token, x.text, to);
-  const auto poll = engine_.polls->poll(x.token, to, v.node);
+  if (!polls_.is_here(x.token)) return to(std::nullopt);
+  if (x.what == "post") return polls_.post(x.token, x.text, to);
+  const auto poll = polls_.poll(x.token, to, v.node);
   if (const auto waits = visits_.find(who); waits != visits_.end()) waits->second.poll = poll;
 }
 
@@ -208,10 +208,10 @@ void poll_relay::reply(const visitor& who, std::optional<std::string> json) {
 void poll_relay::send_part(visits::iterator x) {
   const auto& [gateway, id] = x->first;
   auto& v = x->second;
-  auto part = v.answer.substr(v.sent, std::min(part_bytes, engine_.env.peers().max_bytes() / 2));
+  auto part = v.answer.substr(v.sent, std::min(part_bytes, context_.env.peers().max_bytes() / 2));
   const auto place = std::to_string(v.sent);
   v.sent += part.size();
-  v.until = std::max(v.until, engine_.env.now() + 2 * patience);
+  v.until = std::max(v.until, context_.env.now() + 2 * patience);
   send(gateway, v.sent == v.answer.size() ? "end" : "part", id, place, std::move(part));
 }
 
@@ -219,21 +219,21 @@ void poll_relay::send_part(visits::iterator x) {
 void poll_relay::leave(visits::iterator x) {
   const auto v = std::move(x->second);
   visits_.erase(x);
-  engine_.polls->abandoned(v.token, v.poll);
+  polls_.abandoned(v.token, v.poll);
 }
 
 // -- time ----------------------------------------------------------------------------------
 
 void poll_relay::watch() {
   if (timer_.pending()) return;
-  timer_.set(engine_.env.now() + std::chrono::milliseconds{500}, [this] {
+  timer_.set(context_.env.now() + std::chrono::milliseconds{500}, [this] {
     sweep();
     if (!asked_.empty() || !visits_.empty() || !early_.empty()) watch();
   });
 }
 
 void poll_relay::sweep() {
-  const auto now = engine_.env.now();
+  const auto now = context_.env.now();
   for (auto& x : std::exchange(early_, {})) serve(x);
   for (auto next = visits_.begin(); next != visits_.end();) {
     const auto at = next++;

@@ -14,7 +14,7 @@
 // Thread-safety: the gateway's thread only.
 #pragma once
 
-#include "gateway/engine/engine.hpp"
+#include "gateway/basics/context.hpp"
 
 #include <cstddef>
 #include <cstdint>
@@ -29,13 +29,15 @@
 
 namespace rollcall::gateway {
 
+class long_polls;
+
 class poll_relay {
 public:
   /// Gets JSON text; nothing if the session is gone, or the gateway that had it.
   using answer = std::function<void(std::optional<std::string> json)>;
   using number = std::uint64_t;
 
-  explicit poll_relay(engine& e) : engine_(e), timer_(e.timers) {}
+  poll_relay(context& e, long_polls& polls) : context_(e), polls_(polls), timer_(e.timers) {}
 
   // -- sessions of another gateway
   number poll(const std::string& gateway, const std::string& token, answer);
@@ -94,7 +96,8 @@ private:
   void watch();
   void sweep();
 
-  engine& engine_;
+  context& context_;
+  long_polls& polls_;
   std::unordered_map<number, question> asked_;
   visits visits_;
   std::vector<message> early_;              ///< of gateways that are not known yet

@@ -50,7 +50,7 @@ public:
     to_gateway([this] {
       if (home_->logic().stopping) return to_client([this] { fail(); });
       gateway::transport& self = *this;
-      session_ = std::make_shared<gateway::session>(home_->logic(), self, who_);
+      session_ = std::make_shared<gateway::session>(*home_->logic().sessions, self, who_);
       to_client([this] { to_.opened(); });
     });
   }

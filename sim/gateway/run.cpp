@@ -1,6 +1,7 @@
 #include "sim/gateway/run.hpp"
 
 #include "gateway/channels/frame.hpp"
+#include "gateway/engine/removal.hpp"
 #include "gateway/events/backend.hpp"
 #include "gateway/events/backend_queue.hpp"
 #include "gateway/peers/lease_desk.hpp"
@@ -162,7 +163,7 @@ private:
       std::vector<std::pair<std::shared_ptr<gateway_host>, std::uint64_t>> targets;
       for (const auto& host : stage_.hosts) {
         if (!host || !at->has_seen(*host, instant::max())) continue;
-        for (const auto& [id, x] : host->logic().sessions)
+        for (const auto& [id, x] : host->logic().sessions->all())
           if (x->uses(key)) targets.emplace_back(host, id);
       }
       disconnect_key(
@@ -172,7 +173,7 @@ private:
               stage_.fail("G6: a disconnect was not confirmed");
             for (const auto& [host, id] : targets)
               if (std::count(silent.begin(), silent.end(), world::name_of(host->node())) == 0
-                  && host->running() && host->logic().sessions.contains(id))
+                  && host->running() && host->logic().sessions->all().contains(id))
                 stage_.fail("G6: " + key + " is still connected after a confirmed disconnect");
           });
     });
@@ -186,15 +187,15 @@ private:
       std::vector<std::pair<std::shared_ptr<gateway_host>, std::uint64_t>> targets;
       for (const auto& host : stage_.hosts) {
         if (!host || !at->has_seen(*host, instant::max())) continue;
-        for (const auto& [id, x] : host->logic().sessions)
+        for (const auto& [id, x] : host->logic().sessions->all())
           if (x->uses(key) && is_tracked(*x, topic)) targets.emplace_back(host, id);
       }
       const auto joins = joins_of(key);
       remove_key(at->logic(), topic, key, [=, this](const std::vector<std::string>& silent) {
         if (!stage_.calm || !silent.empty() || joins != joins_of(key) || !joins) return;
         for (const auto& [host, id] : targets)
-          if (const auto found = host->logic().sessions.find(id);
-              found != host->logic().sessions.end() && is_tracked(*found->second, topic))
+          if (const auto found = host->logic().sessions->all().find(id);
+              found != host->logic().sessions->all().end() && is_tracked(*found->second, topic))
             stage_.fail("G9: " + key + " is still in its topic after a confirmed removal");
       });
     });

@@ -1,7 +1,7 @@
 // What all parts of a gateway simulation share: the cluster, chance, and the record of events.
 #pragma once
 
-#include "gateway/basics/token_bucket.hpp"
+#include "gateway/basics/instant.hpp"
 #include "sim/gateway/run.hpp"
 #include "sim/random.hpp"
 #include "sim/violation.hpp"

@@ -3,6 +3,7 @@
 #pragma once
 
 #include "gateway/engine/engine.hpp"
+#include "gateway/engine/removal.hpp"
 #include "gateway/events/backend_queue.hpp"
 #include "gateway/peers/relay.hpp"
 #include "gateway/rooms/rooms.hpp"
@@ -165,7 +166,7 @@ class browser final : private transport {
 public:
   explicit browser(host& at, const client_setup& how = {}) : home_(at), unread_(at.logic->slow) {
     transport& self = *this;
-    session_ = std::make_shared<session>(*at.logic, self, visitor{grant::all(), how});
+    session_ = std::make_shared<session>(*at.logic->sessions, self, visitor{grant::all(), how});
   }
 
   void push(const std::string& topic, const std::string& event, const std::string& payload = "{}") {

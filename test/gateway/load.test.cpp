@@ -163,7 +163,7 @@ TEST_CASE("load: a slow client holds max_waiting_bytes, and is told what it has 
   browser slow{a};
   slow.join("room");
   slow.stalls = true;
-  for (const auto& x : news("room", 100)) broadcast_event(*a.logic, x);
+  for (const auto& x : news("room", 100)) a.logic->events->send(x);
   const auto got = slow.count("news");
   CHECK(got <= 11);
   slow.read_all();
@@ -183,7 +183,7 @@ TEST_CASE("load: slow clients share one budget, and other clients do not notice 
     slow.emplace_back(a).join("room");
     slow.back().stalls = true;
   }
-  for (const auto& x : news("room", 1000)) broadcast_event(*a.logic, x);
+  for (const auto& x : news("room", 1000)) a.logic->events->send(x);
   CHECK(fast.count("news") == 1000);
   for (const auto& x : slow) {
     const auto bytes = x.frames.size() * x.frames.back().size();
@@ -203,7 +203,7 @@ TEST_CASE("load: updates wait for the tracker in turns, and the newest of a chan
   bob.join("room", "bob");
   for (int n = 1; n <= 30; ++n) ada.push("room", "update", R"({"n":)" + std::to_string(n) + "}");
   bob.push("room", "update", R"({"n":100})");
-  CHECK(a.logic->updates.size() == 2);
+  CHECK(a.logic->sessions->updates().size() == 2);
   CHECK(ada.count(R"("replaced":true)") == 28);
   CHECK(a.logic->count.updates_replaced == 28);
 
@@ -217,7 +217,7 @@ TEST_CASE("load: updates wait for the tracker in turns, and the newest of a chan
     disconnect_here(*a.logic, "bob");
     a.answer_one();
     CHECK(a.updates.size() == 1);
-    CHECK(a.logic->updates.try_start());
+    CHECK(a.logic->sessions->updates().try_start());
   }
 }
 

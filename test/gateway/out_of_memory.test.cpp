@@ -104,8 +104,8 @@ TEST_CASE("out of memory: an event of another gateway that was not taken is sent
   browser ada{b};
   ada.join("room");
   a.post_fails = true; // the relay's flush
-  CHECK_THROWS(broadcast_event(*a.logic, news("room", 1)[0]));
-  broadcast_event(*a.logic, news("room", 2)[1]);
+  CHECK_THROWS(a.logic->events->send(news("room", 1)[0]));
+  a.logic->events->send(news("room", 2)[1]);
   b.post_fails = true;
   CHECK_THROWS(a.deliver_to(b));
   a.advance(1s);
@@ -121,7 +121,7 @@ TEST_CASE("out of memory: an update that has not reached the tracker frees its p
   ada.join("room", "ada");
   a.update_fails = true;
   CHECK_THROWS(ada.push("room", "update", R"({"n":1})"));
-  CHECK(a.logic->updates.try_start());
+  CHECK(a.logic->sessions->updates().try_start());
 }
 
 } // namespace rig

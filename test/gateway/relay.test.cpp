@@ -31,7 +31,7 @@ TEST_CASE("relay: a lone event waits for nothing, and a stream travels in batche
   listener.join(listens ? "room" : "other");
   std::size_t messages = 0;
   for (int i = 0; i < 2000; ++i) {
-    broadcast_event(*x.a.logic, news("room", 1)[0]);
+    x.a.logic->events->send(news("room", 1)[0]);
     x.a.settle();
     if (i == 0) CHECK(x.a.sent.size() == 1);
     x.a.advance(1ms);
@@ -46,7 +46,7 @@ TEST_CASE("relay: a lone event waits for nothing, and a stream travels in batche
   // A client that joins now misses nothing, though its gateway has had no listener.
   browser late{x.b};
   late.push("room", "phx_join", R"({"track":false})");
-  broadcast_event(*x.a.logic, news("room", 1)[0]);
+  x.a.logic->events->send(news("room", 1)[0]);
   x.exchange(100ms);
   CHECK(late.count("news") == 1);
 }

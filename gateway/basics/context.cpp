@@ -1,0 +1,54 @@
+#include "gateway/basics/context.hpp"
+
+#include <utility>
+
+namespace rollcall::gateway {
+
+context::context(gateway_options o, environment& outside, std::string gateway_name, instant now,
+                 const load_limits& sizes)
+    : options(std::move(o)),
+      capacity(sizes),
+      env(outside),
+      name(std::move(gateway_name)),
+      started(now),
+      timers([this](instant when) { env.wake_at(when); }) {}
+
+void context::report_refusal(std::string_view code, const std::string& why) {
+  constexpr std::size_t max_texts = 8;
+  const auto now = env.now();
+  if (now >= refusals_expire_) {
+    refusals_.clear();
+    refusals_expire_ = now + std::chrono::hours{24};
+  }
+  auto& logged = refusals_[std::string{code}];
+  if (logged.size() < max_texts && logged.insert(why).second) warn("a client was refused: " + why);
+}
+
+void context::report_overload(const char* what) {
+  const auto now = env.now();
+  const auto [last, first] = overloads_.try_emplace(what, now);
+  if (now - std::exchange(last->second, now) > std::chrono::minutes{1} || first)
+    warn(std::string{"the gateway is overloaded: "} + what);
+}
+
+void context::warn(const std::string& text) const {
+  // If this handler throws, there is nobody left to tell.
+  if (options.warned) env.call_application([&] { options.warned(text); });
+}
+
+bool context::call_handler(const char* handler, const std::function<void()>& call) {
+  constexpr std::size_t max_texts = 64; // clients can provoke exceptions
+  const auto thrown = env.call_application(call);
+  if (!thrown) return true;
+  const auto text =
+      std::string{"`"} + handler + "` of the application threw an exception: " + *thrown;
+  if (logged_exceptions_.size() < max_texts && logged_exceptions_.insert(text).second) warn(text);
+  return false;
+}
+
+void context::report_departure(member_id who, std::string_view reason) {
+  if (options.departed && who != 0)
+    call_handler("departed", [&] { options.departed(who, reason); });
+}
+
+} // namespace rollcall::gateway

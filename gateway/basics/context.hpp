@@ -1,0 +1,53 @@
+// What every part of a gateway's logic gets: the options, the environment, timers, counters and the
+// log. A part that needs another part takes it in its constructor.
+//
+// Thread-safety: the gateway's thread only.
+#pragma once
+
+#include "gateway/basics/counters.hpp"
+#include "gateway/basics/environment.hpp"
+#include "gateway/basics/load_limits.hpp"
+#include "gateway/basics/timers.hpp"
+#include "rollcall/gateway_options.hpp"
+
+#include <functional>
+#include <map>
+#include <set>
+#include <string>
+#include <string_view>
+
+namespace rollcall::gateway {
+
+struct context {
+  /// `gateway_name`: 16 random hexadecimal digits. The constructor does not call the environment.
+  context(gateway_options, environment&, std::string gateway_name, instant now, const load_limits&);
+
+  /// Logs why a client was rejected. Each text is logged once a day, and only a few for each
+  /// `code`, because clients can vary them.
+  void report_refusal(std::string_view code, const std::string& why);
+  /// Logs that the gateway is overloaded, once until it has not been for a minute.
+  void report_overload(const char* what);
+  void warn(const std::string& text) const;
+  /// Calls a handler of the application. Returns false if it has thrown, and logs that once.
+  bool call_handler(const char* handler, const std::function<void()>& call);
+  /// Tells the application why presences of a member are about to leave.
+  void report_departure(member_id, std::string_view reason);
+
+  const gateway_options options;
+  const load_limits capacity;
+  environment& env;
+  const std::string name;
+  const instant started;
+  counters count;
+  timer_queue timers;
+  bool stopping = false;  ///< the gateway takes no new clients, and moves its own to other gateways
+  bool caught_up = false; ///< the presences of the other nodes have arrived
+
+private:
+  std::map<std::string, std::set<std::string>, std::less<>> refusals_; ///< logged today, by code
+  instant refusals_expire_{};
+  std::set<std::string> logged_exceptions_;
+  std::map<std::string_view, instant> overloads_; ///< when each text last applied
+};
+
+} // namespace rollcall::gateway

@@ -1,0 +1,79 @@
+#include "gateway/sessions/session_table.hpp"
+
+#include "gateway/sessions/session.hpp"
+
+#include <utility>
+
+namespace rollcall::gateway {
+
+std::vector<std::shared_ptr<session>> session_table::users_of(const std::string& key) const {
+  std::vector<std::shared_ptr<session>> users;
+  for (const auto& [id, x] : all_)
+    if (x->uses(key)) users.push_back(x->shared_from_this());
+  return users;
+}
+
+void session_table::disconnect(const std::string& key) {
+  for (const auto& x : users_of(key)) {
+    ++context_.count.disconnected;
+    x->disconnect();
+  }
+  for (const auto& topic : lingering_.topics_of(key)) end_grace(topic, key);
+}
+
+void session_table::remove(const std::string& topic, const std::string& key) {
+  for (const auto& x : users_of(key)) x->remove(topic, key);
+  end_grace(topic, key);
+}
+
+void session_table::end_grace(const std::string& topic, const std::string& key) {
+  while (const auto former = lingering_.replace({topic, key}))
+    context_.env.presences().untrack(former, topic, key);
+}
+
+void session_table::on_diff(const diff& changes) {
+  if (lingering_.empty()) return;
+  // A reloaded page may have landed on another gateway. A join on this node has replaced its
+  // predecessor already.
+  for (const auto& one : changes)
+    for (const auto& x : one.joins) {
+      if (x.prev_ref || x.who.replica.name == context_.env.presences().node_name()) continue;
+      if (const auto former = lingering_.replace({one.topic, x.key}))
+        context_.env.presences().untrack(former, one.topic, x.key);
+    }
+}
+
+void session_table::stop() {
+  std::vector<std::shared_ptr<session>> all;
+  all.reserve(all_.size());
+  for (const auto& [id, x] : all_) all.push_back(x->shared_from_this());
+  for (const auto& x : all) x->close(1012, "the gateway is stopping");
+  while (!grace_timers_.empty()) end_lingering(grace_timers_.begin()->first);
+}
+
+void session_table::end_lingering(member_id who) {
+  grace_timers_.erase(who);
+  for (const auto& [topic, key] : lingering_.remove(who)) topics_.release(topic);
+  context_.env.presences().end_member(who);
+}
+
+void session_table::linger(member_id who, const std::vector<lingering_members::place>& places) {
+  lingering_.add(who, places);
+  grace_timers_.try_emplace(who, context_.timers)
+      .first->second.set(context_.env.now() + context_.options.leave_grace,
+                         [this, who] { end_lingering(who); });
+}
+
+void session_table::start_waiting_updates() {
+  if (later_updates_.is_pending() || updates_.size() == 0) return;
+  if (!load_.is_shedding() || load_.has_room()) return start_next_updates();
+  // Their diffs would only be merged with later ones. Replacing a waiting update costs far less.
+  later_updates_.request();
+}
+
+void session_table::start_next_updates() {
+  while (auto next = updates_.start_next())
+    next->from->owner()->start_update(std::move(next->update));
+}
+
+} // namespace rollcall::gateway

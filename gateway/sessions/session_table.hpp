@@ -1,0 +1,79 @@
+// The sessions of a gateway, and what they share: the updates that wait for the tracker, and the
+// presences that closed connections leave behind for `leave_grace`.
+//
+// Thread-safety: the gateway's thread only.
+#pragma once
+
+#include "gateway/basics/context.hpp"
+#include "gateway/channels/version_1.hpp"
+#include "gateway/events/broadcaster.hpp"
+#include "gateway/load/deferred_step.hpp"
+#include "gateway/load/slow_clients.hpp"
+#include "gateway/rooms/rooms.hpp"
+#include "gateway/sessions/lingering.hpp"
+#include "gateway/sessions/update_queue.hpp"
+
+#include <cstdint>
+#include <map>
+#include <memory>
+#include <string>
+#include <unordered_map>
+#include <vector>
+
+namespace rollcall::gateway {
+
+class session;
+
+class session_table {
+public:
+  session_table(context& c, load_control& load, const slow_clients& slow, rooms& topics,
+                broadcaster& events)
+      : context_(c),
+        load_(load),
+        slow_(slow),
+        topics_(topics),
+        events_(events),
+        updates_(c.capacity.updates_in_flight) {}
+
+  /// Returns the sessions by their ids.
+  const std::unordered_map<std::uint64_t, session*>& all() const noexcept { return all_; }
+  update_queue& updates() noexcept { return updates_; }
+
+  /// Removes the lingering presences whose clients have come back on another gateway.
+  void on_diff(const diff&);
+  /// Ends the connections of all clients that use the key, with their presences.
+  void disconnect(const std::string& key);
+  /// Ends the channels of one topic in which clients use the key, with their presences.
+  void remove(const std::string& topic, const std::string& key);
+  /// Asks all clients to reconnect.
+  void stop();
+
+private:
+  friend class session;
+
+  std::vector<std::shared_ptr<session>> users_of(const std::string& key) const;
+  /// Keeps the presences of a closed connection for `leave_grace`. Requires that their topics were
+  /// retained in `topics_`.
+  void linger(member_id, const std::vector<lingering_members::place>&);
+  void end_lingering(member_id);
+  /// Removes the presences that closed connections have left there.
+  void end_grace(const std::string& topic, const std::string& key);
+  /// Passes waiting updates of clients on to the tracker, now or when the load allows it.
+  void start_waiting_updates();
+  void start_next_updates();
+
+  context& context_;
+  load_control& load_;
+  const slow_clients& slow_;
+  rooms& topics_;
+  broadcaster& events_;
+  std::uint64_t last_id_ = 0;
+  std::unordered_map<std::uint64_t, session*> all_;
+  version_1_copies version_1_;
+  update_queue updates_;
+  deferred_step later_updates_{load_, [this] { return start_next_updates(), false; }};
+  lingering_members lingering_;
+  std::map<member_id, timer> grace_timers_;
+};
+
+} // namespace rollcall::gateway
