@@ -201,14 +201,14 @@ void client::handle(frame& f, channel_map::iterator found, instant now, actions&
   f.join_ref = known.join_ref;
   if (f.event == "phx_leave") {
     leave(f, found, out);
-  } else if (!known.joined || known.tracking) {
+  } else if (known.state != phase::joined) {
     if (early_bytes_ + f.bytes > most_early_bytes)
       return refuse(out, f, "not_joined", refused::what::payload);
     early_bytes_ += f.bytes;
     known.early.push_back(std::move(f));
-  } else if (!known.later_key.empty() && f.event == "presence") {
+  } else if (known.speaks == dialect::realtime && f.event == "presence") {
     change_presence(f, known, now, out);
-  } else if (f.event == "access_token" && (setup_.check || !known.later_key.empty())) {
+  } else if (f.event == "access_token" && (setup_.check || known.speaks == dialect::realtime)) {
     take_token(f, known, now, out);
   } else if (f.event == "update") {
     update(f, payload_as_meta(f), known, now, out);
@@ -224,7 +224,7 @@ void client::handle(frame& f, channel_map::iterator found, instant now, actions&
 
 void client::drop(channel_map::iterator which, actions& out) {
   const auto& [topic, x] = *which;
-  if (x.listens && x.joined) out.push_back(stop_listening{x.id, topic});
+  if (x.listens && x.state != phase::joining) out.push_back(stop_listening{x.id, topic});
   if (!x.key.empty()) out.push_back(stop_tracking{topic, x.key});
   for (const auto& f : x.early) early_bytes_ -= f.bytes;
   for (const auto& f : x.early) unmatched(out, f);
@@ -345,9 +345,10 @@ void client::admit(channel_map::iterator which, entry& fresh, instant now, actio
     out.push_back(start_tracking{x.id, topic, x.key, std::move(fresh.data)});
     return;
   }
-  x.joined = true;
+  x.state = phase::joined;
   std::string response = "{}";
   if (fresh.realtime) {
+    x.speaks = dialect::realtime;
     x.later_key = std::move(fresh.key);
     x.to_sender = fresh.realtime->to_sender;
     response = fresh.realtime->response;
@@ -434,7 +435,7 @@ void client::conclude(const std::string& topic, const channel& x, question& q, a
 // -- tokens
 
 void client::take_token(frame& f, const channel& x, instant now, actions& out) {
-  const bool realtime = !x.later_key.empty();
+  const bool realtime = x.speaks == dialect::realtime;
   const auto payload = f.parse_payload();
   const auto* given = payload.is_object() ? member(payload.get_object(), f.event) : nullptr;
   const auto token = given != nullptr && given->is_string() ? string_of(*given) : std::string{};
@@ -501,7 +502,7 @@ std::string client::renew(const std::string& token, bool may_switch, actions& ou
     }
     if (by_token && !x.listens && grant_.allows(topic, right::read)) {
       x.listens = true;
-      if (x.joined) out.push_back(start_listening{x.id, topic, x.join_ref});
+      if (x.state != phase::joining) out.push_back(start_listening{x.id, topic, x.join_ref});
     }
   }
   return {};
@@ -559,7 +560,7 @@ void client::change_presence(frame& f, channel& x, instant now, actions& out) {
   if (!fresh.valid()) return refuse(out, f, to_string(fresh.why()), refused::what::payload);
   x.key = x.later_key;
   x.track_ref = f.ref;
-  x.tracking = true;
+  x.state = phase::tracking;
   out.push_back(start_tracking{x.id, f.topic, x.key, std::move(fresh)});
 }
 
@@ -581,7 +582,8 @@ actions client::tracked(channel_id id, const tracker_answer& answer, instant now
   for (auto it = channels_.begin(); it != channels_.end(); ++it) {
     auto& [topic, x] = *it;
     if (x.id != id) continue;
-    if (std::exchange(x.tracking, false)) {
+    if (x.state == phase::tracking) {
+      x.state = phase::joined;
       const bool ok = answer.error.empty();
       out.push_back(send_text{encode_reply(x.join_ref, x.track_ref, topic, ok,
                                            ok ? R"({"ref":")" + answer.ref + "\"}"
@@ -601,7 +603,7 @@ actions client::tracked(channel_id id, const tracker_answer& answer, instant now
     append_json_string(response, x.key);
     response.append(R"(,"ref":")").append(answer.ref).append("\"}");
     response = with_members(std::move(response), std::exchange(x.response, {}));
-    x.joined = true;
+    x.state = phase::joined;
     out.push_back(send_text{encode_reply(x.join_ref, x.track_ref, topic, true, response)});
     if (x.listens) out.push_back(start_listening{x.id, topic, x.join_ref});
     release_early(it, now, out);
@@ -690,7 +692,7 @@ actions client::replaced(const update_meta& x) {
 }
 
 bool client::may_send(const frame& f, const channel& x, actions& out) const {
-  if (!x.later_key.empty() && f.event == "broadcast" && asks_to_persist(f)) {
+  if (x.speaks == dialect::realtime && f.event == "broadcast" && asks_to_persist(f)) {
     refuse(out, f, "unsupported", refused::what::payload, nothing_is_stored);
     out.push_back(send_text{encode_push("null", "null", f.topic, "system", not_persisted(f.topic))});
     return false;
@@ -805,7 +807,7 @@ actions client::close_channels() {
 actions client::ended() {
   actions out;
   for (const auto& [topic, x] : channels_)
-    if (x.listens && x.joined) out.push_back(stop_listening{x.id, topic});
+    if (x.listens && x.state != phase::joining) out.push_back(stop_listening{x.id, topic});
   channels_.clear();
   updating_.clear();
   deadlines_.clear();

@@ -204,6 +204,12 @@ private:
     std::string ref; ///< JSON text
     meta data;       ///< as the client sent it
   };
+  enum class dialect : std::uint8_t { phoenix, realtime };
+  enum class phase : std::uint8_t {
+    joining,  ///< the decision or the track of the join is pending
+    joined,
+    tracking, ///< joined, and the track of an event is pending
+  };
   struct channel {
     channel_id id = 0;
     std::string join_ref;
@@ -213,8 +219,8 @@ private:
     std::string response;    ///< of the application to the join: JSON text
     std::string sender;      ///< of its events: JSON text; empty until the first one
     bool admitted = false;   ///< by the application, with all rights
-    bool joined = false;     ///< false while the decision or the track of the join is pending
-    bool tracking = false;   ///< the track of an event is pending
+    dialect speaks = dialect::phoenix;
+    phase state = phase::joining;
     bool listens = false;
     bool default_key = false; ///< the client has not chosen the key
     bool anonymous = false;   ///< the key is random
