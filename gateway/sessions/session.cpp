@@ -168,10 +168,12 @@ void session::on(start_tracking& x) {
     tracker.update(member(), x.topic, x.key, x.meta,
                    [&tracker, weak = weak_from_this(), x, answer](const tracker_answer& a) {
                      if (a.error.empty()) return answer(a);
-                     // Its first join had failed. It may have left again meanwhile.
-                     const auto self = weak.lock();
-                     if (self && self->client_.has_channel(x.channel))
-                       tracker.track(self->member_, x.topic, x.key, x.meta, answer);
+                     const auto self = weak.lock(); // It may have left again meanwhile.
+                     if (!self || !self->client_.has_channel(x.channel)) return;
+                     if (a.code == errc::nopresence) // Its first join had failed.
+                       return tracker.track(self->member_, x.topic, x.key, x.meta, answer);
+                     tracker.untrack(self->member_, x.topic, x.key); // of the channel that it left
+                     answer(a);
                    });
     return;
   }
