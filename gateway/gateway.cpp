@@ -292,6 +292,7 @@ struct server::impl {
       if (error || shared.closing) return;
       const auto now = std::chrono::steady_clock::now();
       shared.load.record_lag(now - sweeper.expiry(), now);
+      watch(); // first, in case one of the checks throws
       check_web_sockets(shared);
       if (now >= warn_at) warn();
       shared.check_retiring();
@@ -300,7 +301,6 @@ struct server::impl {
           read_changed_tokens();
           read_changed_certificate();
         });
-      watch();
     });
   }
 
@@ -309,7 +309,8 @@ struct server::impl {
       try {
         shared.io.run();
         return loop_ended.set_value();
-      } catch (const std::exception&) { // out of memory: this client is lost, the others are served
+      } catch (const std::exception& x) { // this client is lost, the others are served
+        shared.report_exception(x);
       }
     }
   }

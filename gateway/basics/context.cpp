@@ -1,5 +1,6 @@
 #include "gateway/basics/context.hpp"
 
+#include <new>
 #include <utility>
 
 namespace rollcall::gateway {
@@ -36,13 +37,29 @@ void context::warn(const std::string& text) const {
   if (options.warned) env.call_application([&] { options.warned(text); });
 }
 
-bool context::call_handler(const char* handler, const std::function<void()>& call) {
+void context::warn_once(const std::string& text) {
   constexpr std::size_t max_texts = 64; // clients can provoke exceptions
+  if (logged_exceptions_.size() < max_texts && logged_exceptions_.insert(text).second) warn(text);
+}
+
+void context::report_exception(const std::exception& x) noexcept try {
+  ++count.internal_errors;
+  if (dynamic_cast<const std::bad_alloc*>(&x) != nullptr)
+    warn_once("the gateway ran out of memory, and may have dropped a client: give it more memory, "
+              "or lower --max-connections");
+  else
+    warn_once(std::string{"the gateway may have dropped a client after an internal error: "}
+              + x.what() + ": please report this bug");
+} catch (
+    const std::exception&) { // There is no memory for the message, so only the counter shows it.
+}
+
+bool context::call_handler(const char* handler, const std::function<void()>& call) {
   const auto thrown = env.call_application(call);
   if (!thrown) return true;
   const auto text =
       std::string{"`"} + handler + "` of the application threw an exception: " + *thrown;
-  if (logged_exceptions_.size() < max_texts && logged_exceptions_.insert(text).second) warn(text);
+  warn_once(text);
   return false;
 }
 

@@ -10,6 +10,7 @@
 #include "gateway/basics/timers.hpp"
 #include "rollcall/gateway_options.hpp"
 
+#include <exception>
 #include <functional>
 #include <map>
 #include <set>
@@ -27,6 +28,8 @@ struct context {
   void report_refusal(std::string_view code, const std::string& why);
   /// Logs that the gateway is overloaded, once until it has not been for a minute.
   void report_overload(const char* what);
+  /// Counts an exception that has reached the event loop, and logs each text once.
+  void report_exception(const std::exception&) noexcept;
   void warn(const std::string& text) const;
   /// Calls a handler of the application. Returns false if it has thrown, and logs that once.
   bool call_handler(const char* handler, const std::function<void()>& call);
@@ -44,6 +47,8 @@ struct context {
   bool caught_up = false; ///< the presences of the other nodes have arrived
 
 private:
+  void warn_once(const std::string& text);
+
   std::map<std::string, std::set<std::string>, std::less<>> refusals_; ///< logged today, by code
   instant refusals_expire_{};
   std::set<std::string> logged_exceptions_;

@@ -19,7 +19,7 @@ struct counters {
   std::uint64_t streams = 0, stream_resets = 0;
   std::uint64_t closed_slow = 0, closed_expired = 0, throttled = 0;
   std::uint64_t events_shed = 0, updates_replaced = 0, refused_backend_events = 0;
-  std::uint64_t refused_tracker_behind = 0, removed = 0;
+  std::uint64_t refused_tracker_behind = 0, removed = 0, internal_errors = 0;
 };
 
 struct counter_row {
@@ -99,6 +99,8 @@ inline constexpr counter_row counter_table[] = {
      &counters::closed_slow, false},
     {"closed_expired_total", "Connections closed because their token expired",
      &counters::closed_expired, false},
+    {"internal_errors_total", "Exceptions in the event loop, such as running out of memory",
+     &counters::internal_errors, false},
     {"throttled_total", "Times that reading from a client was paused by --message-rate",
      &counters::throttled, false},
 };
