@@ -46,6 +46,14 @@ void append_escape(std::string& out, unsigned char c) {
   }
 }
 
+/// JSON allows these characters in a string, but line readers of Python and Node.js split at them.
+std::string_view escaped_line_break(std::string_view character) noexcept {
+  if (character == "\xC2\x85") return "\\u0085";
+  if (character == "\xE2\x80\xA8") return "\\u2028";
+  if (character == "\xE2\x80\xA9") return "\\u2029";
+  return {};
+}
+
 } // namespace
 
 void append_json_string(std::string& out, std::string_view text) {
@@ -60,7 +68,8 @@ void append_json_string(std::string& out, std::string_view text) {
       continue;
     }
     const auto next = first_utf8_sequence({p, static_cast<std::size_t>(end - p)});
-    if (c >= 0x80 && next.valid) {
+    const auto line_break = escaped_line_break({p, next.size});
+    if (c >= 0x80 && next.valid && line_break.empty()) {
       p += next.size;
       continue;
     }
@@ -68,7 +77,7 @@ void append_json_string(std::string& out, std::string_view text) {
     if (c < 0x80)
       append_escape(out, c);
     else
-      out += replacement_character;
+      out += next.valid ? line_break : std::string_view{replacement_character};
     plain = p += next.size;
   }
   out.append(plain, p);
