@@ -21,11 +21,11 @@ std::string event_backlog::queue::pop() {
 
 bool event_backlog::add_state(std::uint32_t shard, event_text state) {
   if (!reported_.insert(shard).second) return false;
-  if (reported_.size() == 1) state_.push(reset_event(reason_));
+  if (reported_.size() == 1) state_.push(reset_event(reason_, state.time));
   for (auto& part : state.parts) state_.push(std::move(part));
   presences_ += state.events;
   allowance_ += state.bytes;
-  if (!loading()) state_.push(synced_event(presences_));
+  if (!loading()) state_.push(synced_event(presences_, state.time));
   return true;
 }
 

@@ -11,9 +11,9 @@ namespace rollcall::gateway {
 
 namespace {
 
-json_writer begin_event_data(std::string_view name) {
+json_writer begin_event_data(std::string_view name, event_time time) {
   json_writer data;
-  data.open('{').member("event", name);
+  data.open('{').member("event", name).member("time", time.count());
   return data;
 }
 
@@ -28,7 +28,7 @@ template <class Presence>
 void add_presence_event(event_text& to, std::string_view name, const Presence& x) {
   json_writer fields;
   append(fields, x);
-  auto data = begin_event_data(name).member("topic", x.topic).take();
+  auto data = begin_event_data(name, to.time).member("topic", x.topic).take();
   data.append(",").append(fields.text(), 1); // without its opening brace
   const auto text = event_lines(name, data);
   if (to.parts.empty() || to.parts.back().size() >= event_part_bytes) to.parts.emplace_back();
@@ -60,31 +60,46 @@ void add_topic_events(event_text& to, const topic_diff& changes) {
 
 } // namespace
 
-event_text state_events(const std::vector<presence>& all) {
+event_text state_events(const std::vector<presence>& all, event_time time) {
   event_text result;
+  result.time = time;
   for (const auto& x : all) add_presence_event(result, "present", x);
   return result;
 }
 
-event_text change_events(const diff& changes) {
+event_text change_events(const diff& changes, event_time time) {
   event_text result;
+  result.time = time;
   for (const auto& x : changes) add_topic_events(result, x);
   return result;
 }
 
-std::string reset_event(std::string_view reason) {
-  return event_lines("reset", begin_event_data("reset").member("reason", reason).close('}').text());
+std::string reset_event(std::string_view reason, event_time time) {
+  return event_lines("reset",
+                     begin_event_data("reset", time).member("reason", reason).close('}').text());
 }
 
-std::string synced_event(std::size_t presences) {
-  auto data = begin_event_data("synced");
+std::string synced_event(std::size_t presences, event_time time) {
+  auto data = begin_event_data("synced", time);
   return event_lines("synced", data.member("count", presences).close('}').text());
 }
 
-std::string end_event(std::string_view error, std::string_view message) {
-  auto data = begin_event_data("end");
+std::string end_event(std::string_view error, std::string_view message, event_time time) {
+  auto data = begin_event_data("end", time);
   data.member("error", error).member("message", message).close('}');
   return event_lines("end", data.text());
+}
+
+std::string keepalive_event(event_time time) {
+  return ": keepalive\n\n"
+         + event_lines("keepalive", begin_event_data("keepalive", time).close('}').text());
+}
+
+http_reply for_event_source(http_reply x, event_time time) {
+  if ((x.status != 429 && x.status != 503) || !x.body.starts_with(R"({"error":)")) return x;
+  const auto data = begin_event_data("end", time).take() + "," + x.body.substr(1);
+  return {200, std::string{retry_field} + event_lines("end", data),
+          "text/event-stream; charset=utf-8"};
 }
 
 } // namespace rollcall::gateway

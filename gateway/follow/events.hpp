@@ -1,7 +1,7 @@
 // The text of the server-sent events that GET /api/changes responds with:
 //
 //     event: leave
-//     data: {"event":"leave","topic":"room:1","key":"ada",…,"reason":"node_down","last":true}
+//     data: {"event":"leave","time":1767225600000,"topic":"room:1","key":"ada",…,"last":true}
 //
 // The data repeats the name, so that a reader needs only the lines that start with "data:". JSON
 // escapes line breaks, so users' text cannot end a line or an event.
@@ -9,8 +9,10 @@
 // Pure. Thread-safety: any thread.
 #pragma once
 
+#include "gateway/basics/http_reply.hpp"
 #include "rollcall/presence.hpp"
 
+#include <chrono>
 #include <cstddef>
 #include <string>
 #include <string_view>
@@ -22,29 +24,38 @@ namespace rollcall::gateway {
 /// finish within the send timeout even on a slow network.
 inline constexpr std::size_t event_part_bytes = 32 * 1024;
 
+/// When the gateway learned what an event says, since 1970. A slow reader gets it much later.
+using event_time = std::chrono::milliseconds;
+
 /// Events in order. Invariant: each part holds whole events, so a stream may end after any part.
 struct event_text {
   std::vector<std::string> parts;
   std::size_t events = 0;
   std::size_t bytes = 0;
+  event_time time{};
 };
 
 /// Returns an event `present` for each presence.
-event_text state_events(const std::vector<presence>&);
+event_text state_events(const std::vector<presence>&, event_time);
 
 /// Returns the events `join`, `update` and `leave`. The leaves of a topic come last, so that a key
 /// that moves to another node is never absent.
-event_text change_events(const diff&);
+event_text change_events(const diff&, event_time);
 
 /// Announces a state, which replaces everything that the reader knows.
-std::string reset_event(std::string_view reason);
+std::string reset_event(std::string_view reason, event_time);
 /// Says that the state is complete.
-std::string synced_event(std::size_t presences);
+std::string synced_event(std::size_t presences, event_time);
 /// Says why the stream ends.
-std::string end_event(std::string_view error, std::string_view message);
+std::string end_event(std::string_view error, std::string_view message, event_time);
+/// Shows that an idle stream is alive. It is a comment, and an event, which an EventSource can see.
+std::string keepalive_event(event_time);
+
+/// An EventSource never reconnects after a status other than 200. Returns a temporary rejection as
+/// a stream that ends at once, and any other response unchanged.
+http_reply for_event_source(http_reply, event_time);
 
 /// Makes an EventSource reconnect after one second. Browsers would wait three to five.
 inline constexpr std::string_view retry_field = "retry: 1000\n\n";
-inline constexpr std::string_view keepalive_comment = ": keepalive\n\n";
 
 } // namespace rollcall::gateway

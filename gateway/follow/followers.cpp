@@ -44,6 +44,7 @@ std::optional<http_reply> followers::check_room(const follow_request& request) c
 
 followers::id followers::open(follow_request request, stream_port& port, instant now,
                               std::chrono::milliseconds wall_time) {
+  wall_epoch_ = now - wall_time;
   const auto number = ++last_id_;
   auto& x = all_.emplace(number, follower{number, std::move(request), &port}).first->second;
   count_.streams = all_.size();
@@ -82,7 +83,7 @@ followers::follower* followers::find(id number) {
 void followers::end_stream(follower& x, std::string_view error, std::string_view message,
                            instant now) {
   if (!x.farewell.empty()) return;
-  x.farewell = end_event(error, message);
+  x.farewell = end_event(error, message, wall_time_at(now));
   drop_subscription(x);
   if (!x.writing) write(x, x.farewell, now);
 }
@@ -219,7 +220,7 @@ void followers::send_next(follower& x, instant now) {
   if (!events.empty())
     write(x, std::move(events), now);
   else if (now - x.wrote_at >= limits_.keepalive)
-    write(x, std::string{keepalive_comment}, now);
+    write(x, keepalive_event(wall_time_at(now)), now);
 }
 
 void followers::on_written(id number, instant now) {
@@ -230,7 +231,8 @@ void followers::on_written(id number, instant now) {
   give_turns(now);
 }
 
-void followers::tick(instant now) {
+void followers::tick(instant now, std::chrono::milliseconds wall_time) {
+  wall_epoch_ = now - wall_time;
   const bool others_wait = !queued_.empty() && used_.state_bytes >= limits_.max_total_bytes;
   for (auto next = all_.begin(); next != all_.end();) {
     auto& x = (next++)->second;

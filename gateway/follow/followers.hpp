@@ -99,7 +99,7 @@ public:
   /// The presences of the other nodes have arrived. An earlier state would show them as absent.
   void on_caught_up(instant now);
   /// Checks the timeouts. Call it once a second. Complexity: linear in the number of followers.
-  void tick(instant now);
+  void tick(instant now, std::chrono::milliseconds wall_time);
   /// Ends the streams whose token has this subject.
   void disconnect(const std::string& subject, instant now);
   /// Ends all streams.
@@ -123,6 +123,9 @@ private:
     std::size_t loading = 0, state_bytes = 0, change_bytes = 0;
   };
 
+  event_time wall_time_at(instant x) const {
+    return std::chrono::floor<event_time>(x - wall_epoch_);
+  }
   follower* find(id);
   /// Calls `change`, which may modify, create or drop the backlog, and keeps `used_` current.
   template <class F>
@@ -141,6 +144,7 @@ private:
   std::map<id, follower> all_;
   std::deque<id> queued_; ///< those that can take a state now, the oldest first
   usage used_;
+  instant wall_epoch_{}; ///< the start of 1970, by the last reading of the wall clock
   id last_id_ = 0;
   bool caught_up_ = false;
 };

@@ -524,6 +524,8 @@ private:
   }
 
   void reply(http_reply x, bool is_page = false) {
+    if (request_[http::field::accept] == "text/event-stream" && request_.method() == http::verb::get)
+      x = for_event_source(std::move(x), core_.env.wall_time());
     auto r = std::make_shared<http::response<http::string_body>>(
         static_cast<http::status>(x.status), request_.version() == 0 ? 11 : request_.version());
     set_common(*r);

@@ -20,6 +20,10 @@ struct presence_feed::channel : std::enable_shared_from_this<channel> {
   channel(const channel&) = delete;
   channel& operator=(const channel&) = delete;
 
+  static event_time wall_time() {
+    return std::chrono::floor<event_time>(std::chrono::system_clock::now().time_since_epoch());
+  }
+
   /// Runs `f` in the gateway's thread, unless the feed has been destroyed by then.
   template <class F>
   void deliver(F f) {
@@ -29,7 +33,7 @@ struct presence_feed::channel : std::enable_shared_from_this<channel> {
   }
 
   void send_state(std::uint32_t shard, const std::vector<presence>& all) {
-    deliver([shard, events = state_events(all)](channel& self) mutable {
+    deliver([shard, events = state_events(all, wall_time())](channel& self) mutable {
       self.receive.state(shard, std::move(events));
     });
   }
@@ -37,7 +41,7 @@ struct presence_feed::channel : std::enable_shared_from_this<channel> {
   void send_changes(const diff& changes) {
     if (waiting_bytes > limits.max_change_bytes || all_waiting_bytes > limits.max_total_bytes)
       return send_gap();
-    auto events = change_events(changes);
+    auto events = change_events(changes, wall_time());
     waiting_bytes += events.bytes;
     all_waiting_bytes += events.bytes;
     deliver([events = std::move(events)](channel& self) mutable {

@@ -29,11 +29,11 @@ presence followed(const std::string& key, std::uint64_t clock, std::uint64_t act
 }
 
 event_text joins_of(const std::string& key, std::size_t count = 1) {
-  return change_events({{"room", std::vector<join>(count, followed(key, 1)), {}}});
+  return change_events({{"room", std::vector<join>(count, followed(key, 1)), {}}}, {});
 }
 
 event_text state_of(const std::string& key, std::size_t count = 1) {
-  return state_events(std::vector<presence>(count, followed(key, 1)));
+  return state_events(std::vector<presence>(count, followed(key, 1)), {});
 }
 
 /// Returns the first string in `text` under that name.
@@ -52,7 +52,7 @@ std::vector<std::string> summarize(const std::string& text) {
     REQUIRE(end != std::string::npos);
     const auto event = text.substr(at, end - at);
     at = end + 2;
-    if (!event.starts_with("event: ")) continue;
+    if (!event.starts_with("event: ") || event.starts_with("event: keepalive")) continue;
     auto detail = field_of(event, "key") + field_of(event, "error");
     if (detail.empty()) detail = field_of(event, "reason");
     events.push_back(field_of(event, "event") + (detail.empty() ? "" : " " + detail));
@@ -116,7 +116,10 @@ struct follow_fixture {
     return summarize(text);
   }
   void wait(std::chrono::seconds time) {
-    for (; time > 0s; --time) all.tick(now += 1s);
+    for (; time > 0s; --time) {
+      now += 1s;
+      all.tick(now, 1000s + std::chrono::floor<event_time>(now.time_since_epoch()));
+    }
   }
 
   counters count;
@@ -132,15 +135,16 @@ unsigned follow_status(const std::string& query, const grant& rights = grant::al
 
 } // namespace
 
-TEST_CASE("follow: a leave has its topic, its reason and the flag last", "[gateway]") {
+TEST_CASE("follow: a leave has its time, its topic, its reason and the flag last", "[gateway]") {
   const auto text =
-      change_events({{"room", {}, {{followed("a\n\nb", 7), leave_reason::node_down, true}}}});
+      change_events({{"room", {}, {{followed("a\n\nb", 7), leave_reason::node_down, true}}}}, 5s);
   CHECK(text.parts
-        == event_names{"event: leave\n"
-                       R"(data: {"event":"leave","topic":"room","key":"a\n\nb","meta":{},"ref":")"
-                       + to_string(ref{{}, 7})
-                       + R"(","replica":"a","pid":"a#1","reason":"node_down","last":true})"
-                         "\n\n"});
+        == event_names{
+            "event: leave\n"
+            R"(data: {"event":"leave","time":5000,"topic":"room","key":"a\n\nb","meta":{},"ref":")"
+            + to_string(ref{{}, 7})
+            + R"(","replica":"a","pid":"a#1","reason":"node_down","last":true})"
+              "\n\n"});
 }
 
 TEST_CASE("follow: an update is one event, and a key that moves joins before it leaves",
@@ -150,7 +154,8 @@ TEST_CASE("follow: an update is one event, and a key that moves joins before it 
   const auto text = change_events({{"room",
                                     {updated, followed("bob", 4, 3)},
                                     {{followed("ada", 1), leave_reason::updated, false},
-                                     {followed("bob", 2, 2), leave_reason::moved, false}}}});
+                                     {followed("bob", 2, 2), leave_reason::moved, false}}}},
+                                  {});
   CHECK(summarize(text.parts.at(0)) == event_names{"update ada", "join bob", "leave bob"});
   CHECK(field_of(text.parts[0], "prev_ref") == to_string(ref{{}, 1}));
 }
@@ -193,7 +198,7 @@ TEST_CASE("follow: changes wait for the states of all shards", "[gateway]") {
   f.all.on_changes(x.id, joins_of("bob"), f.now);
   CHECK(f.read(x) == event_names{"reset start", "present ada"});
   f.all.on_state(x.id, 0, state_of("eve"), f.now);
-  CHECK(x.unread.ends_with(synced_event(2)));
+  CHECK(x.unread.ends_with(synced_event(2, {})));
   CHECK(f.read(x) == event_names{"present eve", "synced", "join bob"});
 }
 
@@ -273,7 +278,7 @@ TEST_CASE("follow: an idle stream gets keepalives, and a reader that is stuck is
   f.wait(14s);
   CHECK(x.unread.empty());
   f.wait(1s);
-  CHECK(x.unread == keepalive_comment);
+  CHECK(x.unread == keepalive_event(1015s));
   f.wait(30s);
   CHECK(!x.was_cut);
   f.wait(1s);
@@ -358,7 +363,7 @@ TEST_CASE("follow: under any schedule, each reader ends up with the tracker's ke
     const auto report_state = [&](view& x, std::size_t shard) {
       std::vector<presence> all;
       for (const auto& key : shards[shard]) all.push_back(followed(key, 1));
-      x.on_the_way[shard].push_back({true, state_events(all)});
+      x.on_the_way[shard].push_back({true, state_events(all, {})});
     };
     const auto notice_subscriptions = [&] {
       for (auto& x : views) {
@@ -378,7 +383,7 @@ TEST_CASE("follow: under any schedule, each reader ends up with the tracker's ke
         shards[shard].insert(key);
         one.joins.push_back(followed(key, 1));
       }
-      for (auto& x : views) x.on_the_way[shard].push_back({false, change_events({one})});
+      for (auto& x : views) x.on_the_way[shard].push_back({false, change_events({one}, {})});
     };
     const auto deliver = [&](view& x, std::uint32_t shard) {
       auto& queue = x.on_the_way[shard];

@@ -29,7 +29,7 @@ function eventsOf(input) {
   let name, taken = 0
   createInterface({ input }).on("error", () => {}).on("line", line => {
     if (line.startsWith("event: ")) name = line.slice(7)
-    if (line.startsWith("data: ")) events.push({ name, ...JSON.parse(line.slice(6)) })
+    if (line.startsWith("data: ") && name !== "keepalive") events.push({ name, ...JSON.parse(line.slice(6)) })
   })
   const next = async () => {
     const x = await until(() => events[taken], `event ${taken}, after ${JSON.stringify(events.slice(-3)).slice(0, 1000)}`)
@@ -38,7 +38,9 @@ function eventsOf(input) {
     return x
   }
   const state = async reason => {
-    assert.deepEqual(await next(), { name: "reset", event: "reset", reason })
+    const { time, ...reset } = await next()
+    assert.ok(Number.isInteger(time))
+    assert.deepEqual(reset, { name: "reset", event: "reset", reason })
     const all = []
     for (let x = await next(); ; x = await next()) {
       if (x.event === "synced") {
