@@ -83,6 +83,9 @@ void engine::watch_streams() {
   stream_timer_.set(env.now() + std::chrono::seconds{1}, [this] {
     watch_streams(); // first, in case `tick` runs out of memory
     streams->tick(env.now(), env.wall_time());
+    if (streams->is_congested(env.now()))
+      report_overload("streams wait for their state, because other streams have not read theirs: "
+                      "follow fewer topics, or add gateways");
   });
 }
 

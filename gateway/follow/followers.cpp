@@ -10,8 +10,13 @@ namespace {
 /// A shard that does not report must not hold a turn forever. Millions of presences take seconds.
 constexpr std::chrono::seconds max_loading_time{60};
 
-bool same_follower_user(const follow_request& a, const follow_request& b) {
-  return a.subject == b.subject && (a.subject || a.address == b.address);
+/// The unread states of one user take no more than this part of the memory for states.
+constexpr std::size_t state_shares = 16;
+/// Long enough for the states of a thousand streams that reconnect together.
+constexpr std::chrono::seconds long_wait_for_turn{10};
+
+std::string follower_user(const follow_request& x) {
+  return x.subject ? "user " + *x.subject : "address " + x.address;
 }
 
 } // namespace
@@ -28,14 +33,13 @@ follow_limits follow_limits::of(const gateway_options& options) {
 // -- followers come and go ---------------------------------------------------------------
 
 std::optional<http_reply> followers::check_room(const follow_request& request) const {
-  const auto of_user = std::count_if(all_.begin(), all_.end(), [&](const auto& entry) {
-    return same_follower_user(entry.second.request, request);
-  });
-  if (static_cast<std::size_t>(of_user) >= limits_.max_streams_per_user)
+  const auto& peers = request.backend ? backend_ : users_;
+  if (const auto user = peers.users.find(follower_user(request));
+      user != peers.users.end() && user->second.streams >= limits_.max_streams_per_user)
     return error_reply(429, "limit_reached",
                        "a user may have at most " + std::to_string(limits_.max_streams_per_user)
                            + " streams on a gateway: follow a prefix instead of many topics");
-  if (all_.size() >= limits_.max_streams)
+  if (peers.used.streams >= limits_.max_streams)
     return error_reply(503, "limit_reached",
                        "a gateway serves at most " + std::to_string(limits_.max_streams)
                            + " streams: follow a prefix instead of many topics, or add gateways");
@@ -46,7 +50,11 @@ followers::id followers::open(follow_request request, stream_port& port, instant
                               std::chrono::milliseconds wall_time) {
   wall_epoch_ = now - wall_time;
   const auto number = ++last_id_;
-  auto& x = all_.emplace(number, follower{number, std::move(request), &port}).first->second;
+  auto& peers = request.backend ? backend_ : users_;
+  auto& user = peers.users[follower_user(request)];
+  auto& x = all_.emplace(number, follower{number, std::move(request), &port, &user}).first->second;
+  ++user.streams;
+  ++peers.used.streams;
   count_.streams = all_.size();
   // Instants count in nanoseconds, so a time after about the year 2170 might overflow.
   constexpr std::chrono::seconds farthest = std::chrono::hours{24 * 365 * 200};
@@ -90,8 +98,11 @@ void followers::end_stream(follower& x, std::string_view error, std::string_view
 
 void followers::forget(follower& x) {
   change_backlog(x, [&] { x.backlog.reset(); });
+  auto& peers = group_of(x);
+  std::erase(peers.queued, &x);
+  --peers.used.streams;
+  if (--x.of_user->streams == 0) peers.users.erase(follower_user(x.request));
   const auto number = x.number;
-  std::erase(queued_, number);
   all_.erase(number);
   count_.streams = all_.size();
 }
@@ -102,15 +113,17 @@ template <class F>
 void followers::change_backlog(follower& x, F change) {
   const auto usage_now = [&x] {
     if (!x.backlog) return usage{};
-    return usage{x.backlog->loading() ? 1U : 0U, x.backlog->state_bytes(),
+    return usage{1, x.backlog->loading() ? 1U : 0U, x.backlog->state_bytes(),
                  x.backlog->change_bytes()};
   };
   const auto before = usage_now();
   change();
   const auto after = usage_now();
-  used_.loading = used_.loading - before.loading + after.loading;
-  used_.state_bytes = used_.state_bytes - before.state_bytes + after.state_bytes;
-  used_.change_bytes = used_.change_bytes - before.change_bytes + after.change_bytes;
+  for (auto* sum : {&group_of(x).used, x.of_user}) {
+    sum->loading = sum->loading - before.loading + after.loading;
+    sum->state_bytes = sum->state_bytes - before.state_bytes + after.state_bytes;
+    sum->change_bytes = sum->change_bytes - before.change_bytes + after.change_bytes;
+  }
 }
 
 void followers::on_caught_up(instant now) {
@@ -118,11 +131,32 @@ void followers::on_caught_up(instant now) {
   give_turns(now);
 }
 
+bool followers::is_within_share(const follower& x) const noexcept {
+  return x.request.backend
+         || (x.of_user->loading == 0
+             && x.of_user->state_bytes < limits_.max_total_bytes / state_shares);
+}
+
+bool followers::is_congested(instant now) const noexcept {
+  const auto waits = [&](const follower* x) { return now - x->queued_at > long_wait_for_turn; };
+  return caught_up_
+         && (std::ranges::any_of(backend_.queued, waits)
+             || std::ranges::any_of(users_.queued, waits));
+}
+
 void followers::give_turns(instant now) {
-  while (caught_up_ && !queued_.empty() && used_.loading < limits_.max_loading
-         && used_.state_bytes < limits_.max_total_bytes) {
-    auto& x = all_.at(queued_.front());
-    queued_.pop_front();
+  if (!caught_up_) return;
+  give_turns(backend_, now);
+  give_turns(users_, now);
+}
+
+void followers::give_turns(group& to, instant now) {
+  while (to.used.loading < limits_.max_loading && to.used.state_bytes < limits_.max_total_bytes) {
+    const auto next = std::find_if(to.queued.begin(), to.queued.end(),
+                                   [this](const follower* x) { return is_within_share(*x); });
+    if (next == to.queued.end()) return;
+    auto& x = **next;
+    to.queued.erase(next);
     x.subscribed_at = now;
     const auto shards = x.port->subscribe(x.request.topics);
     change_backlog(x, [&] { x.backlog.emplace(shards, x.fell_behind ? "behind" : "start"); });
@@ -130,7 +164,7 @@ void followers::give_turns(instant now) {
 }
 
 void followers::drop_subscription(follower& x) {
-  std::erase(queued_, x.number);
+  std::erase(group_of(x).queued, &x);
   if (!x.backlog) return;
   x.port->unsubscribe();
   change_backlog(x, [&] { x.backlog.reset(); });
@@ -162,14 +196,17 @@ void followers::on_changes(id number, event_text changes, instant now) {
   if (x->backlog->overflows(limits_.max_change_bytes)) return on_gap(number, now);
   change_backlog(*x, [&] { x->backlog->add_changes(std::move(changes)); });
   send_next(*x, now);
-  shed_changes(now);
+  shed_changes(group_of(*x), now);
   give_turns(now);
 }
 
-/// The reader that is farthest behind gives way.
-void followers::shed_changes(instant now) {
-  const auto waiting = [](const follower& x) { return x.backlog ? x.backlog->change_bytes() : 0; };
-  while (used_.change_bytes > limits_.max_total_bytes) {
+/// Of the user who holds the most, the reader that is farthest behind gives way.
+void followers::shed_changes(group& of, instant now) {
+  const auto waiting = [&](const follower& x) -> std::pair<std::size_t, std::size_t> {
+    if (!x.backlog || &group_of(x) != &of) return {};
+    return {x.of_user->change_bytes, x.backlog->change_bytes()};
+  };
+  while (of.used.change_bytes > limits_.max_total_bytes) {
     const auto slowest =
         std::max_element(all_.begin(), all_.end(), [&](const auto& a, const auto& b) {
           return waiting(a.second) < waiting(b.second);
@@ -213,10 +250,13 @@ void followers::send_next(follower& x, instant now) {
   if (x.writing) return;
   if (!x.farewell.empty()) return write(x, x.farewell, now);
   std::string events;
-  if (x.backlog)
+  if (x.backlog) {
     change_backlog(x, [&] { events = x.backlog->take(); });
-  else if (std::find(queued_.begin(), queued_.end(), x.number) == queued_.end())
-    queued_.push_back(x.number);
+  } else if (auto& queued = group_of(x).queued;
+             std::find(queued.begin(), queued.end(), &x) == queued.end()) {
+    queued.push_back(&x);
+    x.queued_at = now;
+  }
   if (!events.empty())
     write(x, std::move(events), now);
   else if (now - x.wrote_at >= limits_.keepalive)
@@ -233,7 +273,10 @@ void followers::on_written(id number, instant now) {
 
 void followers::tick(instant now, std::chrono::milliseconds wall_time) {
   wall_epoch_ = now - wall_time;
-  const bool others_wait = !queued_.empty() && used_.state_bytes >= limits_.max_total_bytes;
+  const auto lacks_memory = [this](const group& x) {
+    return !x.queued.empty() && x.used.state_bytes >= limits_.max_total_bytes;
+  };
+  const bool backend_waits = lacks_memory(backend_), users_wait = lacks_memory(users_);
   for (auto next = all_.begin(); next != all_.end();) {
     auto& x = (next++)->second;
     if (x.writing && now - x.wrote_at > limits_.send_timeout) {
@@ -243,6 +286,7 @@ void followers::tick(instant now, std::chrono::milliseconds wall_time) {
       forget(x);
       continue;
     }
+    const bool others_wait = x.request.backend ? backend_waits : users_wait;
     const auto age = now - x.subscribed_at;
     if (x.backlog && x.backlog->loading() && age > max_loading_time) {
       end_stream(x, "unavailable", "the tracker does not respond: connect again", now);

@@ -8,7 +8,8 @@
 //        +----it fell behind-----+
 //
 // A subscription copies a state of any size, so followers take turns. One that fell behind has no
-// subscription and no backlog until it reads again.
+// subscription and no backlog until it reads again. The backend never waits for a turn behind
+// users, and one user cannot take the turns of the others.
 //
 // Pure: time is an argument, and all effects go through a `stream_port`.
 // Thread-safety: the gateway's thread only.
@@ -50,10 +51,11 @@ public:
   virtual void cut() = 0;
 };
 
+/// The streams of the backend and those of the users each have these limits for themselves.
 struct follow_limits {
   /// Each stream has its own subscription, so a shard sends each diff up to this many times.
   std::size_t max_streams = 1024;
-  /// One user must not be able to lock out the backend.
+  /// One user must not be able to lock out the others.
   std::size_t max_streams_per_user = 128;
   /// The changes that may wait for one reader. A node that dies causes a burst in each shard, which
   /// a reader should get as leaves and not as a state. This is room for about 130,000 of them.
@@ -79,6 +81,8 @@ public:
   const follow_limits& limits() const noexcept { return limits_; }
   bool empty() const noexcept { return all_.empty(); }
 
+  /// Returns true if a stream has waited for its turn for longer than a few states take.
+  bool is_congested(instant now) const noexcept;
   /// Returns the response that rejects the request, if there is no room for it.
   std::optional<http_reply> check_room(const follow_request&) const;
   /// Starts a stream. `wall_time`: since 1970. Requires that `check_room` has returned nothing,
@@ -106,26 +110,36 @@ public:
   void stop(instant now);
 
 private:
+  /// A sum over streams and their backlogs.
+  struct usage {
+    std::size_t streams = 0, loading = 0, state_bytes = 0, change_bytes = 0;
+  };
+  struct follower;
+  /// The streams of the backend, or those of the users.
+  struct group {
+    usage used;
+    std::map<std::string, usage> users;
+    std::deque<follower*> queued; ///< those that can take a state now, the oldest first
+  };
   struct follower {
     id number = 0;
     follow_request request;
     stream_port* port = nullptr;
+    usage* of_user = nullptr;
     instant expires = instant::max();
     std::optional<event_backlog> backlog{}; ///< exists while it is subscribed
     std::string farewell{};                 ///< the event `end`; not empty while it is ending
     bool fell_behind = false;               ///< at least once
     bool writing = false;
     instant wrote_at{};
-    instant subscribed_at{};
-  };
-  /// The sum over all backlogs.
-  struct usage {
-    std::size_t loading = 0, state_bytes = 0, change_bytes = 0;
+    instant queued_at{}, subscribed_at{};
   };
 
   event_time wall_time_at(instant x) const {
     return std::chrono::floor<event_time>(x - wall_epoch_);
   }
+  group& group_of(const follower& x) noexcept { return x.request.backend ? backend_ : users_; }
+  bool is_within_share(const follower&) const noexcept;
   follower* find(id);
   /// Calls `change`, which may modify, create or drop the backlog, and keeps `used_` current.
   template <class F>
@@ -136,14 +150,14 @@ private:
   void forget(follower&);
   void write(follower&, std::string text, instant now);
   void send_next(follower&, instant now);
-  void shed_changes(instant now);
+  void shed_changes(group&, instant now);
   void give_turns(instant now);
+  void give_turns(group&, instant now);
 
   const follow_limits limits_;
   counters& count_;
   std::map<id, follower> all_;
-  std::deque<id> queued_; ///< those that can take a state now, the oldest first
-  usage used_;
+  group backend_, users_;
   instant wall_epoch_{}; ///< the start of 1970, by the last reading of the wall clock
   id last_id_ = 0;
   bool caught_up_ = false;

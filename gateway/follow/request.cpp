@@ -43,7 +43,9 @@ std::variant<follow_request, http_reply> read_follow_request(const url& target, 
   if (topics.is_prefix ? !may_read_prefix(rights, topics.text)
                        : !rights.allows(topics.text, right::read))
     return missing_permission(rights, right::read, topics.text + (topics.is_prefix ? "*" : ""));
-  return follow_request{std::move(topics), rights.subject, std::move(address), rights.expires};
+  const bool backend = is_backend(rights) || (!rights.guest && !rights.subject);
+  return follow_request{std::move(topics), rights.subject, std::move(address), rights.expires,
+                        backend};
 }
 
 } // namespace rollcall::gateway

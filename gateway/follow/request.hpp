@@ -24,6 +24,7 @@ struct follow_request {
   std::optional<std::string> subject{};          ///< of the token
   std::string address{};                         ///< of the client; it counts without a subject
   std::optional<std::chrono::seconds> expires{}; ///< of the token, since 1970
+  bool backend = false; ///< it comes from a service, and not from a user or a guest
 };
 
 /// Returns the request, or the response that rejects it. A prefix needs the permission `read` for

@@ -48,6 +48,7 @@ public:
 
   void start(follow_request request) {
     stream_.without_timeouts(); // `followers::tick` looks for readers that are stuck
+    backend_ = request.backend;
     id_ = core_.streams->open(std::move(request), *this, now(), core_.env.wall_time());
     core_.watch_streams();
     // The client has nothing more to send, so any result means that it is done.
@@ -59,7 +60,7 @@ public:
   std::size_t subscribe(const followed_topics& topics) override {
     auto* all = core_.streams.get();
     feed_.emplace(
-        core_, topics,
+        core_, topics, backend_,
         presence_feed::receivers{
             [all, id = id_](std::uint32_t shard, event_text events) {
               all->on_state(id, shard, std::move(events), now());
@@ -100,6 +101,7 @@ private:
   core& core_;
   net_stream stream_;
   const bool chunked_;
+  bool backend_ = false;
   std::string output_; ///< what is being written; before the first write, the header
   std::array<char, 64> input_{};
   followers::id id_ = 0;

@@ -14,8 +14,12 @@ namespace rollcall::gateway {
 
 /// Carries events from the callbacks of the subscription to the gateway's thread.
 struct presence_feed::channel : std::enable_shared_from_this<channel> {
-  channel(std::shared_ptr<doorbell> to, const follow_limits& bounds, receivers targets)
-      : bell(std::move(to)), limits(bounds), receive(std::move(targets)) {}
+  channel(std::shared_ptr<doorbell> to, const follow_limits& bounds, receivers targets,
+          bool backend)
+      : bell(std::move(to)),
+        limits(bounds),
+        receive(std::move(targets)),
+        all_waiting_bytes(backend ? backend_bytes : user_bytes) {}
   ~channel() { all_waiting_bytes -= waiting_bytes; }
   channel(const channel&) = delete;
   channel& operator=(const channel&) = delete;
@@ -46,7 +50,7 @@ struct presence_feed::channel : std::enable_shared_from_this<channel> {
     all_waiting_bytes += events.bytes;
     deliver([events = std::move(events)](channel& self) mutable {
       self.waiting_bytes -= events.bytes;
-      all_waiting_bytes -= events.bytes;
+      self.all_waiting_bytes -= events.bytes;
       self.receive.changes(std::move(events));
     });
   }
@@ -72,13 +76,16 @@ struct presence_feed::channel : std::enable_shared_from_this<channel> {
   const receivers receive;
   std::atomic<bool> open{true};
   std::atomic<std::size_t> waiting_bytes{0};
-  static inline std::atomic<std::size_t> all_waiting_bytes{0}; ///< of all feeds of the process
-  bool has_gap = false; ///< used by the callbacks, which run one at a time
+  static inline std::atomic<std::size_t> backend_bytes{0},
+      user_bytes{0};                           ///< of all feeds of the process
+  std::atomic<std::size_t>& all_waiting_bytes; ///< one of those
+  bool has_gap = false;                        ///< used by the callbacks, which run one at a time
 };
 
-presence_feed::presence_feed(core& c, const followed_topics& topics, receivers receive)
+presence_feed::presence_feed(core& c, const followed_topics& topics, bool backend,
+                             receivers receive)
     : core_(c),
-      channel_(std::make_shared<channel>(c.bell, c.streams->limits(), std::move(receive))),
+      channel_(std::make_shared<channel>(c.bell, c.streams->limits(), std::move(receive), backend)),
       subscription_(std::make_shared<scoped_subscription>()) {
   selector wanted{topics.is_prefix ? selection::prefix : selection::topic, topics.text, true};
   boost::asio::post(c.blocking, [source = c.tracker, wanted = std::move(wanted), to = channel_,

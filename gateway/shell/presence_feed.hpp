@@ -28,7 +28,7 @@ public:
 
   /// Changes that wait for the gateway's thread have the same limits as those that wait for a
   /// reader. Beyond them there is a gap.
-  presence_feed(core&, const followed_topics&, receivers);
+  presence_feed(core&, const followed_topics&, bool backend, receivers);
   ~presence_feed(); // NOLINT(bugprone-exception-escape): std::bad_alloc only
   presence_feed(const presence_feed&) = delete;
   presence_feed& operator=(const presence_feed&) = delete;

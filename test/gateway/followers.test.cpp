@@ -338,6 +338,28 @@ TEST_CASE("follow: the number of streams is limited for each user and for the ga
   CHECK(status({{}, {}, "here"}) == 200);
 }
 
+TEST_CASE("follow: one user who reads nothing keeps no other user waiting", "[gateway]") {
+  follow_fixture f{{.max_total_bytes = 1'000'000}};
+  for (int i = 0; i < 100; ++i)
+    f.all.on_state(f.open({{}, "eve"}).id, 0, state_of("ada", 1000), f.now);
+  f.open_synced({{}, "bob"});
+  CHECK(!f.all.is_congested(f.now));
+  CHECK(f.all.is_congested(f.now + 11s));
+}
+
+TEST_CASE("follow: the backend has places, turns and memory that users cannot take", "[gateway]") {
+  follow_fixture f{{.max_streams = 20, .max_total_bytes = 10'000}};
+  auto& slow = f.open_synced();
+  for (int i = 1; i < 20; ++i)
+    f.all.on_state(f.open({{}, std::to_string(i)}).id, 0, state_of("ada", 1000), f.now);
+  REQUIRE(f.all.check_room({{}, "bob"}));
+  auto& backend = f.open_synced({.topics = {}, .backend = true});
+  for (int i = 0; i < 60; ++i) f.all.on_changes(backend.id, joins_of("ada"), f.now);
+  for (int i = 0; i < 200; ++i) f.all.on_changes(slow.id, joins_of("ada"), f.now);
+  CHECK(!slow.subscribed);
+  CHECK(f.read(backend).size() == 60);
+}
+
 // Two shards report to three readers through queues, and everybody runs at a random pace.
 TEST_CASE("follow: under any schedule, each reader ends up with the tracker's keys", "[gateway]") {
   struct report {
