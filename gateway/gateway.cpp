@@ -348,7 +348,7 @@ struct server::impl {
     cut_web_sockets(shared);
     for (auto* x : shared.requests)
       if (*x) x->tcp().close();
-    shared.others->say_bye();
+    shared.say_bye();
     shared.actors->stop();
     shared.links->stop();
     shared.blocking.stop();
@@ -362,7 +362,7 @@ struct server::impl {
   void wait_for_others(instant began) {
     const auto waited = std::chrono::steady_clock::now() - began;
     const bool clients = !shared.sockets.empty() || shared.polls->forwarder().waits();
-    const bool cluster = shared.others->has_unconfirmed() || shared.actors->waiting_operations() != 0
+    const bool cluster = shared.waits_for_peers() || shared.actors->waiting_operations() != 0
                          || !std::ranges::all_of(shared.backend_queues(), &backend_queue::empty);
     if (!(clients && waited < goodbye) && !(cluster && waited < handover_time))
       return shared.io.stop();

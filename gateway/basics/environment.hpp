@@ -75,6 +75,7 @@ struct peer_gateway {
   bool up = true;       ///< false while its node is down
   bool repeats = true;  ///< it sends the response to a long poll again after a lost link
   bool confirms = true; ///< it acknowledges events and serves leases for other gateways
+  rollcall::incarnation incarnation{}; ///< of its node; it grows when the node restarts
 };
 
 /// The other gateways. Messages to one gateway arrive in order, but any of them may be lost.

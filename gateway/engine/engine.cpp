@@ -62,7 +62,10 @@ void engine::on_message(peer_message x) {
   polls->forwarder().heard(std::move(x));
 }
 
-void engine::on_link_lost(const std::string& node) { polls->forwarder().link_lost(node); }
+void engine::on_link_lost(const std::string& node) {
+  polls->forwarder().link_lost(node);
+  others->on_link_lost(node);
+}
 
 void engine::on_link_restored(const std::string& node) {
   polls->forwarder().link_back(node);
@@ -76,6 +79,15 @@ void engine::retire(bool draining) {
   streams->stop(env.now());
   sessions->stop();
   leases->hand_over(draining);
+}
+
+bool engine::waits_for_peers() const {
+  return others->has_unconfirmed() || leases->is_handing_over();
+}
+
+void engine::say_bye() {
+  leases->abandon();
+  others->say_bye();
 }
 
 void engine::watch_streams() {

@@ -44,6 +44,10 @@ struct engine : context {
   /// Asks all clients to reconnect, and hands the HTTP leases to another gateway. `draining`: the
   /// tracker keeps the presences visible until another node takes them over. Idempotent.
   void retire(bool draining);
+  /// Returns true while other gateways have yet to confirm events or leases.
+  bool waits_for_peers() const;
+  /// Tells the other gateways that this one has stopped, and logs the leases that nobody has taken.
+  void say_bye();
 
   std::array<backend_queue*, 3> backend_queues() const noexcept {
     return {application_events.get(), http_events.get(), user_events.get()};

@@ -1,6 +1,7 @@
 #include "gateway/engine/removal.hpp"
 
 #include "gateway/follow/followers.hpp"
+#include "gateway/peers/lease_desk.hpp"
 #include "gateway/sessions/session_table.hpp"
 
 #include <utility>
@@ -11,10 +12,12 @@ namespace rollcall::gateway {
 void disconnect_here(engine& e, const std::string& key) {
   e.streams->disconnect(key, e.env.now());
   e.sessions->disconnect(key);
+  e.leases->end_leases_of(key);
 }
 
 void remove_here(engine& e, const std::string& topic, const std::string& key) {
   e.sessions->remove(topic, key);
+  e.leases->end_leases_of(key, topic);
 }
 
 namespace {

@@ -22,6 +22,8 @@ namespace {
 
 constexpr millis max_ttl{std::chrono::hours{24}};
 constexpr millis round_time{500};
+/// A gateway that stops has time for many attempts.
+constexpr millis handover_check_interval{20};
 /// Longer than a new gateway waits for the others, and than a crashed one stays listed.
 constexpr std::chrono::seconds search_timeout{7};
 /// The numbers of two searches differ by this, which is more than a search has rounds.
@@ -152,8 +154,39 @@ private:
 
 lease_desk::record& lease_desk::remember(const std::string& name, millis time_left) {
   auto& x = records_.try_emplace(name, context_.timers).first->second;
-  x.expiry.set(context_.env.now() + time_left, [this, name] { records_.erase(name); });
+  x.expiry.set(context_.env.now() + time_left, [this, name] { forget(name); });
   return x;
+}
+
+void lease_desk::forget(const std::string& name) {
+  handovers_.erase(name);
+  if (const auto x = records_.extract(name)) user_leases_.erase({x.mapped().key, name});
+}
+
+void lease_desk::untrack(const lease& which) {
+  context_.env.presences().untrack_lease(which, [](const tracker_answer&) {});
+}
+
+std::vector<std::string> lease_desk::leases_of(const std::string& key) const {
+  std::vector<std::string> names;
+  for (auto x = user_leases_.lower_bound({key, {}}); x != user_leases_.end() && x->first == key;
+       ++x)
+    names.push_back(x->second);
+  return names;
+}
+
+void lease_desk::end_leases_of(const std::string& key, const std::string& topic) {
+  for (auto [x, last] = creations_.equal_range(key); x != last; ++x)
+    if (topic.empty() || x->second.topic == topic) x->second.cancelled = true;
+  for (const auto& name : leases_of(key)) {
+    const auto& x = records_.at(name);
+    if (!topic.empty() && x.topic != topic) continue;
+    if (x.local) untrack(*x.local);
+    if (const auto moving = handovers_.find(name);
+        moving != handovers_.end() && moving->second.untrack)
+      untrack(*moving->second.untrack);
+    forget(name);
+  }
 }
 
 void lease_desk::create(const std::string& topic, std::string_view body, const grant& rights,
@@ -168,13 +201,25 @@ void lease_desk::create(const std::string& topic, std::string_view body, const g
   if (context_.stopping)
     return to(error_reply(503, "shutting_down", "the gateway is stopping: try again"));
   const auto data = lease_meta(x.data.value_or(meta{}), context_.options, rights);
+  const bool of_user = rights.subject && !is_backend(rights);
+  if (const auto share = context_.options.client.max_channels;
+      of_user && leases_of(key).size() + creations_.count(key) >= share)
+    return to(error_reply(429, "limit_reached",
+                          "a user may have at most " + std::to_string(share)
+                              + " leases on a gateway (--max-channels): delete one first"));
+  const auto pending = of_user ? creations_.emplace(key, creation{topic}) : creations_.end();
   context_.env.presences().track_lease(
       topic, key, data, *x.ttl,
-      [this, to, topic, key, data, ttl = *x.ttl, warning = x.warning](const lease& which,
-                                                                      const tracker_answer& a) {
+      [this, to, topic, key, data, of_user, pending, ttl = *x.ttl,
+       warning = x.warning](const lease& which, const tracker_answer& a) {
+        const bool cancelled = of_user && creations_.extract(pending).mapped().cancelled;
         if (!a.error.empty()) return to(tracker_error(a));
+        if (cancelled) {
+          untrack(which);
+          return to(error_reply(403, "unauthorized", "the backend has just removed this user"));
+        }
         if (context_.stopping) { // too late to hand it over
-          context_.env.presences().untrack_lease(which, [](const tracker_answer&) {});
+          untrack(which);
           return to(error_reply(503, "shutting_down", "the gateway is stopping: try again"));
         }
         ++context_.count.leases;
@@ -184,6 +229,8 @@ void lease_desk::create(const std::string& topic, std::string_view body, const g
         made.key = key;
         made.meta = data;
         made.ttl = ttl;
+        made.of_user = of_user;
+        if (of_user) user_leases_.emplace(key, to_string(which));
         to({201, lease_body(to_string(which), false, a.ref, warning)});
       });
 }
@@ -202,7 +249,7 @@ void lease_desk::serve(const request& r, const local_result& done) {
     if (r.rights.subject && *r.rights.subject != x.key) return done(no_such_lease());
     if (const auto now = records_.find(r.name); now != records_.end() && !now->second.local) return;
     if (r.remove) { // a token that may not create a presence may still remove it
-      records_.erase(r.name);
+      forget(r.name);
       return tracker.untrack_lease(which, [done, name = r.name](const tracker_answer& end) {
         done(end.error.empty() ? http_reply{200, lease_body(name, false, {}, {})}
                                : tracker_error(end));
@@ -372,47 +419,61 @@ bool lease_desk::on_message(const peer_message& m) {
 
 // -- handover ----------------------------------------------------------------------------
 
-bool lease_desk::pass_on(const std::string& name, record& x, std::set<std::string> visited) {
-  visited.insert(context_.name);
+bool lease_desk::pass_on(const std::string& name, handover way) {
+  auto& x = records_.at(name);
+  way.visited.insert(context_.name);
   auto heirs = others_.reachable();
-  std::erase_if(heirs, [&](const std::string& heir) { return visited.contains(heir); });
+  std::erase_if(heirs, [&](const std::string& heir) { return way.visited.contains(heir); });
   if (heirs.empty()) return false;
   json_writer out;
   out.open('{').member("lease", name).member("topic", x.topic).member("key", x.key);
   out.raw_member("meta", x.meta.to_json()).member("ttl", x.ttl.count());
   out.member("left", std::chrono::ceil<millis>(x.expiry.due() - context_.env.now()).count());
+  if (x.of_user) out.member("user", true);
   out.key("visited").open('[');
-  for (const auto& gateway : visited) out.value(gateway);
+  for (const auto& gateway : way.visited) out.value(gateway);
   out.close(']').close('}');
-  const auto& heir = heirs[passed_on_++ % heirs.size()];
-  if (!relay::fits(heir, out.text(), context_.env.peers().max_bytes())) return false;
-  others_.send_lease(heir, out.text());
+  // Rendezvous hashing spreads the leases. Two gateways that pass on the same lease, because an
+  // acknowledgment was lost, choose the same heir.
+  way.heir = std::ranges::max(
+      heirs, {}, [&](const std::string& heir) { return std::hash<std::string>{}(heir + name); });
+  if (!relay::fits(way.heir, out.text(), context_.env.peers().max_bytes())) return false;
+  way.entry = others_.send_lease(way.heir, out.text());
+  x.local.reset();
+  x.passed_on = true;
+  handovers_[name] = std::move(way);
+  if (!handover_timer_.pending())
+    handover_timer_.set(context_.env.now() + handover_check_interval,
+                        [this] { check_handovers(); });
   return true;
 }
 
-// Until then this gateway does not deny having them, because a search may have asked their new
-// gateway before they arrived there.
-void lease_desk::forget_when_confirmed(std::vector<std::string> names, std::vector<lease> untrack) {
-  others_.confirm_last([this, names = std::move(names),
-                        untrack = std::move(untrack)](const std::vector<std::string>&) {
-    for (const auto& name : names)
-      if (records_.contains(name)) remember(name, 4 * round_time);
-    for (const auto& x : untrack)
-      context_.env.presences().untrack_lease(x, [](const tracker_answer&) {});
-  });
+void lease_desk::check_handovers() {
+  if (handovers_.empty()) return;
+  handover_timer_.set(context_.env.now() + handover_check_interval, [this] { check_handovers(); });
+  for (auto next = handovers_.begin(); next != handovers_.end();) {
+    const auto at = next++;
+    const auto outcome = others_.delivery_of(at->second.entry, at->second.heir);
+    if (outcome == relay::delivery::pending) continue;
+    const auto name = at->first;
+    const auto way = std::move(handovers_.extract(at).mapped());
+    // For a while this gateway does not deny having the lease, because a search may have asked the
+    // heir before the lease arrived there.
+    if (outcome == relay::delivery::done)
+      remember(name, 4 * round_time);
+    else if (pass_on(name, way))
+      continue;
+    else
+      lose(name);
+    if (way.untrack) untrack(*way.untrack);
+  }
 }
 
 void lease_desk::hand_over(bool draining) {
-  std::vector<std::string> names;
-  std::vector<lease> untrack;
-  for (auto& [name, x] : records_) {
-    if (!pass_on(name, x, {})) continue;
-    names.push_back(name);
-    // During a drain the successor takes the presence over, and nobody sees it leave.
-    if (const auto local = std::exchange(x.local, std::nullopt); local && !draining)
-      untrack.push_back(*local);
-  }
-  if (!names.empty()) forget_when_confirmed(std::move(names), std::move(untrack));
+  draining_ = draining;
+  // During a drain the successor takes the presence over, and nobody sees it leave.
+  for (const auto& [name, x] : records_)
+    if (!x.passed_on) pass_on(name, {{}, draining ? std::nullopt : x.local});
 }
 
 void lease_desk::adopt(std::string_view description) {
@@ -420,6 +481,13 @@ void lease_desk::adopt(std::string_view description) {
   const auto name = peer_fields::text(in["lease"]);
   auto data = to_meta(in["meta"]);
   if (!std::holds_alternative<meta>(data)) return;
+  if (const auto known = records_.find(name); known != records_.end() && !known->second.passed_on)
+    return; // It was sent twice.
+  handover way;
+  if (const auto returned = handovers_.extract(name)) way.untrack = returned.mapped().untrack;
+  if (const auto* all = in["visited"].if_array())
+    for (const auto& gateway : *all) way.visited.insert(peer_fields::text(gateway));
+  forget(name);
   const auto time_left = in.duration("left");
   auto& x = remember(name, time_left);
   x.topic = peer_fields::text(in["topic"]);
@@ -427,25 +495,49 @@ void lease_desk::adopt(std::string_view description) {
   x.meta = std::get<meta>(std::move(data));
   x.ttl = in.duration("ttl");
   x.adopted = true;
-  if (context_.stopping) {
-    std::set<std::string> visited;
-    if (const auto* all = in["visited"].if_array())
-      for (const auto& gateway : *all) visited.insert(peer_fields::text(gateway));
-    pass_on(name, x, std::move(visited));
-    return forget_when_confirmed({name}, {});
+  x.of_user = in["user"] == true;
+  if (x.of_user) user_leases_.emplace(x.key, name);
+  if (!context_.stopping)
+    context_.env.presences().track_lease(
+        x.topic, x.key, x.meta, time_left,
+        [this, name, way](const lease& which, const tracker_answer& a) {
+          on_adopted(name, way, which, a);
+        });
+  else if (!pass_on(name, way))
+    lose(name);
+}
+
+void lease_desk::on_adopted(const std::string& name, const handover& way, const lease& which,
+                            const tracker_answer& a) {
+  const auto found = records_.find(name);
+  const bool passed_on = found != records_.end() && found->second.passed_on;
+  if (found == records_.end() || passed_on || found->second.local) {
+    // In a drain, this presence has replaced the former one, and must wait for the next.
+    if (a.error.empty() && !(passed_on && draining_)) untrack(which);
+  } else if (a.error.empty()) {
+    found->second.local = which;
+  } else if (a.code != errc::draining && !pass_on(name, way)) { // After a drain, `hand_over` comes.
+    lose(name);
   }
-  auto& tracker = context_.env.presences();
-  // If the tracker drains, the record stays, and `hand_over` passes it on.
-  tracker.track_lease(x.topic, x.key, x.meta, time_left,
-                      [this, &tracker, name](const lease& which, const tracker_answer& a) {
-                        const auto found = records_.find(name);
-                        if (found != records_.end() && !context_.stopping && a.error.empty())
-                          found->second.local = which;
-                        else if (a.error.empty()) // it has expired, or was handed on
-                          tracker.untrack_lease(which, [](const tracker_answer&) {});
-                        else if (a.code != errc::draining && !context_.stopping)
-                          records_.erase(name);
-                      });
+}
+
+void lease_desk::lose(const std::string& name) {
+  forget(name);
+  if (lost_++ == 0) loss_timer_.set(context_.env.now() + round_time, [this] { report_losses(); });
+}
+
+void lease_desk::abandon() {
+  for (const auto& [name, x] : records_) lost_ += x.passed_on ? 0 : 1;
+  for (const auto& [name, way] : handovers_)
+    lost_ += others_.delivery_of(way.entry, way.heir) == relay::delivery::done ? 0 : 1;
+  report_losses();
+}
+
+void lease_desk::report_losses() {
+  if (lost_ == 0) return;
+  context_.warn("no gateway has taken over " + std::to_string(std::exchange(lost_, 0))
+                + " of the HTTP leases, so their clients must create them again: keep a gateway "
+                  "running whose tracker has room for them");
 }
 
 } // namespace rollcall::gateway

@@ -2,7 +2,8 @@
 //
 // A request may arrive at any gateway. A gateway that does not have the lease asks all others, and
 // responds with 404 only if every one of them denies having it. A gateway that stops hands its
-// leases to another one, where they keep their names.
+// leases to another one, where they keep their names. If that one stops first, or its tracker
+// rejects a lease, the lease goes on to the next gateway.
 //
 //     what          id                  token                     text
 //     lease         number of a round                             the request, as JSON
@@ -23,6 +24,7 @@
 #include <set>
 #include <string>
 #include <string_view>
+#include <utility>
 #include <vector>
 
 namespace rollcall::gateway {
@@ -36,8 +38,15 @@ public:
   /// `PUT /api/leases/{name}`, or with `remove` its `DELETE`.
   void change(const std::string& name, bool remove, std::string_view body, const grant&, respond);
 
+  /// Ends the leases that this user has made: in one topic, or without a topic in all of them.
+  void end_leases_of(const std::string& key, const std::string& topic = {});
+
   /// Passes all leases to another gateway. Unless the tracker drains, they are then removed here.
   void hand_over(bool draining);
+  /// Returns true while another gateway has yet to confirm a lease.
+  bool is_handing_over() const noexcept { return !handovers_.empty(); }
+  /// Logs the leases that are lost because the gateway stops now.
+  void abandon();
   /// Takes a lease that another gateway has handed over.
   void adopt(std::string_view description);
   /// Returns false if the message is not about leases.
@@ -54,8 +63,23 @@ private:
     rollcall::meta meta;
     millis ttl{0};
     bool adopted = false; ///< the tracker knows only the rest of its ttl
+    bool passed_on = false;
+    bool of_user = false; ///< the user whose key it has made it, and not the backend
     timer expiry;
   };
+  /// A lease on its way to another gateway.
+  struct handover {
+    std::set<std::string> visited{}; ///< gateways that cannot keep it
+    std::optional<lease> untrack{};  ///< what to remove here when it has arrived
+    std::string heir{};
+    std::uint64_t entry = 0; ///< in the log of the relay
+  };
+  /// A lease of a user for which the tracker has not replied yet.
+  struct creation {
+    std::string topic;
+    bool cancelled = false;
+  };
+  using creation_map = std::multimap<std::string, creation>; ///< by key
   struct request {
     std::string name;
     bool remove = false;
@@ -74,13 +98,21 @@ private:
   using local_result = std::function<void(std::optional<http_reply>)>;
 
   record& remember(const std::string& name, millis time_left);
+  void forget(const std::string& name);
+  /// Returns the names of the leases that this user has made.
+  std::vector<std::string> leases_of(const std::string& key) const;
+  void untrack(const lease&);
   void serve(const request&, const local_result&);
   void renew(const request&, const lease&, std::optional<millis> ttl, std::string body,
              const local_result&);
   /// Sends the lease to a gateway that has not had it during this handover. Returns false if there
   /// is none.
-  bool pass_on(const std::string& name, record&, std::set<std::string> visited);
-  void forget_when_confirmed(std::vector<std::string> names, std::vector<lease> untrack);
+  bool pass_on(const std::string& name, handover);
+  void check_handovers();
+  void on_adopted(const std::string& name, const handover&, const lease&, const tracker_answer&);
+  /// Forgets a lease that no gateway can keep, and logs that soon.
+  void lose(const std::string& name);
+  void report_losses();
   void begin_round(std::uint64_t id);
   void on_result(std::uint64_t round, const std::string& gateway, std::optional<http_reply>);
 
@@ -89,8 +121,12 @@ private:
   std::map<std::string, record> records_;    ///< by the name that the client has
   std::map<std::uint64_t, search> searches_; ///< by their numbers
   std::uint64_t last_search_ = 0;
-  std::size_t passed_on_ = 0; ///< spreads leases over the gateways
-  timer retry_timer_;
+  std::set<std::pair<std::string, std::string>> user_leases_; ///< key and name
+  creation_map creations_;
+  std::map<std::string, handover> handovers_; ///< by name
+  std::size_t lost_ = 0;                      ///< not logged yet
+  bool draining_ = false;
+  timer retry_timer_, handover_timer_{context_.timers}, loss_timer_{context_.timers};
 };
 
 } // namespace rollcall::gateway

@@ -88,8 +88,18 @@ void relay::send_removal(const std::string& topic, const std::string& key, confi
   });
 }
 
-void relay::send_lease(const std::string& gateway, const std::string& description) {
+std::uint64_t relay::send_lease(const std::string& gateway, const std::string& description) {
   publish(relay_entry::lease, gateway, description);
+  return last_;
+}
+
+relay::delivery relay::delivery_of(number entry_number, const std::string& gateway) const {
+  const auto found = peers_.find(gateway);
+  if (found == peers_.end()) return delivery::gateway_gone;
+  const auto& x = found->second;
+  if (x.first <= entry_number && entry_number <= x.acknowledged) return delivery::done;
+  if (!x.active || !x.listed || x.crashed) return delivery::gateway_gone;
+  return entry_number < x.first ? delivery::dropped : delivery::pending;
 }
 
 void relay::confirm_last(confirmation done) {
@@ -203,9 +213,14 @@ void relay::on_ack(peer& x, const peer_message& ack) {
   notify_waiters();
 }
 
+void relay::on_link_lost(const std::string& node) {
+  for (auto& [name, x] : peers_) x.linked = x.linked && x.node != node;
+}
+
 void relay::resend_to(const std::string& node) {
   for (auto& [name, x] : peers_) {
     if (x.node != node) continue;
+    x.linked = true;
     x.sent = x.acknowledged;
     send_pending(name, x);
   }
@@ -232,7 +247,9 @@ void relay::notify_waiters() {
     std::vector<std::string> unconfirmed;
     for (const auto& [name, x] : peers_) {
       // A peer is unlisted for a moment when the tracker of gateways restarts here.
-      if (!(x.listed || x.active) || x.stopped || (x.first <= n && n <= x.acknowledged)) continue;
+      if (!(x.listed || x.active) || x.stopped || x.crashed
+          || (x.first <= n && n <= x.acknowledged))
+        continue;
       if (x.active && x.first <= n && now < waiters_.front().deadline) return;
       unconfirmed.push_back(x.node);
     }
@@ -243,10 +260,10 @@ void relay::notify_waiters() {
 }
 
 std::vector<std::string> relay::reachable() const {
-  std::vector<std::string> names;
+  std::vector<std::string> linked, unlinked;
   for (const auto& [name, x] : peers_)
-    if (x.active && x.up) names.push_back(name);
-  return names;
+    if (x.active && x.up) (x.linked ? linked : unlinked).push_back(name);
+  return linked.empty() ? unlinked : linked;
 }
 
 bool relay::has_unconfirmed() const {
@@ -318,18 +335,26 @@ void relay::on_unconfirmed(const std::string& topic, const std::string& tail) {
 void relay::on_peers_changed() {
   const auto now = context_.env.now();
   std::map<std::string, peer_gateway> listed;
+  std::map<std::string, incarnation> newest; // by node
   has_old_peers_ = false;
   for (auto& x : context_.env.peers().all()) {
     has_old_peers_ = has_old_peers_ || !x.confirms;
+    newest[x.node] = std::max(newest[x.node], x.incarnation);
     if (!x.confirms) continue;
-    peers_[x.name].node = x.node;
+    auto& known = peers_[x.name];
+    known.node = x.node;
+    if (x.incarnation > known.incarnation) {
+      known.incarnation = x.incarnation;
+      known.crashed = false; // Only its tracker has restarted.
+    }
     listed[x.name] = x;
   }
   for (auto& [name, x] : peers_) {
     const auto found = listed.find(name);
     const bool was_up = x.up;
     x.listed = found != listed.end();
-    x.up = x.listed && found->second.up;
+    x.crashed = x.crashed || x.incarnation < newest[x.node];
+    x.up = x.listed && found->second.up && !x.crashed;
     if (was_up || x.up) x.last_seen = now;
     if (!x.up || was_up || x.stopped) continue;
     x.expected = true;

@@ -57,13 +57,21 @@ public:
   void send_disconnect(const std::string& key, confirmation done);
   /// Gateways that do not acknowledge cannot remove, so `done` gets their nodes, too.
   void send_removal(const std::string& topic, const std::string& key, confirmation done);
-  /// Passes a lease to the `lease_desk` of one gateway.
-  void send_lease(const std::string& gateway, const std::string& description);
+  /// Passes a lease to the `lease_desk` of one gateway. Returns the number of the entry.
+  std::uint64_t send_lease(const std::string& gateway, const std::string& description);
+  enum class delivery : std::uint8_t {
+    pending,
+    done,
+    dropped,      ///< the entry was pushed out of the log, and may not have arrived
+    gateway_gone, ///< the gateway has stopped without acknowledging it
+  };
+  delivery delivery_of(std::uint64_t entry_number, const std::string& gateway) const;
   /// Calls `done` when all gateways have the last entry, or after `confirmation_timeout`.
   void confirm_last(confirmation done);
   /// Tells the peers that nothing more will be published.
   void say_bye();
-  /// Returns the names of the gateways that get what is published now.
+  /// Returns the names of the gateways that get what is published now. Those whose link is down
+  /// count only if there is no other.
   std::vector<std::string> reachable() const;
   /// Returns true while a reachable peer has not acknowledged everything.
   bool has_unconfirmed() const;
@@ -73,6 +81,7 @@ public:
   /// An event, or with an empty topic a disconnect, from a gateway that sends it only once.
   void on_unconfirmed(const std::string& topic, const std::string& tail);
   void on_peers_changed();
+  void on_link_lost(const std::string& node);
   /// Sends again what the gateways of that node have not acknowledged.
   void resend_to(const std::string& node);
 
@@ -92,9 +101,12 @@ private:
     bool active = false;   ///< the log is kept for it
     bool expected = false; ///< it may have published entries that have not arrived
     bool stopped = false;  ///< it has said bye
-    instant last_seen{};   ///< when it was last up, or heard
-    number first = 1;      ///< the oldest entry that it can still get
-    instant skipped_at{};  ///< when the entry before `first` was published
+    bool crashed = false;  ///< its node has restarted without it
+    bool linked = true;    ///< false from the loss of the link to its node until that is back
+    rollcall::incarnation incarnation{}; ///< the newest one under which it was listed
+    instant last_seen{};                 ///< when it was last up, or heard
+    number first = 1;                    ///< the oldest entry that it can still get
+    instant skipped_at{};                ///< when the entry before `first` was published
     number sent = 0, acknowledged = 0;
     instant resend_at{};
     millis resend_delay{0};

@@ -162,7 +162,7 @@ std::vector<peer_gateway> peer_links::all() const {
   for (const auto x : gateways_.dirty_list(meeting_topic))
     if (x.key() != name_)
       result.push_back({std::string{x.key()}, x.replica().name, visible.contains(x.ref()), true,
-                        static_cast<bool>(x.meta()[confirms_field])});
+                        static_cast<bool>(x.meta()[confirms_field]), x.replica().inc});
   return result;
 }
 

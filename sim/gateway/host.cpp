@@ -65,9 +65,9 @@ void gateway_host::stop_gracefully() {
 
 void gateway_host::finish_stop(instant deadline) {
   stage_.after(100ms, in_gateway([this, deadline] {
-                 if (engine_->others->has_unconfirmed() && stage_.now() < deadline)
+                 if (engine_->waits_for_peers() && stage_.now() < deadline)
                    return finish_stop(deadline);
-                 engine_->others->say_bye();
+                 engine_->say_bye();
                  end(true);
                }));
 }
@@ -350,7 +350,8 @@ std::vector<gateway::peer_gateway> gateway_host::all() const {
   for (const auto x : list(gateway_topic)) visible.insert(x.ref());
   for (const auto x : stage_.nodes.machine(node_).state().table().dirty_list(gateway_topic))
     if (x.key() != name_)
-      result.push_back({std::string{x.key()}, x.replica().name, visible.contains(x.ref())});
+      result.push_back({std::string{x.key()}, x.replica().name, visible.contains(x.ref()), true,
+                        true, x.replica().inc});
   return result;
 }
 
