@@ -49,9 +49,6 @@ constexpr auto sweep = std::chrono::seconds{1};
 constexpr int sweeps_between_looks = 3; // at the files of tokens and HTTPS
 constexpr auto goodbye = std::chrono::milliseconds{500}; // for the last frames at the end
 constexpr auto handover_time = std::chrono::seconds{3}; // for the last events and leases
-/// All seeds may be down, or refuse this node.
-constexpr std::chrono::seconds longest_catch_up{5};
-
 /// Connections beyond the limit, for /health, /ready and /metrics.
 constexpr std::size_t for_operators = 32;
 
@@ -183,9 +180,8 @@ struct server::impl {
   /// Tells the engine when the presences of the other nodes have arrived.
   void catch_up() {
     asio::post(shared.blocking, [this] {
-      asio::post(shared.io, [this, all = shared.readiness->missing().empty()] {
-        if (all || std::chrono::steady_clock::now() >= shared.started + longest_catch_up)
-          return shared.on_caught_up();
+      asio::post(shared.io, [this, all = shared.arrival.poll()] {
+        if (all) return shared.on_caught_up();
         catching_up.expires_after(std::chrono::milliseconds{20});
         catching_up.async_wait([this](error_code error) {
           if (!error) catch_up();
@@ -393,6 +389,8 @@ std::optional<std::chrono::sys_seconds> server::certificate_expiry() const noexc
 
 std::string server::missing_keys() const { return impl_->shared.missing_keys(); }
 
+std::string server::missing_presences() const { return impl_->shared.arrival.missing(); }
+
 const std::string& server::address() const noexcept { return impl_->address; }
 
 caf::error server::broadcast(const std::string& topic, const std::string& event,
@@ -489,6 +487,7 @@ expected<std::unique_ptr<server>> server::start(caf::actor_system& system, track
                     c.topics->on_refused(topic, id, why);
                   }});
   c.others->on_peers_changed();
+  c.arrival.poll(); // so that a gateway without peers is ready when this function returns
   x->catch_up();
   asio::post(c.io, [raw = x.get()] { raw->accept(); });
   x->watch();

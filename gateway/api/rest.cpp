@@ -241,6 +241,7 @@ void answer_ready(core& c, const api_request&, const respond& to) {
   if (c.check_retiring())
     return to(answer(c.closing ? "the gateway is stopping" : "the node is draining"));
   if (const auto why = c.missing_keys(); !why.empty()) return to(answer(why));
+  if (const auto why = c.arrival.missing(); !why.empty()) return to(answer(why));
   if (!c.options.unready)
     return respond_later(c, to, [check = c.readiness, answer] { return answer(check->missing()); });
   std::string why = "the application could not decide";

@@ -10,6 +10,7 @@
 #include "gateway/net/doorbell.hpp"
 #include "gateway/net/event_loop.hpp"
 #include "gateway/net/socket_scheduler.hpp"
+#include "gateway/shell/arrival_check.hpp"
 #include "gateway/shell/kept_answers.hpp"
 #include "gateway/shell/options.hpp"
 #include "gateway/transport/proxies.hpp"
@@ -61,6 +62,7 @@ struct core final : private environment, engine {
   rollcall::tracker tracker;
   cluster_node cluster;
   const std::shared_ptr<ready_check> readiness;
+  arrival_check arrival{tracker, *readiness};
   const trusted_proxies proxies;
   rate_table changes; ///< by HTTP
   std::unique_ptr<tokens> verifier; ///< null without tokens

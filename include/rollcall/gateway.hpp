@@ -66,6 +66,10 @@ public:
   /// Returns why the keys of `jwt_key_url` are missing, for a readiness probe; empty if they are
   /// not.
   std::string missing_keys() const;
+  /// Returns why a starting gateway sends no lists yet, for a readiness probe; empty once it does.
+  /// Unlike `ready_check`, it also waits until presences that only its peers still list, such as
+  /// those of its drained predecessor, have moved or expired.
+  std::string missing_presences() const;
   /// Returns the counters of the gateway, in the text format of Prometheus.
   std::string metrics() const;
   /// Closes the port and asks the clients to reconnect. Returns when all connections and threads

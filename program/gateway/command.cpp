@@ -165,7 +165,10 @@ int run_gateway(const std::vector<std::string>& args) {
     return in.ok() ? done(server->remove(topic, key)) : in.problem();
   };
   beside.https_expiry = [&] { return server->certificate_expiry(); };
-  beside.unready = [&] { return server->missing_keys(); };
+  beside.unready = [&] {
+    const auto keys = server->missing_keys();
+    return keys.empty() ? server->missing_presences() : keys;
+  };
   beside.reload = [&] { return server->reload(); };
   beside.describe = [&](json_writer& out) { out.member("http", server->address()); };
   beside.stop = [&] { server->stop(); };
