@@ -24,6 +24,9 @@ struct load_limits {
   /// If all slow clients together hold more, each of them is limited to its share.
   std::size_t slow_clients = 64 * mib;
   std::size_t min_client_allowance = 16 * kib;
+  /// What a presence or a reply waits behind on a slow WebSocket. It is enough for efficient
+  /// writes.
+  std::size_t line_window = 128 * kib;
 
   // -- the tracker
   std::size_t updates_in_flight = 256;

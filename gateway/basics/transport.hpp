@@ -17,6 +17,8 @@ struct outgoing {
   std::shared_ptr<const std::string> body; ///< may be null
   bool is_state = false; ///< the state of a topic, or all that a slow client missed of it
   opcode what = opcode::text;
+  /// For an event, or a notice of missed events: identifies its room. Other frames may overtake it.
+  const void* event_of = nullptr;
 
   std::size_t size() const noexcept { return head.size() + (body ? body->size() : 0); }
 };
@@ -29,20 +31,25 @@ inline constexpr std::size_t reply_bytes = 64 * 1024;
 struct waiting_bytes {
   std::size_t all = 0;
   std::size_t states = 0; ///< of those, states of topics
+  std::size_t events = 0; ///< of those, events
+  bool line_is_full = false; ///< a further diff would be old by the time it is written
 
+  std::size_t diffs_and_replies() const noexcept { return all - states - events; }
   void add(const outgoing& x) noexcept {
     all += x.size();
     if (x.is_state) states += x.size();
+    if (x.event_of != nullptr) events += x.size();
   }
   void sent(const outgoing& x) noexcept {
     all -= x.size();
     if (x.is_state) states -= x.size();
+    if (x.event_of != nullptr) events -= x.size();
   }
 };
 
-/// Returns true if so many replies wait beside the states that nothing more is read.
+/// Returns true if so many replies wait that nothing more is read.
 inline bool replies_wait(std::size_t max_waiting_bytes, const waiting_bytes& x) noexcept {
-  return x.all - x.states > max_waiting_bytes + reply_bytes;
+  return x.diffs_and_replies() > max_waiting_bytes + reply_bytes;
 }
 
 /// Thread-safety: gateway's thread only.
@@ -55,6 +62,10 @@ public:
   virtual void together(const std::function<void()>& f) { f(); }
   /// What was sent so far should not wait for its turn to be written.
   virtual void expedite() {}
+  /// Nothing that is sent from now on overtakes the events so far.
+  virtual void flush_events() {}
+  /// Drops the events of a room that could still be overtaken, because the client has left it.
+  virtual void drop_events(const void* /*source*/) noexcept {}
   /// Ends the connection after the waiting messages. `code`: see RFC 6455.
   virtual void close(std::uint16_t code, const std::string& why) = 0;
   /// Returns what waits because the client has not taken it. What only waits for its turn to be

@@ -15,12 +15,13 @@ namespace rollcall::gateway {
 class version_1_copies {
 public:
   outgoing of(const outgoing& x) {
-    if (!x.body) return {to_version_1(x.head), nullptr, x.is_state};
+    if (!x.body) return {to_version_1(x.head), nullptr, x.is_state, x.what, x.event_of};
     if (x.body != from_) {
       from_ = x.body;
       copy_ = std::make_shared<const std::string>(to_version_1(x.head + *x.body));
     }
-    return {{}, copy_, x.is_state}; // the references in `head` are of version 2
+    // The references in `head` are of version 2.
+    return {{}, copy_, x.is_state, x.what, x.event_of};
   }
 
 private:

@@ -2,12 +2,20 @@
 
 namespace rollcall::gateway {
 
-bool recipient::behind(bool for_a_state) const noexcept {
-  if (to_ == nullptr) return true;
+bool recipient::takes_event() const noexcept {
+  if (to_ == nullptr) return false;
   const auto x = to_->waiting();
-  if (x.all == 0) return false;
-  const auto limit = context_.options.max_waiting_bytes;
-  return x.all - x.states >= slow_.allowance() || (for_a_state && x.all >= limit);
+  return x.all == 0 || x.all - x.states < slow_.allowance();
+}
+
+bool recipient::takes_diff() const noexcept {
+  if (to_ == nullptr) return false;
+  const auto x = to_->waiting();
+  return x.all == 0 || (!x.line_is_full && x.diffs_and_replies() < slow_.allowance());
+}
+
+bool recipient::takes_state() const noexcept {
+  return to_ != nullptr && to_->waiting().states < context_.options.max_waiting_bytes;
 }
 
 void recipient::send(const outgoing& x) {

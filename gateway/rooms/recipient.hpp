@@ -26,16 +26,21 @@ public:
   std::uint64_t id() const noexcept { return id_; }
   serializer form() const noexcept { return form_; }
 
-  /// Returns true if the queue has reached its limit. States of topics count only if another one
-  /// is to be sent: what comes after a large state can still wait behind it.
-  bool behind(bool for_a_state = false) const noexcept;
+  // Events count against no limit of presences, and a large state against none but that of states.
+  bool takes_event() const noexcept;
+  bool takes_diff() const noexcept;
+  /// Also for the sum of the diffs that the client has missed.
+  bool takes_state() const noexcept;
+  void drop_events(const void* source) const noexcept {
+    if (to_ != nullptr) to_->drop_events(source);
+  }
   void send(const outgoing&);
   /// Loads what `send` will need into the cache.
   void prefetch_transport() const noexcept {
     __builtin_prefetch(to_);
     if (to_ != nullptr) __builtin_prefetch(reinterpret_cast<const char*>(to_) + 64);
   }
-  /// Records that the topic has more to send when the queue is empty.
+  /// Records that the topic has more to send when the client has read on.
   void left_behind(const std::string& topic) { left_behind_.insert(topic); }
   /// Ends a channel with `phx_error`, so that the client joins it again. Destroys no recipient.
   virtual void fail_channel(const std::string& topic, std::string_view code,

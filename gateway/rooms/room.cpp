@@ -76,6 +76,7 @@ void room::add_listener(recipient& who, const start_listening& how, bool repeat_
 bool room::remove_listener(const recipient& who) {
   const auto removed = positions_.extract(who.id());
   if (!removed) return false;
+  who.drop_events(this);
   --context_.count.listeners;
   const auto position = removed.mapped();
   const bool got_diff = listeners_[position].got_diff;
@@ -93,11 +94,12 @@ void room::show_presences(const recipient& who) {
   if (auto* x = find(who); x != nullptr && !std::exchange(x->wants_presences, true)) schedule();
 }
 
-void room::on_drained(const recipient& who) {
+void room::on_drained(const recipient& who, bool has_turn) {
   auto* x = find(who);
   if (x == nullptr) return;
   report_missed_events(*x);
   if (!std::exchange(x->behind, false)) return;
+  x->has_turn = has_turn;
   if (summary_.count) x->last_flush = 0;
   schedule();
 }
@@ -117,14 +119,14 @@ void room::prefetch_after(std::size_t position) const noexcept {
 // -- events ----------------------------------------------------------------------------
 
 void room::send_event(const shared_text& frame, const recipient* except) {
-  const outgoing event{{}, frame};
+  const outgoing event{{}, frame, false, opcode::text, this};
   if (std::exchange(owes_notices_, false))
     for (auto& x : listeners_) report_missed_events(x);
   for (std::size_t i = 0; i < sessions_.size(); ++i) {
     prefetch_after(i);
     auto* const who = sessions_[i];
     if (who == except) continue;
-    if (!who->behind()) {
+    if (who->takes_event()) {
       who->send(event);
       continue;
     }
@@ -155,7 +157,7 @@ void room::report_gap(instant until) {
 
 void room::report_missed_events(listener& x) {
   if (x.missed_events == 0 && !x.gap) return;
-  if (x.who->behind()) {
+  if (!x.who->takes_event()) {
     owes_notices_ = true;
     return x.who->left_behind(topic_);
   }
@@ -163,7 +165,8 @@ void room::report_missed_events(listener& x) {
   const auto count = x.gap ? std::nullopt : std::optional{x.missed_events};
   x.missed_events = 0;
   x.gap = false;
-  x.who->send({x.head + missed_events_tail(topic_, count, x.realtime), nullptr});
+  x.who->send(
+      {x.head + missed_events_tail(topic_, count, x.realtime), nullptr, false, opcode::text, this});
 }
 
 // -- the tracker -----------------------------------------------------------------------
@@ -262,7 +265,9 @@ void room::resend_state_to_all() noexcept {
 }
 
 bool room::leave_behind(listener& x, bool for_a_state) {
-  if (!x.who->behind(for_a_state)) return false;
+  if (std::exchange(x.has_turn, false)
+      || (for_a_state ? x.who->takes_state() : x.who->takes_diff()))
+    return false;
   ++context_.count.resyncs;
   x.behind = true;
   x.who->left_behind(topic_);
@@ -293,7 +298,7 @@ void room::send_changes(const gatherer::changes& changes) {
       some_are_behind = true;
     } else if (x.wants_state || state_for_all || x.last_flush != previous) {
       some_are_behind =
-          some_are_behind || (!x.wants_state && x.last_flush != previous) || x.who->behind();
+          some_are_behind || (!x.wants_state && x.last_flush != previous) || !x.who->takes_state();
       others.push_back(&x);
     } else if (changed != 0) {
       if (leave_behind(x, false)) {
@@ -366,12 +371,12 @@ void room::send_count() {
     x.wants_state = x.wants_state || first;
     const bool missed_a_count = x.last_flush == 0;
     if (x.behind || !(changed || x.wants_state || missed_a_count)) continue;
-    if (leave_behind(x, false)) continue;
+    if (leave_behind(x, missed_a_count)) continue;
     x.last_flush = recent_.newest();
     // realtime-js ignores `presence_count`, and would show its last list forever.
     if (std::exchange(x.wants_state, false) && x.realtime)
       x.who->send({x.head + too_many_to_list_tail(topic_), nullptr});
-    x.who->send({x.head, tail});
+    x.who->send({x.head, tail, missed_a_count});
   }
 }
 

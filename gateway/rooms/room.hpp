@@ -40,8 +40,9 @@ public:
   bool remove_listener(const recipient&);
   /// Begins to send presences to a listener that had joined without them.
   void show_presences(const recipient&);
-  /// The client has read its queue, so it gets what it missed.
-  void on_drained(const recipient&);
+  /// The client has read on, so it gets what it missed. `has_turn`: it does so even if its other
+  /// topics have filled its queue again by then.
+  void on_drained(const recipient&, bool has_turn);
   std::vector<recipient*> sessions() const { return sessions_; }
   std::size_t listeners() const noexcept { return listeners_.size(); }
 
@@ -77,7 +78,8 @@ private:
     bool wants_state = true;
     bool repeat_state = false;
     bool got_diff = false;
-    bool behind = false; ///< it gets no presences until it has read its queue
+    bool behind = false;   ///< it gets no presences until it has read on
+    bool has_turn = false; ///< see `on_drained`
   };
   /// What listeners of a topic that is too large to list have yet to be told.
   struct summary {

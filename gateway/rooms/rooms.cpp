@@ -43,8 +43,8 @@ void rooms::show_presences(const recipient& who, const std::string& topic) {
   if (auto* x = find(topic)) x->show_presences(who);
 }
 
-void rooms::on_drained(const recipient& who, const std::string& topic) {
-  if (auto* x = find(topic)) x->on_drained(who);
+void rooms::on_drained(const recipient& who, const std::string& topic, bool has_turn) {
+  if (auto* x = find(topic)) x->on_drained(who, has_turn);
 }
 
 void rooms::retain(const std::string& topic) {

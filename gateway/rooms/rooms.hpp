@@ -27,7 +27,7 @@ public:
   /// Returns true if the listener was ever sent a diff.
   bool unlisten(const recipient&, const std::string& topic);
   void show_presences(const recipient&, const std::string& topic);
-  void on_drained(const recipient&, const std::string& topic);
+  void on_drained(const recipient&, const std::string& topic, bool has_turn);
   /// A room is kept without listeners while presences linger in it, to notice their successors.
   void retain(const std::string& topic);
   void release(const std::string& topic);

@@ -318,11 +318,14 @@ void session::on(const refused& x) {
 void session::close(std::uint16_t code, const std::string& why) {
   auto* to = to_;
   if (to == nullptr) return;
+  // A client that has to move to another gateway must hear of that before the drain is over.
+  if (!context_.stopping) to->flush_events();
   ended(why.empty() ? "the client closed the connection" : std::string_view{why});
   to->close(code, why);
 }
 
 void session::disconnect() {
+  if (to_ != nullptr) to_->flush_events(); // one of them may say why
   carry_out(client_.close_channels());
   close(1000, "disconnected by the application");
 }
@@ -331,6 +334,7 @@ void session::remove(const std::string& topic, const std::string& key) {
   auto all = client_.close_channel(topic, key);
   if (all.empty()) return;
   ++context_.count.removed;
+  to_->flush_events();
   carry_out(std::move(all));
   if (!leaving_.empty()) context_.report_departure(member_, "removed by the application");
   untrack_leaving();
@@ -366,8 +370,12 @@ void session::ended(std::string_view reason) {
 }
 
 void session::drained() {
-  if (left_behind_.empty()) return;
-  for (const auto& topic : std::exchange(left_behind_, {})) table_.topics_.on_drained(*this, topic);
+  if (left_behind_.empty() || !takes_state()) return;
+  // The topics take turns, so that a large and busy one cannot keep the others waiting.
+  const auto favored = ++drains_ % left_behind_.size();
+  std::size_t position = 0;
+  for (const auto& topic : std::exchange(left_behind_, {}))
+    table_.topics_.on_drained(*this, topic, position++ == favored);
 }
 
 } // namespace rollcall::gateway

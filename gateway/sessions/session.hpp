@@ -53,7 +53,7 @@ public:
   /// Passes an update on to the tracker. Requires that `update_queue` has let it start.
   void start_update(update_meta&&);
 
-  /// The transport has sent its queue.
+  /// The client has taken some of its queue.
   void drained();
 
 private:
@@ -83,6 +83,7 @@ private:
   member_id member_ = 0;
   update_queue::sender waiting_updates_{this};
   std::size_t channels_ = 0; // as in the counters
+  std::size_t drains_ = 0;   ///< calls of `drained` that had something to do
   timer expiry_;
   timer wake_; ///< runs if what waits in the client is due
   // Presences whose channel has ended: if the client joins again at once, they are updated.

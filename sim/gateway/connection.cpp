@@ -1,6 +1,7 @@
 #include "sim/gateway/connection.hpp"
 
 #include "gateway/transport/long_poll.hpp"
+#include "sim/gateway/socket_driver.hpp"
 
 #include <boost/json/parse.hpp>
 #include <boost/json/serialize.hpp>
@@ -21,7 +22,12 @@ public:
       : stage_(s), who_(std::move(who)), to_(std::move(to)) {}
   const std::shared_ptr<gateway_host>& home() const override { return home_; }
 
+  void slow_down() override { slow_ = true; }
+
 protected:
+  instant transfer_time(std::size_t bytes) const {
+    return instant{slow_ && stage_.flooded ? bytes * 1000 / slow_line_rate : 0};
+  }
   /// Closes the connection, and tells the client.
   void fail() {
     if (!open_) return;
@@ -33,13 +39,11 @@ protected:
   const gateway::visitor who_;
   const callbacks to_;
   std::shared_ptr<gateway_host> home_;
-  bool open_ = true;
+  bool open_ = true, slow_ = false;
 };
 
-class socket_model final : public client_end,
-                           public socket_loop::socket,
-                           private gateway::transport,
-                           public std::enable_shared_from_this<socket_model> {
+/// The browser's end of a WebSocket, and the network between it and the gateway.
+class socket_model final : public client_end, public std::enable_shared_from_this<socket_model> {
 public:
   using client_end::client_end;
 
@@ -49,62 +53,67 @@ public:
     home_->notify_at_end(shared_from_this(), [this] { to_client([this] { fail(); }); });
     to_gateway([this] {
       if (home_->logic().stopping) return to_client([this] { fail(); });
-      gateway::transport& self = *this;
-      session_ = std::make_shared<gateway::session>(*home_->logic().sessions, self, who_);
       to_client([this] { to_.opened(); });
+      far_end_ = std::make_shared<socket_driver>(stage_, *home_, who_,
+                                                 [weak = weak_from_this()](std::string bytes) {
+                                                   if (const auto self = weak.lock())
+                                                     self->carry(std::move(bytes));
+                                                 });
+      far_end_->start();
     });
   }
-
-  void send(std::string frame) override {
-    to_gateway([this, frame = std::move(frame)] {
-      input_.emplace_back(frame);
-      request_read(frame.size());
-    });
-  }
+  void send(std::string frame) override { send_frame(gateway::opcode::text, frame); }
   void close() override {
     if (!std::exchange(open_, false) || !home_) return;
-    to_gateway([this] {
-      input_.emplace_back(); // stands for the end of the connection
-      request_read(1);
-    });
+    if (stage_.chance.chance(.5)) send_frame(gateway::opcode::close, {});
+    send_bytes({});
   }
   void stall(instant length) override { down_.stall_until(stage_.now() + length); }
 
 private:
-  void request_read(std::size_t bytes) { home_->sockets().add_input(shared_from_this(), bytes); }
-  void on_read() override {
-    for (const auto& frame : std::exchange(input_, {}))
-      if (!frame)
-        session_.reset();
-      else if (session_)
-        session_->receive(*frame);
+  void send_frame(gateway::opcode what, const std::string& payload) {
+    const auto n = payload.size();
+    std::string bytes{static_cast<char>(0x80 | static_cast<int>(what)),
+                      static_cast<char>(0x80 | std::min<std::size_t>(n, 126))};
+    if (n >= 126) bytes += {static_cast<char>(n >> 8), static_cast<char>(n & 0xFF)};
+    bytes.append(4, '\0').append(payload); // The mask is zero.
+    const auto first_part = stage_.chance.chance(.1) ? stage_.chance.below(bytes.size()) : 0;
+    if (first_part != 0) send_bytes(bytes.substr(0, first_part));
+    send_bytes(bytes.substr(first_part));
   }
-
-  void send(const gateway::outgoing& x) override {
-    if (!home_->running() || closing_) return;
-    output_.push_back(x);
-    home_->sockets().add_output(shared_from_this(), x.size());
-  }
-  void close(std::uint16_t, const std::string&) override {
-    if (home_->running() && !std::exchange(closing_, true))
-      home_->sockets().add_output(shared_from_this(), 0);
-  }
-  void on_write() override {
-    for (const auto& x : std::exchange(output_, {})) transmit(x);
-    if (closing_) to_client([this] { fail(); });
-  }
-  void transmit(const gateway::outgoing& x) {
-    waiting_.add(x);
-    home_->count_write(x.size());
-    to_client([this, x] {
-      to_gateway([this, x] {
-        waiting_.sent(x);
-        if (waiting_.all == 0 && session_) session_->drained();
-      });
-      to_.received(x.body ? x.head + *x.body : x.head);
+  void send_bytes(std::string bytes) {
+    to_gateway([this, bytes = std::move(bytes)] {
+      if (far_end_) far_end_->arrived(bytes);
     });
   }
-  gateway::waiting_bytes waiting() const noexcept override { return waiting_; }
+
+  void carry(std::string bytes) {
+    line_free_at_ = std::max(line_free_at_, stage_.now()) + transfer_time(bytes.size());
+    down_.stall_until(line_free_at_);
+    to_client([this, bytes = std::move(bytes)] {
+      if (bytes.empty()) return fail();
+      home_->execute([to = far_end_, n = bytes.size()] { to->delivered(n); });
+      received_ += bytes;
+      while (open_ && take_frame()) {
+      }
+    });
+  }
+  /// Returns false if the next frame is not complete. No frame of the simulation has 64 KiB.
+  bool take_frame() {
+    const auto byte = [this](std::size_t i) -> std::size_t {
+      return i < received_.size() ? static_cast<unsigned char>(received_[i]) : 0U;
+    };
+    const std::size_t header = byte(1) < 126 ? 2 : 4;
+    const auto size = byte(1) < 126 ? byte(1) : byte(2) << 8 | byte(3);
+    if (received_.size() < header + size) return false;
+    const auto what = static_cast<gateway::opcode>(byte(0) & 15);
+    const auto payload = received_.substr(header, size);
+    received_.erase(0, header + size);
+    if (what == gateway::opcode::text) to_.received(payload);
+    if (what == gateway::opcode::ping) send_frame(gateway::opcode::pong, payload);
+    if (what == gateway::opcode::close) fail();
+    return true;
+  }
 
   void to_gateway(std::function<void()> f) {
     up_.send(stage_, [self = shared_from_this(), f = std::move(f)] {
@@ -118,11 +127,9 @@ private:
   }
 
   ordered_path up_, down_;
-  std::vector<std::optional<std::string>> input_; ///< it waits for the turn to be read
-  std::vector<gateway::outgoing> output_;         ///< it waits for the turn to be written
-  bool closing_ = false;
-  gateway::waiting_bytes waiting_; ///< written, and not yet received
-  std::shared_ptr<gateway::session> session_;
+  instant line_free_at_{0};
+  std::string received_; ///< the start of a frame
+  std::shared_ptr<socket_driver> far_end_;
 };
 
 class poll_model final : public client_end, public std::enable_shared_from_this<poll_model> {
@@ -214,7 +221,8 @@ private:
     if (!x->at->running()) return;
     if (stage_.fault(.02)) return lose(*x);
     const auto delay = std::max(stage_.up_to(stage_.max_delay_ms), stalled_until_ - stage_.now());
-    later(delay, [this, x, json = std::move(json)] {
+    const auto arrival = delay + transfer_time(json.size());
+    later(arrival, [this, x, json = std::move(json)] {
       if (std::exchange(x->over, true)) return;
       const auto response = boost::json::parse(json).as_object();
       const auto status = response.at("status").as_int64();

@@ -10,6 +10,8 @@
 
 namespace rollcall::sim::gateways {
 
+constexpr std::size_t slow_line_rate = 4000; ///< bytes per second
+
 class connection {
 public:
   /// None of these is called after `close`, or after `closed`.
@@ -28,6 +30,8 @@ public:
   virtual void close() = 0;
   /// The client reads nothing for this time.
   virtual void stall(instant length) = 0;
+  /// The client reads `slow_line_rate` for as long as the flood lasts.
+  virtual void slow_down() = 0;
   /// The gateway that has the session. Requires that the connection was opened.
   virtual const std::shared_ptr<gateway_host>& home() const = 0;
 };

@@ -6,6 +6,7 @@
 
 #include <cstddef>
 #include <memory>
+#include <utility>
 #include <vector>
 
 namespace rollcall::sim::gateways {
@@ -13,8 +14,7 @@ namespace rollcall::sim::gateways {
 class crowd {
 public:
   crowd(socket_loop& loop, gateway::load_control& load, std::size_t clients,
-        std::size_t event_bytes)
-      : loop_(loop), event_bytes_(event_bytes) {
+        std::size_t event_bytes) {
     while (clients_.size() < clients)
       clients_.push_back(std::make_shared<client>(loop, load, event_bytes));
     for (std::size_t i = 0; i < clients; ++i) clients_[i]->listener = clients_[(i + 1) % clients];
@@ -22,35 +22,52 @@ public:
 
   /// Each client sends one event.
   void send() {
-    for (const auto& x : clients_) loop_.add_input(x, event_bytes_);
+    for (const auto& x : clients_) x->add_input();
   }
 
 private:
-  class client final : public socket_loop::socket {
+  class client final : public gateway::scheduled_socket,
+                       public std::enable_shared_from_this<client> {
   public:
     client(socket_loop& loop, gateway::load_control& load, std::size_t event_bytes)
         : loop_(loop), load_(load), event_bytes_(event_bytes) {}
 
+    void add_input() {
+      if (std::exchange(input_, input_ + event_bytes_) == 0)
+        loop_.request_read(shared_from_this(), read_);
+    }
+
     std::weak_ptr<client> listener;
 
   private:
-    void on_read() override {
-      if (const auto to = listener.lock();
-          to
+    void add_output() {
+      load_.add_backlog(event_bytes_);
+      if (std::exchange(output_, output_ + event_bytes_) != 0) return;
+      load_.add_socket();
+      loop_.request_write(shared_from_this(), written_);
+    }
+    void read_turn(gateway::instant now, bool) override {
+      read_.add(std::exchange(input_, 0), now);
+      const auto to = listener.lock();
+      if (to
           && load_.admits_client_event(gateway::load_control::source::channel, usage_,
                                        event_bytes_))
-        loop_.add_output(to, event_bytes_);
+        to->add_output();
     }
-    void on_write() override {}
+    void write_turn() override {
+      load_.remove_socket();
+      load_.remove_backlog(output_);
+      written_.add(std::exchange(output_, 0), loop_.now());
+    }
 
+    std::size_t input_ = 0, output_ = 0; ///< bytes that wait for their turn
+    gateway::traffic_meter read_, written_;
     socket_loop& loop_;
     gateway::load_control& load_;
     const std::size_t event_bytes_;
     gateway::sender_usage usage_;
   };
 
-  socket_loop& loop_;
-  const std::size_t event_bytes_;
   std::vector<std::shared_ptr<client>> clients_;
 };
 

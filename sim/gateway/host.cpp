@@ -3,6 +3,7 @@
 #include "gateway/peers/lease_desk.hpp"
 #include "gateway/peers/relay.hpp"
 #include "gateway/rooms/rooms.hpp"
+#include "gateway/transport/long_poll.hpp"
 
 #include <set>
 #include <utility>
@@ -42,7 +43,26 @@ void gateway_host::start() {
   stage_.nodes.listen(node_, this);
   stage_.nodes.start(node_);
   stage_.nodes.track(node_, gateway_topic, name_);
-  stage_.after(stage_.up_to(2000), in_gateway([this] { engine_->on_caught_up(); }));
+  stage_.after(stage_.up_to(stage_.chance.pick({20, 20, 2000})),
+               in_gateway([this] { catch_up(); }));
+}
+
+void gateway_host::catch_up() {
+  const bool synced = stage_.nodes.is_ready(node_) || now() >= engine_->started + 5s;
+  if (!synced /*DRAINED*/) return stage_.after(20ms, in_gateway([this] { catch_up(); }));
+  from_shard([this] {
+    stage_.say(node_name_, "is ready");
+    engine_->on_caught_up();
+    check_lists();
+  });
+}
+
+void gateway_host::check_lists() const {
+  if (!ready()) return;
+  for (const auto& topic : room_names)
+    stage_.check_online(node_name_, topic, max_node_lag, [&](const std::string& key) {
+      return stage_.nodes.sees(node_, topic, key);
+    });
 }
 
 void gateway_host::crash() {
@@ -54,7 +74,10 @@ void gateway_host::stop_gracefully() {
   execute([this] {
     if (std::exchange(draining_, true)) return;
     stage_.say(node_name_, "drains");
-    stage_.nodes.drain(node_, 5s);
+    stage_.nodes.drain(node_, drain_time);
+    // Nobody keeps the presences of the only node.
+    stage_.online.drains(name_, stage_.now()
+                                    + (stage_.hosts.size() > 1 ? drain_time - max_node_lag : 0ms));
     stage_.after(200ms, in_gateway([this] {
                    if (stage_.options.bug == canary::no_handover) return end(true);
                    engine_->retire(true);
@@ -64,9 +87,11 @@ void gateway_host::stop_gracefully() {
 }
 
 void gateway_host::finish_stop(instant deadline) {
-  stage_.after(100ms, in_gateway([this, deadline] {
-                 if (engine_->waits_for_peers() && stage_.now() < deadline)
-                   return finish_stop(deadline);
+  stage_.after(5ms + stage_.up_to(100), in_gateway([this, deadline] {
+                 const bool waits =
+                     engine_->waits_for_peers() || operations_ != 0
+                     || (engine_->polls->forwarder().waits() && stage_.now() < deadline - 2500ms);
+                 if (waits && stage_.now() < deadline) return finish_stop(deadline);
                  engine_->say_bye();
                  end(true);
                }));
@@ -199,7 +224,12 @@ void gateway_host::begins(int, const replica_id&) {
 }
 
 void gateway_host::told(int, const diff& changes) {
+  check_lists();
   for (const auto& one : changes) {
+    if (feed_ && feed_->topic == one.topic)
+      from_shard([this, to = feed_, one] {
+        if (to == feed_) to->on_diff({one});
+      });
     if (subscriptions_.contains(one.topic)) from_shard([this, one] { engine_->on_diff({one}); });
     if (one.topic != gateway_topic) continue;
     from_shard([this] {
@@ -209,6 +239,20 @@ void gateway_host::told(int, const diff& changes) {
       engine_->others->on_peers_changed();
     });
   }
+}
+
+void gateway_host::follow(const std::string& topic,
+                          const std::function<void(const std::vector<presence>&)>& on_state,
+                          std::function<void(const diff&)> on_diff) {
+  feed_ = std::make_shared<feed>(feed{topic, std::move(on_diff)});
+  from_shard([this, to = feed_, on_state, all = list(topic).to_vector()] {
+    if (to == feed_) on_state(all);
+  });
+}
+
+void gateway_host::fill_tracker(instant length) {
+  stage_.say(node_name_, "is full for " + std::to_string(length.count()) + " ms");
+  full_until_ = stage_.now() + length;
 }
 
 bool gateway_host::has_seen(const gateway_host& other, instant since) const {
@@ -229,7 +273,11 @@ void gateway_host::to_shard(task f) {
 }
 
 void gateway_host::reply(const answer& to, errc code) {
-  from_shard([to, code] { to(answer_of(code)); });
+  from_shard([this, to, code] {
+    ignores_untracks_ = stage_.options.bug == canary::rejoin_ghost && code != errc::none;
+    to(answer_of(code));
+    ignores_untracks_ = false;
+  });
 }
 
 void gateway_host::end_member(gateway::member_id who) {
@@ -241,16 +289,21 @@ void gateway_host::end_member(gateway::member_id who) {
 
 void gateway_host::track(gateway::member_id who, std::string topic, std::string key, meta data,
                          answer to) {
-  to_shard([=, this] { reply(to, stage_.nodes.track(node_, topic, key, who, &data)); });
+  to_shard([=, this] {
+    reply(to, is_full() ? errc::limit_reached : stage_.nodes.track(node_, topic, key, who, &data));
+  });
 }
 
 void gateway_host::update(gateway::member_id who, std::string topic, std::string key, meta data,
                           answer to) {
-  to_shard([=, this] { reply(to, stage_.nodes.update(node_, topic, key, who, &data)); });
+  to_shard([=, this] {
+    reply(to, is_full() ? errc::limit_reached : stage_.nodes.update(node_, topic, key, who, &data));
+  });
 }
 
 void gateway_host::untrack(gateway::member_id who, std::string topic, std::string key) {
-  if (running_) to_shard([=, this] { stage_.nodes.untrack(node_, topic, key, who); });
+  if (running_ && !ignores_untracks_)
+    to_shard([=, this] { stage_.nodes.untrack(node_, topic, key, who); });
 }
 
 void gateway_host::send_state(const std::string& topic, std::uint64_t id,
@@ -286,7 +339,8 @@ void gateway_host::track_lease(std::string topic, std::string key, meta data, mi
                                lease_answer to) {
   to_shard([=, this] {
     const lease which{0, first_lease_number + ++stage_.last_number, stage_.chance.next()};
-    const auto code = stage_.nodes.track(node_, topic, key, which.number, &data);
+    const auto code = is_full() ? errc::limit_reached
+                                : stage_.nodes.track(node_, topic, key, which.number, &data);
     if (code == errc::none) {
       leases_[which.number] = {{topic, key, {}, data, {}, {}}, ttl, stage_.now() + ttl};
       expire_lease(which.number);
@@ -362,6 +416,8 @@ std::optional<gateway::peer_gateway> gateway_host::find(const std::string& name)
 }
 
 void gateway_host::send(const std::string& gateway, gateway::peer_message x) {
+  if (stage_.options.bug == canary::handover_once && engine_->stopping && x.what == "events")
+    post([this, ack = gateway::peer_message{gateway, "ack", x.id}] { engine_->on_message(ack); });
   if (!find(gateway) || stage_.fault(.02)) return;
   for (const auto& other : stage_.hosts) {
     if (!other || other->name_ != gateway) continue;

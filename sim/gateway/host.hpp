@@ -36,6 +36,15 @@ public:
   void overload(instant length);
   /// For this time, busy clients compete for the turns, and reads and writes are expensive.
   void admit_crowd(instant length);
+  /// For this time, the tracker rejects tracks and updates with `limit_reached`.
+  void fill_tracker(instant length);
+  /// Subscribes for a stream. There is one at a time.
+  void follow(const std::string& topic,
+              const std::function<void(const std::vector<presence>&)>& on_state,
+              std::function<void(const diff&)> on_diff);
+  void unfollow() { feed_.reset(); }
+  /// Checks G12 for what the HTTP API would list.
+  void check_lists() const;
   /// Counts bytes that are written to a WebSocket.
   void count_write(std::size_t bytes);
   /// Sends the state of each subscription again, as to a subscriber that was too slow.
@@ -47,6 +56,9 @@ public:
   void notify_at_end(const std::shared_ptr<void>& owner, task on_end);
 
   bool running() const noexcept { return running_; }
+  bool draining() const noexcept { return draining_; }
+  /// Returns what `/ready` says.
+  bool ready() const noexcept { return running_ && !draining_ && engine_->caught_up; }
   int node() const noexcept { return node_; }
   const std::string& name() const noexcept { return name_; }
   /// Requires that the gateway is running.
@@ -58,6 +70,10 @@ public:
   std::vector<gateway::peer_gateway> all() const override;
 
 private:
+  struct feed {
+    std::string topic;
+    std::function<void(const diff&)> on_diff;
+  };
   struct lease_entry {
     presence what;
     millis ttl{0};
@@ -114,6 +130,8 @@ private:
   void reply(const answer&, errc);
   void send_state(const std::string& topic, std::uint64_t id, std::vector<presence>);
   void expire_lease(std::uint64_t number);
+  void catch_up();
+  bool is_full() const { return stage_.now() < full_until_; }
   void drain_backlog();
   void drive_crowd(instant until);
   void finish_stop(instant deadline);
@@ -135,6 +153,9 @@ private:
   std::vector<std::pair<std::weak_ptr<void>, task>> at_end_;
   std::size_t operations_ = 0, backlog_bytes_ = 0;
   std::optional<instant> overloaded_until_;
+  instant full_until_{0};
+  std::shared_ptr<feed> feed_;
+  bool ignores_untracks_ = false; ///< for `canary::rejoin_ghost`
   instant alarm_ = instant::max();
 };
 

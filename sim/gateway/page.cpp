@@ -2,6 +2,8 @@
 
 #include <boost/json/parse.hpp>
 
+#include <algorithm>
+#include <iterator>
 #include <utility>
 
 namespace rollcall::sim::gateways {
@@ -10,35 +12,40 @@ using namespace std::chrono_literals;
 
 namespace {
 
+using keys_by_ref = std::map<std::string, std::string>;
+
 /// Returns the refs in `{key: {"metas": [...]}}`.
-std::set<std::string> refs_in(const boost::json::value& presences) {
-  std::set<std::string> refs;
+keys_by_ref refs_in(const boost::json::value& presences) {
+  keys_by_ref refs;
   for (const auto& key : presences.as_object())
     for (const auto& x : key.value().at("metas").as_array())
-      refs.emplace(x.at("phx_ref").as_string().c_str());
+      refs.emplace(x.at("phx_ref").as_string().c_str(), key.key_c_str());
   return refs;
 }
 
-std::set<std::string> refs_in(const presence_list& presences) {
-  std::set<std::string> refs;
-  for (const auto x : presences) refs.insert(to_string(x.ref()));
+keys_by_ref refs_in(const presence_list& presences) {
+  keys_by_ref refs;
+  for (const auto x : presences) refs.emplace(to_string(x.ref()), x.key());
   return refs;
 }
 
-void apply_diff(std::set<std::string>& refs, const boost::json::value& diff) {
+void apply_diff(keys_by_ref& refs, const boost::json::value& diff) {
   refs.merge(refs_in(diff.at("joins")));
-  for (const auto& x : refs_in(diff.at("leaves"))) refs.erase(x);
+  for (const auto& x : refs_in(diff.at("leaves"))) refs.erase(x.first);
 }
 
 } // namespace
 
-page::page(stage& s, std::string key)
+page::page(stage& s, std::string key, const gateway::gateway_options& options)
     : stage_(s),
       key_(std::move(key)),
       dialect_(s.chance.pick(
           {dialect::phoenix, dialect::realtime, dialect::version_1, dialect::unfiltered})),
       polls_(s.chance.chance(.4)),
-      signed_in_(s.chance.chance(.5)) {
+      signed_in_(s.chance.chance(.5)),
+      // One response to a long poll may have all of `max_waiting_bytes`.
+      slow_(s.chance.chance(.5) && (!polls_ || options.max_waiting_bytes <= slow_line_rate / 2)),
+      grace_(options.leave_grace) {
   connect();
 }
 
@@ -64,13 +71,18 @@ void page::connect() {
         on_closed();
       }};
   connection_ = (polls_ ? open_long_poll : open_web_socket)(stage_, who, to);
+  if (slow_) connection_->slow_down();
 }
 
 void page::on_closed() {
   stage_.say(key_, "is disconnected");
-  open_ = false;
+  // A long-poll session waits for its client for two seconds.
+  const auto back_by = stage_.now() + grace_ + (polls_ ? 2s : 0s) - max_node_lag;
+  const bool moves = !open_ || connection_->home()->draining();
+  open_ = awaits_heartbeat_ = false;
   connection_.reset();
   for (auto& [topic, x] : channels_) {
+    if (!moves) stage_.online.away(topic, key_, back_by);
     x.state = phase::errored;
     // No server can correct diffs of an earlier channel that a client keeps across connections.
     if (dialect_ == dialect::version_1 || dialect_ == dialect::unfiltered) x.pending_diffs.clear();
@@ -110,6 +122,7 @@ void page::mount(const std::string& topic) {
 }
 
 void page::leave(const std::string& topic) {
+  stage_.online.away(topic, key_, stage_.now());
   if (const auto x = channels_.extract(topic); x && !x.mapped().join_ref.empty())
     push(topic, x.mapped(), "phx_leave", "{}");
 }
@@ -118,6 +131,8 @@ void page::join(const std::string& topic, channel& x) {
   ++joins_;
   x.state = phase::joining;
   x.join_ref = next_ref();
+  x.track_ref.clear();
+  x.wrong_since.clear();
   record(topic, R"("join_ref":)" + x.join_ref);
   const auto key = R"("key":")" + key_ + "\"";
   push(topic, x, "phx_join",
@@ -144,12 +159,29 @@ void page::rejoin_later(const std::string& topic, channel& x) {
   });
 }
 
-void page::push_meta(const std::string& topic, const channel& x) {
+void page::push_meta(const std::string& topic, const channel& x, const std::string& ref) {
   const auto data = R"({"n":)" + std::to_string(++stage_.last_number) + "}";
   if (dialect_ == dialect::realtime)
-    push(topic, x, "presence", R"({"event":"track","payload":)" + data + "}");
+    push(topic, x, "presence", R"({"event":"track","payload":)" + data + "}", ref);
   else
     push(topic, x, "update", data);
+}
+
+void page::track(const std::string& topic, channel& x) {
+  x.track_ref = next_ref();
+  push_meta(topic, x, x.track_ref);
+}
+
+// realtime-js leaves it to the application to repeat a `track` that has failed.
+void page::on_track_reply(channel& x, const gateway::frame& f) {
+  if (f.parse_payload().at("status") == "ok") {
+    x.track_ref.clear();
+    return stage_.online.tracked(f.topic, key_, connection_->home()->name(), stage_.now());
+  }
+  stage_.after(1s, [this, topic = f.topic, ref = f.ref] {
+    const auto found = channels_.find(topic);
+    if (found != channels_.end() && found->second.track_ref == ref) track(topic, found->second);
+  });
 }
 
 void page::update(const std::string& topic) {
@@ -192,6 +224,7 @@ void page::on_frame(const std::string& text) {
     event.rejected = f.parse_payload().at("status") != "ok";
     if (!event.rejected) event.accepted_by = connection_->home();
   }
+  if (f.topic == "phoenix") awaits_heartbeat_ = false;
   const auto found = channels_.find(f.topic);
   if (found == channels_.end()) return;
   auto& x = found->second;
@@ -204,10 +237,16 @@ void page::on_frame(const std::string& text) {
     const bool is_state = f.event == "presence_state";
     const bool repeated = std::exchange(x.after_state, is_state) && is_state;
     if (stage_.options.bug == canary::stale_diffs && repeated && x.synced_ref == x.join_ref) return;
+    // Diffs of an earlier channel spoil the first state of a client that cannot filter them.
+    const bool reliable = filters || x.pending_diffs.empty();
     if (!outdated) on_presence(x, f);
+    if (reliable && !x.count && x.synced_ref == x.join_ref)
+      stage_.check_online(key_, f.topic, max_node_lag + max_list_lag, [&x](const std::string& key) {
+        return std::ranges::any_of(x.refs, [&](const auto& one) { return one.second == key; });
+      });
     if (stage_.options.recording == nullptr) return;
     std::string refs;
-    for (const auto& ref : x.refs) refs += (refs.empty() ? "\"" : ",\"") + ref + "\"";
+    for (const auto& [ref, key] : x.refs) refs += (refs.empty() ? "\"" : ",\"") + ref + "\"";
     record(f.topic, R"("frame":)"
                         + gateway::encode_push(f.join_ref, f.ref, f.topic, f.event, f.payload_text)
                         + R"(,"refs":[)" + refs + "]");
@@ -218,6 +257,8 @@ void page::on_frame(const std::string& text) {
     on_event(x, f);
   } else if (notice) {
     if (stage_.options.bug != canary::silent_loss) x.told_at = stage_.now();
+  } else if (f.ref == x.track_ref) {
+    on_track_reply(x, f);
   } else if (f.ref != x.join_ref || x.state == phase::errored) {
     return;
   } else if (f.event == "phx_close") {
@@ -233,7 +274,9 @@ void page::on_reply(const std::string& topic, channel& x, const gateway::frame& 
   if (f.parse_payload().at("status") != "ok") return rejoin_later(topic, x);
   x.state = phase::joined;
   x.joined_at = stage_.now();
-  if (dialect_ == dialect::realtime && x.tracks) push_meta(topic, x);
+  if (!x.tracks) return;
+  if (dialect_ == dialect::realtime) return track(topic, x);
+  stage_.online.tracked(topic, key_, connection_->home()->name(), stage_.now());
 }
 
 void page::on_presence(channel& x, gateway::frame& f) {
@@ -288,6 +331,36 @@ void page::check_event(std::size_t id, const channel& x) const {
   const auto& event = stage_.events[id];
   if (event.at > x.joined_at && !received_.contains(id) && x.told_at < event.at)
     stage_.fail("G5: " + key_ + " has lost event " + std::to_string(id) + ", and was not told");
+}
+
+void page::check_progress() {
+  if (!open_) return;
+  const auto waited = stage_.now() - heartbeat_at_;
+  if (!awaits_heartbeat_ && waited > max_list_lag / 2) {
+    awaits_heartbeat_ = true;
+    heartbeat_at_ = stage_.now();
+    channel none;
+    none.join_ref = "null";
+    push("phoenix", none, "heartbeat", "{}");
+  } else if (stage_.orderly && waited > max_list_lag) {
+    stage_.fail("G13: the heartbeat of " + key_ + " has got no reply");
+  }
+  if (stage_.orderly && connection_->home()->ready())
+    for (auto& [topic, x] : channels_)
+      if (x.state != phase::errored) check_lag(topic, x);
+}
+
+void page::check_lag(const std::string& topic, channel& x) {
+  const auto truth = refs_in(stage_.nodes.presences(connection_->home()->node(), topic));
+  keys_by_ref wrong;
+  if (!x.count)
+    std::ranges::set_symmetric_difference(truth, x.refs, std::inserter(wrong, wrong.end()));
+  else if (*x.count != truth.size())
+    wrong[std::to_string(*x.count) + " for " + std::to_string(truth.size())] = "the count";
+  std::erase_if(x.wrong_since, [&](const auto& one) { return !wrong.contains(one.first); });
+  for (const auto& [ref, key] : wrong)
+    if (stage_.now() - x.wrong_since.try_emplace(ref, stage_.now()).first->second > max_list_lag)
+      stage_.fail(("G13: the list of " + key_).append(" stays wrong about ").append(key));
 }
 
 void page::check_at_rest() const {

@@ -26,7 +26,7 @@ enum class dialect : std::uint8_t {
 
 class page {
 public:
-  page(stage&, std::string key);
+  page(stage&, std::string key, const gateway::gateway_options&);
 
   /// Leaves the topic if it has joined it, and joins it with a new channel and an empty list.
   void mount(const std::string& topic);
@@ -44,6 +44,8 @@ public:
   bool is_present(const std::string& topic) const;
   /// Returns how many joins it has sent; nothing while one of them has no reply.
   std::optional<std::uint64_t> settled_joins() const;
+  /// Checks G13, and sends heartbeats. Call it several times a second.
+  void check_progress();
   /// Checks G1, G3, G5 and G8. Requires that everything is at rest.
   void check_at_rest() const;
 
@@ -54,11 +56,13 @@ private:
     phase state = phase::errored;
     std::string join_ref;
     // -- the class Presence
-    std::string synced_ref; ///< the join whose state it has
-    std::set<std::string> refs;
+    std::string synced_ref;                  ///< the join whose state it has
+    std::map<std::string, std::string> refs; ///< with their keys
     std::vector<boost::json::value> pending_diffs;
     std::optional<std::size_t> count; ///< set while the topic is too large to list
     bool after_state = false;         ///< the last frame was a state
+    std::string track_ref;            ///< realtime-js: of its `track`, until that has succeeded
+    std::map<std::string, instant> wrong_since; ///< where the list differs from that of the node
     // -- events
     instant joined_at{0};
     instant told_at{-1}; ///< when it was last told of missed events
@@ -74,7 +78,10 @@ private:
   void rejoin_later(const std::string& topic, channel&);
   void push(const std::string& topic, const channel&, const std::string& event,
             const std::string& payload, const std::string& ref = {});
-  void push_meta(const std::string& topic, const channel&);
+  void push_meta(const std::string& topic, const channel&, const std::string& ref = {});
+  void track(const std::string& topic, channel&);
+  void on_track_reply(channel&, const gateway::frame&);
+  void check_lag(const std::string& topic, channel&);
   /// Checks that the event has arrived, or was not owed, or that the client was told.
   void check_event(std::size_t id, const channel&) const;
   void record(const std::string& topic, const std::string& fields) const;
@@ -83,7 +90,10 @@ private:
   stage& stage_;
   const std::string key_;
   const dialect dialect_;
-  const bool polls_, signed_in_;
+  const bool polls_, signed_in_, slow_;
+  const instant grace_;
+  instant heartbeat_at_{0};
+  bool awaits_heartbeat_ = false;
   std::shared_ptr<connection> connection_;
   bool open_ = false;
   std::uint64_t last_ref_ = 0, publisher_ = 0, joins_ = 0;

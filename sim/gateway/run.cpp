@@ -6,6 +6,7 @@
 #include "gateway/events/backend_queue.hpp"
 #include "gateway/peers/lease_desk.hpp"
 #include "sim/gateway/page.hpp"
+#include "sim/gateway/stream_reader.hpp"
 
 #include <boost/json/parse.hpp>
 
@@ -19,7 +20,6 @@ using namespace std::chrono_literals;
 
 namespace {
 
-const std::string room_names[] = {"realtime:a", "realtime:b"};
 const std::string device_key = "device";
 
 /// How much goes wrong in a run.
@@ -39,8 +39,12 @@ class scenario {
 public:
   scenario(std::uint64_t seed, const run_options& how) : stage_(seed, cluster_for(seed), how) {
     auto& r = stage_.chance;
-    level_ = r.pick({severity::calm, severity::restarts, severity::faults, severity::faults});
+    level_ = r.pick({severity::calm, severity::restarts, severity::restarts, severity::faults,
+                     severity::faults});
     stage_.calm = level_ == severity::calm;
+    stage_.orderly = level_ != severity::faults;
+    stage_.kernel_buffer = r.pick<std::size_t>({400, 2000});
+    capacity_.line_window = r.pick<std::size_t>({300, 1500});
     stage_.max_delay_ms = r.pick({1, 5, 30});
     options_.max_waiting_bytes = r.pick<std::size_t>({300, 2000, 1'000'000});
     options_.max_listed = r.pick<std::size_t>({3, 10'000, 10'000, 10'000});
@@ -80,10 +84,15 @@ public:
     nodes.run_until(3s);
     stage_.faulty = level_ == severity::faults;
     for (int i = 3 + stage_.chance.index(4); i != 0; --i)
-      pages_.emplace_back(stage_, "p" + std::to_string(i)).mount(room_names[0]);
+      pages_.emplace_back(stage_, "p" + std::to_string(i), options_).mount(room_names[0]);
+    if (stage_.orderly) backend_.emplace(stage_, room_names[stage_.chance.chance(.8) ? 0 : 1]);
     request_lease();
+    watch_pages();
+    stage_.flooded = stage_.chance.chance(stage_.orderly ? .3 : .1);
+    flood(stage_.chance.pick<std::size_t>({800, 1600}));
     for (int bursts = 2 + stage_.chance.index(5); bursts != 0; --bursts) {
-      if (!stage_.calm) inject_fault();
+      if (level_ == severity::faults) inject_fault();
+      if (level_ == severity::restarts) operate();
       const auto gap = stage_.chance.pick({5, 30, 300});
       for (int i = stage_.chance.index(25); i != 0; --i) {
         act();
@@ -92,7 +101,13 @@ public:
       nodes.run_until(stage_.now() + stage_.up_to(3000));
     }
     stage_.faulty = false;
+    if (stage_.flooded) faults_end_ = std::max(faults_end_, stage_.now() + max_list_lag + 1s);
     nodes.run_until(std::max(faults_end_, stage_.now()));
+    if (!rollout_.empty()
+        && !nodes.run_until(stage_.now() + 1min, [this] { return rollout_.empty(); }))
+      stage_.fail("G12: a restarted gateway does not become ready");
+    stage_.flooded = false;
+    watch_until_ = stage_.now() + drain_time + max_list_lag;
     // Long enough for a poll to time out, and then for the session that it has left behind.
     nodes.run_until(stage_.now() + (stage_.calm ? 18s : 50s));
     check_at_rest();
@@ -101,14 +116,13 @@ public:
 private:
   void start(int n) {
     auto& slot = stage_.hosts[static_cast<std::size_t>(n)];
-    if (slot) return stage_.after(500ms, [this, n] { start(n); }); // it is still stopping
+    if (slot) return stage_.after(50ms, [this, n] { start(n); }); // it is still stopping
     slot = all_hosts_.emplace_back(std::make_shared<gateway_host>(stage_, n, options_, capacity_));
     slot->start();
     for (const auto& other : stage_.hosts)
       if (other && !stage_.cuts.contains({other->node(), n}))
         other->execute([other, n] { other->logic().on_link_restored(world::name_of(n)); });
     restarting_.erase(n);
-    settled_at_ = stage_.now() + 4s;
   }
 
   // -- what people do
@@ -117,6 +131,8 @@ private:
     auto& who = pages_[r.below(pages_.size())];
     const auto& topic = room_names[r.chance(.8) ? 0 : 1];
     const auto choice = r.below(100);
+    // The first two pages never leave, so that they must be shown all the time.
+    if ((&who == &pages_[0] || &who == &pages_[1]) && (choice < 28 || choice >= 97)) return;
     if (choice < 20)
       who.mount(topic);
     else if (choice < 28)
@@ -133,10 +149,22 @@ private:
       r.chance(.5) ? disconnect(who.key()) : remove(topic, who.key());
   }
 
-  void publish(const std::string& topic, int count) {
+  /// Publishes twice as much as a slow client reads.
+  void flood(std::size_t event_bytes) {
+    if (!stage_.flooded) return;
+    publish(room_names[0], 1, event_bytes);
+    stage_.after(instant{event_bytes * 500 / slow_line_rate}, [=, this] { flood(event_bytes); });
+  }
+
+  void watch_pages() {
+    for (auto& x : pages_) x.check_progress();
+    if (stage_.now() < watch_until_) stage_.after(250ms, [this] { watch_pages(); });
+  }
+
+  void publish(const std::string& topic, int count, std::size_t padding = 0) {
     const auto at = pick_gateway(stage_);
     if (!at) return;
-    at->execute([this, at, topic, count] {
+    at->execute([this, at, topic, count, padding] {
       if (at->logic().stopping) return;
       const auto publisher =
           publishers_.try_emplace(at->name(), ++stage_.last_number).first->second;
@@ -147,7 +175,9 @@ private:
         stage_.say(world::name_of(at->node()),
                    ("publishes event " + id).append(" in ").append(topic));
         stage_.events.push_back({topic, at, publisher, stage_.now()});
-        events.push_back({topic, gateway::encode_tail(topic, "news", R"({"id":)" + id + "}")});
+        events.push_back({topic, gateway::encode_tail(topic, "news",
+                                                      R"({"id":)" + id + R"(,"text":")"
+                                                          + std::string(padding, 'x') + "\"}")});
       }
       ++open_requests_[at.get()];
       at->logic().http_events->publish(std::move(events),
@@ -160,6 +190,8 @@ private:
     if (!at) return;
     at->execute([this, at, key] {
       stage_.say(world::name_of(at->node()), "disconnects " + key);
+      for (const auto& topic : room_names)
+        stage_.online.removed(topic, key, stage_.now() + max_list_lag);
       std::vector<std::pair<std::shared_ptr<gateway_host>, std::uint64_t>> targets;
       for (const auto& host : stage_.hosts) {
         if (!host || !at->has_seen(*host, instant::max())) continue;
@@ -184,6 +216,7 @@ private:
     if (!at) return;
     at->execute([this, at, topic, key] {
       stage_.say(world::name_of(at->node()), "removes " + key + " from " + topic);
+      stage_.online.removed(topic, key, stage_.now() + max_list_lag);
       std::vector<std::pair<std::shared_ptr<gateway_host>, std::uint64_t>> targets;
       for (const auto& host : stage_.hosts) {
         if (!host || !at->has_seen(*host, instant::max())) continue;
@@ -221,6 +254,8 @@ private:
         stage_.say(device_key, std::to_string(x.status) + " " + x.body);
         if (x.status == 201 && number == lease_requests_)
           lease_ = boost::json::parse(x.body).at("lease").as_string().c_str();
+        if (x.status == 201 && stage_.hosts.size() > 1)
+          stage_.online.tracked(room_names[1], device_key, {}, stage_.now());
         if (x.status != 404 || name != lease_) return;
         if (level_ != severity::faults && stage_.hosts.size() > 1)
           stage_.fail("G7: a lease was lost, though it was renewed in time");
@@ -235,16 +270,62 @@ private:
     });
   }
 
+  // -- what operators do. Of several gateways, they keep one ready and with room in its tracker.
+
+  gateway_host& host_of(int n) { return *stage_.hosts[static_cast<std::size_t>(n)]; }
+  bool all_ready() const {
+    return restarting_.empty()
+           && std::ranges::all_of(stage_.hosts, [](const auto& x) { return x && x->ready(); });
+  }
+
+  void operate() {
+    if (!all_ready() || !rollout_.empty() || stage_.now() < full_until_) return;
+    auto& r = stage_.chance;
+    const int size = stage_.nodes.size(), n = r.index(stage_.hosts.size()), next = (n + 1) % size;
+    const auto choice = r.below(4);
+    const auto pause = stage_.up_to(r.pick({500, 500, 6000}));
+    if (choice == 0) {
+      for (int i = 0; i < size; ++i) rollout_.push_back((n + i) % size);
+      roll();
+    } else if (choice == 1) {
+      const auto length = stage_.up_to(4000);
+      full_until_ = stage_.now() + length;
+      faults_end_ = std::max(faults_end_, full_until_);
+      host_of(n).fill_tracker(length);
+      if (size > 2) restart(next, 0ms, pause);
+    } else {
+      restart(n, 0ms, pause);
+      if (size > 2 && r.chance(.7)) restart(next, stage_.up_to(r.pick({25, 300})), pause);
+    }
+  }
+
+  void restart(int n, instant delay, instant pause) {
+    restarting_.insert(n);
+    faults_end_ = std::max(faults_end_, stage_.now() + delay + pause + 5s);
+    stage_.after(delay, [this, n, pause] {
+      host_of(n).stop_gracefully();
+      stage_.after(pause, [this, n] { start(n); });
+    });
+  }
+
+  /// Stops the next gateway as soon as the last one is ready again.
+  void roll() {
+    if (all_ready()) {
+      restart(rollout_.back(), 0ms, 0ms);
+      rollout_.pop_back();
+    }
+    if (!rollout_.empty()) stage_.after(20ms, [this] { roll(); });
+  }
+
   // -- faults
+
   void inject_fault() {
     auto& r = stage_.chance;
     const auto host = pick_gateway(stage_);
     if (!host || restarting_.contains(host->node())) return;
     const int n = host->node();
     const auto length = stage_.up_to(r.pick({500, 6000, 6000, 20'000}));
-    const auto choice = level_ == severity::restarts ? 0 : r.below(14);
-    if (level_ == severity::restarts && (!restarting_.empty() || stage_.now() < settled_at_))
-      return;
+    const auto choice = r.below(15);
     faults_end_ = std::max(faults_end_, stage_.now() + length + 5s);
     if (choice <= 1) {
       restarting_.insert(n);
@@ -263,6 +344,8 @@ private:
       host->overload(std::min<instant>(length, 6s));
     } else if (choice <= 9) {
       host->admit_crowd(std::min<instant>(length, 3s));
+    } else if (choice == 14) {
+      host->fill_tracker(length);
     } else if (const int other = r.index(stage_.hosts.size()); other != n) {
       choice <= 11 ? partition(n, other, length) : flap(n, other, stage_.now() + 18s);
     }
@@ -307,6 +390,8 @@ private:
       for (const auto& x : pages_)
         if (x.is_present(topic)) wanted.insert(x.key());
       if (topic == room_names[1]) wanted.insert(device_key);
+      if (backend_ && backend_->topic() == topic && !std::ranges::equal(backend_->keys(), wanted))
+        stage_.fail("G2: the stream shows other users than those who are in " + topic);
       for (int n = 0; n < stage_.nodes.size(); ++n) {
         std::multiset<std::string> shown;
         for (const auto x : stage_.nodes.presences(n, topic)) shown.emplace(x.key());
@@ -326,7 +411,9 @@ private:
   std::deque<page> pages_;
   std::map<std::string, std::uint64_t> publishers_; ///< by the name of the gateway
   std::set<int> restarting_;
-  instant settled_at_{0}, faults_end_{0};
+  std::vector<int> rollout_; ///< the nodes that a rolling restart has yet to stop
+  std::optional<stream_reader> backend_;
+  instant full_until_{0}, faults_end_{0}, watch_until_ = instant::max();
   std::string lease_; ///< empty while the device has none
   std::uint64_t lease_requests_ = 0;
 };

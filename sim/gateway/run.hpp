@@ -1,7 +1,7 @@
 // Simulates gateways and their clients on a simulated cluster, on virtual time, from one seed.
 //
-// The gateways are real engines (gateway/engine) on real gossip machines (sim/world.hpp). Sockets,
-// the balancer, the actors of the tracker and the clients are models. A run checks:
+// The gateways are real engines (gateway/engine) on real gossip machines (sim/world.hpp). The
+// kernel, the balancer, the actors of the tracker and the clients are models. A run checks:
 //
 //   G1  at rest, each client's list is what its gateway's node has
 //   G2  at rest, a topic has exactly the presences of the connected clients and the live leases
@@ -15,6 +15,12 @@
 //   G9  a confirmed removal has closed the channels of that key in that topic
 //   G10 no socket starves, and the wait of a quiet socket does not depend on the busy ones
 //   G11 a gateway whose reads stay behind sheds events, and a gateway without faults sheds none
+//   G12 at any time, no list, state or stream of a ready gateway lacks a user who has stayed
+//       connected, or has come back within the drain or the grace
+//   G13 at any time, the list of a client that reads is at most `max_list_lag` behind, and its
+//       heartbeats are answered within that time
+//
+// G12 and G13 are checked in the runs without crashes, hangs and partitions.
 #pragma once
 
 #include <cstdint>
@@ -35,6 +41,10 @@ enum class canary : std::uint8_t {
   no_handover,       ///< a gateway that stops keeps its leases
   no_quiet_line,     ///< quiet sockets wait behind busy ones to be read
   no_alarm,          ///< a delayed read or write waits until another socket needs a turn
+  events_first,      ///< presences and replies wait behind all events of a slow client
+  ready_too_early,   ///< a gateway is ready while only its peers list the drained presences
+  handover_once,     ///< a lease counts as handed over once it is sent
+  rejoin_ghost,      ///< a rejoin that the tracker rejects leaves the old presence
 };
 
 struct canary_name {
@@ -50,6 +60,10 @@ inline constexpr canary_name all_canaries[] = {
     {canary::no_handover, "no_handover"},
     {canary::no_quiet_line, "no_quiet_line"},
     {canary::no_alarm, "no_alarm"},
+    {canary::events_first, "events_first"},
+    {canary::ready_too_early, "ready_too_early"},
+    {canary::handover_once, "handover_once"},
+    {canary::rejoin_ghost, "rejoin_ghost"},
 };
 
 struct run_options {

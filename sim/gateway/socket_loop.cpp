@@ -24,33 +24,44 @@ void socket_loop::set_costs(costs x) {
 
 // -- requests --------------------------------------------------------------------------
 
-void socket_loop::add_input(const std::shared_ptr<socket>& x, std::size_t bytes) {
-  x->loop_ = this;
-  x->self_ = x;
-  x->in_.bytes += bytes;
-  if (std::exchange(x->in_.requested, true)) return;
-  auto traffic = x->in_.traffic;
-  add_request(reads_, *x, socket_turns::is_quiet_reader(traffic, now()));
+/// Checks the wait for a turn, and charges its cost.
+class socket_loop::timed_socket final : public gateway::scheduled_socket {
+public:
+  timed_socket(socket_loop& loop, socket x) : loop_(loop), socket_(std::move(x)) {}
+
+  void read_turn(gateway::instant now, bool late) override {
+    loop_.finish_request(loop_.reads_, socket_);
+    loop_.clock_ += loop_.costs_.read;
+    socket_->read_turn(now, late);
+  }
+  void write_turn() override {
+    loop_.finish_request(loop_.writes_, socket_);
+    loop_.clock_ += loop_.costs_.write;
+    socket_->write_turn();
+  }
+
+private:
+  socket_loop& loop_;
+  const socket socket_;
+};
+
+void socket_loop::request_read(socket x, gateway::traffic_meter traffic) {
+  add_request(reads_, x, socket_turns::is_quiet_reader(traffic, now()));
   if (stage_.options.bug == canary::no_quiet_line) traffic.add(1'000'000, now());
-  turns_.request_read(x, traffic, now());
+  turns_.request_read(std::make_shared<timed_socket>(*this, std::move(x)), traffic, now());
   wake();
 }
 
-void socket_loop::add_output(const std::shared_ptr<socket>& x, std::size_t bytes) {
-  x->loop_ = this;
-  x->out_.bytes += bytes;
-  load_.add_backlog(bytes);
-  if (std::exchange(x->out_.requested, true)) return;
-  load_.add_socket();
-  add_request(writes_, *x, socket_turns::is_quiet_writer(x->out_.traffic, now()));
-  turns_.request_write(x, x->out_.traffic, now());
+void socket_loop::request_write(socket x, const gateway::traffic_meter& traffic) {
+  add_request(writes_, x, socket_turns::is_quiet_writer(traffic, now()));
+  turns_.request_write(std::make_shared<timed_socket>(*this, std::move(x)), traffic, now());
   wake();
 }
 
 void socket_loop::add_request(request_list& all, const socket& x, bool quiet) {
   const auto ahead =
       std::count_if(all.begin(), all.end(), [&](const request& y) { return y.quiet == quiet; });
-  all.push_back({&x, now(), quiet, static_cast<std::size_t>(ahead)});
+  all.push_back({x.get(), now(), quiet, static_cast<std::size_t>(ahead)});
 }
 
 // -- turns -----------------------------------------------------------------------------
@@ -81,28 +92,6 @@ void socket_loop::run_turn(instant due) {
   if (next && (next == clock_ || stage_.options.bug != canary::no_alarm)) request_turn(*next);
 }
 
-// As a real socket does, a late one asks for its next turn at once, until a turn finds no input.
-void socket_loop::read(socket& x, bool late) {
-  finish_request(reads_, x);
-  x.in_.requested = false;
-  const auto bytes = std::exchange(x.in_.bytes, 0);
-  if (bytes != 0) x.in_.traffic.add(bytes, clock_);
-  clock_ += costs_.read;
-  if (bytes == 0) return;
-  x.on_read();
-  if (late) add_input(x.self_.lock(), 0);
-}
-
-void socket_loop::write(socket& x) {
-  finish_request(writes_, x);
-  x.out_.requested = false;
-  load_.remove_socket();
-  load_.remove_backlog(x.out_.bytes);
-  clock_ += costs_.write;
-  x.out_.traffic.add(std::exchange(x.out_.bytes, 0), clock_);
-  x.on_write();
-}
-
 // -- checks ----------------------------------------------------------------------------
 
 void socket_loop::observe_load() {
@@ -112,7 +101,7 @@ void socket_loop::observe_load() {
 
 void socket_loop::finish_request(request_list& all, const socket& x) {
   const auto found =
-      std::find_if(all.begin(), all.end(), [&](const request& y) { return y.who == &x; });
+      std::find_if(all.begin(), all.end(), [&](const request& y) { return y.who == x.get(); });
   if (found == all.end()) stage_.fail("G10: a socket got a turn that it has not requested");
   check_wait(all, *found);
   all.erase(found);

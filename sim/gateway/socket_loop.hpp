@@ -18,29 +18,7 @@ class socket_loop {
 public:
   using duration = gateway::instant::duration;
 
-  class socket : public gateway::scheduled_socket {
-  protected:
-    ~socket() = default;
-    /// Handles all input so far.
-    virtual void on_read() = 0;
-    /// Writes all output so far.
-    virtual void on_write() = 0;
-
-  private:
-    friend class socket_loop;
-    struct direction {
-      gateway::traffic_meter traffic;
-      std::size_t bytes = 0; ///< those that wait for the turn
-      bool requested = false;
-    };
-
-    void read_turn(gateway::instant, bool late) final { loop_->read(*this, late); }
-    void write_turn() final { loop_->write(*this); }
-
-    socket_loop* loop_ = nullptr;
-    std::weak_ptr<socket> self_;
-    direction in_, out_;
-  };
+  using socket = gateway::socket_turns::socket;
 
   struct costs {
     duration read = std::chrono::microseconds{20}, write = std::chrono::microseconds{20};
@@ -50,8 +28,9 @@ public:
   using scheduler = std::function<void(instant, std::function<void()>)>;
   socket_loop(stage&, gateway::load_control&, scheduler run_at);
 
-  void add_input(const std::shared_ptr<socket>&, std::size_t bytes);
-  void add_output(const std::shared_ptr<socket>&, std::size_t bytes);
+  gateway::instant now();
+  void request_read(socket, gateway::traffic_meter);
+  void request_write(socket, const gateway::traffic_meter&);
   void set_costs(costs);
   /// Runs a turn soon.
   void wake() { request_turn(clock_); }
@@ -59,20 +38,18 @@ public:
   void check_at_rest();
 
 private:
+  class timed_socket;
   struct request {
-    const socket* who;
+    const gateway::scheduled_socket* who;
     gateway::instant since;
     bool quiet;
     std::size_t ahead; ///< sockets that may be served before it, apart from the other line
   };
   using request_list = std::vector<request>;
 
-  gateway::instant now();
   void add_request(request_list&, const socket&, bool quiet);
   void request_turn(gateway::instant);
   void run_turn(instant due);
-  void read(socket&, bool late);
-  void write(socket&);
   void observe_load();
   /// Checks the wait of a socket whose turn has come.
   void finish_request(request_list&, const socket&);

@@ -2,6 +2,7 @@
 #pragma once
 
 #include "gateway/basics/instant.hpp"
+#include "sim/gateway/online_users.hpp"
 #include "sim/gateway/run.hpp"
 #include "sim/random.hpp"
 #include "sim/violation.hpp"
@@ -21,6 +22,15 @@ class gateway_host;
 
 /// The time of the engines when a run begins. They treat the time zero as "never".
 constexpr gateway::instant engine_epoch = gateway::instant{} + std::chrono::hours{1};
+
+inline const std::string room_names[] = {"realtime:a", "realtime:b"};
+
+constexpr instant drain_time{5000};
+/// How long a join takes at most to reach the other nodes and their streams.
+constexpr instant max_node_lag{500};
+/// How far a client's list is behind at most (G13). A slow line carries the largest long-poll
+/// response of a run twice in this time.
+constexpr instant max_list_lag{4000};
 
 struct published_event {
   std::string topic;
@@ -52,6 +62,15 @@ struct stage {
     throw violation(what + ", at " + std::to_string(now().count()) + " ms");
   }
 
+  /// Checks G12 for one view of a topic. `shows(key)` returns true if the view has that user.
+  template <class Shows>
+  void check_online(const std::string& viewer, const std::string& topic, instant lag,
+                    Shows shows) const {
+    if (!orderly) return;
+    if (const auto key = online.find_missing(topic, now(), lag, shows); !key.empty())
+      fail("G12: " + viewer + " shows " + key + " as offline in " + topic);
+  }
+
   const run_options options;
   world nodes;
   random chance;
@@ -60,8 +79,12 @@ struct stage {
   links cuts;                                       ///< where messages of gateways are lost
   std::uint64_t last_number = 0;                    ///< for actors, refs and publishers
   std::int64_t max_delay_ms = 1;
-  bool faulty = false; ///< messages are lost, delayed and repeated now
-  bool calm = true;    ///< this run has no faults at all
+  std::size_t kernel_buffer = 0; ///< of each socket
+  online_users online;
+  bool orderly = true;  ///< in this run nothing crashes or hangs, and no message is lost
+  bool flooded = false; ///< the backend publishes more than a slow client can read
+  bool faulty = false;  ///< messages are lost, delayed and repeated now
+  bool calm = true;     ///< this run has no faults at all
 };
 
 /// Delivers in order, with random delays.

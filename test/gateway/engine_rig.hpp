@@ -43,6 +43,10 @@ public:
     known_.push_back({other.logic->name, other.node_});
     logic->others->on_peers_changed();
   }
+  void list_peers(std::vector<peer_gateway> all) {
+    known_ = std::move(all);
+    logic->others->on_peers_changed();
+  }
   /// Runs one turn of the event loop. Returns false if nothing was posted.
   bool turn() {
     const auto count = posted_.size();
@@ -70,10 +74,10 @@ public:
     other.settle();
   }
   /// Lets the tracker answer its oldest operation.
-  void answer_one() {
+  void answer_one(errc code = errc::none) {
     const auto to = std::move(unanswered.front());
     unanswered.pop_front();
-    to({"ref", {}});
+    to({"ref", code == errc::none ? "" : to_string(code), code});
   }
   /// Adds a backlog, and lets it last until it counts as an overload.
   void overload(std::size_t backlog) {
@@ -93,6 +97,7 @@ public:
   std::vector<peer_message> sent;
   std::deque<answer> unanswered; ///< tracks and updates
   std::vector<meta> updates;     ///< all that have reached the tracker
+  std::size_t untracks = 0;
   /// The next `post`, or the next update, runs out of memory.
   bool post_fails = false, update_fails = false;
 
@@ -131,16 +136,19 @@ private:
     updates.push_back(std::move(data));
     unanswered.push_back(std::move(to));
   }
-  void untrack(member_id, std::string, std::string) override {}
+  void untrack(member_id, std::string, std::string) override { ++untracks; }
   void subscribe(std::string topic, std::uint64_t id) override {
     post([this, topic, id] { logic->topics->on_state(topic, id, {}); });
   }
   void unsubscribe(std::string, std::uint64_t) override {}
-  void track_lease(std::string, std::string, meta, millis, lease_answer) override {}
+  void track_lease(std::string, std::string, meta, millis, lease_answer to) override {
+    const lease which{0, first_lease_number + ++last_number_, static_cast<std::uint64_t>(node_[0])};
+    unanswered.emplace_back([to, which](const tracker_answer& x) { to(which, x); });
+  }
   void find_lease(const lease&, lease_lookup) override {}
   void renew_lease(const lease&, std::optional<millis>, answer) override {}
   void update_lease(const lease&, meta, answer) override {}
-  void untrack_lease(const lease&, answer) override {}
+  void untrack_lease(const lease&, answer) override { ++untracks; }
 
   std::vector<peer_gateway> all() const override { return known_; }
   std::optional<peer_gateway> find(const std::string& name) const override {

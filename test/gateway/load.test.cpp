@@ -383,4 +383,14 @@ TEST_CASE("load: the lag is the longest wait of the last seconds") {
   CHECK(load.lag(a.time + 17s) == 0ms);
 }
 
+TEST_CASE("load: a rejoin that the tracker rejects leaves no presence, and gets the real reason") {
+  host a;
+  browser ada{a};
+  ada.join("room", "ada");
+  ada.push("room", "phx_join", R"({"key":"ada"})");
+  a.answer_one(errc::too_large);
+  CHECK(ada.count("too_large") == 1);
+  CHECK(a.untracks == 1);
+}
+
 } // namespace rig

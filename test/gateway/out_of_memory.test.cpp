@@ -124,4 +124,16 @@ TEST_CASE("out of memory: an update that has not reached the tracker frees its p
   CHECK(a.logic->sessions->updates().try_start());
 }
 
+TEST_CASE("out of memory: exceptions of the event loop are counted, and each is logged once") {
+  host a;
+  for (int i = 0; i < 2; ++i) {
+    a.logic->report_exception(std::bad_alloc{});
+    a.logic->report_exception(std::out_of_range{"map::at"});
+  }
+  CHECK(a.logic->count.internal_errors == 4);
+  REQUIRE(a.warnings.size() == 2);
+  CHECK(a.warnings[0].find("out of memory") != std::string::npos);
+  CHECK(a.warnings[1].find("map::at") != std::string::npos);
+}
+
 } // namespace rig

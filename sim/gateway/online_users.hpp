@@ -1,0 +1,58 @@
+// Who must be shown as online (G12), judged only by what the users themselves have done and heard.
+#pragma once
+
+#include "sim/settings.hpp"
+
+#include <algorithm>
+#include <map>
+#include <string>
+
+namespace rollcall::sim::gateways {
+
+class online_users {
+public:
+  /// The user has been told that it is tracked on that gateway.
+  void tracked(const std::string& topic, const std::string& key, const std::string& gateway,
+               instant now) {
+    auto& x = all_[topic][key];
+    if (now >= x.until) x.since = std::max(x.since, now);
+    const auto drain = drains_.find(gateway);
+    x.until = drain == drains_.end() ? instant::max() : drain->second;
+    x.gateway = gateway;
+  }
+  /// The user counts as online until then, and longer only if it is tracked again by then.
+  void away(const std::string& topic, const std::string& key, instant until) {
+    auto& x = all_[topic][key];
+    x.until = std::min(x.until, until);
+  }
+  /// The backend removes the user, which may hit any of its joins until then.
+  void removed(const std::string& topic, const std::string& key, instant until) {
+    all_[topic][key] = {until, instant{0}, {}};
+  }
+  /// The users of that gateway must be back by then.
+  void drains(const std::string& gateway, instant until) {
+    drains_[gateway] = until;
+    for (auto& [topic, users] : all_)
+      for (auto& [key, x] : users)
+        if (x.gateway == gateway) x.until = std::min(x.until, until);
+  }
+
+  /// Returns a user who has been online for `lag`, and whom `shows` denies; empty if there is none.
+  template <class Shows>
+  std::string find_missing(const std::string& topic, instant now, instant lag, Shows shows) const {
+    if (const auto users = all_.find(topic); users != all_.end())
+      for (const auto& [key, x] : users->second)
+        if (x.since + lag <= now && now < x.until && !shows(key)) return key;
+    return {};
+  }
+
+private:
+  struct stay {
+    instant since{0}, until{0};
+    std::string gateway;
+  };
+  std::map<std::string, std::map<std::string, stay>> all_; ///< by topic and key
+  std::map<std::string, instant> drains_;                  ///< by gateway
+};
+
+} // namespace rollcall::sim::gateways

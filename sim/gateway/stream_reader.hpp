@@ -1,0 +1,82 @@
+// A backend that follows one topic through the real `followers`, as docs/following.md says, and
+// checks G12 after each event.
+#pragma once
+
+#include "gateway/follow/followers.hpp"
+#include "sim/gateway/connection.hpp"
+
+#include <boost/json/parse.hpp>
+
+#include <memory>
+#include <set>
+#include <string>
+#include <utility>
+
+namespace rollcall::sim::gateways {
+
+class stream_reader final : private gateway::stream_port {
+public:
+  stream_reader(stage& s, std::string topic) : stage_(s), topic_(std::move(topic)) { connect(); }
+
+  /// Returns the keys that it holds to be online.
+  const std::set<std::string>& keys() const noexcept { return keys_; }
+  const std::string& topic() const noexcept { return topic_; }
+
+private:
+  gateway::instant now() const { return engine_epoch + stage_.now(); }
+  gateway::followers& streams() { return *home_->logic().streams; }
+
+  void connect() {
+    home_ = pick_gateway(stage_);
+    if (!home_ || home_->logic().stopping) return cut();
+    id_ = streams().open({.topics = {topic_}, .backend = true}, *this, now(), stage_.now());
+    home_->logic().watch_streams();
+  }
+  void cut() override {
+    stage_.after(stage_.up_to(1000) + max_node_lag, [this] { connect(); });
+  }
+
+  std::size_t subscribe(const gateway::followed_topics&) override {
+    home_->follow(
+        topic_,
+        [this](const std::vector<presence>& all) {
+          streams().on_state(id_, 0, gateway::state_events(all, stage_.now()), now());
+        },
+        [this](const diff& changes) {
+          streams().on_changes(id_, gateway::change_events(changes, stage_.now()), now());
+        });
+    return 1;
+  }
+  void unsubscribe() override { home_->unfollow(); }
+
+  void write(std::string text, bool last) override {
+    stage_.after(stage_.up_to(stage_.max_delay_ms), [this, text = std::move(text), last] {
+      constexpr std::string_view start = "\ndata: ";
+      for (auto at = text.find(start); at != std::string::npos; at = text.find(start, at)) {
+        at += start.size();
+        on_event(boost::json::parse(text.substr(at, text.find('\n', at) - at)).as_object());
+      }
+      if (!last) return streams().on_written(id_, now());
+      streams().on_closed(id_, now());
+      cut();
+    });
+  }
+  void on_event(const boost::json::object& x) {
+    const auto& what = x.at("event");
+    const std::string key = x.contains("key") ? x.at("key").as_string().c_str() : "";
+    if (what == "reset") keys_.clear();
+    if (what == "present" || (what == "join" && x.at("first") == true)) keys_.insert(key);
+    if (what == "leave" && x.at("last") == true) keys_.erase(key);
+    if (what == "synced" || what == "leave")
+      stage_.check_online("the stream of " + world::name_of(home_->node()), topic_, max_node_lag,
+                          [this](const std::string& user) { return keys_.contains(user); });
+  }
+
+  stage& stage_;
+  const std::string topic_;
+  std::shared_ptr<gateway_host> home_;
+  gateway::followers::id id_ = 0;
+  std::set<std::string> keys_;
+};
+
+} // namespace rollcall::sim::gateways

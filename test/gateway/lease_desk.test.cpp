@@ -1,0 +1,87 @@
+// The leases of users, and handovers that fail. sim/gateway checks those that succeed.
+#include "gateway/peers/lease_desk.hpp"
+
+#include "test/catch.hpp"
+#include "test/gateway/engine_rig.hpp"
+
+namespace rig {
+
+struct lease_clients {
+  void create(host& at, const std::string& user, const std::string& topic, bool backend = false) {
+    grant rights;
+    rights.subject = user;
+    rights.topics = {{"*", right::read | right::track}};
+    at.logic->leases->create(topic, R"({"ttl":"1h","key":")" + user + "\"}",
+                             backend ? grant::all() : rights,
+                             [this](const http_reply& x) { statuses.push_back(x.status); });
+  }
+  /// Lets the tracker answer, and returns the statuses since the last call.
+  std::vector<unsigned> finish(host& at) {
+    while (!at.unanswered.empty()) at.answer_one();
+    return std::exchange(statuses, {});
+  }
+
+  std::vector<unsigned> statuses;
+};
+
+TEST_CASE("leases: a user has a share, and the backend can end the leases that a user has made") {
+  gateway_options options;
+  options.client.max_channels = 2;
+  host a{'a', {}, options};
+  lease_clients x;
+  for (const auto* topic : {"one", "two", "three"}) x.create(a, "eve", topic);
+  CHECK(x.finish(a) == std::vector<unsigned>{429, 201, 201});
+  x.create(a, "eve", "three");
+  x.create(a, "bob", "one");
+  x.create(a, "eve", "one", true);
+  CHECK(x.finish(a) == std::vector<unsigned>{429, 201, 201});
+
+  remove_here(*a.logic, "one", "eve");
+  CHECK(a.untracks == 1);
+  x.create(a, "eve", "three");
+  disconnect_here(*a.logic, "eve");
+  CHECK(x.finish(a) == std::vector<unsigned>{403});
+  CHECK(a.untracks == 3);
+}
+
+TEST_CASE("leases: a lease keeps its user in a handover, and its loss is logged") {
+  host a{'a'}, b{'b'};
+  a.meet(b);
+  b.meet(a);
+  lease_clients x;
+  x.create(a, "eve", "room");
+  x.finish(a);
+  a.logic->retire(true);
+  CHECK(a.logic->waits_for_peers());
+  const auto logs_loss = [](host& at) {
+    at.advance(1s);
+    return at.warnings.size() == 1 && at.warnings[0].starts_with("no gateway has taken over 1 ");
+  };
+  SECTION("the heir keeps it") {
+    a.deliver_to(b);
+    b.answer_one();
+    b.deliver_to(a);
+    a.logic->say_bye();
+    CHECK(!logs_loss(a));
+    CHECK(!a.logic->waits_for_peers());
+    disconnect_here(*b.logic, "eve");
+    CHECK(b.untracks == 1);
+  }
+  SECTION("the tracker of the heir is full") {
+    a.deliver_to(b);
+    b.answer_one(errc::limit_reached);
+    CHECK(logs_loss(b));
+  }
+  SECTION("the heir stops first") {
+    b.logic->say_bye();
+    b.deliver_to(a);
+    a.advance(1s);
+    CHECK(logs_loss(a));
+  }
+  SECTION("the heir hangs") {
+    a.logic->say_bye();
+    CHECK(logs_loss(a));
+  }
+}
+
+} // namespace rig
