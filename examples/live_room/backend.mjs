@@ -30,8 +30,8 @@ const announce = (topic, text) => call(`/api/topics/${encodeURIComponent(topic)}
   { method: "POST", body: JSON.stringify({ event: "notice", payload: { text } }) }).catch(error => console.error(error.message))
 
 async function follow() {
-  const stream = await call("/api/changes?prefix=room:")
-  for await (const line of createInterface({ input: Readable.fromWeb(stream.body) })) {
+  const input = Readable.fromWeb((await call("/api/changes?prefix=room:")).body)
+  for await (const line of createInterface({ input }).on("close", () => input.destroy())) {
     const change = line.startsWith("data:") ? JSON.parse(line.slice(5)) : {}
     if (change.first) await announce(change.topic, `${change.meta.name} is online`)
     if (change.last) await announce(change.topic, `${change.meta.name} went offline`)

@@ -102,8 +102,9 @@ function shareMessages(channel) {
 async function enter() {
   const logIn = async () => (await fetch(`login?name=${encodeURIComponent(myName)}`)).json()
   let session = await logIn()
-  const socket = new Socket(session.gateway.replace(/^http/, "ws") + "/socket", { authToken: () => session.token })
-  socket.onClose(async () => {
+  const socket = new Socket(session.gateway.replace(/^http/, "ws") + "/socket",
+    { authToken: () => session.token, reconnectWhenHidden: true })
+  const reconnecting = socket.onClose(async () => {
     $("status").textContent = "Connecting…"
     session = await logIn().catch(() => session) // the token may have expired
   })
@@ -116,7 +117,19 @@ async function enter() {
   channel.on("message", ({ text, phx_sender: { key } }) => addLine("message", text, people.get(key)?.name ?? key))
   channel.on("notice", ({ text }) => addLine("notice", text)) // only the backend can send this event
   channel.on("phx_missed", () => addLine("notice", "You may have missed some messages."))
-  channel.onClose(() => { $("status").textContent = "You were removed from this room." })
+  // A token lasts for an hour, and the gateway closes the connection when it expires.
+  const renewal = setInterval(async () => {
+    session = await logIn().catch(() => session)
+    channel.push("access_token", { access_token: session.token })
+  }, 20 * 60_000)
+  channel.onClose(() => {
+    clearInterval(renewal)
+    socket.off([reconnecting])
+    socket.disconnect()
+    for (const key of cursors.keys()) hideCursor(key)
+    for (const id of ["people", "typing"]) $(id).replaceChildren()
+    $("status").textContent = "You were removed from this room."
+  })
   channel.join()
     .receive("ok", ({ key }) => { myKey = key })
     .receive("error", why => { $("status").textContent = why.message ?? why.reason })

@@ -1,7 +1,7 @@
 // Clients on slow connections: they reach the newest state, and hear everything.
 import test from "node:test"
 import assert from "node:assert/strict"
-import { gateway, raw, until, connect, join, push } from "./harness.mjs"
+import { gateway, raw, until, connect, join, member, metric, push } from "./harness.mjs"
 import { exitAfterTests } from "./network.mjs"
 
 exitAfterTests()
@@ -71,4 +71,24 @@ test("a room that hovers around the limit of listed members sends its state once
   // Well below the limit it is listed again.
   for (let i = 0; i < 3; i++) await a.ask("untrack", { as: `p${i}`, topic: "room", key: `p${i}` })
   await until(() => named("presence_state").length === 2, "the state of a smaller room")
+})
+
+test("presences and heartbeats overtake the events that wait for a slow client", async t => {
+  const a = await gateway("--max-waiting-bytes", "33554432", "--send-timeout", "10min")
+  t.after(() => a.stop())
+  const phone = await member(a, "room", "phone"), events = 400 // far more than the kernel holds
+  phone._socket.pause()
+  for (let n = 0; n < events; n++)
+    assert.ok((await a.ask("broadcast", { topic: "room", event: "news", payload: { n, text: "x".repeat(60_000) } })).ok)
+  await until(async () => await metric(a, "rollcall_gateway_broadcasts_total") === events, "all events are queued")
+  phone.say(null, "beat", "phoenix", "heartbeat", {})
+  await member(a, "room", "ada")
+  await until(async () => await metric(a, "rollcall_gateway_changes_delivered_total") >= 1, "the diff is queued")
+  await a.ask("disconnect", { key: "phone" })
+  phone._socket.resume()
+  await phone.hear("phx_close")
+  const rest = phone.frames.slice(-events / 2).map(x => x[3])
+  assert.deepEqual([...new Set(rest)], ["news", "phx_close"], "only the disconnect waits for the events")
+  assert.ok(phone.frames.some(x => x[1] === "beat") && phone.frames.some(x => x[4].joins?.ada))
+  assert.deepEqual(phone.frames.filter(x => x[3] === "news").map(x => x[4].n), [...Array(events).keys()])
 })

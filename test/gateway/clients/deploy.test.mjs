@@ -1,0 +1,120 @@
+// The rolling restart of docs/upgrades.md: three gateways behind the manual's nginx.
+import test from "node:test"
+import assert from "node:assert/strict"
+import { setTimeout as sleep } from "node:timers/promises"
+import { RealtimeClient } from "@supabase/realtime-js"
+import { EventSource } from "eventsource"
+import { Socket } from "phoenix"
+import { Program, WebSocket, freePort, join, keys, until } from "./harness.mjs"
+import { documentedProxy, exitAfterTests, installed } from "./network.mjs"
+import { languages, lastSeenReader } from "./readers.mjs"
+
+exitAfterTests()
+
+if (!installed("nginx")) {
+  console.log("SKIPPED: no nginx: script/bootstrap installs it")
+  process.exit(0)
+}
+
+const rounds = 10
+const names = (prefix, count) => Array.from({ length: count }, (_, i) => prefix + i)
+const listedAt = async (x, topic) => (await (await fetch(`${x.url}/api/topics/${topic}`)).json()).presences.map(p => p.key).sort()
+const ready = x => until(async () => (await fetch(x.url + "/ready")).ok, "a gateway is ready")
+
+async function cluster(t) {
+  const address = async () => `127.0.0.1:${await freePort()}`
+  const seeds = [await address(), await address(), await address()], all = []
+  t.after(() => Promise.all(all.map(x => x.stop())))
+  // The drain is longer than the default only because the machine may be loaded.
+  for (const [i, listen] of seeds.entries())
+    all.push(await Program.start(["--name", "web" + i, "--listen", listen, "--http", await address(), "--drain-on-terminate", "30s",
+      ...seeds.flatMap(x => ["--seed", x])]))
+  for (const x of all) await ready(x)
+  return all
+}
+
+// Returns a function that renews all of them, and checks that none is lost.
+async function createLeases(where, topic, devices) {
+  const leases = await Promise.all(devices.map(async key => {
+    const body = JSON.stringify({ key, ttl: "10min" })
+    return (await (await fetch(`${where.url}/api/topics/${topic}/presences`, { method: "POST", body })).json()).lease
+  }))
+  return at => Promise.all(leases.map(async lease => {
+    const response = await fetch(`${at.url}/api/leases/${lease}`, { method: "PUT" })
+    assert.equal(response.status, 200, await response.text())
+  }))
+}
+
+test("ten rolling restarts show nobody as offline, and lose no lease", async t => {
+  const all = await cluster(t), proxy = await documentedProxy(t, "nginx", all), topic = "realtime:online"
+  const [phoenix, realtime, devices] = ["phoenix", "realtime", "device"].map(x => names(x, 6))
+  const everybody = [...phoenix, ...realtime, ...devices], complete = new Set(), wrong = []
+  const shows = (viewer, list) => {
+    const missing = everybody.filter(x => !list.includes(x))
+    if (missing.length === 0) complete.add(viewer)
+    else if (complete.has(viewer)) wrong.push(`${viewer} lacks ${missing}`)
+  }
+
+  // Both libraries reconnect after their default delays.
+  for (const key of phoenix) {
+    const socket = new Socket(`ws://${proxy.http}/socket`, { transport: WebSocket })
+    t.after(() => socket.disconnect())
+    socket.connect()
+    const { presence } = join(socket, topic, { key })
+    presence.onSync(() => shows(key, keys(presence)))
+  }
+  for (const key of realtime) {
+    const client = new RealtimeClient(`ws://${proxy.http}/socket`, { transport: WebSocket, params: { apikey: "any" } })
+    t.after(() => client.disconnect())
+    const channel = client.channel("online", { config: { presence: { key } } })
+    channel.on("presence", { event: "sync" }, () => shows(key, Object.keys(channel.presenceState())))
+      .subscribe(status => status === "SUBSCRIBED" && channel.track({}))
+  }
+  const renewLeases = await createLeases(proxy, topic, devices)
+  const readers = languages.map(language => lastSeenReader(t, language, proxy.url, topic))
+  const source = new EventSource(`${proxy.url}/api/changes?topic=${topic}`), streamed = new Set()
+  t.after(() => source.close())
+  for (const name of ["present", "join"]) source.addEventListener(name, ({ data }) => streamed.add(JSON.parse(data).key))
+  const allCaughtUp = () => until(() => complete.size === phoenix.length + realtime.length && streamed.size === everybody.length
+    && readers.every(x => x.rows.length >= everybody.length), "all see everybody")
+  await allCaughtUp()
+
+  complete.add("a ready gateway")
+  for (let round = 0; round < rounds; ++round)
+    for (const [i, x] of all.entries()) {
+      await x.kill("SIGTERM")
+      await ready(all[i] = await Program.start(x.args))
+      shows("a ready gateway", await listedAt(all[i], topic))
+      assert.deepEqual(wrong, [], `round ${round}`)
+      if (i === round % all.length) await renewLeases(proxy)
+    }
+
+  // A newcomer shows that all pages and backends are still following.
+  complete.clear()
+  everybody.push("newcomer")
+  await createLeases(proxy, topic, ["newcomer"])
+  await allCaughtUp()
+  await renewLeases(proxy)
+  for (const { rows } of readers) assert.deepEqual(rows.filter(([, lastSeen]) => lastSeen !== null), [])
+})
+
+test("no lease is lost when two of three gateways stop together", async t => {
+  const all = await cluster(t), devices = names("device", 30).sort()
+  const renewLeases = await createLeases(all[0], "devices", devices)
+  for (let round = 0; round < rounds; ++round) {
+    const [first, second, survivor] = [0, 1, 2].map(x => (2 * round + x) % 3) // The first one has all leases.
+    await Promise.all([all[second].kill("SIGTERM"), sleep(2 * round).then(() => all[first].kill("SIGTERM"))])
+    await renewLeases(all[survivor])
+    await Promise.all([first, second].map(async i => ready(all[i] = await Program.start(all[i].args))))
+    assert.deepEqual([...new Set(await listedAt(all[first], "devices"))], devices)
+  }
+})
+
+test("a gateway that has crashed and is back confirms removals", async t => {
+  const all = await cluster(t)
+  await all[1].kill()
+  await ready(all[1] = await Program.start(all[1].args))
+  const response = await fetch(all[0].url + "/api/connections/ada", { method: "DELETE" })
+  assert.ok(response.ok)
+  assert.deepEqual((await response.json()).unconfirmed ?? [], [])
+})

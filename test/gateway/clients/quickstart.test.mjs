@@ -1,0 +1,45 @@
+// The quickstart of docs/gateway.md, in a real browser. Only its ports are replaced.
+import test from "node:test"
+import assert from "node:assert/strict"
+import { spawn } from "node:child_process"
+import { existsSync, mkdtempSync, readFileSync, rmSync, symlinkSync, writeFileSync } from "node:fs"
+import { tmpdir } from "node:os"
+import { dirname, resolve } from "node:path"
+import { chromium } from "playwright-core"
+import { freePort, until } from "./harness.mjs"
+import { manualBlocks } from "./identity.mjs"
+
+const executablePath = ["/usr/bin/chromium", "/usr/bin/chromium-browser"].find(existsSync)
+if (!executablePath) {
+  console.log("SKIPPED: no Chromium: apt-get install chromium")
+  process.exit(0)
+}
+
+test("two tabs of the quickstart list each other", async t => {
+  const folder = mkdtempSync(tmpdir() + "/rollcall-"), ports = { 4000: await freePort(), 8080: await freePort() }
+  t.after(() => rmSync(folder, { recursive: true }))
+  const [html, script] = manualBlocks("Quickstart", "gateway.md").map(x => x.replace(/4000|8080/g, port => ports[port]))
+  writeFileSync(folder + "/index.html", html)
+  const [install, ...commands] = script.split("\n")
+  assert.equal(install, "npm install phoenix@" + JSON.parse(readFileSync("package.json")).dependencies.phoenix)
+  symlinkSync(resolve("node_modules"), folder + "/node_modules")
+  const shell = spawn("sh", ["-c", commands.join("\n")], {
+    cwd: folder, detached: true, stdio: ["pipe", "ignore", "inherit"],
+    env: { ...process.env, PATH: `${dirname(process.env.ROLLCALL)}:${process.env.PATH}` },
+  })
+  t.after(() => process.kill(-shell.pid, "SIGKILL"))
+  const url = `http://127.0.0.1:${ports[8080]}`
+  await until(() => fetch(url).then(x => x.ok, () => false), "the page is served")
+
+  const browser = await chromium.launch({ executablePath, args: ["--no-sandbox", "--disable-gpu", "--disable-background-networking"] })
+  t.after(() => browser.close())
+  const [ada, bob] = await Promise.all(["Ada", "<b>Bob"].map(async name => {
+    const page = await browser.newPage()
+    await page.on("dialog", x => x.accept(name)).goto(url)
+    return page
+  }))
+  const shows = (page, text) => until(async () => await page.textContent("p") === text, text)
+  for (const page of [ada, bob]) await shows(page, "Online: <b>Bob, Ada")
+  await bob.close()
+  await shows(ada, "Online: Ada")
+})

@@ -1,0 +1,18 @@
+// The "last seen" readers of docs/following.md, as real processes.
+import { spawn } from "node:child_process"
+import { createInterface } from "node:readline"
+import { manualBlocks } from "./identity.mjs"
+
+export const languages = ["JavaScript", "Python"]
+
+// Returns the rows that the reader saves: [key, null] for online, and [key, time] for offline.
+export function lastSeenReader(t, language, url, topic = "online") {
+  const code = manualBlocks("Last seen", "following.md")[languages.indexOf(language)]
+    .replace("http://127.0.0.1:4000", url).replace("topic=online", "topic=" + topic)
+  const [program, ...args] = language === "Python" ? ["python3", "-c"] : [process.execPath, "--input-type=module", "-e"]
+  const child = spawn(program, [...args, code], { stdio: ["ignore", "pipe", "inherit"], env: { ...process.env, no_proxy: "*" } })
+  t.after(() => child.kill("SIGKILL"))
+  const rows = []
+  createInterface({ input: child.stdout }).on("line", line => rows.push(JSON.parse(line)))
+  return { rows }
+}
