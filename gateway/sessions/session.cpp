@@ -340,11 +340,12 @@ void session::remove(const std::string& topic, const std::string& key) {
   untrack_leaving();
 }
 
-void session::ended(std::string_view reason) {
+void session::ended(std::string_view reason, millis min_grace) {
   if (to_ == nullptr) return;
   // A presence with a random key would be shown beside its successor, which gets another key.
   std::vector<lingering_members::place> kept;
-  const bool lingers = context_.options.leave_grace.count() != 0 && !context_.stopping;
+  const auto grace = std::max(context_.options.leave_grace, min_grace);
+  const bool lingers = grace.count() != 0 && !context_.stopping;
   for (auto& x : client_.presences()) {
     if ((lingers || context_.stopping) && client_.is_anonymous(x.first))
       leaving_.insert(std::move(x));
@@ -365,7 +366,7 @@ void session::ended(std::string_view reason) {
   if (kept.empty())
     context_.env.presences().end_member(member_);
   else
-    table_.linger(member_, kept);
+    table_.linger(member_, kept, grace);
   member_ = 0;
 }
 

@@ -36,7 +36,7 @@ public:
   void receive_binary(std::string_view bytes);
   /// The connection has ended: the tracked actor ends after leave_grace.
   /// `reason` is for `gateway_options::departed`.
-  void ended(std::string_view reason = "the client closed the connection");
+  void ended(std::string_view reason = "the client closed the connection", millis min_grace = {});
   void close(std::uint16_t code, const std::string& why);
   void fail_channel(const std::string& topic, std::string_view code,
                     std::string_view message) override;

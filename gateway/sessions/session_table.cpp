@@ -39,8 +39,19 @@ void session_table::on_diff(const diff& changes) {
     for (const auto& x : one.joins) {
       if (x.prev_ref || x.who.replica.name == context_.env.presences().node_name()) continue;
       if (const auto former = lingering_.replace({one.topic, x.key}))
-        context_.env.presences().untrack(former, one.topic, x.key);
+        replaced_.push_back({context_.env.now() + overlap, former, {one.topic, x.key}});
     }
+  if (!overlap_timer_.pending()) untrack_replaced();
+}
+
+void session_table::untrack_replaced() {
+  for (; !replaced_.empty(); replaced_.pop_front()) {
+    const auto& x = replaced_.front();
+    if (x.until > context_.env.now())
+      return overlap_timer_.set(x.until, [this] { untrack_replaced(); });
+    if (grace_timers_.contains(x.who))
+      context_.env.presences().untrack(x.who, x.where.first, x.where.second);
+  }
 }
 
 void session_table::stop() {
@@ -57,11 +68,11 @@ void session_table::end_lingering(member_id who) {
   context_.env.presences().end_member(who);
 }
 
-void session_table::linger(member_id who, const std::vector<lingering_members::place>& places) {
+void session_table::linger(member_id who, const std::vector<lingering_members::place>& places,
+                           millis grace) {
   lingering_.add(who, places);
   grace_timers_.try_emplace(who, context_.timers)
-      .first->second.set(context_.env.now() + context_.options.leave_grace,
-                         [this, who] { end_lingering(who); });
+      .first->second.set(context_.env.now() + grace, [this, who] { end_lingering(who); });
 }
 
 void session_table::start_waiting_updates() {

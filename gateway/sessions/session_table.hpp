@@ -14,6 +14,7 @@
 #include "gateway/sessions/update_queue.hpp"
 
 #include <cstdint>
+#include <deque>
 #include <map>
 #include <memory>
 #include <string>
@@ -26,6 +27,11 @@ class session;
 
 class session_table {
 public:
+  /// How long a presence outlasts the join that replaces it on another node. Otherwise the leave
+  /// could reach a third node before that join. It is longer than a one-way trip between
+  /// continents.
+  static constexpr millis overlap{250};
+
   session_table(context& c, load_control& load, const slow_clients& slow, rooms& topics,
                 broadcaster& events)
       : context_(c),
@@ -50,12 +56,18 @@ public:
 
 private:
   friend class session;
+  struct replaced_presence {
+    instant until;
+    member_id who = 0;
+    lingering_members::place where;
+  };
 
   std::vector<std::shared_ptr<session>> users_of(const std::string& key) const;
-  /// Keeps the presences of a closed connection for `leave_grace`. Requires that their topics were
+  /// Keeps the presences of a closed connection for the grace. Requires that their topics were
   /// retained in `topics_`.
-  void linger(member_id, const std::vector<lingering_members::place>&);
+  void linger(member_id, const std::vector<lingering_members::place>&, millis grace);
   void end_lingering(member_id);
+  void untrack_replaced();
   /// Removes the presences that closed connections have left there.
   void end_grace(const std::string& topic, const std::string& key);
   /// Passes waiting updates of clients on to the tracker, now or when the load allows it.
@@ -74,6 +86,8 @@ private:
   deferred_step later_updates_{load_, [this] { return start_next_updates(), false; }};
   lingering_members lingering_;
   std::map<member_id, timer> grace_timers_;
+  std::deque<replaced_presence> replaced_; ///< during their `overlap`, oldest first
+  timer overlap_timer_{context_.timers};
 };
 
 } // namespace rollcall::gateway

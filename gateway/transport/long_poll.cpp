@@ -20,6 +20,8 @@ constexpr std::chrono::seconds abandoned_time{2}; // for a client that polls aga
 /// that are still waiting when it learns that the session is gone.
 constexpr std::chrono::milliseconds farewell_time{1200};
 
+constexpr std::string_view stopped_polling = "the client stopped polling";
+
 std::string status(int code) { return R"({"status":)" + std::to_string(code) + "}"; }
 
 // A token is GATEWAY-SESSION-SECRET, in hexadecimal digits. The last digits of the third part are
@@ -173,13 +175,13 @@ public:
     return 200;
   }
 
-  void end(std::string_view reason = "the client stopped polling") {
+  void end(std::string_view reason = stopped_polling, millis min_grace = {}) {
     closed_ = true;
     timer_.cancel();
     pressure_.release();
     come_back();
     if (poll_) std::exchange(poll_, nullptr)(status(410));
-    session_->ended(reason);
+    session_->ended(reason, min_grace);
     owner_.forget(token_);
   }
 
@@ -335,7 +337,7 @@ void long_polls::joined(const diff& changes) {
       for (auto i = first; i != last; ++i)
         if (auto old = i->second.lock()) replaced.push_back(std::move(old));
     }
-  for (const auto& x : replaced) x->end();
+  for (const auto& x : replaced) x->end(stopped_polling, session_table::overlap);
 }
 
 void long_polls::forget(std::string_view token) { sessions_.erase(session_of(token)); }

@@ -48,7 +48,6 @@ void poll_relay::link_lost(const std::string& node) {
   const auto now = context_.env.now();
   std::erase_if(unlinked_, [&](const auto& x) { return now - x.second > forget_links_after; });
   unlinked_[node] = now;
-  for (auto& [id, x] : asked_) x.doubtful |= x.node == node;
   polls_.cut_off(node);
   sweep(); // some questions cannot be repeated
 }
@@ -87,18 +86,19 @@ void poll_relay::ask_now(number id, question& x) {
   const auto there = find(x.gateway);
   if (!there) return;
   x.node = there->node;
-  if (unlinked_.count(x.node) != 0) {
-    x.doubtful = true;
-    return;
-  }
+  if (unlinked_.count(x.node) != 0) return;
   x.text.clear();
   send(x.gateway, x.what, id, x.token, x.body);
 }
 
 bool poll_relay::lost(const question& x, instant now) const {
   const auto there = find(x.gateway);
-  // A gateway that has just started does not know the others yet.
-  if (!there) return !x.node.empty() || now - context_.started >= patience;
+  // A gateway that has just started does not know the others yet. It must not wait for long, since
+  // the session may be one of its own predecessor, whose drain is running out.
+  if (!there)
+    return !x.node.empty()
+           || now - context_.started
+                  >= (context_.env.peers().all().empty() ? patience : link_patience);
   const auto cut = unlinked_.find(there->node);
   return cut != unlinked_.end() && (!there->repeats || now - cut->second >= link_patience);
 }
@@ -243,8 +243,7 @@ void poll_relay::sweep() {
   for (auto next = asked_.begin(); next != asked_.end();) {
     const auto at = next++;
     if (at->second.node.empty()) ask_now(at->first, at->second);
-    const bool without_home =
-        (at->second.doubtful || at->second.node.empty()) && lost(at->second, now);
+    const bool without_home = lost(at->second, now);
     if (!without_home && now < at->second.until) continue;
     send(at->second.gateway, "left", at->first, {}, {});
     (without_home ? gone : late).push_back(std::move(at->second.to));

@@ -60,8 +60,7 @@ private:
   /// A request of ours.
   struct question {
     std::string gateway, token, what, body;
-    std::string node{};    ///< of that gateway; empty: not known yet
-    bool doubtful = false; ///< its link was lost, so the gateway may be gone
+    std::string node{}; ///< of that gateway; empty: not known yet
     answer to;
     std::string text; ///< the parts so far
     instant until{};
