@@ -36,6 +36,11 @@ std::string without_ipv4_brackets(const std::string& text) {
   return text.substr(1, close - 1) + text.substr(close + 1);
 }
 
+/// A block in YAML, and the output of a command, end with a line break.
+std::string_view without_line_end(std::string_view text) {
+  return text.substr(0, text.find_last_not_of("\r\n") + 1);
+}
+
 /// Sets a value from its text. Returns what is wrong; empty without error.
 struct setter {
   option_form form;
@@ -135,6 +140,14 @@ bool option_reader::splits(const option& x, std::string_view text) {
          && (!x.whole_lines || text.find_first_of("\"'[") == text.find_first_not_of(" \t"));
 }
 
+setting_values option_reader::values_in_line(const option& x, std::string_view text) {
+  auto values = values_of(text, splits(x, text), x.whole_lines);
+  if (x.check_comment == nullptr || values.comment.empty()) return values;
+  if (const auto why = x.check_comment(values.before_comment, values.comment); !why.empty())
+    values.why = fmt::format("\"{}\" is read as a comment: {}", values.comment, why);
+  return values;
+}
+
 option_reader::option* option_reader::find(std::string_view flag) {
   const auto found =
       std::find_if(all_.begin(), all_.end(), [&](auto& x) { return x.flag == flag; });
@@ -154,7 +167,8 @@ std::set<const option_reader::option*> option_reader::settled() const {
   return result;
 }
 
-std::string option_reader::set(option& x, const std::string& place, const std::string& text) {
+std::string option_reader::set(option& x, const std::string& place, std::string text) {
+  text.resize(without_line_end(text).size());
   x.given = text.empty() ? place : fmt::format("{} \"{}\"", place, text);
   const bool is_address = x.form == option_form::address || x.form == option_form::listen_address;
   const auto value = is_address ? without_ipv4_brackets(text) : text;
@@ -237,10 +251,18 @@ std::string option_reader::read_variable(std::string_view name, const std::strin
     to->given = place;
     return why;
   }
-  auto values = values_of(value, splits(*to, value));
-  if (!values.why.empty()) return fmt::format("{}: {}", place, values.why);
-  for (const auto& one : values.all)
-    if (auto why = set(*to, place, one); !why.empty()) return why;
+  if (is_list(*to) && without_line_end(value).empty()) // an empty list could turn a guard off
+    return place + ": it has only a line break: give it a value, or remove it";
+  auto rest = without_line_end(value);
+  do { // a list may have several lines, as in a file
+    const auto line = rest.substr(0, is_list(*to) ? rest.find('\n') : rest.npos);
+    rest.remove_prefix(std::min(line.size() + 1, rest.size()));
+    const auto values = values_in_line(*to, without_line_end(line));
+    if (!values.why.empty()) return fmt::format("{}: {}", place, values.why);
+    if (is_list(*to) && !values.comment.empty() && values.before_comment.empty()) continue;
+    for (const auto& one : values.all)
+      if (auto why = set(*to, place, one); !why.empty()) return why;
+  } while (!rest.empty());
   return {};
 }
 
@@ -263,7 +285,7 @@ std::string option_reader::read_file(const std::string& path) {
     const auto [first, fresh] = lines.emplace(to, x.line);
     if (!fresh && !is_list(*to))
       return wrong(fmt::format("already set in line {}: remove one", first->second));
-    auto values = values_of(x.text, splits(*to, x.text));
+    auto values = values_in_line(*to, x.text);
     if (!values.why.empty()) return wrong(values.why);
     if (before.contains(to)) continue;
     if (values.all.empty()) values.all.emplace_back(); // an empty list is refused as an empty text

@@ -15,6 +15,7 @@
 #pragma once
 
 #include "base/option_table.hpp"
+#include "program/settings/settings_file.hpp"
 
 #include <cstdint>
 #include <functional>
@@ -47,6 +48,10 @@ public:
   /// Lets a list take a line of the file, or a variable, as one value with spaces and commas.
   /// Values in quotes are still a list. Requires that the flag was added.
   void keep_lines_whole(std::string_view flag) { find(flag)->whole_lines = true; }
+  /// Returns what to write if a comment has evidently cut off a part of the value; otherwise empty.
+  using comment_check = std::string_view (*)(std::string_view before, std::string_view comment);
+  /// Requires that the flag was added.
+  void check_comments(std::string_view flag, comment_check x) { find(flag)->check_comment = x; }
   /// Sets the heading under which `help` lists the rows that are added next.
   void begin_section(std::string heading) { section_ = std::move(heading); }
 
@@ -84,16 +89,18 @@ private:
     std::string section;
     std::string given{}; ///< where, and the last value; empty if it was not given
     bool whole_lines = false;
+    comment_check check_comment = nullptr;
   };
 
   static bool is_list(const option&);
   /// Returns true if the text of a line or variable may hold several values.
   static bool splits(const option&, std::string_view text);
+  static setting_values values_in_line(const option&, std::string_view text);
   /// Return the two columns of `help`: "--pool-size N", and the text with default and range.
   static std::string usage_of(const option&);
   static std::string description_of(const option&);
   /// Sets the value. `place`: where it was given.
-  static std::string set(option&, const std::string& place, const std::string& text);
+  static std::string set(option&, const std::string& place, std::string text);
   option* find(std::string_view flag);
   /// Returns the option with the most similar name; empty if none is similar.
   std::string_view nearest(std::string_view name) const;

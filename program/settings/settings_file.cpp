@@ -88,7 +88,7 @@ settings_text read_settings(std::string_view text) {
   return result;
 }
 
-setting_values values_of(std::string_view text, bool list) {
+setting_values values_of(std::string_view text, bool list, bool inner_quotes) {
   setting_values result;
   const auto wrong = [&](const char* why) {
     result.why = why;
@@ -126,6 +126,10 @@ setting_values values_of(std::string_view text, bool list) {
       return wrong("typographic quotes are not supported: use plain quotes, or none");
     const auto start = at;
     for (; at < text.size() && !is_comment(text, at); ++at) {
+      if (inner_quotes && text[at] == '"') {
+        at = text.find('"', at + 1);
+        if (at == text.npos) return wrong("the closing quote is missing");
+      }
       if (list && (is_blank(text[at]) || text[at] == ',' || (bracket && ends_list(at)))) break;
       if (text.substr(at).starts_with("//") && at > start && is_blank(text[at - 1]))
         return wrong("start a comment with #, or put the value in quotes");
@@ -134,6 +138,8 @@ setting_values values_of(std::string_view text, bool list) {
     more = list;
   }
   if (bracket) return wrong("a list must be written in one line");
+  result.comment = trimmed(text.substr(at));
+  if (!result.comment.empty()) result.before_comment = trimmed(text.substr(0, at));
   if (result.all.empty() && !list) result.all.emplace_back();
   return result;
 }

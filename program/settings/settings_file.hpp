@@ -33,8 +33,10 @@ settings_text read_settings(std::string_view);
 struct setting_values {
   std::vector<std::string> all; ///< exactly one, unless it is a list
   std::string why;
+  std::string before_comment, comment; ///< both empty if there is no comment
 };
 /// Removes quotes and a comment. `list`: values are separated by commas or blanks.
-setting_values values_of(std::string_view text, bool list);
+/// `inner_quotes`: no comment begins between double quotes within a value.
+setting_values values_of(std::string_view text, bool list, bool inner_quotes = false);
 
 } // namespace rollcall::tool

@@ -43,6 +43,9 @@ void arguments_of(std::string_view text) {
     if (one.starts_with("ROLLCALL_TLS_PASSPHRASE")) continue; // it would stay in memory
     (one.starts_with("ROLLCALL_") ? variables : args).push_back(std::move(one));
   }
+  const auto rule = values_of(in_file, false, true); // as the gateway reads a line with a rule
+  must(!rule.why.empty() || (rule.all.size() == 1 && in_file.find(rule.comment) != in_file.npos),
+       "a line is one value, and perhaps a comment");
   const auto parsed = parse_node_options(args, {}, variables);
   if (auto* ended = std::get_if<early_end>(&parsed)) {
     if (ended->code == exit_ok) return must(!ended->text.empty(), "help");
