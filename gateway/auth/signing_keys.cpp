@@ -2,6 +2,7 @@
 
 #include "base/user_file.hpp"
 #include "gateway/auth/json_web_key.hpp"
+#include "gateway/auth/pasted_pem.hpp"
 #include "json/read.hpp"
 
 #include <algorithm>
@@ -254,7 +255,7 @@ std::string signing_keys::add_key(std::string only, std::shared_ptr<EVP_PKEY> ke
 }
 
 std::string signing_keys::add_pem(std::string_view given) {
-  const auto text = pem_lines(given);
+  const auto text = restore_pem(given);
   const std::unique_ptr<BIO, decltype(&BIO_free_all)> in{
       BIO_new_mem_buf(text.data(), static_cast<int>(text.size())), BIO_free_all};
   x509_ptr before{nullptr, X509_free}; // the certificate before this one
@@ -337,6 +338,13 @@ std::string signing_keys::add_published_keys(std::string_view response) {
 bool signing_keys::has_key_id(std::string_view id) const {
   return !id.empty()
          && std::any_of(keys_.begin(), keys_.end(), [&](const auto& x) { return x.id == id; });
+}
+
+std::vector<std::string> signing_keys::key_ids() const {
+  std::vector<std::string> ids;
+  for (const auto& x : keys_)
+    if (!x.id.empty()) ids.push_back(x.id);
+  return ids;
 }
 
 // -- signatures ------------------------------------------------------------------------

@@ -36,6 +36,7 @@ public:
   bool has_public_keys() const noexcept { return !keys_.empty(); }
   /// Returns true if a public key has this `kid`, which is not empty.
   bool has_key_id(std::string_view id) const;
+  std::vector<std::string> key_ids() const;
   /// Returns the HS256 signature by the secret as it is written in its file. Requires a secret.
   std::string sign(std::string_view text) const;
 
