@@ -147,6 +147,7 @@ std::optional<json_web_keys> read_json_web_keys(std::string_view text) {
   if (set == nullptr) {
     add(result, *top);
   } else if (const auto* all = set->if_array()) {
+    result.is_set = true;
     for (const auto& x : *all)
       if (const auto* one = x.if_object()) add(result, *one);
   }

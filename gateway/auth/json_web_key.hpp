@@ -27,7 +27,8 @@ struct json_web_keys {
   };
   std::vector<public_key> public_keys; ///< those for signatures
   std::vector<std::string> secrets;
-  std::string wrong; ///< why the text cannot be used; goes on with the name of its file
+  bool is_set = false; ///< the text has an array `keys`
+  std::string wrong;   ///< why the text cannot be used; goes on with the name of its file
 };
 
 /// Keys of a set that are of another kind, or for encryption, are left out, as RFC 7517 wants it.

@@ -26,7 +26,8 @@ public:
   /// Returns when the next fetch should begin; `instant::max()` while one runs.
   instant due() const noexcept {
     if (running_) return instant::max();
-    return wanted_by_client_ ? std::min(planned_, clients_may_ask_) : planned_;
+    return std::max(not_before_,
+                    wanted_by_client_ ? std::min(planned_, clients_may_ask_) : planned_);
   }
 
   void begin(instant now) noexcept {
@@ -36,7 +37,9 @@ public:
     planned_ = instant::max();
   }
 
-  void end(bool succeeded, instant now) noexcept {
+  /// `retry_after`: the provider's header of that name.
+  void end(bool succeeded, instant now, std::chrono::seconds retry_after = {}) noexcept {
+    not_before_ = now + std::min(retry_after, refresh_interval);
     running_ = false;
     planned_ = std::min(planned_, now + (succeeded ? refresh_interval : retry_delay_));
     retry_delay_ = succeeded ? first_retry : std::min(2 * retry_delay_, last_retry);
@@ -45,10 +48,10 @@ public:
   /// A token names an unknown key. A fetch that already runs may be too early for that key.
   void on_unknown_key() noexcept { wanted_by_client_ = true; }
   /// The operator asks for a fetch.
-  void on_reload() noexcept { planned_ = {}; }
+  void on_reload() noexcept { planned_ = not_before_ = {}; }
 
 private:
-  instant planned_{};
+  instant planned_{}, not_before_{};
   instant clients_may_ask_{};
   std::chrono::seconds retry_delay_ = first_retry;
   bool running_ = false;

@@ -1,8 +1,15 @@
 #include "gateway/auth/key_url.hpp"
 
+#include "base/user_file.hpp"
+#include "gateway/auth/json_web_key.hpp"
+
 #include <algorithm>
 #include <cctype>
 #include <charconv>
+#include <ctime>
+#include <iomanip>
+#include <optional>
+#include <sstream>
 
 namespace rollcall::gateway {
 
@@ -21,6 +28,25 @@ bool is_url_host(std::string_view host, bool in_brackets) {
               return in_brackets ? std::isxdigit(c) != 0 || c == ':' || c == '.'
                                  : std::isalnum(c) != 0 || c == '-' || c == '.' || c == '_';
             });
+}
+
+std::optional<std::time_t> read_http_date(const std::string& text) {
+  std::istringstream in{text};
+  in.imbue(std::locale::classic());
+  std::tm parts{};
+  if (!(in >> std::get_time(&parts, "%a, %d %b %Y %H:%M:%S GMT"))) return std::nullopt;
+  return ::timegm(&parts);
+}
+
+/// The header has seconds or a date. A date is compared with the provider's own clock.
+std::chrono::seconds read_retry_after(const https_response& response) {
+  const auto& text = response.retry_after;
+  std::int64_t seconds = 0;
+  if (const auto then = read_http_date(text), now = read_http_date(response.date); then && now)
+    seconds = *then - *now;
+  else
+    std::from_chars(text.data(), text.data() + text.size(), seconds);
+  return std::chrono::seconds{std::max<std::int64_t>(seconds, 0)};
 }
 
 } // namespace
@@ -66,12 +92,13 @@ std::variant<signing_keys, fetch_failure> read_key_response(const https_response
     const bool temporary = status >= 500 || status == 408 || status == 429;
     return fetch_failure{"the provider returned status " + std::to_string(status)
                              + (temporary ? "" : ": check the URL"),
-                         temporary};
+                         temporary, false, read_retry_after(response)};
   }
   signing_keys keys;
-  if (auto why = keys.add_published_keys(response.body); !why.empty())
-    return fetch_failure{std::move(why)};
-  return keys;
+  auto why = keys.add_published_keys(response.body);
+  if (why.empty()) return keys;
+  const auto set = read_json_web_keys(without_mark(response.body));
+  return fetch_failure{std::move(why), false, set && set->is_set && !keys.has_public_keys()};
 }
 
 } // namespace rollcall::gateway

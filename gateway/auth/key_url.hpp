@@ -5,6 +5,7 @@
 
 #include "gateway/auth/signing_keys.hpp"
 
+#include <chrono>
 #include <cstddef>
 #include <cstdint>
 #include <string>
@@ -31,11 +32,15 @@ struct fetch_failure {
   std::string why;
   /// The provider is away or overloaded. Otherwise an option is probably wrong.
   bool temporary = false;
+  /// The provider has published a set without a usable key, so its earlier keys are withdrawn.
+  bool withdraws_keys = false;
+  std::chrono::seconds retry_after{0}; ///< how long the provider asks to be left alone
 };
 
 struct https_response {
   unsigned status = 0;
   std::string location, body;
+  std::string retry_after{}, date{}; ///< those headers
 };
 
 /// Returns the public keys in a provider's response.

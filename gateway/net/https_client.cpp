@@ -3,6 +3,7 @@
 #include "base/platform.hpp"
 #include "base/user_file.hpp"
 #include "cluster/mesh/address.hpp"
+#include "gateway/auth/pasted_pem.hpp"
 #include "gateway/net/event_loop.hpp"
 
 #include <boost/asio/ssl/context.hpp>
@@ -15,11 +16,44 @@
 
 #include <cerrno>
 #include <chrono>
+#include <future>
 #include <openssl/err.h>
 #include <openssl/x509v3.h>
+#include <optional>
+#include <thread>
 #include <utility>
 
 namespace rollcall::gateway {
+
+/// Looks up a host in a thread that nobody waits for, because getaddrinfo cannot be interrupted. A
+/// lookup that outlasts its request serves the next one, so at most one runs.
+class host_lookup {
+public:
+  using addresses = boost::asio::ip::tcp::resolver::results_type;
+
+  /// Returns nothing while the lookup runs. Throws std::runtime_error if it has failed.
+  std::optional<addresses> poll(const https_url& url) {
+    if (!result_.valid()) {
+      std::packaged_task<addresses()> task{[url] {
+        boost::asio::io_context io{1};
+        boost::asio::ip::tcp::resolver names{io};
+        boost::system::error_code error;
+        auto found = names.resolve(url.host, std::to_string(url.port),
+                                   boost::asio::ip::resolver_base::numeric_service, error);
+        if (error) throw std::runtime_error{error.message()};
+        return found;
+      }};
+      auto result = task.get_future();
+      std::thread{std::move(task)}.detach();
+      result_ = std::move(result);
+    }
+    if (result_.wait_for(std::chrono::seconds{0}) != std::future_status::ready) return std::nullopt;
+    return result_.get();
+  }
+
+private:
+  std::future<addresses> result_;
+};
 
 namespace {
 
@@ -27,6 +61,8 @@ namespace {
 constexpr std::chrono::seconds https_get_timeout{5};
 /// An address that drops packets, as IPv6 does in some networks, must leave time for the next one.
 constexpr std::chrono::milliseconds https_connect_timeout{1500};
+/// Adds little to a request over TLS.
+constexpr std::chrono::milliseconds lookup_poll_interval{5};
 constexpr std::size_t max_ca_file_bytes = std::size_t{4} * 1024 * 1024; // Debian's has 0.2 MiB
 constexpr std::uint32_t max_response_header_bytes = 64 * 1024;          // CDNs add many cookies
 
@@ -35,36 +71,50 @@ class https_exchange : public std::enable_shared_from_this<https_exchange> {
 public:
   https_exchange(boost::asio::io_context& io, https_url url,
                  std::shared_ptr<boost::asio::ssl::context> tls,
+                 std::shared_ptr<host_lookup> lookup,
                  std::function<void(https_client::result)> done)
       : url_(std::move(url)),
         tls_(std::move(tls)),
         done_(std::move(done)),
-        resolver_(io),
+        lookup_(std::move(lookup)),
         stream_(io, *tls_),
         deadline_(io),
         connect_deadline_(io) {}
 
-  void start() try {
+  void start() {
     deadline_.expires_after(https_get_timeout);
     deadline_.async_wait([self = shared_from_this()](error_code error) {
-      if (!error) self->fail("the provider did not respond within five seconds", true);
+      if (!error)
+        self->fail(std::string{self->lookup_ ? "DNS" : "the provider"}
+                       + " did not respond within five seconds",
+                   true);
     });
-    resolver_.async_resolve(
-        url_.host, std::to_string(url_.port), resolver::numeric_service,
-        [self = shared_from_this()](error_code error, const resolver::results_type& found) {
-          if (error) return self->fail("cannot look up the host: " + error.message(), true);
-          self->next_address_ = found.begin();
-          self->connect({});
-        });
-  } catch (const boost::system::system_error& error) { // the resolver needs a thread
-    fail(std::string{"cannot look up the host: "} + error.what(), true);
+    await_addresses();
   }
 
 private:
   using error_code = boost::system::error_code;
-  using resolver = boost::asio::ip::basic_resolver<boost::asio::ip::tcp, event_loop>;
+  using response_parser = boost::beast::http::response_parser<boost::beast::http::string_body>;
 
-  bool has_more_addresses() const { return next_address_ != resolver::results_type::iterator{}; }
+  void await_addresses() {
+    std::optional<host_lookup::addresses> found;
+    try {
+      found = lookup_->poll(url_);
+    } catch (const std::runtime_error& error) {
+      return fail(std::string{"cannot look up the host: "} + error.what(), true);
+    }
+    if (found) {
+      lookup_.reset();
+      next_address_ = found->begin();
+      return connect({});
+    }
+    connect_deadline_.expires_after(lookup_poll_interval);
+    connect_deadline_.async_wait([self = shared_from_this()](error_code) {
+      if (self->done_) self->await_addresses();
+    });
+  }
+
+  bool has_more_addresses() const { return next_address_ != host_lookup::addresses::iterator{}; }
 
   void connect(error_code error) {
     auto& socket = stream_.next_layer();
@@ -134,19 +184,26 @@ private:
     namespace http = boost::beast::http;
     if (error == http::error::body_limit || error == http::error::header_limit)
       return fail("the response is too large for a key set: check the URL", false);
+    // A body without a length ends with the connection. If it is cut, its JSON is invalid.
+    if (error == boost::asio::ssl::error::stream_truncated && parser_->is_header_done()
+        && parser_->need_eof())
+      parser_->put_eof(error);
     if (error) return fail("cannot read the response: " + error.message(), true);
-    if (parser_.is_done()) {
-      auto& message = parser_.get();
-      const auto location = message[http::field::location];
-      return finish(https_response{
-          message.result_int(), {location.data(), location.size()}, std::move(message.body())});
+    if (parser_->is_done()) {
+      auto& message = parser_->get();
+      const auto header = [&](http::field name) { return std::string{message[name]}; };
+      if (message.result_int() >= 200)
+        return finish(https_response{message.result_int(), header(http::field::location),
+                                     std::move(message.body()), header(http::field::retry_after),
+                                     header(http::field::date)});
+      parser_ = std::make_unique<response_parser>(); // it was an interim response, such as 103
     }
-    if (!parser_.got_some()) {
-      parser_.header_limit(max_response_header_bytes);
-      parser_.body_limit(max_key_set_bytes);
+    if (!parser_->got_some()) {
+      parser_->header_limit(max_response_header_bytes);
+      parser_->body_limit(max_key_set_bytes);
     }
     http::async_read_some(
-        stream_, buffer_, parser_,
+        stream_, buffer_, *parser_,
         [self = shared_from_this()](error_code failed, std::size_t) { self->read(failed); });
   }
 
@@ -158,7 +215,6 @@ private:
     if (!done) return;
     error_code ignored;
     deadline_.cancel();
-    resolver_.cancel();
     stream_.next_layer().close(ignored);
     ERR_clear_error();
     done(std::move(result));
@@ -167,20 +223,20 @@ private:
   https_url url_;
   std::shared_ptr<boost::asio::ssl::context> tls_;
   std::function<void(https_client::result)> done_;
-  resolver resolver_;
-  resolver::results_type::iterator next_address_; ///< it keeps the results alive
+  std::shared_ptr<host_lookup> lookup_;           ///< null once the addresses are known
+  host_lookup::addresses::iterator next_address_; ///< it keeps the results alive
   boost::asio::ssl::stream<tcp_socket> stream_;
   loop_timer deadline_, connect_deadline_;
   std::string request_;
   boost::beast::flat_buffer buffer_{max_key_set_bytes};
-  boost::beast::http::response_parser<boost::beast::http::string_body> parser_;
+  std::unique_ptr<response_parser> parser_ = std::make_unique<response_parser>();
 };
 
 /// Returns what is wrong with the file.
 std::string trust_ca_file(boost::asio::ssl::context& tls, const std::string& path) {
   const auto file = read_user_file(path, max_ca_file_bytes);
   if (!file.why.empty()) return "cannot read it: " + file.why;
-  const auto text = pem_lines(without_mark(file.bytes));
+  const auto text = restore_pem(without_mark(file.bytes));
   if (pem_is_cut(text)) return "it has a block that is cut off: copy the file again";
   boost::system::error_code error;
   if (!text.empty()) tls.add_certificate_authority(boost::asio::buffer(text), error);
@@ -197,12 +253,13 @@ std::variant<https_client, std::string> https_client::make(https_url url,
   using context = boost::asio::ssl::context;
   https_client client;
   client.url_ = std::move(url);
+  client.lookup_ = std::make_shared<host_lookup>();
   client.tls_ = std::make_shared<context>(context::tls_client);
   auto* native = client.tls_->native_handle();
   SSL_CTX_set_min_proto_version(native, TLS1_2_VERSION);
   SSL_CTX_set_verify(native, SSL_VERIFY_PEER, nullptr);
-  // A response without a length ends with the connection. If it is cut, its JSON is invalid.
-  SSL_CTX_set_options(native, SSL_OP_IGNORE_UNEXPECTED_EOF);
+  // A CA that is trusted need not be a root.
+  X509_VERIFY_PARAM_set_flags(SSL_CTX_get0_param(native), X509_V_FLAG_PARTIAL_CHAIN);
   if (ca_file.empty())
     SSL_CTX_set_default_verify_paths(native);
   else if (auto why = trust_ca_file(*client.tls_, ca_file); !why.empty())
@@ -211,7 +268,15 @@ std::variant<https_client, std::string> https_client::make(https_url url,
 }
 
 void https_client::get(boost::asio::io_context& io, std::function<void(result)> done) const {
-  std::make_shared<https_exchange>(io, url_, tls_, std::move(done))->start();
+  std::make_shared<https_exchange>(io, url_, tls_, lookup_, std::move(done))->start();
+}
+
+https_client::result https_client::get_and_wait() const {
+  result response;
+  boost::asio::io_context io{1};
+  get(io, [&](result x) { response = std::move(x); });
+  io.run();
+  return response;
 }
 
 } // namespace rollcall::gateway

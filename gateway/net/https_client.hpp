@@ -19,6 +19,8 @@ class context;
 
 namespace rollcall::gateway {
 
+class host_lookup;
+
 class https_client {
 public:
   using result = std::variant<https_response, fetch_failure>;
@@ -28,10 +30,13 @@ public:
 
   /// Calls `done` once, within five seconds, unless the event loop stops before.
   void get(boost::asio::io_context&, std::function<void(result)> done) const;
+  /// The same on an event loop of its own.
+  result get_and_wait() const;
 
 private:
   https_url url_;
   std::shared_ptr<boost::asio::ssl::context> tls_;
+  std::shared_ptr<host_lookup> lookup_;
 };
 
 } // namespace rollcall::gateway

@@ -76,6 +76,9 @@ void response(std::string_view body) {
   else
     check_reason(std::get<fetch_failure>(read).why);
   check_reason(std::get<fetch_failure>(read_key_response({302, std::string{body}, {}})).why);
+  const auto busy =
+      read_key_response({429, {}, {}, std::string{body}, "Thu, 01 Jan 2026 00:00:00 GMT"});
+  must(std::get<fetch_failure>(busy).retry_after.count() >= 0, "a delay is not negative");
 }
 
 void address(std::string_view text) {
@@ -116,6 +119,8 @@ static std::vector<std::string> seeds() {
       R"(qSjwJp8DHlBwUs5ekIF1mHvnPSH5uMKyjAqgXFYZL4CJx6JPYFrdeERHeiUIt2qiADbs4p2L2UtyW6sXDwzclC_F)"
       R"(S69fqgFLfrkyfpSpukN4uyVc"})";
   return {zero + ec,
+          zero + "Thu, 01 Jan 2026 00:01:00 GMT",
+          zero + "  -----BEGIN PUBLIC KEY----- MFkw EwYH -----END PUBLIC KEY----- # old",
           zero + ed,
           zero + rsa,
           zero + R"({"keys":[)" + ed + "," + ec + R"(,{"kty":"new"}]})",
