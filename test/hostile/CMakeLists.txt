@@ -14,7 +14,7 @@ add_test(NAME hostile COMMAND test_hostile ${cases})
 set_tests_properties(hostile PROPERTIES LABELS hostile TIMEOUT 600)
 if(TARGET test_simulation)
   add_test(NAME security_commands
-           COMMAND ${CMAKE_COMMAND} -DPAGE=${PROJECT_SOURCE_DIR}/SECURITY.md
+           COMMAND ${CMAKE_COMMAND} -DPAGE=${CMAKE_CURRENT_SOURCE_DIR}/protections.md
                    -DPROGRAMS=${CMAKE_RUNTIME_OUTPUT_DIRECTORY}
                    -P ${CMAKE_CURRENT_SOURCE_DIR}/commands.cmake)
   set_tests_properties(security_commands PROPERTIES LABELS scenarios)

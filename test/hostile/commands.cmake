@@ -1,5 +1,5 @@
-# Checks that each test command in SECURITY.md finds a test.
-#   cmake -DPAGE=SECURITY.md -DPROGRAMS=build/release/bin -P commands.cmake
+# Checks that each test command in protections.md finds a test.
+#   cmake -DPAGE=protections.md -DPROGRAMS=build/release/bin -P commands.cmake
 cmake_minimum_required(VERSION 3.22)
 
 set(program_H hostile)
