@@ -84,7 +84,8 @@ struct server::impl {
   https tls;
   cluster::daily_texts warned;
   std::chrono::steady_clock::time_point warn_at{};
-  file_watch token_files, https_files; ///< used by the thread for blocking calls
+  file_watch token_files, https_files;
+  std::mutex reading_files; ///< guards those two, and keeps what was read in order
   int sweeps = 0;
   std::string address;
   std::mutex ending; ///< guards `thread` and `ended`
@@ -116,7 +117,7 @@ struct server::impl {
   }
 
   void use(files x) {
-    shared.verifier = std::move(x.verifier);
+    shared.callers.verifier = std::move(x.verifier);
     use(std::move(x.tls));
   }
 
@@ -137,7 +138,8 @@ struct server::impl {
   void warn() {
     warn_at = std::chrono::steady_clock::now() + std::chrono::hours{1};
     const auto now = cluster::tls_lifetime::now();
-    for (const auto& text : {shared.verifier ? shared.verifier->warning() : std::string{},
+    const auto& verifier = shared.callers.verifier;
+    for (const auto& text : {verifier ? verifier->warning() : std::string{},
                              tls.lifetime ? tls.lifetime->warning(now) : std::string{}})
       tell(text);
   }
@@ -158,7 +160,7 @@ struct server::impl {
     }
     token_files.accept();
     asio::post(shared.io, [this, fresh = std::get<0>(std::move(x))]() mutable {
-      shared.verifier = std::move(fresh);
+      shared.callers.verifier = std::move(fresh);
       warn();
     });
   }
@@ -296,8 +298,9 @@ struct server::impl {
       check_web_sockets(shared);
       if (now >= warn_at) warn();
       shared.check_retiring();
-      if ((shared.verifier || tls.context) && ++sweeps % sweeps_between_looks == 0)
+      if ((shared.callers.verifier || tls.context) && ++sweeps % sweeps_between_looks == 0)
         asio::post(shared.blocking, [this] {
+          const std::lock_guard one_at_a_time{reading_files};
           read_changed_tokens();
           read_changed_certificate();
         });
@@ -440,15 +443,23 @@ caf::error server::remove(const std::string& topic, const std::string& key) {
 }
 
 caf::error server::reload() {
+  asio::post(impl_->shared.io, [&c = impl_->shared] {
+    if (c.provider) c.provider->reload();
+  });
+  // The watches must know what is in use, or they would miss a return to the previous contents.
+  const std::lock_guard one_at_a_time{impl_->reading_files};
+  impl_->token_files.refresh();
+  impl_->https_files.refresh();
   auto files = impl::read_files(impl_->shared.options);
   if (!files) return std::move(files.error());
   // The old certificate stays in use for an expired one.
   if (const auto why = impl::unusable(files->tls); !why.empty())
     return make_error(errc::bad_tls, why);
+  impl_->token_files.accept();
+  impl_->https_files.accept();
   asio::post(impl_->shared.io,
              [raw = impl_.get(), x = std::make_shared<impl::files>(std::move(*files))] {
                raw->use(std::move(*x));
-               if (raw->shared.provider) raw->shared.provider->reload();
              });
   return {};
 }
@@ -465,11 +476,13 @@ expected<std::unique_ptr<server>> server::start(caf::actor_system& system, track
   auto x = std::make_unique<impl>(std::move(options), t, std::move(node));
   auto& c = x->shared;
   x->use(std::move(*files));
+  for (const auto& rule : c.options.allow) x->tell(rule_warning(rule));
   if (!c.options.jwt_key_url.empty()) {
     auto started = key_fetcher::start(c, c.io);
     if (const auto* wrong = std::get_if<problem>(&started))
       return make_error(wrong->code, wrong->message);
     c.provider = std::get<0>(std::move(started));
+    c.callers.published = &c.provider->published();
   }
   if (auto error = x->listen()) return error;
   const compat::caller_thread mine;

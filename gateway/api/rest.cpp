@@ -1,7 +1,7 @@
 #include "gateway/api/rest.hpp"
 
 #include "base/text.hpp"
-#include "gateway/auth/missing_permission.hpp"
+#include "gateway/auth/authorizer.hpp"
 #include "gateway/rooms/presence_json.hpp"
 #include "gateway/shell/cluster_report.hpp"
 #include "json/presence.hpp"
@@ -83,12 +83,8 @@ template <class F>
 void each_readable(const tracker& t, const grant& rights, std::string_view prefix,
                    std::string_view after, F f) {
   std::vector<std::pair<std::string_view, std::string_view>> patterns; // by what they begin with
-  const auto add = [&](std::string_view x) {
+  for (const auto x : readable_patterns(rights))
     patterns.emplace_back(x.ends_with('*') ? x.substr(0, x.size() - 1) : x, x);
-  };
-  if (rights.everything) add("*");
-  for (const auto& [pattern, what] : rights.topics)
-    if ((what & static_cast<unsigned>(right::read)) != 0) add(pattern);
   std::sort(patterns.begin(), patterns.end());
   std::string last{after};
   bool more = true;
@@ -202,10 +198,16 @@ void one_topic(core& c, const api_request& r, const respond& to) {
   to({200, out.take()});
 }
 
+std::vector<named_topic> topics_in_query(const api_request& r) {
+  std::vector<named_topic> all;
+  for (const auto& [name, value] : r.target.query)
+    if (name == "topic") all.push_back({value});
+  return all;
+}
+
 void presences_of_topics(core& c, const api_request& r, const respond& to) {
   std::set<std::string> wanted;
-  for (const auto& [name, value] : r.target.query)
-    if (name == "topic") wanted.insert(value);
+  for (auto& x : topics_in_query(r)) wanted.insert(std::move(x.text));
   if (wanted.empty() || wanted.size() > most_topics_of_a_call)
     return to(error_reply(400, "bad_request",
                           "the request must name 1 to 100 topics, as in ?topic=a&topic=b"));
@@ -214,8 +216,6 @@ void presences_of_topics(core& c, const api_request& r, const respond& to) {
   cut.open('[');
   std::size_t left = most_of_a_page;
   for (const auto& topic : wanted) {
-    if (!r.rights.allows(topic, right::read))
-      return to(missing_permission(r.rights, right::read, topic));
     const auto all = c.tracker.list(topic);
     out.key(topic);
     if ((left == 0 || out.text().size() >= most_page_bytes) && !all.empty()) {
@@ -257,11 +257,7 @@ void answer_health(core& c, const api_request&, const respond& to) {
 }
 
 void answer_cluster(core& c, const api_request& r, const respond& to) {
-  if (!r.rights.everything && r.rights.topics.empty())
-    return to(error_reply(403, "unauthorized",
-                          "the token has no permissions: add a topics claim to it, or give the "
-                          "gateway a rule with --allow"));
-  const bool all = r.rights.allows("", right::read); // which only the pattern * matches
+  const bool all{decide(r.rights, {.what = access_to::read, .is_prefix = true})};
   respond_later(c, to, [&report = *c.report, &kept = c.kept, all] {
     auto text =
         kept.get(all ? "cluster" : "cluster without peers", [&] { return report.write(all); });

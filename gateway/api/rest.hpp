@@ -21,6 +21,13 @@ struct api_request {
   const grant& rights;
 };
 
+struct named_topic {
+  std::string text;
+  bool is_prefix = false;
+};
+/// Returns the parameters `topic`.
+std::vector<named_topic> topics_in_query(const api_request&);
+
 /// Computes the response in the thread for calls that block, and responds in the gateway's.
 void respond_later(core&, respond, std::function<http_reply()> compute);
 

@@ -1,7 +1,7 @@
 #include "gateway/api/rest_events.hpp"
 
 #include "base/text.hpp"
-#include "gateway/auth/missing_permission.hpp"
+#include "gateway/auth/authorizer.hpp"
 #include "gateway/basics/json_parts.hpp"
 #include "gateway/channels/frame.hpp"
 #include "gateway/channels/realtime.hpp"
@@ -43,8 +43,7 @@ struct publication {
 
 void publish(core& c, const grant& rights, publication x, const respond& to) {
   if (x.events.empty()) return to(std::move(x.reply));
-  const bool is_user =
-      rights.subject && !is_backend(rights) && !rights.allows("*", right::broadcast);
+  const bool is_user = decide(rights, {access_to::broadcast}).role == caller_role::user;
   auto& queue = is_user ? *c.user_events : *c.http_events;
   if (queue.rejects()) return to(error_reply(429, "overloaded", backend_queue::full_text));
   queue.publish(std::move(x.events), [to, reply = std::move(x.reply)] { to(reply); });
@@ -77,15 +76,16 @@ using event_or_error = std::variant<backend_event, http_reply>;
 /// Reads an event with the sender of the request, who may be a user and not the backend.
 event_or_error read_posted(core& c, const api_request& r, const std::string& topic,
                            const std::string& event, std::string_view payload) {
-  const bool backend = is_backend(r.rights);
-  auto x = read_event(c.options, topic, event, payload, c.env.peers().max_bytes(),
-                      backend ? std::string{backend_sender} : client_sender(r.rights, {}));
+  const auto as = decide(r.rights, {access_to::broadcast, topic});
+  auto x = read_event(c.options, topic, event, payload, c.env.peers().max_bytes(), sender_json(as));
   if (const auto* why = std::get_if<problem>(&x)) return bad_event(*why);
-  if (!r.rights.allows(topic, right::broadcast))
-    return missing_permission(r.rights, right::broadcast, topic);
-  if (!backend)
-    if (const auto why = check_event(c.options, event, payload, false))
-      return error_reply(403, "unauthorized", why->message);
+  if (as.role != caller_role::backend) {
+    if (is_gateway_event(topic, event, false))
+      return error_reply(400, "bad_option", gateway_event_text);
+    if (const auto why = check_event(c.options, topic, event, payload, false))
+      return why->unauthorized ? error_reply(403, "unauthorized", why->message)
+                               : error_reply(400, "bad_frame", why->message);
+  }
   return std::get<backend_event>(std::move(x));
 }
 
@@ -100,7 +100,7 @@ event_or_error read_realtime(core& c, const api_request& r, const realtime_messa
   const auto topic = "realtime:" + x.channel;
   if (x.persist) return error_reply(400, "unsupported", nothing_is_stored);
   if (x.is_private)
-    if (const auto why = why_not_private(c.options, c.rules, topic); !why.empty())
+    if (const auto why = why_not_private(c.options, c.callers.rules(), topic); !why.empty())
       return error_reply(403, "unauthorized", why);
   std::string whole = R"({"type":"broadcast","event":)";
   append_json_string(whole, x.event);
@@ -123,12 +123,17 @@ publication read_publication(core& c, const api_request& r, const std::string& t
   return {{std::get<backend_event>(x)}, ignored_member(*body, known)};
 }
 
+/// Returns null if the body is missing or has another form.
+const json::array* batch_messages(const json::value* body) {
+  const auto* fields = body == nullptr ? nullptr : body->if_object();
+  const auto* list = fields == nullptr ? nullptr : fields->if_contains("messages");
+  return list == nullptr ? nullptr : list->if_array();
+}
+
 publication read_realtime_batch(core& c, const api_request& r) {
   const auto read = read_json(r.body, max_frame_depth);
-  const auto* value = std::get_if<json::value>(&read);
-  const auto* body = value == nullptr ? nullptr : value->if_object();
-  const auto* list = body == nullptr ? nullptr : body->if_contains("messages");
-  if (list == nullptr || !list->is_array())
+  const auto* list = batch_messages(std::get_if<json::value>(&read));
+  if (list == nullptr)
     return error_reply(400, "bad_json",
                        R"(the request body must be {"messages":[{"topic","event","payload"}]})");
   // All or none: first they are read.
@@ -136,7 +141,7 @@ publication read_realtime_batch(core& c, const api_request& r) {
   each_part(member_text(r.body, "\"messages\""),
             [&](std::string_view one) { texts.push_back(one); });
   std::vector<backend_event> events;
-  const auto& messages = list->get_array();
+  const auto& messages = *list;
   if (texts.size() < messages.size())
     return error_reply(400, "bad_json", R"(the field name "messages" must not contain escapes)");
   for (std::size_t i = 0; i < messages.size(); ++i) {
@@ -154,8 +159,6 @@ publication read_realtime_batch(core& c, const api_request& r) {
 
 publication read_realtime_single(core& c, const api_request& r, const std::string& name,
                                  const std::string& event) {
-  if (const auto topic = "realtime:" + name; !r.rights.allows(topic, right::broadcast))
-    return missing_permission(r.rights, right::broadcast, topic);
   const auto is_on = [&](std::string_view parameter) {
     const auto value = r.target.parameter(parameter);
     return !value.empty() && value != "false";
@@ -167,6 +170,17 @@ publication read_realtime_single(core& c, const api_request& r, const std::strin
 }
 
 } // namespace
+
+std::vector<named_topic> topics_in_batch(const api_request& r) {
+  // This spares the backend a second parse of its body.
+  if (decide(r.rights, {access_to::broadcast, "realtime:", {}, true})) return {{"realtime:", true}};
+  std::vector<named_topic> all;
+  const auto read = read_json(r.body, max_frame_depth);
+  if (const auto* messages = batch_messages(std::get_if<json::value>(&read)))
+    for (const auto& x : *messages)
+      if (x.is_object()) all.push_back({"realtime:" + text_of(x.get_object(), "topic")});
+  return all;
+}
 
 void send_event(core& c, const api_request& r, const respond& to) {
   publish(c, r.rights, read_publication(c, r, r.parameters[0]), to);
@@ -182,8 +196,6 @@ void send_realtime_event(core& c, const api_request& r, const respond& to) {
 
 void end_connections(core& c, const api_request& r, const respond& to) {
   const auto& key = r.parameters[0];
-  if (r.rights.subject != key && !r.rights.allows("*", right::disconnect))
-    return to(missing_permission(r.rights, right::disconnect, "*"));
   if (key.empty() || key.size() > limits{}.max_key_bytes)
     return to(error_reply(400, "bad_key", "the key must be 1 to 1024 bytes long"));
   disconnect_key(c, key, responding(to, "disconnect"));
@@ -191,8 +203,6 @@ void end_connections(core& c, const api_request& r, const respond& to) {
 
 void remove_from_topic(core& c, const api_request& r, const respond& to) {
   const auto &topic = r.parameters[0], &key = r.parameters[1];
-  if (r.rights.subject != key && !r.rights.allows(topic, right::disconnect))
-    return to(missing_permission(r.rights, right::disconnect, topic));
   if (topic.empty() || topic.size() > limits{}.max_topic_bytes)
     return to(error_reply(400, "bad_topic", "the topic must be 1 to 1024 bytes long"));
   if (key.empty() || key.size() > limits{}.max_key_bytes)

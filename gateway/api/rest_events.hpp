@@ -19,4 +19,7 @@ void send_realtime_events(core&, const api_request&, const respond&);
 /// For realtime-js. The body is the payload.
 void send_realtime_event(core&, const api_request&, const respond&);
 
+/// Returns the topics of the messages for `send_realtime_events`.
+std::vector<named_topic> topics_in_batch(const api_request&);
+
 } // namespace rollcall::gateway

@@ -2,8 +2,10 @@
 
 #include "gateway/api/rest_events.hpp"
 #include "gateway/auth/missing_permission.hpp"
+#include "gateway/follow/request.hpp"
 #include "gateway/peers/lease_desk.hpp"
 
+#include <algorithm>
 #include <optional>
 #include <utility>
 
@@ -21,28 +23,54 @@ void delete_lease(core& c, const api_request& r, const respond& to) {
   c.leases->change(r.parameters[0], true, r.body, r.rights, to);
 }
 
+/// Names no topic for a request that `read_follow_request` rejects as malformed.
+std::vector<named_topic> topics_of_stream(const api_request& r) {
+  const auto read = read_follow_request(r.target, grant::all(), {});
+  const auto* wanted = std::get_if<follow_request>(&read);
+  if (wanted == nullptr) return {};
+  return {{wanted->topics.text, wanted->topics.is_prefix}};
+}
+
 constexpr route route_table[] = {
-    {"GET", "health", route_access::monitoring, answer_health},
-    {"GET", "ready", route_access::monitoring, answer_ready},
-    {"GET", "metrics", route_access::monitoring, answer_metrics},
-    {"GET", "socket/websocket", route_access::web_socket, nullptr},
-    {"GET", "socket/longpoll", route_access::long_poll, nullptr},
-    {"POST", "socket/longpoll", route_access::long_poll, nullptr},
-    {"GET", "api/changes", route_access::stream, nullptr},
-    {"GET", "api/cluster", route_access::token, answer_cluster},
-    {"GET", "api/fullest", route_access::token, fullest_topics},
-    {"GET", "api/presences", route_access::token, presences_of_topics},
-    {"GET", "api/topics", route_access::token, all_topics},
-    {"GET", "api/topics/*", route_access::read, one_topic},
-    {"POST", "api/topics/*/presences", route_access::track, create_lease},
-    {"POST", "api/topics/*/events", route_access::broadcast, send_event},
-    {"DELETE", "api/topics/*/connections/*", route_access::token, remove_from_topic},
-    {"PUT", "api/leases/*", route_access::token, renew_http_lease},
-    {"DELETE", "api/leases/*", route_access::token, delete_lease},
-    {"DELETE", "api/connections/*", route_access::token, end_connections},
-    {"POST", "api/broadcast", route_access::token, send_realtime_events},
-    {"POST", "api/broadcast/*/events/*", route_access::token, send_realtime_event},
+    {"GET", "health", access_to::monitor, answer_health},
+    {"GET", "ready", access_to::monitor, answer_ready},
+    {"GET", "metrics", access_to::monitor, answer_metrics},
+    {"GET", "socket/websocket", access_to::connect, nullptr, nullptr, route_kind::web_socket},
+    {"GET", "socket/longpoll", access_to::connect, nullptr, nullptr, route_kind::long_poll},
+    {"POST", "socket/longpoll", access_to::connect, nullptr, nullptr, route_kind::long_poll},
+    {"GET", "api/changes", access_to::read, nullptr, topics_of_stream, route_kind::stream},
+    {"GET", "api/cluster", access_to::read_totals, answer_cluster},
+    {"GET", "api/fullest", access_to::list_topics, fullest_topics},
+    {"GET", "api/presences", access_to::read, presences_of_topics, topics_in_query},
+    {"GET", "api/topics", access_to::list_topics, all_topics},
+    {"GET", "api/topics/{topic}", access_to::read, one_topic},
+    {"POST", "api/topics/{topic}/presences", access_to::track, create_lease},
+    {"POST", "api/topics/{topic}/events", access_to::broadcast, send_event},
+    {"DELETE", "api/topics/{topic}/connections/{key}", access_to::disconnect, remove_from_topic},
+    {"PUT", "api/leases/{lease}", access_to::use_lease, renew_http_lease},
+    {"DELETE", "api/leases/{lease}", access_to::use_lease, delete_lease},
+    {"DELETE", "api/connections/{key}", access_to::disconnect, end_connections},
+    {"POST", "api/broadcast", access_to::broadcast, send_realtime_events, topics_in_batch},
+    {"POST", "api/broadcast/{channel}/events/{event}", access_to::broadcast, send_realtime_event},
 };
+
+/// Actions that need no permission must not be copied to a route that changes or names something.
+constexpr bool has_fitting_action(const route& x) {
+  const bool is_socket = x.kind == route_kind::web_socket || x.kind == route_kind::long_poll;
+  if (is_socket || x.action == access_to::connect)
+    return is_socket && x.action == access_to::connect;
+  if (x.action == access_to::use_lease) return x.path.ends_with("{lease}");
+  if (x.action == access_to::monitor || x.action == access_to::list_topics
+      || x.action == access_to::read_totals)
+    return x.method == "GET" && x.path.find('{') == x.path.npos;
+  return x.action != access_to::nothing && (x.action != access_to::read || x.method == "GET");
+}
+static_assert(std::ranges::all_of(route_table, has_fitting_action),
+              "each route must name the action that it carries out");
+
+/// What is also served under /realtime/v1. An alias bypasses a proxy's rule for the plain path, so
+/// nothing else may have one.
+constexpr std::string_view aliased_paths[] = {"api", "socket", "health", "ready"};
 
 /// Returns the parameters if the path matches the pattern.
 std::optional<std::vector<std::string>> match_path(std::string_view pattern,
@@ -51,25 +79,25 @@ std::optional<std::vector<std::string>> match_path(std::string_view pattern,
   for (const auto& segment : path) {
     const auto slash = pattern.find('/');
     const auto wanted = pattern.substr(0, slash);
-    if (wanted.empty() || (wanted != "*" && wanted != segment)) return std::nullopt;
-    if (wanted == "*") parameters.push_back(segment);
+    if (wanted.empty() || (!wanted.starts_with('{') && wanted != segment)) return std::nullopt;
+    if (wanted.starts_with('{')) parameters.push_back(segment);
     pattern.remove_prefix(slash == std::string_view::npos ? pattern.size() : slash + 1);
   }
   if (!pattern.empty()) return std::nullopt;
   return parameters;
 }
 
-std::optional<right> right_of(route_access x) {
-  switch (x) {
-  case route_access::read:
-    return right::read;
-  case route_access::track:
-    return right::track;
-  case route_access::broadcast:
-    return right::broadcast;
-  default:
-    return std::nullopt;
-  }
+/// Returns the segment of the path that has this name in the route; null if there is none.
+const std::string* path_parameter(const route& x, const api_request& r, std::string_view name) {
+  const auto at = x.path.find(name);
+  if (at == x.path.npos) return nullptr;
+  return &r.parameters[static_cast<std::size_t>(std::ranges::count(x.path.substr(0, at), '{'))];
+}
+
+std::vector<named_topic> topics_of_route(const route& x, const api_request& r) {
+  if (const auto* topic = path_parameter(x, r, "{topic}")) return {{*topic}};
+  if (const auto* channel = path_parameter(x, r, "{channel}")) return {{"realtime:" + *channel}};
+  return x.topics != nullptr ? x.topics(r) : std::vector<named_topic>{{"", true}};
 }
 
 } // namespace
@@ -79,7 +107,7 @@ route_match find_route(std::string_view method, std::vector<std::string> path) {
   if (path.size() > 2 && path[0] == "realtime" && path[1] == "v1") {
     path.erase(path.begin(), path.begin() + 2);
     if (path[0] == "websocket" || path[0] == "longpoll") path.insert(path.begin(), "socket");
-    if (path[0] == "metrics") return {}; // It would bypass a proxy's rule for /metrics.
+    if (std::ranges::count(aliased_paths, path[0]) == 0) return {};
   }
   // Health checks may append anything, such as /health/live.
   if (!path.empty() && (path[0] == "health" || path[0] == "ready")) path.resize(1);
@@ -94,17 +122,20 @@ route_match find_route(std::string_view method, std::vector<std::string> path) {
     result.parameters = *std::move(parameters);
     // HAProxy's health checks send OPTIONS unless they are told otherwise.
     result.method_allowed = method == row.method || (takes_head && method == "HEAD")
-                            || (row.access == route_access::monitoring && method == "OPTIONS");
+                            || (row.action == access_to::monitor && method == "OPTIONS");
   }
   return result;
 }
 
-void serve_route(core& c, const route& x, const api_request& r, const respond& to) {
-  if (r.rights.guest && x.method != "GET")
-    return to(error_reply(401, "unauthorized", guests_only_read));
-  if (const auto needed = right_of(x.access); needed && !r.rights.allows(r.parameters[0], *needed))
-    return to(missing_permission(r.rights, *needed, r.parameters[0]));
-  x.handler(c, r, to);
+std::optional<http_reply> check_route(const route& x, const api_request& r) {
+  const auto* key = path_parameter(x, r, "{key}");
+  // A guest's body is not even parsed.
+  if (x.method != "GET" && r.rights.guest) return missing_permission(r.rights, {x.action});
+  for (const auto& [topic, is_prefix] : topics_of_route(x, r))
+    if (auto denied = missing_permission(
+            r.rights, {x.action, topic, key != nullptr ? *key : std::string_view{}, is_prefix}))
+      return denied;
+  return std::nullopt;
 }
 
 } // namespace rollcall::gateway

@@ -3,31 +3,29 @@
 #pragma once
 
 #include "gateway/api/rest.hpp"
+#include "gateway/auth/authorizer.hpp"
 
 #include <cstdint>
+#include <optional>
 #include <string>
 #include <string_view>
 #include <vector>
 
 namespace rollcall::gateway {
 
-/// What a request needs. A route without a topic in its path checks the topics that it returns.
-enum class route_access : std::uint8_t {
-  monitoring, ///< nothing; it is served even when the gateway is full
-  web_socket, ///< the connection authenticates it
-  long_poll,  ///< the connection authenticates it
-  stream,     ///< as `token`; the response is a stream, which takes over the connection
-  token,      ///< a valid token, if tokens are required
-  read,       ///< a token with this right for the topic that is the first parameter
-  track,
-  broadcast,
-};
+/// All but `request` take over the connection.
+enum class route_kind : std::uint8_t { request, web_socket, long_poll, stream };
 
 struct route {
   std::string_view method; ///< "GET" includes HEAD if there is a handler
-  std::string_view path;   ///< a segment "*" matches any text, and becomes a parameter
-  route_access access;
-  void (*handler)(core&, const api_request&, const respond&); ///< null for sockets and streams
+  /// A segment in braces matches any text, and becomes a parameter. The authorizer gets {topic} or
+  /// {channel}, and {key}. A route that names no topic needs its permission for all topics.
+  std::string_view path;
+  access_to action;
+  void (*handler)(core&, const api_request&, const respond&); ///< null unless it is a `request`
+  /// Returns the topics if they are not in the path. The handler must use no others.
+  std::vector<named_topic> (*topics)(const api_request&) = nullptr;
+  route_kind kind = route_kind::request;
 };
 
 struct route_match {
@@ -39,7 +37,7 @@ struct route_match {
 
 route_match find_route(std::string_view method, std::vector<std::string> path);
 
-/// Checks the permission that the route names, and calls its handler.
-void serve_route(core&, const route&, const api_request&, const respond&);
+/// Asks the authorizer for the route's action. Returns the response if it is denied.
+std::optional<http_reply> check_route(const route&, const api_request&);
 
 } // namespace rollcall::gateway

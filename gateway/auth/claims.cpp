@@ -1,5 +1,7 @@
 #include "gateway/auth/claims.hpp"
 
+#include "gateway/auth/mistakes.hpp"
+
 #include <algorithm>
 #include <set>
 #include <utility>
@@ -28,6 +30,21 @@ void append_scalar(std::vector<std::string>& to, meta_view x) {
     to.push_back(x.to_json());
 }
 
+void append_values(std::vector<std::string>& to, meta_view within, std::string_view path) {
+  if (within.type() == meta_view::kind::array) {
+    for (const auto element : within)
+      if (element.value.type() == meta_view::kind::map) append_values(to, element.value, path);
+  } else if (const auto claim = find_claim(within, path)) {
+    append_scalar(to, claim);
+    if (claim.type() == meta_view::kind::array)
+      for (const auto element : claim) append_scalar(to, element.value);
+  } else {
+    for (auto dot = path.find('.'); dot != path.npos; dot = path.find('.', dot + 1))
+      if (const auto outer = within[path.substr(0, dot)])
+        append_values(to, outer, path.substr(dot + 1));
+  }
+}
+
 std::vector<std::string> scope_words(std::string_view text) {
   std::vector<std::string> words;
   while (!text.empty()) {
@@ -53,10 +70,7 @@ std::vector<std::string> claim_values(meta_view claims, std::string_view path) {
   if (const auto text = claim.as_string(); text && (path == "scope" || path == "scp"))
     return scope_words(*text);
   std::vector<std::string> values;
-  if (claim.type() == meta_view::kind::array)
-    for (const auto element : claim) append_scalar(values, element.value);
-  else
-    append_scalar(values, claim);
+  append_values(values, claims, path);
   return values;
 }
 
@@ -66,9 +80,12 @@ std::string check_meta_claims(const std::vector<std::string>& meta_claims) {
            + " times: remove some, or copy one claim that contains the others";
   std::set<std::string_view> fields;
   for (const auto& text : meta_claims) {
-    const auto wrong = [&](const char* why) { return "--meta-claim \"" + text + "\": " + why; };
+    const auto wrong = [&](std::string_view why) {
+      return ("--meta-claim \"" + text + "\": ").append(why);
+    };
+    if (const auto why = name_mistake(text); !why.empty()) return wrong(why);
     const auto [field, path] = split_meta_claim(text);
-    if (field.empty() || path.empty() || text.find_first_of(" \t,{}") != text.npos)
+    if (field.empty() || path.empty() || text.find_first_of(" \t,{}*'[]") != text.npos)
       return wrong("write one CLAIM or FIELD=CLAIM, such as avatar=user_metadata.avatar_url");
     if (field.starts_with("phx_"))
       return wrong(

@@ -16,7 +16,8 @@ namespace rollcall::gateway {
 meta_view find_claim(meta_view claims, std::string_view path);
 
 /// Returns the values of a claim as text: a non-empty string, an integer, a boolean, or each of
-/// these in an array. The claims `scope` and `scp` are lists of words (RFC 8693).
+/// these in an array. A path may lead through arrays of objects. The claims `scope` and `scp` are
+/// lists of words (RFC 8693).
 std::vector<std::string> claim_values(meta_view claims, std::string_view path);
 
 /// Returns what is wrong with `gateway_options::meta_claims`, and what to do; empty if nothing.

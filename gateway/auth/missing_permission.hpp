@@ -1,15 +1,19 @@
 // The response to a request whose token lacks a permission.
 #pragma once
 
-#include "gateway/auth/rights.hpp"
+#include "gateway/auth/authorizer.hpp"
 #include "gateway/basics/http_reply.hpp"
 
-#include <string_view>
+#include <optional>
 
 namespace rollcall::gateway {
 
-inline http_reply missing_permission(const grant& rights, right what, std::string_view topic) {
-  return error_reply(403, "unauthorized", missing_permission_text(rights, what, topic));
+/// Asks the authorizer. Returns nothing if it allows the request.
+inline std::optional<http_reply> missing_permission(const grant& rights, const access_request& x) {
+  const auto why = decide(rights, x).why;
+  if (why == denial::none) return std::nullopt;
+  return error_reply(why == denial::guests_only_read ? 401 : 403, "unauthorized",
+                     denial_text(rights, x, why));
 }
 
 } // namespace rollcall::gateway

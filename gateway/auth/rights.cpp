@@ -18,43 +18,27 @@ bool matches(std::string_view pattern, std::string_view topic) noexcept {
   return matches_topic(pattern, topic);
 }
 
-bool grant::allows(std::string_view topic, right what) const noexcept {
-  // Topics by which the nodes of a cluster find each other (phoenix/options.hpp).
-  if (what != right::read && topic.starts_with("rollcall:")) return false;
-  if (everything) return true;
-  for (const auto& [pattern, rights] : topics)
-    if ((rights & static_cast<unsigned>(what)) != 0 && matches(pattern, topic)) return true;
-  for (const auto& [name, rights] : literal_topics)
-    if ((rights & static_cast<unsigned>(what)) != 0 && name == topic) return true;
-  return false;
-}
-
 std::optional<right> right_named(std::string_view name) noexcept {
   for (const auto& [one, its_name] : right_names)
     if (name == its_name) return one;
   return std::nullopt;
 }
 
-bool is_backend(const grant& rights) noexcept { return rights.allows("*", right::backend); }
+bool is_backend(const grant& rights) noexcept { return rights.allows({}, right::backend); }
 
 bool verifies_tokens(const gateway_options& o) noexcept {
   return !o.jwt_secret_file.empty() || !o.jwt_key_file.empty() || !o.jwt_key_url.empty();
 }
 
-std::string missing_permission_text(const grant& rights, right what, std::string_view topic) {
-  constexpr std::size_t max_shown_bytes = 100; // the text is logged
-  std::string name;
-  for (const auto& [one, its_name] : right_names)
-    if (one == what) name = its_name;
-  std::string text = rights.guest ? "guests lack" : "the token lacks";
-  text += " the " + name + " permission for the topic ";
-  append_json_string(text, topic.substr(0, max_shown_bytes));
-  if (topic.size() > max_shown_bytes) text += "...";
-  text += rights.guest ? ": send a token that has a sub claim (with supabase-js, await "
-                         "realtime.setAuth() before you subscribe)"
-                       : ": add it to the token's topics claim";
-  return text + ", or give the gateway the rule --allow \"" + name + " on "
-         + (topic == "*" ? "*" : "TOPIC") + (rights.guest ? " for guests\"" : "\"");
+foreign_topics foreign_topics_of(const gateway_options& o) noexcept {
+  return !o.allow.empty() || o.authorize || o.joins ? foreign_topics::ignore : foreign_topics::reject;
+}
+
+std::string permission_names(unsigned bits) {
+  std::string text;
+  for (const auto& [one, name] : right_names)
+    if ((bits & static_cast<unsigned>(one)) != 0) text.append(text.empty() ? "" : ", ").append(name);
+  return text;
 }
 
 namespace {
@@ -82,12 +66,36 @@ std::string wrong_claim(const char* name, const char* form, const json::value& g
   return std::string{"the claim "} + name + " of the token must be " + form + ", not " + is;
 }
 
+/// Replaces the numbers that a meta cannot hold, so that they do not hide the values beside them.
+void replace_large_numbers(json::value& x) {
+  if (auto* elements = x.if_array())
+    for (auto& one : *elements) replace_large_numbers(one);
+  else if (auto* fields = x.if_object())
+    for (auto& one : *fields) replace_large_numbers(one.value());
+  else if (x.is_uint64())
+    x = json::serialize(x);
+  else if (x.is_double() && !std::holds_alternative<meta_value>(to_meta_value(x)))
+    x = nullptr; // it has lost digits
+}
+
+/// Returns false, and changes nothing, if the claim has another form.
+bool read_topics(const json::value& claim, grant& to) {
+  if (!claim.is_object()) return false;
+  decltype(to.topics) all;
+  for (const auto& member : claim.get_object()) {
+    const auto rights = read_rights(member.value());
+    if (!rights) return false;
+    all.emplace_back(std::string{member.key().data(), member.key().size()}, *rights);
+  }
+  to.topics = std::move(all);
+  return true;
+}
+
 /// Returns the claims that a meta can hold, so that one unusual claim does not hide the others.
 meta storable_claims(const json::object& all) {
   meta_value::map kept;
   for (const auto& claim : all) {
     auto read = to_meta_value(claim.value());
-    if (claim.value().is_uint64()) read = meta_value{json::serialize(claim.value())};
     if (auto* value = std::get_if<meta_value>(&read)) kept.emplace_back(claim.key(), std::move(*value));
   }
   return meta{meta_value{std::move(kept)}};
@@ -95,11 +103,11 @@ meta storable_claims(const json::object& all) {
 
 } // namespace
 
-std::variant<grant, std::string> read_claims(std::string_view claims) {
+std::variant<grant, std::string> read_claims(std::string_view claims, foreign_topics foreign) {
   json::error_code error;
   std::string space;
   claims = without_half_pairs(claims, space);
-  const auto value = json::parse({claims.data(), claims.size()}, error);
+  auto value = json::parse({claims.data(), claims.size()}, error);
   if (error || !value.is_object()) return "the claims of the token are not a JSON object";
   const auto& all = value.get_object();
   grant result;
@@ -133,14 +141,10 @@ std::variant<grant, std::string> read_claims(std::string_view claims) {
   }
   if (const auto* topics = all.if_contains("topics")) {
     constexpr auto form = R"(an object like {"room:*":["read","track","broadcast"]})";
-    const auto* map = topics->if_object();
-    if (map == nullptr) return wrong_claim("topics", form, *topics);
-    for (const auto& member : *map) {
-      const auto rights = read_rights(member.value());
-      if (!rights) return wrong_claim("topics", form, *topics);
-      result.topics.emplace_back(std::string{member.key().data(), member.key().size()}, *rights);
-    }
+    if (!read_topics(*topics, result) && foreign == foreign_topics::reject)
+      return wrong_claim("topics", form, *topics);
   }
+  replace_large_numbers(value);
   result.claims = storable_claims(all);
   return result;
 }

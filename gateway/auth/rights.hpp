@@ -23,20 +23,35 @@ inline constexpr std::pair<right, std::string_view> right_names[] = {
     {right::disconnect, "disconnect"},
     {right::backend, "backend"}};
 std::optional<right> right_named(std::string_view name) noexcept;
+/// Returns a list such as "read, track".
+std::string permission_names(unsigned bits);
+
+/// Returns the bits in `grant::topics` for permissions that may be used only under a guest's key.
+/// A token without a subject gets those from rules, beside the ones of its claim `topics`.
+constexpr unsigned as_guest(unsigned bits) noexcept { return bits << 8U; }
+
+/// A token may be valid, but the key that would verify it has not arrived.
+struct awaits_keys {
+  static constexpr std::string_view text =
+      "the token is signed by a key that the gateway does not know yet: try again in a few seconds, "
+      "and check --jwt-key-url if this persists";
+};
+/// The grant of a client, or why it is rejected, or that the gateway cannot tell yet.
+using admission = std::variant<grant, std::string, awaits_keys>;
 
 /// Returns true if an HTTP request with this grant speaks as the application.
 bool is_backend(const grant&) noexcept;
 /// Returns true if the options name a secret or public keys, so that tokens are verified.
 bool verifies_tokens(const gateway_options&) noexcept;
 
-/// Returns what a client is told if its grant lacks this permission for the topic.
-std::string missing_permission_text(const grant&, right, std::string_view topic);
-/// What a guest is told whose HTTP request would change something.
-inline constexpr std::string_view guests_only_read =
-    "the HTTP API is read-only for guests: send a token that has the claim sub or the permission backend";
+/// What to do with a claim `topics` of another form. Where permissions can also come from elsewhere,
+/// it is probably a provider's own claim.
+enum class foreign_topics : bool { reject, ignore };
+foreign_topics foreign_topics_of(const gateway_options&) noexcept;
 
 /// Reads the claims `sub`, `exp`, `nbf` and `topics`, and keeps all for handlers. `claims`: the payload of the token, as JSON
 /// text. Returns what is wrong if a claim has another form than docs/authentication.md describes.
-std::variant<grant, std::string> read_claims(std::string_view claims);
+std::variant<grant, std::string> read_claims(std::string_view claims,
+                                             foreign_topics = foreign_topics::reject);
 
 } // namespace rollcall::gateway

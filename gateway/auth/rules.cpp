@@ -4,6 +4,9 @@
 #include "gateway/auth/rights.hpp"
 
 #include <algorithm>
+#include <cctype>
+#include <map>
+#include <set>
 #include <span>
 #include <utility>
 
@@ -18,6 +21,7 @@ constexpr auto rule_form = R"(write PERMISSIONS on TOPICS, such as "read, track 
 struct rule_word {
   std::string text;
   bool quoted = false; ///< such a word is never a keyword
+  std::string bare;    ///< the characters outside quotes
   bool after_comma = false;
 
   bool empty() const noexcept { return text.empty() && !quoted; }
@@ -39,6 +43,7 @@ std::optional<std::vector<rule_word>> split_rule(std::string_view text) {
       if (c == ',') words.back().after_comma = true;
     } else {
       words.back().text += c;
+      if (!in_quotes) words.back().bare += c;
     }
   }
   if (in_quotes) return std::nullopt;
@@ -64,6 +69,26 @@ bool take_keyword(rule_words& rest, std::string_view keyword) {
 std::string misplaced_word(const rule_word& word) {
   return "\"" + word.text + "\" is out of place: separate topics with commas, end with "
          + R"(either "if CLAIM=VALUE" or "for guests", and use one --allow for each rule)";
+}
+
+/// Returns why a word in the list of topics was evidently not meant as one; empty if it was.
+std::string_view topic_mistake(const rule_word& word, const rule_word& first) {
+  const auto& text = word.bare;
+  const auto has = [&](const char* characters) {
+    return text.find_first_of(characters) != text.npos;
+  };
+  const bool is_first = &word == &first;
+  if (has("$<")) return "has a $ or <: write a claim like user:{sub}";
+  // A topic such as messages:room=7 is taken as one if it comes first, or after one like it.
+  const bool may_have_equals = has("{*") || (has(":") && first.text.find('=') != text.npos);
+  if ((has("=") && !may_have_equals) || (!is_first && has(">")))
+    return R"(looks like a condition: write it as in "read on staff if role=admin")";
+  const bool subtracts = !is_first && first.text.ends_with('*') && text.find_first_of("-^~") == 0;
+  if (text.starts_with('!') || subtracts)
+    return "looks like an exception, but rules only add permissions: name the allowed topics";
+  if (has(";")) return "has a semicolon: separate topics with commas";
+  if (text.find_first_of("'`[") == 0) return "begins with a single quote or a bracket: remove it";
+  return {};
 }
 
 // The following functions add to a rule, and return what is wrong.
@@ -108,6 +133,8 @@ std::string add_condition(access_rule& to, rule_words clause) {
   if (condition.claim.empty() || condition.claim.find_first_of("{}!<>") != text.npos
       || (value && (value->empty() || value->starts_with('='))))
     return form;
+  if (clause.front().bare.find(';') != text.npos)
+    return R"(a condition has a semicolon: join conditions with "and", or put the value in double quotes)";
   if (value && !clause.front().quoted && value->find_first_of("*{'") != text.npos)
     return "the value of a condition is compared as text: remove the star, braces or single "
            "quotes, or put the value in double quotes";
@@ -124,13 +151,14 @@ std::string add_clauses(access_rule& to, rule_words rest) {
              + "\" is not a permission: use read, track, broadcast, disconnect or backend";
     to.rights = to.rights | *one;
   }
-  for (const auto& word : take_clause(rest)) {
-    // Otherwise "on staff when role=admin" would give three topics to everybody.
-    if (!to.patterns.empty() && !word.after_comma) return misplaced_word(word);
-    if (!word.quoted && word.text.find_first_of("$<") != word.text.npos)
-      return "the topic \"" + word.text
-             + "\" has a $ or <: write a claim like user:{sub}, or put a "
-               "literal name in double quotes";
+  const auto topics = take_clause(rest);
+  // Otherwise "on staff when role=admin" would give three topics to everybody.
+  for (const auto& word : topics)
+    if (&word != topics.data() && !word.after_comma) return misplaced_word(word);
+  for (const auto& word : topics) {
+    if (const auto why = topic_mistake(word, topics.front()); !why.empty())
+      return "the topic \"" + word.text + "\" " + std::string{why}
+             + ", or put a literal name in double quotes";
     if (auto why = add_pattern(to, word.text); !why.empty()) return why;
   }
   if (to.patterns.empty()) return rule_form;
@@ -160,32 +188,97 @@ std::string check_meaning(const access_rule& rule) {
   return {};
 }
 
-// -- applying
-
-std::vector<std::string> values_for_rule(const grant& rights, const std::string& claim) {
-  if (claim == "sub" && rights.subject) return {*rights.subject};
-  return claim_values(rights.claims.view(), claim);
+std::vector<std::string> shared_claim_paths(const access_rule& rule,
+                                            const access_rule::pattern& pattern) {
+  std::set<std::string> claims{pattern.claims.begin(), pattern.claims.end()}, seen, shared;
+  for (const auto& condition : rule.conditions) claims.insert(condition.claim);
+  for (const auto& claim : claims)
+    for (auto dot = claim.find('.'); dot != claim.npos; dot = claim.find('.', dot + 1))
+      if (!seen.insert(claim.substr(0, dot)).second) shared.insert(claim.substr(0, dot));
+  return {shared.begin(), shared.end()};
 }
 
-bool rule_applies(const access_rule& rule, const grant& rights) {
-  if (rule.for_guests) return true;
-  // A token without a user may be public, as Supabase's anon key is.
-  if (rule.conditions.empty()) return rights.subject.has_value();
-  return std::all_of(rule.conditions.begin(), rule.conditions.end(), [&](const auto& condition) {
-    const auto values = values_for_rule(rights, condition.claim);
-    return std::any_of(values.begin(), values.end(), [&](const std::string& x) {
-      return condition.value ? x == *condition.value : x != "false";
-    });
-  });
+// -- applying
+
+/// The claims of a token, each read once. A nested scope shows only one element of an array.
+class claim_scope {
+public:
+  explicit claim_scope(const grant& rights) : root_(rights.claims.view()) {
+    if (rights.subject) values_["sub"] = {*rights.subject};
+  }
+  claim_scope(claim_scope& outer, const std::string& array, meta_view element)
+      : outer_(&outer), prefix_(array + '.'), root_(element) {}
+
+  meta_view find(std::string_view path) const {
+    if (outer_ != nullptr && !path.starts_with(prefix_)) return outer_->find(path);
+    return find_claim(root_, path.substr(prefix_.size()));
+  }
+
+  /// Returns them in sorted order.
+  const std::vector<std::string>& values(const std::string& path) {
+    if (outer_ != nullptr && !path.starts_with(prefix_)) return outer_->values(path);
+    const auto [at, fresh] = values_.try_emplace(path);
+    if (fresh) {
+      at->second = claim_values(root_, path.substr(prefix_.size()));
+      std::ranges::sort(at->second);
+    }
+    return at->second;
+  }
+
+private:
+  claim_scope* outer_ = nullptr;
+  std::string prefix_;
+  meta_view root_;
+  std::map<std::string, std::vector<std::string>> values_;
+};
+
+/// Databases and templates write a flag that is off in all these ways.
+bool means_no(std::string value) {
+  std::erase_if(value, [](unsigned char c) { return std::isspace(c) != 0; });
+  for (auto& c : value) c = static_cast<char>(std::tolower(static_cast<unsigned char>(c)));
+  constexpr std::string_view words[] = {"", "0", "false", "no", "off", "null", "none", "undefined"};
+  return std::ranges::find(words, value) != std::end(words);
+}
+
+/// Returns the first condition that does not hold; null if all do.
+const access_rule::condition* unmet_condition(const access_rule& rule, claim_scope& claims) {
+  for (const auto& x : rule.conditions) {
+    const auto& values = claims.values(x.claim);
+    const bool holds = x.value            ? std::ranges::binary_search(values, *x.value)
+                       : x.claim == "sub" ? !values.empty()
+                                          : !std::ranges::all_of(values, means_no);
+    if (!holds) return &x;
+  }
+  return nullptr;
+}
+
+/// A token without a user may be public, as Supabase's anon key is.
+bool lacks_subject(const access_rule& rule, const grant& rights) {
+  return !rule.for_guests && rule.conditions.empty() && !rights.subject;
+}
+
+std::string why_nothing(const access_rule& rule, const grant& rights, claim_scope& claims) {
+  if (lacks_subject(rule, rights)) return "a rule without a condition needs the claim sub";
+  const auto describe = [&](const std::string& claim) {
+    if (const auto value = claims.find(claim))
+      return "the claim " + claim + " is " + value.to_json();
+    return "the claim " + claim
+           + (claims.values(claim).empty() ? " is missing" : " has other values");
+  };
+  if (const auto* unmet = unmet_condition(rule, claims)) return describe(unmet->claim);
+  for (const auto& pattern : rule.patterns)
+    for (const auto& claim : pattern.claims)
+      if (claims.values(claim).empty()) return describe(claim);
+  return "no value of the claims both meets all conditions and makes a valid topic";
 }
 
 /// Returns the pattern once for each combination of its claims' values; nothing if there are more
 /// than `room`.
 std::optional<std::vector<std::string>> expand_pattern(const access_rule::pattern& pattern,
-                                                       const grant& rights, std::size_t room) {
+                                                       claim_scope& claims, std::size_t room) {
   std::vector<std::string> names{pattern.texts.front()};
   for (std::size_t i = 0; i < pattern.claims.size(); ++i) {
-    const auto values = values_for_rule(rights, pattern.claims[i]);
+    const auto& values = claims.values(pattern.claims[i]);
     if (names.size() * values.size() > room) return std::nullopt;
     std::vector<std::string> longer;
     for (const auto& name : names)
@@ -198,9 +291,85 @@ std::optional<std::vector<std::string>> expand_pattern(const access_rule::patter
   return names;
 }
 
+/// Collects the topics that rules give to one token.
+struct topic_collector {
+  struct entry {
+    const access_rule* rule = nullptr;
+    rule_effect::topic topic;
+  };
+  std::vector<entry> all;
+
+  /// Claims within one array are read from the same element. Otherwise "org:{orgs.id} if
+  /// orgs.role=admin" would give an admin of one organization all its other ones.
+  /// Returns false if there are too many topics.
+  bool add(const access_rule& rule, const access_rule::pattern& pattern, claim_scope& claims,
+           std::span<const std::string> shared_paths) {
+    if (unmet_condition(rule, claims) != nullptr) return true;
+    for (; !shared_paths.empty(); shared_paths = shared_paths.subspan(1)) {
+      const auto array = claims.find(shared_paths.front());
+      if (array.type() != meta_view::kind::array) continue;
+      for (const auto element : array) {
+        if (element.value.type() != meta_view::kind::map) continue;
+        claim_scope inner{claims, shared_paths.front(), element.value};
+        if (!add(rule, pattern, inner, shared_paths.subspan(1))) return false;
+      }
+      return true;
+    }
+    auto names = expand_pattern(pattern, claims, max_rule_patterns - all.size());
+    if (!names) return false;
+    // Only a star of the rule is a wildcard. A star at the end of a claim is text.
+    const bool is_prefix = pattern.texts.back().ends_with('*');
+    for (auto& name : *names)
+      if (is_prefix || name != "*") all.push_back({&rule, {std::move(name), is_prefix}});
+    return true;
+  }
+};
+
+/// A token without `sub` may use any key, which no rule should allow by accident. So it has the
+/// permissions of rules only as a guest, unless it was evidently made for a server.
+void add_topics(grant& rights, std::vector<topic_collector::entry> all) {
+  const auto has_everywhere = [&](right one) {
+    return rights.allows({}, one) || std::ranges::any_of(all, [&](const auto& x) {
+             return x.topic.name == "*" && (x.rule->rights & static_cast<unsigned>(one)) != 0;
+           });
+  };
+  const bool has_identity = rights.subject || has_everywhere(right::backend);
+  const bool is_server = !has_identity && has_everywhere(right::disconnect);
+  rights.guest = !has_identity && !is_server && rights.topics.empty();
+  for (auto& [rule, topic] : all) {
+    const bool in_own_role = has_identity || rights.guest || (is_server && !rule->for_guests);
+    auto& to =
+        topic.is_prefix || !topic.name.ends_with('*') ? rights.topics : rights.literal_topics;
+    to.emplace_back(std::move(topic.name), in_own_role ? rule->rights : as_guest(rule->rights));
+  }
+}
+
+/// Returns true if a condition says only that a user has signed in to the application.
+bool holds_for_all_users(const access_rule::condition& x) {
+  if (x.value == "authenticated") return true;
+  if (x.claim == "is_anonymous" || x.claim == "email_verified") return true;
+  constexpr std::string_view usual[] = {"sub", "iss",   "aud",  "azp",  "exp",
+                                        "iat", "email", "role", "scope"};
+  return !x.value && std::ranges::find(usual, x.claim) != std::end(usual);
+}
+
 } // namespace
 
+std::string rule_warning(const std::string& text) {
+  const auto rule = std::get<access_rule>(parse_rule(text));
+  const auto strong = rule.rights & (right::disconnect | right::backend);
+  if (strong == 0 || !std::ranges::all_of(rule.conditions, holds_for_all_users)
+      || std::ranges::none_of(rule.patterns, [](const auto& x) { return x.claims.empty(); }))
+    return {};
+  return "--allow \"" + text + "\" gives " + permission_names(strong)
+         + R"( to every user: add a condition that only trusted callers meet, such as "if role=service_role")";
+}
+
 std::variant<access_rule, std::string> parse_rule(std::string_view text) {
+  text = text.substr(0, text.find_last_not_of("\r\n") + 1);
+  if (text.size() > 1 && text.find_first_of("\"'") == 0
+      && text.find(text.front(), 1) == text.size() - 1)
+    return "the quotes around it would be part of the rule: remove them";
   if (std::any_of(text.begin(), text.end(), [](unsigned char c) { return c < 0x20 && c != '\t'; }))
     return "a rule must be one line: use one --allow for each rule";
   for (const std::string_view mark : {"\u00A0", "\u201C", "\u201D", "\u201E"})
@@ -212,6 +381,7 @@ std::variant<access_rule, std::string> parse_rule(std::string_view text) {
   auto why = add_clauses(rule, *words);
   if (why.empty()) why = check_meaning(rule);
   if (!why.empty()) return why;
+  for (auto& pattern : rule.patterns) pattern.shared_paths = shared_claim_paths(rule, pattern);
   return rule;
 }
 
@@ -233,31 +403,22 @@ std::variant<access_rules, std::string> access_rules::parse(const std::vector<st
   return result;
 }
 
-std::string access_rules::apply(grant& rights) const {
+std::string access_rules::apply(grant& rights, std::vector<rule_effect>* effects) const {
   if (rules_.empty()) return {};
-  const bool names_topics = !rights.topics.empty();
-  auto room = max_rule_patterns;
+  claim_scope claims{rights};
+  topic_collector topics;
   for (const auto& rule : rules_) {
-    if (!rule_applies(rule, rights)) continue;
-    for (const auto& pattern : rule.patterns) {
-      auto names = expand_pattern(pattern, rights, room);
-      if (!names)
+    const auto before = topics.all.size();
+    for (const auto& pattern : rule.patterns)
+      if (!lacks_subject(rule, rights) && !topics.add(rule, pattern, claims, pattern.shared_paths))
         return "the rules of --allow give this token more than " + std::to_string(max_rule_patterns)
                + " topics: put fewer values into its claims";
-      room -= names->size();
-      // Only a star of the rule is a wildcard. A star at the end of a claim is text.
-      const bool is_prefix = pattern.texts.back().ends_with('*');
-      for (auto& name : *names) {
-        if (is_prefix || !name.ends_with('*'))
-          rights.topics.emplace_back(std::move(name), rule.rights);
-        else if (name != "*") // `disconnect` for that topic would mean all topics
-          rights.literal_topics.emplace_back(std::move(name), rule.rights);
-      }
-    }
+    if (effects == nullptr) continue;
+    auto& effect = effects->emplace_back(rule_effect{rule.rights});
+    for (const auto& x : std::span{topics.all}.subspan(before)) effect.topics.push_back(x.topic);
+    if (effect.topics.empty()) effect.why_not = why_nothing(rule, rights, claims);
   }
-  // A token without `sub` may use any key, which no rule should allow by accident.
-  rights.guest = !rights.subject && !names_topics && !is_backend(rights)
-                 && !rights.allows("*", right::disconnect);
+  add_topics(rights, std::move(topics.all));
   return {};
 }
 

@@ -21,18 +21,20 @@
 
 namespace rollcall::gateway {
 
-/// Each join and event searches the patterns of its client. A token of 8 KiB has room for about 200
-/// UUIDs, and several rules may use them.
+/// Each join and event searches the patterns of its client. A token of 16 KiB has room for about
+/// 300 UUIDs, and several rules may use them.
 inline constexpr std::size_t max_rule_patterns = 1024;
 
 struct access_rule {
   /// Text and claims alternate: `org:{id}:*` has the texts "org:" and ":*", and the claim "id".
   struct pattern {
     std::vector<std::string> texts{""}, claims{};
+    /// The paths within which this pattern and the conditions read several claims, outermost first.
+    std::vector<std::string> shared_paths{};
   };
   struct condition {
     std::string claim;
-    std::optional<std::string> value; ///< empty: any value but `false`
+    std::optional<std::string> value; ///< empty: any value that does not mean "no"
   };
 
   unsigned rights = 0;
@@ -44,14 +46,29 @@ struct access_rule {
 /// Returns the rule, or what is wrong with it and what to write.
 std::variant<access_rule, std::string> parse_rule(std::string_view text);
 
+/// Returns a warning if a valid rule gives `disconnect` or `backend` to all users; otherwise empty.
+std::string rule_warning(const std::string& text);
+
+/// What one rule gives to one token.
+struct rule_effect {
+  struct topic {
+    std::string name;
+    bool is_prefix = false; ///< the star at the end of the name is a wildcard
+  };
+  unsigned rights = 0;
+  std::vector<topic> topics{};
+  std::string why_not{}; ///< if there are no topics
+};
+
 class access_rules {
 public:
   /// Returns the rules, or what is wrong with the first bad one.
   static std::variant<access_rules, std::string> parse(const std::vector<std::string>& texts);
 
   /// Adds what the rules give to the grant of a verified token. Returns why the token must be
-  /// rejected; empty if it need not.
-  std::string apply(grant&) const;
+  /// rejected; empty if it need not. `effects`, if given, gets one entry for each rule.
+  /// Complexity: about the rules plus the values of their claims, not their product.
+  std::string apply(grant&, std::vector<rule_effect>* effects = nullptr) const;
 
   /// Returns the grant of a client without a token; nothing if no rule admits guests.
   const std::optional<grant>& guest() const noexcept { return guest_; }

@@ -1,6 +1,7 @@
 #include "gateway/auth/sender.hpp"
 
 #include "base/text.hpp"
+#include "gateway/auth/mistakes.hpp"
 #include "gateway/auth/rights.hpp"
 #include "gateway/basics/json_parts.hpp"
 #include "json/read.hpp"
@@ -12,9 +13,18 @@ namespace rollcall::gateway {
 
 namespace {
 
-constexpr event_refusal reserved_event{
-    true, "--backend-event reserves this event for the backend: send it by HTTP, with a token that "
-          "has the permission backend"};
+constexpr event_refusal reserved_event{true, "--backend-event reserves this event for the backend: "
+                                             "choose another name, or let the backend send it"};
+
+/// The libraries pass each reply on as an event named chan_reply_REF.
+constexpr std::string_view gateway_prefixes[] = {"phx_", "presence_", "chan_reply_"};
+/// realtime-js 2.15 looks names up in a plain object, and throws at the last two.
+constexpr std::string_view realtime_gateway_events[] = {
+    "presence", "system",       "postgres_changes", "insert",   "update",
+    "delete",   "access_token", "constructor",      "__proto__"};
+
+/// realtime-js cannot join any other topic.
+bool is_realtime_topic(std::string_view topic) { return topic.starts_with("realtime:"); }
 
 /// realtime-js compares the names of events in lower case, which turns two other letters into
 /// ASCII.
@@ -59,27 +69,25 @@ std::string take_json_string(std::string_view& text) {
   return value == nullptr ? std::string{} : std::string{value->get_string().subview()};
 }
 
-/// Returns true if the JSON text is an object with the field `phx_sender`.
-bool has_sender_field(std::string_view value) {
+/// Returns true if the JSON text is an object with this field.
+bool has_json_field(std::string_view value, std::string_view name) {
   bool found = false;
-  if (value.starts_with('{'))
+  if (value.starts_with('{') && (value.find(name) != value.npos || value.find('\\') != value.npos))
     each_part(value, [&](std::string_view part) {
       part = without_space(part);
-      found = found || (!part.empty() && take_json_string(part) == "phx_sender");
+      found = found || (!part.empty() && take_json_string(part) == name);
     });
   return found;
 }
 
 } // namespace
 
-std::string client_sender(const grant& rights, std::string_view channel_key) {
-  const auto key = rights.subject ? std::string_view{*rights.subject} : channel_key;
-  std::string text = R"({"key":)";
-  if (key.empty())
-    text += "null";
-  else
-    append_json_string(text, key);
-  return text + (rights.guest ? R"(,"guest":true})" : "}");
+bool is_gateway_event(std::string_view topic, std::string_view event, bool from_backend) {
+  if (from_backend) return event.starts_with("phx_") || event.starts_with("presence_");
+  const auto name = fold_event_name(event);
+  return std::ranges::any_of(gateway_prefixes, [&](auto x) { return name.starts_with(x); })
+         || (is_realtime_topic(topic)
+             && std::ranges::any_of(realtime_gateway_events, [&](auto x) { return name == x; }));
 }
 
 void add_sender(std::string& tail, std::string_view sender) {
@@ -88,9 +96,13 @@ void add_sender(std::string& tail, std::string_view sender) {
   tail.append(R"("phx_sender":)").append(sender).append("}]");
 }
 
-std::optional<event_refusal> check_event(const gateway_options& options, std::string_view event,
-                                         std::string_view payload, bool from_backend) {
+std::optional<event_refusal> check_event(const gateway_options& options, std::string_view topic,
+                                         std::string_view event, std::string_view payload,
+                                         bool from_backend) {
   if (!from_backend && is_reserved_event(options, event)) return reserved_event;
+  if (!from_backend && is_realtime_topic(topic) && has_json_field(without_space(payload), "ids"))
+    return event_refusal{false, "realtime-js takes an event with the field ids for a database "
+                                "change: move the field into a nested object"};
   // The events of realtime-js are all named "broadcast", and have their own name in the payload.
   const bool has_inner_name =
       !from_backend && !options.backend_events.empty() && fold_event_name(event) == "broadcast";
@@ -105,7 +117,7 @@ std::optional<event_refusal> check_event(const gateway_options& options, std::st
     auto value = without_space(without_space(part).substr(1)); // after the colon
     // A callback of realtime-js may look for the sender in the inner payload.
     if (options.event_sender
-        && (name == "phx_sender" || (name == "payload" && has_sender_field(value))))
+        && (name == "phx_sender" || (name == "payload" && has_json_field(value, "phx_sender"))))
       refusal = {false, "the gateway sets the field phx_sender: remove it from the payload"};
     if (!has_inner_name || name != "event") return;
     if (value.starts_with('"') && is_reserved_event(options, take_json_string(value)))
@@ -115,6 +127,7 @@ std::optional<event_refusal> check_event(const gateway_options& options, std::st
 }
 
 std::string_view check_backend_event(std::string_view name) {
+  if (const auto why = name_mistake(name); !why.empty()) return why;
   const auto is_plain = [](char c) { return c > ' ' && c < 0x7f && c != ','; };
   if (name.empty() || !std::all_of(name.begin(), name.end(), is_plain))
     return "give one name of ASCII characters, without spaces or commas";

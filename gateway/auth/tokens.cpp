@@ -12,7 +12,6 @@ namespace rollcall::gateway {
 
 namespace {
 
-constexpr std::size_t max_token_bytes = 8192;
 constexpr std::size_t max_file_bytes = 256 * 1024;
 /// By how much the clock of the issuer may be ahead of ours.
 constexpr std::chrono::seconds clock_leeway{60};
@@ -102,7 +101,8 @@ std::string tokens::sign(std::string_view claims) const {
   return text + '.' + encode_base64url(keys_.sign(text));
 }
 
-std::string tokens::check_signature(std::string_view token, const published_keys* published) const {
+std::optional<admission> tokens::check_signature(std::string_view token,
+                                                 published_keys* published) const {
   const auto [algorithm, key_id] = read_token_header(token.substr(0, token.find('.')));
   const auto text = token.substr(0, token.rfind('.'));
   const auto signature = decode_base64(token.substr(text.size() + 1)).value_or("");
@@ -113,25 +113,32 @@ std::string tokens::check_signature(std::string_view token, const published_keys
     return by_secret ? "the token's signature is invalid: sign it with the secret in --jwt-secret-file"
                      : "the token's signature is invalid: add the signer's public key to --jwt-key-file";
   }
-  if (published->keys.verify(algorithm, text, signature)) return {};
-  if (published->keys.has_key_id(key_id))
+  if (published->keys().verify(algorithm, text, signature)) return {};
+  if (published->keys().has_key_id(key_id))
     return "the token's signature is invalid: get a new token from the identity provider";
-  published->on_unknown_key();
-  return "the token is signed by a key that the gateway does not know: get a new token or try again "
-         "in a few seconds, and check --jwt-key-url if this persists";
+  if (published->on_unknown_key(key_id, text)) return awaits_keys{};
+  return "the token is signed by a key that the gateway does not know, because the provider does "
+         "not publish it: get a new token, and check --jwt-key-url if this persists";
 }
 
-std::variant<grant, std::string> tokens::check(std::string_view token, std::chrono::seconds now,
-                                               const published_keys* published) const {
+admission tokens::check(std::string_view token, std::chrono::seconds now, published_keys* published,
+                        foreign_topics foreign) const {
   if (token.empty()) return "a token is needed: pass it as authToken, or in the token parameter";
-  if (token.size() > max_token_bytes) return "the token is too long";
+  if (token.size() > max_token_bytes)
+    return "the token is too long: it has " + std::to_string(token.size()) + " bytes and may have "
+           + std::to_string(max_token_bytes) + ", so leave out claims that no rule uses";
   const auto header_end = token.find('.');
   const auto claims_end = token.rfind('.');
   if (header_end == claims_end) return "the token is not a JWT: it must have three parts, separated by dots";
-  if (auto why = check_signature(token, published); !why.empty()) return why;
+  if (auto why = check_signature(token, published)) return *std::move(why);
   const auto claims = decode_base64(token.substr(header_end + 1, claims_end - header_end - 1));
   if (!claims) return "the claims of the token are not in base64url";
-  auto read = read_claims(*claims);
+  return check_claims(*claims, now, foreign);
+}
+
+admission tokens::check_claims(std::string_view claims, std::chrono::seconds now,
+                               foreign_topics foreign) const {
+  auto read = read_claims(claims, foreign);
   if (auto* rights = std::get_if<grant>(&read)) {
     if (rights->not_before && now + clock_leeway < *rights->not_before)
       return "the token is not valid yet: compare the clocks of its issuer and of this gateway";
@@ -147,8 +154,9 @@ std::variant<grant, std::string> tokens::check(std::string_view token, std::chro
       return given.empty() ? "the token has no aud claim: add one that matches --jwt-audience"
                            : "the token is for \"" + given.front()
                                  + "\", which is not in --jwt-audience";
+    return std::move(*rights);
   }
-  return read;
+  return std::get<std::string>(std::move(read));
 }
 
 } // namespace rollcall::gateway

@@ -3,6 +3,7 @@
 // Thread-safety: any thread, after loading.
 #pragma once
 
+#include "gateway/auth/published_keys.hpp"
 #include "gateway/auth/rights.hpp"
 #include "gateway/auth/signing_keys.hpp"
 #include "rollcall/options.hpp"
@@ -16,11 +17,8 @@
 
 namespace rollcall::gateway {
 
-/// The keys of `jwt_key_url`, which change independently of the files.
-struct published_keys {
-  const signing_keys& keys;
-  std::function<void()> on_unknown_key; ///< a token may be signed by a newer key
-};
+/// Room for the 200 group IDs that Entra ID puts into a token.
+inline constexpr std::size_t max_token_bytes = std::size_t{16} * 1024;
 
 class tokens {
 public:
@@ -34,14 +32,17 @@ public:
 
   /// Returns the rights of a token, or why it is invalid. The algorithm must match the
   /// configured key: a public key is never used as a secret.
-  std::variant<grant, std::string> check(std::string_view token, std::chrono::seconds since_1970,
-                                         const published_keys* = nullptr) const;
+  admission check(std::string_view token, std::chrono::seconds since_1970,
+                  published_keys* = nullptr, foreign_topics = foreign_topics::reject) const;
+  /// The same for claims, as JSON text, whose signature is taken for granted.
+  admission check_claims(std::string_view claims, std::chrono::seconds since_1970,
+                         foreign_topics) const;
   /// Returns a token with these claims, which are JSON text. Requires a secret.
   std::string sign(std::string_view claims) const;
 
 private:
-  /// Returns why the signature is not accepted; empty if it is.
-  std::string check_signature(std::string_view token, const published_keys*) const;
+  /// Returns why the signature is not accepted; nothing if it is.
+  std::optional<admission> check_signature(std::string_view token, published_keys*) const;
 
   signing_keys keys_;
   std::vector<std::string> audiences_, issuers_;

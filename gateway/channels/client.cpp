@@ -26,23 +26,25 @@ void reply(actions& out, const frame& to, bool ok, std::string_view response) {
   out.push_back(send_text{encode_reply(to.join_ref, to.ref, to.topic, ok, response)});
 }
 
-constexpr std::string_view other_key = "the key must equal the token's sub claim";
-constexpr std::string_view key_of_guest =
-    "a guest cannot choose its key: omit the key, or send a token that has the claim sub";
+/// Each check costs a signature, and the keys take up to ten seconds.
+constexpr std::chrono::milliseconds token_check_interval{500};
 constexpr std::string_view join_limit = "--join-rate", event_limit = "--update-rate";
-
-/// `joins`: the permission is missing for a join, which could do without a presence.
-std::string missing(const grant& in, right x, std::string_view topic, bool joins = false) {
-  auto text = missing_permission_text(in, x, topic);
-  if (joins && x == right::track) text += "; to listen without a presence, join with {track:false}";
-  return text;
-}
 
 void refuse(actions& out, const frame& to, std::string_view why, refused::what counted,
             std::string_view message = {}) {
   out.push_back(
       refused{counted, std::string{counted == refused::what::unauthorized ? message : ""}});
   reply(out, to, false, message.empty() ? reason(why) : reason(why, message));
+}
+
+/// Returns a frame without a payload, to which a reply can be sent later.
+frame reply_address(std::string join_ref, std::string ref, std::string topic, std::string event) {
+  frame to;
+  to.join_ref = std::move(join_ref);
+  to.ref = std::move(ref);
+  to.topic = std::move(topic);
+  to.event = std::move(event);
+  return to;
 }
 
 void refuse_frame(actions& out, const bad_frame& x, std::string_view code) {
@@ -114,12 +116,27 @@ client::client(const client_limits& limits, grant rights, std::function<std::str
       setup_(std::move(setup)),
       joins_(limits.join_rate),
       updates_(limits.update_rate) {
-  name_guest(grant_);
+  guest_key_ = guest_key_for(grant_);
 }
 
-void client::name_guest(grant& rights) const {
-  if (!rights.guest || rights.subject) return;
-  rights.subject = grant_.guest && grant_.subject ? *grant_.subject : "guest:" + random_key_();
+std::string client::guest_key_for(const grant& rights) const {
+  if (!needs_guest_key(rights)) return {};
+  return guest_key_.empty() ? "guest:" + random_key_() : guest_key_;
+}
+
+access_request client::wanted(access_to what, std::string_view topic, const channel* in,
+                              std::string_view key) const noexcept {
+  return {what, topic, key, false, way_in::socket, guest_key_, in != nullptr && in->admitted};
+}
+
+access_decision client::require(const access_request& x, const frame& f, actions& out) const {
+  const auto decided = decide(grant_, x);
+  if (decided) return decided;
+  auto text = denial_text(grant_, x, decided.why);
+  if (f.event == "phx_join" && x.what == access_to::track)
+    text += "; to listen without a presence, join with {track:false}";
+  refuse(out, f, "unauthorized", refused::what::unauthorized, text);
+  return decided;
 }
 
 meta client::vouched(meta data) const {
@@ -214,9 +231,8 @@ void client::handle(frame& f, channel_map::iterator found, instant now, actions&
     update(f, payload_as_meta(f), known, now, out);
   } else if (f.event == "presence_list") {
     list(f, known, now, out);
-  } else if (f.event.starts_with("phx_") || f.event.starts_with("presence_")) {
-    // Clients take messages of these names for those of the gateway.
-    reply(out, f, false, reason("unknown_event"));
+  } else if (is_gateway_event(f.topic, f.event, false)) {
+    reply(out, f, false, reason("unknown_event", gateway_event_text));
   } else {
     say(f, known, now, out);
   }
@@ -262,9 +278,13 @@ void client::join(frame& f, instant now, actions& out) {
     track = false;
     if (const auto& why = fresh.realtime->wrong; !why.empty())
       return refuse(out, f, "bad_payload", refused::what::payload, why);
-    if (const auto& token = fresh.realtime->access_token; !token.empty())
-      if (const auto why = renew(token, true, out); !why.empty())
-        return refuse(out, f, "unauthorized", refused::what::unauthorized, why);
+    if (const auto& token = fresh.realtime->access_token; !token.empty()) {
+      const auto before = token_;
+      const auto [why, undecided] = renew(token, true, out);
+      if (undecided) return reply(out, f, false, reason("unavailable", why)); // it joins again
+      if (!why.empty()) return refuse(out, f, "unauthorized", refused::what::unauthorized, why);
+      if (token_ != before) drop_pending_token(out);
+    }
     if (fresh.realtime->replay)
       return refuse(out, f, "unsupported", refused::what::payload, nothing_is_stored);
     if (fresh.realtime->is_private && setup_.options != nullptr)
@@ -272,10 +292,8 @@ void client::join(frame& f, instant now, actions& out) {
         return refuse(out, f, "unauthorized", refused::what::unauthorized, why);
     fresh.key = fresh.realtime->key;
   }
-  const auto needed = track ? right::track : right::read;
-  if (!setup_.asks_joins && !grant_.allows(f.topic, needed))
-    return refuse(out, f, "unauthorized", refused::what::unauthorized,
-                  missing(grant_, needed, f.topic, true));
+  const auto needed = track ? access_to::track : access_to::read;
+  if (!setup_.asks_joins && !require(wanted(needed, f.topic, nullptr), f, out)) return;
   if (track) {
     if (const auto* x = member(*payload, "key"); x != nullptr && !x->is_null()) {
       if (!x->is_string() || x->get_string().empty()) return wrong("bad_key");
@@ -291,12 +309,13 @@ void client::join(frame& f, instant now, actions& out) {
     if (!fresh.data.valid()) return wrong(to_string(fresh.data.why()));
   }
   fresh.default_key = fresh.key.empty();
-  if (track || fresh.realtime)
-    if (const auto why = choose_key(fresh.key); !why.empty())
-      return why == "unauthorized"
-                 ? refuse(out, f, why, refused::what::unauthorized,
-                          grant_.guest ? key_of_guest : other_key)
-                 : refuse(out, f, why, refused::what::payload);
+  if (fresh.key.size() > sizes.max_key_bytes) return wrong("too_large");
+  const auto as = require(wanted(access_to::use_key, f.topic, nullptr, fresh.key), f, out);
+  if (!as) return;
+  if ((track || fresh.realtime) && fresh.default_key) {
+    if (as.key.size() > sizes.max_key_bytes) return wrong("too_large");
+    fresh.key = as.role == caller_role::service ? random_key_() : std::string{as.key};
+  }
   request what{f.topic, {}, {}, fresh.key, grant_.claims};
   if (setup_.asks_joins) {
     auto read = to_meta(parsed);
@@ -311,35 +330,27 @@ void client::join(frame& f, instant now, actions& out) {
   x.track_ref = f.ref;
   x.events = token_bucket{limits_.update_rate};
   x.default_key = fresh.default_key;
-  x.anonymous = fresh.default_key && (!grant_.subject || grant_.guest);
+  x.anonymous = fresh.default_key && as.role != caller_role::user;
   const auto at = channels_.emplace(f.topic, std::move(x)).first;
   if (!setup_.asks_joins) return admit(at, fresh, now, out);
   at->second.waiting = std::make_unique<entry>(std::move(fresh));
   ask(f.topic, at->second, 0, std::move(what), now, out);
 }
 
-std::string_view client::choose_key(std::string& key) const {
-  if (key.empty()) key = grant_.subject ? *grant_.subject : random_key_();
-  if (key.size() > limits{}.max_key_bytes) return "too_large";
-  return grant_.subject && key != *grant_.subject ? "unauthorized" : std::string_view{};
-}
-
-bool client::allows(const std::string& topic, const channel& x, right what) const noexcept {
-  return x.admitted || grant_.allows(topic, what);
+bool client::allows(const std::string& topic, const channel& x, access_to what) const noexcept {
+  return static_cast<bool>(decide(grant_, wanted(what, topic, &x)));
 }
 
 void client::admit(channel_map::iterator which, entry& fresh, instant now, actions& out) {
   const auto& topic = which->first;
   auto& x = which->second;
   const bool track = !fresh.realtime && !fresh.key.empty();
-  const auto needed = track ? right::track : right::read;
-  if (!allows(topic, x, needed)) {
-    out.push_back(refused{refused::what::unauthorized, std::string{missing(grant_, needed, topic, true)}});
-    out.push_back(send_text{encode_reply(x.join_ref, x.track_ref, topic, false,
-                                         reason("unauthorized", missing(grant_, needed, topic, true)))});
+  // The token may have changed while the application decided.
+  const auto to = reply_address(x.join_ref, x.track_ref, topic, "phx_join");
+  if (!require(wanted(track ? access_to::track : access_to::read, topic, &x), to, out)
+      || !require(wanted(access_to::use_key, topic, &x, fresh.key), to, out))
     return drop(which, out);
-  }
-  x.listens = allows(topic, x, right::read);
+  x.listens = allows(topic, x, access_to::read);
   if (track) {
     x.key = std::move(fresh.key);
     out.push_back(start_tracking{x.id, topic, x.key, std::move(fresh.data)});
@@ -400,7 +411,7 @@ actions client::answered(channel_id id, std::uint64_t number, const answer::outc
     return out;
   }
   if (how.what == kind::ok) {
-    x.admitted = grant::all().allows(topic, right::track); // some topics are for nodes only
+    x.admitted = !is_reserved_topic(topic);
     static constexpr std::string_view tracked[] = {"key", "ref"}, realtime[] = {"postgres_changes"};
     std::span<const std::string_view> own;
     if (fresh->realtime)
@@ -413,13 +424,13 @@ actions client::answered(channel_id id, std::uint64_t number, const answer::outc
   return out;
 }
 
-void client::conclude(const std::string& topic, const channel& x, question& q, actions& out) {
+void client::conclude(const std::string& topic, channel& x, question& q, actions& out) {
   using kind = answer::outcome::kind;
   auto& how = *q.answered;
   std::string response = "{}";
   if (how.what == kind::passed) {
-    if (allows(topic, x, right::broadcast))
-      out.push_back(broadcast{x.id, topic, std::move(q.tail), x.to_sender || limits_.echo_events});
+    if (const auto as = decide(grant_, wanted(access_to::broadcast, topic, &x)))
+      send_event(topic, x, as, std::move(q.tail), out);
     else
       how = {kind::refused, {}, "unauthorized", {}};
   } else if (!how.response.valid()) {
@@ -435,45 +446,75 @@ void client::conclude(const std::string& topic, const channel& x, question& q, a
 // -- tokens
 
 void client::take_token(frame& f, const channel& x, instant now, actions& out) {
-  const bool realtime = x.speaks == dialect::realtime;
   const auto payload = f.parse_payload();
   const auto* given = payload.is_object() ? member(payload.get_object(), f.event) : nullptr;
   const auto token = given != nullptr && given->is_string() ? string_of(*given) : std::string{};
   // A signature takes time. realtime-js sends the same token on each of its channels.
-  if (std::hash<std::string>{}(token) != token_ && !take(joins_, join_limit, f, now, out)) return;
-  const auto why = token.empty() ? std::string{R"(the payload must be {"access_token": TOKEN})"}
-                                 : renew(token, realtime, out);
-  if (why.empty()) return reply(out, f, true, "{}");
-  refuse(out, f, "unauthorized", refused::what::unauthorized, why);
+  const bool repeated = pending_ && pending_->token == token;
+  if (!repeated && std::hash<std::string>{}(token) != token_ && !take(joins_, join_limit, f, now, out))
+    return;
+  if (repeated && pending_->requests.size() >= limits_.max_channels)
+    return reply(out, f, false, reason("unavailable", awaits_keys::text));
+  if (!repeated) {
+    drop_pending_token(out);
+    pending_ = std::make_unique<pending_token>();
+    pending_->token = token;
+  }
+  if (x.speaks == dialect::realtime) pending_->may_switch = true;
+  pending_->requests.push_back(reply_address(f.join_ref, f.ref, f.topic, f.event));
+  if (!repeated) check_pending_token(now, out);
+}
+
+void client::check_pending_token(instant now, actions& out) {
+  const auto [why, undecided] = pending_->token.empty()
+                                    ? renewal{R"(the payload must be {"access_token": TOKEN})"}
+                                    : renew(pending_->token, pending_->may_switch, out);
+  pending_->next_check = now + token_check_interval;
+  if (undecided) return;
+  const auto decided = std::exchange(pending_, nullptr);
+  for (const auto& f : decided->requests) {
+    if (why.empty())
+      reply(out, f, true, "{}");
+    else
+      refuse(out, f, "unauthorized", refused::what::unauthorized, why);
+  }
   // realtime-js ignores that reply. Its former user must not stay signed in.
-  if (realtime && setup_.check) sign_out(why, out);
+  if (!why.empty() && decided->may_switch && setup_.check) sign_out(why, out);
+}
+
+void client::drop_pending_token(actions& out) {
+  if (const auto dropped = std::exchange(pending_, nullptr))
+    for (const auto& f : dropped->requests) out.push_back(replaced_reply(f.join_ref, f.ref, f.topic));
 }
 
 void client::sign_out(std::string_view why, actions& out) {
   grant none;
   none.expires = grant_.expires;
   grant_ = std::move(none);
+  guest_key_.clear();
   token_ = 0;
   while (!channels_.empty()) fail(channels_.begin(), "unauthorized", why, out);
 }
 
-std::string client::renew(const std::string& token, bool may_switch, actions& out) {
+client::renewal client::renew(const std::string& token, bool may_switch, actions& out) {
   const auto hash = std::hash<std::string>{}(token);
   if (!setup_.check || hash == token_) return {};
   auto checked = setup_.check(token);
-  if (auto* why = std::get_if<std::string>(&checked)) return std::move(*why);
+  if (auto* why = std::get_if<std::string>(&checked)) return {std::move(*why)};
+  if (std::holds_alternative<awaits_keys>(checked)) return {std::string{awaits_keys::text}, true};
   auto& fresh = std::get<grant>(checked);
-  name_guest(fresh);
-  const auto foreign = [](const grant& rights, const std::string& key) {
-    return rights.subject && !key.empty() && key != *rights.subject;
-  };
+  auto guest_key = guest_key_for(fresh);
   if (!may_switch)
-    for (const auto& [topic, x] : channels_)
-      if (foreign(fresh, x.key.empty() ? x.later_key : x.key))
-        return "the token is for a different key than the one this connection uses: connect again";
+    for (const auto& [topic, x] : channels_) {
+      auto same_key = wanted(access_to::use_key, topic, &x, x.key.empty() ? x.later_key : x.key);
+      same_key.guest_key = guest_key;
+      if (!decide(fresh, same_key))
+        return {"the token is for a different key than the one this connection uses: connect again"};
+    }
   const bool other_user =
       may_switch && !grant_.guest && grant_.subject && grant_.subject != fresh.subject;
   grant_ = std::move(fresh);
+  guest_key_ = std::move(guest_key);
   token_ = hash;
   out.push_back(renewed{});
   for (auto next = channels_.begin(); next != channels_.end();) {
@@ -482,25 +523,27 @@ std::string client::renew(const std::string& token, bool may_switch, actions& ou
     x.sender.clear();
     const bool by_token = !x.admitted && !x.waiting;
     if (by_token
-        && ((x.listens && !grant_.allows(topic, right::read))
-            || (!x.key.empty() && !grant_.allows(topic, right::track)))) {
+        && ((x.listens && !allows(topic, x, access_to::read))
+            || (!x.key.empty() && !allows(topic, x, access_to::track)))) {
       const auto text = close_text(topic, x.join_ref);
       drop(at, out);
       out.push_back(send_text{text});
       continue;
     }
-    const bool keeps_key = x.waiting ? !foreign(grant_, x.waiting->key)
-                                     : !foreign(grant_, x.key)
-                                           && (x.default_key || !foreign(grant_, x.later_key));
+    const auto use = [&](const std::string& key) {
+      return decide(grant_, wanted(access_to::use_key, at->first, &at->second, key));
+    };
+    const bool keeps_key = x.waiting ? static_cast<bool>(use(x.waiting->key))
+                                     : use(x.key) && (x.default_key || use(x.later_key));
     if (other_user || (may_switch && !keeps_key)) {
       fail(at, "user_changed", "the token is for another user: join again", out);
       continue;
     }
-    if (x.default_key && foreign(grant_, x.later_key)) { // a guest who is not tracked signs in
-      x.later_key = grant_.subject.value_or("");
-      x.anonymous = grant_.guest;
+    if (const auto as = use(x.later_key); !as) { // a guest who is not tracked signs in
+      x.later_key = as.key;
+      x.anonymous = as.role == caller_role::guest;
     }
-    if (by_token && !x.listens && grant_.allows(topic, right::read)) {
+    if (by_token && !x.listens && allows(topic, x, access_to::read)) {
       x.listens = true;
       if (x.state != phase::joining) out.push_back(start_listening{x.id, topic, x.join_ref});
     }
@@ -551,9 +594,7 @@ void client::change_presence(frame& f, channel& x, instant now, actions& out) {
   auto read = data == nullptr ? meta{} : to_meta(*data);
   if (!x.key.empty()) return update(f, std::move(read), x, now, out);
   if (!take(joins_, join_limit, f, now, out)) return;
-  if (!allows(f.topic, x, right::track))
-    return refuse(out, f, "unauthorized", refused::what::unauthorized,
-                  missing(grant_, right::track, f.topic));
+  if (!require(wanted(access_to::track, f.topic, &x, x.later_key), f, out)) return;
   if (const auto* why = std::get_if<std::string>(&read))
     return refuse(out, f, "bad_meta", refused::what::payload, *why);
   auto fresh = vouched(std::get<meta>(std::move(read)));
@@ -642,11 +683,13 @@ std::optional<instant> client::wake_time() const {
   if (!updating_.empty()) when = updates_.next();
   if (!deadlines_.empty() && (!when || deadlines_.front().until < *when))
     when = deadlines_.front().until;
+  if (pending_ && (!when || pending_->next_check < *when)) when = pending_->next_check;
   return when;
 }
 
 actions client::wake(instant now) {
   actions out;
+  if (pending_ && pending_->next_check <= now) check_pending_token(now, out);
   const auto late = std::find_if(deadlines_.begin(), deadlines_.end(),
                                  [&](const deadline& x) { return x.until > now; });
   const std::vector<deadline> due(deadlines_.begin(), late);
@@ -698,7 +741,7 @@ bool client::may_send(const frame& f, const channel& x, actions& out) const {
     return false;
   }
   if (setup_.options == nullptr) return true;
-  const auto why = check_event(*setup_.options, f.event, f.payload_text, false);
+  const auto why = check_event(*setup_.options, f.topic, f.event, f.payload_text, false);
   if (!why) return true;
   if (why->unauthorized)
     refuse(out, f, "unauthorized", refused::what::unauthorized, why->message);
@@ -707,11 +750,20 @@ bool client::may_send(const frame& f, const channel& x, actions& out) const {
   return false;
 }
 
+void client::send_event(const std::string& topic, channel& x, const access_decision& as,
+                        std::string tail, actions& out) const {
+  if (setup_.options != nullptr && setup_.options->event_sender) {
+    if (x.sender.empty()) x.sender = sender_json(as, x.key.empty() ? x.later_key : x.key);
+    add_sender(tail, x.sender);
+  }
+  out.push_back(broadcast{x.id, topic, std::move(tail), x.to_sender || limits_.echo_events});
+}
+
 void client::say(frame& f, channel& x, instant now, actions& out) {
   if (!take(x.events, event_limit, f, now, out)) return;
-  if (!setup_.asks_events && !allows(f.topic, x, right::broadcast))
-    return refuse(out, f, "unauthorized", refused::what::unauthorized,
-                  missing(grant_, right::broadcast, f.topic));
+  access_decision as; // `conclude` asks if the application passes the event on
+  if (!setup_.asks_events) as = require(wanted(access_to::broadcast, f.topic, &x), f, out);
+  if (!setup_.asks_events && !as) return;
   if (!without_space(f.payload_text).starts_with('{'))
     return refuse(out, f, "bad_payload", refused::what::payload);
   if (!may_send(f, x, out)) return;
@@ -719,13 +771,8 @@ void client::say(frame& f, channel& x, instant now, actions& out) {
     return reply(out, f, false,
                  R"({"reason":"overloaded","message":"the event was not sent: send fewer"})");
   auto tail = encode_tail(f.topic, f.event, f.payload_text);
-  if (setup_.options != nullptr && setup_.options->event_sender) {
-    if (x.sender.empty()) x.sender = client_sender(grant_, x.key.empty() ? x.later_key : x.key);
-    add_sender(tail, x.sender);
-  }
   if (!setup_.asks_events) {
-    out.push_back(
-        broadcast{x.id, f.topic, std::move(tail), x.to_sender || limits_.echo_events});
+    send_event(f.topic, x, as, std::move(tail), out);
     return reply(out, f, true, "{}");
   }
   if (x.questions.size() >= most_questions)
@@ -747,22 +794,20 @@ void client::say(frame& f, channel& x, instant now, actions& out) {
 void client::list(frame& f, channel& x, instant now, actions& out) {
   if (!take(x.events, event_limit, f, now, out)) return;
   const auto wrong = [&] { refuse(out, f, "bad_payload", refused::what::payload); };
-  if (!x.listens)
-    return refuse(out, f, "unauthorized", refused::what::unauthorized,
-                  missing(grant_, right::read, f.topic));
+  if (!require(wanted(access_to::read, f.topic, &x), f, out)) return;
   const auto parsed = f.parse_payload();
   const auto* payload = parsed.if_object();
   if (payload == nullptr) return wrong();
-  list_page wanted{f.topic, f.join_ref, f.ref, {}, 100};
+  list_page page{f.topic, f.join_ref, f.ref, {}, 100};
   if (const auto* after = member(*payload, "after")) {
     if (!after->is_string()) return wrong();
-    wanted.after = string_of(*after);
+    page.after = string_of(*after);
   }
   if (const auto* limit = member(*payload, "limit")) {
     if (!limit->is_int64() || limit->get_int64() < 1) return wrong();
-    wanted.limit = std::min(static_cast<std::size_t>(limit->get_int64()), most_keys_of_a_page);
+    page.limit = std::min(static_cast<std::size_t>(limit->get_int64()), most_keys_of_a_page);
   }
-  out.push_back(std::move(wanted));
+  out.push_back(std::move(page));
 }
 
 std::vector<std::pair<std::string, std::string>> client::presences() const {
@@ -773,13 +818,13 @@ std::vector<std::pair<std::string, std::string>> client::presences() const {
 }
 
 bool client::uses(std::string_view key) const {
-  if (grant_.subject && *grant_.subject == key) return true;
+  if (grant_.subject == key || (!key.empty() && guest_key_ == key)) return true;
   return std::any_of(channels_.begin(), channels_.end(),
                      [&](const auto& one) { return uses(one.second, key); });
 }
 
 bool client::uses(const channel& x, std::string_view key) const {
-  return grant_.subject == key || x.key == key || x.later_key == key
+  return grant_.subject == key || guest_key_ == key || x.key == key || x.later_key == key
          || (x.waiting && x.waiting->key == key);
 }
 
@@ -810,6 +855,7 @@ actions client::ended() {
     if (x.listens && x.state != phase::joining) out.push_back(stop_listening{x.id, topic});
   channels_.clear();
   updating_.clear();
+  pending_.reset();
   deadlines_.clear();
   return out;
 }

@@ -8,7 +8,7 @@
 // `start_tracking` than `stop_tracking`.
 #pragma once
 
-#include "gateway/auth/rights.hpp"
+#include "gateway/auth/authorizer.hpp"
 #include "gateway/basics/token_bucket.hpp"
 #include "gateway/basics/tracker_answer.hpp"
 #include "gateway/channels/frame.hpp"
@@ -119,7 +119,7 @@ struct client_setup {
   serializer form = serializer::v2;
   /// Returns the rights of a token that comes later, or why it is refused. Empty: tokens change
   /// nothing.
-  std::function<std::variant<grant, std::string>(const std::string& token)> check{};
+  std::function<admission(const std::string& token)> check{};
   bool asks_joins = false, asks_events = false; ///< the application decides
   std::chrono::milliseconds answer_timeout{10'000};
   event_gate* gate = nullptr; ///< null: every event is admitted
@@ -237,6 +237,17 @@ private:
     channel_id channel = 0;
     std::uint64_t number = 0;
   };
+  /// A token whose key has not arrived. The previous token stays in force meanwhile.
+  struct pending_token {
+    std::string token;
+    bool may_switch = false;
+    instant next_check;
+    std::vector<frame> requests; ///< they wait for a reply, and have no payload
+  };
+  struct renewal {
+    std::string why{}; ///< empty: the token is in force
+    bool undecided = false;
+  };
   using channel_map = std::map<std::string, channel, std::less<>>;
 
   static actions refused_frame(std::variant<frame, bad_frame>, std::string_view code,
@@ -246,23 +257,31 @@ private:
   void handle(frame&, channel_map::iterator, instant now, actions&);
   void join(frame&, instant now, actions&);
   void admit(channel_map::iterator, entry&, instant now, actions&);
-  /// Returns what is wrong with the key, or the rights; empty if nothing.
-  std::string_view choose_key(std::string& key) const;
-  /// Gives a guest its random key as subject, so that it can use no other.
-  void name_guest(grant&) const;
+  /// Returns the question for the authorizer. The channel is null before it exists.
+  access_request wanted(access_to, std::string_view topic, const channel*,
+                        std::string_view key = {}) const noexcept;
+  /// Asks the authorizer, and replies if it denies the request.
+  access_decision require(const access_request&, const frame&, actions&) const;
+  /// Returns the key that this connection has as a guest with that grant; empty if it needs none.
+  std::string guest_key_for(const grant&) const;
+  void send_event(const std::string& topic, channel&, const access_decision&, std::string tail,
+                  actions&) const;
   /// Returns a meta of the client with the claims of `meta_claims`.
   meta vouched(meta) const;
   /// Returns false, and replies, if the options do not let a client send this event.
   bool may_send(const frame&, const channel&, actions&) const;
-  bool allows(const std::string& topic, const channel&, right) const noexcept;
+  bool allows(const std::string& topic, const channel&, access_to) const noexcept;
   void ask(const std::string& topic, const channel&, std::uint64_t number, request, instant now,
            actions&);
-  void conclude(const std::string& topic, const channel&, question&, actions&);
+  void conclude(const std::string& topic, channel&, question&, actions&);
   void change_presence(frame&, channel&, instant now, actions&);
   /// Takes the rights of a later token. Returns why it is refused.
   /// `may_switch`: the token may be of another user, whose channels then replace the present ones.
-  std::string renew(const std::string& token, bool may_switch, actions&);
+  renewal renew(const std::string& token, bool may_switch, actions&);
   void take_token(frame&, const channel&, instant now, actions&);
+  void check_pending_token(instant now, actions&);
+  /// A newer token has come, so the pending one must never take effect.
+  void drop_pending_token(actions&);
   /// Ends all channels and drops all rights, because the user has signed out.
   void sign_out(std::string_view why, actions&);
   void fail(channel_map::iterator, std::string_view code, std::string_view message, actions&);
@@ -282,6 +301,8 @@ private:
   grant grant_;
   std::function<std::string()> random_key_;
   const client_setup setup_;
+  std::string guest_key_;
+  std::unique_ptr<pending_token> pending_;
   std::size_t token_ = 0; // hash of the last one that came in a message
   token_bucket joins_, updates_;
   channel_map channels_; // by topic

@@ -14,8 +14,7 @@ std::variant<backend_event, problem> read_event(const gateway_options& options,
                                                 std::string_view sender) {
   if (topic.empty() || topic.size() > limits{}.max_topic_bytes)
     return problem{errc::bad_topic, "the topic must have 1 to 1024 bytes"};
-  if (event.empty() || event.size() > max_event_bytes || event.starts_with("phx_")
-      || event.starts_with("presence_"))
+  if (event.empty() || event.size() > max_event_bytes || is_gateway_event(topic, event, true))
     return problem{errc::bad_option,
                    "the event name must have 1 to 128 bytes, and must not start with the reserved "
                    "prefixes phx_ or presence_"};
@@ -26,7 +25,7 @@ std::variant<backend_event, problem> read_event(const gateway_options& options,
     return problem{errc::bad_frame, "the payload is not JSON: " + *why};
   if (!std::get<boost::json::value>(read).is_object())
     return problem{errc::bad_frame, "the payload must be a JSON object"};
-  if (const auto why = check_event(options, event, payload, true))
+  if (const auto why = check_event(options, topic, event, payload, true))
     return problem{errc::bad_frame, std::string{why->message}};
   backend_event result{topic, encode_tail(topic, event, payload)};
   if (options.event_sender) add_sender(result.tail, sender);

@@ -2,25 +2,10 @@
 
 #include "gateway/auth/missing_permission.hpp"
 
-#include <algorithm>
-#include <string_view>
 #include <utility>
 #include <vector>
 
 namespace rollcall::gateway {
-
-namespace {
-
-bool may_read_prefix(const grant& rights, std::string_view start) {
-  return rights.everything
-         || std::any_of(rights.topics.begin(), rights.topics.end(), [&](const auto& entry) {
-              const auto& [pattern, allowed] = entry;
-              return (allowed & static_cast<unsigned>(right::read)) != 0 && pattern.ends_with('*')
-                     && matches(pattern, start);
-            });
-}
-
-} // namespace
 
 std::variant<follow_request, http_reply> read_follow_request(const url& target, const grant& rights,
                                                              std::string address) {
@@ -40,10 +25,10 @@ std::variant<follow_request, http_reply> read_follow_request(const url& target, 
   // Permissions are written as "room:*". As a prefix that would match nothing, and never say so.
   if (topics.is_prefix && topics.text.ends_with('*'))
     return error_reply(400, "bad_topic", "a prefix is not a pattern: remove the * at its end");
-  if (topics.is_prefix ? !may_read_prefix(rights, topics.text)
-                       : !rights.allows(topics.text, right::read))
-    return missing_permission(rights, right::read, topics.text + (topics.is_prefix ? "*" : ""));
-  const bool backend = is_backend(rights) || (!rights.guest && !rights.subject);
+  const access_request wanted{access_to::read, topics.text, {}, topics.is_prefix};
+  if (auto denied = missing_permission(rights, wanted)) return *std::move(denied);
+  const auto role = decide(rights, wanted).role;
+  const bool backend = role == caller_role::backend || role == caller_role::service;
   return follow_request{std::move(topics), rights.subject, std::move(address), rights.expires,
                         backend};
 }

@@ -195,8 +195,7 @@ void lease_desk::create(const std::string& topic, std::string_view body, const g
   if (auto* wrong = std::get_if<http_reply>(&read)) return to(*wrong);
   const auto& x = std::get<lease_fields>(read);
   const auto key = x.key ? *x.key : rights.subject ? *rights.subject : context_.env.random_hex(16);
-  if (rights.subject && key != *rights.subject)
-    return to(error_reply(403, "unauthorized", "the key must equal the token's sub claim"));
+  if (auto denied = missing_permission(rights, {access_to::track, topic, key})) return to(*denied);
   if (!x.ttl) return to(error_reply(400, "bad_ttl", R"(ttl is missing: give one, such as "10s")"));
   if (context_.stopping)
     return to(error_reply(503, "shutting_down", "the gateway is stopping: try again"));
@@ -246,7 +245,7 @@ void lease_desk::serve(const request& r, const local_result& done) {
                                                                        const tracker_answer& a) {
     if (a.code == errc::no_such_lease) return done(std::nullopt);
     if (!a.error.empty()) return; // the tracker is restarting: the next round asks again
-    if (r.rights.subject && *r.rights.subject != x.key) return done(no_such_lease());
+    if (!decide(r.rights, {access_to::use_lease, x.topic, x.key})) return done(no_such_lease());
     if (const auto now = records_.find(r.name); now != records_.end() && !now->second.local) return;
     if (r.remove) { // a token that may not create a presence may still remove it
       forget(r.name);
@@ -255,8 +254,8 @@ void lease_desk::serve(const request& r, const local_result& done) {
                                : tracker_error(end));
       });
     }
-    if (!r.rights.allows(x.topic, right::track))
-      return done(missing_permission(r.rights, right::track, x.topic));
+    if (auto denied = missing_permission(r.rights, {access_to::track, x.topic, x.key}))
+      return done(*denied);
     auto read = read_lease_fields(r.body);
     if (auto* wrong = std::get_if<http_reply>(&read)) return done(*wrong);
     auto& wanted = std::get<lease_fields>(read);

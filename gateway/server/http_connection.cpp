@@ -224,16 +224,15 @@ private:
       return refuse(400, "bad_request", "the request target is not a valid path and query");
     const auto& path = target->path;
     const auto found = find_route(view(request_.method_string()), path);
-    const auto needs = [&](route_access x) {
-      return found.of_path != nullptr && found.of_path->access == x;
-    };
-    if (who_ == clients::operators && !needs(route_access::monitoring)) {
+    const auto kind = found.of_path != nullptr ? found.of_path->kind : route_kind::request;
+    const bool monitors = found.of_path != nullptr && found.of_path->action == access_to::monitor;
+    if (who_ == clients::operators && !monitors) {
       ++core_.count.refused_connections;
       return refuse(503, "limit_reached", too_many_clients);
     }
     keep_ = request_.keep_alive() && who_ == clients::all;
     origin_allowed_ = allowed_origin();
-    const bool polls = needs(route_access::long_poll);
+    const bool polls = kind == route_kind::long_poll;
     const auto* file = page_file_at(path);
     // Browsers send an origin with a module script. Behind a proxy that ends TLS it is not the own one.
     if (!origin_allowed_ && file == nullptr) {
@@ -247,12 +246,12 @@ private:
                    : reply(error_reply(403, "bad_origin", why));
     }
     // Only a browser's preflight has an origin. Health checks use OPTIONS, too.
-    const bool is_check = needs(route_access::monitoring) && request_[http::field::origin].empty();
+    const bool is_check = monitors && request_[http::field::origin].empty();
     if (request_.method() == http::verb::options && !is_check) return preflight();
     if (found.of_path == nullptr) return page(file, *target);
     if (!found.method_allowed) return not_allowed(found.allow);
     if (polls) return long_poll(*target);
-    if (!needs(route_access::web_socket)) return api(*target, found);
+    if (kind != route_kind::web_socket) return api(*target, found);
     if (core_.check_retiring()) return refuse(503, "shutting_down", stopping);
     upgrade(*target);
   }
@@ -304,6 +303,13 @@ private:
     return std::string(trim(header.substr(end)));
   }
 
+  /// Returns true, and logs it, if the gateway cannot tell yet whether the token is valid.
+  bool is_undecided(const admission& x) {
+    if (!std::holds_alternative<awaits_keys>(x)) return false;
+    core_.report_refusal("unavailable", std::string{awaits_keys::text});
+    return true;
+  }
+
   // -- WebSocket
   void upgrade(const url& target) {
     if (!beast::websocket::is_upgrade(request_))
@@ -326,7 +332,8 @@ private:
     auto offered = read_protocols(view(request_[http::field::sec_websocket_protocol]));
     auto token = offered.token.empty() ? bearer() : std::move(offered.token);
     auto who = show(target, std::move(token));
-    auto decided = core_.admit(who);
+    auto decided = core_.callers.authenticate_socket(who, core_.since_1970());
+    if (is_undecided(decided)) return refuse(503, "unavailable", awaits_keys::text);
     if (auto* why = std::get_if<std::string>(&decided)) {
       ++core_.count.refused_unauthorized;
       core_.report_refusal("unauthorized", *why);
@@ -389,7 +396,8 @@ private:
     if (token.empty())
       token = read_protocols(view(request_[http::field::sec_websocket_protocol])).token;
     auto who = show(target, std::move(token));
-    auto decided = core_.authorize(who);
+    auto decided = core_.callers.authenticate(who, core_.since_1970());
+    if (is_undecided(decided)) return refuse_poll(503, 500, "unavailable", awaits_keys::text);
     if (const auto* why = std::get_if<std::string>(&decided)) {
       ++core_.count.refused_unauthorized;
       core_.report_refusal("unauthorized", *why);
@@ -416,12 +424,12 @@ private:
 
   // -- other requests
   void api(const url& target, const route_match& found) {
-    static const grant none;
-    decision decided = none;
-    if (found.of_path->access != route_access::monitoring) {
+    admission decided = grant{};
+    const bool streams = found.of_path->kind == route_kind::stream;
+    if (found.of_path->action != access_to::monitor) {
       // Browsers send no origin when a page reads from its own host.
       const auto& o = core_.options;
-      if (!core_.needs_token() && !o.authorize && !stream_.encrypted() && !o.insecure_http
+      if (core_.callers.admits_everybody() && !stream_.encrypted() && !o.insecure_http
           && !host_allowed(view(request_[http::field::host]), o.origins)) {
         ++core_.count.refused_unauthorized;
         return reply(error_reply(403, "bad_origin",
@@ -430,42 +438,44 @@ private:
       }
       auto token = bearer();
       if (token.empty()) token = std::string(view(request_["apikey"])); // of realtime-js
-      decided = core_.authorize(show(target, std::move(token)));
+      decided = core_.callers.authenticate(show(target, std::move(token)), core_.since_1970());
+      if (is_undecided(decided)) return reply(error_reply(503, "unavailable", awaits_keys::text));
       if (auto* why = std::get_if<std::string>(&decided)) {
         ++core_.count.refused_unauthorized;
         core_.report_refusal("unauthorized", *why);
         return reply(error_reply(401, "unauthorized", *why));
       }
       // A stream copies a whole state, so it counts as a write does.
-      const bool streams = found.of_path->access == route_access::stream;
       const bool changes = found.of_path->method != "GET" || streams;
       const auto& user = std::get<grant>(decided).subject;
+      // Behind a proxy, guests may have the address of the backend.
+      const auto* kind = std::get<grant>(decided).guest ? "guest " : "address ";
       if (changes
-          && !core_.changes.take(user ? "user " + *user : "address " + client_address(),
+          && !core_.changes.take(user ? "user " + *user : kind + client_address(),
                                  std::chrono::steady_clock::now())) {
         ++core_.count.refused_rate;
         return reply(error_reply(429, "limit_reached", "too many requests for --join-rate: wait a second"));
       }
-      if (streams) return follow(target, std::get<grant>(decided));
     }
+    const api_request asked{target, found.parameters, request_.body(), std::get<grant>(decided)};
+    if (auto denied = check_route(*found.of_path, asked)) {
+      ++core_.count.refused_unauthorized;
+      return reply(*std::move(denied));
+    }
+    if (streams) return follow(target, asked.rights);
     core_.answering.insert(shared_from_this());
-    serve_route(core_, *found.of_path,
-               {target, found.parameters, request_.body(), std::get<grant>(decided)},
-               [&c = core_, weak = weak_from_this()](http_reply x) {
-                 const auto self = weak.lock();
-                 if (!self) return;
-                 c.answering.erase(self);
-                 self->reply(std::move(x));
-               });
+    found.of_path->handler(core_, asked, [&c = core_, weak = weak_from_this()](http_reply x) {
+      const auto self = weak.lock();
+      if (!self) return;
+      c.answering.erase(self);
+      self->reply(std::move(x));
+    });
   }
 
   void follow(const url& target, const grant& rights) {
     if (core_.check_retiring()) return refuse(503, "shutting_down", stopping);
     auto read = read_follow_request(target, rights, client_address());
-    if (auto* refusal = std::get_if<http_reply>(&read)) {
-      if (refusal->status == 403) ++core_.count.refused_unauthorized;
-      return reply(std::move(*refusal));
-    }
+    if (auto* refusal = std::get_if<http_reply>(&read)) return reply(std::move(*refusal));
     auto& wanted = std::get<follow_request>(read);
     if (auto refusal = core_.streams->check_room(wanted)) return reply(*std::move(refusal));
     http::response<http::string_body> header{http::status::ok, request_.version()};
@@ -492,7 +502,8 @@ private:
     const bool is_jwt = std::all_of(token.begin(), token.end(), [](unsigned char c) {
       return std::isalnum(c) != 0 || c == '.' || c == '-' || c == '_';
     });
-    if (!is_jwt) return {};
+    constexpr std::size_t max_repeated_bytes = 2048; // nginx has 4 KiB for all headers of a response
+    if (!is_jwt || token.size() > max_repeated_bytes) return {};
     return "<api/fullest?limit=30&prefix=&people=60" + (token.empty() ? "" : "&token=" + token)
            + ">; rel=preload; as=fetch; crossorigin";
   }

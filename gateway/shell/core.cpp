@@ -18,8 +18,6 @@ namespace rollcall::gateway {
 
 namespace {
 
-constexpr std::chrono::seconds time_to_show_a_token{30};
-
 std::string random_digits(std::size_t digits) {
   constexpr char hex[] = "0123456789abcdef";
   static thread_local std::random_device source; // getrandom(2) on Linux
@@ -40,7 +38,7 @@ core::core(gateway_options o, rollcall::tracker t, cluster_node c)
       readiness(std::make_shared<ready_check>(tracker, cluster)),
       proxies(options.trusted_proxies),
       changes(options.client.join_rate),
-      rules(std::get<access_rules>(access_rules::parse(options.allow))) {}
+      callers(options, [this](const task& x) { return call_handler("authorize", x); }) {}
 
 core::~core() {
   bell->close();
@@ -99,63 +97,11 @@ bool core::check_retiring() {
   return true;
 }
 
-bool core::needs_token() const noexcept { return verifier != nullptr; }
+std::chrono::seconds core::since_1970() const {
+  return std::chrono::duration_cast<std::chrono::seconds>(wall_time());
+}
 
 std::string core::missing_keys() const { return provider ? provider->missing() : std::string{}; }
-
-decision core::check_token(const credentials& who) {
-  std::optional<published_keys> published;
-  if (provider)
-    published.emplace(published_keys{provider->keys(), [this] { provider->on_unknown_key(); }});
-  auto decided = verifier->check(who.token, std::chrono::duration_cast<std::chrono::seconds>(wall_time()),
-                                 published ? &*published : nullptr);
-  if (auto* rights = std::get_if<grant>(&decided)) {
-    if (auto why = rules.apply(*rights); !why.empty()) return why;
-    return decided;
-  }
-  // Until a user signs in, supabase-js sends its public API key in place of a token.
-  const auto api_key = who.parameters.find("apikey");
-  const bool has_no_token =
-      who.token.empty() || who.token == "null" || who.token == "undefined" // from phoenix.js
-      || (api_key != who.parameters.end() && who.token == api_key->second);
-  if (const auto& guest = rules.guest(); guest && has_no_token) return *guest;
-  return decided;
-}
-
-decision core::authorize(const credentials& who) {
-  decision decided = grant::all();
-  if (verifier) {
-    decided = check_token(who);
-    if (std::holds_alternative<std::string>(decided)) return decided;
-  }
-  if (options.authorize) {
-    const auto shown = std::get<grant>(std::move(decided));
-    auto with_claims = who;
-    with_claims.claims = shown.claims;
-    if (!call_handler("authorize", [&] { decided = options.authorize(with_claims); }))
-      return "the application could not decide";
-    if (auto* rights = std::get_if<grant>(&decided)) {
-      if (!rights->expires) rights->expires = shown.expires;
-      if (rights->claims.view().size() == 0) rights->claims = shown.claims;
-    }
-  }
-  const bool needs_claims = options.joins || options.events || !options.meta_claims.empty();
-  if (auto* rights = std::get_if<grant>(&decided); rights && !needs_claims)
-    rights->claims = {}; // each connection would keep them
-  return decided;
-}
-
-decision core::admit(const credentials& who) {
-  auto decided = authorize(who);
-  // A handler of joins can give rights to whom it gets, so it gets nobody without a right token.
-  if (std::holds_alternative<grant>(decided) || options.authorize || options.joins
-      || who.parameters.count("apikey") == 0)
-    return decided;
-  const auto now = std::chrono::system_clock::now().time_since_epoch();
-  grant none;
-  none.expires = std::chrono::duration_cast<std::chrono::seconds>(now) + time_to_show_a_token;
-  return none;
-}
 
 client_setup core::setup_for(credentials who, serializer form) {
   client_setup x;
@@ -164,20 +110,22 @@ client_setup core::setup_for(credentials who, serializer form) {
   x.asks_events = options.events != nullptr;
   x.answer_timeout = options.answer_timeout;
   x.options = &options;
-  x.rules = &rules;
+  x.rules = &callers.rules();
   if (options.authorize)
     x.check = [this, who = std::move(who)](const std::string& token) {
       auto again = who;
       again.token = token;
-      return authorize(again);
+      return callers.authenticate(again, since_1970());
     };
   else if (const auto api_key = who.parameters.find("apikey");
-           rules.guest() && api_key != who.parameters.end())
+           callers.rules().guest() && api_key != who.parameters.end())
     x.check = [this, key = api_key->second](const std::string& token) {
-      return authorize({token, {}, {}, {{"apikey", key}}, {}});
+      return callers.authenticate({token, {}, {}, {{"apikey", key}}, {}}, since_1970());
     };
-  else if (verifier)
-    x.check = [this](const std::string& token) { return authorize({token, {}, {}, {}, {}}); };
+  else if (callers.verifier)
+    x.check = [this](const std::string& token) {
+      return callers.authenticate({token, {}, {}, {}, {}}, since_1970());
+    };
   return x;
 }
 

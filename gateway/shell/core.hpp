@@ -3,7 +3,7 @@
 // Thread-safety: gateway's thread only, except `bell` and `blocking`.
 #pragma once
 
-#include "gateway/auth/rules.hpp"
+#include "gateway/auth/authenticator.hpp"
 #include "gateway/basics/rate_table.hpp"
 #include "gateway/channels/client.hpp"
 #include "gateway/engine/engine.hpp"
@@ -35,7 +35,6 @@ class hub;
 class key_fetcher;
 class net_stream;
 class peer_links;
-class tokens;
 class web_socket;
 
 struct core final : private environment, engine {
@@ -43,13 +42,8 @@ struct core final : private environment, engine {
   core(gateway_options, rollcall::tracker, cluster_node);
   ~core() override;
 
-  /// Decides who may connect: by the callback of the options, by tokens, or everybody.
-  decision authorize(const credentials&);
-  /// The same for a WebSocket. realtime-js may show its token in a join only, so it is let in
-  /// without any right, for a short time.
-  decision admit(const credentials&);
   client_setup setup_for(credentials, serializer);
-  bool needs_token() const noexcept;
+  std::chrono::seconds since_1970() const;
   /// Returns why the gateway cannot verify its provider's tokens yet; empty if it can.
   std::string missing_keys() const;
   /// Returns true if the gateway stops or its tracker drains, so that it takes no new clients.
@@ -63,8 +57,7 @@ struct core final : private environment, engine {
   const std::shared_ptr<ready_check> readiness;
   const trusted_proxies proxies;
   rate_table changes; ///< by HTTP
-  std::unique_ptr<tokens> verifier; ///< null without tokens
-  const access_rules rules;
+  authenticator callers;
   std::unordered_set<web_socket*> sockets;
   std::unordered_set<net_stream*> requests; ///< connections with HTTP
   /// Those that wait for their next request, by a number that grows with time.
@@ -83,9 +76,6 @@ struct core final : private environment, engine {
   std::unique_ptr<key_fetcher> provider; ///< null without `jwt_key_url`
 
 private:
-  /// Returns what the token and the rules allow. Requires a `verifier`.
-  decision check_token(const credentials&);
-
   instant now() const override { return std::chrono::steady_clock::now(); }
   std::chrono::milliseconds wall_time() const override;
   std::string random_hex(std::size_t digits) override;

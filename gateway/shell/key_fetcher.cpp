@@ -19,12 +19,8 @@ key_fetcher::start(engine& e, boost::asio::io_context& io) {
   if (const auto* why = std::get_if<std::string>(&client))
     return problem{errc::bad_option, "--jwt-ca-file \"" + options.jwt_ca_file + "\": " + *why};
   auto self = std::make_unique<key_fetcher>(e, io, std::get<https_client>(std::move(client)));
-  std::optional<fetch_failure> failure;
-  boost::asio::io_context first_fetch{1};
   self->schedule_.begin(e.env.now());
-  self->client_.get(first_fetch,
-                    [&](https_client::result x) { failure = self->take(std::move(x)); });
-  first_fetch.run();
+  const auto failure = self->take(self->client_.get_and_wait());
   if (failure && !failure->temporary)
     return problem{errc::bad_option, self->option_ + ": " + failure->why};
   self->conclude(failure);
@@ -52,22 +48,28 @@ void key_fetcher::reload() {
 std::optional<fetch_failure> key_fetcher::take(https_client::result result) {
   if (auto* failure = std::get_if<fetch_failure>(&result)) return std::move(*failure);
   auto read = read_key_response(std::get<https_response>(result));
-  if (auto* failure = std::get_if<fetch_failure>(&read)) return std::move(*failure);
+  if (auto* failure = std::get_if<fetch_failure>(&read)) {
+    if (failure->withdraws_keys) published_.replace({});
+    return std::move(*failure);
+  }
   auto& fresh = std::get<signing_keys>(read);
-  if (!fresh.key_doubt().empty() && fresh.key_doubt() != keys_.key_doubt())
+  if (!fresh.key_doubt().empty() && fresh.key_doubt() != published_.keys().key_doubt())
     engine_.warn(option_ + ": " + fresh.key_doubt());
-  keys_ = std::move(fresh);
+  published_.replace(std::move(fresh));
   has_keys_ = true;
   return std::nullopt;
 }
 
 void key_fetcher::conclude(const std::optional<fetch_failure>& failure) {
   if (failure && failure->why != failure_)
-    engine_.warn(
-        option_ + ": " + failure->why + ". The gateway keeps trying, and "
-        + (has_keys_ ? "the previous keys stay in use" : "is not ready until it has the keys"));
+    engine_.warn(option_ + ": " + failure->why + ". The gateway keeps trying, and "
+                 + (!has_keys_ ? "is not ready until it has the keys"
+                    : published_.keys().has_public_keys()
+                        ? "the previous keys stay in use"
+                        : "rejects the provider's tokens, because all keys are withdrawn"));
   failure_ = failure ? failure->why : "";
-  schedule_.end(!failure, engine_.env.now());
+  schedule_.end(!failure, engine_.env.now(),
+                failure ? failure->retry_after : std::chrono::seconds{});
   arm();
 }
 
@@ -76,6 +78,7 @@ void key_fetcher::arm() {
   if (due == instant::max() || (timer_.pending() && timer_.due() == due)) return;
   timer_.set(due, [this] {
     schedule_.begin(engine_.env.now());
+    published_.begin_fetch();
     client_.get(io_, [this](https_client::result x) { conclude(take(std::move(x))); });
   });
 }

@@ -4,6 +4,7 @@
 #pragma once
 
 #include "gateway/auth/key_schedule.hpp"
+#include "gateway/auth/published_keys.hpp"
 #include "gateway/engine/engine.hpp"
 #include "gateway/net/https_client.hpp"
 #include "rollcall/options.hpp"
@@ -24,18 +25,17 @@ public:
                                                                    boost::asio::io_context&);
   key_fetcher(engine&, boost::asio::io_context&, https_client);
 
-  /// Returns the last good keys, which are empty before the first success.
-  const signing_keys& keys() const noexcept { return keys_; }
+  published_keys& published() noexcept { return published_; }
   /// Returns why there are no keys; empty if there are.
   std::string missing() const;
 
-  void on_unknown_key();
   void reload();
 
 private:
   /// Takes the keys of a response, or returns why there are none.
   std::optional<fetch_failure> take(https_client::result);
   void conclude(const std::optional<fetch_failure>&);
+  void on_unknown_key();
   void arm();
 
   engine& engine_;
@@ -44,7 +44,7 @@ private:
   const std::string option_; ///< the option with its value, for messages
   key_schedule schedule_;
   timer timer_;
-  signing_keys keys_;
+  published_keys published_{[this] { on_unknown_key(); }};
   std::atomic<bool> has_keys_ = false;
   std::string failure_; ///< why the last fetch failed; empty if it did not
 };

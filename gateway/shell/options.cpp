@@ -3,6 +3,7 @@
 #include "cluster/mesh/address.hpp"
 #include "gateway/auth/claims.hpp"
 #include "gateway/auth/key_url.hpp"
+#include "gateway/auth/mistakes.hpp"
 #include "gateway/auth/origin.hpp"
 #include "gateway/auth/rights.hpp"
 #include "gateway/auth/rules.hpp"
@@ -27,6 +28,12 @@ std::string check_access_options(const gateway_options& o) {
     if (given && !verifies_tokens(o))
       return std::string{name}
              + " needs tokens: give --jwt-secret-file, --jwt-key-file or --jwt-key-url, too";
+  return check_access_values(o);
+}
+
+} // namespace
+
+std::string check_access_values(const gateway_options& o) {
   if (o.jwt_key_file.starts_with("https://") || o.jwt_key_file.starts_with("http://"))
     return "--jwt-key-file must name a file: for a URL, use --jwt-key-url";
   if (!o.jwt_ca_file.empty() && o.jwt_key_url.empty())
@@ -41,10 +48,13 @@ std::string check_access_options(const gateway_options& o) {
   for (const auto& name : o.backend_events)
     if (const auto why = check_backend_event(name); !why.empty())
       return "--backend-event \"" + name + "\": " + std::string{why};
+  for (const auto& [option, values] : {std::pair{"--jwt-issuer", &o.jwt_issuers},
+                                       std::pair{"--jwt-audience", &o.jwt_audiences}})
+    for (const auto& value : *values)
+      if (const auto why = value_mistake(value); !why.empty())
+        return option + (" \"" + value + "\": ").append(why);
   return check_meta_claims(o.meta_claims);
 }
-
-} // namespace
 
 problem validate(const gateway_options& o) {
   const auto bad = [](std::string text) { return problem{errc::bad_option, std::move(text)}; };

@@ -8,4 +8,7 @@ namespace rollcall::gateway {
 /// Returns the first rule that is broken: bad_option, bad_address, not_loopback.
 problem validate(const gateway_options&);
 
+/// The part of that which checks each rule, name and URL for access. Returns what is wrong.
+std::string check_access_values(const gateway_options&);
+
 } // namespace rollcall::gateway

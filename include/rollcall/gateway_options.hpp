@@ -156,8 +156,8 @@ using profiles = std::map<std::string, rollcall::meta, std::less<>>;
 // -- options -----------------------------------------------------------------------
 
 struct client_limits {
-  std::size_t max_channels = 100;
-  double join_rate = 100; ///< joins per second
+  std::size_t max_channels = 100; ///< per connection; also the leases of a user
+  double join_rate = 100;         ///< joins per second
   /// Updates per second and client; excess updates are coalesced. Also the limit on events and
   /// pages per second in each channel.
   double update_rate = 50;
@@ -187,8 +187,8 @@ struct gateway_options {
   client_limits client;
   std::size_t max_connections = 16384;
   std::size_t max_message_bytes = 128 * 1024;
-  std::size_t max_body_bytes = 1024 * 1024; ///< of an HTTP request
-  std::size_t max_header_bytes = 16 * 1024;
+  std::size_t max_body_bytes = 1024 * 1024;    ///< of an HTTP request
+  std::size_t max_header_bytes = 48 * 1024;    ///< supabase-js may send its token twice
   std::size_t max_waiting_bytes = 1024 * 1024; ///< waiting to be sent to one client
   std::size_t max_listed = 10'000;             ///< members up to which a topic is sent in full
   double message_rate = 500;        ///< messages per second and client; further ones are read later

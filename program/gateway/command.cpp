@@ -2,6 +2,7 @@
 
 #include "gateway/shell/options.hpp"
 #include "program/commands/session.hpp"
+#include "gateway/auth/mistakes.hpp"
 #include "program/monitoring/departures.hpp"
 #include "program/monitoring/health.hpp"
 #include "program/monitoring/log.hpp"
@@ -75,7 +76,7 @@ constexpr option_row<gateway_options> table[] = {
      [](gateway_options& x) -> option_value { return &x.client.echo_events; }},
     {nullptr, "max-connections", "N", "limit on client connections",
      [](gateway_options& x) -> option_value { return &x.max_connections; }},
-    {nullptr, "max-channels", "N", "limit on channels per connection",
+    {nullptr, "max-channels", "N", "limit on channels per connection, and on leases per user",
      [](gateway_options& x) -> option_value { return &x.client.max_channels; }},
     {nullptr, "max-message-bytes", "N", "size limit for a message from a client",
      [](gateway_options& x) -> option_value { return &x.max_message_bytes; }},
@@ -108,13 +109,18 @@ constexpr option_row<gateway_options> table[] = {
 
 } // namespace
 
+void add_gateway_options(option_reader& all, gateway_options& to) {
+  all.add<gateway_options>(table, to);
+  all.keep_lines_whole("allow");
+  all.check_comments("allow", gateway::cut_rule_mistake);
+  for (const auto* flag : {"backend-event", "meta-claim"})
+    all.check_comments(flag, gateway::cut_list_mistake);
+}
+
 int run_gateway(const std::vector<std::string>& args) {
   gateway_options options;
   more_options more{program, intro,
-                    [&](option_reader& all) {
-                      all.add<gateway_options>(table, options);
-                      all.keep_lines_whole("allow");
-                    },
+                    [&](option_reader& all) { add_gateway_options(all, options); },
                     [&](const node_options&) { return gateway::validate(options).message; }};
   auto parsed = read_options(args, more);
   if (auto* end = std::get_if<early_end>(&parsed)) return say(*end);

@@ -1,6 +1,9 @@
 // `rollcall gateway`: a node that browsers connect to.
 #pragma once
 
+#include "program/settings/option_reader.hpp"
+#include "rollcall/gateway_options.hpp"
+
 #include <string>
 #include <vector>
 
@@ -8,5 +11,8 @@ namespace rollcall::tool {
 
 /// The program; `args`: the arguments after `rollcall gateway`.
 int run_gateway(const std::vector<std::string>& args);
+
+/// Adds the options that a gateway has beside those of a node.
+void add_gateway_options(option_reader&, gateway::gateway_options& to);
 
 } // namespace rollcall::tool

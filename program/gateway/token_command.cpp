@@ -5,6 +5,7 @@
 #include "gateway/auth/tokens.hpp"
 #include "json/read.hpp"
 #include "json/to_meta.hpp"
+#include "program/gateway/explain_command.hpp"
 #include "program/settings/command_line.hpp"
 #include "program/settings/environment.hpp"
 #include "program/settings/options.hpp"
@@ -13,6 +14,7 @@
 #include <boost/json/serialize.hpp>
 #include <fmt/format.h>
 
+#include <algorithm>
 #include <chrono>
 #include <cstdio>
 #include <map>
@@ -130,15 +132,21 @@ std::string signed_token(const token_options& options) {
 } // namespace
 
 int run_token(const std::vector<std::string>& args) try {
+  if (std::ranges::any_of(
+          args, [](const auto& x) { return x == "--explain" || x.starts_with("--explain="); }))
+    return run_explain(args);
   token_options options;
   option_reader reader;
   reader.add<token_options>(token_table, options);
   auto why = reader.read_arguments(args);
   if (options.help) {
-    fmt::print("Usage: rollcall token --jwt-secret-file FILE [options]\n"
-               "Prints a JSON Web Token (HS256) that a gateway with the same secret accepts.\n{}\n"
-               "The secret may also come from ROLLCALL_JWT_SECRET_FILE or ROLLCALL_JWT_SECRET.\n",
-               reader.help());
+    fmt::print(
+        "Usage: rollcall token --jwt-secret-file FILE [options]\n"
+        "       rollcall token --explain TOKEN [options of the gateway]\n"
+        "Prints a JSON Web Token (HS256) that a gateway with the same secret accepts.\n"
+        "With --explain, it prints what a token, or claims in JSON, may do at that gateway.\n{}\n"
+        "The secret may also come from ROLLCALL_JWT_SECRET_FILE or ROLLCALL_JWT_SECRET.\n",
+        reader.help());
     return exit_ok;
   }
   // A gateway's other variables, such as ROLLCALL_ALLOW, must not end up in a token.

@@ -66,14 +66,15 @@ elseif(TARGET Boost::json)
   set(gateway ${PROJECT_SOURCE_DIR}/gateway)
   add_library(rollcall_fuzz_gateway STATIC ${gateway}/channels/client.cpp ${gateway}/channels/frame.cpp
               ${gateway}/transport/message_reader.cpp ${gateway}/auth/origin.cpp ${gateway}/channels/realtime.cpp
-              ${gateway}/auth/rights.cpp ${gateway}/transport/url.cpp ${gateway}/auth/claims.cpp
-              ${gateway}/auth/rules.cpp ${gateway}/auth/sender.cpp)
+              ${gateway}/auth/rights.cpp ${gateway}/basics/url.cpp ${gateway}/auth/claims.cpp
+              ${gateway}/auth/rules.cpp ${gateway}/auth/sender.cpp ${gateway}/auth/authorizer.cpp
+              ${gateway}/auth/mistakes.cpp ${gateway}/auth/explain.cpp)
   target_link_libraries(rollcall_fuzz_gateway PUBLIC rollcall_json Boost::headers Boost::json)
   rollcall_target(rollcall_fuzz_gateway)
   find_package(OpenSSL QUIET)
   if(OPENSSL_FOUND)
     add_library(rollcall_fuzz_keys STATIC ${gateway}/auth/json_web_key.cpp ${gateway}/auth/signing_keys.cpp
-                ${gateway}/auth/key_url.cpp)
+                ${gateway}/auth/key_url.cpp ${gateway}/auth/pasted_pem.cpp)
     target_link_libraries(rollcall_fuzz_keys PUBLIC rollcall_json OpenSSL::Crypto)
     rollcall_target(rollcall_fuzz_keys)
   endif()

@@ -3,6 +3,8 @@
 // No claim becomes a wildcard or a global permission. An event that is accepted stays valid JSON,
 // has the gateway's sender, and has no reserved name.
 #include "gateway/auth/claims.hpp"
+#include "gateway/auth/explain.hpp"
+#include "gateway/auth/mistakes.hpp"
 #include "gateway/auth/rights.hpp"
 #include "gateway/auth/rules.hpp"
 #include "gateway/auth/sender.hpp"
@@ -17,6 +19,15 @@ namespace {
 
 using namespace gateway;
 
+void read_comment(std::string_view line) {
+  const auto mark = line.find_first_of("#;");
+  if (mark == line.npos) return;
+  const auto before = line.substr(0, mark), comment = line.substr(mark);
+  for (const auto why : {cut_rule_mistake(before, comment), cut_list_mistake(before, comment)})
+    must(why.empty() || comment.size() > 1, "an empty comment hides nothing");
+  must(line[mark] != ';' || !name_mistake(line).empty(), "a name has no separator");
+}
+
 void apply_rule(const std::string& text, std::string_view claims) {
   const auto parsed = access_rules::parse({text});
   auto read = read_claims(claims);
@@ -26,7 +37,12 @@ void apply_rule(const std::string& text, std::string_view claims) {
     must(with_claims({}, {text}, *rights).view().size() <= 1, "a claim sets one field");
   const auto* rules = std::get_if<access_rules>(&parsed);
   rights->topics.clear();
-  if (rules == nullptr || !rules->apply(*rights).empty()) return;
+  std::vector<rule_effect> effects;
+  if (rules == nullptr || !rules->apply(*rights, &effects).empty()) return;
+  gateway_options options;
+  options.allow = {text};
+  must(explain_grant(options, *rights, effects).find(text) != text.npos, "each rule is explained");
+  must(rule_warning(text).empty() || !rules->guest(), "guests get nothing that needs a warning");
   must(rights->topics.size() + rights->literal_topics.size() <= max_rule_patterns,
        "the topics of a token are bounded");
   if (text.find('*') == text.npos)
@@ -44,7 +60,8 @@ void send_event(std::string_view text, serializer form) {
   options.backend_events = {"news"};
   const auto decoded = decode_frame(text, form);
   const auto* sent = std::get_if<frame>(&decoded);
-  if (sent == nullptr || check_event(options, sent->event, sent->payload_text, false)) return;
+  if (sent == nullptr || check_event(options, sent->topic, sent->event, sent->payload_text, false))
+    return;
   auto tail = encode_tail("t", sent->event, sent->payload_text);
   add_sender(tail, "7");
   const auto again = decode_frame("[null,null," + tail);
@@ -65,6 +82,7 @@ static void run(std::string_view input) {
   const auto text = in.rest();
   if (kind != 0) return send_event(text, kind == 1 ? serializer::v1 : serializer::v2);
   const auto first_line = text.substr(0, text.find('\n'));
+  read_comment(first_line);
   apply_rule(std::string{first_line}, text.substr(first_line.size()));
 }
 
@@ -76,6 +94,9 @@ static std::vector<std::string> seeds() {
           zero + R"(read on org:{org.id}:* if role="x y" and scope=a)" + claims,
           zero + "backend, disconnect on * if role" + claims,
           zero + "read on lobby for guests" + claims,
+          zero + "read on a, #b if role=x # so" + claims,
+          zero + "read on {o.id} if o.role=a\n" + R"({"o":[{"id":1,"role":"a"},{"id":2}]})",
+          "\x02" + std::string{R"([null,"1","realtime:t","a",{"i\u0064":[1]}])"},
           zero + "avatar=org.id" + claims,
           "\x01"
               + std::string{R"({"topic":"t","event":"a","payload":{"a":"\""},"p\u0061yload":7})"},

@@ -109,8 +109,9 @@ static void run(std::string_view input) {
   client_setup setup;
   if (how & 16) setup.form = serializer::v1;
   setup.asks_joins = setup.asks_events = (how & 32) != 0;
-  setup.check = [&](const std::string& token) -> std::variant<grant, std::string> {
+  setup.check = [&](const std::string& token) -> admission {
     if (token == "bad") return "it is bad";
+    if (token == "new") return awaits_keys{};
     return token.empty() ? grant{} : rights;
   };
   client c{limits, rights, [] { return std::string{"random"}; }, setup};

@@ -160,7 +160,7 @@ TEST_CASE_METHOD(fixture, "client: one channel cannot use up the event rate of a
 TEST_CASE("client: the right to read, granted by a later token, reaches an open channel", "[gateway]") {
   const client_limits limits;
   client_setup setup;
-  setup.check = [](const std::string&) -> std::variant<grant, std::string> { return grant::all(); };
+  setup.check = [](const std::string&) -> admission { return grant::all(); };
   grant blind;
   blind.topics = {{"t", right::track | right::broadcast}};
   client c{limits, blind, [] { return std::string{"random"}; }, setup};

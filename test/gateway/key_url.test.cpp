@@ -2,6 +2,7 @@
 #include "gateway/auth/key_url.hpp"
 
 #include "gateway/auth/key_schedule.hpp"
+#include "gateway/auth/published_keys.hpp"
 #include "test/catch.hpp"
 
 #include <random>
@@ -103,4 +104,47 @@ TEST_CASE("key schedule: unknown keys are fetched soon, at a bounded rate", "[ga
     CHECK(fetches >= 4);
     CHECK(fetches <= 1000s / key_schedule::client_interval + 4);
   }
+}
+
+TEST_CASE("key schedule: Retry-After holds back retries and clients, but not the operator",
+          "[gateway]") {
+  const auto now = instant{} + 1h;
+  for (const auto& [header, delay] : {std::pair{"60", 60s},
+                                      {"Thu, 01 Jan 2026 00:02:00 GMT", 120s},
+                                      {"99999999999999", 300s},
+                                      {"-5", 0s},
+                                      {"soon", 0s}}) {
+    const auto read = read_key_response({429, {}, {}, header, "Thu, 01 Jan 2026 00:00:00 GMT"});
+    key_schedule schedule;
+    schedule.begin(now);
+    schedule.end(false, now, std::get<fetch_failure>(read).retry_after);
+    schedule.on_unknown_key();
+    CHECK((schedule.due() - now) / 1s == delay.count());
+    schedule.on_reload();
+    CHECK(schedule.due() <= now);
+  }
+}
+
+TEST_CASE("key URL: only a key set withdraws keys", "[gateway]") {
+  const auto withdraws = [](unsigned status, const char* body) {
+    return std::get<fetch_failure>(read_key_response({status, {}, body})).withdraws_keys;
+  };
+  CHECK(withdraws(200, R"({"keys":[]})"));
+  CHECK_FALSE(withdraws(200, R"({"error":"busy"})"));
+  CHECK_FALSE(withdraws(503, R"({"keys":[]})"));
+}
+
+TEST_CASE("published keys: only a fetch that began after a token can reject it", "[gateway]") {
+  published_keys keys{[] {}};
+  keys.begin_fetch();
+  CHECK(keys.on_unknown_key("next", "first"));
+  keys.replace({});
+  CHECK(keys.on_unknown_key("next", "first"));
+  keys.begin_fetch();
+  keys.replace({});
+  CHECK_FALSE(keys.on_unknown_key("next", "first"));
+  CHECK(keys.on_unknown_key("next", "second"));
+  for (std::size_t i = 0; i < published_keys::max_unknown_tokens; ++i)
+    keys.on_unknown_key("next", std::to_string(i));
+  CHECK(keys.on_unknown_key("next", "first")); // it was forgotten
 }

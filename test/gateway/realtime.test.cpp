@@ -15,7 +15,7 @@ struct realtime_client {
   std::string checked;
   client_setup setup = [this] {
     client_setup x;
-    x.check = [this](const std::string& token) -> std::variant<grant, std::string> {
+    x.check = [this](const std::string& token) -> admission {
       checked += token + " ";
       if (token == "bad") return "it is bad";
       grant rights;

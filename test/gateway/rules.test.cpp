@@ -172,3 +172,28 @@ TEST_CASE("claims: those in a meta come from the token or are absent", "[gateway
     CHECK_FALSE(check_meta_claims({"name", bad}).empty());
   }
 }
+
+TEST_CASE("rules: a flag is off however it is written", "[gateway]") {
+  for (const std::string off :
+       {"0", "0.0", R"("0")", R"("False")", R"("NO")", R"(" ")", "[0,false]"})
+    CHECK_FALSE(reads("read on x if admin", R"({"admin":)" + off + "}", "x"));
+  for (const std::string on : {"1", "true", R"("True")", R"("acme")", "[0,7]"})
+    CHECK(reads("read on x if admin", R"({"admin":)" + on + "}", "x"));
+  CHECK(reads("read on x if sub and level=0", R"({"sub":0,"level":0})", "x"));
+}
+
+TEST_CASE("rules: the claims in an array of objects are read element by element", "[gateway]") {
+  const std::string claims = R"({"sub":"ada","ids":[18446744073709551615,99999999999999999999,7],
+    "orgs":[{"id":"a","role":"admin","teams":[{"id":1,"lead":true},{"id":2}]},{"id":"b","teams":[{"id":3}]}]})";
+  const auto topics = [&](const char* rule) {
+    std::string all;
+    for (const auto& [name, bits] : granted({rule}, claims).topics) all += name + " ";
+    return all;
+  };
+  CHECK(topics("read on {orgs.id}") == "a b ");
+  CHECK(topics("read on {orgs.id}, hall if orgs.role=admin") == "a hall ");
+  CHECK(topics("read on hall if orgs.id=b and orgs.role=admin").empty());
+  CHECK(topics("read on {orgs.id}:{orgs.teams.id}") == "a:1 a:2 b:3 ");
+  CHECK(topics("read on {orgs.teams.id}:{sub} if orgs.teams.lead") == "1:ada ");
+  CHECK(topics("read on {ids}") == "18446744073709551615 7 ");
+}

@@ -25,7 +25,7 @@ struct vouched_client {
     x.guest = true;
     return x;
   }
-  static decision user(const std::string& token) {
+  static admission user(const std::string& token) {
     auto x = guest();
     x.guest = false;
     x.subject = token;
@@ -65,8 +65,9 @@ TEST_CASE_METHOD(vouched_client, "sender: it is appended, and follows the token"
   send("access_token", R"({"access_token":"a\"b"})");
   CHECK(outcome(send("a", R"({"x":{"phx_sender":1.50},"y":"{"})"))
         == R"("room","a",{"x":{"phx_sender":1.50},"y":"{","phx_sender":{"key":"a\"b"}}])");
-  CHECK(client_sender(grant::all(), "chosen") == R"({"key":"chosen"})");
-  CHECK(client_sender(grant::all(), "") == R"({"key":null})");
+  const auto service = decide(grant::all(), {.what = access_to::broadcast, .way = way_in::socket});
+  CHECK(sender_json(service, "chosen") == R"({"key":"chosen"})");
+  CHECK(sender_json(service, "") == R"({"key":null})");
 }
 
 TEST_CASE_METHOD(vouched_client, "sender: no spelling gets past the checks", "[gateway]") {
@@ -84,8 +85,8 @@ TEST_CASE_METHOD(vouched_client, "sender: no spelling gets past the checks", "[g
                Contains("reserves this event"));
   }
   CHECK_THAT(outcome(send("kicks", R"({"event":"kick"})")), Contains("phx_sender"));
-  CHECK_FALSE(check_event(options, "kick", "{}", true));
-  CHECK_FALSE(check_event({}, "kick", R"({"phx_sender":1})", false));
+  CHECK_FALSE(check_event(options, "room", "kick", "{}", true));
+  CHECK_FALSE(check_event({}, "room", "kick", R"({"phx_sender":1})", false));
 }
 
 TEST_CASE("sender: a frame of version 1 cannot hide a second payload", "[gateway]") {

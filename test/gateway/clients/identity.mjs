@@ -25,12 +25,13 @@ export function manualBlocks(heading, name = "authentication.md") {
   return [...section.matchAll(/^```\w+\n([^]*?)^```/gm)].map(x => x[1])
 }
 
-// Returns a self-signed certificate. `ca` is its file.
-export function certificate(names = "IP:127.0.0.1,DNS:localhost") {
+// Returns a self-signed certificate. `ca` is its file. With an `issuer`, that one signs it.
+export function certificate(names = "IP:127.0.0.1,DNS:localhost", issuer = undefined) {
   const ca = file(""), key = file("")
   execFileSync("openssl", ["req", "-x509", "-newkey", "ec", "-pkeyopt", "ec_paramgen_curve:P-256", "-nodes", "-days", "2",
-    "-subj", "/CN=provider", "-addext", `subjectAltName=${names}`, "-keyout", key, "-out", ca], { stdio: "ignore" })
-  return { ca, cert: readFileSync(ca), key: readFileSync(key) }
+    "-subj", `/CN=test ${files}`, ...issuer ? ["-CA", issuer.ca, "-CAkey", issuer.keyFile] : [],
+    "-addext", `subjectAltName=${names}`, "-keyout", key, "-out", ca], { stdio: "ignore" })
+  return { ca, keyFile: key, cert: readFileSync(ca), key: readFileSync(key) }
 }
 
 export class SigningKey {

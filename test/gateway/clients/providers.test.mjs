@@ -1,7 +1,11 @@
 // Keys by URL, from an identity provider that the test runs on loopback.
 import { describe, test } from "node:test"
 import assert from "node:assert/strict"
-import { connect, freePort, gateway, join, push, refusal, token, until, within } from "./harness.mjs"
+import { execFile, spawnSync } from "node:child_process"
+import { chmodSync } from "node:fs"
+import { promisify } from "node:util"
+import { RealtimeClient } from "@supabase/realtime-js"
+import { Program, WebSocket, connect, freePort, gateway, join, patience, push, raw, refusal, token, until, within } from "./harness.mjs"
 import { Provider, SigningKey, certificate, file, manualBlocks } from "./identity.mjs"
 import { exitAfterTests } from "./network.mjs"
 
@@ -43,6 +47,8 @@ async function rejection(a, jwt) {
   const response = await fetch(a.url + "/api/topics", { headers: { authorization: `Bearer ${jwt}` } })
   return (await response.json()).message ?? ""
 }
+
+const statusFor = async (a, jwt, path = "/api/topics") => (await fetch(`${a.url}${path}?token=${jwt}`)).status
 
 // For each section of the manual: the claims and the key set as that provider writes them, and a
 // claim by which a token of another application differs.
@@ -109,6 +115,50 @@ describe("an identity provider", { concurrency: 4 }, () => {
     assert.deepEqual([...new Set(provider.requests)], ["/keys"])
   })
 
+  test("a user stays signed in when the provider signs with a new key at once, but not with a foreign key", async t => {
+    const provider = await providerOf(t, ec), next = new SigningKey("next"), statuses = []
+    const a = await withKeys(t, ...provider.options, "--allow", "read, track on realtime:*", "--allow", "broadcast on * if renewed")
+    let jwt = ec.token({ sub: "ada" })
+    const page = new RealtimeClient(`ws://${a.http}/socket`, { transport: WebSocket, params: { apikey: "public" }, accessToken: async () => jwt, timeout: patience })
+    t.after(() => page.disconnect())
+    await page.setAuth()
+    const channel = page.channel("room", { config: { broadcast: { ack: true } } }).subscribe(x => statuses.push(x))
+    await until(() => statuses.length > 0, "the subscription")
+    assert.equal(await channel.track({}), "ok")
+    const listed = async () => (await (await fetch(`${a.url}/api/topics/realtime:room?token=${jwt}`)).json()).presences[0]?.ref
+    const before = await until(listed, "the presence")
+    provider.keys = [next.jwk]
+    jwt = next.token({ sub: "ada", renewed: true })
+    await page.setAuth()
+    await until(async () => statuses.length > 1 || await channel.send({ type: "broadcast", event: "e", payload: {} }) === "ok", "the new token")
+    assert.deepEqual(statuses, ["SUBSCRIBED"])
+    assert.equal(await listed(), before)
+    jwt = new SigningKey("foreign").token({ sub: "ada" })
+    assert.equal(await statusFor(a, jwt), 503)
+    await page.setAuth()
+    await until(() => statuses.includes("CHANNEL_ERROR"), "the sign-out")
+    assert.equal(await statusFor(a, jwt), 401)
+  })
+
+  test("the last key can be withdrawn, and published again", async t => {
+    const provider = await providerOf(t, ec), a = await withKeys(t, ...provider.options), jwt = ec.token({ sub: "ada" })
+    provider.keys = []
+    a.child.kill("SIGHUP")
+    await until(() => a.log.includes("no public key"), "the warning")
+    assert.equal(await statusFor(a, jwt), 401)
+    provider.keys = [ec.jwk]
+    await until(async () => await statusFor(a, jwt) === 200, "the key")
+  })
+
+  test("keys arrive after an interim response, without a length, and under an intermediate CA", async t => {
+    const issuer = certificate("DNS:ca", identity), provider = await Provider.start(t, { ...certificate(undefined, issuer), ca: issuer.ca })
+    provider.respond = (_, { socket }) => socket.write(`HTTP/1.1 103 Early Hints\r\n\r\nHTTP/1.1 200 OK\r\n\r\n${JSON.stringify({ keys: [ec.jwk] })}`, () => socket.destroy())
+    assert.equal(await rejection(await withKeys(t, ...provider.options), ec.token({ sub: "ada" })), "")
+    const explained = () => promisify(execFile)(process.env.ROLLCALL, ["token", "--explain", ec.token({ sub: "ada" }), ...provider.options])
+      .catch(error => assert.match(error.stderr, /within five seconds/))
+    assert.match((await until(explained, "the keys")).stdout, /^Accepted as the user "ada"/)
+  })
+
   test("clients are served with the last good keys while the provider hangs or fails", async t => {
     const provider = await providerOf(t, ec), serve = provider.respond, next = new SigningKey("next")
     const a = await withKeys(t, ...provider.options, ...rule)
@@ -135,10 +185,27 @@ describe("an identity provider", { concurrency: 4 }, () => {
       assert.equal(response.status, 503)
       assert.match(await response.text(), /keys of --jwt-key-url have not arrived/)
     }
+    const jwt = ec.token({ sub: "ada" })
+    for (const path of ["/api/topics", "/socket/longpoll"]) assert.equal(await statusFor(a, jwt, path), 503, path)
+    for (const name of ["token", "apikey"]) await assert.rejects(raw(a, { path: `/socket/websocket?${name}=${jwt}` }), { status: 503 })
+    assert.equal(await statusFor(a, "no.such.token"), 401)
     const provider = await Provider.start(t, identity, port)
     provider.keys = [ec.jwk]
     for (const host of [a.http, health]) await until(async () => (await fetch(`http://${host}/ready`)).ok, "/ready")
     assert.equal(await rejection(a, ec.token({ sub: "ada" })), "")
+  })
+
+  test("a lookup of the provider that never ends delays neither the start nor the exit", async t => {
+    if (spawnSync("unshare", ["-rm", "mount", "--bind", file(""), "/etc/hosts"]).status !== 0) return t.skip("no mount namespace")
+    // In the gateway's own mount namespace, /etc/hosts is a pipe that nobody writes to.
+    const provider = await providerOf(t, ec), executable = file(`#!/bin/sh
+      mkfifo "$0.pipe" && exec unshare -rm sh -c 'mount --bind "$0" /etc/hosts && exec "$ROLLCALL" "$@"' "$0.pipe" "$@"`)
+    chmodSync(executable, 0o700)
+    const a = await Program.start(["--name", "a", ...provider.options.map(x => x.replace("127.0.0.1", "localhost"))], { executable })
+    t.after(() => a.kill())
+    await until(() => a.log.includes("DNS did not respond"), "the warning")
+    await a.stop()
+    assert.equal(a.child.exitCode, 0)
   })
 
   test("a wrong certificate, URL or key set is refused at the start with its cause", async t => {
@@ -197,7 +264,7 @@ describe("an identity provider", { concurrency: 4 }, () => {
       const { channel, reply } = join(socket, topic)
       assert.equal((await reply).ok.key, claims.sub)
       assert.ok((await push(channel, "typing", {})).ok)
-      assert.match((await refusal(socket, "other")).message, /track permission.*--allow "track on TOPIC"/)
+      assert.match((await refusal(socket, "other")).message, /track permission.*--allow "track on other if sub=/)
       assert.match(await rejection(a, signed({ iss: claims.iss + "x" })), /not in --jwt-issuer/)
       const response = await fetch(`${a.url}/api/topics/${topic}`, { headers: { authorization: `Bearer ${signed(foreign)}` } })
       assert.equal((await response.json()).error, "unauthorized")

@@ -62,14 +62,14 @@ describe("a gateway with rules", { concurrency: 3 }, () => {
     await joined(star, "user:*", { track: false })
     for (const socket of [ada, star])
       for (const topic of ["user:8", "org:other:news", "staff"])
-        assert.match((await refusal(socket, topic, { track: false })).message, /read permission.*topics claim.*--allow "read on TOPIC"/)
+        assert.match((await refusal(socket, topic, { track: false })).message, /read permission.*topics claim/)
     await joined(client(t, a, { sub: "bob", roles: ["editor", "admin"] }), "staff")
 
     for (const transport of [WebSocket, LongPoll]) {
       const guest = client(t, a, undefined, { transport })
       assert.match((await refusal(guest, "lobby", { key: "ada" })).message, /a guest cannot choose its key/)
       assert.match((await joined(guest, "lobby")).key, /^guest:[0-9a-f]{16}$/)
-      assert.match((await refusal(guest, "room:1")).message, /"room:1": .*--allow "track on TOPIC for guests".*{track:false}/)
+      assert.match((await refusal(guest, "room:1")).message, /"room:1": send a token.*{track:false}/)
     }
     for (const none of [null, undefined])
       assert.match((await joined(client(t, a, undefined, { authToken: () => none }), "lobby")).key, /^guest:/)

@@ -1,0 +1,75 @@
+#include "gateway/auth/authenticator.hpp"
+
+#include <utility>
+
+namespace rollcall::gateway {
+
+namespace {
+
+constexpr std::chrono::seconds time_to_show_a_token{30};
+
+bool shows_no_token(const credentials& who) {
+  // Until a user signs in, supabase-js sends its public API key in place of a token.
+  const auto api_key = who.parameters.find("apikey");
+  return who.token.empty() || who.token == "null" || who.token == "undefined" // from phoenix.js
+         || (api_key != who.parameters.end() && who.token == api_key->second);
+}
+
+} // namespace
+
+authenticator::authenticator(const gateway_options& options, guard call)
+    : options_(options),
+      rules_(std::get<access_rules>(access_rules::parse(options.allow))),
+      guard_(std::move(call)) {}
+
+bool authenticator::admits_everybody() const noexcept {
+  return !verifies_tokens(options_) && !options_.authorize;
+}
+
+admission authenticator::check_token(const credentials& who, std::chrono::seconds now,
+                                     std::vector<rule_effect>* effects) const {
+  auto result = verifier->check(who.token, now, published, foreign_topics_of(options_));
+  if (std::holds_alternative<std::string>(result) && rules_.guest() && shows_no_token(who))
+    result = grant{};
+  if (auto* rights = std::get_if<grant>(&result))
+    if (auto why = rules_.apply(*rights, effects); !why.empty()) return why;
+  return result;
+}
+
+admission authenticator::ask_application(credentials who, const grant& of_token) const {
+  who.claims = of_token.claims;
+  decision decided;
+  if (!guard_([&] { decided = options_.authorize(who); }))
+    return "the application could not decide";
+  auto* rights = std::get_if<grant>(&decided);
+  if (rights == nullptr) return std::get<std::string>(std::move(decided));
+  if (!rights->expires) rights->expires = of_token.expires;
+  if (rights->claims.view().size() == 0) rights->claims = of_token.claims;
+  return std::move(*rights);
+}
+
+admission authenticator::authenticate(const credentials& who, std::chrono::seconds now,
+                                      std::vector<rule_effect>* effects) const {
+  auto result = verifies_tokens(options_) ? check_token(who, now, effects) : grant::all();
+  if (const auto* rights = std::get_if<grant>(&result); rights != nullptr && options_.authorize)
+    result = ask_application(who, *rights);
+  const bool needs_claims =
+      options_.joins || options_.events || !options_.meta_claims.empty() || effects != nullptr;
+  if (auto* rights = std::get_if<grant>(&result); rights != nullptr && !needs_claims)
+    rights->claims = {}; // each connection would keep them
+  return result;
+}
+
+admission authenticator::authenticate_socket(const credentials& who,
+                                             std::chrono::seconds now) const {
+  auto result = authenticate(who, now);
+  // A handler of joins can admit whom it gets, so it must get nobody without a valid token.
+  if (!std::holds_alternative<std::string>(result) || options_.authorize || options_.joins
+      || !who.parameters.contains("apikey"))
+    return result;
+  grant none;
+  none.expires = now + time_to_show_a_token;
+  return none;
+}
+
+} // namespace rollcall::gateway

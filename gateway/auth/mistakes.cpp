@@ -1,0 +1,98 @@
+#include "gateway/auth/mistakes.hpp"
+
+#include "gateway/auth/rules.hpp"
+
+#include <algorithm>
+#include <cctype>
+
+namespace rollcall::gateway {
+
+namespace {
+
+constexpr std::string_view kept_quotes =
+    "the quotes would be part of the value: remove them (only a shell or a settings file does so)";
+
+bool has_part(std::string_view text, std::string_view part) { return text.find(part) != text.npos; }
+
+/// Returns true if no space follows the mark, as in "#admins".
+bool looks_like_name(std::string_view comment) {
+  return comment.size() > 1 && comment.find_first_of(" \t#;", 1) != 1;
+}
+
+std::string_view comment_text(std::string_view comment) {
+  return comment.substr(std::min(comment.find_first_not_of("#; \t"), comment.size()));
+}
+
+bool is_valid_rule(std::string_view text) {
+  return std::holds_alternative<access_rule>(parse_rule(text));
+}
+
+/// Returns true if the comment ends with a condition that the rule lacks. Prose such as "only if
+/// needed" is no condition.
+bool hides_condition(std::string_view before, std::string_view comment) {
+  auto text = " " + std::string{comment_text(comment)};
+  std::ranges::replace(text, '\t', ' ');
+  text.resize(std::min({text.size(), text.find(" # "), text.find(" ; ")})); // the real comment
+  const auto at = std::min(text.find(" if "), text.find(" and "));
+  if (at == text.npos) return false;
+  const auto condition = text.substr(text.find(' ', at + 1));
+  const bool continues_rule = (at == 0 || looks_like_name(comment) || before.ends_with(','))
+                              && (text[at + 1] == 'i' || has_part(before, " if "));
+  return (continues_rule || has_part(condition, "=")) && !has_part(before, condition)
+         && is_valid_rule("read on x if" + condition);
+}
+
+} // namespace
+
+std::string_view value_mistake(std::string_view value) {
+  for (const std::string_view quote : {"\"", "'", "`", "\u201C", "\u201D", "\u2018", "\u2019"})
+    if (value.starts_with(quote) || value.ends_with(quote)) return kept_quotes;
+  if (std::ranges::any_of(value, [](unsigned char c) { return c < 0x20 || c == 0x7f; })
+      || has_part(value, "\u00A0") || has_part(value, "\u200B") || has_part(value, "\uFEFF"))
+    return "it has a line break or an invisible character: remove it";
+  if (value.ends_with(';') || value.ends_with(','))
+    return "it ends with a separator: repeat the option, or write a list as a, b in a settings "
+           "file";
+  return {};
+}
+
+std::string_view name_mistake(std::string_view name) {
+  if (const auto why = value_mistake(name); !why.empty()) return why;
+  if (has_part(name, "\"")) return kept_quotes;
+  if (name.find_first_of(";|\\") != name.npos || name.starts_with('[') || name.starts_with('(')
+      || name.starts_with('{'))
+    return "it has a separator or a bracket: repeat the option, or write a list as a, b in a "
+           "settings file";
+  if (has_part(name, "${") || has_part(name, "$("))
+    return "it has a variable that was not replaced: write the name itself";
+  return {};
+}
+
+std::string_view cut_rule_mistake(std::string_view before, std::string_view comment) {
+  if (looks_like_name(comment)
+      && (before.ends_with(',') || before.ends_with(" on")
+          || (has_part(before, "=") && std::isdigit(static_cast<unsigned char>(comment[1])) != 0)))
+    return R"(put a topic or value with # or ; in double quotes, as in read on "#admins")";
+  if (hides_condition(before, comment))
+    return "the rule would apply without that condition: remove the # or ; before it, or move the "
+           "comment to a line of its own";
+  if (comment.starts_with(';') && is_valid_rule(comment_text(comment)))
+    return "write each rule on a line of its own";
+  return {};
+}
+
+std::string_view cut_list_mistake(std::string_view before, std::string_view comment) {
+  const auto text = comment_text(comment);
+  const auto first_word = text.substr(0, text.find_first_of(" \t"));
+  const auto next = text.find_first_not_of(" \t", first_word.size());
+  const bool is_list = !text.empty()
+                       && (next == text.npos || text[next] == ';' || text[next] == '#'
+                           || first_word.ends_with(',') || first_word.ends_with(';'));
+  if (comment.starts_with(';') && is_list && !before.empty())
+    return "separate names with commas, and start a comment with #";
+  if (looks_like_name(comment) && (before.empty() || before.ends_with(',')))
+    return "put a name that starts with # in quotes, or a space after the # of a comment";
+  return {};
+}
+
+} // namespace rollcall::gateway

@@ -1,0 +1,141 @@
+#include "program/gateway/explain_command.hpp"
+
+#include "base/user_file.hpp"
+#include "gateway/auth/authenticator.hpp"
+#include "gateway/auth/explain.hpp"
+#include "gateway/net/https_client.hpp"
+#include "gateway/shell/options.hpp"
+#include "program/gateway/command.hpp"
+#include "program/node.hpp"
+#include "program/settings/command_line.hpp"
+
+#include <fmt/format.h>
+
+#include <algorithm>
+#include <chrono>
+#include <cstdio>
+
+namespace rollcall::tool {
+
+namespace {
+
+struct explain_options {
+  std::string caller;
+  gateway::gateway_options settings;
+  std::chrono::seconds now =
+      std::chrono::floor<std::chrono::seconds>(std::chrono::system_clock::now().time_since_epoch());
+};
+
+constexpr option_row<explain_options> explain_table[] = {
+    {nullptr, "explain", "TOKEN",
+     "a token, its claims as a JSON object, an empty string for no token, or - to read it from "
+     "stdin",
+     [](explain_options& x) -> option_value { return &x.caller; }}};
+
+// The following functions throw bad_argument.
+
+/// Returns the token or the claims, without what is usually copied along with them.
+std::string pasted_caller(std::string text) {
+  if (text == "-") {
+    constexpr auto max_bytes = 16 * gateway::max_token_bytes; // claims may be indented
+    text.resize(max_bytes + 1);
+    text.resize(std::fread(text.data(), 1, text.size(), stdin));
+    if (text.size() > max_bytes) throw bad_argument{"stdin is too long: give one token"};
+    text = std::string{without_mark(text)};
+  }
+  constexpr auto around = " \t\r\n\"'";
+  text.erase(text.find_last_not_of(around) + 1).erase(0, text.find_first_not_of(around));
+  for (const std::string_view prefix : {"Authorization: ", "Bearer "})
+    if (text.starts_with(prefix)) text.erase(0, prefix.size());
+  return text;
+}
+
+std::unique_ptr<gateway::tokens> load_verifier(const gateway::gateway_options& o, bool with_keys) {
+  auto loaded =
+      gateway::tokens::load(with_keys ? o.jwt_secret_file : "", with_keys ? o.jwt_key_file : "",
+                            o.jwt_audiences, o.jwt_issuers);
+  if (const auto* wrong = std::get_if<problem>(&loaded)) throw bad_argument{wrong->message};
+  return std::get<0>(std::move(loaded));
+}
+
+gateway::signing_keys fetch_published_keys(const gateway::gateway_options& o) {
+  const auto client = gateway::https_client::make(
+      std::get<0>(gateway::parse_https_url(o.jwt_key_url)), o.jwt_ca_file);
+  if (const auto* why = std::get_if<std::string>(&client))
+    throw bad_argument{"--jwt-ca-file: " + *why};
+  const auto value_of = [](auto result) {
+    if (const auto* failure = std::get_if<gateway::fetch_failure>(&result))
+      throw bad_argument{"--jwt-key-url: " + failure->why};
+    return std::get<0>(std::move(result));
+  };
+  return value_of(gateway::read_key_response(value_of(std::get<0>(client).get_and_wait())));
+}
+
+gateway::admission admit_token(const explain_options& x,
+                               std::vector<gateway::rule_effect>& effects) {
+  gateway::published_keys published{[] {}};
+  gateway::authenticator door{x.settings};
+  door.verifier = load_verifier(x.settings, !x.caller.empty());
+  if (!x.settings.jwt_key_url.empty()) door.published = &published;
+  const gateway::credentials who{x.caller, {}, {}, {}, {}};
+  auto result = door.authenticate(who, x.now, &effects);
+  if (!std::holds_alternative<gateway::awaits_keys>(result)) return result;
+  published.begin_fetch();
+  published.replace(fetch_published_keys(x.settings));
+  return door.authenticate(who, x.now, &effects);
+}
+
+gateway::admission admit_claims(const explain_options& x,
+                                std::vector<gateway::rule_effect>& effects) {
+  auto result = load_verifier(x.settings, false)
+                    ->check_claims(x.caller, x.now, gateway::foreign_topics_of(x.settings));
+  if (auto* rights = std::get_if<gateway::grant>(&result))
+    if (auto why = gateway::authenticator{x.settings}.rules().apply(*rights, &effects);
+        !why.empty())
+      return why;
+  return result;
+}
+
+int explain_caller(const explain_options& x) {
+  const bool has_claims = x.caller.starts_with('{');
+  const auto& settings = x.settings;
+  // Rules can be tried on claims before there are any keys.
+  if (!gateway::verifies_tokens(settings) && (!has_claims || settings.allow.empty()))
+    throw bad_argument{"these settings verify no tokens: give the gateway's --config, "
+                       "--jwt-secret-file, --jwt-key-file or --jwt-key-url"};
+  std::vector<gateway::rule_effect> effects;
+  auto result = has_claims ? admit_claims(x, effects) : admit_token(x, effects);
+  if (auto* why = std::get_if<std::string>(&result)) {
+    std::ranges::replace_if(
+        *why, [](unsigned char c) { return c < 0x20; }, '?'); // it may quote a claim
+    fmt::print("Rejected: {}\n", *why);
+    return exit_does_not_hold;
+  }
+  fmt::print("{}", gateway::explain_grant(settings, std::get<gateway::grant>(result), effects));
+  return exit_ok;
+}
+
+} // namespace
+
+int run_explain(const std::vector<std::string>& args) try {
+  explain_options x;
+  const auto parsed = read_options(
+      args,
+      {"rollcall token", "Prints what a caller may do at a gateway with these options, and why.\n",
+       [&](option_reader& all) {
+         all.add<explain_options>(explain_table, x);
+         add_gateway_options(all, x.settings);
+       },
+       [&](const node_options&) { return gateway::check_access_values(x.settings); }});
+  if (const auto* end = std::get_if<early_end>(&parsed)) return say(*end);
+  auto warnings = std::get<node_options>(parsed).warnings;
+  for (const auto& rule : x.settings.allow) warnings.push_back(gateway::rule_warning(rule));
+  for (const auto& text : warnings)
+    if (!text.empty()) fmt::print(stderr, "rollcall token: {}\n", text);
+  x.caller = pasted_caller(std::move(x.caller));
+  return explain_caller(x);
+} catch (const bad_argument& wrong) {
+  return say(bad_arguments("rollcall token", wrong.what()));
+}
+
+} // namespace rollcall::tool
