@@ -3,12 +3,13 @@
 import test from "node:test"
 import assert from "node:assert/strict"
 import https from "node:https"
-import { execFileSync, spawn, spawnSync } from "node:child_process"
+import { spawn, spawnSync } from "node:child_process"
 import { once } from "node:events"
 import { mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs"
 import { tmpdir } from "node:os"
 import { join as path } from "node:path"
 import { Program, WebSocket, connect, freePort, gateway, join, keys, token, until, within } from "./harness.mjs"
+import { certificate } from "./identity.mjs"
 import { exitAfterTests } from "./network.mjs"
 
 exitAfterTests()
@@ -21,9 +22,7 @@ if (!nginx) {
 
 const folder = mkdtempSync(path(tmpdir(), "rollcall-"))
 test.after(() => rmSync(folder, { recursive: true }))
-const cert = path(folder, "cert.pem"), key = path(folder, "key.pem"), secret = path(folder, "secret")
-execFileSync("openssl", ["req", "-x509", "-newkey", "ec", "-pkeyopt", "ec_paramgen_curve:P-256", "-nodes", "-days", "2",
-  "-subj", "/CN=localhost", "-addext", "subjectAltName=IP:127.0.0.1", "-keyout", key, "-out", cert], { stdio: "ignore" })
+const { ca: cert, keyFile: key } = certificate(), secret = path(folder, "secret")
 const ca = readFileSync(cert)
 writeFileSync(secret, "0123456789abcdef0123456789abcdef")
 
@@ -99,6 +98,21 @@ test("channels, topics with a slash and the page work behind nginx", async t => 
     assert.equal(answer.status, 200, file)
   }
   assert.equal((await ask(port, "/presence/metrics")).status, 403)
+})
+
+test("a token of 16 KiB works behind nginx, wherever a client puts it", async t => {
+  const port = await freePort()
+  const a = await gateway("--origin", `https://127.0.0.1:${port}`, "--jwt-secret-file", secret, "--allow", "read, track on room")
+  t.after(() => a.stop())
+  await proxy(t, port, a)
+  const jwt = token({ sub: "ada", groups: "g".repeat(12_202) }, { secret: readFileSync(secret) })
+  assert.equal(jwt.length, 16_384)
+  for (const where of ["/presence/", "/presence/api/topics/room"]) assert.equal((await ask(port, `${where}?token=${jwt}`)).status, 200, where)
+  assert.equal((await ask(port, "/presence/api/topics/room", { headers: { authorization: "Bearer " + jwt, apikey: jwt } })).status, 200)
+  assert.match((await ask(port, "/presence/socket/longpoll?vsn=2.0.0", { headers: { "x-phoenix-authtoken": jwt } })).text, /"status":410/)
+  const ada = connect(`127.0.0.1:${port}/presence`, { base: "wss://", transport: Trusting, authToken: jwt })
+  t.after(() => ada.disconnect())
+  assert.ok((await join(ada, "room").reply).ok)
 })
 
 test("nginx sends clients to gateways as soon as they are back", async t => {

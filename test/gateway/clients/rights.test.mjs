@@ -2,7 +2,7 @@
 import test from "node:test"
 import assert from "node:assert/strict"
 import { sign as signBytes, generateKeyPairSync } from "node:crypto"
-import { mkdtempSync, readFileSync, writeFileSync, rmSync } from "node:fs"
+import { mkdtempSync, writeFileSync, rmSync } from "node:fs"
 import { tmpdir } from "node:os"
 import { join as path } from "node:path"
 import { LongPoll, Program, WebSocket, connect, gateway, join, keys, metric, push, raw, refusal, token, until, within } from "./harness.mjs"
@@ -20,18 +20,6 @@ const file = (name, text) => {
 const soon = () => Math.floor(Date.now() / 1000) + 3600
 const topics = { "room:*": ["read", "track", "broadcast"], "news": ["read"] }
 const good = () => token({ sub: "ada", exp: soon(), topics }, { secret })
-
-test("the manual's sample token is what its code signs, and the gateway accepts it", async t => {
-  const page = readFileSync(process.env.ROLLCALL_DOCS + "/authentication.md", "utf8")
-  const code = page.match(/```js\n(import { createHmac }[^]*?)```/)[1], shown = page.match(/^eyJ.*$/m)[0]
-  const { default: signed } = await import("data:text/javascript," + encodeURIComponent(code + "export default token"))
-  assert.equal(signed, shown)
-  const file = path(folder, "sample")
-  writeFileSync(file, code.match(/"([0-9a-f]{32})"/)[1])
-  const a = await gateway("--jwt-secret-file", file), socket = connect(a, { authToken: shown })
-  t.after(() => { socket.disconnect(); return a.stop() })
-  assert.equal((await join(socket, "room:1").reply).ok.key, "ada")
-})
 
 test("the algorithm Ed25519, and half an emoji in a claim, are accepted", async t => {
   const { publicKey, privateKey } = generateKeyPairSync("ed25519"), file = path(folder, "ed25519")

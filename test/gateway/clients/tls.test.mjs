@@ -8,15 +8,14 @@ import { mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs"
 import { tmpdir } from "node:os"
 import { join as path } from "node:path"
 import { Program, WebSocket, connect, gateway, join, keys, raw, until, within } from "./harness.mjs"
+import { certificate } from "./identity.mjs"
 import { exitAfterTests } from "./network.mjs"
 
 exitAfterTests()
 
 const folder = mkdtempSync(path(tmpdir(), "rollcall-"))
 test.after(() => rmSync(folder, { recursive: true }))
-const cert = path(folder, "cert.pem"), key = path(folder, "key.pem")
-execFileSync("openssl", ["req", "-x509", "-newkey", "ec", "-pkeyopt", "ec_paramgen_curve:P-256", "-nodes", "-days", "2",
-  "-subj", "/CN=localhost", "-addext", "subjectAltName=IP:127.0.0.1", "-keyout", key, "-out", cert], { stdio: "ignore" })
+const { ca: cert, keyFile: key } = certificate()
 const ca = readFileSync(cert)
 
 class Trusting extends WebSocket {

@@ -1,0 +1,133 @@
+// Mistakes in the settings for access, the advice of denials, and `rollcall token --explain`.
+import test from "node:test"
+import assert from "node:assert/strict"
+import { spawnSync } from "node:child_process"
+import { createPublicKey } from "node:crypto"
+import { writeFileSync } from "node:fs"
+import { Program, gateway, patience, token, until } from "./harness.mjs"
+import { SigningKey, file, manualBlocks } from "./identity.mjs"
+import { exitAfterTests } from "./network.mjs"
+
+exitAfterTests()
+
+const secret = "a secret of thirty-two bytes, or more", tokens = ["--jwt-secret-file", file(secret)]
+const signed = claims => token(claims, { secret })
+const run = (args, env = {}, input = "") => spawnSync(process.env.ROLLCALL, args, { env: { ...process.env, ...env }, input, encoding: "utf8", timeout: patience })
+const explain = (caller, args, env) => run(["token", "--explain", typeof caller === "string" ? caller : JSON.stringify(caller), ...args], env)
+const config = text => ["--config", file(text + "\n")]
+async function http(where, jwt, method, path, body) {
+  const response = await fetch(`${where.url}/api/${path}`, { method, headers: { authorization: `Bearer ${jwt}` }, body: JSON.stringify(body) })
+  return { status: response.status, ...await response.json() }
+}
+
+test("a setting that would open a topic or turn a guard off is refused with its cause", () => {
+  const refused = (args, env, cause) => {
+    const { status, stderr } = run(["gateway", ...tokens, ...args], env)
+    assert.match(stderr, cause, JSON.stringify([args, env, stderr]))
+    assert.equal(status, 2)
+  }
+  for (const [name, value, cause] of [
+    ["allow", "read on team, #ops if role=admin", /"#ops if role=admin" is read as a comment.*double quotes/],
+    ["allow", "read on team ; if is_admin", /would apply without that condition/],
+    ["allow", "read on team if paid # and role=admin", /would apply without that condition/],
+    ["allow", '"read on team" # only if role=admin', /would apply without that condition/],
+    ["allow", "read on team if name=Team #1", /double quotes/],
+    ["allow", "read on a ; track on b", /each rule on a line of its own/],
+    ["allow", "read on team, custom:role=admin", /looks like a condition/],
+    ["allow", 'read on team, groups="Site Admins"', /looks like a condition/],
+    ["allow", "read on *, !team", /rules only add permissions/],
+    ["backend-event", "alert; admin:*", /separator.*a, b/],
+    ["backend-event", "alert ; admin:*", /separate names with commas/],
+    ["backend-event", "#alert", /in quotes/],
+    ["meta-claim", "role;name", /separator/],
+    ["meta-claim", "name ; role, plan", /separate names with commas/],
+  ]) {
+    refused(config(`${name} = ${value}`), {}, cause)
+    refused([], { ["ROLLCALL_" + name.toUpperCase().replace("-", "_")]: value }, cause)
+  }
+  for (const argument of ['--backend-event="alert"', "--meta-claim='role'", '--allow="read on a"', '--jwt-audience="app"'])
+    refused([argument], {}, /quotes.*remove them/)
+  refused([], { ROLLCALL_JWT_AUDIENCE: "\n" }, /only a line break/)
+})
+
+test("harmless forms are read as they are meant", () => {
+  const ada = { sub: "ada", team: "Team #1", role: "member" }
+  for (const rule of ['read on a if team="Team #1" # the first', "read on a # only if needed", "read on a ; for users", "read on a #all users",
+    "read on a # and more", 'read on "#ops", "x=1", a', "read on rows:id=7, a", "read on a if role=member # if role=member"])
+    assert.match(explain(ada, config("allow = " + rule)).stdout, /^ {2}read on "a"$/m, rule)
+  const { stdout } = explain(ada, ["--backend-event", "alert\n"], { ROLLCALL_META_CLAIM: "role\r\nteam\r\n", ROLLCALL_ALLOW: "read on a # one\n\n# two\ntrack on b\n" })
+  assert.match(stdout, /read on "a"[^]*track on "b"\n.*{"role":"member","team":"Team #1"}\n.*may not send: alert\n$/)
+})
+
+test("a public key is read as people paste it, unless it is commented out or private", () => {
+  const key = new SigningKey("k", "RS256"), pem = createPublicKey(key.privateKey).export({ type: "spki", format: "pem" })
+  const check = text => explain(key.token({ sub: "ada" }), ["--jwt-key-file", file(text)])
+  const bare = text => text.split("\n").filter(x => !x.startsWith("-")).join(""), line = pem.split("\n").join(" ")
+  for (const text of ["key: |\n  " + pem.split("\n").join("\n  "), line, `"${line}"\n`, pem.split("\n").join(""), bare(pem)])
+    assert.equal(check(text).status, 0, text)
+  for (const text of ["# " + line, "# " + pem]) assert.equal(check(text).status, 2, text)
+  assert.match(check(bare(key.privateKey.export({ type: "pkcs8", format: "pem" }))).stderr, /holds a private key/)
+})
+
+test("token --explain prints what the manual shows, or why a token is rejected", () => {
+  const [command, output] = manualBlocks("Try your rules"), settings = [...tokens, ...config(manualBlocks("Rules")[0])]
+  const claims = JSON.parse(command.match(/'(.*)'/)[1])
+  for (const caller of [claims, signed(claims)]) assert.equal(explain(caller, settings).stdout, output)
+  assert.equal(run(["token", "--explain", "-", ...settings], {}, `Bearer ${signed(claims)}\n`).stdout, output)
+  assert.match(explain("", settings).stdout, /^Accepted as a guest[^]*needs the claim sub[^]*read, track on "lobby"\n$/)
+  assert.match(explain({ topics: { a: ["track"] } }, settings).stdout, /topics:\n {2}track on "a"\n[^]*"lobby", as a guest\n$/)
+  assert.match(explain(signed({ sub: "ada", topics: ["sport"] }), settings).stdout, /^Accepted[^]*nothing: the claim topics.*not an array/)
+  for (const [caller, cause] of [[{ exp: 1 }, /has expired/], [token({}, { secret: "other" }), /signature is invalid/], ["{", /not a JSON object/],
+    [signed({ text: "x".repeat(13_000) }), /may have 16384/]]) {
+    const { status, stdout } = explain(caller, settings)
+    assert.match(stdout, cause)
+    assert.equal(status, 1)
+  }
+  assert.match(explain(signed(claims), []).stderr, /verify no tokens/)
+})
+
+test("a rule that lets every user disconnect others is warned of, and no denial advises one", async t => {
+  const a = await gateway(...tokens, "--allow", "disconnect on room:*")
+  t.after(() => a.stop())
+  const denied = async claims => (await http(a, signed(claims), "DELETE", "connections/bob")).message
+  assert.doesNotMatch(await denied({ topics: { "*": ["backend"] } }), /--allow/)
+  const [, advised] = (await denied({ sub: "job" })).match(/--allow "(.*)"/)
+  assert.match(explain({ sub: "job" }, ["--allow", advised]).stdout, /disconnect on "\*"/)
+  assert.match(explain({ sub: "ada" }, ["--allow", advised]).stdout, /It has no permissions/)
+  await until(() => a.log.includes("gives disconnect to every user"), "the warning")
+  assert.match(explain({}, ["--allow", "backend on * if role=authenticated"]).stderr, /gives backend to every user/)
+  assert.equal(explain({}, ["--allow", advised, "--allow", "disconnect on home:{sub}"]).stderr, "")
+})
+
+test("a user has a share of leases, and the backend ends them through any gateway", async t => {
+  const args = [...tokens, "--allow", "track on *", "--max-channels", "3"]
+  const a = await gateway(...args), b = await Program.start(["--name", "b", "--seed", a.ready.listen, ...args])
+  t.after(() => Promise.all([a.kill(), b.kill()]))
+  const ada = signed({ sub: "ada" }), backend = signed({ topics: { "*": ["read", "track", "disconnect", "backend"] } })
+  const lease = async (jwt, topic, key) => (await http(a, jwt, "POST", `topics/${topic}/presences`, { key, ttl: "1h" })).status
+  assert.equal(await lease(ada, "first"), 201)
+  assert.deepEqual((await Promise.all([1, 2, 3, 4].map(() => lease(ada, "second")))).sort(), [201, 201, 429, 429])
+  assert.deepEqual([await lease(signed({ sub: "bob" }), "stays"), await lease(backend, "stays", "ada")], [201, 201])
+  for (const [path, left] of [["topics/first/connections/ada", '{"second":2,"stays":2}'], ["connections/ada", '{"stays":2}']])
+    await until(async () => await http(b, backend, "DELETE", path) && JSON.stringify((await http(a, backend, "GET", "topics")).topics) === left, left)
+  assert.equal(await lease(ada, "first"), 201)
+})
+
+test("guests do not use up the rate of a backend that has their address", async t => {
+  const a = await gateway(...tokens, "--allow", "read on lobby for guests", "--join-rate", "1")
+  t.after(() => a.stop())
+  const post = async jwt => (await http(a, jwt, "POST", "topics/lobby/events", { event: "e" })).status
+  await until(async () => await post("") === 429, "the limit of the guests")
+  assert.equal(await post(signed({ topics: { "*": ["broadcast", "backend"] } })), 202)
+})
+
+test("a secret that is put back right after a SIGHUP is read again", async t => {
+  const path = file(secret), a = await gateway("--jwt-secret-file", path)
+  t.after(() => a.stop())
+  const accepted = async () => (await http(a, signed({}), "GET", "topics")).status === 200
+  writeFileSync(path, "another " + secret)
+  a.child.kill("SIGHUP")
+  await until(async () => !await accepted(), "the reload")
+  writeFileSync(path, secret)
+  await until(accepted, "the first secret")
+})
