@@ -250,11 +250,11 @@ std::string trust_ca_file(boost::asio::ssl::context& tls, const std::string& pat
 
 std::variant<https_client, std::string> https_client::make(https_url url,
                                                            const std::string& ca_file) {
-  using context = boost::asio::ssl::context;
+  using ssl_context = boost::asio::ssl::context;
   https_client client;
   client.url_ = std::move(url);
   client.lookup_ = std::make_shared<host_lookup>();
-  client.tls_ = std::make_shared<context>(context::tls_client);
+  client.tls_ = std::make_shared<ssl_context>(ssl_context::tls_client);
   auto* native = client.tls_->native_handle();
   SSL_CTX_set_min_proto_version(native, TLS1_2_VERSION);
   SSL_CTX_set_verify(native, SSL_VERIFY_PEER, nullptr);
