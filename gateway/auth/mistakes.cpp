@@ -63,6 +63,8 @@ std::string_view name_mistake(std::string_view name) {
       || name.starts_with('{'))
     return "it has a separator or a bracket: repeat the option, or write a list as a, b in a "
            "settings file";
+  if (has_part(name, "\xEF\xBC") || has_part(name, "\xEF\xBD")) // U+FF00 to U+FF7F
+    return "it has full-width letters or punctuation: type them in ASCII";
   if (has_part(name, "${") || has_part(name, "$("))
     return "it has a variable that was not replaced: write the name itself";
   return {};

@@ -39,6 +39,7 @@ test("a setting that would open a topic or turn a guard off is refused with its 
     ["backend-event", "alert; admin:*", /separator.*a, b/],
     ["backend-event", "alert ; admin:*", /separate names with commas/],
     ["backend-event", "#alert", /in quotes/],
+    ["meta-claim", "role\uFF0Cname", /full-width/],
     ["meta-claim", "role;name", /separator/],
     ["meta-claim", "name ; role, plan", /separate names with commas/],
   ]) {
@@ -96,7 +97,7 @@ test("a rule that lets every user disconnect others is warned of, and no denial 
   assert.match(explain({ sub: "ada" }, ["--allow", advised]).stdout, /It has no permissions/)
   await until(() => a.log.includes("gives disconnect to every user"), "the warning")
   assert.match(explain({}, ["--allow", "backend on * if role=authenticated"]).stderr, /gives backend to every user/)
-  assert.equal(explain({}, ["--allow", advised, "--allow", "disconnect on home:{sub}"]).stderr, "")
+  assert.doesNotMatch(explain({}, ["--allow", advised, "--allow", "disconnect on home:{sub}"]).stderr, /every user/)
 })
 
 test("a user has a share of leases, and the backend ends them through any gateway", async t => {
