@@ -318,11 +318,14 @@ void session::on(const refused& x) {
 void session::close(std::uint16_t code, const std::string& why) {
   auto* to = to_;
   if (to == nullptr) return;
+  // A client that has to move to another gateway must hear of that before the drain is over.
+  if (!context_.stopping) to->flush_events();
   ended(why.empty() ? "the client closed the connection" : std::string_view{why});
   to->close(code, why);
 }
 
 void session::disconnect() {
+  if (to_ != nullptr) to_->flush_events(); // one of them may say why
   carry_out(client_.close_channels());
   close(1000, "disconnected by the application");
 }
@@ -331,16 +334,18 @@ void session::remove(const std::string& topic, const std::string& key) {
   auto all = client_.close_channel(topic, key);
   if (all.empty()) return;
   ++context_.count.removed;
+  to_->flush_events();
   carry_out(std::move(all));
   if (!leaving_.empty()) context_.report_departure(member_, "removed by the application");
   untrack_leaving();
 }
 
-void session::ended(std::string_view reason) {
+void session::ended(std::string_view reason, millis min_grace) {
   if (to_ == nullptr) return;
   // A presence with a random key would be shown beside its successor, which gets another key.
   std::vector<lingering_members::place> kept;
-  const bool lingers = context_.options.leave_grace.count() != 0 && !context_.stopping;
+  const auto grace = std::max(context_.options.leave_grace, min_grace);
+  const bool lingers = grace.count() != 0 && !context_.stopping;
   for (auto& x : client_.presences()) {
     if ((lingers || context_.stopping) && client_.is_anonymous(x.first))
       leaving_.insert(std::move(x));
@@ -361,13 +366,17 @@ void session::ended(std::string_view reason) {
   if (kept.empty())
     context_.env.presences().end_member(member_);
   else
-    table_.linger(member_, kept);
+    table_.linger(member_, kept, grace);
   member_ = 0;
 }
 
 void session::drained() {
-  if (left_behind_.empty()) return;
-  for (const auto& topic : std::exchange(left_behind_, {})) table_.topics_.on_drained(*this, topic);
+  if (left_behind_.empty() || !takes_state()) return;
+  // The topics take turns, so that a large and busy one cannot keep the others waiting.
+  const auto favored = ++drains_ % left_behind_.size();
+  std::size_t position = 0;
+  for (const auto& topic : std::exchange(left_behind_, {}))
+    table_.topics_.on_drained(*this, topic, position++ == favored);
 }
 
 } // namespace rollcall::gateway

@@ -36,7 +36,7 @@ public:
   void receive_binary(std::string_view bytes);
   /// The connection has ended: the tracked actor ends after leave_grace.
   /// `reason` is for `gateway_options::departed`.
-  void ended(std::string_view reason = "the client closed the connection");
+  void ended(std::string_view reason = "the client closed the connection", millis min_grace = {});
   void close(std::uint16_t code, const std::string& why);
   void fail_channel(const std::string& topic, std::string_view code,
                     std::string_view message) override;
@@ -53,7 +53,7 @@ public:
   /// Passes an update on to the tracker. Requires that `update_queue` has let it start.
   void start_update(update_meta&&);
 
-  /// The transport has sent its queue.
+  /// The client has taken some of its queue.
   void drained();
 
 private:
@@ -83,6 +83,7 @@ private:
   member_id member_ = 0;
   update_queue::sender waiting_updates_{this};
   std::size_t channels_ = 0; // as in the counters
+  std::size_t drains_ = 0;   ///< calls of `drained` that had something to do
   timer expiry_;
   timer wake_; ///< runs if what waits in the client is due
   // Presences whose channel has ended: if the client joins again at once, they are updated.
