@@ -92,7 +92,7 @@ TEST_CASE("backpressure: a request of the backend does not wait behind one of a 
     backend_has_sent.get_future().wait();
     web::grant x;
     x.subject = "ada";
-    x.topics = {{"realtime:a", web::right::read | web::right::broadcast}};
+    x.topics = {{"*", web::right::read | web::right::broadcast}};
     return x;
   };
   gateway_node a{{.node_name = "a"}, options};
