@@ -318,8 +318,7 @@ void session::on(const refused& x) {
 void session::close(std::uint16_t code, const std::string& why) {
   auto* to = to_;
   if (to == nullptr) return;
-  // A client that has to move to another gateway must hear of that before the drain is over.
-  if (!context_.stopping) to->flush_events();
+  to->flush_events(); // before its channels end, which would drop them
   ended(why.empty() ? "the client closed the connection" : std::string_view{why});
   to->close(code, why);
 }
