@@ -3,6 +3,7 @@
 // Thread-safety: any thread.
 #pragma once
 
+#include "actors/shard_drains.hpp"
 #include "rollcall/ready.hpp"
 
 #include <chrono>
@@ -22,7 +23,7 @@ public:
     if (missing().empty()) return true;
     auto what =
         std::chrono::steady_clock::now() < patient_until_ ? readiness_.missing() : std::string{};
-    /*DRAINED*/
+    if (what.empty()) what = actors::missing_drained(tracker_);
     const std::lock_guard guard{mutex_};
     missing_ = std::move(what);
     return missing_.empty();

@@ -49,7 +49,9 @@ void gateway_host::start() {
 
 void gateway_host::catch_up() {
   const bool synced = stage_.nodes.is_ready(node_) || now() >= engine_->started + 5s;
-  if (!synced /*DRAINED*/) return stage_.after(20ms, in_gateway([this] { catch_up(); }));
+  if (!synced
+      || (stage_.options.bug != canary::ready_too_early && !stage_.nodes.has_drained(node_)))
+    return stage_.after(20ms, in_gateway([this] { catch_up(); }));
   from_shard([this] {
     stage_.say(node_name_, "is ready");
     engine_->on_caught_up();

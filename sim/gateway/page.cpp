@@ -262,6 +262,7 @@ void page::on_frame(const std::string& text) {
   } else if (f.ref != x.join_ref || x.state == phase::errored) {
     return;
   } else if (f.event == "phx_close") {
+    stage_.online.away(f.topic, key_, stage_.now());
     channels_.erase(found);
   } else if (f.event == "phx_error") {
     rejoin_later(f.topic, x);

@@ -32,6 +32,7 @@ settings cluster_for(std::uint64_t seed) {
   x.options.broadcast_period = 1000ms;
   x.options.max_silent_periods = 2;
   x.options.down_period = r.pick({3000ms, 5000ms});
+  x.weather.delay = r.pick({5ms, 40ms});
   return x;
 }
 

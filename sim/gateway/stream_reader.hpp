@@ -18,8 +18,8 @@ class stream_reader final : private gateway::stream_port {
 public:
   stream_reader(stage& s, std::string topic) : stage_(s), topic_(std::move(topic)) { connect(); }
 
-  /// Returns the keys that it holds to be online.
-  const std::set<std::string>& keys() const noexcept { return keys_; }
+  /// Returns the key of each presence that it knows.
+  const std::multiset<std::string>& keys() const noexcept { return keys_; }
   const std::string& topic() const noexcept { return topic_; }
 
 private:
@@ -65,8 +65,9 @@ private:
     const auto& what = x.at("event");
     const std::string key = x.contains("key") ? x.at("key").as_string().c_str() : "";
     if (what == "reset") keys_.clear();
-    if (what == "present" || (what == "join" && x.at("first") == true)) keys_.insert(key);
-    if (what == "leave" && x.at("last") == true) keys_.erase(key);
+    if (what == "present" || what == "join") keys_.insert(key);
+    if (what == "leave" && !keys_.extract(key))
+      stage_.fail("G2: " + key + " leaves without a join");
     if (what == "synced" || what == "leave")
       stage_.check_online("the stream of " + world::name_of(home_->node()), topic_, max_node_lag,
                           [this](const std::string& user) { return keys_.contains(user); });
@@ -76,7 +77,7 @@ private:
   const std::string topic_;
   std::shared_ptr<gateway_host> home_;
   gateway::followers::id id_ = 0;
-  std::set<std::string> keys_;
+  std::multiset<std::string> keys_;
 };
 
 } // namespace rollcall::sim::gateways
