@@ -106,7 +106,8 @@ test.describe("server-sent events", { concurrency: true }, () => {
     assert.deepEqual([await one.next(), await one.next()].map(brief), ["leave room:1 ada node_down", "leave room:1 ada node_down last"])
 
     await a.ask("untrack", { as: "x", topic: "other", key: "eve" })
-    for (const x of one.events.slice(3)) assert.deepEqual(await all.next(), x)
+    // Each stream reads the clock for itself.
+    for (const x of one.events.slice(3)) assert.deepEqual({ ...await all.next(), time: x.time }, x)
     await a.ask("untrack", { as: "x", topic: "room:5", key: "eve" })
     assert.equal(brief(await all.next()), "leave room:5 eve untracked last")
     assert.equal(await metric(a, "rollcall_gateway_streams"), 2)
