@@ -3,22 +3,23 @@
 #include "base/file_watch.hpp"
 #include "base/platform.hpp"
 #include "cluster/mesh/address.hpp"
-#include "gateway/api/cluster_report.hpp"
 #include "gateway/api/rest.hpp"
 #include "gateway/auth/tokens.hpp"
-#include "gateway/core.hpp"
-#include "gateway/options.hpp"
-#include "gateway/rooms/backend.hpp"
+#include "gateway/engine/removal.hpp"
+#include "gateway/events/backend.hpp"
+#include "gateway/net/https.hpp"
 #include "gateway/rooms/rooms.hpp"
+#include "gateway/server/http_connection.hpp"
+#include "gateway/server/web_socket.hpp"
+#include "gateway/shell/cluster_report.hpp"
+#include "gateway/shell/core.hpp"
 #include "gateway/shell/exit_guard.hpp"
 #include "gateway/shell/hub.hpp"
 #include "gateway/shell/key_fetcher.hpp"
+#include "gateway/shell/options.hpp"
 #include "gateway/shell/peer_links.hpp"
 #include "gateway/shell/publisher_credit.hpp"
-#include "gateway/transport/http_connection.hpp"
-#include "gateway/transport/https.hpp"
 #include "gateway/transport/long_poll.hpp"
-#include "gateway/transport/web_socket.hpp"
 #include "rollcall/detail/caf_system.hpp"
 
 #include <boost/asio/ip/tcp.hpp>
@@ -48,9 +49,6 @@ constexpr auto sweep = std::chrono::seconds{1};
 constexpr int sweeps_between_looks = 3; // at the files of tokens and HTTPS
 constexpr auto goodbye = std::chrono::milliseconds{500}; // for the last frames at the end
 constexpr auto handover_time = std::chrono::seconds{3}; // for the last events and leases
-/// All seeds may be down, or refuse this node.
-constexpr std::chrono::seconds longest_catch_up{5};
-
 /// Connections beyond the limit, for /health, /ready and /metrics.
 constexpr std::size_t for_operators = 32;
 
@@ -83,7 +81,8 @@ struct server::impl {
   https tls;
   cluster::daily_texts warned;
   std::chrono::steady_clock::time_point warn_at{};
-  file_watch token_files, https_files; ///< used by the thread for blocking calls
+  file_watch token_files, https_files;
+  std::mutex reading_files; ///< guards those two, and keeps what was read in order
   int sweeps = 0;
   std::string address;
   std::mutex ending; ///< guards `thread` and `ended`
@@ -115,7 +114,7 @@ struct server::impl {
   }
 
   void use(files x) {
-    shared.verifier = std::move(x.verifier);
+    shared.callers.verifier = std::move(x.verifier);
     use(std::move(x.tls));
   }
 
@@ -136,7 +135,8 @@ struct server::impl {
   void warn() {
     warn_at = std::chrono::steady_clock::now() + std::chrono::hours{1};
     const auto now = cluster::tls_lifetime::now();
-    for (const auto& text : {shared.verifier ? shared.verifier->warning() : std::string{},
+    const auto& verifier = shared.callers.verifier;
+    for (const auto& text : {verifier ? verifier->warning() : std::string{},
                              tls.lifetime ? tls.lifetime->warning(now) : std::string{}})
       tell(text);
   }
@@ -157,7 +157,7 @@ struct server::impl {
     }
     token_files.accept();
     asio::post(shared.io, [this, fresh = std::get<0>(std::move(x))]() mutable {
-      shared.verifier = std::move(fresh);
+      shared.callers.verifier = std::move(fresh);
       warn();
     });
   }
@@ -182,9 +182,8 @@ struct server::impl {
   /// Tells the engine when the presences of the other nodes have arrived.
   void catch_up() {
     asio::post(shared.blocking, [this] {
-      asio::post(shared.io, [this, all = shared.readiness->missing().empty()] {
-        if (all || std::chrono::steady_clock::now() >= shared.started + longest_catch_up)
-          return shared.on_caught_up();
+      asio::post(shared.io, [this, all = shared.arrival.poll()] {
+        if (all) return shared.on_caught_up();
         catching_up.expires_after(std::chrono::milliseconds{20});
         catching_up.async_wait([this](error_code error) {
           if (!error) catch_up();
@@ -291,15 +290,16 @@ struct server::impl {
       if (error || shared.closing) return;
       const auto now = std::chrono::steady_clock::now();
       shared.load.record_lag(now - sweeper.expiry(), now);
+      watch(); // first, in case one of the checks throws
       check_web_sockets(shared);
       if (now >= warn_at) warn();
       shared.check_retiring();
-      if ((shared.verifier || tls.context) && ++sweeps % sweeps_between_looks == 0)
+      if ((shared.callers.verifier || tls.context) && ++sweeps % sweeps_between_looks == 0)
         asio::post(shared.blocking, [this] {
+          const std::lock_guard one_at_a_time{reading_files};
           read_changed_tokens();
           read_changed_certificate();
         });
-      watch();
     });
   }
 
@@ -308,7 +308,8 @@ struct server::impl {
       try {
         shared.io.run();
         return loop_ended.set_value();
-      } catch (const std::exception&) { // out of memory: this client is lost, the others are served
+      } catch (const std::exception& x) { // this client is lost, the others are served
+        shared.report_exception(x);
       }
     }
   }
@@ -346,7 +347,7 @@ struct server::impl {
     cut_web_sockets(shared);
     for (auto* x : shared.requests)
       if (*x) x->tcp().close();
-    shared.others->say_bye();
+    shared.say_bye();
     shared.actors->stop();
     shared.links->stop();
     shared.blocking.stop();
@@ -360,7 +361,7 @@ struct server::impl {
   void wait_for_others(instant began) {
     const auto waited = std::chrono::steady_clock::now() - began;
     const bool clients = !shared.sockets.empty() || shared.polls->forwarder().waits();
-    const bool cluster = shared.others->has_unconfirmed() || shared.actors->waiting_operations() != 0
+    const bool cluster = shared.waits_for_peers() || shared.actors->waiting_operations() != 0
                          || !std::ranges::all_of(shared.backend_queues(), &backend_queue::empty);
     if (!(clients && waited < goodbye) && !(cluster && waited < handover_time))
       return shared.io.stop();
@@ -390,6 +391,8 @@ std::optional<std::chrono::sys_seconds> server::certificate_expiry() const noexc
 }
 
 std::string server::missing_keys() const { return impl_->shared.missing_keys(); }
+
+std::string server::missing_presences() const { return impl_->shared.arrival.missing(); }
 
 const std::string& server::address() const noexcept { return impl_->address; }
 
@@ -438,15 +441,23 @@ caf::error server::remove(const std::string& topic, const std::string& key) {
 }
 
 caf::error server::reload() {
+  asio::post(impl_->shared.io, [&c = impl_->shared] {
+    if (c.provider) c.provider->reload();
+  });
+  // The watches must know what is in use, or they would miss a return to the previous contents.
+  const std::lock_guard one_at_a_time{impl_->reading_files};
+  impl_->token_files.refresh();
+  impl_->https_files.refresh();
   auto files = impl::read_files(impl_->shared.options);
   if (!files) return std::move(files.error());
   // The old certificate stays in use for an expired one.
   if (const auto why = impl::unusable(files->tls); !why.empty())
     return make_error(errc::bad_tls, why);
+  impl_->token_files.accept();
+  impl_->https_files.accept();
   asio::post(impl_->shared.io,
              [raw = impl_.get(), x = std::make_shared<impl::files>(std::move(*files))] {
                raw->use(std::move(*x));
-               if (raw->shared.provider) raw->shared.provider->reload();
              });
   return {};
 }
@@ -463,11 +474,13 @@ expected<std::unique_ptr<server>> server::start(caf::actor_system& system, track
   auto x = std::make_unique<impl>(std::move(options), t, std::move(node));
   auto& c = x->shared;
   x->use(std::move(*files));
+  for (const auto& rule : c.options.allow) x->tell(rule_warning(rule));
   if (!c.options.jwt_key_url.empty()) {
     auto started = key_fetcher::start(c, c.io);
     if (const auto* wrong = std::get_if<problem>(&started))
       return make_error(wrong->code, wrong->message);
     c.provider = std::get<0>(std::move(started));
+    c.callers.published = &c.provider->published();
   }
   if (auto error = x->listen()) return error;
   const compat::caller_thread mine;
@@ -487,6 +500,7 @@ expected<std::unique_ptr<server>> server::start(caf::actor_system& system, track
                     c.topics->on_refused(topic, id, why);
                   }});
   c.others->on_peers_changed();
+  c.arrival.poll(); // so that a gateway without peers is ready when this function returns
   x->catch_up();
   asio::post(c.io, [raw = x.get()] { raw->accept(); });
   x->watch();

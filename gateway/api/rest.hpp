@@ -3,9 +3,9 @@
 // Thread-safety: the gateway's thread only.
 #pragma once
 
-#include "gateway/api/http_reply.hpp"
-#include "gateway/core.hpp"
-#include "gateway/transport/url.hpp"
+#include "gateway/basics/http_reply.hpp"
+#include "gateway/basics/url.hpp"
+#include "gateway/shell/core.hpp"
 
 #include <functional>
 #include <string>
@@ -20,6 +20,13 @@ struct api_request {
   std::string_view body;
   const grant& rights;
 };
+
+struct named_topic {
+  std::string text;
+  bool is_prefix = false;
+};
+/// Returns the parameters `topic`.
+std::vector<named_topic> topics_in_query(const api_request&);
 
 /// Computes the response in the thread for calls that block, and responds in the gateway's.
 void respond_later(core&, respond, std::function<http_reply()> compute);

@@ -2,7 +2,7 @@
 
 #include "base/text.hpp"
 #include "gateway/auth/claims.hpp"
-#include "gateway/peers/relay.hpp"
+#include "gateway/auth/missing_permission.hpp"
 #include "json/ignored_member.hpp"
 #include "json/read.hpp"
 #include "json/to_meta.hpp"
@@ -22,6 +22,8 @@ namespace {
 
 constexpr millis max_ttl{std::chrono::hours{24}};
 constexpr millis round_time{500};
+/// A gateway that stops has time for many attempts.
+constexpr millis handover_check_interval{20};
 /// Longer than a new gateway waits for the others, and than a crashed one stays listed.
 constexpr std::chrono::seconds search_timeout{7};
 /// The numbers of two searches differ by this, which is more than a search has rounds.
@@ -151,9 +153,40 @@ private:
 // -- leases of this gateway --------------------------------------------------------------
 
 lease_desk::record& lease_desk::remember(const std::string& name, millis time_left) {
-  auto& x = records_.try_emplace(name, engine_.timers).first->second;
-  x.expiry.set(engine_.env.now() + time_left, [this, name] { records_.erase(name); });
+  auto& x = records_.try_emplace(name, context_.timers).first->second;
+  x.expiry.set(context_.env.now() + time_left, [this, name] { forget(name); });
   return x;
+}
+
+void lease_desk::forget(const std::string& name) {
+  handovers_.erase(name);
+  if (const auto x = records_.extract(name)) user_leases_.erase({x.mapped().key, name});
+}
+
+void lease_desk::untrack(const lease& which) {
+  context_.env.presences().untrack_lease(which, [](const tracker_answer&) {});
+}
+
+std::vector<std::string> lease_desk::leases_of(const std::string& key) const {
+  std::vector<std::string> names;
+  for (auto x = user_leases_.lower_bound({key, {}}); x != user_leases_.end() && x->first == key;
+       ++x)
+    names.push_back(x->second);
+  return names;
+}
+
+void lease_desk::end_leases_of(const std::string& key, const std::string& topic) {
+  for (auto [x, last] = creations_.equal_range(key); x != last; ++x)
+    if (topic.empty() || x->second.topic == topic) x->second.cancelled = true;
+  for (const auto& name : leases_of(key)) {
+    const auto& x = records_.at(name);
+    if (!topic.empty() && x.topic != topic) continue;
+    if (x.local) untrack(*x.local);
+    if (const auto moving = handovers_.find(name);
+        moving != handovers_.end() && moving->second.untrack)
+      untrack(*moving->second.untrack);
+    forget(name);
+  }
 }
 
 void lease_desk::create(const std::string& topic, std::string_view body, const grant& rights,
@@ -161,29 +194,42 @@ void lease_desk::create(const std::string& topic, std::string_view body, const g
   auto read = read_lease_fields(body);
   if (auto* wrong = std::get_if<http_reply>(&read)) return to(*wrong);
   const auto& x = std::get<lease_fields>(read);
-  const auto key = x.key ? *x.key : rights.subject ? *rights.subject : engine_.env.random_hex(16);
-  if (rights.subject && key != *rights.subject)
-    return to(error_reply(403, "unauthorized", "the key must equal the token's sub claim"));
+  const auto key = x.key ? *x.key : rights.subject ? *rights.subject : context_.env.random_hex(16);
+  if (auto denied = missing_permission(rights, {access_to::track, topic, key})) return to(*denied);
   if (!x.ttl) return to(error_reply(400, "bad_ttl", R"(ttl is missing: give one, such as "10s")"));
-  if (engine_.stopping)
+  if (context_.stopping)
     return to(error_reply(503, "shutting_down", "the gateway is stopping: try again"));
-  const auto data = lease_meta(x.data.value_or(meta{}), engine_.options, rights);
-  engine_.env.presences().track_lease(
+  const auto data = lease_meta(x.data.value_or(meta{}), context_.options, rights);
+  const bool of_user = rights.subject && !is_backend(rights);
+  if (const auto share = context_.options.client.max_channels;
+      of_user && leases_of(key).size() + creations_.count(key) >= share)
+    return to(error_reply(429, "limit_reached",
+                          "a user may have at most " + std::to_string(share)
+                              + " leases on a gateway (--max-channels): delete one first"));
+  const auto pending = of_user ? creations_.emplace(key, creation{topic}) : creations_.end();
+  context_.env.presences().track_lease(
       topic, key, data, *x.ttl,
-      [this, to, topic, key, data, ttl = *x.ttl, warning = x.warning](const lease& which,
-                                                                      const tracker_answer& a) {
+      [this, to, topic, key, data, of_user, pending, ttl = *x.ttl,
+       warning = x.warning](const lease& which, const tracker_answer& a) {
+        const bool cancelled = of_user && creations_.extract(pending).mapped().cancelled;
         if (!a.error.empty()) return to(tracker_error(a));
-        if (engine_.stopping) { // too late to hand it over
-          engine_.env.presences().untrack_lease(which, [](const tracker_answer&) {});
+        if (cancelled) {
+          untrack(which);
+          return to(error_reply(403, "unauthorized", "the backend has just removed this user"));
+        }
+        if (context_.stopping) { // too late to hand it over
+          untrack(which);
           return to(error_reply(503, "shutting_down", "the gateway is stopping: try again"));
         }
-        ++engine_.count.leases;
+        ++context_.count.leases;
         auto& made = remember(to_string(which), ttl);
         made.local = which;
         made.topic = topic;
         made.key = key;
         made.meta = data;
         made.ttl = ttl;
+        made.of_user = of_user;
+        if (of_user) user_leases_.emplace(key, to_string(which));
         to({201, lease_body(to_string(which), false, a.ref, warning)});
       });
 }
@@ -194,26 +240,26 @@ void lease_desk::serve(const request& r, const local_result& done) {
   if (known != records_.end() && !known->second.local) return;
   const auto which = known != records_.end() ? known->second.local : parse_lease(r.name);
   if (!which) return done(std::nullopt);
-  auto& tracker = engine_.env.presences();
+  auto& tracker = context_.env.presences();
   tracker.find_lease(*which, [this, &tracker, r, which = *which, done](const presence& x,
                                                                        const tracker_answer& a) {
     if (a.code == errc::no_such_lease) return done(std::nullopt);
     if (!a.error.empty()) return; // the tracker is restarting: the next round asks again
-    if (r.rights.subject && *r.rights.subject != x.key) return done(no_such_lease());
+    if (!decide(r.rights, {access_to::use_lease, x.topic, x.key})) return done(no_such_lease());
     if (const auto now = records_.find(r.name); now != records_.end() && !now->second.local) return;
     if (r.remove) { // a token that may not create a presence may still remove it
-      records_.erase(r.name);
+      forget(r.name);
       return tracker.untrack_lease(which, [done, name = r.name](const tracker_answer& end) {
         done(end.error.empty() ? http_reply{200, lease_body(name, false, {}, {})}
                                : tracker_error(end));
       });
     }
-    if (!r.rights.allows(x.topic, right::track))
-      return done(missing_permission(r.rights, right::track, x.topic));
+    if (auto denied = missing_permission(r.rights, {access_to::track, x.topic, x.key}))
+      return done(*denied);
     auto read = read_lease_fields(r.body);
     if (auto* wrong = std::get_if<http_reply>(&read)) return done(*wrong);
     auto& wanted = std::get<lease_fields>(read);
-    if (engine_.stopping) // `hand_over` has left the lease here
+    if (context_.stopping) // `hand_over` has left the lease here
       wanted.warning.append(wanted.warning.empty() ? "" : "; ").append(lease_will_be_lost);
     if (wanted.key && *wanted.key != x.key)
       return done(error_reply(
@@ -238,7 +284,7 @@ void lease_desk::renew(const request& r, const lease& which, std::optional<milli
     known->second.ttl = ttl.value_or(known->second.ttl);
     remember(r.name, known->second.ttl);
   }
-  engine_.env.presences().renew_lease(
+  context_.env.presences().renew_lease(
       which, ttl, [done, body = std::move(body)](const tracker_answer& a) {
         done(a.error.empty() ? http_reply{200, body} : tracker_error(a));
       });
@@ -255,14 +301,14 @@ void lease_desk::change(const std::string& name, bool remove, std::string_view b
   // The gateway that has the lease does not get the token, so the claims are added here.
   std::string text{body};
   if (const auto& given = std::get<lease_fields>(read).data)
-    if (const auto data = lease_meta(*given, engine_.options, rights); data != *given) {
+    if (const auto data = lease_meta(*given, context_.options, rights); data != *given) {
       if (!data.valid()) return to(tracker_error({{}, to_string(data.why()), data.why()}));
       text = with_lease_meta(body, data);
     }
   const auto id = last_search_ += rounds_per_search;
   searches_[id] = {{name, remove, std::move(text), rights},
                    std::move(to),
-                   engine_.env.now() + search_timeout,
+                   context_.env.now() + search_timeout,
                    id,
                    {}};
   begin_round(id);
@@ -272,11 +318,11 @@ void lease_desk::change(const std::string& name, bool remove, std::string_view b
 void lease_desk::begin_round(std::uint64_t id) {
   auto& x = searches_.at(id);
   const auto round = ++x.round;
-  x.undecided = {engine_.name};
-  for (const auto& other : engine_.env.peers().all())
+  x.undecided = {context_.name};
+  for (const auto& other : context_.env.peers().all())
     if (other.up && other.confirms) x.undecided.insert(other.name);
   if (!retry_timer_.pending())
-    retry_timer_.set(engine_.env.now() + round_time, [this] { retry_all(); });
+    retry_timer_.set(context_.env.now() + round_time, [this] { retry_all(); });
   const auto ask_others = [this, id, round] {
     const auto found = searches_.find(id);
     if (found == searches_.end() || found->second.round != round) return;
@@ -294,20 +340,20 @@ void lease_desk::begin_round(std::uint64_t id) {
     out.close(']').key("track_literal").open('[');
     write_trackable(r.rights.literal_topics);
     out.close(']').close('}');
-    if (!relay::fits({}, out.text(), engine_.env.peers().max_bytes()))
-      return on_result(round, engine_.name,
+    if (!relay::fits({}, out.text(), context_.env.peers().max_bytes()))
+      return on_result(round, context_.name,
                        error_reply(413, "too_large", "the request body is too large: send less"));
-    if (found->second.undecided.size() > 1) ++engine_.count.leases_passed_on;
+    if (found->second.undecided.size() > 1) ++context_.count.leases_passed_on;
     for (const auto& name : found->second.undecided)
-      if (name != engine_.name)
-        engine_.env.peers().send(name, {engine_.name, "lease", round, {}, out.text()});
+      if (name != context_.name)
+        context_.env.peers().send(name, {context_.name, "lease", round, {}, out.text()});
   };
   if (const auto known = records_.find(x.what.name);
       known != records_.end() && !known->second.local)
     return ask_others();
   serve(request{x.what}, [this, round, ask_others](std::optional<http_reply> result) {
     if (!result) ask_others();
-    on_result(round, engine_.name, std::move(result));
+    on_result(round, context_.name, std::move(result));
   });
 }
 
@@ -319,7 +365,7 @@ void lease_desk::on_result(std::uint64_t round, const std::string& gateway,
   if (!result) {
     if (round != x.round) return;
     x.undecided.erase(gateway);
-    if (!x.undecided.empty() || !engine_.caught_up) return;
+    if (!x.undecided.empty() || !context_.caught_up) return;
     result = no_such_lease();
   }
   const auto to = std::move(x.to);
@@ -334,7 +380,7 @@ void lease_desk::retry_all() {
   for (const auto id : ids) {
     const auto found = searches_.find(id);
     if (found == searches_.end()) continue;
-    if (engine_.env.now() < found->second.deadline)
+    if (context_.env.now() < found->second.deadline)
       begin_round(id);
     else
       on_result(id, {},
@@ -364,55 +410,69 @@ bool lease_desk::on_message(const peer_message& m) {
   read_trackable("track", r.rights.topics);
   read_trackable("track_literal", r.rights.literal_topics);
   serve(r, [this, from = m.from, round = m.id](std::optional<http_reply> x) {
-    engine_.env.peers().send(from, {engine_.name, "lease_reply", round,
-                                    x ? std::to_string(x->status) : "absent", x ? x->body : ""});
+    context_.env.peers().send(from, {context_.name, "lease_reply", round,
+                                     x ? std::to_string(x->status) : "absent", x ? x->body : ""});
   });
   return true;
 }
 
 // -- handover ----------------------------------------------------------------------------
 
-bool lease_desk::pass_on(const std::string& name, record& x, std::set<std::string> visited) {
-  visited.insert(engine_.name);
-  auto heirs = engine_.others->reachable();
-  std::erase_if(heirs, [&](const std::string& heir) { return visited.contains(heir); });
+bool lease_desk::pass_on(const std::string& name, handover way) {
+  auto& x = records_.at(name);
+  way.visited.insert(context_.name);
+  auto heirs = others_.reachable();
+  std::erase_if(heirs, [&](const std::string& heir) { return way.visited.contains(heir); });
   if (heirs.empty()) return false;
   json_writer out;
   out.open('{').member("lease", name).member("topic", x.topic).member("key", x.key);
   out.raw_member("meta", x.meta.to_json()).member("ttl", x.ttl.count());
-  out.member("left", std::chrono::ceil<millis>(x.expiry.due() - engine_.env.now()).count());
+  out.member("left", std::chrono::ceil<millis>(x.expiry.due() - context_.env.now()).count());
+  if (x.of_user) out.member("user", true);
   out.key("visited").open('[');
-  for (const auto& gateway : visited) out.value(gateway);
+  for (const auto& gateway : way.visited) out.value(gateway);
   out.close(']').close('}');
-  const auto& heir = heirs[passed_on_++ % heirs.size()];
-  if (!relay::fits(heir, out.text(), engine_.env.peers().max_bytes())) return false;
-  engine_.others->send_lease(heir, out.text());
+  // Rendezvous hashing spreads the leases. Two gateways that pass on the same lease, because an
+  // acknowledgment was lost, choose the same heir.
+  way.heir = std::ranges::max(
+      heirs, {}, [&](const std::string& heir) { return std::hash<std::string>{}(heir + name); });
+  if (!relay::fits(way.heir, out.text(), context_.env.peers().max_bytes())) return false;
+  way.entry = others_.send_lease(way.heir, out.text());
+  x.local.reset();
+  x.passed_on = true;
+  handovers_[name] = std::move(way);
+  if (!handover_timer_.pending())
+    handover_timer_.set(context_.env.now() + handover_check_interval,
+                        [this] { check_handovers(); });
   return true;
 }
 
-// Until then this gateway does not deny having them, because a search may have asked their new
-// gateway before they arrived there.
-void lease_desk::forget_when_confirmed(std::vector<std::string> names, std::vector<lease> untrack) {
-  engine_.others->confirm_last([this, names = std::move(names),
-                                untrack = std::move(untrack)](const std::vector<std::string>&) {
-    for (const auto& name : names)
-      if (records_.contains(name)) remember(name, 4 * round_time);
-    for (const auto& x : untrack)
-      engine_.env.presences().untrack_lease(x, [](const tracker_answer&) {});
-  });
+void lease_desk::check_handovers() {
+  if (handovers_.empty()) return;
+  handover_timer_.set(context_.env.now() + handover_check_interval, [this] { check_handovers(); });
+  for (auto next = handovers_.begin(); next != handovers_.end();) {
+    const auto at = next++;
+    const auto outcome = others_.delivery_of(at->second.entry, at->second.heir);
+    if (outcome == relay::delivery::pending) continue;
+    const auto name = at->first;
+    const auto way = std::move(handovers_.extract(at).mapped());
+    // For a while this gateway does not deny having the lease, because a search may have asked the
+    // heir before the lease arrived there.
+    if (outcome == relay::delivery::done)
+      remember(name, 4 * round_time);
+    else if (pass_on(name, way))
+      continue;
+    else
+      lose(name);
+    if (way.untrack) untrack(*way.untrack);
+  }
 }
 
 void lease_desk::hand_over(bool draining) {
-  std::vector<std::string> names;
-  std::vector<lease> untrack;
-  for (auto& [name, x] : records_) {
-    if (!pass_on(name, x, {})) continue;
-    names.push_back(name);
-    // During a drain the successor takes the presence over, and nobody sees it leave.
-    if (const auto local = std::exchange(x.local, std::nullopt); local && !draining)
-      untrack.push_back(*local);
-  }
-  if (!names.empty()) forget_when_confirmed(std::move(names), std::move(untrack));
+  draining_ = draining;
+  // During a drain the successor takes the presence over, and nobody sees it leave.
+  for (const auto& [name, x] : records_)
+    if (!x.passed_on) pass_on(name, {{}, draining ? std::nullopt : x.local});
 }
 
 void lease_desk::adopt(std::string_view description) {
@@ -420,6 +480,13 @@ void lease_desk::adopt(std::string_view description) {
   const auto name = peer_fields::text(in["lease"]);
   auto data = to_meta(in["meta"]);
   if (!std::holds_alternative<meta>(data)) return;
+  if (const auto known = records_.find(name); known != records_.end() && !known->second.passed_on)
+    return; // It was sent twice.
+  handover way;
+  if (const auto returned = handovers_.extract(name)) way.untrack = returned.mapped().untrack;
+  if (const auto* all = in["visited"].if_array())
+    for (const auto& gateway : *all) way.visited.insert(peer_fields::text(gateway));
+  forget(name);
   const auto time_left = in.duration("left");
   auto& x = remember(name, time_left);
   x.topic = peer_fields::text(in["topic"]);
@@ -427,25 +494,49 @@ void lease_desk::adopt(std::string_view description) {
   x.meta = std::get<meta>(std::move(data));
   x.ttl = in.duration("ttl");
   x.adopted = true;
-  if (engine_.stopping) {
-    std::set<std::string> visited;
-    if (const auto* all = in["visited"].if_array())
-      for (const auto& gateway : *all) visited.insert(peer_fields::text(gateway));
-    pass_on(name, x, std::move(visited));
-    return forget_when_confirmed({name}, {});
+  x.of_user = in["user"] == true;
+  if (x.of_user) user_leases_.emplace(x.key, name);
+  if (!context_.stopping)
+    context_.env.presences().track_lease(
+        x.topic, x.key, x.meta, time_left,
+        [this, name, way](const lease& which, const tracker_answer& a) {
+          on_adopted(name, way, which, a);
+        });
+  else if (!pass_on(name, way))
+    lose(name);
+}
+
+void lease_desk::on_adopted(const std::string& name, const handover& way, const lease& which,
+                            const tracker_answer& a) {
+  const auto found = records_.find(name);
+  const bool passed_on = found != records_.end() && found->second.passed_on;
+  if (found == records_.end() || passed_on || found->second.local) {
+    // In a drain, this presence has replaced the former one, and must wait for the next.
+    if (a.error.empty() && !(passed_on && draining_)) untrack(which);
+  } else if (a.error.empty()) {
+    found->second.local = which;
+  } else if (a.code != errc::draining && !pass_on(name, way)) { // After a drain, `hand_over` comes.
+    lose(name);
   }
-  auto& tracker = engine_.env.presences();
-  // If the tracker drains, the record stays, and `hand_over` passes it on.
-  tracker.track_lease(x.topic, x.key, x.meta, time_left,
-                      [this, &tracker, name](const lease& which, const tracker_answer& a) {
-                        const auto found = records_.find(name);
-                        if (found != records_.end() && !engine_.stopping && a.error.empty())
-                          found->second.local = which;
-                        else if (a.error.empty()) // it has expired, or was handed on
-                          tracker.untrack_lease(which, [](const tracker_answer&) {});
-                        else if (a.code != errc::draining && !engine_.stopping)
-                          records_.erase(name);
-                      });
+}
+
+void lease_desk::lose(const std::string& name) {
+  forget(name);
+  if (lost_++ == 0) loss_timer_.set(context_.env.now() + round_time, [this] { report_losses(); });
+}
+
+void lease_desk::abandon() {
+  for (const auto& [name, x] : records_) lost_ += x.passed_on ? 0 : 1;
+  for (const auto& [name, way] : handovers_)
+    lost_ += others_.delivery_of(way.entry, way.heir) == relay::delivery::done ? 0 : 1;
+  report_losses();
+}
+
+void lease_desk::report_losses() {
+  if (lost_ == 0) return;
+  context_.warn("no gateway has taken over " + std::to_string(std::exchange(lost_, 0))
+                + " of the HTTP leases, so their clients must create them again: keep a gateway "
+                  "running whose tracker has room for them");
 }
 
 } // namespace rollcall::gateway

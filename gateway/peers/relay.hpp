@@ -16,7 +16,7 @@
 // Thread-safety: the gateway's thread only.
 #pragma once
 
-#include "gateway/engine/engine.hpp"
+#include "gateway/basics/context.hpp"
 #include "gateway/peers/relay_inbox.hpp"
 
 #include <algorithm>
@@ -44,12 +44,12 @@ public:
   /// A peer that acknowledges nothing for this long no longer holds the backend back.
   static constexpr std::chrono::seconds backend_patience{2};
 
-  explicit relay(engine&);
+  relay(context&, relay_targets);
 
   /// Returns true if an event is small enough for messages of `max_bytes`.
   static bool fits(std::string_view topic, std::string_view tail, std::size_t max_bytes) noexcept;
 
-  /// Returns false while the backend has to wait. Then the relay calls `backend_queue::resume`.
+  /// Returns false while the backend has to wait. Then the relay calls `resume_backend`.
   bool takes_backend_events() const;
   /// `tail`: see `encode_tail`.
   void send_event(relay_entry, const std::string& topic, const std::string& tail);
@@ -57,13 +57,21 @@ public:
   void send_disconnect(const std::string& key, confirmation done);
   /// Gateways that do not acknowledge cannot remove, so `done` gets their nodes, too.
   void send_removal(const std::string& topic, const std::string& key, confirmation done);
-  /// Passes a lease to the `lease_desk` of one gateway.
-  void send_lease(const std::string& gateway, const std::string& description);
+  /// Passes a lease to the `lease_desk` of one gateway. Returns the number of the entry.
+  std::uint64_t send_lease(const std::string& gateway, const std::string& description);
+  enum class delivery : std::uint8_t {
+    pending,
+    done,
+    dropped,      ///< the entry was pushed out of the log, and may not have arrived
+    gateway_gone, ///< the gateway has stopped without acknowledging it
+  };
+  delivery delivery_of(std::uint64_t entry_number, const std::string& gateway) const;
   /// Calls `done` when all gateways have the last entry, or after `confirmation_timeout`.
   void confirm_last(confirmation done);
   /// Tells the peers that nothing more will be published.
   void say_bye();
-  /// Returns the names of the gateways that get what is published now.
+  /// Returns the names of the gateways that get what is published now. Those whose link is down
+  /// count only if there is no other.
   std::vector<std::string> reachable() const;
   /// Returns true while a reachable peer has not acknowledged everything.
   bool has_unconfirmed() const;
@@ -73,6 +81,7 @@ public:
   /// An event, or with an empty topic a disconnect, from a gateway that sends it only once.
   void on_unconfirmed(const std::string& topic, const std::string& tail);
   void on_peers_changed();
+  void on_link_lost(const std::string& node);
   /// Sends again what the gateways of that node have not acknowledged.
   void resend_to(const std::string& node);
 
@@ -92,9 +101,12 @@ private:
     bool active = false;   ///< the log is kept for it
     bool expected = false; ///< it may have published entries that have not arrived
     bool stopped = false;  ///< it has said bye
-    instant last_seen{};   ///< when it was last up, or heard
-    number first = 1;      ///< the oldest entry that it can still get
-    instant skipped_at{};  ///< when the entry before `first` was published
+    bool crashed = false;  ///< its node has restarted without it
+    bool linked = true;    ///< false from the loss of the link to its node until that is back
+    rollcall::incarnation incarnation{}; ///< the newest one under which it was listed
+    instant last_seen{};                 ///< when it was last up, or heard
+    number first = 1;                    ///< the oldest entry that it can still get
+    instant skipped_at{};                ///< when the entry before `first` was published
     number sent = 0, acknowledged = 0;
     instant resend_at{};
     millis resend_delay{0};
@@ -120,7 +132,6 @@ private:
   /// Returns the earliest time for a batch of events that is not full.
   static instant next_batch(const peer&) noexcept;
   void flush();
-  void resume_backend();
   /// Makes the peer skip all entries before `first`.
   void skip_to(peer&, number first);
   void trim_log();
@@ -130,7 +141,8 @@ private:
   number log_begin() const noexcept { return last_ + 1 - log_.size(); }
   std::uint64_t offset_of(number) const noexcept;
 
-  engine& engine_;
+  context& context_;
+  const relay_targets local_;
   std::deque<entry> log_;
   number last_ = 0;
   number last_urgent_ = 0; ///< the last entry that is not an event, and so waits for no batch

@@ -1,10 +1,9 @@
 #include "gateway/rooms/room.hpp"
 
 #include "gateway/channels/frame.hpp"
-#include "gateway/channels/presence_json.hpp"
 #include "gateway/channels/realtime.hpp"
-#include "gateway/channels/session.hpp"
 #include "gateway/rooms/fetch.hpp"
+#include "gateway/rooms/presence_json.hpp"
 #include "json/writer.hpp"
 
 #include <algorithm>
@@ -47,8 +46,9 @@ shared_text share(std::string text) { return std::make_shared<const std::string>
 
 } // namespace
 
-room::room(engine& e, std::string topic)
-    : engine_(e),
+room::room(context& e, load_control& load, std::string topic)
+    : context_(e),
+      load_(load),
       topic_(std::move(topic)),
       profiles_(e.options.fetch ? std::make_unique<room_profiles>(e.timers) : nullptr),
       flush_timer_(e.timers),
@@ -56,11 +56,11 @@ room::room(engine& e, std::string topic)
 
 // -- listeners -------------------------------------------------------------------------
 
-void room::add_listener(session& who, const start_listening& how, bool repeat_state) {
+void room::add_listener(recipient& who, const start_listening& how, bool repeat_state) {
   listener x;
   x.who = &who;
   x.head = "[" + how.join_ref + ",null,";
-  x.since = engine_.env.now();
+  x.since = context_.env.now();
   x.realtime = how.realtime;
   x.wants_presences = how.presences;
   x.repeat_state = repeat_state;
@@ -69,14 +69,15 @@ void room::add_listener(session& who, const start_listening& how, bool repeat_st
   positions_.emplace(who.id(), listeners_.size());
   sessions_.push_back(&who);
   listeners_.push_back(std::move(x));
-  ++engine_.count.listeners;
+  ++context_.count.listeners;
   schedule();
 }
 
-bool room::remove_listener(const session& who) {
+bool room::remove_listener(const recipient& who) {
   const auto removed = positions_.extract(who.id());
   if (!removed) return false;
-  --engine_.count.listeners;
+  who.drop_events(this);
+  --context_.count.listeners;
   const auto position = removed.mapped();
   const bool got_diff = listeners_[position].got_diff;
   if (position + 1 != listeners_.size()) {
@@ -89,27 +90,21 @@ bool room::remove_listener(const session& who) {
   return got_diff;
 }
 
-void room::show_presences(const session& who) {
+void room::show_presences(const recipient& who) {
   if (auto* x = find(who); x != nullptr && !std::exchange(x->wants_presences, true)) schedule();
 }
 
-void room::on_drained(const session& who) {
+void room::on_drained(const recipient& who, bool has_turn) {
   auto* x = find(who);
   if (x == nullptr) return;
   report_missed_events(*x);
   if (!std::exchange(x->behind, false)) return;
+  x->has_turn = has_turn;
   if (summary_.count) x->last_flush = 0;
   schedule();
 }
 
-std::vector<std::shared_ptr<session>> room::sessions() const {
-  std::vector<std::shared_ptr<session>> all;
-  all.reserve(listeners_.size());
-  for (auto* x : sessions_) all.push_back(x->shared_from_this());
-  return all;
-}
-
-room::listener* room::find(const session& who) {
+room::listener* room::find(const recipient& who) {
   const auto found = positions_.find(who.id());
   return found == positions_.end() ? nullptr : &listeners_[found->second];
 }
@@ -123,19 +118,19 @@ void room::prefetch_after(std::size_t position) const noexcept {
 
 // -- events ----------------------------------------------------------------------------
 
-void room::send_event(const shared_text& frame, const session* except) {
-  const outgoing event{{}, frame};
+void room::send_event(const shared_text& frame, const recipient* except) {
+  const outgoing event{{}, frame, false, opcode::text, this};
   if (std::exchange(owes_notices_, false))
     for (auto& x : listeners_) report_missed_events(x);
   for (std::size_t i = 0; i < sessions_.size(); ++i) {
     prefetch_after(i);
     auto* const who = sessions_[i];
     if (who == except) continue;
-    if (!who->behind()) {
+    if (who->takes_event()) {
       who->send(event);
       continue;
     }
-    ++engine_.count.broadcasts_dropped;
+    ++context_.count.broadcasts_dropped;
     owes_notices_ = true;
     if (listeners_[i].missed_events++ == 0) who->left_behind(topic_);
   }
@@ -144,7 +139,7 @@ void room::send_event(const shared_text& frame, const session* except) {
 void room::report_lost_event() {
   ++lost_events_;
   if (lost_timer_.pending()) return;
-  lost_timer_.set(engine_.env.now() + lost_event_delay, [this] {
+  lost_timer_.set(context_.env.now() + lost_event_delay, [this] {
     for (auto& x : listeners_) {
       x.missed_events += lost_events_;
       report_missed_events(x);
@@ -162,15 +157,16 @@ void room::report_gap(instant until) {
 
 void room::report_missed_events(listener& x) {
   if (x.missed_events == 0 && !x.gap) return;
-  if (x.who->behind()) {
+  if (!x.who->takes_event()) {
     owes_notices_ = true;
     return x.who->left_behind(topic_);
   }
-  ++engine_.count.missed_notices;
+  ++context_.count.missed_notices;
   const auto count = x.gap ? std::nullopt : std::optional{x.missed_events};
   x.missed_events = 0;
   x.gap = false;
-  x.who->send({x.head + missed_events_tail(topic_, count, x.realtime), nullptr});
+  x.who->send(
+      {x.head + missed_events_tail(topic_, count, x.realtime), nullptr, false, opcode::text, this});
 }
 
 // -- the tracker -----------------------------------------------------------------------
@@ -178,10 +174,10 @@ void room::report_missed_events(listener& x) {
 void room::subscribe() {
   subscription_ = next_subscription();
   has_state_ = false;
-  engine_.env.presences().subscribe(topic_, subscription_);
+  context_.env.presences().subscribe(topic_, subscription_);
 }
 
-void room::unsubscribe() { engine_.env.presences().unsubscribe(topic_, subscription_); }
+void room::unsubscribe() { context_.env.presences().unsubscribe(topic_, subscription_); }
 
 void room::on_state(std::vector<presence> all) {
   has_state_ = true;
@@ -211,7 +207,7 @@ void room::on_diff(const topic_diff& x) {
     pending_.add(x);
   else
     summary_.truncated = true;
-  if (!flush_due_) schedule(may_be_half_of_move(x) ? engine_.options.window.settle : millis{0});
+  if (!flush_due_) schedule(may_be_half_of_move(x) ? context_.options.window.settle : millis{0});
 }
 
 // -- flushes ---------------------------------------------------------------------------
@@ -219,24 +215,24 @@ void room::on_diff(const topic_diff& x) {
 // The limit is lower for a topic that is large already, so that a topic near the limit does not
 // send its state again and again.
 bool room::is_large() const noexcept {
-  const auto limit = engine_.options.max_listed;
+  const auto limit = context_.options.max_listed;
   return count_ > (summary_.count ? limit - limit / 10 : limit);
 }
 
 millis room::window() const noexcept {
-  return window_of(count_, listeners_.size(), engine_.options.window);
+  return window_of(count_, listeners_.size(), context_.options.window);
 }
 
 // No list is sent before the presences of the other nodes have arrived. Otherwise clients that
 // reconnect after a restart of the gateway would see everybody leave and come back.
 void room::schedule(millis settle) {
-  if (flush_due_ || !has_state_ || !engine_.caught_up) return;
-  const auto now = engine_.env.now();
+  if (flush_due_ || !has_state_ || !context_.caught_up) return;
+  const auto now = context_.env.now();
   const auto when = flush_time(now, last_flush_, window(), settle);
   if (when > now)
     flush_timer_.set(when, [this] { flush_when_possible(); });
   else
-    engine_.env.post([weak = weak_from_this()] {
+    context_.env.post([weak = weak_from_this()] {
       if (const auto self = weak.lock()) self->flush_when_possible();
     });
   flush_due_ = true;
@@ -244,10 +240,9 @@ void room::schedule(millis settle) {
 
 // Changes that come meanwhile are merged, so an overloaded gateway sends fewer, newer diffs.
 void room::flush_when_possible() {
-  if (pending_.size() * listeners_.size() <= small_diff_changes || engine_.load.has_room())
-    return flush();
+  if (pending_.size() * listeners_.size() <= small_diff_changes || load_.has_room()) return flush();
   flush_due_ = false; // in case `defer` runs out of memory
-  engine_.load.defer([weak = weak_from_this()] {
+  load_.defer([weak = weak_from_this()] {
     if (const auto self = weak.lock()) self->flush();
     return false;
   });
@@ -270,8 +265,10 @@ void room::resend_state_to_all() noexcept {
 }
 
 bool room::leave_behind(listener& x, bool for_a_state) {
-  if (!x.who->behind(for_a_state)) return false;
-  ++engine_.count.resyncs;
+  if (std::exchange(x.has_turn, false)
+      || (for_a_state ? x.who->takes_state() : x.who->takes_diff()))
+    return false;
+  ++context_.count.resyncs;
   x.behind = true;
   x.who->left_behind(topic_);
   return true;
@@ -283,7 +280,7 @@ shared_text room::encode_diff(const gatherer::changes& x) const {
 }
 
 void room::send_changes(const gatherer::changes& changes) {
-  last_flush_ = engine_.env.now();
+  last_flush_ = context_.env.now();
   summary_ = {};
   const auto changed = changes.joins.size() + changes.leaves.size();
   const auto max_changes = 2 * count_ + 64; // beyond this the state is smaller
@@ -301,7 +298,7 @@ void room::send_changes(const gatherer::changes& changes) {
       some_are_behind = true;
     } else if (x.wants_state || state_for_all || x.last_flush != previous) {
       some_are_behind =
-          some_are_behind || (!x.wants_state && x.last_flush != previous) || x.who->behind();
+          some_are_behind || (!x.wants_state && x.last_flush != previous) || !x.who->takes_state();
       others.push_back(&x);
     } else if (changed != 0) {
       if (leave_behind(x, false)) {
@@ -309,12 +306,12 @@ void room::send_changes(const gatherer::changes& changes) {
         continue;
       }
       if (!diff.body) {
-        ++engine_.count.diffs_encoded;
+        ++context_.count.diffs_encoded;
         diff.body = encode_diff(changes);
       }
       x.last_flush = previous + 1;
       x.got_diff = true;
-      engine_.count.changes_delivered += changed;
+      context_.count.changes_delivered += changed;
       diff.head = x.head;
       x.who->send(diff);
     }
@@ -333,12 +330,12 @@ void room::catch_up(listener& x, bool needs_state, shared_text& state) {
   const auto missed = needs_state ? std::nullopt : recent_.since(x.last_flush);
   x.last_flush = recent_.newest();
   if (missed) {
-    engine_.count.changes_delivered += missed->joins.size() + missed->leaves.size();
+    context_.count.changes_delivered += missed->joins.size() + missed->leaves.size();
     x.got_diff = true;
     return x.who->send({x.head, encode_diff(*missed), true});
   }
   if (!state) {
-    ++engine_.count.states_encoded;
+    ++context_.count.states_encoded;
     const auto* known = profiles_ ? &profiles_->known : nullptr;
     state = share(encode_tail(topic_, "presence_state", state_json(members_, known)));
   }
@@ -350,7 +347,7 @@ void room::catch_up(listener& x, bool needs_state, shared_text& state) {
 }
 
 void room::send_count() {
-  last_flush_ = engine_.env.now();
+  last_flush_ = context_.env.now();
   const bool first = !summary_.count;
   const bool changed = summary_.joined + summary_.left != 0 || summary_.count != count_;
   has_members_ = false;
@@ -374,12 +371,12 @@ void room::send_count() {
     x.wants_state = x.wants_state || first;
     const bool missed_a_count = x.last_flush == 0;
     if (x.behind || !(changed || x.wants_state || missed_a_count)) continue;
-    if (leave_behind(x, false)) continue;
+    if (leave_behind(x, missed_a_count)) continue;
     x.last_flush = recent_.newest();
     // realtime-js ignores `presence_count`, and would show its last list forever.
     if (std::exchange(x.wants_state, false) && x.realtime)
       x.who->send({x.head + too_many_to_list_tail(topic_), nullptr});
-    x.who->send({x.head, tail});
+    x.who->send({x.head, tail, missed_a_count});
   }
 }
 
@@ -391,7 +388,7 @@ bool room::fetch_profiles() {
   pending_.each_join([&](const presence& x) {
     if (!x.prev_ref || !members_.has_key(x.key)) keys.push_back(x.key);
   });
-  if (!state.complete && engine_.env.now() >= state.retry_at) {
+  if (!state.complete && context_.env.now() >= state.retry_at) {
     state.complete = true;
     for (const auto& [id, x] : members_.entries())
       if (!state.known.contains(id.first)) keys.push_back(id.first);
@@ -407,7 +404,7 @@ bool room::fetch_profiles() {
   const auto late = [weak = weak_from_this()](std::optional<profiles> found) {
     if (const auto self = weak.lock()) self->on_late_profiles(std::move(found));
   };
-  fetch(engine_, keys, in_time, late);
+  fetch(context_, keys, in_time, late);
   return true;
 }
 
@@ -419,12 +416,12 @@ void room::on_profiles(const profiles& found) {
   // Without held changes, a new state has arrived, whose members need profiles first.
   const auto held = std::exchange(state.held, std::nullopt);
   if (held) send_changes(*held);
-  if (!held || !pending_.empty()) schedule(engine_.options.window.settle);
+  if (!held || !pending_.empty()) schedule(context_.options.window.settle);
 }
 
 void room::on_late_profiles(std::optional<profiles> found) {
   auto& state = *profiles_;
-  const auto now = engine_.env.now();
+  const auto now = context_.env.now();
   if (!found) { // a later flush asks again
     state.complete = false;
     state.retry_at = now + profile_retry_delay;
@@ -435,9 +432,9 @@ void room::on_late_profiles(std::optional<profiles> found) {
   if (state.late_timer.pending()) return;
   const instant earliest = state.late_shown_at + windows_between_late_profiles * window();
   state.late_timer.set(std::max(now, earliest), [this] {
-    profiles_->late_shown_at = engine_.env.now();
+    profiles_->late_shown_at = context_.env.now();
     resend_state_to_all();
-    schedule(engine_.options.window.settle);
+    schedule(context_.options.window.settle);
   });
 }
 

@@ -14,11 +14,19 @@ namespace rollcall::gateway {
 
 /// Carries events from the callbacks of the subscription to the gateway's thread.
 struct presence_feed::channel : std::enable_shared_from_this<channel> {
-  channel(std::shared_ptr<doorbell> to, const follow_limits& bounds, receivers targets)
-      : bell(std::move(to)), limits(bounds), receive(std::move(targets)) {}
+  channel(std::shared_ptr<doorbell> to, const follow_limits& bounds, receivers targets,
+          bool backend)
+      : bell(std::move(to)),
+        limits(bounds),
+        receive(std::move(targets)),
+        all_waiting_bytes(backend ? backend_bytes : user_bytes) {}
   ~channel() { all_waiting_bytes -= waiting_bytes; }
   channel(const channel&) = delete;
   channel& operator=(const channel&) = delete;
+
+  static event_time wall_time() {
+    return std::chrono::floor<event_time>(std::chrono::system_clock::now().time_since_epoch());
+  }
 
   /// Runs `f` in the gateway's thread, unless the feed has been destroyed by then.
   template <class F>
@@ -29,7 +37,7 @@ struct presence_feed::channel : std::enable_shared_from_this<channel> {
   }
 
   void send_state(std::uint32_t shard, const std::vector<presence>& all) {
-    deliver([shard, events = state_events(all)](channel& self) mutable {
+    deliver([shard, events = state_events(all, wall_time())](channel& self) mutable {
       self.receive.state(shard, std::move(events));
     });
   }
@@ -37,12 +45,12 @@ struct presence_feed::channel : std::enable_shared_from_this<channel> {
   void send_changes(const diff& changes) {
     if (waiting_bytes > limits.max_change_bytes || all_waiting_bytes > limits.max_total_bytes)
       return send_gap();
-    auto events = change_events(changes);
+    auto events = change_events(changes, wall_time());
     waiting_bytes += events.bytes;
     all_waiting_bytes += events.bytes;
     deliver([events = std::move(events)](channel& self) mutable {
       self.waiting_bytes -= events.bytes;
-      all_waiting_bytes -= events.bytes;
+      self.all_waiting_bytes -= events.bytes;
       self.receive.changes(std::move(events));
     });
   }
@@ -68,13 +76,16 @@ struct presence_feed::channel : std::enable_shared_from_this<channel> {
   const receivers receive;
   std::atomic<bool> open{true};
   std::atomic<std::size_t> waiting_bytes{0};
-  static inline std::atomic<std::size_t> all_waiting_bytes{0}; ///< of all feeds of the process
-  bool has_gap = false; ///< used by the callbacks, which run one at a time
+  static inline std::atomic<std::size_t> backend_bytes{0},
+      user_bytes{0};                           ///< of all feeds of the process
+  std::atomic<std::size_t>& all_waiting_bytes; ///< one of those
+  bool has_gap = false;                        ///< used by the callbacks, which run one at a time
 };
 
-presence_feed::presence_feed(core& c, const followed_topics& topics, receivers receive)
+presence_feed::presence_feed(core& c, const followed_topics& topics, bool backend,
+                             receivers receive)
     : core_(c),
-      channel_(std::make_shared<channel>(c.bell, c.streams->limits(), std::move(receive))),
+      channel_(std::make_shared<channel>(c.bell, c.streams->limits(), std::move(receive), backend)),
       subscription_(std::make_shared<scoped_subscription>()) {
   selector wanted{topics.is_prefix ? selection::prefix : selection::topic, topics.text, true};
   boost::asio::post(c.blocking, [source = c.tracker, wanted = std::move(wanted), to = channel_,

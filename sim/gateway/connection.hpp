@@ -1,7 +1,7 @@
 // The two transports between a simulated client and the gateways, as the client uses them.
 #pragma once
 
-#include "gateway/channels/session.hpp"
+#include "gateway/sessions/session.hpp"
 #include "sim/gateway/host.hpp"
 
 #include <functional>
@@ -9,6 +9,8 @@
 #include <string>
 
 namespace rollcall::sim::gateways {
+
+constexpr std::size_t slow_line_rate = 4000; ///< bytes per second
 
 class connection {
 public:
@@ -28,6 +30,8 @@ public:
   virtual void close() = 0;
   /// The client reads nothing for this time.
   virtual void stall(instant length) = 0;
+  /// The client reads `slow_line_rate` for as long as the flood lasts.
+  virtual void slow_down() = 0;
   /// The gateway that has the session. Requires that the connection was opened.
   virtual const std::shared_ptr<gateway_host>& home() const = 0;
 };

@@ -2,9 +2,9 @@
 //
 // For any input, everything that is sent is a frame, a channel has at most one presence, only what
 // was started is stopped, and after the end no topic is listened to.
-#include "gateway/channels/client.hpp"
 #include "gateway/auth/origin.hpp"
-#include "gateway/transport/url.hpp"
+#include "gateway/basics/url.hpp"
+#include "gateway/channels/client.hpp"
 #include "test/fuzz/target.hpp"
 
 #include <map>
@@ -109,8 +109,9 @@ static void run(std::string_view input) {
   client_setup setup;
   if (how & 16) setup.form = serializer::v1;
   setup.asks_joins = setup.asks_events = (how & 32) != 0;
-  setup.check = [&](const std::string& token) -> std::variant<grant, std::string> {
+  setup.check = [&](const std::string& token) -> admission {
     if (token == "bad") return "it is bad";
+    if (token == "new") return awaits_keys{};
     return token.empty() ? grant{} : rights;
   };
   client c{limits, rights, [] { return std::string{"random"}; }, setup};

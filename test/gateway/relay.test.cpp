@@ -31,7 +31,7 @@ TEST_CASE("relay: a lone event waits for nothing, and a stream travels in batche
   listener.join(listens ? "room" : "other");
   std::size_t messages = 0;
   for (int i = 0; i < 2000; ++i) {
-    broadcast_event(*x.a.logic, news("room", 1)[0]);
+    x.a.logic->events->send(news("room", 1)[0]);
     x.a.settle();
     if (i == 0) CHECK(x.a.sent.size() == 1);
     x.a.advance(1ms);
@@ -46,7 +46,7 @@ TEST_CASE("relay: a lone event waits for nothing, and a stream travels in batche
   // A client that joins now misses nothing, though its gateway has had no listener.
   browser late{x.b};
   late.push("room", "phx_join", R"({"track":false})");
-  broadcast_event(*x.a.logic, news("room", 1)[0]);
+  x.a.logic->events->send(news("room", 1)[0]);
   x.exchange(100ms);
   CHECK(late.count("news") == 1);
 }
@@ -238,6 +238,19 @@ TEST_CASE(
     CHECK(b.sent.size() == 1024 + 1); // the responses, and the event for the other gateway
   }
   CHECK(listener.count("line") == 1);
+}
+
+TEST_CASE("relay: nobody waits for a gateway whose node has restarted without it") {
+  host a{'a'}, b{'b'};
+  const peer_gateway former{"former", "b", true, true, true, {1, 0}};
+  a.list_peers({former});
+  const bool restarted = GENERATE(true, false); // Otherwise two gateways share the node.
+  a.list_peers({former, {b.logic->name, "b", true, true, true, {restarted ? 2U : 1U, 0}}});
+  bool confirmed = false;
+  disconnect_key(*a.logic, "ada", [&](const auto& silent) { confirmed = silent.empty(); });
+  a.deliver_to(b);
+  b.deliver_to(a);
+  CHECK(confirmed == restarted);
 }
 
 } // namespace rig

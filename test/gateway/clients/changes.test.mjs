@@ -29,7 +29,7 @@ function eventsOf(input) {
   let name, taken = 0
   createInterface({ input }).on("error", () => {}).on("line", line => {
     if (line.startsWith("event: ")) name = line.slice(7)
-    if (line.startsWith("data: ")) events.push({ name, ...JSON.parse(line.slice(6)) })
+    if (line.startsWith("data: ") && name !== "keepalive") events.push({ name, ...JSON.parse(line.slice(6)) })
   })
   const next = async () => {
     const x = await until(() => events[taken], `event ${taken}, after ${JSON.stringify(events.slice(-3)).slice(0, 1000)}`)
@@ -38,7 +38,9 @@ function eventsOf(input) {
     return x
   }
   const state = async reason => {
-    assert.deepEqual(await next(), { name: "reset", event: "reset", reason })
+    const { time, ...reset } = await next()
+    assert.ok(Number.isInteger(time))
+    assert.deepEqual(reset, { name: "reset", event: "reset", reason })
     const all = []
     for (let x = await next(); ; x = await next()) {
       if (x.event === "synced") {
@@ -104,7 +106,8 @@ test.describe("server-sent events", { concurrency: true }, () => {
     assert.deepEqual([await one.next(), await one.next()].map(brief), ["leave room:1 ada node_down", "leave room:1 ada node_down last"])
 
     await a.ask("untrack", { as: "x", topic: "other", key: "eve" })
-    for (const x of one.events.slice(3)) assert.deepEqual(await all.next(), x)
+    // Each stream reads the clock for itself.
+    for (const x of one.events.slice(3)) assert.deepEqual({ ...await all.next(), time: x.time }, x)
     await a.ask("untrack", { as: "x", topic: "room:5", key: "eve" })
     assert.equal(brief(await all.next()), "leave room:5 eve untracked last")
     assert.equal(await metric(a, "rollcall_gateway_streams"), 2)

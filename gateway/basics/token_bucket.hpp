@@ -1,0 +1,45 @@
+// A rate limit: `rate` actions a second, with bursts of the same number.
+#pragma once
+
+#include "gateway/basics/instant.hpp"
+
+#include <algorithm>
+#include <chrono>
+
+namespace rollcall::gateway {
+
+class token_bucket {
+public:
+  explicit token_bucket(double rate) : rate_(rate), tokens_(std::max(rate, 1.0)) {}
+
+  /// Takes one token. Returns false if there is none.
+  bool take(instant now) {
+    if (now > last_) {
+      if (last_ != instant{}) tokens_ += rate_ * std::chrono::duration<double>(now - last_).count();
+      tokens_ = std::min(tokens_, std::max(rate_, 1.0));
+      last_ = now;
+    }
+    if (tokens_ < 1.0) return false;
+    tokens_ -= 1.0;
+    return true;
+  }
+
+  /// Returns when there is a token. Requires that `take` has returned false.
+  instant next() const {
+    const std::chrono::duration<double> wait{std::min((1.0 - tokens_) / rate_, 3600.0)};
+    return last_ + std::chrono::ceil<std::chrono::milliseconds>(wait);
+  }
+
+  /// Returns true if it has as many tokens as a new one.
+  bool full(instant now) const {
+    return tokens_ + rate_ * std::chrono::duration<double>(now - last_).count()
+           >= std::max(rate_, 1.0);
+  }
+
+private:
+  double rate_;
+  double tokens_;
+  instant last_{};
+};
+
+} // namespace rollcall::gateway

@@ -1,0 +1,75 @@
+#include "gateway/events/backend_queue.hpp"
+
+#include "gateway/basics/scope_exit.hpp"
+
+#include <utility>
+
+namespace rollcall::gateway {
+
+std::size_t backend_queue::memory_of(const backend_event& x) noexcept {
+  return sizeof x + x.topic.size() + x.tail.size();
+}
+
+bool backend_queue::rejects() {
+  if (empty()
+      || (bytes_ < context_.capacity.backend_queue
+          && context_.env.now() - batches_.front().since < max_wait))
+    return false;
+  later_.request(); // in case there was no memory for that
+  ++context_.count.refused_backend_events;
+  context_.report_overload(full_text);
+  return true;
+}
+
+void backend_queue::publish(std::vector<backend_event> events, std::function<void()> done) {
+  const auto& added =
+      batches_.emplace_back(batch{std::move(events), 0, std::move(done), context_.env.now()})
+          .events;
+  for (const auto& x : added) bytes_ += memory_of(x);
+  if (added.empty()) ++tasks_;
+  resume();
+}
+
+void backend_queue::after_accepted(std::function<void()> task) {
+  // Callers that may block stay below this, unless their events are very large.
+  constexpr std::size_t max_bytes_ahead = 2 * load_limits::mib;
+  if (bytes_ > max_bytes_ahead) return task();
+  publish({}, std::move(task));
+}
+
+void backend_queue::resume() {
+  try {
+    if (!later_.is_pending() && advance(false)) later_.request();
+  } catch (...) { // out of memory: the other events must still be published
+    later_.request();
+    throw;
+  }
+}
+
+void backend_queue::flush() { advance(true); }
+
+bool backend_queue::advance(bool all) {
+  if (std::exchange(advancing_, true)) return false;
+  const scope_exit finished{[this] { advancing_ = false; }};
+  while (!batches_.empty()) {
+    auto& first = batches_.front();
+    if (first.published == first.events.size()) {
+      if (first.events.empty()) --tasks_;
+      const auto done = std::move(first.done);
+      batches_.pop_front();
+      if (done) done();
+      continue;
+    }
+    const auto& next = first.events[first.published];
+    if (!all) {
+      if (!events_.takes_backend_events()) break; // The relay calls `resume`.
+      if (!load_.admits_backend_event(next.topic, next.tail.size(), tasks_ != 0)) return true;
+    }
+    ++first.published;
+    bytes_ -= memory_of(next);
+    events_.send(next);
+  }
+  return false;
+}
+
+} // namespace rollcall::gateway

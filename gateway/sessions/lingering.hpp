@@ -1,0 +1,59 @@
+// Presences of clients whose connection has closed, during `leave_grace`.
+//
+// A client that comes back, as a reloaded page does, joins before its former presence has left.
+// The new presence then replaces the old one, so the client is not counted twice.
+//
+// Pure.
+#pragma once
+
+#include "gateway/basics/environment.hpp"
+
+#include <map>
+#include <set>
+#include <string>
+#include <utility>
+#include <vector>
+
+namespace rollcall::gateway {
+
+class lingering_members {
+public:
+  using place = std::pair<std::string, std::string>; ///< topic and key
+
+  bool empty() const noexcept { return members_.empty(); }
+
+  void add(member_id who, const std::vector<place>& tracked) {
+    for (const auto& x : tracked) places_.emplace(x, who);
+    members_.emplace(who, tracked);
+  }
+  /// Returns the member whose presence a new one replaces, or 0. Each presence is returned once.
+  member_id replace(const place& x) {
+    const auto found = places_.lower_bound({x, 0});
+    if (found == places_.end() || found->first != x) return 0;
+    return places_.extract(found).value().second;
+  }
+  /// Returns the topics in which that key lingers. Complexity: linear.
+  std::set<std::string> topics_of(const std::string& key) const {
+    std::set<std::string> topics;
+    for (const auto& [where, who] : places_)
+      if (where.second == key) topics.insert(where.first);
+    return topics;
+  }
+  /// Undoes `replace`, because the new presence was rejected.
+  void keep(const place& x, member_id who) {
+    if (members_.contains(who)) places_.emplace(x, who);
+  }
+  /// Forgets the member, and returns the places with which it was added.
+  std::vector<place> remove(member_id who) {
+    auto member = members_.extract(who);
+    if (!member) return {};
+    for (const auto& x : member.mapped()) places_.erase({x, who});
+    return std::move(member.mapped());
+  }
+
+private:
+  std::map<member_id, std::vector<place>> members_;
+  std::set<std::pair<place, member_id>> places_;
+};
+
+} // namespace rollcall::gateway

@@ -1,0 +1,381 @@
+#include "gateway/sessions/session.hpp"
+
+#include "base/text.hpp"
+#include "gateway/events/backend.hpp"
+#include "gateway/rooms/fetch.hpp"
+#include "gateway/rooms/presence_json.hpp"
+#include "gateway/rooms/rooms.hpp"
+
+#include <algorithm>
+#include <chrono>
+#include <ratio>
+#include <utility>
+#include <variant>
+
+namespace rollcall::gateway {
+
+namespace {
+
+// A page that leaves a topic and joins it again, as a component does that is mounted twice, sends
+// both at once.
+constexpr std::chrono::milliseconds leave_delay{20};
+/// Leaves that come together end their delay together, which wakes the gateway once.
+using delay_end = std::chrono::duration<std::chrono::steady_clock::rep, std::ratio<5, 1000>>;
+/// How long after leaving a topic a client may still have diffs of it to read: twice the default
+/// `send_timeout`.
+constexpr std::chrono::seconds unread_diff_time{60};
+
+constexpr const char* tracker_behind_text =
+    "the tracker is too far behind, so joins are rejected: check that no handler blocks, or add "
+    "gateways";
+
+constexpr const char* updates_replaced_text =
+    "clients send more updates than it can deliver, so newer ones replace older ones: add "
+    "gateways, or lower --update-rate";
+
+client_setup with_gate(client_setup how, event_gate& gate) {
+  how.gate = &gate;
+  return how;
+}
+
+} // namespace
+
+session::session(session_table& table, transport& to, visitor who)
+    : recipient(table.context_, table.slow_, table.version_1_, ++table.last_id_, to, who.how.form),
+      table_(table),
+      client_(context_.options.client, std::move(who.rights),
+              [&env = context_.env] { return env.random_hex(16); },
+              with_gate(std::move(who.how), table.topics_)),
+      expiry_(context_.timers),
+      wake_(context_.timers),
+      leave_(context_.timers) {
+  table_.all_.emplace(id_, this);
+}
+
+// NOLINTNEXTLINE(bugprone-exception-escape): std::bad_alloc only
+session::~session() { ended(); }
+
+void session::begin() {
+  expiry_.cancel();
+  const auto& expires = client_.rights().expires;
+  if (!expires || to_ == nullptr) return;
+  // In milliseconds: a time far ahead would overflow in nanoseconds.
+  const auto left = std::chrono::milliseconds{*expires} - context_.env.wall_time();
+  // Timers count in nanoseconds, so a time that is years away is not set.
+  if (left > std::chrono::hours{24 * 365}) return;
+  expiry_.set(context_.env.now() + std::max(left, millis{0}), [this] {
+    ++context_.count.closed_expired;
+    shared_from_this()->close(1008, "the token has expired");
+  });
+}
+
+void session::receive(std::string_view text) {
+  if (to_ == nullptr) return;
+  ++context_.count.messages_in;
+  carry_out(text.size() > context_.options.max_message_bytes
+                ? client::reject(text, "too_large", too_large(), client_.form())
+                : client_.receive(text, context_.env.now()));
+}
+
+void session::receive_binary(std::string_view bytes) {
+  if (to_ == nullptr) return;
+  ++context_.count.messages_in;
+  carry_out(bytes.size() > context_.options.max_message_bytes
+                ? client::reject_binary(bytes, "too_large", too_large())
+                : client_.receive_binary(bytes, context_.env.now()));
+}
+
+std::string session::too_large() const {
+  return "a message must have at most " + std::to_string(context_.options.max_message_bytes)
+         + " bytes (--max-message-bytes)";
+}
+
+void session::carry_out(actions all) {
+  for (auto& x : all) {
+    if (to_ == nullptr) return;
+    std::visit([this](auto& one) { on(one); }, x);
+  }
+  context_.count.channels += client_.channels() - channels_;
+  channels_ = client_.channels();
+  arm();
+}
+
+void session::arm() {
+  const auto when = client_.wake_time();
+  if (!when || (wake_.pending() && wake_.due() <= *when)) return;
+  wake_.set(*when, [this] { shared_from_this()->carry_out(client_.wake(context_.env.now())); });
+}
+
+member_id session::member() {
+  if (member_ == 0) member_ = context_.env.presences().add_member();
+  return member_;
+}
+
+void session::on(send_text& x) {
+  send({std::move(x.text), nullptr});
+  if (x.urgent && to_ != nullptr) to_->expedite();
+}
+
+bool session::rejects_joins() {
+  if (context_.env.presences().waiting_operations() < context_.capacity.tracker_operations) return false;
+  ++context_.count.refused_tracker_behind;
+  context_.report_overload(tracker_behind_text);
+  return true;
+}
+
+void session::on(start_listening& x) {
+  if (!client_.has_channel(x.channel)) return;
+  if (table_.topics_.listeners(x.topic) == 0 && rejects_joins())
+    return fail_channel(x.topic, "overloaded", tracker_behind_text);
+  const auto oldest = context_.env.now() - unread_diff_time;
+  std::erase_if(recently_left_, [&](const auto& left) { return left.first < oldest; });
+  const bool rejoins =
+      std::erase_if(recently_left_, [&](const auto& left) { return left.second == x.topic; }) != 0;
+  table_.topics_.listen(*this, x, rejoins);
+}
+
+void session::on(stop_listening& x) {
+  left_behind_.erase(x.topic);
+  if (!table_.topics_.unlisten(*this, x.topic)) return;
+  if (recently_left_.size() >= context_.options.client.max_channels)
+    recently_left_.erase(recently_left_.begin());
+  recently_left_.emplace_back(context_.env.now(), std::move(x.topic));
+}
+
+void session::fail_channel(const std::string& topic, std::string_view code,
+                           std::string_view message) {
+  carry_out(client_.fail_channel(topic, code, message));
+}
+
+void session::on(start_tracking& x) {
+  if (!leaving_.contains({x.topic, x.key}) && rejects_joins()) {
+    carry_out(client_.tracked(x.channel, {{}, "overloaded"}, context_.env.now()));
+    // realtime-js does not repeat a track, but tracks again after it has rejoined.
+    if (client_.has_channel(x.channel)) fail_channel(x.topic, "overloaded", tracker_behind_text);
+    return;
+  }
+  auto answer = [weak = weak_from_this(), id = x.channel](const tracker_answer& a) {
+    auto self = weak.lock();
+    if (!self || self->to_ == nullptr) return;
+    self->to_->together([&] {
+      self->carry_out(self->client_.tracked(id, a, self->context_.env.now()));
+    });
+  };
+  table_.topics_.show_presences(*this, x.topic);
+  auto& tracker = context_.env.presences();
+  const lingering_members::place place{x.topic, x.key};
+  if (leaving_.erase(place) != 0) {
+    tracker.update(member(), x.topic, x.key, x.meta,
+                   [&tracker, weak = weak_from_this(), x, answer](const tracker_answer& a) {
+                     if (a.error.empty()) return answer(a);
+                     const auto self = weak.lock(); // It may have left again meanwhile.
+                     if (!self || !self->client_.has_channel(x.channel)) return;
+                     if (a.code == errc::nopresence) // Its first join had failed.
+                       return tracker.track(self->member_, x.topic, x.key, x.meta, answer);
+                     tracker.untrack(self->member_, x.topic, x.key); // of the channel that it left
+                     answer(a);
+                   });
+    return;
+  }
+  const auto former = table_.lingering_.replace(place);
+  if (former == 0)
+    return tracker.track(member(), x.topic, x.key, std::move(x.meta), std::move(answer));
+  tracker.track(member(), x.topic, x.key, std::move(x.meta),
+                [&e = table_, place, former, answer](const tracker_answer& a) {
+                  if (a.error.empty())
+                    e.context_.env.presences().untrack(former, place.first, place.second);
+                  else
+                    e.lingering_.keep(place, former);
+                  answer(a);
+                });
+}
+
+void session::on(stop_tracking& x) {
+  if (const auto waiting = table_.updates_.cancel(waiting_updates_, x.topic))
+    carry_out(client_.replaced(*waiting));
+  leaving_.emplace(std::move(x.topic), std::move(x.key));
+  if (leave_.pending()) return;
+  leave_.set(std::chrono::ceil<delay_end>(context_.env.now() + leave_delay), [this] {
+    if (!leaving_.empty()) context_.report_departure(member_, "the client left the channel");
+    untrack_leaving();
+  });
+}
+
+void session::untrack_leaving() {
+  leave_.cancel();
+  for (const auto& [topic, key] : std::exchange(leaving_, {}))
+    context_.env.presences().untrack(member_, topic, key);
+}
+
+void session::on(update_meta& x) {
+  // In an overload, several updates are read at once, and only the last of them is of use.
+  const bool overloaded = table_.load_.is_shedding();
+  if (!overloaded && table_.updates_.try_start()) return start_update(std::move(x));
+  if (table_.updates_.size() == 0) context_.env.post([&e = table_] { e.start_waiting_updates(); });
+  if (const auto older = table_.updates_.push(waiting_updates_, std::move(x))) {
+    ++context_.count.updates_replaced;
+    if (overloaded) context_.report_overload(updates_replaced_text);
+    carry_out(client_.replaced(*older));
+  }
+}
+
+void session::start_update(update_meta&& x) try {
+  auto answered = [&e = table_, id = id_, channel = x.channel, topic = x.topic,
+                   ref = std::move(x.ref)](const tracker_answer& answer) {
+    e.updates_.finish();
+    e.start_waiting_updates();
+    if (const auto found = e.all_.find(id); found != e.all_.end())
+      found->second->carry_out(found->second->client_.updated(channel, topic, ref, answer));
+  };
+  context_.env.presences().update(member(), std::move(x.topic), std::move(x.key), std::move(x.meta),
+                                 std::move(answered));
+} catch (...) { // out of memory: no answer will come
+  table_.updates_.finish();
+  throw;
+}
+
+void session::on(broadcast& x) {
+  table_.events_.send_client_event(x.topic, x.tail, x.to_sender ? nullptr : this);
+}
+
+void session::on(ask_application& x) {
+  // The application may destroy the answer in any thread, but sessions end in this one.
+  auto conclude = [post = context_.env.remote_post(), weak = weak_from_this(), id = x.channel,
+                   number = x.number](answer::outcome how) {
+    post([weak, id, number, how = std::move(how)] {
+      auto self = weak.lock();
+      if (self && self->to_ != nullptr)
+        self->carry_out(
+            self->client_.answered(id, number, how, self->context_.env.now()));
+    });
+  };
+  auto tell = [post = context_.env.remote_post(), &c = context_, &events = table_.events_,
+               topic = x.what.topic](std::string event, meta payload) {
+    post([&c, &events, topic, event = std::move(event), payload = std::move(payload)] {
+      const auto read = payload.valid()
+                            ? read_event(c.options, topic, event, payload.to_json(),
+                                         c.env.peers().max_bytes())
+                            : problem{payload.why(), "its payload cannot be sent"};
+      if (const auto* wrong = std::get_if<problem>(&read))
+        c.warn("the event \"" + event + "\": " + wrong->message);
+      else // The gateway has admitted the request that causes it, so it does not wait.
+        events.send_client_event(topic, std::get<backend_event>(read).tail, nullptr);
+    });
+  };
+  const answer to(std::move(conclude), std::move(tell));
+  const auto& o = context_.options;
+  const bool joins = x.number == 0;
+  if (!context_.call_handler(joins ? "joins" : "events", [&] { (joins ? o.joins : o.events)(x.what, to); }))
+    to.refuse("internal");
+}
+
+void session::on(list_page& x) {
+  if (!context_.options.fetch) return answer_page(x, nullptr);
+  auto keys = page_keys(context_.env.presences().list(x.topic), x.after, x.limit);
+  if (keys.empty()) return answer_page(x, nullptr);
+  fetch(context_, keys, [weak = weak_from_this(), x](const profiles& found) {
+    if (auto self = weak.lock()) self->answer_page(x, &found);
+  });
+}
+
+void session::answer_page(const list_page& x, const profiles* known) {
+  const auto all = context_.env.presences().list(x.topic);
+  const auto page = page_json(all, x.after, x.limit, known);
+  std::string response = R"({"presences":)" + page.presences + R"(,"next":)";
+  if (page.next.empty())
+    response += "null";
+  else
+    append_json_string(response, page.next);
+  response += R"(,"count":)" + std::to_string(all.size()) + "}";
+  send({encode_reply(x.join_ref, x.ref, x.topic, true, response), nullptr});
+}
+
+void session::on(close_connection& x) { close(x.code, x.why); }
+
+void session::on(const refused& x) {
+  auto& c = context_.count;
+  if (!x.text.empty())
+    context_.report_refusal(x.why == refused::what::frame ? "bad_frame" : "missing_right", x.text);
+  switch (x.why) {
+  case refused::what::unauthorized:
+    ++c.refused_unauthorized;
+    break;
+  case refused::what::rate:
+    ++c.refused_rate;
+    break;
+  case refused::what::channels:
+    ++c.refused_channels;
+    break;
+  case refused::what::payload:
+    ++c.refused_payload;
+    break;
+  case refused::what::frame:
+    ++c.refused_frames;
+    break;
+  }
+}
+
+void session::close(std::uint16_t code, const std::string& why) {
+  auto* to = to_;
+  if (to == nullptr) return;
+  to->flush_events(); // before its channels end, which would drop them
+  ended(why.empty() ? "the client closed the connection" : std::string_view{why});
+  to->close(code, why);
+}
+
+void session::disconnect() {
+  if (to_ != nullptr) to_->flush_events(); // one of them may say why
+  carry_out(client_.close_channels());
+  close(1000, "disconnected by the application");
+}
+
+void session::remove(const std::string& topic, const std::string& key) {
+  auto all = client_.close_channel(topic, key);
+  if (all.empty()) return;
+  ++context_.count.removed;
+  to_->flush_events();
+  carry_out(std::move(all));
+  if (!leaving_.empty()) context_.report_departure(member_, "removed by the application");
+  untrack_leaving();
+}
+
+void session::ended(std::string_view reason, millis min_grace) {
+  if (to_ == nullptr) return;
+  // A presence with a random key would be shown beside its successor, which gets another key.
+  std::vector<lingering_members::place> kept;
+  const auto grace = std::max(context_.options.leave_grace, min_grace);
+  const bool lingers = grace.count() != 0 && !context_.stopping;
+  for (auto& x : client_.presences()) {
+    if ((lingers || context_.stopping) && client_.is_anonymous(x.first))
+      leaving_.insert(std::move(x));
+    else if (lingers)
+      kept.push_back(std::move(x));
+  }
+  for (const auto& [topic, key] : kept) table_.topics_.retain(topic);
+  carry_out(client_.ended());
+  to_ = nullptr;
+  left_behind_.clear();
+  wake_.cancel();
+  expiry_.cancel();
+  table_.all_.erase(id_);
+  table_.updates_.cancel_all(waiting_updates_);
+  if (member_ == 0) return;
+  context_.report_departure(member_, reason);
+  untrack_leaving();
+  if (kept.empty())
+    context_.env.presences().end_member(member_);
+  else
+    table_.linger(member_, kept, grace);
+  member_ = 0;
+}
+
+void session::drained() {
+  if (left_behind_.empty() || !takes_state()) return;
+  // The topics take turns, so that a large and busy one cannot keep the others waiting.
+  const auto favored = ++drains_ % left_behind_.size();
+  std::size_t position = 0;
+  for (const auto& topic : std::exchange(left_behind_, {}))
+    table_.topics_.on_drained(*this, topic, position++ == favored);
+}
+
+} // namespace rollcall::gateway

@@ -1,0 +1,96 @@
+// A connected client: its machine (client.hpp), the actor that is tracked for it, and its
+// transport.
+//
+// Thread-safety: gateway's thread only.
+#pragma once
+
+#include "gateway/basics/transport.hpp"
+#include "gateway/channels/client.hpp"
+#include "gateway/rooms/recipient.hpp"
+#include "gateway/sessions/session_table.hpp"
+
+#include <memory>
+#include <set>
+#include <string>
+#include <string_view>
+#include <utility>
+#include <vector>
+
+namespace rollcall::gateway {
+
+/// A client that was let in.
+struct visitor {
+  grant rights;
+  client_setup how{};
+};
+
+class session final : public recipient, public std::enable_shared_from_this<session> {
+public:
+  /// Requires that `to` is valid until `ended` has returned.
+  session(session_table&, transport& to, visitor);
+  ~session();
+  /// Starts the timer of the grant, in place of that of an earlier one.
+  void begin();
+
+  void receive(std::string_view text);
+  void receive_binary(std::string_view bytes);
+  /// The connection has ended: the tracked actor ends after leave_grace.
+  /// `reason` is for `gateway_options::departed`.
+  void ended(std::string_view reason = "the client closed the connection", millis min_grace = {});
+  void close(std::uint16_t code, const std::string& why);
+  void fail_channel(const std::string& topic, std::string_view code,
+                    std::string_view message) override;
+  /// Topic and key of each presence of the client.
+  auto presences() const { return client_.presences(); }
+  auto topics() const { return client_.topics(); }
+  bool uses(std::string_view key) const { return client_.uses(key); }
+  /// Ends the connection because the application wants it. It joins nothing again, and presences
+  /// leave at once.
+  void disconnect();
+  /// Ends the channel of that topic for good, if the client uses that key in it.
+  void remove(const std::string& topic, const std::string& key);
+
+  /// Passes an update on to the tracker. Requires that `update_queue` has let it start.
+  void start_update(update_meta&&);
+
+  /// The client has taken some of its queue.
+  void drained();
+
+private:
+  std::string too_large() const;
+  void carry_out(actions);
+  void arm();
+  void untrack_leaving();
+  void on(send_text&);
+  void on(start_listening&);
+  void on(stop_listening&);
+  void on(start_tracking&);
+  void on(stop_tracking&);
+  void on(update_meta&);
+  /// Returns true, and counts that, if a join must be rejected because the tracker is far behind.
+  bool rejects_joins();
+  void on(broadcast&);
+  void on(list_page&);
+  void answer_page(const list_page&, const profiles*);
+  void on(close_connection&);
+  void on(const renewed&) { begin(); }
+  void on(ask_application&);
+  void on(const refused&);
+  member_id member();
+
+  session_table& table_;
+  client client_;
+  member_id member_ = 0;
+  update_queue::sender waiting_updates_{this};
+  std::size_t channels_ = 0; // as in the counters
+  std::size_t drains_ = 0;   ///< calls of `drained` that had something to do
+  timer expiry_;
+  timer wake_; ///< runs if what waits in the client is due
+  // Presences whose channel has ended: if the client joins again at once, they are updated.
+  std::set<lingering_members::place> leaving_;
+  timer leave_;
+  /// Topics that the client has left lately, after it was sent diffs: when it left, oldest first.
+  std::vector<std::pair<instant, std::string>> recently_left_;
+};
+
+} // namespace rollcall::gateway

@@ -1,0 +1,96 @@
+// The engine of a gateway on Asio and CAF: its event loop, its tracker and its connections.
+//
+// Thread-safety: gateway's thread only, except `bell` and `blocking`.
+#pragma once
+
+#include "gateway/auth/authenticator.hpp"
+#include "gateway/basics/rate_table.hpp"
+#include "gateway/channels/client.hpp"
+#include "gateway/engine/engine.hpp"
+#include "gateway/net/doorbell.hpp"
+#include "gateway/net/event_loop.hpp"
+#include "gateway/net/socket_scheduler.hpp"
+#include "gateway/shell/arrival_check.hpp"
+#include "gateway/shell/kept_answers.hpp"
+#include "gateway/shell/options.hpp"
+#include "gateway/transport/proxies.hpp"
+#include "rollcall/cluster.hpp"
+#include "rollcall/ready.hpp"
+#include "rollcall/tracker.hpp"
+
+#include <boost/asio/thread_pool.hpp>
+
+#include <cstddef>
+#include <cstdint>
+#include <map>
+#include <memory>
+#include <set>
+#include <string>
+#include <string_view>
+#include <unordered_set>
+
+namespace rollcall::gateway {
+
+class cluster_report;
+class hub;
+class key_fetcher;
+class net_stream;
+class peer_links;
+class web_socket;
+
+struct core final : private environment, engine {
+  /// Requires options that `validate` has accepted.
+  core(gateway_options, rollcall::tracker, cluster_node);
+  ~core() override;
+
+  client_setup setup_for(credentials, serializer);
+  std::chrono::seconds since_1970() const;
+  /// Returns why the gateway cannot verify its provider's tokens yet; empty if it can.
+  std::string missing_keys() const;
+  /// Returns true if the gateway stops or its tracker drains, so that it takes no new clients.
+  /// Once it has seen a drain, it moves its clients and leases to other gateways.
+  bool check_retiring();
+
+  // Connections are owned by the handlers of `io` and destroyed with it. Members that they
+  // access at their end are declared above it, members with timers below it.
+  rollcall::tracker tracker;
+  cluster_node cluster;
+  const std::shared_ptr<ready_check> readiness;
+  arrival_check arrival{tracker, *readiness};
+  const trusted_proxies proxies;
+  rate_table changes; ///< by HTTP
+  authenticator callers;
+  std::unordered_set<web_socket*> sockets;
+  std::unordered_set<net_stream*> requests; ///< connections with HTTP
+  /// Those that wait for their next request, by a number that grows with time.
+  std::map<std::uint64_t, net_stream*> idle_requests;
+  bool closing = false;                     ///< `server::stop` was called
+  boost::asio::io_context io{1};
+  socket_scheduler scheduler{io, load};
+  boost::asio::thread_pool blocking{1}; ///< for calls that wait for a shard
+  kept_answers kept;                    ///< used by that thread
+  const std::shared_ptr<doorbell> bell = std::make_shared<doorbell>(io);
+  /// Connections whose request waits for another thread, which must not end them.
+  std::set<std::shared_ptr<void>> answering;
+  std::unique_ptr<hub> actors;
+  std::unique_ptr<peer_links> links;
+  std::unique_ptr<cluster_report> report;
+  std::unique_ptr<key_fetcher> provider; ///< null without `jwt_key_url`
+
+private:
+  instant now() const override { return std::chrono::steady_clock::now(); }
+  std::chrono::milliseconds wall_time() const override;
+  std::string random_hex(std::size_t digits) override;
+  void post(task) override;
+  std::function<void(task)> remote_post() override;
+  void wake_at(instant) override;
+  std::optional<std::string> call_application(const task&) override;
+  tracker_port& presences() override;
+  peer_port& peers() override;
+
+  loop_timer alarm_{io}; ///< for the earliest of `timers`
+  instant alarm_due_ = instant::max();
+  timer drain_timer_{timers};
+};
+
+} // namespace rollcall::gateway

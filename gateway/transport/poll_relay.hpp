@@ -1,0 +1,108 @@
+// Passes requests for long-poll sessions on to the gateway that has the session: a balancer may
+// send each request of a client to another one.
+//
+// Each gateway is present under its own random name in the tracker of gateways. A
+// request is a message to the name that is in the client's token, so it reaches members of the
+// cluster only, whatever a client has sent. A long answer comes in parts, each of which is asked
+// for, so that no more than one of them waits in a link.
+//
+// A link that breaks is usually back at once. Until then the client waits, and is asked nothing;
+// then the question is repeated, with the same number, and an answer that was under way is sent
+// again. After `link_patience` both sides take the session for lost: the client begins a new one,
+// and the old one ends.
+//
+// Thread-safety: the gateway's thread only.
+#pragma once
+
+#include "gateway/basics/context.hpp"
+
+#include <cstddef>
+#include <cstdint>
+#include <functional>
+#include <map>
+#include <optional>
+#include <string>
+#include <string_view>
+#include <unordered_map>
+#include <utility>
+#include <vector>
+
+namespace rollcall::gateway {
+
+class long_polls;
+
+class poll_relay {
+public:
+  /// Gets JSON text; nothing if the session is gone, or the gateway that had it.
+  using answer = std::function<void(std::optional<std::string> json)>;
+  using number = std::uint64_t;
+
+  poll_relay(context& e, long_polls& polls) : context_(e), polls_(polls), timer_(e.timers) {}
+
+  // -- sessions of another gateway
+  number poll(const std::string& gateway, const std::string& token, answer);
+  void post(const std::string& gateway, const std::string& token, std::string_view body, answer);
+  /// The client has closed its connection instead of waiting for the answer.
+  void abandoned(number poll);
+  /// Asks for all answers at once, since this gateway stops. The clients then poll another one.
+  void hurry();
+  bool waits() const noexcept { return !asked_.empty(); }
+
+  // -- from the cluster
+  void heard(peer_message);
+  void link_lost(const std::string& node);
+  void link_back(const std::string& node);
+
+private:
+  struct message : peer_message {
+    instant until{}; ///< while it waits for the presence of its sender
+  };
+  /// A request of ours.
+  struct question {
+    std::string gateway, token, what, body;
+    std::string node{}; ///< of that gateway; empty: not known yet
+    answer to;
+    std::string text; ///< the parts so far
+    instant until{};
+  };
+  /// A request of another gateway.
+  struct visit {
+    std::string node, token;
+    number poll = 0;
+    std::string answer; ///< empty until there is one; kept until it has arrived
+    std::size_t sent = 0;
+    instant until{};
+  };
+  using visitor = std::pair<std::string, number>; ///< gateway and its number
+  using visits = std::map<visitor, visit>;
+
+  std::optional<peer_gateway> find(const std::string& gateway) const;
+  number ask(const std::string& gateway, std::string what, const std::string& token,
+             std::string_view text, answer);
+  /// Sends the question, if its gateway can be reached now.
+  void ask_now(number, question&);
+  /// Returns true if nothing comes back from there.
+  bool lost(const question&, instant now) const;
+  void send(const std::string& gateway, std::string what, number, const std::string& token,
+            std::string text);
+
+  void answered(message&);
+  void serve(message&);
+  void reply(const visitor&, std::optional<std::string> json);
+  void send_part(visits::iterator);
+  void leave(visits::iterator);
+
+  void watch();
+  void sweep();
+
+  context& context_;
+  long_polls& polls_;
+  std::unordered_map<number, question> asked_;
+  visits visits_;
+  std::vector<message> early_;              ///< of gateways that are not known yet
+  std::map<std::string, instant> unlinked_; ///< nodes whose link was lost, and when
+  timer timer_;
+  number last_ = 0;
+};
+
+} // namespace rollcall::gateway
