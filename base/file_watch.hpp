@@ -61,6 +61,9 @@ public:
     return failures_++ == 0;
   }
 
+  /// Returns true if the files of the last look were rejected, so that older ones are in use.
+  bool is_rejected() const { return failures_ > 0 && seen_ != loaded_; }
+
 private:
   /// Larger files, such as long revocation lists, are compared by size and time.
   static constexpr std::size_t max_compared_bytes = std::size_t{256} * 1024;
