@@ -138,6 +138,7 @@ admission::admission(int fd, tls_role role, std::shared_ptr<const tls_context> t
 
 admission::state admission::fail(errc code, std::string text) {
   why_ = {code, std::move(text)};
+  abandoned_ = false;
   wants_ = 0;
   return state::failed;
 }
@@ -153,7 +154,11 @@ admission::state admission::advance() {
   const auto read = read_theirs();
   if (read == state::failed) return read;
   const auto sent = out_.empty() ? state::done : send_ours();
-  if (sent == state::failed) return sent;
+  if (sent == state::failed) {
+    // The peer may have sent its reason, and closed, since the last read.
+    if (read == state::pending) static_cast<void>(read_theirs());
+    return sent;
+  }
   if (read == state::done && sent == state::done) {
     phase_ = phase::done;
     return state::done;
@@ -169,8 +174,6 @@ admission::state admission::step_tls() {
     peer_ = connection_->tls->peer();
     if (peer_ == nullptr)
       return fail(errc::bad_tls, "it presented no certificate: configure one on that node");
-    if (tls_->revokes(*peer_))
-      return fail(errc::bad_tls, "its certificate is revoked: issue a new certificate");
     return state::done;
   case tls_session::result::want_read:
     wants_ = POLLIN;
@@ -181,7 +184,7 @@ admission::state admission::step_tls() {
   case tls_session::result::failed:
     break;
   }
-  return fail(errc::bad_tls, connection_->tls->why());
+  return broken();
 }
 
 tls_session::result admission::move(bool in, void* data, std::size_t size, std::size_t& moved) {
@@ -202,12 +205,17 @@ tls_session::result admission::move(bool in, void* data, std::size_t size, std::
 }
 
 admission::state admission::broken() {
-  if (connection_->tls) return fail(errc::bad_tls, connection_->tls->why());
-  if (errno != 0 && errno != ECONNRESET && errno != EPIPE)
-    return fail(errc::unreachable, text_of(errno));
-  return fail(errc::unreachable,
-              "it accepts connections, but closes them at once: check that it is a "
-              "rollcall node, and that it accepts more peers");
+  if (const auto& tls = connection_->tls; tls && !tls->is_disconnected())
+    return fail(errc::bad_tls, tls->why());
+  if (connection_->tls)
+    fail(errc::unreachable, "the peer closed the connection during the handshake");
+  else if (errno != 0 && errno != ECONNRESET && errno != EPIPE)
+    fail(errc::unreachable, text_of(errno));
+  else
+    fail(errc::unreachable, "it accepts connections, but closes them at once: check that it is a "
+                            "rollcall node, and that it accepts more peers");
+  abandoned_ = true;
+  return state::failed;
 }
 
 admission::state admission::send_ours() {

@@ -122,6 +122,8 @@ public:
 
   const problem& why() const noexcept { return why_; } ///< if `failed`
   bool self() const noexcept { return self_; }         ///< if `failed`: the peer is this node
+  /// If `failed`: the connection ended, and neither side had rejected the other.
+  bool is_abandoned() const noexcept { return abandoned_; }
   /// Returns what the admission waits for, for the text of a timeout.
   std::string waiting_for() const;
   std::unique_ptr<tcp_connection> take() noexcept { return std::move(connection_); }
@@ -149,6 +151,7 @@ private:
   short wants_ = 0;
   problem why_;
   bool self_ = false;
+  bool abandoned_ = false;
 };
 
 } // namespace rollcall::cluster

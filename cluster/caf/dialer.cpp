@@ -145,7 +145,8 @@ dialer::found_name look_up(const address& name) {
   if (const auto error = ::getaddrinfo(name.host.c_str(), nullptr, &hints, &found); error != 0)
     return {{},
             "the name " + name.host + " cannot be resolved: "
-                + (error == EAI_SYSTEM ? text_of(errno) : std::string{::gai_strerror(error)})};
+                + (error == EAI_SYSTEM ? text_of(errno) : std::string{::gai_strerror(error)}),
+            error == EAI_NONAME};
   const std::unique_ptr<addrinfo, decltype(&::freeaddrinfo)> all{found, &::freeaddrinfo};
   dialer::found_name result;
   for (const auto* i = all.get(); i != nullptr; i = i->ai_next)

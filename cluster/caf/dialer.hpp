@@ -52,6 +52,7 @@ public:
   struct found_name {
     std::vector<address> addresses; ///< numeric
     std::string why;                ///< why there are no addresses
+    bool no_such_name = false;      ///< as opposed to a name server that does not respond
   };
   using look_up_callback = std::function<void(found_name)>;
 

@@ -430,7 +430,9 @@ void endpoint::on_probe(const dial_result& note) {
     if (!found.empty()) x = std::move(found.mapped());
   }
   if (stopped_) return;
-  if (name) step(mesh::looked_up{note.dial, std::move(name->addresses), std::move(name->why)});
+  if (name)
+    step(mesh::looked_up{note.dial, std::move(name->addresses), std::move(name->why),
+                         name->no_such_name});
   if (seen) {
     if (seen->self)
       step(mesh::verified{note.dial, setup_.mesh.node, {}});
@@ -450,7 +452,7 @@ void endpoint::on_probe(const dial_result& note) {
   }
   if (x.connection == nullptr) {
     dials_.erase(i);
-    step(mesh::dial_failed{note.dial, x.why.message, x.why.code});
+    step(mesh::dial_failed{note.dial, x.why.message, x.why.code, is_lost_race(x.why)});
     return;
   }
   const auto state = x.connection->state;
@@ -465,7 +467,8 @@ void endpoint::on_probe(const dial_result& note) {
             state->cut();
             if (dials_.erase(dial) != 0 && !stopped_)
               step(mesh::dial_failed{
-                  dial, "it is a rollcall node, but CAF could not connect to it (" + why + ")"});
+                  dial, "it is a rollcall node, but CAF could not connect to it (" + why + ")",
+                  errc::unreachable, true});
           });
 }
 
@@ -484,8 +487,11 @@ void endpoint::on_connected(std::uint64_t dial, const std::shared_ptr<const conn
 /// Any host that can reach the port can cause refusals, in any number. All are counted;
 /// equal ones are reported seldom, and the number of reports is limited.
 void endpoint::on_gate_refused(const cluster_event& x) {
-  ++stats_.handshakes_refused;
-  ++stats_.refused[x.code];
+  const bool is_failed_reload = x.code == errc::bad_tls && x.address.empty();
+  if (!is_failed_reload) {
+    ++stats_.handshakes_refused;
+    ++stats_.refused[x.code];
+  }
   if (now() - refusals_since_ >= setup_.mesh.say_again) {
     refusals_since_ = now();
     refusals_told_ = 0;

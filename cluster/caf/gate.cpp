@@ -28,6 +28,21 @@
 
 namespace rollcall::cluster {
 
+namespace {
+
+constexpr const char* lost_race = "another connection to it already exists";
+
+/// Returns true if the peer has closed the connection, and all that it sent has been read.
+bool has_hung_up(int fd) {
+  char next = 0;
+  const auto n = ::recv(fd, &next, 1, MSG_PEEK);
+  return n == 0 || (n < 0 && (errno == ECONNRESET || errno == EPIPE));
+}
+
+} // namespace
+
+bool is_lost_race(const rollcall::problem& x) { return x.message == lost_race; }
+
 // -- open connections ---------------------------------------------------------
 //
 // The open connections, with limits for each node and each certificate.
@@ -115,8 +130,7 @@ rollcall::problem open_connections::add(const std::shared_ptr<connection_state>&
   for (const auto& other : standing()) {
     if (other->node() == x->node()) {
       if (!x->via().empty() || !other->via().empty()) { // else CAF decides
-        if (!replaces(*x, *other))
-          return {errc::unreachable, "another connection to it already exists"};
+        if (!replaces(*x, *other)) return {errc::unreachable, lost_race};
         replaced.push_back(other); // it makes room
         continue;
       }
@@ -460,10 +474,11 @@ void gate::core::advance(std::list<guest>::iterator i) {
   case admission::state::pending:
     return;
   case admission::state::failed:
-    if (!i->by.self()) refuse(*i, i->by.why());
+    if (!i->by.self() && !i->by.is_abandoned()) refuse(*i, i->by.why());
     break;
   case admission::state::done:
-    admit(i->by.take(), i->from, i->until);
+    // After a pause, the backlog is full of attempts that their dialers have given up.
+    if (!has_hung_up(i->by.fd())) admit(i->by.take(), i->from, i->until);
     break;
   }
   guests.erase(i);
@@ -473,7 +488,7 @@ void gate::core::admit(std::unique_ptr<tcp_connection> x, std::string from,
                        steady::time_point until) {
   open_connections::list replaced;
   if (auto why = add(x->state, replaced)) {
-    refuse(from, std::move(why));
+    if (!is_lost_race(why)) refuse(from, std::move(why));
     return;
   }
   successors.push_back({std::move(x), std::move(from), until, steady::now() + replace_timeout,

@@ -41,6 +41,9 @@ struct gate_refusal {
   rollcall::problem why;
 };
 
+/// Returns true if a connection was only turned down because the peer has a better one.
+bool is_lost_race(const rollcall::problem&);
+
 struct gate_setup {
   std::shared_ptr<tls_source> tls; ///< null: plain TCP
   preamble ours;

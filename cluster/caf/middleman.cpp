@@ -343,9 +343,6 @@ public:
       routed_ = broker != nullptr && broker->instance.tbl().lookup_direct(hdl());
       if (!routed_) {
         state_->cut();
-        if (guard_->cut)
-          guard_->cut(*state_, "both nodes dialed at the same time and their connections crossed, "
-                               "so both connections are closed and retried");
         return false;
       }
     }

@@ -8,6 +8,7 @@
 #include <climits>
 #include <cstdint>
 #include <ctime>
+#include <new>
 #include <openssl/bio.h>
 #include <openssl/err.h>
 #include <openssl/pem.h>
@@ -251,16 +252,52 @@ tls_lifetime::time tls_context::ca_expiry() const {
   return earliest_end(std::span{lifetimes_}.last(authorities_.size()));
 }
 
+std::set<std::string> tls_context::ca_fingerprints() const {
+  std::set<std::string> all;
+  for (const auto& ca : authorities_) {
+    unsigned char digest[EVP_MAX_MD_SIZE];
+    unsigned size = 0;
+    if (X509_digest(ca.get(), EVP_sha256(), digest, &size) != 1) continue;
+    const auto release = [](char* x) { OPENSSL_free(x); };
+    const std::unique_ptr<char, decltype(release)> text{OPENSSL_buf2hexstr(digest, size), release};
+    if (text) all.emplace(text.get());
+  }
+  return all;
+}
+
+namespace {
+
+/// Returns a new reference to each certificate.
+std::vector<X509*> share_chain(STACK_OF(X509) * all) {
+  std::vector<X509*> chain;
+  for (int i = 0; i < sk_X509_num(all); ++i) {
+    auto* x = sk_X509_value(all, i);
+    if (X509_up_ref(x) == 1) chain.push_back(x);
+  }
+  return chain;
+}
+
+/// Checks for revocation within the handshake, so that the peer gets an alert. It could not tell a
+/// connection that is just closed from a failure of the network.
+int verify_peer_chain(X509_STORE_CTX* store, void* context) noexcept {
+  if (X509_verify_cert(store) != 1) return 0;
+  try {
+    const tls_peer peer{share_chain(X509_STORE_CTX_get0_chain(store))};
+    if (!static_cast<const tls_context*>(context)->revokes(peer)) return 1;
+    X509_STORE_CTX_set_error(store, X509_V_ERR_CERT_REVOKED);
+  } catch (const std::bad_alloc&) {
+    X509_STORE_CTX_set_error(store, X509_V_ERR_OUT_OF_MEM);
+  }
+  return 0;
+}
+
+} // namespace
+
 tls_context::~tls_context() { SSL_CTX_free(ctx_); }
 
 std::shared_ptr<const tls_peer> tls_session::peer() const {
   if (ssl_ == nullptr) return nullptr;
-  std::vector<X509*> chain;
-  auto* verified = SSL_get0_verified_chain(ssl_);
-  for (int i = 0; i < sk_X509_num(verified); ++i) {
-    auto* x = sk_X509_value(verified, i);
-    if (X509_up_ref(x) == 1) chain.push_back(x);
-  }
+  auto chain = share_chain(SSL_get0_verified_chain(ssl_));
   if (chain.empty()) return nullptr;
   return std::make_shared<const tls_peer>(std::move(chain));
 }
@@ -299,7 +336,12 @@ tls_session::result tls_session::outcome(int returned) {
   }
   const auto verified = SSL_get_verify_result(ssl_);
   const auto code = ERR_peek_error();
-  if (verified != X509_V_OK)
+  disconnected_ = verified == X509_V_OK
+                  && (code == 0 || ERR_GET_LIB(code) == ERR_LIB_SYS
+                      || ERR_GET_REASON(code) == SSL_R_UNEXPECTED_EOF_WHILE_READING);
+  if (verified == X509_V_ERR_CERT_REVOKED)
+    why_ = "its certificate is revoked: issue a new certificate";
+  else if (verified != X509_V_OK)
     why_ = std::string{"the peer's certificate was rejected ("}
            + X509_verify_cert_error_string(verified)
            + "): give it a valid certificate that is signed by the cluster's CA";
@@ -510,9 +552,11 @@ tls_context::loaded tls_context::load(const tls_options& tls) {
     auto ctx = make_context(own, authorities, trusted.get());
     std::vector<X509*> chain;
     for (auto& x : verified) chain.push_back(x.release());
-    result.context = std::shared_ptr<const tls_context>{
+    const std::shared_ptr<tls_context> made{
         new tls_context{ctx.release(), std::move(crls), std::move(authorities), std::move(chain),
                         std::move(lifetimes), tls.any_name}};
+    SSL_CTX_set_cert_verify_callback(made->ctx_, verify_peer_chain, made.get());
+    result.context = made;
     if (result.context->revokes(result.context->own())) {
       result.context = nullptr;
       refuse_tls(named("certificate", tls.certificate) + " is revoked by the CRL in \"" + tls.crl
@@ -554,6 +598,7 @@ tls_context::loaded tls_source::load() const {
 
 void tls_source::install(std::shared_ptr<const tls_context> context) {
   files_.accept();
+  reload_failed_ = false;
   {
     const std::lock_guard lock{mutex_};
     current_ = std::move(context);
@@ -569,12 +614,15 @@ rollcall::problem tls_source::reload() {
     files_.reject();
   else
     install(std::move(loaded.context));
+  reload_failed_ = files_.is_rejected();
   return std::move(loaded.problem);
 }
 
 rollcall::problem tls_source::reload_if_changed() {
   const std::lock_guard reading{reading_};
-  if (!files_.poll()) return {};
+  const bool has_changed = files_.poll();
+  reload_failed_ = files_.is_rejected();
+  if (!has_changed) return {};
   auto loaded = load();
   if (files_.refresh()) return {}; // the load may have seen files of two versions
   if (!loaded.problem) {
@@ -582,6 +630,7 @@ rollcall::problem tls_source::reload_if_changed() {
     ++renewals_;
     return {};
   }
+  reload_failed_ = true;
   if (!files_.reject()) return {};
   return {errc::bad_tls, loaded.problem.message + ". The previous TLS files stay in use"};
 }

@@ -25,6 +25,7 @@
 #include <map>
 #include <memory>
 #include <mutex>
+#include <set>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -109,6 +110,8 @@ public:
   /// Return the earliest expiry in the certificate file, and in the CA file.
   tls_lifetime::time certificate_expiry() const;
   tls_lifetime::time ca_expiry() const;
+  /// Returns the SHA-256 fingerprints of the trusted CAs, as `openssl x509` prints them.
+  std::set<std::string> ca_fingerprints() const;
 
 private:
   friend class tls_session;
@@ -138,7 +141,8 @@ enum class tls_role : std::uint8_t { client, server };
 
 class tls_session {
 public:
-  /// Requires a non-blocking socket. The caller keeps its ownership.
+  /// Requires a non-blocking socket. The caller keeps its ownership. The context must outlive the
+  /// handshake.
   tls_session(const tls_context&, int fd, tls_role);
   ~tls_session();
   tls_session(const tls_session&) = delete;
@@ -156,12 +160,15 @@ public:
   std::shared_ptr<const tls_peer> peer() const;
   /// Returns why it failed, for people.
   const std::string& why() const noexcept { return why_; }
+  /// Returns true if it failed because the connection ended, and not because of TLS.
+  bool is_disconnected() const noexcept { return disconnected_; }
 
 private:
   result outcome(int returned);
 
   ssl_st* ssl_;
   std::string why_;
+  bool disconnected_ = false;
 };
 
 // -- the files in use ---------------------------------------------------------
@@ -184,6 +191,8 @@ public:
   std::shared_ptr<const tls_context> current() const;
   /// Returns how often `reload_if_changed` has put new files into use.
   std::uint64_t renewals() const noexcept { return renewals_; }
+  /// Returns true while the files cannot be used, so that the node could not start again.
+  bool reload_failed() const noexcept { return reload_failed_; }
 
   /// Reads all files again. If they cannot be used, returns why and changes nothing.
   rollcall::problem reload();
@@ -209,6 +218,7 @@ private:
   std::function<void()> changed_;
   daily_texts warned_;
   std::atomic<std::uint64_t> renewals_{0};
+  std::atomic<bool> reload_failed_{false};
   std::mutex reading_;       ///< guards `files_`; never taken after `mutex_`
   file_watch files_;
   mutable std::mutex mutex_; ///< guards what follows

@@ -27,6 +27,7 @@ struct dial_failed {
   std::uint64_t dial;
   std::string reason;
   errc code = errc::unreachable;
+  bool may_be_race = false; ///< It may just have lost against another connection to that peer.
 };
 /// That address is our own.
 struct dial_self {
@@ -37,6 +38,7 @@ struct looked_up {
   std::uint64_t look_up;
   std::vector<cluster::address> addresses;
   std::string reason;
+  bool no_such_name = false; ///< The name server has responded that the name has no address.
 };
 /// The node at an address that was to be verified. If `node` is empty, `reason` says why.
 struct verified {

@@ -44,6 +44,8 @@ using member_list_limit = rate_limit<4, 250>;
 struct link {
   peer_key peer = 0;
   address reached; ///< Where the peer has accepted our connection; empty if it never has.
+  /// When to warn of the failing path, unless the peer has reported a pause by then.
+  instant blame_path_at = instant::max();
 
   // -- peer exchange
   std::vector<hello::tracker> trackers;    ///< The trackers that the peer runs.

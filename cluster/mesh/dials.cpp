@@ -21,6 +21,15 @@ constexpr int part_of_absence = 2;
 constexpr int part_of_long_absence = 20;
 /// A name is not looked up again for a peer within this time.
 constexpr millis fresh_enough{10'000};
+/// Connections that cross or replace each other are normal, but not more often than this in a row.
+constexpr unsigned max_races = 3;
+
+/// Counts an attempt that may have lost a race. Returns true if it need not be reported.
+bool excuse_race(peer& x) {
+  if (x.races == max_races) return false;
+  ++x.races;
+  return true;
+}
 
 std::string list(const std::vector<address>& all) {
   constexpr std::size_t shown = 8;
@@ -148,6 +157,12 @@ void membership::on_looked_up(const looked_up& e) {
     x.reason = printable(e.reason);
     x.ask_at = now_ + x.wait.next(random_);
     if (x.seed) notice(nullptr, {}, to_string(name), errc::unreachable, x.reason);
+    // Known addresses outlast a failed lookup, unless both the node and its name are gone.
+    const auto is_vacated = [&](const address& a) { return book_.is_vacated(a); };
+    if (e.no_such_name && std::erase_if(x.addresses, is_vacated) > 0) {
+      x.answered = !x.addresses.empty();
+      mark_seeds();
+    }
     return;
   }
   x.reason.clear();
@@ -239,7 +254,7 @@ void membership::on_dial_done(const dial_done& e) {
   if (x->link != 0) return; // it connected to us in the meantime
   if (greetings_.count(e.channel) != 0) {
     if (!by.via.empty()) return;
-    failed(*x, errc::unreachable, "a handshake with that node is already in progress");
+    failed(*x, errc::unreachable, "a handshake with that node is already in progress", true);
     return;
   }
   x->greeted = e.channel;
@@ -256,9 +271,9 @@ void membership::on_dial_failed(const dial_failed& e) {
   const auto& by = done.mapped();
   (by.via.empty() ? x->dial : x->passage) = 0;
   if (!by.via.empty())
-    relays_.on_attempt_failed(context(), *x, by.via, e.code, printable(e.reason));
+    relay_failed(*x, by.via, e.code, printable(e.reason), e.may_be_race);
   else if (x->link == 0 || !x->via.empty())
-    failed(*x, e.code, printable(e.reason));
+    failed(*x, e.code, printable(e.reason), e.may_be_race);
 }
 
 void membership::on_dial_self(const dial_self& e) {
@@ -286,22 +301,30 @@ void membership::forget_own_address(const attempt& x) {
   failed(*left, errc::unreachable, to_string(x.where) + " is our own address");
 }
 
-void membership::give_up(const greeting& x, errc code, const std::string& reason) {
+void membership::give_up(const greeting& x, errc code, const std::string& reason, bool may_be_race) {
   auto* p = book_.find(x.by.dialed);
   if (p == nullptr) return;
   p->greeted = 0;
   if (!x.by.via.empty())
-    relays_.on_attempt_failed(context(), *p, x.by.via, code, reason);
+    relay_failed(*p, x.by.via, code, reason, may_be_race);
   else if (p->link == 0)
-    failed(*p, code, reason);
+    failed(*p, code, reason, may_be_race);
+}
+
+void membership::relay_failed(peer& x, const std::string& via, errc code, const std::string& reason,
+                              bool may_be_race) {
+  if (x.link != 0 || (may_be_race && excuse_race(x)))
+    relays_.on_attempt_superseded(context(), x);
+  else
+    relays_.on_attempt_failed(context(), x, via, code, reason);
 }
 
 /// Handles a failed attempt: reports it, and sets the time of the next one.
-void membership::failed(peer& x, errc code, const std::string& reason) {
+void membership::failed(peer& x, errc code, const std::string& reason, bool may_be_race) {
   // Failures of class hearsay are reported once; later `peers` shows them.
   const bool tell =
-      (!x.name.empty() || !has_linked_sibling(x))
-      && (x.wait.failures() == 0 || peer_book::class_of(x, now_) != dial_class::hearsay);
+      !(may_be_race && excuse_race(x)) && (!x.name.empty() || !has_linked_sibling(x))
+      && (x.wait.failures() <= x.races || peer_book::class_of(x, now_) != dial_class::hearsay);
   x.reason = reason;
   x.why = code;
   if (code != errc::unreachable && code != errc::bad_frame)

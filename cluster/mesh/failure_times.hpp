@@ -57,6 +57,7 @@ struct failure_times {
   millis stable_link{600'000};     ///< A direct link of this age clears the record of its path.
   millis min_path_backoff{30'000}; ///< The first wait before a failing path is tried again.
   millis max_path_backoff{960'000};
+  millis pause_report{1000}; ///< The time that a reconnected peer has to say that it was paused.
 };
 
 } // namespace rollcall::cluster::mesh

@@ -103,6 +103,7 @@ instant membership::earliest_need() {
   for (const auto& [channel, x] : greetings_) need(x.until);
   for (const auto& [channel, x] : links_) {
     need(x.verify_at);
+    need(x.blame_path_at);
     need(x.their_trackers.next_due());
     if (x.tell_trackers || !x.tell_members.empty()) need(soon);
   }
@@ -142,6 +143,7 @@ void membership::on_tick() {
   }
   give_up_look_ups();
   tell_links();
+  blame_paths();
   start_verifying();
   start_dials();
   relays_.tick(context());
@@ -178,7 +180,7 @@ std::vector<cluster_peer> membership::peers() const {
     if (x.link == 0 || !x.via.empty()) v.reason = x.reason;
     if (x.link == 0) v.code = x.why;
     if (!x.faults.empty()) v.warning = x.faults.begin()->second;
-    if (x.path.is_failing() && v.warning.empty()
+    if (x.path.is_blamed() && v.warning.empty()
         && (x.link == 0 || !x.via.empty() || now_ - x.up_since < options_.times.min_path_backoff))
       v.warning = describe_failing_path(x);
     v.version = x.release;
@@ -431,7 +433,10 @@ void membership::establish(channel_id channel, const hello& x, bool welcome, std
   names_.link_up(x.node);
   assert(p->link == 0);
   p->link = channel;
-  if (std::exchange(p->inc, x.inc) != x.inc) p->path = {};
+  const bool is_same_process = std::exchange(p->inc, x.inc) == x.inc;
+  if (!is_same_process) p->path = {};
+  if (p->path.is_failing()) l.blame_path_at = now_ + options_.times.pause_report;
+  p->races = 0;
   p->up_since = now_;
   p->was_up = true;
   p->via = std::move(via);
@@ -458,6 +463,7 @@ void membership::establish(channel_id channel, const hello& x, bool welcome, std
   relays_.link_up(context(), channel, x.passages);
   if (!welcome) emit(send{channel, pack(packet_kind::welcome, encode(welcome_for(x)))});
   emit(up{p->name, p->told_address, channel, p->release, p->via});
+  if (std::exchange(p->lost_in_our_pause, false) && is_same_process) report_pause(channel);
   // A welcome counts the link that it makes.
   const bool first = !x.has_links() || (welcome && x.links == 1 && x.members.empty());
   if (news || first) tell_others(*p);
@@ -538,7 +544,7 @@ void membership::on_lost(const channel_lost& e) {
     const auto x = i->second;
     greetings_.erase(i);
     emit(forget{e.channel});
-    give_up(x, errc::unreachable, "lost during the handshake: " + reason);
+    give_up(x, errc::unreachable, "lost during the handshake: " + reason, true);
   }
   for (auto& result : names_.on_channel_lost(e.channel)) settle_contest(std::move(result));
   const auto* linked = book_.find(node_of(e.channel));
@@ -555,6 +561,7 @@ void membership::take_down(channel_id channel, link_end cause, const std::string
   auto& x = *book_.find(i->second.peer);
   assert(x.link == channel);
   const auto timeout = liveness_.timeout(channel);
+  const bool awaits_blame = i->second.blame_path_at != instant::max();
   links_.erase(i);
   liveness_.link_down(channel);
   relays_.link_down(channel);
@@ -570,8 +577,12 @@ void membership::take_down(channel_id channel, link_end cause, const std::string
   if (then == channel_after::forgotten) emit(forget{channel});
   // The peer has given the link up because this process was paused, which is not the path's fault.
   const bool was_paused = resumed_at_ > x.up_since && now_ - resumed_at_ < timeout;
-  if (was_direct && !was_paused && is_loss(cause))
+  if (was_paused && is_loss(cause)) x.lost_in_our_pause = true;
+  if (was_direct && !was_paused && is_loss(cause)) {
+    if (awaits_blame) blame_path(x);
     x.path.record_failure(now_ - x.up_since, timeout, options_.times);
+    if (cause == link_end::silent) x.path.record_silence();
+  }
   review_path(x, cause, was_direct);
   const bool stalled = was_direct && cause == link_end::silent && x.path.has_stalled();
   emit(down{x.name, x.told_address, channel, reason, cause, stalled});
@@ -599,8 +610,6 @@ void membership::review_path(peer& x, link_end cause, bool was_direct) {
   // A relayed link is also closed when a direct one replaces it.
   if (was_direct || cause == link_end::silent) ++stats_.links_lost;
   if (!was_direct || !x.path.is_failing()) return;
-  if (auto text = describe_failing_path(x); out_.is_news("path " + x.name, {}, now_))
-    emit(warning{std::move(text)});
   if (relays_.has_candidate(context()))
     x.no_dial_before += options_.times.relay_after + options_.second_dialer + options_.times.relay_connect;
 }
@@ -609,13 +618,7 @@ void membership::on_bye(channel_id channel) {
   const auto name = std::string{node_of(channel)};
   if (auto result = names_.on_holder_left(name)) return settle_contest(std::move(result));
   take_down(channel, link_end::peer_left, "it has left");
-  // Forget where it was: it returns by itself, or through a node that has it as a seed.
-  auto* p = book_.find(name);
-  if (p == nullptr || p->is_seed() || !p->idle()) return;
-  std::erase_if(p->places, [&](const peer::place& x) {
-    return x.reached || to_string(x.where) == p->told_address;
-  });
-  if (p->places.empty()) book_.erase(p->key);
+  if (auto* p = book_.find(name)) book_.vacate(*p);
 }
 
 void membership::on_trackers(const trackers_changed& e) {

@@ -163,9 +163,11 @@ private:
   void on_dial_done(const dial_done&);
   void on_dial_failed(const dial_failed&);
   void on_dial_self(const dial_self&);
-  void give_up(const greeting&, errc, const std::string& reason);
+  void give_up(const greeting&, errc, const std::string& reason, bool may_be_race = false);
   void forget_own_address(const attempt&);
-  void failed(peer&, errc, const std::string& reason);
+  void failed(peer&, errc, const std::string& reason, bool may_be_race = false);
+  void relay_failed(peer&, const std::string& via, errc, const std::string& reason,
+                    bool may_be_race);
   void retry_later(peer&, millis head_start);
   void look_up_soon(const peer&);
 
@@ -177,6 +179,9 @@ private:
   void warn(peer&, fault, std::string message);
   bool shares_no_tracker(const std::vector<hello::tracker>& theirs) const;
   std::string describe_failing_path(const peer&) const;
+  void blame_paths();
+  void blame_path(peer&);
+  void report_pause(channel_id);
   void compare_trackers(peer&, const std::vector<hello::tracker>& theirs);
   void compare_address(peer&, const std::string& theirs);
   void compare_members(const hello&);

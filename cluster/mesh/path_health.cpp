@@ -7,6 +7,9 @@ namespace rollcall::cluster::mesh {
 
 void path_health::record_failure(millis age, millis timeout, const failure_times& times) noexcept {
   failed_again_ = true;
+  previous_score_ = score_;
+  blamed_ = is_blamed();
+  saw_silence_ = saw_silence_ && has_stalled();
   if (age >= times.stable_link) {
     *this = {};
   } else if (age >= 2 * timeout) {

@@ -14,7 +14,15 @@ class path_health {
 public:
   /// Records that a direct link has failed at that age. `timeout` was its limit of silence.
   void record_failure(millis age, millis timeout, const failure_times&) noexcept;
+  /// This node saw that failure as silence. At least one end of a stalled link does.
+  void record_silence() noexcept { saw_silence_ = has_stalled(); }
+  /// Takes the last failure back, because the peer was paused.
+  void excuse_failure() noexcept { score_ = std::min(score_, previous_score_); }
+  /// The peer has neither exited nor paused, so the failures are those of the path.
+  void blame() noexcept { blamed_ = is_failing(); }
 
+  bool is_blamed() const noexcept { return blamed_ && is_failing(); }
+  bool saw_silence() const noexcept { return saw_silence_; }
   bool has_stalled() const noexcept { return score_ >= stall_score; }
   bool is_failing() const noexcept { return score_ >= failing_score; }
   /// A relayed link has come up. Returns how long to use it before the direct path is tried again,
@@ -28,6 +36,9 @@ private:
   static constexpr unsigned failing_score = 2 * stall_score;
 
   unsigned score_ = 0;
+  unsigned previous_score_ = 0; ///< Before the last failure.
+  bool blamed_ = false;
+  bool saw_silence_ = false;
   millis retry_delay_{0};
   bool failed_again_ = false; ///< A direct link has failed since the delay was last raised.
 };

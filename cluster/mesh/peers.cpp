@@ -176,6 +176,7 @@ void peer_book::place_belongs(const address& where, peer& owner, proof how) {
                                {where, seed, false});
   }
   mine->seed = mine->seed || seed;
+  mine->vacated = false;
   if (how != proof::reached) return;
   // Try this address first when the link is lost.
   mine->reached = true;
@@ -206,8 +207,31 @@ void peer_book::seeds_are(const std::vector<address>& sorted) {
     auto& x = i->second;
     ++i;
     for (auto& p : x.places) p.seed = std::binary_search(sorted.begin(), sorted.end(), p.where);
-    if (x.name.empty() && x.idle() && !x.is_seed()) erase(x.key);
+    if (x.name.empty() && x.idle() && !x.is_seed())
+      erase(x.key);
+    else
+      drop_vacated(x);
   }
+}
+
+void peer_book::vacate(peer& x) {
+  // Other addresses are gossip, and may be those of its successor.
+  for (auto& p : x.places)
+    p.vacated = p.vacated || p.seed || p.reached || to_string(p.where) == x.told_address;
+  drop_vacated(x);
+}
+
+void peer_book::drop_vacated(peer& x) {
+  const auto dropped =
+      std::erase_if(x.places, [](const peer::place& p) { return p.vacated && !p.seed; });
+  if (dropped > 0 && x.places.empty() && !x.has_a_way()) erase(x.key);
+}
+
+bool peer_book::is_vacated(const address& where) const noexcept {
+  const auto* x = at(where);
+  return x != nullptr && x->link == 0
+         && std::any_of(x->places.begin(), x->places.end(),
+                        [&](const peer::place& p) { return p.vacated && p.where == where; });
 }
 
 void peer_book::erase(peer_key key) {

@@ -104,6 +104,7 @@ struct peer {
     cluster::address where; ///< numeric, or a name that has to be looked up
     bool seed = false;      ///< an address of a configured seed: never forgotten
     bool reached = false;   ///< this peer answered there
+    bool vacated = false;   ///< It has shut down there. The address is kept while it is a seed's.
   };
 
   peer_key key = 0;
@@ -125,6 +126,8 @@ struct peer {
   contact_state contact = contact_state::untried; ///< while it has no link
   std::string reason;  ///< why it is not up, or has no direct link
   errc why = errc::unreachable; ///< of the last failed attempt
+  unsigned races = 0; ///< Attempts since the last link that may have lost a race, and were not reported.
+  bool lost_in_our_pause = false; ///< The last link ended because this process did not run.
   std::map<fault, std::string> faults; ///< as people are told
   std::string release; ///< of rollcall, as its last hello says
 
@@ -174,6 +177,10 @@ public:
   /// Sets the addresses of all seeds. Other addresses are no longer those of a seed; nameless
   /// peers without an address of a seed are forgotten.
   void seeds_are(const std::vector<cluster::address>& sorted);
+  /// The peer has shut down. Forgets its addresses, each as soon as no seed names it, and the peer
+  /// with the last one: another process may get the address. May invalidate the reference.
+  void vacate(peer&);
+  bool is_vacated(const cluster::address&) const noexcept;
   void erase(peer_key);
 
   /// Returns the numeric address for the next attempt; the addresses take turns. Returns
@@ -203,6 +210,7 @@ public:
 private:
   peer& insert(std::string name);
   bool make_room();
+  void drop_vacated(peer&);
 
   backoff_bounds bounds_;
   std::size_t most_;

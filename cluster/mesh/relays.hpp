@@ -55,6 +55,8 @@ public:
   /// Reports that an attempt through the relay `via` has failed, and tries the next ticket.
   void on_attempt_failed(const step_context&, peer&, const std::string& via, errc,
                          const std::string& reason);
+  /// The same without a report, since another connection has taken its place.
+  void on_attempt_superseded(const step_context& ctx, peer& target) { use_ticket(ctx, target); }
 
   // -- as the relay
   /// Returns the link whose address must be checked before the request can be granted, if any.

@@ -17,6 +17,9 @@ bool packet_meter::bucket::take() noexcept {
 packet_meter::process& packet_meter::find(std::string_view name, instant now) {
   const auto known = processes_.find(name);
   if (known != processes_.end()) return known->second;
+  // The buckets of a process that has been silent for so long are full, like those of a new one.
+  constexpr millis idle{30'000};
+  std::erase_if(processes_, [&](const auto& entry) { return now - entry.second.at >= idle; });
   if (processes_.size() >= most_processes)
     processes_.erase(
         std::min_element(processes_.begin(), processes_.end(),

@@ -14,6 +14,9 @@ constexpr unsigned verify_times = 3; ///< in vain, before it is reported
 constexpr unsigned most_doublings = 8; ///< of the time between two checks
 /// Part of the complaint that takes back the one before. Earlier releases log it.
 constexpr std::string_view found_again = " finds this node again at ";
+/// The end of the complaint by which a node takes the blame for a lost link. Releases before 0.10
+/// log it. It is part of the protocol.
+constexpr std::string_view paused_marker = " lost its previous link because its process was paused";
 
 std::string text_of(const hello::tracker& t) {
   return "broadcast " + std::to_string(t.broadcast_period.count()) + " ms, down "
@@ -30,11 +33,35 @@ void membership::warn(peer& about, fault what, std::string message) {
 }
 
 std::string membership::describe_failing_path(const peer& x) const {
-  return "the direct link to " + printable(x.name, 64)
-         + " keeps failing soon after it connects, most likely because the network drops large "
-           "packets: check the MTU of tunnels and overlay networks between the two nodes, "
-           "or raise link-timeout if the path is congested or the peer pauses for seconds"
+  return "the direct link to " + printable(x.name, 64) + " keeps failing soon after it connects"
+         + (x.path.saw_silence()
+                ? ", most likely because the network drops large packets: check the MTU of tunnels "
+                  "and overlay networks between the two nodes, or raise link-timeout if the path is "
+                  "congested"
+                : ", because its connections are closed: read the log of that node, and check "
+                  "firewalls and proxies between the two nodes")
          + (options_.passages ? "; a third node relays the link if it can" : "");
+}
+
+/// A crash or a pause of the peer ends a link just as a bad path does. So the warning waits until
+/// the same process has reconnected, and has had the time to report a pause.
+void membership::blame_paths() {
+  for (auto& [channel, x] : links_) {
+    if (x.blame_path_at > now_) continue;
+    x.blame_path_at = instant::max();
+    blame_path(book_.all().at(x.peer));
+  }
+}
+
+void membership::blame_path(peer& x) {
+  x.path.blame();
+  if (x.path.is_blamed() && out_.is_news("path " + x.name, {}, now_))
+    emit(warning{describe_failing_path(x)});
+}
+
+void membership::report_pause(channel_id channel) {
+  emit(send{channel, pack(packet_kind::complaint,
+                          printable(options_.node, 64) + std::string{paused_marker})});
 }
 
 /// False while one of the nodes has not started a tracker yet.
@@ -169,7 +196,13 @@ void membership::not_there(channel_id channel, link& x, const std::string& why) 
 void membership::on_complaint(channel_id channel, std::string_view text) {
   const auto name = std::string{node_of(channel)};
   auto message = printable(text);
-  auto& faults = book_.find(name)->faults;
+  auto& sender = *book_.find(name);
+  if (message.ends_with(paused_marker)) {
+    sender.path.excuse_failure();
+    if (!sender.path.is_failing()) sender.no_dial_before = now_;
+    return;
+  }
+  auto& faults = sender.faults;
   if (message.find(found_again) != std::string::npos) {
     faults.erase(fault::ours);
     return;

@@ -26,6 +26,7 @@ std::string narrow_path_run(std::uint64_t seed) {
 
   w.drop_large_packets(one.place, other.place);
   if (!w.run_until(is_relayed, 30s)) return fail("relayed: the link stays on a failing path");
+  w.run(2 * one.config.times.pause_report);
   const auto names_the_cause = [](const life& node) {
     return std::any_of(node.warnings.begin(), node.warnings.end(),
                        [](const std::string& text) { return text.find("MTU") != text.npos; });

@@ -197,7 +197,7 @@ std::size_t world::place_of(const address& where) {
 void world::resolve(life& x, const look_up& a) {
   ++x.look_ups;
   const auto found = names.find(a.name.host);
-  looked_up answer{a.id, {}, "the name " + a.name.host + " cannot be resolved"};
+  looked_up answer{a.id, {}, "the name " + a.name.host + " cannot be resolved", !dead_resolver};
   if (!dead_resolver && found != names.end())
     for (auto place : found->second(x)) answer.addresses.push_back(address_of(place));
   later(dead_resolver ? millis{30'000} : look_up_takes,

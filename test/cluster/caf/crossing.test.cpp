@@ -125,13 +125,5 @@ TEST_CASE("connections that crossed are closed on both sides, and the link is ma
   CHECK(b.wait_frames(1));
   b.send("a", "hello");
   CHECK(a.wait_frames(1));
-#if !ROLLCALL_CAF_0 // CAF 0.17 recovers by itself, without this event
-  const auto told = [](node& x) {
-    const auto all = x.seen().copy().events;
-    return std::any_of(all.begin(), all.end(), [](const rollcall::cluster_event& e) {
-      return e.text.find("crossed") != std::string::npos;
-    });
-  };
-  CHECK((told(a) || told(b)));
-#endif
+  CHECK(a.stats().handshakes_refused + b.stats().handshakes_refused == 0);
 }

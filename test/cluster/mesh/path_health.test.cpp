@@ -53,8 +53,58 @@ TEST_CASE("a node that pauses again and again has its direct links back in time"
       REQUIRE(w.full_mesh());
       REQUIRE(paused.via.empty());
     }
-    for (const auto& warning : paused.warnings) CHECK(warning.find("MTU") == std::string::npos);
+    w.run(5s);
+    for (const auto* node : nodes) CHECK(node->warnings == std::vector<std::string>{});
   }
+}
+
+TEST_CASE("random pauses and a crash are never blamed on the network") {
+  for (std::uint64_t seed = 1; seed <= rollcall::sample_of(300); ++seed) {
+    INFO("seed " << seed);
+    world w{seed};
+    std::vector<life*> nodes(2 + w.pick(3));
+    for (std::size_t i = 0; i < nodes.size(); ++i)
+      nodes[i] = &w.start("n" + std::to_string(i), i, {0}, [](options& x) { x.passages = true; });
+    REQUIRE(w.run_until([&] { return w.full_mesh(); }, 30s));
+    auto& victim = *nodes[w.pick(nodes.size())];
+    for (auto pauses = 1 + w.pick(4); pauses > 0; --pauses) {
+      w.pause(victim);
+      w.run(millis{3000 + w.pick(20'000)});
+      w.resume(victim);
+      w.run(millis{1000 + w.pick(8000)});
+    }
+    w.kill(victim);
+    w.run(20s);
+    for (const auto* node : nodes)
+      for (const auto& text : node->warnings)
+        CHECK(text.find("keeps failing") == std::string::npos);
+  }
+}
+
+TEST_CASE("connections that keep being closed are reported, but not as a problem of the MTU") {
+  world w{1};
+  auto& a = w.start("a", 0, {});
+  w.start("b", 1, {0});
+  for (int i = 0; i < 5; ++i) {
+    w.run(8s);
+    w.break_connections(100);
+  }
+  REQUIRE(a.warnings.size() == 1);
+  CHECK(a.warnings[0].find("its connections are closed") != std::string::npos);
+}
+
+TEST_CASE("attempts that lose a race are only reported if that keeps happening") {
+  options config;
+  config.node = "a";
+  config.seeds = {world::address_of(1)};
+  membership machine{config, 0ms};
+  std::vector<bool> reported;
+  for (millis now = 0ms; reported.size() < 4; now += 100ms)
+    for (const auto& todo : machine.step(tick{}, now))
+      if (const auto* x = std::get_if<dial>(&todo))
+        reported.push_back(
+            !machine.step(dial_failed{x->id, "crossed", errc::unreachable, true}, now).empty());
+  CHECK(reported == std::vector<bool>{false, false, false, true});
 }
 
 TEST_CASE("a pause does not make a node forget that a path drops large packets") {

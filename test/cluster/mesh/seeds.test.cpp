@@ -213,3 +213,49 @@ TEST_CASE("clusters whose only seed is a name are a full mesh again after random
     REQUIRE(healed);
   }
 }
+
+TEST_CASE("a node that has left is dialed only while a seed names its address") {
+  for (std::uint64_t seed = 1; seed <= rollcall::sample_of(200); ++seed) {
+    INFO("seed " << seed);
+    world w{seed};
+    places named{0, 1, 2, 3};
+    w.names["pods.example"] = [&](const life&) { return named; };
+    std::vector<life*> pods;
+    for (const auto place : named)
+      pods.push_back(&w.start("pod-" + std::to_string(place), place, {}, by_name));
+    w.run(20s + millis{w.pick(60'000)});
+    const auto gone = w.pick(4);
+    const auto dials = [&] {
+      std::size_t sum = 0;
+      for (auto* x : w.living()) sum += x->dials_to[gone];
+      return sum;
+    };
+    w.leave(*pods[gone]);
+    auto before = dials();
+    w.run(5s + millis{w.pick(60'000)});
+    REQUIRE(dials() > before);
+    // Kubernetes drops the address from the name, and Compose drops the whole name.
+    if (w.pick(2) == 0)
+      std::erase(named, gone);
+    else
+      named.clear();
+    w.run(45s);
+    before = dials();
+    w.run(3min);
+    REQUIRE(dials() == before);
+    for (auto* x : w.living()) REQUIRE(x->machine->peers().size() == 2);
+  }
+}
+
+TEST_CASE("a seed that has left is still dialed while the name server is down") {
+  world w{1};
+  w.names["pods.example"] = [](const life&) { return places{1}; };
+  w.start("a", 0, {}, by_name);
+  auto& b = w.start("b", 1, {});
+  w.run(10s);
+  w.dead_resolver = true;
+  w.leave(b);
+  w.run(5min);
+  w.start("b", 1, {});
+  CHECK(w.run_until([&] { return w.full_mesh(); }, 10s));
+}
