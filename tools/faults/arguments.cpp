@@ -3,6 +3,7 @@
 #include "base/text.hpp"
 #include "program/settings/command_line.hpp"
 #include "program/process/child_process.hpp"
+#include "tools/faults/incidents.hpp"
 
 #include <algorithm>
 #include <charconv>
@@ -26,6 +27,9 @@ po::options_description described() {
     ("duration", text("TIME"), "instead: run cycles for that time")
     ("soak", text("TIME"), "the same; half of the nodes are never killed, and their memory is watched")
     ("stalls", text("N"), "instead: only this number of SIGSTOPs of 0.8 * down period, at most 6.4s each; no node may be called down")
+    ("detection", "instead: check that nodes with default options hide a killed peer after 3 s and a hung one within 8 s")
+    ("record", text("FILE"), "instead: stage an incident of minutes in each cycle (default: one of each kind), and record metrics and the truth for packaging/prometheus/judge")
+    ("speed", text("N"), "of --record: 1 to 20 times real time (default 4)")
     ("nodes", text("N"), "3 to 8 (default 8)")
     ("seed", text("N"), "of the schedule (default 1)")
     ("from-cycle", text("N"), "first cycle of the schedule (default 0)")
@@ -117,6 +121,10 @@ arguments arguments_in(const po::variables_map& given) {
   arguments a;
   in.number("seed", a.seed, std::uint64_t{0}, top);
   in.number("from-cycle", a.from_cycle, std::uint64_t{0}, top);
+  a.detection = in.flag("detection");
+  in.text("record", a.record);
+  in.number("speed", a.speed, 1, 20);
+  if (!a.record.empty()) a.cycles = incident_kinds();
   in.number("cycles", a.cycles, std::uint64_t{1}, std::uint64_t{1'000'000});
   in.number("stalls", a.stalls, std::uint64_t{1}, std::uint64_t{1'000'000});
   in.number("nodes", a.nodes, 3, 8);

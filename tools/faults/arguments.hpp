@@ -17,6 +17,9 @@ struct arguments {
   milliseconds duration{0}; ///< if not 0: run cycles for this time
   milliseconds soak{0};     ///< the same; watches the memory of nodes that are never killed
   std::uint64_t stalls = 0; ///< if not 0: only this number of stalls of 0.8 * down period
+  bool detection = false;   ///< only check how soon a dead node is hidden
+  std::string record;       ///< if set: only record incidents into this file
+  int speed = 4;            ///< of the time in a recording
   int nodes = 8;
   int spared = 0;
   int next_nodes = 0;

@@ -1,6 +1,8 @@
 // rollcall_faults: see --help.
 #include "tools/faults/arguments.hpp"
 #include "tools/faults/campaign.hpp"
+#include "tools/faults/detection.hpp"
+#include "tools/faults/recording.hpp"
 
 #include <fmt/format.h>
 
@@ -180,11 +182,6 @@ int fault_run(const arguments& a) {
 } // namespace
 
 int main(int argc, char** argv) {
-  for (const auto s : {SIGINT, SIGTERM})
-    std::signal(s, [](int which) {
-      std::signal(which, SIG_DFL); // a second signal ends the process at once
-      end_after_this_cycle();
-    });
   std::signal(SIGPIPE, SIG_IGN); // pipes of killed nodes
   const auto given = parse(argc, argv);
   if (!given.error.empty()) {
@@ -195,5 +192,20 @@ int main(int argc, char** argv) {
     std::fputs(given.help.c_str(), stdout);
     return 0;
   }
-  return fault_run(*given.args);
+  const auto& a = *given.args;
+  if (a.detection || !a.record.empty()) {
+    try {
+      const scratch dir(a.keep);
+      return a.detection ? check_detection(a, dir.path) : record_incidents(a, dir.path);
+    } catch (const std::exception& error) {
+      std::fprintf(stderr, "rollcall_faults: %s\n", error.what());
+      return 1;
+    }
+  }
+  for (const auto s : {SIGINT, SIGTERM})
+    std::signal(s, [](int which) {
+      std::signal(which, SIG_DFL); // a second signal ends the process at once
+      end_after_this_cycle();
+    });
+  return fault_run(a);
 }

@@ -3,6 +3,7 @@
 #include <csignal>
 #include <filesystem>
 #include <fstream>
+#include <stdexcept>
 #include <sys/resource.h>
 
 namespace rollcall::faults {
@@ -30,6 +31,22 @@ bool member::quit(std::chrono::milliseconds limit) {
 
 void member::ask(std::string_view command, on_answer done) {
   pending_.emplace(process_.ask(command), std::move(done));
+}
+
+member::object member::await_field(const char* name, const boost::json::value& wanted,
+                                   std::chrono::milliseconds limit) {
+  if (!process_.failure().empty()) throw std::runtime_error{process_.failure()};
+  for (object x; process_.read(x, limit) == tool::child_process::read_result::line;)
+    if (const auto* found = x.if_contains(name); found != nullptr && *found == wanted) return x;
+  throw std::runtime_error{"a node has exited or does not respond: use --keep to read its log"};
+}
+
+member::object member::call(std::string_view command, std::chrono::milliseconds limit) {
+  return await_field("id", process_.ask(command), limit);
+}
+
+member::object member::await_event(const char* name, std::chrono::milliseconds limit) {
+  return await_field("event", name, limit);
 }
 
 bool member::take(const on_event& event) {

@@ -32,6 +32,11 @@ public:
   void ask(std::string_view command, on_answer);
   std::size_t waiting() const noexcept { return pending_.size(); }
 
+  /// Wait for a reply or an event, and discard all other output. Throw std::runtime_error if the
+  /// node exits, or is silent for that long.
+  object call(std::string_view command, std::chrono::milliseconds limit);
+  object await_event(const char* name, std::chrono::milliseconds limit);
+
   /// Reads its output. Returns false if it has ended by itself.
   bool take(const on_event&);
   /// Returns its exit code. Requires that `take` returned false.
@@ -42,6 +47,8 @@ public:
   pid_t pid() const noexcept { return process_.pid(); }
 
 private:
+  object await_field(const char* name, const boost::json::value&, std::chrono::milliseconds limit);
+
   tool::driven_program process_;
   state state_ = state::off;
   std::map<std::uint64_t, on_answer> pending_;
