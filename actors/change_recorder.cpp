@@ -6,6 +6,8 @@ namespace {
 
 /// Above this number the recorder forgets all nodes. Most of them are long gone by then.
 constexpr std::size_t max_recorded_nodes = 8192;
+/// The leaves of a node may be reported some steps after its permdown, so it is kept for a while.
+constexpr std::size_t max_departed_nodes = 256;
 
 story_cause cause_of(frame_kind kind) noexcept {
   switch (kind) {
@@ -70,7 +72,8 @@ step_origin change_recorder::note_frame(const std::string& sender, std::string_v
 
 // A new link does not clear the mark: it may lead to another incarnation. Only a frame does.
 void change_recorder::note_link_lost(const std::string& node) {
-  if (enabled()) contacts_[node].link_lost = true;
+  if (const auto found = contacts_.find(node); found != contacts_.end())
+    found->second.link_lost = true;
 }
 
 void change_recorder::record(const cluster::actions& step, const crdt::store& state,
@@ -86,10 +89,15 @@ void change_recorder::record(const cluster::actions& step, const crdt::store& st
 
 void change_recorder::note_event(const cluster::replica_event& event) {
   const auto& node = event.whose.name;
-  if (event.what == tracker_event_kind::replica_up) outages_.erase(node);
+  if (event.what == tracker_event_kind::replica_up) {
+    outages_.erase(node);
+    if (outages_.size() > max_departed_nodes)
+      std::erase_if(outages_, [](const auto& entry) { return entry.second.permanent; });
+  }
   const bool permanent = event.what == tracker_event_kind::replica_permdown;
   if (!permanent && event.what != tracker_event_kind::replica_down) return;
   auto& noted = outages_[node];
+  noted.permanent = permanent;
   const auto found = contacts_.find(node);
   if (found == contacts_.end()) return;
   const auto last_frame = found->second.last_frame.count();

@@ -1,6 +1,10 @@
 // Metrics of trackers and nodes; as text for Prometheus; in the registry of CAF.
 #include "rollcall/metrics.hpp"
 
+#include "actors/access.hpp"
+#include "actors/node_state.hpp"
+#include "actors/pool.hpp"
+#include "base/lost_nodes.hpp"
 #include "rollcall/caf_metrics.hpp"
 #include "rollcall/detail/caf_compat.hpp"
 
@@ -15,7 +19,10 @@
 #include <initializer_list>
 #include <iterator>
 #include <limits>
+#include <map>
+#include <memory>
 #include <mutex>
+#include <set>
 #include <string>
 #include <string_view>
 #include <system_error>
@@ -170,6 +177,46 @@ void add_lag(collector& to, const tracker_stats& s) {
            static_cast<double>(s.longest_lag_ms) * 1e-3);
 }
 
+constexpr std::string_view lost_node_metric = "rollcall_replica_down";
+
+void add_lost_nodes(collector& to, const std::vector<replica_state>& replicas) {
+  const auto add = [&](std::string_view peer) {
+    to.gauge(lost_node_metric, "1 for each lost node whose presences are hidden", 1,
+             {{"peer", std::string{peer}}});
+  };
+  const auto named = named_lost_nodes(replicas);
+  for (const auto name : named) add(name);
+  if (std::any_of(replicas.begin(), replicas.end(),
+                  [&](const replica_state& x) { return !x.up && !named.contains(x.id.name); }))
+    add({});
+}
+
+void add_limit_usage(collector& to, const tracker& t, const tracker_stats& s, std::size_t replicas) {
+  const auto add = [&](const char* limit, std::uint64_t used, std::uint64_t allowed) {
+    to.gauge("rollcall_limit_usage_ratio", "the fraction of a limit that is in use",
+             static_cast<double>(used) / static_cast<double>(allowed), {{"limit", limit}});
+  };
+  const auto& most = t.options().limits;
+  const auto shards = t.pool_size();
+  add("max_presences", s.presences, most.max_presences * shards);
+  add("max_presences_per_replica", s.fullest_shard, most.max_presences_per_replica);
+  add("max_replicas", replicas - std::min<std::size_t>(replicas, shards), most.max_replicas * shards);
+}
+
+void add_identity(collector& to, const actors::node_state& node) {
+  to.gauge("rollcall_cluster_info", "the name of the cluster; always 1", 1,
+           {{"cluster_name", node.cluster_name}});
+  std::unique_lock lock{node.mutex};
+  const auto files = node.tls;
+  lock.unlock();
+  if (files == nullptr) return;
+  to.gauge("rollcall_tls_reload_failed", "1 while the TLS files on disk cannot be used",
+           files->reload_failed() ? 1 : 0);
+  for (const auto& x : files->current()->ca_fingerprints())
+    to.gauge("rollcall_tls_ca_info", "the SHA-256 fingerprint of each trusted CA; always 1", 1,
+             {{"fingerprint", x}});
+}
+
 std::string escaped(std::string_view text, bool quotes) {
   std::string out;
   for (const char c : text) {
@@ -203,6 +250,10 @@ std::vector<metric> metrics_of(const tracker& t) {
   to.gauge("rollcall_fullest_shard_presences",
            "this node's presences in its fullest shard; limits apply per shard",
            static_cast<double>(s.fullest_shard));
+  to.gauge("rollcall_listed_presences", "presences that lists show",
+           static_cast<double>(t.count_presences()));
+  add_lost_nodes(to, *replicas);
+  add_limit_usage(to, t, s, replicas->size());
   add_counters(to, s);
   add_frames(to, s);
   add_refusals(to, "rollcall_tracks_refused_total", "rejected requests to track an actor or create a lease",
@@ -247,6 +298,7 @@ std::vector<metric> metrics_of(const cluster_node& n) {
              s.passage_bytes);
   to.counter("rollcall_link_dropped_total", "frames dropped because there was no link or no shard",
              s.dropped());
+  add_identity(to, *actors::access::state_of(n));
   return to.take();
 }
 
@@ -317,55 +369,96 @@ namespace {
 
 #if ROLLCALL_CAF_0
 
-void set_metric(caf::actor_system&, const metric&) {}
+void export_metrics(caf::actor_system&, const tracker&, const cluster_node&) {}
 
 #else
 
 using metric_labels = std::vector<caf::telemetry::label_view>;
 
-/// Raises a counter of the registry to this value.
-template <class T>
-void set_counter(caf::actor_system& system, std::string_view name, const metric_labels& views,
-                 std::string_view help, bool is_sum, T value) {
-  auto* x = system.metrics().counter_instance<T>(
-      "rollcall", name, caf::span<const caf::telemetry::label_view>{views.data(), views.size()},
-      help, "1", is_sum);
-  if (value > x->value()) x->inc(value - x->value());
-}
+/// Writes the metrics of one tracker or node into the registry. A successor with the same name has
+/// the same series, and CAF can neither reset a counter nor remove a series. So a counter grows by
+/// what its source has counted since the last copy, and a gauge that is gone becomes 0.
+class registry_writer {
+public:
+  /// All exporters of one source share a writer, so that nothing is counted twice. May throw.
+  static void write(caf::actor_system& system, const std::weak_ptr<const void>& source,
+                    const std::vector<metric>& all) {
+    static std::mutex mutex;
+    // Never destroyed: an exporter may be a static object itself.
+    static auto& writers =
+        *new std::map<std::weak_ptr<const void>, registry_writer, std::owner_less<>>;
+    const std::lock_guard guard{mutex};
+    std::erase_if(writers, [](const auto& x) { return x.first.expired(); });
+    auto& own = writers.try_emplace(source, system.metrics()).first->second;
+    const auto before = std::exchange(own.gauges_, {});
+    for (const auto& x : all)
+      if (x.name != lost_node_metric) own.set(x); // Its series would pile up.
+    for (auto* gauge : before)
+      if (std::none_of(writers.begin(), writers.end(),
+                       [&](const auto& x) { return x.second.gauges_.contains(gauge); }))
+        gauge->value(0);
+  }
 
-/// Sets a metric of the registry. May throw.
-void set_metric(caf::actor_system& system, const metric& x) {
-  metric_labels views;
-  for (const auto& [name, text] : x.labels) views.emplace_back(name, text);
-  std::string_view name = x.name;
-  constexpr std::string_view prefix = "rollcall_", total = "_total"; // CAF adds them
-  name.remove_prefix(prefix.size());
-  switch (x.kind) {
-  case metric_kind::counter:
-    name.remove_suffix(total.size());
-    return set_counter(system, name, views, x.help, true, static_cast<std::int64_t>(x.value));
-  case metric_kind::gauge:
-    system.metrics()
-        .gauge_instance<double>(
-            "rollcall", name,
-            caf::span<const caf::telemetry::label_view>{views.data(), views.size()}, x.help)
-        ->value(x.value);
-    return;
-  case metric_kind::histogram:
-    break;
+  explicit registry_writer(caf::telemetry::metric_registry& registry) : registry_(registry) {}
+
+private:
+  using label_span = caf::span<const caf::telemetry::label_view>;
+
+  template <class T>
+  void set_counter(std::string_view name, const metric_labels& views, std::string_view help,
+                   bool is_sum, T value) {
+    auto* x = registry_.counter_instance<T>("rollcall", name, label_span{views.data(), views.size()},
+                                            help, "1", is_sum);
+    auto& copied = copied_[x];
+    if (value <= static_cast<T>(copied)) return;
+    x->inc(value - static_cast<T>(copied));
+    copied = static_cast<double>(value);
   }
-  const std::string whole{name};
-  const auto count = [&](const std::string& of, std::uint64_t value) {
-    set_counter(system, whole + of, views, x.help, false, static_cast<std::int64_t>(value));
-  };
-  set_counter(system, whole + "_sum", views, x.help, false, x.value);
-  count("_count", x.buckets.empty() ? 0 : x.buckets.back().count);
-  for (const auto& b : x.buckets) {
-    const auto bound = std::isinf(b.upper_bound) ? "+Inf" : std::to_string(b.upper_bound);
-    views.emplace_back("le", bound);
-    count("_bucket", b.count);
-    views.pop_back();
+
+  void set(const metric& x) {
+    metric_labels views;
+    for (const auto& [name, text] : x.labels) views.emplace_back(name, text);
+    std::string_view name = x.name;
+    constexpr std::string_view prefix = "rollcall_", total = "_total"; // CAF adds them
+    name.remove_prefix(prefix.size());
+    if (x.kind == metric_kind::counter) {
+      name.remove_suffix(total.size());
+      return set_counter(name, views, x.help, true, static_cast<std::int64_t>(x.value));
+    }
+    if (x.kind == metric_kind::gauge) {
+      auto* gauge = registry_.gauge_instance<double>("rollcall", name,
+                                                     label_span{views.data(), views.size()}, x.help);
+      gauge->value(x.value);
+      gauges_.insert(gauge);
+      return;
+    }
+    const std::string whole{name};
+    const auto count = [&](const std::string& of, std::uint64_t value) {
+      set_counter(whole + of, views, x.help, false, static_cast<std::int64_t>(value));
+    };
+    set_counter(whole + "_sum", views, x.help, false, x.value);
+    count("_count", x.buckets.empty() ? 0 : x.buckets.back().count);
+    for (const auto& b : x.buckets) {
+      const auto bound = std::isinf(b.upper_bound) ? "+Inf" : std::to_string(b.upper_bound);
+      views.emplace_back("le", bound);
+      count("_bucket", b.count);
+      views.pop_back();
+    }
   }
+
+  caf::telemetry::metric_registry& registry_;
+  std::map<const void*, double> copied_; ///< By counter.
+  std::set<caf::telemetry::dbl_gauge*> gauges_;
+};
+
+/// A source that runs, but does not respond, keeps its last values. May throw.
+void export_metrics(caf::actor_system& system, const tracker& t, const cluster_node& n) {
+  if (t)
+    if (const auto all = metrics_of(t); !all.empty() || !t.running())
+      registry_writer::write(system, actors::access::pool_of(t)->weak_from_this(), all);
+  if (n)
+    if (const auto all = metrics_of(n); !all.empty() || !n.as_actor())
+      registry_writer::write(system, actors::access::state_of(n)->weak_from_this(), all);
 }
 
 #endif
@@ -394,16 +487,15 @@ struct caf_metrics::impl {
     std::unique_lock guard{mutex};
     while (!ending) {
       guard.unlock();
-      copy();
+      copy(of_node);
       guard.lock();
       changed.wait_for(guard, period, [this] { return ending; });
     }
   }
 
-  void copy() noexcept {
+  void copy(const cluster_node& node) noexcept {
     try {
-      for (const auto& x : metrics_of(of_tracker)) set_metric(system, x);
-      for (const auto& x : metrics_of(of_node)) set_metric(system, x);
+      export_metrics(system, of_tracker, node);
     } catch (const std::exception&) {
       // no memory, or a metric of the program has one of our names: the next period may succeed
     }
@@ -416,6 +508,7 @@ struct caf_metrics::impl {
     }
     changed.notify_all();
     if (thread.joinable()) thread.join();
+    if (of_tracker && !of_tracker.running()) copy({}); // It may have exited since the last copy.
   }
 };
 
@@ -423,7 +516,7 @@ caf_metrics::caf_metrics(caf::actor_system& system, tracker t, cluster_node n,
                          std::chrono::milliseconds period) {
   if constexpr (!ROLLCALL_CAF_0) {
     impl_ = std::make_unique<impl>(system, std::move(t), std::move(n), period);
-    impl_->copy();
+    impl_->copy(impl_->of_node);
     try {
       impl_->thread = std::thread{[x = impl_.get()] { x->run(); }};
     } catch (const std::system_error&) {

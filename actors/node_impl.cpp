@@ -54,6 +54,7 @@ node_impl::node_impl(caf::actor_config& cfg, cluster_options options, bool stops
   auto& system = home_system();
   node_->system = &system;
   node_->name = options.node_name;
+  node_->cluster_name = options.cluster_name;
   node_->max_message_bytes = options.limits.max_message_bytes;
   node_->max_write_queue = options.limits.max_write_queue;
   auto config = make_endpoint_config(system, std::move(options));

@@ -30,6 +30,7 @@ struct actors::node_state : std::enable_shared_from_this<actors::node_state> {
   caf::actor_system* system = nullptr; ///< valid until the node has ended
   caf::actor endpoint;                 ///< null while it is restarted
   std::string name;
+  std::string cluster_name;
   start_gate start;
   std::string listen; ///< set by the start, as is `advertise`
   std::string advertise;

@@ -34,7 +34,7 @@ constexpr counter all_counters[] = {
     {"leaves", &stats::leaves, total, "leaves that became visible"},
     {"rebirths", &stats::rebirths, total, "times that this node took a new incarnation"},
     {"divergences", &stats::divergences, total, "replicas whose checksum was wrong"},
-    {"presences", &stats::presences, now, "presences from all nodes"},
+    {"presences", &stats::presences, now, "presences from all nodes, including hidden ones"},
     {"fullest_shard", &stats::fullest_shard, now,
      "local presences in the fullest shard", counter::sum::greatest},
     {"memory", &stats::memory_bytes, now,

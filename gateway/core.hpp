@@ -63,6 +63,7 @@ struct core final : private environment, engine {
   const trusted_proxies proxies;
   rate_table changes; ///< by HTTP
   std::unique_ptr<tokens> verifier; ///< null without tokens
+  std::atomic<bool> reload_failed{false}; ///< Changed files cannot be used.
   const access_rules rules;
   std::unordered_set<web_socket*> sockets;
   std::unordered_set<net_stream*> requests; ///< connections with HTTP

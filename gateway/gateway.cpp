@@ -298,6 +298,7 @@ struct server::impl {
         asio::post(shared.blocking, [this] {
           read_changed_tokens();
           read_changed_certificate();
+          shared.reload_failed = token_files.is_rejected() || https_files.is_rejected();
         });
       watch();
     });

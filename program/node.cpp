@@ -1,5 +1,6 @@
 #include "program/node.hpp"
 
+#include "cluster/mesh/address.hpp"
 #include "json/writer.hpp"
 #include "rollcall/cluster.hpp"
 #include "rollcall/config.hpp"
@@ -12,7 +13,9 @@
 #include "program/process/end_guard.hpp"
 #include "program/settings/environment.hpp"
 #include "program/commands/events.hpp"
+#include "program/monitoring/cluster_watch.hpp"
 #include "program/monitoring/health.hpp"
+#include "program/process/systemd.hpp"
 #include "program/process/interrupt.hpp"
 #include "program/process/thread_limit.hpp"
 #include "program/commands/session.hpp"
@@ -104,6 +107,8 @@ void reload(const cluster_node& node, bool tls, const companion& beside) {
 
 /// All connections of this program are links of the cluster, which have signs of life of their own.
 /// With a hundred peers CAF's heartbeats would be a quarter of the packets of an idle node.
+/// If only the timeout were 0, CAF 1.x would close every connection at the next heartbeat. With the
+/// timeout on, CAF 0.17 may fail a `remote_actor` call, since it checks before the handshake arrives.
 void turn_off_caf_heartbeats(config& cfg) {
   for (const auto* key : {"middleman.heartbeat-interval", "middleman.connection-timeout"})
     compat::set_config(cfg, compat::config_key(key), caf::timespan{0});
@@ -118,6 +123,12 @@ bool asks_for_json(const std::vector<std::string>& args, const std::vector<std::
   const auto flag = std::find(args.begin(), args.end(), "--log-format");
   if (flag != args.end()) return flag + 1 != args.end() && flag[1] == "json";
   return has(args, "--log-format=json") || has(variables, "ROLLCALL_LOG_FORMAT=json");
+}
+
+bool has_host_name(const std::vector<std::string>& seeds) {
+  return std::any_of(seeds.begin(), seeds.end(), [](const std::string& x) {
+    return !cluster::is_numeric(cluster::parse_address(x).value.host);
+  });
 }
 
 } // namespace
@@ -180,6 +191,8 @@ int run_node(const node_options& o, const std::string& program, const companion&
   caf::actor_system system(cfg);
   auto node = start_cluster(system, o.cluster);
   if (!node) return start_failed(node.error());
+  const auto watch = std::make_shared<cluster_watch>();
+  static_cast<void>(node->observe([watch](const cluster_event& e) { watch->on_event(e); }));
   auto tracker = start_tracker(system, handler_factory{}, o.tracker, *node);
   if (!tracker) {
     static_cast<void>(node->stop());
@@ -193,10 +206,11 @@ int run_node(const node_options& o, const std::string& program, const companion&
     }
   }
 
+  const bool needs_dns = o.wait_for_dns && has_host_name(o.cluster.seeds);
   auto state = std::make_unique<health>(
       *tracker, *node,
       health_setup{o.health, o.cluster.seeds, o.alone_after, beside.metrics, beside.https_expiry,
-                   beside.unready});
+                   beside.unready, [=] { return needs_dns && !watch->has_addresses(); }});
   if (beside.watched_by) beside.watched_by(*state);
   if (!o.health.empty()) {
     if (const auto why = state->serve(); !why.empty()) {
@@ -241,7 +255,8 @@ int run_node(const node_options& o, const std::string& program, const companion&
           {{"why", "--insecure allows plain TCP on non-loopback addresses, so every host that can "
                    "reach the port is trusted: set --tls-cert, --tls-key and --tls-ca instead"}});
     static_cast<void>(tracker->observe([&](const tracker_event& e) { told.on_tracker(e); }));
-    static_cast<void>(node->observe([&](const cluster_event& e) { told.on_cluster(e); }));
+    watch->report_to([&](const cluster_event& e) { told.on_cluster(e); });
+    notify_started();
     state->watch([&] {
       out.offer(R"({"event":"caught_up"})");
       log_line(log_level::info, "caught_up", {{"name", o.cluster.node_name}});

@@ -1,4 +1,5 @@
 // The counters of a gateway, its tracker and its links, for Prometheus.
+#include "base/lost_nodes.hpp"
 #include "gateway/api/rest.hpp"
 #include "rollcall/metrics.hpp"
 #include "runtime/user_code.hpp"
@@ -15,12 +16,15 @@ std::string replicas_text(const tracker& t) {
   const auto replicas = t.replicas();
   if (!replicas) return {};
   std::vector<metric> out;
-  for (const auto& r : *replicas)
+  const auto lost = named_lost_nodes(*replicas);
+  for (const auto& r : *replicas) {
+    if (!r.up && !lost.contains(r.id.name)) continue;
     out.push_back({"rollcall_replica_up",
                    "1 if the replica is up, otherwise 0",
                    metric_kind::gauge,
                    {{"node", r.id.name}, {"shard", std::to_string(r.shard)}},
                    r.up ? 1.0 : 0.0});
+  }
   return to_text(out);
 }
 
@@ -50,6 +54,16 @@ std::string counters_text(const core& c) {
                  metric_kind::gauge,
                  {},
                  lag.count()});
+  out.push_back({"rollcall_gateway_max_connections",
+                 "Limit of connections",
+                 metric_kind::gauge,
+                 {},
+                 static_cast<double>(c.options.max_connections)});
+  out.push_back({"rollcall_gateway_reload_failed",
+                 "1 while the HTTPS or token key files on disk cannot be used",
+                 metric_kind::gauge,
+                 {},
+                 c.reload_failed ? 1.0 : 0.0});
   return to_text(out);
 }
 

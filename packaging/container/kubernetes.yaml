@@ -37,6 +37,20 @@ spec:
   maxUnavailable: 1
   selector: {matchLabels: {app: rollcall}}
 ---
+apiVersion: networking.k8s.io/v1
+kind: NetworkPolicy
+metadata:
+  name: rollcall
+spec:
+  podSelector: {matchLabels: {app: rollcall}}
+  policyTypes: [Ingress]
+  ingress:
+    - ports: [{port: 8080}]
+    - ports: [{port: 4001}]
+      from: [{podSelector: {matchLabels: {app: rollcall}}}]
+    - ports: [{port: 9100}] # no authentication: narrow this to the namespace of your Prometheus
+      from: [{namespaceSelector: {}}]
+---
 apiVersion: apps/v1
 kind: StatefulSet # a pod keeps its name, so a restarted node is known to the others
 metadata:
@@ -51,8 +65,13 @@ spec:
       labels: {app: rollcall}
       annotations: {prometheus.io/scrape: "true", prometheus.io/port: "9100"}
     spec:
-      enableServiceLinks: false
+      enableServiceLinks: false # variables such as ROLLCALL_PORT would look like options
       terminationGracePeriodSeconds: 60
+      topologySpreadConstraints:
+        - topologyKey: kubernetes.io/hostname
+          maxSkew: 1
+          whenUnsatisfiable: ScheduleAnyway
+          labelSelector: {matchLabels: {app: rollcall}}
       securityContext:
         runAsNonRoot: true
         runAsUser: 65532
@@ -66,14 +85,17 @@ spec:
           env:
             - name: POD_NAME
               valueFrom: {fieldRef: {fieldPath: metadata.name}}
+            - name: POD_NAMESPACE
+              valueFrom: {fieldRef: {fieldPath: metadata.namespace}}
             - name: POD_IP
               valueFrom: {fieldRef: {fieldPath: status.podIP}}
           args:
             - gateway
             - --name=$(POD_NAME)
-            - --cluster-name=rollcall.default
+            - --cluster-name=rollcall.$(POD_NAMESPACE) # must not change in a rolling update
             - --listen=[$(POD_IP)]:4001 # the brackets suit IPv4 and IPv6
             - --seed=rollcall-nodes:4001
+            - --wait-for-dns # even the first pod finds itself under that name
             - --tls-cert=/tls/tls.crt
             - --tls-key=/tls/tls.key
             - --tls-ca=/tls/ca.crt
@@ -98,7 +120,7 @@ spec:
             failureThreshold: 6
           resources:
             requests: {cpu: 100m, memory: 128Mi}
-            limits: {memory: 512Mi}
+            limits: {memory: 1Gi} # covers full queues; add to it for many clients or presences
           securityContext:
             allowPrivilegeEscalation: false
             readOnlyRootFilesystem: true

@@ -105,6 +105,7 @@ tests:
     input_series:
       - {series: 'up{job="rollcall",instance="1"}', values: '1x2 0x10'}
       - {series: 'rollcall_links{job="rollcall",instance="1",node="a"}', values: '1x2 stale'}
+      - {series: 'rollcall_links{job="rollcall",instance="2",node="b"}', values: '1x2 0x10'}
       - {series: 'rollcall_replicas{job="rollcall",instance="2",state="down",tracker="lobby"}', values: '0x2 1x10'}
     promql_expr_test:
       - expr: count by (alertname) (max_over_time(ALERTS{alertstate="firing"}[10m]))
@@ -115,8 +116,12 @@ tests:
   - name: lists that differ by more than their churn, and a node that is behind
     interval: 1m
     input_series:
-      - {series: 'rollcall_presences{job="rollcall",instance="1",tracker="lobby"}', values: '1000x10'}
-      - {series: 'rollcall_presences{job="rollcall",instance="2",tracker="lobby"}', values: '992x10'}
+      - {series: 'rollcall_cluster_info{job="rollcall",instance="1",node="a",cluster_name="chat"}', values: '1x10'}
+      - {series: 'rollcall_cluster_info{job="rollcall",instance="2",node="b",cluster_name="chat"}', values: '1x10'}
+      - {series: 'rollcall_joins_total{job="rollcall",instance="2",tracker="lobby"}', values: '0+1x10'}
+      - {series: 'rollcall_leaves_total{job="rollcall",instance="2",tracker="lobby"}', values: '0+1x10'}
+      - {series: 'rollcall_listed_presences{job="rollcall",instance="1",tracker="lobby"}', values: '1000x10'}
+      - {series: 'rollcall_listed_presences{job="rollcall",instance="2",tracker="lobby"}', values: '992x10'}
       - {series: 'rollcall_joins_total{job="rollcall",instance="1",tracker="lobby"}', values: '0+1x10'}
       - {series: 'rollcall_leaves_total{job="rollcall",instance="1",tracker="lobby"}', values: '0+1x10'}
       - {series: 'rollcall_peers_behind{job="rollcall",instance="2",node="b"}', values: '1x10'}
@@ -182,3 +187,59 @@ tests:
             exp_annotations:
               summary: b has no link to 1 running node(s)
               description: Its lists lack their presences. Run `rollcall peers` on its host to see the reason.
+  - name: each lost node has an alert of its own, so that a silence hides no other
+    interval: 1m
+    input_series:
+      - {series: 'rollcall_cluster_info{job="rollcall",instance="1",node="a",cluster_name="chat"}', values: '1x5'}
+      - {series: 'rollcall_replicas{job="rollcall",instance="1",state="down",tracker="lobby"}', values: '2x5'}
+      - {series: 'rollcall_replica_down{job="rollcall",instance="1",peer="b",tracker="lobby"}', values: '1x5'}
+      - {series: 'rollcall_replica_down{job="rollcall",instance="1",peer="c",tracker="lobby"}', values: '1x5'}
+    promql_expr_test:
+      - expr: count by (peer) (ALERTS{alertstate="firing"})
+        eval_time: 5m
+        exp_samples: [{labels: '{peer="b"}', value: 1}, {labels: '{peer="c"}', value: 1}]
+  - name: an upgrade from a release that does not name its cluster, and its rollback, are silent
+    interval: 1m
+    input_series:
+      - {series: 'rollcall_links{job="rollcall",instance="1",node="a"}', values: '1x30'}
+      - {series: 'rollcall_links{job="rollcall",instance="2",node="b"}', values: '1x30'}
+      - {series: 'rollcall_presences{job="rollcall",instance="1",tracker="lobby"}', values: '5x30'}
+      - {series: 'rollcall_presences{job="rollcall",instance="2",tracker="lobby"}', values: '5x30'}
+      - {series: 'rollcall_cluster_info{job="rollcall",instance="1",node="a",cluster_name="chat"}', values: '_x5 1x15 stale'}
+      - {series: 'rollcall_cluster_info{job="rollcall",instance="2",node="b",cluster_name="chat"}', values: '_x10 1x5 stale'}
+    promql_expr_test:
+      - expr: count by (alertname) (max_over_time(ALERTS{alertstate="firing"}[30m]))
+        eval_time: 30m
+        exp_samples: []
+  - name: a full gateway with an expired certificate, whose timeouts are no rejections
+    interval: 1m
+    input_series:
+      - {series: 'rollcall_gateway_connections{instance="1"}', values: '95x5'}
+      - {series: 'rollcall_gateway_max_connections{instance="1"}', values: '100x5'}
+      - {series: 'rollcall_certificate_expiry_timestamp_seconds{node="a",certificate="https"}', values: '60x5'}
+      - {series: 'rollcall_links_refused_total{node="a",reason="unreachable"}', values: '0+9x5'}
+    alert_rule_test:
+      - {eval_time: 5m, alertname: RollcallNodeRefused}
+      - eval_time: 5m
+        alertname: RollcallNearLimit
+        exp_alerts:
+          - exp_labels: {instance: "1", limit: max_connections, severity: warning}
+            exp_annotations:
+              summary: 1 uses 95% of max_connections
+              description: Raise that limit on all nodes. For max_connections, you can also add gateways.
+      - eval_time: 5m
+        alertname: RollcallCertificateEnds
+        exp_alerts:
+          - exp_labels: {node: a, certificate: https, severity: warning}
+            exp_annotations:
+              summary: The https certificate of a has expired
+              description: Replace the file; it is loaded automatically. After the expiry, new connections fail.
+  - name: two short pauses that are two minutes apart are silent
+    interval: 15s
+    input_series:
+      - {series: 'rollcall_cluster_info{job="rollcall",instance="1",node="a",cluster_name="chat"}', values: '1x24'}
+      - {series: 'rollcall_replica_down{job="rollcall",instance="1",peer="b",tracker="lobby"}', values: '1 1 stale _x5 1 1 stale'}
+    promql_expr_test:
+      - expr: max_over_time(ALERTS{alertstate="firing"}[6m])
+        eval_time: 6m
+        exp_samples: []

@@ -1,64 +1,150 @@
-# Alerts for rollcall. Put all nodes of a cluster into one Prometheus job, because several rules
-# compare them. The rules work with scrape intervals of up to one minute.
+# Alerts for rollcall, for Prometheus 2.42 or later. Put all nodes of a cluster into one job, because
+# several rules compare them. Clusters that share a job need different values of --cluster-name.
 #
+#     global: {scrape_interval: 15s, evaluation_interval: 15s}    # at most 1m
 #     rule_files: [rules.yml]
 #     scrape_configs:
 #       - job_name: rollcall
 #         static_configs: [{targets: ["10.0.0.1:9100", "10.0.0.2:9100"]}]
 groups:
+  # Pages. `for` starts again whenever a symptom is absent, so a symptom that can flap only has to
+  # occur now, a minute ago, and over two minutes ago.
+  # `keep_firing_for` bridges the time until the next symptom fires.
   - name: rollcall
     rules:
-      - alert: RollcallNodeDown
-        expr: up == 0 and on (job, instance) max_over_time(rollcall_links[1d])
+      # One series for each node that responds. Releases before 0.10 do not name their cluster.
+      - record: rollcall:node
+        expr: topk by (job, instance) (1, rollcall_cluster_info or on (job, instance) rollcall_links * 0 + 1)
+      - record: rollcall:known_target
+        expr: group by (job, instance, namespace, pod) (last_over_time(rollcall_links[1d]))
+      - record: rollcall:shared_job
+        expr: group by (job) (up == 1 unless on (job, instance) rollcall:known_target)
+      # A target is a node if it was one before, if its pod was, or if its job has only nodes.
+      - record: rollcall:target_down
+        expr: >-
+          (up == 0 and on (job, instance) rollcall:known_target)
+          or (up{pod!=""} == 0 and on (job, namespace, pod) rollcall:known_target)
+          or (up == 0 and on (job) rollcall:known_target unless on (job) last_over_time(rollcall:shared_job[1d]))
+      # The second part covers the exporters that do not name the lost node.
+      - record: rollcall:lost_node
+        expr: >-
+          count by (job, cluster_name, tracker, peer) (
+          (rollcall_replica_down or on (job, instance, tracker) rollcall_replicas{state="down"} > 0)
+          * on (job, instance) group_left (cluster_name) rollcall:node)
+      - record: rollcall:behind
+        expr: (rollcall_peers_behind > 0) * on (job, instance) group_left (cluster_name) rollcall:node
+      - record: rollcall:tracker
+        expr: (rollcall_presences * 0 + 1) * on (job, instance) group_left (cluster_name) rollcall:node
+      - record: rollcall:changes
+        expr: >-
+          increase(rollcall_joins_total[2m]) + increase(rollcall_leaves_total[2m])
+          and rollcall_listed_presences offset 2m
+      # Nodes are scraped at different moments, so their counts differ by chance. That noise grows
+      # with the square root of the changes, and matters more if there are few scrapes. It never
+      # exceeds the changes of a minute.
+      - record: rollcall:count_noise
+        expr: >-
+          sqrt(rollcall:changes) * 4 / count_over_time(rollcall_listed_presences[2m]) < rollcall:changes / 2
+          or rollcall:changes / 2
+
+      # The last part covers a rollback to a release that does not name its cluster.
+      - alert: RollcallClusterDown
+        expr: >-
+          group by (job, cluster_name) (last_over_time(rollcall_cluster_info[1d]))
+          unless on (job, cluster_name) rollcall:node
+          unless on (job, cluster_name)
+          (last_over_time(rollcall_cluster_info[1d]) and on (job, node) rollcall:node{cluster_name=""})
         for: 2m
+        keep_firing_for: 3m
         labels: {severity: critical}
         annotations:
-          summary: "The node at {{ $labels.instance }} does not respond"
+          summary: "No node of the cluster {{ $labels.cluster_name }} responds"
+          description: "Read the logs of its last processes. If the cluster was retired, silence this alert for a day."
+      - alert: RollcallNodeDown
+        expr: max without (instance) (rollcall:target_down{pod!=""}) or rollcall:target_down{pod=""}
+        for: 2m
+        keep_firing_for: 3m
+        labels: {severity: critical}
+        annotations:
+          summary: "The node {{ or $labels.pod $labels.instance }} does not respond"
           description: "Check the process and its host. If the node was retired, remove it from the scrape targets."
       # This also covers a dead node that service discovery has removed from the targets.
       - alert: RollcallReplicaDown
-        expr: count by (job, tracker) (rollcall_replicas{state="down"} > 0)
-        for: 2m
+        expr: >-
+          rollcall:lost_node
+          and max_over_time(rollcall:lost_node[30s] offset 45s)
+          and max_over_time(rollcall:lost_node[1m] offset 2m)
+        keep_firing_for: 3m
         labels: {severity: critical}
         annotations:
-          summary: "A node of {{ $labels.job }} was lost without a graceful shutdown"
-          description: "Its presences are hidden on {{ $value }} node(s). Their logs name it in the event replica_down."
+          summary: '{{ or $labels.peer "A node" }} was lost without a graceful shutdown'
+          description: "Its presences are hidden on {{ $value }} node(s). If it is gone for good, silence its label peer."
+      # Only nodes that have run for a minute count, so a deploy cannot make the numbers differ.
       - alert: RollcallNodesNotLinked
-        expr: -(rollcall_links + 1 - on (job) group_left () count by (job) (rollcall_links)) > 0
-        for: 2m
+        expr: >-
+          -((max_over_time(rollcall_links[1m]) + 1) * on (job, instance) group_left (cluster_name) rollcall:node
+          - on (job, cluster_name) group_left ()
+          count by (job, cluster_name) (rollcall:node and rollcall:node offset 1m)) > 0
+        for: 1m
+        keep_firing_for: 3m
         labels: {severity: critical}
         annotations:
           summary: "{{ $labels.node }} has no link to {{ $value }} running node(s)"
           description: "Its lists lack their presences. Run `rollcall peers` on its host to see the reason."
       - alert: RollcallNodeBehind
-        expr: rollcall_peers_behind > 0
-        for: 2m
+        expr: >-
+          rollcall:behind
+          and max_over_time(rollcall:behind[30s] offset 45s)
+          and max_over_time(rollcall:behind[1m] offset 2m)
+        keep_firing_for: 3m
         labels: {severity: critical}
         annotations:
           summary: "{{ $labels.node }} shows outdated presences of {{ $value }} peer(s)"
           description: "Run `rollcall peers` on its host. Check the bandwidth and the MTU of the path to that peer."
-      # Nodes are scraped at different moments, so their counts may differ by the changes of one
-      # scrape interval. The counts include hidden presences, which a new node does not have.
+      # For two minutes, the lowest count of one node was above the highest count of another.
       - alert: RollcallListsDiffer
         expr: >-
-          max by (job, tracker) (rollcall_presences) - min by (job, tracker) (rollcall_presences)
-          > max by (job, tracker) (increase(rollcall_joins_total[3m]) + increase(rollcall_leaves_total[3m]))
-          unless on (job, tracker) rollcall_replicas{state="down"} > 0
-        for: 5m
+          max by (job, cluster_name, tracker) ((min_over_time(rollcall_listed_presences[2m]) - rollcall:count_noise)
+          * on (job, instance) group_left (cluster_name) rollcall:node)
+          - min by (job, cluster_name, tracker) ((max_over_time(rollcall_listed_presences[2m]) + rollcall:count_noise)
+          * on (job, instance) group_left (cluster_name) rollcall:node) > 0
+        for: 15s
+        keep_firing_for: 3m
         labels: {severity: critical}
         annotations:
-          summary: "The nodes of {{ $labels.job }} disagree by {{ $value }} presence(s) in {{ $labels.tracker }}"
-          description: "Compare rollcall_presences to find the node, then read its log and run `rollcall peers` on its host."
+          summary: "The nodes of {{ $labels.cluster_name }} list different presences in {{ $labels.tracker }}"
+          description: "Compare rollcall_listed_presences to find the node, then read its log and run `rollcall peers` on its host."
       - alert: RollcallNoCommonTracker
         expr: >-
-          (rollcall_links > 0 and on (job) count by (job) (rollcall_presences) > 1)
+          (rollcall:node and on (job, instance) rollcall_links > 0
+          and on (job, cluster_name) count by (job, cluster_name) (rollcall:tracker) > 1)
           unless on (job, instance)
-          (rollcall_presences and on (job, tracker) count by (job, tracker) (rollcall_presences) > 1)
+          (rollcall:tracker and on (job, cluster_name, tracker) count by (job, cluster_name, tracker) (rollcall:tracker) > 1)
         for: 2m
+        keep_firing_for: 3m
         labels: {severity: critical}
         annotations:
           summary: "{{ $labels.node }} shares no tracker with the other nodes"
           description: "It is linked but exchanges no presences. Set the same --tracker on all nodes."
+      - alert: RollcallNotReady
+        expr: rollcall_ready == 0 unless on (job, instance) rollcall_draining == 1
+        for: 2m
+        keep_firing_for: 3m
+        labels: {severity: critical}
+        annotations:
+          summary: "{{ $labels.node }} does not become ready"
+          description: "GET /ready returns the reason."
+      - alert: RollcallInternalFault
+        expr: >-
+          increase(rollcall_handler_failures_total[10m]) + increase(rollcall_shard_restarts_total[10m])
+          + increase(rollcall_divergences_total[10m]) + increase(rollcall_frames_forged_total[10m]) > 0
+        labels: {severity: critical}
+        annotations:
+          summary: "{{ $labels.instance }}: a handler failed, a shard restarted, or a replica was corrupt"
+          description: "The log has the details. Please report it unless your own handler caused it."
+
+  - name: rollcall-warnings
+    rules:
       # Counts the scrapes at which links had been lost, so that one outage of many links is one.
       - alert: RollcallLinksFlapping
         expr: changes(rollcall_links_lost_total[10m]) >= 4
@@ -80,19 +166,13 @@ groups:
         annotations:
           summary: "{{ $labels.node }} has no link to {{ $value }} of its seeds"
           description: "After a restart it may find no peer and form a separate cluster. Correct the address, or remove the seed."
+      # The reason unreachable counts handshakes that timed out, which any pause causes.
       - alert: RollcallNodeRefused
-        expr: increase(rollcall_links_refused_total[5m]) > 2
+        expr: increase(rollcall_links_refused_total{reason!="unreachable"}[5m]) > 2
         labels: {severity: warning}
         annotations:
           summary: "{{ $labels.node }} rejects a node: {{ $labels.reason }}"
           description: "The log of {{ $labels.node }} names the node and what to change."
-      - alert: RollcallNotReady
-        expr: rollcall_ready == 0 unless on (job, instance) rollcall_draining == 1
-        for: 2m
-        labels: {severity: critical}
-        annotations:
-          summary: "{{ $labels.node }} does not become ready"
-          description: "GET /ready returns the reason."
       - alert: RollcallClocksDiffer
         expr: >-
           increase(rollcall_negative_lags_total[5m]) > 10
@@ -115,28 +195,16 @@ groups:
         annotations:
           summary: "{{ $labels.instance }} is overloaded: it is behind, or it sheds events"
           description: "Add gateways, lower --update-rate, or split large rooms."
-      - alert: RollcallInternalFault
+      - alert: RollcallNearLimit
         expr: >-
-          increase(rollcall_handler_failures_total[10m]) + increase(rollcall_shard_restarts_total[10m])
-          + increase(rollcall_divergences_total[10m]) + increase(rollcall_frames_forged_total[10m]) > 0
-        labels: {severity: critical}
-        annotations:
-          summary: "{{ $labels.instance }}: a handler failed, a shard restarted, or a replica was corrupt"
-          description: "The log has the details. Please report it unless your own handler caused it."
-      # Lower the threshold if your certificates are issued for less than six weeks.
-      - alert: RollcallCertificateEnds
-        expr: rollcall_certificate_expiry_timestamp_seconds - time() < 14 * 86400
+          rollcall_limit_usage_ratio > 0.9
+          or label_replace(rollcall_gateway_connections / rollcall_gateway_max_connections > 0.9,
+          "limit", "max_connections", "", "")
+        for: 1m
         labels: {severity: warning}
         annotations:
-          summary: "The {{ $labels.certificate }} certificate of {{ $labels.node }} expires in {{ $value | humanizeDuration }}"
-          description: "Replace the file; it is loaded automatically. After the expiry, new connections fail."
-      - alert: RollcallVersionsDiffer
-        expr: count by (job) (count by (job, version) (rollcall_build_info)) > 1
-        for: 1h
-        labels: {severity: info}
-        annotations:
-          summary: "The nodes run {{ $value }} versions of rollcall"
-          description: "They work together, but the upgrade is not finished."
+          summary: "{{ $labels.instance }} uses {{ $value | humanizePercentage }} of {{ $labels.limit }}"
+          description: "Raise that limit on all nodes. For max_connections, you can also add gateways."
       - alert: RollcallFewDescriptors
         expr: process_open_fds > 0.9 * process_max_fds and on (job, instance) rollcall_links
         for: 1m
@@ -144,3 +212,46 @@ groups:
         annotations:
           summary: "{{ $labels.instance }} has {{ $value }} open file descriptors, over 90% of its limit"
           description: "Raise LimitNOFILE, or lower --max-connections."
+      - alert: RollcallJournalLost
+        expr: increase(rollcall_journal_lost_total[10m]) > 0
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.node }} cannot write its journal"
+          description: "Check that the disk is neither full nor too slow. `rollcall why` will miss these changes."
+      # Lower the threshold if your certificates are issued for less than six weeks.
+      - alert: RollcallCertificateEnds
+        expr: rollcall_certificate_expiry_timestamp_seconds - time() < 14 * 86400
+        labels: {severity: warning}
+        annotations:
+          summary: >-
+            The {{ $labels.certificate }} certificate of {{ $labels.node }}
+            {{ if gt $value 0.0 }}expires in {{ $value | humanizeDuration }}{{ else }}has expired{{ end }}
+          description: "Replace the file; it is loaded automatically. After the expiry, new connections fail."
+      - alert: RollcallReloadFailed
+        expr: rollcall_tls_reload_failed == 1 or rollcall_gateway_reload_failed == 1
+        for: 2m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.instance }} cannot use its new certificate or key files"
+          description: "It runs with the previous ones, but its next start will fail. The log says what is wrong."
+      - alert: RollcallCAsDiffer
+        expr: >-
+          count by (job, cluster_name, fingerprint) (rollcall_tls_ca_info * on (job, instance) group_left (cluster_name) rollcall:node)
+          < on (job, cluster_name) group_left () count by (job, cluster_name) (rollcall:node)
+        for: 10m
+        labels: {severity: warning}
+        annotations:
+          summary: "Only {{ $value }} node(s) of {{ $labels.cluster_name }} trust the CA {{ $labels.fingerprint }}"
+          description: "Links stay up, but may fail to reconnect. Compare rollcall_tls_ca_info, and give all nodes the same --tls-ca."
+      # The second part finds nodes that are too old to name their cluster.
+      - alert: RollcallVersionsDiffer
+        expr: >-
+          count by (job, cluster_name) (count by (job, cluster_name, version) (
+          rollcall_build_info * on (job, instance) group_left (cluster_name) rollcall_cluster_info)) > 1
+          or (count by (job) (count by (job, version) (rollcall_build_info)) > 1
+          and on (job) (rollcall_build_info unless on (job, instance) rollcall_cluster_info))
+        for: 1h
+        labels: {severity: info}
+        annotations:
+          summary: "The nodes run {{ $value }} versions of rollcall"
+          description: "They work together, but the upgrade is not finished."

@@ -38,7 +38,7 @@ bool events::has_left(const replica_id& who) const {
 }
 
 log_level events::level_of_loss(const std::string& node) {
-  constexpr std::size_t most = 4096;
+  constexpr std::size_t most = 1024;
   const std::lock_guard guard(mutex_);
   if (lost_.size() >= most) lost_.clear();
   return lost_.insert(node).second ? log_level::warning : log_level::info;

@@ -54,10 +54,7 @@ std::size_t without_link(const std::vector<std::string>& seeds,
 } // namespace
 
 health::health(tracker t, cluster_node n, health_setup setup)
-    : tracker_(std::move(t)),
-      node_(std::move(n)),
-      setup_(std::move(setup)),
-      check_(tracker_, node_, setup_.alone_after) {}
+    : tracker_(std::move(t)), node_(std::move(n)), setup_(std::move(setup)) {}
 
 health::~health() {
   retire();
@@ -76,7 +73,7 @@ void health::look(const std::function<void()>& caught_up) {
     lock.unlock();
     report_journal_losses();
     report_renewals();
-    auto what = ready ? std::string{} : check_.missing();
+    auto what = ready ? std::string{} : find_missing();
     lock.lock();
     if (over_) return;
     missing_ = std::move(what);
@@ -88,6 +85,14 @@ void health::look(const std::function<void()>& caught_up) {
     }
     ended_.wait_for(lock, ready ? report_interval : check_again, [this] { return over_; });
   }
+}
+
+std::string health::find_missing() {
+  if (setup_.waits_for_dns && setup_.waits_for_dns())
+    return "no seed's host name has been resolved yet: check the name and the name server";
+  // The time for the seeds to respond starts when their addresses are known.
+  if (!check_) check_.emplace(tracker_, node_, setup_.alone_after);
+  return check_->missing();
 }
 
 /// Says once a minute that the journal lacks changes, as long as their number grows.

@@ -35,6 +35,8 @@ struct health_setup {
   std::function<std::optional<std::chrono::sys_seconds>()> https_expiry{};
   /// Says why another part of the program is not ready; empty if it is. Must not block.
   std::function<std::string()> more_unready{};
+  /// Returns true while the node cannot know whether it is the first of its cluster.
+  std::function<bool()> waits_for_dns{};
 };
 
 class health {
@@ -58,6 +60,7 @@ public:
 
 private:
   void look(const std::function<void()>& caught_up);
+  std::string find_missing();
   void report_journal_losses();
   void report_renewals();
   std::optional<http_answer> answer_now(const http_question&) const;
@@ -67,7 +70,7 @@ private:
   const tracker tracker_;
   const cluster_node node_;
   const health_setup setup_;
-  ready_check check_;
+  std::optional<ready_check> check_; ///< used by `watcher_` only
   std::atomic<bool> stopping_{false};
   std::uint64_t reported_losses_ = 0, reported_renewals_ = 0; ///< used by `watcher_` only
   mutable std::mutex mutex_;                                  // for all below

@@ -3,6 +3,7 @@
 #include "base/text.hpp"
 #include "json/writer.hpp"
 #include "program/commands/line_output.hpp"
+#include "program/process/systemd.hpp"
 
 #include <fmt/format.h>
 
@@ -60,14 +61,21 @@ std::string json_line(log_level level, std::string_view event, std::string_view 
   return out.close('}').take();
 }
 
+/// The journal takes the priority of a line from this prefix, and removes it.
+std::string priority_prefix(log_level level) {
+  static const bool to_journal = is_systemd_journal(STDERR_FILENO);
+  constexpr const char* prefixes[] = {"<3>", "<4>", "<6>", "<7>"};
+  return to_journal ? prefixes[static_cast<std::size_t>(level)] : "";
+}
+
 std::string line_of(log_level level, std::string_view event, log_fields fields) {
   std::string text{event};
   for (const auto& [name, value] : fields) {
     text.append(" ").append(name).append("=");
     append_value(text, value);
   }
-  if (format == log_format::json) return json_line(level, event, text, fields);
-  return fmt::format("{} {} {}", timestamp(), to_string(level), text);
+  if (format == log_format::json) return priority_prefix(level) + json_line(level, event, text, fields);
+  return fmt::format("{}{} {} {}", priority_prefix(level), timestamp(), to_string(level), text);
 }
 
 /// Stops after half a second.
@@ -147,7 +155,8 @@ log_writer::~log_writer() {
 
 void log_end(const std::string& why) {
   const bool json = format == log_format::json;
-  write_briefly(STDERR_FILENO, (json ? json_line(log_level::error, "failed", why) : why) + "\n");
+  write_briefly(STDERR_FILENO, priority_prefix(log_level::error)
+                                   + (json ? json_line(log_level::error, "failed", why) : why) + "\n");
 }
 
 void log_seldom(log_level level, std::string_view event, log_fields fields) {

@@ -39,3 +39,24 @@ TEST_CASE("CAF's registry has the metrics of a tracker, by the same names", "[me
   REQUIRE(t.track(who, "room", "bob"));
   CHECK(eventually([&] { return has("rollcall_joins_total{tracker=\"hall\"} 2 "); }));
 }
+
+#if !ROLLCALL_CAF_0
+TEST_CASE("CAF's registry drops a dead tracker's gauges, and counts its successor once", "[metrics]") {
+  test_system system;
+  const auto has = [&](const std::string& line) {
+    return metrics_text(system.get()).find(line) != std::string::npos;
+  };
+  auto first = system.started({.name = "hall"});
+  for (const char* key : {"ada", "bob"}) REQUIRE(first.track_lease("room", key, {}, 1h));
+  const rollcall::caf_metrics of_first{system.get(), first, {}, 5ms};
+  CHECK(has("rollcall_presences{tracker=\"hall\"} 2"));
+  REQUIRE(first.stop());
+  CHECK(eventually([&] { return has("rollcall_presences{tracker=\"hall\"} 0"); }));
+
+  auto second = system.started({.name = "hall"});
+  REQUIRE(second.track_lease("room", "eve", {}, 1h));
+  const rollcall::caf_metrics of_second{system.get(), second}, again{system.get(), second};
+  CHECK(has("rollcall_joins_total{tracker=\"hall\"} 3 "));
+  CHECK(has("rollcall_presences{tracker=\"hall\"} 1"));
+}
+#endif

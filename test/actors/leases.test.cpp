@@ -19,6 +19,7 @@ TEST_CASE("a lease is present until it is not renewed for its ttl") {
   test_system s;
   notes heard;
   auto t = s.started({}, scripted_handler({.diff = [&](auto&, auto& d) { heard.add(brief(d)); }}));
+  auto asked_at = std::chrono::steady_clock::now();
   const auto l = t.track_lease("room", "sensor", {{"n", 1}}, 300ms);
   REQUIRE(l);
   const auto seen = (*t.list("room").begin()).to_presence();
@@ -28,11 +29,12 @@ TEST_CASE("a lease is present until it is not renewed for its ttl") {
   // It is renewed for more than three times its ttl.
   for (int i = 0; i < 20; ++i) {
     std::this_thread::sleep_for(50ms);
-    if (t.renew(l->lease)) continue;
-    WARN("the machine is too busy to renew every 50 ms");
-    return;
+    const auto previous = std::exchange(asked_at, std::chrono::steady_clock::now());
+    if (t.count("room") == 1 && t.renew(l->lease)) continue;
+    // A busy machine may have let it expire, but not before its time. Timers round to 1 ms.
+    REQUIRE(std::chrono::steady_clock::now() - previous >= 299ms);
+    break;
   }
-  CHECK(t.count("room") == 1);
   CHECK(eventually([&] { return t.count("room") == 0; }));
   CHECK(code(t.renew(l->lease)) == errc::no_such_lease);
   CHECK(heard.get() == std::vector<std::string>{"+sensor", "-sensor"});

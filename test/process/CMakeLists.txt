@@ -13,13 +13,28 @@ add_test(NAME container COMMAND ${PROJECT_SOURCE_DIR}/packaging/container/try --
 set_tests_properties(on_call container PROPERTIES LABELS process TIMEOUT 600)
 # The manifest for Kubernetes, with a renewed secret and a rolling update.
 add_test(NAME kubernetes COMMAND ${PROJECT_SOURCE_DIR}/packaging/container/try $<TARGET_FILE:rollcall_program>)
-# The alert rules: against recorded series, and against real nodes and a real Prometheus.
+# The alert rules: against written series, against recordings of rollcall_faults, and against real
+# nodes and a real Prometheus.
+set(prometheus ${PROJECT_SOURCE_DIR}/packaging/prometheus)
 add_test(NAME alert_rules COMMAND sh -c "command -v promtool >/dev/null || exec echo SKIPPED: no promtool
                                          exec promtool test rules rules.test.yml"
-         WORKING_DIRECTORY ${PROJECT_SOURCE_DIR}/packaging/prometheus)
-add_test(NAME alerts_staged COMMAND ${PROJECT_SOURCE_DIR}/packaging/prometheus/try $<TARGET_FILE:rollcall_program>)
-set_tests_properties(kubernetes alert_rules alerts_staged PROPERTIES LABELS "process;extended" TIMEOUT 600)
-set_tests_properties(container kubernetes alert_rules alerts_staged PROPERTIES SKIP_REGULAR_EXPRESSION "^SKIPPED")
+         WORKING_DIRECTORY ${prometheus})
+add_test(NAME alerts_recorded COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/alerts-recorded)
+add_test(NAME alerts_staged COMMAND ${prometheus}/try $<TARGET_FILE:rollcall_program>)
+add_test(NAME turnover COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/turnover $<TARGET_FILE:rollcall_program>)
+set_tests_properties(alert_rules alerts_recorded PROPERTIES LABELS process TIMEOUT 600)
+set_tests_properties(kubernetes alerts_staged turnover PROPERTIES LABELS "process;extended" TIMEOUT 600)
+set_tests_properties(container kubernetes alert_rules alerts_recorded alerts_staged
+                     PROPERTIES SKIP_REGULAR_EXPRESSION "^SKIPPED")
+if(TARGET rollcall_faults AND NOT ROLLCALL_SANITIZE)
+  add_test(NAME faults_detection COMMAND rollcall_faults --detection)
+  set_tests_properties(faults_detection PROPERTIES LABELS faults TIMEOUT 600)
+  # A fresh recording, so that the kept ones cannot hide a change of the metrics.
+  add_test(NAME alerts_fresh
+           COMMAND sh -c "\"$0\" --record fresh.series --seed 2 --cycles 1 --speed 12 && exec \"$1\" --missed-only fresh.series"
+                   $<TARGET_FILE:rollcall_faults> ${prometheus}/judge)
+  set_tests_properties(alerts_fresh PROPERTIES LABELS "process;extended" TIMEOUT 600 SKIP_REGULAR_EXPRESSION "SKIPPED")
+endif()
 
 # The operator's pages of the manual agree with the program.
 add_test(NAME docs_operations COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/pages $<TARGET_FILE:rollcall_program>)
