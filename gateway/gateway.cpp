@@ -299,6 +299,7 @@ struct server::impl {
           const std::lock_guard one_at_a_time{reading_files};
           read_changed_tokens();
           read_changed_certificate();
+          shared.reload_failed = token_files.is_rejected() || https_files.is_rejected();
         });
     });
   }

@@ -60,6 +60,7 @@ struct core final : private environment, engine {
   const trusted_proxies proxies;
   rate_table changes; ///< by HTTP
   authenticator callers;
+  std::atomic<bool> reload_failed{false}; ///< Changed files cannot be used.
   std::unordered_set<web_socket*> sockets;
   std::unordered_set<net_stream*> requests; ///< connections with HTTP
   /// Those that wait for their next request, by a number that grows with time.
