@@ -3,7 +3,7 @@
 // Thread-safety: any thread.
 #pragma once
 
-#include "actors/shard_drains.hpp"
+#include "actors/shard/shard_drains.hpp"
 #include "rollcall/ready.hpp"
 
 #include <chrono>

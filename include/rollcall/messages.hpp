@@ -459,7 +459,7 @@ concept names_one_shard = requires(Message x) { detail::shard_key(x); };
 // -- for CAF -----------------------------------------------------------------------
 
 namespace rollcall::actors {
-struct call_msg; // actors/call.hpp
+struct call_msg; // actors/handles/call.hpp
 struct timer_msg;
 } // namespace rollcall::actors
 

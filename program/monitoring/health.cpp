@@ -1,8 +1,8 @@
 #include "program/monitoring/health.hpp"
 
-#include "actors/access.hpp"
-#include "actors/node_state.hpp"
-#include "actors/pool.hpp"
+#include "actors/handles/access.hpp"
+#include "actors/lifecycle/node_state.hpp"
+#include "actors/lifecycle/pool.hpp"
 #include "cluster/caf/tls.hpp"
 #include "program/commands/answers.hpp"
 #include "program/monitoring/log.hpp"

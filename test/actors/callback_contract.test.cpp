@@ -1,5 +1,5 @@
-// One contract for every kind of callback (actors/callback_gate.hpp). Each test runs for each row
-// of the table `kinds`.
+// One contract for every kind of callback (actors/subscriptions/callback_gate.hpp). Each test runs
+// for each row of the table `kinds`.
 #include "test/actors/fixture.hpp"
 
 #include <atomic>

@@ -1,5 +1,5 @@
 // The recorder gives each change of a real state machine its cause.
-#include "actors/change_recorder.hpp"
+#include "actors/shard/change_recorder.hpp"
 
 #include "rollcall/meta.hpp"
 #include "test/catch.hpp"

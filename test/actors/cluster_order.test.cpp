@@ -1,5 +1,5 @@
 // Dispatches that do not overtake tracks, and syncs, between nodes on loopback.
-#include "actors/shard_drains.hpp"
+#include "actors/shard/shard_drains.hpp"
 #include "test/actors/fixture.hpp"
 
 using namespace fixture;

@@ -1,6 +1,6 @@
 // The limits on the queues that a dispatched message passes through.
-#include "actors/inbound_dispatches.hpp"
-#include "actors/open_requests.hpp"
+#include "actors/shard/inbound_dispatches.hpp"
+#include "actors/shard/open_requests.hpp"
 #include "test/actors/fabric.hpp"
 
 #include <atomic>

@@ -2,8 +2,8 @@
 // to each other. Must outlive the actor systems.
 #pragma once
 
-#include "actors/access.hpp"
-#include "actors/node_state.hpp"
+#include "actors/handles/access.hpp"
+#include "actors/lifecycle/node_state.hpp"
 #include "test/actors/fixture.hpp"
 
 #include <map>

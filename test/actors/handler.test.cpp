@@ -1,4 +1,4 @@
-#include "actors/callbacks.hpp"
+#include "actors/subscriptions/callbacks.hpp"
 #include "runtime/own_threads.hpp"
 #include "test/actors/fixture.hpp"
 

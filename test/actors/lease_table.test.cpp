@@ -1,4 +1,4 @@
-#include "actors/lease_table.hpp"
+#include "actors/shard/lease_table.hpp"
 
 #include "test/catch.hpp"
 

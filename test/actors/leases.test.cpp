@@ -1,4 +1,4 @@
-#include "actors/call.hpp"
+#include "actors/handles/call.hpp"
 #include "test/actors/fabric.hpp"
 
 #include <chrono>

@@ -1,4 +1,4 @@
-#include "actors/lifecycle.hpp"
+#include "actors/lifecycle/lifecycle.hpp"
 
 #include "test/catch.hpp"
 

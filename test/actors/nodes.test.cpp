@@ -1,5 +1,5 @@
 // Several nodes in one process, with a `fabric` in place of the network.
-#include "actors/call.hpp"
+#include "actors/handles/call.hpp"
 #include "test/actors/fabric.hpp"
 
 #include <atomic>

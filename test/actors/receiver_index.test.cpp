@@ -1,5 +1,5 @@
 // The index of receivers gives the same result as a scan of the topic.
-#include "actors/receiver_index.hpp"
+#include "actors/shard/receiver_index.hpp"
 
 #include "base/presence_rules.hpp"
 #include "rollcall/lease.hpp"

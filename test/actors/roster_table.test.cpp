@@ -1,4 +1,4 @@
-#include "actors/roster_table.hpp"
+#include "actors/subscriptions/roster_table.hpp"
 
 #include "test/catch.hpp"
 

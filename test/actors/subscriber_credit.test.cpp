@@ -1,6 +1,6 @@
 // The limits for a subscriber that does not keep up: when it misses diffs and needs the state
 // again.
-#include "actors/subscription_table.hpp"
+#include "actors/subscriptions/subscription_table.hpp"
 
 #include "test/catch.hpp"
 

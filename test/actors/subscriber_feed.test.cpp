@@ -1,5 +1,5 @@
 // The feed of a shard, with a real table and a real subscriber.
-#include "actors/subscriber_feed.hpp"
+#include "actors/subscriptions/subscriber_feed.hpp"
 
 #include "crdt/store.hpp"
 #include "test/actors/fixture.hpp"

@@ -1,5 +1,5 @@
 // Which subscribers get which topics of a diff.
-#include "actors/subscription_table.hpp"
+#include "actors/subscriptions/subscription_table.hpp"
 
 #include "test/actors/fixture.hpp"
 

@@ -1,6 +1,6 @@
 // Parts of the actors' contract that random schedules (schedules/) reach seldom or never.
-#include "actors/access.hpp"
-#include "actors/node_state.hpp"
+#include "actors/handles/access.hpp"
+#include "actors/lifecycle/node_state.hpp"
 #include "test/actors/fixture.hpp"
 
 #include <caf/io/middleman.hpp>

@@ -1,7 +1,7 @@
 // The tests of the pool in phoenix_pubsub ("upstream"), with several pool sizes, and those tests of
 // its shard, replica and tracker that need actors.
-#include "actors/call.hpp"
-#include "actors/clock.hpp"
+#include "actors/handles/call.hpp"
+#include "actors/shard/clock.hpp"
 #include "test/actors/fixture.hpp"
 
 #include <atomic>

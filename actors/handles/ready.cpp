@@ -1,0 +1,79 @@
+#include "rollcall/ready.hpp"
+
+#include "actors/handles/access.hpp"
+#include "actors/lifecycle/ready_requests.hpp"
+#include "actors/shard/clock.hpp"
+#include "actors/shard/handler_host.hpp"
+
+#include <chrono>
+#include <mutex>
+#include <thread>
+#include <utility>
+
+namespace rollcall {
+
+namespace {
+
+expected<cluster::node_snapshot> take_snapshot(const tracker& here,
+                                               const actors::node_state& node) {
+  const auto shards = actors::access::pool_of(here)->shared_from_this();
+  if (actors::handler_scope::inside(&shards->system())) return make_error(errc::would_deadlock);
+  const auto until = actors::deadline_after(here.timeout());
+  if (auto started = actors::wait_for_start(*shards->start(), until); !started)
+    return std::move(started.error());
+  const auto result = std::make_shared<actors::call_result<cluster::node_snapshot>>();
+  actors::collect_snapshot(shards, node, [result](auto x) { result->set(std::move(x)); });
+  return result->wait_until(until);
+}
+
+} // namespace
+
+struct ready_check::impl {
+  impl(tracker t, cluster_node n, millis alone_after)
+      : here(std::move(t)), node(std::move(n)), rules(actors::steady_now(), alone_after) {}
+
+  tracker here;
+  cluster_node node;
+  std::mutex mutex; ///< Guards the members below.
+  bool ready = false;
+  cluster::readiness rules;
+
+  std::string find_missing() {
+    if (!here.running()) return "the tracker has ended";
+    if (!node) return {};
+    const auto& state = *actors::access::state_of(node);
+    return actors::find_missing(rules, take_snapshot(here, state), state);
+  }
+};
+
+ready_check::ready_check(tracker t, cluster_node n, millis alone_after)
+    : impl_(std::make_unique<impl>(std::move(t), std::move(n), alone_after)) {}
+ready_check::~ready_check() = default;
+ready_check::ready_check(ready_check&&) noexcept = default;
+ready_check& ready_check::operator=(ready_check&&) noexcept = default;
+
+std::string ready_check::missing() {
+  const std::lock_guard guard{impl_->mutex};
+  if (impl_->ready) return {};
+  auto what = impl_->find_missing();
+  impl_->ready = what.empty();
+  return what;
+}
+
+void ready_check::heard(const cluster_event&) {}
+
+expected<void> wait_until_ready(const tracker& t, const cluster_node& n, millis most) {
+  if (!t) return make_error(errc::no_such_tracker);
+  ready_check check{t, n};
+  for (const auto start = actors::steady_now();; std::this_thread::sleep_for(millis{20})) {
+    // Errors that do not pass are those of the tracker and the node themselves.
+    if (auto counted = t.stats(); !counted) return std::move(counted.error());
+    if (n)
+      if (auto peers = n.peers(); !peers) return std::move(peers.error());
+    const auto what = check.missing();
+    if (what.empty()) return {};
+    if (actors::steady_now() - start >= most) return make_error(errc::timed_out, what);
+  }
+}
+
+} // namespace rollcall

@@ -1,0 +1,298 @@
+#include "actors/handles/router.hpp"
+
+#include "actors/lifecycle/supervisor.hpp"
+
+#include <algorithm>
+#include <map>
+#include <mutex>
+#include <variant>
+
+namespace rollcall::actors {
+
+// -- the replies of several shards ----------------------------------------------------
+
+namespace {
+
+template <class T>
+void append_to(std::vector<T>& all, const std::vector<T>& more) {
+  all.insert(all.end(), more.begin(), more.end());
+}
+
+void add_reply(topics_reply& sum, const topics_reply& part) { append_to(sum.topics, part.topics); }
+void add_reply(stats_reply& sum, const stats_reply& part) { sum.stats += part.stats; }
+void add_reply(sync_reply& sum, const sync_reply& part) { add_sync_reply(sum, part); }
+void add_reply(replicas_reply& sum, const replicas_reply& part) {
+  append_to(sum.replicas, part.replicas);
+}
+void add_reply(renew_reply& sum, const renew_reply& part) {
+  sum.renewed += part.renewed;
+  append_to(sum.missing, part.missing);
+}
+
+/// Returns a function that takes `count` replies, from any threads, and then replies with their sum
+/// or with one of their errors. Requires a count above 0.
+template <class Reply>
+reply_to<Reply> sum_of_replies(std::size_t count, const reply_to<Reply>& reply) {
+  if (count == 1) return reply;
+  struct state {
+    std::mutex mutex;
+    std::size_t arrived = 0;
+    std::optional<expected<Reply>> sum;
+  };
+  return [count, reply, all = std::make_shared<state>()](expected<Reply> part) {
+    std::unique_lock lock{all->mutex};
+    if (!all->sum || !part) {
+      all->sum.emplace(std::move(part));
+    } else if constexpr (!std::is_void_v<Reply>) {
+      if (*all->sum) add_reply(**all->sum, *part);
+    }
+    if (++all->arrived != count) return;
+    lock.unlock();
+    reply(std::move(*all->sum));
+  };
+}
+
+} // namespace
+
+/// Leaves out shards whose handler returned ignore.
+std::vector<std::size_t> tracker_request::shards(std::optional<std::size_t> only) const {
+  if (only_shard_) return {*only_shard_};
+  if (!pool_->supervised()) return {pool_->first_running()};
+  if (only) return {*only};
+  std::vector<std::size_t> result;
+  for (std::size_t i = 0; i < pool_->size(); ++i)
+    if (auto why = errc::none; pool_->handle(i, why) || why != errc::ignored) result.push_back(i);
+  if (result.empty()) result.push_back(0); // It replies with `ignored`.
+  return result;
+}
+
+template <class Reply, class Message>
+void tracker_request::ask(std::size_t shard, Message message, reply_to<Reply> reply) const {
+  const auto result = std::make_shared<call_result<Reply>>(
+      [home = pool_, reply = std::move(reply)](expected<Reply> outcome) {
+        reply(home->explain(std::move(outcome)));
+      });
+  if (only_handle_)
+    call_shard(only_handle_, std::move(message), result);
+  else
+    call_shard(*pool_, shard, std::move(message), result);
+}
+
+template <class Message, class Reply>
+void tracker_request::ask_all(const Message& message, const reply_to<Reply>& reply,
+                              std::optional<std::size_t> only) const {
+  const auto numbers = shards(only);
+  const auto add = sum_of_replies(numbers.size(), reply);
+  for (const auto number : numbers) ask(number, message, add);
+}
+
+// -- requests to all shards -----------------------------------------------------------
+
+void tracker_request::send(const untrack_actor_msg& request, const reply_to<void>& reply) const {
+  ask_all(request, reply);
+}
+
+void tracker_request::send(const info_msg& request, const reply_to<void>& reply) const {
+  ask_all(request, reply);
+}
+
+void tracker_request::send(const drain_msg& request, const reply_to<void>& reply) const {
+  ask_all(request, reply);
+}
+
+void tracker_request::send(const stats_msg& request, const reply_to<stats_reply>& reply) const {
+  ask_all(request, reply);
+}
+
+void tracker_request::send(const sync_msg& request, const reply_to<sync_reply>& reply) const {
+  ask_all(request, reply);
+}
+
+void tracker_request::send(const topics_msg& request, const reply_to<topics_reply>& reply) const {
+  ask_all<topics_msg, topics_reply>(request, [reply](expected<topics_reply> sum) {
+    if (sum) std::sort(sum->topics.begin(), sum->topics.end());
+    reply(std::move(sum));
+  });
+}
+
+void tracker_request::send(const replicas_msg& request,
+                           const reply_to<replicas_reply>& reply) const {
+  ask_all<replicas_msg, replicas_reply>(request, [reply](expected<replicas_reply> sum) {
+    if (sum)
+      std::stable_sort(sum->replicas.begin(), sum->replicas.end(),
+                       [](const auto& a, const auto& b) { return a.shard < b.shard; });
+    reply(std::move(sum));
+  });
+}
+
+/// Many leases in one message save messages, but other messages must not wait long.
+void tracker_request::send(const renew_msg& request, const reply_to<renew_reply>& reply) const {
+  constexpr std::size_t max_leases = 4096;
+  if (request.leases.empty() || !pool_->supervised())
+    return ask(pool_->first_running(), request, reply);
+  std::map<std::size_t, std::vector<renew_msg>> by_shard;
+  std::size_t count = 0;
+  for (const auto& one : request.leases) {
+    auto& parts = by_shard[pool_->shard_of(one)];
+    if (parts.empty() || parts.back().leases.size() == max_leases) {
+      parts.push_back({{}, request.ttl_ms});
+      ++count;
+    }
+    parts.back().leases.push_back(one);
+  }
+  const auto add = sum_of_replies(count, reply);
+  for (auto& [number, parts] : by_shard)
+    for (auto& part : parts) ask(number, std::move(part), add);
+}
+
+/// Any shard can resolve the pids of all.
+void tracker_request::send(const resolve_msg& request, const reply_to<resolve_reply>& reply) const {
+  ask(pool_->first_running(), request, reply);
+}
+
+// -- subscriptions --------------------------------------------------------------------
+
+/// Each shard takes the subscription and holds back its messages. They are released after the
+/// reply, or dropped if any shard has rejected it.
+void tracker_request::send(subscribe_msg request, const reply_to<subscribe_reply>& reply) const {
+  if (!request.who) request.who = sender_;
+  auto only = only_shard_;
+  if (!only && request.what == selection::topic) only = pool_->shard_of(request.text);
+  if (!only && pool_->size() == 1) only = 0;
+  const auto claimed =
+      pool_->subscriptions().claim(sender(), request.who ? request.who->id() : 0, request.id, only);
+  if (!claimed) return reply(claimed.error());
+  const auto decide = [*this, claim = *claimed, reply](const expected<void>& taken) {
+    // An actor gets its reply before the state. A function returns with the state under way.
+    if (taken && sender_) reply(subscribe_reply{claim->id});
+    auto pending = subscription_claim::status::pending;
+    if (taken)
+      claim->state.compare_exchange_strong(pending, subscription_claim::status::confirmed);
+    else
+      pool_->subscriptions().cancel(*claim);
+    // A single shard is running this function, and looks at the claim afterwards.
+    if (!claim->shard)
+      ask_all<settle_subscription, void>({claim->key}, [](const expected<void>& /*done*/) {});
+    if (!taken)
+      reply(taken.error());
+    else if (!sender_)
+      reply(subscribe_reply{claim->id});
+  };
+  ask_all<add_subscription, void>({std::move(request), *claimed}, decide, only);
+}
+
+void tracker_request::send(const unsubscribe_msg& request, const reply_to<void>& reply) const {
+  auto claims = pool_->subscriptions().find(sender(), request.id);
+  if (!claims) return reply(claims.error());
+  std::erase_if(*claims, [this](const auto& claim) {
+    return only_shard_ && claim->shard && claim->shard != only_shard_;
+  });
+  if (claims->empty()) return reply({});
+  const auto add = sum_of_replies(claims->size(), reply);
+  for (const auto& claim : *claims) {
+    if (!only_shard_ || claim->shard) pool_->subscriptions().cancel(*claim);
+    ask_all(remove_subscription{claim->key}, add, claim->shard);
+  }
+}
+
+// -- requests to the tracker itself ---------------------------------------------------
+
+void tracker_request::send(const observe_msg& request, const reply_to<void>& reply) const {
+  reply(pool_->observe(request.who ? request.who : sender_));
+}
+
+void tracker_request::send(const ready_msg& request, const reply_to<void>& reply) const {
+  run_in<supervisor>(pool_->supervisor(),
+                     [request, reply](supervisor& self) { self.await_readiness(request, reply); });
+}
+
+void tracker_request::send(const permdown_msg& /*request*/, const reply_to<void>& reply) const {
+  stop(true, reply);
+}
+
+void tracker_request::send(const stop_msg& /*request*/, const reply_to<void>& reply) const {
+  stop(false, reply);
+}
+
+void tracker_request::stop(bool permdown, const reply_to<void>& reply) const {
+  if (!pool_->supervised())
+    return permdown ? ask_all(permdown_msg{}, reply) : ask_all(stop_msg{}, reply);
+  pool_->end(errc::shutting_down); // Later requests are rejected, and earlier ones are served.
+  const auto how = permdown ? stop_order::kind::permdown : stop_order::kind::graceful;
+  run_in<supervisor>(pool_->supervisor(), [how, reply, from = sender_](supervisor& self) {
+    self.report_if_remote(caf::actor_cast<caf::actor_addr>(from));
+    self.stop({how}, reply);
+  });
+}
+
+// -- messages -------------------------------------------------------------------------
+
+namespace {
+
+template <class Reply, class Message>
+void send_and_respond(const tracker_request& request, caf::abstract_actor& self,
+                      caf::mailbox_element_ptr element) {
+  const auto content = compat::take_content(*element);
+  const auto respond =
+      [from = caf::strong_actor_ptr{self.ctrl()},
+       to = std::shared_ptr<caf::mailbox_element>{std::move(element)}](expected<Reply> reply) {
+        if (!reply)
+          compat::respond(from, *to, caf::make_message(std::move(reply.error())));
+        else if constexpr (std::is_void_v<Reply>)
+          compat::respond(from, *to, {});
+        else
+          compat::respond(from, *to, caf::make_message(std::move(*reply)));
+      };
+  const auto& message = content.get_as<Message>(0);
+  if (detail::is_incomplete(message)) return respond(make_error(errc::cannot_travel));
+  request.send(message,
+               ticket<Reply>{std::make_shared<call_result<Reply>>(respond), errc::shutting_down});
+}
+
+template <class Reply, class Message>
+void route_message(const std::shared_ptr<pool>& shards, caf::abstract_actor& self,
+                   caf::mailbox_element_ptr element) {
+  auto why = shards->ended();
+  if (why != errc::none && !detail::one_of<Message, stop_msg, permdown_msg>)
+    return compat::reject(*element, make_error(why));
+  if constexpr (detail::names_one_shard<Message>) {
+    const auto number = shards->shard_of(detail::shard_key(element->content().get_as<Message>(0)));
+    if (const auto receiver = shards->handle(number, why))
+      caf::actor_cast<caf::abstract_actor*>(receiver)->enqueue(std::move(element), nullptr);
+    else
+      compat::respond(self.ctrl(), *element, caf::make_message(make_error(why)));
+  } else {
+    const tracker_request request{shards, element->sender};
+    send_and_respond<Reply, Message>(request, self, std::move(element));
+  }
+}
+
+template <class... Reply, class... Message>
+message_route find_route_in(caf::mailbox_element& element,
+                            const compat::interface<caf::result<Reply>(Message)...>& /*all*/) {
+  message_route found = nullptr;
+  static_cast<void>(
+      ((element.content().match_elements<Message>() && (found = route_message<Reply, Message>))
+       || ...));
+  return found;
+}
+
+} // namespace
+
+message_route find_route(caf::mailbox_element& element) {
+  if (element.mid.is_response()) return nullptr;
+  return find_route_in(element, compat::interface_of<extended_tracker_actor>{});
+}
+
+void route_subscription(const std::shared_ptr<pool>& shards, std::size_t number,
+                        const inner_shard& self, caf::mailbox_element_ptr element) {
+  tracker_request request{shards, element->sender};
+  request.confine_to(number, self);
+  auto& actor = *caf::actor_cast<caf::abstract_actor*>(self);
+  if (element->content().match_elements<subscribe_msg>())
+    send_and_respond<subscribe_reply, subscribe_msg>(request, actor, std::move(element));
+  else
+    send_and_respond<void, unsubscribe_msg>(request, actor, std::move(element));
+}
+
+} // namespace rollcall::actors

@@ -1,0 +1,119 @@
+#include "actors/lifecycle/actor_work.hpp"
+
+#include "actors/monitoring/notices.hpp"
+#include "runtime/own_threads.hpp"
+#include "runtime/system_end.hpp"
+
+#include <caf/actor_registry.hpp>
+
+#include <utility>
+
+namespace rollcall::actors {
+
+actor_work::actor_work(caf::scheduled_actor& self, std::string node, std::string tracker,
+                       bool spawned)
+    : actor_(self),
+      node_name_(std::move(node)),
+      tracker_name_(std::move(tracker)),
+      spawned_(spawned) {}
+
+void actor_work::launch() {
+  publish_handle();
+  auto& system = actor_.home_system();
+  const auto address = actor_.address();
+  if (compat::is_deterministic(system))
+    return compat::at_fixture_teardown(system, [this, address] {
+      if (const auto alive = caf::actor_cast<caf::strong_actor_ptr>(address)) {
+        life_.step(lifecycle::event::stop_requested, {});
+        exited();
+      }
+    });
+  system_end_ = cluster::at_system_end(system, [this, address] {
+    post(caf::actor_cast<caf::actor>(address), [this] { stop({stop_order::kind::system_end}); });
+  });
+  if (!spawned_) check_if_forgotten(0);
+}
+
+void actor_work::stop(const stop_order& order, reply_to<void> reply) {
+  if (!is_stopping()) order_.how = order.how;
+  if (!order_.reason) order_.reason = order.reason;
+  if (reply && life_.current() > lifecycle::phase::releasing)
+    reply({});
+  else if (reply)
+    stop_replies_.push_back(std::move(reply));
+  step(lifecycle::event::stop_requested);
+}
+
+void actor_work::step(lifecycle::event event) {
+  switch (life_.step(event, std::chrono::steady_clock::now())) {
+  case lifecycle::action::none:
+    return;
+  case lifecycle::action::stop_children:
+    return stop_children();
+  case lifecycle::action::release:
+    return release();
+  case lifecycle::action::check_callbacks:
+    for (const auto& reply : std::exchange(stop_replies_, {})) reply({});
+    return check_callbacks();
+  case lifecycle::action::check_callbacks_later:
+    // The actor keeps handling messages, since a callback may wait for it.
+    return run_after(std::chrono::milliseconds{2}, [this] { check_callbacks(); });
+  case lifecycle::action::exit_without_callbacks:
+    notify({notice_level::warning, "slow_end", errc::timed_out, node_name_, tracker_name_,
+            "the actor exits although a callback has not returned for "
+                + std::to_string(lifecycle::callback_timeout.count())
+                + " s: do not block in a callback during a shutdown",
+            true});
+    [[fallthrough]];
+  case lifecycle::action::exit:
+    return actor_.quit(order_.reason);
+  }
+}
+
+void actor_work::check_callbacks() {
+  cluster::own_threads::may_block(); // Closing a subscription may destroy the user's captures.
+  // A test fixture has no threads for callbacks, and its time stands still.
+  const bool idle = callbacks_are_idle() || compat::is_deterministic(actor_.home_system());
+  step(idle ? lifecycle::event::callbacks_idle : lifecycle::event::callbacks_busy);
+}
+
+void actor_work::exited() {
+  abandon();
+  stop_replies_.clear();
+  system_end_ = nullptr;
+}
+
+void actor_work::report_if_remote(const caf::actor_addr& sender) const {
+  if (sender && sender.node() != actor_.node())
+    notify({notice_level::warning, "stopped_remotely", errc::none, node_name_, tracker_name_,
+            "another process has stopped this actor: if that was not intended, let only trusted "
+            "programs connect to the ports that this one publishes"});
+}
+
+void actor_work::run_after(std::chrono::milliseconds delay, std::function<void()> f) const {
+  compat::delayed_anon_send(caf::actor_cast<caf::actor>(actor_.ctrl()), delay,
+                            call_msg{std::move(f)});
+}
+
+/// This only logs. A program may be without a handle for a moment, and then find it by its name.
+void actor_work::check_if_forgotten(int times_in_a_row) {
+  if (times_in_a_row == 3) {
+    const std::string kind = tracker_name_.empty() ? "node" : "tracker";
+    notify({notice_level::warning, "forgotten", errc::none, node_name_, tracker_name_,
+            "this " + kind
+                + " is still running but has no handles left, so the actor system cannot shut "
+                  "down: call stop() first, or declare a scoped_"
+                + kind + " after the actor system",
+            true});
+  }
+  run_after(std::chrono::seconds{2}, [this, times_in_a_row] {
+    if (is_stopping()) return;
+    auto& system = actor_.home_system();
+    const bool in_use =
+        has_value()
+        || system.registry().running() > cluster::own_threads::of(system)->awaited_actors();
+    check_if_forgotten(in_use ? 0 : times_in_a_row + 1);
+  });
+}
+
+} // namespace rollcall::actors

@@ -1,0 +1,88 @@
+// The work that the actor of a tracker or a node does: a `supervisor` or a `node_keeper`. This base
+// drives their `lifecycle`. `detail::hosting_actor` (rollcall/spawn.hpp) connects it to CAF.
+//
+// Thread-safety: none. Except for `launch`, all functions run in the actor.
+#pragma once
+
+#include "actors/handles/call.hpp"
+#include "actors/lifecycle/lifecycle.hpp"
+
+#include <chrono>
+#include <functional>
+#include <memory>
+#include <string>
+#include <vector>
+
+namespace rollcall::actors {
+
+struct stop_order {
+  enum class kind : std::uint8_t {
+    graceful,     ///< A tracker says goodbye if `permdown_on_shutdown` is set.
+    permdown,     ///< A tracker says goodbye.
+    system_end,   ///< Graceful, and the trackers of a node exit without an error.
+    node_only,    ///< Graceful, and started trackers of a node keep running.
+    start_failed, ///< No goodbye. `reason` is the result of the start.
+    failure,      ///< No goodbye. Queued requests fail, and observers are told.
+  };
+
+  kind how = kind::graceful;
+  caf::error reason{}; ///< The exit reason.
+};
+
+class actor_work {
+public:
+  /// `tracker` is empty for a node. One that is not `spawned` must be stopped by the program.
+  actor_work(caf::scheduled_actor& self, std::string node, std::string tracker, bool spawned);
+  virtual ~actor_work() = default;
+  actor_work(const actor_work&) = delete;
+  actor_work& operator=(const actor_work&) = delete;
+
+  bool is_spawned() const noexcept { return spawned_; }
+  /// Lets other threads and the end of the actor system find the actor. Runs before `spawn`
+  /// returns.
+  void launch();
+  /// The behavior must have a handler for `call_msg`.
+  virtual caf::behavior make_behavior() = 0;
+  virtual void start() = 0;
+  /// The first order says how it stops, and the first reason counts. The reply comes when
+  /// everything but the callbacks is released.
+  void stop(const stop_order&, reply_to<void> = nullptr);
+  /// Call it when the actor exits.
+  void exited();
+  /// Logs a stop that another process has asked for.
+  void report_if_remote(const caf::actor_addr& sender) const;
+  /// Calls the function in the actor after that time, unless the actor has exited.
+  void run_after(std::chrono::milliseconds, std::function<void()>) const;
+
+protected:
+  bool is_stopping() const noexcept { return life_.current() >= lifecycle::phase::stopping; }
+  void step(lifecycle::event);
+  /// Requires `is_stopping`.
+  const stop_order& order() const noexcept { return order_; }
+
+private:
+  virtual void publish_handle() = 0;
+  /// Must lead to the event `children_exited`.
+  virtual void stop_children() = 0;
+  /// Must lead to the event `released`.
+  virtual void release() = 0;
+  virtual bool callbacks_are_idle() = 0;
+  /// Drops what is left. Only an exception or a test fixture ends the actor before `release`.
+  virtual void abandon() = 0;
+  /// Returns true while a `tracker` or `cluster_node` of the program refers to it.
+  virtual bool has_value() const = 0;
+
+  void check_callbacks();
+  void check_if_forgotten(int times_in_a_row);
+
+  caf::scheduled_actor& actor_;
+  const std::string node_name_;
+  const std::string tracker_name_;
+  const bool spawned_;
+  lifecycle life_;
+  stop_order order_;
+  std::vector<reply_to<void>> stop_replies_;
+  std::shared_ptr<void> system_end_;
+};
+
+} // namespace rollcall::actors

@@ -1,0 +1,253 @@
+// The tracker as a CAF actor, and the functions that start and find trackers. `supervisor` does the
+// work of that actor.
+#include "actors/handles/access.hpp"
+#include "actors/handles/router.hpp"
+#include "actors/lifecycle/node_keeper.hpp"
+#include "actors/lifecycle/supervisor.hpp"
+#include "actors/monitoring/notices.hpp"
+#include "actors/shard/handler_host.hpp"
+#include "actors/subscriptions/reader.hpp"
+#include "actors/values/type_registration.hpp"
+#include "rollcall/detail/caf_system.hpp"
+#include "rollcall/spawn.hpp"
+
+#include <chrono>
+#include <cstdio>
+#include <optional>
+#include <utility>
+
+namespace rollcall {
+
+using namespace actors;
+
+namespace {
+
+/// The `init` of a handler may take a while. A start that takes longer than this is assumed to
+/// hang, and the caller gets timed_out.
+constexpr auto longest_start = std::chrono::minutes{2};
+
+caf::error check_node(const caf::actor_system& system, const tracker_options& options,
+                      const node_state& node) {
+  if (auto failure = node.start.failure()) return failure;
+  if (node.system != &system)
+    return make_error(errc::other_system, "the node was started in another actor system");
+  if (const auto why = node.refusal()) return make_error(why.code, why.message);
+  if (options.limits.max_frame_bytes <= node.max_message_bytes / 2) return {};
+  return make_error(errc::bad_option, "the node's max_message_bytes ("
+                                          + std::to_string(node.max_message_bytes)
+                                          + ") must be at least twice limits.max_frame_bytes ("
+                                          + std::to_string(options.limits.max_frame_bytes)
+                                          + "): raise max_message_bytes, or lower max_frame_bytes");
+}
+
+caf::error check_journal_file(const std::string& path) {
+  if (path.empty()) return {};
+  auto* const file = std::fopen(path.c_str(), "ae");
+  if (file == nullptr)
+    return make_error(
+        errc::bad_option,
+        "journal_file \"" + path
+            + "\" cannot be written: choose a directory in which this process may create files");
+  (void)std::fclose(file);
+  return {};
+}
+
+caf::error name_is_taken(const caf::actor_system& system, const std::string& name) {
+  auto text = "\"" + name + "\" is already running in this actor system";
+  if (compat::config_value<std::string>(system.config(), "rollcall.name") == name)
+    text += ": the option rollcall.name gives that name to every result of read_tracker_options, "
+            "so set the name of a second tracker after you have read its options";
+  return make_error(errc::tracker_exists, text);
+}
+
+/// Checks the spec, and reserves the name. `single_shard` is set for `spawn_shard`.
+expected<std::shared_ptr<pool>> make_pool(caf::actor_system& system, const tracker_spec& spec,
+                                          const cluster_node& node, pool::origin made_by,
+                                          std::optional<std::size_t> single_shard = {}) {
+  if (auto missing = check_types_are_registered()) return missing;
+  const auto& options = spec.options;
+  if (const auto wrong = validate(options)) return make_error(wrong.code, wrong.message);
+  if (single_shard && *single_shard >= options.pool_size)
+    return make_error(errc::bad_option, "there is no shard " + std::to_string(*single_shard)
+                                            + " in a pool of " + std::to_string(options.pool_size));
+  const auto& host = access::state_of(node);
+  if (host)
+    if (auto wrong = check_node(system, options, *host)) return wrong;
+  if (auto wrong = check_journal_file(options.journal_file)) return wrong;
+  auto result = std::make_shared<pool>(system, spec, node, made_by);
+  if (!host) {
+    if (registry::add(result, single_shard) != errc::none)
+      return name_is_taken(system, options.name);
+    return result;
+  }
+  // Under one lock, so that a node either waits for the tracker, or the tracker never has the name.
+  const std::lock_guard guard{host->mutex};
+  if (const auto& why = host->stopping) return make_error(why.code, why.message);
+  if (registry::add(result, single_shard) != errc::none) return name_is_taken(system, options.name);
+  std::erase_if(host->pools, [](const auto& other) { return other.expired(); });
+  host->pools.push_back(result);
+  result->endpoint_is(host->endpoint); // it may have started or restarted in the meantime
+  return result;
+}
+
+} // namespace
+
+// -- the actor ----------------------------------------------------------------------
+
+tracker_impl::any_node::any_node() : node_(cluster_node{}) {}
+
+tracker_impl::any_node::any_node(cluster_node node) : node_(std::move(node)) {}
+
+tracker_impl::any_node::any_node(const node_actor& node) : any_node() {
+  if (auto found = node_keeper::state_of(node))
+    node_ = access::make_node(std::move(*found));
+  else
+    node_ = std::move(found.error());
+}
+
+tracker_impl::tracker_impl(caf::actor_config& cfg, const tracker_spec& spec, const any_node& node)
+    : hosting_actor(cfg, true) {
+  take_pool(node.node_ ? make_pool(home_system(), spec, *node.node_, pool::origin::spawn)
+                       : node.node_.error());
+  const auto its_node = node.node_ ? *node.node_ : cluster_node{};
+  start_->wait([host = std::weak_ptr{access::state_of(its_node)}, node_name = its_node.name(),
+                tracker = spec.options.name](const caf::error& failure) {
+    const auto failed_first = host.lock();
+    if (!failed_first || !failed_first->start.failure())
+      report_failed_start(node_name, tracker, failure);
+  });
+}
+
+tracker_impl::tracker_impl(caf::actor_config& cfg, tracker_options options, const any_node& node)
+    : tracker_impl(cfg, tracker_spec{{}, std::move(options)}, node) {}
+
+tracker_impl::tracker_impl(caf::actor_config& cfg, handler_factory handler, tracker_options options,
+                           const any_node& node)
+    : tracker_impl(cfg, tracker_spec{std::move(handler), std::move(options)}, node) {}
+
+tracker_impl::tracker_impl(caf::actor_config& cfg, std::shared_ptr<actors::pool> shards)
+    : hosting_actor(cfg, false) {
+  take_pool(std::move(shards));
+}
+
+void tracker_impl::take_pool(expected<std::shared_ptr<actors::pool>> shards) {
+  if (!shards) {
+    start_ = std::make_shared<start_gate>();
+    start_->finish(shards.error());
+    return set_failure(std::move(shards.error()));
+  }
+  shards_ = *shards;
+  start_ = (*shards)->start();
+  set_work(std::make_unique<supervisor>(*this, std::move(*shards)));
+}
+
+tracker_impl::~tracker_impl() = default;
+
+const char* tracker_impl::name() const { return "rollcall.tracker"; }
+
+compat::enqueued tracker_impl::enqueue(caf::mailbox_element_ptr element, compat::executor* caller) {
+  const auto route = find_route(*element);
+  if (route == nullptr) return put_in_mailbox(std::move(element), caller);
+  const auto deliver = [this, route](caf::mailbox_element_ptr next, compat::executor* from) {
+    const auto shards = shards_.lock();
+    if (!shards || getf(is_terminated_flag)) return put_in_mailbox(std::move(next), from);
+    if (shards->deterministic()) {
+      ++shards->held_by_fixture;
+      return put_in_mailbox(std::move(next), from);
+    }
+    if (const auto relay =
+            reader::is_responsible_for(*next, node()) ? shards->reader() : reader_actor{})
+      reader::take_from_tracker(relay, std::move(next));
+    else
+      route(shards, *this, std::move(next));
+    return compat::enqueued(true);
+  };
+  if (start_->is_open()) return deliver(std::move(element), caller);
+  start_->hold([this, deliver, alive = caf::strong_actor_ptr{ctrl()},
+                held = std::make_shared<caf::mailbox_element_ptr>(std::move(element))](
+                   const caf::error& failure) {
+    if (!failure)
+      deliver(std::move(*held), nullptr);
+    else if ((*held)->mid.is_request())
+      compat::reject(**held, failure);
+    else if (const auto shards = shards_.lock(); shards && !start_->failure())
+      notify({notice_level::warning, "message_lost", code_of(failure), shards->node_name(),
+              shards->name(), text_of(failure)});
+  });
+  return compat::enqueued(true);
+}
+
+supervisor& supervisor::of(caf::abstract_actor& actor) {
+  return static_cast<supervisor&>(*dynamic_cast<tracker_impl&>(actor).work());
+}
+
+// -- starting and finding -----------------------------------------------------------
+
+expected<tracker> start_tracker(caf::actor_system& system, const tracker_spec& spec,
+                                const cluster_node& node) {
+  if (handler_scope::inside(&system)) return make_error(errc::would_deadlock);
+  const auto shards = make_pool(system, spec, node, pool::origin::start_tracker);
+  if (!shards) return shards.error();
+  const compat::caller_thread caller;
+  const auto actor = system.spawn<tracker_impl>(*shards);
+  const auto started = wait_for_start(*(*shards)->start(), deadline_after(longest_start));
+  if (started) return access::make_tracker((*shards)->value());
+  if (code_of(started.error()) == errc::timed_out) // it exits when `init` returns
+    run_in<supervisor>(actor, [](supervisor& self) {
+      self.stop({stop_order::kind::start_failed, make_error(errc::timed_out)});
+    });
+  return started.error();
+}
+
+expected<tracker> start_tracker(caf::actor_system& system, handler_factory handler,
+                                tracker_options options, const cluster_node& node) {
+  return start_tracker(system, tracker_spec{std::move(handler), std::move(options)}, node);
+}
+
+expected<tracker> find_tracker(caf::actor_system& system, std::string_view name) {
+  const auto shards = registry::find(system, name);
+  if (!shards || shards->ended() != errc::none)
+    return make_error(errc::no_such_tracker, "\"" + std::string{name} + "\"");
+  return access::make_tracker(shards->value());
+}
+
+expected<tracker> find_tracker(const tracker_actor& handle) {
+  const auto* actor =
+      handle ? dynamic_cast<tracker_impl*>(caf::actor_cast<caf::abstract_actor*>(handle)) : nullptr;
+  if (actor == nullptr)
+    return make_error(errc::no_such_tracker, "the handle is not a tracker of this process");
+  if (auto failure = actor->start_->failure()) return failure;
+  const auto shards = actor->shards_.lock();
+  if (!shards || shards->ended() != errc::none)
+    return make_error(errc::no_such_tracker, "the tracker has stopped");
+  return access::make_tracker(shards->value());
+}
+
+expected<shard_actor> spawn_shard(caf::actor_system& system, const tracker_spec& spec,
+                                  std::size_t number, const cluster_node& node) {
+  if (handler_scope::inside(&system)) return make_error(errc::would_deadlock);
+  const auto shards = make_pool(system, spec, node, pool::origin::spawn_shard, number);
+  if (!shards) return shards.error();
+  (*shards)->start()->finish({}); // without a supervisor, nobody has the handle before the start
+  const compat::caller_thread caller;
+  const auto actor = system.spawn<shard>(*shards, static_cast<std::uint32_t>(number));
+  const auto result = std::make_shared<call_result<void>>();
+  call<shard>(actor, result, errc::init_failed, [](shard& self, const ticket<void>& reply) {
+    self.start([reply](const init_result& init) {
+      if (init.what() == init_result::kind::ok)
+        reply({});
+      else if (init.what() == init_result::kind::ignore)
+        reply(make_error(errc::ignored));
+      else
+        reply(init.why());
+    });
+  });
+  const auto started = result->wait_until(deadline_after(longest_start));
+  if (started) return shard_actor{actor};
+  if (code_of(started.error()) == errc::timed_out) // it exits when `init` returns
+    run_in<shard>(actor, [](shard& self) { self.stop(false); });
+  (*shards)->close(); // frees the name at once
+  return started.error();
+}
+
+} // namespace rollcall

@@ -1,0 +1,253 @@
+// The actor of a shard. It mirrors the GenServer `Phoenix.Tracker.Shard`:
+//
+//   Phoenix.Tracker.Shard           shard                      file
+//   init                            start                      shard.cpp
+//   handle_call                     handle(track_msg), ...     shard_operations.cpp
+//   handle_info(:heartbeat)         heartbeat                  shard.cpp
+//   handle_info({:pub, ...})        on_frame                   shard.cpp
+//   handle_info({:EXIT, ...})       on(actor_exited)           shard.cpp
+//   report_diff, handle_diff        commit, report             shard.cpp
+//   terminate                       stop, on_exit              shard.cpp
+//
+// shard_dispatch.cpp sends messages to tracked actors. shard_behavior.cpp connects all of these
+// functions to CAF's mailbox, and is the only one of these files that is slow to compile.
+//
+// The shard decides nothing about the protocol. It passes each event to the state machine
+// (`cluster::gossip`), and `commit` carries out the resulting actions.
+//
+// Thread-safety: none. The shard handles one message at a time.
+#pragma once
+
+#include "actors/handles/access.hpp"
+#include "actors/lifecycle/pool.hpp"
+#include "actors/monitoring/notices.hpp"
+#include "actors/shard/change_recorder.hpp"
+#include "actors/shard/handler_host.hpp"
+#include "actors/shard/inbound_dispatches.hpp"
+#include "actors/shard/long_copies.hpp"
+#include "actors/shard/open_requests.hpp"
+#include "actors/shard/receiver_index.hpp"
+#include "actors/shard/shard_drains.hpp"
+#include "actors/shard/shard_memory.hpp"
+#include "actors/shard/shard_sync.hpp"
+#include "actors/shard/shard_timers.hpp"
+#include "actors/shard/track_batch.hpp"
+#include "actors/subscriptions/subscriber_feed.hpp"
+#include "base/free_memory.hpp"
+#include "cluster/gossip/diff_builder.hpp"
+#include "cluster/gossip/gossip.hpp"
+#include "runtime/own_threads.hpp"
+
+#include <cstddef>
+#include <cstdint>
+#include <functional>
+#include <map>
+#include <memory>
+#include <optional>
+#include <span>
+#include <string>
+#include <string_view>
+#include <vector>
+
+namespace rollcall::actors {
+
+class shard : public cluster::on_own_threads<inner_shard::base> {
+public:
+  /// Is called at the end of `on_exit`. After it, the shard accesses no shared state.
+  using farewell = std::function<void(const caf::actor_addr&)>;
+
+  shard(caf::actor_config&, std::shared_ptr<pool>, std::uint32_t number, farewell = nullptr);
+  ~shard() override;
+
+  const char* name() const override { return "rollcall.shard"; }
+  behavior_type make_behavior() override;
+  void on_exit() override;
+  using on_own_threads::enqueue;
+  compat::enqueued enqueue(caf::mailbox_element_ptr, compat::executor*) override;
+
+  /// Runs the handler's `init`, takes over the presences of the previous incarnation, and makes
+  /// the shard reachable. `started` is called before the handler's `ok_then`. If the result is not
+  /// ok, the shard quits.
+  void start(const std::function<void(init_result)>& started);
+  /// With `bye`, the peers drop this shard's presences at once.
+  void stop(bool bye);
+  /// Call it when the node's endpoint has exited or was replaced.
+  void endpoint_changed();
+
+  // -- calls: one function for each message of the interface --------------------------
+  // Call them only while the shard handles a message. Those with a `reply_to` may reply later.
+
+  /// These three leave their tracks in the batch, for `release_tracks`.
+  expected<track_reply> handle(const track_msg&);
+  expected<lease_changes_reply> handle(const lease_changes&);
+  expected<lease_reply> handle(const track_lease_msg&);
+  /// Commits the batch of tracks and sends their replies.
+  void release_tracks();
+
+  expected<track_many_reply> handle(const track_many_msg&);
+  expected<update_reply> handle(const update_msg&);
+  expected<update_reply> handle(const update_with_msg&);
+  expected<update_reply> handle(const update_pid_msg&);
+  expected<void> handle(const untrack_msg&);
+  expected<void> handle(const untrack_pid_msg&);
+  /// Replies when all presences of the actor are gone.
+  void handle(const untrack_actor_msg&, const reply_to<void>&);
+  expected<void> handle(const damage&);
+
+  expected<renew_reply> handle(const renew_msg&);
+  expected<update_reply> handle(const update_lease_msg&);
+  expected<void> handle(const untrack_lease_msg&);
+  expected<presences_reply> handle(const find_lease_msg&);
+
+  void handle(const list_msg&, const reply_to<presences_reply>&);
+  void handle(const get_by_key_msg&, const reply_to<presences_reply>&);
+  void handle(const dirty_list_msg&, const reply_to<presences_reply>&);
+  expected<count_reply> handle(const count_msg&);
+  expected<topics_reply> handle(const topics_msg&);
+  expected<replicas_reply> handle(const replicas_msg&);
+  expected<replica_infos> handle(const replica_infos_msg&);
+  expected<stats_reply> handle(const stats_msg&);
+  expected<why_reply> handle(const why_msg&);
+
+  void handle(const resolve_msg&, const reply_to<resolve_reply>&);
+  void handle(const dispatch_msg&, const reply_to<dispatch_reply>&);
+  void handle(const sync_msg&, const reply_to<sync_reply>&);
+  expected<std::string> handle(const await_drained_msg&);
+
+  /// The router turns `subscribe_msg` and `unsubscribe_msg` into these three.
+  void handle(const add_subscription&, const reply_to<void>&);
+  expected<void> handle(const settle_subscription&);
+  expected<void> handle(const remove_subscription&);
+  expected<void> handle(const observe_msg&);
+  expected<void> handle(const info_msg&);
+
+  /// Replies when all linked peers know of the drain, or have had time to learn of it.
+  void handle(const drain_msg&, const reply_to<void>&);
+  expected<void> handle(const permdown_msg&);
+  expected<void> handle(const stop_msg&);
+
+private:
+  enum class phase : std::uint8_t { starting, running, stopping, exited };
+
+  /// A local presence that a call names by its actor, its pid or its lease.
+  struct target {
+    errc rejected = errc::none;
+    crdt::identity what{}; ///< Is valid unless the call is rejected, until the presence changes.
+  };
+
+  bool is_awaited() const override { return !pool_->supervised(); }
+
+  // -- shard_behavior.cpp
+  class call_scope;
+  template <class Reply, class Message>
+  auto handler_for(caf::result<Reply> (*signature)(Message));
+  template <class... Signatures>
+  behavior_type behavior_for(const compat::interface<Signatures...>&);
+  caf::result<track_reply> track_in_batch(const track_msg&);
+  void send_to_self(std::optional<cluster::instant> at, timer_msg);
+
+  // -- shard.cpp
+  void restore();
+  void shut_down(bool bye, caf::error reason);
+  void heartbeat();
+  void on(const timer_fired&);
+  void on(task);
+  void on(const actor_exited&);
+  void on(const response_arrived& response) { requests_.complete(response); }
+  void on_frame(const cluster::frame_received&);
+  void on_link(const cluster::link_changed&);
+  void attach_to_endpoint();
+  void catch_up();
+
+  void run(const cluster::event&, step_origin = {});
+  cluster::actions step(const cluster::event&);
+  void commit(cluster::actions, const meta* known = nullptr, step_origin = {});
+  void commit(std::span<unpublished_step>, step_origin);
+  void report(std::span<const unpublished_step>);
+  void carry_out(cluster::actions&&);
+  void emit(const tracker_event&);
+  void report_failure(const handler_host::failure&);
+  void release_if_unused(std::uint64_t actor);
+  void schedule_work();
+  void share_rate(cluster::instant now);
+
+  // -- shard_operations.cpp
+  errc why_closed() const noexcept;
+  target locate(const caf::actor_addr&, std::string_view topic, std::string_view key) const;
+  target locate(const pid&, std::string_view topic, std::string_view key) const;
+  target locate(const lease&) const;
+  expected<ref> track(const cluster::op_track&, const meta&);
+  expected<update_reply> update(const target&, const meta&);
+  expected<void> untrack(const target&);
+  caf::error reject_track(caf::error);
+  caf::error error_for(errc, const crdt::birth&) const;
+  caf::error limit_error(std::string_view option) const;
+  void reply_with(presence_list, const reply_to<presences_reply>&);
+  tracker_stats stats() const;
+  std::size_t memory_bytes() const noexcept;
+
+  // -- shard_dispatch.cpp
+  std::size_t deliver(const std::vector<std::uint64_t>& actors, const caf::message&) const;
+  std::string stamp_for(std::span<const std::string> nodes);
+  void push_changes();
+  void on_dispatch(cluster::message_for_topic);
+  void share_progress(const cluster::actions&);
+  void release_dispatches();
+  void deliver(const cluster::stamped_message&);
+  void post_to(std::uint32_t other, task) const;
+  cluster::resolved find_actors(const std::vector<cluster::actor_number>&) const;
+
+  // -- shard_sync.cpp
+  void begin_sync(const cluster::op_sync&, const reply_to<sync_reply>&);
+
+  const tracker_options& options() const noexcept { return pool_->options(); }
+  /// Requires that the shard has started.
+  const crdt::presence_table& table() const noexcept { return machine_->state().table(); }
+
+  // Its place in the tracker.
+  std::shared_ptr<pool> pool_;
+  const std::weak_ptr<pool> pool_for_senders_ = pool_; ///< `enqueue` runs in any thread.
+  const std::uint32_t number_;
+  farewell farewell_;
+  caf::actor endpoint_; ///< Is null while the node has none.
+  phase phase_ = phase::starting;
+
+  // Its state.
+  std::optional<cluster::gossip> machine_; ///< Exists from `start` to `on_exit`.
+  std::shared_ptr<shard_memory> memory_;   ///< Monitors, leases and subscriptions.
+  tracker_stats counters_;                 ///< What the shard itself counts in this incarnation.
+  /// The counts of changes at the last `share_rate`.
+  struct {
+    cluster::instant at{0};
+    std::uint64_t own = 0;
+    std::uint64_t of_tracker = 0;
+  } shared_;
+
+  // Work that waits.
+  track_batch batch_;
+  std::vector<std::uint64_t> exited_; ///< Actors that have exited and are still to be untracked.
+  std::multimap<std::uint64_t, reply_to<void>> untrack_replies_; ///< The key is the actor.
+  std::vector<reply_to<void>> drain_replies_;
+  std::map<std::uint64_t, reply_to<sync_reply>> sync_replies_; ///< The key is the sync's number.
+  long_copies copies_;
+  open_requests requests_;
+  inbound_dispatches inbound_;
+  cluster::dispatch_order order_{
+      number_,
+      pool_->size(), [this](std::uint32_t other) -> auto& {return pool_->memory(other)->progress;
+}
+}; // namespace rollcall::actors
+shard_timers timers_;
+cluster::instant next_heartbeat_{0};
+memory_watch memory_watch_;
+
+// Those who learn of each change.
+diff_builder diffs_;
+handler_host handler_;
+subscriber_feed feed_;
+change_recorder recorder_;
+receiver_index receivers_;
+}
+;
+
+} // namespace rollcall::actors

@@ -1,0 +1,195 @@
+// Connects a shard to its mailbox. CAF's templates make this file slow to compile, so it only
+// routes messages.
+#include "actors/handles/router.hpp"
+#include "actors/shard/clock.hpp"
+#include "actors/shard/shard.hpp"
+#include "runtime/user_code.hpp"
+
+#include <algorithm>
+#include <bit>
+#include <chrono>
+#include <type_traits>
+#include <utility>
+#include <variant>
+
+namespace rollcall::actors {
+
+namespace {
+
+/// Adds its own lifetime to the histogram `tracker_stats::busy`.
+class busy_timer {
+public:
+  explicit busy_timer(tracker_stats& counters) noexcept : counters_(counters) {}
+  ~busy_timer() {
+    const auto elapsed = std::max(steady_now_us() - start_, std::chrono::microseconds{0});
+    const auto us = static_cast<std::uint64_t>(elapsed.count());
+    const auto bucket = static_cast<std::size_t>(std::bit_width(us));
+    ++counters_.busy[std::min(bucket, counters_.busy.size() - 1)];
+    counters_.busy_sum_us += us;
+    counters_.longest_busy_us = std::max(counters_.longest_busy_us, us);
+  }
+  busy_timer(const busy_timer&) = delete;
+  busy_timer& operator=(const busy_timer&) = delete;
+
+private:
+  tracker_stats& counters_;
+  std::chrono::microseconds start_ = steady_now_us();
+};
+
+} // namespace
+
+/// Exists while the shard handles a call. As in a GenServer, any call cancels the timeout that
+/// `init` has asked for. The call sees the effects of all earlier messages.
+class shard::call_scope {
+public:
+  explicit call_scope(shard& self) : busy_(self.counters_) {
+    self.timers_.cancel(timer::init_timeout);
+    self.catch_up();
+  }
+
+private:
+  busy_timer busy_;
+};
+
+template <class Reply, class Message>
+auto shard::handler_for(caf::result<Reply> (*)(Message)) {
+  return [this](const Message& call) -> caf::result<Reply> {
+    if constexpr (std::is_same_v<Message, track_msg>) {
+      return track_in_batch(call);
+    } else if constexpr (detail::one_of<Message, subscribe_msg, unsubscribe_msg>) {
+      return make_error(errc::shutting_down); // `enqueue` routes these while the tracker exists.
+    } else {
+      const call_scope scope{*this};
+      if (detail::is_incomplete(call)) return make_error(errc::cannot_travel);
+      if constexpr (std::is_same_v<Message, permdown_msg> || std::is_same_v<Message, stop_msg>) {
+        // In a pool, these stop the whole tracker. Its supervisor would restart a single shard.
+        if (const auto tracker = pool_->supervisor()) return compat::delegate(this, tracker, call);
+        if (pool_->supervised()) return make_error(errc::shutting_down);
+      }
+      if constexpr (requires(shard & me) { me.handle(call); }) {
+        auto reply = handle(call);
+        release_tracks(); // Readers see a track before its caller gets the reply.
+        return result_of(std::move(reply));
+      } else {
+        auto promise = compat::make_promise<Reply>(this);
+        handle(call, deliver_to<Reply>(promise, [home = pool_] {
+                 const auto ended = home->ended();
+                 return ended != errc::none ? ended : errc::timed_out;
+               }));
+        return promise;
+      }
+    }
+  };
+}
+
+template <class... Signatures>
+shard::behavior_type shard::behavior_for(const compat::interface<Signatures...>&) {
+  return {
+      // CAF tries the handlers in order, and each exit of a tracked actor is one of these messages.
+      [this](const timer_msg& message) {
+        if (phase_ != phase::running) return;
+        const busy_timer busy{counters_};
+        std::visit([this](const auto& what) { this->on(what); }, message.what);
+      },
+      handler_for(static_cast<Signatures*>(nullptr))...,
+      [this](const call_msg& x) {
+        const call_scope scope{*this};
+        if (x.run) x.run();
+      },
+      [this](const cluster::frame_received& frame) {
+        const busy_timer busy{counters_};
+        on_frame(frame);
+      },
+      [this](const cluster::link_changed& link) {
+        const busy_timer busy{counters_};
+        on_link(link);
+      },
+      [this](cluster::message_for_topic& message) {
+        const busy_timer busy{counters_};
+        on_dispatch(std::move(message));
+      },
+      [this](const cluster::find_actors& request) -> caf::result<cluster::resolved> {
+        return find_actors(request.who);
+      },
+  };
+}
+
+shard::behavior_type shard::make_behavior() {
+  // The supervisor reports the exception's message. CAF's own handler would write to stderr.
+  set_exception_handler([](std::exception_ptr& thrown) -> caf::error {
+    return caf::make_error(caf::sec::runtime_error, exception_message(thrown));
+  });
+  compat::set_exit_handler(this, [this](const caf::exit_msg& exit) {
+    if (!exit.reason) return; // As any actor does, the shard survives a normal exit of a link.
+    if (pool_->supervised()) return quit(exit.reason); // The supervisor restarts it.
+    const call_scope scope{*this};
+    shut_down(options().permdown_on_shutdown, exit.reason);
+  });
+  const auto handle_unknown = [this](caf::message message) {
+    const call_scope scope{*this};
+    // A shard has the same type of handle as its tracker, so `extended` also accepts it.
+    if (message.match_elements<ready_msg>() || message.match_elements<sync_msg>()) {
+      auto request = compat::take_over(*current_mailbox_element(), std::move(message));
+      const auto route = find_route(*request);
+      return route(pool_, *this, std::move(request));
+    }
+    static_cast<void>(handle(info_msg{std::move(message)}));
+  };
+  compat::set_default_handler(this, handle_unknown);
+  compat::set_error_handler(this, [handle_unknown](const caf::error& error) {
+    handle_unknown(caf::make_message(error));
+  });
+  return behavior_for(shard_interface{});
+}
+
+/// The batch is released when it is full, when the messages that are in the mailbox now have
+/// been handled, or before any message other than a track.
+caf::result<track_reply> shard::track_in_batch(const track_msg& call) {
+  const busy_timer busy{counters_};
+  timers_.cancel(timer::init_timeout);
+  if (!exited_.empty()) catch_up();
+  const auto reply = handle(call);
+  if (!reply) return reply.error();
+  auto promise = compat::make_promise<track_reply>(this);
+  batch_.defer(promise, *reply);
+  if (batch_.full())
+    release_tracks();
+  else
+    timers_.post(task::catch_up);
+  return promise;
+}
+
+/// All timers of the shard pass through here, and so use the actor system's clock.
+void shard::send_to_self(std::optional<cluster::instant> at, timer_msg message) {
+  const inner_shard self{this};
+  if (at)
+    compat::delayed_send(this, self, std::max(*at - steady_now(), millis{0}), std::move(message));
+  else
+    compat::send(this, self, std::move(message));
+}
+
+/// Runs in the sender's thread. Responses to numbered requests bypass CAF's list of open
+/// requests, and many acknowledgements of subscribers share one message. Dispatched messages
+/// from other nodes are limited here, before they reach the mailbox.
+compat::enqueued shard::enqueue(caf::mailbox_element_ptr element, compat::executor* context) {
+  if (const auto number = compat::response_number(*element)) {
+    timer_msg message{task::take_acks};
+    if (auto response = requests_.intercept(*element))
+      message.what = std::move(*response);
+    else if (!feed_.collect_ack(*number))
+      return compat::enqueued(true);
+    element = compat::make_element(nullptr, caf::make_message_id(), std::move(message));
+  } else if (auto& content = element->content();
+             content.match_elements<cluster::message_for_topic>()
+             && !inbound_.admit(content.get_as<cluster::message_for_topic>(0))) {
+    return compat::enqueued(false);
+  } else if (content.match_elements<subscribe_msg>() || content.match_elements<unsubscribe_msg>()) {
+    if (const auto home = pool_for_senders_.lock(); home && !getf(is_terminated_flag)) {
+      route_subscription(home, number_, inner_shard{this}, std::move(element));
+      return compat::enqueued(true);
+    }
+  }
+  return on_own_threads::enqueue(std::move(element), context);
+}
+
+} // namespace rollcall::actors

@@ -1,0 +1,61 @@
+// What a restarted shard takes over from its previous incarnation.
+#pragma once
+
+#include "actors/shard/actor_monitors.hpp"
+#include "actors/shard/lease_table.hpp"
+#include "actors/subscriptions/subscription_table.hpp"
+#include "base/instant.hpp"
+#include "cluster/gossip/dispatch_order.hpp"
+#include "crdt/table/presence_table.hpp"
+#include "rollcall/stats.hpp"
+
+#include <algorithm>
+#include <atomic>
+#include <cstdint>
+#include <optional>
+#include <string_view>
+#include <vector>
+
+namespace rollcall::actors {
+
+/// The state of a shard that survives its restart. Its presences are taken from the last
+/// published table (`own_presences`).
+struct shard_memory {
+  actor_monitors monitors; ///< Local actors that have presences or subscriptions.
+  lease_table leases;
+  subscription_table subscriptions;
+  std::optional<cluster::instant> drain_until; ///< Set while the node drains.
+  tracker_stats before;                        ///< The counters of previous incarnations.
+
+  // The other shards of the tracker access these, too.
+  cluster::shard_progress progress;
+  std::atomic<std::uint64_t> tracker_changes{0}; ///< All shards count in that of shard 0.
+};
+
+// Chooses the presences that a restarted shard takes over from its earlier life, and their order.
+//
+// The source is the table of the last published snapshot: it contains what readers saw,
+// and so all that was acknowledged, and it is consistent whatever state the shard died in.
+//
+// Pure: no CAF, no clock.
+
+struct takeover {
+  std::vector<presence_list> lists; ///< keep the presences of `own` in memory
+  std::vector<presence_view> own;   ///< of the node, in order of ref
+};
+
+/// Returns the presences of the lives of that node. Sorted by ref, so that the new life
+/// tracks them in the order in which they joined.
+inline takeover own_presences(const crdt::presence_table& table, std::string_view node) {
+  takeover result;
+  for (const auto& [topic, count] : table.topics()) {
+    result.lists.push_back(table.list(topic));
+    for (const auto x : result.lists.back())
+      if (x.replica().name == node) result.own.push_back(x);
+  }
+  std::sort(result.own.begin(), result.own.end(),
+            [](const presence_view& a, const presence_view& b) { return a.ref() < b.ref(); });
+  return result;
+}
+
+} // namespace rollcall::actors

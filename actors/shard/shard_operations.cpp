@@ -1,0 +1,433 @@
+// The calls of a shard, as in `handle_call` of a GenServer: changes, queries and subscriptions.
+#include "actors/shard/clock.hpp"
+#include "actors/shard/shard.hpp"
+#include "base/option_table.hpp"
+#include "base/presence_rules.hpp"
+#include "crdt/slice.hpp"
+
+#include <algorithm>
+#include <span>
+#include <utility>
+
+namespace rollcall::actors {
+
+namespace {
+
+/// Returns nothing if a lease may not have that TTL.
+std::optional<millis> lease_ttl(std::uint64_t ms) noexcept {
+  const auto min = static_cast<std::uint64_t>(min_lease_ttl.count());
+  const auto max = static_cast<std::uint64_t>(max_lease_ttl.count());
+  if (ms < min || ms > max) return std::nullopt;
+  return millis{static_cast<millis::rep>(ms)};
+}
+
+} // namespace
+
+// -- checks ---------------------------------------------------------------------------
+
+/// Returns `none` while the shard accepts calls.
+errc shard::why_closed() const noexcept {
+  if (pool_->rejects_queued()) return pool_->ended();
+  return phase_ == phase::running ? errc::none : errc::shutting_down;
+}
+
+shard::target shard::locate(const caf::actor_addr& who, std::string_view topic,
+                            std::string_view key) const {
+  if (const auto e = why_closed(); e != errc::none) return {e};
+  if (const auto e = check_names(options().limits, topic, key); e != errc::none) return {e};
+  if (const auto e = check_local(pool_->system(), who); e != errc::none) return {e};
+  return {errc::none, {topic, key, who.id()}};
+}
+
+shard::target shard::locate(const pid& who, std::string_view topic, std::string_view key) const {
+  if (const auto e = why_closed(); e != errc::none) return {e};
+  const auto& self = machine_->self();
+  if (who.replica != self)
+    return {who.replica.name == self.name ? errc::not_owner : errc::not_local};
+  return {check_names(options().limits, topic, key), {topic, key, who.actor}};
+}
+
+shard::target shard::locate(const lease& which) const {
+  if (const auto e = why_closed(); e != errc::none) return {e};
+  const bool held = which.shard == number_ && memory_->leases.holds(which.number, which.token);
+  const auto record = held ? table().first_of_actor(which.number) : 0;
+  if (record == 0) return {errc::no_such_lease};
+  const auto presence = table().view(record);
+  return {errc::none, {presence.topic(), presence.key(), which.number}};
+}
+
+/// Returns the error for a track or an update that the state machine has rejected.
+caf::error shard::error_for(errc code, const crdt::birth& what) const {
+  const auto limit =
+      code == errc::limit_reached ? machine_->state().limit_for(what) : crdt::limit::none;
+  return limit == crdt::limit::none ? make_error(code) : limit_error(option_name(limit));
+}
+
+caf::error shard::limit_error(std::string_view option) const {
+  return make_error(errc::limit_reached, "shard " + std::to_string(number_) + " of "
+                                             + std::to_string(pool_->size()) + " is full, and "
+                                             + describe_limit(options(), option));
+}
+
+caf::error shard::reject_track(caf::error why) {
+  ++counters_.tracks_refused[code_of(why)];
+  return why;
+}
+
+// -- track ----------------------------------------------------------------------------
+
+expected<track_reply> shard::handle(const track_msg& call) {
+  if (const auto e = locate(call.who, call.topic, call.key).rejected; e != errc::none)
+    return reject_track(make_error(e));
+  if (const auto e = check_meta(options().limits, call.meta); e != errc::none)
+    return reject_track(make_error(e, call.meta.why_text()));
+  const auto joined = track({call.topic, call.key, call.who.id(), call.meta.bytes()}, call.meta);
+  if (!joined) return joined.error();
+  memory_->monitors.add(call.who);
+  return track_reply{*joined};
+}
+
+/// Adds the track to the batch. A rejected step may still have actions, such as a flush that was
+/// due. It is committed at once, so that the replies to earlier tracks precede its error.
+expected<ref> shard::track(const cluster::op_track& what, const meta& data) {
+  auto actions = step(what);
+  const auto code = actions.code;
+  const auto joined = actions.ref;
+  batch_.add(std::move(actions), data);
+  if (code == errc::none) return joined.value();
+  release_tracks();
+  return reject_track(error_for(code, what));
+}
+
+expected<track_many_reply> shard::handle(const track_many_msg& call) {
+  const auto& limits = options().limits;
+  track_many_reply reply;
+  while (reply.code == errc::none && reply.count < call.keys.size()) {
+    // Subscribers that have received the first diffs need not wait for the last one.
+    if (reply.count != 0) cluster::own_threads::may_block();
+    // One step takes at most `batch` keys, and stops before the first invalid one.
+    auto keys = std::span{call.keys}.subspan(reply.count);
+    keys = keys.first(std::min(keys.size(), limits.batch));
+    reply.code = locate(call.who, call.topic, keys.front()).rejected;
+    if (reply.code == errc::none) reply.code = check_meta(limits, call.meta);
+    if (reply.code != errc::none) break;
+    const auto invalid = std::find_if(keys.begin() + 1, keys.end(), [&](const std::string& key) {
+      return check_names(limits, call.topic, key) != errc::none;
+    });
+    const auto actor = call.who.id();
+    const auto data = call.meta.bytes();
+    auto actions = step(cluster::op_track_many{call.topic, {keys.begin(), invalid}, actor, data});
+    reply.count += actions.tracked;
+    reply.code = actions.code;
+    if (reply.code == errc::limit_reached)
+      reply.limit =
+          text_of(error_for(reply.code, {0, call.topic, call.keys[reply.count], actor, data}));
+    if (actions.tracked > 0) memory_->monitors.add(call.who);
+    commit(std::move(actions), &call.meta);
+  }
+  if (reply.code != errc::none) ++counters_.tracks_refused[reply.code];
+  return reply;
+}
+
+// -- update ---------------------------------------------------------------------------
+
+expected<update_reply> shard::handle(const update_msg& call) {
+  return update(locate(call.who, call.topic, call.key), call.meta);
+}
+
+expected<update_reply> shard::handle(const update_pid_msg& call) {
+  return update(locate(call.who, call.topic, call.key), call.meta);
+}
+
+expected<update_reply> shard::handle(const update_lease_msg& call) {
+  return update(locate(call.lease), call.meta);
+}
+
+expected<update_reply> shard::handle(const update_with_msg& call) {
+  const auto which = locate(call.who, call.topic, call.key);
+  if (which.rejected != errc::none) return make_error(which.rejected);
+  const auto& state = machine_->state();
+  const auto record = table().find(state.find(state.self())->no, which.what);
+  if (record == 0 || !table().visible(record)) return make_error(errc::nopresence);
+  meta updated;
+  if (const auto thrown = handler_.run([&] { updated = call.next(table().view(record).meta()); }))
+    return make_error(errc::updater_failed, *thrown);
+  return update(which, updated);
+}
+
+expected<update_reply> shard::update(const target& which, const meta& data) {
+  if (which.rejected != errc::none) return make_error(which.rejected);
+  if (const auto e = check_meta(options().limits, data); e != errc::none)
+    return make_error(e, data.why_text());
+  const auto& [topic, key, actor] = which.what;
+  const cluster::op_update what{topic, key, actor, data.bytes()};
+  auto actions = step(what);
+  using result = expected<update_reply>;
+  auto reply = actions.code == errc::none
+                   ? result{update_reply{actions.ref.value(), actions.prev_ref.value()}}
+                   : result{error_for(actions.code, what)};
+  commit(std::move(actions), &data);
+  return reply;
+}
+
+// -- untrack --------------------------------------------------------------------------
+
+expected<void> shard::handle(const untrack_msg& call) {
+  return untrack(locate(call.who, call.topic, call.key));
+}
+
+expected<void> shard::handle(const untrack_pid_msg& call) {
+  return untrack(locate(call.who, call.topic, call.key));
+}
+
+expected<void> shard::handle(const untrack_lease_msg& call) {
+  const auto which = locate(call.lease);
+  if (which.rejected == errc::no_such_lease) return {};
+  return untrack(which);
+}
+
+expected<void> shard::untrack(const target& which) {
+  if (which.rejected != errc::none) return make_error(which.rejected);
+  auto actions = step(cluster::op_untrack{which.what});
+  const auto code = actions.code;
+  commit(std::move(actions));
+  release_if_unused(which.what.actor);
+  if (code != errc::none && code != errc::nopresence) return make_error(code);
+  return {};
+}
+
+void shard::handle(const untrack_actor_msg& call, const reply_to<void>& reply) {
+  if (const auto e = why_closed(); e != errc::none) return reply(make_error(e));
+  if (const auto e = check_local(pool_->system(), call.who); e != errc::none)
+    return reply(make_error(e));
+  untrack_replies_.emplace(call.who.id(), reply);
+  run(cluster::op_untrack_all{call.who.id()});
+}
+
+// -- leases ---------------------------------------------------------------------------
+//
+// A lease is a presence whose actor ID belongs to no actor. When the lease expires, the presence
+// leaves as if that actor had exited.
+
+expected<lease_reply> shard::handle(const track_lease_msg& call) {
+  const auto& limits = options().limits;
+  const auto ttl = lease_ttl(call.ttl_ms);
+  auto code = why_closed();
+  if (code == errc::none) code = check_names(limits, call.topic, call.key);
+  if (code != errc::none) return reject_track(make_error(code));
+  if (const auto e = check_meta(limits, call.meta); e != errc::none)
+    return reject_track(make_error(e, call.meta.why_text()));
+  if (!ttl) return reject_track(make_error(errc::bad_lease));
+  auto& leases = memory_->leases;
+  if (leases.size() >= limits.max_leases) return reject_track(limit_error("max_leases"));
+  const auto token = random_bits();
+  const auto number = leases.add(token, *ttl, steady_now());
+  const auto joined = track({call.topic, call.key, number, call.meta.bytes()}, call.meta);
+  if (!joined) {
+    leases.remove(number);
+    return joined.error();
+  }
+  schedule_work();
+  return lease_reply{{number_, number, token}, *joined};
+}
+
+expected<renew_reply> shard::handle(const renew_msg& call) {
+  if (const auto e = why_closed(); e != errc::none) return make_error(e);
+  const auto ttl = lease_ttl(call.ttl_ms);
+  if (!ttl && call.ttl_ms != 0) return make_error(errc::bad_lease);
+  const auto now = steady_now();
+  renew_reply reply;
+  for (const auto& x : call.leases)
+    if (x.shard == number_ && memory_->leases.renew(x.number, x.token, ttl, now))
+      ++reply.renewed;
+    else
+      reply.missing.push_back(x);
+  schedule_work();
+  return reply;
+}
+
+expected<lease_changes_reply> shard::handle(const lease_changes& call) {
+  if (const auto e = why_closed(); e != errc::none) return make_error(e);
+  std::vector<std::uint64_t> ended;
+  for (const auto& x : call.end)
+    if (locate(x).rejected == errc::none) ended.push_back(x.number);
+  if (!ended.empty()) run(cluster::op_actors_gone{ended});
+  lease_changes_reply reply;
+  for (const auto& x : call.update) reply.updated.push_back(handle(x));
+  for (const auto& x : call.track) reply.tracked.push_back(handle(x));
+  return reply;
+}
+
+expected<presences_reply> shard::handle(const find_lease_msg& call) {
+  if (const auto e = locate(call.lease).rejected; e != errc::none) return make_error(e);
+  return presences_reply{{table().view(table().first_of_actor(call.lease.number)).to_presence()}};
+}
+
+// -- queries --------------------------------------------------------------------------
+//
+// A shard that has not started replies as an empty one would.
+
+void shard::handle(const list_msg& call, const reply_to<presences_reply>& reply) {
+  reply_with(machine_ ? table().list(call.topic) : presence_list{}, reply);
+}
+
+void shard::handle(const get_by_key_msg& call, const reply_to<presences_reply>& reply) {
+  reply_with(machine_ ? table().get_by_key(call.topic, call.key) : presence_list{}, reply);
+}
+
+void shard::handle(const dirty_list_msg& call, const reply_to<presences_reply>& reply) {
+  reply_with(machine_ ? table().dirty_list(call.topic) : presence_list{}, reply);
+}
+
+/// A long list is copied in pieces, so that the shard handles other messages in between.
+void shard::reply_with(presence_list list, const reply_to<presences_reply>& reply) {
+  if (list.size() <= options().limits.batch) return reply(presences_reply{list.to_vector()});
+  const auto snapshot = [list = std::move(list)] { return std::vector{list}; };
+  copies_.add(snapshot, 0, [reply](expected<std::vector<presence>> copy) {
+    if (copy)
+      reply(presences_reply{std::move(*copy)});
+    else
+      reply(std::move(copy.error()));
+  });
+  schedule_work();
+}
+
+expected<count_reply> shard::handle(const count_msg& call) {
+  if (!machine_) return count_reply{};
+  return count_reply{table().count(call.topic), table().count_keys(call.topic)};
+}
+
+expected<topics_reply> shard::handle(const topics_msg&) {
+  topics_reply reply;
+  if (!machine_) return reply;
+  table().each_topic({}, [&reply](std::string_view topic, std::size_t count) {
+    reply.topics.emplace_back(topic, count);
+    return true;
+  });
+  return reply;
+}
+
+expected<replicas_reply> shard::handle(const replicas_msg&) {
+  replicas_reply reply;
+  if (!machine_) return reply;
+  for (const auto& x : machine_->replicas())
+    reply.replicas.push_back({x.id, number_, x.status == cluster::replica_status::up, x.clock});
+  return reply;
+}
+
+expected<replica_infos> shard::handle(const replica_infos_msg&) {
+  return machine_ ? machine_->replicas() : replica_infos{};
+}
+
+expected<why_reply> shard::handle(const why_msg& call) {
+  if (const auto e = why_closed(); e != errc::none) return make_error(e);
+  if (const auto e = check_names(options().limits, call.topic, call.key); e != errc::none)
+    return make_error(e);
+  return why_reply{recorder_.history(call.topic, call.key)};
+}
+
+expected<stats_reply> shard::handle(const stats_msg&) { return stats_reply{stats()}; }
+
+tracker_stats shard::stats() const {
+  auto total = memory_->before;
+  total += counters_;
+  total.resyncs += feed_.resyncs();
+  total.dispatches_dropped += inbound_.dropped();
+  total.subscriptions = memory_->subscriptions.size();
+  total.monitored = memory_->monitors.size();
+  if (!machine_) return total;
+  total += machine_->stats();
+  total.presences = table().size();
+  total.fullest_shard = machine_->state().find(machine_->self())->living.size();
+  total.memory_bytes = memory_bytes();
+  return total;
+}
+
+std::size_t shard::memory_bytes() const noexcept {
+  return table().memory_bytes() + memory_->monitors.memory_bytes() + memory_->leases.memory_bytes()
+         + recorder_.memory_bytes() + receivers_.memory_bytes();
+}
+
+// -- subscriptions and events -----------------------------------------------------------
+
+void shard::handle(const add_subscription& call, const reply_to<void>& reply) {
+  const auto& [request, claim] = call;
+  const auto& limits = options().limits;
+  if (const auto e = why_closed(); e != errc::none) return reply(make_error(e));
+  if (request.what == selection::topic
+      && (request.text.empty() || request.text.size() > limits.max_topic_bytes))
+    return reply(make_error(errc::bad_topic));
+  const auto who = caf::actor_cast<caf::actor_addr>(request.who);
+  if (const auto e = check_local(pool_->system(), who); e != errc::none)
+    return reply(make_error(e));
+  if (memory_->subscriptions.size() >= limits.max_subscriptions)
+    return reply(limit_error("max_subscriptions"));
+  feed_.add({claim->key, who, request.what, request.text, request.first_and_last, {}, {}, claim});
+  memory_->monitors.add(who);
+  schedule_work();
+  reply({});
+  static_cast<void>(handle(settle_subscription{claim->key}));
+}
+
+expected<void> shard::handle(const settle_subscription& call) {
+  return feed_.settle(call.key) ? expected<void>{} : handle(remove_subscription{call.key});
+}
+
+expected<void> shard::handle(const remove_subscription& call) {
+  const auto* subscription = memory_->subscriptions.find(call.key);
+  if (subscription == nullptr) return {};
+  const auto actor = subscription->who.id();
+  feed_.remove(call.key);
+  if (machine_) release_if_unused(actor); // Otherwise `restore` releases it.
+  return {};
+}
+
+expected<void> shard::handle(const observe_msg& call) {
+  return pool_->observe(call.who ? call.who : current_sender());
+}
+
+expected<void> shard::handle(const info_msg& call) {
+  if (handler_.present()) report_failure(handler_.handle_info(info{call.content}));
+  return {};
+}
+
+// -- shutdown -------------------------------------------------------------------------
+
+void shard::handle(const drain_msg& call, const reply_to<void>& reply) {
+  if (const auto e = why_closed(); e != errc::none) return reply(make_error(e));
+  const auto max_ms = static_cast<std::uint64_t>(options().permdown_period.count());
+  if (call.lease_ms == 0 || call.lease_ms > max_ms)
+    return reply(make_error(errc::bad_lease, "the duration of a drain must be between 1 and "
+                                                 + std::to_string(max_ms)
+                                                 + " ms (permdown_period), but is "
+                                                 + std::to_string(call.lease_ms) + " ms"));
+  const millis duration{static_cast<millis::rep>(call.lease_ms)};
+  const auto until = steady_now() + duration;
+  memory_->drain_until = std::min(memory_->drain_until.value_or(until), until);
+  pool_->set_draining();
+  drain_replies_.push_back(reply);
+  run(cluster::op_drain{duration});
+}
+
+expected<void> shard::handle(const permdown_msg&) {
+  stop(true);
+  return {};
+}
+
+expected<void> shard::handle(const stop_msg&) {
+  stop(options().permdown_on_shutdown);
+  return {};
+}
+
+// -- for tests of the audit -------------------------------------------------------------
+
+expected<void> shard::handle(const damage& call) {
+  if (const auto e = why_closed(); e != errc::none) return make_error(e);
+  auto actions = step(cluster::flip_a_bit{call.topic, call.key});
+  const auto code = actions.code;
+  commit(std::move(actions));
+  if (code != errc::none) return make_error(code);
+  return {};
+}
+
+} // namespace rollcall::actors

@@ -1,0 +1,211 @@
+#include "actors/subscriptions/subscriber_feed.hpp"
+
+#include "base/free_memory.hpp"
+
+#include <algorithm>
+#include <string_view>
+#include <utility>
+
+namespace rollcall::actors {
+
+namespace {
+
+std::size_t memory_of(const diff& changes) {
+  std::size_t bytes = 0;
+  const auto add = [&bytes](const auto& presences) {
+    for (const auto& x : presences)
+      bytes += sizeof x + x.topic.size() + x.key.size() + x.meta.bytes().size();
+  };
+  for (const auto& topic : changes) {
+    bytes += sizeof topic + topic.topic.size();
+    add(topic.joins);
+    add(topic.leaves);
+  }
+  return bytes;
+}
+
+/// Returns a snapshot of each topic that the subscriber wants.
+std::vector<presence_list> lists_for(const subscriber& who, const crdt::presence_table& table) {
+  if (who.what == selection::topic) return {table.list(who.text)};
+  std::vector<presence_list> lists;
+  const auto prefix = who.what == selection::prefix ? std::string_view{who.text} : "";
+  table.each_topic(prefix, [&](std::string_view topic, std::size_t) {
+    if (!topic.starts_with(prefix)) return false;
+    lists.push_back(table.list(topic));
+    return true;
+  });
+  return lists;
+}
+
+std::size_t size_of(const std::vector<presence_list>& lists) {
+  std::size_t total = 0;
+  for (const auto& list : lists) total += list.size();
+  return total;
+}
+
+} // namespace
+
+subscriber_feed::subscriber_feed(caf::local_actor& self, std::uint32_t shard, const limits& limits,
+                                 subscription_table& subscriptions, long_copies& copies)
+    : self_(&self),
+      shard_(shard),
+      limits_(limits),
+      subscriptions_(subscriptions),
+      copies_(copies) {}
+
+void subscriber_feed::open(const crdt::presence_table& table) {
+  table_ = &table;
+  for (const auto id : subscriptions_.ids()) {
+    auto& to = *subscriptions_.find(id);
+    to.credit = {};
+    to.later.clear();
+    if (to.held) to.held->clear();
+    send_state(to);
+  }
+}
+
+bool subscriber_feed::add(subscriber fresh) {
+  const auto id = fresh.id;
+  fresh.held.emplace();
+  if (!subscriptions_.add(std::move(fresh))) return false;
+  send_state(*subscriptions_.find(id));
+  return true;
+}
+
+bool subscriber_feed::settle(std::uint64_t subscription) {
+  auto* to = subscriptions_.find(subscription);
+  if (to == nullptr) return true;
+  const auto state = to->claim->state.load();
+  if (state == subscription_claim::status::confirmed && to->held) {
+    if (const auto receiver = caf::actor_cast<caf::strong_actor_ptr>(to->who))
+      for (auto& [number, message] : *to->held)
+        compat::numbered_request(self_, receiver, number, std::move(message));
+    to->held.reset();
+  }
+  return state != subscription_claim::status::cancelled;
+}
+
+void subscriber_feed::remove(std::uint64_t subscription) {
+  copies_.abandon(subscription);
+  subscriptions_.remove(subscription);
+}
+
+// -- diffs ----------------------------------------------------------------------------
+
+bool subscriber_feed::wants(const crdt::changes& changes) const {
+  if (table_ == nullptr || subscriptions_.empty()) return false;
+  return std::any_of(changes.begin(), changes.end(), [this](const crdt::change& change) {
+    return subscriptions_.wanted(table_->view(change.what).topic());
+  });
+}
+
+void subscriber_feed::send_diff(const shared_diff& all) {
+  // Many subscribers in a row usually get the same part, which is measured once.
+  shared_diff measured;
+  std::size_t bytes = 0;
+  subscriptions_.route(all, [&](subscriber& to, const shared_diff& part) {
+    if (part != measured) {
+      measured = part;
+      bytes = memory_of(*part);
+    }
+    offer(to, part, bytes);
+  });
+}
+
+void subscriber_feed::offer(subscriber& to, const shared_diff& changes, std::size_t bytes) {
+  switch (to.credit.offer(bytes, {limits_.subscriber_credit, limits_.subscriber_credit_bytes})) {
+  case subscriber_credit::verdict::send:
+    return send(to, bytes, diff_msg{to.claim->id, shard_, changes});
+  case subscriber_credit::verdict::keep:
+    return to.later.push_back(changes);
+  case subscriber_credit::verdict::give_up:
+    return free_elements(to.later);
+  case subscriber_credit::verdict::skip:
+    return;
+  }
+}
+
+// -- states ---------------------------------------------------------------------------
+
+void subscriber_feed::resync(std::uint64_t subscription) {
+  auto* to = subscriptions_.find(subscription);
+  if (to == nullptr) return;
+  ++resyncs_;
+  send_state(*to);
+}
+
+void subscriber_feed::send_state(subscriber& to) {
+  if (!caf::actor_cast<caf::strong_actor_ptr>(to.who)) return; // The shard will hear of its exit.
+  const auto lists = lists_for(to, *table_);
+  const auto total = size_of(lists);
+  if (total > limits_.batch) {
+    // A first state shows the moment of subscribing. A subscriber that is behind misses diffs
+    // anyway, so its snapshot is taken when the copy has its turn.
+    long_copies::source source = [this, &to] { return begin_copy(to); };
+    if (!to.credit.behind()) source = [snapshot = source()] { return snapshot; };
+    return copies_.add(std::move(source), to.id,
+                       [this, id = to.id](expected<std::vector<presence>> copy) {
+                         if (copy) finish_state(id, std::move(*copy));
+                       });
+  }
+  to.credit.caught_up();
+  std::vector<presence> presences;
+  presences.reserve(total);
+  for (const auto& list : lists)
+    for (const auto x : list) presences.push_back(x.to_presence());
+  send(to, 0, state_msg{to.claim->id, shard_, std::move(presences)});
+}
+
+std::vector<presence_list> subscriber_feed::begin_copy(subscriber& to) {
+  auto lists = lists_for(to, *table_);
+  const auto total = size_of(lists);
+  to.credit.caught_up();
+  to.credit.copying({std::max(total, limits_.subscriber_credit),
+                     std::max(total * sizeof(presence), limits_.subscriber_credit_bytes)});
+  return lists;
+}
+
+// The copy shows the moment at which it was started, and the diffs since then follow it. If these
+// have outgrown the state, they were discarded, and the acknowledgement causes a resync.
+void subscriber_feed::finish_state(std::uint64_t subscription, std::vector<presence> presences) {
+  auto* to = subscriptions_.find(subscription);
+  if (to == nullptr) return;
+  const auto later = std::exchange(to->later, {});
+  to->credit.copied();
+  send(*to, 0, state_msg{to->claim->id, shard_, std::move(presences)});
+  for (const auto& changes : later) offer(*to, changes, memory_of(*changes));
+}
+
+// -- credit ---------------------------------------------------------------------------
+
+template <class Message>
+void subscriber_feed::send(subscriber& to, std::size_t bytes, Message message) {
+  const auto receiver = caf::actor_cast<caf::strong_actor_ptr>(to.who);
+  if (!receiver) return; // The shard will hear of its exit.
+  // On CAF 0.17, an actor that exits may leave requests without a response forever.
+  if (in_flight_.size() >= prune_at_) {
+    std::erase_if(in_flight_, [this](const auto& entry) {
+      return subscriptions_.find(entry.second.subscription) == nullptr;
+    });
+    prune_at_ = 2 * in_flight_.size() + 1024;
+  }
+  to.credit.sent(bytes);
+  in_flight_.emplace(++sent_, in_flight{to.id, bytes});
+  if (to.held)
+    to.held->emplace_back(sent_, caf::make_message(std::move(message)));
+  else
+    compat::numbered_request(self_, receiver, sent_, std::move(message));
+}
+
+std::vector<std::uint64_t> subscriber_feed::take_acks() {
+  std::vector<std::uint64_t> ready;
+  for (const auto number : acks_.take()) {
+    const auto message = in_flight_.extract(number);
+    if (!message) continue;
+    auto* from = subscriptions_.find(message.mapped().subscription);
+    if (from != nullptr && from->credit.answered(message.mapped().bytes)) ready.push_back(from->id);
+  }
+  return ready;
+}
+
+} // namespace rollcall::actors

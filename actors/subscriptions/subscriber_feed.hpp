@@ -1,0 +1,93 @@
+// Sends states and diffs to the subscribers of a shard, as far as their credit allows.
+//
+// Each message is a request. CAF responds when the subscriber has handled it, and this
+// acknowledgement returns the credit. A subscriber without credit misses diffs, and gets the state
+// again when it has caught up. `subscriber_credit` makes these decisions.
+//
+// Thread-safety: none, except for `collect_ack`.
+#pragma once
+
+#include "actors/shard/long_copies.hpp"
+#include "actors/subscriptions/subscription_table.hpp"
+#include "rollcall/detail/caf_compat.hpp"
+
+#include <cstddef>
+#include <cstdint>
+#include <unordered_map>
+#include <vector>
+
+namespace rollcall::actors {
+
+// What the router asks of a shard.
+struct add_subscription {
+  subscribe_msg request;
+  std::shared_ptr<const subscription_claim> claim;
+};
+/// The claim is no longer pending.
+struct settle_subscription {
+  std::uint64_t key = 0;
+};
+struct remove_subscription {
+  std::uint64_t key = 0;
+};
+
+class subscriber_feed {
+public:
+  /// `self` sends the messages. A state of more than `limits::batch` presences becomes a job of
+  /// `copies`, which the caller must run.
+  subscriber_feed(caf::local_actor& self, std::uint32_t shard, const limits&, subscription_table&,
+                  long_copies& copies);
+
+  /// Starts to serve this table, and sends its state to the subscribers that exist already.
+  void open(const crdt::presence_table&);
+
+  /// Adds the subscriber, whose state and diffs are held back until `settle`. Returns false if its
+  /// key is in use.
+  bool add(subscriber);
+  /// Sends what was held back if the claim is confirmed. Returns false if it is cancelled.
+  bool settle(std::uint64_t subscription);
+  void remove(std::uint64_t subscription);
+
+  /// Returns true if a subscriber wants one of these changes. Before `open`, none does.
+  bool wants(const crdt::changes&) const;
+  /// Sends each subscriber the topics of the diff that it wants.
+  void send_diff(const shared_diff&);
+
+  /// Collects the response to the numbered request. Returns true for the first one since the last
+  /// `take_acks`: then the caller must arrange for another call of `take_acks`.
+  bool collect_ack(std::uint64_t number) { return acks_.add(number); }
+  /// Returns the credit for all collected responses. The result lists the subscriptions that
+  /// have missed diffs and are ready for `resync`.
+  std::vector<std::uint64_t> take_acks();
+  /// Sends the state again. Requires that all changes of the table were sent as diffs.
+  void resync(std::uint64_t subscription);
+  std::uint64_t resyncs() const noexcept { return resyncs_; }
+
+private:
+  /// A message that its subscriber has not acknowledged yet.
+  struct in_flight {
+    std::uint64_t subscription;
+    std::size_t bytes;
+  };
+
+  void offer(subscriber&, const shared_diff&, std::size_t bytes);
+  void send_state(subscriber&);
+  std::vector<presence_list> begin_copy(subscriber&);
+  void finish_state(std::uint64_t subscription, std::vector<presence>);
+  template <class Message>
+  void send(subscriber&, std::size_t bytes, Message);
+
+  caf::local_actor* self_;
+  std::uint32_t shard_;
+  const limits& limits_;
+  subscription_table& subscriptions_;
+  long_copies& copies_;
+  const crdt::presence_table* table_ = nullptr;
+  std::unordered_map<std::uint64_t, in_flight> in_flight_; ///< The key is the request's number.
+  std::size_t prune_at_ = 0; ///< The size of `in_flight_` at which it is pruned next.
+  std::uint64_t sent_ = 0;
+  std::uint64_t resyncs_ = 0;
+  answer_box acks_;
+};
+
+} // namespace rollcall::actors
