@@ -8,6 +8,7 @@
 set_tests_properties(
   exhaustive exhaustive_canaries canaries simulation_scale simulation_scale_threads simulation_mesh_scale
   simulation_new_seeds simulation_known_seeds_1 simulation_known_seeds_2
+  gateway_deploy
   crowd gateway_browser gateway_live_room gateway_quickstart phoenix_live net_portable
   PROPERTIES LABELS extended)
 
@@ -33,6 +34,7 @@ set_tests_properties(
   PROPERTIES COST 200)
 set_tests_properties(
   canaries exhaustive_canaries simulation_known_seeds_1 simulation_known_seeds_2 crdt phoenix
+  schedules gateway_access gateway_deploy
   container on_call upgrade gateway_browser gateway_channels gateway_hostile gateway_polls gateway_slow
   gateway_live_room gateway_lists gateway_rights gateway_soak beside upstream_actors
   released_0.1.0_programs released_0.3.0_library released_0.4.0_library released_0.9.0_library
