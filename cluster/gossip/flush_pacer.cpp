@@ -8,7 +8,7 @@ namespace {
 
 /// Up to this many changes per second are sent one by one to up to `few_peers` peers. That takes
 /// a fraction of one core. A caller that tracks in a loop is faster, so its changes are batched.
-constexpr std::int64_t max_unbatched_rate = 8000;
+constexpr std::int64_t max_unbatched_rate = 6000;
 constexpr std::int64_t few_peers = 3;
 /// With this many peers, the default window alone gives the default `max_frames_per_second`.
 constexpr std::int64_t many_peers = 25;
@@ -76,8 +76,9 @@ instant flush_pacer::window(std::int64_t peers) const noexcept {
   const auto cube = [](std::int64_t x) { return x * x * x; };
   const auto limit = max_unbatched_rate * cube(few_peers) / cube(std::max(peers, few_peers));
   if (rate_ <= limit) return std::min(full, instant{burst_ < max_flushes_per_ms ? 0 : 1});
-  // At the limit a frame holds 16 changes. The window then grows with the square of the rate.
-  constexpr std::int64_t first_batch = 16;
+  // The window starts with a step, and then grows with the square of the rate. Small batches would
+  // keep a caller that tracks in a loop just at the limit, above all if several shards divide them.
+  constexpr std::int64_t first_batch = 64;
   return std::min(full, instant{first_batch * 1000 * rate_ * rate_ / cube(limit)});
 }
 

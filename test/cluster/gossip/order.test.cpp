@@ -58,12 +58,12 @@ TEST_CASE("flush: four nodes send each of 5,000 changes per second at once") {
 
 TEST_CASE("flush: the window grows with the rate, and closes again") {
   running_cluster w{sim::settings::calm(2)};
-  w.load(12, 1ms, 200ms);
-  const auto medium = w.load(12, 1ms, 200ms);
-  CHECK((medium > 20 && medium < 100));
+  w.load(7, 1ms, 200ms);
+  const auto medium = w.load(7, 1ms, 200ms);
+  CHECK((medium > 10 && medium < 20));
   w.load(50, 1ms, 100ms);
   CHECK(w.load(50, 1ms, 200ms) <= 10);
-  w.load(1, 2ms, 100ms);
+  w.load(1, 2ms, 200ms);
   CHECK(w.load(1, 2ms, 200ms) >= 100);
 }
 
@@ -75,7 +75,7 @@ TEST_CASE("flush: a burst is batched before the average rate has risen") {
 TEST_CASE("flush: the window grows with the number of peers") {
   flush_pacer pacer{tracker_options{}};
   pacer.count_changes(500, 1s);
-  CHECK(pacer.window(7) == 0ms);
+  CHECK(pacer.window(6) == 0ms);
   CHECK(pacer.window(9) == 25ms);
   pacer.count_changes(1, 1min);
   CHECK(pacer.window(24) == 0ms);
