@@ -1,13 +1,13 @@
 // Times until other nodes see a change: real `rollcall node` processes on loopback, with the
 // default periods.
 //
-//     rollcall_cluster_bench                  everything, about six minutes
+//     rollcall_cluster_bench                  everything, about eight minutes
 //     rollcall_cluster_bench --only burst --only late_join
 //     rollcall_cluster_bench --million 100000 --idle-seconds 0    quicker
 //     rollcall_cluster_bench --only crowd --nodes 100
 //
-// The times include both pipes and the JSON. Progress goes to stderr, a table to stdout, with a
-// JSON line at its end.
+// Except in `delay`, the times include both pipes and the JSON. Progress goes to stderr, a table to
+// stdout, with a JSON line at its end.
 #include "bench/cluster/bare.hpp"
 #include "bench/cluster/scenarios.hpp"
 #include "program/settings/command_line.hpp"
@@ -29,6 +29,7 @@ using namespace rollcall::bench;
 
 using scenario = void (*)(const sizes&, results&);
 const std::vector<std::pair<std::string, scenario>> scenarios{{"propagation", propagation},
+                                                              {"delay", delay_over_rate},
                                                               {"burst", burst},
                                                               {"late_join", late_join},
                                                               {"million", million},
@@ -48,12 +49,13 @@ int main(int argc, char** argv) {
   sizes n;
   std::vector<std::string> only;
   bool bare = false;
+  bool delay_peer = false;
   po::options_description options{"Real nodes on loopback, default periods"};
   const auto size = [](std::int64_t& x) { return po::value(&x)->default_value(x); };
   // clang-format off
   options.add_options()
     ("help", "this text")
-    ("only", po::value(&only)->composing(), "one of propagation, burst, late_join, million, down_and_back, kill_seen, deploy, dispatch, crowd; any number of times")
+    ("only", po::value(&only)->composing(), "one of propagation, delay, burst, late_join, million, down_and_back, kill_seen, deploy, dispatch, crowd; any number of times")
     ("joins", size(n.joins), "number of single joins to measure")
     ("burst", size(n.burst), "number of joins at once")
     ("late", size(n.late), "number of presences for a late joiner")
@@ -66,6 +68,8 @@ int main(int argc, char** argv) {
     ("nodes", size(n.nodes), "number of nodes in the crowd")
     ("crowd-joins", size(n.crowd_joins), "number of single joins in the crowd to measure")
     ("crowd-seconds", size(n.crowd_seconds), "idle time of the crowd")
+    ("delay-percent", size(n.delay_percent), "length of the delay scenario, in percent")
+    ("delay-peer", po::bool_switch(&delay_peer), "internal: run a receiver of the delay scenario")
     ("bare-caf", po::bool_switch(&bare), "internal: run the baseline for idle nodes");
   // clang-format on
   try {
@@ -82,6 +86,7 @@ int main(int argc, char** argv) {
     check("late", n.late, 1, 1'000'000);
     check("million", n.million, 100, 10'000'000);
     check("changed", n.changed, 1, n.million / 10);
+    check("delay-percent", n.delay_percent, 1, 1000);
     check("kills", n.kills, 1, 10'000);
     check("deployed", n.deployed, 8, 1'000'000);
     check("listeners", n.listeners, 3, 100'000);
@@ -99,6 +104,7 @@ int main(int argc, char** argv) {
   }
   if (bare) return run_bare_caf();
   try {
+    if (delay_peer) return run_delay_peer();
     results all;
     for (const auto& [name, run] : scenarios) {
       if (!only.empty() && std::find(only.begin(), only.end(), name) == only.end()) continue;

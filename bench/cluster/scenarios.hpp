@@ -20,10 +20,15 @@ struct sizes {
   std::int64_t nodes = 100;
   std::int64_t crowd_joins = 200;
   std::int64_t crowd_seconds = 27; ///< three heartbeats of an idle node
+  std::int64_t delay_percent = 100;
 };
 
 /// Single joins on a, until b prints the diff; at random moments.
 void propagation(const sizes&, results&);
+/// Joins at several rates, until `handle_diff` on other nodes, and bare CAF messages between them.
+void delay_over_rate(const sizes&, results&);
+/// The program of a receiving node of that scenario, until its stdin ends.
+int run_delay_peer();
 /// Many joins on a, until b counts all.
 void burst(const sizes&, results&);
 /// A node that starts late, until it counts all presences.

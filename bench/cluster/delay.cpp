@@ -1,0 +1,205 @@
+// The time from `track` to `handle_diff` on another node, at several rates of changes. Joins
+// alternate with bare CAF messages between the same processes. Both carry the time of the steady
+// clock, which all processes of a host share.
+#include "bench/cluster/scenarios.hpp"
+#include "program/process/child_process.hpp"
+#include "rollcall/rollcall.hpp"
+
+#include <caf/io/middleman.hpp>
+#include <fmt/format.h>
+
+#include <chrono>
+#include <iostream>
+#include <iterator>
+#include <mutex>
+#include <sstream>
+#include <stdexcept>
+#include <thread>
+
+namespace rollcall::bench {
+
+namespace {
+
+using std::chrono::nanoseconds;
+using std::chrono::steady_clock;
+
+std::int64_t timestamp() { return nanoseconds{steady_clock::now().time_since_epoch()}.count(); }
+
+template <class Result>
+auto value_of(Result result) {
+  if (!result) throw std::runtime_error{render(result.error())};
+  return std::move(*result);
+}
+
+/// Delays in microseconds. Thread-safety: any thread.
+class delay_samples {
+public:
+  void add(std::int64_t sent) {
+    const auto delay = static_cast<double>(timestamp() - sent) / 1000;
+    const std::lock_guard guard{mutex_};
+    delays_.push_back(delay);
+  }
+  std::string take() {
+    const std::lock_guard guard{mutex_};
+    const auto delays = std::exchange(delays_, {});
+    return fmt::format("{:.1f}", fmt::join(delays, " "));
+  }
+
+private:
+  std::mutex mutex_;
+  std::vector<double> delays_;
+};
+
+class join_timer : public tracker_handler {
+public:
+  explicit join_timer(delay_samples* samples) : samples_(samples) {}
+  void handle_diff(const diff& changes) override {
+    for (const auto& topic : changes)
+      for (const auto& joined : topic.joins)
+        samples_->add(joined.meta.view()["sent"].as_int().value_or(0));
+  }
+
+private:
+  delay_samples* samples_;
+};
+
+std::vector<double> read_numbers(tool::child_process& process) {
+  std::string line;
+  if (process.read_line(line, std::chrono::seconds{60}) != tool::child_process::read_result::line)
+    throw std::runtime_error{"a receiving node does not respond"};
+  std::istringstream words{line};
+  return {std::istream_iterator<double>{words}, {}};
+}
+
+/// The sending node, in this process, and the receiving processes.
+class delay_cluster {
+public:
+  struct delays {
+    std::vector<double> track;
+    std::vector<double> bare;
+    double rate = 0; ///< It is below the requested rate if the sender cannot keep up.
+  };
+
+  delay_cluster(std::size_t nodes, std::size_t shards)
+      : node_(value_of(start_cluster(system_, {.node_name = "sender", .listen = "127.0.0.1:0"}))),
+        tracker_(value_of(start_tracker(system_, {}, {.pool_size = shards}, node_))) {
+    for (std::size_t i = 1; i < nodes; ++i) {
+      auto& peer = peers_.emplace_back(std::vector<std::string>{tool::own_path(), "--delay-peer"});
+      peer.write_line(fmt::format("receiver{} {} {}", i, node_.listen(), shards));
+      const auto port = static_cast<std::uint16_t>(read_numbers(peer).at(0));
+      sinks_.push_back(value_of(system_.middleman().remote_actor("127.0.0.1", port)));
+    }
+  }
+
+  delays measure(std::size_t rate, std::size_t joins) {
+    const nanoseconds half_gap{500'000'000 / rate};
+    const auto start = steady_clock::now();
+    auto due = start;
+    for (std::size_t i = 0; i < joins; ++i) {
+      const auto topic = fmt::format("room:{}", i % 64);
+      const auto key = fmt::format("user:{}", ++keys_);
+      std::this_thread::sleep_until(due += half_gap);
+      value_of(tracker_.track(owner_->address(), topic, key, {{"sent", timestamp()}}));
+      std::this_thread::sleep_until(due += half_gap);
+      compat::anon_send(sinks_[i % sinks_.size()], timestamp());
+    }
+    const std::chrono::duration<double> elapsed = steady_clock::now() - start;
+    auto result = collect(joins);
+    result.rate = static_cast<double>(joins) / elapsed.count();
+    return result;
+  }
+
+private:
+  delays collect(std::size_t joins) {
+    delays result;
+    const auto deadline = steady_clock::now() + std::chrono::seconds{60};
+    while (result.bare.size() < joins || result.track.size() < joins * peers_.size()) {
+      if (steady_clock::now() > deadline) throw std::runtime_error{"joins or messages were lost"};
+      std::this_thread::sleep_for(std::chrono::milliseconds{100});
+      for (auto& peer : peers_) {
+        peer.write_line("report");
+        for (const auto delay : read_numbers(peer)) result.track.push_back(delay);
+        for (const auto delay : read_numbers(peer)) result.bare.push_back(delay);
+      }
+    }
+    return result;
+  }
+
+  config config_;
+  caf::actor_system system_{config_};
+  caf::scoped_actor owner_{system_};
+  cluster_node node_;
+  scoped_node stopper_{node_};
+  tracker tracker_;
+  std::vector<tool::child_process> peers_;
+  std::vector<caf::actor> sinks_;
+  std::size_t keys_ = 0;
+};
+
+struct delay_load {
+  std::size_t rate;
+  std::size_t joins;
+  double max_ratio; ///< The target for the median with two nodes and one shard. 0: none.
+};
+
+void add_delay_rows(const std::string& name, const delay_cluster::delays& measured,
+                    double max_ratio, results& out) {
+  out.add(name + "_rate", measured.rate, "1/s");
+  for (const int percent : {50, 99}) {
+    const auto track = quantile(measured.track, percent / 100.);
+    const auto bare = quantile(measured.bare, percent / 100.);
+    const auto target = percent == 50 ? max_ratio : 2 * max_ratio;
+    out.add(fmt::format("{}_track_p{}", name, percent), track, "us");
+    out.add(fmt::format("{}_bare_p{}", name, percent), bare, "us");
+    out.add(fmt::format("{}_ratio_p{}", name, percent), track / bare, "x",
+            target > 0 ? std::optional{target} : std::nullopt);
+  }
+}
+
+} // namespace
+
+void delay_over_rate(const sizes& n, results& out) {
+  for (const auto& [nodes, shards] : {std::pair{2U, 1U}, {2U, 8U}, {4U, 1U}}) {
+    const bool is_smallest = nodes == 2 && shards == 1;
+    delay_cluster processes{nodes, shards};
+    processes.measure(500, 200); // This warms up the caches and the allocator.
+    for (const auto& load : {delay_load{10, 150, 2},
+                             {50, 400, 2},
+                             {500, 1500, 2},
+                             {5000, 10'000, 5},
+                             {20'000, 40'000, 0}}) {
+      if (load.max_ratio == 0 && !is_smallest) continue;
+      const auto joins = load.joins * static_cast<std::size_t>(n.delay_percent) / 100;
+      add_delay_rows(fmt::format("delay_{}n{}s_{}", nodes, shards, load.rate),
+                     processes.measure(load.rate, joins), load.max_ratio * (is_smallest ? 1 : 2),
+                     out);
+    }
+  }
+}
+
+int run_delay_peer() {
+  std::string name;
+  std::string seed;
+  std::size_t shards = 0;
+  std::cin >> name >> seed >> shards;
+  delay_samples joins;
+  delay_samples messages;
+  config cfg;
+  caf::actor_system system{cfg};
+  const auto node = value_of(
+      start_cluster(system, {.node_name = name, .listen = "127.0.0.1:0", .seeds = {seed}}));
+  const scoped_node stopper{node};
+  const auto here = value_of(
+      start_tracker(system, make_handler<join_timer>(&joins), {.pool_size = shards}, node));
+  if (!wait_until_ready(here, node, std::chrono::seconds{30})) return 1;
+  const auto sink = system.spawn([&messages]() -> caf::behavior {
+    return {[&messages](std::int64_t sent) { messages.add(sent); }};
+  });
+  std::cout << value_of(system.middleman().publish(sink, 0, "127.0.0.1", true)) << std::endl;
+  for (std::string command; std::cin >> command;)
+    std::cout << joins.take() << '\n' << messages.take() << std::endl;
+  caf::anon_send_exit(sink, caf::exit_reason::user_shutdown);
+  return 0;
+}
+
+} // namespace rollcall::bench
