@@ -127,3 +127,17 @@ TEST_CASE("connections that crossed are closed on both sides, and the link is ma
   CHECK(a.wait_frames(1));
   CHECK(a.stats().handshakes_refused + b.stats().handshakes_refused == 0);
 }
+
+TEST_CASE("a relayed connection that loses against a direct one is no rejection") {
+  node a{"a", {}, [](endpoint_config& x) { x.timeouts.handshake = 10min; }};
+  node b{"b"};
+  auto of_b = preamble_of(b, "b");
+  const auto direct = dialed(of_b, a.address());
+  of_b.via = "c";
+  const auto relayed = dialed(of_b, a.address());
+  // The gate reports in order, so this rejection comes after any other.
+  const raw_tcp stranger{a.address()};
+  stranger.send("this is not the preamble of a node");
+  REQUIRE(a.wait_refusal(rollcall::errc::bad_frame, ""));
+  CHECK(a.stats().handshakes_refused == 1);
+}

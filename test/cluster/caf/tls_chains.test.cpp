@@ -32,13 +32,12 @@ std::string refusal_of(const tls_options& there, const tls_options& shown) {
       const auto own = server.handshake();
       if (own == tls_session::result::failed) why = server.why();
       if (other == tls_session::result::failed) why = client.why();
-      if (own == tls_session::result::done && other == tls_session::result::done)
-        why = server_files.context->revokes(*server.peer()) ? "revoked" : "";
+      if (own == tls_session::result::done && other == tls_session::result::done) why = "";
     }
   }
   ::close(fds[0]);
   ::close(fds[1]);
-  return why;
+  return why.starts_with("its certificate is revoked") ? "revoked" : why;
 }
 
 std::string problem_of(const tls_options& x) { return tls_context::load(x).problem.message; }

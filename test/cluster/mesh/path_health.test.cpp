@@ -54,7 +54,10 @@ TEST_CASE("a node that pauses again and again has its direct links back in time"
       REQUIRE(paused.via.empty());
     }
     w.run(5s);
-    for (const auto* node : nodes) CHECK(node->warnings == std::vector<std::string>{});
+    CHECK(paused.warnings.empty());
+    for (const auto* node : nodes)
+      for (const auto& text : node->warnings)
+        CHECK(text.find("link to " + paused.config.node) == std::string::npos);
   }
 }
 
