@@ -345,14 +345,17 @@ public:
         stream_(where, std::exchange(x.fd, -1), std::move(x.tls), x.state, guard, role) {
 #if ROLLCALL_CAF_0
     accepted_ = role == basp_role::accepted;
-    route_->connections.push_back(state_);
+    route_->connections.push_back(this);
 #endif
   }
 
   ~connection_scribe() override {
     state_->closed();
 #if ROLLCALL_CAF_0
-    route_->cut();
+    std::erase(route_->connections, this);
+    // The other connection may still bring the peer's last messages, so the peer closes it.
+    for (auto* other : route_->connections) other->stream_.graceful_shutdown();
+    route_->is_broken = true;
 #endif
   }
 
@@ -401,6 +404,9 @@ public:
   io_buffer& wr_buf() override { return stream_.wr_buf(); }
   io_buffer& rd_buf() override { return stream_.rd_buf(); }
   void flush() override {
+#if ROLLCALL_CAF_0
+    if (route_->is_broken) return stream_.wr_buf().clear();
+#endif
     shrink_buffer();
     stream_.flush(stream_handle{this});
     // CAF itself has no limit for bytes that the peer does not read.
@@ -431,11 +437,8 @@ private:
 #if ROLLCALL_CAF_0
   /// Connections that end together. If two nodes dial at once, each direction has its own.
   struct route {
-    void cut() const {
-      for (const auto& connection : connections)
-        if (const auto open = connection.lock(); open && !open->is_closed()) open->cut();
-    }
-    std::vector<std::weak_ptr<connection_state>> connections;
+    std::vector<connection_scribe*> connections;
+    bool is_broken = false;
     bool has_carried_messages = false;
   };
 
@@ -451,11 +454,11 @@ private:
 
   void succeed_previous_route(link_broker& broker) {
     const auto previous = std::exchange(previous_, nullptr);
-    if (previous->has_carried_messages) {
-      previous->cut();
+    if (previous->has_carried_messages || previous->is_broken) {
+      for (auto* other : previous->connections) other->state_->cut();
       broker.purge_state(broker.instance.tbl().lookup_direct(hdl()));
     } else {
-      previous->connections.push_back(state_);
+      previous->connections.push_back(this);
       route_ = previous;
     }
   }

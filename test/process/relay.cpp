@@ -210,8 +210,8 @@ void relay::run() {
     if (::poll(all.data(), all.size(), idle ? 10 : 1) <= 0) continue;
     std::size_t at = 1;
     for (auto i = connections_.begin(); i != connections_.end();) {
-      const bool open = (all[at].revents == 0 || receive(i->there))
-                        && (all[at + 1].revents == 0 || receive(i->back));
+      bool open = all[at].revents == 0 || receive(i->there);
+      open = (all[at + 1].revents == 0 || receive(i->back)) && open;
       at += 2;
       if (open) {
         ++i;
