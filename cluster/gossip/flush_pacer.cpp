@@ -1,6 +1,7 @@
 #include "cluster/gossip/flush_pacer.hpp"
 
 #include <algorithm>
+#include <utility>
 
 namespace rollcall::cluster {
 
@@ -10,6 +11,10 @@ namespace {
 /// a fraction of one core. A caller that tracks in a loop is faster, so its changes are batched.
 constexpr std::int64_t max_unbatched_rate = 6000;
 constexpr std::int64_t few_peers = 3;
+/// On a host that is short of CPU time, that caller stays below the limit, but round trips take
+/// milliseconds. Above this rate, the window is therefore a few round trips long.
+constexpr std::int64_t busy_rate = 1000;
+constexpr int round_trips_per_window = 4;
 /// With this many peers, the default window alone gives the default `max_frames_per_second`.
 constexpr std::int64_t many_peers = 25;
 /// The span of the moving average. It is longer than the default window, so that the rate does not
@@ -36,7 +41,8 @@ void ack_timer::acknowledged(crdt::clock_value clock, instant now) noexcept {
   // than the delay that caused it. The limit is for a peer that was merely suspended.
   constexpr int penalty = 100;
   constexpr instant max_penalty{10'000};
-  const auto excess = now - *requested_at_ - max_round_trip;
+  previous_delay_ = std::exchange(last_delay_, now - *requested_at_);
+  const auto excess = last_delay_ - max_round_trip;
   slow_until_ = std::max(slow_until_, now + std::min(penalty * excess, max_penalty));
   requested_at_.reset();
 }
@@ -69,17 +75,21 @@ instant flush_pacer::full_window(std::int64_t peers) const noexcept {
   return std::max(flush_interval_, instant{peers * 1000 / max_frames_per_second_});
 }
 
-instant flush_pacer::window(std::int64_t peers) const noexcept {
+instant flush_pacer::window(std::int64_t peers, instant round_trip) const noexcept {
   const auto full = full_window(peers);
   if (!adapts(peers)) return full;
   // The frames of a cluster grow with the square of its size. The cube makes their total fall.
   const auto cube = [](std::int64_t x) { return x * x * x; };
   const auto limit = max_unbatched_rate * cube(few_peers) / cube(std::max(peers, few_peers));
-  if (rate_ <= limit) return std::min(full, instant{burst_ < max_flushes_per_ms ? 0 : 1});
+  instant least{burst_ < max_flushes_per_ms ? 0 : 1};
+  // The clock's resolution can make any round trip look 1 ms longer.
+  if (rate_ > busy_rate)
+    least = std::max(least, round_trips_per_window * (round_trip - instant{1}));
+  if (rate_ <= limit) return std::min(full, least);
   // The window starts with a step, and then grows with the square of the rate. Small batches would
   // keep a caller that tracks in a loop just at the limit, above all if several shards divide them.
   constexpr std::int64_t first_batch = 64;
-  return std::min(full, instant{first_batch * 1000 * rate_ * rate_ / cube(limit)});
+  return std::min(full, std::max(least, instant{first_batch * 1000 * rate_ * rate_ / cube(limit)}));
 }
 
 } // namespace rollcall::cluster

@@ -11,6 +11,7 @@
 #include "crdt/delta.hpp"
 #include "rollcall/options.hpp"
 
+#include <algorithm>
 #include <cstdint>
 #include <optional>
 
@@ -28,8 +29,12 @@ public:
   bool is_slow(instant now) const noexcept {
     return now < slow_until_ || (requested_at_ && now - *requested_at_ > max_round_trip);
   }
+  /// Returns the shorter of the last two round trips, so that a single hiccup does not count.
+  instant round_trip() const noexcept { return std::min(last_delay_, previous_delay_); }
 
 private:
+  instant last_delay_{0};
+  instant previous_delay_{0};
   std::optional<instant> requested_at_; ///< The time of the oldest open request.
   crdt::clock_value clock_ = 0;
   instant slow_until_ = instant::min();
@@ -46,8 +51,9 @@ public:
 
   /// Returns the longest window, which the options determine.
   instant full_window(std::int64_t peers) const noexcept;
-  /// Returns the window that follows the last flush if no link is slow.
-  instant window(std::int64_t peers) const noexcept;
+  /// Returns the window that follows the last flush if no link is slow. `round_trip` is that of
+  /// the nearest peer.
+  instant window(std::int64_t peers, instant round_trip = {}) const noexcept;
 
 private:
   bool adapts(std::int64_t peers) const noexcept;

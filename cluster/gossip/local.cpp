@@ -180,15 +180,17 @@ void gossip::impl::on(const timer_due&) {
 bool gossip::impl::open_window() {
   std::int64_t up = 0;
   bool slow = false;
+  auto round_trip = ack_timer::max_round_trip;
   for (auto& [name, p] : peers.in_order()) {
     if (!p.link.up || !p.up()) continue;
     ++up;
+    round_trip = std::min(round_trip, p.acks.round_trip());
     // An earlier release does not acknowledge on request, so the speed of its link is unknown.
     slow = slow || p.sync.support != sync_support::native || p.acks.is_slow(now);
   }
   pacer.count_changes(std::exchange(unpaced_changes, 0), now);
   const bool wants_ack = pacer.count_flush(up, now);
-  window_ends = now + (slow ? pacer.full_window(up) : pacer.window(up));
+  window_ends = now + (slow ? pacer.full_window(up) : pacer.window(up, round_trip));
   return wants_ack;
 }
 

@@ -52,8 +52,16 @@ sim::settings batching(int nodes, int shards = 1) {
 
 TEST_CASE("flush: four nodes send each of 5,000 changes per second at once") {
   running_cluster w{sim::settings::calm(4)};
+  w.weather = {.delay = 0ms, .exact = true};
   CHECK(w.load(5, 1ms, 300ms) >= 3 * 1500);
-  CHECK(w.machine(1).stats().longest_lag_ms == 1);
+  CHECK(w.machine(1).stats().longest_lag_ms == 0);
+}
+
+TEST_CASE("flush: a longer round trip opens the window at a high rate only") {
+  running_cluster w{sim::settings::calm(2)};
+  w.weather = {.delay = 2ms, .exact = true};
+  CHECK(w.load(1, 2ms, 400ms) >= 200);
+  CHECK(w.load(2, 1ms, 400ms) < 100);
 }
 
 TEST_CASE("flush: the window grows with the rate, and closes again") {
