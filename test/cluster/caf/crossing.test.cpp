@@ -130,7 +130,7 @@ TEST_CASE("connections that crossed are closed on both sides, and the link is ma
 
 TEST_CASE("a relayed connection that loses against a direct one is no rejection") {
   node a{"a", {}, [](endpoint_config& x) { x.timeouts.handshake = 10min; }};
-  node b{"b"};
+  node b{"b", {}};
   auto of_b = preamble_of(b, "b");
   const auto direct = dialed(of_b, a.address());
   of_b.via = "c";
