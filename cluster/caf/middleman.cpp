@@ -367,6 +367,7 @@ public:
   /// CAF 0.17 moves from a lost connection to another one of that node, and keeps its proxies. The
   /// peer may have dropped its own, and messages are lost, but no monitor would fire here.
   bool consume(caf::execution_unit* context, const void* bytes, std::size_t n) override {
+    if (lingers_) return true;
     // A handshake has a header and a payload. A dialer that has no route to us repeats it.
     constexpr unsigned handshake = 2;
     const caf::intrusive_ptr<connection_scribe> alive{this};
@@ -388,6 +389,7 @@ public:
   /// the sender of a message that it cannot read, without a check for null. So such a connection is
   /// closed, on both sides, and dialed again.
   bool consume(caf::scheduler* context, const void* bytes, std::size_t n) override {
+    if (lingers_) return true;
     constexpr unsigned handshake = 2; // its header and its payload
     if (!routed_ && ++consumed_ > handshake) {
       auto* broker = dynamic_cast<io::basp_broker*>(parent());
@@ -419,6 +421,7 @@ public:
                                + " bytes are queued for it (max_write_queue, --max-write-queue)");
   }
   void graceful_shutdown() override {
+    lingers_ = !detached() && parent()->getf(caf::abstract_actor::is_shutting_down_flag);
     stream_.graceful_shutdown();
     detach(&stream_.backend(), false);
   }
@@ -431,7 +434,9 @@ public:
     return x ? *x : std::uint16_t{0};
   }
   void add_to_loop() override { stream_.activate(this); }
-  void remove_from_loop() override { stream_.passivate(); }
+  void remove_from_loop() override {
+    if (!lingers_) stream_.passivate();
+  }
 
 private:
 #if ROLLCALL_CAF_0
@@ -447,9 +452,14 @@ private:
     const auto current = table.lookup_direct(table.lookup_direct(hdl()));
     if (!current || *current == hdl()) return;
     auto found = broker.by_id(*current);
-    if (!found) return;
+    if (!found) { // It has just ended, and CAF has yet to update its table.
+      previous_ = std::make_shared<route>(route{{}, true});
+      return;
+    }
     const auto& other = static_cast<connection_scribe&>(*found);
-    if (!other.accepted_ || other.route_->has_carried_messages) previous_ = other.route_;
+    // The peer closes an accepted connection again if it does not need it.
+    const bool in_use = !other.accepted_ || other.route_->has_carried_messages;
+    previous_ = in_use ? other.route_ : other.previous_;
   }
 
   void succeed_previous_route(link_broker& broker) {
@@ -480,6 +490,9 @@ private:
 
   bool started_ = false;
   bool full_ = false;
+  /// The node stops, and discards input until the peer closes or the gate cuts the connection.
+  /// Closing a socket with unread input resets it, which may lose our last frames.
+  bool lingers_ = false;
 #if ROLLCALL_CAF_0
   bool accepted_ = false;
   std::shared_ptr<route> route_ = std::make_shared<route>();

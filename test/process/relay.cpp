@@ -158,7 +158,8 @@ bool relay::receive(way& x) {
   const auto rate = options_.bytes_per_second;
   std::string chunk(rate == 0 ? 256 * 1024 : 1000, '\0'); // a slow line delivers small packets
   const auto n = ::recv(x.from, chunk.data(), chunk.size(), MSG_DONTWAIT);
-  if (n <= 0) return false;
+  x.has_ended = n == 0;
+  if (n <= 0) return x.has_ended;
   chunk.resize(static_cast<std::size_t>(n));
   note(x, chunk);
   x.waiting += chunk.size();
@@ -180,6 +181,9 @@ bool relay::deliver(way& x) {
     if (!chunk.empty()) return true;
     x.chunks.pop_front();
   }
+  // As in TCP, the other direction stays open.
+  if (x.has_ended && x.chunks.empty() && !std::exchange(x.end_is_sent, true))
+    return ::shutdown(x.to, SHUT_WR) == 0;
   return true;
 }
 
@@ -194,9 +198,9 @@ void relay::run() {
     }
     std::vector<pollfd> all{{listener_, POLLIN, 0}};
     for (auto i = connections_.begin(); i != connections_.end();) {
-      if (deliver(i->there) && deliver(i->back)) {
+      if (deliver(i->there) && deliver(i->back) && !(i->there.end_is_sent && i->back.end_is_sent)) {
         for (auto* x : {&i->there, &i->back})
-          all.push_back({x->waiting < most_waiting ? x->from : -1, POLLIN, 0});
+          all.push_back({x->waiting < most_waiting && !x->has_ended ? x->from : -1, POLLIN, 0});
         ++i;
         continue;
       }

@@ -66,6 +66,8 @@ private:
     std::size_t waiting = 0;                                        ///< bytes in them
     std::string end{};                                              ///< of what has passed
     std::size_t record = 0;                                         ///< its number
+    bool has_ended = false;
+    bool end_is_sent = false;
   };
   struct connection {
     int client, server; ///< -1: closed

@@ -70,7 +70,7 @@ site::~site() {
 void site::spawn_node() {
   node = system.spawn<node_impl>(cluster_options{.node_name = name,
                                                  .listen = fmt::format("127.0.0.1:{}", port),
-                                                 .advertise = relay.address(),
+                                                 .advertise = relay->address(),
                                                  .seeds = seeds,
                                                  .passages = false});
 }
@@ -196,7 +196,7 @@ void site::claim_name_elsewhere() const {
   config cfg;
   caf::actor_system other{with_two_workers(cfg)};
   const auto rival =
-      other.spawn<node_impl>(cluster_options{.node_name = name, .seeds = {relay.address()}});
+      other.spawn<node_impl>(cluster_options{.node_name = name, .seeds = {relay->address()}});
   const auto tracker = other.spawn<tracker_impl>(options_, rival);
   for (const auto& actor : {untyped(rival), untyped(tracker)})
     require(code_of(await_exit(actor, "a node without its name exits")) == errc::name_in_use,

@@ -34,7 +34,8 @@ public:
 
   const std::string name;
   const std::uint16_t port = rollcall::test::free_port();
-  rollcall::test::relay relay{port};
+  const std::shared_ptr<rollcall::test::relay> relay =
+      std::make_shared<rollcall::test::relay>(port);
   std::vector<std::string> seeds;
 
 private:

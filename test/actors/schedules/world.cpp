@@ -22,7 +22,7 @@ world::world(std::uint64_t seed) : random_(seed) {
     sites_.push_back(std::make_unique<site>(std::string(1, "abc"[i]), options));
   for (const auto& here : sites_) {
     for (const auto& other : sites_)
-      if (other != here) here->seeds.push_back(other->relay.address());
+      if (other != here) here->seeds.push_back(other->relay->address());
     here->spawn_node();
     here->spawn_tracker();
   }
@@ -122,7 +122,7 @@ void world::disturb(site& here) {
   } else if (kind < 14) {
     const auto side = draw(sides.size());
     note(fmt::format("connections to {} are reset on {}", here.name, sides[side]));
-    here.relay.reset(static_cast<test::relay::side>(side));
+    here.relay->reset(static_cast<test::relay::side>(side));
   } else if (kind == 14) {
     note("the shards of " + here.name + " keep crashing");
     here.crash_shards_until_tracker_fails();
@@ -220,6 +220,7 @@ void world::end_systems() {
   while (!sites_.empty()) {
     const auto name = sites_.back()->name;
     const auto tracker = sites_.back()->lobby.record;
+    const auto network = sites_.back()->relay; // It outlives the node, as a real one does.
     note("the actor system of " + name + " ends");
     sites_.pop_back();
     require(tracker->down, "a tracker ends with its actor system");
