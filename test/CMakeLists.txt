@@ -139,6 +139,10 @@ if(ROLLCALL_WITH_CAF)
     rollcall_test(process ACTORS LIBS rollcall_process_harness rollcall_mesh OpenSSL::SSL OpenSSL::Crypto)
     target_sources(test_process PRIVATE hostile/member.cpp)
     rollcall_test(guarantees ACTORS LIBS rollcall_process_harness rollcall_actors)
+    add_test(NAME sync_mixed CONFIGURATIONS all
+             COMMAND sh -c [=[test -n "$ROLLCALL_OLDER_PROGRAM" || exit 77
+                              exec "$0" "[older]"]=] $<TARGET_FILE:test_process>)
+    set_tests_properties(sync_mixed PROPERTIES TIMEOUT 300 SKIP_RETURN_CODE 77)
     rollcall_tests_named(limits limits/limits.tsv limits/check.cmake)
     find_program(UNSHARE unshare)
     if(UNSHARE AND NOT ROLLCALL_SANITIZE)
