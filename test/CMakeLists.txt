@@ -140,7 +140,7 @@ if(ROLLCALL_WITH_CAF)
     target_sources(test_process PRIVATE hostile/member.cpp)
     rollcall_test(guarantees ACTORS LIBS rollcall_process_harness rollcall_actors)
     add_test(NAME sync_mixed CONFIGURATIONS all
-             COMMAND sh -c [=[test -n "$ROLLCALL_OLDER_PROGRAM" || exit 77
+             COMMAND sh -c [=[test -n "$OLDER_ROLLCALL" || exit 77
                               exec "$0" "[older]"]=] $<TARGET_FILE:test_process>)
     set_tests_properties(sync_mixed PROPERTIES TIMEOUT 300 SKIP_RETURN_CODE 77)
     rollcall_tests_named(limits limits/limits.tsv limits/check.cmake)
@@ -205,8 +205,8 @@ if(TARGET rollcall_faults AND NOT ROLLCALL_SANITIZE)
   set_tests_properties(faults_replay_command PROPERTIES PASS_REGULAR_EXPRESSION "replay: [^\n]* --program /")
   # Two of the nodes run the previous release, which script/test --all builds.
   add_test(NAME faults_mixed CONFIGURATIONS all
-           COMMAND sh -c [[test -n "$ROLLCALL_OLDER_PROGRAM" || exit 77
-                           exec "$0" --nodes 4 --duration 60s --seed 3 --next-nodes 2 --next-program "$ROLLCALL_OLDER_PROGRAM"]]
+           COMMAND sh -c [[test -n "$OLDER_ROLLCALL" || exit 77
+                           exec "$0" --nodes 4 --duration 60s --seed 3 --next-nodes 2 --next-program "$OLDER_ROLLCALL"]]
                    $<TARGET_FILE:rollcall_faults>)
   set_tests_properties(faults_mixed PROPERTIES LABELS faults RESOURCE_LOCK fault_run TIMEOUT 600 SKIP_RETURN_CODE 77)
   if(TARGET rollcall_next)

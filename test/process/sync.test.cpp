@@ -49,7 +49,7 @@ void check_syncs_with(const std::string& program) {
 TEST_CASE("a tracker syncs with a node in another process") { check_syncs_with(ROLLCALL_PROGRAM); }
 
 TEST_CASE("a tracker syncs with a node of an earlier release", "[.older]") {
-  const char* program = std::getenv("ROLLCALL_OLDER_PROGRAM"); // NOLINT(concurrency-mt-unsafe)
+  const char* program = std::getenv("OLDER_ROLLCALL"); // NOLINT(concurrency-mt-unsafe)
   REQUIRE(program != nullptr);
   check_syncs_with(program);
 }

@@ -1,5 +1,5 @@
 // A gateway of an older release and one of this build in one cluster, as during a rolling upgrade.
-// ROLLCALL_OLDER_PROGRAM names the older `rollcall` program. Without it the suite is skipped.
+// OLDER_ROLLCALL names the older `rollcall` program. Without it the suite is skipped.
 import test from "node:test"
 import assert from "node:assert/strict"
 import { LongPoll, connect, join, keys, member, metas, metric, named, push, until } from "./harness.mjs"
@@ -7,8 +7,8 @@ import { exitAfterTests, linkedPair } from "./network.mjs"
 
 exitAfterTests()
 
-const older = process.env.ROLLCALL_OLDER_PROGRAM
-if (!older) console.log("SKIPPED: no older program: set ROLLCALL_OLDER_PROGRAM")
+const older = process.env.OLDER_ROLLCALL
+if (!older) console.log("SKIPPED: no older program: set OLDER_ROLLCALL")
 
 const send = (where, method, path, body) => fetch(where.url + path, { method, body: JSON.stringify(body) })
 const upTo = n => Array.from({ length: n }, (_, i) => i)
