@@ -33,7 +33,13 @@ bool hides_condition(std::string_view before, std::string_view comment) {
   auto text = " " + std::string{comment_text(comment)};
   std::ranges::replace(text, '\t', ' ');
   text.resize(std::min({text.size(), text.find(" # "), text.find(" ; ")})); // the real comment
-  const auto at = std::min(text.find(" if "), text.find(" and "));
+  for (auto sign = text.find(" ="); sign != text.npos; sign = text.find(" =")) text.erase(sign, 1);
+  for (auto sign = text.find("= "); sign != text.npos; sign = text.find("= "))
+    text.erase(sign + 1, 1);
+  if (text.starts_with('=') && !text.starts_with("==") && has_part(before, " if ")) return true;
+  const auto at =
+      std::min({text.find(" if "), text.find(" and "), text.find(" IF "), text.find(" AND "),
+                has_part(text, "=") ? text.find(" If ") : text.npos});
   if (at == text.npos) return false;
   const auto condition = text.substr(text.find(' ', at + 1));
   const bool continues_rule = (at == 0 || looks_like_name(comment) || before.ends_with(','))

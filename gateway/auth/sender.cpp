@@ -105,7 +105,10 @@ std::optional<event_refusal> check_event(const gateway_options& options, std::st
                                 "change: move the field into a nested object"};
   // The events of realtime-js are all named "broadcast", and have their own name in the payload.
   const bool has_inner_name =
-      !from_backend && !options.backend_events.empty() && fold_event_name(event) == "broadcast";
+      !from_backend
+      && (!options.backend_events.empty()
+          || (is_realtime_topic(topic) && without_space(payload).starts_with('{')))
+      && fold_event_name(event) == "broadcast";
   if (!options.event_sender && !has_inner_name) return std::nullopt;
   if (!without_space(payload).starts_with('{'))
     return event_refusal{false, "the payload must be a JSON object"};
@@ -120,6 +123,8 @@ std::optional<event_refusal> check_event(const gateway_options& options, std::st
         && (name == "phx_sender" || (name == "payload" && has_json_field(value, "phx_sender"))))
       refusal = {false, "the gateway sets the field phx_sender: remove it from the payload"};
     if (!has_inner_name || name != "event") return;
+    if (!value.starts_with('"') && !value.starts_with("null") && is_realtime_topic(topic))
+      refusal = {false, "the field event must be a string, or realtime-js throws an exception"};
     if (value.starts_with('"') && is_reserved_event(options, take_json_string(value)))
       refusal = reserved_event;
   });

@@ -202,10 +202,12 @@ void lease_desk::create(const std::string& topic, std::string_view body, const g
   const auto data = lease_meta(x.data.value_or(meta{}), context_.options, rights);
   const bool of_user = rights.subject && !is_backend(rights);
   if (const auto share = context_.options.client.max_channels;
-      of_user && leases_of(key).size() + creations_.count(key) >= share)
+      of_user && leases_of(key).size() + creations_.count(key) >= share) {
+    ++context_.count.refused_channels;
     return to(error_reply(429, "limit_reached",
                           "a user may have at most " + std::to_string(share)
                               + " leases on a gateway (--max-channels): delete one first"));
+  }
   const auto pending = of_user ? creations_.emplace(key, creation{topic}) : creations_.end();
   context_.env.presences().track_lease(
       topic, key, data, *x.ttl,

@@ -72,6 +72,7 @@ for (const [name, Client] of [["@supabase/realtime-js", RealtimeClient], ["realt
     for (const word of words) await post(a, topic, word, payload)
     for (const word of new Set([...words].flatMap(spellings))) sender.say("1", null, topic, word, payload)
     sender.say("1", null, topic, "broadcast", { event: "last", ids: [1] }) // the library would throw
+    for (const event of [1, ["last"], {}]) sender.say("1", null, topic, "broadcast", { event }) // and here
     sender.say("1", null, topic, "broadcast", { event: "last", payload: { ids: [1] } })
     await until(() => calls.length > 0, "the last event")
     assert.deepEqual([calls, channel.state, channel.presenceState()], [["last"], "joined", {}])

@@ -29,6 +29,7 @@ test("a setting that would open a topic or turn a guard off is refused with its 
   for (const [name, value, cause] of [
     ["allow", "read on team, #ops if role=admin", /"#ops if role=admin" is read as a comment.*double quotes/],
     ["allow", "read on team ; if is_admin", /would apply without that condition/],
+    ...["# if role = admin", "# IF role=admin", "if role #=admin"].map(x => ["allow", "read on team " + x, /without that condition/]),
     ["allow", "read on team if paid # and role=admin", /would apply without that condition/],
     ["allow", '"read on team" # only if role=admin', /would apply without that condition/],
     ["allow", "read on team if name=Team #1", /double quotes/],
