@@ -83,6 +83,11 @@ bool reader::is_responsible_for(caf::mailbox_element& element, const caf::node_i
 compat::enqueued reader::enqueue(caf::mailbox_element_ptr element, compat::executor* context) {
   if (is_one_of<call_msg, compat::monitor_signal>(*element))
     return on_own_threads::enqueue(std::move(element), context);
+  // A local query takes the tracker's route at once, so that no later request overtakes it.
+  if (element->sender && element->sender->node() == node() && is_query(*element))
+    if (const auto shards = pool_.lock())
+      if (const auto tracker = caf::actor_cast<caf::strong_actor_ptr>(shards->supervisor()))
+        return tracker->get()->enqueue(std::move(element), context);
   return receive_later(std::move(element), false, context);
 }
 

@@ -361,8 +361,9 @@ TEST_CASE("a reader refuses queries beyond its limit, and answers all others") {
   std::promise<void> go;
   const auto lobby = system.started({}, blocks_on_info(go));
   rollcall::compat::anon_send(lobby.shard(0), rollcall::info_msg{});
-  request_burst burst{system};
-  burst.send(lobby.reader(), rollcall::count_msg{"room"},
+  test_system client;
+  request_burst burst{client};
+  burst.send(connect_to(lobby.reader(), system, client), rollcall::count_msg{"room"},
              rollcall::actors::reader::max_open_queries + 3);
   CHECK(burst.reaches(errc::limit_reached, 3));
   go.set_value();
@@ -384,4 +385,15 @@ TEST_CASE("a reader refuses subscriptions beyond max_subscriptions, until one ha
   CHECK(rollcall::text_of(refused.error()).find("max_subscriptions") != std::string::npos);
   REQUIRE(tell(client.get(), far, rollcall::unsubscribe_msg{first.id}) == errc::none);
   CHECK(remote_listener{client, far}.reaches(0));
+}
+
+TEST_CASE("a query to a local reader keeps its place among the sender's other requests") {
+  test_system system;
+  const auto lobby = system.started();
+  const caf::scoped_actor self{system.get()};
+  for (std::uint64_t i = 0; i < 100; ++i) {
+    rollcall::compat::send(self, lobby.reader(), rollcall::count_msg{"room"});
+    REQUIRE(lobby.track_lease("room", "ada", {}, 1h));
+    self->receive([i](const rollcall::count_reply& reply) { REQUIRE(reply.count == i); });
+  }
 }
