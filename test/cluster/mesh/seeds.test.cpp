@@ -243,7 +243,11 @@ TEST_CASE("a node that has left is dialed only while a seed names its address") 
     before = dials();
     w.run(3min);
     REQUIRE(dials() == before);
-    for (auto* x : w.living()) REQUIRE(x->machine->peers().size() == 2);
+    for (auto* x : w.living()) {
+      auto peers = x->machine->peers(); // A node checks its own address again from time to time.
+      std::erase_if(peers, [](const auto& p) { return p.reason.ends_with("own address"); });
+      REQUIRE(peers.size() == 2);
+    }
   }
 }
 
