@@ -57,6 +57,7 @@ auto shard::handler_for(caf::result<Reply> (*)(Message)) {
     if constexpr (std::is_same_v<Message, track_msg>) {
       return track_in_batch(call);
     } else if constexpr (detail::one_of<Message, subscribe_msg, unsubscribe_msg>) {
+      static_cast<void>(this);
       return make_error(errc::shutting_down); // `enqueue` routes these while the tracker exists.
     } else {
       const call_scope scope{*this};

@@ -1,5 +1,6 @@
 // CAF 1.x: handles, topics and keys can be sent and printed, and a dumped config can be read.
 #include <caf/all.hpp>
+#include <caf/caf_main.hpp>
 
 #include <cstdlib>
 #include <rollcall/rollcall.hpp>

@@ -1,5 +1,7 @@
 #include "test/actors/schedules/site.hpp"
 
+#include "rollcall/detail/caf_system.hpp"
+
 #include <future>
 #include <stdexcept>
 #include <thread>
@@ -30,7 +32,7 @@ private:
 };
 
 config& with_two_workers(config& cfg) {
-  cfg.set(ROLLCALL_CAF_0 ? "scheduler.max-threads" : "caf.scheduler.max-threads", 2);
+  compat::set_config(cfg, compat::config_key("scheduler.max-threads"), 2);
 #if !ROLLCALL_CAF_0
   cfg.set("caf.scheduler.policy", "sharing"); // Idle workers of the default policy use the CPU.
 #endif

@@ -1,5 +1,5 @@
 // Spawned trackers and nodes, requests that do not block, readers, guards and flows.
-#include "check.hpp"
+#include "../../0.1.0/library/check.hpp"
 #include "own_actors.hpp"
 #include "values.hpp"
 

@@ -1,6 +1,6 @@
 // An embedded gateway: rules, guests, senders of events, and removing a user from a topic.
-#include "check.hpp"
-#include "page.hpp"
+#include "../../0.1.0/library/check.hpp"
+#include "../../0.3.0/library/page.hpp"
 
 #include <caf/all.hpp>
 

@@ -2,7 +2,7 @@
 // stop compiling if a handle gains, loses or changes a signature.
 #pragma once
 
-#include "check.hpp"
+#include "../../0.1.0/library/check.hpp"
 
 #include <caf/all.hpp>
 

@@ -1,7 +1,7 @@
 // Metas from containers, JSON and a program's own types, and the members of the new small structs.
 #pragma once
 
-#include "check.hpp"
+#include "../../0.1.0/library/check.hpp"
 
 #include <caf/all.hpp>
 
