@@ -33,11 +33,12 @@ bool world::next(instant t) {
   }
   now_ = std::max(now_, queue_.next_at());
   auto e = queue_.pop();
-  const bool is_frame = e.what == happening::type::frame;
+  const auto* receiver = e.what == happening::type::frame ? &shard_at(e.node, e.shard) : nullptr;
   happen(e);
   // A frame and the rest of its millisecond count as one event. So a script sees changes together
-  // that were made together, whether a shard has batched them or not.
-  while (is_frame && !queue_.empty() && queue_.next_at() <= now_) {
+  // that were made together, whether a shard has batched them or not. Work that the receiver
+  // splits into steps stays split.
+  while (receiver && !receiver->proceed_set && !queue_.empty() && queue_.next_at() <= now_) {
     e = queue_.pop();
     happen(e);
   }
