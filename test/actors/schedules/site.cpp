@@ -108,10 +108,13 @@ void site::stop(const caf::actor& actor, stop_by how) {
   case stop_by::request:
     return compat::anon_send(actor, stop_msg{});
   case stop_by::link:
-    system.spawn([actor](caf::event_based_actor* self) {
-      self->link_to(actor);
-      self->quit(caf::exit_reason::user_shutdown);
-    });
+    // Without an argument, spawn of CAF 0.17 dereferences a null pointer, which sanitizers report.
+    system.spawn(
+        [](caf::event_based_actor* self, const caf::actor& linked) {
+          self->link_to(linked);
+          self->quit(caf::exit_reason::user_shutdown);
+        },
+        actor);
   }
 }
 
