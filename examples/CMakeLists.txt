@@ -120,7 +120,7 @@ foreach(name readme chat)
                         sh -c [["$0" --rollcall.node-name=a --rollcall.pool-size=0 </dev/null 2>&1 || echo "status $?"]]
                         $<TARGET_FILE:example_${name}>)
 endforeach()
-rollcall_example_test(example_service "broadcast-period = 1.*name = \"services\""
+rollcall_example_test(example_service "broadcast-period = \"?1.*name = \"services\""
                       ${CMAKE_CURRENT_SOURCE_DIR}/run-service $<TARGET_FILE:example_service>)
 if(TARGET example_beside)
   rollcall_example_test(example_beside "tea costs 250 cents" ${CMAKE_CURRENT_SOURCE_DIR}/beside/run
