@@ -159,9 +159,10 @@ void gossip::impl::sync_by_pull(peer& p) {
   auto& sync = p.sync;
   if (!may_pull(p)) return;
   // A response does not say which pull it belongs to, so no other pull may be open. Pulls that are
-  // still open a whole period after a later response were dropped.
+  // still open long after the last response were dropped. On a slow link, responses can be several
+  // periods apart, so this waits as long as failure detection does.
   if (sync.open_pulls != 0 && sync.answered_at) {
-    if (now - *sync.answered_at < opt.broadcast_period) return;
+    if (now - *sync.answered_at < opt.effective_down_period()) return;
     sync.open_pulls = 0;
   }
   const bool is_void = sync.open_pulls != 0 || sync.doubtful != 0;
