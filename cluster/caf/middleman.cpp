@@ -25,6 +25,7 @@
 #include <cerrno>
 #include <chrono>
 #include <cstring>
+#include <poll.h>
 #include <random>
 #include <set>
 #include <string>
@@ -335,6 +336,13 @@ private:
   arrival_meter arrivals_;
 };
 
+/// A handler that reads keeps its scribe or doorman alive until the event loop has removed it. If
+/// the loop has not added it yet, CAF cancels both steps, and the descriptor would leak.
+void stop_reading(net::event_handler& handler) {
+  handler.passivate();
+  if ((handler.eventbf() & POLLIN) == 0) handler.removed_from_loop(net::operation::read);
+}
+
 class connection_scribe : public io::scribe {
 public:
   connection_scribe(net::default_multiplexer& where, tcp_connection& x,
@@ -435,7 +443,7 @@ public:
   }
   void add_to_loop() override { stream_.activate(this); }
   void remove_from_loop() override {
-    if (!lingers_) stream_.passivate();
+    if (!lingers_) stop_reading(stream_);
   }
 
 private:
@@ -551,7 +559,7 @@ public:
   std::string addr() const override { return "rollcall"; }
   std::uint16_t port() const override { return port_; }
   void add_to_loop() override { acceptor_.activate(this); }
-  void remove_from_loop() override { acceptor_.passivate(); }
+  void remove_from_loop() override { stop_reading(acceptor_); }
 
 private:
   std::shared_ptr<connection_queue> queue_;

@@ -113,6 +113,19 @@ TEST_CASE("an actor system may end while its node and tracker are still starting
   }
 }
 
+TEST_CASE("a node that starts and stops while the network thread is busy leaks no descriptor") {
+  const auto open_descriptors = [] {
+    return std::distance(std::filesystem::directory_iterator{"/dev/fd"}, {});
+  };
+  test_system system;
+  const auto before = open_descriptors();
+  std::promise<void> stopped;
+  system.get().middleman().backend().post([done = stopped.get_future().share()] { done.wait(); });
+  REQUIRE(rollcall::start_cluster(system.get(), {.node_name = "a"})->stop());
+  stopped.set_value();
+  CHECK(eventually([&] { return open_descriptors() <= before; }));
+}
+
 TEST_CASE("an actor learns of readiness and of its node's events by messages") {
   test_system first;
   test_system second;
