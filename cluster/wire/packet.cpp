@@ -275,8 +275,8 @@ decoded_envelope decode_envelope(std::string_view bytes, std::size_t max_payload
     }
   }
   const auto head = open(bytes, wire_type::envelope, wire_version, x.payload);
-  constexpr auto required = 1u << part_tracker | 1u << part_shard | 1u << part_payload;
-  const bool whole = ok && all.done() && (seen & required) == required;
+  constexpr auto needed = 1u << part_tracker | 1u << part_shard | 1u << part_payload;
+  const bool whole = ok && all.done() && (seen & needed) == needed;
   result.code = head.code != errc::none || whole ? head.code : errc::bad_frame;
   if (result.code == errc::none) result.envelope = x;
   return result;
