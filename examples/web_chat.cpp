@@ -124,10 +124,12 @@ int fail(const caf::error& why) {
 int main(int argc, char** argv) {
   rollcall::config cfg;
   caf::actor_system system(cfg);
-  auto node = rollcall::start_cluster(system, {.node_name = "chat"});
+  auto node = rollcall::find_node(
+      system.spawn<rollcall::node_impl>(rollcall::cluster_options{.node_name = "chat"}));
   if (!node) return fail(node.error());
   const rollcall::scoped_node leave{*node}; // stops it at the end, also after an error
-  auto guests = rollcall::start_tracker(system, {}, {.name = "guests"}, *node);
+  auto guests = rollcall::find_tracker(system.spawn<rollcall::tracker_impl>(
+      rollcall::tracker_options{.name = "guests"}, node->as_actor()));
   if (!guests) return fail(guests.error());
   const rollcall::scoped_tracker stop{*guests};
   const auto lines = system.spawn(history);

@@ -9,7 +9,8 @@ int main() {
   std::promise<void> done;
   rollcall::config cfg;
   caf::actor_system system{cfg};
-  auto fleet = rollcall::start_tracker(system, {}, {.name = "fleet"});
+  auto actor = system.spawn<rollcall::tracker_impl>(rollcall::tracker_options{.name = "fleet"});
+  auto fleet = rollcall::find_tracker(actor);
   if (!fleet) return 1;
   const rollcall::scoped_tracker guard{*fleet};
 

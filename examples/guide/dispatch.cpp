@@ -31,7 +31,9 @@ class host : public rollcall::tracker_handler {
 int main() {
   rollcall::config cfg;
   caf::actor_system system(cfg);
-  auto chat = rollcall::start_tracker(system, rollcall::make_handler<host>(), {.name = "chat"});
+  auto actor = system.spawn<rollcall::tracker_impl>(rollcall::make_handler<host>(),
+                                                    rollcall::tracker_options{.name = "chat"});
+  auto chat = rollcall::find_tracker(actor);
   if (!chat) return fmt::print("{}\n", rollcall::render(chat.error())), 1;
 
   std::atomic<int> heard{0};

@@ -59,12 +59,13 @@ private:
 int main() {
   rollcall::config cfg;
   caf::actor_system system(cfg);
-  auto failed = rollcall::start_tracker(system, rollcall::make_handler<census>(std::string{}),
-                                        {.name = "untitled"});
+  auto failed = rollcall::find_tracker(system.spawn<rollcall::tracker_impl>(
+      rollcall::make_handler<census>(std::string{}), rollcall::tracker_options{.name = "untitled"}));
   fmt::print("{}\n", rollcall::render(failed.error())); // init_failed: a census needs a title
 
-  auto t = rollcall::start_tracker(system, rollcall::make_handler<census>(std::string{"Sunday"}),
-                                   {.name = "census", .pool_size = 2});
+  auto t = rollcall::find_tracker(system.spawn<rollcall::tracker_impl>(
+      rollcall::make_handler<census>(std::string{"Sunday"}),
+      rollcall::tracker_options{.name = "census", .pool_size = 2}));
   if (!t) return fmt::print("{}\n", rollcall::render(t.error())), 1;
   auto someone =
       system.spawn([](caf::event_based_actor*) -> caf::behavior { return {[](caf::unit_t) {}}; });

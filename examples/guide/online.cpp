@@ -24,10 +24,10 @@ class online_status : public rollcall::tracker_handler {
 int main() {
   rollcall::config cfg;
   caf::actor_system system{cfg};
-  auto lobby =
-      rollcall::start_tracker(system, rollcall::make_handler<online_status>(), {.name = "lobby"});
+  auto actor = system.spawn<rollcall::tracker_impl>(rollcall::make_handler<online_status>(),
+                                                    rollcall::tracker_options{.name = "lobby"});
+  auto lobby = rollcall::find_tracker(actor);
   if (!lobby) return 1;
-  const rollcall::scoped_tracker guard{*lobby};
 
   const caf::scoped_actor tabs[] = {{system}, {system}, {system}};
   for (const auto& tab : tabs)

@@ -30,7 +30,8 @@ struct people : rollcall::roster_handler {
 int main() {
   rollcall::config cfg;
   caf::actor_system system(cfg);
-  auto chat = rollcall::start_tracker(system, {}, {.name = "chat"});
+  auto actor = system.spawn<rollcall::tracker_impl>(rollcall::tracker_options{.name = "chat"});
+  auto chat = rollcall::find_tracker(actor);
   if (!chat) return fmt::print("{}\n", rollcall::render(chat.error())), 1;
   auto roster = rollcall::roster::start(*chat, std::make_shared<people>());
   if (!roster) return fmt::print("{}\n", rollcall::render(roster.error())), 1;

@@ -48,7 +48,8 @@ private:
 int main() {
   rollcall::config cfg;
   caf::actor_system system(cfg);
-  auto t = rollcall::start_tracker(system, {}, {.name = "lobby"});
+  auto actor = system.spawn<rollcall::tracker_impl>(rollcall::tracker_options{.name = "lobby"});
+  auto t = rollcall::find_tracker(actor);
   if (!t) return fmt::print("{}\n", rollcall::render(t.error())), 1;
   auto user =
       system.spawn([](caf::event_based_actor*) -> caf::behavior { return {[](caf::unit_t) {}}; });

@@ -16,13 +16,15 @@ int main() {
   rollcall::config cfg_a, cfg_b;
   caf::actor_system system_a(cfg_a), system_b(cfg_b);
 
-  auto a = rollcall::start_cluster(system_a, {.node_name = "a"});
+  auto a = rollcall::find_node(
+      system_a.spawn<rollcall::node_impl>(rollcall::cluster_options{.node_name = "a"}));
   if (!a) return fmt::print("{}\n", rollcall::render(a.error())), 1;
-  auto b = rollcall::start_cluster(system_b, {.node_name = "b", .seeds = {a->listen()}});
+  auto b = rollcall::find_node(system_b.spawn<rollcall::node_impl>(
+      rollcall::cluster_options{.node_name = "b", .seeds = {a->listen()}}));
   if (!b) return fmt::print("{}\n", rollcall::render(b.error())), 1;
-  auto on_a = rollcall::start_tracker(system_a, {}, {.name = "lobby"}, *a);
-  auto on_b =
-      rollcall::start_tracker(system_b, {}, {.name = "lobby", .permdown_on_shutdown = true}, *b);
+  const rollcall::tracker_options lobby{.name = "lobby", .permdown_on_shutdown = true};
+  auto on_a = rollcall::find_tracker(system_a.spawn<rollcall::tracker_impl>(lobby, a->as_actor()));
+  auto on_b = rollcall::find_tracker(system_b.spawn<rollcall::tracker_impl>(lobby, b->as_actor()));
   if (!on_a || !on_b) return 1;
 
   // Links, and why they are not up.
@@ -51,6 +53,5 @@ int main() {
   bool ok = on_b->stop() && b->stop();
   while (gone == 0) std::this_thread::sleep_for(10ms);
   ok = on_a->stop() && a->stop() && ok;
-  system_a.await_all_actors_done(); // observers have ended, too
   return ok ? 0 : 1;
 }
