@@ -252,6 +252,9 @@ admission::state admission::read_theirs() {
     if (in_.size() <= preamble_head_size) {
       auto head = read_preamble_head(in_);
       if (head.problem) {
+        // The gate has stopped waiting for a ticket and has sent our preamble, so it cannot relay.
+        if (!dialed_ && looks_like_ticket(in_) != ticket_sign::no)
+          return fail(errc::unreachable, "its relay ticket arrived too late: it will try again");
         // So that the peer can report the reason on its side.
         static_cast<void>(send_ours());
         return fail(head.problem.code, std::move(head.problem.message));

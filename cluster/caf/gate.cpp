@@ -450,7 +450,8 @@ void gate::core::speak_first(steady::time_point now) {
   for (auto next = guests.begin(); next != guests.end();) {
     const auto i = next++;
     if (i->looks != 0 || i->speak_at > now) continue;
-    i->looks = -1;
+    // A ticket may have arrived while this process was paused.
+    if (look_for_ticket(*i) == first_bytes::unknown && i->looks == 0) i->looks = -1;
     advance(i); // may remove it
   }
 }

@@ -189,6 +189,14 @@ TEST_CASE("a connection with a ticket that was never given is closed, and report
   CHECK(c.stats().passages_refused == 1);
 }
 
+TEST_CASE("a ticket that arrives late is reported as a timeout") {
+  node c{"c", {}, [](endpoint_config& x) { x.timeouts.handshake = 10min; }};
+  const raw_tcp paused{c.address()};
+  REQUIRE(read_from(paused.fd(), 1).size() == 1); // The node has stopped waiting for a ticket.
+  paused.send(greet_with(std::string(ticket_size, 'x')));
+  CHECK(c.wait_refusal(errc::unreachable, "ticket arrived too late"));
+}
+
 TEST_CASE("a connection that takes the place of another one needs no room of its own") {
   gate_setup how;
   how.ours.node = "a";
