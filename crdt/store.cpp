@@ -388,6 +388,17 @@ std::vector<std::pair<replica_id, clock_value>> store::leaving_copies(std::size_
   return result;
 }
 
+std::size_t store::count_leaving() const {
+  const auto* own = find(self());
+  std::size_t count = own->leaving ? own->living.size() : 0;
+  const auto add = [&](const remote_slice& s) {
+    if (s.leaving && s.shown) count += s.living.size();
+  };
+  for (const auto& [id, copy] : p_->lingering) add(*copy);
+  for (const auto& [id, copy] : p_->copies) add(*copy);
+  return count;
+}
+
 clock_value store::shown_prefix(const replica_id& id) const {
   const auto ended = p_->lingering.find(id);
   const auto* s = ended != p_->lingering.end() ? ended->second.get() : p_->copy_of(id);

@@ -154,6 +154,8 @@ public:
   /// Returns at most `max` leaving or lingering copies that still show a presence, each with its
   /// prefix. Complexity: O(copies), amortized.
   std::vector<std::pair<replica_id, clock_value>> leaving_copies(std::size_t max);
+  /// Counts the presences of the leaving slices that are shown, including those that were taken over.
+  std::size_t count_leaving() const;
   /// Returns the prefix of a copy that is shown, which may be lingering. Otherwise returns 0.
   clock_value shown_prefix(const replica_id&) const;
   /// Does one piece of the work of set_visible and drop: at most `max` presences (at

@@ -547,6 +547,10 @@ expected<std::string> missing_drained(const tracker& t, std::size_t shard) {
   return ask_shard<std::string>(t, shard, await_drained_msg{});
 }
 
+expected<std::size_t> count_leaving(const tracker& t, std::size_t shard) {
+  return ask_shard<std::size_t>(t, shard, count_leaving_msg{});
+}
+
 expected<lease_changes_reply> change_leases(const tracker& t, std::size_t shard, lease_changes x) {
   return ask_shard<lease_changes_reply>(t, shard, std::move(x));
 }

@@ -4,6 +4,7 @@
 #include "actors/handles/access.hpp"
 #include "actors/lifecycle/node_state.hpp"
 #include "actors/lifecycle/pool.hpp"
+#include "actors/shard/shard_drains.hpp"
 #include "base/lost_nodes.hpp"
 #include "rollcall/caf_metrics.hpp"
 #include "rollcall/detail/caf_compat.hpp"
@@ -203,6 +204,15 @@ void add_limit_usage(collector& to, const tracker& t, const tracker_stats& s, st
   add("max_replicas", replicas - std::min<std::size_t>(replicas, shards), most.max_replicas * shards);
 }
 
+void add_leaving(collector& to, const tracker& t) {
+  std::size_t sum = 0;
+  for (std::size_t shard = 0; shard < t.pool_size(); ++shard)
+    if (const auto count = actors::count_leaving(t, shard)) sum += *count;
+  to.gauge("rollcall_leaving_presences",
+           "presences in a drain or a link's grace period, including those that have moved",
+           static_cast<double>(sum));
+}
+
 void add_identity(collector& to, const actors::node_state& node) {
   to.gauge("rollcall_cluster_info", "the name of the cluster; always 1", 1,
            {{"cluster_name", node.cluster_name}});
@@ -252,6 +262,7 @@ std::vector<metric> metrics_of(const tracker& t) {
            static_cast<double>(s.fullest_shard));
   to.gauge("rollcall_listed_presences", "presences that lists show",
            static_cast<double>(t.count_presences()));
+  add_leaving(to, t);
   add_lost_nodes(to, *replicas);
   add_limit_usage(to, t, s, replicas->size());
   add_counters(to, s);

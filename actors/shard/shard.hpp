@@ -113,6 +113,7 @@ public:
   void handle(const dispatch_msg&, const reply_to<dispatch_reply>&);
   void handle(const sync_msg&, const reply_to<sync_reply>&);
   expected<std::string> handle(const await_drained_msg&);
+  expected<std::size_t> handle(const count_leaving_msg&);
 
   /// The router turns `subscribe_msg` and `unsubscribe_msg` into these three.
   void handle(const add_subscription&, const reply_to<void>&);

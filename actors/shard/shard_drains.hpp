@@ -19,4 +19,8 @@ std::string missing_drained(const tracker&);
 struct await_drained_msg {};
 expected<std::string> missing_drained(const tracker&, std::size_t shard);
 
+/// Returns `store::count_leaving` of one shard. A drain makes lists differ by at most that number.
+struct count_leaving_msg {};
+expected<std::size_t> count_leaving(const tracker&, std::size_t shard);
+
 } // namespace rollcall::actors

@@ -71,6 +71,10 @@ expected<std::string> shard::handle(const await_drained_msg&) {
   return machine_->missing_drained();
 }
 
+expected<std::size_t> shard::handle(const count_leaving_msg&) {
+  return machine_ ? machine_->state().count_leaving() : std::size_t{0};
+}
+
 std::string missing_drained(const tracker& here) {
   std::string result;
   // Every shard is asked, so that their checks run at the same time.

@@ -90,6 +90,48 @@ tests:
       - expr: count by (alertname) (max_over_time(ALERTS{alertstate="firing"}[27m]))
         eval_time: 27m
         exp_samples: []
+  - name: a drain of eight minutes is silent
+    interval: 1m
+    input_series:
+      - {series: 'rollcall_links{job="rollcall",instance="1",node="a"}', values: '1x15'}
+      - {series: 'rollcall_joins_total{job="rollcall",instance="1",tracker="lobby"}', values: '0x15'}
+      - {series: 'rollcall_leaves_total{job="rollcall",instance="1",tracker="lobby"}', values: '0x15'}
+      - {series: 'rollcall_listed_presences{job="rollcall",instance="1",tracker="lobby"}', values: '90x10 60x4'}
+      - {series: 'rollcall_links{job="rollcall",instance="2",node="b"}', values: '1x15'}
+      - {series: 'rollcall_joins_total{job="rollcall",instance="2",tracker="lobby"}', values: '0x15'}
+      - {series: 'rollcall_leaves_total{job="rollcall",instance="2",tracker="lobby"}', values: '0x15'}
+      - {series: 'rollcall_listed_presences{job="rollcall",instance="2",tracker="lobby"}', values: '90 90 60x13'}
+      - {series: 'rollcall_leaving_presences{job="rollcall",instance="1",tracker="lobby"}', values: '0 0 30x8 0x4'}
+      - {series: 'rollcall_gateway_connections{job="rollcall",instance="2"}', values: '0x15'}
+      - {series: 'rollcall_ready{job="rollcall",instance="2",node="b"}', values: '1 1 0x8 1x4'}
+    promql_expr_test:
+      - expr: count by (alertname) (max_over_time(ALERTS{alertstate="firing"}[15m]))
+        eval_time: 15m
+        exp_samples: []
+  - name: a drain hides no larger difference, and no gateway that stays unready after it
+    interval: 1m
+    input_series:
+      - {series: 'rollcall_links{job="rollcall",instance="1",node="a"}', values: '1x15'}
+      - {series: 'rollcall_joins_total{job="rollcall",instance="1",tracker="lobby"}', values: '0x15'}
+      - {series: 'rollcall_leaves_total{job="rollcall",instance="1",tracker="lobby"}', values: '0x15'}
+      - {series: 'rollcall_listed_presences{job="rollcall",instance="1",tracker="lobby"}', values: '90x10 60x4'}
+      - {series: 'rollcall_links{job="rollcall",instance="2",node="b"}', values: '1x15'}
+      - {series: 'rollcall_joins_total{job="rollcall",instance="2",tracker="lobby"}', values: '0x15'}
+      - {series: 'rollcall_leaves_total{job="rollcall",instance="2",tracker="lobby"}', values: '0x15'}
+      - {series: 'rollcall_listed_presences{job="rollcall",instance="2",tracker="lobby"}', values: '90 90 59x13'}
+      - {series: 'rollcall_leaving_presences{job="rollcall",instance="1",tracker="lobby"}', values: '0 0 30x8 0x4'}
+      - {series: 'rollcall_gateway_connections{job="rollcall",instance="2"}', values: '0x15'}
+      - {series: 'rollcall_ready{job="rollcall",instance="2",node="b"}', values: '1 1 0x13'}
+    promql_expr_test:
+      - expr: count by (alertname) (max_over_time(ALERTS{alertstate="firing"}[6m]))
+        eval_time: 6m
+        exp_samples:
+          - {labels: '{alertname="RollcallListsDiffer"}', value: 1}
+      - expr: count by (alertname) (max_over_time(ALERTS{alertstate="firing"}[14m]))
+        eval_time: 14m
+        exp_samples:
+          - {labels: '{alertname="RollcallListsDiffer"}', value: 1}
+          - {labels: '{alertname="RollcallNotReady"}', value: 1}
   - name: another program of the same job is not our concern
     interval: 1m
     input_series:

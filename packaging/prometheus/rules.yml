@@ -46,6 +46,17 @@ groups:
         expr: >-
           sqrt(rollcall:changes) * 4 / count_over_time(rollcall_listed_presences[2m]) < rollcall:changes / 2
           or rollcall:changes / 2
+      # A node that starts after a drained node has exited never lists the drained presences.
+      - record: rollcall:lowest_count
+        expr: >-
+          min_over_time(rollcall_listed_presences[2m]) - min_over_time(rollcall_leaving_presences[2m])
+          or min_over_time(rollcall_listed_presences[2m])
+      # A starting gateway is not ready until those presences have moved or expired.
+      - record: rollcall:gateway_during_drain
+        expr: >-
+          rollcall:node and on (job, instance) rollcall_gateway_connections and on (job, instance) rollcall_links > 0
+          and on (job, cluster_name)
+          (rollcall:node and on (job, instance) min_over_time(rollcall_leaving_presences[1m]) > 0)
 
       # The last part covers a rollback to a release that does not name its cluster.
       - alert: RollcallClusterDown
@@ -104,7 +115,7 @@ groups:
       # For two minutes, the lowest count of one node was above the highest count of another.
       - alert: RollcallListsDiffer
         expr: >-
-          max by (job, cluster_name, tracker) ((min_over_time(rollcall_listed_presences[2m]) - rollcall:count_noise)
+          max by (job, cluster_name, tracker) ((rollcall:lowest_count - rollcall:count_noise)
           * on (job, instance) group_left (cluster_name) rollcall:node)
           - min by (job, cluster_name, tracker) ((max_over_time(rollcall_listed_presences[2m]) + rollcall:count_noise)
           * on (job, instance) group_left (cluster_name) rollcall:node) > 0
@@ -127,7 +138,9 @@ groups:
           summary: "{{ $labels.node }} shares no tracker with the other nodes"
           description: "It is linked but exchanges no presences. Set the same --tracker on all nodes."
       - alert: RollcallNotReady
-        expr: rollcall_ready == 0 unless on (job, instance) rollcall_draining == 1
+        expr: >-
+          rollcall_ready == 0 unless on (job, instance) rollcall_draining == 1
+          unless on (job, instance) rollcall:gateway_during_drain
         for: 2m
         keep_firing_for: 3m
         labels: {severity: critical}
