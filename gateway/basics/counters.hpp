@@ -77,7 +77,7 @@ inline constexpr counter_row counter_table[] = {
      &counters::fetches_late, false},
     {"refused_connections_total", "Connections rejected because of --max-connections",
      &counters::refused_connections, false},
-    {"refused_requests_total", "HTTP requests rejected as invalid, too large or too slow",
+    {"refused_requests_total", "HTTP requests rejected as invalid, too large, too slow or over a stream limit",
      &counters::refused_requests, false},
     {"refused_unauthorized_total", "Requests rejected for a bad token, a bad origin or a missing permission",
      &counters::refused_unauthorized, false},

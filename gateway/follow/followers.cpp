@@ -32,17 +32,21 @@ follow_limits follow_limits::of(const gateway_options& options) {
 
 // -- followers come and go ---------------------------------------------------------------
 
-std::optional<http_reply> followers::check_room(const follow_request& request) const {
+std::optional<http_reply> followers::check_room(const follow_request& request) {
   const auto& peers = request.backend ? backend_ : users_;
   if (const auto user = peers.users.find(follower_user(request));
-      user != peers.users.end() && user->second.streams >= limits_.max_streams_per_user)
+      user != peers.users.end() && user->second.streams >= limits_.max_streams_per_user) {
+    ++count_.refused_requests;
     return error_reply(429, "limit_reached",
                        "a user may have at most " + std::to_string(limits_.max_streams_per_user)
                            + " streams on a gateway: follow a prefix instead of many topics");
-  if (peers.used.streams >= limits_.max_streams)
+  }
+  if (peers.used.streams >= limits_.max_streams) {
+    ++count_.refused_requests;
     return error_reply(503, "limit_reached",
                        "a gateway serves at most " + std::to_string(limits_.max_streams)
                            + " streams: follow a prefix instead of many topics, or add gateways");
+  }
   return std::nullopt;
 }
 

@@ -83,8 +83,8 @@ public:
 
   /// Returns true if a stream has waited for its turn for longer than a few states take.
   bool is_congested(instant now) const noexcept;
-  /// Returns the response that rejects the request, if there is no room for it.
-  std::optional<http_reply> check_room(const follow_request&) const;
+  /// Returns the response that rejects the request, and counts it, if there is no room for it.
+  std::optional<http_reply> check_room(const follow_request&);
   /// Starts a stream. `wall_time`: since 1970. Requires that `check_room` has returned nothing,
   /// that `stop` has not been called, and that the port lives until `on_closed`.
   id open(follow_request, stream_port&, instant now, std::chrono::milliseconds wall_time);

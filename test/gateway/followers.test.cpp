@@ -336,6 +336,7 @@ TEST_CASE("follow: the number of streams is limited for each user and for the ga
   CHECK(status({{}, "bob", "here"}) == 503);
   f.all.on_closed(anonymous.id, f.now);
   CHECK(status({{}, {}, "here"}) == 200);
+  CHECK(f.count.refused_requests == 3);
 }
 
 TEST_CASE("follow: one user who reads nothing keeps no other user waiting", "[gateway]") {
