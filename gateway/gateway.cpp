@@ -5,7 +5,6 @@
 #include "cluster/mesh/address.hpp"
 #include "gateway/api/rest.hpp"
 #include "gateway/auth/tokens.hpp"
-#include "gateway/engine/removal.hpp"
 #include "gateway/events/backend.hpp"
 #include "gateway/net/https.hpp"
 #include "gateway/rooms/rooms.hpp"
@@ -426,7 +425,7 @@ caf::error server::disconnect(const std::string& key) {
   if (key.empty() || key.size() > limits{}.max_key_bytes) return make_error(errc::bad_key);
   if (impl_->stop_called) return make_error(errc::shutting_down, "the gateway has stopped");
   auto& c = impl_->shared;
-  c.bell->post([&c, key] { c.application_events->after_accepted([&c, key] { disconnect_key(c, key); }); });
+  c.bell->post([&c, key] { c.application_events->after_accepted([&c, key] { c.disconnect_key(key); }); });
   return {};
 }
 
@@ -436,7 +435,7 @@ caf::error server::remove(const std::string& topic, const std::string& key) {
   if (impl_->stop_called) return make_error(errc::shutting_down, "the gateway has stopped");
   auto& c = impl_->shared;
   c.bell->post([&c, topic, key] {
-    c.application_events->after_accepted([&c, topic, key] { remove_key(c, topic, key); });
+    c.application_events->after_accepted([&c, topic, key] { c.remove_key(topic, key); });
   });
   return {};
 }

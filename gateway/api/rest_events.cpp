@@ -5,7 +5,6 @@
 #include "gateway/basics/json_parts.hpp"
 #include "gateway/channels/frame.hpp"
 #include "gateway/channels/realtime.hpp"
-#include "gateway/engine/removal.hpp"
 #include "gateway/events/backend.hpp"
 #include "gateway/events/backend_queue.hpp"
 #include "json/ignored_member.hpp"
@@ -198,7 +197,7 @@ void end_connections(core& c, const api_request& r, const respond& to) {
   const auto& key = r.parameters[0];
   if (key.empty() || key.size() > limits{}.max_key_bytes)
     return to(error_reply(400, "bad_key", "the key must be 1 to 1024 bytes long"));
-  disconnect_key(c, key, responding(to, "disconnect"));
+  c.disconnect_key(key, responding(to, "disconnect"));
 }
 
 void remove_from_topic(core& c, const api_request& r, const respond& to) {
@@ -207,7 +206,7 @@ void remove_from_topic(core& c, const api_request& r, const respond& to) {
     return to(error_reply(400, "bad_topic", "the topic must be 1 to 1024 bytes long"));
   if (key.empty() || key.size() > limits{}.max_key_bytes)
     return to(error_reply(400, "bad_key", "the key must be 1 to 1024 bytes long"));
-  remove_key(c, topic, key, responding(to, "removal"));
+  c.remove_key(topic, key, responding(to, "removal"));
 }
 
 } // namespace rollcall::gateway

@@ -1,6 +1,5 @@
 #include "gateway/engine/engine.hpp"
 
-#include "gateway/engine/removal.hpp"
 #include "gateway/events/backend_queue.hpp"
 #include "gateway/follow/followers.hpp"
 #include "gateway/peers/lease_desk.hpp"
@@ -33,15 +32,14 @@ engine::engine(gateway_options o, environment& outside, std::string gateway_name
 engine::~engine() = default;
 
 relay_targets engine::targets_of_relay() {
-  return {
-      *topics,
-      load,
-      [this](const std::string& key) { disconnect_here(*this, key); },
-      [this](const std::string& topic, const std::string& key) { remove_here(*this, topic, key); },
-      [this](std::string_view description) { leases->adopt(description); },
-      [this] {
-        for (auto* x : backend_queues()) x->resume();
-      }};
+  return {*topics,
+          load,
+          [this](const std::string& key) { disconnect_here(key); },
+          [this](const std::string& topic, const std::string& key) { remove_here(topic, key); },
+          [this](std::string_view description) { leases->adopt(description); },
+          [this] {
+            for (auto* x : backend_queues()) x->resume();
+          }};
 }
 
 void engine::on_caught_up() {
@@ -70,6 +68,38 @@ void engine::on_link_lost(const std::string& node) {
 void engine::on_link_restored(const std::string& node) {
   polls->forwarder().link_back(node);
   others->resend_to(node);
+}
+
+void engine::disconnect_here(const std::string& key) {
+  streams->disconnect(key, env.now());
+  sessions->disconnect(key);
+  leases->end_leases_of(key);
+}
+
+void engine::remove_here(const std::string& topic, const std::string& key) {
+  sessions->remove(topic, key);
+  leases->end_leases_of(key, topic);
+}
+
+relay::confirmation engine::logging_unconfirmed(const char* what, relay::confirmation done) {
+  return [this, what, done = std::move(done)](const std::vector<std::string>& nodes) {
+    if (!nodes.empty()) ++count.disconnects_unconfirmed;
+    for (const auto& node : nodes)
+      warn("the gateway of node " + node + " has not confirmed a " + what
+           + ": if that node is still running, repeat the " + what + " when its link is back");
+    if (done) done(nodes);
+  };
+}
+
+void engine::disconnect_key(const std::string& key, relay::confirmation done) {
+  disconnect_here(key);
+  others->send_disconnect(key, logging_unconfirmed("disconnect", std::move(done)));
+}
+
+void engine::remove_key(const std::string& topic, const std::string& key,
+                        relay::confirmation done) {
+  remove_here(topic, key);
+  others->send_removal(topic, key, logging_unconfirmed("removal", std::move(done)));
 }
 
 void engine::retire(bool draining) {

@@ -9,6 +9,7 @@
 #include "gateway/basics/context.hpp"
 #include "gateway/load/load_control.hpp"
 #include "gateway/load/slow_clients.hpp"
+#include "gateway/peers/relay.hpp"
 
 #include <array>
 #include <memory>
@@ -21,10 +22,8 @@ class broadcaster;
 class followers;
 class lease_desk;
 class long_polls;
-class relay;
 class rooms;
 class session_table;
-struct relay_targets;
 
 struct engine : context {
   engine(gateway_options, environment&, std::string gateway_name, instant now,
@@ -40,6 +39,17 @@ struct engine : context {
   void on_message(peer_message);
   void on_link_lost(const std::string& node);
   void on_link_restored(const std::string& node);
+
+  /// Closes the connections, streams and leases of a key on all gateways. `done`, if given, gets
+  /// the nodes that have not confirmed it; they are logged in any case.
+  void disconnect_key(const std::string& key, relay::confirmation done = nullptr);
+  /// The same, on this gateway only.
+  void disconnect_here(const std::string& key);
+  /// Like `disconnect_key`, but only for the key's channels and leases in one topic.
+  void remove_key(const std::string& topic, const std::string& key,
+                  relay::confirmation done = nullptr);
+  /// The same, on this gateway only.
+  void remove_here(const std::string& topic, const std::string& key);
 
   /// Asks all clients to reconnect, and hands the HTTP leases to another gateway. `draining`: the
   /// tracker keeps the presences visible until another node takes them over. Idempotent.
@@ -72,6 +82,8 @@ struct engine : context {
 
 private:
   relay_targets targets_of_relay();
+  /// Returns a confirmation that logs the nodes which have not confirmed, and then calls `done`.
+  relay::confirmation logging_unconfirmed(const char* what, relay::confirmation done);
 
   timer stream_timer_{timers};
 };

@@ -4,28 +4,28 @@
 
 namespace rollcall::gateway {
 
-key_fetcher::key_fetcher(engine& e, boost::asio::io_context& io, https_client client)
-    : engine_(e),
+key_fetcher::key_fetcher(context& c, boost::asio::io_context& io, https_client client)
+    : context_(c),
       io_(io),
       client_(std::move(client)),
-      option_("--jwt-key-url \"" + e.options.jwt_key_url + "\""),
-      timer_(e.timers) {}
+      option_("--jwt-key-url \"" + c.options.jwt_key_url + "\""),
+      timer_(c.timers) {}
 
 std::variant<std::unique_ptr<key_fetcher>, problem>
-key_fetcher::start(engine& e, boost::asio::io_context& io) {
-  const auto& options = e.options;
+key_fetcher::start(context& c, boost::asio::io_context& io) {
+  const auto& options = c.options;
   auto client = https_client::make(std::get<https_url>(parse_https_url(options.jwt_key_url)),
                                    options.jwt_ca_file);
   if (const auto* why = std::get_if<std::string>(&client))
     return problem{errc::bad_option, "--jwt-ca-file \"" + options.jwt_ca_file + "\": " + *why};
-  auto self = std::make_unique<key_fetcher>(e, io, std::get<https_client>(std::move(client)));
-  self->schedule_.begin(e.env.now());
+  auto self = std::make_unique<key_fetcher>(c, io, std::get<https_client>(std::move(client)));
+  self->schedule_.begin(c.env.now());
   const auto failure = self->take(self->client_.get_and_wait());
   if (failure && !failure->temporary)
     return problem{errc::bad_option, self->option_ + ": " + failure->why};
   self->conclude(failure);
   if (options.jwt_issuers.empty() && options.jwt_audiences.empty())
-    e.warn("the gateway accepts every token that the provider signs, even one for another "
+    c.warn("the gateway accepts every token that the provider signs, even one for another "
            "application: give --jwt-issuer and --jwt-audience");
   return self;
 }
@@ -54,7 +54,7 @@ std::optional<fetch_failure> key_fetcher::take(https_client::result result) {
   }
   auto& fresh = std::get<signing_keys>(read);
   if (!fresh.key_doubt().empty() && fresh.key_doubt() != published_.keys().key_doubt())
-    engine_.warn(option_ + ": " + fresh.key_doubt());
+    context_.warn(option_ + ": " + fresh.key_doubt());
   published_.replace(std::move(fresh));
   has_keys_ = true;
   return std::nullopt;
@@ -62,13 +62,13 @@ std::optional<fetch_failure> key_fetcher::take(https_client::result result) {
 
 void key_fetcher::conclude(const std::optional<fetch_failure>& failure) {
   if (failure && failure->why != failure_)
-    engine_.warn(option_ + ": " + failure->why + ". The gateway keeps trying, and "
-                 + (!has_keys_ ? "is not ready until it has the keys"
-                    : published_.keys().has_public_keys()
-                        ? "the previous keys stay in use"
-                        : "rejects the provider's tokens, because all keys are withdrawn"));
+    context_.warn(option_ + ": " + failure->why + ". The gateway keeps trying, and "
+                  + (!has_keys_ ? "is not ready until it has the keys"
+                     : published_.keys().has_public_keys()
+                         ? "the previous keys stay in use"
+                         : "rejects the provider's tokens, because all keys are withdrawn"));
   failure_ = failure ? failure->why : "";
-  schedule_.end(!failure, engine_.env.now(),
+  schedule_.end(!failure, context_.env.now(),
                 failure ? failure->retry_after : std::chrono::seconds{});
   arm();
 }
@@ -77,7 +77,7 @@ void key_fetcher::arm() {
   const auto due = schedule_.due();
   if (due == instant::max() || (timer_.pending() && timer_.due() == due)) return;
   timer_.set(due, [this] {
-    schedule_.begin(engine_.env.now());
+    schedule_.begin(context_.env.now());
     published_.begin_fetch();
     client_.get(io_, [this](https_client::result x) { conclude(take(std::move(x))); });
   });

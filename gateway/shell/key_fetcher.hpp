@@ -5,7 +5,7 @@
 
 #include "gateway/auth/key_schedule.hpp"
 #include "gateway/auth/published_keys.hpp"
-#include "gateway/engine/engine.hpp"
+#include "gateway/basics/context.hpp"
 #include "gateway/net/https_client.hpp"
 #include "rollcall/options.hpp"
 
@@ -21,9 +21,9 @@ class key_fetcher {
 public:
   /// Fetches the keys once, and waits for that. If the provider is away, the fetcher starts without
   /// keys. Requires that the gateway's thread has not started. Errors: bad_option.
-  static std::variant<std::unique_ptr<key_fetcher>, problem> start(engine&,
+  static std::variant<std::unique_ptr<key_fetcher>, problem> start(context&,
                                                                    boost::asio::io_context&);
-  key_fetcher(engine&, boost::asio::io_context&, https_client);
+  key_fetcher(context&, boost::asio::io_context&, https_client);
 
   published_keys& published() noexcept { return published_; }
   /// Returns why there are no keys; empty if there are.
@@ -38,7 +38,7 @@ private:
   void on_unknown_key();
   void arm();
 
-  engine& engine_;
+  context& context_;
   boost::asio::io_context& io_;
   https_client client_;
   const std::string option_; ///< the option with its value, for messages

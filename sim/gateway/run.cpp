@@ -1,7 +1,7 @@
 #include "sim/gateway/run.hpp"
 
 #include "gateway/channels/frame.hpp"
-#include "gateway/engine/removal.hpp"
+#include "gateway/engine/engine.hpp"
 #include "gateway/events/backend.hpp"
 #include "gateway/events/backend_queue.hpp"
 #include "gateway/peers/lease_desk.hpp"
@@ -199,16 +199,15 @@ private:
         for (const auto& [id, x] : host->logic().sessions->all())
           if (x->uses(key)) targets.emplace_back(host, id);
       }
-      disconnect_key(
-          at->logic(), key, [this, key, targets](const std::vector<std::string>& silent) {
-            // Events may push a disconnect out of a tiny log.
-            if (stage_.calm && capacity_.relay_log > 1000 && !silent.empty())
-              stage_.fail("G6: a disconnect was not confirmed");
-            for (const auto& [host, id] : targets)
-              if (std::count(silent.begin(), silent.end(), world::name_of(host->node())) == 0
-                  && host->running() && host->logic().sessions->all().contains(id))
-                stage_.fail("G6: " + key + " is still connected after a confirmed disconnect");
-          });
+      at->logic().disconnect_key(key, [this, key, targets](const std::vector<std::string>& silent) {
+        // Events may push a disconnect out of a tiny log.
+        if (stage_.calm && capacity_.relay_log > 1000 && !silent.empty())
+          stage_.fail("G6: a disconnect was not confirmed");
+        for (const auto& [host, id] : targets)
+          if (std::count(silent.begin(), silent.end(), world::name_of(host->node())) == 0
+              && host->running() && host->logic().sessions->all().contains(id))
+            stage_.fail("G6: " + key + " is still connected after a confirmed disconnect");
+      });
     });
   }
 
@@ -225,7 +224,7 @@ private:
           if (x->uses(key) && is_tracked(*x, topic)) targets.emplace_back(host, id);
       }
       const auto joins = joins_of(key);
-      remove_key(at->logic(), topic, key, [=, this](const std::vector<std::string>& silent) {
+      at->logic().remove_key(topic, key, [=, this](const std::vector<std::string>& silent) {
         if (!stage_.calm || !silent.empty() || joins != joins_of(key) || !joins) return;
         for (const auto& [host, id] : targets)
           if (const auto found = host->logic().sessions->all().find(id);

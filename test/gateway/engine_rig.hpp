@@ -3,7 +3,6 @@
 #pragma once
 
 #include "gateway/engine/engine.hpp"
-#include "gateway/engine/removal.hpp"
 #include "gateway/events/backend_queue.hpp"
 #include "gateway/peers/relay.hpp"
 #include "gateway/rooms/rooms.hpp"

@@ -36,10 +36,10 @@ TEST_CASE("leases: a user has a share, and the backend can end the leases that a
   x.create(a, "eve", "one", true);
   CHECK(x.finish(a) == std::vector<unsigned>{429, 201, 201});
 
-  remove_here(*a.logic, "one", "eve");
+  a.logic->remove_here("one", "eve");
   CHECK(a.untracks == 1);
   x.create(a, "eve", "three");
-  disconnect_here(*a.logic, "eve");
+  a.logic->disconnect_here("eve");
   CHECK(x.finish(a) == std::vector<unsigned>{403});
   CHECK(a.untracks == 3);
 }
@@ -64,7 +64,7 @@ TEST_CASE("leases: a lease keeps its user in a handover, and its loss is logged"
     a.logic->say_bye();
     CHECK(!logs_loss(a));
     CHECK(!a.logic->waits_for_peers());
-    disconnect_here(*b.logic, "eve");
+    b.logic->disconnect_here("eve");
     CHECK(b.untracks == 1);
   }
   SECTION("the tracker of the heir is full") {

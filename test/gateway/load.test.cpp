@@ -214,7 +214,7 @@ TEST_CASE("load: updates wait for the tracker in turns, and the newest of a chan
   }
   SECTION("that of a channel or a connection that has ended is dropped") {
     ada.push("room", "phx_leave");
-    disconnect_here(*a.logic, "bob");
+    a.logic->disconnect_here("bob");
     a.answer_one();
     CHECK(a.updates.size() == 1);
     CHECK(a.logic->sessions->updates().try_start());

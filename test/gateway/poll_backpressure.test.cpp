@@ -116,7 +116,7 @@ TEST_CASE("polls: a full queue holds back neither other topics nor a disconnect"
   a.settle();
   CHECK(ada.count("news") == 500);
   REQUIRE(a.logic->count.broadcasts_dropped == 0);
-  queue.after_accepted([&] { disconnect_key(*publisher.logic, "ada", nullptr); });
+  queue.after_accepted([&] { publisher.logic->disconnect_key("ada", nullptr); });
   b.deliver_to(a);
   a.advance(load_control::retry_interval);
   CHECK(ada.closed);

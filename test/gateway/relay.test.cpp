@@ -66,7 +66,7 @@ TEST_CASE("relay: a gateway that is behind slows down the backend of another one
 
   // The disconnect waits only for the events that were published before it.
   const auto before = x.a.logic->count.broadcasts;
-  disconnect_key(*x.a.logic, "ada");
+  x.a.logic->disconnect_key("ada");
   x.a.deliver_to(x.b);
   x.b.recover(backlog);
   CHECK(ada.closed);
@@ -135,7 +135,7 @@ TEST_CASE("relay: a removal closes the channels of one key in one topic, on all 
     for (const auto* topic : {"room", "other"}) ada->join(topic, "ada");
   bob.join("room", "bob");
   std::optional<std::vector<std::string>> unconfirmed;
-  remove_key(*x.a.logic, "room", "ada", [&](const auto& nodes) { unconfirmed = nodes; });
+  x.a.logic->remove_key("room", "ada", [&](const auto& nodes) { unconfirmed = nodes; });
   CHECK(!unconfirmed);
   x.exchange();
   CHECK(unconfirmed == std::vector<std::string>{});
@@ -247,7 +247,7 @@ TEST_CASE("relay: nobody waits for a gateway whose node has restarted without it
   const bool restarted = GENERATE(true, false); // Otherwise two gateways share the node.
   a.list_peers({former, {b.logic->name, "b", true, true, true, {restarted ? 2U : 1U, 0}}});
   bool confirmed = false;
-  disconnect_key(*a.logic, "ada", [&](const auto& silent) { confirmed = silent.empty(); });
+  a.logic->disconnect_key("ada", [&](const auto& silent) { confirmed = silent.empty(); });
   a.deliver_to(b);
   b.deliver_to(a);
   CHECK(confirmed == restarted);
