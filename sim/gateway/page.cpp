@@ -336,6 +336,8 @@ void page::check_event(std::size_t id, const channel& x) const {
 
 void page::check_progress() {
   if (!open_) return;
+  // A WebSocket needs only its own gateway, but a long poll may be forwarded over a broken link.
+  const bool must_progress = stage_.orderly || (!polls_ && !stage_.stalled);
   const auto waited = stage_.now() - heartbeat_at_;
   if (!awaits_heartbeat_ && waited > max_list_lag / 2) {
     awaits_heartbeat_ = true;
@@ -343,10 +345,10 @@ void page::check_progress() {
     channel none;
     none.join_ref = "null";
     push("phoenix", none, "heartbeat", "{}");
-  } else if (stage_.orderly && waited > max_list_lag) {
+  } else if (must_progress && waited > max_list_lag) {
     stage_.fail("G13: the heartbeat of " + key_ + " has got no reply");
   }
-  if (stage_.orderly && connection_->home()->ready())
+  if (must_progress && connection_->home()->ready())
     for (auto& [topic, x] : channels_)
       if (x.state != phase::errored) check_lag(topic, x);
 }

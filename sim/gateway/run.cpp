@@ -64,7 +64,9 @@ public:
       options_.fetch = [this](const std::vector<std::string>& keys, const auto& done) {
         gateway::profiles found;
         for (const auto& key : keys) found[key] = {{"name", key}};
-        stage_.after(stage_.up_to(stage_.fault(.2) ? 3000 : 50), [found, done] { done(found); });
+        const bool hangs = stage_.fault(.2);
+        if (hangs) stage_.stalled = true;
+        stage_.after(stage_.up_to(hangs ? 3000 : 50), [found, done] { done(found); });
       };
   }
   // Sessions must end while their gateways exist, and those while the cluster does.
@@ -332,8 +334,10 @@ private:
       choice == 0 ? host->stop_gracefully() : host->crash();
       stage_.after(length, [this, n] { start(n); });
     } else if (choice == 2) {
+      stage_.stalled = true;
       if (!stage_.nodes.paused(n)) host->suspend(length);
     } else if (choice == 3) {
+      stage_.stalled = true;
       pages_[r.below(pages_.size())].stall(length);
     } else if (choice == 4) {
       host->resync();
@@ -341,8 +345,10 @@ private:
       stage_.say(world::name_of(n), "restarts its shard");
       stage_.nodes.crash_shard(n, 0);
     } else if (choice <= 7) {
+      stage_.stalled = true;
       host->overload(std::min<instant>(length, 6s));
     } else if (choice <= 9) {
+      stage_.stalled = true;
       host->admit_crowd(std::min<instant>(length, 3s));
     } else if (choice == 14) {
       host->fill_tracker(length);

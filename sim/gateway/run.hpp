@@ -20,7 +20,8 @@
 //   G13 at any time, the list of a client that reads is at most `max_list_lag` behind, and its
 //       heartbeats are answered within that time
 //
-// G12 and G13 are checked in the runs without crashes, hangs and partitions.
+// G12 and G13 are checked in the runs without crashes, hangs and partitions. For WebSockets, G13 is
+// also checked during crashes and partitions, until something hangs or is overloaded.
 #pragma once
 
 #include <cstdint>

@@ -82,6 +82,7 @@ struct stage {
   std::size_t kernel_buffer = 0; ///< of each socket
   online_users online;
   bool orderly = true;  ///< in this run nothing crashes or hangs, and no message is lost
+  bool stalled = false; ///< a gateway, a client or the application has hung or been overloaded
   bool flooded = false; ///< the backend publishes more than a slow client can read
   bool faulty = false;  ///< messages are lost, delayed and repeated now
   bool calm = true;     ///< this run has no faults at all
