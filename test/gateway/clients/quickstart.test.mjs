@@ -6,7 +6,7 @@ import { existsSync, mkdtempSync, readFileSync, rmSync, symlinkSync, writeFileSy
 import { tmpdir } from "node:os"
 import { dirname, resolve } from "node:path"
 import { chromium } from "playwright-core"
-import { freePort, until } from "./harness.mjs"
+import { freePort, gateway, member, until } from "./harness.mjs"
 import { manualBlocks } from "./identity.mjs"
 
 const executablePath = ["/usr/bin/chromium", "/usr/bin/chromium-browser"].find(existsSync)
@@ -15,7 +15,7 @@ if (!executablePath) {
   process.exit(0)
 }
 
-test("two tabs of the quickstart list each other", async t => {
+test("two tabs of the quickstart list each other, and a hidden tab reconnects", async t => {
   const folder = mkdtempSync(tmpdir() + "/rollcall-"), ports = { 4000: await freePort(), 8080: await freePort() }
   t.after(() => rmSync(folder, { recursive: true }))
   const [html, script] = manualBlocks("Quickstart", "gateway.md").map(x => x.replace(/4000|8080/g, port => ports[port]))
@@ -27,7 +27,9 @@ test("two tabs of the quickstart list each other", async t => {
     cwd: folder, detached: true, stdio: ["pipe", "ignore", "inherit"],
     env: { ...process.env, PATH: `${dirname(process.env.ROLLCALL)}:${process.env.PATH}` },
   })
-  t.after(() => process.kill(-shell.pid, "SIGKILL"))
+  let stopped = false
+  const stopShell = () => { stopped ||= process.kill(-shell.pid, "SIGKILL") }
+  t.after(stopShell)
   const url = `http://127.0.0.1:${ports[8080]}`
   await until(() => fetch(url).then(x => x.ok, () => false), "the page is served")
 
@@ -42,4 +44,15 @@ test("two tabs of the quickstart list each other", async t => {
   for (const page of [ada, bob]) await shows(page, "Online: <b>Bob, Ada")
   await bob.close()
   await shows(ada, "Online: Ada")
+
+  // Headless Chromium hides no tab, so the page is told what a browser would tell it.
+  await ada.evaluate(`Object.defineProperty(document, "visibilityState", { value: "hidden" })
+    document.dispatchEvent(new Event("visibilitychange", { bubbles: true }))`)
+  stopShell()
+  const http = `127.0.0.1:${ports[4000]}`
+  await until(() => fetch(`http://${http}/health`).then(() => false, () => true), "the gateway is gone")
+  const next = await gateway("--http", http, "--origin", url)
+  t.after(() => next.stop())
+  await member(next, "room:1", "Eve")
+  await shows(ada, "Online: Ada, Eve")
 })
