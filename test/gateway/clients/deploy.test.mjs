@@ -1,11 +1,12 @@
-// The rolling restart of docs/upgrades.md: three gateways behind the manual's nginx.
+// The rolling restart of docs/upgrades.md: three gateways behind the manual's nginx, with TLS and tokens.
 import test from "node:test"
 import assert from "node:assert/strict"
 import { setTimeout as sleep } from "node:timers/promises"
 import { RealtimeClient } from "@supabase/realtime-js"
 import { EventSource } from "eventsource"
 import { Socket } from "phoenix"
-import { Program, WebSocket, freePort, join, keys, until } from "./harness.mjs"
+import { Program, WebSocket, freePort, join, keys, token, until } from "./harness.mjs"
+import { certificate, file, manualBlocks } from "./identity.mjs"
 import { documentedProxy, exitAfterTests, installed } from "./network.mjs"
 import { languages, lastSeenReader } from "./readers.mjs"
 
@@ -17,8 +18,25 @@ if (!installed("nginx")) {
 }
 
 const rounds = 10
+const tls = certificate(), origin = "https://example.org", secret = "0123456789abcdef".repeat(2)
+const signed = claims => token({ exp: Math.floor(Date.now() / 1000) + 3600, ...claims }, { secret })
+const backend = signed({ role: "service_role" }), headers = { authorization: "Bearer " + backend }
+const settings = ["--origin", origin, "--trusted-proxy", "127.0.0.1", "--jwt-secret-file", file(secret),
+  "--config", file(manualBlocks("Rules")[0] + "allow = read, track on realtime:online\n")]
+const api = (at, path, options) => (at.fetch ?? fetch)(`${at.url}/api/${path}`, { headers, ...options })
+
+class PageSocket extends WebSocket {
+  constructor(url, protocols) { super(url, protocols, { ca: tls.cert, origin }) }
+}
+
+function eventSource(t, proxy, topic) {
+  const source = new EventSource(`${proxy.url}/api/changes?topic=${topic}&token=${backend}`, { fetch: proxy.fetch })
+  t.after(() => source.close())
+  return source
+}
+
 const names = (prefix, count) => Array.from({ length: count }, (_, i) => prefix + i)
-const listedAt = async (x, topic) => (await (await fetch(`${x.url}/api/topics/${topic}`)).json()).presences.map(p => p.key).sort()
+const listedAt = async (x, topic) => (await (await api(x, `topics/${topic}`)).json()).presences.map(p => p.key).sort()
 const ready = x => until(async () => (await fetch(x.url + "/ready")).ok, "a gateway is ready")
 
 async function cluster(t) {
@@ -28,7 +46,7 @@ async function cluster(t) {
   // The drain is longer than the default only because the machine may be loaded.
   for (const [i, listen] of seeds.entries())
     all.push(await Program.start(["--name", "web" + i, "--listen", listen, "--http", await address(), "--drain-on-terminate", "30s",
-      ...seeds.flatMap(x => ["--seed", x])]))
+      ...settings, ...seeds.flatMap(x => ["--seed", x])]))
   for (const x of all) await ready(x)
   return all
 }
@@ -37,16 +55,16 @@ async function cluster(t) {
 async function createLeases(where, topic, devices) {
   const leases = await Promise.all(devices.map(async key => {
     const body = JSON.stringify({ key, ttl: "10min" })
-    return (await (await fetch(`${where.url}/api/topics/${topic}/presences`, { method: "POST", body })).json()).lease
+    return (await (await api(where, `topics/${topic}/presences`, { method: "POST", body })).json()).lease
   }))
   return at => Promise.all(leases.map(async lease => {
-    const response = await fetch(`${at.url}/api/leases/${lease}`, { method: "PUT" })
+    const response = await api(at, `leases/${lease}`, { method: "PUT" })
     assert.equal(response.status, 200, await response.text())
   }))
 }
 
 test("ten rolling restarts show nobody as offline, and lose no lease", async t => {
-  const all = await cluster(t), proxy = await documentedProxy(t, "nginx", all), topic = "realtime:online"
+  const all = await cluster(t), proxy = await documentedProxy(t, "nginx", all, tls), topic = "realtime:online"
   const [phoenix, realtime, devices] = ["phoenix", "realtime", "device"].map(x => names(x, 6))
   const everybody = [...phoenix, ...realtime, ...devices], complete = new Set(), wrong = []
   const shows = (viewer, list) => {
@@ -57,23 +75,22 @@ test("ten rolling restarts show nobody as offline, and lose no lease", async t =
 
   // Both libraries reconnect after their default delays.
   for (const key of phoenix) {
-    const socket = new Socket(`ws://${proxy.http}/socket`, { transport: WebSocket })
+    const socket = new Socket(`wss://${proxy.http}/socket`, { transport: PageSocket, authToken: signed({ sub: key }) })
     t.after(() => socket.disconnect())
     socket.connect()
     const { presence } = join(socket, topic, { key })
     presence.onSync(() => shows(key, keys(presence)))
   }
   for (const key of realtime) {
-    const client = new RealtimeClient(`ws://${proxy.http}/socket`, { transport: WebSocket, params: { apikey: "any" } })
+    const client = new RealtimeClient(`wss://${proxy.http}/socket`, { transport: PageSocket, params: { apikey: signed({ sub: key }) } })
     t.after(() => client.disconnect())
     const channel = client.channel("online", { config: { presence: { key } } })
     channel.on("presence", { event: "sync" }, () => shows(key, Object.keys(channel.presenceState())))
       .subscribe(status => status === "SUBSCRIBED" && channel.track({}))
   }
   const renewLeases = await createLeases(proxy, topic, devices)
-  const readers = languages.map(language => lastSeenReader(t, language, proxy.url, topic))
-  const source = new EventSource(`${proxy.url}/api/changes?topic=${topic}`), streamed = new Set()
-  t.after(() => source.close())
+  const readers = languages.map(language => lastSeenReader(t, language, proxy.url, topic, { token: backend, ca: tls.ca }))
+  const source = eventSource(t, proxy, topic), streamed = new Set()
   for (const name of ["present", "join"]) source.addEventListener(name, ({ data }) => streamed.add(JSON.parse(data).key))
   const allCaughtUp = () => until(() => complete.size === phoenix.length + realtime.length && streamed.size === everybody.length
     && readers.every(x => x.rows.length >= everybody.length), "all see everybody")
@@ -98,6 +115,21 @@ test("ten rolling restarts show nobody as offline, and lose no lease", async t =
   for (const { rows } of readers) assert.deepEqual(rows.filter(([, lastSeen]) => lastSeen !== null), [])
 })
 
+test("an EventSource behind nginx survives while all gateways are down", async t => {
+  const all = await cluster(t), proxy = await documentedProxy(t, "nginx", all, tls), source = eventSource(t, proxy, "online")
+  let states = 0, errors = 0
+  source.addEventListener("synced", () => ++states)
+  await until(() => states > 0, "the state")
+  await Promise.all(all.map(x => x.kill("SIGTERM")))
+  source.onerror = () => ++errors
+  await until(() => errors >= 2 || source.readyState === EventSource.CLOSED, "an attempt without a gateway")
+  assert.notEqual(source.readyState, EventSource.CLOSED)
+  assert.equal((await api(proxy, "changes?topic=online")).status, 502, "other clients get the status")
+  states = 0
+  await Promise.all(all.map(async (x, i) => { all[i] = await Program.start(x.args) }))
+  await until(() => states > 0, "the state of a new gateway")
+})
+
 test("no lease is lost when two of three gateways stop together", async t => {
   const all = await cluster(t), devices = names("device", 30).sort()
   const renewLeases = await createLeases(all[0], "devices", devices)
@@ -114,7 +146,7 @@ test("a gateway that has crashed and is back confirms removals", async t => {
   const all = await cluster(t)
   await all[1].kill()
   await ready(all[1] = await Program.start(all[1].args))
-  const response = await fetch(all[0].url + "/api/connections/ada", { method: "DELETE" })
+  const response = await api(all[0], "connections/ada", { method: "DELETE" })
   assert.ok(response.ok)
   assert.deepEqual((await response.json()).unconfirmed ?? [], [])
 })

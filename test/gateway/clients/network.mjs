@@ -1,6 +1,8 @@
 // Several gateways, and what lies between them and their clients.
 import { createServer, request as ask } from "node:http"
 import { connect as dial, createServer as listen } from "node:net"
+import { request as askSecurely } from "node:https"
+import { Readable } from "node:stream"
 import { once } from "node:events"
 import { spawn, spawnSync } from "node:child_process"
 import { mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs"
@@ -90,15 +92,22 @@ export async function way(t) {
 
 export const installed = name => [`/usr/sbin/${name}`, `/usr/local/sbin/${name}`, name].find(x => spawnSync(x, ["-v"]).status === 0)
 
-// Runs a proxy with the configuration that docs/behind-a-proxy.md shows, but without TLS and with
-// these gateways. Returns the address of the gateways behind it.
-export async function documentedProxy(t, name, gateways) {
+// Returns a `fetch` that trusts this certificate. That of Node.js has no such option.
+const fetchTrusting = ca => (url, { method, headers, body, signal } = {}) => new Promise((resolve, reject) => {
+  askSecurely(url, { method, headers, signal, ca, agent: false },
+    x => resolve(new Response(Readable.toWeb(x), { status: x.statusCode, headers: x.headers }))).on("error", reject).end(body)
+})
+
+// Runs a proxy with the configuration that docs/behind-a-proxy.md shows, with these gateways. It uses
+// TLS only if nginx gets a certificate, `tls`. Returns the address of the gateways behind it.
+export async function documentedProxy(t, name, gateways, tls) {
   const port = await freePort(), folder = mkdtempSync(tmpdir() + "/rollcall-"), file = folder + "/settings"
   const page = readFileSync(process.env.ROLLCALL_DOCS + "/behind-a-proxy.md", "utf8")
   const shown = page.match(new RegExp("```" + name + "\n([^]*?)```"))[1]
     .replace(/^.*127\.0\.0\.1:4010.*\n/m, "")
     .replace(/^.*127\.0\.0\.1:4000.*\n/m, line => gateways.map((x, i) => line.replace("127.0.0.1:4000", x.http).replace("web1", "web" + i)).join(""))
-    .replace(/^ *ssl_certificate.*\n/gm, "").replace("listen 443 ssl", `listen 127.0.0.1:${port}`).replace(/bind :443.*/, `bind 127.0.0.1:${port}`)
+    .replace(/^( *ssl_certificate(_key)?) .*\n/gm, (_, directive, isKey) => tls ? `${directive} ${isKey ? tls.keyFile : tls.ca};\n` : "")
+    .replace("listen 443 ssl", `listen 127.0.0.1:${port}${tls ? " ssl" : ""}`).replace(/bind :443.*/, `bind 127.0.0.1:${port}`)
   const places = ["client_body", "proxy", "fastcgi", "uwsgi", "scgi"].map(x => `${x}_temp_path ${folder}/${x};`).join("\n")
   mkdirSync(folder + "/logs")
   writeFileSync(file, name === "haproxy" ? "global\n  maxconn 256\n" + shown : `daemon off; master_process off; pid ${folder}/pid; error_log stderr crit;
@@ -110,11 +119,12 @@ export async function documentedProxy(t, name, gateways) {
   const exit = once(child, "exit")
   t.after(async () => { child.kill("SIGKILL"); await exit; rmSync(folder, { recursive: true }) })
   const where = `127.0.0.1:${port}${name === "nginx" ? "/presence" : ""}`
+  const url = (tls ? "https://" : "http://") + where, request = tls ? fetchTrusting(tls.cert) : fetch
   await until(async () => {
     if (child.exitCode !== null) throw new Error(`${name} ended: ${log}`)
-    return await fetch(`http://${where}/ready`).then(x => x.status === 200, () => false)
+    return await request(url + "/ready").then(x => x.status === 200, () => false)
   }, `${name} responds`)
-  return { http: where, url: "http://" + where, log: () => log }
+  return { http: where, url, fetch: request, log: () => log }
 }
 
 // Ends the process soon after its last test, with the result of the tests. The timers of clients can
