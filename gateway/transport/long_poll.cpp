@@ -154,7 +154,15 @@ public:
     if (poll == polls_) answer();
   }
 
+  /// Returns true if this may be the session's own join, whose diff can arrive after the client has
+  /// dropped its poll. If it is a successor after all, the session ends after `abandoned_time`.
+  bool may_own(const presence& joined) const {
+    return context_.env.now() < posted_at_ + abandoned_time
+           && joined.who.replica.name == context_.env.presences().node_name();
+  }
+
   int post(std::string_view body) {
+    posted_at_ = context_.env.now();
     while (!body.empty() && !closed_) {
       if (replies_wait(owner_.slow_.allowance(), queue_.waiting())) return 429;
       auto end = body.find('\n');
@@ -252,7 +260,7 @@ private:
   std::string via_;                       // the node of the last one; empty: this one
   std::vector<long_polls::place> places_; // of its presences, while it is abandoned
   bool answering_ = false, closed_ = false;
-  instant closed_at_{};
+  instant closed_at_{}, posted_at_{};
   bool says_farewell_ = false; // it was closed with messages that the client must handle
 };
 
@@ -335,7 +343,8 @@ void long_polls::joined(const diff& changes) {
       if (x.prev_ref) continue; // an update
       const auto [first, last] = abandoned_.equal_range({one.topic, x.key});
       for (auto i = first; i != last; ++i)
-        if (auto old = i->second.lock()) replaced.push_back(std::move(old));
+        if (auto old = i->second.lock(); old && !old->may_own(x))
+          replaced.push_back(std::move(old));
     }
   for (const auto& x : replaced) x->end(stopped_polling, session_table::overlap);
 }
