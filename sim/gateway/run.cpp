@@ -1,7 +1,7 @@
 #include "sim/gateway/run.hpp"
 
 #include "gateway/channels/frame.hpp"
-#include "gateway/engine/removal.hpp"
+#include "gateway/engine/engine.hpp"
 #include "gateway/events/backend.hpp"
 #include "gateway/events/backend_queue.hpp"
 #include "gateway/peers/lease_desk.hpp"
@@ -64,7 +64,9 @@ public:
       options_.fetch = [this](const std::vector<std::string>& keys, const auto& done) {
         gateway::profiles found;
         for (const auto& key : keys) found[key] = {{"name", key}};
-        stage_.after(stage_.up_to(stage_.fault(.2) ? 3000 : 50), [found, done] { done(found); });
+        const bool hangs = stage_.fault(.2);
+        if (hangs) stage_.stalled = true;
+        stage_.after(stage_.up_to(hangs ? 3000 : 50), [found, done] { done(found); });
       };
   }
   // Sessions must end while their gateways exist, and those while the cluster does.
@@ -199,16 +201,15 @@ private:
         for (const auto& [id, x] : host->logic().sessions->all())
           if (x->uses(key)) targets.emplace_back(host, id);
       }
-      disconnect_key(
-          at->logic(), key, [this, key, targets](const std::vector<std::string>& silent) {
-            // Events may push a disconnect out of a tiny log.
-            if (stage_.calm && capacity_.relay_log > 1000 && !silent.empty())
-              stage_.fail("G6: a disconnect was not confirmed");
-            for (const auto& [host, id] : targets)
-              if (std::count(silent.begin(), silent.end(), world::name_of(host->node())) == 0
-                  && host->running() && host->logic().sessions->all().contains(id))
-                stage_.fail("G6: " + key + " is still connected after a confirmed disconnect");
-          });
+      at->logic().disconnect_key(key, [this, key, targets](const std::vector<std::string>& silent) {
+        // Events may push a disconnect out of a tiny log.
+        if (stage_.calm && capacity_.relay_log > 1000 && !silent.empty())
+          stage_.fail("G6: a disconnect was not confirmed");
+        for (const auto& [host, id] : targets)
+          if (std::count(silent.begin(), silent.end(), world::name_of(host->node())) == 0
+              && host->running() && host->logic().sessions->all().contains(id))
+            stage_.fail("G6: " + key + " is still connected after a confirmed disconnect");
+      });
     });
   }
 
@@ -225,7 +226,7 @@ private:
           if (x->uses(key) && is_tracked(*x, topic)) targets.emplace_back(host, id);
       }
       const auto joins = joins_of(key);
-      remove_key(at->logic(), topic, key, [=, this](const std::vector<std::string>& silent) {
+      at->logic().remove_key(topic, key, [=, this](const std::vector<std::string>& silent) {
         if (!stage_.calm || !silent.empty() || joins != joins_of(key) || !joins) return;
         for (const auto& [host, id] : targets)
           if (const auto found = host->logic().sessions->all().find(id);
@@ -333,8 +334,10 @@ private:
       choice == 0 ? host->stop_gracefully() : host->crash();
       stage_.after(length, [this, n] { start(n); });
     } else if (choice == 2) {
+      stage_.stalled = true;
       if (!stage_.nodes.paused(n)) host->suspend(length);
     } else if (choice == 3) {
+      stage_.stalled = true;
       pages_[r.below(pages_.size())].stall(length);
     } else if (choice == 4) {
       host->resync();
@@ -342,8 +345,10 @@ private:
       stage_.say(world::name_of(n), "restarts its shard");
       stage_.nodes.crash_shard(n, 0);
     } else if (choice <= 7) {
+      stage_.stalled = true;
       host->overload(std::min<instant>(length, 6s));
     } else if (choice <= 9) {
+      stage_.stalled = true;
       host->admit_crowd(std::min<instant>(length, 3s));
     } else if (choice == 14) {
       host->fill_tracker(length);
