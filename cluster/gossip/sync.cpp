@@ -174,7 +174,8 @@ void gossip::impl::sync_by_pull(peer& p) {
 void gossip::impl::hear_sync_by_pull(peer& p, const frame& f, const crdt::clock_value* ours) {
   auto& sync = p.sync;
   if (ours != nullptr && *ours >= sync.doubtful) sync.doubtful = 0;
-  if (f.kind == frame_kind::state) {
+  // Until the peer has named us, it may be responding to our previous incarnation.
+  if (f.kind == frame_kind::state && sync.support == sync_support::by_pull) {
     if (sync.open_pulls != 0) --sync.open_pulls;
     sync.answered_at = now;
   }
