@@ -639,9 +639,10 @@ void gate::core::run(const std::shared_ptr<core>& self) {
   self->guests.clear();
   self->successors.clear();
   self->look_after_young(steady::now());
-  const auto end = steady::now() + shutdown_grace;
-  while (!self->connections.empty() && steady::now() < end) {
-    std::this_thread::sleep_for(milliseconds{20});
+  // This counts intervals, so that a pause of the process does not use up the grace.
+  constexpr milliseconds interval{20};
+  for (auto left = shutdown_grace / interval; left > 0 && !self->connections.empty(); --left) {
+    std::this_thread::sleep_for(interval);
     self->look_after_young(steady::now());
   }
   self->connections.cut_if([](const connection_state&) { return true; });
