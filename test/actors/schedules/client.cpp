@@ -151,10 +151,15 @@ subscription_record& client::subscription_with(std::uint64_t id) {
 }
 
 void client::track_and_dispatch(const std::string& topic, const std::string& lease_key) {
+  const auto succeeds = [](const caf::error& result) {
+    require(!result, "a healthy tracker serves each request: " + render(result));
+  };
   send_request(this, lobby.actor, track_lease_msg{topic, lease_key, {}, 3'600'000}, caf::infinite)
-      .then([=, this](const lease_reply&) {
-        ask(route::actor, dispatch_msg{"inbox", caf::make_message(topic, lease_key)}, nullptr);
-      });
+      .then(
+          [=, this](const lease_reply&) {
+            ask(route::actor, dispatch_msg{"inbox", caf::make_message(topic, lease_key)}, succeeds);
+          },
+          succeeds);
 }
 
 } // namespace schedules

@@ -197,6 +197,13 @@ void site::subscribe_callbacks() {
     callback_subscriptions.push_back(record);
 }
 
+void site::note_link_events() const {
+  const auto observer = find_node(node)->observe([name = name](const cluster_event& event) {
+    note(fmt::format("  {}: {} {} {}", name, to_string(event.kind), event.node, event.text));
+  });
+  require(static_cast<bool>(observer), "a healthy node accepts an observer");
+}
+
 void site::claim_name_elsewhere() const {
   config cfg;
   caf::actor_system other{with_two_workers(cfg)};

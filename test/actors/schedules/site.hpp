@@ -26,6 +26,7 @@ public:
   void kill_shard(std::size_t number);
   void replace_client(std::size_t number);
   void subscribe_callbacks();
+  void note_link_events() const;
   /// Runs a second node of this name in another actor system, until it is down.
   void claim_name_elsewhere() const;
 

@@ -40,6 +40,7 @@ void world::run() {
     else
       settle();
   }
+  for (const auto& here : sites_) here->note_link_events();
   settle();
   check_dispatch_order();
   check_sync();
