@@ -258,7 +258,7 @@ void merger::apply(remote_slice& s, changes& out) {
       continue;
     }
     if (s.shown && showing_.may_take_over(s, *b) && !updates_known(s, *b))
-      showing_.take_over(s, b->topic, b->key, out);
+      showing_.take_over(s, *b, out);
     const auto h = table_.insert_later(s.no, *b, s.shown);
     s.living.insert(b->dot, h);
     s.counted_in(*b);

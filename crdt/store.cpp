@@ -119,7 +119,7 @@ errc store::track(const birth& x, changes& out) {
   if (p.own.leaving && p.table->find(p.own.no, x) != 0) return errc::already_tracked;
   if (p.limit_reached(x, 1, record::cost(x.key.size(), x.meta.size())) != limit::none)
     return p.table->find(p.own.no, x) != 0 ? errc::already_tracked : errc::limit_reached;
-  if (p.showing.may_take_over(p.own, x)) p.showing.take_over(p.own, x.topic, x.key, out);
+  if (p.showing.may_take_over(p.own, x)) p.showing.take_over(p.own, x, out);
   const auto b = p.numbered(x);
   const auto h = p.table->insert(p.own.no, b, true);
   if (h == 0) return errc::already_tracked;

@@ -27,12 +27,25 @@ bool view::may_take_over(const slice& of, const birth& b) const {
   return any_leaving() && table_.find(of.no, b) == 0;
 }
 
-void view::take_over(const slice& joined, std::string_view topic, std::string_view key,
-                     changes& out) {
+bool view::take_over_same_ref(const birth& b, changes& out) {
+  if (!b.ref) return false;
+  for (auto* s : leaving_) {
+    const auto former = table_.find_among(true, s->no, b);
+    if (former == 0 || table_.view(former).ref() != *b.ref) continue;
+    table_.take(former);
+    s->has_taken = true;
+    out.push_back({former, false, leave_reason::moved});
+    return true;
+  }
+  return false;
+}
+
+void view::take_over(const slice& joined, const birth& b, changes& out) {
+  if (take_over_same_ref(b, out)) return;
   const auto below = [](const slice* s, slice_no n) { return s->no < n; };
   for (auto i = leaving_.begin(); i != leaving_.end();) {
     // The presences of a key are in order of slice, so slices without it are skipped.
-    const auto h = table_.first_shown((*i)->no, topic, key);
+    const auto h = table_.first_shown((*i)->no, b.topic, b.key);
     if (h == 0) return;
     const auto whose = table_.slice_of(h);
     i = std::lower_bound(i, leaving_.end(), whose, below);

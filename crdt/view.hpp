@@ -30,6 +30,8 @@ using changes = std::vector<change>;
 //     together, as a leave (`moved`) and a join. So the key is at no moment absent;
 //   - one join takes over one presence. An update takes over none, nor does a
 //     presence that joined before the slice began to leave;
+//   - a presence that is restored with its ref takes over its former self, so that the ref is not
+//     shown twice. It looks in each leaving slice;
 //   - an update of a presence that was taken over is not shown either.
 // If the slice stays after all, the presences that were taken over are shown again. When its lease
 // ends, its remaining presences leave.
@@ -54,9 +56,11 @@ public:
   bool may_take_over(const slice& of, const birth&) const;
   /// Hides the presence that a join of that slice takes over, if there is one, and reports its
   /// leave.
-  void take_over(const slice& joined, std::string_view topic, std::string_view key, changes& out);
+  void take_over(const slice& joined, const birth&, changes& out);
 
 private:
+  bool take_over_same_ref(const birth&, changes& out);
+
   presence_table& table_;
   std::vector<slice*> leaving_; ///< by number in the table
 };
