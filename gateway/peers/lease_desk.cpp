@@ -435,9 +435,11 @@ bool lease_desk::pass_on(const std::string& name, handover way) {
   for (const auto& gateway : way.visited) out.value(gateway);
   out.close(']').close('}');
   // Rendezvous hashing spreads the leases. Two gateways that pass on the same lease, because an
-  // acknowledgment was lost, choose the same heir.
-  way.heir = std::ranges::max(
-      heirs, {}, [&](const std::string& heir) { return std::hash<std::string>{}(heir + name); });
+  // acknowledgment was lost, choose the same heir. A repeat keeps its heir, which may have the
+  // lease already.
+  if (std::ranges::find(heirs, way.heir) == heirs.end())
+    way.heir = std::ranges::max(
+        heirs, {}, [&](const std::string& heir) { return std::hash<std::string>{}(heir + name); });
   if (!relay::fits(way.heir, out.text(), context_.env.peers().max_bytes())) return false;
   way.entry = others_.send_lease(way.heir, out.text());
   x.local.reset();
@@ -482,12 +484,14 @@ void lease_desk::adopt(std::string_view description) {
   const auto name = peer_fields::text(in["lease"]);
   auto data = to_meta(in["meta"]);
   if (!std::holds_alternative<meta>(data)) return;
-  if (const auto known = records_.find(name); known != records_.end() && !known->second.passed_on)
-    return; // It was sent twice.
   handover way;
-  if (const auto returned = handovers_.extract(name)) way.untrack = returned.mapped().untrack;
   if (const auto* all = in["visited"].if_array())
     for (const auto& gateway : *all) way.visited.insert(peer_fields::text(gateway));
+  if (const auto known = records_.find(name); known != records_.end()) {
+    const bool same_route = !way.visited.empty() && way.visited == known->second.came_through;
+    if (!known->second.passed_on || same_route) return; // It was sent twice.
+  }
+  if (const auto returned = handovers_.extract(name)) way.untrack = returned.mapped().untrack;
   forget(name);
   const auto time_left = in.duration("left");
   auto& x = remember(name, time_left);
@@ -496,6 +500,7 @@ void lease_desk::adopt(std::string_view description) {
   x.meta = std::get<meta>(std::move(data));
   x.ttl = in.duration("ttl");
   x.adopted = true;
+  x.came_through = way.visited;
   x.of_user = in["user"] == true;
   if (x.of_user) user_leases_.emplace(x.key, name);
   if (!context_.stopping)

@@ -64,7 +64,8 @@ private:
     millis ttl{0};
     bool adopted = false; ///< the tracker knows only the rest of its ttl
     bool passed_on = false;
-    bool of_user = false; ///< the user whose key it has made it, and not the backend
+    bool of_user = false;               ///< the user whose key it has made it, and not the backend
+    std::set<std::string> came_through; ///< tells a repeated handover from a later one
     timer expiry;
   };
   /// A lease on its way to another gateway.

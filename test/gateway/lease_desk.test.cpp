@@ -84,4 +84,26 @@ TEST_CASE("leases: a lease keeps its user in a handover, and its loss is logged"
   }
 }
 
+TEST_CASE("leases: a handover that events push out of the log makes no second lease") {
+  load_limits capacity;
+  capacity.relay_log = 200;
+  host a{'a', capacity}, b{'b'}, c{GENERATE('c', 'd', 'e', 'f', '0', '1')};
+  a.meet(b);
+  b.meet(c);
+  lease_clients x;
+  x.create(a, "eve", "room");
+  x.finish(a);
+  a.logic->retire(true);
+  a.deliver_to(b);
+  b.answer_one(GENERATE(errc::none, errc::limit_reached));
+  for (const auto& event : news("room", 3)) a.logic->events->send(event);
+  a.meet(c);
+  a.advance(100ms);
+  REQUIRE(a.logic->leases->is_handing_over());
+  for (const auto& message : a.sent) c.logic->on_message(message);
+  a.deliver_to(b);
+  CHECK(b.unanswered.empty());
+  CHECK(c.unanswered.empty());
+}
+
 } // namespace rig
