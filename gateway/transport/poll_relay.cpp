@@ -95,10 +95,10 @@ bool poll_relay::lost(const question& x, instant now) const {
   const auto there = find(x.gateway);
   // A gateway that has just started does not know the others yet. It must not wait for long, since
   // the session may be one of its own predecessor, whose drain is running out.
-  if (!there)
-    return !x.node.empty()
-           || now - context_.started
-                  >= (context_.env.peers().all().empty() ? patience : link_patience);
+  if (!there) {
+    const bool knows_cluster = context_.caught_up || !context_.env.peers().all().empty();
+    return !x.node.empty() || now - context_.started >= (knows_cluster ? link_patience : patience);
+  }
   const auto cut = unlinked_.find(there->node);
   return cut != unlinked_.end() && (!there->repeats || now - cut->second >= link_patience);
 }
