@@ -21,6 +21,7 @@ using namespace std::chrono_literals;
 namespace {
 
 const std::string device_key = "device";
+constexpr std::size_t tiny_inbox = 200;
 
 /// How much goes wrong in a run.
 enum class severity : std::uint8_t { calm, restarts, faults };
@@ -57,7 +58,7 @@ public:
     capacity_.negligible_usage = capacity_.forced_service = capacity_.backend_per_turn = 100;
     capacity_.backend_unacknowledged = r.pick<std::size_t>({100, 1'000'000});
     // A real inbox holds all that a healthy sender has in flight.
-    if (level_ == severity::faults && r.chance(.5)) capacity_.relay_inbox = 200;
+    if (level_ == severity::faults && r.chance(.5)) capacity_.relay_inbox = tiny_inbox;
     capacity_.updates_in_flight = r.pick<std::size_t>({1, 256});
     if (level_ == severity::faults && r.chance(.2)) capacity_.tracker_operations = 4;
     if (r.chance(.2))
@@ -113,10 +114,19 @@ public:
     watch_until_ = stage_.now() + drain_time + max_list_lag;
     // Long enough for a poll to time out, and then for the session that it has left behind.
     nodes.run_until(stage_.now() + (stage_.calm ? 18s : 50s));
+    // A tiny inbox takes a few events from each resend, so a flood may still be on its way.
+    for (const auto limit = stage_.now() + 1min; is_relaying() && stage_.now() < limit;)
+      nodes.run_until(stage_.now() + 10s);
     check_at_rest();
   }
 
 private:
+  bool is_relaying() const {
+    return capacity_.relay_inbox == tiny_inbox
+           && std::ranges::any_of(stage_.hosts,
+                                  [](const auto& x) { return x && x->logic().waits_for_peers(); });
+  }
+
   void start(int n) {
     auto& slot = stage_.hosts[static_cast<std::size_t>(n)];
     if (slot) return stage_.after(50ms, [this, n] { start(n); }); // it is still stopping

@@ -25,12 +25,26 @@ set_tests_properties(gateway_exit PROPERTIES LABELS gateway TIMEOUT 300)
 # The simulation of gateways (sim/gateway), and the comparison of its clients with the real packages.
 if(TARGET rollcall_gateway_sim)
   add_test(NAME gateway_sim COMMAND rollcall_sim gateway --seeds 1000)
-  # In this run a client drops its long poll before the diff of its own join arrives.
-  add_test(NAME gateway_sim_own_join COMMAND rollcall_sim gateway --from 6388 --seeds 1)
+  function(rollcall_gateway_seed name seed)
+    add_test(NAME gateway_sim_${name} COMMAND rollcall_sim gateway --from ${seed} --seeds 1)
+    set_tests_properties(gateway_sim_${name} PROPERTIES LABELS gateway TIMEOUT 600)
+  endfunction()
+  # A client drops its long poll before the diff of its own join arrives.
+  rollcall_gateway_seed(own_join 6388)
+  # The backend removes a slow client for which many events wait.
+  rollcall_gateway_seed(slow_removal 9023)
+  # The only gateway restarts, and gets a poll for a session of its predecessor.
+  rollcall_gateway_seed(sole_restart 38704)
+  # A handover is repeated while another gateway starts.
+  rollcall_gateway_seed(repeated_handover 44178)
+  # A shard restarts while a crashed node's presence with the same key is still shown.
+  rollcall_gateway_seed(restored_ref 50254)
+  # A flood takes more than 50 s to pass a tiny inbox.
+  rollcall_gateway_seed(tiny_inbox 75474)
   add_test(NAME gateway_sim_canaries COMMAND rollcall_sim gateway --canaries --seeds 2000)
   add_test(NAME gateway_model
            COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/clients/run $<TARGET_FILE:rollcall_sim>
                    ${CMAKE_CURRENT_BINARY_DIR}/clients model.test.mjs)
-  set_tests_properties(gateway_sim gateway_sim_own_join gateway_sim_canaries gateway_model PROPERTIES LABELS gateway
+  set_tests_properties(gateway_sim gateway_sim_canaries gateway_model PROPERTIES LABELS gateway
                        TIMEOUT 600 SKIP_REGULAR_EXPRESSION "SKIPPED: no Node.js")
 endif()
