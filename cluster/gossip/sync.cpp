@@ -120,10 +120,12 @@ void gossip::impl::collect_syncs() {
 /// `ours` is the prefix of the sender's copy of our slice, if the frame has it.
 void gossip::impl::hear_sync(peer& p, const frame& f, const crdt::clock_value* ours) {
   auto& sync = p.sync;
-  if (f.answers_syncs)
+  if (f.answers_syncs) {
     sync.support = sync_support::native;
-  else if (ours != nullptr && sync.support == sync_support::unknown)
+  } else if (ours != nullptr && sync.support == sync_support::unknown) {
     sync.support = sync_support::by_pull;
+    sync.answered_at = now; // Pulls that its previous incarnation took with it expire from now on.
+  }
   if (sync.support != sync_support::native) return hear_sync_by_pull(p, f, ours);
 
   if (f.sync_request && (!sync.owed || sync.owed->number < f.sync_request->number))
