@@ -67,7 +67,8 @@ std::string explain_grant(const gateway_options& options, const grant& rights,
     text += "allow = " + options.allow[i] + "\n";
     for (const auto& x : effect.topics)
       text += describe_entry(rights, effect.rights, x.name, x.is_prefix);
-    if (effect.topics.empty()) text += "  nothing: " + effect.why_not + "\n";
+    if (!effect.why_not.empty())
+      text += (effect.topics.empty() ? "  nothing: " : "  nothing else: ") + effect.why_not + "\n";
   }
   if (!decide(rights, {.what = access_to::read_totals})) text += "It has no permissions.\n";
   if (!options.meta_claims.empty())

@@ -257,7 +257,8 @@ bool lacks_subject(const access_rule& rule, const grant& rights) {
   return !rule.for_guests && rule.conditions.empty() && !rights.subject;
 }
 
-std::string why_nothing(const access_rule& rule, const grant& rights, claim_scope& claims) {
+/// Returns the claim that keeps the rule, or some of its topics, from applying; empty if none does.
+std::string why_limited(const access_rule& rule, const grant& rights, claim_scope& claims) {
   if (lacks_subject(rule, rights)) return "a rule without a condition needs the claim sub";
   const auto describe = [&](const std::string& claim) {
     if (const auto value = claims.find(claim))
@@ -269,7 +270,7 @@ std::string why_nothing(const access_rule& rule, const grant& rights, claim_scop
   for (const auto& pattern : rule.patterns)
     for (const auto& claim : pattern.claims)
       if (claims.values(claim).empty()) return describe(claim);
-  return "no value of the claims both meets all conditions and makes a valid topic";
+  return {};
 }
 
 /// Returns the pattern once for each combination of its claims' values; nothing if there are more
@@ -416,7 +417,9 @@ std::string access_rules::apply(grant& rights, std::vector<rule_effect>* effects
     if (effects == nullptr) continue;
     auto& effect = effects->emplace_back(rule_effect{rule.rights});
     for (const auto& x : std::span{topics.all}.subspan(before)) effect.topics.push_back(x.topic);
-    if (effect.topics.empty()) effect.why_not = why_nothing(rule, rights, claims);
+    effect.why_not = why_limited(rule, rights, claims);
+    if (effect.topics.empty() && effect.why_not.empty())
+      effect.why_not = "no value of the claims both meets all conditions and makes a valid topic";
   }
   add_topics(rights, std::move(topics.all));
   return {};

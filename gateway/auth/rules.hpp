@@ -57,7 +57,7 @@ struct rule_effect {
   };
   unsigned rights = 0;
   std::vector<topic> topics{};
-  std::string why_not{}; ///< if there are no topics
+  std::string why_not{}; ///< if some or all topics are missing
 };
 
 class access_rules {
