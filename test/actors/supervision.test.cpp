@@ -2,6 +2,7 @@
 #include "actors/handles/access.hpp"
 #include "actors/lifecycle/node_state.hpp"
 #include "test/actors/fixture.hpp"
+#include "test/open_descriptors.hpp"
 
 #include <caf/io/middleman.hpp>
 
@@ -17,6 +18,7 @@ using rollcall::extended;
 using rollcall::node_impl;
 using rollcall::tracker_impl;
 using rollcall::tracker_options;
+using rollcall::test::count_open_descriptors;
 
 /// Kills the actor, and calls `respawn` inside its monitor.
 template <class Handle>
@@ -114,16 +116,13 @@ TEST_CASE("an actor system may end while its node and tracker are still starting
 }
 
 TEST_CASE("a node that starts and stops while the network thread is busy leaks no descriptor") {
-  const auto open_descriptors = [] {
-    return std::distance(std::filesystem::directory_iterator{"/dev/fd"}, {});
-  };
   test_system system;
-  const auto before = open_descriptors();
+  const auto before = count_open_descriptors();
   std::promise<void> stopped;
   system.get().middleman().backend().post([done = stopped.get_future().share()] { done.wait(); });
   REQUIRE(rollcall::start_cluster(system.get(), {.node_name = "a"})->stop());
   stopped.set_value();
-  CHECK(eventually([&] { return open_descriptors() <= before; }));
+  CHECK(eventually([&] { return count_open_descriptors() <= before; }));
 }
 
 TEST_CASE("an actor learns of readiness and of its node's events by messages") {

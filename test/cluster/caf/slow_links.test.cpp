@@ -2,14 +2,14 @@
 #include "test/catch.hpp"
 #include "test/cluster/caf/certs.hpp"
 #include "test/cluster/caf/node.hpp"
+#include "test/open_descriptors.hpp"
 #include "test/process/relay.hpp"
-
-#include <fcntl.h>
 
 using namespace rollcall;
 using namespace rollcall::cluster;
 using namespace rollcall::cluster::test;
 using namespace std::chrono_literals;
+using rollcall::test::count_open_descriptors;
 
 namespace {
 
@@ -17,13 +17,6 @@ template <class Condition>
 bool holds_within_a_minute(Condition condition) {
   for (int i = 0; i < 3000 && !condition(); ++i) std::this_thread::sleep_for(20ms);
   return condition();
-}
-
-std::size_t count_open_descriptors() {
-  std::size_t open = 0;
-  for (int fd = 0; fd < 4096; ++fd)
-    if (::fcntl(fd, F_GETFD) != -1) ++open;
-  return open;
 }
 
 } // namespace
