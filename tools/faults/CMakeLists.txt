@@ -9,7 +9,7 @@ target_link_libraries(rollcall_faults_lib PUBLIC rollcall_mesh fmt::fmt)
 rollcall_target(rollcall_faults_lib)
 rollcall_together(rollcall_faults_lib)
 
-add_executable(rollcall_faults main.cpp arguments.cpp campaign.cpp certificates.cpp cluster.cpp
+add_executable(rollcall_faults main.cpp arguments.cpp campaign.cpp cluster.cpp
                                cluster_faults.cpp cluster_going.cpp cluster_start.cpp member.cpp namespaces.cpp proxy.cpp socket_owner.cpp
                                detection.cpp recording.cpp)
 target_link_libraries(rollcall_faults PRIVATE rollcall_faults_lib rollcall_tool OpenSSL::Crypto

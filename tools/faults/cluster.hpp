@@ -25,7 +25,7 @@ struct cluster_settings {
   int topics = 3;
   double rate = 100; ///< operations per second, for all nodes together
   bool with_namespaces = false;
-  std::string tls_dir;      ///< certificates of `make_certificates`; empty: plain TCP
+  std::string tls_dir;      ///< the nodes' certificates; empty: plain TCP
   std::string faketime;     ///< path of the library; empty: no clock faults
   std::string program;      ///< path of `rollcall`
   std::string next_program; ///< path of a later version, which the last nodes run
@@ -198,9 +198,5 @@ private:
 
 /// Returns true if these two nodes may hold each other down because of that fault.
 bool disturbs(const fault&, int a, int b);
-
-/// Writes certificates of a private CA for that number of nodes. Returns an error text; empty
-/// on success.
-std::string make_certificates(const std::string& dir, int nodes);
 
 } // namespace rollcall::faults

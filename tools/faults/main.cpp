@@ -1,6 +1,7 @@
 // rollcall_faults: see --help.
 #include "tools/faults/arguments.hpp"
 #include "tools/faults/campaign.hpp"
+#include "tools/faults/certificates.hpp"
 #include "tools/faults/detection.hpp"
 #include "tools/faults/recording.hpp"
 
@@ -16,6 +17,7 @@ namespace {
 
 using namespace rollcall::faults;
 namespace fs = std::filesystem;
+namespace pki = rollcall::pki;
 
 /// Returns the path of libfaketime; empty if it is not installed.
 std::string find_faketime() {
@@ -134,8 +136,12 @@ int fault_run(const arguments& a) {
   s.periods = a.periods;
   if (a.stalls == 0) s.faketime = find_faketime();
   if (a.tls) {
-    if (auto wrong = make_certificates(dir.path, a.nodes); !wrong.empty()) {
-      fmt::print(stderr, "rollcall_faults: {}\n", wrong);
+    try {
+      const pki::certificate_wish wish{.from_days = -7, .to_days = 7}; // clocks of nodes jump
+      pki::issue(dir.path, "ca", pki::role::ca, wish);
+      for (int n = 0; n < a.nodes; ++n) pki::issue(dir.path, node_name(n), pki::role::node, wish);
+    } catch (const std::runtime_error& error) {
+      fmt::print(stderr, "rollcall_faults: {}\n", error.what());
       return 1;
     }
     s.tls_dir = dir.path;

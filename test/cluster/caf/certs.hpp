@@ -3,6 +3,7 @@
 #pragma once
 
 #include "rollcall/config.hpp"
+#include "tools/faults/certificates.hpp"
 
 #include <filesystem>
 #include <string>
@@ -10,13 +11,7 @@
 
 namespace rollcall::cluster::test {
 
-struct certificate_wish {
-  std::string ca = "ca"; ///< the signing CA; made at first use
-  long from_days = -1;   ///< from today
-  long to_days = 30;
-  std::string key_passphrase{}; ///< encrypts the key file
-  const char* usage = "serverAuth,clientAuth";
-};
+using pki::certificate_wish;
 
 class certs {
 public:
@@ -25,7 +20,7 @@ public:
   certs(const certs&) = delete;
   certs& operator=(const certs&) = delete;
 
-  /// Makes the files for a node of that name.
+  /// Makes the files for a node of that name. Its CA is made at first use.
   tls_options make(const std::string& name, const certificate_wish& = {});
   /// Makes a CA, signed by `ca`; a root if that is its own name. Returns its certificate.
   std::string make_ca(const std::string& name, const certificate_wish&);

@@ -3,19 +3,17 @@ import test from "node:test"
 import assert from "node:assert/strict"
 import http from "node:http"
 import https from "node:https"
-import { execFileSync, spawn } from "node:child_process"
+import { spawn } from "node:child_process"
 import { once } from "node:events"
-import { mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs"
-import { tmpdir } from "node:os"
+import { readFileSync } from "node:fs"
 import { createInterface } from "node:readline"
 import { Program, connect, gateway, join, metric, push, token, until, within } from "./harness.mjs"
+import { certificate, file } from "./identity.mjs"
 import { documentedProxy, exitAfterTests, installed } from "./network.mjs"
 
 exitAfterTests()
 
-const folder = mkdtempSync(tmpdir() + "/rollcall-"), secret = "0123456789abcdef0123456789abcdef"
-test.after(() => rmSync(folder, { recursive: true }))
-writeFileSync(folder + "/secret", secret)
+const secret = "0123456789abcdef0123456789abcdef"
 
 async function started(t, starting) {
   const x = await starting
@@ -196,7 +194,7 @@ test.describe("server-sent events", { concurrency: true }, () => {
   })
 
   test("a stream needs the permission to read, and ends with its token or its user", async t => {
-    const a = await started(t, gateway("--jwt-secret-file", folder + "/secret"))
+    const a = await started(t, gateway("--jwt-secret-file", file(secret)))
     const signed = more => token({ sub: "ada", topics: { "room:*": ["read"], "staff": ["track"] }, ...more }, { secret })
     const refusal = async query => {
       const response = await fetch(`${a.url}/api/changes?${query}`)
@@ -224,7 +222,7 @@ test.describe("server-sent events", { concurrency: true }, () => {
   })
 
   test("rules give the permission to follow, to users and to guests", async t => {
-    const a = await started(t, gateway("--jwt-secret-file", folder + "/secret",
+    const a = await started(t, gateway("--jwt-secret-file", file(secret),
       "--allow", "read on org:{org}:*", "--allow", "read on lobby for guests"))
     const status = async (query, org) => (await follow(t, a, query, { bearer: org && token({ sub: "ada", org }, { secret }) })).status
     assert.deepEqual([await status("prefix=org:1:", "1"), await status("prefix=org:2:", "1"), await status("prefix=org:", "*")], [200, 403, 403])
@@ -260,12 +258,10 @@ test.describe("server-sent events", { concurrency: true }, () => {
   }
 
   test("a large state arrives whole over TLS", async t => {
-    const cert = folder + "/cert.pem", key = folder + "/key.pem"
-    execFileSync("openssl", ["req", "-x509", "-newkey", "ec", "-pkeyopt", "ec_paramgen_curve:P-256", "-nodes", "-days", "2",
-      "-subj", "/CN=localhost", "-addext", "subjectAltName=IP:127.0.0.1", "-keyout", key, "-out", cert], { stdio: "ignore" })
-    const a = await started(t, gateway("--http-cert", cert, "--http-key", key, "--max-listed", "100"))
+    const { ca, keyFile, cert } = certificate()
+    const a = await started(t, gateway("--http-cert", ca, "--http-key", keyFile, "--max-listed", "100"))
     await a.ask("track_many", { as: "x", topic: "room", keys: [0, 5000], meta: {} })
-    const stream = await follow(t, { url: "https://" + a.http }, "prefix=", { ca: readFileSync(cert) })
+    const stream = await follow(t, { url: "https://" + a.http }, "prefix=", { ca: cert })
     assert.equal(new Set((await stream.state("start")).map(x => x.key)).size, 5000)
   })
 })
