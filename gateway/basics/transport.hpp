@@ -62,12 +62,10 @@ public:
   virtual void together(const std::function<void()>& f) { f(); }
   /// What was sent so far should not wait for its turn to be written.
   virtual void expedite() {}
-  /// Nothing that is sent from now on overtakes the events so far, up to one `line_window` of them.
-  /// More would freeze the lists of a slow client.
+  /// Nothing that is sent from now on overtakes the events so far.
   virtual void flush_events() {}
   /// Drops the events of a room that could still be overtaken, because the client has left it.
-  /// Returns true if there were any.
-  virtual bool drop_events(const void* /*source*/) noexcept { return false; }
+  virtual void drop_events(const void* /*source*/) noexcept {}
   /// Ends the connection after the waiting messages. `code`: see RFC 6455.
   virtual void close(std::uint16_t code, const std::string& why) = 0;
   /// Returns what waits because the client has not taken it. What only waits for its turn to be

@@ -31,8 +31,8 @@ public:
   bool takes_diff() const noexcept;
   /// Also for the sum of the diffs that the client has missed.
   bool takes_state() const noexcept;
-  bool drop_events(const void* source) const noexcept {
-    return to_ != nullptr && to_->drop_events(source);
+  void drop_events(const void* source) const noexcept {
+    if (to_ != nullptr) to_->drop_events(source);
   }
   void send(const outgoing&);
   /// Loads what `send` will need into the cache.

@@ -136,15 +136,6 @@ void room::send_event(const shared_text& frame, const recipient* except) {
   }
 }
 
-void room::end_events(const recipient& who) {
-  const auto* x = find(who);
-  if (x == nullptr) return;
-  const bool dropped = who.drop_events(this);
-  if (!dropped && x->missed_events + lost_events_ == 0 && !x->gap) return;
-  ++context_.count.missed_notices;
-  x->who->send({x->head + missed_events_tail(topic_, std::nullopt, x->realtime), nullptr});
-}
-
 void room::report_lost_event() {
   ++lost_events_;
   if (lost_timer_.pending()) return;

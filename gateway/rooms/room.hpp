@@ -47,8 +47,6 @@ public:
   std::size_t listeners() const noexcept { return listeners_.size(); }
 
   // -- events
-  /// The client is about to be removed. Drops the events that wait for it, and reports any loss.
-  void end_events(const recipient&);
   /// Sends a whole frame to all listeners but `except`, which may be null.
   void send_event(const shared_text& frame, const recipient* except);
   /// Returns the usage of the clients of other gateways that send events to this topic.

@@ -47,10 +47,6 @@ void rooms::on_drained(const recipient& who, const std::string& topic, bool has_
   if (auto* x = find(topic)) x->on_drained(who, has_turn);
 }
 
-void rooms::end_events(const recipient& who, const std::string& topic) {
-  if (auto* x = find(topic)) x->end_events(who);
-}
-
 void rooms::retain(const std::string& topic) {
   open(topic);
   ++holds_[topic];

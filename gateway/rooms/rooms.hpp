@@ -28,7 +28,6 @@ public:
   bool unlisten(const recipient&, const std::string& topic);
   void show_presences(const recipient&, const std::string& topic);
   void on_drained(const recipient&, const std::string& topic, bool has_turn);
-  void end_events(const recipient&, const std::string& topic);
   /// A room is kept without listeners while presences linger in it, to notice their successors.
   void retain(const std::string& topic);
   void release(const std::string& topic);

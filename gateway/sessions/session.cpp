@@ -323,16 +323,9 @@ void session::close(std::uint16_t code, const std::string& why) {
   to->close(code, why);
 }
 
-void session::close_channels(actions all) {
-  if (to_ != nullptr) to_->flush_events(); // one of them may say why
-  for (const auto& x : all)
-    if (const auto* stop = std::get_if<stop_listening>(&x))
-      table_.topics_.end_events(*this, stop->topic);
-  carry_out(std::move(all));
-}
-
 void session::disconnect() {
-  close_channels(client_.close_channels());
+  if (to_ != nullptr) to_->flush_events(); // one of them may say why
+  carry_out(client_.close_channels());
   close(1000, "disconnected by the application");
 }
 
@@ -340,7 +333,8 @@ void session::remove(const std::string& topic, const std::string& key) {
   auto all = client_.close_channel(topic, key);
   if (all.empty()) return;
   ++context_.count.removed;
-  close_channels(std::move(all));
+  to_->flush_events();
+  carry_out(std::move(all));
   if (!leaving_.empty()) context_.report_departure(member_, "removed by the application");
   untrack_leaving();
 }

@@ -59,8 +59,6 @@ public:
 private:
   std::string too_large() const;
   void carry_out(actions);
-  /// Carries out the end of channels that the application closes.
-  void close_channels(actions);
   void arm();
   void untrack_leaving();
   void on(send_text&);

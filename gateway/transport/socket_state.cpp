@@ -3,6 +3,7 @@
 #include "gateway/basics/scope_exit.hpp"
 
 #include <algorithm>
+#include <limits>
 #include <utility>
 
 namespace rollcall::gateway {
@@ -71,8 +72,6 @@ void socket_state::close(std::uint16_t code, const std::string& why) {
     text += why.substr(0, 120);
   }
   flush_events();
-  held_.reset(); // Nothing may follow a close frame.
-  held_bytes_ = 0;
   put({std::move(text), nullptr, false, opcode::close});
 }
 
@@ -251,21 +250,15 @@ void socket_state::release_events(std::size_t bytes) {
   }
 }
 
-void socket_state::flush_events() {
-  const auto before = buffer_.waiting().all;
-  release_events(before - event_bytes_ + context_.capacity.line_window);
-  event_bytes_ += buffer_.waiting().all - before;
-}
+void socket_state::flush_events() { release_events(std::numeric_limits<std::size_t>::max()); }
 
-bool socket_state::drop_events(const void* source) noexcept {
-  if (!held_) return false;
+void socket_state::drop_events(const void* source) noexcept {
+  if (!held_) return;
   for (const auto& x : *held_)
     if (x.source == source) held_bytes_ -= x.frame->size();
-  const auto dropped =
-      std::erase_if(*held_, [source](const held_event& x) { return x.source == source; });
+  std::erase_if(*held_, [source](const held_event& x) { return x.source == source; });
   if (held_->empty()) held_.reset();
   count_unread();
-  return dropped != 0;
 }
 
 // -- what the client gets --------------------------------------------------------------

@@ -53,7 +53,7 @@ public:
   void together(const std::function<void()>&) override;
   void expedite() override { urgent_ = true; }
   void flush_events() override;
-  bool drop_events(const void* source) noexcept override;
+  void drop_events(const void* source) noexcept override;
   void close(std::uint16_t code, const std::string& why) override;
   waiting_bytes waiting() const noexcept override;
 

@@ -31,8 +31,6 @@ if(TARGET rollcall_gateway_sim)
   endfunction()
   # A client drops its long poll before the diff of its own join arrives.
   rollcall_gateway_seed(own_join 6388)
-  # The backend removes a slow client for which many events wait.
-  rollcall_gateway_seed(slow_removal 9023)
   # The only gateway restarts, and gets a poll for a session of its predecessor.
   rollcall_gateway_seed(sole_restart 38704)
   # A handover is repeated while another gateway starts.

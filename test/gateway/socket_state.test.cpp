@@ -9,7 +9,8 @@ namespace rig {
 class slow_socket final : public socket_state {
 public:
   explicit slow_socket(host& at)
-      : socket_state(*at.logic, at.logic->load, at.logic->slow, *at.logic->sessions, {user()}),
+      : socket_state(*at.logic, at.logic->load, at.logic->slow, *at.logic->sessions,
+                     {grant::all()}),
         home_(at) {
     on_open();
     push("room", "phx_join", R"({"track":false})");
@@ -35,11 +36,6 @@ public:
   }
 
 private:
-  static grant user() {
-    auto rights = grant::all();
-    rights.subject = "ada";
-    return rights;
-  }
   void start_read(std::span<char> to) override { target_ = to; }
   std::optional<std::size_t> receive_now(std::span<char>) override { return 0; }
   std::optional<std::size_t> send_now(std::span<const std::string_view> pieces) override {
@@ -90,31 +86,6 @@ TEST_CASE("socket: events that wait are dropped when the client leaves their top
   for (const auto& x : news("room", 3000)) a.logic->events->send(x);
   phone.push("room", "phx_leave");
   CHECK(phone.receive(1'000'000).ends_with(R"("phx_close",{}])"));
-}
-
-TEST_CASE("socket: a removal or a disconnect waits behind one window of events") {
-  const bool removes = GENERATE(true, false);
-  const bool far_behind = GENERATE(true, false);
-  host a;
-  slow_socket phone{a};
-  for (const auto& x : news("room", far_behind ? 5000 : 10)) a.logic->events->send(x);
-  phone.receive(0);
-  a.logic->events->send({"room", encode_tail("room", "banned", "{}")});
-  removes ? a.logic->remove_key("room", "ada", {}) : a.logic->disconnect_key("ada", {});
-  const auto text = phone.receive(a.logic->capacity.line_window + 1000);
-  REQUIRE(text.find("phx_close") != std::string::npos);
-  CHECK(text.find(far_behind ? "phx_missed" : "banned") < text.find("phx_close"));
-  CHECK(text.find(far_behind ? "banned" : "phx_missed") == std::string::npos);
-  CHECK(phone.receive(1'000'000).empty());
-}
-
-TEST_CASE("socket: the close frame of a stopping gateway waits behind one window of events") {
-  host a;
-  slow_socket phone{a};
-  for (const auto& x : news("room", 5000)) a.logic->events->send(x);
-  a.logic->retire(true);
-  CHECK(phone.receive(a.logic->capacity.line_window + 1000).ends_with("the gateway is stopping"));
-  CHECK(phone.receive(1'000'000).empty());
 }
 
 } // namespace rig
