@@ -59,8 +59,9 @@ private:
 int main() {
   rollcall::config cfg;
   caf::actor_system system(cfg);
-  auto failed = rollcall::find_tracker(system.spawn<rollcall::tracker_impl>(
-      rollcall::make_handler<census>(std::string{}), rollcall::tracker_options{.name = "untitled"}));
+  // Unlike spawn, start_tracker waits for init and returns its error.
+  auto failed = rollcall::start_tracker(system, rollcall::make_handler<census>(std::string{}),
+                                        {.name = "untitled"});
   fmt::print("{}\n", rollcall::render(failed.error())); // init_failed: a census needs a title
 
   auto t = rollcall::find_tracker(system.spawn<rollcall::tracker_impl>(
