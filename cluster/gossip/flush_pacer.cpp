@@ -1,7 +1,6 @@
 #include "cluster/gossip/flush_pacer.hpp"
 
 #include <algorithm>
-#include <utility>
 
 namespace rollcall::cluster {
 
@@ -41,8 +40,9 @@ void ack_timer::acknowledged(crdt::clock_value clock, instant now) noexcept {
   // than the delay that caused it. The limit is for a peer that was merely suspended.
   constexpr int penalty = 100;
   constexpr instant max_penalty{10'000};
-  previous_delay_ = std::exchange(last_delay_, now - *requested_at_);
-  const auto excess = last_delay_ - max_round_trip;
+  std::shift_left(delays_.begin(), delays_.end(), 1);
+  delays_.back() = now - *requested_at_;
+  const auto excess = delays_.back() - max_round_trip;
   slow_until_ = std::max(slow_until_, now + std::min(penalty * excess, max_penalty));
   requested_at_.reset();
 }

@@ -12,6 +12,7 @@
 #include "rollcall/options.hpp"
 
 #include <algorithm>
+#include <array>
 #include <cstdint>
 #include <optional>
 
@@ -29,12 +30,11 @@ public:
   bool is_slow(instant now) const noexcept {
     return now < slow_until_ || (requested_at_ && now - *requested_at_ > max_round_trip);
   }
-  /// Returns the shorter of the last two round trips, so that a single hiccup does not count.
-  instant round_trip() const noexcept { return std::min(last_delay_, previous_delay_); }
+  /// Returns the shortest of the last round trips, so that pauses of a shared host do not count.
+  instant round_trip() const noexcept { return std::ranges::min(delays_); }
 
 private:
-  instant last_delay_{0};
-  instant previous_delay_{0};
+  std::array<instant, 8> delays_{};     ///< The last round trips, oldest first.
   std::optional<instant> requested_at_; ///< The time of the oldest open request.
   crdt::clock_value clock_ = 0;
   instant slow_until_ = instant::min();

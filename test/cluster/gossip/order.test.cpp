@@ -60,8 +60,16 @@ TEST_CASE("flush: four nodes send each of 5,000 changes per second at once") {
 TEST_CASE("flush: a longer round trip opens the window at a high rate only") {
   running_cluster w{sim::settings::calm(2)};
   w.weather = {.delay = 2ms, .exact = true};
-  CHECK(w.load(1, 2ms, 400ms) >= 200);
+  CHECK(w.load(1, 2ms, 600ms) >= 300);
   CHECK(w.load(2, 1ms, 400ms) < 100);
+}
+
+TEST_CASE("flush: a few late acknowledgements do not open the window") {
+  running_cluster w{sim::settings::calm(2)};
+  w.weather = {.delay = 0ms, .exact = true};
+  w.load(5, 1ms, 100ms);
+  w.weather = {.delay = 2ms, .exact = true};
+  CHECK(w.load(5, 1ms, 40ms) >= 200);
 }
 
 TEST_CASE("flush: the window grows with the rate, and closes again") {
