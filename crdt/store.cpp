@@ -402,7 +402,7 @@ std::size_t store::count_leaving() const {
 clock_value store::shown_prefix(const replica_id& id) const {
   const auto ended = p_->lingering.find(id);
   const auto* s = ended != p_->lingering.end() ? ended->second.get() : p_->copy_of(id);
-  return s != nullptr && s->shown ? s->prefix : 0;
+  return s != nullptr && s->shown && !s->has_taken ? s->prefix : 0;
 }
 
 bool store::sweep(std::size_t max, replica_id& whose, changes& out) {

@@ -156,7 +156,8 @@ public:
   std::vector<std::pair<replica_id, clock_value>> leaving_copies(std::size_t max);
   /// Counts the presences of the leaving slices that are shown, including those that were taken over.
   std::size_t count_leaving() const;
-  /// Returns the prefix of a copy that is shown, which may be lingering. Otherwise returns 0.
+  /// Returns the prefix of a copy that is shown in full, which may be lingering. Returns 0 if the
+  /// copy is hidden, or if any of its presences was taken over.
   clock_value shown_prefix(const replica_id&) const;
   /// Does one piece of the work of set_visible and drop: at most `max` presences (at
   /// least 1) of one slice, whose replica is stored in `whose`. Returns false, with

@@ -97,6 +97,8 @@ if(TARGET rollcall_sim AND NOT ROLLCALL_SANITIZE)
   # A pull is answered after the peer has restarted or was dropped, and must not complete a sync.
   # In the last seed it is never answered, and must not block one.
   add_test(NAME simulation_late_responses COMMAND rollcall_sim --seed 7052271 --seed 7086568 --seed 8005567)
+  # A peer's pull was dropped at max_replicas, so its silence must not complete a sync.
+  add_test(NAME simulation_dropped_pull COMMAND rollcall_sim --seed 9016896)
   if(CMAKE_BUILD_TYPE STREQUAL "Release")
     # If a known seed fails, a change broke it. New seeds differ in each run, to find unknown errors.
     add_test(NAME simulation_known_seeds_1 COMMAND rollcall_sim --seeds 7000 --from 120000000)

@@ -363,7 +363,7 @@ void gossip::impl::ask(peer& p, std::optional<answer_position> at) {
   if (!p.link.up) return p.pull.abandon();
   p.pull.asked(now, at);
   ++stats.pulls;
-  ++p.sync.open_pulls;
+  ++p.link.open_pulls;
   p.sync.answered_at.reset();
   frame f;
   f.kind = frame_kind::pull;

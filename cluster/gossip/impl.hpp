@@ -81,10 +81,7 @@ struct peer {
     pending.reset();
     drain_heard = false;
     hears_us.reset();
-    // Responses to our pulls may still arrive, also from the next incarnation.
-    const auto open_pulls = sync.open_pulls;
     sync = {};
-    sync.open_pulls = open_pulls;
     forget_requests();
   }
 

@@ -37,7 +37,6 @@ void gossip::impl::on(const link_up& e) {
   p.flow.clear();
   p.answered.clear();
   p.forget_requests();
-  p.sync.open_pulls = 0;
   touch(e.node);
   greet(*i);
 }

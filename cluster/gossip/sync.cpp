@@ -125,6 +125,8 @@ void gossip::impl::hear_sync(peer& p, const frame& f, const crdt::clock_value* o
   } else if (ours != nullptr && sync.support == sync_support::unknown) {
     sync.support = sync_support::by_pull;
     sync.answered_at = now; // Pulls that its previous incarnation took with it expire from now on.
+    // We may have dropped its pull before we had room for it.
+    if (f.kind != frame_kind::pull && *ours < flushed) sync.doubtful = flushed;
   }
   if (sync.support != sync_support::native) return hear_sync_by_pull(p, f, ours);
 
@@ -163,11 +165,11 @@ void gossip::impl::sync_by_pull(peer& p) {
   // A response does not say which pull it belongs to, so no other pull may be open. Pulls that are
   // still open long after the last response were dropped. On a slow link, responses can be several
   // periods apart, so this waits as long as failure detection does.
-  if (sync.open_pulls != 0 && sync.answered_at) {
+  if (p.link.open_pulls != 0 && sync.answered_at) {
     if (now - *sync.answered_at < opt.effective_down_period()) return;
-    sync.open_pulls = 0;
+    p.link.open_pulls = 0;
   }
-  const bool is_void = sync.open_pulls != 0 || sync.doubtful != 0;
+  const bool is_void = p.link.open_pulls != 0 || sync.doubtful != 0;
   sync.round = sync_round{{syncs.last_number(), flushed}, now, true, is_void};
   box.send(p.life->id.name, heartbeat_to(p));
   ask(p, std::nullopt);
@@ -178,7 +180,7 @@ void gossip::impl::hear_sync_by_pull(peer& p, const frame& f, const crdt::clock_
   if (ours != nullptr && *ours >= sync.doubtful) sync.doubtful = 0;
   // Until the peer has named us, it may be responding to our previous incarnation.
   if (f.kind == frame_kind::state && sync.support == sync_support::by_pull) {
-    if (sync.open_pulls != 0) --sync.open_pulls;
+    if (p.link.open_pulls != 0) --p.link.open_pulls;
     sync.answered_at = now;
   }
   auto& round = sync.round;
@@ -200,6 +202,9 @@ void gossip::impl::hear_sync_by_pull(peer& p, const frame& f, const crdt::clock_
 //
 // Only its owner sends a slice. So a node that starts after a drained node has exited never gets
 // the presences that its peers still show. It can only wait until they have moved or expired.
+//
+// It also waits if it has the slice, but with takeovers: all presences look new to a node that
+// starts, so an old one may have hidden a presence that the peers still show.
 
 void gossip::impl::on(const op_await_drained&) {
   if (drains) return;

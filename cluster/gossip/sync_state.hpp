@@ -4,7 +4,6 @@
 #include "base/instant.hpp"
 #include "cluster/wire/frame.hpp"
 
-#include <cstddef>
 #include <cstdint>
 #include <optional>
 #include <string>
@@ -33,7 +32,6 @@ struct peer_sync {
   std::optional<sync_mark> owed; ///< Its request, until we show its changes up to that clock.
 
   // For peers that sync by pull.
-  std::size_t open_pulls = 0;         ///< Our pulls on this link that have had no response.
   std::optional<instant> answered_at; ///< The last response, unless we have pulled since.
   /// It may lack changes up to this clock without asking for them. 0 once it has acknowledged them.
   crdt::clock_value doubtful = 0;
