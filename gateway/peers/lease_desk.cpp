@@ -10,6 +10,7 @@
 
 #include <algorithm>
 #include <charconv>
+#include <tuple>
 #include <utility>
 #include <variant>
 #include <vector>
@@ -137,6 +138,10 @@ public:
   }
   static std::string text(const json::value& x) {
     return x.is_string() ? std::string{x.get_string().data(), x.get_string().size()} : "";
+  }
+  std::uint64_t number(const char* name) const {
+    const auto* x = (*this)[name].if_int64();
+    return x == nullptr || *x < 0 ? 0 : static_cast<std::uint64_t>(*x);
   }
   millis duration(const char* name) const {
     const auto* x = (*this)[name].if_int64();
@@ -285,6 +290,7 @@ void lease_desk::renew(const request& r, const lease& which, std::optional<milli
     if (known->second.adopted && !ttl) ttl = known->second.ttl;
     known->second.ttl = ttl.value_or(known->second.ttl);
     remember(r.name, known->second.ttl);
+    if (known->second.generation != 0) claim(r.name, known->second.generation);
   }
   context_.env.presences().renew_lease(
       which, ttl, [done, body = std::move(body)](const tracker_answer& a) {
@@ -399,6 +405,10 @@ bool lease_desk::on_message(const peer_message& m) {
     on_result(m.id, m.from, found ? std::optional{std::move(reply)} : std::nullopt);
     return true;
   }
+  if (m.what == "lease_claim") {
+    on_claim(m);
+    return true;
+  }
   if (m.what != "lease") return false;
   const peer_fields in{m.text};
   request r{
@@ -426,11 +436,13 @@ bool lease_desk::pass_on(const std::string& name, handover way) {
   auto heirs = others_.reachable();
   std::erase_if(heirs, [&](const std::string& heir) { return way.visited.contains(heir); });
   if (heirs.empty()) return false;
+  if (x.generation != 0 || !way.heir.empty()) ++x.generation;
   json_writer out;
   out.open('{').member("lease", name).member("topic", x.topic).member("key", x.key);
   out.raw_member("meta", x.meta.to_json()).member("ttl", x.ttl.count());
   out.member("left", std::chrono::ceil<millis>(x.expiry.due() - context_.env.now()).count());
   if (x.of_user) out.member("user", true);
+  if (x.generation != 0) out.member("generation", x.generation);
   out.key("visited").open('[');
   for (const auto& gateway : way.visited) out.value(gateway);
   out.close(']').close('}');
@@ -472,6 +484,23 @@ void lease_desk::check_handovers() {
   }
 }
 
+void lease_desk::claim(const std::string& name, std::uint64_t generation) {
+  for (const auto& other : others_.reachable())
+    context_.env.peers().send(other,
+                              {context_.name, "lease_claim", 0, std::to_string(generation), name});
+}
+
+void lease_desk::on_claim(const peer_message& m) {
+  const auto found = records_.find(m.text);
+  if (found == records_.end()) return;
+  const auto& x = found->second;
+  std::uint64_t theirs = 0;
+  std::from_chars(m.token.data(), m.token.data() + m.token.size(), theirs);
+  if (!x.local || std::tie(theirs, m.from) < std::tie(x.generation, context_.name)) return;
+  untrack(*x.local);
+  forget(m.text);
+}
+
 void lease_desk::hand_over(bool draining) {
   draining_ = draining;
   // During a drain the successor takes the presence over, and nobody sees it leave.
@@ -487,7 +516,9 @@ void lease_desk::adopt(std::string_view description) {
   handover way;
   if (const auto* all = in["visited"].if_array())
     for (const auto& gateway : *all) way.visited.insert(peer_fields::text(gateway));
+  auto generation = in.number("generation");
   if (const auto known = records_.find(name); known != records_.end()) {
+    generation = known->second.generation = std::max(generation, known->second.generation);
     const bool same_route = !way.visited.empty() && way.visited == known->second.came_through;
     if (!known->second.passed_on || same_route) return; // It was sent twice.
   }
@@ -500,6 +531,7 @@ void lease_desk::adopt(std::string_view description) {
   x.meta = std::get<meta>(std::move(data));
   x.ttl = in.duration("ttl");
   x.adopted = true;
+  x.generation = generation;
   x.came_through = way.visited;
   x.of_user = in["user"] == true;
   if (x.of_user) user_leases_.emplace(x.key, name);

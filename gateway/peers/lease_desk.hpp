@@ -5,9 +5,14 @@
 // leases to another one, where they keep their names. If that one stops first, or its tracker
 // rejects a lease, the lease goes on to the next gateway.
 //
+// A gateway that never confirmed a lease may have got it all the same, so two gateways can have it.
+// From then on, each handover raises the lease's generation, and its holder claims it at each
+// renewal. A copy of a lower generation then ends.
+//
 //     what          id                  token                     text
 //     lease         number of a round                             the request, as JSON
 //     lease_reply   the same number     the status, or "absent"   the body of the response
+//     lease_claim                       the generation            the name of the lease
 //
 // Thread-safety: the gateway's thread only.
 #pragma once
@@ -66,6 +71,7 @@ private:
     bool passed_on = false;
     bool of_user = false;               ///< the user whose key it has made it, and not the backend
     std::set<std::string> came_through; ///< tells a repeated handover from a later one
+    std::uint64_t generation = 0;       ///< 0 while no other gateway can have a copy
     timer expiry;
   };
   /// A lease on its way to another gateway.
@@ -110,6 +116,8 @@ private:
   /// is none.
   bool pass_on(const std::string& name, handover);
   void check_handovers();
+  void claim(const std::string& name, std::uint64_t generation);
+  void on_claim(const peer_message&);
   void on_adopted(const std::string& name, const handover&, const lease&, const tracker_answer&);
   /// Forgets a lease that no gateway can keep, and logs that soon.
   void lose(const std::string& name);
