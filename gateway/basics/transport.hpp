@@ -17,7 +17,7 @@ struct outgoing {
   std::shared_ptr<const std::string> body; ///< may be null
   bool is_state = false; ///< the state of a topic, or all that a slow client missed of it
   opcode what = opcode::text;
-  /// For an event, or a notice of missed events: identifies its room. Other frames may overtake it.
+  /// For an event, or a frame that must follow events: its source. Other frames may overtake it.
   const void* event_of = nullptr;
 
   std::size_t size() const noexcept { return head.size() + (body ? body->size() : 0); }
@@ -66,6 +66,8 @@ public:
   virtual void flush_events() {}
   /// Drops the events of a room that could still be overtaken, because the client has left it.
   virtual void drop_events(const void* /*source*/) noexcept {}
+  /// Keeps the waiting events of a room from being dropped.
+  virtual void keep_events(const void* /*source*/) noexcept {}
   /// Ends the connection after the waiting messages. `code`: see RFC 6455.
   virtual void close(std::uint16_t code, const std::string& why) = 0;
   /// Returns what waits because the client has not taken it. What only waits for its turn to be

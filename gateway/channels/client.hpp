@@ -155,7 +155,8 @@ public:
   bool uses(std::string_view key) const;
   /// Ends all channels, so that the client does not join them again.
   actions close_channels();
-  /// Ends the channel of that topic for good, if the client uses that key in it.
+  /// Ends the channel of that topic for good, if the client uses that key in it. The last action
+  /// then sends `phx_close`.
   actions close_channel(const std::string& topic, std::string_view key);
   /// Ends a channel with `phx_error`, so that the client joins it again.
   actions fail_channel(const std::string& topic, std::string_view code, std::string_view message);

@@ -47,6 +47,10 @@ void rooms::on_drained(const recipient& who, const std::string& topic, bool has_
   if (auto* x = find(topic)) x->on_drained(who, has_turn);
 }
 
+void rooms::keep_events(transport& to, const std::string& topic) {
+  if (const auto* x = find(topic)) to.keep_events(x);
+}
+
 void rooms::retain(const std::string& topic) {
   open(topic);
   ++holds_[topic];

@@ -28,6 +28,8 @@ public:
   bool unlisten(const recipient&, const std::string& topic);
   void show_presences(const recipient&, const std::string& topic);
   void on_drained(const recipient&, const std::string& topic, bool has_turn);
+  /// The events of the topic that wait for that client are delivered even after `unlisten`.
+  void keep_events(transport&, const std::string& topic);
   /// A room is kept without listeners while presences linger in it, to notice their successors.
   void retain(const std::string& topic);
   void release(const std::string& topic);

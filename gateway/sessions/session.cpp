@@ -333,8 +333,13 @@ void session::remove(const std::string& topic, const std::string& key) {
   auto all = client_.close_channel(topic, key);
   if (all.empty()) return;
   ++context_.count.removed;
-  to_->flush_events();
+  // `phx_close` waits among the events, so that it follows them and delays no other channel.
+  outgoing notice{std::move(std::get<send_text>(all.back()).text), nullptr};
+  notice.event_of = this;
+  all.pop_back();
+  table_.topics_.keep_events(*to_, topic);
   carry_out(std::move(all));
+  send(notice);
   if (!leaving_.empty()) context_.report_departure(member_, "removed by the application");
   untrack_leaving();
 }

@@ -261,6 +261,12 @@ void socket_state::drop_events(const void* source) noexcept {
   count_unread();
 }
 
+void socket_state::keep_events(const void* source) noexcept {
+  if (!held_) return;
+  for (auto& x : *held_)
+    if (x.source == source) x.source = nullptr;
+}
+
 // -- what the client gets --------------------------------------------------------------
 
 waiting_bytes socket_state::waiting() const noexcept {

@@ -54,6 +54,7 @@ public:
   void expedite() override { urgent_ = true; }
   void flush_events() override;
   void drop_events(const void* source) noexcept override;
+  void keep_events(const void* source) noexcept override;
   void close(std::uint16_t code, const std::string& why) override;
   waiting_bytes waiting() const noexcept override;
 

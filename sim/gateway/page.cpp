@@ -224,6 +224,9 @@ void page::on_frame(const std::string& text) {
     event.rejected = f.parse_payload().at("status") != "ok";
     if (!event.rejected) event.accepted_by = connection_->home();
   }
+  if (f.event == "news")
+    event_lag_ =
+        stage_.now() - stage_.events.at(f.parse_payload().at("id").to_number<std::size_t>()).at;
   if (f.topic == "phoenix") awaits_heartbeat_ = false;
   const auto found = channels_.find(f.topic);
   if (found == channels_.end()) return;
@@ -345,12 +348,17 @@ void page::check_progress() {
     channel none;
     none.join_ref = "null";
     push("phoenix", none, "heartbeat", "{}");
-  } else if (must_progress && waited > max_list_lag) {
+  } else if (must_progress && waited > allowed_lag("phoenix")) {
     stage_.fail("G13: the heartbeat of " + key_ + " has got no reply");
   }
   if (must_progress && connection_->home()->ready())
     for (auto& [topic, x] : channels_)
       if (x.state != phase::errored) check_lag(topic, x);
+}
+
+instant page::allowed_lag(const std::string& topic) const {
+  const bool closes = closing_.contains(topic) || closing_.contains("phoenix");
+  return max_list_lag + (closes ? event_lag_ : 0ms);
 }
 
 void page::check_lag(const std::string& topic, channel& x) {
@@ -361,8 +369,9 @@ void page::check_lag(const std::string& topic, channel& x) {
   else if (*x.count != truth.size())
     wrong[std::to_string(*x.count) + " for " + std::to_string(truth.size())] = "the count";
   std::erase_if(x.wrong_since, [&](const auto& one) { return !wrong.contains(one.first); });
+  const auto limit = allowed_lag(topic);
   for (const auto& [ref, key] : wrong)
-    if (stage_.now() - x.wrong_since.try_emplace(ref, stage_.now()).first->second > max_list_lag)
+    if (stage_.now() - x.wrong_since.try_emplace(ref, stage_.now()).first->second > limit)
       stage_.fail(("G13: the list of " + key_).append(" stays wrong about ").append(key));
 }
 

@@ -36,6 +36,9 @@ public:
   /// Closes the connection, and opens another one.
   void reconnect();
   void stall(instant length);
+  /// The backend closes that channel, or with `phoenix` the connection. The notice follows the
+  /// waiting events, so G13 allows the channel to be as far behind as they are.
+  void expect_close(const std::string& topic) { closing_.insert(topic); }
 
   const std::string& key() const noexcept { return key_; }
   /// Returns true if its token names its key, so that the backend can disconnect it.
@@ -81,6 +84,7 @@ private:
   void push_meta(const std::string& topic, const channel&, const std::string& ref = {});
   void track(const std::string& topic, channel&);
   void on_track_reply(channel&, const gateway::frame&);
+  instant allowed_lag(const std::string& topic) const;
   void check_lag(const std::string& topic, channel&);
   /// Checks that the event has arrived, or was not owed, or that the client was told.
   void check_event(std::size_t id, const channel&) const;
@@ -94,6 +98,8 @@ private:
   const instant grace_;
   instant heartbeat_at_{0};
   bool awaits_heartbeat_ = false;
+  instant event_lag_{0}; ///< the age of the last event when it arrived
+  std::set<std::string> closing_;
   std::shared_ptr<connection> connection_;
   bool open_ = false;
   std::uint64_t last_ref_ = 0, publisher_ = 0, joins_ = 0;

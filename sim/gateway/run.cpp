@@ -159,7 +159,7 @@ private:
     else if (choice < 97)
       who.reconnect();
     else if (who.signed_in())
-      r.chance(.5) ? disconnect(who.key()) : remove(topic, who.key());
+      r.chance(.5) ? disconnect(who) : remove(topic, who);
   }
 
   /// Publishes twice as much as a slow client reads.
@@ -198,10 +198,11 @@ private:
     });
   }
 
-  void disconnect(const std::string& key) {
+  void disconnect(page& who) {
     const auto at = pick_gateway(stage_);
     if (!at) return;
-    at->execute([this, at, key] {
+    who.expect_close("phoenix");
+    at->execute([this, at, key = who.key()] {
       stage_.say(world::name_of(at->node()), "disconnects " + key);
       for (const auto& topic : room_names)
         stage_.online.removed(topic, key, stage_.now() + max_list_lag);
@@ -223,10 +224,11 @@ private:
     });
   }
 
-  void remove(const std::string& topic, const std::string& key) {
+  void remove(const std::string& topic, page& who) {
     const auto at = pick_gateway(stage_);
     if (!at) return;
-    at->execute([this, at, topic, key] {
+    who.expect_close(topic);
+    at->execute([this, at, topic, key = who.key()] {
       stage_.say(world::name_of(at->node()), "removes " + key + " from " + topic);
       stage_.online.removed(topic, key, stage_.now() + max_list_lag);
       std::vector<std::pair<std::shared_ptr<gateway_host>, std::uint64_t>> targets;

@@ -39,6 +39,12 @@ if(TARGET rollcall_gateway_sim)
   rollcall_gateway_seed(restored_ref 50254)
   # A flood takes more than 50 s to pass a tiny inbox.
   rollcall_gateway_seed(tiny_inbox 75474)
+  # A slow client is removed from one topic, and joins another.
+  rollcall_gateway_seed(slow_removal 9023)
+  # A suspended gateway gets a lease that has gone to another one meanwhile.
+  rollcall_gateway_seed(two_heirs 1060262)
+  # A gateway starts during a drain, and gets an old presence of a user after the drained one.
+  rollcall_gateway_seed(start_during_drain 1067942)
   add_test(NAME gateway_sim_canaries COMMAND rollcall_sim gateway --canaries --seeds 2000)
   add_test(NAME gateway_model
            COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/clients/run $<TARGET_FILE:rollcall_sim>
