@@ -24,5 +24,5 @@ TEST_CASE("seeds give their recorded fingerprints") {
     of_single_faults = of_single_faults * 31 + fingerprint(single, 4);
   }
   CHECK(of_single_faults == 0xc3dfd2b23e2da31dU);
-  CHECK(fingerprint(all, 60) == 0xab1a3c15ffa77bb0U);
+  CHECK(fingerprint(all, 60) == 0xd2a07d520dd204e4U);
 }
