@@ -40,6 +40,10 @@ void send_buffer::push(const outgoing& x) {
   if (shares && x.is_state) waiting_.states += x.body->size();
   end_ = end;
   waiting_.all += header + size;
+  // A room writes to hundreds of buffers in turn, which the processor cannot foresee.
+  constexpr std::size_t cache_line = 64;
+  for (const auto ahead : {cache_line, 2 * cache_line})
+    __builtin_prefetch(copied_.get() + std::min(end + ahead, capacity_), 1);
 }
 
 // This also drops what was consumed, since a client may never catch up entirely.
