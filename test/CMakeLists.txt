@@ -99,6 +99,8 @@ if(TARGET rollcall_sim AND NOT ROLLCALL_SANITIZE)
   add_test(NAME simulation_late_responses COMMAND rollcall_sim --seed 7052271 --seed 7086568 --seed 8005567)
   # A peer's pull was dropped at max_replicas, so its silence must not complete a sync.
   add_test(NAME simulation_dropped_pull COMMAND rollcall_sim --seed 9016896)
+  # Two peers die during their transfers, and their permdown must not prolong the wait.
+  add_test(NAME simulation_ready_after_permdown COMMAND rollcall_sim --seed 11081999)
   if(CMAKE_BUILD_TYPE STREQUAL "Release")
     # If a known seed fails, a change broke it. New seeds differ in each run, to find unknown errors.
     add_test(NAME simulation_known_seeds_1 COMMAND rollcall_sim --seeds 7000 --from 120000000)

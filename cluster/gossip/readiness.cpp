@@ -84,7 +84,9 @@ const readiness::progress& readiness::record_progress(const peer_contact& peer, 
     known.first_linked = now;
     known.last_change = now;
   }
-  if (std::exchange(known.clock_sum, sum.clock_sum) != sum.clock_sum || sum.receiving)
+  const auto before = std::exchange(known.clock_sum, sum.clock_sum);
+  // The sum falls when a shard is synced, but also when the copy of a dead peer is dropped.
+  if (sum.clock_sum > before || (sum.clock_sum < before && sum.shards_heard > 0) || sum.receiving)
     known.last_change = now;
   return known;
 }
