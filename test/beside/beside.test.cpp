@@ -68,6 +68,8 @@ struct pair {
 
   void connect() {
     b.tell("meet " + std::to_string(services[0]->port()));
+    // If a connects before b's handshake has arrived, CAF closes a connection that is in use.
+    b.tell("use");
     a.tell("meet " + std::to_string(services[1]->port()));
   }
   void join() {
