@@ -217,7 +217,7 @@ namespace {
 using std::chrono::milliseconds;
 using steady = std::chrono::steady_clock;
 
-constexpr milliseconds shutdown_grace{1000};       ///< for CAF to send the rest after `close`
+constexpr milliseconds shutdown_grace{5000};       ///< for CAF to send the rest after `close`
 constexpr milliseconds accept_retry_delay{200};    ///< after accept failed for lack of descriptors
 constexpr milliseconds max_poll_interval{500};     ///< for changes that do not wake the thread
 constexpr milliseconds replace_timeout{1000};      ///< until CAF has closed a replaced connection

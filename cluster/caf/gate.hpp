@@ -17,7 +17,7 @@
 //   - A connection that greets with a ticket is not for this node: it is passed on (passages.hpp).
 //   - The file of revoked certificates is checked every 10 s; connections with a revoked
 //     certificate are cut. Certificates that end soon are reported.
-//   - `close` stops accepting. Connections that CAF has not closed a second later are cut,
+//   - `close` stops accepting. Connections that CAF has not closed 5 s later are cut,
 //     so that no peer can delay the end of this node.
 //
 // Thread-safety: any thread. Callbacks run in the gate's thread.

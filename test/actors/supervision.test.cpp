@@ -125,6 +125,29 @@ TEST_CASE("a node that starts and stops while the network thread is busy leaks n
   CHECK(eventually([&] { return count_open_descriptors() <= before; }));
 }
 
+TEST_CASE("a goodbye arrives although the network thread is busy for two seconds") {
+  test_system first;
+  test_system second;
+  const rollcall::scoped_node a{*rollcall::start_cluster(first.get(), {.node_name = "a"})};
+  const rollcall::scoped_node b{
+      *rollcall::start_cluster(second.get(), {.node_name = "b", .seeds = {a->listen()}})};
+  const auto here = first.started({}, {}, *a);
+  const auto there = second.started({}, {}, *b);
+  REQUIRE(there.track_lease("room", "ada", {}, 1h));
+  REQUIRE(eventually([&] { return here.count("room") == 1; }));
+  const auto busy = std::make_shared<std::promise<void>>();
+  auto is_busy = busy->get_future();
+  second.get().middleman().backend().post([busy] {
+    busy->set_value();
+    std::this_thread::sleep_for(2s);
+  });
+  is_busy.wait();
+  REQUIRE(there.graceful_permdown());
+  REQUIRE(b->stop());
+  // Without a goodbye, the presence would only be hidden.
+  CHECK(eventually([&] { return here.dirty_list("room").empty(); }));
+}
+
 TEST_CASE("an actor learns of readiness and of its node's events by messages") {
   test_system first;
   test_system second;
