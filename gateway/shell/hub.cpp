@@ -1,6 +1,7 @@
 #include "gateway/shell/hub.hpp"
 
 #include "base/presence_rules.hpp"
+#include "gateway/basics/token_bucket.hpp"
 #include "gateway/net/event_loop.hpp"
 #include "rollcall/detail/caf_system.hpp"
 
