@@ -20,7 +20,7 @@ rollcall_spawn_test(stop_at_exit)
 set_tests_properties(spawn_stop_at_exit PROPERTIES ENVIRONMENT
                      "MALLOC_PERTURB_=165;GLIBC_TUNABLES=glibc.malloc.tcache_count=0")
 rollcall_spawn_test(failed_start)
-set_tests_properties(spawn_failed_start PROPERTIES PASS_REGULAR_EXPRESSION "bad_option.*pool_size")
+set_tests_properties(spawn_failed_start PROPERTIES PASS_REGULAR_EXPRESSION "bad_option.*pool_size.*tracker_failed")
 rollcall_spawn_test(program_end)
 foreach(variant unprivileged no_await await_all await_others)
   add_test(NAME spawn_program_end_${variant} COMMAND spawn_program_end ${variant})

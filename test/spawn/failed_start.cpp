@@ -1,4 +1,6 @@
-// A failed start is reported on stderr, also if notices go to CAF's log, which is off by default.
+// A failed start and a failed tracker are reported on stderr, also if notices go to CAF's log,
+// which is off by default.
+#include <caf/all.hpp>
 #include <rollcall/rollcall.hpp>
 
 int main() {
@@ -6,4 +8,9 @@ int main() {
   rollcall::config config;
   caf::actor_system system{config};
   system.spawn<rollcall::tracker_impl>(rollcall::tracker_options{.pool_size = 0});
+  const auto lobby = system.spawn<rollcall::tracker_impl>(rollcall::tracker_options{});
+  if (!rollcall::find_tracker(lobby)->stats()) return 1;
+  const caf::scoped_actor self{system};
+  self->send_exit(lobby, caf::exit_reason::kill);
+  self->wait_for(lobby);
 }
