@@ -36,8 +36,9 @@ int main() {
   const auto peer = there.spawn<rollcall::node_impl>(rollcall::cluster_options{.node_name = "b"});
   const auto witness = *rollcall::find_tracker(
       there.spawn<rollcall::tracker_impl>(rollcall::tracker_options{}, peer));
-  const auto boss = here.spawn<open_supervisor>(
-      rollcall::cluster_options{.node_name = "a", .seeds = {rollcall::find_node(peer)->listen()}});
+  const rollcall::cluster_options options{.node_name = "a",
+                                          .seeds = {rollcall::find_node(peer)->listen()}};
+  auto boss = here.spawn<open_supervisor>(options);
 
   const caf::scoped_actor self{here};
   const auto part = [&](char letter) {
@@ -73,6 +74,10 @@ int main() {
       await_recovery();
     }
   } while (std::next_permutation(order.begin(), order.end()));
+  // The supervisor itself can be replaced, too.
+  self->send_exit(boss, caf::exit_reason::user_shutdown);
+  boss = here.spawn<open_supervisor>(options);
+  await_recovery();
   self->send_exit(boss, caf::exit_reason::user_shutdown);
   fmt::print("recovered from every order\n");
 }

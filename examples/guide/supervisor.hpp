@@ -80,7 +80,10 @@ struct supervisor : monitoring_actor {
     if (worker == who) worker = nullptr;
     tick_later();
   }
-  void on_exit() override { send_exit(worker, caf::exit_reason::user_shutdown); }
+  void on_exit() override {
+    send_exit(worker, caf::exit_reason::user_shutdown);
+    send_exit(node, caf::exit_reason::user_shutdown); // This also stops the tracker.
+  }
 
   rollcall::cluster_options options;
   rollcall::node_actor node;
