@@ -44,6 +44,10 @@ using boost::system::error_code;
 
 namespace {
 
+caf::error stopped_error() {
+  return make_error(errc::shutting_down, "the gateway has stopped: start a new one");
+}
+
 constexpr auto sweep = std::chrono::seconds{1};
 constexpr int sweeps_between_looks = 3; // at the files of tokens and HTTPS
 constexpr auto goodbye = std::chrono::milliseconds{500}; // for the last frames at the end
@@ -405,13 +409,13 @@ caf::error server::broadcast(const std::string& topic, const std::string& event,
 caf::error server::broadcast_json(const std::string& topic, const std::string& event,
                                   const std::string& payload) {
   auto& c = impl_->shared;
-  if (impl_->stop_called) return make_error(errc::shutting_down, "the gateway has stopped");
+  if (impl_->stop_called) return stopped_error();
   auto x = read_event(c.options, topic, event, payload, c.links->max_bytes());
   if (const auto* why = std::get_if<problem>(&x)) return make_error(why->code, why->message);
   auto& checked = std::get<backend_event>(x);
   const auto bytes = backend_queue::memory_of(checked);
   if (!impl_->credit.take(bytes, !impl_->is_own_thread())) {
-    if (impl_->stop_called) return make_error(errc::shutting_down, "the gateway has stopped");
+    if (impl_->stop_called) return stopped_error();
     return make_error(errc::limit_reached, backend_queue::full_text);
   }
   c.bell->post([&c, &credit = impl_->credit, bytes,
@@ -423,7 +427,7 @@ caf::error server::broadcast_json(const std::string& topic, const std::string& e
 
 caf::error server::disconnect(const std::string& key) {
   if (key.empty() || key.size() > limits{}.max_key_bytes) return make_error(errc::bad_key);
-  if (impl_->stop_called) return make_error(errc::shutting_down, "the gateway has stopped");
+  if (impl_->stop_called) return stopped_error();
   auto& c = impl_->shared;
   c.bell->post([&c, key] { c.application_events->after_accepted([&c, key] { c.disconnect_key(key); }); });
   return {};
@@ -432,7 +436,7 @@ caf::error server::disconnect(const std::string& key) {
 caf::error server::remove(const std::string& topic, const std::string& key) {
   if (topic.empty() || topic.size() > limits{}.max_topic_bytes) return make_error(errc::bad_topic);
   if (key.empty() || key.size() > limits{}.max_key_bytes) return make_error(errc::bad_key);
-  if (impl_->stop_called) return make_error(errc::shutting_down, "the gateway has stopped");
+  if (impl_->stop_called) return stopped_error();
   auto& c = impl_->shared;
   c.bell->post([&c, topic, key] {
     c.application_events->after_accepted([&c, topic, key] { c.remove_key(topic, key); });

@@ -200,10 +200,11 @@ expected<std::size_t> tracker::do_track_many(const caf::actor_addr& who, std::st
                                         data});
     if (!x) return std::move(x.error());
     done += static_cast<std::size_t>(x->count);
+    const auto why = x->code == errc::shutting_down ? std::string{describe(x->code)} : x->limit;
     if (x->code != errc::none)
       return make_error(x->code, "the first " + std::to_string(done)
                                      + " keys were tracked, but the next one was refused"
-                                     + (x->limit.empty() ? "" : ": ") + x->limit);
+                                     + (why.empty() ? "" : ": ") + why);
     if (to == keys.end()) return done;
     from = to;
   }

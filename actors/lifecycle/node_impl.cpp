@@ -59,8 +59,7 @@ node_impl::node_impl(caf::actor_config& cfg, cluster_options options, bool stops
   node_->max_message_bytes = options.limits.max_message_bytes;
   node_->max_write_queue = options.limits.max_write_queue;
   auto config = make_endpoint_config(system, std::move(options));
-  if (config && !actors::nodes::add(system, node_))
-    config = make_error(errc::cluster_exists, "this actor system already has a node");
+  if (config && !actors::nodes::add(system, node_)) config = make_error(errc::cluster_exists);
   if (!config) {
     node_->ended = true;
     node_->start.finish(config.error());

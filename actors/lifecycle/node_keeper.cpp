@@ -249,7 +249,8 @@ void node_keeper::give_up(const std::string& reason) {
   event.kind = cluster_event_kind::fatal;
   event.node = node_->name;
   event.code = errc::endpoint_failed;
-  event.text = "the endpoint of this node could not be restarted: " + reason;
+  event.text = "the endpoint of this node could not be restarted: " + reason
+               + "; fix that, then start the node again";
   forward_event(event);
 }
 

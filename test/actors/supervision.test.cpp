@@ -102,6 +102,22 @@ TEST_CASE("a spawned tracker exits with a node that fails, and a started one onl
   CHECK(started.running() == !spawned);
 }
 
+TEST_CASE("the errors of a node's start and end give one piece of advice") {
+  const notice_kinds quiet;
+  test_system system;
+  auto& sys = system.get();
+  const auto node = sys.spawn<node_impl>(cluster_options{.node_name = "a"});
+  const auto lobby = sys.spawn<tracker_impl>(tracker_options{}, node);
+  REQUIRE(rollcall::find_tracker(lobby)->stats());
+  CHECK(rollcall::render(exit_reason_of(sys.spawn<node_impl>(cluster_options{.node_name = "b"})))
+        == "cluster_exists: " + std::string{describe(errc::cluster_exists)});
+  const bool killed = GENERATE(true, false);
+  caf::anon_send_exit(node, killed ? caf::exit_reason::kill : caf::exit_reason::user_shutdown);
+  CHECK(rollcall::render(exit_reason_of(lobby))
+        == (killed ? "endpoint_failed: the node was killed: start it again"
+                   : "shutting_down: the node has been stopped: start it again"));
+}
+
 TEST_CASE("an actor system may end while its node and tracker are still starting") {
   for (int i = 0; i < 50; ++i) {
     std::atomic<int> down{0};
