@@ -29,12 +29,18 @@ void reply(actions& out, const frame& to, bool ok, std::string_view response) {
 /// Each check costs a signature, and the keys take up to ten seconds.
 constexpr std::chrono::milliseconds token_check_interval{500};
 constexpr std::string_view join_limit = "--join-rate", event_limit = "--update-rate";
+constexpr std::string_view not_an_object = "the payload must be a JSON object";
+constexpr std::string_view key_form = "the key must be a string of 1 to 1024 bytes";
 
 void refuse(actions& out, const frame& to, std::string_view why, refused::what counted,
-            std::string_view message = {}) {
+            std::string_view message) {
   out.push_back(
       refused{counted, std::string{counted == refused::what::unauthorized ? message : ""}});
-  reply(out, to, false, message.empty() ? reason(why) : reason(why, message));
+  reply(out, to, false, reason(why, message));
+}
+
+void refuse_meta(actions& out, const frame& to, const meta& invalid) {
+  refuse(out, to, to_string(invalid.why()), refused::what::payload, describe(invalid.why()));
 }
 
 /// Returns a frame without a payload, to which a reply can be sent later.
@@ -220,7 +226,8 @@ void client::handle(frame& f, channel_map::iterator found, instant now, actions&
     leave(f, found, out);
   } else if (known.state != phase::joined) {
     if (early_bytes_ + f.bytes > most_early_bytes)
-      return refuse(out, f, "not_joined", refused::what::payload);
+      return refuse(out, f, "not_joined", refused::what::payload,
+                    "too many messages are waiting: send more after the join is answered");
     early_bytes_ += f.bytes;
     known.early.push_back(std::move(f));
   } else if (known.speaks == dialect::realtime && f.event == "presence") {
@@ -256,13 +263,15 @@ void client::join(frame& f, instant now, actions& out) {
   }
   if (!take(joins_, join_limit, f, now, out)) return;
   const limits sizes;
-  const auto wrong = [&](std::string_view why) { refuse(out, f, why, refused::what::payload); };
-  if (f.topic.empty()) return wrong("bad_topic");
+  const auto wrong = [&](std::string_view why, std::string_view message) {
+    refuse(out, f, why, refused::what::payload, message);
+  };
+  if (f.topic.empty()) return wrong("bad_topic", "the topic must not be empty");
   if (f.topic.size() > sizes.max_topic_bytes)
     return refuse(out, f, "too_large", refused::what::payload, "a topic must have at most 1024 bytes");
   const auto parsed = f.parse_payload();
   const auto* payload = parsed.if_object();
-  if (payload == nullptr) return wrong("bad_payload");
+  if (payload == nullptr) return wrong("bad_payload", not_an_object);
   if (channels_.size() >= limits_.max_channels)
     return refuse(out, f, "limit_reached", refused::what::channels,
                   "too many channels for --max-channels: leave another one first");
@@ -270,7 +279,7 @@ void client::join(frame& f, instant now, actions& out) {
   entry fresh;
   bool track = true;
   if (const auto* x = member(*payload, "track")) {
-    if (!x->is_bool()) return wrong("bad_payload");
+    if (!x->is_bool()) return wrong("bad_payload", "track must be true or false");
     track = x->get_bool();
   }
   fresh.realtime = read_realtime_join(f.topic, *payload);
@@ -296,7 +305,7 @@ void client::join(frame& f, instant now, actions& out) {
   if (!setup_.asks_joins && !require(wanted(needed, f.topic, nullptr), f, out)) return;
   if (track) {
     if (const auto* x = member(*payload, "key"); x != nullptr && !x->is_null()) {
-      if (!x->is_string() || x->get_string().empty()) return wrong("bad_key");
+      if (!x->is_string() || x->get_string().empty()) return wrong("bad_key", key_form);
       fresh.key = string_of(*x);
     }
     if (const auto* x = member(*payload, "meta"); x != nullptr && !x->is_null()) {
@@ -306,14 +315,14 @@ void client::join(frame& f, instant now, actions& out) {
       fresh.data = std::get<meta>(std::move(read));
     }
     fresh.data = vouched(std::move(fresh.data));
-    if (!fresh.data.valid()) return wrong(to_string(fresh.data.why()));
+    if (!fresh.data.valid()) return refuse_meta(out, f, fresh.data);
   }
   fresh.default_key = fresh.key.empty();
-  if (fresh.key.size() > sizes.max_key_bytes) return wrong("too_large");
+  if (fresh.key.size() > sizes.max_key_bytes) return wrong("too_large", key_form);
   const auto as = require(wanted(access_to::use_key, f.topic, nullptr, fresh.key), f, out);
   if (!as) return;
   if ((track || fresh.realtime) && fresh.default_key) {
-    if (as.key.size() > sizes.max_key_bytes) return wrong("too_large");
+    if (as.key.size() > sizes.max_key_bytes) return wrong("too_large", key_form);
     fresh.key = as.role == caller_role::service ? random_key_() : std::string{as.key};
   }
   request what{f.topic, {}, {}, fresh.key, grant_.claims};
@@ -322,7 +331,7 @@ void client::join(frame& f, instant now, actions& out) {
     if (const auto* why = std::get_if<std::string>(&read))
       return refuse(out, f, "bad_payload", refused::what::payload, *why);
     what.payload = std::get<meta>(std::move(read));
-    if (!what.payload.valid()) return wrong(to_string(what.payload.why()));
+    if (!what.payload.valid()) return refuse_meta(out, f, what.payload);
   }
   channel x;
   x.id = next_id_++;
@@ -598,7 +607,7 @@ void client::change_presence(frame& f, channel& x, instant now, actions& out) {
   if (const auto* why = std::get_if<std::string>(&read))
     return refuse(out, f, "bad_meta", refused::what::payload, *why);
   auto fresh = vouched(std::get<meta>(std::move(read)));
-  if (!fresh.valid()) return refuse(out, f, to_string(fresh.why()), refused::what::payload);
+  if (!fresh.valid()) return refuse_meta(out, f, fresh);
   x.key = x.later_key;
   x.track_ref = f.ref;
   x.state = phase::tracking;
@@ -666,7 +675,7 @@ void client::update(frame& f, std::variant<meta, std::string> read, channel& x, 
   if (sent == nullptr)
     return refuse(out, f, "bad_meta", refused::what::payload, std::get<std::string>(read));
   auto data = vouched(*sent);
-  if (!data.valid()) return refuse(out, f, to_string(data.why()), refused::what::payload);
+  if (!data.valid()) return refuse_meta(out, f, data);
   if (!x.update && updating_.empty() && updates_.take(now)) {
     out.push_back(update_meta{x.id, std::move(f.topic), x.key, std::move(data), std::move(f.ref)});
     return;
@@ -765,7 +774,7 @@ void client::say(frame& f, channel& x, instant now, actions& out) {
   if (!setup_.asks_events) as = require(wanted(access_to::broadcast, f.topic, &x), f, out);
   if (!setup_.asks_events && !as) return;
   if (!without_space(f.payload_text).starts_with('{'))
-    return refuse(out, f, "bad_payload", refused::what::payload);
+    return refuse(out, f, "bad_payload", refused::what::payload, not_an_object);
   if (!may_send(f, x, out)) return;
   if (setup_.gate != nullptr && !setup_.gate->admits_event(f.topic, f.bytes, x.usage))
     return reply(out, f, false,
@@ -782,7 +791,7 @@ void client::say(frame& f, channel& x, instant now, actions& out) {
   if (const auto* why = std::get_if<std::string>(&read))
     return refuse(out, f, "bad_payload", refused::what::payload, *why);
   if (const auto& payload = std::get<meta>(read); !payload.valid())
-    return refuse(out, f, to_string(payload.why()), refused::what::payload);
+    return refuse_meta(out, f, payload);
   const auto number = next_question_++;
   x.questions.push_back({number, std::move(f.ref), std::move(tail), std::nullopt});
   ask(f.topic, x, number,
@@ -793,18 +802,21 @@ void client::say(frame& f, channel& x, instant now, actions& out) {
 
 void client::list(frame& f, channel& x, instant now, actions& out) {
   if (!take(x.events, event_limit, f, now, out)) return;
-  const auto wrong = [&] { refuse(out, f, "bad_payload", refused::what::payload); };
+  const auto wrong = [&](std::string_view message) {
+    refuse(out, f, "bad_payload", refused::what::payload, message);
+  };
   if (!require(wanted(access_to::read, f.topic, &x), f, out)) return;
   const auto parsed = f.parse_payload();
   const auto* payload = parsed.if_object();
-  if (payload == nullptr) return wrong();
+  if (payload == nullptr) return wrong(not_an_object);
   list_page page{f.topic, f.join_ref, f.ref, {}, 100};
   if (const auto* after = member(*payload, "after")) {
-    if (!after->is_string()) return wrong();
+    if (!after->is_string()) return wrong("after must be a string");
     page.after = string_of(*after);
   }
   if (const auto* limit = member(*payload, "limit")) {
-    if (!limit->is_int64() || limit->get_int64() < 1) return wrong();
+    if (!limit->is_int64() || limit->get_int64() < 1)
+      return wrong("limit must be a positive integer");
     page.limit = std::min(static_cast<std::size_t>(limit->get_int64()), most_keys_of_a_page);
   }
   out.push_back(std::move(page));

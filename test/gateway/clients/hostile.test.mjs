@@ -112,6 +112,7 @@ test("joins and updates with a bad payload are refused, each with its own error"
     s.say(ref, ref, topic, event, payload)
     const reply = (await s.reply(ref))[4]
     assert.equal(reply.status, "error")
+    if (topic !== "phoenix") assert.ok(reply.response.message, `${reply.response.reason} has no message`)
     return reply.response.reason
   }
   assert.equal(await refused("", "phx_join", {}), "bad_topic")
@@ -134,6 +135,11 @@ test("joins and updates with a bad payload are refused, each with its own error"
   assert.equal((await s.reply("w"))[4].response.reason, "unknown_event")
   s.say("j", "v", "t", "update", "x")
   assert.equal((await s.reply("v"))[4].response.reason, "bad_meta")
+  for (const [event, payload, message] of [["wave", [], /object/], ["presence_list", [], /object/],
+    ["presence_list", { after: 1 }, /after/], ["presence_list", { limit: 0 }, /limit/]]) {
+    s.say("j", String(++n), "t", event, payload)
+    assert.match((await s.reply(String(n)))[4].response.message, message)
+  }
 })
 
 test("operations past a limit get an error reply, and are counted", async t => {
