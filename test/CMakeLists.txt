@@ -15,7 +15,7 @@ target_compile_definitions(rollcall_test_main INTERFACE CATCH_CONFIG_FAST_COMPIL
 # Builds all tests with the label pure, and nothing else.
 add_custom_target(pure_tests)
 
-# rollcall_test(<area> [PURE [SHORT] | ACTORS] [FOLDERS <folders>...] LIBS <libraries>... [ALONE <files>...])
+# rollcall_test(<area> [PURE] [SHORT | ACTORS] [FOLDERS <folders>...] LIBS <libraries>... [ALONE <files>...])
 # FOLDERS: the folders of its files, if not <area>.
 # PURE: no CAF in it; `ctest -L pure` runs these, under the sanitizers too.
 # SHORT: it runs for less time than the optimizer would take, so a release build does not optimize it.
@@ -76,7 +76,7 @@ function(rollcall_portable_test area)
 endfunction()
 
 add_subdirectory(layers)
-rollcall_test(base PURE LIBS rollcall_base rapidcheck)
+rollcall_test(base PURE SHORT LIBS rollcall_base rapidcheck)
 rollcall_portable_test(base "every descriptor is*,a wakeup is*")
 rollcall_test(crdt PURE FOLDERS crdt crdt/table LIBS rollcall_crdt rapidcheck)
 rollcall_test(cluster PURE FOLDERS cluster/wire cluster/mesh LIBS rollcall_mesh rapidcheck)
@@ -85,7 +85,7 @@ add_subdirectory(cluster/mesh)
 rollcall_test(simulation PURE FOLDERS cluster/gossip LIBS rollcall_sim_lib rapidcheck)
 rollcall_test(upstream PURE SHORT LIBS rollcall_sim_lib)
 target_sources(test_upstream PRIVATE ${PROJECT_SOURCE_DIR}/tools/replay/vector_clock.cpp)
-rollcall_test(regression PURE LIBS rollcall_sim_lib)
+rollcall_test(regression PURE SHORT LIBS rollcall_sim_lib)
 if(TARGET rollcall_sim AND NOT ROLLCALL_SANITIZE)
   # 200 nodes for ten virtual minutes; 1000 by hand: rollcall_sim --scale 1000
   # One thread leaves the other core to other tests. A small cluster tests the default of two.
@@ -123,7 +123,7 @@ endif()
 add_subdirectory(exhaustive)
 add_subdirectory(fuzz)
 if(TARGET rollcall_replay)
-  rollcall_test(conformance LIBS rollcall_replay_lib rapidcheck)
+  rollcall_test(conformance SHORT LIBS rollcall_replay_lib rapidcheck)
   add_subdirectory(conformance)
 endif()
 if(TARGET rollcall_faults_lib)
@@ -138,7 +138,7 @@ if(ROLLCALL_WITH_CAF)
   rollcall_portable_test(net)
   rollcall_test(upstream_actors ACTORS LIBS rollcall_actors)
   rollcall_tests_named(scenarios upstream/scenarios.tsv upstream/check.cmake)
-  rollcall_test(beside LIBS Threads::Threads)
+  rollcall_test(beside SHORT LIBS Threads::Threads)
   add_subdirectory(beside)
   add_subdirectory(spawn)
   if(TARGET rollcall_program)

@@ -1,6 +1,7 @@
 // A failed start and a failed tracker are reported on stderr, also if notices go to CAF's log,
 // which is off by default.
 #include <caf/all.hpp>
+
 #include <rollcall/rollcall.hpp>
 
 int main() {
