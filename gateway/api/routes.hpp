@@ -16,7 +16,7 @@ namespace rollcall::gateway {
 /// All but `request` take over the connection.
 enum class route_kind : std::uint8_t { request, web_socket, long_poll, stream };
 
-struct route {
+struct route { // NOLINT(clang-analyzer-optin.performance.Padding): in the order of table rows
   std::string_view method; ///< "GET" includes HEAD if there is a handler
   /// A segment in braces matches any text, and becomes a parameter. The authorizer gets {topic} or
   /// {channel}, and {key}. A route that names no topic needs its permission for all topics.
