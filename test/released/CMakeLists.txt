@@ -40,6 +40,8 @@ endif()
 file(CONFIGURE OUTPUT ${speed_up} CONTENT "${commands}")
 
 file(GLOB releases RELATIVE ${CMAKE_CURRENT_SOURCE_DIR} CONFIGURE_DEPENDS [0-9]*)
+list(SORT releases COMPARE NATURAL)
+list(GET releases -1 latest)
 foreach(release IN LISTS releases)
   set(folder ${CMAKE_CURRENT_SOURCE_DIR}/${release})
   set(work ${CMAKE_CURRENT_BINARY_DIR}/${release})
@@ -59,6 +61,9 @@ foreach(release IN LISTS releases)
   set_tests_properties(released_${release}_library PROPERTIES
     FIXTURES_REQUIRED "released_runtime;released_development;released_gateway;released_common_header"
     LABELS "install;released" TIMEOUT 600)
+  if(NOT release STREQUAL latest) # so that script/test does not get slower with each release
+    set_property(TEST released_${release}_library APPEND PROPERTY LABELS extended)
+  endif()
   if(EXISTS ${folder}/parent)
     add_test(NAME released_${release}_parent
              COMMAND ${CMAKE_COMMAND} -S ${folder}/parent -B ${work}/parent -G ${CMAKE_GENERATOR}

@@ -8,7 +8,7 @@
 set_tests_properties(
   exhaustive exhaustive_canaries canaries simulation_scale simulation_scale_threads simulation_mesh_scale
   simulation_seeds simulation_new_seeds simulation_known_seeds_1 simulation_known_seeds_2
-  faults_loopback faults_upgrade gateway_deploy
+  faults_loopback faults_upgrade gateway_deploy hostile
   crowd gateway_browser gateway_live_room gateway_quickstart phoenix_live net_portable
   PROPERTIES LABELS extended)
 
