@@ -152,9 +152,11 @@ void world::settle() {
 
 bool world::lists_agree() const {
   const auto& first = sites_.front()->lobby.value;
+  // It is read once, or two nodes that differ could each match it at a different moment.
+  const auto refs = refs_of(first);
   std::set<std::string, std::less<>> live;
   for (const auto& here : sites_) {
-    if (refs_of(here->lobby.value) != refs_of(first)) return false;
+    if (refs_of(here->lobby.value) != refs) return false;
     for (const auto& actor : here->clients) live.insert(client::of(actor).key);
   }
   for (const auto& room : rooms)
