@@ -3,8 +3,8 @@
 #
 # A test that is not named here runs in script/test, side by side with other tests that mostly wait.
 
-# These run in `script/test --extended`: long searches, benchmarks, what needs Chromium or Erlang, and
-# repetitions of a suite in another variant.
+# These run in `script/test --extended`: long searches and floods, benchmarks, what needs Chromium or
+# Erlang, and repetitions of a suite in another variant. test/released labels the older releases itself.
 set_tests_properties(
   exhaustive exhaustive_canaries canaries simulation_scale simulation_scale_threads simulation_mesh_scale
   simulation_seeds simulation_new_seeds simulation_known_seeds_1 simulation_known_seeds_2
