@@ -18,7 +18,7 @@ struct syntax_check {
   static constexpr auto no_limit = static_cast<std::size_t>(-1);
   static constexpr std::size_t max_object_size = no_limit, max_array_size = no_limit,
                                max_key_size = no_limit, max_string_size = no_limit;
-  using code = json::error_code;
+  using code = boost::system::error_code;
   using text = json::string_view;
 
   bool on_document_begin(code&) { return true; }
@@ -110,7 +110,7 @@ struct builder : syntax_check {
   }
 };
 
-json_fault fault_of(json::error_code error) {
+json_fault fault_of(boost::system::error_code error) {
   if (error == json::error::too_deep) return json_fault::too_deep;
   if (error == json::error::incomplete) return json_fault::incomplete;
   return error == json::error::extra_data ? json_fault::extra_data : json_fault::syntax;
@@ -125,7 +125,7 @@ std::variant<json::value, std::string> read_json(std::string_view text, std::siz
   json::parse_options options;
   options.max_depth = max_depth;
   json::basic_parser<builder> parser(options);
-  json::error_code error;
+  boost::system::error_code error;
   const auto read = parser.write_some(false, text.data(), text.size(), error);
   if (!error && read < text.size()) error = json::error::extra_data;
   if (!error) return parser.handler().values.release();
@@ -136,7 +136,7 @@ bool is_json(std::string_view text, std::size_t max_depth) {
   json::parse_options options;
   options.max_depth = max_depth;
   json::basic_parser<syntax_check> parser(options);
-  json::error_code error;
+  boost::system::error_code error;
   return parser.write_some(false, text.data(), text.size(), error) == text.size() && !error;
 }
 

@@ -20,7 +20,7 @@ child_process::read_result driven_program::read(object& to, std::chrono::millise
   std::string line;
   const auto result = read_line(line, timeout);
   if (result != read_result::line) return result;
-  json::error_code error;
+  boost::system::error_code error;
   auto value = json::parse(line, error);
   if (!error && value.is_object())
     to = std::move(value.get_object());

@@ -1,6 +1,6 @@
 #include "tools/faults/figures.hpp"
 
-#include "test/catch.hpp"
+#include "test/matchers.hpp"
 
 using namespace rollcall::faults;
 

@@ -162,7 +162,7 @@ TEST_CASE("written JSON can be parsed, whatever bytes its strings contain") {
   every += "\xC3\xA9\xE2\x82\xAC\xF0\x9F\x98\x80\xED\xA0\x80\xC0\x80\xF4\x90\x80\x80\xE2\x82";
   std::string text;
   rollcall::append_json_string(text, every);
-  boost::json::error_code error;
+  boost::system::error_code error;
   const auto back = boost::json::parse({text.data(), text.size()}, error);
   CHECK_FALSE(error);
   const std::string read(back.as_string().c_str(), back.as_string().size());
