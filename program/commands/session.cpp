@@ -5,6 +5,7 @@
 #include "program/monitoring/log.hpp"
 
 #include <fmt/format.h>
+#include <fmt/ranges.h>
 
 #include <exception>
 #include <limits>
