@@ -498,16 +498,22 @@ private:
     case tag_sync_response:
       return mark(r, out_.sync_response.emplace());
     case tag_leaving:
-      return leaving(r);
+      return named_clocks(r, max_leaving, out_.leaving);
+    case tag_drained_offers:
+      return named_clocks(r, max_leaving, out_.drained_offers);
+    case tag_drained_request:
+      return drained(r, out_.drained_request.emplace());
+    case tag_drained_response:
+      return drained(r, out_.drained_response.emplace());
+    case tag_busy:
+      return out_.busy = true;
     case tag_range:
       return range(r);
     case tag_part:
       return part(r);
-    case tag_drain: {
-      constexpr auto year = std::uint64_t{366} * 24 * 3600 * 1000; // so that no sum overflows
-      out_.drain = instant{static_cast<instant::rep>(r.varint(year))};
+    case tag_drain:
+      out_.drain = duration(r);
       return r.done();
-    }
     default:
       return true;
     }
@@ -519,20 +525,46 @@ private:
     return r.done();
   }
 
-  bool leaving(reader r) {
-    while (r.ok() && r.left() != 0 && out_.leaving.size() < max_leaving) {
-      auto& [who, clock] = out_.leaving.emplace_back();
-      who.name = r.blob(1, max_name_bytes);
-      who.inc = r.incarnation();
-      clock = r.varint();
+  static instant duration(reader& r) {
+    constexpr auto year = std::uint64_t{366} * 24 * 3600 * 1000; // so that no sum overflows
+    return instant{static_cast<instant::rep>(r.varint(year))};
+  }
+
+  static replica_id named(reader& r) {
+    replica_id x;
+    x.name = r.blob(1, max_name_bytes);
+    x.inc = r.incarnation();
+    return x;
+  }
+
+  static bool named_clocks(reader r, std::size_t max, clock_list& out) {
+    while (r.ok() && r.left() != 0 && out.size() < max) {
+      auto who = named(r);
+      out.emplace_back(std::move(who), r.varint());
     }
     return r.done();
   }
 
+  static bool drained(reader r, drained_request& out) {
+    out.number = r.varint();
+    out.slice = named(r);
+    out.from = r.varint();
+    out.end = r.varint();
+    return named_clocks(r, max_merged_clocks, out.merged);
+  }
+
+  static bool drained(reader r, drained_response& out) {
+    out.number = r.varint();
+    out.left = duration(r);
+    out.end = r.varint();
+    crdt::dot last = 0;
+    for (auto n = r.varint(max_births); n > 0 && r.ok(); --n)
+      out.moved.push_back(last += r.varint(out.end - last));
+    return named_clocks(r, max_merged_clocks, out.merged);
+  }
+
   void define(reader& r) {
-    replica_id x;
-    x.name = r.blob(1, max_name_bytes);
-    x.inc = r.incarnation();
+    auto x = named(r);
     if (r.ok()) replicas_.push_back(std::move(x));
   }
   /// Reads a replica of the table; nullptr after a failure. Valid until the next call.

@@ -408,7 +408,10 @@ private:
     auto n = head_size + 96 + 2 + v + 2 * bound(frame_.from) + 3 * v;
     for (auto& [replica, clock] : frame_.clocks) n += bound(replica) + v;
     n += 8 * v; // the fields of syncs
-    for (auto& [replica, clock] : frame_.leaving) n += bound(replica) + v;
+    n += clocks_bound(frame_.leaving) + clocks_bound(frame_.drained_offers);
+    if (const auto& x = frame_.drained_request) n += bound(x->slice) + 3 * v + clocks_bound(x->merged);
+    if (const auto& x = frame_.drained_response)
+      n += (4 + x->moved.size()) * v + clocks_bound(x->merged);
     if (frame_.at) n += bound(frame_.at->answer.from) + 3 * v;
     for (auto& d : frame_.deltas) {
       n += 64 + bound(d.slice) + 5 * v;
@@ -429,10 +432,19 @@ private:
     return n;
   }
 
-  void define(const replica_id& x) {
+  static std::size_t clocks_bound(const clock_list& all) {
+    auto n = 2 * v;
+    for (const auto& [who, clock] : all) n += bound(who) + v;
+    return n;
+  }
+
+  void named(const replica_id& x) {
     number(x.name.size());
     bytes(x.name);
     write_life(x.inc);
+  }
+  void define(const replica_id& x) {
+    named(x);
     replicas_.push_back(&x);
   }
   void replica(const replica_id& x) {
@@ -477,6 +489,8 @@ private:
       number(frame_.oldest_change_ms);
     }
     sync_fields();
+    drained_fields();
+    if (frame_.busy) number(tag_busy), number(0);
     std::size_t parts = 0;
     for (auto& d : frame_.deltas) {
       if (auto r = std::get_if<crdt::range>(&d.what))
@@ -491,15 +505,45 @@ private:
     if (frame_.wants_ack) number(tag_wants_ack), number(0);
     mark(tag_sync_request, frame_.sync_request);
     mark(tag_sync_response, frame_.sync_response);
-    if (frame_.leaving.empty()) return;
-    auto field = open_field(tag_leaving);
-    for (const auto& [who, clock] : frame_.leaving) {
-      number(who.name.size());
-      bytes(who.name);
-      write_life(who.inc);
+    slices(tag_leaving, frame_.leaving);
+  }
+
+  void drained_fields() {
+    slices(tag_drained_offers, frame_.drained_offers);
+    if (const auto& x = frame_.drained_request) {
+      auto field = open_field(tag_drained_request);
+      number(x->number);
+      named(x->slice);
+      number(x->from);
+      number(x->end);
+      named_clocks(x->merged);
+      close_field(field);
+    }
+    if (const auto& x = frame_.drained_response) {
+      auto field = open_field(tag_drained_response);
+      number(x->number);
+      number(static_cast<std::uint64_t>(x->left.count()));
+      number(x->end);
+      number(x->moved.size());
+      crdt::dot last = 0;
+      for (const auto dot : x->moved) number(dot - std::exchange(last, dot));
+      named_clocks(x->merged);
+      close_field(field);
+    }
+  }
+
+  void slices(frame_tag tag, const clock_list& all) {
+    if (all.empty()) return;
+    auto field = open_field(tag);
+    named_clocks(all);
+    close_field(field);
+  }
+
+  void named_clocks(const clock_list& all) {
+    for (const auto& [who, clock] : all) {
+      named(who);
       number(clock);
     }
-    close_field(field);
   }
 
   void mark(frame_tag tag, const std::optional<sync_mark>& x) {

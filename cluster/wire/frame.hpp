@@ -54,6 +54,28 @@ struct sync_mark {
   friend bool operator==(const sync_mark&, const sync_mark&) = default;
 };
 
+/// Asks a peer for a piece of its copy of a drained slice.
+struct drained_request {
+  std::uint64_t number = 0; ///< The response repeats it.
+  replica_id slice;
+  crdt::clock_value from = 0; ///< The piece begins after this dot.
+  crdt::clock_value end = 0;  ///< The `end` of the first response; 0 in the first request.
+  clock_list merged{};        ///< The peer must have merged the changes up to these clocks.
+
+  friend bool operator==(const drained_request&, const drained_request&) = default;
+};
+
+/// The piece itself is the frame's delta. Without a delta, the request must be repeated.
+struct drained_response {
+  std::uint64_t number = 0;
+  instant left{0};                ///< The rest of the drain; 0 if the sender has no such slice.
+  crdt::clock_value end = 0;      ///< The last piece ends at this dot.
+  clock_list merged{};            ///< `moved` is the result of the joins up to these clocks.
+  std::vector<crdt::dot> moved{}; ///< The presences of the piece that were taken over, ascending.
+
+  friend bool operator==(const drained_response&, const drained_response&) = default;
+};
+
 struct frame {
   frame_kind kind = frame_kind::heartbeat;
   replica_id from;
@@ -86,6 +108,12 @@ struct frame {
   std::optional<sync_mark> sync_response{};
   /// With `sync_response`: the leaving slices of which the sender shows presences, and their prefixes.
   clock_list leaving{};
+  /// The drained slices that the receiver may request, and their prefixes.
+  clock_list drained_offers{};
+  std::optional<cluster::drained_request> drained_request{};
+  std::optional<cluster::drained_response> drained_response{};
+  /// Heartbeat: the sender is behind with its diffs, and asks the receiver to batch its changes.
+  bool busy = false;
 };
 
 /// Encodes a frame. The views of the deltas need not outlive the call.
@@ -121,6 +149,9 @@ std::optional<frame_kind> peek_kind(std::string_view bytes) noexcept;
 //     oldest change = wall time in ms
 //     sync request, sync response = number clock
 //     leaving = (name inc clock)*           it does not use the table of replicas
+//     drained offers = (name inc clock)*
+//     drained request = number name inc from end (name inc clock)*
+//     drained response = number left end count (difference to the dot before)* (name inc clock)*
 //     range  = replica subfield*            bounds = a (b - a)        as_of = (as_of - end)
 //     part   = replica subfield*            bounds = x (y - x) a
 //     births = count birth*
@@ -172,6 +203,10 @@ enum frame_tag : std::uint64_t {
   tag_sync_request = 16,
   tag_sync_response = 17,
   tag_leaving = 18,
+  tag_drained_offers = 19,
+  tag_drained_request = 20,
+  tag_drained_response = 21,
+  tag_busy = 22, ///< a flag: the field is empty
   frame_tag_end, ///< This tag and higher ones belong to later versions.
 };
 
@@ -215,8 +250,11 @@ inline constexpr std::size_t max_frame_bytes = 32u * 1024 * 1024;
 /// far below this limit.
 inline constexpr std::size_t max_built_bytes = max_frame_bytes;
 
-/// Limit of `frame::leaving`: more nodes than a deploy stops at once.
+/// Limit of `frame::leaving` and `frame::drained_offers`: more nodes than a deploy stops at once.
 inline constexpr std::size_t max_leaving = 256;
+
+/// Limit of the clocks in a drained request or response: more nodes than a cluster has.
+inline constexpr std::size_t max_merged_clocks = 16'384;
 
 /// Limit of the deltas in a frame. A delta of seven bytes takes half a kilobyte in memory, and
 /// a correct frame has only a few.

@@ -113,6 +113,13 @@ std::vector<recording> samples() {
   add(f);
   const std::vector<shard_clock> clocks{{0, 1'732'345'678'901'234, 7}, {5, 1'732'345'678'901'999, 300}};
   out.push_back({"envelope", encode(envelope{"lobby", 3, "a message", encode_stamp(clocks)})});
+  f = {};
+  f.from = replica("node-b", 7);
+  f.busy = true;
+  f.drained_offers = {{replica("n1"), 500}};
+  f.drained_request = {3, replica("n1"), 100, 500, {{replica("n2"), 41}}};
+  f.drained_response = {4, 30s, 500, {{replica("n2"), 42}}, {101, 300}};
+  add(f);
   return out;
 }
 
@@ -122,6 +129,22 @@ std::string says_all(const frame& f) {
   if (f.drain) out += " | drains for " + std::to_string(f.drain->count());
   if (f.drain_heard) out += " | drain heard";
   if (f.read_proof != 0) out += " | read proof " + std::to_string(f.read_proof);
+  if (f.busy) out += " | busy";
+  const auto clocks = [&](const char* label, const clock_list& all) {
+    for (const auto& [who, clock] : all) out += label + who.name + " " + std::to_string(clock);
+  };
+  clocks(" | offers ", f.drained_offers);
+  if (const auto& x = f.drained_request) {
+    out += " | requests " + x->slice.name;
+    for (const auto n : {x->number, x->from, x->end}) out += " " + std::to_string(n);
+    clocks(" merged ", x->merged);
+  }
+  if (const auto& x = f.drained_response) {
+    out += " | responds for " + std::to_string(x->left.count());
+    for (const auto n : {x->number, x->end}) out += " " + std::to_string(n);
+    for (const auto dot : x->moved) out += " moved " + std::to_string(dot);
+    clocks(" merged ", x->merged);
+  }
   if (f.clock_ahead) out += " | clock ahead";
   if (f.sum) out += " | sum " + std::to_string(*f.sum);
   if (f.answers_syncs) out += " | answers syncs";

@@ -30,3 +30,18 @@ TEST_CASE("a stamp is read whole or not at all") {
   CHECK(decode_stamp(std::string(30, '\xff'), 8).empty());
   CHECK(decode_stamp(std::string(30, '\0'), 8).empty());
 }
+
+TEST_CASE("a frame carries the transfer of a drained slice") {
+  const replica_id longest{std::string(max_name_bytes, 'n'), {UINT64_MAX, UINT64_MAX}};
+  frame sent;
+  sent.from = {"a", {1, 2}};
+  sent.drained_offers.assign(format::max_leaving, {longest, UINT64_MAX});
+  sent.drained_request = {UINT64_MAX, longest, 7, UINT64_MAX, sent.drained_offers};
+  sent.drained_response = {9, instant{30'000}, 500, sent.drained_offers, {1, 2, 500}};
+  const auto received = decode(encode(sent), {}).frame;
+  CHECK(received.drained_offers == sent.drained_offers);
+  CHECK(received.drained_request == sent.drained_request);
+  CHECK(received.drained_response == sent.drained_response);
+  sent.drained_response->moved.push_back(501);
+  CHECK(decode(encode(sent), {}).code == errc::bad_frame);
+}
