@@ -40,6 +40,12 @@ struct store::parts {
     return i == copies.end() ? nullptr : i->second.get();
   }
 
+  remote_slice* any_copy(const replica_id& id) {
+    const auto i = lingering.find(id);
+    return i != lingering.end() ? i->second.get() : copy_of(id);
+  }
+  std::unique_ptr<remote_slice> make_copy(const replica_id&);
+
   // The own slice.
   limit limit_reached(const birth&, std::size_t more, std::size_t cost, std::size_t freed = 0) const;
   bool track_at_once(birth, std::span<const std::string> keys, changes& out);
@@ -71,7 +77,9 @@ limit store::parts::limit_reached(const birth& b, std::size_t more, std::size_t 
       return limit::max_presences_per_replica;
     if (table->count_of_actor(b.actor) + more > limits.max_presences_per_actor)
       return limit::max_presences_per_actor;
-    if (table->topic_size(b.topic) + more > limits.max_presences_per_topic)
+    // A takeover does not add to the topic.
+    if (table->topic_size(b.topic) + more > limits.max_presences_per_topic
+        && !(more == 1 && showing.would_take_over(own, numbered(b))))
       return limit::max_presences_per_topic;
   }
   const bool fits = table->cost_of_slice(own.no) - freed + cost <= limits.max_bytes_per_replica;
@@ -119,8 +127,8 @@ errc store::track(const birth& x, changes& out) {
   if (p.own.leaving && p.table->find(p.own.no, x) != 0) return errc::already_tracked;
   if (p.limit_reached(x, 1, record::cost(x.key.size(), x.meta.size())) != limit::none)
     return p.table->find(p.own.no, x) != 0 ? errc::already_tracked : errc::limit_reached;
-  if (p.showing.may_take_over(p.own, x)) p.showing.take_over(p.own, x, out);
   const auto b = p.numbered(x);
+  if (p.showing.may_take_over(p.own, b)) p.showing.take_over(p.own, b, out);
   const auto h = p.table->insert(p.own.no, b, true);
   if (h == 0) return errc::already_tracked;
   p.joined(b, h, true, out);
@@ -283,16 +291,21 @@ bool store::holds(const replica_id& id) const { return p_->copy_of(id) != nullpt
 
 std::size_t store::slices_held() const noexcept { return p_->copies.size(); }
 
-bool store::open(const replica_id& id) {
-  if (id == p_->own.id || holds(id) || p_->lingering.count(id) != 0 || p_->sweeping.giving_up(id))
-    return false;
+std::unique_ptr<remote_slice> store::parts::make_copy(const replica_id& id) {
+  if (id == own.id || any_copy(id) != nullptr || sweeping.giving_up(id)) return nullptr;
   // Slices that are being dropped take memory, too, but not for long. They are not counted, so
   // that a peer that returns as a new life is not refused because of its old one.
-  const auto max = p_->limits.max_replicas;
-  if (p_->copies.size() >= max || p_->sweeping.given_up() > max) return false;
+  if (sweeping.given_up() > limits.max_replicas) return nullptr;
   auto s = std::make_unique<remote_slice>();
   s->id = id;
-  s->no = p_->table->open_slice(id, false);
+  s->no = table->open_slice(id, false);
+  return s;
+}
+
+bool store::open(const replica_id& id) {
+  if (p_->copies.size() >= p_->limits.max_replicas) return false;
+  auto s = p_->make_copy(id);
+  if (!s) return false;
   p_->copies.try_emplace(id, std::move(s));
   return true;
 }
@@ -400,8 +413,7 @@ std::size_t store::count_leaving() const {
 }
 
 clock_value store::shown_prefix(const replica_id& id) const {
-  const auto ended = p_->lingering.find(id);
-  const auto* s = ended != p_->lingering.end() ? ended->second.get() : p_->copy_of(id);
+  const auto* s = p_->any_copy(id);
   return s != nullptr && s->shown && !s->has_taken ? s->prefix : 0;
 }
 
@@ -410,6 +422,46 @@ bool store::sweep(std::size_t max, replica_id& whose, changes& out) {
 }
 
 bool store::sweeping() const noexcept { return !p_->sweeping.idle(); }
+
+// -- drained slices that a peer passes on -------------------------------------
+
+const remote_slice* store::any_copy(const replica_id& id) const { return p_->any_copy(id); }
+
+bool store::open_lingering(const replica_id& id) {
+  auto s = p_->make_copy(id);
+  if (!s) return false;
+  p_->showing.begin_leaving(*s);
+  p_->lingering.emplace(id, std::move(s));
+  return true;
+}
+
+bool store::hold_again(const replica_id& id) {
+  if (p_->copies.size() >= p_->limits.max_replicas) return false;
+  auto node = p_->lingering.extract(id);
+  if (node) p_->copies.try_emplace(id, std::move(node.mapped()));
+  return !node.empty();
+}
+
+void store::record_joins(bool on) { p_->showing.record_joins(on); }
+bool store::is_recording_joins() const noexcept { return p_->showing.is_recording(); }
+
+store::merged store::merge_hidden(const delta& d, changes& out) {
+  auto& s = *p_->any_copy(d.slice);
+  const bool shown = std::exchange(s.shown, false);
+  clock_value done = 0;
+  const auto result = p_->merging.merge(s, d, SIZE_MAX, done, out);
+  s.shown = shown;
+  return result;
+}
+
+void store::copy_takeovers(const delta& d, std::span<const dot> moved,
+                           std::map<replica_id, clock_value> clocks, changes& out) {
+  auto& s = *p_->any_copy(d.slice);
+  const auto& piece = std::get<part>(d.what);
+  p_->showing.copy_takeovers(s, piece.adds, moved, clocks, out);
+  // Only the joins before the first piece are counted in all pieces.
+  if (piece.x == 0) s.counted_joins = std::move(clocks);
+}
 
 // -- deltas for others -------------------------------------------------------
 

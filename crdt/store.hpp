@@ -27,6 +27,7 @@
 
 #include <cstddef>
 #include <cstdint>
+#include <map>
 #include <memory>
 #include <optional>
 #include <span>
@@ -165,6 +166,22 @@ public:
   ///     while (s.sweep(max, whose, out)) report(whose, std::exchange(out, {}));
   bool sweep(std::size_t max, replica_id& whose, changes& out);
   bool sweeping() const noexcept;
+
+  // -- drained slices that a peer passes on (view.hpp) -----------------------
+  /// Returns a copy that is held or lingering, or null.
+  const remote_slice* any_copy(const replica_id&) const;
+  /// Opens an empty lingering slice. Returns false if the slice exists, or is still being swept.
+  bool open_lingering(const replica_id&);
+  /// Undoes `linger`; the copy stays leaving. Returns false if limits::max_replicas are held.
+  bool hold_again(const replica_id&);
+  void record_joins(bool on); ///< See view::record_joins.
+  bool is_recording_joins() const noexcept;
+  /// Merges a part of a peer's copy into ours, which must exist. New presences take over nothing,
+  /// and stay hidden until `copy_takeovers`.
+  merged merge_hidden(const delta&, changes& out);
+  /// Requires a part of a copy that is leaving and shown. See view::copy_takeovers.
+  void copy_takeovers(const delta&, std::span<const dot> moved,
+                      std::map<replica_id, clock_value> clocks, changes& out);
 
   // -- deltas of the own slice for others -----------------------------------
   /// Begins an answer for a copy with prefix a: ranges while the removal log reaches

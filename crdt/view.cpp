@@ -1,5 +1,6 @@
 #include "crdt/view.hpp"
 
+#include "base/hash.hpp"
 #include "crdt/store.hpp"
 
 #include <algorithm>
@@ -7,6 +8,20 @@
 #include <utility>
 
 namespace rollcall::crdt {
+
+namespace {
+
+/// Far more joins than arrive in a round trip. They take about 10 MB.
+constexpr std::size_t max_recorded_joins = 65'536;
+
+std::uint64_t hash_of_key(const birth& b) noexcept { return stable_hash(b.key, hash_bytes(b.topic)); }
+
+bool is_within(const std::map<replica_id, clock_value>& clocks, const replica_id& whose, dot d) {
+  const auto i = clocks.find(whose);
+  return i != clocks.end() && d <= i->second;
+}
+
+} // namespace
 
 // -- keys that move -----------------------------------------------------------
 
@@ -20,6 +35,7 @@ void view::begin_leaving(slice& s) {
 void view::end_leaving(slice& s) {
   if (!s.leaving) return;
   s.leaving = false;
+  s.counted_joins.clear();
   std::erase(leaving_, &s);
 }
 
@@ -27,37 +43,68 @@ bool view::may_take_over(const slice& of, const birth& b) const {
   return any_leaving() && table_.find(of.no, b) == 0;
 }
 
-bool view::take_over_same_ref(const birth& b, changes& out) {
-  if (!b.ref) return false;
-  for (auto* s : leaving_) {
-    const auto former = table_.find_among(true, s->no, b);
-    if (former == 0 || table_.view(former).ref() != *b.ref) continue;
-    table_.take(former);
-    s->has_taken = true;
-    out.push_back({former, false, leave_reason::moved});
-    return true;
-  }
-  return false;
-}
-
-void view::take_over(const slice& joined, const birth& b, changes& out) {
-  if (take_over_same_ref(b, out)) return;
+view::former_presence view::find_former(const slice& joined, const birth& b) const {
+  if (b.ref)
+    for (auto* s : leaving_)
+      if (const auto h = table_.find_among(true, s->no, b); h != 0 && table_.view(h).ref() == *b.ref)
+        return {s, h};
   const auto below = [](const slice* s, slice_no n) { return s->no < n; };
   for (auto i = leaving_.begin(); i != leaving_.end();) {
     // The presences of a key are in order of slice, so slices without it are skipped.
     const auto h = table_.first_shown((*i)->no, b.topic, b.key);
-    if (h == 0) return;
+    if (h == 0) break;
     const auto whose = table_.slice_of(h);
     i = std::lower_bound(i, leaving_.end(), whose, below);
     if (i == leaving_.end() || (*i)->no != whose) continue;
-    if (*i == &joined) {
-      ++i;
-      continue;
-    }
-    table_.take(h);
-    (*i)->has_taken = true;
-    out.push_back({h, false, leave_reason::moved});
-    return;
+    if (*i != &joined && !is_within((*i)->counted_joins, joined.id, b.dot)) return {*i, h};
+    ++i;
+  }
+  return {};
+}
+
+void view::take_over(const slice& joined, const birth& b, changes& out) {
+  if (joins_ && ++recorded_ > max_recorded_joins) joins_.reset();
+  if (joins_) (*joins_)[hash_of_key(b)].emplace_back(joined.id, b.dot);
+  const auto [of, h] = find_former(joined, b);
+  if (h == 0) return;
+  table_.take(h);
+  of->has_taken = true;
+  out.push_back({h, false, leave_reason::moved});
+}
+
+void view::record_joins(bool on) {
+  joins_.reset();
+  recorded_ = 0;
+  if (on) joins_.emplace();
+}
+
+bool view::use_recorded_join(const slice& of, const birth& b,
+                             const std::map<replica_id, clock_value>& merged) {
+  if (!joins_) return false;
+  const auto i = joins_->find(hash_of_key(b));
+  while (i != joins_->end() && !i->second.empty()) {
+    const auto [whose, d] = std::move(i->second.back());
+    i->second.pop_back();
+    if (whose != of.id && !is_within(merged, whose, d)) return true;
+  }
+  return false;
+}
+
+void view::copy_takeovers(remote_slice& s, std::span<const birth> presences,
+                          std::span<const dot> moved,
+                          const std::map<replica_id, clock_value>& merged, changes& out) {
+  s.taken_up_to = 0;
+  for (const auto& b : presences) {
+    const auto h = s.living.find(b.dot);
+    if (h == 0) continue;
+    const bool has_moved =
+        std::binary_search(moved.begin(), moved.end(), b.dot) || use_recorded_join(s, b, merged);
+    has_moved ? table_.mark_taken(h) : table_.untake(h);
+    s.has_taken = s.has_taken || has_moved;
+    if (table_.visible(h) != has_moved) continue;
+    table_.set_visible(h, !has_moved);
+    // The reason `moved` would promise a join in the same diff.
+    out.push_back({h, !has_moved, has_moved ? leave_reason::node_left : leave_reason::untracked});
   }
 }
 

@@ -9,7 +9,10 @@
 #include <cstddef>
 #include <deque>
 #include <memory>
+#include <optional>
+#include <span>
 #include <string_view>
+#include <unordered_map>
 #include <vector>
 
 namespace rollcall::crdt {
@@ -40,6 +43,9 @@ using changes = std::vector<change>;
 // joins in another order still hold the same slices, and show the same once no slice is
 // leaving.
 //
+// A node that starts during a drain cannot tell which joins came after the drain began. So it copies
+// the takeovers of a peer, and then applies the joins that this peer had not merged yet.
+//
 // Cost: nothing while no slice is leaving; else O(log n) for each slice that shows the key.
 
 class view {
@@ -49,7 +55,7 @@ public:
   /// Idempotent. The slice must `end` before it is destroyed.
   void begin_leaving(slice&);
   void end_leaving(slice&);
-  bool any_leaving() const noexcept { return !leaving_.empty(); }
+  bool any_leaving() const noexcept { return !leaving_.empty() || is_recording(); }
 
   /// Returns true if a birth in that slice is a join that may take over: some slice is leaving, and
   /// this slice does not hold its identity. Call it before the insertion.
@@ -57,12 +63,32 @@ public:
   /// Hides the presence that a join of that slice takes over, if there is one, and reports its
   /// leave.
   void take_over(const slice& joined, const birth&, changes& out);
+  bool would_take_over(const slice& joined, const birth& b) const {
+    return find_former(joined, b).what != 0;
+  }
+
+  /// Starts an empty record of joins, or discards it. A record that is full is discarded, too.
+  void record_joins(bool on);
+  bool is_recording() const noexcept { return joins_.has_value(); }
+  /// Shows these presences of a leaving slice, but hides those in `moved` and those that a recorded
+  /// join after the clocks in `merged` takes over.
+  void copy_takeovers(remote_slice&, std::span<const birth>, std::span<const dot> moved,
+                      const std::map<replica_id, clock_value>& merged, changes& out);
 
 private:
-  bool take_over_same_ref(const birth&, changes& out);
+  struct former_presence {
+    slice* of = nullptr;
+    handle what = 0;
+  };
+  former_presence find_former(const slice& joined, const birth&) const;
+  bool use_recorded_join(const slice& of, const birth&,
+                         const std::map<replica_id, clock_value>& merged);
 
   presence_table& table_;
   std::vector<slice*> leaving_; ///< by number in the table
+  /// By the hash of topic and key. The joins of a key are in their order of arrival.
+  std::optional<std::unordered_map<std::uint64_t, std::vector<std::pair<replica_id, dot>>>> joins_;
+  std::size_t recorded_ = 0;
 };
 
 // -- slices that are hidden, shown or dropped ---------------------------------

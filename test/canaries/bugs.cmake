@@ -71,19 +71,15 @@ canary(takes_none crdt/view.cpp
   const auto below = [](const slice* s, slice_no n) { return s->no < n; };
   for (auto i = leaving_.begin(); i != leaving_.end();) {
 ]] [[
-  if (canary(bug::takes_none)) return;
+  if (canary(bug::takes_none)) return {};
   const auto below = [](const slice* s, slice_no n) { return s->no < n; };
   for (auto i = leaving_.begin(); i != leaving_.end();) {
 ]])
 
 canary(takes_all crdt/view.cpp
-[[
-    out.push_back({h, false, leave_reason::moved});
-    return;
-]] [[
-    out.push_back({h, false, leave_reason::moved});
-    if (!canary(bug::takes_all)) return;
-]])
+  [[out.push_back({h, false, leave_reason::moved});]]
+  [[out.push_back({h, false, leave_reason::moved});
+    if (canary(bug::takes_all)) take_over(joined, b, out);]])
 
 # -- merging ------------------------------------------------------------------
 

@@ -144,3 +144,21 @@ TEST_CASE("a lease that is not positive, or longer than permdown_period, is refu
   CHECK(g.step(op_drain{30s}, 1ms).code == errc::none);
   CHECK(g.draining());
 }
+
+TEST_CASE("a full topic admits a key that takes over a drained presence, and no other") {
+  limits small;
+  small.max_presences_per_topic = 2;
+  crdt::store old{{"old", {1, 1}}, small};
+  crdt::store next{{"next", {1, 1}}, small};
+  crdt::changes did;
+  for (const auto* key : {"ada", "bob"}) REQUIRE(old.track("t", key, 1, meta{}.bytes(), did) == errc::none);
+  auto all = old.begin_answer(0);
+  next.open(old.self());
+  next.merge(*old.next_piece(all, {}, 10, 1000), did);
+  CHECK(next.track("t", "ada", 1, meta{}.bytes(), did) == errc::limit_reached);
+  next.linger(old.self());
+  CHECK(next.track("t", "eve", 1, meta{}.bytes(), did) == errc::limit_reached);
+  CHECK(next.track("t", "ada", 1, meta{}.bytes(), did) == errc::none);
+  CHECK(next.track("t", "ada", 2, meta{}.bytes(), did) == errc::limit_reached);
+  CHECK(next.table().topic_size("t") == 2);
+}
