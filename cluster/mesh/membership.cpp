@@ -214,7 +214,11 @@ std::vector<peer_contact> membership::contacts() const {
   std::vector<peer_contact> result;
   for (const auto& [key, x] : book_.all()) {
     const auto where = book_.target(x, now_);
-    if (x.name.empty() && !where) continue; // our own address
+    if (x.name.empty() && !where) {
+      // This node is a seed. If it has restarted, its peers are about to dial it.
+      result.push_back({{}, options_.address, contact_state::unreachable, "it is this node"});
+      continue;
+    }
     auto& v = result.emplace_back(peer_contact{x.name, where ? to_string(*where) : x.told_address,
                                                x.contact, x.reason, now_ - x.heard_of});
     if (x.link == 0) continue;

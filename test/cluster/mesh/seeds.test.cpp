@@ -263,3 +263,18 @@ TEST_CASE("a seed that has left is still dialed while the name server is down") 
   w.start("b", 1, {});
   CHECK(w.run_until([&] { return w.full_mesh(); }, 10s));
 }
+
+TEST_CASE("a restarted node that is its own only seed waits for its peers, which dial it in time") {
+  for (std::uint64_t seed = 1; seed <= 30; ++seed) {
+    INFO("seed " << seed);
+    world w{seed};
+    auto& before = w.start("m", 0, {0});
+    w.start(seed % 2 == 0 ? "a" : "z", 1, {0});
+    REQUIRE(w.run_until([&] { return w.full_mesh(); }, 30s));
+    seed % 3 == 0 ? w.kill(before) : w.leave(before);
+    w.run(millis{100 + w.pick(seed % 5 == 0 ? 1'500'000 : 20'000)});
+    const auto& after = w.start("m", 0, {0});
+    CHECK_FALSE(after.machine->contacts().empty()); // Readiness waits while none is linked.
+    CHECK(w.run_until([&] { return w.full_mesh(); }, 4s)); // `alone_after` is 5 s.
+  }
+}
