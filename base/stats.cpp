@@ -57,7 +57,10 @@ constexpr counter all_counters[] = {
     {"busy_sum_us", &stats::busy_sum_us, total,
      "time that shards spent on messages, in microseconds"},
     {"dispatches_dropped", &stats::dispatches_dropped, total,
-     "dispatched messages from other nodes that were dropped because a shard was too slow"},
+     "dispatched messages from other nodes that were dropped because a shard was too slow or "
+     "exited"},
+    {"dispatches_unsent", &stats::dispatches_unsent, total,
+     "dispatched messages that this node did not send because of a limit or a missing link"},
 };
 
 constexpr frame_counter all_frame_counters[] = {

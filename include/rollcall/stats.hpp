@@ -32,8 +32,8 @@ struct replica_state {
 
 /// Counters of one shard since its tracker was started, restarts included; for a tracker,
 /// the sums. Add a counter here and to the table of counters() (base/stats.cpp), from which sums,
-/// JSON and metrics are made. `fullest_shard`, `busy_sum_us`, `tracks_refused` and
-/// `dispatches_dropped` are 0 in a reply to another process: earlier releases could not read them.
+/// JSON and metrics are made. `fullest_shard`, `busy_sum_us`, `tracks_refused` and the counters of
+/// dispatches are 0 in a reply to another process: earlier releases could not read them.
 struct tracker_stats {
   by_frame_kind frames_in{}, frames_out{}, bytes_in{}, bytes_out{};
   std::uint64_t frames_unknown = 0; ///< frames of a later version: ignored
@@ -73,8 +73,12 @@ struct tracker_stats {
   std::uint64_t longest_lag_ms = 0; ///< a sum takes the maximum
   std::uint64_t lags_negative = 0;  ///< values in `lag` that were below 0 and count as 0
   refusal_counts tracks_refused{};  ///< of actors and of leases
-  /// Messages that other nodes dispatched, and that were dropped because the shard was too slow.
+  /// Messages that other nodes dispatched, and that were dropped because the shard was too slow
+  /// or has exited.
   std::uint64_t dispatches_dropped = 0;
+  /// Messages of this node that were not sent to a peer, once for each such peer, and those that
+  /// were rejected because the links were busy or whose sender waited for no reply.
+  std::uint64_t dispatches_unsent = 0;
 
   tracker_stats& operator+=(const tracker_stats&) noexcept;
 };
