@@ -1,33 +1,20 @@
-// One step: dispatch, remaining work, publishing; the tick; the lag of changes.
+// One step: passes the event to the parts that it concerns, and collects their actions.
 #include "cluster/gossip/gossip.hpp"
 
-#include "cluster/gossip/impl.hpp"
+#include "cluster/gossip/drained_wait.hpp"
+#include "cluster/gossip/local_presences.hpp"
+#include "cluster/gossip/own_life.hpp"
+#include "cluster/gossip/receiver.hpp"
+#include "cluster/gossip/responder.hpp"
 
 #include <algorithm>
-#include <bit>
 #include <cassert>
-#include <chrono>
-#include <iterator>
 #include <type_traits>
 #include <utility>
 
 namespace rollcall::cluster {
 
 namespace {
-
-/// The shards of a tracker share the limit of bytes under way to a peer. The lower bound
-/// keeps frames large enough to be worth their header.
-std::size_t part_of_window(const tracker_options& opt) {
-  constexpr std::size_t least = 64 * 1024;
-  const auto all = opt.limits.max_outstanding_bytes;
-  const auto part = all / opt.pool_size;
-  return std::max({std::size_t{1}, part, std::min(all, least)});
-}
-
-limits for_cutting(limits x, std::size_t window) {
-  x.max_frame_bytes = std::min(x.max_frame_bytes, window);
-  return x;
-}
 
 template <class E, class... Es>
 constexpr bool is_one_of = (std::is_same_v<E, Es> || ...);
@@ -39,237 +26,161 @@ constexpr bool is_operation = is_one_of<E, op_track, op_track_many, op_update, o
 
 } // namespace
 
-gossip::impl::impl(replica_id self, const tracker_options& options, instant first_tick)
-    : opt(options),
-      peer_window(part_of_window(options)),
-      cutting(for_cutting(options.limits, peer_window)),
-      st(std::move(self), options.limits),
-      ended(options),
-      alive(options, first_tick),
-      silent(alive.silent_ticks()) {} // the first tick sends a heartbeat
+struct gossip::impl {
+  impl(replica_id self, const tracker_options& options, instant first_tick)
+      : ctx_(std::move(self), options), lives_(ctx_, sender_, puller_, drains_, first_tick) {}
 
-actions gossip::step_unpublished(const event& ev, instant now) {
-  auto& m = *impl_;
-  m.now = now;
-  m.out = {};
-  m.out.reports = m.spare_reports.take();
-  m.sweep_now = false;
-  const bool closed = m.closed;
-  std::visit(
-      [&]<class E>(const E& e) {
-        if (!closed)
-          m.on(e);
-        else if constexpr (is_operation<E>) // after bye only reads are possible
-          m.out.code = errc::shutting_down;
-      },
-      ev);
-  if (!closed) m.finish();
-  return std::move(m.out);
-}
+  void on(const op_track& e) { local_.on(e); }
+  void on(const op_track_many& e) { local_.on(e); }
+  void on(const op_update& e) { local_.on(e); }
+  void on(const op_restore& e) { local_.on(e); }
+  void on(const op_untrack& e) { local_.on(e); }
+  void on(const op_untrack_all& e) { local_.on(e); }
+  void on(const op_actors_gone& e) { local_.on(e); }
+  void on(const op_drain& e) { drains_.on(e); }
+  void on(const op_sync& e) { syncer_.on(e); }
+  void on(const op_push& e) { sender_.on(e); }
+  void on(const op_await_drained& e) { drained_wait_.on(e); }
+  void on(const link_up& e) { lives_.on(e); }
+  void on(const link_down& e) { lives_.on(e); }
+  void on(const link_receiving& e) { lives_.on(e); }
+  void on(const say_bye& e) {
+    sender_.on(e);
+    closed = true;
+  }
+  void on(const proceed&);
+  void on(const tick&);
+  void on(const timer_due&);
+  void on(const frame_in&);
+  void on(const flip_a_bit&);
+  void finish();
+  void finish_syncs();
+
+  // A part uses only parts above it.
+  shard_context ctx_;
+  sender sender_{ctx_};
+  responder responder_{ctx_};
+  puller puller_{ctx_, sender_};
+  drains drains_{ctx_, sender_};
+  peer_lives lives_;
+  receiver receiver_{ctx_, sender_, puller_, lives_};
+  local_presences local_{ctx_, sender_, drains_, lives_};
+  own_life own_life_{ctx_, sender_, drains_, lives_};
+  syncer syncer_{ctx_, sender_, puller_, lives_};
+  drained_wait drained_wait_{ctx_, syncer_};
+  bool closed = false; ///< said bye
+};
 
 /// Ends the step: the flush if it is due, one piece of sweeping, and what the shell must do.
 void gossip::impl::finish() {
-  if (st.clock() != flushed && oldest_change_ms == 0) oldest_change_ms = wall_ms();
-  if (flush_now || (wake_at && *wake_at <= now)) flush(false);
-  if (sweep_now) sweep_piece();
-  if (!closed) report_progress();
+  sender_.finish_step();
+  if (ctx_.sweep_now) ctx_.sweep_piece();
+  if (!closed) finish_syncs();
 
-  std::erase_if(out.reports, [](const report& r) { return r.changes.empty(); });
-  for (auto& r : out.reports)
-    for (auto& c : r.changes) ++(c.join ? stats.joins : stats.leaves);
-  out.frames = box.take();
+  std::erase_if(ctx_.out.reports, [](const report& r) { return r.changes.empty(); });
+  for (auto& r : ctx_.out.reports)
+    for (auto& c : r.changes) ++(c.join ? ctx_.stats.joins : ctx_.stats.leaves);
+  ctx_.out.frames = ctx_.box.take();
   if (closed) return; // by this step
-  out.wake_at = wake_at;
-  for (const auto& t : {next_grace, next_lease, next_sync_check})
-    if (t && (!out.wake_at || *t < *out.wake_at)) out.wake_at = t;
-  out.more = !untracks.empty() || !merging.empty() || st.sweeping() || has_drained_presences();
+  ctx_.out.wake_at = ctx_.deadlines.wake_at();
+  ctx_.out.more = local_.open_untracks() != 0 || receiver_.is_merging() || ctx_.st.sweeping()
+                  || local_.has_drained_presences();
 }
 
-bool gossip::impl::has_drained_presences() const {
-  return drained && !st.find(st.self())->living.empty();
+void gossip::impl::finish_syncs() {
+  syncer_.report_progress();
+  if (!ctx_.deadlines.at(due::sync)) return;
+  if (syncer_.retry_if_due()) drained_wait_.retry();
+  for (auto results = syncer_.take_results(); !results.empty(); results = syncer_.take_results())
+    for (auto& result : results)
+      if (drained_wait_.is_round(result.number))
+        drained_wait_.end_drain_round();
+      else
+        ctx_.out.synced.push_back(std::move(result));
 }
 
 void gossip::impl::on(const proceed&) {
-  if (!untracks.empty())
-    untrack_piece();
-  else if (!merging.empty())
-    merge_piece();
-  else if (has_drained_presences())
-    drop_drained_piece();
+  if (local_.open_untracks() != 0)
+    local_.untrack_piece();
+  else if (receiver_.is_merging())
+    receiver_.merge_piece();
+  else if (local_.has_drained_presences())
+    local_.drop_drained_piece();
   else
-    sweep_now = true;
+    ctx_.sweep_now = true;
 }
-
-void gossip::impl::sweep_piece() {
-  replica_id whose;
-  crdt::changes swept;
-  st.sweep(opt.limits.batch, whose, swept);
-  if (swept.empty()) return;
-  auto& all = report_of(whose);
-  all.insert(all.end(), swept.begin(), swept.end());
-}
-
-crdt::changes gossip::impl::reuse_changes_buffer() noexcept {
-  return spare_changes.take();
-}
-
-void gossip::impl::take_back(actions& x) noexcept {
-  for (auto& r : x.reports) spare_changes.keep(r.changes);
-  spare_reports.keep(x.reports);
-}
-
-crdt::changes& gossip::impl::report_of(const replica_id& whose) {
-  for (auto& r : out.reports)
-    if (r.whose == whose) return r.changes;
-  return out.reports.emplace_back(report{whose, {}}).changes;
-}
-
-// -- the tick -----------------------------------------------------------------
 
 // Send, compare, detect. A tick that neither sends nor pulls costs O(1), whatever the number of
 // peers: walks over all of them are made only when one of them is due.
-
 void gossip::impl::on(const tick& e) {
-  hear_wall_clock(e.wall_us);
-  if (const auto lateness = alive.tick_came(now); lateness > instant{0}) {
-    for (auto& [name, p] : peers)
-      if (p.life) liveness::forgive(*p.life, lateness, now);
-    ended.forgive(lateness, now);
-  }
+  ctx_.hear_wall_clock(e.wall_us);
+  lives_.forgive_lateness();
+  sender_.on_tick(drains_.is_draining() && !drains_.is_drained());
+  ctx_.st.scrub(std::min<std::size_t>(ctx_.opt.limits.batch, 1024));
 
-  // Send. Rule "echo": the first tick after a change sends a heartbeat even if nothing
-  // is new. Otherwise the loss of the last frame is noticed only at the next heartbeat.
-  const bool sent = flush(true);
-  if (!sent) {
-    if (changed || silent >= alive.silent_ticks()) {
-      announce();
-      silent = 0;
-    } else {
-      ++silent;
-    }
-  }
-  changed = sent || (drain && !drained); // a draining node repeats it each tick
-
-  st.scrub(std::min<std::size_t>(opt.limits.batch, 1024));
-
-  // Compare. Rule "recheck": each tick looks at gaps that are still open.
-  assert(gaps == count_gaps());
-  if (gaps > 0)
-    for (auto& [name, p] : peers.in_order())
-      if (lacks(p)) pull(p);
-
-  // Detect.
-  judge_all();
-  give_up_answers();
-  check_graces();
-  check_leases();
-  check_freshness();
-  ended.forget(now);
+  puller_.pull_gaps();
+  lives_.judge_all();
+  responder_.give_up_answers();
+  lives_.check_graces();
+  drains_.check_leases();
+  lives_.check_freshness();
+  lives_.forget_ended();
 }
 
-void gossip::impl::announce() {
-  box.expect(peers.size());
-  for (auto& [name, p] : peers.in_order()) {
-    if (!p.link.up) continue;
-    box.send(name, heartbeat_to(p));
-    p.flow.told_clocks();
-  }
+void gossip::impl::on(const timer_due&) {
+  sender_.flush(false);
+  lives_.check_graces();
+  drains_.check_leases();
 }
 
-/// Peers are only heard later than known here, so nothing is due before `next_verdict`.
-void gossip::impl::judge_all() {
-  if (now <= next_verdict) return;
-  next_verdict = now + alive.shortest_silence(); // of lives that begin later
-  for (auto i = peers.begin(); i != peers.end();) {
-    auto next = std::next(i);
-    if (auto& p = i->second; p.life) {
-      switch (alive.judge(*p.life, now)) {
-      case verdict::fine: // a pull is answered even if nothing is missing
-        if (p.up() && now > alive.fine_until(*p.life)) pull(p);
-        break;
-      case verdict::down:
-        hide(p);
-        break;
-      // Silence is not final: the same life may come back and is then pulled from 0.
-      case verdict::permdown:
-        drop(i, false, leave_reason::node_down);
-        i = next;
-        continue;
-      }
-      next_verdict = std::min(next_verdict, alive.fine_until(*p.life));
-    }
-    i = next;
+void gossip::impl::on(const frame_in& e) {
+  ctx_.hear_wall_clock(e.wall_us);
+  auto in = decode(e.bytes, ctx_.opt.limits);
+  const bool unknown = in.unknown_kind || in.code == errc::unknown_version;
+  const auto slot = in.code == errc::none && !unknown ? static_cast<std::size_t>(in.frame.kind) : 0;
+  if (unknown)
+    ++ctx_.stats.frames_unknown;
+  else
+    ++ctx_.stats.frames_in[slot];
+  ctx_.stats.bytes_in[slot] += e.bytes.size();
+  if (slot == 0) return;
+
+  const auto& f = in.frame;
+  if (!e.link.empty() && f.from.name != e.link) {
+    ++ctx_.stats.frames_forged;
+    return;
+  }
+  own_life_.check_name_conflict(f, e.wall_us);
+  if (f.from.name == ctx_.st.self().name || lives_.from_the_future(f, e.wall_us)) return;
+  ctx_.touch(f.from.name);
+  const auto [p, said_bye] = lives_.admit(f, !e.link.empty());
+  if (said_bye) syncer_.excuse(f.from.name);
+  if (!p) return;
+  const auto* ours = find_clock(f.clocks, ctx_.st.self());
+  if (f.clock_ahead || ours != nullptr) p->hears_us = !f.clock_ahead;
+  if (f.clock_ahead) own_life_.hear_of_our_clock();
+  sender_.hear_ack(*p, f, ours);
+  if (syncer_.hear_sync(*p, f, ours)) drained_wait_.compare_leaving(f);
+  if (auto clock = find_clock(f.clocks, f.from)) {
+    puller_.hear_clock(*p, *clock);
+    // A frame that names us was sent after we started.
+    if (ours != nullptr && !p->life->sync_clock) p->life->sync_clock = *clock;
+  }
+
+  switch (f.kind) {
+  case frame_kind::heartbeat:
+    return receiver_.on_heartbeat(*p, f, e.bytes);
+  case frame_kind::state:
+    return receiver_.on_state(*p, f, e.bytes);
+  case frame_kind::pull:
+    return responder_.on_pull(*p, f);
+  case frame_kind::bye:
+    return; // admit has done it
   }
 }
 
-/// Gives up answers that were not continued for long.
-void gossip::impl::give_up_answers() {
-  if (!next_reply_end || now <= *next_reply_end) return;
-  next_reply_end.reset();
-  for (auto& [name, p] : peers) {
-    if (!p.reply) continue;
-    const auto end = p.reply->expires_at(opt.broadcast_period);
-    if (now > end)
-      p.reply.reset();
-    else
-      next_reply_end = std::min(end, next_reply_end.value_or(end));
-  }
-}
-
-/// Rule "behind": a copy that is shown although it is out of date is reported.
-void gossip::impl::check_freshness() {
-  if (!std::exchange(link_was_slow, false) && gaps == 0 && !was_behind) return;
-  bool behind = false;
-  for (auto& [name, p] : peers) {
-    if (p.gap) {
-      check_catch_up(p);
-      p.life->fresh.check_gap(p.life->copy->prefix, p.life->announced_clock, now);
-    }
-    behind = behind || is_behind(p);
-  }
-  out.report_behind = std::exchange(was_behind, behind) || behind;
-}
-
-bool gossip::impl::is_behind(const peer& p) const {
-  if (!p.up() || p.life->lease_over) return false;
-  if (p.life->fresh.is_gap_overdue()) return true;
-  // Frames that are queued on a slow link leave no gap.
-  return p.link.may_be_receiving(now)
-         && (p.life->fresh.is_lagging() || now - p.life->last_frame > opt.effective_down_period());
-}
-
-// -- lag ----------------------------------------------------------------------
-
-// The propagation lag is the time from a change at its owner to the diff here. The owner stamps a
-// frame with its wall clock at the oldest change in it. The wall clock comes with events, and is
-// taken to run like the steady one between them.
-
-void gossip::impl::hear_wall_clock(std::uint64_t us) {
-  if (us != 0) wall_offset_ms = static_cast<std::int64_t>(us / 1000) - now.count();
-}
-
-std::uint64_t gossip::impl::wall_ms() const {
-  if (!wall_offset_ms) return 0;
-  return static_cast<std::uint64_t>(std::max<std::int64_t>(1, *wall_offset_ms + now.count()));
-}
-
-/// One value for each frame by which readers saw a change. A later change in the same frame
-/// took less time. A frame of a clock that is ahead of ours counts as 0, and a stamp is not
-/// trusted beyond a day.
-void gossip::impl::measure_lag(peer& p, const frame& f) {
-  constexpr std::uint64_t day = std::chrono::milliseconds{std::chrono::hours{24}}.count();
-  const auto seen = wall_ms();
-  if (f.oldest_change_ms == 0 || seen == 0) return;
-  const bool ahead = f.oldest_change_ms > seen;
-  const auto lag = ahead ? 0 : std::min(seen - f.oldest_change_ms, day);
-  // A peer may send any stamp, and arithmetic on it must not overflow.
-  constexpr std::uint64_t max_stamp = std::uint64_t{1} << 56U;
-  p.life->fresh.record_push(instant{std::min(f.oldest_change_ms, max_stamp)}, now);
-  const auto slot = static_cast<std::size_t>(std::bit_width(lag));
-  ++stats.lag[std::min(slot, stats.lag.size() - 1)];
-  stats.lag_sum_ms += lag;
-  stats.longest_lag_ms = std::max(stats.longest_lag_ms, lag);
-  stats.lags_negative += ahead;
+void gossip::impl::on(const flip_a_bit& e) {
+  if (!ctx_.st.flip_a_bit(e.topic, e.key)) ctx_.out.code = errc::nopresence;
 }
 
 // -- the public face ----------------------------------------------------------
@@ -277,8 +188,8 @@ void gossip::impl::measure_lag(peer& p, const frame& f) {
 gossip::gossip(replica_id self, const tracker_options& opt, instant start, instant first_tick,
                std::uint64_t wall_us)
     : impl_(std::make_unique<impl>(std::move(self), opt, first_tick)) {
-  impl_->now = start;
-  impl_->hear_wall_clock(wall_us);
+  impl_->ctx_.now = start;
+  impl_->ctx_.hear_wall_clock(wall_us);
   assert(!validate(opt));
 }
 
@@ -286,49 +197,71 @@ gossip::~gossip() = default;
 gossip::gossip(gossip&&) noexcept = default;
 gossip& gossip::operator=(gossip&&) noexcept = default;
 
+actions gossip::step_unpublished(const event& ev, instant now) {
+  auto& m = *impl_;
+  m.ctx_.now = now;
+  m.ctx_.out = {};
+  m.ctx_.out.reports = m.ctx_.spare_reports.take();
+  m.ctx_.sweep_now = false;
+  const bool closed = m.closed;
+  std::visit(
+      [&]<class E>(const E& e) {
+        if (!closed)
+          m.on(e);
+        else if constexpr (is_operation<E>) // after bye only reads are possible
+          m.ctx_.out.code = errc::shutting_down;
+      },
+      ev);
+  if (!closed) m.finish();
+  return std::move(m.ctx_.out);
+}
+
 actions gossip::step(const event& ev, instant now) {
   auto todo = step_unpublished(ev, now);
-  impl_->st.publish();
+  impl_->ctx_.st.publish();
   return todo;
 }
-void gossip::publish() { impl_->st.publish(); }
-bool gossip::draining() const noexcept { return impl_->drain.has_value(); }
-bool gossip::drain_waits() const { return impl_->drain_waits(); }
-bool gossip::has_unsent_changes() const noexcept { return impl_->st.clock() != impl_->flushed; }
-std::uint64_t gossip::local_changes() const noexcept { return impl_->local_changes; }
-void gossip::count_other_changes(std::uint64_t n) noexcept { impl_->unpaced_changes += n; }
-void gossip::take_back(actions x) noexcept { impl_->take_back(x); }
-const replica_id& gossip::self() const noexcept { return impl_->st.self(); }
-const crdt::store& gossip::state() const noexcept { return impl_->st; }
-const tracker_stats& gossip::stats() const noexcept { return impl_->stats; }
+void gossip::publish() { impl_->ctx_.st.publish(); }
+bool gossip::draining() const noexcept { return impl_->drains_.is_draining(); }
+bool gossip::drain_waits() const { return !impl_->closed && impl_->drains_.drain_waits(); }
+std::string gossip::missing_drained() const { return impl_->drained_wait_.missing(); }
+bool gossip::has_unsent_changes() const noexcept { return impl_->sender_.has_unsent(); }
+std::uint64_t gossip::local_changes() const noexcept { return impl_->sender_.local_changes(); }
+void gossip::count_other_changes(std::uint64_t n) noexcept {
+  impl_->sender_.count_other_changes(n);
+}
+void gossip::take_back(actions x) noexcept { impl_->ctx_.take_back(x); }
+const replica_id& gossip::self() const noexcept { return impl_->ctx_.st.self(); }
+const crdt::store& gossip::state() const noexcept { return impl_->ctx_.st; }
+const tracker_stats& gossip::stats() const noexcept { return impl_->ctx_.stats; }
 
 std::vector<replica_info> gossip::replicas() const {
   std::vector<replica_info> all;
-  all.push_back({impl_->st.self(), replica_status::up, impl_->st.clock()});
-  for (auto& [name, p] : impl_->peers)
+  all.push_back({impl_->ctx_.st.self(), replica_status::up, impl_->ctx_.st.clock()});
+  for (auto& [name, p] : impl_->ctx_.peers)
     if (p.life)
       all.push_back({p.life->id, p.life->up ? replica_status::up : replica_status::down,
                      p.life->copy->prefix, p.link.up, p.hears_us,
                      p.life->sync_clock && p.life->copy->prefix >= *p.life->sync_clock
                          && !p.life->copy->only_new,
-                     p.link.is_receiving(impl_->now)});
+                     p.link.is_receiving(impl_->ctx_.now)});
   return all;
 }
 
 std::vector<std::string> gossip::peers_behind() const {
   std::vector<std::string> names;
-  for (auto& [name, p] : impl_->peers)
-    if (impl_->is_behind(p)) names.push_back(name);
+  for (auto& [name, p] : impl_->ctx_.peers)
+    if (impl_->lives_.is_behind(p)) names.push_back(name);
   return names;
 }
 
 gossip::held gossip::holdings() const noexcept {
   held h;
-  h.peers = impl_->peers.size();
-  h.ended = impl_->ended.size();
-  h.untracks = impl_->untracks.size() + impl_->has_drained_presences();
-  h.lives = impl_->st.slices_held();
-  for (auto& [name, p] : impl_->peers) {
+  h.peers = impl_->ctx_.peers.size();
+  h.ended = impl_->lives_.ended_lives().size();
+  h.untracks = impl_->local_.open_untracks() + impl_->local_.has_drained_presences();
+  h.lives = impl_->ctx_.st.slices_held();
+  for (auto& [name, p] : impl_->ctx_.peers) {
     h.answers += p.reply.has_value();
     h.pulls += p.pull.under_way();
     h.merging += p.pending != nullptr;

@@ -100,13 +100,13 @@ canary(lost_chunk crdt/merge.cpp
   [[s.progress.answer == p.answer
                        && (s.progress.y == x || (s.progress.y < x && canary(bug::lost_chunk)));]])
 
-canary(lost_chunk cluster/gossip/frames.cpp
+canary(lost_chunk cluster/gossip/receiver.cpp
 [[
   if (p.pending) return; // the next frame is asked for when that one is merged
 ]] [[
   if (p.pending) return; // the next frame is asked for when that one is merged
   if (canary(bug::lost_chunk) && f.at && f.at->k == 1 && !f.at->last && p.pull.waits_for(*f.at))
-    return ask(p, answer_position{f.at->answer, 2});
+    return puller_.ask(p, answer_position{f.at->answer, 2});
 ]])
 
 canary(part_order crdt/merge.cpp
@@ -152,46 +152,46 @@ canary(checksum cluster/wire/bytes.cpp
   [[if (crdt::load_le32(bytes.data() + 5) != checksum_of(bytes, uncovered))]]
   [[if (crdt::load_le32(bytes.data() + 5) != checksum_of(bytes, uncovered) && !canary(bug::checksum))]])
 
-canary(forged cluster/gossip/frames.cpp
+canary(forged cluster/gossip/gossip.cpp
   [[if (!e.link.empty() && f.from.name != e.link)]]
   [[if (!e.link.empty() && f.from.name != e.link && !canary(bug::forged))]])
 
-canary(owner cluster/gossip/frames.cpp
+canary(owner cluster/gossip/receiver.cpp
   [[if (d.slice != f.from) continue;]]
   [[if (d.slice != f.from && !canary(bug::owner)) continue;]])
 
-canary(flushed cluster/gossip/frames.cpp
-  [[return {st.self(), flushed};]]
-  [[return {st.self(), canary(bug::flushed) ? st.clock() : flushed};]])
+canary(flushed cluster/gossip/sender.cpp
+  [[return {ctx_.st.self(), flushed_};]]
+  [[return {ctx_.st.self(), canary(bug::flushed) ? ctx_.st.clock() : flushed_};]])
 
-canary(flushed cluster/gossip/frames.cpp
-  [[f.sum = flushed_sum;]]
-  [[if (!canary(bug::flushed)) f.sum = flushed_sum;]])
+canary(flushed cluster/gossip/sender.cpp
+  [[f.sum = flushed_sum_;]]
+  [[if (!canary(bug::flushed)) f.sum = flushed_sum_;]])
 
-canary(late_range cluster/gossip/local.cpp
+canary(late_range cluster/gossip/sender.cpp
 [[
-    const bool last = st.done(e);
+    const bool last = ctx_.st.done(e);
 ]] [[
     if (canary(bug::late_range))
       if (auto* whole = std::get_if<crdt::range>(&piece->what);
           whole && whole->a == a && !whole->adds.empty() && whole->adds.front().dot == a + 1)
         whole->adds.erase(whole->adds.begin());
-    const bool last = st.done(e);
+    const bool last = ctx_.st.done(e);
 ]])
 
-canary(over_account cluster/gossip/local.cpp
-  [[if (p.up() && !cut.frames.empty() && p.flow.fits(cut.bytes, peer_window)) {]]
+canary(over_account cluster/gossip/sender.cpp
+  [[if (p.up() && !cut.frames.empty() && p.flow.fits(cut.bytes, ctx_.peer_window)) {]]
   [[if (p.up() && !cut.frames.empty()
-        && (canary(bug::over_account) || p.flow.fits(cut.bytes, peer_window))) {]])
+        && (canary(bug::over_account) || p.flow.fits(cut.bytes, ctx_.peer_window))) {]])
 
-canary(over_account cluster/gossip/frames.cpp
-  [[if (!p.answered.may_answer(f.read_proof, peer_window, now, opt.broadcast_period)) {]]
-  [[if (!p.answered.may_answer(f.read_proof, peer_window, now, opt.broadcast_period)
+canary(over_account cluster/gossip/responder.cpp
+  [[if (!p.answered.may_answer(f.read_proof, ctx_.peer_window, ctx_.now, ctx_.opt.broadcast_period)) {]]
+  [[if (!p.answered.may_answer(f.read_proof, ctx_.peer_window, ctx_.now, ctx_.opt.broadcast_period)
       && !canary(bug::over_account)) {]])
 
 # -- when frames are sent -----------------------------------------------------
 
-canary(greet cluster/gossip/peers.cpp
+canary(greet cluster/gossip/sender.cpp
 [[
   if (!p.link.up) return;
   auto f = heartbeat_to(p);
@@ -200,21 +200,21 @@ canary(greet cluster/gossip/peers.cpp
   auto f = heartbeat_to(p);
 ]])
 
-canary(echo cluster/gossip/gossip.cpp
-  [[if (changed || silent >=]]
-  [[if ((changed && !canary(bug::echo)) || silent >=]])
+canary(echo cluster/gossip/sender.cpp
+  [[if (changed_ || silent_ >=]]
+  [[if ((changed_ && !canary(bug::echo)) || silent_ >=]])
 
-canary(recheck cluster/gossip/gossip.cpp
-  [[if (gaps > 0)]]
-  [[if (gaps > 0 && !canary(bug::recheck))]])
+canary(recheck cluster/gossip/puller.cpp
+  [[if (gaps_ > 0)]]
+  [[if (gaps_ > 0 && !canary(bug::recheck))]])
 
-canary(recheck cluster/gossip/frames.cpp
-  [[if (worth && lacks(p)) pull(p);]]
-  [[if (worth && lacks(p) && !canary(bug::recheck)) pull(p);]])
+canary(recheck cluster/gossip/receiver.cpp
+  [[if (worth && puller_.lacks(p)) puller_.pull(p);]]
+  [[if (worth && puller_.lacks(p) && !canary(bug::recheck)) puller_.pull(p);]])
 
-canary(probe cluster/gossip/gossip.cpp
-  [[if (p.up() && now > alive.fine_until(*p.life)) pull(p);]]
-  [[if (p.up() && now > alive.fine_until(*p.life) && !canary(bug::probe)) pull(p);]])
+canary(probe cluster/gossip/peer_lives.cpp
+  [[if (p.up() && ctx_.now > alive_.fine_until(*p.life)) puller_.pull(p);]]
+  [[if (p.up() && ctx_.now > alive_.fine_until(*p.life) && !canary(bug::probe)) puller_.pull(p);]])
 
 canary(debounce cluster/gossip/flow.cpp
   [[return !open_ || now - open_->at >= period;]]
@@ -244,89 +244,89 @@ void lives::end(const replica_id& who, instant now) {
   if (canary(bug::ended)) return;
 ]])
 
-canary(stale_life cluster/gossip/frames.cpp
+canary(stale_life cluster/gossip/peer_lives.cpp
   [[if (inc < known || (over && inc == *over)) {]]
   [[if ((inc < known && !canary(bug::stale_life)) || (over && inc == *over)) {]])
 
-canary(future_lives cluster/gossip/frames.cpp
+canary(future_lives cluster/gossip/peer_lives.cpp
   [[if (wall_us == 0 || f.from.inc.start_us <= wall_us + max_ahead_us) return false;]]
   [[if (wall_us == 0 || f.from.inc.start_us <= wall_us + max_ahead_us || canary(bug::future_lives))
     return false;]])
 
-canary(future_lives cluster/gossip/local.cpp
+canary(future_lives cluster/gossip/own_life.cpp
   [[const auto most = wall_us == 0 ? top : wall_us + max_ahead_us - 2 * hour_us;]]
   [[const auto most =
       wall_us == 0 || canary(bug::future_lives) ? top : wall_us + max_ahead_us - 2 * hour_us;]])
 
-canary(bump cluster/gossip/frames.cpp
+canary(bump cluster/gossip/peer_lives.cpp
 [[
   if (!p.link.up) return;
   if (p.corrected]] [[
   if (!p.link.up || canary(bug::bump)) return;
   if (p.corrected]])
 
-canary(bump cluster/gossip/local.cpp
+canary(bump cluster/gossip/own_life.cpp
   [[if (!above) return;]]
   [[if (!above || canary(bug::bump)) return;]])
 
-canary(dead_stay cluster/gossip/peers.cpp
-  [[if (victim == peers.end()) return false;]]
-  [[if (victim == peers.end() || canary(bug::dead_stay)) return false;]])
+canary(dead_stay cluster/gossip/peer_lives.cpp
+  [[if (victim == ctx_.peers.end()) return false;]]
+  [[if (victim == ctx_.peers.end() || canary(bug::dead_stay)) return false;]])
 
-canary(dead_stay cluster/gossip/peers.cpp
-  [[if (lingering.empty()) return false;]]
-  [[if (lingering.empty() || canary(bug::dead_stay)) return false;]])
+canary(dead_stay cluster/gossip/drains.cpp
+  [[if (lingering_.empty()) return false;]]
+  [[if (lingering_.empty() || canary(bug::dead_stay)) return false;]])
 
 # -- drains and leases --------------------------------------------------------
 
-canary(drain_unheard cluster/gossip/peers.cpp
-  [[if (!drain || closed || now >= *drain_wait_ends) return false;]]
-  [[if (!drain || closed || now >= *drain_wait_ends || canary(bug::drain_unheard)) return false;]])
+canary(drain_unheard cluster/gossip/drains.cpp
+  [[if (!drain_ || ctx_.now >= *drain_wait_ends_) return false;]]
+  [[if (!drain_ || ctx_.now >= *drain_wait_ends_ || canary(bug::drain_unheard)) return false;]])
 
-canary(bye_ends_lease cluster/gossip/peers.cpp
+canary(bye_ends_lease cluster/gossip/drains.cpp
   [[if (life.lease_over) return std::nullopt;]]
   [[if (life.lease_over || (why == leave_reason::node_left && canary(bug::bye_ends_lease)))
       return std::nullopt;]])
 
-canary(restart_drops cluster/gossip/peers.cpp
-  [[if (why != leave_reason::superseded || !life.up || !opt.link_grace) return std::nullopt;]]
-  [[if (why != leave_reason::superseded || !life.up || !opt.link_grace || canary(bug::restart_drops))
+canary(restart_drops cluster/gossip/drains.cpp
+  [[if (why != leave_reason::superseded || !life.up || !ctx_.opt.link_grace) return std::nullopt;]]
+  [[if (why != leave_reason::superseded || !life.up || !ctx_.opt.link_grace || canary(bug::restart_drops))
     return std::nullopt;]])
 
-canary(lease_never_ends cluster/gossip/peers.cpp
+canary(lease_never_ends cluster/gossip/drains.cpp
 [[
-  next_lease.reset();
+  if (!ctx_.deadlines.take_if_due(due::lease, ctx_.now)) return;
 ]] [[
-  next_lease.reset();
+  if (!ctx_.deadlines.take_if_due(due::lease, ctx_.now)) return;
   if (canary(bug::lease_never_ends)) return;
 ]])
 
 # -- slow and narrow lines, and readiness -------------------------------------
 
-canary(arriving cluster/gossip/peers.cpp
-  [[if (p.up() && p.life->node == p.link.node && p.link.may_be_receiving(now))]]
-  [[if (p.up() && p.life->node == p.link.node && p.link.may_be_receiving(now) && !canary(bug::arriving))]])
+canary(arriving cluster/gossip/peer_lives.cpp
+  [[if (p.up() && p.life->node == p.link.node && p.link.may_be_receiving(ctx_.now))]]
+  [[if (p.up() && p.life->node == p.link.node && p.link.may_be_receiving(ctx_.now) && !canary(bug::arriving))]])
 
-canary(patient cluster/gossip/frames.cpp
-  [[|| !p.pull.may_be_in_transit(now, opt.pool_size);]]
-  [[|| !p.pull.may_be_in_transit(now, opt.pool_size) || canary(bug::patient);]])
+canary(patient cluster/gossip/puller.cpp
+  [[|| !p.pull.may_be_in_transit(ctx_.now, ctx_.opt.pool_size);]]
+  [[|| !p.pull.may_be_in_transit(ctx_.now, ctx_.opt.pool_size) || canary(bug::patient);]])
 
-canary(in_transit cluster/gossip/frames.cpp
-  [[if (p.answered.is_in_transit(f.read_proof, now)) {]]
-  [[if (p.answered.is_in_transit(f.read_proof, now) && !canary(bug::in_transit)) {]])
+canary(in_transit cluster/gossip/responder.cpp
+  [[if (p.answered.is_in_transit(f.read_proof, ctx_.now)) {]]
+  [[if (p.answered.is_in_transit(f.read_proof, ctx_.now) && !canary(bug::in_transit)) {]])
 
 # The three rules above matter when frames are large: if a line slows down during a transfer, or if
 # the sender does not adapt their size. So their bugs send frames of the full size too.
-canary(pace cluster/gossip/frames.cpp
+canary(pace cluster/gossip/responder.cpp
   [[p.pace.limit())]]
   [[canary(bug::pace) || canary(bug::arriving) || canary(bug::patient) || canary(bug::in_transit)
         ? SIZE_MAX : p.pace.limit())]])
 
-canary(behind cluster/gossip/peers.cpp
+canary(behind cluster/gossip/peer_lives.cpp
   [[  // Frames under way were lost with the previous link.]]
   [[  if (p.life && canary(bug::behind)) p.life->fresh.close_gap();]])
 
-canary(backlog cluster/gossip/gossip.cpp
+canary(backlog cluster/gossip/peer_lives.cpp
   [[(p.life->fresh.is_lagging() ||]]
   [[((p.life->fresh.is_lagging() && !canary(bug::backlog)) ||]])
 
@@ -334,17 +334,17 @@ canary(clock_step cluster/gossip/freshness.cpp
   [[base_lag_ = clock_was_set ?]]
   [[base_lag_ = clock_was_set && !canary(bug::clock_step) ?]])
 
-canary(catch_up cluster/gossip/peers.cpp
-  [[&& now < life.catch_up_deadline) return;]]
-  [[&& now < life.catch_up_deadline && !canary(bug::catch_up)) return;]])
+canary(catch_up cluster/gossip/peer_lives.cpp
+  [[&& ctx_.now < life.catch_up_deadline) return;]]
+  [[&& ctx_.now < life.catch_up_deadline && !canary(bug::catch_up)) return;]])
 
 canary(early_ready cluster/gossip/readiness.cpp
   [[if (replica.synced) ++sum.shards_synced;]]
   [[if (replica.synced || canary(bug::early_ready)) ++sum.shards_synced;]])
 
-canary(unflushed_greeting cluster/gossip/frames.cpp
-  [[if (!p.life && st.clock() != flushed) flush(false);]]
-  [[if (!p.life && st.clock() != flushed && !canary(bug::unflushed_greeting)) flush(false);]])
+canary(unflushed_greeting cluster/gossip/peer_lives.cpp
+  [[if (!p.life && sender_.has_unsent()) sender_.flush(false);]]
+  [[if (!p.life && sender_.has_unsent() && !canary(bug::unflushed_greeting)) sender_.flush(false);]])
 
 # -- order --------------------------------------------------------------------
 
@@ -352,13 +352,13 @@ canary(dispatch_order cluster/gossip/dispatch_order.cpp
   [[if (progress.clock_ == 0) continue;]]
   [[if (progress.clock_ == 0 || (shard != shard_ && canary(bug::dispatch_order))) continue;]])
 
-canary(sync_merged cluster/gossip/sync.cpp
-  [[if (visible_clock(p) < owed->clock) return;]]
-  [[if (visible_clock(p) < owed->clock && !canary(bug::sync_merged)) return;]])
+canary(sync_merged cluster/gossip/syncer.cpp
+  [[if (lives_.visible_clock(p) < owed->clock) return;]]
+  [[if (lives_.visible_clock(p) < owed->clock && !canary(bug::sync_merged)) return;]])
 
-canary(sync_fetched cluster/gossip/sync.cpp
-  [[visible_clock(p) >= *round->their_clock]]
-  [[(visible_clock(p) >= *round->their_clock || canary(bug::sync_fetched))]])
+canary(sync_fetched cluster/gossip/syncer.cpp
+  [[lives_.visible_clock(p) >= *round->their_clock]]
+  [[(lives_.visible_clock(p) >= *round->their_clock || canary(bug::sync_fetched))]])
 
 # -- the mesh: names, addresses, contests -------------------------------------
 

@@ -1,0 +1,149 @@
+#include "cluster/gossip/drains.hpp"
+
+#include <algorithm>
+
+namespace rollcall::cluster {
+
+// -- our own drain ------------------------------------------------------------
+
+void drains::on(const op_drain& e) {
+  if (e.lease <= instant{0} || e.lease > ctx_.opt.permdown_period) {
+    ctx_.out.code = errc::bad_lease;
+    return;
+  }
+  const auto until = ctx_.now + e.lease;
+  drain_ = drain_ ? std::min(*drain_, until) : until;
+  ctx_.st.set_leaving(ctx_.st.self(), true);
+  ctx_.deadlines.set_no_later_than(due::lease, *drain_);
+  if (!drain_wait_ends_) {
+    drain_wait_ends_ = ctx_.now + std::min(e.lease, most_drain_wait);
+    ctx_.deadlines.set_no_later_than(due::lease, *drain_wait_ends_);
+  }
+  sender_.announce_drain(*drain_);
+}
+
+/// Rule "heard": a drain is answered once all linked peers have heard of it. Otherwise a
+/// client that moves as soon as the drain is answered may be tracked on a peer that does
+/// not know of it: both presences are shown there until the lease ends. The wait is
+/// bounded, since a peer may have stopped.
+bool drains::drain_waits() const {
+  if (!drain_ || ctx_.now >= *drain_wait_ends_) return false;
+  return std::any_of(ctx_.peers.begin(), ctx_.peers.end(), [](const auto& x) {
+    const auto& p = x.second;
+    return p.link.up && p.up() && !p.drain_heard;
+  });
+}
+
+/// Keeps only the changes that readers see, for the report.
+void drains::only_seen(crdt::changes& did) {
+  for (const auto& c : did)
+    if (ctx_.st.table().view(c.what).replica().name == ctx_.st.self().name)
+      ctx_.out.own_changes.push_back(c);
+  std::erase_if(did, [](const crdt::change& c) { return !c.seen; });
+}
+
+// -- leases of peers ----------------------------------------------------------
+
+void drains::hear_drain_fields(peer& p, const frame& f) {
+  // A frame to our former life acknowledges the drain of that life.
+  p.drain_heard |= f.drain_heard && find_clock(f.clocks, ctx_.st.self()) != nullptr;
+  if (f.drain) {
+    const bool news = !p.life->lease;
+    hear_of_drain(*p.life, *f.drain);
+    if (news && p.link.up)
+      ctx_.box.send(f.from.name, sender_.heartbeat_to(p));           // its drain is answered then
+  } else if (p.link.up && !p.life->lease && p.life->copy->leaving) { // its link is back in time
+    ctx_.st.set_leaving(f.from, false);
+    ctx_.sweep_now = true;
+  }
+}
+
+/// The lease is cut to permdown_period: a replica must not be shown for longer than its
+/// end is remembered.
+void drains::hear_of_drain(peer_life& life, instant left) {
+  const auto until = ctx_.now + std::min<instant>(left, ctx_.opt.permdown_period);
+  life.lease = life.lease ? std::min(*life.lease, until) : until;
+  if (life.lease_over) return;
+  ctx_.st.set_leaving(life.id, true);
+  ctx_.deadlines.set_no_later_than(due::lease, *life.lease);
+}
+
+/// Returns until when the presences of a life that ended stay shown: until the end of
+/// its lease if it was draining; for the grace of a lost link if the node started again
+/// and was shown. None: they leave now.
+std::optional<instant> drains::lease_of_ended(const peer& p, leave_reason why) const {
+  const auto& life = *p.life;
+  if (life.lease) {
+    if (life.lease_over) return std::nullopt;
+    return life.lease;
+  }
+  if (why != leave_reason::superseded || !life.up || !ctx_.opt.link_grace) return std::nullopt;
+  // A deadline in the past means that this node stood still and did not check it.
+  const auto lost = p.link.up ? ctx_.now : p.link.deadline.value_or(ctx_.now);
+  const auto until = lost > ctx_.now ? lost : ctx_.now + *ctx_.opt.link_grace;
+  return std::min(until,
+                  ctx_.now + ctx_.opt.effective_down_period()); // as if the node had not come back
+}
+
+void drains::linger_or_drop(const peer& p, bool final, leave_reason why) {
+  const auto& id = p.life->id;
+  if (const auto until = lease_of_ended(p, why); final && until && *until > ctx_.now) {
+    if (lingering_.size() >= ctx_.opt.limits.max_replicas) evict_lingering();
+    forget_lingering_of(id.name);
+    ctx_.st.linger(id);
+    lingering_.push_back({id, *until, why});
+    ctx_.deadlines.set_no_later_than(due::lease, *until);
+  } else {
+    ctx_.st.drop(id, why);
+  }
+  ctx_.sweep_now = true;
+}
+
+void drains::check_leases() {
+  if (!ctx_.deadlines.take_if_due(due::lease, ctx_.now)) return;
+  const auto over = [&](instant until) {
+    if (until > ctx_.now) ctx_.deadlines.set_no_later_than(due::lease, until);
+    return until <= ctx_.now;
+  };
+  if (drain_ && !drained_) drained_ = over(*drain_);
+  if (drain_) over(*drain_wait_ends_);
+  for (auto& [name, p] : ctx_.peers) {
+    if (!p.life || !p.life->lease || p.life->lease_over) continue;
+    p.life->lease_over = over(*p.life->lease);
+    if (!p.life->lease_over) continue;
+    ctx_.st.set_visible(p.life->id, false,
+                        p.life->up ? leave_reason::node_left : leave_reason::node_down);
+    ctx_.sweep_now = true;
+  }
+  std::erase_if(lingering_, [&](const ended_life& x) {
+    if (!over(x.until)) return false;
+    ctx_.st.drop(x.id, x.why);
+    return ctx_.sweep_now = true;
+  });
+}
+
+/// Drops the former life whose lease ends first.
+bool drains::evict_lingering() {
+  if (lingering_.empty()) return false;
+  const auto first = std::min_element(lingering_.begin(), lingering_.end(),
+                                      [](auto& a, auto& b) { return a.until < b.until; });
+  ++ctx_.stats.evicted;
+  ctx_.st.drop(first->id, first->why);
+  lingering_.erase(first);
+  ctx_.sweep_now = true;
+  return true;
+}
+
+/// Drops the oldest former life of that name if there are many. Each life has limits of its own, so
+/// a member that begins one after the other could fill the table.
+void drains::forget_lingering_of(std::string_view name) {
+  constexpr std::ptrdiff_t most = 8;
+  const auto same = [&](const ended_life& x) { return x.id.name == name; };
+  if (std::count_if(lingering_.begin(), lingering_.end(), same) < most) return;
+  const auto first = std::find_if(lingering_.begin(), lingering_.end(), same);
+  ++ctx_.stats.evicted;
+  ctx_.st.drop(first->id, first->why);
+  lingering_.erase(first);
+}
+
+} // namespace rollcall::cluster

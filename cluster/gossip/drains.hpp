@@ -1,0 +1,48 @@
+// Our own drain, drains of peers, and lives that ended while their presences may still come back
+// (crdt/view.hpp).
+#pragma once
+
+#include "cluster/gossip/sender.hpp"
+
+#include <optional>
+#include <vector>
+
+namespace rollcall::cluster {
+
+class drains {
+public:
+  drains(shard_context& ctx, sender& sending) : ctx_(ctx), sender_(sending) {}
+
+  void on(const op_drain&);
+  bool is_draining() const noexcept { return drain_.has_value(); }
+  bool is_drained() const noexcept { return drained_; }
+  bool drain_waits() const;
+  void only_seen(crdt::changes&);
+
+  /// Call it for each frame of a peer that is up.
+  void hear_drain_fields(peer&, const frame&);
+  void hear_of_drain(peer_life&, instant left);
+  /// Ends our copy of the peer's slice. It stays visible if it has a lease.
+  void linger_or_drop(const peer&, bool final, leave_reason);
+  bool evict_lingering();
+  void check_leases();
+
+private:
+  struct ended_life {
+    replica_id id;
+    instant until;
+    leave_reason why;
+  };
+
+  std::optional<instant> lease_of_ended(const peer&, leave_reason) const;
+  void forget_lingering_of(std::string_view name);
+
+  shard_context& ctx_;
+  sender& sender_;
+  std::optional<instant> drain_;           ///< while we drain: the end of our lease
+  std::optional<instant> drain_wait_ends_; ///< with `drain_`: the drain is answered by then
+  bool drained_ = false;                   ///< our lease is over
+  std::vector<ended_life> lingering_;      ///< over, and still shown
+};
+
+} // namespace rollcall::cluster

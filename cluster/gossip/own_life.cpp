@@ -1,0 +1,71 @@
+#include "cluster/gossip/own_life.hpp"
+
+#include <limits>
+#include <utility>
+
+namespace rollcall::cluster {
+
+/// Rule "bump": a node that hears its own name with a higher incarnation begins a life
+/// above it. Otherwise, after the host's clock went back, all others would take the new
+/// life for an old one and never show it.
+void own_life::check_name_conflict(const frame& f, std::uint64_t wall_us) {
+  const auto& self = ctx_.st.self();
+  const replica_id* above = f.from.name == self.name && f.from.inc > self.inc ? &f.from : nullptr;
+  for (auto& [who, clock] : f.clocks)
+    if (who.name == self.name && who.inc > self.inc && (!above || above->inc < who.inc))
+      above = &who;
+  if (!above) return;
+  constexpr auto top = std::numeric_limits<std::uint64_t>::max();
+  // No peer may drive us so far ahead that others refuse us, or that we do not believe it after a
+  // restart.
+  const auto most = wall_us == 0 ? top : wall_us + max_ahead_us - 2 * hour_us;
+  const bool believable = above->inc.start_us <= most;
+  ctx_.stats.lives_refused += !believable;
+  if (believable && above->inc.start_us < top && lives_.ended_lives().may_be_reborn(ctx_.now)) {
+    be_reborn(above->inc, most);
+  } else if (!conflict_told_ || ctx_.now - *conflict_told_ >= ctx_.opt.broadcast_period) {
+    // Two living nodes of one name would rise above each other for ever. Keep the
+    // current life for now, and report the conflict.
+    conflict_told_ = ctx_.now;
+    ctx_.note(tracker_event_kind::name_conflict, *above);
+  }
+}
+
+void own_life::be_reborn(const incarnation& above, std::uint64_t most_start_us) {
+  const auto old = ctx_.st.self();
+  crdt::changes leaves, joins;
+  // The last rebirth that need not wait leaps ahead: delayed frames may name one former
+  // life of ours after the other, each higher than the one before, and a peer that
+  // remembers the highest would ignore us.
+  const bool leaps =
+      lives_.ended_lives().was_last_rebirth() && most_start_us - above.start_us >= hour_us;
+  const auto leap = leaps ? hour_us : 1;
+  ctx_.st.rebirth({old.name, {above.start_us + leap, old.inc.salt}}, leaves, joins);
+  if (drains_.is_draining()) {
+    drains_.only_seen(leaves);
+    drains_.only_seen(joins);
+  }
+  ctx_.report_of(old) = std::move(leaves);
+  ctx_.report_of(ctx_.st.self()) = std::move(joins);
+  // Peers ignore frames of the old life from now on, so its answers, bytes under way and
+  // pulls are void.
+  for (auto& [name, p] : ctx_.peers) {
+    p.flow.clear();
+    p.reply.reset();
+    p.pull.abandon();
+    p.drain_heard = false;
+    p.forget_requests();
+    p.sync.doubtful = 0;
+  }
+  ++ctx_.stats.rebirths;
+  ctx_.note(tracker_event_kind::reborn, ctx_.st.self());
+  sender_.start_over();
+}
+
+void own_life::hear_of_our_clock() {
+  if (ahead_told_ && ctx_.now - *ahead_told_ < ctx_.opt.permdown_period) return;
+  ahead_told_ = ctx_.now;
+  ctx_.note(tracker_event_kind::clock_ahead, ctx_.st.self());
+}
+
+} // namespace rollcall::cluster

@@ -1,0 +1,37 @@
+// Merges the deltas of heartbeats and state frames into our copies, and audits the result.
+#pragma once
+
+#include "cluster/gossip/peer_lives.hpp"
+#include "cluster/gossip/puller.hpp"
+#include "cluster/gossip/sender.hpp"
+
+#include <deque>
+#include <string>
+
+namespace rollcall::cluster {
+
+class receiver {
+public:
+  receiver(shard_context& ctx, sender& sending, puller& pulling, peer_lives& peers)
+      : ctx_(ctx), sender_(sending), puller_(pulling), lives_(peers) {}
+
+  void on_heartbeat(peer&, const frame&, std::string_view bytes);
+  void on_state(peer&, const frame&, std::string_view bytes);
+  bool is_merging() const noexcept { return !merging_.empty(); }
+  void merge_piece(); ///< of a frame that was set aside
+
+private:
+  bool merge_some(peer&, const frame&, std::size_t bytes, merge_position&);
+  void keep_pending(peer&, std::string_view bytes, const merge_position&);
+  void merged(peer&, const frame&, const merge_position&); ///< the whole frame
+  void audit(peer&, const frame&);                         ///< its sum with that of our copy
+  void measure_lag(peer&, const frame&);
+
+  shard_context& ctx_;
+  sender& sender_;
+  puller& puller_;
+  peer_lives& lives_;
+  std::deque<std::string> merging_; ///< peers that have a frame set aside
+};
+
+} // namespace rollcall::cluster

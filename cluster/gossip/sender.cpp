@@ -1,0 +1,283 @@
+#include "cluster/gossip/sender.hpp"
+
+#include <algorithm>
+#include <utility>
+
+namespace rollcall::cluster {
+
+// -- when changes leave -------------------------------------------------------
+
+void sender::note_changes(const crdt::changes& did) {
+  for (const auto& change : did) {
+    if (!change.join && change.why == leave_reason::updated) continue; // Its join is counted.
+    ++local_changes_;
+    ++unpaced_changes_;
+  }
+  if (ctx_.deadlines.at(due::flush)) return;
+  // The flush window opens after a change: the first change after a quiet window goes
+  // out at once, and later ones within the window are gathered. Without peers there is nothing to
+  // gather, and no timer.
+  if (!ctx_.peers.empty() && window_ends_ && ctx_.now < *window_ends_)
+    ctx_.deadlines.set(due::flush, *window_ends_);
+  else
+    flush_now_ = true;
+}
+
+void sender::note_restored() {
+  restored_ = true;
+  // A restored life is announced as a whole: its first presence does not flush at once.
+  if (std::exchange(flush_now_, false))
+    ctx_.deadlines.set(due::flush, ctx_.now + ctx_.opt.flush_interval);
+}
+
+void sender::finish_step() {
+  if (has_unsent() && oldest_change_ms_ == 0) oldest_change_ms_ = ctx_.wall_ms();
+  if (flush_now_ || ctx_.deadlines.is_due(due::flush, ctx_.now)) flush(false);
+}
+
+/// A flush costs a frame for every peer. So if only a few peers need the changes now, they get a
+/// copy, and the window stays open.
+void sender::on(const op_push& e) {
+  if (!has_unsent()) return;
+  const auto push = [this](const std::string& name) {
+    const auto i = ctx_.peers.find(name);
+    return i == ctx_.peers.end() || !i->second.link.up || push_early(i->second);
+  };
+  if (2 * e.nodes.size() >= ctx_.peers.size() || !std::all_of(e.nodes.begin(), e.nodes.end(), push))
+    flush(false);
+}
+
+void sender::on_tick(bool draining) {
+  // Rule "echo": the first tick after a change sends a heartbeat even if nothing
+  // is new. Otherwise the loss of the last frame is noticed only at the next heartbeat.
+  const bool sent = flush(true);
+  if (!sent) {
+    if (changed_ || silent_ >= silent_ticks_) {
+      announce();
+      silent_ = 0;
+    } else {
+      ++silent_;
+    }
+  }
+  changed_ = sent || draining; // a draining node repeats it each tick
+}
+
+void sender::hear_ack(peer& p, const frame& f, const crdt::clock_value* ours) {
+  // A pull names the clock that the peer has, so bytes under way to it
+  // no longer count.
+  if (f.kind == frame_kind::pull)
+    p.flow.clear();
+  else if (ours != nullptr)
+    p.flow.acknowledged(*ours);
+  if (ours != nullptr) p.acks.acknowledged(*ours, ctx_.now);
+}
+
+bool sender::open_window() {
+  std::int64_t up = 0;
+  bool slow = false;
+  auto round_trip = ack_timer::max_round_trip;
+  for (auto& [name, p] : ctx_.peers.in_order()) {
+    if (!p.link.up || !p.up()) continue;
+    ++up;
+    round_trip = std::min(round_trip, p.acks.round_trip());
+    // An earlier release does not acknowledge on request, so the speed of its link is unknown.
+    slow = slow || p.sync.support != sync_support::native || p.acks.is_slow(ctx_.now);
+  }
+  pacer_.count_changes(std::exchange(unpaced_changes_, 0), ctx_.now);
+  const bool wants_ack = pacer_.count_flush(up, ctx_.now);
+  window_ends_ = ctx_.now + (slow ? pacer_.full_window(up) : pacer_.window(up, round_trip));
+  return wants_ack;
+}
+
+// -- deltas -------------------------------------------------------------------
+
+/// Returns false if the peer cannot be sent the changes in one range.
+bool sender::push_early(peer& p) {
+  if (!p.up()) return false;
+  auto rest = ctx_.st.begin_answer(std::max(flushed_, p.pushed));
+  if (ctx_.st.done(rest)) return true;
+  if (!rest.by_log) return false;
+  auto range =
+      ctx_.st.next_piece(rest, {}, ctx_.cutting.max_frame_presences, ctx_.cutting.max_frame_bytes);
+  if (!range || !ctx_.st.done(rest)) return false;
+  auto f = heartbeat();
+  f.deltas.push_back(std::move(*range));
+  const auto bytes = outbox::pack(f);
+  if (!p.flow.fits(bytes->size(), ctx_.peer_window)) return false;
+  p.pushed = ctx_.st.clock();
+  p.flow.sent(p.pushed, bytes->size());
+  ctx_.box.send(p.life->id.name, f.kind, bytes);
+  return true;
+}
+
+/// Closes the open delta (flushed, clock] and pushes it. It is encoded once and sent to
+/// every peer that is up. The next delta always starts where this one ended.
+bool sender::flush(bool tick) {
+  ctx_.deadlines.clear(due::flush);
+  flush_now_ = false;
+  const auto a = flushed_, b = ctx_.st.clock();
+  if (a == b) return false;
+  flushed_ = b;
+  const auto oldest = std::exchange(oldest_change_ms_, 0);
+  flushed_sum_ = ctx_.st.audit_sum(ctx_.st.self());
+  const bool wants_ack = open_window();
+  changed_ = true; // rule "echo": see the tick
+  silent_ = 0;
+
+  auto takes_deltas = [](const peer& p) { return p.link.up && p.up(); };
+  const bool wanted = std::any_of(ctx_.peers.begin(), ctx_.peers.end(),
+                                  [&](const auto& x) { return takes_deltas(x.second); });
+  const auto cut = wanted ? cut_open_delta(a, oldest, wants_ack) : cut_frames{};
+  const bool too_large = wanted && cut.frames.empty(); // all peers pull it, without waiting
+  std::vector<std::string_view> deltas_to, bare_to;
+  for (auto& [name, p] : ctx_.peers.in_order()) {
+    if (!p.link.up) continue;
+    if (p.up() && !cut.frames.empty() && p.flow.fits(cut.bytes, ctx_.peer_window)) {
+      p.flow.sent(b, cut.bytes);
+      if (wants_ack) p.acks.requested(b, ctx_.now);
+      if (cut.has_parts) p.sync.doubtful = b;
+      deltas_to.push_back(name);
+    } else if (tick || !p.life || (too_large && p.up())) {
+      bare_to.push_back(name);
+    }
+  }
+  for (auto& bytes : cut.frames)
+    for (auto to : deltas_to) ctx_.box.send(to, frame_kind::heartbeat, bytes);
+  if (bare_to.empty()) return true;
+  // Peers that are behind, down or unknown get the clocks only, and will pull.
+  const auto bare = outbox::pack(heartbeat());
+  for (auto to : bare_to) ctx_.box.send(to, frame_kind::heartbeat, bare);
+  return true;
+}
+
+/// Cuts (a, clock] into frames. Returns none if they exceed the send window of a peer:
+/// then only the clocks go out, and each peer pulls at its own pace.
+sender::cut_frames sender::cut_open_delta(crdt::clock_value a, std::uint64_t oldest_ms,
+                                          bool wants_ack) {
+  cut_frames cut;
+  const auto id = ctx_.next_answer_id();
+  auto e = ctx_.st.begin_answer(a);
+  cut.has_parts = !e.by_log;
+  while (!ctx_.st.done(e)) {
+    auto piece =
+        ctx_.st.next_piece(e, id, ctx_.cutting.max_frame_presences, ctx_.cutting.max_frame_bytes);
+    if (!piece) return {};
+    const bool last = ctx_.st.done(e);
+    frame f;
+    if (last) {
+      f = heartbeat();
+      f.wants_ack = wants_ack;
+    } else {
+      f.kind = frame_kind::heartbeat;
+      f.from = ctx_.st.self();
+      // A frame announces no more than it and its predecessors carry: otherwise the
+      // first of several would look like a gap and cause a pull. It announces no less
+      // than was announced before, although parts begin again at the first dot.
+      f.clocks = {{ctx_.st.self(), std::max(a, e.cursor)}};
+    }
+    f.oldest_change_ms = oldest_ms;
+    f.deltas.push_back(std::move(*piece));
+    cut.frames.push_back(outbox::pack(f));
+    cut.bytes += cut.frames.back()->size();
+    if (cut.bytes > ctx_.peer_window) return {};
+  }
+  return cut;
+}
+
+void sender::start_over() {
+  flushed_ = 0;
+  oldest_change_ms_ = 0; // restored presences did not change now
+  flushed_sum_ = 0;
+  if (!flush(true)) announce();
+}
+
+// -- heartbeats ---------------------------------------------------------------
+
+/// Rule "flushed": our own clock goes out only as far as it was flushed. Otherwise the open
+/// delta would look like a gap to all peers, and be pulled before it is pushed.
+clock_list::value_type sender::own_clock() const { return {ctx_.st.self(), flushed_}; }
+
+/// The rest of our lease, as frames carry it.
+std::optional<instant> sender::drain_left() const {
+  if (!drain_ends_) return std::nullopt;
+  return std::max(instant{0}, *drain_ends_ - ctx_.now);
+}
+
+frame sender::heartbeat() const {
+  frame f;
+  f.kind = frame_kind::heartbeat;
+  f.from = ctx_.st.self();
+  f.clocks.reserve(2); // the receiver's is added in most cases
+  f.clocks.push_back(own_clock());
+  f.sum = flushed_sum_;
+  f.drain = drain_left();
+  return f;
+}
+
+frame sender::heartbeat_to(const peer& p) const {
+  auto f = heartbeat();
+  if (p.up()) f.clocks.emplace_back(p.life->id, p.life->copy->prefix);
+  f.answers_syncs = true;
+  f.drain_heard = p.up() && p.life->lease;
+  return f;
+}
+
+void sender::announce() {
+  ctx_.box.expect(ctx_.peers.size());
+  for (auto& [name, p] : ctx_.peers.in_order()) {
+    if (!p.link.up) continue;
+    ctx_.box.send(name, heartbeat_to(p));
+    p.flow.told_clocks();
+  }
+}
+
+void sender::announce_drain(instant until) {
+  drain_ends_ = until;
+  flush(false); // earlier joins must reach the peers before the drain
+  announce();
+  changed_ = true;
+}
+
+/// Rule "greet": a peer that is new or back, or whose link came up, gets a heartbeat at
+/// once. Otherwise a newcomer in an idle cluster waits for the next one.
+void sender::greet(peer_map::value_type& x) {
+  auto& [name, p] = x;
+  if (!p.link.up) return;
+  auto f = heartbeat_to(p);
+  bool brings = restored_ && !std::exchange(p.greeted, true) && bring_all(f);
+  auto bytes = outbox::pack(f);
+  if (brings && !p.flow.fits(bytes->size(), ctx_.peer_window)) {
+    brings = false; // the peer pulls instead
+    bytes = outbox::pack(heartbeat_to(p));
+  }
+  if (brings) p.flow.sent(ctx_.st.clock(), bytes->size());
+  ctx_.box.send(name, f.kind, bytes);
+  p.flow.told_clocks();
+}
+
+/// A restored life sends its presences with its first heartbeat if one frame can hold
+/// them. A peer then drops the old life and has the new one in the same step, so no
+/// presence is seen to leave and come back. Larger ones are pulled in pieces.
+bool sender::bring_all(frame& f) {
+  auto e = ctx_.st.begin_answer(0);
+  auto all = ctx_.st.next_piece(e, ctx_.next_answer_id(), ctx_.cutting.max_frame_presences,
+                                ctx_.cutting.max_frame_bytes);
+  if (!all || !ctx_.st.done(e)) return false;
+  // The piece includes the open delta, but the frame announces the clock of the last
+  // flush: the next frame may be sent before the flush, and announces that clock.
+  f.deltas.push_back(std::move(*all));
+  return true;
+}
+
+void sender::on(const say_bye&) {
+  flush(false);
+  frame f;
+  f.kind = frame_kind::bye;
+  f.from = ctx_.st.self();
+  f.drain = drain_left();
+  const auto bytes = outbox::pack(f);
+  for (auto& [name, p] : ctx_.peers)
+    if (p.link.up) ctx_.box.send(name, frame_kind::bye, bytes);
+}
+
+} // namespace rollcall::cluster

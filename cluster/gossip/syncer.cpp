@@ -1,0 +1,172 @@
+#include "cluster/gossip/syncer.hpp"
+
+#include <algorithm>
+
+namespace rollcall::cluster {
+
+/// Runs at the end of each step, when all its merges and sweeps are done.
+void syncer::report_progress() {
+  lives_.finish_reveals();
+  for (auto& progress : ctx_.out.visible) {
+    if (const auto i = ctx_.peers.find(progress.node); i != ctx_.peers.end() && i->second.life) {
+      progress.start_us = i->second.life->id.inc.start_us;
+      progress.clock = lives_.visible_clock(i->second);
+      answer_sync(i->second);
+      advance_sync(i->second);
+    } else if (const auto over = lives_.ended_lives().ended(progress.node)) {
+      progress.start_us = over->start_us;
+      progress.clock = visible_progress::ended;
+    }
+  }
+}
+
+// -- the requester ------------------------------------------------------------
+
+void syncer::on(const op_sync& e) {
+  std::vector<std::string> names;
+  for (auto& [name, p] : ctx_.peers.in_order()) {
+    if (!p.link.up) continue;
+    if (p.up()
+        || (!p.link.said_bye
+            && std::find(e.strangers.begin(), e.strangers.end(), name) == e.strangers.end()))
+      names.push_back(name);
+  }
+  if (syncs_.has_room_for(names.size()))
+    ctx_.out.sync = open_sync(names, e.timeout);
+  else
+    ctx_.out.code = errc::limit_reached;
+}
+
+std::uint64_t syncer::open_sync(const std::vector<std::string>& names, instant timeout) {
+  const auto number = syncs_.open(names, ctx_.now + timeout);
+  for (const auto& name : names) advance_sync(ctx_.peers.find(name)->second);
+  ctx_.deadlines.set_no_later_than(due::sync, ctx_.now + std::min(timeout, sync_retry));
+  return number;
+}
+
+/// Completes, repeats or starts the round trip to that peer.
+void syncer::advance_sync(peer& p) {
+  if (!p.up()) return;
+  auto& round = p.sync.round;
+  const auto& name = p.life->id.name;
+  // Rule "sync_fetched".
+  if (round && round->their_clock && lives_.visible_clock(p) >= *round->their_clock) {
+    syncs_.confirm(name, round->request.number);
+    round.reset();
+  }
+  if (!p.link.up || !syncs_.waits_for(name)) return;
+  const bool by_pull = p.sync.support == sync_support::by_pull;
+  if (round && round->by_pull == by_pull) {
+    if (round->their_clock) return; // The changes are being pulled.
+    if (ctx_.now - round->sent_at < (round->is_void ? sync_retry : ctx_.opt.broadcast_period))
+      return;
+  }
+  sender_.flush(false);
+  if (by_pull) return sync_by_pull(p);
+  // A repeated request keeps its number, so that a slow response still counts.
+  if (!round || round->by_pull) round = sync_round{{syncs_.last_number(), sender_.flushed()}};
+  round->sent_at = ctx_.now;
+  auto request = sender_.heartbeat_to(p);
+  request.sync_request = round->request;
+  ctx_.box.send(name, request);
+}
+
+bool syncer::retry_if_due() {
+  if (!ctx_.deadlines.take_if_due(due::sync, ctx_.now)) return false;
+  syncs_.expire(ctx_.now);
+  for (const auto& name : syncs_.awaited_peers())
+    if (const auto i = ctx_.peers.find(name); i != ctx_.peers.end()) advance_sync(i->second);
+  if (const auto next = syncs_.next_deadline())
+    ctx_.deadlines.set(due::sync, std::min(*next, ctx_.now + sync_retry));
+  return true;
+}
+
+// -- frames -------------------------------------------------------------------
+
+/// `ours` is the prefix of the sender's copy of our slice, if the frame has it.
+bool syncer::hear_sync(peer& p, const frame& f, const crdt::clock_value* ours) {
+  auto& sync = p.sync;
+  if (f.answers_syncs) {
+    sync.support = sync_support::native;
+  } else if (ours != nullptr && sync.support == sync_support::unknown) {
+    sync.support = sync_support::by_pull;
+    sync.answered_at =
+        ctx_.now; // Pulls that its previous incarnation took with it expire from now on.
+    // We may have dropped its pull before we had room for it.
+    if (f.kind != frame_kind::pull && *ours < sender_.flushed()) sync.doubtful = sender_.flushed();
+  }
+  if (sync.support != sync_support::native) {
+    hear_sync_by_pull(p, f, ours);
+    return false;
+  }
+
+  if (f.sync_request && (!sync.owed || sync.owed->number < f.sync_request->number))
+    sync.owed = f.sync_request;
+  // A response that does not name us is meant for an earlier incarnation.
+  if (!f.sync_response || ours == nullptr || !sync.round
+      || sync.round->request.number != f.sync_response->number)
+    return false;
+  sync.round->their_clock = f.sync_response->clock;
+  puller_.hear_clock(p, f.sync_response->clock);
+  return true;
+}
+
+void syncer::answer_sync(peer& p) {
+  auto& owed = p.sync.owed;
+  if (!owed || !p.link.up || !p.up()) return;
+  if (lives_.visible_clock(p) < owed->clock) return; // Rule "sync_merged".
+  sender_.on(op_push{{&p.life->id.name, 1}});
+  auto response = sender_.heartbeat_to(p);
+  response.sync_response = {owed->number, ctx_.st.clock()};
+  if (ctx_.deadlines.at(due::lease) || ctx_.deadlines.at(due::grace))
+    response.leaving = ctx_.st.leaving_copies(format::max_leaving);
+  ctx_.box.send(p.life->id.name, response);
+  owed.reset();
+}
+
+// -- peers of releases before 0.10.0 ------------------------------------------
+//
+// Such a peer gets a heartbeat and then a pull. Its response to the pull has all its changes. If it
+// lacks any of ours, the heartbeat makes it pull them. A link keeps the order of frames, so that
+// pull arrives before the response.
+
+void syncer::sync_by_pull(peer& p) {
+  auto& sync = p.sync;
+  if (!puller_.may_pull(p)) return;
+  // A response does not say which pull it belongs to, so no other pull may be open. Pulls that are
+  // still open long after the last response were dropped. On a slow link, responses can be several
+  // periods apart, so this waits as long as failure detection does.
+  if (p.link.open_pulls != 0 && sync.answered_at) {
+    if (ctx_.now - *sync.answered_at < ctx_.opt.effective_down_period()) return;
+    p.link.open_pulls = 0;
+  }
+  const bool is_void = p.link.open_pulls != 0 || sync.doubtful != 0;
+  sync.round = sync_round{{syncs_.last_number(), sender_.flushed()}, ctx_.now, true, is_void};
+  ctx_.box.send(p.life->id.name, sender_.heartbeat_to(p));
+  puller_.ask(p, std::nullopt);
+}
+
+void syncer::hear_sync_by_pull(peer& p, const frame& f, const crdt::clock_value* ours) {
+  auto& sync = p.sync;
+  if (ours != nullptr && *ours >= sync.doubtful) sync.doubtful = 0;
+  // Until the peer has named us, it may be responding to our previous incarnation.
+  if (f.kind == frame_kind::state && sync.support == sync_support::by_pull) {
+    if (p.link.open_pulls != 0) --p.link.open_pulls;
+    sync.answered_at = ctx_.now;
+  }
+  auto& round = sync.round;
+  if (!round || !round->by_pull || round->is_void || round->their_clock) return;
+  if (f.kind == frame_kind::pull && ours != nullptr && *ours < round->request.clock)
+    round->is_void = true;
+  if (f.kind != frame_kind::state) return;
+  auto clock = p.life->copy->prefix;
+  for (const auto& delta : f.deltas) {
+    const auto* range = std::get_if<crdt::range>(&delta.what);
+    const auto end = range != nullptr ? range->b : std::get<crdt::part>(delta.what).y;
+    if (delta.slice == f.from) clock = std::max({clock, end, delta.as_of});
+  }
+  round->their_clock = clock;
+  puller_.hear_clock(p, clock);
+}
+
+} // namespace rollcall::cluster
