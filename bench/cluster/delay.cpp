@@ -7,6 +7,7 @@
 
 #include <caf/io/middleman.hpp>
 #include <fmt/format.h>
+#include <fmt/ranges.h>
 
 #include <chrono>
 #include <iostream>

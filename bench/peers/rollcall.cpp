@@ -1,0 +1,84 @@
+// The rates of rates.hpp for rollcall, and for plain CAF messages between the same two processes.
+// A join spawns an actor that tracks itself, and a leave ends that actor.
+#include "rollcall/rollcall.hpp"
+
+#include "rates.hpp"
+
+#include <caf/io/middleman.hpp>
+
+namespace {
+
+template <class Result>
+auto or_fail(Result result) {
+  if (!result) rates::fail(rollcall::render(result.error()));
+  return std::move(*result);
+}
+
+class arrival_counter : public rollcall::tracker_handler {
+public:
+  explicit arrival_counter(rates::arrivals* shared) : shared_(shared) {}
+  void handle_diff(const rollcall::diff& changes) override {
+    for (const auto& topic : changes) {
+      shared_->joins += topic.joins.size();
+      shared_->leaves += topic.leaves.size();
+    }
+  }
+
+private:
+  rates::arrivals* shared_;
+};
+
+void receive_with_rollcall(rates::arrivals& shared) {
+  rollcall::config cfg;
+  caf::actor_system system{cfg};
+  const auto node = or_fail(rollcall::start_cluster(system, {.node_name = "receiver"}));
+  const auto tracker = or_fail(
+      rollcall::start_tracker(system, rollcall::make_handler<arrival_counter>(&shared), {}, node));
+  const auto reader = system.spawn([&shared]() -> caf::behavior {
+    return {[&shared](const std::string&) { ++shared.messages; }};
+  });
+  or_fail(tracker.track(reader, "chat", "reader"));
+  rates::wait_for(shared.joins, 1);
+  shared.port =
+      static_cast<std::uint16_t>(std::stoi(node.listen().substr(node.listen().find(':') + 1)));
+  shared.second_port = or_fail(system.middleman().publish(reader, 0, "127.0.0.1", true));
+  rates::serve(shared);
+}
+
+} // namespace
+
+int main() {
+  const auto& shared = rates::start_receiver(receive_with_rollcall);
+  rollcall::config cfg;
+  caf::actor_system system{cfg};
+  const auto seed = "127.0.0.1:" + std::to_string(shared.port);
+  const auto node =
+      or_fail(rollcall::start_cluster(system, {.node_name = "sender", .seeds = {seed}}));
+  const auto tracker = or_fail(rollcall::start_tracker(system, {}, {}, node));
+  if (!rollcall::wait_until_ready(tracker, node, std::chrono::minutes{1}))
+    rates::fail("the nodes have no link");
+  const auto reader = or_fail(system.middleman().remote_actor("127.0.0.1", shared.second_port));
+  const auto handle = tracker.as_actor();
+
+  std::vector<caf::actor> sessions(rates::sessions);
+  const auto join = [&](std::size_t i) {
+    sessions[i] = system.spawn([&handle, i](caf::event_based_actor* self) -> caf::behavior {
+      const auto room = "room:" + std::to_string(i / rates::room_size);
+      rollcall::compat::send(self, handle,
+                             rollcall::track_msg{self->address(), room, std::to_string(i)});
+      return {[](const rollcall::track_reply&) {}};
+    });
+  };
+  const auto leave = [&](std::size_t i) {
+    caf::anon_send_exit(sessions[i], caf::exit_reason::user_shutdown);
+  };
+  const std::string text(rates::message_bytes, 'x');
+  const auto dispatch = [&](std::size_t) {
+    rollcall::compat::anon_send(handle, rollcall::dispatch_msg{"chat", caf::make_message(text)});
+  };
+  const auto send = [&](std::size_t) { rollcall::compat::anon_send(reader, text); };
+  rates::measure({{"join", &shared.joins, join},
+                  {"leave", &shared.leaves, leave},
+                  rates::message_row("message", shared, dispatch),
+                  rates::message_row("plain_message", shared, send)});
+}

@@ -1,0 +1,13 @@
+# rollcall_workload_node: one server of the application that `run` starts. `run` also configures this
+# directory as a project of its own, to build it optimized against any installed release.
+if(CMAKE_SOURCE_DIR STREQUAL CMAKE_CURRENT_SOURCE_DIR)
+  cmake_minimum_required(VERSION 3.22)
+  project(workload LANGUAGES CXX)
+  find_package(rollcall 0.9 REQUIRED)
+endif()
+add_executable(rollcall_workload_node node.cpp)
+target_link_libraries(rollcall_workload_node PRIVATE rollcall::rollcall)
+if(PROJECT_NAME STREQUAL "rollcall")
+  rollcall_target(rollcall_workload_node)
+  rollcall_light(rollcall_workload_node)
+endif()
