@@ -89,8 +89,8 @@ void observer::reads(const cluster::gossip& machine, const letter& l, int from, 
     at(*l.sender).heard = now;
   touch(*l.sender);
   for (auto* x : l.about) touch(*x);
+  may_apply_ = (read_ != nullptr ? may_apply_ : 0) + may_apply(machine, l);
   read_ = &l;
-  may_apply_ = may_apply(machine, l);
 }
 
 void observer::link(int node, bool up, instant now) {

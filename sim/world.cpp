@@ -104,9 +104,13 @@ void world::serve(int n) {
   const auto life = h.life;
   do {
     if (h.inbox.empty()) return;
-    const auto e = std::move(h.inbox.front());
-    h.inbox.pop_front();
-    take(e);
+    if (h.inbox.front().is_plain_frame() && r_.below(2) == 0) {
+      take_waiting_frames(n);
+    } else {
+      const auto e = std::move(h.inbox.front());
+      h.inbox.pop_front();
+      take(e);
+    }
     if (h.life != life || h.paused) return;
   } while (now_ >= h.slow_until);
   if (h.inbox.empty()) return;
@@ -117,6 +121,32 @@ void world::serve(int n) {
   again.life = life;
   queue_.push(now_ + instant{r_.index(static_cast<std::size_t>(h.cost.count()) + 1)},
               std::move(again));
+}
+
+/// Takes the first frames of the inbox as a busy shard does.
+void world::take_waiting_frames(int n) {
+  auto& h = host_at(n);
+  const auto first = h.inbox.front();
+  std::vector<std::string> frames;
+  for (const auto& e : h.inbox) {
+    if (!e.is_plain_frame() || e.from != first.from || e.shard != first.shard) break;
+    frames.push_back(*e.sent->bytes);
+  }
+  if (story_) tell(first);
+  auto& s = shard_at(n, first.shard);
+  s.eyes->reads(*s.machine, *first.sent, first.from, now_);
+  const cluster::frames_in event{frames, host_at(first.from).name, wall_clock(h)};
+  for (auto taken = step(n, first.shard, event).frames_taken; taken > 0; --taken) {
+    after_frame(h.inbox.front());
+    h.inbox.pop_front();
+  }
+}
+
+void world::after_frame(const happening& e) {
+  auto& s = shard_at(e.node, e.shard);
+  if (!e.damaged && !e.sent->lie && !e.sent->newer && e.sent->announces)
+    s.lateness->announced(*s.machine, e.sent->sender->id, *e.sent->announces);
+  check_readiness(e.node);
 }
 
 /// Lets a process handle an event.
@@ -134,9 +164,7 @@ void world::take(const happening& e) {
          cluster::frame_in{e.damaged ? *e.damaged : *e.sent->bytes, host_at(e.from).name,
                            wall_clock(h)},
          e.damaged || e.sent->lie ? nullptr : e.sent.get(), e.damaged != nullptr);
-    if (!e.damaged && !e.sent->lie && !e.sent->newer && e.sent->announces)
-      s.lateness->announced(*s.machine, e.sent->sender->id, *e.sent->announces);
-    return check_readiness(e.node);
+    return after_frame(e);
   case happening::type::link_receiving:
     for (int i = 0; i < shards(); ++i) {
       if (const auto* sender = shard_at(e.from, i).own) shard_at(e.node, i).eyes->hears(*sender, now_);

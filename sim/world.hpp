@@ -188,6 +188,10 @@ private:
     std::shared_ptr<const std::string> damaged; ///< its damaged bytes
     std::function<void()> call;
     bool timer() const noexcept { return what >= type::tick; }
+    /// Returns true for a frame whose checks do not need a step of its own.
+    bool is_plain_frame() const noexcept {
+      return what == type::frame && !damaged && !sent->lie && !sent->newer && sent->parts.empty();
+    }
   };
   struct acknowledged {
     std::string meta;
@@ -255,6 +259,8 @@ private:
   void arrive(happening&);
   void take(const happening&);
   void serve(int n);
+  void take_waiting_frames(int n);
+  void after_frame(const happening&);
   bool slow(const host&) const;
 
   // world_nodes.cpp

@@ -25,6 +25,18 @@ constexpr std::int64_t max_counted_rate = 16 * max_unbatched_rate;
 constexpr unsigned max_flushes_per_ms = 16;
 /// Acknowledgements then add 3 % to the number of frames.
 constexpr unsigned flushes_per_ack = 32;
+/// This is the rate of the default `max_frames_per_second`, which takes about a tenth of a core.
+constexpr instant time_per_frame{1};
+/// Rare messages to a slow peer do not wait, and frequent ones add a tenth to its frames.
+constexpr instant time_per_slow_push = 10 * default_flush_window;
+
+/// A token bucket that is kept as the time at which all earlier costs are paid off.
+bool try_spend(instant& paid_at, instant cost, instant now) noexcept {
+  constexpr instant max_debt{100}; // It allows a burst of a hundred frames.
+  if (paid_at > now + max_debt) return false;
+  paid_at = std::max(paid_at, now) + std::min(cost, time_per_slow_push);
+  return true;
+}
 
 } // namespace
 
@@ -90,6 +102,18 @@ instant flush_pacer::window(std::int64_t peers, instant round_trip) const noexce
   // keep a caller that tracks in a loop just at the limit, above all if several shards divide them.
   constexpr std::int64_t first_batch = 64;
   return std::min(full, std::max(least, instant{first_batch * 1000 * rate_ * rate_ / cube(limit)}));
+}
+
+bool flush_pacer::try_push(std::uint64_t frames, instant now) noexcept {
+  return try_spend(pushes_paid_at_, time_per_frame * static_cast<std::int64_t>(frames), now);
+}
+
+bool flush_pacer::try_push_to_slow(instant now) noexcept {
+  return try_spend(slow_pushes_paid_at_, time_per_slow_push, now);
+}
+
+instant flush_pacer::push_deadline(std::int64_t peers) const noexcept {
+  return flushed_at_ + std::max(default_flush_window, time_per_frame * peers);
 }
 
 } // namespace rollcall::cluster

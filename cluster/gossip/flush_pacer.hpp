@@ -2,7 +2,10 @@
 //
 // A frame for each change gives the shortest delay, and costs CPU time and bytes for each peer. So
 // the window is zero while that cost is small. It grows to the full window with the rate of
-// changes and the number of peers, and while a peer is slow to acknowledge.
+// changes and the number of peers, and while a peer is busy or slow to acknowledge.
+//
+// A dispatch or a sync may ask for a *push*, which sends the changes before the window ends. Pushes
+// have a budget, since they would otherwise undo the batching.
 //
 // Pure. Thread-safety: none.
 #pragma once
@@ -18,17 +21,25 @@
 
 namespace rollcall::cluster {
 
-/// Tells from the delay of acknowledgements whether the link to one peer is slow.
+/// The default of `flush_interval`.
+inline constexpr instant default_flush_window{25};
+
+/// Tells from the acknowledgements of one peer whether it or its link is slow.
 class ack_timer {
 public:
-  /// Twice the default window. Next to a longer round trip, the window adds little delay.
-  static constexpr instant max_round_trip{50};
+  /// Next to a longer round trip, the window adds little delay.
+  static constexpr instant max_round_trip = 2 * default_flush_window;
+  /// A peer counts as busy for this time after it has said so. Its renewals add 6 % to the frames.
+  static constexpr instant busy_period{500};
 
   /// A frame up to that clock has asked for an acknowledgement.
   void requested(crdt::clock_value, instant now) noexcept;
   void acknowledged(crdt::clock_value, instant now) noexcept;
+  void said_busy(instant now) noexcept { busy_until_ = now + busy_period; }
+  bool is_busy(instant now) const noexcept { return now < busy_until_; }
   bool is_slow(instant now) const noexcept {
-    return now < slow_until_ || (requested_at_ && now - *requested_at_ > max_round_trip);
+    return is_busy(now) || now < slow_until_
+           || (requested_at_ && now - *requested_at_ > max_round_trip);
   }
   /// Returns the shortest of the last round trips, so that pauses of a shared host do not count.
   instant round_trip() const noexcept { return std::ranges::min(delays_); }
@@ -38,6 +49,7 @@ private:
   std::optional<instant> requested_at_; ///< The time of the oldest open request.
   crdt::clock_value clock_ = 0;
   instant slow_until_ = instant::min();
+  instant busy_until_ = instant::min();
 };
 
 class flush_pacer {
@@ -55,6 +67,13 @@ public:
   /// the nearest peer.
   instant window(std::int64_t peers, instant round_trip = {}) const noexcept;
 
+  /// Returns true if the budget allows a push of so many frames, and charges it.
+  bool try_push(std::uint64_t frames, instant now) noexcept;
+  /// The same for a push that reaches a peer which is slow or busy.
+  bool try_push_to_slow(instant now) noexcept;
+  /// Returns when to flush in place of a push that was denied: at the end of the default window.
+  instant push_deadline(std::int64_t peers) const noexcept;
+
 private:
   bool adapts(std::int64_t peers) const noexcept;
 
@@ -66,6 +85,8 @@ private:
   instant flushed_at_{0};
   unsigned burst_ = 0; ///< The number of flushes in the millisecond `flushed_at_`.
   unsigned flushes_ = 0;
+  instant pushes_paid_at_ = instant::min();
+  instant slow_pushes_paid_at_ = instant::min();
 };
 
 } // namespace rollcall::cluster

@@ -52,7 +52,9 @@ struct gossip::impl {
   void on(const tick&);
   void on(const timer_due&);
   void on(const frame_in&);
+  void on(const frames_in&);
   void on(const flip_a_bit&);
+  void take_frame(const frame_in&, const decoded&);
   void finish();
   void finish_syncs();
 
@@ -127,15 +129,27 @@ void gossip::impl::on(const tick& e) {
   lives_.forget_ended();
 }
 
-void gossip::impl::on(const timer_due&) {
-  sender_.flush(false);
+void gossip::impl::on(const timer_due& e) {
+  sender_.on(e);
   lives_.check_graces();
   drains_.check_leases();
 }
 
-void gossip::impl::on(const frame_in& e) {
+void gossip::impl::on(const frame_in& e) { take_frame(e, decode(e.bytes, ctx_.opt.limits)); }
+
+void gossip::impl::on(const frames_in& e) {
+  frame_run run;
+  for (const auto& bytes : e.frames) {
+    const auto in = decode(bytes, ctx_.opt.limits);
+    if (!receiver_.extend_run(run, in)) break;
+    take_frame({bytes, e.link, e.wall_us}, in);
+  }
+  receiver_.end_run(run, e.link);
+  ctx_.out.frames_taken = run.frames;
+}
+
+void gossip::impl::take_frame(const frame_in& e, const decoded& in) {
   ctx_.hear_wall_clock(e.wall_us);
-  auto in = decode(e.bytes, ctx_.opt.limits);
   const bool unknown = in.unknown_kind || in.code == errc::unknown_version;
   const auto slot = in.code == errc::none && !unknown ? static_cast<std::size_t>(in.frame.kind) : 0;
   if (unknown)

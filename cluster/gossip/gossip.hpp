@@ -83,7 +83,8 @@ struct op_sync {
 };
 /// The limit on open syncs times their peers. They take about 100 MB then.
 inline constexpr std::size_t max_sync_waits = 262'144;
-/// Sends these nodes the changes that wait for the next flush.
+/// Asks to send these nodes the changes that wait for the next flush. Under load they may still
+/// wait, but not for longer than the default window (flush_pacer.hpp).
 struct op_push {
   std::span<const std::string> nodes;
 };
@@ -103,6 +104,14 @@ struct frame_in {
   std::string_view link = {};
   /// The wall clock in µs. Lives that begin more than a day ahead of it are refused.
   /// 0: not checked.
+  std::uint64_t wall_us = 0;
+};
+/// The waiting frames of one link, at a shard that is busy (report_load.hpp). The step takes the
+/// first frame and the heartbeats that can share its report, and asks their sender to batch. A
+/// presence that joins and leaves within them is not reported. See `actions::frames_taken`.
+struct frames_in {
+  std::span<const std::string> frames;
+  std::string_view link = {};
   std::uint64_t wall_us = 0;
 };
 /// Frames to that node can be sent from now on.
@@ -127,7 +136,7 @@ struct say_bye {}; ///< orderly stop: flushes, says bye to all; afterwards only 
 using event = std::variant<op_track, op_track_many, op_update, op_restore, op_untrack,
                            op_untrack_all, op_actors_gone, op_drain, tick, timer_due, proceed,
                            frame_in, link_up, link_down, flip_a_bit, say_bye, link_receiving,
-                           op_sync, op_push, op_await_drained>;
+                           op_sync, op_push, op_await_drained, frames_in>;
 
 // -- actions: what the shell carries out, in this order -----------------------
 /// Joins and leaves of one slice in one step: one `handle_diff`. The handles are valid
@@ -181,6 +190,7 @@ struct actions {
   std::vector<visible_progress> visible; ///< of the peers that this step concerned
   std::uint64_t sync = 0;                ///< of op_sync: its number
   std::vector<sync_result> synced;
+  std::size_t frames_taken = 0; ///< of frames_in: at least one, except after `say_bye`
   /// When to send `timer_due`: the end of the flush window, of a link's grace or of a
   /// lease. Each step returns the current value: keep one timer, and set it again when
   /// the value has changed.

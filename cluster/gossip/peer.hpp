@@ -67,10 +67,14 @@ struct incarnation_state {
   bool drain_heard = false; ///< it knows that we drain
   // receiver
   std::unique_ptr<pending_merge> pending; ///< its frame that is being merged
+  instant busy_frame_at = instant::min(); ///< When its deltas last found us busy.
+  instant busy_told_at = instant::min();
   // sender
   send_window flow;
   crdt::clock_value pushed = 0; ///< Our clock when it was last sent changes before a flush.
   ack_timer acks;
+  bool told_of_gap = false; ///< It got our clock in place of deltas, and its window is still full.
+  bool is_owed_clock = false; ///< Further deltas have not fit since then.
   // puller
   pull_state pull;
   // responder
@@ -97,6 +101,7 @@ struct peer : incarnation_state {
   void forget_requests() {
     pushed = 0;
     acks = {};
+    told_of_gap = is_owed_clock = false;
     sync.round.reset();
   }
 };

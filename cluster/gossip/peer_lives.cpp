@@ -110,8 +110,7 @@ peer_lives::admission peer_lives::admit(const frame& f, bool by_link) {
   }
   auto& p = i->second;
   if (!p.up()) {
-    // A newcomer is ready at the clock of our greeting, so that clock must cover all we have.
-    if (!p.life && sender_.has_unsent()) sender_.flush(false);
+    if (!p.life) sender_.expect_newcomer();
     if (!come_up(p, f)) {
       forget_if_empty(name);
       return {};

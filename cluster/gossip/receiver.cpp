@@ -3,6 +3,9 @@
 #include <algorithm>
 #include <bit>
 #include <chrono>
+#include <map>
+#include <tuple>
+#include <unordered_set>
 #include <utility>
 
 namespace rollcall::cluster {
@@ -13,6 +16,30 @@ namespace {
 /// few for each birth, death and interval in it.
 std::uint64_t max_merge_steps(std::size_t bytes) {
   return 65'536 + 4 * std::uint64_t{bytes} * static_cast<std::uint64_t>(std::bit_width(bytes));
+}
+
+/// Removes the presences that have both joined and left.
+void keep_net_changes(crdt::changes& all, const crdt::presence_table& table) {
+  const auto identity_of = [&](const crdt::change& change) {
+    const auto presence = table.as_birth(change.what);
+    return std::tuple{presence.topic, presence.key, presence.actor};
+  };
+  std::unordered_set<crdt::handle> joined, transient;
+  std::map<decltype(identity_of({})), leave_reason> last_reasons;
+  for (const auto& change : all)
+    if (change.join) {
+      joined.insert(change.what);
+    } else if (joined.contains(change.what)) {
+      transient.insert(change.what);
+      if (change.why != leave_reason::updated)
+        last_reasons.try_emplace(identity_of(change), change.why);
+    }
+  std::erase_if(all, [&](const auto& change) { return transient.contains(change.what); });
+  // The reason `updated` promises a join in the same diff.
+  for (auto& change : all)
+    if (!change.join && change.why == leave_reason::updated)
+      if (const auto found = last_reasons.find(identity_of(change)); found != last_reasons.end())
+        change.why = found->second;
 }
 
 } // namespace
@@ -125,6 +152,54 @@ void receiver::merge_piece() {
     return merging_.push_back(name);
   const auto all = std::move(p.pending);
   merged(p, all->what, all->at);
+}
+
+// -- several frames in one step -----------------------------------------------
+
+bool receiver::extend_run(frame_run& run, const decoded& in) {
+  const bool is_heartbeat =
+      in.code == errc::none && !in.unknown_kind && in.frame.kind == frame_kind::heartbeat;
+  if (run.frames == 0) {
+    if (is_heartbeat) run.from = in.frame.from;
+  } else if (!is_heartbeat || run.from != in.frame.from || !may_continue(run)) {
+    return false;
+  }
+  ++run.frames;
+  if (is_heartbeat && !in.frame.deltas.empty()) ++run.with_deltas;
+  return true;
+}
+
+/// Returns true if the step is still short, and has only applied the sender's changes in order.
+/// Then its net changes are those of one larger frame. A takeover, for example, must keep its join.
+bool receiver::may_continue(frame_run& run) {
+  const auto found = ctx_.peers.find(run.from->name);
+  if (found == ctx_.peers.end() || found->second.gap || found->second.pending) return false;
+  if (!ctx_.out.events.empty() || ctx_.sweep_now) return false;
+  const std::span changes{ctx_.report_of(*run.from)};
+  const auto added = changes.subspan(std::exchange(run.checked, changes.size()));
+  return std::max(changes.size(), run.frames) < ctx_.opt.limits.batch
+         && std::all_of(added.begin(), added.end(), [](const crdt::change& change) {
+              return change.join || crdt::known_to_owner(change.why);
+            });
+}
+
+void receiver::end_run(const frame_run& run, std::string_view link) {
+  if (run.with_deltas == 0) return;
+  if (run.with_deltas > 1) keep_net_changes(ctx_.report_of(*run.from), ctx_.st.table());
+  if (const auto found = ctx_.peers.find(link); found != ctx_.peers.end())
+    ask_to_batch(found->second, run.with_deltas);
+}
+
+/// Rule "busy". The request is renewed before it expires, but only while the peer sends so often
+/// that batching makes a difference.
+void receiver::ask_to_batch(peer& p, std::size_t frames) {
+  const auto previous = std::exchange(p.busy_frame_at, ctx_.now);
+  if (frames == 1 && previous < ctx_.now - 2 * default_flush_window) return;
+  if (!p.link.up || !p.up() || p.busy_told_at > ctx_.now - ack_timer::busy_period * 4 / 5) return;
+  p.busy_told_at = ctx_.now;
+  auto request = sender_.heartbeat_to(p);
+  request.busy = true;
+  ctx_.box.send(p.life->id.name, request);
 }
 
 // -- lag ----------------------------------------------------------------------

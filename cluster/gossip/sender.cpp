@@ -12,6 +12,7 @@ void sender::note_changes(const crdt::changes& did) {
     if (!change.join && change.why == leave_reason::updated) continue; // Its join is counted.
     ++local_changes_;
     ++unpaced_changes_;
+    ++since_push_.own;
   }
   if (ctx_.deadlines.at(due::flush)) return;
   // The flush window opens after a change: the first change after a quiet window goes
@@ -39,12 +40,56 @@ void sender::finish_step() {
 /// copy, and the window stays open.
 void sender::on(const op_push& e) {
   if (!has_unsent()) return;
-  const auto push = [this](const std::string& name) {
-    const auto i = ctx_.peers.find(name);
-    return i == ctx_.peers.end() || !i->second.link.up || push_early(i->second);
+  std::vector<peer*> to;
+  const auto add = [&](peer& p) {
+    if (p.link.up && p.pushed != ctx_.st.clock()) to.push_back(&p);
   };
-  if (2 * e.nodes.size() >= ctx_.peers.size() || !std::all_of(e.nodes.begin(), e.nodes.end(), push))
+  const bool to_few = is_minority(e.nodes.size());
+  if (to_few) {
+    for (const auto& name : e.nodes)
+      if (const auto i = ctx_.peers.find(name); i != ctx_.peers.end()) add(i->second);
+  } else {
+    for (auto& [name, p] : ctx_.peers.in_order()) add(p);
+  }
+  if (to.empty()) return;
+  const bool to_slow = std::any_of(to.begin(), to.end(), [this](peer* p) { return is_slow(*p); });
+  if (!may_push(to.size(), to_slow)) return; // Rule "paced_push".
+  if (!to_few || !std::all_of(to.begin(), to.end(), [this](peer* p) { return push_early(*p); }))
     flush(false);
+}
+
+/// A sync has one round trip in flight, so it cannot flood a link. It waits only for busy peers.
+bool sender::push_for_sync(peer* to) {
+  if (!has_unsent()) return true;
+  if (defers_syncs_) return false;
+  const bool to_one = to != nullptr && is_minority(1);
+  const auto is_busy = [this](const auto& entry) { return entry.second.acks.is_busy(ctx_.now); };
+  const bool to_busy = to_one ? to->acks.is_busy(ctx_.now)
+                              : std::any_of(ctx_.peers.begin(), ctx_.peers.end(), is_busy);
+  defers_syncs_ = to_busy && !may_push(1, true);
+  if (defers_syncs_) return false;
+  if (!to_one || !push_early(*to)) flush(false);
+  return true;
+}
+
+/// If the budget is used up, it schedules a flush instead. That flush may take place at once.
+bool sender::may_push(std::size_t frames, bool to_slow) {
+  // The shards divide the budget in proportion to their changes.
+  const auto shares = std::min<std::uint64_t>(
+      ctx_.opt.pool_size, 1 + since_push_.others / std::max<std::uint64_t>(1, since_push_.own));
+  if (to_slow ? pacer_.try_push_to_slow(ctx_.now) : pacer_.try_push(frames * shares, ctx_.now)) {
+    since_push_ = {};
+    return true;
+  }
+  const auto deadline = pacer_.push_deadline(static_cast<std::int64_t>(ctx_.peers.size()));
+  if (deadline <= ctx_.now) return flush(false);
+  ctx_.deadlines.set_no_later_than(due::flush, deadline);
+  return false;
+}
+
+/// A newcomer is ready at the clock of our greeting, so that clock must cover all we have.
+void sender::expect_newcomer() {
+  if (has_unsent()) flush(false);
 }
 
 void sender::on_tick(bool draining) {
@@ -63,6 +108,7 @@ void sender::on_tick(bool draining) {
 }
 
 void sender::hear_ack(peer& p, const frame& f, const crdt::clock_value* ours) {
+  const auto outstanding = p.flow.outstanding();
   // A pull names the clock that the peer has, so bytes under way to it
   // no longer count.
   if (f.kind == frame_kind::pull)
@@ -70,6 +116,15 @@ void sender::hear_ack(peer& p, const frame& f, const crdt::clock_value* ours) {
   else if (ours != nullptr)
     p.flow.acknowledged(*ours);
   if (ours != nullptr) p.acks.acknowledged(*ours, ctx_.now);
+  if (f.busy) p.acks.said_busy(ctx_.now);
+  if (p.flow.outstanding() == outstanding) return;
+  p.told_of_gap = false;
+  if (std::exchange(p.is_owed_clock, false) && p.link.up) ctx_.box.send(f.from.name, heartbeat());
+}
+
+bool sender::is_slow(const peer& p) const {
+  // An earlier release does not acknowledge on request, so the speed of its link is unknown.
+  return p.up() && (p.sync.support != sync_support::native || p.acks.is_slow(ctx_.now));
 }
 
 bool sender::open_window() {
@@ -80,8 +135,7 @@ bool sender::open_window() {
     if (!p.link.up || !p.up()) continue;
     ++up;
     round_trip = std::min(round_trip, p.acks.round_trip());
-    // An earlier release does not acknowledge on request, so the speed of its link is unknown.
-    slow = slow || p.sync.support != sync_support::native || p.acks.is_slow(ctx_.now);
+    slow = slow || is_slow(p);
   }
   pacer_.count_changes(std::exchange(unpaced_changes_, 0), ctx_.now);
   const bool wants_ack = pacer_.count_flush(up, ctx_.now);
@@ -114,7 +168,7 @@ bool sender::push_early(peer& p) {
 /// every peer that is up. The next delta always starts where this one ended.
 bool sender::flush(bool tick) {
   ctx_.deadlines.clear(due::flush);
-  flush_now_ = false;
+  flush_now_ = defers_syncs_ = false;
   const auto a = flushed_, b = ctx_.st.clock();
   if (a == b) return false;
   flushed_ = b;
@@ -139,6 +193,11 @@ bool sender::flush(bool tick) {
       deltas_to.push_back(name);
     } else if (tick || !p.life || (too_large && p.up())) {
       bare_to.push_back(name);
+    } else if (p.up()) {
+      // Rule "full_window": the peer learns what it lacks, and pulls it as soon as it has read the
+      // deltas before. If more does not fit, it is told when the window opens.
+      p.is_owed_clock = std::exchange(p.told_of_gap, true);
+      if (!p.is_owed_clock) bare_to.push_back(name);
     }
   }
   for (auto& bytes : cut.frames)

@@ -1,12 +1,15 @@
 #include "cluster/gossip/syncer.hpp"
 
 #include <algorithm>
+#include <utility>
 
 namespace rollcall::cluster {
 
 /// Runs at the end of each step, when all its merges and sweeps are done.
 void syncer::report_progress() {
   lives_.finish_reveals();
+  if (!deferred_.empty() && !sender_.defers_syncs())
+    for (const auto& name : std::exchange(deferred_, {})) ctx_.touch(name);
   for (auto& progress : ctx_.out.visible) {
     if (const auto i = ctx_.peers.find(progress.node); i != ctx_.peers.end() && i->second.life) {
       progress.start_us = i->second.life->id.inc.start_us;
@@ -61,7 +64,7 @@ void syncer::advance_sync(peer& p) {
     if (ctx_.now - round->sent_at < (round->is_void ? sync_retry : ctx_.opt.broadcast_period))
       return;
   }
-  sender_.flush(false);
+  if (!sender_.push_for_sync(nullptr)) return defer(p);
   if (by_pull) return sync_by_pull(p);
   // A repeated request keeps its number, so that a slow response still counts.
   if (!round || round->by_pull) round = sync_round{{syncs_.last_number(), sender_.flushed()}};
@@ -115,7 +118,7 @@ void syncer::answer_sync(peer& p) {
   auto& owed = p.sync.owed;
   if (!owed || !p.link.up || !p.up()) return;
   if (lives_.visible_clock(p) < owed->clock) return; // Rule "sync_merged".
-  sender_.on(op_push{{&p.life->id.name, 1}});
+  if (!sender_.push_for_sync(&p)) return defer(p);
   auto response = sender_.heartbeat_to(p);
   response.sync_response = {owed->number, ctx_.st.clock()};
   if (ctx_.deadlines.at(due::lease) || ctx_.deadlines.at(due::grace))

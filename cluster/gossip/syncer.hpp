@@ -7,6 +7,7 @@
 #include "cluster/gossip/sync_table.hpp"
 
 #include <cstdint>
+#include <set>
 #include <string>
 #include <vector>
 
@@ -34,6 +35,7 @@ public:
   std::vector<sync_result> take_results() noexcept { return syncs_.take_results(); }
 
 private:
+  void defer(const peer& p) { deferred_.insert(p.life->id.name); }
   void advance_sync(peer&);
   void answer_sync(peer&);
   void sync_by_pull(peer&);
@@ -44,6 +46,7 @@ private:
   puller& puller_;
   peer_lives& lives_;
   sync_table syncs_;
+  std::set<std::string> deferred_; ///< Peers whose request or response waits for our next flush.
 };
 
 } // namespace rollcall::cluster

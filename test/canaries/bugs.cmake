@@ -342,9 +342,9 @@ canary(early_ready cluster/gossip/readiness.cpp
   [[if (replica.synced) ++sum.shards_synced;]]
   [[if (replica.synced || canary(bug::early_ready)) ++sum.shards_synced;]])
 
-canary(unflushed_greeting cluster/gossip/peer_lives.cpp
-  [[if (!p.life && sender_.has_unsent()) sender_.flush(false);]]
-  [[if (!p.life && sender_.has_unsent() && !canary(bug::unflushed_greeting)) sender_.flush(false);]])
+canary(unflushed_greeting cluster/gossip/sender.cpp
+  [[if (has_unsent()) flush(false);]]
+  [[if (has_unsent() && !canary(bug::unflushed_greeting)) flush(false);]])
 
 # -- order --------------------------------------------------------------------
 
