@@ -1,6 +1,6 @@
-# Finds CAF 0.17.6 or 1.x and offers its libraries as CAF::core, CAF::io and, where they are installed,
-# CAF::openssl and CAF::net (1.x only). Sets CAF_VERSION, and CAF_HEADERS to the directory that contains
-# caf/. CAF has its own CMake package since 0.18.
+# Finds CAF 0.17.6, or 1.x from 1.1 on, and offers its libraries as CAF::core, CAF::io and, where they are
+# installed, CAF::openssl and CAF::net (1.x only). Sets CAF_VERSION, and CAF_HEADERS to the directory
+# that contains caf/. CAF has its own CMake package since 0.18.
 #
 # A message that starts with a space is not wrapped by CMake.
 if(NOT TARGET CAF::core) # otherwise the parent project builds it or has found it
@@ -52,6 +52,10 @@ if(CAF_VERSION AND NOT CAF_VERSION VERSION_EQUAL 0.17.6
    AND (CAF_VERSION VERSION_LESS 1 OR CAF_VERSION VERSION_GREATER_EQUAL 2))
   message(FATAL_ERROR
           " rollcall needs CAF 0.17.6 or 1.x, and found ${CAF_VERSION} in ${CAF_HEADERS}: ${_caf_advice}")
+endif()
+if(CAF_VERSION MATCHES "^1\\.0\\.")
+  message(FATAL_ERROR " rollcall cannot use CAF ${CAF_VERSION} in ${CAF_HEADERS}, which runs the compiler out of "
+                      "memory on a typed actor with as many handlers as a tracker: use CAF 1.1.0 or later")
 endif()
 # CAF's development branch calls itself 1.1.0, but has the incompatible API of the next major version.
 _caf_header_line(_caf_next_api fwd.hpp "^enum class type_id_t")

@@ -17,7 +17,7 @@ function(configure name project result line)
 endfunction()
 
 # An installed CAF of a version that rollcall supports, but was not built with.
-set(other 1.0.2)
+set(other 1.2.0)
 if(BUILT_WITH STREQUAL other)
   set(other 1.1.0)
 endif()

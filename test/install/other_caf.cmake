@@ -1,7 +1,7 @@
 # Checks that a CAF that rollcall can not use is refused in one clear line: SOURCE is this project's
 # folder, SCRATCH one for headers that say which CAF they are.
 unset(ENV{CMAKE_PREFIX_PATH}) # it would find the CAF of the build instead
-foreach(case 1706,yes 10100,yes 10000,yes 1705,no 1807,no 1907,no 20000,no)
+foreach(case 1706,yes 10100,yes 10200,yes 10000,no 10002,no 1705,no 1807,no 1907,no 20000,no)
   string(REGEX MATCH "^([0-9]+),(.*)$" _ ${case})
   set(number ${CMAKE_MATCH_1})
   set(good ${CMAKE_MATCH_2})
@@ -11,7 +11,7 @@ foreach(case 1706,yes 10100,yes 10000,yes 1705,no 1807,no 1907,no 20000,no)
                           -DCAF_CORE_LIBRARY=core -DCAF_IO_LIBRARY=io
                           -P ${SOURCE}/cmake/FindCAF.cmake
                   OUTPUT_VARIABLE said ERROR_VARIABLE said)
-  if(said MATCHES "rollcall needs CAF 0.17.6 or 1.x, and found [0-9.]+ in")
+  if(said MATCHES "rollcall needs CAF 0.17.6 or 1.x, and found [0-9.]+ in|cannot use CAF 1.0[^\n]*out of memory")
     set(refused yes)
   else()
     set(refused no)
