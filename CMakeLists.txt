@@ -15,11 +15,6 @@ option(BUILD_SHARED_LIBS "rollcall::rollcall is the shared library" OFF)
 option(ROLLCALL_BOTH_LIBRARIES "build and install the static and the shared library"
        ${PROJECT_IS_TOP_LEVEL})
 option(ROLLCALL_INSTALL "install rollcall (off: targets that link it can not be exported)" ON)
-option(ROLLCALL_BUILD_TESTS "build the tests" ${PROJECT_IS_TOP_LEVEL})
-option(ROLLCALL_BUILD_TOOLS "build the programs" ${PROJECT_IS_TOP_LEVEL})
-option(ROLLCALL_BUILD_GATEWAY "build the library rollcall::gateway (needs Boost)"
-       ${ROLLCALL_BUILD_TOOLS})
-option(ROLLCALL_BUILD_BENCH "build the benchmarks" ${PROJECT_IS_TOP_LEVEL})
 option(ROLLCALL_BUILD_EXAMPLES "build the examples" ${PROJECT_IS_TOP_LEVEL})
 option(ROLLCALL_BUILD_SIMULATION "build and install the simulation (std only), for users' tests"
        ${PROJECT_IS_TOP_LEVEL})
@@ -29,14 +24,6 @@ option(ROLLCALL_WERROR "warnings are errors" OFF)
 option(ROLLCALL_FUZZ "build the fuzz targets for libFuzzer (clang)" OFF)
 set(ROLLCALL_FIRST_TYPE_ID "" CACHE STRING "first of rollcall's CAF type ids (include/rollcall/detail/caf_compat.hpp)")
 set(ROLLCALL_SANITIZE "" CACHE STRING "address,undefined or thread")
-# An assertion or a sanitizer would detect a canary before the simulation can, so builds with either
-# have no canaries.
-if(CMAKE_BUILD_TYPE STREQUAL "Debug" OR ROLLCALL_SANITIZE)
-  set(with_canaries OFF)
-else()
-  set(with_canaries ${ROLLCALL_BUILD_TOOLS})
-endif()
-option(ROLLCALL_CANARIES "build the libraries with bugs, too, for rollcall_sim --canaries" ${with_canaries})
 
 if(NOT CMAKE_CXX_STANDARD)
   set(CMAKE_CXX_STANDARD 20)
@@ -63,13 +50,16 @@ if(PROJECT_IS_TOP_LEVEL AND EXISTS ${PROJECT_SOURCE_DIR}/build/boost/usr/include
 endif()
 
 configure_file(cmake/version.hpp.in ${PROJECT_BINARY_DIR}/generated/rollcall/version.hpp @ONLY)
-find_package(Threads REQUIRED)
+include(rollcall_dependencies) # also has the options for the gateway, tools, tests and benchmarks
 
-if(ROLLCALL_WITH_CAF)
-  find_package(OpenSSL REQUIRED) # CAF's own package names it and does not look for it
-  find_package(CAF MODULE REQUIRED) # cmake/FindCAF.cmake
-  find_package(fmt REQUIRED)
+# An assertion or a sanitizer would detect a canary before the simulation can, so builds with either
+# have no canaries.
+if(CMAKE_BUILD_TYPE STREQUAL "Debug" OR ROLLCALL_SANITIZE)
+  set(with_canaries OFF)
+else()
+  set(with_canaries ${ROLLCALL_BUILD_TOOLS})
 endif()
+option(ROLLCALL_CANARIES "build the libraries with bugs, too, for rollcall_sim --canaries" ${with_canaries})
 
 # The layers, lowest first. test/layers checks that each includes only those below it.
 add_subdirectory(base)

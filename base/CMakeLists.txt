@@ -7,7 +7,6 @@ target_include_directories(rollcall_base PUBLIC $<BUILD_INTERFACE:${PROJECT_SOUR
                                                 $<BUILD_INTERFACE:${PROJECT_BINARY_DIR}/generated>
                                                 $<BUILD_INTERFACE:${PROJECT_SOURCE_DIR}>)
 # Headers only, so programs that use rollcall do not need it.
-find_path(XXHASH_INCLUDE_DIR xxhash.h REQUIRED DOC "the headers of xxHash (Debian: libxxhash-dev)")
 target_include_directories(rollcall_base SYSTEM PRIVATE ${XXHASH_INCLUDE_DIR})
 target_compile_features(rollcall_base PUBLIC cxx_std_20)
 if(ROLLCALL_FIRST_TYPE_ID)

@@ -129,6 +129,14 @@ add_test(NAME other_systems COMMAND ${CMAKE_COMMAND} -DSOURCE=${PROJECT_SOURCE_D
                                     -P ${CMAKE_CURRENT_SOURCE_DIR}/other_systems.cmake)
 set_tests_properties(other_systems PROPERTIES LABELS install)
 
+# A machine lacks some packages, or apt.
+add_test(NAME missing_packages COMMAND ${CMAKE_COMMAND} -DSOURCE=${PROJECT_SOURCE_DIR}
+                                       -DCOMPILER=${CMAKE_CXX_COMPILER}
+                                       -DSCRATCH=${CMAKE_CURRENT_BINARY_DIR}/missing_packages
+                                       -P ${CMAKE_CURRENT_SOURCE_DIR}/missing_packages.cmake)
+add_test(NAME without_apt COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/without-apt ${PROJECT_SOURCE_DIR}/script/bootstrap)
+set_tests_properties(missing_packages without_apt PROPERTIES LABELS install)
+
 # The shared library exports the public names only.
 add_test(NAME exported_names COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/exported-names ${CMAKE_NM}
                                      ${prefix}/${CMAKE_INSTALL_LIBDIR}/librollcall.so)
