@@ -1,8 +1,8 @@
 # The bridge to a Phoenix.Tracker cluster, in two libraries: the pure part (terms, messages, state
 # machine: no IO, no CAF, no libei), and the node, which is built only if Erlang's libei is
 # installed (Debian's erlang-dev).
-set(pure bridge.cpp bridge_peers.cpp counters.cpp message_read.cpp message_write.cpp meta_terms.cpp own_slice.cpp
-         pg_scope.cpp remote_slice.cpp term.cpp term_decode.cpp term_encode.cpp)
+set(pure bridge.cpp bridge_peers.cpp counters.cpp election.cpp message_read.cpp message_write.cpp meta_terms.cpp
+         own_slice.cpp pg_scope.cpp remote_calls.cpp remote_slice.cpp term.cpp term_decode.cpp term_encode.cpp)
 add_library(rollcall_phoenix_protocol STATIC ${pure})
 target_link_libraries(rollcall_phoenix_protocol PUBLIC rollcall_base)
 rollcall_target(rollcall_phoenix_protocol)

@@ -57,6 +57,7 @@ void bridge::receive(const std::string& node, term&& forward, instant now, bridg
     ++counters_.unreadable;
     return;
   }
+  counters_.unreadable += m->malformed;
   if (m->from.name == options_.self.name) {
     if (m->from.vsn == options_.self.vsn) return;
     ++counters_.name_clashes;
@@ -83,11 +84,15 @@ void bridge::receive(const std::string& node, term&& forward, instant now, bridg
   }
 }
 
+void bridge::connected(const std::string& node, instant now) {
+  if (!complain_at_) complain_at_ = now + first_complaint;
+  for (auto& s : shards_) s.open[node] = {now, now};
+}
+
 void bridge::link_up(const std::string& node, instant now, bridge_actions& out) {
   lost_links_.erase(node);
-  if (!complain_at_) complain_at_ = now + first_complaint;
+  connected(node, now);
   for (std::size_t i = 0; i < shards_.size(); ++i) {
-    shards_[i].open[node] = {now, now};
     greet(i, node, true, out);
     look_for(i, node, now, out);
     const auto known = shards_[i].peers.find(node);
@@ -97,6 +102,7 @@ void bridge::link_up(const std::string& node, instant now, bridge_actions& out) 
 
 void bridge::link_down(const std::string& node, instant now, bridge_actions&) {
   lost_links_[node] = now;
+  std::erase_if(ended_, [&](const auto& x) { return x.first == node; });
   for (auto& s : shards_) s.open.erase(node);
 }
 
@@ -134,7 +140,17 @@ void bridge::put(outgoing&& x) {
   // Older nodes read only 15 bits of the first number.
   const erlang_pid who{options_.self.name, static_cast<std::uint32_t>(entry->second.pid & 0x7FFF),
                        static_cast<std::uint32_t>(entry->second.pid >> 15), options_.creation};
-  shards_[number].own.put(x.id, pid(who), binary(x.topic), binary(x.key), std::move(x.meta));
+  auto& fields = x.meta.items;
+  fields.insert(fields.end(), {atom("phx_ref"), phx_ref(x.ref, entry->second.pid)});
+  if (!x.prev_ref.empty())
+    fields.insert(fields.end(), {atom("phx_ref_prev"), phx_ref(x.prev_ref, entry->second.pid)});
+  shards_[number].own.put(x.id, pid(who), binary(x.topic), binary(x.key), packed(x.meta));
+}
+
+/// A client removes every meta that has the `phx_ref` of a leave. So two copies of a presence must
+/// differ in it: those of two bridges, and those from before and after the presence was hidden.
+term bridge::phx_ref(const std::string& ref, std::uint64_t pid_number) const {
+  return binary(ref + '.' + std::to_string(options_.self.vsn) + '.' + std::to_string(pid_number));
 }
 
 void bridge::remove(const std::string& id) {
@@ -248,6 +264,15 @@ bool bridge::has_more() const noexcept {
     return std::any_of(s.peers.begin(), s.peers.end(),
                        [](const auto& x) { return x.second.slice.has_more(); });
   });
+}
+
+bool bridge::in_sync_with(const std::set<std::string>& nodes) const {
+  for (const auto& s : shards_)
+    for (const auto& node : nodes) {
+      const auto p = s.peers.find(node);
+      if (p == s.peers.end() || !p->second.up || p->second.waits) return false;
+    }
+  return all_are_put_ && !has_more();
 }
 
 void bridge::proceed(bridge_actions& out) {

@@ -43,7 +43,8 @@ struct bridge_options {
 struct outgoing {
   std::string id; ///< unique; updates do not change it
   std::string topic, key;
-  term meta; ///< with phx_ref
+  term meta;
+  std::string ref{}, prev_ref{}; ///< in rollcall; `prev_ref` is empty before the first update
 };
 
 struct bridge_actions {
@@ -53,6 +54,7 @@ struct bridge_actions {
   };
   std::vector<message_to> send;
   std::vector<mirror_change> mirror;
+  std::vector<rejection> rejected;
   std::vector<replica> up, down;
   std::vector<replica> clashes; ///< other nodes with our name
   /// A shard that no node answers for, though nodes are linked for a while: the setup is wrong.
@@ -77,6 +79,9 @@ public:
   /// Handles `{forward_to_local, ...}` from a node. Ignores messages to other topics, and messages
   /// in the name of another node: each replica sends its own.
   void receive(const std::string& node, term&& forward, instant now, bridge_actions&);
+  /// Handles a new connection to a node that may not run the PubSub yet.
+  void connected(const std::string& node, instant now);
+  /// Call this once messages to the node reach its PubSub.
   void link_up(const std::string& node, instant now, bridge_actions&);
   void link_down(const std::string& node, instant now, bridge_actions&);
   /// Adds a presence, or changes its meta and ref.
@@ -105,6 +110,9 @@ public:
   /// Does the next piece.
   void proceed(bridge_actions&);
 
+  /// Returns true if these nodes have sent all their presences, and all of them have been merged.
+  /// They then also have ours, which were sent before our request.
+  bool in_sync_with(const std::set<std::string>& nodes) const;
   std::size_t outgoing_count() const noexcept { return shard_of_.size(); }
   std::size_t incoming_count() const noexcept { return held_; }
   std::uint64_t next_id() const noexcept { return next_id_; }
@@ -159,7 +167,7 @@ private:
   void merge_piece(std::size_t number, peer&, bridge_actions&);
   void leave_piece(bridge_actions&);
   bool still_leaves(std::size_t number, const std::string& node) const;
-  bool wants(const tracked&);
+  bool wants(const tracked&, bridge_actions&);
   void greet(std::size_t number, const std::string& node, bool with_state, bridge_actions&);
   void answer(std::size_t number, peer&, const term& ref, instant now, bridge_actions&);
   void ask(std::size_t number, peer&, instant now, bridge_actions&);
@@ -168,6 +176,7 @@ private:
   void beat(std::size_t number, std::string node, bridge_actions&) const;
   void look_for(std::size_t number, const std::string& node, instant now, bridge_actions&);
   void look_again(instant now, bridge_actions&);
+  term phx_ref(const std::string& ref, std::uint64_t pid_number) const;
   term next_ref();
 
   bridge_options options_;

@@ -1,13 +1,10 @@
-// The bridges between one Phoenix tracker and the cluster. Each is a presence in `bridges_topic`;
-// the oldest one is active.
+// The bridges between one Phoenix tracker and the cluster. Each is a presence in `bridges_topic`.
 #pragma once
 
-#include "phoenix/message.hpp"
+#include "phoenix/election.hpp"
 #include "phoenix/options.hpp"
 #include "rollcall/tracker.hpp"
 
-#include <cstdint>
-#include <map>
 #include <string>
 #include <vector>
 
@@ -19,18 +16,14 @@ public:
 
   /// Returns the key of all bridges to our Phoenix tracker.
   const std::string& key() const noexcept { return key_; }
-  /// Returns the meta of our presence. `vsn`: of our replica in Phoenix; 0: there was none yet.
-  meta own_meta(std::int64_t vsn) const;
-  /// Reads the list. Returns true if our bridge is the oldest.
-  bool read();
-  /// Returns the replicas of other bridges that `read` has seen. They may have ended.
-  std::vector<replica> others() const;
+  /// Returns the meta of a bridge's presence, with as many Erlang nodes as fit.
+  meta meta_of(const bridge_entry&) const;
+  /// Returns all bridges, oldest first.
+  std::vector<bridge_entry> read() const;
 
 private:
   tracker tracker_;
-  std::string erlang_name_, key_;
-  std::int64_t life_;                          ///< identifies our own presence
-  std::map<std::string, std::int64_t> others_; ///< last vsn by name
+  std::string key_;
 };
 
 } // namespace rollcall::phoenix

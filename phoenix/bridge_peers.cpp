@@ -11,6 +11,13 @@ namespace {
 
 constexpr int most_repeats = 5; ///< after which the time between two requests stays the same
 
+rejection rejection_of(const tracked& v, const char* why) {
+  const auto text = [](const term& x) {
+    return x.is(term::kind::binary) ? x.text.substr(0, limit::name_bytes) : to_text(x);
+  };
+  return {text(v.topic), text(v.key), why};
+}
+
 } // namespace
 
 /// Handles a sign of life of a replica. Returns null if it is from an older life, or from an
@@ -86,23 +93,28 @@ void bridge::take_part(std::size_t number, peer& p, own_part&& part,
 void bridge::merge_piece(std::size_t number, peer& p, bridge_actions& out) {
   const auto size = p.slice.size(), lacked = p.slice.lacking();
   const auto others = std::min(held_ - size, options_.max_presences);
+  const auto on_full = [&](const tracked& v) {
+    out.rejected.push_back(
+        rejection_of(v, "the bridge is full: copy fewer topics with --from-phoenix"));
+  };
   p.slice.merge(limit::piece, {options_.max_presences - others,
-                               [this](const tracked& v) { return wants(v); }, next_id_, out.mirror,
-                               counters_.unreadable});
+                               [&](const tracked& v) { return wants(v, out); }, next_id_,
+                               out.mirror, counters_.unreadable, on_full});
   held_ += p.slice.size() - size;
   shards_[number].held += p.slice.size() - size;
   counters_.over_limit += p.slice.lacking() - lacked;
 }
 
-bool bridge::wants(const tracked& v) {
-  if (!is_smaller(v.topic, limit::name_bytes) || !is_smaller(v.key, limit::name_bytes)
-      || !is_smaller(v.meta, limit::meta_bytes)) {
-    ++counters_.refused;
-    return false;
-  }
-  if (v.topic.is(term::kind::binary)) return options_.from.passes(v.topic.text);
+bool bridge::wants(const tracked& v, bridge_actions& out) {
   std::uint64_t printed = 0; // it is counted where it is shown
-  return options_.from.passes(read_text(v.topic, printed));
+  if (!options_.from.passes(read_text(v.topic, printed))) return false;
+  if (is_smaller(v.topic, limit::name_bytes) && is_smaller(v.key, limit::name_bytes)
+      && is_smaller(v.meta, limit::meta_bytes))
+    return true;
+  ++counters_.refused;
+  out.rejected.push_back(
+      rejection_of(v, "the topic, key or meta is too large: shorten it in the application"));
+  return false;
 }
 
 /// Sends a replica that has just come up all our presences: first a heartbeat, so that it takes us

@@ -1,6 +1,7 @@
 #include "phoenix/erlang_cluster.hpp"
 
 #include "phoenix/limits.hpp"
+#include "phoenix/remote_calls.hpp"
 
 #include <algorithm>
 #include <unistd.h>
@@ -10,7 +11,9 @@ namespace rollcall::phoenix {
 namespace {
 
 constexpr auto dial_period = std::chrono::seconds{1};
-constexpr auto question_period = std::chrono::seconds{5};
+/// In a rolling deploy, the bridge must learn of a new node before the last old one stops.
+constexpr auto question_period = std::chrono::seconds{1};
+constexpr auto rediscovery_period = std::chrono::seconds{5};
 constexpr auto discovery_period = std::chrono::milliseconds{250};
 constexpr auto forget_after = std::chrono::minutes{10};
 
@@ -50,27 +53,27 @@ void erlang_cluster::take(const dialed& x) {
   auto& n = found->second;
   n.dialing = false;
   n.next_dial = clock::now() + dial_period;
+  n.explored = x.fd < 0;
   if (x.fd < 0) return on_.not_reached(x.node, x.why);
   n.connection = std::make_unique<link>(x.fd, x.node);
+  call(n, start_timeout_setup(self_));
+  discover(n);
   ask(n);
   on_.up(x.node);
 }
 
-/// Requests the groups and nodes that the peer knows. Repeated regularly, since nodes come and go
-/// and a restarted scope does not look for hidden nodes.
+void erlang_cluster::call(known& n, const term& x) { n.connection->send(self_, "rex", shared(x)); }
+
+/// Requests the nodes that the peer knows. Repeated regularly, since nodes come and go.
 void erlang_cluster::ask(known& n) {
   n.next_question = clock::now() + question_period;
-  discover(n);
-  for (const auto* which : {"visible", "hidden"}) {
-    const auto call =
-        tuple({atom("call"), atom("erlang"), atom("nodes"), list({atom(which)}), atom("user")});
-    n.connection->send(self_, "rex", shared(tuple({pid(self_), call})));
-  }
+  for (const auto* which : {"visible", "hidden"}) call(n, list_nodes(self_, which));
 }
 
-/// The scope of a node starts with its application, later than the node.
+/// The scope of a node starts with its application, later than the node. A restarted scope does not
+/// look for hidden nodes.
 void erlang_cluster::discover(known& n) {
-  n.next_discovery = clock::now() + discovery_period;
+  n.next_discovery = clock::now() + (n.in_scope ? rediscovery_period : discovery_period);
   n.connection->send(self_, pg_scope_name, shared(scope_.discover()));
 }
 
@@ -101,10 +104,13 @@ void erlang_cluster::serve(const std::vector<pollfd>& all) {
 void erlang_cluster::on_message(const std::string& node, term&& x) {
   if (x.is_tuple(4) && x.items[0].is_atom("forward_to_local"))
     return on_.forward(node, std::move(x));
-  if (x.is_tuple(2) && x.items[0].is_atom("rex")) return learn_nodes(node, x.items[1]);
   if (x.is_tuple(2) && x.items[0].is_tuple(2)) return on_.answer(node, x.items[0]);
   std::vector<pg_scope::reply> replies;
-  if (!scope_.receive(x, replies)) return;
+  const bool had_pubsub = !scope_.worker_on(node).empty();
+  if (!scope_.receive(x, replies)) {
+    if (x.is_tuple(2)) on_reply(node, x.items[0].text, x.items[1]);
+    return;
+  }
   nodes_[node].in_scope = true;
   for (const auto& r : replies) {
     if (r.to_all) {
@@ -114,6 +120,7 @@ void erlang_cluster::on_message(const std::string& node, term&& x) {
       send_to(*nodes_[node].connection, r);
     }
   }
+  if (!had_pubsub && !scope_.worker_on(node).empty()) on_.pubsub_found(node);
 }
 
 void erlang_cluster::send_to(link& l, const pg_scope::reply& r) {
@@ -123,19 +130,36 @@ void erlang_cluster::send_to(link& l, const pg_scope::reply& r) {
     l.send(r.to, shared(r.what));
 }
 
-void erlang_cluster::learn_nodes(const std::string& from, const term& x) {
-  // Answers have no number. Only the list of hidden nodes contains us.
-  if (std::any_of(x.items.begin(), x.items.end(),
-                  [&](const term& name) { return name.is_atom(options_.erlang_name); })) {
+void erlang_cluster::on_reply(const std::string& node, const std::string& tag, const term& result) {
+  if (tag == "visible") {
+    nodes_[node].explored = true;
+    for (const auto& name : result.items) add_node(name.text);
+  } else if (tag == "hidden") {
+    if (!result.is(term::kind::list) || scope_.worker_on(node).empty()) return;
     std::set<std::string> names;
-    for (const auto& name : x.items) names.insert(name.text);
-    return on_.hidden(from, names);
+    for (const auto& name : result.items) names.insert(name.text);
+    on_.hidden(node, names);
+  } else {
+    const auto step = continue_timeout_setup(self_, tag, result);
+    if (step.next_call) call(nodes_[node], *step.next_call);
+    if (step.failed) on_.no_timeout(node);
   }
-  for (const auto& name : x.items) {
-    if (!name.is(term::kind::atom) || !is_node_name(name.text)) continue;
-    if (nodes_.size() >= limit::nodes && !nodes_.contains(name.text)) continue;
-    nodes_[name.text].seen = clock::now();
-  }
+}
+
+void erlang_cluster::add_node(const std::string& name) {
+  if (!is_node_name(name) || name == options_.erlang_name) return;
+  if (nodes_.size() < limit::nodes || nodes_.contains(name)) nodes_[name].seen = clock::now();
+}
+
+std::set<std::string> erlang_cluster::pubsub_nodes() const {
+  std::set<std::string> names;
+  for (const auto& [name, n] : nodes_)
+    if (!scope_.worker_on(name).empty()) names.insert(name);
+  return names;
+}
+
+bool erlang_cluster::is_exploring() const {
+  return std::any_of(nodes_.begin(), nodes_.end(), [](const auto& x) { return !x.second.explored; });
 }
 
 void erlang_cluster::tick() {
@@ -145,7 +169,7 @@ void erlang_cluster::tick() {
       n.seen = now;
       n.connection->tick(now);
       if (now >= n.next_question) ask(n);
-      if (!n.in_scope && now >= n.next_discovery) discover(n);
+      if (now >= n.next_discovery) discover(n);
     } else if (!n.dialing && now >= n.next_dial) {
       n.dialing = true;
       dialer_.dial(name);
@@ -166,6 +190,7 @@ void erlang_cluster::drop_broken() {
     ++counters_.links_lost;
     n.connection.reset();
     n.in_scope = false;
+    scope_.forget(name);
     n.next_dial = clock::now() + std::chrono::milliseconds{200};
     on_.down(name, why);
   }
@@ -173,14 +198,11 @@ void erlang_cluster::drop_broken() {
 
 void erlang_cluster::send(const std::string& node, const term& forward) {
   const auto bytes = shared(forward);
-  if (node.empty()) {
-    for (auto& [name, n] : nodes_)
-      if (n.connection != nullptr) n.connection->send(self_, scope_.adapter(), bytes);
-    return;
+  for (auto& [name, n] : nodes_) {
+    if (n.connection == nullptr || (!node.empty() && name != node)) continue;
+    if (const auto worker = scope_.worker_on(name); !worker.empty())
+      n.connection->send(self_, worker, bytes);
   }
-  const auto found = nodes_.find(node);
-  if (found != nodes_.end() && found->second.connection != nullptr)
-    found->second.connection->send(self_, scope_.adapter(), bytes);
 }
 
 erlang_counters erlang_cluster::counters() const {

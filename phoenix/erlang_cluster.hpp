@@ -37,6 +37,10 @@ public:
     /// Called regularly with the hidden nodes that a node is connected to. We are one of them.
     std::function<void(const std::string& node, const std::set<std::string>&)> hidden;
     std::function<void(const std::string& node)> up;
+    /// Called after `up`, once the node runs the PubSub. Earlier messages to it are dropped.
+    std::function<void(const std::string& node)> pubsub_found;
+    /// Called if the node would not disconnect this bridge when it hangs.
+    std::function<void(const std::string& node)> no_timeout;
     std::function<void(const std::string& node, const std::string& why)> down;
     std::function<void(const std::string& node, const std::string& why)> not_reached;
   };
@@ -45,6 +49,8 @@ public:
   erlang_cluster(const phoenix_options&, const std::string& cookie, std::uint32_t creation, inbox&,
                  handlers);
 
+  /// Adds a node to those that are dialed.
+  void add_node(const std::string& name);
   /// Handles the end of a dial. Takes ownership of the descriptor.
   void take(const dialed&);
   void add_descriptors(std::vector<pollfd>&) const;
@@ -57,6 +63,10 @@ public:
   /// At the end: sends queued messages, for a short time.
   void drain();
   erlang_counters counters() const;
+  /// Returns the linked nodes that run the PubSub.
+  std::set<std::string> pubsub_nodes() const;
+  /// Returns true while a node is being dialed or asked for the first time.
+  bool is_exploring() const;
   const pg_scope& scope() const noexcept { return scope_; }
 
 private:
@@ -69,6 +79,7 @@ private:
     clock::time_point next_question{};
     clock::time_point next_discovery{};
     bool in_scope = false; ///< its scope of `pg` has answered
+    bool explored = false; ///< it has listed its peers, or a dial has failed
     clock::time_point seen{};
   };
 
@@ -76,7 +87,8 @@ private:
   void send_to(link&, const pg_scope::reply&);
   void ask(known&);
   void discover(known&);
-  void learn_nodes(const std::string& from, const term& list);
+  void on_reply(const std::string& node, const std::string& tag, const term& result);
+  void call(known&, const term&);
   void drop_broken();
 
   phoenix_options options_;

@@ -31,25 +31,10 @@ void inbox::put(inbox_item x) {
 void inbox::put_or_wait(inbox_item x) {
   {
     std::unique_lock guard(mutex_);
-    room_.wait(guard, [&] { return ended_ || items_.size() < limit::inbox_items; });
-    if (ended_) return;
+    room_.wait(guard, [&] { return items_.size() < limit::inbox_items; });
     items_.push_back(std::move(x));
   }
   wake();
-}
-
-void inbox::end() {
-  {
-    std::lock_guard guard(mutex_);
-    ended_ = true;
-  }
-  room_.notify_all();
-  wake();
-}
-
-bool inbox::ended() const {
-  std::lock_guard guard(mutex_);
-  return ended_;
 }
 
 std::deque<inbox_item> inbox::take() {

@@ -43,9 +43,6 @@ public:
   void put(inbox_item);
   /// The same, but blocks while the queue is full. A subscription that is blocked is slow.
   void put_or_wait(inbox_item);
-  /// At the end: `put` does not block any more.
-  void end();
-  bool ended() const;
   /// Returns some of the items. If there are more, the descriptor is ready again.
   std::deque<inbox_item> take();
   /// Makes the descriptor ready.
@@ -56,7 +53,6 @@ private:
   mutable std::mutex mutex_;
   std::condition_variable room_;
   std::deque<inbox_item> items_;
-  bool ended_ = false;
 };
 
 } // namespace rollcall::phoenix

@@ -17,7 +17,7 @@ inline constexpr std::size_t piece = 4096;
 /// Messages of a replica that wait behind a large one, and the sum of their bytes that are not read
 /// yet. Further ones are ignored, and the full state is requested.
 inline constexpr std::size_t waiting_parts = 256;
-inline constexpr std::size_t waiting_bytes = std::size_t{1} << 30;
+inline constexpr std::size_t waiting_bytes = std::size_t{2} << 30;
 /// Changes that wait for the rollcall tracker. At the limit no further piece is merged.
 inline constexpr std::size_t mirror_queue = 16'384;
 /// Approximate size of a topic or key, and of a meta, some times the limits of rollcall. It takes
@@ -31,7 +31,7 @@ inline constexpr std::size_t groups = 256;
 /// Size of a message. A larger one ends the link. The state of a replica is one message, with some
 /// 130 bytes for a presence, and its meta: some 200 in all for a name and a time. While it is read,
 /// it takes its size twice.
-inline constexpr std::size_t packet_bytes = std::size_t{1} << 30;
+inline constexpr std::size_t packet_bytes = std::size_t{2} << 30;
 /// Bytes that a node has not read yet. More end the link.
 inline constexpr std::size_t backlog_bytes = std::size_t{256} << 20;
 /// Queued diffs of the rollcall tracker. At the limit the subscription blocks, and gets the state

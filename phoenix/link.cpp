@@ -1,5 +1,7 @@
 #include "phoenix/link.hpp"
 
+#include "phoenix/message.hpp"
+
 #include <cerrno>
 #include <cstring>
 #include <fcntl.h>
@@ -93,6 +95,7 @@ void link::take_packet(std::string_view bytes, const on_message& on) {
   }
   const auto op = control->items[0].number;
   if (op != op_send && op != op_reg_send) return; // links and monitors: our processes never end
+  if (is_application_broadcast(bytes)) return;
   if (auto x = decode_message(bytes))
     on(std::move(*x));
   else

@@ -58,6 +58,7 @@ struct message {
   std::optional<std::uint64_t> clock; ///< heartbeat: of the sender, if present
   term clocks; ///< heartbeat: of all replicas that the sender knows, see `clock_of`
   term ref;    ///< transfer_req, transfer_ack
+  std::size_t malformed = 0; ///< entries of the first piece that were skipped
 
   friend bool operator==(const message&, const message&) = default;
 };
@@ -92,6 +93,10 @@ std::optional<echo> read_echo(const term& tag);
 
 /// `{forward_to_local, Topic, Message, Dispatcher}`, as the adapter sends it.
 term write_forward(std::string_view topic, term message);
+
+/// Returns true if the encoded message is a broadcast to a topic that no tracker uses. Only its
+/// first bytes are read.
+bool is_application_broadcast(std::string_view bytes);
 
 /// "phx_presence:Elixir.TR_shard0"
 std::string shard_topic(std::string_view tracker, std::size_t shard);

@@ -39,10 +39,20 @@ std::optional<std::uint64_t> tag_of(const term& x, const replica& of) {
   return read_clock(x.items[1]);
 }
 
-/// A map that takes several pieces is held as bytes, since it may have to wait.
-pair_reader reader_of(term&& x) {
-  const bool large = x.is(term::kind::map) && x.items.size() > 2 * limit::piece;
-  return pair_reader(large ? packed(x) : std::move(x)); // a long map is packed already
+/// Decodes a pid, topic or key, unless it is far too large and would take many times its size.
+term unpacked_name(term&& x) {
+  const bool is_binary = x.text.starts_with('m');
+  return is_binary || x.text.size() < limit::meta_bytes ? unpacked(x) : std::move(x);
+}
+
+/// Reads a packed `{Pid, Topic, Key, Meta}`. The meta stays packed.
+std::optional<tracked> read_tracked(std::uint64_t clock, const term& x) {
+  auto fields = packed_elements(x);
+  if (fields.size() != 4 || !fields[3].is_map()) return {};
+  auto owner = unpacked_name(std::move(fields[0]));
+  if (!owner.is(term::kind::pid)) return {};
+  return tracked{clock, std::move(owner), unpacked_name(std::move(fields[1])),
+                 unpacked_name(std::move(fields[2])), std::move(fields[3])};
 }
 
 bool read_cloud(term* clouds, const replica& of, own_part& to) {
@@ -50,13 +60,13 @@ bool read_cloud(term* clouds, const replica& of, own_part& to) {
   if (set == nullptr) return true;
   auto* tags = set->find("map");
   if (tags == nullptr || !tags->is_map()) return false;
-  to.unread_cloud = reader_of(std::move(*tags));
+  to.unread_cloud = pair_reader(std::move(*tags));
   return true;
 }
 
 bool read_values(term& values, own_part& to) {
   if (!values.is_map()) return false;
-  to.unread_values = reader_of(std::move(values));
+  to.unread_values = pair_reader(std::move(values));
   return true;
 }
 
@@ -124,7 +134,7 @@ std::optional<message> read_message(term&& x) {
     return {};
   }
   auto budget = limit::piece;
-  if (read_more(m.part, m.from, budget) != 0) return {};
+  m.malformed = read_more(m.part, m.from, budget);
   return m;
 }
 
@@ -138,15 +148,12 @@ std::size_t read_more(own_part& x, const replica& of, std::size_t& budget) {
     else
       ++malformed;
   }
-  const bool packs = x.unread_values.reads_bytes(); // many metas take less memory as bytes
   for (; budget != 0 && !x.unread_values.at_end(); --budget) {
-    auto [tag, v] = x.unread_values.next();
+    const auto [tag, value] = x.unread_values.next_packed();
     const auto clock = tag_of(tag, of);
     if (!clock) continue; // of another replica
-    if (v.is_tuple(4) && v.items[0].is(term::kind::pid) && v.items[3].is_map())
-      x.values.push_back({*clock, std::move(v.items[0]), std::move(v.items[1]),
-                          std::move(v.items[2]),
-                          packs ? packed(v.items[3]) : std::move(v.items[3])});
+    if (auto v = read_tracked(*clock, value))
+      x.values.push_back(std::move(*v));
     else
       ++malformed;
   }
@@ -162,6 +169,17 @@ std::optional<echo> read_echo(const term& tag) {
   const auto shard = read_clock(tag.items[0]), clock = read_clock(tag.items[1]);
   if (!shard || !clock) return {};
   return echo{static_cast<std::size_t>(*shard), *clock};
+}
+
+bool is_application_broadcast(std::string_view bytes) {
+  constexpr std::string_view tuple_of_four = "\x83h\x04";
+  constexpr term_limits scalar{1, 1};
+  if (!bytes.starts_with(tuple_of_four)) return false;
+  bytes.remove_prefix(tuple_of_four.size());
+  const auto name = decode(bytes, scalar);
+  if (!name || !name->is_atom("forward_to_local")) return false;
+  const auto topic = decode(bytes, scalar);
+  return topic && !topic->text.starts_with(shard_topics);
 }
 
 std::string atom_of(std::string_view name) {

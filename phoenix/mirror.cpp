@@ -1,5 +1,6 @@
 #include "phoenix/mirror.hpp"
 
+#include "base/meta_access.hpp"
 #include "phoenix/limits.hpp"
 #include "phoenix/meta_terms.hpp"
 #include "phoenix/options.hpp"
@@ -118,7 +119,7 @@ void mirror::run() {
     if (new_own_meta_) {
       options_.own_meta = std::move(*std::exchange(new_own_meta_, std::nullopt));
       guard.unlock();
-      if (own_lease_ && !tracker_.update(*own_lease_, options_.own_meta)) announce();
+      update_own_meta();
       guard.lock();
       continue;
     }
@@ -162,8 +163,14 @@ void mirror::announce() {
     next_renewal_ = std::min(next_renewal_, clock::now() + try_again);
 }
 
+/// A failure keeps the lease: a full shard would reject a new one, and the bridge would stop.
+void mirror::update_own_meta() {
+  own_meta_is_stale_ = own_lease_ && !tracker_.update(*own_lease_, options_.own_meta);
+}
+
 void mirror::renew() {
   if (!own_lease_ || !tracker_.renew(*own_lease_)) announce();
+  if (own_meta_is_stale_) update_own_meta();
   constexpr std::size_t batch = 10'000;
   std::vector<std::uint64_t> some;
   for (const auto& [id, p] : shown_) {
@@ -223,17 +230,20 @@ std::string mirror::text_of(const term& x) {
 
 meta mirror::meta_of(const mirror_change& x) {
   std::uint64_t printed = 0;
-  const auto given = unpacked(x.value.meta);
-  auto all = read_meta(given, printed);
+  auto given = unpacked(x.value.meta);
+  if (!given.is(term::kind::map))
+    return detail::meta_access::invalid(errc::bad_meta, "the meta " + meta_too_deep());
   meta_value::map origin{{"node", x.node}, {"pid", to_text(x.value.pid)}};
   if (const auto* r = given.find("phx_ref"))
     origin.emplace_back("ref", read_text(*r, printed));
+  auto all = read_meta(std::move(given), printed);
   all.emplace_back(std::string{origin_member}, std::move(origin));
   printed_ += printed;
   return meta{meta_value{std::move(all)}};
 }
 
 void mirror::apply(const std::list<mirror_change>& some) {
+  only_in_phoenix_.clear();
   work todo;
   for (const auto& x : some) { // at most one for each id
     const auto found = shown_.find(x.id);
@@ -302,6 +312,7 @@ void mirror::take_reply(std::uint64_t id, const expected<lease_reply>& done, boo
     return;
   }
   if (stays_refused(done.error())) {
+    report(shown_.at(id), done.error());
     ++refused_;
     shown_.erase(id);
     return;
@@ -310,15 +321,24 @@ void mirror::take_reply(std::uint64_t id, const expected<lease_reply>& done, boo
   miss(id);
   if (code_of(done.error()) != errc::limit_reached)
     next_renewal_ = std::min(next_renewal_, clock::now() + try_again);
+  else
+    report(shown_.at(id), done.error());
+}
+
+void mirror::report(const shown& p, const caf::error& why) const {
+  if (options_.on_rejected) options_.on_rejected({p.topic, p.key, render(why)});
 }
 
 void mirror::look_for_same_key(const shown& p, const std::string& node) {
-  for (const auto& other : tracker_.get_by_key(p.topic, p.key)) {
+  if (!only_in_phoenix_.empty() && only_in_phoenix_.contains({p.topic, p.key})) return;
+  const auto others = tracker_.get_by_key(p.topic, p.key);
+  for (const auto& other : others) {
     if (other.meta()[origin_member]) continue;
     ++same_key_;
     if (options_.on_same_key) options_.on_same_key(p.topic, p.key, node);
     return;
   }
+  if (!others.empty()) only_in_phoenix_.emplace(p.topic, p.key);
 }
 
 } // namespace rollcall::phoenix

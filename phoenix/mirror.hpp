@@ -21,6 +21,7 @@
 #include <map>
 #include <mutex>
 #include <optional>
+#include <set>
 #include <string>
 #include <thread>
 #include <unordered_map>
@@ -37,6 +38,8 @@ struct mirror_options {
       on_same_key{};
   /// Called in the thread of the mirror when `has_room` returns true again.
   std::function<void()> on_room{};
+  /// Called in the thread of the mirror for a presence that exceeds a limit of the tracker.
+  std::function<void(const rejection&)> on_rejected{};
 };
 
 struct mirror_counters {
@@ -88,11 +91,13 @@ private:
   bool carry_out(work, bool again = false);
   void take_reply(std::uint64_t id, const expected<lease_reply>&, bool again);
   void announce();
+  void update_own_meta();
   void renew();
   void renew(const std::vector<std::uint64_t>& ids);
   void track_missing();
   void miss(std::uint64_t id);
   void look_for_same_key(const shown&, const std::string& node);
+  void report(const shown&, const caf::error&) const;
   meta meta_of(const mirror_change&);
   std::string text_of(const term&);
 
@@ -102,7 +107,11 @@ private:
   std::unordered_map<std::uint64_t, shown> shown_;
   std::deque<std::uint64_t> missing_; ///< presences without a lease; may have left since
   std::uint64_t refusals_ = 0;        ///< attempts that are repeated
+  /// Topics and keys that only Phoenix has, in the current batch. Thousands of presences may share
+  /// a key, such as "guest", and must not each search all the others.
+  std::set<std::pair<std::string, std::string>> only_in_phoenix_;
   std::optional<lease> own_lease_;
+  bool own_meta_is_stale_ = false;
   clock::time_point next_renewal_;
   // Guarded by the mutex.
   std::atomic<std::uint64_t> printed_{0}, refused_{0}, tracked_again_{0}, same_key_{0},

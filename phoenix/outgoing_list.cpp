@@ -35,10 +35,6 @@ void outgoing_list::take_state(std::uint32_t shard, const std::vector<presence>&
     if (stays_here(p)) continue;
     auto id = id_of(p);
     const auto before = gone.find(id);
-    if (before != gone.end() && before->second == p.ref()) {
-      held.insert(gone.extract(before));
-      continue;
-    }
     if (before != gone.end()) held.insert(gone.extract(before));
     put(held, std::move(id), p);
   }
@@ -62,15 +58,14 @@ void outgoing_list::take_diff(std::uint32_t shard, const diff& changes) {
 }
 
 void outgoing_list::put(list& held, std::string id, const presence& p) {
-  auto data = write_meta(p.meta(), atom_keys_, printed_);
-  data.items.push_back(atom("phx_ref"));
-  data.items.push_back(binary(to_string(p.ref())));
-  if (const auto& before = p.prev_ref()) {
-    data.items.push_back(atom("phx_ref_prev"));
-    data.items.push_back(binary(to_string(*before)));
-  }
-  if (held.insert_or_assign(id, p.ref()).second) on_join_(p);
-  to_.put({std::move(id), p.topic(), p.key(), std::move(data)});
+  const auto [entry, is_new] = held.try_emplace(id, p.ref());
+  if (is_new)
+    on_join_(p);
+  else if (std::exchange(entry->second, p.ref()) == p.ref())
+    return; // A client would get a join and a leave of the same ref, and drop the presence.
+  const auto& before = p.prev_ref();
+  to_.put({std::move(id), p.topic(), p.key(), write_meta(p.meta(), atom_keys_, printed_),
+           to_string(p.ref()), before ? to_string(*before) : std::string{}});
 }
 
 } // namespace rollcall::phoenix

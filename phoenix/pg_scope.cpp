@@ -40,11 +40,11 @@ bool pg_scope::receive(const term& x, std::vector<reply>& out) {
     const auto& sync = x.items[1];
     if (!sync.is_tuple(3) || !sync.items[0].is_atom("sync")) return false;
     for (const auto& entry : sync.items[2].items)
-      if (entry.is_tuple(2)) learn(entry.items[0], out);
+      if (entry.is_tuple(2)) learn(sync.items[1], entry.items[0], out);
     return true;
   }
   if (x.is_tuple(4) && x.items[0].is_atom("join")) {
-    learn(x.items[2], out);
+    learn(x.items[1], x.items[2], out);
     return true;
   }
   return x.is_tuple(4) && x.items[0].is_atom("leave");
@@ -54,10 +54,19 @@ std::string pg_scope::pubsub_of(std::string_view adapter) {
   return name_of_atom(adapter.substr(0, adapter.size() - ending.size()));
 }
 
-void pg_scope::learn(const term& group, std::vector<reply>& out) {
+std::string_view pg_scope::worker_on(const std::string& node) const {
+  const auto found = workers_.find(node);
+  return found == workers_.end() ? std::string_view{} : found->second;
+}
+
+void pg_scope::learn(const term& scope, const term& group, std::vector<reply>& out) {
   if (!group.is(term::kind::atom)) return;
-  if (group.text.ends_with(ending) && pubsubs_.size() < limit::groups)
-    pubsubs_.insert(pubsub_of(group.text));
+  // In phoenix_pubsub 2.1.0, the first process has a number too, and the adapter is a supervisor.
+  std::string_view name = group.text;
+  if (name.ends_with("_1")) name.remove_suffix(2);
+  if (name.ends_with(ending) && pubsubs_.size() < limit::groups) pubsubs_.insert(pubsub_of(name));
+  if (name == adapter_ && scope.is(term::kind::pid) && workers_.size() < limit::nodes)
+    workers_[scope.text] = group.text;
   if (!group.text.starts_with(adapter_ + "_")) return;
   const auto number = std::string_view{group.text}.substr(adapter_.size() + 1);
   if (number.empty()

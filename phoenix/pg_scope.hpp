@@ -8,6 +8,7 @@
 
 #include "phoenix/term.hpp"
 
+#include <map>
 #include <set>
 #include <string>
 #include <string_view>
@@ -31,8 +32,11 @@ public:
   term discover() const;
   /// Handles a message. Returns false if it is not one of a scope.
   bool receive(const term&, std::vector<reply>& out);
-  /// Returns our groups. The first one is the name of the adapter, under which each node has a
-  /// process.
+  /// Returns the registered name of the adapter's first process on a node. It is empty until the
+  /// node's scope has announced that process.
+  std::string_view worker_on(const std::string& node) const;
+  /// Call this when a link is lost. The node may come back with another version.
+  void forget(const std::string& node) { workers_.erase(node); }
   const std::string& adapter() const noexcept { return adapter_; }
   const std::set<std::string>& groups() const noexcept { return groups_; }
   /// Returns the names of all Phoenix.PubSub that other scopes have told of, such as "PS".
@@ -42,11 +46,12 @@ public:
 
 private:
   static std::string pubsub_of(std::string_view adapter);
-  void learn(const term& group, std::vector<reply>& out);
+  void learn(const term& scope, const term& group, std::vector<reply>& out);
 
   std::string adapter_;
   erlang_pid self_;
   std::set<std::string> groups_, pubsubs_;
+  std::map<std::string, std::string> workers_; ///< by node
 };
 
 /// Returns the registered name of the scope.

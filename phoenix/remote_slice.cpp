@@ -91,6 +91,7 @@ void remote_slice::show(tracked&& v, held entry, const merge_context& with) {
   const bool update = before != clocks_.end();
   if (!update && live_.size() >= with.max_size) {
     ++lacking_;
+    if (with.on_full) with.on_full(v);
     return;
   }
   entry.id = with.next_id;

@@ -26,6 +26,11 @@ struct mirror_change {
   tracked value{};    ///< join, update
 };
 
+/// A Phoenix presence that is not visible in rollcall, for the log.
+struct rejection {
+  std::string topic, key, why;
+};
+
 /// What the merge of a slice shares with those of others.
 struct merge_context {
   std::size_t max_size; ///< of this slice; presences beyond it are ignored
@@ -33,6 +38,7 @@ struct merge_context {
   std::uint64_t& next_id;
   std::vector<mirror_change>& out;
   std::uint64_t& unreadable; ///< counts malformed presences
+  std::function<void(const tracked&)> on_full{}; ///< called for a presence beyond `max_size`
 };
 
 class remote_slice {

@@ -37,12 +37,15 @@ public:
         cookie_(std::move(cookie)),
         on_(std::move(on)),
         bridges_(tracker_, o),
+        election_(wall_us(), o.erlang_name),
         mirror_(tracker_, mirror_setup()),
         thread_([this] { run(); }) {}
   ~impl() {
-    inbox_.end();
+    signal(stopping_);
     thread_.join();
   }
+
+  void caught_up() { signal(caught_up_); }
 
   phoenix_counters counters() const {
     std::lock_guard guard(counters_mutex_);
@@ -62,10 +65,21 @@ private:
     std::uint64_t number = 0;
   };
 
+  void signal(std::atomic<bool>& flag) {
+    flag = true;
+    tick_now_ = true;
+    inbox_.wake();
+  }
+
+  void report(const rejection& x) const {
+    if (on_.rejected) on_.rejected(x.topic, x.key, x.why);
+  }
+
   mirror_options mirror_setup() {
     mirror_options o;
     o.own_key = bridges_.key();
-    o.own_meta = bridges_.own_meta(0);
+    o.own_meta = bridges_.meta_of(election_.own_entry());
+    o.on_rejected = [this](const rejection& x) { report(x); };
     o.on_same_key = on_.same_key;
     o.on_room = [this] { inbox_.wake(); };
     return o;
@@ -74,20 +88,19 @@ private:
   void run() {
     auto next_tick = steady_clock::now();
     std::vector<pollfd> ready;
-    while (!inbox_.ended()) {
+    while (!stopping_ || work_) {
       ready.assign(1, pollfd{inbox_.fd(), POLLIN, 0});
       if (work_) work_->erlang->add_descriptors(ready);
       ::poll(ready.data(), ready.size(), patience(next_tick));
       for (auto& item : inbox_.take()) std::visit([this](auto& x) { take(x); }, item);
       if (work_) work_->erlang->serve(ready);
-      if (steady_clock::now() >= next_tick) {
+      if (tick_now_.exchange(false) || steady_clock::now() >= next_tick) {
         next_tick = steady_clock::now() + std::chrono::milliseconds{100};
         tick();
       }
       step([](bridge& b, bridge_actions& out) { b.flush(now(), out); });
       if (may_proceed()) step([](bridge& b, bridge_actions& out) { b.proceed(out); });
     }
-    stop_work();
   }
 
   bool may_proceed() const { return work_ && work_->machine.has_more() && mirror_.has_room(); }
@@ -101,12 +114,28 @@ private:
     return static_cast<int>(std::max<long>(0, left.count()));
   }
 
+  bridge_status status() const {
+    bridge_status x{.caught_up = caught_up_, .stopping = stopping_, .vsn = last_vsn_};
+    if (!work_) return x;
+    x.linked_nodes = work_->erlang->pubsub_nodes();
+    x.in_sync = !work_->erlang->is_exploring() && work_->machine.in_sync_with(x.linked_nodes)
+                && mirror_.counters().waiting == 0;
+    return x;
+  }
+
   void tick() {
-    const bool active = bridges_.read();
+    const auto published = election_.own_entry();
+    const auto current = status();
+    const bool active = election_.step(bridges_.read(), current, now());
+    if (election_.own_entry() != published)
+      mirror_.set_own_meta(bridges_.meta_of(election_.own_entry()));
     if (active && !work_) start_work();
     if (!active && work_) stop_work();
     count();
-    if (!work_) return;
+    // Dial only when all presences were put, so that each node gets them in one message.
+    if (!work_ || work_->list.shards() != tracker_.pool_size()) return;
+    if (current.linked_nodes.empty())
+      for (const auto& node : election_.erlang_nodes()) work_->erlang->add_node(node);
     work_->erlang->tick();
     step([](bridge& b, bridge_actions& out) { b.tick(now(), out); });
   }
@@ -125,7 +154,7 @@ private:
     b.down_period = options_.down_period;
     b.link_grace = options_.link_grace;
     b.first_id = next_id_;
-    b.other_bridges = bridges_.others();
+    b.other_bridges = election_.predecessors();
     work_ = std::make_unique<work>(b, options_,
                                    [this](const presence& p) { look_for_same_key(p); });
     erlang_cluster::handlers h;
@@ -139,9 +168,13 @@ private:
       step([&](bridge& m, bridge_actions& out) { m.hidden_nodes(node, names, out); });
     };
     h.up = [this](const std::string& node) {
-      step([&](bridge& m, bridge_actions& out) { m.link_up(node, now(), out); });
+      step([&](bridge& m, bridge_actions&) { m.connected(node, now()); });
       if (on_.up) on_.up(node);
     };
+    h.pubsub_found = [this](const std::string& node) {
+      step([&](bridge& m, bridge_actions& out) { m.link_up(node, now(), out); });
+    };
+    h.no_timeout = on_.no_timeout ? on_.no_timeout : [](const auto&) {};
     h.down = [this](const std::string& node, const std::string& why) {
       step([&](bridge& m, bridge_actions& out) { m.link_down(node, now(), out); });
       if (on_.down) on_.down(node, why);
@@ -162,7 +195,6 @@ private:
       return;
     }
     work_->from = std::move(*from);
-    mirror_.set_own_meta(bridges_.own_meta(b.self.vsn));
     ++counted_.takeovers;
     if (on_.active) on_.active(true);
   }
@@ -205,6 +237,7 @@ private:
     f(work_->machine, out);
     for (const auto& m : out.send) work_->erlang->send(m.node, m.forward);
     if (!out.mirror.empty()) mirror_.add(std::move(out.mirror));
+    for (const auto& x : out.rejected) report(x);
     for (const auto& other : out.clashes)
       if (on_.name_clash) on_.name_clash(other.name);
     if (out.unheard && on_.nothing_heard) on_.nothing_heard(why_unheard(*out.unheard));
@@ -240,7 +273,9 @@ private:
   void take(shard_state& x) {
     if (!work_ || x.subscription != work_->number) return;
     work_->list.take_state(x.shard, x.all);
-    if (work_->list.shards() == tracker_.pool_size()) work_->machine.all_are_put();
+    if (work_->list.shards() != tracker_.pool_size()) return;
+    work_->machine.all_are_put();
+    tick_now_ = true;
   }
   void take(shard_diff& x) {
     if (!work_ || x.subscription != work_->number) return;
@@ -314,6 +349,8 @@ private:
   std::string cookie_;
   server_events on_;
   bridge_list bridges_;
+  election election_;
+  std::atomic<bool> caught_up_{false}, stopping_{false}, tick_now_{false};
   inbox inbox_;
   mirror mirror_;
   std::unique_ptr<work> work_;
@@ -332,6 +369,8 @@ server::server(tracker t, const phoenix_options& o, std::string cookie, server_e
     : impl_(std::make_unique<impl>(std::move(t), o, std::move(cookie), std::move(on))) {}
 
 server::~server() = default;
+
+void server::caught_up() { impl_->caught_up(); }
 
 phoenix_counters server::counters() const { return impl_->counters(); }
 

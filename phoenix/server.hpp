@@ -31,6 +31,11 @@ struct server_events {
       same_key{};
   /// Called if another member of the Phoenix cluster has our --erlang-name.
   std::function<void(const std::string& node)> name_clash{};
+  /// Called, in any thread, for a Phoenix presence that cannot be made visible.
+  std::function<void(const std::string& topic, const std::string& key, const std::string& why)>
+      rejected{};
+  /// Called if an Erlang node would not disconnect this bridge when it hangs.
+  std::function<void(const std::string& node)> no_timeout{};
 };
 
 class server {
@@ -38,11 +43,15 @@ public:
   /// Requires valid options. Events are called in the thread of the bridge, unless stated
   /// otherwise.
   server(tracker, const phoenix_options&, std::string cookie, server_events);
-  /// Leaves the Phoenix cluster, ends the mirrored presences, and waits for the threads.
+  /// Hands over to a standby, leaves the Phoenix cluster, ends the mirrored presences, and waits
+  /// for the threads.
   ~server();
   server(const server&) = delete;
   server& operator=(const server&) = delete;
 
+  /// Call this once the node has the presences of its cluster. Until then, the bridge cannot know
+  /// of other bridges, and is not active. Thread-safety: any thread.
+  void caught_up();
   /// Returns the counters, at most some tenths of a second old. Thread-safety: any thread.
   phoenix_counters counters() const;
 

@@ -51,6 +51,28 @@ bool takes(const term& x, std::size_t& left) {
                      [&](const term& item) { return takes(item, left); });
 }
 
+/// Converts an unsigned little-endian number. Complexity: quadratic.
+std::string to_decimal(std::string_view bytes) {
+  constexpr std::size_t width = 16; // the digits of a group, which must fit in 56 bits
+  constexpr std::uint64_t base = 10'000'000'000'000'000;
+  std::vector<std::uint64_t> groups{0}; // least significant first
+  for (auto byte = bytes.rbegin(); byte != bytes.rend(); ++byte) {
+    std::uint64_t carry = static_cast<unsigned char>(*byte);
+    for (auto& group : groups) {
+      carry += group << 8;
+      group = carry % base;
+      carry /= base;
+    }
+    if (carry != 0) groups.push_back(carry);
+  }
+  auto text = std::to_string(groups.back());
+  for (auto group = groups.rbegin() + 1; group != groups.rend(); ++group) {
+    const auto digits = std::to_string(*group);
+    text.append(width - digits.size(), '0').append(digits);
+  }
+  return text;
+}
+
 class printer {
 public:
   explicit printer(std::size_t most) : most_(most) {}
@@ -109,11 +131,21 @@ private:
   void other(std::string_view bytes) {
     constexpr const char* digits = "0123456789abcdef";
     const char tag = bytes.empty() ? '\0' : bytes.front();
+    // Each byte makes more than two digits, so a longer integer would not fit.
+    if ((tag == 'n' || tag == 'o') && bytes.size() <= most_ / 2) {
+      const std::size_t sign = tag == 'n' ? 2 : 5;
+      out_.append(bytes[sign] != 0 ? "-" : "").append(to_decimal(bytes.substr(sign + 1)));
+      return;
+    }
+    // The start identifies a function. The rest is its environment, which can have any size.
+    if (tag == 'p') bytes = bytes.substr(0, 512);
     out_ += tag == 'Z' || tag == 'r'   ? "#Ref<"
             : tag == 'n' || tag == 'o' ? "#Integer<"
             : tag == 'p' || tag == 'q' ? "#Fun<"
             : tag == 'M'               ? "#Bits<"
             : tag == 't'               ? "#Map<"
+            : tag == 'h' || tag == 'i' ? "#Tuple<"
+            : tag == 'l' || tag == 'k' ? "#List<"
                                        : "#Port<";
     for (char c : bytes.substr(0, most_ / 2)) {
       const auto u = static_cast<unsigned char>(c);

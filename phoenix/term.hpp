@@ -5,8 +5,10 @@
 // Atoms are stored as text, so they are freed like other terms.
 //
 // A term takes some ten times the memory of its bytes. The state of a replica is a map with an
-// entry for each presence, perhaps a million. So a long map is checked, but kept as bytes, and
-// `pair_reader` reads one pair after the other.
+// entry for each presence, perhaps a million. So a table stays packed as bytes, and `pair_reader`
+// reads one pair after the other. A table is a map that is long, or whose first key has the form
+// `{{_, _}, _}` of Phoenix's tags. The limits do not apply inside a table, so no presence can make
+// a whole message unreadable.
 //
 // `encode` writes every term that `decode` accepts as current Erlang does (atoms as UTF-8, shortest
 // integers, lists of bytes as strings).
@@ -50,7 +52,7 @@ struct term {
     map,      ///< `items`: key, value, key, value ... in the order of the input
     pid,      ///< `text` is the node, `number` serial << 32 | id, and `creation`
     other,    ///< `text` is its encoding: references, ports, functions, large integers, bits,
-              ///< long maps
+              ///< tables
   };
   kind type = kind::list;
   std::uint32_t creation = 0;
@@ -90,8 +92,11 @@ std::optional<term> decode_message(std::string_view bytes, const term_limits& = 
 void encode(std::string& out, const term&);
 /// Returns the same term, held as its bytes.
 term packed(const term&);
-/// Returns the term that was packed; any other one unchanged.
+/// Returns the term that was packed, with its tables decoded too. Returns the argument if it is not
+/// packed, or exceeds the default limits.
 term unpacked(const term&);
+/// Returns the elements of a packed tuple, each still packed; none for any other term.
+std::vector<term> packed_elements(const term&);
 
 /// Reads a map pair by pair, packed or not.
 class pair_reader {
@@ -102,21 +107,22 @@ public:
   bool at_end() const noexcept;
   /// Returns the next key and its value. Requires that there is one.
   std::pair<term, term> next();
-  bool reads_bytes() const noexcept { return map_.is(term::kind::other); }
-  /// Returns the size of a packed map.
+  /// The same, but the value stays packed.
+  std::pair<term, term> next_packed();
+  /// Returns the size of the packed map.
   std::size_t bytes() const noexcept { return map_.text.size(); }
 
   friend bool operator==(const pair_reader&, const pair_reader&) = default;
 
 private:
   term map_;
-  std::size_t at_ = 0; ///< in `map_.items` or `map_.text`
+  std::size_t at_ = 0; ///< in `map_.text`
 };
-/// Builds a map pair by pair. It is held as bytes if it is long.
+/// Builds a map pair by pair. It is packed unless it is empty.
 class map_builder {
 public:
   explicit map_builder(std::size_t pairs);
-  void add(term key, term value);
+  void add(const term& key, const term& value);
   term take() &&;
 
 private:

@@ -10,11 +10,14 @@ namespace {
 
 constexpr unsigned char version = 131;
 
-/// Reads a term. If `bad` is set, the result is invalid. Terms of a long map are only checked: they
-/// have their kind and no content.
+enum class tables : std::uint8_t { stay_packed, are_decoded };
+
+/// Reads a term. If `bad` is set, the result is invalid.
 class reader {
 public:
-  reader(std::string_view bytes, const term_limits& limits) : rest_(bytes), limits_(limits) {}
+  explicit reader(std::string_view bytes, const term_limits& limits = {},
+                  tables mode = tables::stay_packed)
+      : rest_(bytes), limits_(limits), tables_(mode) {}
 
   bool bad() const noexcept { return bad_; }
   std::string_view rest() const noexcept { return rest_; }
@@ -64,57 +67,114 @@ public:
     case 'g':
     case 'X':
       return a_pid(tag == 'X', depth);
-    case 'Z':
-    case 'r': {
-      const auto words = u16();
-      node_of(depth);
-      take(tag == 'Z' ? 4 : 1);
-      if (words > 5) return fail();
-      take(std::size_t{words} * 4);
-      return other(start);
-    }
+    case 'Z': // references, ports and functions
+    case 'r':
     case 'f':
     case 'Y':
     case 'x':
-      node_of(depth);
-      take(tag == 'f' ? 5 : tag == 'Y' ? 8 : 12);
+    case 'p':
+      take(payload_size(tag));
       return other(start);
     case 'q':
       for (int i = 0; i < 3 && !bad_; ++i) read(depth + 1);
       return other(start);
-    case 'p': { // a function, with its size
-      const auto size = u32();
-      if (size < 4) return fail();
-      take(size - 4);
-      return other(start);
-    }
     default:
       return fail();
     }
   }
 
-private:
-  /// The same as `read` in a long map, but makes no term of the most frequent kinds. A state may
-  /// have twenty million terms, and nothing else is done meanwhile.
-  void check(std::size_t depth) {
+  term read_packed() {
     const auto start = rest_;
+    skip(1);
+    return other(start);
+  }
+  /// Reads the head of a tuple. Returns 0 for any other term.
+  std::size_t arity() {
     const auto tag = byte();
-    std::size_t inside = 0;
-    if (tag == 'm')
-      take(u32());
-    else if (tag == 'w')
-      take(byte());
-    else if (tag == 'a' || tag == 'b')
-      take(tag == 'a' ? 1 : 4);
-    else if (tag == 'h')
-      inside = byte();
-    else {
-      rest_ = start;
-      if (!bad_) read(depth);
-      return;
+    return tag == 'h' ? byte() : tag == 'i' ? u32() : 0;
+  }
+
+private:
+  /// Skips terms of any depth, without recursion or allocation.
+  void skip(std::uint64_t pending) {
+    for (; pending != 0 && !bad_; --pending) {
+      if (pending > rest_.size()) fail();
+      pending += skip_head();
     }
-    if (depth > limits_.depth || ++terms_ > limits_.terms) fail();
-    for (; inside != 0 && !bad_; --inside) check(depth + 1);
+  }
+  /// Skips a term except for its elements, and returns their number.
+  std::uint64_t skip_head() {
+    switch (const auto tag = byte()) {
+    case 'h':
+      return byte();
+    case 'i':
+      return u32();
+    case 'l':
+      return std::uint64_t{u32()} + 1;
+    case 't':
+      return std::uint64_t{u32()} * 2;
+    case 'q':
+      return 3;
+    default:
+      take(payload_size(tag));
+      return 0;
+    }
+  }
+  /// Reads the length and the node name of a term without elements, if it has them. Returns the
+  /// number of bytes that follow.
+  std::size_t payload_size(std::uint8_t tag) {
+    switch (tag) {
+    case 'j':
+      return 0;
+    case 'a':
+      return 1;
+    case 'b':
+      return 4;
+    case 'F':
+      return 8;
+    case 'c':
+      return 31;
+    case 's':
+    case 'w':
+      return byte();
+    case 'd':
+    case 'v':
+    case 'k':
+      return u16();
+    case 'm':
+      return u32();
+    case 'n':
+      return std::size_t{byte()} + 1;
+    case 'o':
+    case 'M':
+      return std::size_t{u32()} + 1;
+    case 'p': // The size includes itself. A smaller one wraps around, and `take` rejects it.
+      return std::size_t{u32()} - 4;
+    case 'f':
+      return after_node(5);
+    case 'Y':
+      return after_node(8);
+    case 'g':
+      return after_node(9);
+    case 'X':
+    case 'x':
+      return after_node(12);
+    case 'Z':
+    case 'r':
+      return after_node(std::size_t{u16()} * 4 + (tag == 'Z' ? 4 : 1));
+    default:
+      fail();
+      return 0;
+    }
+  }
+  /// Skips a node name, and returns `size`.
+  std::size_t after_node(std::size_t size) {
+    const auto tag = byte();
+    if (tag == 's' || tag == 'w' || tag == 'd' || tag == 'v')
+      take(payload_size(tag));
+    else
+      fail();
+    return size;
   }
   term fail() {
     bad_ = true;
@@ -139,10 +199,10 @@ private:
   std::uint16_t u16() { return static_cast<std::uint16_t>(number(2)); }
   std::uint32_t u32() { return static_cast<std::uint32_t>(number(4)); }
 
-  term text(term::kind k, std::string_view bytes) const {
+  static term text(term::kind k, std::string_view bytes) {
     term x;
     x.type = k;
-    if (keeps_) x.text = bytes;
+    x.text = bytes;
     return x;
   }
   term other(std::string_view start) const {
@@ -159,8 +219,8 @@ private:
       x = x << 8 | static_cast<unsigned char>(digits[i]);
     }
     constexpr auto most = static_cast<std::uint64_t>(INT64_MAX);
-    if (x > most) return other(start);
-    return integer(negative ? -static_cast<std::int64_t>(x) : static_cast<std::int64_t>(x));
+    if (x > (negative ? most + 1 : most)) return other(start);
+    return integer(static_cast<std::int64_t>(negative ? 0 - x : x));
   }
   term finite(double x) { return std::isfinite(x) ? real(x) : fail(); }
   term new_float() { return finite(std::bit_cast<double>(number(8))); }
@@ -202,12 +262,8 @@ private:
       fail();
       return all;
     }
-    if (keeps_) all.reserve(n);
-    for (std::size_t i = 0; i < n && !bad_; ++i)
-      if (keeps_)
-        all.push_back(read(depth + 1));
-      else
-        check(depth + 1);
+    all.reserve(n);
+    for (std::size_t i = 0; i < n && !bad_; ++i) all.push_back(read(depth + 1));
     return all;
   }
   term bytes_list(std::size_t n) {
@@ -215,7 +271,6 @@ private:
     terms_ += n;
     const auto bytes = take(n);
     std::vector<term> all;
-    if (!keeps_) return list({});
     all.reserve(bytes.size());
     for (char c : bytes) all.push_back(integer(static_cast<unsigned char>(c)));
     return list(std::move(all));
@@ -232,15 +287,15 @@ private:
   term a_map(std::string_view start, std::size_t depth) {
     const std::size_t pairs = u32();
     if (pairs > rest_.size() / 2) return fail();
-    if (pairs <= long_map) return map(items(pairs * 2, depth));
-    const auto held = terms_;
-    const bool keeps = std::exchange(keeps_, false);
-    for (std::size_t i = 0; i < pairs * 2 && !bad_; ++i) {
-      check(depth + 1);
-      terms_ = held;
-    }
-    keeps_ = keeps;
+    const bool is_table = pairs > long_map || (pairs != 0 && tag_follows());
+    if (!is_table || tables_ == tables::are_decoded) return map(items(pairs * 2, depth));
+    skip(pairs * 2);
     return other(start);
+  }
+  bool tag_follows() const {
+    reader key(rest_);
+    const auto outer = key.arity();
+    return outer == 2 && key.arity() == 2;
   }
   term node_of(std::size_t depth) {
     auto node = read(depth + 1);
@@ -257,32 +312,51 @@ private:
 
   std::string_view rest_;
   term_limits limits_;
+  tables tables_;
   std::size_t terms_ = 0;
   bool bad_ = false;
-  bool keeps_ = true;
 };
 
 constexpr std::size_t map_head = 5; ///< tag and number of pairs
 
 } // namespace
 
-pair_reader::pair_reader(term map)
-    : map_(std::move(map)), at_(map_.is(term::kind::other) ? map_head : 0) {}
+term unpacked(const term& x) {
+  if (!x.is(term::kind::other)) return x;
+  reader in(x.text, {}, tables::are_decoded);
+  auto result = in.read(1);
+  if (in.bad()) return x;
+  return result;
+}
 
-bool pair_reader::at_end() const noexcept {
-  return at_ >= (reads_bytes() ? map_.text.size() : map_.items.size());
+std::vector<term> packed_elements(const term& x) {
+  std::vector<term> all;
+  if (!x.is(term::kind::other)) return all;
+  reader in(x.text);
+  const auto n = in.arity();
+  if (n > term_limits{}.terms) return all;
+  while (all.size() < n && !in.bad()) all.push_back(in.read_packed());
+  if (in.bad()) all.clear();
+  return all;
+}
+
+pair_reader::pair_reader(term map)
+    : map_(map.is(term::kind::other) ? std::move(map) : packed(map)), at_(map_head) {}
+
+bool pair_reader::at_end() const noexcept { return at_ >= map_.text.size(); }
+
+std::pair<term, term> pair_reader::next_packed() {
+  reader in(std::string_view{map_.text}.substr(at_));
+  auto key = unpacked(in.read_packed());
+  auto value = in.read_packed();
+  at_ = map_.text.size() - in.rest().size();
+  return {std::move(key), std::move(value)};
 }
 
 std::pair<term, term> pair_reader::next() {
-  if (!reads_bytes()) {
-    at_ += 2;
-    return {std::move(map_.items.at(at_ - 2)), std::move(map_.items.at(at_ - 1))};
-  }
-  auto rest = std::string_view{map_.text}.substr(at_);
-  auto key = decode(rest), value = key ? decode(rest) : std::nullopt;
-  if (!value) rest = {}; // not possible: `decode` has checked the map
-  at_ = map_.text.size() - rest.size();
-  return value ? std::pair{std::move(*key), std::move(*value)} : std::pair<term, term>{};
+  auto pair = next_packed();
+  pair.second = unpacked(pair.second);
+  return pair;
 }
 
 std::optional<term> decode(std::string_view& bytes, const term_limits& limits) {

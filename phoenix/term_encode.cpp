@@ -112,31 +112,16 @@ term packed(const term& x) {
   return result;
 }
 
-term unpacked(const term& x) {
-  if (!x.is(term::kind::other)) return x;
-  std::string_view bytes = x.text;
-  return decode(bytes).value_or(x);
-}
-
-map_builder::map_builder(std::size_t pairs) {
-  if (pairs <= long_map) {
-    map_.type = term::kind::map;
-    map_.items.reserve(pairs * 2);
-    return;
-  }
+map_builder::map_builder(std::size_t pairs) : map_(map({})) {
+  if (pairs == 0) return;
   map_.type = term::kind::other;
   map_.text = 't';
   put(map_.text, pairs, 4);
 }
 
-void map_builder::add(term key, term value) {
-  if (map_.is(term::kind::map)) {
-    map_.items.push_back(std::move(key));
-    map_.items.push_back(std::move(value));
-  } else {
-    encode(map_.text, key);
-    encode(map_.text, value);
-  }
+void map_builder::add(const term& key, const term& value) {
+  encode(map_.text, key);
+  encode(map_.text, value);
 }
 
 term map_builder::take() && { return std::move(map_); }

@@ -258,6 +258,7 @@ int run_node(const node_options& o, const std::string& program, const companion&
     watch->report_to([&](const cluster_event& e) { told.on_cluster(e); });
     notify_started();
     state->watch([&] {
+      if (beside.caught_up) beside.caught_up();
       out.offer(R"({"event":"caught_up"})");
       log_line(log_level::info, "caught_up", {{"name", o.cluster.node_name}});
     });

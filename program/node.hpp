@@ -32,6 +32,9 @@ struct companion {
   /// Gets what says whether the node is ready, once there is one. It is valid until `stop` has
   /// returned.
   std::function<void(const health&)> watched_by{};
+  /// Called once, in another thread, when the node has the presences of its cluster. Like `metrics`
+  /// and `unready`, it may be called during or after `stop`.
+  std::function<void()> caught_up{};
   /// Returns further metrics, in the text format of Prometheus.
   std::function<std::string()> metrics{};
   /// Returns when the certificate of HTTPS expires, if there is one.

@@ -176,6 +176,10 @@ if(ROLLCALL_WITH_CAF)
                                        $<TARGET_FILE:rollcall_program>)
     set_tests_properties(phoenix_live PROPERTIES TIMEOUT 180
                          SKIP_REGULAR_EXPRESSION "SKIPPED: no Erlang")
+    add_test(NAME phoenix_scenarios COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/phoenix/live/scenarios
+                                            $<TARGET_FILE:rollcall_program>)
+    set_tests_properties(phoenix_scenarios PROPERTIES TIMEOUT 600
+                         SKIP_REGULAR_EXPRESSION "SKIPPED: no Erlang")
   endif()
   if(TARGET rollcall_gateway)
     rollcall_test(gateway PURE SHORT LIBS rollcall_gateway_protocol)

@@ -3,6 +3,7 @@
 #include "phoenix/server.hpp"
 #include "program/monitoring/log.hpp"
 #include "program/node.hpp"
+#include "program/phoenix/monitoring.hpp"
 
 #include <algorithm>
 #include <memory>
@@ -103,6 +104,32 @@ private:
   std::vector<std::string> before_; ///< `ready`
 };
 
+/// Lets the threads of the health server use the bridge while it may be stopping.
+class shared_server {
+public:
+  void reset(std::unique_ptr<phoenix::server> next = nullptr) {
+    std::unique_lock guard(mutex_);
+    if (server_) last_ = server_->counters();
+    last_.active = last_.nodes = 0;
+    server_.swap(next);
+    guard.unlock();
+    next.reset(); // A handover takes seconds.
+  }
+  void caught_up() {
+    std::lock_guard guard(mutex_);
+    if (server_) server_->caught_up();
+  }
+  phoenix::phoenix_counters counters() {
+    std::lock_guard guard(mutex_);
+    return server_ ? server_->counters() : last_;
+  }
+
+private:
+  std::mutex mutex_;
+  std::unique_ptr<phoenix::server> server_;
+  phoenix::phoenix_counters last_;
+};
+
 phoenix::server_events events_to(event_lines& lines) {
   phoenix::server_events on;
   on.up = [&lines](const std::string& node) {
@@ -142,6 +169,13 @@ phoenix::server_events events_to(event_lines& lines) {
                 {"why", "another member of the Phoenix cluster has the same name: give this bridge "
                         "a unique --erlang-name"}});
     lines.tell("erlang_name_clash", node);
+  };
+  on.rejected = [log = std::make_shared<rejection_log>()](const auto&... x) { log->write(x...); };
+  on.no_timeout = [](const std::string& node) {
+    log_seldom(log_level::warning, "erlang_no_timeout",
+               {{"name", node},
+                {"why", "TCP_USER_TIMEOUT could not be set on this node, so a hung bridge can block "
+                        "it: run the node on Linux, or kill a bridge whose /health times out"}});
   };
   return on;
 }
@@ -183,15 +217,18 @@ int run_phoenix(const std::vector<std::string>& args) {
   auto& leases = node.tracker.limits.max_leases;
   if (leases == limits{}.max_leases) ++leases;
   event_lines lines;
-  std::unique_ptr<phoenix::server> server;
+  shared_server server;
   companion beside;
   beside.start = [&](caf::actor_system&, const tracker& t, const cluster_node&) -> caf::error {
     warn_of_all_topics(options);
-    server = std::make_unique<phoenix::server>(t, options, cookie, events_to(lines));
+    server.reset(std::make_unique<phoenix::server>(t, options, cookie, events_to(lines)));
     return {};
   };
   beside.describe = [&](json_writer& out) { out.member("erlang", options.erlang_name); };
-  beside.count = [&](json_writer& out) { append_members(out, server->counters()); };
+  beside.count = [&](json_writer& out) { append_members(out, server.counters()); };
+  beside.caught_up = [&] { server.caught_up(); };
+  beside.metrics = [&] { return bridge_metrics(node.cluster.node_name, server.counters()); };
+  beside.unready = [&] { return bridge_unready(server.counters()); };
   beside.told_by = [&](std::function<void(std::string)> out) { lines.to(std::move(out)); };
   beside.stop = [&] {
     server.reset();

@@ -762,6 +762,7 @@ TEST_CASE("presences past the limit are not taken, and requested when there is s
   b.receive("a@h", p.full(), milliseconds{0}, out);
   CHECK(b.incoming_count() == 10);
   CHECK(b.counters().over_limit == 2);
+  CHECK(out.rejected.size() == 2);
   p.delta();
   p.put("k12", 1);
   b.receive("a@h", p.delta(), milliseconds{1}, out);
@@ -910,4 +911,76 @@ TEST_CASE("a tracker or a PubSub may be named by a plain atom", "[phoenix]") {
   CHECK(shard_of_topic(":my_tracker", "phx_presence:my_tracker_shard2") == std::size_t{2});
   CHECK(pg_scope(":ps", {"b@h", 1, 0, 1}).adapter() == "Elixir.ps.Adapter");
   CHECK(pg_scope("PS", {"b@h", 1, 0, 1}).adapter() == "Elixir.PS.Adapter");
+}
+
+TEST_CASE("no two copies of a presence have the same phx_ref", "[phoenix]") {
+  std::set<std::string> refs;
+  for (const std::int64_t vsn : {50, 51}) {
+    auto o = options();
+    o.self.vsn = vsn;
+    bridge b(o);
+    milliseconds now{0};
+    const auto publish = [&](const char* ref, const char* prev_ref) {
+      b.put({"1", "room", "ada", map({}), ref, prev_ref});
+      bridge_actions out;
+      b.flush(now += milliseconds{100}, out);
+      const auto m = read_message(std::move(out.send.at(0).forward.items[2]));
+      const auto data = unpacked(m.value().part.values.at(0).meta);
+      CHECK(data.find("phx_ref")->text.starts_with(ref));
+      CHECK(refs.insert(data.find("phx_ref")->text).second);
+      return data;
+    };
+    CHECK(publish("r1", "").find("phx_ref_prev") == nullptr);
+    b.remove("1"); // Its node is down, and comes back before the next delta.
+    const auto visible_again = publish("r1", "");
+    CHECK(*publish("r2", "r1").find("phx_ref_prev") == *visible_again.find("phx_ref"));
+  }
+}
+
+TEST_CASE("the limits of a message do not apply to its presences", "[phoenix]") {
+  auto deep = integer(1);
+  for (int i = 0; i < 200; ++i) deep = tuple({std::move(deep)});
+  const auto large = binary(std::string(limit::meta_bytes, 'x'));
+  for (const std::size_t n : {1u, 33u, 5000u})
+    for (const bool as_delta : {false, true}) {
+      auto o = options();
+      o.from = topic_filter{{"room"}};
+      bridge b(o);
+      phoenix_replica p;
+      const auto owner = pid({"a@h", 1, 0, 1});
+      p.slice.put("deep", owner, binary("not copied"), deep, map({atom("n"), deep}));
+      p.slice.put("ignored", owner, binary("not copied"), binary("x"), map({atom("n"), large}));
+      p.slice.put("large", owner, binary("room"), binary("bob"), map({atom("n"), large}));
+      p.slice.put("malformed", owner, binary("room"), binary("eve"), atom("no_map"));
+      for (std::size_t i = 0; i < n; ++i) p.put(std::to_string(i), 1);
+      auto message = decode_message(encode_message(as_delta ? p.delta() : p.full()), {64, 100});
+      REQUIRE(message);
+      bridge_actions out;
+      b.receive("a@h", std::move(*message), milliseconds{0}, out);
+      while (b.has_more()) b.proceed(out);
+      CHECK(out.mirror.size() == n);
+      CHECK(b.counters().unreadable == 1);
+      CHECK(b.counters().refused == 1);
+      REQUIRE(out.rejected.size() == 1);
+      CHECK(out.rejected[0].key == "bob");
+    }
+}
+
+TEST_CASE("each node is addressed by the name that its version of the adapter uses", "[phoenix]") {
+  pg_scope scope("PS", {"bridge@h", 1, 0, 1});
+  const auto join = [&](const char* node, const char* group) {
+    std::vector<pg_scope::reply> out;
+    const auto process = pid({node, 5, 0, 1});
+    REQUIRE(scope.receive(tuple({atom("join"), process, atom(group), process}), out));
+  };
+  join("old@h", "Elixir.PS.Adapter_1");
+  CHECK(scope.has_pubsub());
+  join("new@h", "Elixir.PS.Adapter");
+  join("new@h", "Elixir.PS.Adapter_11");
+  join("other@h", "Elixir.Other.Adapter");
+  CHECK(scope.worker_on("old@h") == "Elixir.PS.Adapter_1");
+  CHECK(scope.worker_on("new@h") == "Elixir.PS.Adapter");
+  CHECK(scope.worker_on("other@h").empty());
+  scope.forget("old@h");
+  CHECK(scope.worker_on("old@h").empty());
 }

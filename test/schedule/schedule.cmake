@@ -9,7 +9,7 @@ set_tests_properties(
   exhaustive exhaustive_canaries canaries simulation_scale simulation_scale_threads simulation_mesh_scale
   simulation_seeds simulation_new_seeds simulation_known_seeds_1 simulation_known_seeds_2
   faults_loopback faults_upgrade gateway_deploy hostile
-  crowd gateway_browser gateway_live_room gateway_quickstart phoenix_live net_portable
+  crowd gateway_browser gateway_live_room gateway_quickstart phoenix_live phoenix_scenarios net_portable
   PROPERTIES LABELS extended)
 
 # These keep a core busy, like all tests with the label pure, fuzz or install. They run at a low

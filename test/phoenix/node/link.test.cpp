@@ -11,7 +11,7 @@
 
 using namespace rollcall::phoenix;
 
-TEST_CASE("a message larger than 1 GiB ends the link, with the reason") {
+TEST_CASE("a message larger than 2 GiB ends the link, with the reason") {
   std::array<int, 2> ends{};
   REQUIRE(::socketpair(AF_UNIX, SOCK_STREAM, 0, ends.data()) == 0);
   rollcall::phoenix::link one{ends[0], "chat@127.0.0.1"};
@@ -22,10 +22,10 @@ TEST_CASE("a message larger than 1 GiB ends the link, with the reason") {
     one.read([](term&&) {});
     return one.broken();
   };
-  SECTION("at the limit") { CHECK(announce(1U << 30) == ""); }
+  SECTION("at the limit") { CHECK(announce(2U << 30) == ""); }
   SECTION("above it") {
-    CHECK(announce(1025U << 20)
-              .starts_with("the Erlang node sent a message of 1025 MiB, but the limit is 1024"));
+    CHECK(announce(2049U << 20)
+              .starts_with("the Erlang node sent a message of 2049 MiB, but the limit is 2048"));
   }
   ::close(ends[1]);
 }

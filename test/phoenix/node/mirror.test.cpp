@@ -80,6 +80,21 @@ TEST_CASE("the presence of a bridge names its replica in Phoenix", "[phoenix]") 
   }));
 }
 
+TEST_CASE("a bridge keeps its presence if an update of its meta fails", "[phoenix]") {
+  test_system system;
+  rollcall::tracker_options small;
+  small.limits.max_meta_bytes = 200;
+  auto t = system.started(small);
+  {
+    mirror m(t, options());
+    m.set_own_meta({{"nodes", std::string(300, 'x')}});
+    m.add(changes{join(1, "ada")});
+    REQUIRE(eventually([&] { return shows(t, "ada", 0); }));
+    CHECK(t.count(bridges_topic) == 1);
+  }
+  CHECK(t.count(bridges_topic) == 0); // The mirror still held the lease.
+}
+
 TEST_CASE("a presence of Phoenix past a limit is tracked once there is space", "[phoenix]") {
   test_system system;
   rollcall::tracker_options small;

@@ -1,0 +1,126 @@
+"""Erlang nodes, rollcall nodes and bridges on loopback, with an epmd of their own."""
+
+import contextlib
+import json
+import os
+import queue
+import secrets
+import socket
+import subprocess
+import tempfile
+import threading
+import time
+import urllib.error
+import urllib.request
+from pathlib import Path
+
+TIMEOUT_S = 60
+
+
+def wait_for(read, expected, timeout_s=TIMEOUT_S):
+    deadline = time.monotonic() + timeout_s
+    while (actual := read()) != expected:
+        assert time.monotonic() < deadline, f"expected {expected}\n but got {actual}"
+        time.sleep(0.1)
+
+
+class Process(subprocess.Popen):
+    """A program that replies to each line of its input."""
+
+    def __init__(self, site, name, command):
+        super().__init__(command, env=site.environment, cwd=site.directory, text=True, errors="replace",
+                         stdin=subprocess.PIPE, stdout=subprocess.PIPE, stderr=subprocess.PIPE)
+        site.own(self)
+        site.processes.append(self)
+        self.name, self.log, self.replies = name, [], queue.Queue()
+        for stream in self.stdout, self.stderr:
+            threading.Thread(target=self.read, args=[stream], daemon=True).start()
+
+    def read(self, stream):
+        for line in stream:
+            if line.startswith(("= ", '{"ok"', '{"error"', '{"event":"ready"')):
+                self.replies.put(json.loads(line.removeprefix("= ")))
+            else:
+                self.log.append(line)
+
+    def ask(self, line, timeout_s=TIMEOUT_S):
+        print(line, file=self.stdin, flush=True)
+        return self.replies.get(timeout=timeout_s)
+
+    def logged(self, *words):
+        return any(all(word in line for word in words) for line in self.log)
+
+
+class App(Process):
+    def __init__(self, site, name, ticktime_s=60):
+        name += "@127.0.0.1"
+        flags = (f"-noshell -name {name} -setcookie {site.cookie} -start_epmd false +S 1 +sbwt none +sbwtdcpu none "
+                 f"+sbwtdio none -kernel inet_dist_use_interface {{127,0,0,1}} net_ticktime {ticktime_s} "
+                 f"-run app main {site.pool_size} {site.down_period_s * 1000}")
+        super().__init__(site, name, ["erl", "-pa", *site.code_path, *flags.split()])
+        self.ask("ok")
+
+
+class Node(Process):
+    def __init__(self, site, name, *options, command="node", program=None):
+        super().__init__(site, name, [
+            program or site.program, command, f"--name={name}", f"--cluster-name={site.cookie}",
+            "--listen=127.0.0.1:0", "--health=127.0.0.1:0", "--stop-delay=0s", "--alone-after=60s", "--link-grace=1s",
+            "--broadcast-period=200ms", f"--down-period={site.down_period_s}s", *site.node_options, *options])
+        self.addresses = self.replies.get(timeout=TIMEOUT_S)
+        wait_for(lambda: self.logged("caught_up"), True)
+
+    def op(self, op, **fields):
+        reply = self.ask(json.dumps({"op": op, "as": "user", **fields}))
+        assert reply.get("ok"), reply
+        return reply
+
+    def get(self, path):
+        direct = urllib.request.build_opener(urllib.request.ProxyHandler({}))
+        try:
+            response = direct.open(f"http://{self.addresses['health']}{path}", timeout=TIMEOUT_S)
+        except urllib.error.HTTPError as error:
+            response = error
+        with response:
+            return response.status, response.read().decode()
+
+
+class Bridge(Node):
+    """Is configured only with the first Erlang node, even after that node has been replaced."""
+
+    def __init__(self, site, name, seed, *options, program=None):
+        super().__init__(
+            site, name, f"--seed={seed.addresses['listen']}", f"--erlang-name={name}@127.0.0.1",
+            "--erlang-cookie-file=cookie", "--erlang-node=app1@127.0.0.1", "--pubsub=PS", "--phoenix-tracker=TR",
+            f"--phoenix-pool-size={site.pool_size}", "--phoenix-broadcast-period=200ms",
+            f"--phoenix-down-period={site.down_period_s}s", "--to-phoenix=room:*", "--from-phoenix=room:*",
+            "--from-phoenix=bulk:*", *options, command="phoenix", program=program)
+
+    def counter(self, name):
+        return self.op("stats")["phoenix"][name]
+
+
+class Site(contextlib.ExitStack):
+    """Owns the processes of one scenario."""
+
+    def __init__(self, program, code_path, pool_size):
+        super().__init__()
+        self.program, self.code_path, self.pool_size = program, code_path, pool_size
+        self.down_period_s, self.node_options, self.processes = 600, [], []
+        self.directory = Path(self.enter_context(tempfile.TemporaryDirectory()))
+        self.cookie = "c" + secrets.token_hex(8)
+        (self.directory / "cookie").write_text(self.cookie)
+        # Holding the port keeps other tests from getting it. epmd can still listen on it.
+        reservation = self.enter_context(socket.socket())
+        reservation.setsockopt(socket.SOL_SOCKET, socket.SO_REUSEADDR, 1)
+        reservation.bind(("127.0.0.1", 0))
+        self.environment = {**os.environ, "HOME": str(self.directory),
+                            "ERL_EPMD_PORT": str(reservation.getsockname()[1])}
+
+    def start_epmd(self):
+        self.own(subprocess.Popen(["epmd", "-address", "127.0.0.1"], env=self.environment))
+        wait_for(lambda: subprocess.run(["epmd", "-names"], env=self.environment, capture_output=True).returncode, 0)
+
+    def own(self, process):
+        self.callback(process.wait)
+        self.callback(process.kill)
