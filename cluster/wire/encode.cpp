@@ -526,7 +526,7 @@ private:
       number(x->end);
       number(x->moved.size());
       crdt::dot last = 0;
-      for (const auto dot : x->moved) number(dot - std::exchange(last, dot));
+      for (const auto moved : x->moved) number(moved - std::exchange(last, moved));
       named_clocks(x->merged);
       close_field(field);
     }
