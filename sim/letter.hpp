@@ -28,6 +28,7 @@ struct letter {
   const life* sender = nullptr;
   std::optional<crdt::clock_value> announces; ///< the sender's own clock
   std::optional<instant> drain;               ///< its sender drains with this lease
+  bool has_drained_piece = false;
   bool lie = false;                ///< of a malicious member; the members below are not set
   bool newer = false;              ///< of a kind or version that no machine here reads
   std::vector<const life*> about;  ///< the slices of its deltas

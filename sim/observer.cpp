@@ -17,6 +17,13 @@ bool before(const fact* a, const fact* b) {
 
 std::uint64_t slot(const fact& f) { return (std::uint64_t{f.of->number} << 32) | f.no; }
 
+/// Returns true if the join has already taken over at the peer that passed on that copy.
+bool was_counted(const fact& join, const crdt::slice* copy) {
+  if (copy == nullptr) return false;
+  const auto i = copy->counted_joins.find(join.of->id);
+  return i != copy->counted_joins.end() && join.dot <= i->second;
+}
+
 } // namespace
 
 void fail(const std::string& what, const cluster::gossip& at) {
@@ -26,6 +33,11 @@ void fail(const std::string& what, const cluster::gossip& at) {
 observer::sight& observer::at(const life& l) {
   if (lives_.size() <= l.number) lives_.resize(l.number + 1);
   return lives_[l.number];
+}
+
+bool observer::is_own(const replica_id& id) {
+  const auto* l = truth_.find(id);
+  return l != nullptr && at(*l).is_own;
 }
 
 const fact_list& observer::of(const life& l) const {
@@ -110,6 +122,7 @@ void observer::ticks(instant now) {
 
 bool observer::saw(const cluster::gossip& machine, const cluster::actions& did,
                    std::uint64_t merges, instant now) {
+  if (!did.reports.empty() || !did.own_changes.empty()) at(*truth_.find(machine.self())).is_own = true;
   changed(did.events, machine, now);
   reborn_ = std::any_of(did.events.begin(), did.events.end(),
                         [](const auto& e) { return e.what == tracker_event_kind::reborn; });
@@ -117,7 +130,7 @@ bool observer::saw(const cluster::gossip& machine, const cluster::actions& did,
   if (!did.own_changes.empty()) own(did.own_changes, machine);
   for (auto& r : did.reports) {
     if (r.changes.empty()) fail("S10: an empty report", machine);
-    if (did.own_changes.empty() && r.whose.name == machine.self().name) own(r.changes, machine);
+    if (did.own_changes.empty() && is_own(r.whose)) own(r.changes, machine);
     folded(r, machine, now);
   }
   ended_.clear();
@@ -196,9 +209,8 @@ void observer::own(const crdt::changes& all, const cluster::gossip& machine) {
   auto& table = machine.state().table();
   for (auto& c : all) {
     const auto& whose = table.view(c.what).replica();
-    if (whose.name != machine.self().name) continue; // taken over from another node
+    if (!is_own(whose)) continue; // taken over from another node
     auto* l = truth_.find(whose);
-    if (!l) fail("S2: a report of a life that was never begun", machine);
     const bool former = whose != machine.self(); // the leaves of a rebirth
     if (former && c.join) fail("S2: a join in a former life", machine);
     if (c.join) {
@@ -236,7 +248,7 @@ void observer::folded(const cluster::report& r, const cluster::gossip& machine, 
       if (l->id.name != machine.self().name && !machine.state().leaving(l->id))
         check_returned(*l, *f, now);
       // A presence of an ended life is shown again by a sweep; it is no new join.
-      const bool lives = s.held || l->id.name == machine.self().name;
+      const bool lives = (s.held || s.is_own) && !is_copied(*l);
       // The slice may hold an older, hidden presence of this identity; then this is no new join.
       const bool again = f->no < s.newest.size() && s.newest[f->no] != 0;
       if (lives && !held && !known && !again && ended_.find(slot(*f)) == ended_.end()
@@ -268,6 +280,7 @@ void observer::check_shown_again(const fact& f, const cluster::gossip& machine, 
 void observer::check_lease(const fact& f, leave_reason why, const cluster::gossip& machine,
                            instant now) {
   if (f.died != 0 || (crdt::known_to_owner(why) && why != leave_reason::node_left)) return;
+  if (is_copied(*f.of)) return;
   if (why == leave_reason::moved) return; // see check_moves
   const auto& s = at(*f.of);
   if (s.lease && now < *s.lease)
@@ -304,7 +317,8 @@ void observer::check_moves(const cluster::report& r, const cluster::gossip& mach
     const auto i = by_topic_.find(f->topic());
     if (i == by_topic_.end()) continue;
     for (auto* g : i->second)
-      if (g->key() == f->key() && g->of != f->of && machine.state().leaving(g->of->id))
+      if (g->key() == f->key() && g->of != f->of && machine.state().leaving(g->of->id)
+          && !was_counted(*f, machine.state().any_copy(g->of->id)))
         fail("S13: a join took nothing over: " + to_string(*f) + ", beside " + to_string(*g),
              machine);
   }

@@ -69,6 +69,7 @@ private:
     std::vector<crdt::dot> newest; // by identity, of all that were ever shown
     bool held = false, up = false, final = false, touched = false;
     bool was_held = false;
+    bool is_own = false; // The name does not tell: it may be a drained life of an earlier process.
     bool has_lied = false; // It may have announced a clock that it never had.
     const life* superseded_by = nullptr;
     bool gone = false; // permdown, perhaps by a lie, and not up since
@@ -83,6 +84,11 @@ private:
     crdt::clock_value back_clock = 0; // the clock that it announced then
   };
   sight& at(const life&);
+  bool is_own(const replica_id&);
+  /// Returns true if the step copies a peer's view of that life. S22 checks the result.
+  bool is_copied(const life& l) const {
+    return read_ != nullptr && read_->has_drained_piece && read_->about.front() == &l;
+  }
 
   void own(const crdt::changes&, const cluster::gossip&);
   void folded(const cluster::report&, const cluster::gossip&, instant now);

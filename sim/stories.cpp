@@ -1,6 +1,7 @@
 #include "sim/stories.hpp"
 
 #include "cluster/gossip/lives.hpp"
+#include "sim/deploy_runs.hpp"
 #include "sim/line_runs.hpp"
 #include "sim/world.hpp"
 
@@ -292,6 +293,10 @@ void catch_up(std::ostream* out) {
   must(w.presences(1, "t").size() == 2, "S13: a key that has moved is shown twice");
 }
 
+void deploys(std::ostream* out) {
+  for (std::uint64_t seed = 1; seed <= 20; ++seed) run_deploy(seed, out);
+}
+
 void slow_join(std::ostream* out) {
   join_over_slow_line({.peers = 6, .kbit_per_second = 192}, out);
 }
@@ -325,6 +330,12 @@ const std::vector<story>& all_stories() {
       {"unflushed_greeting", "a new node is not ready without changes that wait for a flush",
        unflushed_greeting},
       {"catch_up", "a presence that left during a partition does not join again", catch_up},
+      {"drained_offer", "a node that starts gets the drained presences",
+       deploys},
+      {"drained_moved", "a drained presence that has moved does not come back on a node that starts",
+       deploys},
+      {"drained_race", "a join takes over a drained presence that arrives after it",
+       deploys},
       {"arriving", "no peer is called down while its frame arrives over a slow line", slow_join},
       {"patient", "no pull is repeated while its response arrives over a slow line", slow_join},
       {"in_transit", "a large frame is not sent again before it can have arrived", slow_join},

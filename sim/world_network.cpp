@@ -94,6 +94,7 @@ std::shared_ptr<letter> world::read_once(int n, int s,
   l->bytes = bytes;
   l->kind = f.kind;
   l->drain = f.drain;
+  l->has_drained_piece = f.drained_response && !f.deltas.empty();
   l->sender = truth_at(s).find(f.from);
   if (!l->sender || f.from.name != host_at(n).name)
     throw violation("S6: a frame names another sender: " + to_string(f.from) + ", at "
@@ -127,7 +128,9 @@ void world::check_frame(int n, int, const frame& f, std::size_t bytes) const {
   if (births > std::max<std::size_t>(1, lim.max_frame_presences))
     throw violation("S11: a frame of " + std::to_string(births) + " presences, at "
                     + host_at(n).name);
-  const auto heads = 256 + 64 * (f.clocks.size() + f.deltas.size());
+  auto heads = 256 + 64 * (f.clocks.size() + f.deltas.size() + f.drained_offers.size());
+  if (f.drained_request) heads += 64 * f.drained_request->merged.size();
+  if (f.drained_response) heads += 64 * f.drained_response->merged.size();
   if (bytes > lim.max_frame_bytes + most + heads)
     throw violation("S11: a frame of " + std::to_string(bytes) + " bytes, at " + host_at(n).name);
 }

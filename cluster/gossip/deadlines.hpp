@@ -15,6 +15,7 @@ enum class due : std::uint8_t {
   grace, ///< The earliest deadline of a lost link.
   lease, ///< The earliest end of a lease.
   sync,  ///< The next retry or timeout. It is set while a sync is open.
+  drained, ///< The next request for drained presences.
   // The following ones need no timer, because the next tick is early enough.
   verdict, ///< No peer is down or permdown before this time.
   answer,  ///< No state transfer is given up before this time.

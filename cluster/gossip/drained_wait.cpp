@@ -30,7 +30,9 @@ void drained_wait::begin_drain_round() {
 void drained_wait::compare_leaving(const frame& f) {
   if (!check_ || check_->sync == 0) return;
   for (const auto& [whose, clock] : f.leaving) {
-    if (whose == ctx_.st.self() || ctx_.st.shown_prefix(whose) >= clock) continue;
+    if (whose == ctx_.st.self() || ctx_.known_drains.is_settled(whose)
+        || ctx_.st.shown_prefix(whose) >= clock)
+      continue;
     check_->is_clean = false;
     check_->missing = f.from.name + " still lists presences that " + whose.name
                       + " has left behind, and they have not moved or expired yet";

@@ -62,6 +62,8 @@ void drains::hear_drain_fields(peer& p, const frame& f) {
 /// end is remembered.
 void drains::hear_of_drain(peer_life& life, instant left) {
   const auto until = ctx_.now + std::min<instant>(left, ctx_.opt.permdown_period);
+  if (!life.lease && life.is_synced()) ctx_.known_drains.settle(life.id, ctx_.now);
+  if (!life.lease) ctx_.known_drains.note_unsettled(life.id, ctx_.now);
   life.lease = life.lease ? std::min(*life.lease, until) : until;
   if (life.lease_over) return;
   ctx_.st.set_leaving(life.id, true);
@@ -91,7 +93,7 @@ void drains::linger_or_drop(const peer& p, bool final, leave_reason why) {
     if (lingering_.size() >= ctx_.opt.limits.max_replicas) evict_lingering();
     forget_lingering_of(id.name);
     ctx_.st.linger(id);
-    lingering_.push_back({id, *until, why});
+    lingering_.push_back({id, *until, why, p.life->lease.has_value()});
     ctx_.deadlines.set_no_later_than(due::lease, *until);
   } else {
     ctx_.st.drop(id, why);
@@ -144,6 +146,39 @@ void drains::forget_lingering_of(std::string_view name) {
   ++ctx_.stats.evicted;
   ctx_.st.drop(first->id, first->why);
   lingering_.erase(first);
+}
+
+// -- copies that a peer has passed on -------------------------------------------
+
+std::optional<instant> drains::end_of_drain(const replica_id& id) const {
+  std::optional<instant> until;
+  if (ctx_.st.holds(id)) until = ctx_.peers.find(id.name)->second.life->lease;
+  for (const auto& x : lingering_)
+    if (x.id == id && x.is_drain) until = x.until;
+  if (!until || *until <= ctx_.now) return std::nullopt;
+  const auto* copy = ctx_.st.any_copy(id);
+  return copy->shown && !copy->only_new ? until : std::nullopt;
+}
+
+bool drains::adopt(const replica_id& id, instant left) {
+  if (lingering_.size() >= ctx_.opt.limits.max_replicas || !ctx_.st.open_lingering(id)) return false;
+  const auto until = ctx_.now + std::min<instant>(left, ctx_.opt.permdown_period);
+  lingering_.push_back({id, until, leave_reason::node_left, true, true});
+  ctx_.deadlines.set_no_later_than(due::lease, until);
+  return true;
+}
+
+bool drains::return_to_owner(const frame& f) {
+  const auto adopted = std::find_if(lingering_.begin(), lingering_.end(),
+                                    [&](const auto& x) { return x.is_adopted && x.id == f.from; });
+  // Only a frame with a sum says whether its sender drains.
+  if (adopted == lingering_.end() || !f.sum) return false;
+  lingering_.erase(adopted);
+  if (f.drain && ctx_.st.hold_again(f.from)) return true;
+  // The owner knows better than the peer.
+  ctx_.st.drop(f.from, leave_reason::node_down);
+  ctx_.sweep_now = true;
+  return false;
 }
 
 } // namespace rollcall::cluster

@@ -27,11 +27,20 @@ public:
   bool evict_lingering();
   void check_leases();
 
+  /// Returns when the drain of a visible copy ends, or nothing if there is no such drain.
+  std::optional<instant> end_of_drain(const replica_id&) const;
+  /// Opens a lingering copy for presences that a peer passes on. Returns false if there is no room.
+  bool adopt(const replica_id&, instant left);
+  /// Returns true if the sender's slice was adopted, and is an ordinary copy from now on.
+  bool return_to_owner(const frame&);
+
 private:
   struct ended_life {
     replica_id id;
     instant until;
     leave_reason why;
+    bool is_drain;
+    bool is_adopted = false; ///< Its owner may still run.
   };
 
   std::optional<instant> lease_of_ended(const peer&, leave_reason) const;

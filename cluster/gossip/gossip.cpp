@@ -1,6 +1,7 @@
 // One step: passes the event to the parts that it concerns, and collects their actions.
 #include "cluster/gossip/gossip.hpp"
 
+#include "cluster/gossip/drain_transfer.hpp"
 #include "cluster/gossip/drained_wait.hpp"
 #include "cluster/gossip/local_presences.hpp"
 #include "cluster/gossip/own_life.hpp"
@@ -69,6 +70,7 @@ struct gossip::impl {
   local_presences local_{ctx_, sender_, drains_, lives_};
   own_life own_life_{ctx_, sender_, drains_, lives_};
   syncer syncer_{ctx_, sender_, puller_, lives_};
+  drain_transfer drain_transfer_{ctx_, sender_, puller_, drains_, lives_};
   drained_wait drained_wait_{ctx_, syncer_};
   bool closed = false; ///< said bye
 };
@@ -77,6 +79,7 @@ struct gossip::impl {
 void gossip::impl::finish() {
   sender_.finish_step();
   if (ctx_.sweep_now) ctx_.sweep_piece();
+  if (!closed) drain_transfer_.finish_step();
   if (!closed) finish_syncs();
 
   std::erase_if(ctx_.out.reports, [](const report& r) { return r.changes.empty(); });
@@ -127,6 +130,7 @@ void gossip::impl::on(const tick& e) {
   drains_.check_leases();
   lives_.check_freshness();
   lives_.forget_ended();
+  ctx_.known_drains.forget_expired(ctx_.st, ctx_.now);
 }
 
 void gossip::impl::on(const timer_due& e) {
@@ -180,6 +184,7 @@ void gossip::impl::take_frame(const frame_in& e, const decoded& in) {
     // A frame that names us was sent after we started.
     if (ours != nullptr && !p->life->sync_clock) p->life->sync_clock = *clock;
   }
+  drain_transfer_.hear(*p, f);
 
   switch (f.kind) {
   case frame_kind::heartbeat:
@@ -256,8 +261,7 @@ std::vector<replica_info> gossip::replicas() const {
     if (p.life)
       all.push_back({p.life->id, p.life->up ? replica_status::up : replica_status::down,
                      p.life->copy->prefix, p.link.up, p.hears_us,
-                     p.life->sync_clock && p.life->copy->prefix >= *p.life->sync_clock
-                         && !p.life->copy->only_new,
+                     p.life->is_synced() && !impl_->drain_transfer_.waits_for(*p.life),
                      p.link.is_receiving(impl_->ctx_.now)});
   return all;
 }

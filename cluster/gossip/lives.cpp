@@ -1,5 +1,7 @@
 #include "cluster/gossip/lives.hpp"
 
+#include "crdt/slice.hpp"
+
 #include <algorithm>
 
 namespace rollcall::cluster {
@@ -13,6 +15,10 @@ std::size_t ticks_between_beats(const tracker_options& opt) {
 }
 
 } // namespace
+
+bool peer_life::is_synced() const noexcept {
+  return sync_clock && copy->prefix >= *sync_clock && !copy->only_new;
+}
 
 liveness::liveness(const tracker_options& opt, instant first_tick)
     : period_(opt.broadcast_period),

@@ -34,6 +34,7 @@ struct peer_life {
   crdt::clock_value announced_clock = 0;    ///< the highest clock that the owner announced
   const crdt::remote_slice* copy = nullptr; ///< of its slice, held as long as this life is
   incarnation node{};                       ///< the life of the node that sent its last frame
+  instant first_frame{0};
   instant last_frame{0};
   /// The clock that it announced when it first acknowledged us.
   std::optional<crdt::clock_value> sync_clock{};
@@ -42,6 +43,9 @@ struct peer_life {
   /// the deadline.
   crdt::clock_value catch_up_clock = 0;
   instant catch_up_deadline{0};
+
+  /// Returns true if we show all that it had when it first acknowledged us.
+  bool is_synced() const noexcept;
 };
 
 /// The link to a node, if the shell has reported one.

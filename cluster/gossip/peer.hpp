@@ -65,6 +65,8 @@ struct incarnation_state {
   std::optional<bool> hears_us; ///< as in replica_info
   // drains
   bool drain_heard = false; ///< it knows that we drain
+  // drain_transfer
+  answer_window drained_sent;
   // receiver
   std::unique_ptr<pending_merge> pending; ///< its frame that is being merged
   instant busy_frame_at = instant::min(); ///< When its deltas last found us busy.

@@ -211,9 +211,10 @@ bool peer_lives::come_up(peer& p, const frame& f) {
       keep_out(f.from, "max_replicas");
       return false;
     }
-    if (!ctx_.st.open(f.from)) return false;
+    if (!drains_.return_to_owner(f) && !ctx_.st.open(f.from)) return false;
     p.life.emplace();
     p.life->id = f.from;
+    p.life->first_frame = ctx_.now;
     p.life->copy = ctx_.st.copy_of(f.from);
   } else {
     p.life->up = true;

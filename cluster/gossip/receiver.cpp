@@ -12,6 +12,10 @@ namespace rollcall::cluster {
 
 namespace {
 
+/// A stamp may be so far ahead without a sign of wrong clocks: both nodes round to milliseconds, may
+/// be preempted between reading their two clocks, and NTP leaves some difference, too.
+constexpr std::uint64_t clock_tolerance_ms = 100;
+
 /// The most merge steps that a frame of so many bytes may take. A correct frame takes a
 /// few for each birth, death and interval in it.
 std::uint64_t max_merge_steps(std::size_t bytes) {
@@ -224,7 +228,7 @@ void receiver::measure_lag(peer& p, const frame& f) {
   ++ctx_.stats.lag[std::min(slot, ctx_.stats.lag.size() - 1)];
   ctx_.stats.lag_sum_ms += lag;
   ctx_.stats.longest_lag_ms = std::max(ctx_.stats.longest_lag_ms, lag);
-  ctx_.stats.lags_negative += ahead;
+  ctx_.stats.lags_negative += f.oldest_change_ms > seen + clock_tolerance_ms;
 }
 
 } // namespace rollcall::cluster

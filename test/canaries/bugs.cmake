@@ -462,3 +462,18 @@ canary(path_forgotten cluster/mesh/path_health.cpp
 canary(slow_redial cluster/mesh/membership.cpp
   [[retry_later(x, hurry ?]]
   [[retry_later(x, hurry && !canary(bug::slow_redial) ?]])
+
+# -- drained presences for a node that starts ---------------------------------
+
+canary(drained_offer cluster/gossip/drain_transfer.cpp
+  [[if (is_wanted(slice) &&]]
+  [[if (!canary(bug::drained_offer) && is_wanted(slice) &&]])
+
+canary(drained_moved cluster/gossip/drain_transfer.cpp
+  [[response.merged = merged_clocks(false);]]
+  [[response.merged = merged_clocks(false);
+    if (canary(bug::drained_moved)) response.moved.clear();]])
+
+canary(drained_race crdt/view.cpp
+  [[if (!joins_) return false;]]
+  [[if (!joins_ || canary(bug::drained_race)) return false;]])

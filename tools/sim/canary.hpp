@@ -48,6 +48,9 @@ enum class bug : std::uint8_t {
   // presences while a node drains
   takes_none,
   takes_all,
+  drained_offer,
+  drained_moved,
+  drained_race,
   update_takes,
   keeps_taken,
   bye_ends_lease,

@@ -42,6 +42,9 @@ constexpr canary_row table[] = {
     // Errors while a node is leaving.
     {"takes_none", bug::takes_none, false, "a join takes nothing over from a node that is leaving"},
     {"takes_all", bug::takes_all, false, "one join takes over all presences of its key"},
+    {"drained_offer", bug::drained_offer, false, "no drained slice is offered to a node that starts"},
+    {"drained_moved", bug::drained_moved, false, "a peer does not say which drained presences have moved"},
+    {"drained_race", bug::drained_race, false, "joins during the transfer of a drained slice take nothing over"},
     {"update_takes", bug::update_takes, false, "an update takes over, like a join"},
     {"keeps_taken", bug::keeps_taken, false, "presences that were taken over are not shown again when the link is back"},
     {"bye_ends_lease", bug::bye_ends_lease, false, "a bye ends the lease of a node that drains"},

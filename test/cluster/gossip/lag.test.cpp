@@ -135,3 +135,12 @@ TEST_CASE("lag: without a wall clock nothing is stamped and nothing is measured"
   CHECK_FALSE(b.step(frame_in{*did.frames[0].bytes, "a", year_2025_us}, 1001ms).reports.empty());
   CHECK(count(b.stats()) == 0);
 }
+
+TEST_CASE("lag: clocks that differ by rounding do not count as negative", "[lag]") {
+  auto n = with_wall_clocks(2ms);
+  n.now = 1000ms;
+  n.track("a", "ada");
+  n.deliver("a", "b");
+  CHECK(n.at("b").stats().lag[0] == 1);
+  CHECK(n.at("b").stats().lags_negative == 0);
+}

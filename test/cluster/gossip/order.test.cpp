@@ -248,13 +248,14 @@ TEST_CASE("sync: open syncs are limited") {
 
 // -- presences that only the peers have -----------------------------------------
 
-TEST_CASE("a new node waits for the drained presences that its peers still show") {
-  running_cluster w{batching(3)};
+TEST_CASE("a new node waits for the presences of a crashed node that its peers still show") {
+  auto how = batching(3);
+  how.options.link_grace = 20s;
+  running_cluster w{how};
   w.track(0, "t", "ada");
   w.track(0, "t", "bob");
-  w.drain(0, 40s);
-  w.pass(10ms);
-  w.stop(0, GENERATE(true, false));
+  w.pass(2s);
+  w.stop(0, false);
   w.pass(10ms);
   w.start(0);
   w.pass(10ms);
@@ -263,7 +264,7 @@ TEST_CASE("a new node waits for the drained presences that its peers still show"
     return w.run_until(w.now() + time, [&] { return w.has_drained(0); });
   };
   w.track(1, "t", "ada");
-  CHECK_FALSE(done_within(30s));
+  CHECK_FALSE(done_within(10s));
   SECTION("until they have moved") {
     w.track(2, "t", "bob");
     CHECK(done_within(210ms));

@@ -1,0 +1,75 @@
+// Passes drained presences to a node that starts during the drain.
+//
+// Their owner may have exited, and a starting node cannot tell which of them have moved. So it
+// requests a peer's copy, piece by piece, with the takeovers and the remaining time.
+//
+// Each join must take over once, either at the peer or here:
+//   - The request names the joins that we had merged, and the peer responds once it has them, too.
+//   - The response names the joins that the peer had merged. They take over nothing here.
+//   - All other joins take over here. The store records those that arrive before the piece.
+#pragma once
+
+#include "cluster/gossip/peer_lives.hpp"
+
+#include <map>
+#include <optional>
+#include <set>
+#include <string>
+
+namespace rollcall::cluster {
+
+class drain_transfer {
+public:
+  drain_transfer(shard_context& ctx, sender& sending, puller& pulling, drains& draining,
+                 peer_lives& peers)
+      : ctx_(ctx), sender_(sending), puller_(pulling), drains_(draining), lives_(peers) {}
+
+  /// Call it for each frame of a peer that is up.
+  void hear(peer&, const frame&);
+  /// Sends the request that is due, if any.
+  void finish_step() {
+    if (!wanted_.empty()) advance();
+  }
+  /// Returns true if we lack drained presences that the peer has offered, or joins of the peer
+  /// that have replaced drained presences.
+  bool waits_for(const peer_life&) const;
+
+private:
+  struct transfer {
+    std::string source;
+    drained_request request;
+    instant began{0};
+    instant ask_at{0};
+    int unanswered = 0;
+    std::uint64_t read_proof = 0;
+  };
+
+  clock_list merged_clocks(bool only_linked) const;
+  bool has_merged(const clock_list&) const;
+  void respond(peer&, const frame&);
+
+  peer* find_linked(const std::string& name) const;
+  peer* find_owner(const replica_id&) const;
+  bool is_wanted(const replica_id&) const;
+  void advance();
+  void begin_transfer();
+  void ask(peer& source);
+  void on_response(const frame&);
+  bool apply(const crdt::delta&, const drained_response&);
+  void drop_source();
+  void end_transfer();
+
+  shard_context& ctx_;
+  sender& sender_;
+  puller& puller_;
+  drains& drains_;
+  peer_lives& lives_;
+  std::optional<instant> first_frame_;
+  std::map<replica_id, std::set<std::string>> wanted_; ///< with the peers that have offered it
+  std::optional<transfer> open_;                       ///< Its slice is in `wanted_`.
+  std::uint64_t requests_ = 0;
+  std::map<replica_id, crdt::clock_value> replacements_; ///< The `merged` of the last response.
+  instant replacements_deadline_{0};
+};
+
+} // namespace rollcall::cluster
