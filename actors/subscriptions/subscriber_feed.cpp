@@ -115,6 +115,8 @@ void subscriber_feed::send_diff(const shared_diff& all) {
 void subscriber_feed::offer(subscriber& to, const shared_diff& changes, std::size_t bytes) {
   switch (to.credit.offer(bytes, {limits_.subscriber_credit, limits_.subscriber_credit_bytes})) {
   case subscriber_credit::verdict::send:
+    ++fanout_.messages;
+    fanout_.unanswered = std::max(fanout_.unanswered, to.credit.messages());
     return send(to, bytes, diff_msg{to.claim->id, shard_, changes});
   case subscriber_credit::verdict::keep:
     return to.later.push_back(changes);

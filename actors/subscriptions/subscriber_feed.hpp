@@ -14,6 +14,7 @@
 #include <cstddef>
 #include <cstdint>
 #include <unordered_map>
+#include <utility>
 #include <vector>
 
 namespace rollcall::actors {
@@ -53,6 +54,14 @@ public:
   /// Sends each subscriber the topics of the diff that it wants.
   void send_diff(const shared_diff&);
 
+  /// What the diffs have cost. The shard has its peers batch their changes if that is much.
+  struct fanout {
+    std::size_t messages = 0;   ///< The diffs that were sent.
+    std::size_t unanswered = 0; ///< The most messages that one of their receivers had open.
+  };
+  /// Returns the counts since the last call.
+  fanout take_fanout() noexcept { return std::exchange(fanout_, {}); }
+
   /// Collects the response to the numbered request. Returns true for the first one since the last
   /// `take_acks`: then the caller must arrange for another call of `take_acks`.
   bool collect_ack(std::uint64_t number) { return acks_.add(number); }
@@ -87,6 +96,7 @@ private:
   std::size_t prune_at_ = 0; ///< The size of `in_flight_` at which it is pruned next.
   std::uint64_t sent_ = 0;
   std::uint64_t resyncs_ = 0;
+  fanout fanout_;
   answer_box acks_;
 };
 

@@ -1,6 +1,7 @@
 // One contract for every kind of callback (actors/subscriptions/callback_gate.hpp). Each test runs
 // for each row of the table `kinds`.
 #include "test/actors/fixture.hpp"
+#include "test/matchers.hpp"
 
 #include <atomic>
 #include <future>
@@ -192,7 +193,7 @@ TEST_CASE("a callback of any kind may throw anything") {
   REQUIRE(eventually([&] { return calls > 0; }));
   if (k.reports_exception) {
     REQUIRE(eventually([&] { return !w.notices->get().empty(); }));
-    CHECK_THAT(w.notices->get()[0], Catch::Contains(of_caf ? "bad_key: ouch" : "of type int"));
+    CHECK_THAT(w.notices->get()[0], ContainsSubstring(of_caf ? "bad_key: ouch" : "of type int"));
   }
   if (k.survives_exception) {
     (w.*k.trigger)();

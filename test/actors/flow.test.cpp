@@ -4,6 +4,7 @@
 #if !ROLLCALL_CAF_0
 
 #  include "test/actors/fixture.hpp"
+#  include "test/matchers.hpp"
 
 #  include <caf/io/middleman.hpp>
 #  include <caf/json_reader.hpp>
@@ -224,7 +225,7 @@ TEST_CASE("each observer of a flow gets the state, and an actor ends with its fl
   CHECK(has_subscriptions(t, 0));
   REQUIRE(log->get().size() == 2);
   const auto json = log->get()[1];
-  CHECK_THAT(json, Catch::Contains(R"("shard": 0, "state": [{"topic": "room", "key": "ada")"));
+  CHECK_THAT(json, ContainsSubstring(R"("shard": 0, "state": [{"topic": "room", "key": "ada")"));
   caf::json_reader in;
   presence_event back;
   REQUIRE((in.load(json) && in.apply(back)));

@@ -135,3 +135,13 @@ TEST_CASE_METHOD(feed_world,
   copies.step(60);
   CHECK(received() == "1:state(60) 1:+late ");
 }
+
+TEST_CASE_METHOD(feed_world, "feed: the fan-out counts the diffs that were sent, and the backlog") {
+  REQUIRE(subscribe(1));
+  REQUIRE(subscribe(2));
+  for (const auto* key : {"a", "b", "skipped"}) track(key);
+  const auto fanout = feed.take_fanout();
+  CHECK(fanout.messages == 4);
+  CHECK(fanout.unanswered == 2);
+  CHECK(feed.take_fanout().messages == 0);
+}
