@@ -11,6 +11,9 @@
 
 #if !ROLLCALL_CAF_0
 
+#  include "actors/handles/call.hpp"
+#  include "actors/subscriptions/exit_watch.hpp"
+
 #  include <caf/flow/op/cold.hpp>
 
 #  include <algorithm>
@@ -133,6 +136,7 @@ public:
         [this](const diff_msg& x) {
           return forward({x.shard, nullptr, x.changes});
         },
+        [](const call_msg& call) { call.run(); },
         [this](std::uint64_t taken) {
           for (; taken > 0 && !unanswered_.empty(); --taken) {
             unanswered_.front().deliver();
@@ -149,17 +153,23 @@ public:
       x.finish(reason);
     });
     owner_.reset();
+    source_watch_.reset();
   }
 
 private:
+  void source_exited(const caf::error& reason) {
+    const bool graceful = !reason || reason == caf::exit_reason::normal
+                          || reason == caf::exit_reason::user_shutdown
+                          || reason == errc::shutting_down;
+    if (!graceful) return finish(reason);
+    finish(subscribed_ ? caf::error{} : make_error(errc::shutting_down));
+  }
+
   void subscribe(const caf::actor& source) {
-    monitor(source, [this](const caf::error& reason) {
-      const bool graceful = !reason || reason == caf::exit_reason::normal
-                            || reason == caf::exit_reason::user_shutdown
-                            || reason == errc::shutting_down;
-      if (!graceful) return finish(reason);
-      finish(subscribed_ ? caf::error{} : make_error(errc::shutting_down));
-    });
+    const auto report = [me = address()](const caf::error& reason) {
+      run_in<flow_subscriber>(me, [reason](flow_subscriber& self) { self.source_exited(reason); });
+    };
+    source_watch_ = watch_exit(caf::actor_cast<caf::strong_actor_ptr>(source), report);
     mail(subscribe_msg{ctrl(), what_.what, what_.text, 0, what_.first_and_last})
         .request(source, caf::infinite)
         .then([this](const subscribe_reply&) { subscribed_ = true; },
@@ -187,6 +197,7 @@ private:
   }
 
   caf::actor source_;
+  std::shared_ptr<void> source_watch_;
   selector what_;
   caf::flow::coordinator_ptr owner_;
   flow_link link_;

@@ -2,6 +2,7 @@
 
 #include "actors/handles/router.hpp"
 #include "actors/lifecycle/node_keeper.hpp"
+#include "actors/subscriptions/exit_watch.hpp"
 #include "actors/subscriptions/message_size.hpp"
 
 #include <string>
@@ -62,14 +63,7 @@ void enqueue_at(const caf::strong_actor_ptr& from, const caf::strong_actor_ptr& 
 } // namespace
 
 reader::reader(caf::actor_config& cfg, const std::shared_ptr<pool>& shards)
-    : on_own_threads(cfg),
-      pool_(shards),
-      on_down_([this](const caf::actor_addr& listener, const caf::error&) {
-        // CAF 1.x deadlocks if a monitor is cancelled inside its own handler.
-        auto entry = subscribers_.extract(listener);
-        if (entry.empty()) return;
-        for (const auto key : entry.mapped().subscriptions) remove_subscription(key);
-      }) {}
+    : on_own_threads(cfg), pool_(shards) {}
 
 bool reader::is_responsible_for(caf::mailbox_element& element, const caf::node_id& own_node) {
   if (element.sender && element.sender->node() != own_node) return true;
@@ -81,7 +75,7 @@ bool reader::is_responsible_for(caf::mailbox_element& element, const caf::node_i
 // Messages are wrapped so that CAF's own handling never sees them: it would let an exit message or
 // an error stop this actor, and it searches open requests one by one.
 compat::enqueued reader::enqueue(caf::mailbox_element_ptr element, compat::executor* context) {
-  if (is_one_of<call_msg, compat::monitor_signal>(*element))
+  if (is_one_of<call_msg>(*element))
     return on_own_threads::enqueue(std::move(element), context);
   // A local query takes the tracker's route at once, so that no later request overtakes it.
   if (element->sender && element->sender->node() == node() && is_query(*element))
@@ -119,7 +113,6 @@ compat::enqueued reader::receive_later(caf::mailbox_element_ptr element, bool ma
 }
 
 caf::behavior reader::make_behavior() {
-  compat::set_down_handler(this, on_down_);
   return {[](const call_msg& call) { call.run(); }};
 }
 
@@ -270,8 +263,9 @@ void reader::subscribe(const requester& from, subscribe_msg request) {
                                            link_limit_of(listener)});
   const auto [watched, is_new] = subscribers_.try_emplace(address);
   if (is_new)
-    watched->second.monitor =
-        compat::monitor(this, caf::actor_cast<caf::actor>(listener), on_down_);
+    watched->second.watch = watch_exit(listener, [me = this->address(), address](const caf::error&) {
+      run_in<reader>(me, [address](reader& self) { self.remove_subscriber(address); });
+    });
   watched->second.subscriptions.insert(key);
   request.who = caf::strong_actor_ptr{ctrl()};
   request.id = key;
@@ -285,6 +279,11 @@ void reader::unsubscribe(const requester& from, std::uint64_t id) {
   respond_in_turn(from, {});
 }
 
+void reader::remove_subscriber(const caf::actor_addr& listener) {
+  if (const auto entry = subscribers_.extract(listener))
+    for (const auto key : entry.mapped().subscriptions) remove_subscription(key);
+}
+
 void reader::remove_subscription(std::uint64_t key) {
   auto entry = subscriptions_.extract(key);
   if (entry.empty()) return;
@@ -292,10 +291,7 @@ void reader::remove_subscription(std::uint64_t key) {
   for (const auto number : removed.in_flight) deliveries_.erase(number);
   if (const auto watched = subscribers_.find(removed.subscriber); watched != subscribers_.end()) {
     watched->second.subscriptions.erase(key);
-    if (watched->second.subscriptions.empty()) {
-      watched->second.monitor.dispose();
-      subscribers_.erase(watched);
-    }
+    if (watched->second.subscriptions.empty()) subscribers_.erase(watched);
   }
   if (const auto shards = pool_.lock())
     if (const auto tracker = caf::actor_cast<caf::strong_actor_ptr>(shards->supervisor()))

@@ -78,7 +78,7 @@ private:
     std::shared_ptr<caf::message> paced{};
   };
   struct watched_subscriber {
-    compat::monitor_token monitor;
+    std::shared_ptr<void> watch;
     std::set<std::uint64_t> subscriptions;
   };
 
@@ -97,13 +97,13 @@ private:
   void ask_after_states(const requester&, const caf::message&);
   void subscribe(const requester&, subscribe_msg);
   void unsubscribe(const requester&, std::uint64_t id);
+  void remove_subscriber(const caf::actor_addr&);
   void remove_subscription(std::uint64_t key);
   void pass_on(const requester& shard, state_msg);
   void pass_on(const requester& shard, const diff_msg&);
   void send_waiting(std::uint64_t key, subscription&);
 
   const std::weak_ptr<pool> pool_;
-  compat::down_handler on_down_;
   std::uint64_t last_request_ = 0;
   std::unordered_map<std::uint64_t, query> queries_;              ///< by request number
   std::unordered_map<std::uint64_t, sent_delivery> deliveries_;   ///< by request number
