@@ -1,6 +1,7 @@
 #include "actors/handles/router.hpp"
 
 #include "actors/lifecycle/supervisor.hpp"
+#include "actors/subscriptions/reader.hpp"
 
 #include <algorithm>
 #include <map>
@@ -159,26 +160,42 @@ void tracker_request::send(subscribe_msg request, const reply_to<subscribe_reply
   auto only = only_shard_;
   if (!only && request.what == selection::topic) only = pool_->shard_of(request.text);
   if (!only && pool_->size() == 1) only = 0;
-  const auto claimed =
-      pool_->subscriptions().claim(sender(), request.who ? request.who->id() : 0, request.id, only);
+  const caller subscriber{{}, request.who ? request.who->id() : 0};
+  const auto claimed = pool_->subscriptions().claim(sender(), subscriber, request.id, only);
   if (!claimed) return reply(claimed.error());
-  const auto decide = [*this, claim = *claimed, reply](const expected<void>& taken) {
-    // An actor gets its reply before the state. A function returns with the state under way.
-    if (taken && sender_) reply(subscribe_reply{claim->id});
-    auto pending = subscription_claim::status::pending;
-    if (taken)
-      claim->state.compare_exchange_strong(pending, subscription_claim::status::confirmed);
-    else
-      pool_->subscriptions().cancel(*claim);
+  const auto& predecessors = (*claimed)->predecessors;
+  const auto add = sum_of_replies<void>(
+      predecessors.size() + 1, [*this, claim = *claimed, reply](const expected<void>& taken) {
+        decide(*claim, taken, reply);
+      });
+  // No message of an earlier subscription with this ID may follow the reply.
+  for (const auto& [key, where] : predecessors)
+    tracker_request{pool_}.ask_all<remove_subscription, void>(
+        {key}, [add](const expected<void>& /*removed*/) { add({}); }, where);
+  ask_all(add_subscription{std::move(request), *claimed}, add, only);
+}
+
+void tracker_request::decide(subscription_claim& claim, const expected<void>& taken,
+                             const reply_to<subscribe_reply>& reply) const {
+  const auto tell_shards = [&] {
     // A single shard is running this function, and looks at the claim afterwards.
-    if (!claim->shard)
-      ask_all<settle_subscription, void>({claim->key}, [](const expected<void>& /*done*/) {});
-    if (!taken)
-      reply(taken.error());
-    else if (!sender_)
-      reply(subscribe_reply{claim->id});
+    if (claim.shard && claim.predecessors.empty()) return;
+    ask_all<settle_subscription, void>(
+        {claim.key}, [](const expected<void>& /*done*/) {}, claim.shard);
   };
-  ask_all<add_subscription, void>({std::move(request), *claimed}, decide, only);
+  if (!taken) {
+    pool_->subscriptions().cancel(claim);
+    tell_shards();
+    return reply(taken.error());
+  }
+  // An actor gets its reply before the state, and each shard sends the state before it serves a
+  // request that follows the reply. A function returns with the state in flight.
+  std::unique_lock lock{claim.confirming};
+  tell_shards();
+  auto pending = subscription_claim::status::pending;
+  claim.state.compare_exchange_strong(pending, subscription_claim::status::confirmed);
+  if (!sender_) lock.unlock();
+  reply(subscribe_reply{claim.id});
 }
 
 void tracker_request::send(const unsubscribe_msg& request, const reply_to<void>& reply) const {
@@ -190,8 +207,15 @@ void tracker_request::send(const unsubscribe_msg& request, const reply_to<void>&
   if (claims->empty()) return reply({});
   const auto add = sum_of_replies(claims->size(), reply);
   for (const auto& claim : *claims) {
-    if (!only_shard_ || claim->shard) pool_->subscriptions().cancel(*claim);
-    ask_all(remove_subscription{claim->key}, add, claim->shard);
+    const bool is_remote = claim->subscriber.process != caf::node_id{};
+    if (!only_shard_ || claim->shard || is_remote) pool_->subscriptions().cancel(*claim);
+    if (is_remote)
+      run_in<reader>(pool_->reader(), [key = claim->key, add](reader& relay) {
+        relay.remove_subscription(key);
+        add({});
+      });
+    else
+      ask_all(remove_subscription{claim->key}, add, claim->shard);
   }
 }
 

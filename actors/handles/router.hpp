@@ -51,6 +51,8 @@ private:
   template <class Message, class Reply>
   void ask_all(const Message&, const reply_to<Reply>&, std::optional<std::size_t> only = {}) const;
   caller sender() const { return {{}, sender_ ? sender_->id() : 0}; }
+  void decide(subscription_claim&, const expected<void>& taken,
+              const reply_to<subscribe_reply>&) const;
   void stop(bool permdown, const reply_to<void>&) const;
 
   std::shared_ptr<pool> pool_;

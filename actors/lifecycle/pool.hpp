@@ -172,7 +172,8 @@ private:
   const std::shared_ptr<async_calls> calls_;
   tracker_observers observers_;
   callback_workers workers_;
-  const std::shared_ptr<subscription_ids> subscriptions_ = std::make_shared<subscription_ids>();
+  const std::shared_ptr<subscription_ids> subscriptions_ =
+      std::make_shared<subscription_ids>(node_name_, name());
   start_gate down_;
   std::unique_ptr<journal_file> journal_;
   crdt::reader_gate gate_; // of all slots

@@ -157,7 +157,7 @@ compat::enqueued tracker_impl::enqueue(caf::mailbox_element_ptr element, compat:
     }
     if (const auto relay =
             reader::is_responsible_for(*next, node()) ? shards->reader() : reader_actor{})
-      reader::take_from_tracker(relay, std::move(next));
+      reader::take_from_tracker(relay, *shards, std::move(next));
     else
       route(shards, *this, std::move(next));
     return compat::enqueued(true);

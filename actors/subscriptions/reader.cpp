@@ -63,7 +63,9 @@ void enqueue_at(const caf::strong_actor_ptr& from, const caf::strong_actor_ptr& 
 } // namespace
 
 reader::reader(caf::actor_config& cfg, const std::shared_ptr<pool>& shards)
-    : on_own_threads(cfg), pool_(shards) {}
+    : on_own_threads(cfg),
+      pool_(shards),
+      ids_(std::make_shared<subscription_ids>(shards->node_name(), shards->name())) {}
 
 bool reader::is_responsible_for(caf::mailbox_element& element, const caf::node_id& own_node) {
   if (element.sender && element.sender->node() != own_node) return true;
@@ -75,23 +77,37 @@ bool reader::is_responsible_for(caf::mailbox_element& element, const caf::node_i
 // Messages are wrapped so that CAF's own handling never sees them: it would let an exit message or
 // an error stop this actor, and it searches open requests one by one.
 compat::enqueued reader::enqueue(caf::mailbox_element_ptr element, compat::executor* context) {
-  if (is_one_of<call_msg>(*element))
-    return on_own_threads::enqueue(std::move(element), context);
+  if (is_one_of<call_msg>(*element)) return on_own_threads::enqueue(std::move(element), context);
   // A local query takes the tracker's route at once, so that no later request overtakes it.
   if (element->sender && element->sender->node() == node() && is_query(*element))
     if (const auto shards = pool_.lock())
       if (const auto tracker = caf::actor_cast<caf::strong_actor_ptr>(shards->supervisor()))
         return tracker->get()->enqueue(std::move(element), context);
-  return receive_later(std::move(element), false, context);
+  return receive_later(std::move(element),
+                       [this](caf::mailbox_element_ptr next) { receive(std::move(next), false); });
 }
 
-void reader::take_from_tracker(const reader_actor& handle, caf::mailbox_element_ptr element) {
-  dynamic_cast<reader&>(*caf::actor_cast<caf::abstract_actor*>(handle))
-      .receive_later(std::move(element), true, nullptr);
+void reader::take_from_tracker(const reader_actor& handle, pool& home,
+                               caf::mailbox_element_ptr element) {
+  auto& self = dynamic_cast<reader&>(*caf::actor_cast<caf::abstract_actor*>(handle));
+  const requester from{element->sender, element->mid};
+  if (from.sender && from.sender->node() != self.node()) {
+    self.receive_later(std::move(element), [&self](caf::mailbox_element_ptr next) {
+      self.receive(std::move(next), true);
+    });
+    return;
+  }
+  // The `unsubscribe_msg` of a local sender goes to the router, so the ID must be in its table.
+  const auto request = element->content().get_as<subscribe_msg>(0);
+  const auto claim = home.subscriptions().claim(
+      {{}, self.caller_of(from).actor}, {request.who->node(), request.who->id()}, request.id);
+  self.receive_later(std::move(element), [=, &self](const caf::mailbox_element_ptr& /*read*/) {
+    self.add_subscription(from, request, claim);
+  });
 }
 
-compat::enqueued reader::receive_later(caf::mailbox_element_ptr element, bool may_write,
-                                       compat::executor* context) {
+template <class Receive>
+compat::enqueued reader::receive_later(caf::mailbox_element_ptr element, Receive take) {
   if (pool_.expired() || getf(is_terminated_flag)) {
     compat::reject(*element, make_error(errc::shutting_down));
     return compat::enqueued(false);
@@ -105,11 +121,9 @@ compat::enqueued reader::receive_later(caf::mailbox_element_ptr element, bool ma
   };
   const auto unread = std::make_shared<unread_message>();
   unread->element = std::move(element);
+  call_msg call{[unread, take] { take(std::exchange(unread->element, nullptr)); }};
   return on_own_threads::enqueue(
-      compat::make_element(nullptr, caf::make_message_id(), call_msg{[this, unread, may_write] {
-                             receive(std::move(unread->element), may_write);
-                           }}),
-      context);
+      compat::make_element(nullptr, caf::make_message_id(), std::move(call)), nullptr);
 }
 
 caf::behavior reader::make_behavior() {
@@ -202,11 +216,12 @@ void reader::take_response(std::uint64_t number, caf::message content) {
   }
   auto entry = queries_.extract(number);
   if (entry.empty()) return;
-  const auto& [from, key, id] = entry.mapped();
+  const auto& [from, key, id, reuses_id] = entry.mapped();
   if (content.match_elements<caf::error>()) {
     remove_subscription(key);
   } else if (key != 0) {
     content = caf::make_message(subscribe_reply{id});
+    if (reuses_id) return respond_in_turn(from, std::move(content));
   } else {
     return respond_in_turn(from, std::move(content));
   }
@@ -246,15 +261,22 @@ void reader::ask_after_states(const requester& from, const caf::message& content
 }
 
 void reader::subscribe(const requester& from, subscribe_msg request) {
+  if (!request.who) request.who = from.sender;
+  if (!request.who) return reject(from, make_error(errc::null_actor));
+  const auto claim =
+      ids_->claim(caller_of(from), {request.who->node(), request.who->id()}, request.id);
+  add_subscription(from, std::move(request), claim);
+}
+
+void reader::add_subscription(const requester& from, subscribe_msg request,
+                              const expected<subscription_ids::claim_ptr>& claim) {
   const auto shards = pool_.lock();
   if (!shards) return reject(from, make_error(errc::shutting_down));
-  const auto listener = request.who ? request.who : from.sender;
-  if (!listener) return reject(from, make_error(errc::null_actor));
+  const auto listener = request.who;
   if (subscriptions_.size() >= shards->options().limits.max_subscriptions)
     return reject(from, make_error(errc::limit_reached,
                                    "limits.max_subscriptions is reached: raise it, or end some "
                                    "subscriptions"));
-  const auto claim = ids_->claim(caller_of(from), listener->id(), request.id);
   if (!claim) return reject(from, claim.error());
   const auto key = (*claim)->key;
   const auto address = caf::actor_cast<caf::actor_addr>(listener);
@@ -263,19 +285,31 @@ void reader::subscribe(const requester& from, subscribe_msg request) {
                                            link_limit_of(listener)});
   const auto [watched, is_new] = subscribers_.try_emplace(address);
   if (is_new)
-    watched->second.watch = watch_exit(listener, [me = this->address(), address](const caf::error&) {
-      run_in<reader>(me, [address](reader& self) { self.remove_subscriber(address); });
-    });
+    watched->second.watch =
+        watch_exit(listener, [me = this->address(), address](const caf::error&) {
+          run_in<reader>(me, [address](reader& self) { self.remove_subscriber(address); });
+        });
   watched->second.subscriptions.insert(key);
   request.who = caf::strong_actor_ptr{ctrl()};
   request.id = key;
-  ask_tracker({from, key, (*claim)->id}, caf::make_message(std::move(request)));
+  ask_tracker({from, key, (*claim)->id, !(*claim)->predecessors.empty()},
+              caf::make_message(std::move(request)));
 }
 
 void reader::unsubscribe(const requester& from, std::uint64_t id) {
-  const auto claims = ids_->find(caller_of(from), id);
+  const auto who = caller_of(from);
+  const auto shards = pool_.lock();
+  auto* table = ids_.get();
+  auto claims = table->find(who, id);
+  if (claims && claims->empty() && shards && who.process != node()) {
+    table = &shards->subscriptions(); // An actor of this process may have subscribed it.
+    claims = table->find(who, id);
+  }
   if (!claims) return reject(from, claims.error());
-  for (const auto& claim : *claims) remove_subscription(claim->key);
+  for (const auto& claim : *claims) {
+    table->cancel(*claim);
+    remove_subscription(claim->key);
+  }
   respond_in_turn(from, {});
 }
 
@@ -351,7 +385,8 @@ void reader::send_waiting(std::uint64_t key, subscription& to) {
       continue;
     }
     sent.paced = std::make_shared<caf::message>(std::move(next.content));
-    const auto send = [self = caf::strong_actor_ptr{ctrl()}, listener,
+    // While it holds the claim, a new subscription with this ID knows that it has a predecessor.
+    const auto send = [self = caf::strong_actor_ptr{ctrl()}, listener, claim = to.claim,
                        id = caf::make_message_id(compat::numbered | last_request_),
                        paced = std::weak_ptr{sent.paced}] {
       if (const auto content = paced.lock()) enqueue_at(self, listener, id, std::move(*content));

@@ -33,13 +33,14 @@ public:
   /// of another process.
   static bool is_responsible_for(caf::mailbox_element&, const caf::node_id& own_node);
   /// Takes such a message. One that is not a read goes on to the shards, in its turn.
-  static void take_from_tracker(const reader_actor&, caf::mailbox_element_ptr);
+  static void take_from_tracker(const reader_actor&, pool&, caf::mailbox_element_ptr);
 
   const char* name() const override { return "rollcall.reader"; }
   using on_own_threads::enqueue;
   compat::enqueued enqueue(caf::mailbox_element_ptr, compat::executor*) override;
   caf::behavior make_behavior() override;
   void on_exit() override;
+  void remove_subscription(std::uint64_t key);
 
 private:
   /// The sender of a request that has no response yet.
@@ -52,6 +53,7 @@ private:
     requester from;
     std::uint64_t subscription = 0; ///< set if the request subscribes
     std::uint64_t id = 0;           ///< that the caller knows it by
+    bool reuses_id = false;         ///< messages with that ID may still be on their way to the link
   };
   /// A state or a diff for a subscriber, or a piece of one.
   struct delivery {
@@ -82,7 +84,8 @@ private:
     std::set<std::uint64_t> subscriptions;
   };
 
-  compat::enqueued receive_later(caf::mailbox_element_ptr, bool may_write, compat::executor*);
+  template <class Receive>
+  compat::enqueued receive_later(caf::mailbox_element_ptr, Receive);
   void receive(caf::mailbox_element_ptr, bool may_write);
   void respond(const requester&, caf::message);
   void respond_in_turn(const requester&, caf::message);
@@ -96,9 +99,10 @@ private:
   caller caller_of(const requester&) const;
   void ask_after_states(const requester&, const caf::message&);
   void subscribe(const requester&, subscribe_msg);
+  void add_subscription(const requester&, subscribe_msg,
+                        const expected<subscription_ids::claim_ptr>&);
   void unsubscribe(const requester&, std::uint64_t id);
   void remove_subscriber(const caf::actor_addr&);
-  void remove_subscription(std::uint64_t key);
   void pass_on(const requester& shard, state_msg);
   void pass_on(const requester& shard, const diff_msg&);
   void send_waiting(std::uint64_t key, subscription&);
@@ -108,7 +112,7 @@ private:
   std::unordered_map<std::uint64_t, query> queries_;              ///< by request number
   std::unordered_map<std::uint64_t, sent_delivery> deliveries_;   ///< by request number
   std::unordered_map<std::uint64_t, subscription> subscriptions_; ///< by their id in the shards
-  const std::shared_ptr<subscription_ids> ids_ = std::make_shared<subscription_ids>();
+  const std::shared_ptr<subscription_ids> ids_;
   std::size_t delayed_queries_ = 0; ///< that wait in `delivery::ready_requests`
   std::map<caf::actor_addr, watched_subscriber> subscribers_;
 };

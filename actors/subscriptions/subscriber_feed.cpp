@@ -75,7 +75,9 @@ bool subscriber_feed::add(subscriber fresh) {
 bool subscriber_feed::settle(std::uint64_t subscription) {
   auto* to = subscriptions_.find(subscription);
   if (to == nullptr) return true;
+  std::unique_lock lock{to->claim->confirming};
   const auto state = to->claim->state.load();
+  lock.unlock();
   if (state == subscription_claim::status::confirmed && to->held) {
     if (const auto receiver = caf::actor_cast<caf::strong_actor_ptr>(to->who))
       for (auto& [number, message] : *to->held)

@@ -16,7 +16,9 @@
 #include <memory>
 #include <mutex>
 #include <optional>
+#include <string>
 #include <tuple>
+#include <utility>
 #include <vector>
 
 namespace rollcall::actors {
@@ -24,7 +26,7 @@ namespace rollcall::actors {
 /// Returns a new key. Keys are far above the IDs that programs count up themselves.
 std::uint64_t next_subscription_key() noexcept;
 
-/// The actor that sends a request.
+/// The actor that sends a request, or that a subscription is for.
 struct caller {
   caf::node_id process{};
   caf::actor_id actor = 0; ///< Is 0 for a function call or an anonymous message.
@@ -37,22 +39,30 @@ struct subscription_claim {
   std::uint64_t key = 0;
   std::uint64_t id = 0;
   caller requester;
-  caf::actor_id subscriber = 0;
+  caller subscriber;
   std::optional<std::size_t> shard; ///< Is empty if it covers all shards.
   /// While it is pending, the shards hold back the subscription's messages.
   std::atomic<status> state{status::pending};
+  /// Is held from the reply to the confirmation, so that no shard sees one without the other.
+  mutable std::mutex confirming{};
+  /// Cancelled subscriptions of this subscriber and ID that may still send: their keys and shards.
+  std::vector<std::pair<std::uint64_t, std::optional<std::size_t>>> predecessors{};
 };
 
 class subscription_ids : public std::enable_shared_from_this<subscription_ids> {
 public:
   using claim_ptr = std::shared_ptr<subscription_claim>;
 
-  /// If `id` is 0, the key is the ID. Errors: bad_option if the subscriber has that ID already.
-  expected<claim_ptr> claim(const caller& requester, caf::actor_id subscriber, std::uint64_t id,
+  /// The names are for the log.
+  subscription_ids(std::string node, std::string tracker)
+      : node_(std::move(node)), tracker_(std::move(tracker)) {}
+
+  /// If `id` is 0, it hands one out. Errors: bad_option if the subscriber has that ID already.
+  expected<claim_ptr> claim(const caller& requester, const caller& subscriber, std::uint64_t id,
                             std::optional<std::size_t> shard = {});
   /// Returns the subscriptions that this caller means by the ID. Errors: bad_option if the caller
   /// is not an actor, and several subscribers have chosen the ID.
-  expected<std::vector<claim_ptr>> find(const caller&, std::uint64_t id) const;
+  expected<std::vector<claim_ptr>> find(const caller&, std::uint64_t id);
   void cancel(subscription_claim&);
 
 private:
@@ -60,10 +70,19 @@ private:
   using position = std::tuple<caf::node_id, std::uint64_t, caf::actor_id, std::uint64_t>;
   using index = std::map<position, std::weak_ptr<subscription_claim>>;
   static std::vector<claim_ptr> claims_of(const index&, const caller&, std::uint64_t id);
+  static position ending_position(const subscription_claim&);
+  void erase(const subscription_claim&);
+  void forget(const subscription_claim&);
+  void report_foreign_id(std::uint64_t id);
 
-  mutable std::mutex mutex_; ///< The destructor of a claim takes it.
+  const std::string node_;
+  const std::string tracker_;
+  std::atomic<bool> has_reported_{false};
+  std::mutex mutex_; ///< The destructor of a claim takes it.
   index by_subscriber_;
   index by_requester_; ///< Only those that one actor has made for another.
+  /// The key of the last cancelled claim that still exists. The position ends with its shard.
+  std::map<position, std::uint64_t> ending_;
 };
 
 } // namespace rollcall::actors
