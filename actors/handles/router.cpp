@@ -273,18 +273,30 @@ void send_and_respond(const tracker_request& request, caf::abstract_actor& self,
                ticket<Reply>{std::make_shared<call_result<Reply>>(respond), errc::shutting_down});
 }
 
+void pass_to_shard(const pool& home, std::size_t number, caf::mailbox_element_ptr element) {
+  home.with_shard(
+      number, [&home, held = std::move(element)](const expected<inner_shard>& to) mutable {
+        if (to) {
+          caf::actor_cast<caf::abstract_actor*>(*to)->enqueue(std::move(held), nullptr);
+        } else if (code_of(to.error()) == errc::limit_reached && !held->mid.is_request()) {
+          notify({notice_level::warning, "message_lost", errc::limit_reached, home.node_name(),
+                  home.name(), text_of(to.error())});
+        } else {
+          compat::respond(caf::actor_cast<caf::strong_actor_ptr>(home.supervisor()), *held,
+                          caf::make_message(to.error()));
+        }
+      });
+}
+
 template <class Reply, class Message>
 void route_message(const std::shared_ptr<pool>& shards, caf::abstract_actor& self,
                    caf::mailbox_element_ptr element) {
-  auto why = shards->ended();
+  const auto why = shards->ended();
   if (why != errc::none && !detail::one_of<Message, stop_msg, permdown_msg>)
     return compat::reject(*element, make_error(why));
   if constexpr (detail::names_one_shard<Message>) {
     const auto number = shards->shard_of(detail::shard_key(element->content().get_as<Message>(0)));
-    if (const auto receiver = shards->handle(number, why))
-      caf::actor_cast<caf::abstract_actor*>(receiver)->enqueue(std::move(element), nullptr);
-    else
-      compat::respond(self.ctrl(), *element, caf::make_message(make_error(why)));
+    pass_to_shard(*shards, number, std::move(element));
   } else {
     const tracker_request request{shards, element->sender};
     send_and_respond<Reply, Message>(request, self, std::move(element));

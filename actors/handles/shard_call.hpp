@@ -32,11 +32,11 @@ void call_shard(const inner_shard& receiver, Message message,
 template <class Reply, class Message>
 void call_shard(const pool& shards, std::size_t number, Message message,
                 const std::shared_ptr<call_result<Reply>>& result) {
-  auto why = errc::none;
-  if (const auto receiver = shards.handle(number, why))
-    call_shard(receiver, std::move(message), result);
-  else
-    result->set(make_error(why));
+  shards.with_shard(
+      number, [message = std::move(message), result](const expected<inner_shard>& to) mutable {
+        if (!to) return result->set(to.error());
+        call_shard(*to, std::move(message), result);
+      });
 }
 
 } // namespace rollcall::actors

@@ -69,7 +69,8 @@ shard_actor tracker::as_actor() const { return pool_ ? pool_->supervisor() : sha
 shard_actor tracker::route(std::size_t number) const {
   if (pool_ && !pool_->supervised()) return shard(pool_->first_running());
   // A request must not overtake those that wait at the tracker's actor, nor a stop.
-  const bool others_wait = !running() || !pool_->start()->is_open() || pool_->held_by_fixture != 0;
+  const bool others_wait = !running() || !pool_->start()->is_open() || pool_->held_by_fixture != 0
+                           || (number < pool_size() && pool_->holds_requests(number));
   const auto direct = others_wait ? shard_actor{} : shard(number);
   return direct ? direct : as_actor();
 }

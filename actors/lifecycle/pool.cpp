@@ -23,6 +23,7 @@ pool::pool(caf::actor_system& system, tracker_spec spec, const cluster_node& nod
       calls_(std::make_shared<async_calls>(node_name_, name())),
       observers_(node_name_, options().limits.max_subscriptions),
       slots_(std::make_unique<slot[]>(spec_.options.pool_size)) {
+  for (std::size_t i = 0; i < size(); ++i) slots_[i].start.finish({}); // `start_` holds them at first.
   const auto& o = spec_.options;
   if (!o.journal_file.empty())
     journal_ = std::make_unique<journal_file>(
@@ -62,8 +63,22 @@ bool pool::end(errc why) noexcept {
 void pool::publish(std::size_t shard, published_shard x) {
   auto next = std::make_unique<const published_shard>(std::move(x));
   crdt::read_mostly<published_shard>::values former; // freed without the lock
-  const std::lock_guard guard{publishing_};
+  std::unique_lock lock{publishing_};
   former = slots_[shard].face.replace(gate_, std::move(next));
+  lock.unlock();
+  slots_[shard].start.finish({});
+}
+
+void pool::hold_requests(std::size_t shard, const caf::actor_addr& who) {
+  const std::lock_guard guard{publishing_}; // A successor is published before or after all this.
+  const auto is_current = [&](const published_shard* x) { return x && x->handle == who; };
+  if (ended() == errc::none && read(shard, is_current)) slots_[shard].start.restart();
+}
+
+expected<inner_shard> pool::find_shard(std::size_t shard) const {
+  auto why = errc::none;
+  if (auto found = handle(shard, why)) return found;
+  return make_error(why);
 }
 
 inner_shard pool::handle(std::size_t shard, errc& why) const {

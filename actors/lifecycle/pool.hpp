@@ -115,7 +115,20 @@ public:
   auto read(std::size_t shard, F f) const {
     return slots_[shard].face.read(gate_, f);
   }
+  /// Also releases the requests that have waited for the shard.
   void publish(std::size_t shard, published_shard);
+  /// That actor is about to exit. If it is the running shard, requests wait for its successor.
+  void hold_requests(std::size_t shard, const caf::actor_addr&);
+  bool holds_requests(std::size_t shard) const noexcept { return !slots_[shard].start.is_open(); }
+  /// Calls `send(expected<inner_shard>)` now or, in order, when the shard has restarted.
+  template <class Send>
+  void with_shard(std::size_t shard, Send send) const {
+    if (!holds_requests(shard)) return send(find_shard(shard));
+    slots_[shard].start.hold(
+        [this, shard, held = std::make_shared<Send>(std::move(send))](const caf::error& refusal) {
+          (*held)(refusal ? refusal : find_shard(shard));
+        });
+  }
   /// Returns the handle of the shard; or null, and sets `why`.
   inner_shard handle(std::size_t shard, errc& why) const;
   /// Returns a shard that runs; 0 if there is none.
@@ -160,7 +173,10 @@ private:
     crdt::read_mostly<published_shard> face;
     std::shared_ptr<shard_memory> memory = std::make_shared<shard_memory>();
     replica_id life;
+    start_gate start;
   };
+
+  expected<inner_shard> find_shard(std::size_t shard) const;
 
   caf::actor_system& system_;
   tracker_spec spec_;

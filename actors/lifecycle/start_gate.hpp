@@ -1,4 +1,4 @@
-// Holds back the work for a tracker or a node until its start has succeeded or failed.
+// Holds back the work for a tracker, a shard or a node until its start has succeeded or failed.
 //
 // Thread-safety: any thread.
 #pragma once
@@ -35,6 +35,8 @@ public:
   void wait(waiter);
   /// Sets the result, and calls the operations and the waiters. Only the first result counts.
   void finish(caf::error result);
+  /// Holds operations again, until the next `finish`. That call must not overlap an earlier one.
+  void restart();
 
 private:
   std::atomic<bool> open_{false};

@@ -62,7 +62,8 @@ void supervisor::start_next() {
 void supervisor::spawn_child(std::size_t number) {
   const auto me = self_.address();
   auto handle = pool_->system().spawn<shard>(
-      pool_, static_cast<std::uint32_t>(number), [me](const caf::actor_addr& who) {
+      pool_, static_cast<std::uint32_t>(number), [me, home = pool_, number](const caf::actor_addr& who) {
+        home->hold_requests(number, who);
         run_in<supervisor>(me, [who](supervisor& self) { self.is_over(who); });
       });
   children_[number] = {.handle = handle, .state = state::starting};

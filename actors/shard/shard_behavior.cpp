@@ -184,6 +184,9 @@ compat::enqueued shard::enqueue(caf::mailbox_element_ptr element, compat::execut
              content.match_elements<cluster::message_for_topic>()
              && !inbound_.admit(content.get_as<cluster::message_for_topic>(0))) {
     return compat::enqueued(false);
+  } else if (content.match_elements<caf::exit_msg>() && content.get_as<caf::exit_msg>(0).reason) {
+    // Requests behind this message would be lost with the mailbox.
+    if (const auto home = pool_for_senders_.lock()) home->hold_requests(number_, address());
   } else if (content.match_elements<subscribe_msg>() || content.match_elements<unsubscribe_msg>()) {
     if (const auto home = pool_for_senders_.lock(); home && !getf(is_terminated_flag)) {
       route_subscription(home, number_, inner_shard{this}, std::move(element));
