@@ -29,11 +29,15 @@ expected<cluster::node_snapshot> take_snapshot(const tracker& here,
 } // namespace
 
 struct ready_check::impl {
-  impl(tracker t, cluster_node n, millis alone_after)
-      : here(std::move(t)), node(std::move(n)), rules(actors::steady_now(), alone_after) {}
+  impl(tracker t, cluster_node n, millis wait)
+      : here(std::move(t)),
+        node(std::move(n)),
+        alone_after(wait),
+        rules(actors::steady_now(), wait) {}
 
   tracker here;
   cluster_node node;
+  millis alone_after;
   std::mutex mutex; ///< Guards the members below.
   bool ready = false;
   cluster::readiness rules;
@@ -42,7 +46,11 @@ struct ready_check::impl {
     if (!here.running()) return "the tracker has ended";
     if (!node) return {};
     const auto& state = *actors::access::state_of(node);
-    return actors::find_missing(rules, take_snapshot(here, state), state);
+    auto& home = *actors::access::pool_of(here);
+    if (home.is_ready(alone_after) && !state.refusal()) return {};
+    auto missing = actors::find_missing(rules, take_snapshot(here, state), state);
+    if (missing.empty() && home.node().get() == &state) home.set_ready(alone_after);
+    return missing;
   }
 };
 

@@ -60,6 +60,16 @@ bool pool::end(errc why) noexcept {
   return ended_.compare_exchange_strong(running, why, std::memory_order_acq_rel);
 }
 
+bool pool::is_ready(millis alone_after) const {
+  const std::lock_guard guard{mutex_};
+  return ready_with_ && *ready_with_ >= alone_after;
+}
+
+void pool::set_ready(millis alone_after) {
+  const std::lock_guard guard{mutex_};
+  ready_with_ = std::max(ready_with_.value_or(alone_after), alone_after);
+}
+
 void pool::publish(std::size_t shard, published_shard x) {
   auto next = std::make_unique<const published_shard>(std::move(x));
   crdt::read_mostly<published_shard>::values former; // freed without the lock

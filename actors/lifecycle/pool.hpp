@@ -106,6 +106,9 @@ public:
     if (x || code_of(x.error()) != errc::timed_out || ended() == errc::none) return x;
     return make_error(ended());
   }
+  /// Returns true once a check with at least this `alone_after` has found the tracker ready.
+  bool is_ready(millis alone_after) const;
+  void set_ready(millis alone_after);
   bool draining() const noexcept { return draining_.load(); }
   void set_draining() noexcept { draining_ = true; }
 
@@ -203,6 +206,7 @@ private:
 
   mutable std::mutex mutex_; // guards all members below, and slot::life
   bool closing_ = false;
+  std::optional<millis> ready_with_; ///< the longest `alone_after` of a check that has succeeded
   caf::actor endpoint_;
   std::weak_ptr<pool> value_;
   shard_actor supervisor_;

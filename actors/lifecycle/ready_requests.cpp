@@ -63,7 +63,7 @@ std::string find_missing(cluster::readiness& rules,
 void ready_requests::add(const ready_msg& request, const reply_to<void>& reply) {
   const auto home = pool_.lock();
   if (home->ended() != errc::none) return reply(make_error(home->ended()));
-  if (missing_.empty() || !home->node()) return reply({});
+  if (!home->node() || home->is_ready(detail::default_alone_after)) return reply({});
   if (by_deadline_.size() >= max_waiting)
     return reply(
         make_error(errc::limit_reached,
@@ -97,10 +97,14 @@ void ready_requests::check() {
 
 void ready_requests::take_snapshot(const expected<cluster::node_snapshot>& snapshot) {
   snapshot_is_pending_ = false;
-  const auto& node = *pool_.lock()->node();
+  const auto home = pool_.lock();
+  if (home->is_ready(detail::default_alone_after)) return answer_all({});
+  const auto& node = *home->node();
   if (const auto why = node.refusal()) return answer_all(make_error(why.code, why.message));
   missing_ = find_missing(*rules_, snapshot, node);
-  if (missing_.empty()) answer_all({});
+  if (!missing_.empty()) return;
+  home->set_ready(detail::default_alone_after);
+  answer_all({});
 }
 
 } // namespace rollcall::actors

@@ -42,8 +42,8 @@ private:
   const actor_work& owner_;
   caf::local_actor& self_;
   std::weak_ptr<pool> pool_;
-  std::optional<cluster::readiness> rules_;                 ///< Exists from the first request on.
-  std::string missing_ = "the shards have not replied yet"; ///< Is empty once it is ready.
+  std::optional<cluster::readiness> rules_; ///< Exists from the first request on.
+  std::string missing_ = "the shards have not replied yet";
   bool timer_is_set_ = false;
   bool snapshot_is_pending_ = false;
   std::multimap<std::chrono::steady_clock::time_point, reply_to<void>> by_deadline_;
