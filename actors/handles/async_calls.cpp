@@ -5,6 +5,7 @@
 #include "runtime/user_code.hpp"
 
 #include <algorithm>
+#include <thread>
 #include <utility>
 
 namespace rollcall::actors {
@@ -39,6 +40,26 @@ void async_calls::complete(std::function<void()> deliver) {
   if (--in_flight_ == 0) all_completed_.notify_all();
 }
 
+void async_calls::watch_handler(std::weak_ptr<void> handler_call,
+                                std::function<void(caf::error)> fail) {
+  using clock = std::chrono::steady_clock;
+  // The API promises the error within a second. A handler that does not block takes microseconds.
+  constexpr std::chrono::milliseconds longest_handler{900};
+  std::unique_lock lock{mutex_};
+  if (!watchdog_) watchdog_ = callback_queue::make(nullptr);
+  const auto queue = watchdog_;
+  lock.unlock();
+  if (!queue) return fail(make_error(errc::limit_reached, no_callback_thread));
+  queue->push([call = std::move(handler_call), fail = std::move(fail),
+               deadline = clock::now() + longest_handler] {
+    while (!call.expired() && clock::now() < deadline)
+      std::this_thread::sleep_for(std::chrono::milliseconds{10});
+    if (call.expired()) return;
+    fail(make_error(errc::would_deadlock, "the operation cannot run before the handler that "
+                                          "started it has returned: pass a callback to async"));
+  });
+}
+
 bool async_calls::wait_for_all(std::chrono::steady_clock::time_point until) {
   // A callback may begin to wait for this thread at any time, and nothing signals that.
   constexpr std::chrono::milliseconds deadlock_check_interval{10};
@@ -51,6 +72,7 @@ bool async_calls::wait_for_all(std::chrono::steady_clock::time_point until) {
     all_completed_.wait_until(lock, std::min(until, now + deadlock_check_interval));
   }
   idle = std::exchange(queue_, nullptr);
+  watchdog_ = nullptr;
   return true;
 }
 

@@ -31,6 +31,10 @@ public:
   /// thread, one at a time and in order; otherwise it runs it at once. Errors: limit_reached.
   expected<completion> begin(bool has_callback);
 
+  /// Frees a handler that waits for the future of its own call. A handler may also pass the future
+  /// on, so `fail` is called only if `handler_call` has not expired a second later.
+  void watch_handler(std::weak_ptr<void> handler_call, std::function<void(caf::error)> fail);
+
   /// Waits until all calls have completed, and returns false if the time is up. Returns true early
   /// if this thread is in one of the callbacks, or one of them waits for this thread.
   bool wait_for_all(std::chrono::steady_clock::time_point until);
@@ -44,6 +48,9 @@ private:
   std::condition_variable all_completed_;
   std::size_t in_flight_ = 0;
   std::shared_ptr<callback_queue> queue_; ///< made for the first callback
+  /// It runs on a callback thread, because handlers may occupy all the threads of rollcall's
+  /// actors.
+  std::shared_ptr<callback_queue> watchdog_;
 };
 
 } // namespace rollcall::actors

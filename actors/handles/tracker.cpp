@@ -136,16 +136,6 @@ expected<Reply> ask_shard(const tracker& t, std::size_t number, Message x) {
   });
 }
 
-/// Requires that this thread runs a handler. See handler_futures.hpp.
-void fail_if_handler_waits(const pool& where, std::function<void(caf::error)> fail) {
-  run_in<supervisor>(where.supervisor(), [call = handler_scope::token(), fail](supervisor& self) {
-    self.futures().watch(call, [fail] {
-      fail(make_error(errc::would_deadlock, "the operation cannot run before the handler that "
-                                            "started it has returned: pass a callback to async"));
-    });
-  });
-}
-
 } // namespace
 
 template <class Reply, class Message>
@@ -170,7 +160,9 @@ expected<void> tracker::submit(Message x, std::function<void(expected<Reply>)> d
       });
   after_start(pool_->shared_from_this(), std::move(x), result, route_call<Reply, Message>);
   if (!may_block && handler_scope::inside(&pool_->system()) && !pool_->deterministic()) {
-    fail_if_handler_waits(*pool_, [result](caf::error why) { result->set(std::move(why)); });
+    pool_->calls().watch_handler(handler_scope::token(), [open = std::weak_ptr{result}](caf::error why) {
+      if (const auto waiting = open.lock()) waiting->set(std::move(why));
+    });
   }
   return {};
 }

@@ -5,7 +5,6 @@
 #pragma once
 
 #include "actors/lifecycle/actor_work.hpp"
-#include "actors/lifecycle/handler_futures.hpp"
 #include "actors/lifecycle/pool.hpp"
 #include "actors/lifecycle/ready_requests.hpp"
 #include "rollcall/spawn.hpp"
@@ -32,7 +31,6 @@ public:
   /// Starts the shards once the node has started. The pool's start gate gets the result.
   void start() override;
   void await_readiness(const ready_msg& x, const reply_to<void>& reply) { ready_.add(x, reply); }
-  handler_futures& futures() noexcept { return futures_; }
 
 private:
   enum class state { absent, starting, running, ignored };
@@ -73,7 +71,6 @@ private:
   std::size_t next_ = 0; ///< the shard whose first start is awaited; then the pool size
   std::deque<std::chrono::steady_clock::time_point> restarts_;
   ready_requests ready_;
-  handler_futures futures_{*this};
 };
 
 } // namespace rollcall::actors
