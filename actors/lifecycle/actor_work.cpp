@@ -66,6 +66,9 @@ void actor_work::step(lifecycle::event event) {
             true});
     [[fallthrough]];
   case lifecycle::action::exit:
+    // As a GenServer whose `init` returns `:ignore`, it exits normally, so its links keep running.
+    if (order_.how == stop_order::kind::start_failed && code_of(order_.reason) == errc::ignored)
+      return actor_.quit();
     return actor_.quit(order_.reason);
   }
 }

@@ -120,7 +120,10 @@ TEST_CASE("a failed start is the exit reason of a spawned tracker, and answers i
     auto early = rollcall::find_tracker(lobby)->async(device);
     go.set_value();
     CHECK(code(early.get()) == errc::ignored);
-    fails_with(lobby, errc::ignored);
+    CHECK_FALSE(exit_reason_of(lobby));
+    CHECK(code(ask<rollcall::count_reply>(sys, lobby, rollcall::count_msg{"room"}))
+          == errc::ignored);
+    CHECK(code(rollcall::find_tracker(lobby)) == errc::ignored);
   }
   SECTION("a node that cannot listen") {
     const witness other;
