@@ -14,8 +14,13 @@
 
 namespace rollcall::cluster {
 
-/// Calls `stop` when the system ends, unless the result has been destroyed. If the system is ending
-/// already, it calls `stop` at once. `stop` must not block.
+/// Our part of the system's end does not begin while the result exists, so hold it while an actor
+/// is spawned. Returns null if it has begun. No actor may start then: a supervisor that respawns
+/// its children would keep the system from ending.
+[[nodiscard]] std::shared_ptr<void> postpone_system_end(caf::actor_system&);
+
+/// Calls `stop` when the system ends, unless the result has been destroyed. `stop` must not block.
+/// Requires that the end is postponed.
 [[nodiscard]] std::shared_ptr<void> at_system_end(caf::actor_system&, std::function<void()> stop);
 
 } // namespace rollcall::cluster

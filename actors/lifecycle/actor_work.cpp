@@ -1,6 +1,7 @@
 #include "actors/lifecycle/actor_work.hpp"
 
 #include "actors/monitoring/notices.hpp"
+#include "actors/values/type_registration.hpp"
 #include "runtime/own_threads.hpp"
 #include "runtime/system_end.hpp"
 
@@ -9,6 +10,12 @@
 #include <utility>
 
 namespace rollcall::actors {
+
+caf::error check_can_start(caf::actor_system& system) {
+  if (auto missing = check_types_are_registered()) return missing;
+  if (cluster::postpone_system_end(system)) return {};
+  return make_error(errc::shutting_down, "the actor system is shutting down");
+}
 
 actor_work::actor_work(caf::scheduled_actor& self, std::string node, std::string tracker,
                        bool spawned)

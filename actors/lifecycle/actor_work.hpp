@@ -29,6 +29,9 @@ struct stop_order {
   caf::error reason{}; ///< The exit reason.
 };
 
+/// Returns an error if no tracker and no node can start in that actor system.
+caf::error check_can_start(caf::actor_system&);
+
 class actor_work {
 public:
   /// `tracker` is empty for a node. One that is not `spawned` must be stopped by the program.

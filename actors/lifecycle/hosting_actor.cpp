@@ -5,6 +5,7 @@
 #include "rollcall/detail/caf_system.hpp"
 #include "rollcall/spawn.hpp"
 #include "runtime/own_threads.hpp"
+#include "runtime/system_end.hpp"
 
 #include <utility>
 
@@ -24,6 +25,8 @@ void stop_on_exit(actors::actor_work& work, const caf::exit_msg& exit) {
 template <class Handle>
 struct hosting_actor<Handle>::host_state {
   cluster::placement placement;
+  std::shared_ptr<void> postponed_end;        ///< Is held until the launch.
+  bool is_too_late = !postponed_end;          ///< The start fails, and must not delay the end.
   std::unique_ptr<actors::actor_work> work{}; ///< Is null if the start has failed at once.
   caf::error failure{};
 };
@@ -31,7 +34,8 @@ struct hosting_actor<Handle>::host_state {
 template <class Handle>
 hosting_actor<Handle>::hosting_actor(caf::actor_config& cfg, bool visible_to_tests)
     : base(visible_to_tests ? cfg : compat::with_default_mailbox(cfg)),
-      host_(new host_state{cluster::placement{this->home_system(), visible_to_tests}}) {}
+      host_(new host_state{cluster::placement{this->home_system(), visible_to_tests},
+                           cluster::postpone_system_end(this->home_system())}) {}
 
 template <class Handle>
 hosting_actor<Handle>::~hosting_actor() = default;
@@ -54,8 +58,10 @@ actors::actor_work* hosting_actor<Handle>::work() const noexcept {
 
 template <class Handle>
 void hosting_actor<Handle>::launch(compat::executor* caller, bool /*lazy*/, bool /*hide*/) {
+  const auto postponed_end = std::move(host_->postponed_end);
   if (host_->work) host_->work->launch();
-  const bool hide = host_->placement.enter(host_->work && !host_->work->is_spawned());
+  const bool hide =
+      host_->is_too_late || host_->placement.enter(host_->work && !host_->work->is_spawned());
   base::launch(host_->placement.executor(caller), false, hide);
 }
 
@@ -106,7 +112,7 @@ void hosting_actor<Handle>::on_exit() {
 template <class Handle>
 void hosting_actor<Handle>::on_cleanup(const caf::error& reason) {
   base::on_cleanup(reason);
-  host_->placement.leave();
+  if (!host_->is_too_late) host_->placement.leave();
 }
 
 template class hosting_actor<tracker_actor>;

@@ -18,7 +18,7 @@ namespace {
 
 expected<cluster::endpoint_config> make_endpoint_config(caf::actor_system& system,
                                                         cluster_options options) {
-  if (auto missing = actors::check_types_are_registered()) return missing;
+  if (auto wrong = actors::check_can_start(system)) return wrong;
   if (const auto wrong = validate(options)) return make_error(wrong.code, wrong.message);
   if (compat::is_deterministic(system))
     return make_error(errc::bad_option,

@@ -10,6 +10,7 @@
 #include "actors/values/type_registration.hpp"
 #include "rollcall/detail/caf_system.hpp"
 #include "rollcall/spawn.hpp"
+#include "runtime/system_end.hpp"
 
 #include <chrono>
 #include <cstdio>
@@ -64,7 +65,7 @@ caf::error name_is_taken(const caf::actor_system& system, const std::string& nam
 expected<std::shared_ptr<pool>> make_pool(caf::actor_system& system, const tracker_spec& spec,
                                           const cluster_node& node, pool::origin made_by,
                                           std::optional<std::size_t> single_shard = {}) {
-  if (auto missing = check_types_are_registered()) return missing;
+  if (auto wrong = check_can_start(system)) return wrong;
   const auto& options = spec.options;
   if (const auto wrong = validate(options)) return make_error(wrong.code, wrong.message);
   if (single_shard && *single_shard >= options.pool_size)
@@ -186,10 +187,12 @@ supervisor& supervisor::of(caf::abstract_actor& actor) {
 expected<tracker> start_tracker(caf::actor_system& system, const tracker_spec& spec,
                                 const cluster_node& node) {
   if (handler_scope::inside(&system)) return make_error(errc::would_deadlock);
+  auto postponed_end = cluster::postpone_system_end(system);
   const auto shards = make_pool(system, spec, node, pool::origin::start_tracker);
   if (!shards) return shards.error();
   const compat::caller_thread caller;
   const auto actor = system.spawn<tracker_impl>(*shards);
+  postponed_end = nullptr;
   const auto started = wait_for_start(*(*shards)->start(), deadline_after(longest_start));
   if (started) return access::make_tracker((*shards)->value());
   if (code_of(started.error()) == errc::timed_out) // it exits when `init` returns
