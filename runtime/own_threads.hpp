@@ -113,6 +113,7 @@ public:
   }
   void launch(compat::executor* caller, bool lazy, bool) override {
     const bool hide = placement_.enter(is_awaited());
+    if (hide) this->setf(caf::abstract_actor::is_hidden_flag); // as `spawn<caf::hidden>` does
     Base::launch(placement_.executor(caller), lazy, hide);
   }
 

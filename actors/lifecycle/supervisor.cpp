@@ -182,7 +182,12 @@ void supervisor::stop_children() {
   const bool bye = how == kind::permdown
                    || (how != kind::failure && how != kind::start_failed
                        && pool_->options().permdown_on_shutdown);
-  for (const auto& x : children_) run_in<shard>(x.handle, [bye](shard& it) { it.stop(bye); });
+  for (std::size_t i = 0; i < children_.size(); ++i)
+    run_in<shard>(children_[i].handle, [bye, how, memory = pool_->memory(i)](shard& it) {
+      if (how != kind::system_end) return it.stop(bye);
+      memory->monitors.report_exiting(); // The handler gets their leaves before the stop.
+      run_in<shard>(it.address(), [bye](shard& later) { later.stop(bye); });
+    });
   finish_if_all_ended();
 }
 

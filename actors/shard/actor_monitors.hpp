@@ -41,6 +41,9 @@ public:
   /// Returns false if the actor was not monitored. A message about its exit may still arrive.
   bool remove(std::uint64_t actor);
   void clear();
+  /// Tells the observer now of the actors that are in the middle of their exit. CAF 0.17 lets its
+  /// actor system end before it has run their monitors. Complexity: O(size).
+  void report_exiting() const;
 
   /// Returns null if the actor is not monitored or no longer exists.
   caf::strong_actor_ptr find(std::uint64_t actor) const;

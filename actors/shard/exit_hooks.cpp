@@ -111,6 +111,13 @@ void exit_hooks::detach(const caf::actor_addr& who) const {
     strong->get()->detach(store::selector{store_.get()});
 }
 
+void exit_hooks::report_if_exiting(const caf::actor_addr& who) const {
+  using flags = caf::abstract_actor;
+  const auto strong = caf::actor_cast<caf::strong_actor_ptr>(who);
+  if (!strong || !strong->get()->getf(flags::is_registered_flag | flags::is_hidden_flag))
+    store_->send_exited(who.id());
+}
+
 std::size_t exit_hooks::memory_bytes() const noexcept {
   constexpr auto list_and_heap_overhead = 4 * sizeof(void*);
   const std::lock_guard guard{store_->mutex};

@@ -23,6 +23,8 @@ public:
   /// The observer is told when the actor exits, or at once if it has exited.
   void attach(const caf::actor_addr&) const;
   void detach(const caf::actor_addr&) const;
+  /// Tells the observer if the actor system has stopped counting that actor as running.
+  void report_if_exiting(const caf::actor_addr&) const;
   std::size_t memory_bytes() const noexcept;
 
 private:

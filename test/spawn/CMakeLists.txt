@@ -10,12 +10,7 @@ function(rollcall_spawn_test name)
 endfunction()
 
 rollcall_spawn_test(caf_main)
-if(CAF_VERSION VERSION_LESS 1)
-  # CAF 0.17 lets the actor system end before it has told the monitors of the last actor.
-  set_tests_properties(spawn_caf_main PROPERTIES PASS_REGULAR_EXPRESSION "ada has joined")
-else()
-  set_tests_properties(spawn_caf_main PROPERTIES PASS_REGULAR_EXPRESSION "ada has joined.*ada has left")
-endif()
+set_tests_properties(spawn_caf_main PROPERTIES PASS_REGULAR_EXPRESSION "ada has joined.*ada has left")
 rollcall_spawn_test(stop_at_exit)
 set_tests_properties(spawn_stop_at_exit PROPERTIES ENVIRONMENT
                      "MALLOC_PERTURB_=165;GLIBC_TUNABLES=glibc.malloc.tcache_count=0")
