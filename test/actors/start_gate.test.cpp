@@ -37,3 +37,18 @@ TEST_CASE("a start gate releases its operations in order, then opens, then calls
     CHECK(!gate.is_open());
   }
 }
+
+TEST_CASE("a start gate that is restarted while it releases operations holds the later ones") {
+  start_gate gate;
+  bool is_released = false;
+  gate.hold([&](const caf::error& /*none*/) {
+    gate.restart();
+    gate.hold([&](const caf::error& /*none*/) { is_released = true; });
+  });
+  gate.finish({});
+  CHECK_FALSE(is_released);
+  CHECK_FALSE(gate.is_open());
+  gate.finish({});
+  CHECK(is_released);
+  CHECK(gate.is_open());
+}

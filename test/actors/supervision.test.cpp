@@ -314,3 +314,37 @@ TEST_CASE("on CAF 0.17, a meta is not read as a type with another number of fiel
   CHECK(!three.view().as<optional_ints<4>>());
 }
 #endif
+
+TEST_CASE("handlers get would_deadlock even if they wait on all of rollcall's threads") {
+  notes results;
+  test_system system;
+  const std::size_t shards = std::max(4U, std::thread::hardware_concurrency());
+  const auto wait_for_stats = [&](const rollcall::handler_context& context, const auto&) {
+    if (results.get().empty())
+      results.add(to_string(code(context.tracker->async(rollcall::stats_msg{}).get())));
+  };
+  const auto lobby =
+      system.started({.pool_size = shards}, scripted_handler({.info = wait_for_stats}));
+  REQUIRE(lobby.async(rollcall::info_msg{}).get());
+  CHECK(results.count("would_deadlock") >= 1);
+}
+
+TEST_CASE("an unsubscribe that names only another actor's ID is logged") {
+  const notice_kinds logged;
+  test_system system;
+  const auto lobby = system.started();
+  const caf::scoped_actor worker{system.get()};
+  rollcall::compat::send(worker, lobby.as_actor(), rollcall::subscribe_msg{.id = 7});
+  CHECK(tell(system.get(), lobby.as_actor(), rollcall::unsubscribe_msg{7}) == errc::none);
+  CHECK(lobby.stats()->subscriptions == 1);
+  CHECK(eventually([&] { return logged.count("unsubscribe_ignored") == 1; }));
+}
+
+TEST_CASE("a tracker whose handler returns ignore does not end its linked parent") {
+  test_system system;
+  const caf::scoped_actor parent{system.get()};
+  const auto ignore = [](const auto& /*context*/) { return rollcall::init_result::ignore(); };
+  const auto lobby = parent->spawn<tracker_impl, caf::linked>(scripted_handler({.init = ignore}),
+                                                              tracker_options{});
+  parent->receive([](const caf::exit_msg& exit) { CHECK_FALSE(exit.reason); });
+}
