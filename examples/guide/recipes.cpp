@@ -22,6 +22,15 @@ caf::behavior worker(caf::event_based_actor* self, const tracker_actor& jobs) {
   }};
 }
 
+/// Pauses first, because a worker without a link also stays listed for a while.
+void submit_later(caf::event_based_actor* self) {
+#if CAF_MAJOR_VERSION >= 1
+  self->mail(caf::tick_atom_v).delay(millis{25}).send(self);
+#else
+  self->delayed_send(self, millis{25}, caf::tick_atom_v);
+#endif
+}
+
 void submit(caf::event_based_actor* self, const tracker_actor& jobs, const std::string& job) {
   const auto pick = [=](const presences_reply& workers) {
     const auto& all = workers.presences;
@@ -29,23 +38,30 @@ void submit(caf::event_based_actor* self, const tracker_actor& jobs, const std::
     const auto& chosen = all[std::hash<std::string>{}(job) % all.size()];
     send_request(self, jobs,
                  dispatch_msg{"worker:" + chosen.key, caf::make_message(job, "reply:" + job)})
-        .then([](const dispatch_reply&) {}, failed);
+        .then(
+            [=](const dispatch_reply& reached) {
+              if (reached.actors == 0) submit_later(self);
+            },
+            failed);
   };
-  send_request(self, jobs, track_msg{self->address(), "reply:" + job, "client"})
-      .then(
-          [=](const track_reply&) {
-            send_request(self, jobs, list_msg{"workers"}).then(pick, failed);
-          },
-          failed);
+  send_request(self, jobs, list_msg{"workers"}).then(pick, failed);
+}
+
+void submit_when_ready(caf::event_based_actor* self, const tracker_actor& jobs,
+                       const std::string& job) {
+  send_request(self, jobs, ready_msg{}, caf::infinite)
+      .then([=] { submit(self, jobs, job); }, failed);
 }
 
 caf::behavior client(caf::event_based_actor* self, const tracker_actor& jobs) {
-  send_request(self, jobs, ready_msg{}, caf::infinite)
-      .then([=] { submit(self, jobs, "job-17"); }, failed);
-  return {[self](const std::string& answer) {
-    fmt::print("{}\n", answer);
-    self->quit();
-  }};
+  const std::string job = "job-17";
+  send_request(self, jobs, track_msg{self->address(), "reply:" + job, "client"})
+      .then([=](const track_reply&) { submit_when_ready(self, jobs, job); }, failed);
+  return {[=](caf::tick_atom) { submit(self, jobs, job); },
+          [self](const std::string& answer) {
+            fmt::print("{}\n", answer);
+            self->quit();
+          }};
 }
 
 } // namespace
