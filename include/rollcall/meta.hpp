@@ -195,7 +195,7 @@ public:
   /// Returns an `expected<T>`: the value as any type that `meta::from` accepts, or as a number, a
   /// string or a container. Ignores fields that `T` does not have. An integer is accepted for a
   /// double, and a whole double for an integer. Errors: bad_meta, with the name of the field.
-  /// On CAF 0.17 fields have only positions, so a struct must have as many as were written.
+  /// On CAF 0.17 fields have only positions, so a new field must be appended.
   template <class T>
   [[nodiscard]] auto as() const {
     return detail::meta_codec<T>::load(*this);

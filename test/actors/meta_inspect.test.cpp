@@ -111,11 +111,10 @@ TEST_CASE("each kind of field keeps its value in a meta") {
 }
 
 TEST_CASE("reading a struct is tolerant of numbers and of unknown fields") {
-  const meta x{{named("name", 0), "ada"},
-               {named("rating", 1), 1500.0},
-               {"phx_ref", "x"},
-               {named("unknown", 2), nullptr}}; // CAF 0.17 needs every position.
+  const meta x{{named("name", 0), "ada"}, {named("rating", 1), 1500.0}, {"phx_ref", "x"}};
   CHECK((*x.view().as<player>() == player{"ada", 1500, {}}));
+  const meta appended{{named("value", 0), 7}, {named("later", 1), "north"}};
+  CHECK(appended.view().as<holder<int>>().value().value == 7);
   CHECK(*meta{{"n", 1500}}.view()["n"].as<double>() == 1500.0);
   CHECK_FALSE(*x.view()["missing"].as<std::optional<int>>());
 }

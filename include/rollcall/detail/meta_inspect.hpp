@@ -353,15 +353,7 @@ private:
     if (!begin_map(size)) return false;
     const auto outer = std::exchange(position_, 0);
     error_ = inspect(*this, x);
-    [[maybe_unused]] const auto count = std::exchange(position_, outer);
-    // Without names, a field that was inserted looks like one that was appended.
-    if constexpr (writes_state)
-      if (!error_
-          && (tree_.field(std::to_string(count))
-              || (count != 0 && tree_.field("0") && !tree_.field(std::to_string(count - 1)))))
-        return tree_.fail("does not have the " + std::to_string(count)
-                          + " fields of this type, and CAF 0.17 can match fields only by their "
-                            "position: read it as the type that wrote it");
+    position_ = outer;
     return !error_ && tree_.end_container();
   }
 
