@@ -285,7 +285,7 @@ enum class selection : std::uint8_t { topic, prefix, all };
 /// returns credit: a subscriber that is limits::subscriber_credit diffs behind gets the
 /// state again instead. A subscription does not keep its actor alive, and ends with it.
 /// A subscriber in another process must subscribe at the tracker or its reader, not at a shard.
-/// It also ends with the tracker or reader that it was made at, so monitor that handle.
+/// It also ends with the tracker or reader that it was made at, so let a supervisor monitor that.
 /// Errors: limit_reached; bad_topic for an empty topic; bad_option if `who` has that ID already.
 struct subscribe_msg {
   caf::strong_actor_ptr who{}; ///< empty: the sender
@@ -459,7 +459,7 @@ concept names_one_shard = requires(Message x) { detail::shard_key(x); };
 // -- for CAF -----------------------------------------------------------------------
 
 namespace rollcall::actors {
-struct call_msg; // actors/handles/call.hpp
+struct call_msg;
 struct timer_msg;
 } // namespace rollcall::actors
 

@@ -10,6 +10,7 @@
 //
 // Spawning never blocks. Requests that arrive during the start are answered afterwards, in order.
 // If the start fails, the error is the exit reason, and the response to every request.
+// If every shard's `init` returns `ignore()`, requests get `ignored`, but the exit is normal.
 //
 // An exit message with an error, also from a link, stops the actor gracefully and becomes its exit
 // reason. The actors also stop gracefully when their actor system ends. They are not among the

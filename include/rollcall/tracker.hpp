@@ -364,7 +364,7 @@ private:
 /// Returns the running tracker of that name in this actor system. Errors: no_such_tracker.
 [[nodiscard]] expected<tracker> find_tracker(caf::actor_system&, std::string_view name);
 
-/// Starts one shard of a pool by itself, without a supervisor, as `Shard.start_link` does
+/// Starts one shard of a pool by itself, without restarts, as `Shard.start_link` does
 /// in Phoenix. Errors: as start_tracker. Stop it with `stop_msg`.
 [[nodiscard]] expected<shard_actor> spawn_shard(caf::actor_system&, const tracker_spec&,
                                                 std::size_t number, const cluster_node& = {});
