@@ -104,7 +104,7 @@ meta storable_claims(const json::object& all) {
 } // namespace
 
 std::variant<grant, std::string> read_claims(std::string_view claims, foreign_topics foreign) {
-  json::error_code error;
+  boost::system::error_code error;
   std::string space;
   claims = without_half_pairs(claims, space);
   auto value = json::parse({claims.data(), claims.size()}, error);
@@ -131,7 +131,7 @@ std::variant<grant, std::string> read_claims(std::string_view claims, foreign_to
     if (when == nullptr) continue;
     constexpr auto form = "a number of seconds since 1970, such as 1767225600";
     if (!when->is_number()) return wrong_claim(name, form, *when);
-    json::error_code no_number;
+    boost::system::error_code no_number;
     const auto seconds = when->to_number<double>(no_number);
     // Beyond this it is a time in milliseconds.
     if (no_number || !std::isfinite(seconds) || std::abs(seconds) > 1e12)

@@ -24,7 +24,7 @@ struct token_header {
 token_header read_token_header(std::string_view header) {
   const auto text = decode_base64(header);
   if (!text) return {};
-  boost::json::error_code error;
+  boost::system::error_code error;
   const auto value = boost::json::parse({text->data(), text->size()}, error);
   // `crit` names extensions that a reader must know. We know none. `typ` is for applications.
   if (error || !value.is_object() || value.get_object().contains("crit")) return {};

@@ -163,7 +163,7 @@ void followers::give_turns(group& to, instant now) {
     to.queued.erase(next);
     x.subscribed_at = now;
     const auto shards = x.port->subscribe(x.request.topics);
-    change_backlog(x, [&] { x.backlog.emplace(shards, x.fell_behind ? "behind" : "start"); });
+    change_backlog(x, [&] { x.backlog = std::make_unique<event_backlog>(shards, x.fell_behind ? "behind" : "start"); });
   }
 }
 

@@ -26,6 +26,7 @@
 #include <cstdint>
 #include <deque>
 #include <map>
+#include <memory>
 #include <optional>
 #include <string>
 #include <string_view>
@@ -127,7 +128,7 @@ private:
     stream_port* port = nullptr;
     usage* of_user = nullptr;
     instant expires = instant::max();
-    std::optional<event_backlog> backlog{}; ///< exists while it is subscribed
+    std::unique_ptr<event_backlog> backlog{}; ///< exists while it is subscribed
     std::string farewell{};                 ///< the event `end`; not empty while it is ending
     bool fell_behind = false;               ///< at least once
     bool writing = false;
