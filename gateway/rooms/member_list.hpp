@@ -30,6 +30,14 @@ public:
     const auto found = entries_.lower_bound({key, ref{}});
     return found != entries_.end() && found->first.first == key;
   }
+  /// Returns the presences of a key, without their topic and owner.
+  std::vector<presence> of_key(const std::string& key) const {
+    std::vector<presence> all;
+    for (auto i = entries_.lower_bound({key, ref{}}); i != entries_.end() && i->first.first == key;
+         ++i)
+      all.push_back({{}, key, {}, i->second.meta, i->first.second, i->second.prev_ref});
+    return all;
+  }
 
   void clear() noexcept { entries_.clear(); }
   void assign(std::vector<presence> all) {

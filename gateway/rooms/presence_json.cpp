@@ -82,11 +82,12 @@ void append_meta(std::string& out, meta_view data, const ref& now,
   out += '}';
 }
 
-std::string state_json(const member_list& all, const profiles* known) {
+std::string state_json(const member_list& all, const profiles* known, std::string_view omitted) {
   std::string out;
   out.reserve(all.entries().size() * 96 + 2);
   grouped by_key(out, known);
-  for (const auto& [id, x] : all.entries()) by_key.add(id.first, x.meta.view(), id.second, x.prev_ref);
+  for (const auto& [id, x] : all.entries())
+    if (id.first != omitted) by_key.add(id.first, x.meta.view(), id.second, x.prev_ref);
   by_key.close();
   return out;
 }

@@ -23,8 +23,8 @@ namespace rollcall::gateway {
 void append_meta(std::string& out, meta_view data, const ref& now, const std::optional<ref>& before,
                  meta_view more = {});
 
-/// The state of a topic: all presences, grouped by key.
-std::string state_json(const member_list&, const profiles* = nullptr);
+/// The state of a topic: all presences, grouped by key, except those of the key `omitted`.
+std::string state_json(const member_list&, const profiles* = nullptr, std::string_view omitted = {});
 /// `{"joins":{…},"leaves":{…}}`. Both in order of key.
 std::string diff_json(const std::vector<presence>& joins, const std::vector<presence>& leaves,
                       const profiles* = nullptr);

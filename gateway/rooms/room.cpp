@@ -223,8 +223,7 @@ millis room::window() const noexcept {
   return window_of(count_, listeners_.size(), context_.options.window);
 }
 
-// No list is sent before the presences of the other nodes have arrived. Otherwise clients that
-// reconnect after a restart of the gateway would see everybody leave and come back.
+// A client that `start_gate` has admitted early gets its list when the gateway has caught up.
 void room::schedule(millis settle) {
   if (flush_due_ || !has_state_ || !context_.caught_up) return;
   const auto now = context_.env.now();
@@ -318,14 +317,14 @@ void room::send_changes(const gatherer::changes& changes) {
   }
   members_.apply(changes);
   if (changed != 0) recent_.add(changes, some_are_behind, max_changes);
-  shared_text state;
-  for (auto* x : others) catch_up(*x, x->wants_state || state_for_all, state);
+  encoded_states states;
+  for (auto* x : others) catch_up(*x, x->wants_state || state_for_all, states);
   if (!profiles_) return;
   for (const auto& x : changes.leaves)
     if (!members_.has_key(x.key)) profiles_->known.erase(x.key);
 }
 
-void room::catch_up(listener& x, bool needs_state, shared_text& state) {
+void room::catch_up(listener& x, bool needs_state, encoded_states& states) {
   if (leave_behind(x, true)) return;
   const auto missed = needs_state ? std::nullopt : recent_.since(x.last_flush);
   x.last_flush = recent_.newest();
@@ -334,16 +333,28 @@ void room::catch_up(listener& x, bool needs_state, shared_text& state) {
     x.got_diff = true;
     return x.who->send({x.head, encode_diff(*missed), true});
   }
+  send_state(x, states);
+  x.wants_state = false;
+  // Clients hold back diffs that arrive before their first state, and apply them after it. Those
+  // that cannot tell diffs of their earlier channel by `join_ref` are corrected by a second state.
+  if (std::exchange(x.repeat_state, false)) send_state(x, states);
+}
+
+// realtime-js takes any payload with the field "ids" for a database change, and throws. So a member
+// with that key follows in a diff, where keys are nested.
+void room::send_state(const listener& x, encoded_states& states) {
+  gatherer::changes later;
+  if (x.realtime) later.joins = members_.of_key("ids");
+  const bool is_whole = later.joins.empty();
+  auto& state = is_whole ? states.whole : states.without_ids;
   if (!state) {
     ++context_.count.states_encoded;
     const auto* known = profiles_ ? &profiles_->known : nullptr;
-    state = share(encode_tail(topic_, "presence_state", state_json(members_, known)));
+    state = share(
+        encode_tail(topic_, "presence_state", state_json(members_, known, is_whole ? "" : "ids")));
   }
-  x.wants_state = false;
   x.who->send({x.head, state, true});
-  // Clients hold back diffs that arrive before their first state, and apply them after it. Those
-  // that cannot tell diffs of their earlier channel by `join_ref` are corrected by a second state.
-  if (std::exchange(x.repeat_state, false)) x.who->send({x.head, state, true});
+  if (!is_whole) x.who->send({x.head, encode_diff(later), true});
 }
 
 void room::send_count() {

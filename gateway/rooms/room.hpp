@@ -101,8 +101,13 @@ private:
   void on_profiles(const profiles&);
   void on_late_profiles(std::optional<profiles>);
   void send_changes(const gatherer::changes&);
-  /// Sends the state, or the sum of the missed changes. `state` is encoded on first use.
-  void catch_up(listener&, bool needs_state, shared_text& state);
+  /// Each is encoded on first use.
+  struct encoded_states {
+    shared_text whole, without_ids;
+  };
+  /// Sends the state, or the sum of the missed changes.
+  void catch_up(listener&, bool needs_state, encoded_states&);
+  void send_state(const listener&, encoded_states&);
   void send_count();
   /// Returns true if the client cannot take more now, and marks the listener.
   bool leave_behind(listener&, bool for_a_state);

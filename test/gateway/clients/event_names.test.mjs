@@ -7,7 +7,7 @@ import { RealtimeClient as OldRealtimeClient } from "realtime-js-2.15"
 import { Socket } from "phoenix"
 import channels from "phoenix-channels"
 import oldPhoenix from "phoenix-socket"
-import { Presence, WebSocket, gateway, patience, raw, token, until } from "./harness.mjs"
+import { Presence, WebSocket, gateway, member, patience, raw, token, until } from "./harness.mjs"
 import { file } from "./identity.mjs"
 import { exitAfterTests } from "./network.mjs"
 
@@ -76,4 +76,15 @@ for (const [name, Client] of [["@supabase/realtime-js", RealtimeClient], ["realt
     sender.say("1", null, topic, "broadcast", { event: "last", payload: { ids: [1] } })
     await until(() => calls.length > 0, "the last event")
     assert.deepEqual([calls, channel.state, channel.presenceState()], [["last"], "joined", {}])
+  })
+
+for (const [name, Client] of [["@supabase/realtime-js", RealtimeClient], ["realtime-js-2.15", OldRealtimeClient]])
+  test(`${name} lists members whose keys are fields of its own payloads`, async t => {
+    const a = await gateway(), keys = ["data", "event", "ids", "joins", "leaves", "metas", "payload", "type"]
+    t.after(() => a.kill())
+    for (const key of keys) await member(a, "realtime:room", key)
+    const page = new Client(`ws://${a.http}/socket`, { transport: WebSocket, params: { apikey: "public" }, timeout: patience })
+    t.after(() => page.disconnect())
+    const channel = page.channel("room").on("presence", { event: "sync" }, () => {}).subscribe()
+    await until(() => Object.keys(channel.presenceState()).sort().join() === keys.join(), "all members")
   })
