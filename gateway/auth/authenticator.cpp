@@ -32,7 +32,7 @@ admission authenticator::check_token(const credentials& who, std::chrono::second
   if (std::holds_alternative<std::string>(result) && rules_.guest() && shows_no_token(who))
     result = grant{};
   if (auto* rights = std::get_if<grant>(&result))
-    if (auto why = rules_.apply(*rights, effects); !why.empty()) return why;
+    if (auto why = rules_.apply(*rights, effects, warn); !why.empty()) return why;
   return result;
 }
 

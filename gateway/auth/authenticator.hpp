@@ -33,8 +33,9 @@ public:
   bool admits_everybody() const noexcept;
   const access_rules& rules() const noexcept { return rules_; }
 
-  std::unique_ptr<tokens> verifier;    ///< must be set if the options name keys
-  published_keys* published = nullptr; ///< null without `jwt_key_url`
+  std::unique_ptr<tokens> verifier;             ///< must be set if the options name keys
+  published_keys* published = nullptr;          ///< null without `jwt_key_url`
+  std::function<void(const std::string&)> warn; ///< gets the warnings of the rules, for each token
 
 private:
   admission check_token(const credentials&, std::chrono::seconds, std::vector<rule_effect>*) const;

@@ -69,6 +69,7 @@ std::string explain_grant(const gateway_options& options, const grant& rights,
       text += describe_entry(rights, effect.rights, x.name, x.is_prefix);
     if (!effect.why_not.empty())
       text += (effect.topics.empty() ? "  nothing: " : "  nothing else: ") + effect.why_not + "\n";
+    if (!effect.warning.empty()) text += "  warning: " + effect.warning + "\n";
   }
   if (!decide(rights, {.what = access_to::read_totals})) text += "It has no permissions.\n";
   if (!options.meta_claims.empty())

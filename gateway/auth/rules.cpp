@@ -292,6 +292,24 @@ std::optional<std::vector<std::string>> expand_pattern(const access_rule::patter
   return names;
 }
 
+/// With t:{tenant}:*, the topics of the tenant "a:b" also match the pattern of the tenant "a".
+/// Returns a warning if a claim has such a value.
+std::string separator_warning(const access_rule::pattern& pattern, claim_scope& claims) {
+  for (std::size_t i = 0; i < pattern.claims.size(); ++i) {
+    auto separator = pattern.texts[i + 1];
+    if (separator.ends_with('*'))
+      separator.pop_back();
+    else if (i + 1 == pattern.claims.size())
+      break;
+    const auto overlaps = [&](const auto& x) { return (x + separator).find(separator) < x.size(); };
+    if (std::ranges::any_of(claims.values(pattern.claims[i]), overlaps))
+      return "the claim " + pattern.claims[i] + " of a token contains the separator \"" + separator
+             + "\" that follows it in --allow, so a token with a shorter value can reach this "
+               "token's topics: use a separator that no value contains";
+  }
+  return {};
+}
+
 /// Collects the topics that rules give to one token.
 struct topic_collector {
   struct entry {
@@ -299,6 +317,7 @@ struct topic_collector {
     rule_effect::topic topic;
   };
   std::vector<entry> all;
+  std::string warning;
 
   /// Claims within one array are read from the same element. Otherwise "org:{orgs.id} if
   /// orgs.role=admin" would give an admin of one organization all its other ones.
@@ -318,6 +337,7 @@ struct topic_collector {
     }
     auto names = expand_pattern(pattern, claims, max_rule_patterns - all.size());
     if (!names) return false;
+    if (warning.empty() && !names->empty()) warning = separator_warning(pattern, claims);
     // Only a star of the rule is a wildcard. A star at the end of a claim is text.
     const bool is_prefix = pattern.texts.back().ends_with('*');
     for (auto& name : *names)
@@ -404,7 +424,8 @@ std::variant<access_rules, std::string> access_rules::parse(const std::vector<st
   return result;
 }
 
-std::string access_rules::apply(grant& rights, std::vector<rule_effect>* effects) const {
+std::string access_rules::apply(grant& rights, std::vector<rule_effect>* effects,
+                                const std::function<void(const std::string&)>& warn) const {
   if (rules_.empty()) return {};
   claim_scope claims{rights};
   topic_collector topics;
@@ -414,9 +435,12 @@ std::string access_rules::apply(grant& rights, std::vector<rule_effect>* effects
       if (!lacks_subject(rule, rights) && !topics.add(rule, pattern, claims, pattern.shared_paths))
         return "the rules of --allow give this token more than " + std::to_string(max_rule_patterns)
                + " topics: put fewer values into its claims";
+    const auto warning = std::exchange(topics.warning, {});
+    if (warn && !warning.empty()) warn(warning);
     if (effects == nullptr) continue;
     auto& effect = effects->emplace_back(rule_effect{rule.rights});
     for (const auto& x : std::span{topics.all}.subspan(before)) effect.topics.push_back(x.topic);
+    effect.warning = warning;
     effect.why_not = why_limited(rule, rights, claims);
     if (effect.topics.empty() && effect.why_not.empty())
       effect.why_not = "no value of the claims both meets all conditions and makes a valid topic";

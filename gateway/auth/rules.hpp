@@ -13,6 +13,7 @@
 #include "rollcall/gateway_options.hpp"
 
 #include <cstddef>
+#include <functional>
 #include <optional>
 #include <string>
 #include <string_view>
@@ -58,6 +59,7 @@ struct rule_effect {
   unsigned rights = 0;
   std::vector<topic> topics{};
   std::string why_not{}; ///< if some or all topics are missing
+  std::string warning{}; ///< if the topics overlap with those of other tokens
 };
 
 class access_rules {
@@ -67,8 +69,10 @@ public:
 
   /// Adds what the rules give to the grant of a verified token. Returns why the token must be
   /// rejected; empty if it need not. `effects`, if given, gets one entry for each rule.
+  /// `warn`, if given, gets their warnings, which contain no values of claims.
   /// Complexity: about the rules plus the values of their claims, not their product.
-  std::string apply(grant&, std::vector<rule_effect>* effects = nullptr) const;
+  std::string apply(grant&, std::vector<rule_effect>* effects = nullptr,
+                    const std::function<void(const std::string&)>& warn = nullptr) const;
 
   /// Returns the grant of a client without a token; nothing if no rule admits guests.
   const std::optional<grant>& guest() const noexcept { return guest_; }

@@ -4,7 +4,7 @@
 
 #include "gateway/auth/rules.hpp"
 #include "gateway/channels/client.hpp"
-#include "test/catch.hpp"
+#include "test/matchers.hpp"
 #include "test/sample.hpp"
 
 #include <algorithm>
@@ -161,7 +161,7 @@ TEST_CASE("client: a token waits for its key, and never overtakes a newer one", 
   c.receive(R"(["1","1","realtime:a","phx_join",{"config":{}}])", now);
   CHECK(show("new").empty());
   CHECK(show("new").empty());
-  CHECK_THAT(std::get<send_text>(show("new").at(0)).text, Catch::Matchers::Contains("unavailable"));
+  CHECK_THAT(std::get<send_text>(show("new").at(0)).text, ContainsSubstring("unavailable"));
   CHECK(c.wake(c.wake_time().value_or(now)).empty());
   const std::string last = GENERATE("new", "newer");
   show(last);

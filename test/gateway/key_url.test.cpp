@@ -3,14 +3,13 @@
 
 #include "gateway/auth/key_schedule.hpp"
 #include "gateway/auth/published_keys.hpp"
-#include "test/catch.hpp"
+#include "test/matchers.hpp"
 
 #include <random>
 #include <vector>
 
 using namespace rollcall::gateway;
 using namespace std::chrono_literals;
-using Catch::Matchers::Contains;
 
 TEST_CASE("key URL: its parts", "[gateway]") {
   const auto parts = [](const char* text) {
@@ -36,7 +35,7 @@ TEST_CASE("key URL: its parts", "[gateway]") {
       {"https://example.org:65536", "port"}};
   for (const auto& [text, cause] : bad) {
     INFO(text);
-    CHECK_THAT(std::get<std::string>(parse_https_url(text)), Contains(cause));
+    CHECK_THAT(std::get<std::string>(parse_https_url(text)), ContainsSubstring(cause));
   }
 }
 
@@ -47,11 +46,13 @@ TEST_CASE("key URL: a response without keys says why", "[gateway]") {
   for (const unsigned status : {408U, 429U, 500U, 503U}) CHECK(failure({status, {}, {}}).temporary);
   for (const unsigned status : {200U, 301U, 401U, 404U})
     CHECK_FALSE(failure({status, {}, {}}).temporary);
-  CHECK_THAT(failure({302, "/a\x1b", {}}).why, Contains("redirects, and"));
-  CHECK_THAT(failure({200, {}, "<html>"}).why, Contains("not a JSON Web Key Set"));
-  CHECK_THAT(failure({200, {}, R"({"jwks_uri":"x"})"}).why, Contains("OpenID configuration"));
-  CHECK_THAT(failure({200, {}, R"({"keys":[]})"}).why, Contains("no public key"));
-  CHECK_THAT(failure({200, {}, R"({"kty":"oct","k":"AAAB"})"}).why, Contains("no public key"));
+  CHECK_THAT(failure({302, "/a\x1b", {}}).why, ContainsSubstring("redirects, and"));
+  CHECK_THAT(failure({200, {}, "<html>"}).why, ContainsSubstring("not a JSON Web Key Set"));
+  CHECK_THAT(failure({200, {}, R"({"jwks_uri":"x"})"}).why,
+             ContainsSubstring("OpenID configuration"));
+  CHECK_THAT(failure({200, {}, R"({"keys":[]})"}).why, ContainsSubstring("no public key"));
+  CHECK_THAT(failure({200, {}, R"({"kty":"oct","k":"AAAB"})"}).why,
+             ContainsSubstring("no public key"));
 }
 
 TEST_CASE("key schedule: failures are retried ever more slowly", "[gateway]") {

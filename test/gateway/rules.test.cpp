@@ -3,10 +3,9 @@
 
 #include "gateway/auth/claims.hpp"
 #include "gateway/auth/rights.hpp"
-#include "test/catch.hpp"
+#include "test/matchers.hpp"
 
 using namespace rollcall::gateway;
-using Catch::Matchers::Contains;
 
 namespace {
 
@@ -112,7 +111,7 @@ TEST_CASE("rules: a token gets a bounded number of topics", "[gateway]") {
   CHECK(granted({"read on {n}:{n}"}, claims).topics.size() == max_rule_patterns);
   for (const char* rule : {"read on {n}:{n}, x", "read on {n}:{n}:{n}:{n}:{n}:{n}:{n}"}) {
     auto rights = std::get<grant>(read_claims(claims));
-    CHECK_THAT(rules_of({rule}).apply(rights), Contains("more than 1024 topics"));
+    CHECK_THAT(rules_of({rule}).apply(rights), ContainsSubstring("more than 1024 topics"));
   }
   CHECK(access_rules::parse({max_rule_patterns + 1, "read on x"}).index() == 1);
 }
@@ -155,7 +154,7 @@ TEST_CASE("rules: a bad one is rejected with its cause", "[gateway]") {
     INFO(text);
     const auto parsed = access_rules::parse({"read on x", text});
     REQUIRE(std::holds_alternative<std::string>(parsed));
-    CHECK_THAT(std::get<std::string>(parsed), Contains(cause) && Contains(text));
+    CHECK_THAT(std::get<std::string>(parsed), ContainsSubstring(cause) && ContainsSubstring(text));
   }
 }
 
@@ -196,4 +195,21 @@ TEST_CASE("rules: the claims in an array of objects are read element by element"
   CHECK(topics("read on {orgs.id}:{orgs.teams.id}") == "a:1 a:2 b:3 ");
   CHECK(topics("read on {orgs.teams.id}:{sub} if orgs.teams.lead") == "1:ada ");
   CHECK(topics("read on {ids}") == "18446744073709551615 7 ");
+}
+
+TEST_CASE("rules: a value that contains the separator after its claim causes a warning",
+          "[gateway]") {
+  const auto warns = [](const std::string& topic, const std::string& value) {
+    auto rights = std::get<grant>(read_claims(R"({"sub":"ada","org":)" + value + "}"));
+    std::vector<rule_effect> effects;
+    rules_of({"read on " + topic}).apply(rights, &effects);
+    return !effects.at(0).warning.empty();
+  };
+  CHECK(warns("t:{org}:*", R"("acme:eu")"));
+  CHECK(warns("t:{org}:{sub}", R"(["acme","acme:eu"])"));
+  CHECK(warns("t::{org}::*", R"("acme:")"));
+  CHECK_FALSE(warns("t:{org}:*", R"("acme")"));
+  CHECK_FALSE(warns("t:{org}/*", R"("acme:eu")"));
+  CHECK_FALSE(warns("t:{org}", R"("acme:eu")"));
+  CHECK_FALSE(warns("t:{org}:news", R"("acme:news")"));
 }

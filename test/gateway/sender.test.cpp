@@ -3,12 +3,11 @@
 
 #include "gateway/auth/rules.hpp"
 #include "gateway/channels/client.hpp"
-#include "test/catch.hpp"
+#include "test/matchers.hpp"
 
 #include <chrono>
 
 using namespace rollcall::gateway;
-using Catch::Matchers::Contains;
 
 namespace {
 
@@ -74,17 +73,17 @@ TEST_CASE_METHOD(vouched_client, "sender: no spelling gets past the checks", "[g
   send("phx_join", R"({"track":false})");
   for (const char* payload : {R"({"phx_sender":1})", R"({"payload": {"phx_sender":1}})",
                               R"({"a":"\"","phx\u005fsender" :null})"})
-    CHECK_THAT(outcome(send("a", payload)), Contains("the gateway sets the field"));
+    CHECK_THAT(outcome(send("a", payload)), ContainsSubstring("the gateway sets the field"));
   for (const char* name : {"kick", "KICK", R"(\u212Aick)", R"(k\u0130ck)", "admin:", "Admin:x"}) {
     INFO(name);
     const auto event = "\"" + std::string{name} + "\"";
-    CHECK_THAT(outcome(send(name, "{}")), Contains("reserves this event"));
+    CHECK_THAT(outcome(send(name, "{}")), ContainsSubstring("reserves this event"));
     CHECK_THAT(outcome(send("broadcast", R"({"event" : )" + event + R"(,"event":"a"})")),
-               Contains("reserves this event"));
+               ContainsSubstring("reserves this event"));
     CHECK_THAT(outcome(send("Broadcast", R"({"event":7,"\u0065vent":)" + event + "}")),
-               Contains("reserves this event"));
+               ContainsSubstring("reserves this event"));
   }
-  CHECK_THAT(outcome(send("kicks", R"({"event":"kick"})")), Contains("phx_sender"));
+  CHECK_THAT(outcome(send("kicks", R"({"event":"kick"})")), ContainsSubstring("phx_sender"));
   CHECK_FALSE(check_event(options, "room", "kick", "{}", true));
   CHECK_FALSE(check_event({}, "room", "kick", R"({"phx_sender":1})", false));
 }
@@ -96,7 +95,7 @@ TEST_CASE("sender: a frame of version 1 cannot hide a second payload", "[gateway
     CHECK_THAT(x.outcome(x.machine.receive(R"({"topic":"room","event":"broadcast","payload":)"
                                                + hidden + R"(,"p\u0061yload":{}})",
                                            x.now)),
-               Contains(R"("status":"error")"));
+               ContainsSubstring(R"("status":"error")"));
 }
 
 TEST_CASE("sender: an event that the application passes on has one", "[gateway]") {
@@ -104,7 +103,7 @@ TEST_CASE("sender: an event that the application passes on has one", "[gateway]"
   x.send("phx_join", R"({"track":false})");
   const auto asked = std::get<ask_application>(x.send("a", "{}").front());
   CHECK_THAT(x.outcome(x.machine.answered(asked.channel, asked.number, {}, x.now)),
-             Contains(R"("phx_sender":{"key":"guest:1")"));
+             ContainsSubstring(R"("phx_sender":{"key":"guest:1")"));
 }
 
 TEST_CASE("claims: an update that waits for its turn has them", "[gateway]") {
@@ -122,7 +121,8 @@ TEST_CASE("claims: an update that waits for its turn has them", "[gateway]") {
 }
 
 TEST_CASE_METHOD(vouched_client, "guest: its key is random and its own", "[gateway]") {
-  CHECK_THAT(outcome(send("phx_join", R"({"key":"guest:2"})")), Contains("cannot choose its key"));
+  CHECK_THAT(outcome(send("phx_join", R"({"key":"guest:2"})")),
+             ContainsSubstring("cannot choose its key"));
   CHECK(std::get<start_tracking>(send("phx_join", "{}").back()).key == "guest:1");
   CHECK(machine.is_anonymous("room")); // so that a reloaded page is not shown twice
 }
