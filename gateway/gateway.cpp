@@ -4,6 +4,7 @@
 #include "base/platform.hpp"
 #include "cluster/mesh/address.hpp"
 #include "gateway/api/rest.hpp"
+#include "gateway/api/rest_events.hpp"
 #include "gateway/auth/tokens.hpp"
 #include "gateway/events/backend.hpp"
 #include "gateway/net/https.hpp"
@@ -31,6 +32,7 @@
 #include <limits>
 #include <mutex>
 #include <optional>
+#include <stdexcept>
 #include <sys/resource.h>
 #include <thread>
 #include <utility>
@@ -182,11 +184,12 @@ struct server::impl {
     asio::post(shared.io, [this, text = std::move(text)] { shared.warn(text); });
   }
 
-  /// Tells the engine when the presences of the other nodes have arrived.
+  /// Tells the engine what has arrived, until it has the other nodes' presences and the keys.
   void catch_up() {
     asio::post(shared.blocking, [this] {
-      asio::post(shared.io, [this, all = shared.arrival.poll()] {
-        if (all) return shared.on_caught_up();
+      asio::post(shared.io, [this, stage = shared.arrival.poll(shared.links->gateways())] {
+        shared.on_start_progress(stage, shared.missing_keys().empty());
+        if (shared.gate.is_open()) return;
         catching_up.expires_after(std::chrono::milliseconds{20});
         catching_up.async_wait([this](error_code error) {
           if (!error) catch_up();
@@ -438,9 +441,11 @@ caf::error server::remove(const std::string& topic, const std::string& key) {
   if (key.empty() || key.size() > limits{}.max_key_bytes) return make_error(errc::bad_key);
   if (impl_->stop_called) return stopped_error();
   auto& c = impl_->shared;
+  const bool is_pattern = looks_like_pattern(c.tracker, topic);
   c.bell->post([&c, topic, key] {
     c.application_events->after_accepted([&c, topic, key] { c.remove_key(topic, key); });
   });
+  if (is_pattern) return make_error(errc::bad_topic, removal_by_pattern);
   return {};
 }
 
@@ -467,7 +472,7 @@ caf::error server::reload() {
 }
 
 expected<std::unique_ptr<server>> server::start(caf::actor_system& system, tracker t,
-                                                cluster_node node, gateway_options options) {
+                                                cluster_node node, gateway_options options) try {
   if (auto wrong = validate(options)) return make_error(wrong.code, wrong.message);
   if (const auto owner = t ? t.as_actor() : shard_actor{};
       owner && &caf::actor_cast<caf::abstract_actor*>(owner)->home_system() != &system)
@@ -504,13 +509,19 @@ expected<std::unique_ptr<server>> server::start(caf::actor_system& system, track
                     c.topics->on_refused(topic, id, why);
                   }});
   c.others->on_peers_changed();
-  c.arrival.poll(); // so that a gateway without peers is ready when this function returns
-  x->catch_up();
+  // A gateway without peers is ready when this function returns.
+  c.on_start_progress(c.arrival.poll(c.links->gateways()), c.missing_keys().empty());
+  asio::post(c.io, [raw = x.get()] { raw->catch_up(); });
   asio::post(c.io, [raw = x.get()] { raw->accept(); });
   x->watch();
   x->thread = std::thread([raw = x.get()] { raw->run(); });
   x->at_exit.emplace([raw = x.get()] { raw->halt(); });
   return std::unique_ptr<server>(new server(std::move(x)));
+} catch (const std::runtime_error& x) { // std::thread and Asio each have their own system_error
+  return make_error(errc::limit_reached,
+                    std::string{"the gateway cannot start: "} + x.what()
+                        + ": raise the limits on threads and file descriptors (ulimit -u and -n, "
+                          "TasksMax of systemd, or the container's PID limit)");
 }
 
 } // namespace rollcall::gateway

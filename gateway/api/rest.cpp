@@ -240,10 +240,8 @@ void answer_ready(core& c, const api_request&, const respond& to) {
   };
   if (c.check_retiring())
     return to(answer(c.closing ? "the gateway is stopping" : "the node is draining"));
-  if (const auto why = c.missing_keys(); !why.empty()) return to(answer(why));
-  if (const auto why = c.arrival.missing(); !why.empty()) return to(answer(why));
-  if (!c.options.unready)
-    return respond_later(c, to, [check = c.readiness, answer] { return answer(check->missing()); });
+  if (const auto why = c.missing_for_start(); !why.empty() || !c.options.unready)
+    return to(answer(why));
   std::string why = "the application could not decide";
   c.call_handler("unready", [&] { why = c.options.unready(); });
   to(answer(why));

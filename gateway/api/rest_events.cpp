@@ -200,13 +200,20 @@ void end_connections(core& c, const api_request& r, const respond& to) {
   c.disconnect_key(key, responding(to, "disconnect"));
 }
 
+bool looks_like_pattern(const tracker& t, std::string_view topic) {
+  return topic.ends_with('*') && t.count(topic) == 0;
+}
+
 void remove_from_topic(core& c, const api_request& r, const respond& to) {
   const auto &topic = r.parameters[0], &key = r.parameters[1];
   if (topic.empty() || topic.size() > limits{}.max_topic_bytes)
     return to(error_reply(400, "bad_topic", "the topic must be 1 to 1024 bytes long"));
   if (key.empty() || key.size() > limits{}.max_key_bytes)
     return to(error_reply(400, "bad_key", "the key must be 1 to 1024 bytes long"));
-  c.remove_key(topic, key, responding(to, "removal"));
+  if (!looks_like_pattern(c.tracker, topic))
+    return c.remove_key(topic, key, responding(to, "removal"));
+  c.remove_key(topic, key);
+  to(error_reply(400, "bad_topic", removal_by_pattern));
 }
 
 } // namespace rollcall::gateway

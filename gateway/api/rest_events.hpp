@@ -22,4 +22,12 @@ void send_realtime_event(core&, const api_request&, const respond&);
 /// Returns the topics of the messages for `send_realtime_events`.
 std::vector<named_topic> topics_in_batch(const api_request&);
 
+/// Permissions are written as "room:*", but a removal takes its topic literally. Returns true if
+/// the caller has evidently expected otherwise. The removal must still be carried out, because a
+/// topic of that name may have listeners.
+bool looks_like_pattern(const tracker&, std::string_view topic);
+inline constexpr const char* removal_by_pattern =
+    "a * is not a wildcard in a removal, and nobody is in a topic of that name: remove the user "
+    "from each topic, or disconnect the user";
+
 } // namespace rollcall::gateway

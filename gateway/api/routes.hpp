@@ -37,6 +37,12 @@ struct route_match {
 
 route_match find_route(std::string_view method, std::vector<std::string> path);
 
+/// Returns what the route is for `start_gate`. Routes for monitoring do not pass the gate.
+constexpr gated_request::kind gate_kind_of(const route& x) noexcept {
+  if (x.action == access_to::connect) return gated_request::kind::session;
+  return x.method == "GET" ? gated_request::kind::read : gated_request::kind::write;
+}
+
 /// Asks the authorizer for the route's action. Returns the response if it is denied.
 std::optional<http_reply> check_route(const route&, const api_request&);
 

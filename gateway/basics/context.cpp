@@ -39,7 +39,7 @@ void context::warn(const std::string& text) const {
 
 void context::warn_once(const std::string& text) {
   constexpr std::size_t max_texts = 64; // clients can provoke exceptions
-  if (logged_exceptions_.size() < max_texts && logged_exceptions_.insert(text).second) warn(text);
+  if (logged_once_.size() < max_texts && logged_once_.insert(text).second) warn(text);
 }
 
 void context::report_exception(const std::exception& x) noexcept try {

@@ -31,6 +31,7 @@ struct context {
   /// Counts an exception that has reached the event loop, and logs each text once.
   void report_exception(const std::exception&) noexcept;
   void warn(const std::string& text) const;
+  void warn_once(const std::string& text);
   /// Calls a handler of the application. Returns false if it has thrown, and logs that once.
   bool call_handler(const char* handler, const std::function<void()>& call);
   /// Tells the application why presences of a member are about to leave.
@@ -47,11 +48,9 @@ struct context {
   bool caught_up = false; ///< the presences of the other nodes have arrived
 
 private:
-  void warn_once(const std::string& text);
-
   std::map<std::string, std::set<std::string>, std::less<>> refusals_; ///< logged today, by code
   instant refusals_expire_{};
-  std::set<std::string> logged_exceptions_;
+  std::set<std::string> logged_once_;
   std::map<std::string_view, instant> overloads_; ///< when each text last applied
 };
 

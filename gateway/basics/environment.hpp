@@ -76,6 +76,7 @@ struct peer_gateway {
   bool repeats = true;  ///< it sends the response to a long poll again after a lost link
   bool confirms = true; ///< it acknowledges events and serves leases for other gateways
   rollcall::incarnation incarnation{}; ///< of its node; it grows when the node restarts
+  bool open = true;                    ///< false while it starts, and may reject clients
 };
 
 /// The other gateways. Messages to one gateway arrive in order, but any of them may be lost.
@@ -93,6 +94,8 @@ public:
   virtual void send(const std::string& gateway, peer_message) = 0;
   /// Sends an event once to all gateways that do not acknowledge events.
   virtual void send_unconfirmed(const std::string& topic, const std::string& tail) = 0;
+  /// Makes `peer_gateway::open` true for this gateway.
+  virtual void announce_open() = 0;
   /// The size limit of a message. Thread-safety: any thread.
   virtual std::size_t max_bytes() const noexcept = 0;
 };

@@ -30,6 +30,7 @@ void reply(actions& out, const frame& to, bool ok, std::string_view response) {
 constexpr std::chrono::milliseconds token_check_interval{500};
 constexpr std::string_view join_limit = "--join-rate", event_limit = "--update-rate";
 constexpr std::string_view not_an_object = "the payload must be a JSON object";
+constexpr std::string_view removed_by_backend = "the backend has removed this user";
 constexpr std::string_view key_form = "the key must be a string of 1 to 1024 bytes";
 
 void refuse(actions& out, const frame& to, std::string_view why, refused::what counted,
@@ -341,6 +342,8 @@ void client::join(frame& f, instant now, actions& out) {
   x.default_key = fresh.default_key;
   x.anonymous = fresh.default_key && as.role != caller_role::user;
   const auto at = channels_.emplace(f.topic, std::move(x)).first;
+  if (setup_.is_removed && setup_.is_removed(f.topic, grant_.subject.value_or(fresh.key)))
+    return close_for_good(at, out);
   if (!setup_.asks_joins) return admit(at, fresh, now, out);
   at->second.waiting = std::make_unique<entry>(std::move(fresh));
   ask(f.topic, at->second, 0, std::move(what), now, out);
@@ -840,24 +843,28 @@ bool client::uses(const channel& x, std::string_view key) const {
          || (x.waiting && x.waiting->key == key);
 }
 
+void client::close_for_good(channel_map::iterator which, actions& out) {
+  const auto& [topic, x] = *which;
+  // Without a reply, the join times out, and phoenix.js repeats it in spite of `phx_close`.
+  if (x.state == phase::joining)
+    out.push_back(send_text{encode_reply(x.join_ref, x.track_ref, topic, false,
+                                         reason("unauthorized", removed_by_backend))});
+  auto text = close_text(topic, x.join_ref);
+  drop(which, out);
+  out.push_back(send_text{std::move(text)});
+}
+
 actions client::close_channel(const std::string& topic, std::string_view key) {
   actions out;
   const auto found = channels_.find(topic);
   if (found == channels_.end() || !uses(found->second, key)) return out;
-  const auto text = close_text(topic, found->second.join_ref);
-  drop(found, out);
-  out.push_back(send_text{text});
+  close_for_good(found, out);
   return out;
 }
 
 actions client::close_channels() {
   actions out;
-  while (!channels_.empty()) {
-    const auto at = channels_.begin();
-    const auto text = close_text(at->first, at->second.join_ref);
-    drop(at, out);
-    out.push_back(send_text{text});
-  }
+  while (!channels_.empty()) close_for_good(channels_.begin(), out);
   return out;
 }
 

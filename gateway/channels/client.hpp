@@ -126,6 +126,8 @@ struct client_setup {
   /// For senders, claims in metas and private channels. Both or none; they outlive the client.
   const gateway_options* options = nullptr;
   const access_rules* rules = nullptr;
+  /// Returns true if a join must be closed for good. Empty: none is.
+  std::function<bool(const std::string& topic, const std::string& key)> is_removed{};
 };
 
 class client {
@@ -286,6 +288,8 @@ private:
   /// Ends all channels and drops all rights, because the user has signed out.
   void sign_out(std::string_view why, actions&);
   void fail(channel_map::iterator, std::string_view code, std::string_view message, actions&);
+  /// Ends the channel, so that the client does not rejoin. The last action sends `phx_close`.
+  void close_for_good(channel_map::iterator, actions&);
   bool uses(const channel&, std::string_view key) const;
   void leave(frame&, channel_map::iterator, actions&);
   /// `read`: the new meta, or what is wrong with it.

@@ -15,6 +15,7 @@ namespace rollcall::gateway {
 engine::engine(gateway_options o, environment& outside, std::string gateway_name, instant now,
                const load_limits& sizes)
     : context(std::move(o), outside, std::move(gateway_name), now, sizes),
+      removals(*this, [this](const auto& topic, const auto& key) { expel(topic, key); }),
       slow(capacity, options.max_waiting_bytes),
       load(
           capacity, [this] { return sessions->updates().size(); }, env, timers),
@@ -24,9 +25,9 @@ engine::engine(gateway_options o, environment& outside, std::string gateway_name
       application_events(std::make_unique<backend_queue>(*this, load, *events)),
       http_events(std::make_unique<backend_queue>(*this, load, *events)),
       user_events(std::make_unique<backend_queue>(*this, load, *events)),
-      leases(std::make_unique<lease_desk>(*this, *others)),
-      sessions(std::make_unique<session_table>(*this, load, slow, *topics, *events)),
-      polls(std::make_unique<long_polls>(*this, *sessions, slow, load.full_polls())),
+      leases(std::make_unique<lease_desk>(*this, *others, removals)),
+      sessions(std::make_unique<session_table>(*this, load, slow, *topics, *events, removals)),
+      polls(std::make_unique<long_polls>(*this, *sessions, slow, load.full_polls(), *others)),
       streams(std::make_unique<followers>(follow_limits::of(options), count)) {}
 
 engine::~engine() = default;
@@ -39,14 +40,19 @@ relay_targets engine::targets_of_relay() {
           [this](std::string_view description) { leases->adopt(description); },
           [this] {
             for (auto* x : backend_queues()) x->resume();
-          }};
+          },
+          [this](const std::string& gateway) { removals.on_new_gateway(gateway); },
+          [this] { removals.on_gateway_gone(); }};
 }
 
-void engine::on_caught_up() {
-  caught_up = true;
-  topics->flush_all();
-  leases->retry_all();
-  streams->on_caught_up(env.now());
+void engine::on_start_progress(start_stage stage, bool has_keys) {
+  // The tracker's own notification may still be on its way.
+  if (stage >= start_stage::synced && !caught_up) others->on_peers_changed();
+  if (stage == start_stage::complete && !std::exchange(caught_up, true)) {
+    topics->flush_all();
+    leases->retry_all();
+  }
+  gate.on_progress(stage, has_keys);
 }
 
 void engine::on_diff(const diff& changes) {
@@ -56,7 +62,7 @@ void engine::on_diff(const diff& changes) {
 }
 
 void engine::on_message(peer_message x) {
-  if (others->on_message(x) || leases->on_message(x)) return;
+  if (others->on_message(x) || leases->on_message(x) || removals.on_message(x)) return;
   polls->forwarder().heard(std::move(x));
 }
 
@@ -70,15 +76,26 @@ void engine::on_link_restored(const std::string& node) {
   others->resend_to(node);
 }
 
-void engine::disconnect_here(const std::string& key) {
-  streams->disconnect(key, env.now());
-  sessions->disconnect(key);
-  leases->end_leases_of(key);
-}
+void engine::disconnect_here(const std::string& key) { removals.add({}, key); }
 
 void engine::remove_here(const std::string& topic, const std::string& key) {
-  sessions->remove(topic, key);
+  removals.add(topic, key);
+}
+
+void engine::expel(const std::string& topic, const std::string& key) {
+  if (topic.empty()) {
+    streams->disconnect(key, env.now());
+    sessions->disconnect(key);
+  } else {
+    streams->remove(topic, key, env.now());
+    sessions->remove(topic, key);
+  }
   leases->end_leases_of(key, topic);
+}
+
+bool engine::keeps_out(const follow_request& x) const {
+  return x.subject && !x.backend
+         && removals.keeps_out(x.topics.text, *x.subject, env.now(), x.topics.is_prefix);
 }
 
 relay::confirmation engine::logging_unconfirmed(const char* what, relay::confirmation done) {
@@ -104,6 +121,8 @@ void engine::remove_key(const std::string& topic, const std::string& key,
 
 void engine::retire(bool draining) {
   if (std::exchange(stopping, true)) return;
+  removals.announce_stop();
+  gate.review();
   for (auto* x : backend_queues()) x->flush();
   polls->stop();
   streams->stop(env.now());

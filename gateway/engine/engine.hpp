@@ -7,8 +7,10 @@
 #pragma once
 
 #include "gateway/basics/context.hpp"
+#include "gateway/engine/start_gate.hpp"
 #include "gateway/load/load_control.hpp"
 #include "gateway/load/slow_clients.hpp"
+#include "gateway/peers/recent_removals.hpp"
 #include "gateway/peers/relay.hpp"
 
 #include <array>
@@ -24,6 +26,7 @@ class lease_desk;
 class long_polls;
 class rooms;
 class session_table;
+struct follow_request;
 
 struct engine : context {
   engine(gateway_options, environment&, std::string gateway_name, instant now,
@@ -33,8 +36,8 @@ struct engine : context {
   engine& operator=(const engine&) = delete;
 
   // -- from the environment
-  /// The presences of the other nodes have arrived, so lists may be sent.
-  void on_caught_up();
+  /// Reports what a starting gateway has by now. Call it until the gate is open.
+  void on_start_progress(start_stage, bool has_keys);
   void on_diff(const diff&);
   void on_message(peer_message);
   void on_link_lost(const std::string& node);
@@ -45,11 +48,13 @@ struct engine : context {
   void disconnect_key(const std::string& key, relay::confirmation done = nullptr);
   /// The same, on this gateway only.
   void disconnect_here(const std::string& key);
-  /// Like `disconnect_key`, but only for the key's channels and leases in one topic.
+  /// Like `disconnect_key`, but only for the key's channels, streams and leases in one topic.
   void remove_key(const std::string& topic, const std::string& key,
                   relay::confirmation done = nullptr);
   /// The same, on this gateway only.
   void remove_here(const std::string& topic, const std::string& key);
+  /// Returns true if a recent removal holds for this new stream.
+  bool keeps_out(const follow_request&) const;
 
   /// Asks all clients to reconnect, and hands the HTTP leases to another gateway. `draining`: the
   /// tracker keeps the presences visible until another node takes them over. Idempotent.
@@ -67,6 +72,8 @@ struct engine : context {
 
   // The driver passes requests to these parts. Each part uses only parts that are declared above
   // it.
+  start_gate gate{*this};
+  recent_removals removals;
   slow_clients slow;
   load_control load;
   std::unique_ptr<rooms> topics;
@@ -82,6 +89,8 @@ struct engine : context {
 
 private:
   relay_targets targets_of_relay();
+  /// Ends what the key has in the topic. An empty topic stands for all, and for its connections.
+  void expel(const std::string& topic, const std::string& key);
   /// Returns a confirmation that logs the nodes which have not confirmed, and then calls `done`.
   relay::confirmation logging_unconfirmed(const char* what, relay::confirmation done);
 

@@ -57,5 +57,8 @@ http_reply for_event_source(http_reply, event_time);
 
 /// Makes an EventSource reconnect after one second. Browsers would wait three to five.
 inline constexpr std::string_view retry_field = "retry: 1000\n\n";
+/// The ID of the last event for a user whom the backend has removed. An EventSource reconnects by
+/// itself, and is then recognized by its header Last-Event-ID.
+inline constexpr std::string_view removed_event_id = "removed";
 
 } // namespace rollcall::gateway

@@ -15,6 +15,8 @@ constexpr std::size_t state_shares = 16;
 /// Long enough for the states of a thousand streams that reconnect together.
 constexpr std::chrono::seconds long_wait_for_turn{10};
 
+constexpr std::string_view disconnected_error = "disconnected";
+
 std::string follower_user(const follow_request& x) {
   return x.subject ? "user " + *x.subject : "address " + x.address;
 }
@@ -77,8 +79,15 @@ void followers::disconnect(const std::string& subject, instant now) {
   for (auto& [number, x] : all_) {
     if (x.request.subject != subject || !x.farewell.empty()) continue;
     ++count_.disconnected;
-    end_stream(x, "disconnected", "the backend has disconnected this user", now);
+    end_stream(x, disconnected_error, "the backend has disconnected this user", now);
   }
+  give_turns(now);
+}
+
+void followers::remove(const std::string& topic, const std::string& subject, instant now) {
+  for (auto& [number, x] : all_)
+    if (x.request.subject == subject && !x.request.backend && x.request.topics.includes(topic))
+      end_stream(x, disconnected_error, "the backend has removed this user from " + topic, now);
   give_turns(now);
 }
 
@@ -96,6 +105,8 @@ void followers::end_stream(follower& x, std::string_view error, std::string_view
                            instant now) {
   if (!x.farewell.empty()) return;
   x.farewell = end_event(error, message, wall_time_at(now));
+  if (error == disconnected_error && !x.request.backend) // before the empty line
+    x.farewell.insert(x.farewell.size() - 1, "id: " + std::string{removed_event_id} + "\n");
   drop_subscription(x);
   if (!x.writing) write(x, x.farewell, now);
 }
@@ -130,11 +141,6 @@ void followers::change_backlog(follower& x, F change) {
   }
 }
 
-void followers::on_caught_up(instant now) {
-  caught_up_ = true;
-  give_turns(now);
-}
-
 bool followers::is_within_share(const follower& x) const noexcept {
   return x.request.backend
          || (x.of_user->loading == 0
@@ -143,13 +149,10 @@ bool followers::is_within_share(const follower& x) const noexcept {
 
 bool followers::is_congested(instant now) const noexcept {
   const auto waits = [&](const follower* x) { return now - x->queued_at > long_wait_for_turn; };
-  return caught_up_
-         && (std::ranges::any_of(backend_.queued, waits)
-             || std::ranges::any_of(users_.queued, waits));
+  return std::ranges::any_of(backend_.queued, waits) || std::ranges::any_of(users_.queued, waits);
 }
 
 void followers::give_turns(instant now) {
-  if (!caught_up_) return;
   give_turns(backend_, now);
   give_turns(users_, now);
 }
@@ -163,7 +166,9 @@ void followers::give_turns(group& to, instant now) {
     to.queued.erase(next);
     x.subscribed_at = now;
     const auto shards = x.port->subscribe(x.request.topics);
-    change_backlog(x, [&] { x.backlog = std::make_unique<event_backlog>(shards, x.fell_behind ? "behind" : "start"); });
+    change_backlog(x, [&] {
+      x.backlog = std::make_unique<event_backlog>(shards, x.fell_behind ? "behind" : "start");
+    });
   }
 }
 

@@ -101,12 +101,13 @@ public:
   void on_closed(id, instant now);
 
   // -- From the gateway.
-  /// The presences of the other nodes have arrived. An earlier state would show them as absent.
-  void on_caught_up(instant now);
   /// Checks the timeouts. Call it once a second. Complexity: linear in the number of followers.
   void tick(instant now, std::chrono::milliseconds wall_time);
   /// Ends the streams whose token has this subject.
   void disconnect(const std::string& subject, instant now);
+  /// Ends the streams of that user which include the topic. Those of the backend stay, because a
+  /// moderator of one topic may name any key.
+  void remove(const std::string& topic, const std::string& subject, instant now);
   /// Ends all streams.
   void stop(instant now);
 
@@ -129,8 +130,8 @@ private:
     usage* of_user = nullptr;
     instant expires = instant::max();
     std::unique_ptr<event_backlog> backlog{}; ///< exists while it is subscribed
-    std::string farewell{};                 ///< the event `end`; not empty while it is ending
-    bool fell_behind = false;               ///< at least once
+    std::string farewell{};                   ///< the event `end`; not empty while it is ending
+    bool fell_behind = false;                 ///< at least once
     bool writing = false;
     instant wrote_at{};
     instant queued_at{}, subscribed_at{};
@@ -161,7 +162,6 @@ private:
   group backend_, users_;
   instant wall_epoch_{}; ///< the start of 1970, by the last reading of the wall clock
   id last_id_ = 0;
-  bool caught_up_ = false;
 };
 
 } // namespace rollcall::gateway

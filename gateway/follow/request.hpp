@@ -10,6 +10,7 @@
 #include <chrono>
 #include <optional>
 #include <string>
+#include <string_view>
 #include <variant>
 
 namespace rollcall::gateway {
@@ -17,6 +18,10 @@ namespace rollcall::gateway {
 struct followed_topics {
   std::string text; ///< the topic, or the prefix
   bool is_prefix = false;
+
+  bool includes(std::string_view topic) const noexcept {
+    return is_prefix ? topic.starts_with(text) : topic == text;
+  }
 };
 
 struct follow_request {

@@ -222,7 +222,7 @@ void lease_desk::create(const std::string& topic, std::string_view body, const g
         if (!a.error.empty()) return to(tracker_error(a));
         if (cancelled) {
           untrack(which);
-          return to(error_reply(403, "unauthorized", "the backend has just removed this user"));
+          return to(error_reply(403, "unauthorized", recent_removals::denial));
         }
         if (context_.stopping) { // too late to hand it over
           untrack(which);
@@ -535,14 +535,17 @@ void lease_desk::adopt(std::string_view description) {
   x.came_through = way.visited;
   x.of_user = in["user"] == true;
   if (x.of_user) user_leases_.emplace(x.key, name);
+  // A removed lease is tracked for a moment, too, because that ends its drained presence.
+  const bool removed = x.of_user && removals_.keeps_out(x.topic, x.key, context_.env.now());
   if (!context_.stopping)
     context_.env.presences().track_lease(
         x.topic, x.key, x.meta, time_left,
         [this, name, way](const lease& which, const tracker_answer& a) {
           on_adopted(name, way, which, a);
         });
-  else if (!pass_on(name, way))
+  else if (!removed && !pass_on(name, way))
     lose(name);
+  if (removed) forget(name);
 }
 
 void lease_desk::on_adopted(const std::string& name, const handover& way, const lease& which,

@@ -19,6 +19,7 @@
 
 #include "gateway/basics/context.hpp"
 #include "gateway/basics/http_reply.hpp"
+#include "gateway/peers/recent_removals.hpp"
 #include "gateway/peers/relay.hpp"
 
 #include <cstdint>
@@ -36,7 +37,8 @@ namespace rollcall::gateway {
 
 class lease_desk {
 public:
-  lease_desk(context& e, relay& others) : context_(e), others_(others), retry_timer_(e.timers) {}
+  lease_desk(context& e, relay& others, const recent_removals& removals)
+      : context_(e), others_(others), removals_(removals), retry_timer_(e.timers) {}
 
   /// `POST /api/topics/{topic}/presences`
   void create(const std::string& topic, std::string_view body, const grant&, const respond&);
@@ -127,6 +129,7 @@ private:
 
   context& context_;
   relay& others_;
+  const recent_removals& removals_;
   std::map<std::string, record> records_;    ///< by the name that the client has
   std::map<std::uint64_t, search> searches_; ///< by their numbers
   std::uint64_t last_search_ = 0;

@@ -214,7 +214,11 @@ void relay::on_ack(peer& x, const peer_message& ack) {
 }
 
 void relay::on_link_lost(const std::string& node) {
-  for (auto& [name, x] : peers_) x.linked = x.linked && x.node != node;
+  for (auto& [name, x] : peers_) {
+    if (x.node != node) continue;
+    x.linked = false;
+    if (x.up) local_.gateway_gone();
+  }
 }
 
 void relay::resend_to(const std::string& node) {
@@ -266,6 +270,11 @@ std::vector<std::string> relay::reachable() const {
   return linked.empty() ? unlinked : linked;
 }
 
+bool relay::has_exited(const std::string& gateway) const {
+  const auto found = peers_.find(gateway);
+  return found != peers_.end() && (found->second.stopped || found->second.crashed);
+}
+
 bool relay::has_unconfirmed() const {
   return std::any_of(peers_.begin(), peers_.end(), [&](const auto& x) {
     return x.second.active && x.second.up && x.second.oldest_needed() <= last_;
@@ -289,6 +298,7 @@ bool relay::on_message(const peer_message& m) {
     on_ack(x, m);
   } else {
     if ((x.inbox ? x.inbox->received() : 0) < m.id) local_.topics.report_gap(x.last_seen);
+    local_.gateway_gone();
     x.stopped = true;
     x.active = x.expected = false;
     trim_log();
@@ -356,7 +366,9 @@ void relay::on_peers_changed() {
     x.crashed = x.crashed || x.incarnation < newest[x.node];
     x.up = x.listed && found->second.up && !x.crashed;
     if (was_up || x.up) x.last_seen = now;
+    if (was_up && !x.up && x.linked) local_.gateway_gone();
     if (!x.up || was_up || x.stopped) continue;
+    if (!std::exchange(x.met, true)) local_.new_gateway(name);
     x.expected = true;
     if (!std::exchange(x.active, true)) {
       x.first = last_ + 1;

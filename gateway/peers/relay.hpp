@@ -73,6 +73,8 @@ public:
   /// Returns the names of the gateways that get what is published now. Those whose link is down
   /// count only if there is no other.
   std::vector<std::string> reachable() const;
+  /// Returns true if the gateway has said bye, or its node has restarted without it.
+  bool has_exited(const std::string& gateway) const;
   /// Returns true while a reachable peer has not acknowledged everything.
   bool has_unconfirmed() const;
 
@@ -98,6 +100,7 @@ private:
     std::string node;
     bool listed = false;   ///< the cluster knows it, though it may be down
     bool up = false;       ///< messages can be addressed to it
+    bool met = false;      ///< it has been up
     bool active = false;   ///< the log is kept for it
     bool expected = false; ///< it may have published entries that have not arrived
     bool stopped = false;  ///< it has said bye

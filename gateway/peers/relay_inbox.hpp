@@ -39,6 +39,9 @@ struct relay_targets {
   std::function<void(std::string_view description)> adopt_lease;
   /// Called when the result of `relay::takes_backend_events` may have changed.
   std::function<void()> resume_backend;
+  std::function<void(const std::string& name)> new_gateway;
+  /// Called when a gateway has stopped, or may have crashed.
+  std::function<void()> gateway_gone;
 };
 
 class relay_inbox : public std::enable_shared_from_this<relay_inbox> {

@@ -9,6 +9,7 @@
 #include "gateway/follow/followers.hpp"
 #include "gateway/server/event_stream.hpp"
 #include "gateway/server/web_socket.hpp"
+#include "gateway/shell/key_fetcher.hpp"
 #include "gateway/transport/long_poll.hpp"
 
 #include <boost/asio/write.hpp>
@@ -250,10 +251,39 @@ private:
     if (request_.method() == http::verb::options && !is_check) return preflight();
     if (found.of_path == nullptr) return page(file, *target);
     if (!found.method_allowed) return not_allowed(found.allow);
-    if (polls) return long_poll(*target);
-    if (kind != route_kind::web_socket) return api(*target, found);
+    if (monitors) return api(*target, found);
+    if (polls) return long_poll(*target, found);
+    pass_gate(*target, found);
+  }
+
+  void pass_gate(const url& target, const route_match& found) {
+    if (core_.gate.is_open()) return carry_out(target, found);
+    if (!core_.missing_keys().empty()) core_.provider->on_unknown_key();
+    core_.answering.insert(shared_from_this());
+    core_.gate.enter({gate_kind_of(*found.of_path), request_.count("X-Forwarded-For") != 0},
+                     [weak = weak_from_this(), target, found](bool admitted) {
+                       const auto self = weak.lock();
+                       if (!self) return;
+                       self->core_.answering.erase(self);
+                       admitted ? self->carry_out(target, found)
+                                : self->not_ready(found.of_path->kind);
+                     });
+  }
+
+  void not_ready(route_kind kind) {
+    const auto missing = core_.missing_for_start();
+    const auto why = "the gateway is not ready" + (missing.empty() ? "" : " (" + missing + ")")
+                     + ": try again, or use another gateway";
+    if (kind == route_kind::long_poll) return refuse_poll(503, 500, "unavailable", why);
+    refuse(503, "unavailable", why);
+  }
+
+  void carry_out(const url& target, const route_match& found) {
+    const auto kind = found.of_path->kind;
+    if (kind == route_kind::long_poll) return begin_polls(target);
+    if (kind != route_kind::web_socket) return api(target, found);
     if (core_.check_retiring()) return refuse(503, "shutting_down", stopping);
-    upgrade(*target);
+    upgrade(target);
   }
 
   void not_allowed(const std::string& allow) {
@@ -345,7 +375,8 @@ private:
   }
 
   // -- long poll
-  void long_poll(const url& target) {
+  /// A session has passed the gate of its own gateway, so its requests are forwarded at any time.
+  void long_poll(const url& target, const route_match& found) {
     const auto header = view(request_["x-phoenix-longpoll-token"]);
     // The parameter for a JWT has the same name, and comes first.
     const auto session = header.empty() ? target.last_parameter("token") : std::string(header);
@@ -354,11 +385,13 @@ private:
                                [self = shared_from_this()](std::optional<std::string> json) {
                                  self->answer_poll(json ? *std::move(json) : R"({"status":410})");
                                });
-    if (!long_polls::is_token(session)) return begin_polls(target);
+    if (!long_polls::is_token(session)) return pass_gate(target, found);
     stream_.tcp().expires_never();
     const auto poll =
         core_.polls->poll(session, [self = shared_from_this()](std::optional<std::string> json) {
           if (json) return self->answer_poll(*std::move(json));
+          // The client drops this connection in any case, and must not lose time before it rejoins.
+          if (!self->core_.gate.is_open()) return self->answer_poll(R"({"status":500})");
           if (const auto again = parse_url(view(self->request_.target())))
             self->begin_polls(*again);
         });
@@ -477,6 +510,8 @@ private:
     auto read = read_follow_request(target, rights, client_address());
     if (auto* refusal = std::get_if<http_reply>(&read)) return reply(std::move(*refusal));
     auto& wanted = std::get<follow_request>(read);
+    if (view(request_["Last-Event-ID"]) == removed_event_id || core_.keeps_out(wanted))
+      return reply(error_reply(403, "unauthorized", recent_removals::denial));
     if (auto refusal = core_.streams->check_room(wanted)) return reply(*std::move(refusal));
     http::response<http::string_body> header{http::status::ok, request_.version()};
     keep_ = false;

@@ -33,19 +33,23 @@ constexpr const char* updates_replaced_text =
     "clients send more updates than it can deliver, so newer ones replace older ones: add "
     "gateways, or lower --update-rate";
 
-client_setup with_gate(client_setup how, event_gate& gate) {
-  how.gate = &gate;
+} // namespace
+
+client_setup session::with_checks(client_setup how, session_table& table) {
+  how.gate = &table.topics_;
+  how.is_removed = [&table, connected = table.context_.env.now()](const std::string& topic,
+                                                                  const std::string& key) {
+    return table.turns_away(topic, key, connected);
+  };
   return how;
 }
-
-} // namespace
 
 session::session(session_table& table, transport& to, visitor who)
     : recipient(table.context_, table.slow_, table.version_1_, ++table.last_id_, to, who.how.form),
       table_(table),
       client_(context_.options.client, std::move(who.rights),
               [&env = context_.env] { return env.random_hex(16); },
-              with_gate(std::move(who.how), table.topics_)),
+              with_checks(std::move(who.how), table)),
       expiry_(context_.timers),
       wake_(context_.timers),
       leave_(context_.timers) {
@@ -270,6 +274,10 @@ void session::on(ask_application& x) {
 }
 
 void session::on(list_page& x) {
+  if (!context_.caught_up)
+    return send({encode_reply(x.join_ref, x.ref, x.topic, false,
+                              reason("unavailable", "the gateway is starting: try again")),
+                 nullptr});
   if (!context_.options.fetch) return answer_page(x, nullptr);
   auto keys = page_keys(context_.env.presences().list(x.topic), x.after, x.limit);
   if (keys.empty()) return answer_page(x, nullptr);

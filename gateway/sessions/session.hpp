@@ -57,6 +57,7 @@ public:
   void drained();
 
 private:
+  static client_setup with_checks(client_setup, session_table&);
   std::string too_large() const;
   void carry_out(actions);
   void arm();

@@ -26,6 +26,25 @@ void session_table::remove(const std::string& topic, const std::string& key) {
   end_grace(topic, key);
 }
 
+bool session_table::turns_away(const std::string& topic, const std::string& key,
+                               instant connected) {
+  if (!removals_.keeps_out(topic, key, connected)) return false;
+  ++context_.count.removed;
+  auto& tracker = context_.env.presences();
+  const auto all = tracker.list(topic);
+  const auto listed = all.lower_bound(key);
+  if (listed == all.end() || (*listed).key() != key) return true;
+  // Only its successor can end a drained presence early.
+  const auto successor = tracker.add_member();
+  tracker.track(successor, topic, key, (*listed).to_presence().meta,
+                [this, &tracker, successor, topic, key](const tracker_answer&) {
+                  context_.report_departure(successor, "removed by the application");
+                  tracker.untrack(successor, topic, key);
+                  tracker.end_member(successor);
+                });
+  return true;
+}
+
 void session_table::end_grace(const std::string& topic, const std::string& key) {
   while (const auto former = lingering_.replace({topic, key}))
     context_.env.presences().untrack(former, topic, key);

@@ -9,6 +9,7 @@
 #include "gateway/events/broadcaster.hpp"
 #include "gateway/load/deferred_step.hpp"
 #include "gateway/load/slow_clients.hpp"
+#include "gateway/peers/recent_removals.hpp"
 #include "gateway/rooms/rooms.hpp"
 #include "gateway/sessions/lingering.hpp"
 #include "gateway/sessions/update_queue.hpp"
@@ -33,12 +34,13 @@ public:
   static constexpr millis overlap{250};
 
   session_table(context& c, load_control& load, const slow_clients& slow, rooms& topics,
-                broadcaster& events)
+                broadcaster& events, const recent_removals& removals)
       : context_(c),
         load_(load),
         slow_(slow),
         topics_(topics),
         events_(events),
+        removals_(removals),
         updates_(c.capacity.updates_in_flight) {}
 
   /// Returns the sessions by their ids.
@@ -63,6 +65,9 @@ private:
   };
 
   std::vector<std::shared_ptr<session>> users_of(const std::string& key) const;
+  /// Returns true if a recent removal holds for this join. It then ends the presence that the
+  /// client has left on its former gateway.
+  bool turns_away(const std::string& topic, const std::string& key, instant connected);
   /// Keeps the presences of a closed connection for the grace. Requires that their topics were
   /// retained in `topics_`.
   void linger(member_id, const std::vector<lingering_members::place>&, millis grace);
@@ -79,6 +84,7 @@ private:
   const slow_clients& slow_;
   rooms& topics_;
   broadcaster& events_;
+  const recent_removals& removals_;
   std::uint64_t last_id_ = 0;
   std::unordered_map<std::uint64_t, session*> all_;
   version_1_copies version_1_;

@@ -1,47 +1,35 @@
-// Whether a starting gateway may send lists: an earlier list would show users as offline.
+// Finds out how much a starting gateway knows of its cluster. `start_gate` acts on the result.
 //
-// Thread-safety: any thread.
+// Thread-safety: `missing` in any thread, `poll` in one thread at a time.
 #pragma once
 
-#include "actors/shard/shard_drains.hpp"
+#include "gateway/engine/start_gate.hpp"
 #include "rollcall/ready.hpp"
 
-#include <chrono>
 #include <mutex>
 #include <string>
-#include <utility>
 
 namespace rollcall::gateway {
 
 class arrival_check {
 public:
-  arrival_check(tracker t, ready_check& readiness)
-      : tracker_(std::move(t)), readiness_(readiness) {}
+  arrival_check(const tracker& t, const cluster_node& node, millis alone_after)
+      : tracker_(t), readiness_(t, node, alone_after) {}
 
-  /// Asks the tracker, which blocks for a moment. Returns true once nothing is missing.
-  bool poll() {
-    if (missing().empty()) return true;
-    auto what =
-        std::chrono::steady_clock::now() < patient_until_ ? readiness_.missing() : std::string{};
-    if (what.empty()) what = actors::missing_drained(tracker_);
-    const std::lock_guard guard{mutex_};
-    missing_ = std::move(what);
-    return missing_.empty();
-  }
+  /// Asks the trackers, which blocks for a moment. `gateways`: the tracker of `peer_links`.
+  start_stage poll(const tracker& gateways);
   /// Returns what was missing at the last `poll`.
-  std::string missing() const {
-    const std::lock_guard guard{mutex_};
-    return missing_;
-  }
+  std::string missing() const;
 
 private:
+  /// Updates the stage, and returns what is missing.
+  std::string advance(const tracker& gateways);
+
   const tracker tracker_;
-  ready_check& readiness_;
-  /// All seeds may be down, or reject this node.
-  const std::chrono::steady_clock::time_point patient_until_ =
-      std::chrono::steady_clock::now() + std::chrono::seconds{5};
-  mutable std::mutex mutex_;
-  std::string missing_ = "the gateway is starting";
+  ready_check readiness_;
+  start_stage stage_ = start_stage::alone;
+  mutable std::mutex mutex_; ///< guards `missing_`
+  std::string missing_ = "the peers have not been asked yet";
 };
 
 } // namespace rollcall::gateway

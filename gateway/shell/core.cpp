@@ -35,10 +35,11 @@ core::core(gateway_options o, rollcall::tracker t, cluster_node c)
     : engine(std::move(o), *this, random_digits(16), std::chrono::steady_clock::now()),
       tracker(std::move(t)),
       cluster(std::move(c)),
-      readiness(std::make_shared<ready_check>(tracker, cluster)),
       proxies(options.trusted_proxies),
       changes(options.client.join_rate),
-      callers(options, [this](const task& x) { return call_handler("authorize", x); }) {}
+      callers(options, [this](const task& x) { return call_handler("authorize", x); }) {
+  callers.warn = [this](const std::string& text) { warn_once(text); };
+}
 
 core::~core() {
   bell->close();
@@ -102,6 +103,11 @@ std::chrono::seconds core::since_1970() const {
 }
 
 std::string core::missing_keys() const { return provider ? provider->missing() : std::string{}; }
+
+std::string core::missing_for_start() const {
+  const auto keys = missing_keys();
+  return keys.empty() ? arrival.missing() : keys;
+}
 
 client_setup core::setup_for(credentials who, serializer form) {
   client_setup x;

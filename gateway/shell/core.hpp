@@ -15,7 +15,6 @@
 #include "gateway/shell/options.hpp"
 #include "gateway/transport/proxies.hpp"
 #include "rollcall/cluster.hpp"
-#include "rollcall/ready.hpp"
 #include "rollcall/tracker.hpp"
 
 #include <boost/asio/thread_pool.hpp>
@@ -47,6 +46,8 @@ struct core final : private environment, engine {
   std::chrono::seconds since_1970() const;
   /// Returns why the gateway cannot verify its provider's tokens yet; empty if it can.
   std::string missing_keys() const;
+  /// Returns what the gate waits for: the keys or the presences. Empty if it has both.
+  std::string missing_for_start() const;
   /// Returns true if the gateway stops or its tracker drains, so that it takes no new clients.
   /// Once it has seen a drain, it moves its clients and leases to other gateways.
   bool check_retiring();
@@ -55,8 +56,7 @@ struct core final : private environment, engine {
   // access at their end are declared above it, members with timers below it.
   rollcall::tracker tracker;
   cluster_node cluster;
-  const std::shared_ptr<ready_check> readiness;
-  arrival_check arrival{tracker, *readiness};
+  arrival_check arrival{tracker, cluster, options.alone_after};
   const trusted_proxies proxies;
   rate_table changes; ///< by HTTP
   authenticator callers;
@@ -71,7 +71,7 @@ struct core final : private environment, engine {
   boost::asio::thread_pool blocking{1}; ///< for calls that wait for a shard
   kept_answers kept;                    ///< used by that thread
   const std::shared_ptr<doorbell> bell = std::make_shared<doorbell>(io);
-  /// Connections whose request waits for another thread, which must not end them.
+  /// Connections whose request waits at the gate or for another thread. They must end before `io`.
   std::set<std::shared_ptr<void>> answering;
   std::unique_ptr<hub> actors;
   std::unique_ptr<peer_links> links;

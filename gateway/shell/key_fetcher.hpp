@@ -30,12 +30,13 @@ public:
   std::string missing() const;
 
   void reload();
+  /// A client needs a key that is missing, so the next fetch comes sooner.
+  void on_unknown_key();
 
 private:
   /// Takes the keys of a response, or returns why there are none.
   std::optional<fetch_failure> take(https_client::result);
   void conclude(const std::optional<fetch_failure>&);
-  void on_unknown_key();
   void arm();
 
   context& context_;

@@ -15,6 +15,7 @@ namespace rollcall::gateway {
 namespace {
 
 constexpr const char* meeting_topic = "gateways";
+constexpr const char* starting_topic = "starting";
 /// Fields of a gateway's meta; see `peer_gateway`. Gateways of earlier releases lack them.
 constexpr const char *repeats_field = "repeats", *confirms_field = "confirms";
 /// The sender of an event that is meant only for gateways that do not acknowledge. The others have
@@ -121,6 +122,8 @@ expected<std::unique_ptr<peer_links>> peer_links::start(caf::actor_system& syste
           gateways->track(x->receiver_, inbox_topic(e.name), "polls", {{repeats_field, true}});
       !ref)
     return std::move(ref.error());
+  if (auto ref = gateways->track(x->receiver_, starting_topic, e.name); !ref)
+    return std::move(ref.error());
   if (auto ref = gateways->track(x->receiver_, meeting_topic, e.name, {{confirms_field, true}});
       !ref)
     return std::move(ref.error());
@@ -162,7 +165,8 @@ std::vector<peer_gateway> peer_links::all() const {
   for (const auto x : gateways_.dirty_list(meeting_topic))
     if (x.key() != name_)
       result.push_back({std::string{x.key()}, x.replica().name, visible.contains(x.ref()), true,
-                        static_cast<bool>(x.meta()[confirms_field]), x.replica().inc});
+                        static_cast<bool>(x.meta()[confirms_field]), x.replica().inc,
+                        gateways_.get_by_key(starting_topic, x.key()).empty()});
   return result;
 }
 
@@ -171,6 +175,11 @@ std::optional<peer_gateway> peer_links::find(const std::string& name) const {
   if (all.empty()) return std::nullopt;
   const auto x = *all.begin();
   return peer_gateway{name, x.replica().name, true, static_cast<bool>(x.meta()[repeats_field])};
+}
+
+void peer_links::announce_open() {
+  if (const auto shard = gateways_.shard_for(starting_topic))
+    compat::anon_send(shard, untrack_msg{receiver_.address(), starting_topic, name_});
 }
 
 void peer_links::dispatch(std::string topic, caf::message content) const {

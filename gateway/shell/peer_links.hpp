@@ -1,7 +1,8 @@
 // Carries messages between the gateways of a cluster, over the links of their nodes.
 //
 // Gateways find each other in a tracker of their own, "<tracker>.gateways". Each is present in the
-// topic "gateways", and in "polls:<its name>", to which its messages are dispatched.
+// topic "gateways", and in "polls:<its name>", to which its messages are dispatched. Until it
+// serves all requests, it is also present in "starting".
 //
 // Thread-safety: the gateway's thread, except `start` and `stop`, which block.
 #pragma once
@@ -28,7 +29,10 @@ public:
   std::optional<peer_gateway> find(const std::string& name) const override;
   void send(const std::string& gateway, peer_message) override;
   void send_unconfirmed(const std::string& topic, const std::string& tail) override;
+  void announce_open() override;
   std::size_t max_bytes() const noexcept override { return max_bytes_; }
+  /// Thread-safety: any thread.
+  const tracker& gateways() const noexcept { return gateways_; }
 
   /// Ends the actor. The last gateway also stops the tracker of gateways.
   void stop();

@@ -265,8 +265,9 @@ private:
 };
 
 long_polls::long_polls(context& c, session_table& clients, slow_clients& slow,
-                       poll_backpressure& backpressure)
-    : context_(c), clients_(clients), slow_(slow), backpressure_(backpressure), others_(c, *this) {}
+                       poll_backpressure& backpressure, const relay& gateways)
+    : context_(c), clients_(clients), slow_(slow), backpressure_(backpressure),
+      others_(c, *this, gateways) {}
 long_polls::~long_polls() = default;
 
 bool long_polls::is_token(std::string_view x) noexcept {

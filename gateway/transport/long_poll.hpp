@@ -43,7 +43,7 @@ public:
   using answer = poll_relay::answer;
   using place = std::pair<std::string, std::string>; ///< topic and key
 
-  long_polls(context&, session_table&, slow_clients&, poll_backpressure&);
+  long_polls(context&, session_table&, slow_clients&, poll_backpressure&, const relay&);
   ~long_polls();
   poll_relay& forwarder() noexcept { return others_; }
 

@@ -1,5 +1,6 @@
 #include "gateway/transport/poll_relay.hpp"
 
+#include "gateway/peers/relay.hpp"
 #include "gateway/transport/long_poll.hpp"
 
 #include <algorithm>
@@ -50,6 +51,10 @@ void poll_relay::link_lost(const std::string& node) {
   unlinked_[node] = now;
   polls_.cut_off(node);
   sweep(); // some questions cannot be repeated
+  // A sweep must come exactly after `link_patience`, because the clients of a crashed gateway have
+  // only the rest of `link_grace` to rejoin.
+  timer_.cancel();
+  watch();
 }
 
 void poll_relay::link_back(const std::string& node) {
@@ -92,6 +97,7 @@ void poll_relay::ask_now(number id, question& x) {
 }
 
 bool poll_relay::lost(const question& x, instant now) const {
+  if (gateways_.has_exited(x.gateway)) return true;
   const auto there = find(x.gateway);
   // A gateway that has just started does not know the others yet. It must not wait for long, since
   // the session may be one of its own predecessor, whose drain is running out.

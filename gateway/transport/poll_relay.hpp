@@ -30,6 +30,7 @@
 namespace rollcall::gateway {
 
 class long_polls;
+class relay;
 
 class poll_relay {
 public:
@@ -37,7 +38,8 @@ public:
   using answer = std::function<void(std::optional<std::string> json)>;
   using number = std::uint64_t;
 
-  poll_relay(context& e, long_polls& polls) : context_(e), polls_(polls), timer_(e.timers) {}
+  poll_relay(context& e, long_polls& polls, const relay& gateways)
+      : context_(e), polls_(polls), gateways_(gateways), timer_(e.timers) {}
 
   // -- sessions of another gateway
   number poll(const std::string& gateway, const std::string& token, answer);
@@ -97,6 +99,7 @@ private:
 
   context& context_;
   long_polls& polls_;
+  const relay& gateways_;
   std::unordered_map<number, question> asked_;
   visits visits_;
   std::vector<message> early_;              ///< of gateways that are not known yet

@@ -29,7 +29,8 @@ class server {
 public:
   /// Raises the soft limit of the process on file descriptors (RLIMIT_NOFILE) to the hard limit.
   /// With `jwt_key_url`, waits for the first response of the provider.
-  /// Errors: bad_option, bad_address, not_loopback, cannot_listen, bad_tls, other_system.
+  /// Errors: bad_option, bad_address, not_loopback, cannot_listen, bad_tls, other_system,
+  /// limit_reached.
   static expected<std::unique_ptr<server>> start(caf::actor_system&, tracker, cluster_node,
                                                  gateway_options);
   /// Calls `stop`.
@@ -54,7 +55,8 @@ public:
   /// reported to `warned`. Errors: bad_key, shutting_down.
   caf::error disconnect(const std::string& key);
   /// The same for one topic: closes the channels in which clients use this key, and leaves their
-  /// connections and other channels open. Errors: bad_topic, bad_key, shutting_down.
+  /// connections and other channels open. Errors: bad_topic (also for a pattern such as "room:*"),
+  /// bad_key, shutting_down.
   caf::error remove(const std::string& topic, const std::string& key);
 
   /// Reads the certificate, the key and those of tokens again, for later connections. If they
@@ -67,8 +69,8 @@ public:
   /// not.
   std::string missing_keys() const;
   /// Returns why a starting gateway sends no lists yet, for a readiness probe; empty once it does.
-  /// Unlike `ready_check`, it also waits until presences that only its peers still list, such as
-  /// those of its drained predecessor, have moved or expired.
+  /// Unlike `ready_check`, it also waits until presences that its peers list but cannot send, such
+  /// as those of a node that has just crashed, have moved or expired.
   std::string missing_presences() const;
   /// Returns the counters of the gateway, in the text format of Prometheus.
   std::string metrics() const;

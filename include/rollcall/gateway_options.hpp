@@ -238,6 +238,9 @@ struct gateway_options {
   std::vector<std::string> backend_events{};
   /// Claims that are copied into each meta, as "CLAIM" or "FIELD=CLAIM".
   std::vector<std::string> meta_claims{};
+
+  /// How long a starting gateway waits for a seed, before it serves as the first of its cluster.
+  millis alone_after{5000};
 };
 
 } // namespace rollcall::gateway

@@ -128,6 +128,7 @@ int run_gateway(const std::vector<std::string>& args) {
   // Clients connect to another gateway within seconds. Until then others see them, as after a crash.
   if (!node.drain_on_terminate)
     node.drain_on_terminate = std::min(millis{10'000}, node.tracker.permdown_period);
+  options.alone_after = node.alone_after;
   options.http_passphrase = node.tls.passphrase;
   options.warned = [](const std::string& what) {
     log_seldom(log_level::warning, "warning", {{"what", what}});

@@ -16,6 +16,12 @@ using namespace std::chrono_literals;
 
 namespace {
 
+std::shared_ptr<gateway_host> next_gateway(const stage& s, int after) {
+  for (std::size_t i = 1; i <= s.hosts.size(); ++i)
+    if (const auto& x = s.hosts[(static_cast<std::size_t>(after) + i) % s.hosts.size()]) return x;
+  return nullptr;
+}
+
 class client_end : public connection {
 public:
   client_end(stage& s, gateway::visitor who, callbacks to)
@@ -47,20 +53,32 @@ class socket_model final : public client_end, public std::enable_shared_from_thi
 public:
   using client_end::client_end;
 
-  void connect() {
-    home_ = pick_gateway(stage_);
+  void connect() { try_gateway(pick_gateway(stage_), stage_.hosts.size()); }
+  /// After status 503, the proxy tries the next gateway.
+  void try_gateway(std::shared_ptr<gateway_host> at, std::size_t attempts) {
+    home_ = std::move(at);
     if (!home_) return to_client([this] { fail(); });
-    home_->notify_at_end(shared_from_this(), [this] { to_client([this] { fail(); }); });
-    to_gateway([this] {
-      if (home_->logic().stopping) return to_client([this] { fail(); });
-      to_client([this] { to_.opened(); });
-      far_end_ = std::make_shared<socket_driver>(stage_, *home_, who_,
-                                                 [weak = weak_from_this()](std::string bytes) {
-                                                   if (const auto self = weak.lock())
-                                                     self->carry(std::move(bytes));
-                                                 });
-      far_end_->start();
+    home_->notify_at_end(shared_from_this(), [this, tried = home_.get()] {
+      if (tried == home_.get()) to_client([this] { fail(); });
     });
+    to_gateway([this, attempts] {
+      home_->enter(request_kind::session, [this, weak = weak_from_this(), attempts](bool admitted) {
+        if (weak.expired() || !open_) return;
+        if (admitted && !home_->logic().stopping) return upgrade();
+        to_client([this, attempts] {
+          attempts > 1 ? try_gateway(next_gateway(stage_, home_->node()), attempts - 1) : fail();
+        });
+      });
+    });
+  }
+  void upgrade() {
+    to_client([this] { to_.opened(); });
+    far_end_ = std::make_shared<socket_driver>(stage_, *home_, who_,
+                                               [weak = weak_from_this()](std::string bytes) {
+                                                 if (const auto self = weak.lock())
+                                                   self->carry(std::move(bytes));
+                                               });
+    far_end_->start();
   }
   void send(std::string frame) override { send_frame(gateway::opcode::text, frame); }
   void close() override {
@@ -203,9 +221,13 @@ private:
     const auto begin = [respond, who = who_, &e = x->at->logic()] {
       e.stopping ? respond(R"({"status":500})") : e.polls->begin(who, respond);
     };
-    if (x->token.empty()) return begin();
-    x->number = polls.poll(x->token, [respond, begin](const std::optional<std::string>& json) {
-      json ? respond(*json) : begin();
+    if (x->token.empty())
+      return x->at->enter(request_kind::session, [respond, begin](bool admitted) {
+        admitted ? begin() : respond(R"({"status":500})");
+      });
+    x->number = polls.poll(x->token, [respond, begin, &gate = x->at->logic().gate](
+                                         const std::optional<std::string>& json) {
+      json || !gate.is_open() ? respond(json.value_or(R"({"status":500})")) : begin();
     });
     if (!open_) polls.abandoned(x->token, x->number);
   }
@@ -257,10 +279,7 @@ private:
 } // namespace
 
 std::shared_ptr<gateway_host> pick_gateway(stage& s) {
-  const auto first = s.chance.below(s.hosts.size());
-  for (std::size_t i = 0; i < s.hosts.size(); ++i)
-    if (const auto& x = s.hosts[(first + i) % s.hosts.size()]) return x;
-  return nullptr;
+  return next_gateway(s, s.chance.index(s.hosts.size()));
 }
 
 std::shared_ptr<connection> open_web_socket(stage& s, gateway::visitor who,

@@ -15,6 +15,7 @@ using namespace std::chrono_literals;
 namespace {
 
 constexpr const char* gateway_topic = "gateways";
+constexpr const char* starting_topic = "starting";
 
 gateway::tracker_answer answer_of(errc code) {
   return code == errc::none ? gateway::tracker_answer{"ref", {}}
@@ -37,26 +38,48 @@ gateway_host::~gateway_host() = default;
 
 // -- the process -----------------------------------------------------------------------
 
-void gateway_host::start() {
+void gateway_host::start(instant without_keys) {
+  keys_at_ = stage_.now() + without_keys;
   stage_.say(node_name_, "starts as " + name_);
   running_ = true;
   stage_.nodes.listen(node_, this);
   stage_.nodes.start(node_);
+  stage_.nodes.track(node_, starting_topic, name_);
   stage_.nodes.track(node_, gateway_topic, name_);
   stage_.after(stage_.up_to(stage_.chance.pick({20, 20, 2000})),
                in_gateway([this] { catch_up(); }));
 }
 
+// What `arrival_check` does.
+gateway::start_stage gateway_host::find_stage() {
+  using gateway::start_stage;
+  if (stage_.options.bug == canary::ready_too_early) return start_stage::complete;
+  if (!stage_.nodes.is_ready(node_))
+    return all().empty() ? start_stage::alone : start_stage::linked;
+  if (stage_.nodes.has_drained(node_)) return start_stage::complete;
+  return start_stage::synced;
+}
+
 void gateway_host::catch_up() {
-  const bool synced = stage_.nodes.is_ready(node_) || now() >= engine_->started + 5s;
-  if (!synced
-      || (stage_.options.bug != canary::ready_too_early && !stage_.nodes.has_drained(node_)))
-    return stage_.after(20ms, in_gateway([this] { catch_up(); }));
-  from_shard([this] {
+  from_shard([this, reached = find_stage()] {
+    engine_->on_start_progress(reached, stage_.now() >= keys_at_);
+    if (!engine_->gate.is_open()) return stage_.after(20ms, in_gateway([this] { catch_up(); }));
     stage_.say(node_name_, "is ready");
-    engine_->on_caught_up();
     check_lists();
   });
+}
+
+void gateway_host::enter(request_kind what, std::function<void(bool)> done) {
+  if (stage_.options.bug == canary::ungated_reads && what == request_kind::read) return done(true);
+  engine_->gate.enter({what, true}, [this, what, done = std::move(done)](bool admitted) {
+    if (admitted && what != request_kind::write && stage_.now() < keys_at_)
+      stage_.fail("G14: " + node_name_ + " has admitted a client without its keys");
+    done(admitted && running_);
+  });
+}
+
+void gateway_host::announce_open() {
+  to_shard([this] { stage_.nodes.untrack(node_, starting_topic, name_); });
 }
 
 void gateway_host::check_lists() const {
@@ -407,7 +430,7 @@ std::vector<gateway::peer_gateway> gateway_host::all() const {
   for (const auto x : stage_.nodes.machine(node_).state().table().dirty_list(gateway_topic))
     if (x.key() != name_)
       result.push_back({std::string{x.key()}, x.replica().name, visible.contains(x.ref()), true,
-                        true, x.replica().inc});
+                        true, x.replica().inc, !stage_.nodes.sees(node_, starting_topic, x.key())});
   return result;
 }
 

@@ -15,6 +15,8 @@
 
 namespace rollcall::sim::gateways {
 
+using request_kind = gateway::gated_request::kind;
+
 class gateway_host final : public std::enable_shared_from_this<gateway_host>,
                            private listener,
                            private gateway::environment,
@@ -26,8 +28,10 @@ public:
   gateway_host(stage&, int node, const gateway::gateway_options&, const gateway::load_limits&);
   ~gateway_host() override;
 
-  /// Starts the node and the gateway.
-  void start();
+  /// Starts the node and the gateway. Its key server is down for `without_keys`.
+  void start(instant without_keys);
+  /// Passes a request from the proxy through the gate. Call it by `execute`.
+  void enter(request_kind, std::function<void(bool admitted)>);
   void crash();
   /// Drains, hands over and stops, as on SIGTERM.
   void stop_gracefully();
@@ -58,7 +62,7 @@ public:
   bool running() const noexcept { return running_; }
   bool draining() const noexcept { return draining_; }
   /// Returns what `/ready` says.
-  bool ready() const noexcept { return running_ && !draining_ && engine_->caught_up; }
+  bool ready() const noexcept { return running_ && !draining_ && engine_->gate.is_open(); }
   int node() const noexcept { return node_; }
   const std::string& name() const noexcept { return name_; }
   /// Requires that the gateway is running.
@@ -121,6 +125,7 @@ private:
   std::optional<gateway::peer_gateway> find(const std::string& name) const override;
   void send(const std::string& gateway, gateway::peer_message) override;
   void send_unconfirmed(const std::string&, const std::string&) override;
+  void announce_open() override;
   std::size_t max_bytes() const noexcept override { return 4096; }
 
   /// Returns a task that runs `f` by `execute`.
@@ -130,6 +135,7 @@ private:
   void reply(const answer&, errc);
   void send_state(const std::string& topic, std::uint64_t id, std::vector<presence>);
   void expire_lease(std::uint64_t number);
+  gateway::start_stage find_stage();
   void catch_up();
   bool is_full() const { return stage_.now() < full_until_; }
   void drain_backlog();
@@ -153,7 +159,7 @@ private:
   std::vector<std::pair<std::weak_ptr<void>, task>> at_end_;
   std::size_t operations_ = 0, backlog_bytes_ = 0;
   std::optional<instant> overloaded_until_;
-  instant full_until_{0};
+  instant full_until_{0}, keys_at_{0};
   std::shared_ptr<feed> feed_;
   bool ignores_untracks_ = false; ///< for `canary::rejoin_ghost`
   instant alarm_ = instant::max();

@@ -52,6 +52,7 @@ page::page(stage& s, std::string key, const gateway::gateway_options& options)
 // -- the socket ------------------------------------------------------------------------
 
 void page::connect() {
+  if (stage_.now() < closed_until_) return stage_.nodes.at(closed_until_, [this] { connect(); });
   gateway::visitor who{gateway::grant::all()};
   if (signed_in_) who.rights.subject = key_;
   if (dialect_ == dialect::version_1) who.how.form = gateway::serializer::v1;
@@ -79,6 +80,7 @@ void page::on_closed() {
   // A long-poll session waits for its client for two seconds.
   const auto back_by = stage_.now() + grace_ + (polls_ ? 2s : 0s) - max_node_lag;
   const bool moves = !open_ || connection_->home()->draining();
+  if (open_) moving_ = connection_->home()->logic().stopping;
   open_ = awaits_heartbeat_ = false;
   connection_.reset();
   for (auto& [topic, x] : channels_) {
@@ -94,6 +96,25 @@ void page::reconnect() {
   if (!connection_) return;
   connection_->close();
   on_closed();
+}
+
+void page::close_tab(instant length) {
+  stage_.say(key_, "closes its tab");
+  closed_until_ = stage_.now() + length;
+  reconnect();
+  moving_ = false;
+  for (const auto& topic : room_names) leave(topic);
+  mount(room_names[0]);
+}
+
+std::shared_ptr<bool> page::watch_removal(const std::string& topic) {
+  auto confirmed = std::make_shared<bool>(false);
+  // Nobody remembers the removals of the only gateway.
+  if (!stage_.orderly || stage_.hosts.size() == 1) return confirmed;
+  if (open_ ? connection_->home()->logic().stopping : moving_)
+    for (auto& [name, x] : channels_)
+      if (topic.empty() || name == topic) x.removed = confirmed;
+  return confirmed;
 }
 
 void page::stall(instant length) {
@@ -262,7 +283,7 @@ void page::on_frame(const std::string& text) {
     if (stage_.options.bug != canary::silent_loss) x.told_at = stage_.now();
   } else if (f.ref == x.track_ref) {
     on_track_reply(x, f);
-  } else if (f.ref != x.join_ref || x.state == phase::errored) {
+  } else if (f.ref != x.join_ref || (x.state == phase::errored && f.event != "phx_close")) {
     return;
   } else if (f.event == "phx_close") {
     stage_.online.away(f.topic, key_, stage_.now());
@@ -378,6 +399,7 @@ void page::check_lag(const std::string& topic, channel& x) {
 void page::check_at_rest() const {
   for (const auto& [topic, x] : channels_) {
     const auto who = key_ + " in " + topic;
+    if (x.removed && *x.removed) stage_.fail("G9: " + who + " has rejoined after its removal");
     if (!open_ || x.state != phase::joined) stage_.fail("G1: " + who + " has not joined");
     const auto& home = *connection_->home();
     const auto truth = refs_in(stage_.nodes.presences(home.node(), topic));

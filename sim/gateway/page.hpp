@@ -35,6 +35,11 @@ public:
   void send_event(const std::string& topic);
   /// Closes the connection, and opens another one.
   void reconnect();
+  /// Closes the tab, and opens a new one in the first room after that time.
+  void close_tab(instant length);
+  /// If the client is moving away from a drained gateway, G9 requires that this channel, or with an
+  /// empty topic each one, gets closed once the returned flag is set.
+  std::shared_ptr<bool> watch_removal(const std::string& topic);
   void stall(instant length);
   /// The backend closes that channel, or with `phoenix` the connection. The notice follows the
   /// waiting events, so G13 allows the channel to be as far behind as they are.
@@ -58,6 +63,7 @@ private:
     bool tracks = false;
     phase state = phase::errored;
     std::string join_ref;
+    std::shared_ptr<bool> removed; ///< see `watch_removal`
     // -- the class Presence
     std::string synced_ref;                  ///< the join whose state it has
     std::map<std::string, std::string> refs; ///< with their keys
@@ -102,6 +108,8 @@ private:
   std::set<std::string> closing_;
   std::shared_ptr<connection> connection_;
   bool open_ = false;
+  bool moving_ = false; ///< its last connection was ended by a drain
+  instant closed_until_{0};
   std::uint64_t last_ref_ = 0, publisher_ = 0, joins_ = 0;
   std::map<std::string, channel> channels_;        ///< by topic
   std::map<std::string, std::size_t> sent_events_; ///< their ids, by ref, until the reply

@@ -131,7 +131,8 @@ private:
     auto& slot = stage_.hosts[static_cast<std::size_t>(n)];
     if (slot) return stage_.after(50ms, [this, n] { start(n); }); // it is still stopping
     slot = all_hosts_.emplace_back(std::make_shared<gateway_host>(stage_, n, options_, capacity_));
-    slot->start();
+    const bool lacks_keys = restarting_.contains(n) && stage_.chance.chance(.1);
+    slot->start(lacks_keys ? stage_.up_to(4000) : 0ms);
     for (const auto& other : stage_.hosts)
       if (other && !stage_.cuts.contains({other->node(), n}))
         other->execute([other, n] { other->logic().on_link_restored(world::name_of(n)); });
@@ -146,7 +147,9 @@ private:
     const auto choice = r.below(100);
     // The first two pages never leave, so that they must be shown all the time.
     if ((&who == &pages_[0] || &who == &pages_[1]) && (choice < 28 || choice >= 97)) return;
-    if (choice < 20)
+    if (choice < 2)
+      who.close_tab(stage_.up_to(8000));
+    else if (choice < 20)
       who.mount(topic);
     else if (choice < 28)
       who.leave(topic);
@@ -169,8 +172,34 @@ private:
     stage_.after(instant{event_bytes * 500 / slow_line_rate}, [=, this] { flood(event_bytes); });
   }
 
+  /// Sends a request of the backend, which is carried out if the gate admits it.
+  static void send_request(const std::shared_ptr<gateway_host>& at, request_kind what,
+                           const std::function<void()>& serve) {
+    at->execute([at, what, serve] {
+      at->enter(what, [serve](bool admitted) {
+        if (admitted) serve();
+      });
+    });
+  }
+
+  void query(const std::string& topic) {
+    const auto at = pick_gateway(stage_);
+    if (!at || !stage_.orderly) return;
+    send_request(at, request_kind::read, [this, topic, n = at->node()] {
+      stage_.check_online("a query of " + world::name_of(n), topic, max_node_lag,
+                          [&](const std::string& key) { return stage_.nodes.sees(n, topic, key); });
+    });
+  }
+
+  /// Returns until when a removal may hit the joins of its user.
+  instant end_of_removal() const {
+    return stage_.now() + max_list_lag
+           + (stage_.calm ? 0ms : gateway::recent_removals::moving_time);
+  }
+
   void watch_pages() {
     for (auto& x : pages_) x.check_progress();
+    query(room_names[stage_.chance.below(2)]);
     if (stage_.now() < watch_until_) stage_.after(250ms, [this] { watch_pages(); });
   }
 
@@ -202,17 +231,18 @@ private:
     const auto at = pick_gateway(stage_);
     if (!at) return;
     who.expect_close("phoenix");
-    at->execute([this, at, key = who.key()] {
+    send_request(at, request_kind::write, [this, at, &who, key = who.key()] {
       stage_.say(world::name_of(at->node()), "disconnects " + key);
-      for (const auto& topic : room_names)
-        stage_.online.removed(topic, key, stage_.now() + max_list_lag);
+      for (const auto& topic : room_names) stage_.online.removed(topic, key, end_of_removal());
       std::vector<std::pair<std::shared_ptr<gateway_host>, std::uint64_t>> targets;
       for (const auto& host : stage_.hosts) {
         if (!host || !at->has_seen(*host, instant::max())) continue;
         for (const auto& [id, x] : host->logic().sessions->all())
           if (x->uses(key)) targets.emplace_back(host, id);
       }
-      at->logic().disconnect_key(key, [this, key, targets](const std::vector<std::string>& silent) {
+      const auto confirmed = who.watch_removal({});
+      at->logic().disconnect_key(key, [=, this](const std::vector<std::string>& silent) {
+        *confirmed = silent.empty();
         // Events may push a disconnect out of a tiny log.
         if (stage_.calm && capacity_.relay_log > 1000 && !silent.empty())
           stage_.fail("G6: a disconnect was not confirmed");
@@ -228,9 +258,9 @@ private:
     const auto at = pick_gateway(stage_);
     if (!at) return;
     who.expect_close(topic);
-    at->execute([this, at, topic, key = who.key()] {
+    send_request(at, request_kind::write, [this, at, topic, &who, key = who.key()] {
       stage_.say(world::name_of(at->node()), "removes " + key + " from " + topic);
-      stage_.online.removed(topic, key, stage_.now() + max_list_lag);
+      stage_.online.removed(topic, key, end_of_removal());
       std::vector<std::pair<std::shared_ptr<gateway_host>, std::uint64_t>> targets;
       for (const auto& host : stage_.hosts) {
         if (!host || !at->has_seen(*host, instant::max())) continue;
@@ -238,7 +268,9 @@ private:
           if (x->uses(key) && is_tracked(*x, topic)) targets.emplace_back(host, id);
       }
       const auto joins = joins_of(key);
+      const auto confirmed = who.watch_removal(topic);
       at->logic().remove_key(topic, key, [=, this](const std::vector<std::string>& silent) {
+        *confirmed = silent.empty();
         if (!stage_.calm || !silent.empty() || joins != joins_of(key) || !joins) return;
         for (const auto& [host, id] : targets)
           if (const auto found = host->logic().sessions->all().find(id);
@@ -318,8 +350,19 @@ private:
     faults_end_ = std::max(faults_end_, stage_.now() + delay + pause + 5s);
     stage_.after(delay, [this, n, pause] {
       host_of(n).stop_gracefully();
+      stage_.after(200ms + stage_.up_to(500), [this] { disturb_move(); });
       stage_.after(pause, [this, n] { start(n); });
     });
+  }
+
+  /// A tab is closed, or its user is removed, while the clients of a gateway are moving.
+  void disturb_move() {
+    auto& r = stage_.chance;
+    auto& who = pages_[2 + r.below(pages_.size() - 2)];
+    if (r.chance(.3))
+      who.close_tab(drain_time + stage_.up_to(3000));
+    else if (who.signed_in() && r.chance(.3))
+      r.chance(.5) ? disconnect(who) : remove(room_names[0], who);
   }
 
   /// Stops the next gateway as soon as the last one is ready again.

@@ -12,13 +12,15 @@
 //   G6  a confirmed disconnect has taken effect, and the client does not rejoin by itself
 //   G7  a lease that is renewed in time survives graceful restarts, through any gateway
 //   G8  an event that was rejected is not delivered, and a request of the backend gets its response
-//   G9  a confirmed removal has closed the channels of that key in that topic
+//   G9  a confirmed removal has closed the channels of that key in that topic; like a
+//       disconnect, it also holds for a client that is moving away from a drained gateway
 //   G10 no socket starves, and the wait of a quiet socket does not depend on the busy ones
 //   G11 a gateway whose reads stay behind sheds events, and a gateway without faults sheds none
-//   G12 at any time, no list, state or stream of a ready gateway lacks a user who has stayed
+//   G12 at any time, no list, state, stream or query lacks a user who has stayed
 //       connected, or has come back within the drain or the grace
 //   G13 at any time, the list of a client that reads is at most `max_list_lag` behind, and its
 //       heartbeats are answered within that time
+//   G14 a starting gateway admits no client without its keys
 //
 // G12 and G13 are checked in the runs without crashes, hangs and partitions. For WebSockets, G13 is
 // also checked during crashes and partitions, until something hangs or is overloaded.
@@ -43,9 +45,10 @@ enum class canary : std::uint8_t {
   no_quiet_line,     ///< quiet sockets wait behind busy ones to be read
   no_alarm,          ///< a delayed read or write waits until another socket needs a turn
   events_first,      ///< presences and replies wait behind all events of a slow client
-  ready_too_early,   ///< a gateway is ready while only its peers list the drained presences
+  ready_too_early,   ///< a gateway is ready before it has the presences of its peers
   handover_once,     ///< a lease counts as handed over once it is sent
   rejoin_ghost,      ///< a rejoin that the tracker rejects leaves the old presence
+  ungated_reads,     ///< queries and streams do not pass the gate of a starting gateway
 };
 
 struct canary_name {
@@ -65,6 +68,7 @@ inline constexpr canary_name all_canaries[] = {
     {canary::ready_too_early, "ready_too_early"},
     {canary::handover_once, "handover_once"},
     {canary::rejoin_ghost, "rejoin_ghost"},
+    {canary::ungated_reads, "ungated_reads"},
 };
 
 struct run_options {

@@ -28,7 +28,11 @@ private:
 
   void connect() {
     home_ = pick_gateway(stage_);
-    if (!home_ || home_->logic().stopping) return cut();
+    if (!home_) return cut();
+    home_->enter(request_kind::read,
+                 [this](bool admitted) { admitted && !home_->logic().stopping ? open() : cut(); });
+  }
+  void open() {
     id_ = streams().open({.topics = {topic_}, .backend = true}, *this, now(), stage_.now());
     home_->logic().watch_streams();
   }

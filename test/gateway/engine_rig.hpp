@@ -29,12 +29,13 @@ inline void fail_once(bool& fails) {
 class host final : private environment, private tracker_port, private peer_port {
 public:
   /// `letter`: the name of the gateway consists of it.
-  explicit host(char letter = 'a', const load_limits& capacity = {}, gateway_options options = {})
+  explicit host(char letter = 'a', const load_limits& capacity = {}, gateway_options options = {},
+                start_stage stage = start_stage::complete)
       : node_(1, letter) {
     options.warned = [this](const std::string& text) { warnings.push_back(text); };
     environment& outside = *this;
     logic = std::make_unique<engine>(options, outside, std::string(16, letter), time, capacity);
-    logic->on_caught_up();
+    logic->on_start_progress(stage, true);
   }
 
   /// Makes the other gateway known to this one.
@@ -96,7 +97,7 @@ public:
   std::vector<peer_message> sent;
   std::deque<answer> unanswered; ///< tracks and updates
   std::vector<meta> updates;     ///< all that have reached the tracker
-  std::size_t untracks = 0;
+  std::size_t untracks = 0, announcements = 0;
   /// The next `post`, or the next update, runs out of memory.
   bool post_fails = false, update_fails = false;
 
@@ -157,6 +158,7 @@ private:
   }
   void send(const std::string&, peer_message x) override { sent.push_back(std::move(x)); }
   void send_unconfirmed(const std::string&, const std::string&) override {}
+  void announce_open() override { ++announcements; }
   std::size_t max_bytes() const noexcept override { return 1 << 20; }
 
   const std::string node_;

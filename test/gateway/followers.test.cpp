@@ -83,10 +83,7 @@ struct test_reader final : stream_port {
 };
 
 struct follow_fixture {
-  explicit follow_fixture(const follow_limits& limits = {}, bool caught_up = true)
-      : all(limits, count) {
-    if (caught_up) all.on_caught_up(now);
-  }
+  explicit follow_fixture(const follow_limits& limits = {}) : all(limits, count) {}
 
   test_reader& open(follow_request request = {}, std::size_t shards = 1) {
     auto& x = readers.emplace_back();
@@ -202,13 +199,19 @@ TEST_CASE("follow: changes wait for the states of all shards", "[gateway]") {
   CHECK(f.read(x) == event_names{"present eve", "synced", "join bob"});
 }
 
-TEST_CASE("follow: a new gateway sends no state before it has caught up", "[gateway]") {
-  follow_fixture f{{}, false};
-  auto& x = f.open();
-  f.wait(3s);
-  CHECK(!x.subscribed);
-  f.all.on_caught_up(f.now);
-  CHECK(x.subscribed);
+TEST_CASE("follow: a removal ends the user's streams that include the topic", "[gateway]") {
+  follow_fixture f;
+  const auto ends = [&f](follow_request request) {
+    auto& x = f.open_synced(std::move(request));
+    f.all.remove("room:1", "ada", f.now);
+    return x.ended && x.unread.ends_with("\nid: removed\n\n");
+  };
+  CHECK(ends({{"room:1"}, "ada"}));
+  CHECK(ends({{"room:", true}, "ada"}));
+  CHECK_FALSE(ends({{"room:"}, "ada"}));
+  CHECK_FALSE(ends({{"room:1"}, "bob"}));
+  ends({.topics = {"room:1"}, .subject = "ada", .backend = true});
+  CHECK_FALSE(f.readers.back().ended);
 }
 
 TEST_CASE("follow: a slow reader gets the state again when it reads on", "[gateway]") {

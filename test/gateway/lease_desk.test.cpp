@@ -57,6 +57,12 @@ TEST_CASE("leases: a lease keeps its user in a handover, and its loss is logged"
     at.advance(1s);
     return at.warnings.size() == 1 && at.warnings[0].starts_with("no gateway has taken over 1 ");
   };
+  SECTION("its user is removed while it travels") {
+    b.logic->disconnect_here("eve");
+    a.deliver_to(b);
+    b.answer_one();
+    CHECK(b.untracks == 1);
+  }
   SECTION("the heir keeps it") {
     a.deliver_to(b);
     b.answer_one();

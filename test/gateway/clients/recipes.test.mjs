@@ -26,15 +26,17 @@ test("a backend asks who is online with curl", async t => {
 
 test("others see who is typing, until that user pauses", async t => {
   const a = await started(t)
-  const recipe = new Function("input", "channel", "presence", "show", manualBlocks("Show who is typing", "gateway.md")[0])
+  const recipe = new Function("input", "channel", "presence", "show", "meta",
+    manualBlocks("Set a status", "gateway.md")[0] + manualBlocks("Show who is typing", "gateway.md")[0])
   const [ada, bob] = ["ada", "bob"].map(key => {
     const socket = connect(a), page = { input: new EventTarget(), ...join(socket, "room:1", { key }) }
     t.after(() => socket.disconnect())
-    recipe(page.input, page.channel, page.presence, keys => { page.typing = keys.join() })
+    recipe(page.input, page.channel, page.presence, keys => { page.typing = keys.join() }, {})
     return page
   })
   await until(() => ada.input.dispatchEvent(new Event("input")) && bob.typing === "ada", "ada is typing")
   await until(() => bob.typing === "", "ada has paused")
+  assert.equal(bob.presence.state.ada.metas[0].status, "busy")
 })
 
 for (const language of languages)

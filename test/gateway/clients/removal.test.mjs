@@ -1,14 +1,15 @@
 // The backend removes a user from one room, on all gateways.
 import test from "node:test"
 import assert from "node:assert/strict"
-import { mkdtempSync, writeFileSync } from "node:fs"
-import { tmpdir } from "node:os"
-import { join as path } from "node:path"
-import { LongPoll, Program, WebSocket, connect, gateway, join, keys, metric, push, token, until } from "./harness.mjs"
-import { exitAfterTests } from "./network.mjs"
+import { RealtimeClient } from "@supabase/realtime-js"
+import { EventSource } from "eventsource"
+import { LongPoll, Program, WebSocket, connect, gateway, join, keys, member, metric, push, token, until } from "./harness.mjs"
+import { file } from "./identity.mjs"
+import { exitAfterTests, linkedPair } from "./network.mjs"
 
 exitAfterTests()
 
+const secret = "0123456789abcdef0123456789abcdef"
 const remove = (where, topic, key, jwt) => fetch(`${where.url}/api/topics/${encodeURIComponent(topic)}/connections/${key}`,
   { method: "DELETE", headers: jwt ? { authorization: `Bearer ${jwt}` } : {} })
 
@@ -57,14 +58,59 @@ test("a user leaves one room on all gateways, and stays in the others", async t 
 })
 
 test("a removal needs the permission disconnect for that topic, or the user's own token", async t => {
-  const secret = "0123456789abcdef0123456789abcdef"
-  const file = path(mkdtempSync(path(tmpdir(), "rollcall-")), "secret")
-  writeFileSync(file, secret)
-  const a = await gateway("--jwt-secret-file", file)
+  const a = await gateway("--jwt-secret-file", file(secret))
   t.after(() => a.stop())
   const moderator = token({ sub: "eve", topics: { "room:1": ["disconnect"], "room:*": ["read", "track", "broadcast"] } }, { secret })
   assert.equal((await remove(a, "room:1", "ada")).status, 401)
   assert.equal((await remove(a, "room:1", "ada", moderator)).status, 202)
   assert.equal((await remove(a, "room:2", "ada", moderator)).status, 403)
   assert.equal((await remove(a, "room:2", "eve", moderator)).status, 202)
+})
+
+test("a disconnect holds for tabs that are between two gateways, also on a gateway that starts later", async t => {
+  const [a, b] = await linkedPair(t, { args: ["--drain-on-terminate", "10min"] })
+  await member(b, "realtime:room", "ada")
+  await b.kill("SIGTERM")
+  assert.deepEqual(await (await fetch(a.url + "/api/connections/ada", { method: "DELETE" })).json(), {})
+  const next = await Program.start(b.args)
+  t.after(() => next.stop())
+  const channels = [a, next].flatMap(at => {
+    const sockets = [WebSocket, LongPoll].map(transport => connect(at, { transport }))
+    const realtime = new RealtimeClient(`ws://${at.http}/socket`, { transport: WebSocket, params: { apikey: "public" } })
+    t.after(() => [...sockets, realtime].forEach(x => x.disconnect()))
+    return [...sockets.map(x => join(x, "realtime:room", { key: "ada" }).channel),
+      realtime.channel("room", { config: { presence: { key: "ada" } } }).subscribe()]
+  })
+  await until(() => channels.every(x => x.state === "closed"), "all channels are closed")
+  for (const x of channels) assert.ok(!x.joinPush.timeoutTimer, "no timeout will repeat the join")
+  await until(async () => (await a.ask("count", { topic: "realtime:room" })).count === 0, "the drained presence has left")
+})
+
+test("a removal and a disconnect end the user's EventSource for good", async t => {
+  const a = await gateway("--jwt-secret-file", file(secret), "--allow", "read on room:*")
+  t.after(() => a.stop())
+  const follow = async query => {
+    const source = new EventSource(`${a.url}/api/changes?${query}&token=${token({ sub: "ada" }, { secret })}`)
+    t.after(() => source.close())
+    await until(() => source.readyState === EventSource.OPEN, query)
+    return source
+  }
+  const closed = source => until(() => source.readyState === EventSource.CLOSED, "the end of the stream")
+  const [one, all, other] = await Promise.all(["topic=room:1", "prefix=room:", "topic=room:2"].map(follow))
+  await a.ask("remove", { topic: "room:1", key: "ada" })
+  await Promise.all([one, all].map(closed))
+  assert.equal(other.readyState, EventSource.OPEN)
+  await a.ask("disconnect", { key: "ada" })
+  await closed(other)
+  await follow("topic=room:1") // The token is still valid.
+})
+
+test("a removal from a pattern is an error, unless a topic has that name", async t => {
+  const a = await gateway()
+  t.after(() => a.stop())
+  assert.equal((await remove(a, "room:*", "ada")).status, 400)
+  assert.match((await a.ask("remove", { topic: "room:*", key: "ada" })).message, /not a wildcard/)
+  const ada = await member(a, "room:*", "ada")
+  assert.equal((await remove(a, "room:*", "ada")).status, 202)
+  await ada.hear("phx_close")
 })

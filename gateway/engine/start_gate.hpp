@@ -1,0 +1,74 @@
+// Decides which requests a starting gateway serves. Every route and transport passes here.
+//
+// A gateway without the presences of its peers would show users as offline, and one without its
+// keys would accept clients that it cannot serve. So a request waits briefly, and is then rejected.
+//
+// A client that has nowhere else to go may connect earlier, and gets its lists later. Otherwise its
+// drained presence would expire while the gateway waits for that presence to move.
+//
+// Thread-safety: the gateway's thread only.
+#pragma once
+
+#include "gateway/basics/context.hpp"
+
+#include <cstdint>
+#include <functional>
+#include <vector>
+
+namespace rollcall::gateway {
+
+enum class start_stage : std::uint8_t {
+  alone,    ///< no peer has been heard
+  linked,   ///< presences are arriving
+  synced,   ///< all gateways know each other, but peers may list presences that they cannot send
+  complete, ///< nothing is missing, or there are no peers
+};
+
+struct gated_request {
+  enum class kind : std::uint8_t {
+    read,    ///< a query or a stream
+    session, ///< a WebSocket, or the first request of a long poll
+    write,   ///< it returns no list, and only has to reach the other gateways
+  };
+  kind what = kind::read;
+  bool proxied = false; ///< a proxy has forwarded it, and can try another gateway
+};
+
+class start_gate {
+public:
+  /// Short enough that a client has its list from another gateway within a second.
+  static constexpr millis short_wait{500};
+  /// For requests that no proxy repeats. A usual start takes less, even on a busy host.
+  static constexpr millis long_wait{2000};
+
+  explicit start_gate(context& c) : context_(c), timer_(c.timers) {}
+
+  bool is_open() const noexcept { return stage_ == start_stage::complete && has_keys_; }
+  void on_progress(start_stage, bool has_keys);
+
+  /// Calls `done` once, possibly before it returns. Each waiting request has its own connection, so
+  /// `max_connections` limits their number.
+  void enter(gated_request, std::function<void(bool admitted)> done);
+  /// Decides on the waiting requests again. A gateway that stops keeps none of them waiting.
+  void review();
+
+private:
+  enum class verdict : std::uint8_t { admit, wait, reject };
+  struct waiter {
+    gated_request request;
+    instant since;
+    std::function<void(bool)> done;
+  };
+
+  verdict decide(const waiter&) const;
+  void settle(waiter);
+
+  context& context_;
+  start_stage stage_ = start_stage::alone;
+  bool has_keys_ = false;
+  bool has_open_peer_ = false; ///< at the last review
+  std::vector<waiter> waiting_;
+  timer timer_;
+};
+
+} // namespace rollcall::gateway

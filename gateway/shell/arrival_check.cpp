@@ -1,0 +1,49 @@
+#include "gateway/shell/arrival_check.hpp"
+
+#include "rollcall/detail/drained.hpp"
+
+#include <algorithm>
+#include <utility>
+
+namespace rollcall::gateway {
+
+namespace {
+
+/// Longer than a round trip between continents. `ready_check` has waited for peers that hang.
+constexpr millis introduction_timeout{1000};
+
+bool hears_a_peer(const tracker& t) {
+  const auto all = t.replicas();
+  return all && std::ranges::any_of(*all, [&](const replica_state& x) {
+           return x.up && x.id.name != t.node_name();
+         });
+}
+
+} // namespace
+
+start_stage arrival_check::poll(const tracker& gateways) {
+  if (stage_ == start_stage::complete) return stage_;
+  auto what = advance(gateways);
+  const std::lock_guard guard{mutex_};
+  missing_ = std::move(what);
+  return stage_;
+}
+
+std::string arrival_check::advance(const tracker& gateways) {
+  if (auto what = readiness_.missing(); !what.empty()) {
+    stage_ = hears_a_peer(tracker_) ? start_stage::linked : start_stage::alone;
+    return what;
+  }
+  // Events and removals go only to the gateways that their sender knows.
+  if (stage_ < start_stage::synced) static_cast<void>(gateways.sync(introduction_timeout));
+  auto what = actors::missing_drained(tracker_);
+  stage_ = what.empty() ? start_stage::complete : start_stage::synced;
+  return what;
+}
+
+std::string arrival_check::missing() const {
+  const std::lock_guard guard{mutex_};
+  return missing_;
+}
+
+} // namespace rollcall::gateway

@@ -1,0 +1,90 @@
+// Removals of users who are between two gateways.
+#include "gateway/peers/recent_removals.hpp"
+
+#include "test/catch.hpp"
+#include "test/gateway/engine_rig.hpp"
+
+namespace rig {
+
+struct deploying_pair {
+  deploying_pair() {
+    a.meet(b);
+    b.meet(a);
+  }
+  void stop_b() {
+    b.logic->retire(true);
+    b.deliver_to(a);
+  }
+  static bool is_kept_out(host& at, const std::string& topic, const std::string& key = "ada") {
+    browser tab{at};
+    tab.push(topic, "phx_join", R"({"key":")" + key + "\"}");
+    return tab.count("phx_reply") == 1 && tab.count("phx_close") == 1;
+  }
+
+  host a{'a'}, b{'b'};
+};
+
+TEST_CASE_METHOD(deploying_pair, "removals: they hold while clients are moving, and only then") {
+  a.logic->disconnect_here("ada");
+  CHECK_FALSE(is_kept_out(a, "room"));
+  a.advance(recent_removals::notice_time);
+  SECTION("the gateway says that it stops") { stop_b(); }
+  SECTION("an earlier release only says bye") { a.logic->on_message({b.logic->name, "bye"}); }
+  SECTION("the gateway crashes") { a.logic->on_link_lost("b"); }
+  SECTION("the gateway hangs") { a.list_peers({{b.logic->name, "b", false}}); }
+  CHECK_FALSE(is_kept_out(a, "room"));
+  a.logic->remove_here("room", "ada");
+  a.logic->disconnect_here("eve");
+  a.advance(recent_removals::moving_time - 1ms);
+  CHECK(is_kept_out(a, "room"));
+  CHECK(is_kept_out(a, "hall", "eve"));
+  CHECK_FALSE(is_kept_out(a, "hall"));
+  CHECK_FALSE(is_kept_out(a, "room", "bob"));
+  a.advance(1ms);
+  CHECK_FALSE(is_kept_out(a, "room"));
+}
+
+TEST_CASE_METHOD(deploying_pair,
+                 "removals: a client that overtakes the news of a stop is removed") {
+  a.logic->remove_here("room", "ada");
+  browser tab{a};
+  tab.join("room", "ada");
+  stop_b();
+  CHECK(tab.count("phx_close") == 1);
+}
+
+TEST_CASE_METHOD(deploying_pair, "removals: a client that has not moved may join again") {
+  browser tab{a};
+  a.advance(recent_removals::rejoin_time);
+  stop_b();
+  a.logic->remove_here("room", "ada");
+  tab.push("room", "phx_join", R"({"key":"ada"})");
+  CHECK(a.unanswered.size() == 1);
+}
+
+TEST_CASE_METHOD(deploying_pair,
+                 "removals: a gateway that starts learns of them, and of the move") {
+  stop_b();
+  a.logic->remove_here("1 room", "2 ada");
+  host c{'c'};
+  a.meet(c);
+  a.deliver_to(c);
+  CHECK(is_kept_out(c, "1 room", "2 ada"));
+  c.logic->disconnect_here("eve");
+  CHECK(is_kept_out(c, "hall", "eve"));
+}
+
+TEST_CASE_METHOD(deploying_pair, "removals: a full table is logged, and empties by itself") {
+  stop_b();
+  for (std::size_t i = 0; i < recent_removals::max_entries; ++i)
+    a.logic->disconnect_here(std::to_string(i));
+  CHECK(a.warnings.empty());
+  a.logic->disconnect_here("ada");
+  CHECK(a.warnings.size() == 1);
+  a.advance(recent_removals::moving_time);
+  a.logic->on_link_lost("b");
+  a.logic->disconnect_here("ada");
+  CHECK(is_kept_out(a, "room"));
+}
+
+} // namespace rig

@@ -1,0 +1,79 @@
+// Which requests a starting gateway serves, and when.
+#include "gateway/engine/start_gate.hpp"
+
+#include "test/catch.hpp"
+#include "test/gateway/engine_rig.hpp"
+
+namespace rig {
+
+struct starting_gateway {
+  using kind = gated_request::kind;
+
+  /// Returns the result and the time that the request has waited, such as "503 after 500".
+  std::string ask(kind what, bool proxied) {
+    std::string result;
+    a.logic->gate.enter({what, proxied}, [&](bool admitted) { result = admitted ? "ok" : "503"; });
+    int waited = 0;
+    for (; result.empty() && waited < 10'000; waited += 50) a.advance(50ms);
+    return result + " after " + std::to_string(waited);
+  }
+
+  host a{'a', {}, {}, start_stage::alone};
+};
+
+TEST_CASE_METHOD(starting_gateway, "gate: no read passes without the presences and the keys") {
+  const auto stage =
+      GENERATE(start_stage::alone, start_stage::linked, start_stage::synced, start_stage::complete);
+  a.logic->on_start_progress(stage, stage != start_stage::complete);
+  CHECK(ask(kind::read, true) == "503 after 500");
+  CHECK(ask(kind::read, false) == "503 after 2000");
+  bool served = false;
+  a.logic->gate.enter({}, [&](bool admitted) { served = admitted; });
+  CHECK(a.announcements == 0);
+  a.logic->on_start_progress(start_stage::complete, true);
+  CHECK(served);
+  CHECK(a.announcements == 1);
+}
+
+TEST_CASE_METHOD(starting_gateway, "gate: a client connects early only if it cannot go elsewhere") {
+  CHECK(ask(kind::session, true) == "503 after 500");
+  CHECK(ask(kind::session, false) == "503 after 2000");
+  a.logic->on_start_progress(GENERATE(start_stage::linked, start_stage::synced), true);
+  a.list_peers(
+      {{.name = "b", .node = "b", .open = false}, {.name = "c", .node = "c", .up = false}});
+  CHECK(ask(kind::session, true) == "ok after 500");
+  a.list_peers({{"b", "b"}});
+  CHECK(ask(kind::session, true) == "503 after 500");
+  CHECK(ask(kind::session, false) == "ok after 500");
+  a.logic->on_start_progress(start_stage::complete, false);
+  CHECK(ask(kind::session, false) == "503 after 2000");
+}
+
+TEST_CASE_METHOD(starting_gateway, "gate: a client that has connected early gets its lists later") {
+  browser ada{a};
+  ada.push("room", "phx_join", R"({"track":false})");
+  ada.push("room", "presence_list");
+  a.advance(1s);
+  CHECK(ada.count("unavailable") == 1);
+  CHECK(ada.count("presence") == 0);
+  a.logic->on_start_progress(start_stage::complete, true);
+  a.advance(1s);
+  CHECK(ada.count("presence_state") == 1);
+}
+
+TEST_CASE_METHOD(starting_gateway, "gate: a write needs only the other gateways") {
+  CHECK(ask(kind::write, true) == "503 after 2000");
+  a.logic->on_start_progress(start_stage::linked, false);
+  CHECK(ask(kind::write, true) == "ok after 500");
+  a.logic->on_start_progress(start_stage::synced, false);
+  CHECK(ask(kind::write, true) == "ok after 0");
+}
+
+TEST_CASE_METHOD(starting_gateway, "gate: a gateway that stops keeps no request waiting") {
+  bool rejected = false;
+  a.logic->gate.enter({}, [&](bool admitted) { rejected = !admitted; });
+  a.logic->retire(true);
+  CHECK(rejected);
+}
+
+} // namespace rig
