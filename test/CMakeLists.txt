@@ -182,7 +182,10 @@ if(ROLLCALL_WITH_CAF)
                          SKIP_REGULAR_EXPRESSION "SKIPPED: no Erlang")
   endif()
   if(TARGET rollcall_gateway)
-    rollcall_test(gateway PURE SHORT LIBS rollcall_gateway_protocol)
+    rollcall_test(gateway PURE SHORT LIBS rollcall_gateway_protocol
+                  FOLDERS gateway/auth gateway/basics gateway/channels gateway/engine gateway/follow
+                          gateway/load gateway/peers gateway/rooms gateway/sessions gateway/shell
+                          gateway/transport)
     rollcall_test(gateway_sockets ACTORS FOLDERS gateway/sockets LIBS rollcall_gateway OpenSSL::SSL)
     rollcall_tests_named(limits_gateway limits/gateway.tsv limits/gateway.cmake)
     if(NOT ROLLCALL_SANITIZE)

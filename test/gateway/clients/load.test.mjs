@@ -102,7 +102,7 @@ test("an overloaded gateway sheds events, says so, and serves everybody else", a
   assert.equal(rejections().length, shed, "an event after the overload is accepted")
 })
 
-// How many updates are replaced depends on the speed of the tracker. test/gateway/load.test.cpp stalls it.
+// How many updates are replaced depends on the speed of the tracker. test/gateway/load/load.test.cpp stalls it.
 test("in a burst of updates the newest wins, and each one that is replaced is counted", async t => {
   const a = await gateway(...noRateLimits)
   t.after(() => a.stop())
