@@ -7,9 +7,9 @@
 #pragma once
 
 #include "gateway/basics/context.hpp"
-#include "gateway/engine/start_gate.hpp"
 #include "gateway/load/load_control.hpp"
 #include "gateway/load/slow_clients.hpp"
+#include "gateway/load/start_gate.hpp"
 #include "gateway/peers/recent_removals.hpp"
 #include "gateway/peers/relay.hpp"
 

@@ -3,7 +3,7 @@
 // Thread-safety: `missing` in any thread, `poll` in one thread at a time.
 #pragma once
 
-#include "gateway/engine/start_gate.hpp"
+#include "gateway/load/start_gate.hpp"
 #include "rollcall/ready.hpp"
 
 #include <mutex>

@@ -1,4 +1,4 @@
-#include "gateway/engine/start_gate.hpp"
+#include "gateway/load/start_gate.hpp"
 
 #include <algorithm>
 #include <utility>
