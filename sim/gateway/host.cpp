@@ -57,6 +57,9 @@ gateway::start_stage gateway_host::find_stage() {
   if (!stage_.nodes.is_ready(node_))
     return all().empty() ? start_stage::alone : start_stage::linked;
   if (stage_.nodes.has_drained(node_)) return start_stage::complete;
+  synced_at_ = std::min(synced_at_, stage_.now());
+  if (stage_.orderly && stage_.now() - synced_at_ > drain_time / 2)
+    stage_.fail("G14: " + node_name_ + " waits for a drain to expire");
   return start_stage::synced;
 }
 

@@ -159,7 +159,7 @@ private:
   std::vector<std::pair<std::weak_ptr<void>, task>> at_end_;
   std::size_t operations_ = 0, backlog_bytes_ = 0;
   std::optional<instant> overloaded_until_;
-  instant full_until_{0}, keys_at_{0};
+  instant full_until_{0}, keys_at_{0}, synced_at_ = instant::max();
   std::shared_ptr<feed> feed_;
   bool ignores_untracks_ = false; ///< for `canary::rejoin_ghost`
   instant alarm_ = instant::max();

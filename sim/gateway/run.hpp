@@ -20,7 +20,7 @@
 //       connected, or has come back within the drain or the grace
 //   G13 at any time, the list of a client that reads is at most `max_list_lag` behind, and its
 //       heartbeats are answered within that time
-//   G14 a starting gateway admits no client without its keys
+//   G14 a starting gateway admits no client without its keys, and waits for no drain to expire
 //
 // G12 and G13 are checked in the runs without crashes, hangs and partitions. For WebSockets, G13 is
 // also checked during crashes and partitions, until something hangs or is overloaded.

@@ -4,9 +4,9 @@ import assert from "node:assert/strict"
 import { setTimeout as sleep } from "node:timers/promises"
 import { RealtimeClient } from "@supabase/realtime-js"
 import { EventSource } from "eventsource"
-import { Socket } from "phoenix"
-import { Program, WebSocket, freePort, join, keys, token, until } from "./harness.mjs"
-import { certificate, file, manualBlocks } from "./identity.mjs"
+import { Presence, Socket } from "phoenix"
+import { Program, WebSocket, freePort, join, keys, token, until, within } from "./harness.mjs"
+import { Provider, SigningKey, certificate, file, manualBlocks } from "./identity.mjs"
 import { documentedProxy, exitAfterTests, installed } from "./network.mjs"
 import { languages, lastSeenReader } from "./readers.mjs"
 
@@ -39,14 +39,14 @@ const names = (prefix, count) => Array.from({ length: count }, (_, i) => prefix 
 const listedAt = async (x, topic) => (await (await api(x, `topics/${topic}`)).json()).presences.map(p => p.key).sort()
 const ready = x => until(async () => (await fetch(x.url + "/ready")).ok, "a gateway is ready")
 
-async function cluster(t) {
+async function cluster(t, { seedCount = 3, args = [] } = {}) {
   const address = async () => `127.0.0.1:${await freePort()}`
   const seeds = [await address(), await address(), await address()], all = []
   t.after(() => Promise.all(all.map(x => x.stop())))
   // The drain is longer than the default only because the machine may be loaded.
   for (const [i, listen] of seeds.entries())
     all.push(await Program.start(["--name", "web" + i, "--listen", listen, "--http", await address(), "--drain-on-terminate", "30s",
-      ...settings, ...seeds.flatMap(x => ["--seed", x])]))
+      ...settings, ...args, ...seeds.slice(0, seedCount).flatMap(x => ["--seed", x])]))
   for (const x of all) await ready(x)
   return all
 }
@@ -114,6 +114,85 @@ test("ten rolling restarts show nobody as offline, and lose no lease", async t =
   await renewLeases(proxy)
   for (const { rows } of readers) assert.deepEqual(rows.filter(([, lastSeen]) => lastSeen !== null), [])
 })
+
+// Runs the quickstart's script, and then a recipe. Only its socket differs. Returns the page's objects.
+function manualPage(proxy, key, authToken, recipe = "") {
+  const script = manualBlocks("Quickstart", "gateway.md")[0].match(/phoenix\.mjs"\n([^]*)<\/script>/)[1]
+  class ProxiedSocket extends Socket {
+    constructor(_, options) { super(`wss://${proxy.http}/socket`, { ...options, transport: PageSocket, authToken }) }
+  }
+  return new Function("Socket", "Presence", "prompt", "document", `${script}${recipe}return { socket, channel, presence }`)(
+    ProxiedSocket, Presence, () => key, { querySelector: () => ({}) })
+}
+
+// DEPLOY_ROUNDS sets the number of rolling restarts.
+for (const seedCount of [1, 3])
+  test(`with ${seedCount} of 3 gateways as seeds, a deploy gives no wrong answer while tabs open and close`, async t => {
+    const provider = await Provider.start(t, tls), signer = new SigningKey("one"), serveKeys = provider.respond
+    provider.keys = [signer.jwk]
+    const roomSize = 40, users = names("user", 6), wrong = [], waits = []
+    const all = await cluster(t, { seedCount, args: [...provider.options, "--alone-after", "1min", "--max-presences-per-topic", `${roomSize}`] })
+    const proxy = await documentedProxy(t, "nginx", all, tls)
+    const open = (key, recipe) => manualPage(proxy, key, signer.token({ sub: key }), recipe)
+    const pages = users.map(key => open(key, manualBlocks("Set a status", "gateway.md")[0]))
+    t.after(() => pages.forEach(x => x.socket.disconnect()))
+    const notBusy = metasOf => users.filter(key => !metasOf(key)?.length || metasOf(key).some(x => x.status !== "busy"))
+    const check = (viewer, metasOf) => wrong.push(...notBusy(metasOf).map(key => `${viewer} has ${key} as ${JSON.stringify(metasOf(key))}`))
+    const metasOn = page => key => page.presence.state[key]?.metas
+    const metasIn = ({ presences }) => key => presences.filter(x => x.key === key).map(x => x.meta)
+
+    const inFullRoom = pages.map(x => join(x.socket, "room:full"))
+    for (const { channel } of inFullRoom)
+      channel.joinPush.receive("error", ({ reason }) => reason === "draining" || wrong.push("the full room says " + reason))
+    await Promise.all(inFullRoom.map(x => x.reply))
+    const renewLeases = await createLeases(proxy, "room:full", names("device", roomSize - users.length))
+    for (const x of all) await until(async () => notBusy(metasIn(await x.ask("list", { topic: "room:1" }))).length === 0, "all are busy")
+    await until(() => pages.every(x => notBusy(metasOn(x)).length === 0), "all pages show that")
+    for (const x of pages) x.presence.onSync(() => check("a page", metasOn(x)))
+    const { rows } = lastSeenReader(t, "JavaScript", proxy.url, "room:1", { token: backend, ca: tls.ca })
+    await until(() => rows.length === users.length, "the stream")
+
+    let deploying = true, queries = 0
+    t.after(() => { deploying = false })
+    const repeat = async (pause, step) => { for (; deploying; await sleep(pause)) await step() }
+    const visit = async () => {
+      const began = performance.now(), tab = open("visitor")
+      await within(new Promise(resolve => tab.presence.onSync(resolve)), "the list of a new tab")
+      waits.push(performance.now() - began)
+      check("a new tab", metasOn(tab))
+      tab.socket.disconnect()
+    }
+    const traffic = Promise.all([repeat(50, visit), repeat(20, async () => {
+      const response = await api(proxy, "topics/room:1")
+      ++queries
+      if (response.ok) check("a query", metasIn(await response.json()))
+      else wrong.push(`a query gets ${response.status}`)
+    })])
+
+    for (let round = 0; round < (process.env.DEPLOY_ROUNDS ?? 2); ++round)
+      for (const [i, x] of all.entries()) {
+        const closedTab = new Socket(`ws://${x.http}/socket`, { transport: WebSocket, authToken: signed({ sub: "gone" }) })
+        closedTab.onClose(() => closedTab.disconnect())
+        closedTab.connect()
+        await join(closedTab, `room:${round}:${i}`).reply
+        const lacksKeys = round % 2 === 1 && i === round % all.length
+        if (lacksKeys) provider.respond = response => response.writeHead(503).end()
+        await x.kill("SIGTERM")
+        all[i] = await Program.start(x.args)
+        if (lacksKeys) await Promise.all(all.map(visit))
+        provider.respond = serveKeys
+        await ready(all[i])
+        assert.deepEqual(wrong, [], `round ${round}`)
+      }
+    deploying = false
+    await traffic
+    await until(() => [...pages, ...inFullRoom].every(x => x.channel.state === "joined"), "all have moved")
+    await renewLeases(proxy)
+    assert.deepEqual([wrong, rows.filter(([key, lastSeen]) => users.includes(key) && lastSeen !== null)], [[], []])
+    waits.sort((a, b) => a - b)
+    t.diagnostic(`${queries} queries; ${waits.length} new tabs waited for their list: `
+      + `median ${waits[waits.length >> 1].toFixed()} ms, maximum ${waits.at(-1).toFixed()} ms`)
+  })
 
 test("an EventSource behind nginx survives while all gateways are down", async t => {
   const all = await cluster(t), proxy = await documentedProxy(t, "nginx", all, tls), source = eventSource(t, proxy, "online")

@@ -2,7 +2,7 @@
 import test from "node:test"
 import assert from "node:assert/strict"
 import { readFileSync } from "node:fs"
-import { Program, gateway, raw, until } from "./harness.mjs"
+import { Program, freePort, gateway, member, named, raw, until } from "./harness.mjs"
 import { Provider, SigningKey, certificate } from "./identity.mjs"
 import { exitAfterTests } from "./network.mjs"
 
@@ -44,4 +44,19 @@ test("no route responds before the keys have arrived", async t => {
   const a = await gateway(...provider.options, "--allow", "read on * for guests")
   t.after(() => a.stop())
   await checkAllRoutes(a, /key/, key.token({ sub: "ada" }))
+})
+
+test("a restarted seed lists everybody, and does not wait for a tab that was closed", async t => {
+  const seed = `127.0.0.1:${await freePort()}`
+  const start = () => gateway("--listen", seed, "--seed", seed, "--drain-on-terminate", "10min", "--alone-after", "10min")
+  const ready = x => until(async () => (await fetch(x.url + "/ready")).ok, "/ready")
+  let a = await start()
+  const b = await Program.start(["--name", "b", "--seed", seed])
+  t.after(() => Promise.all([a.stop(), b.stop()]))
+  await Promise.all([a, b].map(ready))
+  await Promise.all([member(a, "room", "closed"), member(b, "room", "staying")])
+  await a.kill("SIGTERM")
+  a = await start()
+  const tab = await until(() => member(a, "room", "new").catch(error => assert.equal(error.status, 503)), "a list")
+  assert.deepEqual(Object.keys(named(tab, "presence_state")[0]), ["closed", "new", "staying"])
 })
