@@ -12,6 +12,9 @@ namespace {
 constexpr std::string_view kept_quotes =
     "the quotes would be part of the value: remove them (only a shell or a settings file does so)";
 
+constexpr std::string_view unquoted_mark =
+    R"(put a topic or value with # or ; in double quotes, as in read on "#admins")";
+
 bool has_part(std::string_view text, std::string_view part) { return text.find(part) != text.npos; }
 
 /// Returns true if no space follows the mark, as in "#admins".
@@ -27,25 +30,35 @@ bool is_valid_rule(std::string_view text) {
   return std::holds_alternative<access_rule>(parse_rule(text));
 }
 
-/// Returns true if the comment ends with a condition that the rule lacks. Prose such as "only if
+enum class evidence { none, doubtful, plain };
+
+/// Returns whether the comment ends with a condition that the rule lacks. Prose such as "only if
 /// needed" is no condition.
-bool hides_condition(std::string_view before, std::string_view comment) {
+evidence hidden_condition(std::string_view before, std::string_view comment) {
   auto text = " " + std::string{comment_text(comment)};
   std::ranges::replace(text, '\t', ' ');
   text.resize(std::min({text.size(), text.find(" # "), text.find(" ; ")})); // the real comment
   for (auto sign = text.find(" ="); sign != text.npos; sign = text.find(" =")) text.erase(sign, 1);
   for (auto sign = text.find("= "); sign != text.npos; sign = text.find("= "))
     text.erase(sign + 1, 1);
-  if (text.starts_with('=') && !text.starts_with("==") && has_part(before, " if ")) return true;
+  if (text.starts_with('=') && !text.starts_with("==") && has_part(before, " if "))
+    return evidence::plain;
   const auto at =
       std::min({text.find(" if "), text.find(" and "), text.find(" IF "), text.find(" AND "),
                 has_part(text, "=") ? text.find(" If ") : text.npos});
-  if (at == text.npos) return false;
+  if (at == text.npos) return evidence::none;
   const auto condition = text.substr(text.find(' ', at + 1));
   const bool continues_rule = (at == 0 || looks_like_name(comment) || before.ends_with(','))
                               && (text[at + 1] == 'i' || has_part(before, " if "));
-  return (continues_rule || has_part(condition, "=")) && !has_part(before, condition)
-         && is_valid_rule("read on x if" + condition);
+  if (has_part(before, condition) || !is_valid_rule("read on x if" + condition))
+    return evidence::none;
+  // Prose does not begin with "if role=admin", and does not follow a comma or a topic like #ops.
+  const bool has_value = has_part(condition, "=");
+  const bool follows_topic =
+      looks_like_name(comment) && text.find(' ', 1) == at && text[at - 1] != ':';
+  if ((has_value && (at == 0 || follows_topic)) || (continues_rule && before.ends_with(',')))
+    return evidence::plain;
+  return continues_rule || has_value ? evidence::doubtful : evidence::none;
 }
 
 } // namespace
@@ -77,29 +90,39 @@ std::string_view name_mistake(std::string_view name) {
 }
 
 std::string_view cut_rule_mistake(std::string_view before, std::string_view comment) {
-  if (looks_like_name(comment)
-      && (before.ends_with(',') || before.ends_with(" on")
-          || (has_part(before, "=") && std::isdigit(static_cast<unsigned char>(comment[1])) != 0)))
-    return R"(put a topic or value with # or ; in double quotes, as in read on "#admins")";
-  if (hides_condition(before, comment))
+  if (looks_like_name(comment) && (before.ends_with(',') || before.ends_with(" on")))
+    return unquoted_mark;
+  if (hidden_condition(before, comment) == evidence::plain)
     return "the rule would apply without that condition: remove the # or ; before it, or move the "
            "comment to a line of its own";
+  return {};
+}
+
+std::string_view cut_rule_doubt(std::string_view before, std::string_view comment) {
+  if (looks_like_name(comment) && has_part(before, "=")
+      && std::isdigit(static_cast<unsigned char>(comment[1])) != 0)
+    return unquoted_mark;
+  if (hidden_condition(before, comment) != evidence::none)
+    return "the rule applies without that condition unless you remove the # or ; before it";
   if (comment.starts_with(';') && is_valid_rule(comment_text(comment)))
     return "write each rule on a line of its own";
   return {};
 }
 
 std::string_view cut_list_mistake(std::string_view before, std::string_view comment) {
+  if (looks_like_name(comment) && (before.empty() || before.ends_with(',')))
+    return "put a name that starts with # in quotes, or a space after the # of a comment";
+  return {};
+}
+
+std::string_view cut_list_doubt(std::string_view before, std::string_view comment) {
   const auto text = comment_text(comment);
   const auto first_word = text.substr(0, text.find_first_of(" \t"));
   const auto next = text.find_first_not_of(" \t", first_word.size());
   const bool is_list = !text.empty()
                        && (next == text.npos || text[next] == ';' || text[next] == '#'
                            || first_word.ends_with(',') || first_word.ends_with(';'));
-  if (comment.starts_with(';') && is_list && !before.empty())
-    return "separate names with commas, and start a comment with #";
-  if (looks_like_name(comment) && (before.empty() || before.ends_with(',')))
-    return "put a name that starts with # in quotes, or a space after the # of a comment";
+  if (comment.starts_with(';') && is_list && !before.empty()) return "separate names with commas";
   return {};
 }
 

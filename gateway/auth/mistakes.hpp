@@ -21,4 +21,9 @@ std::string_view cut_rule_mistake(std::string_view before, std::string_view comm
 /// The same for a line with a list of names.
 std::string_view cut_list_mistake(std::string_view before, std::string_view comment);
 
+/// For comments that may be a part of the value, but also read as prose, such as "# if verified".
+/// Stored settings have such comments, so they get only a warning.
+std::string_view cut_rule_doubt(std::string_view before, std::string_view comment);
+std::string_view cut_list_doubt(std::string_view before, std::string_view comment);
+
 } // namespace rollcall::gateway

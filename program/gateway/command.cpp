@@ -112,9 +112,11 @@ constexpr option_row<gateway_options> table[] = {
 void add_gateway_options(option_reader& all, gateway_options& to) {
   all.add<gateway_options>(table, to);
   all.keep_lines_whole("allow");
-  all.check_comments("allow", gateway::cut_rule_mistake);
+  all.check_comments("allow", gateway::cut_rule_mistake, gateway::cut_rule_doubt);
   for (const auto* flag : {"backend-event", "meta-claim"})
-    all.check_comments(flag, gateway::cut_list_mistake);
+    all.check_comments(flag, gateway::cut_list_mistake, gateway::cut_list_doubt);
+  for (const auto* flag : {"backend-event", "meta-claim", "origin", "trusted-proxy"})
+    all.split_quoted(flag);
 }
 
 int run_gateway(const std::vector<std::string>& args) {

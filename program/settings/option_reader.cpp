@@ -41,6 +41,23 @@ std::string_view without_line_end(std::string_view text) {
   return text.substr(0, text.find_last_not_of("\r\n") + 1);
 }
 
+/// A value that has nothing but separators stays, so that its option rejects it. A space alone does
+/// not separate, since the quotes of "admin news" say that one value is meant.
+std::vector<std::string> split_at_commas(const std::vector<std::string>& values) {
+  constexpr auto separators = ", \t";
+  std::vector<std::string> words;
+  for (const auto& value : values) {
+    auto start = value.find_first_not_of(separators);
+    if (start == value.npos) words.push_back(value);
+    while (start != value.npos) {
+      const auto end = value.find(',', start);
+      words.push_back(value.substr(start, value.find_last_not_of(separators, end) + 1 - start));
+      start = value.find_first_not_of(separators, end);
+    }
+  }
+  return words;
+}
+
 /// Sets a value from its text. Returns what is wrong; empty without error.
 struct setter {
   option_form form;
@@ -140,11 +157,20 @@ bool option_reader::splits(const option& x, std::string_view text) {
          && (!x.whole_lines || text.find_first_of("\"'[") == text.find_first_not_of(" \t"));
 }
 
-setting_values option_reader::values_in_line(const option& x, std::string_view text) {
+setting_values option_reader::values_in_line(const option& x, const std::string& place,
+                                             std::string_view text) {
   auto values = values_of(text, splits(x, text), x.whole_lines);
-  if (x.check_comment == nullptr || values.comment.empty()) return values;
-  if (const auto why = x.check_comment(values.before_comment, values.comment); !why.empty())
-    values.why = fmt::format("\"{}\" is read as a comment: {}", values.comment, why);
+  if (is_list(x) && (x.splits_quoted || x.form == option_form::address))
+    values.all = split_at_commas(values.all);
+  if (x.comment_mistake == nullptr || values.comment.empty()) return values;
+  const auto fact = fmt::format("\"{}\" is read as a comment", values.comment);
+  if (const auto why = x.comment_mistake(values.before_comment, values.comment); !why.empty())
+    values.why = fmt::format("{}: {}", fact, why);
+  else if (const auto doubt = x.comment_doubt(values.before_comment, values.comment);
+           !doubt.empty())
+    warnings_.push_back(
+        fmt::format("{}: {}: {}; if it is meant as a comment, move it to a line of its own", place,
+                    fact, doubt));
   return values;
 }
 
@@ -257,7 +283,7 @@ std::string option_reader::read_variable(std::string_view name, const std::strin
   do { // a list may have several lines, as in a file
     const auto line = rest.substr(0, is_list(*to) ? rest.find('\n') : rest.npos);
     rest.remove_prefix(std::min(line.size() + 1, rest.size()));
-    const auto values = values_in_line(*to, without_line_end(line));
+    const auto values = values_in_line(*to, place, without_line_end(line));
     if (!values.why.empty()) return fmt::format("{}: {}", place, values.why);
     if (is_list(*to) && !values.comment.empty() && values.before_comment.empty()) continue;
     for (const auto& one : values.all)
@@ -285,7 +311,7 @@ std::string option_reader::read_file(const std::string& path) {
     const auto [first, fresh] = lines.emplace(to, x.line);
     if (!fresh && !is_list(*to))
       return wrong(fmt::format("already set in line {}: remove one", first->second));
-    auto values = values_in_line(*to, x.text);
+    auto values = values_in_line(*to, place, x.text);
     if (!values.why.empty()) return wrong(values.why);
     if (before.contains(to)) continue;
     if (values.all.empty()) values.all.emplace_back(); // an empty list is refused as an empty text

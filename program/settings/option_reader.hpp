@@ -48,10 +48,17 @@ public:
   /// Lets a list take a line of the file, or a variable, as one value with spaces and commas.
   /// Values in quotes are still a list. Requires that the flag was added.
   void keep_lines_whole(std::string_view flag) { find(flag)->whole_lines = true; }
-  /// Returns what to write if a comment has evidently cut off a part of the value; otherwise empty.
+  /// Reads "a, b" in quotes as two values, as for every list of addresses. Requires that the flag
+  /// was added, and that none of its valid values has a comma.
+  void split_quoted(std::string_view flag) { find(flag)->splits_quoted = true; }
+  /// Returns what to write if a comment looks like a part of the value; otherwise empty.
   using comment_check = std::string_view (*)(std::string_view before, std::string_view comment);
-  /// Requires that the flag was added.
-  void check_comments(std::string_view flag, comment_check x) { find(flag)->check_comment = x; }
+  /// What `mistake` returns is an error, and what `doubt` returns is a warning. Requires that the
+  /// flag was added.
+  void check_comments(std::string_view flag, comment_check mistake, comment_check doubt) {
+    find(flag)->comment_mistake = mistake;
+    find(flag)->comment_doubt = doubt;
+  }
   /// Sets the heading under which `help` lists the rows that are added next.
   void begin_section(std::string heading) { section_ = std::move(heading); }
 
@@ -60,7 +67,7 @@ public:
   std::string read_environment(const std::vector<std::string>& variables);
   std::string read_file(const std::string& path);
 
-  /// Returns what to tell about variables that name no option.
+  /// Returns what to tell about variables that name no option, and about doubtful comments.
   const std::vector<std::string>& warnings() const noexcept { return warnings_; }
 
   /// Returns an error about an option, with the place where it was given.
@@ -89,13 +96,14 @@ private:
     std::string section;
     std::string given{}; ///< where, and the last value; empty if it was not given
     bool whole_lines = false;
-    comment_check check_comment = nullptr;
+    bool splits_quoted = false;
+    comment_check comment_mistake = nullptr, comment_doubt = nullptr;
   };
 
   static bool is_list(const option&);
   /// Returns true if the text of a line or variable may hold several values.
   static bool splits(const option&, std::string_view text);
-  static setting_values values_in_line(const option&, std::string_view text);
+  setting_values values_in_line(const option&, const std::string& place, std::string_view text);
   /// Return the two columns of `help`: "--pool-size N", and the text with default and range.
   static std::string usage_of(const option&);
   static std::string description_of(const option&);

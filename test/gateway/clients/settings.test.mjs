@@ -28,21 +28,15 @@ test("a setting that would open a topic or turn a guard off is refused with its 
   }
   for (const [name, value, cause] of [
     ["allow", "read on team, #ops if role=admin", /"#ops if role=admin" is read as a comment.*double quotes/],
-    ["allow", "read on team ; if is_admin", /would apply without that condition/],
-    ...["# if role = admin", "# IF role=admin", "if role #=admin"].map(x => ["allow", "read on team " + x, /without that condition/]),
+    ...["# if role = admin", "# IF role=admin", "if role #=admin", "#ops if role=admin", ", # ops if admin"].map(x => ["allow", "read on team " + x, /without that condition/]),
     ["allow", "read on team if paid # and role=admin", /would apply without that condition/],
-    ["allow", '"read on team" # only if role=admin', /would apply without that condition/],
-    ["allow", "read on team if name=Team #1", /double quotes/],
-    ["allow", "read on a ; track on b", /each rule on a line of its own/],
     ["allow", "read on team, custom:role=admin", /looks like a condition/],
     ["allow", 'read on team, groups="Site Admins"', /looks like a condition/],
     ["allow", "read on *, !team", /rules only add permissions/],
     ["backend-event", "alert; admin:*", /separator.*a, b/],
-    ["backend-event", "alert ; admin:*", /separate names with commas/],
     ["backend-event", "#alert", /in quotes/],
     ["meta-claim", "role\uFF0Cname", /full-width/],
     ["meta-claim", "role;name", /separator/],
-    ["meta-claim", "name ; role, plan", /separate names with commas/],
   ]) {
     refused(config(`${name} = ${value}`), {}, cause)
     refused([], { ["ROLLCALL_" + name.toUpperCase().replace("-", "_")]: value }, cause)
@@ -50,6 +44,38 @@ test("a setting that would open a topic or turn a guard off is refused with its 
   for (const argument of ['--backend-event="alert"', "--meta-claim='role'", '--allow="read on a"', '--jwt-audience="app"'])
     refused([argument], {}, /quotes.*remove them/)
   refused([], { ROLLCALL_JWT_AUDIENCE: "\n" }, /only a line break/)
+})
+
+test("a comment that may be a part of the value gets a warning, and the gateway starts", () => {
+  for (const [name, value, cause] of [
+    ["allow", "read on team ; if is_admin", /applies without that condition/],
+    ["allow", '"read on team" # only if role=admin', /applies without that condition/],
+    ["allow", "read on team if name=Team #1", /double quotes/],
+    ["allow", "read on a ; track on b", /each rule on a line of its own/],
+    ["backend-event", "alert ; admin:*", /separate names with commas/],
+    ["meta-claim", "name ; role, plan", /separate names with commas/],
+    ...["# if signed_in", "if role=admin # and owners", "# before: if plan=free", "#before: if plan=free"]
+      .map(x => ["allow", "read on team " + x, /applies without that condition/]),
+    ["backend-event", "alert ; outages, from the pager", /separate names with commas/],
+  ]) {
+    const variable = "ROLLCALL_" + name.toUpperCase().replace("-", "_")
+    for (const [place, { status, stderr }] of [
+      ["line 1: " + name, run(["gateway", ...tokens, ...config(`${name} = ${value}`)], {}, "\n")],
+      [variable, explain({ sub: "ada" }, tokens, { [variable]: value })],
+    ]) {
+      assert.match(stderr, new RegExp(`${place}: .* is read as a comment: .*${cause.source}`), value + stderr)
+      assert.equal(status, 0, value + stderr)
+    }
+  }
+})
+
+test("a list may be in one pair of quotes, unless its values may have commas", () => {
+  const lists = config(`backend-event = "alert , admin:*"\nmeta-claim = 'role,team'\njwt-audience = "Shop, Inc."
+    origin = "https://a.example, https://b.example"\ntrusted-proxy = "127.0.0.1, ::1"\nseed = "127.0.0.1:1, [::1]:2"\nallow = "read, track on a"`)
+  const claims = { sub: "ada", role: "member", team: "red" }
+  assert.match(explain(signed({ ...claims, aud: "Shop, Inc." }), [...tokens, ...lists]).stdout, /{"role":"member","team":"red"}\n.*may not send: alert, admin:\*\n$/)
+  assert.equal(explain(signed({ ...claims, aud: "Shop" }), [...tokens, ...lists]).status, 1)
+  for (const value of ['" , "', '"admin news"']) assert.equal(explain(claims, tokens, { ROLLCALL_BACKEND_EVENT: value }).status, 2, value)
 })
 
 test("harmless forms are read as they are meant", () => {
