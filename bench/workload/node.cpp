@@ -60,6 +60,13 @@ std::int64_t heap_bytes() {
 #endif
 }
 
+template <class Stats>
+std::int64_t counted_drops(const Stats& stats) {
+  auto drops = stats.dispatches_dropped;
+  if constexpr (requires { stats.dispatches_unsent; }) drops += stats.dispatches_unsent; // 0.11
+  return static_cast<std::int64_t>(drops);
+}
+
 /// Sums of this value tell whether two lists are equal.
 std::int64_t checksum(const rollcall::ref& x) {
   return static_cast<std::int64_t>(((x.inc.salt + x.clock) * 0x9E3779B97F4A7C15) >> 32);
@@ -170,7 +177,7 @@ public:
     if (const auto links = node_.stats())
       result["links_lost"] = static_cast<std::int64_t>(links->links_lost);
     if (const auto stats = app_.tracker.stats()) {
-      result["counted_drops"] = static_cast<std::int64_t>(stats->dispatches_dropped);
+      result["counted_drops"] = counted_drops(*stats);
       result["resyncs"] = static_cast<std::int64_t>(stats->resyncs);
       result["other_heap_bytes"] = heap_bytes() - static_cast<std::int64_t>(stats->memory_bytes);
     }
