@@ -39,13 +39,14 @@ constexpr option_row<tracker_options> tracker_rows[] = {
      [](tracker_options& x) -> option_value { return &x.clock_sample_periods; }, option_form::any,
      1, 10'000},
     {"flush-interval", "flush-interval", "TIME",
-     "how long changes are collected under load before they are sent; a value above the default "
-     "applies at any load",
+     "how long a shard collects changes before it sends them; up to the default this applies only"
+     " under load, and above it at any load, except to the first change after a quiet time",
      [](tracker_options& x) -> option_value { return &x.flush_interval; }, option_form::any, 0,
      an_hour},
     {"max-frames-per-second", "max-frames-per-second", "N",
-     "frames per second that a shard aims at while it collects changes for many peers; a value "
-     "below the default applies at any load",
+     "makes a shard collect changes for (peers / N) seconds if that is longer than "
+     "flush-interval; from the default up this applies only under load and is no hard limit; "
+     "dispatch and sync wait at most as long as with both defaults",
      [](tracker_options& x) -> option_value { return &x.max_frames_per_second; }, option_form::any,
      1, 1'000'000},
     {"link-grace", "link-grace", "TIME",
