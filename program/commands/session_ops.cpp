@@ -4,21 +4,25 @@
 
 #include <algorithm>
 #include <chrono>
+#include <future>
 #include <vector>
 
 namespace rollcall::tool {
 
 namespace {
 
-/// Number of keys in one message: large enough to save the cost of mailboxes, small enough that
-/// other messages do not wait long.
-constexpr std::int64_t keys_per_message = 2048;
-
 /// A read of an invalid topic would return nothing; return the error instead.
 std::optional<refusal> bad_topic(const rollcall::tracker& t, const std::string& topic) {
   if (topic.empty() || topic.size() > t.options().limits.max_topic_bytes)
     return to_refusal(errc::bad_topic);
   return std::nullopt;
+}
+
+/// Unlike `tracker::track_many`, this also returns the count if a key is rejected.
+expected<track_many_reply> track_piece(const rollcall::tracker& t, track_many_msg piece) {
+  auto reply = t.async(std::move(piece));
+  if (reply.wait_for(t.timeout()) != std::future_status::ready) return make_error(errc::timed_out);
+  return reply.get();
 }
 
 } // namespace
@@ -74,18 +78,28 @@ session::outcome session::track_many(arguments& in) {
   auto who = actor_for(in);
   if (auto* why = std::get_if<refusal>(&who)) return *why;
   const auto start = std::chrono::steady_clock::now();
+  // In pieces, so that the shard handles other messages in between.
+  const auto keys_per_message = static_cast<std::int64_t>(tracker_.options().limits.batch);
   for (std::int64_t done = 0; done < count;) {
     const auto n = std::min(keys_per_message, count - done);
     std::vector<std::string> keys;
     keys.reserve(static_cast<std::size_t>(n));
     for (std::int64_t i = 0; i < n; ++i) keys.push_back("k" + std::to_string(first + done + i));
-    auto tracked = tracker_.track_many(std::get<caf::actor>(who), topic, std::move(keys), data);
+    const auto tracked =
+        track_piece(tracker_, {std::get<caf::actor>(who).address(), topic, std::move(keys), data});
     if (!tracked) {
       auto why = to_refusal(tracked.error());
       why.message += "; at least " + std::to_string(done) + " were tracked";
       return why;
     }
-    done += n;
+    done += static_cast<std::int64_t>(tracked->count);
+    if (tracked->code != errc::none) {
+      auto why = to_refusal(tracked->code);
+      why.message = "the first " + std::to_string(done)
+                    + " keys were tracked, but the next one was refused: "
+                    + (tracked->limit.empty() ? why.message : tracked->limit);
+      return why;
+    }
     if (interrupted_() && done < count)
       return refusal{"shutting_down",
                      "the node is stopping; " + std::to_string(done) + " were tracked"};

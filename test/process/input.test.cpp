@@ -116,6 +116,15 @@ TEST_CASE("a line that is not a valid command gets an error and changes nothing"
   CHECK(a.ask(R"({"op":"topics"})").at("topics").as_object().size() == 1);
 }
 
+TEST_CASE("the error of track_many counts the keys of all pieces") {
+  node a({.name = "a", .more = {"--max-presences", "5000"}});
+  const auto reply = a.ask(R"({"op":"track_many","as":"x","topic":"t","keys":[0,6000]})");
+  CHECK(text(reply, "error") == "limit_reached");
+  CHECK(mentions(text(reply, "message"), "the first 5000 keys were tracked"));
+  CHECK(mentions(text(reply, "message"), "max_presences"));
+  CHECK(a.count("t") == 5000);
+}
+
 TEST_CASE("lines are read as scripts and editors write them") {
   node a({.name = "a"});
   // A byte-order mark, blank lines, CRLF; each command has exactly one answer.
