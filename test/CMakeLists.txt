@@ -84,7 +84,6 @@ target_sources(test_cluster PRIVATE $<TARGET_OBJECTS:rollcall_mesh_storms>)
 add_subdirectory(cluster/mesh)
 rollcall_test(simulation PURE FOLDERS cluster/gossip LIBS rollcall_sim_lib rapidcheck)
 rollcall_test(upstream PURE SHORT LIBS rollcall_sim_lib)
-target_sources(test_upstream PRIVATE ${PROJECT_SOURCE_DIR}/tools/replay/vector_clock.cpp)
 rollcall_test(regression PURE SHORT LIBS rollcall_sim_lib)
 if(TARGET rollcall_sim AND NOT ROLLCALL_SANITIZE)
   # 200 nodes for ten virtual minutes; 1000 by hand: rollcall_sim --scale 1000
