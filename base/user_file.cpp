@@ -3,6 +3,7 @@
 #include "base/descriptor.hpp"
 
 #include <algorithm>
+#include <cctype>
 #include <cerrno>
 #include <fcntl.h>
 #include <system_error>
@@ -38,12 +39,30 @@ bool is_utf16(std::string_view x) noexcept {
   return (x.starts_with("\xff\xfe") && x[3] == '\0') || (x.starts_with("\xfe\xff") && x[2] == '\0');
 }
 
-std::string pem_lines(std::string_view x) {
-  if (x.find('\n') == x.npos && x.find('\r') != x.npos) { // as old programs end lines
-    std::string result{x};
-    std::replace(result.begin(), result.end(), '\r', '\n');
-    return result;
-  }
+namespace {
+
+constexpr std::string_view pem_begin = "-----BEGIN", pem_end = "-----END";
+
+/// Removes the first line from `text`, and returns it without a byte order mark and outer spaces.
+std::string_view take_pem_line(std::string_view& text) noexcept {
+  auto line = text.substr(0, text.find('\n'));
+  text.remove_prefix(std::min(line.size() + 1, text.size()));
+  line = without_mark(line);
+  line = line.substr(0, line.find_last_not_of(" \t\r") + 1);
+  return line.substr(std::min(line.find_first_not_of(" \t"), line.size()));
+}
+
+/// Returns true for the content of a block: DER, UTF-16, or the first line of DER in base64.
+bool is_pem_content(std::string_view line) noexcept {
+  constexpr char der_object_id = 6;
+  constexpr std::size_t base64_line = 64;
+  const auto is_base64 = [](unsigned char c) { return std::isalnum(c) || c == '+' || c == '/'; };
+  return line.find('\0') != line.npos || line.find(der_object_id) != line.npos
+         || (line.starts_with('M') && line.size() >= base64_line
+             && std::all_of(line.begin(), line.begin() + base64_line, is_base64));
+}
+
+std::string unescape_pem(std::string_view x) {
   if (x.find("-----\\n") == std::string_view::npos
       && x.find("-----\\r\\n") == std::string_view::npos)
     return std::string{x};
@@ -59,13 +78,43 @@ std::string pem_lines(std::string_view x) {
   return result;
 }
 
+} // namespace
+
+std::string pem_lines(std::string_view x) {
+  if (x.find(pem_begin) == x.npos) return std::string{x}; // It may be binary.
+  const auto text = unescape_pem(x);
+  std::string result;
+  for (std::string_view rest = text; !rest.empty();) result.append(take_pem_line(rest)) += '\n';
+  std::replace(result.begin(), result.end(), '\r', '\n'); // as old programs end lines
+  return result;
+}
+
 bool pem_is_cut(std::string_view x) noexcept {
-  const auto count = [x](std::string_view part) {
-    std::size_t n = 0;
-    for (auto i = x.find(part); i != x.npos; i = x.find(part, i + part.size())) ++n;
-    return n;
-  };
-  return count("-----BEGIN") != count("-----END");
+  using namespace std::string_view_literals;
+  if (x.find(pem_begin) == x.npos) return x.find(pem_end) != x.npos;
+  x = x.substr(0, x.find_last_not_of("\0\n"sv) + 1); // Some programs write a C string's terminator.
+  enum { outside, inside, commented_out } place = outside;
+  while (!x.empty()) {
+    const bool begins = x.starts_with("-----BEGIN "); // OpenSSL allows nothing before it.
+    const auto line = take_pem_line(x);
+    const auto has = [line](std::string_view part) { return line.find(part) != line.npos; };
+    if (place == inside) {
+      if (has(pem_begin)) return true;
+      if (line.starts_with(pem_end)) place = outside;
+    } else if (line.starts_with('#') || line.starts_with(';') || line.starts_with("//")) {
+      if (has(pem_begin) && line.find(pem_begin) == line.find_first_not_of("#;/ \t"))
+        place = commented_out;
+      if (has(pem_end)) place = outside;
+    } else if (has(pem_begin)) {
+      if (!begins || !line.ends_with("-----") || has(pem_end)) return true;
+      place = inside;
+    } else if (place == commented_out) {
+      if (has(pem_end)) place = outside;
+    } else if (has(pem_end) || is_pem_content(line)) {
+      return true;
+    }
+  }
+  return place == inside;
 }
 
 namespace {

@@ -27,9 +27,10 @@ std::string_view without_mark(std::string_view) noexcept;
 bool is_utf16(std::string_view) noexcept;
 
 /// Returns PEM text with one line per line: variables of an environment and JSON files hold it in
-/// one line, with `\n` for its ends, often in quotes.
+/// one line, with `\n` for its ends, often in quotes. Removes indentation and byte order marks.
 std::string pem_lines(std::string_view);
-/// Returns true if a block of the PEM text has no end, as after an incomplete copy.
+/// Returns true if a block of the PEM text has no end, as after an incomplete copy, or no beginning
+/// that OpenSSL would recognize. A block that is commented out does not count.
 bool pem_is_cut(std::string_view) noexcept;
 
 /// Returns the form of a file in DER, PKCS #7 or PKCS #12 form, and the command that makes PEM of

@@ -6,6 +6,7 @@
 #include <algorithm>
 #include <openssl/err.h>
 #include <openssl/pem.h>
+#include <optional>
 #include <utility>
 
 namespace rollcall::cluster {
@@ -25,6 +26,22 @@ int give_passphrase(char* to, int most, int, void* data) {
   x.asked = true;
   if (most < 0 || x.given.size() > static_cast<std::size_t>(most)) return -1;
   return static_cast<int>(x.given.copy(to, x.given.size()));
+}
+
+/// Returns the label of a block that OpenSSL would skip, and that may hold certificates or
+/// revocation lists. Keys, their parameters and signing requests often share a file with those.
+std::optional<std::string_view> unknown_pem_label(std::string_view text) {
+  constexpr std::string_view begin = "-----BEGIN ";
+  for (auto at = text.find(begin); at != text.npos; at = text.find(begin, at + 1)) {
+    if (at != 0 && text[at - 1] != '\n') continue;
+    auto label = text.substr(at + begin.size());
+    label = label.substr(0, label.find("-----"));
+    if (label != PEM_STRING_X509 && label != PEM_STRING_X509_OLD && label != PEM_STRING_X509_TRUSTED
+        && label != PEM_STRING_X509_CRL && !label.ends_with(" KEY")
+        && !label.ends_with("PARAMETERS") && !label.ends_with(" REQUEST"))
+      return label;
+  }
+  return std::nullopt;
 }
 
 } // namespace
@@ -78,6 +95,21 @@ void pem_file::check_end() const {
   if (!at_end || pem_is_cut(text_))
     refuse_tls(named(what_, path_)
                + " has a block that is cut off or damaged: copy the file again");
+  if (const auto label = unknown_pem_label(text_))
+    refuse_tls(named(what_, path_) + " has a block of the unknown type \"" + printable(*label, 64)
+               + "\": convert it to CERTIFICATE or X509 CRL, or remove it");
+}
+
+void refuse_unused_crls(const char* what, const std::string& path,
+                        const std::vector<std::shared_ptr<X509_CRL>>& used) {
+  pem_file{what, path}.each(PEM_read_bio_X509_CRL, [&](X509_CRL* found) {
+    const std::unique_ptr<X509_CRL, freed<X509_CRL_free>> owner{found};
+    const auto same_issuer = [&](const auto& x) { return X509_CRL_cmp(x.get(), found) == 0; };
+    if (std::none_of(used.begin(), used.end(), same_issuer))
+      refuse_tls(named(what, path) + " contains a revocation list of \""
+                 + name_in(X509_CRL_get_issuer(found))
+                 + "\", which has no effect there: move it to the CRL file (--tls-crl)");
+  });
 }
 
 std::vector<x509_ptr> read_certificates(const char* what, const std::string& path) {

@@ -145,6 +145,53 @@ TEST_CASE("a CA file or a list that was not copied to its end is refused") {
   CHECK(says(problem_of(a), "cut off or damaged"));
 }
 
+TEST_CASE("a later block of a file is read, or the file is rejected") {
+  company made;
+  auto a = made.node("a");
+  const auto b = made.node("b");
+  const auto first = made.revoke("root", {}), list = made.revoke("cluster", {"b"});
+  const auto edited = [&](const std::string& from, const std::string& to) {
+    auto text = list;
+    for (auto i = text.find(from); i != text.npos; i = text.find(from, i + to.size()))
+      text.replace(i, from.size(), to);
+    return text;
+  };
+  const auto verdict = [&](const std::string& second) {
+    a.crl = made.write("crl", first + second);
+    return refusal_of(a, b);
+  };
+  for (const auto& second :
+       {" " + list, "\n\xef\xbb\xbf" + list, "\t" + edited("\n", "\n\t"), edited("\n", "\r"),
+        edited("\n", " \r\n"), edited("\n", "\\n"), "Issuer: cluster\n" + list + '\0'}) {
+    INFO(second);
+    CHECK(verdict(second) == "revoked");
+  }
+  std::string utf16;
+  for (const char c : list) utf16 += {c, '\0'};
+  for (const auto& second :
+       {"crl: " + list, "# no line end" + list, "> " + edited("\n", "\n> "), edited("\n", " "),
+        edited("-----", "----"), edited("BEGIN ", "BEGIN\t"), utf16}) {
+    INFO(second);
+    CHECK(says(verdict(second), "cut off or damaged"));
+  }
+  CHECK(says(verdict(edited("X509 CRL", "CRL")), "unknown type \"CRL\""));
+  CHECK(verdict("# " + edited("\n", "\n# ")) == "");
+}
+
+TEST_CASE("a revocation list among certificates is rejected unless the CRL file covers it") {
+  company made;
+  auto a = made.node("a");
+  const auto b = made.node("b");
+  const auto list = made.revoke("cluster", {"b"});
+  auto in_chain = a;
+  in_chain.certificate = made.write("chain", made.read("a.pem") + list);
+  CHECK(says(problem_of(in_chain), "has no effect there"));
+  a.ca = made.write("bundle", made.read("root.pem") + list);
+  CHECK(says(problem_of(a), "has no effect there"));
+  a.crl = a.ca;
+  CHECK(refusal_of(a, b) == "revoked");
+}
+
 TEST_CASE("the own CA of a cluster under the root of a company lets in only its own nodes") {
   company made;
   made.make_ca("printers", {.ca = "root"});
