@@ -199,6 +199,7 @@ tests:
         eval_time: 5m
         exp_samples:
           - {labels: '{alertname="RollcallNoCommonTracker"}', value: 1}
+          - {labels: '{alertname="RollcallTrackersDiffer"}', value: 1}
   - name: a flapping link and a lasting relay, but not one outage of many links
     interval: 1m
     input_series:
@@ -284,4 +285,51 @@ tests:
     promql_expr_test:
       - expr: max_over_time(ALERTS{alertstate="firing"}[6m])
         eval_time: 6m
+        exp_samples: []
+  - name: an application with two trackers and a gateway for each is silent
+    interval: 1m
+    input_series:
+      - {series: 'rollcall_cluster_info{job="rollcall",instance="1",node="a",cluster_name="chat"}', values: '1x5'}
+      - {series: 'rollcall_cluster_info{job="rollcall",instance="2",node="b",cluster_name="chat"}', values: '1x5'}
+      - {series: 'rollcall_cluster_info{job="rollcall",instance="3",node="c",cluster_name="chat"}', values: '1x5'}
+      - {series: 'rollcall_presences{job="rollcall",instance="1",tracker="lobby"}', values: '0x5'}
+      - {series: 'rollcall_presences{job="rollcall",instance="1",tracker="games"}', values: '0x5'}
+      - {series: 'rollcall_presences{job="rollcall",instance="2",tracker="lobby"}', values: '0x5'}
+      - {series: 'rollcall_presences{job="rollcall",instance="3",tracker="games"}', values: '0x5'}
+    promql_expr_test:
+      - expr: count by (alertname, cluster_name) (max_over_time(ALERTS{alertstate="firing",severity="critical"}[5m]))
+        eval_time: 5m
+        exp_samples: []
+  - name: a cluster whose pods were renamed is down only under its new name
+    interval: 1m
+    input_series:
+      - {series: 'rollcall_cluster_info{job="rollcall",instance="1",pod="a",node="a",cluster_name="old"}', values: '1x2 stale'}
+      - {series: 'rollcall_cluster_info{job="rollcall",instance="2",pod="a",node="a",cluster_name="new"}', values: '_x4 1x5 stale'}
+    promql_expr_test:
+      - expr: count by (alertname, cluster_name) (max_over_time(ALERTS{alertstate="firing",severity="critical"}[9m]))
+        eval_time: 9m
+        exp_samples: []
+      - expr: count by (alertname, cluster_name) (max_over_time(ALERTS{alertstate="firing",severity="critical"}[15m]))
+        eval_time: 15m
+        exp_samples: [{labels: '{alertname="RollcallClusterDown",cluster_name="new"}', value: 1}]
+  - name: neither a node that moved away earlier nor a namesake hides that a cluster is down
+    interval: 1m
+    input_series:
+      - {series: 'rollcall_cluster_info{job="rollcall",instance="1",node="a",cluster_name="chat"}', values: '1x2 stale'}
+      - {series: 'rollcall_cluster_info{job="rollcall",instance="1",node="a",cluster_name="games"}', values: '_x4 1x10'}
+      - {series: 'rollcall_cluster_info{job="rollcall",instance="2",node="b",cluster_name="chat"}', values: '1x6 stale'}
+      - {series: 'rollcall_cluster_info{job="rollcall",instance="3",node="b",cluster_name="games"}', values: '1x14'}
+    promql_expr_test:
+      - expr: count by (alertname, cluster_name) (max_over_time(ALERTS{alertstate="firing",severity="critical"}[12m]))
+        eval_time: 12m
+        exp_samples: [{labels: '{alertname="RollcallClusterDown",cluster_name="chat"}', value: 1}]
+  - name: an address that another cluster has reused for a minute pages nobody
+    interval: 1m
+    input_series:
+      - {series: 'rollcall_cluster_info{job="rollcall",instance="1",node="a",cluster_name="chat"}', values: '1x8'}
+      - {series: 'rollcall_cluster_info{job="rollcall",instance="2",node="b",cluster_name="games"}', values: '1x8'}
+      - {series: 'rollcall_links_refused_total{job="rollcall",instance="1",reason="cluster_mismatch"}', values: '0x2 30x5'}
+    promql_expr_test:
+      - expr: count by (alertname, cluster_name) (max_over_time(ALERTS{alertstate="firing",severity="critical"}[8m]))
+        eval_time: 8m
         exp_samples: []

@@ -35,6 +35,20 @@ groups:
         expr: (rollcall_peers_behind > 0) * on (job, instance) group_left (cluster_name) rollcall:node
       - record: rollcall:tracker
         expr: (rollcall_presences * 0 + 1) * on (job, instance) group_left (cluster_name) rollcall:node
+      - record: rollcall:rejects_cluster_name
+        expr: >-
+          group by (job, cluster_name) (rollcall:node
+          and on (job, instance) irate(rollcall_links_refused_total{reason="cluster_mismatch"}[2m]) > 0)
+      # When each node last had each cluster name. A node is known by its name and its pod or address.
+      - record: rollcall:member_seen
+        expr: >-
+          max by (job, cluster_name, node, namespace, pod) (timestamp(rollcall_cluster_info{pod!=""}))
+          or max by (job, cluster_name, node, instance) (timestamp(rollcall_cluster_info{pod=""}))
+      # The last node of this cluster has since run under another cluster name.
+      - record: rollcall:renamed_cluster
+        expr: >-
+          topk by (job, cluster_name) (1, last_over_time(rollcall:member_seen[25h]))
+          < ignoring (cluster_name) group_left () max without (cluster_name) (last_over_time(rollcall:member_seen[25h]))
       - record: rollcall:changes
         expr: >-
           increase(rollcall_joins_total[2m]) + increase(rollcall_leaves_total[2m])
@@ -46,12 +60,12 @@ groups:
         expr: >-
           sqrt(rollcall:changes) * 4 / count_over_time(rollcall_listed_presences[2m]) < rollcall:changes / 2
           or rollcall:changes / 2
-      # A node that starts after a drained node has exited never lists the drained presences.
+      # Before 0.11, a node that starts after a drained node has exited never lists the drained presences.
       - record: rollcall:lowest_count
         expr: >-
           min_over_time(rollcall_listed_presences[2m]) - min_over_time(rollcall_leaving_presences[2m])
           or min_over_time(rollcall_listed_presences[2m])
-      # A starting gateway is not ready until those presences have moved or expired.
+      # Beside such nodes, a starting gateway is not ready until those presences have moved or expired.
       - record: rollcall:gateway_during_drain
         expr: >-
           rollcall:node and on (job, instance) rollcall_gateway_connections and on (job, instance) rollcall_links > 0
@@ -63,6 +77,7 @@ groups:
         expr: >-
           group by (job, cluster_name) (last_over_time(rollcall_cluster_info[1d]))
           unless on (job, cluster_name) rollcall:node
+          unless on (job, cluster_name) rollcall:renamed_cluster
           unless on (job, cluster_name)
           (last_over_time(rollcall_cluster_info[1d]) and on (job, node) rollcall:node{cluster_name=""})
         for: 2m
@@ -137,6 +152,30 @@ groups:
         annotations:
           summary: "{{ $labels.node }} shares no tracker with the other nodes"
           description: "It is linked but exchanges no presences. Set the same --tracker on all nodes."
+      # A node that runs several trackers shows that their different names are intended.
+      - alert: RollcallTrackersDiffer
+        expr: >-
+          group by (job, cluster_name) (rollcall:tracker unless on (job, cluster_name, tracker)
+          (rollcall:tracker and on (job, instance) count by (job, instance) (rollcall:tracker) > 1))
+          * count by (job, cluster_name) (group by (job, cluster_name, tracker) (rollcall:tracker)) > 1
+        for: 2m
+        keep_firing_for: 3m
+        labels: {severity: critical}
+        annotations:
+          summary: "{{ $labels.cluster_name }} is split into groups of nodes that share no tracker"
+          description: "Set the same --tracker on all nodes. If the groups are separate applications, give each its own cluster."
+      # Clusters may share a job, but then they do not keep dialing each other.
+      - alert: RollcallClusterNamesDiffer
+        expr: >-
+          rollcall:rejects_cluster_name
+          and max_over_time(rollcall:rejects_cluster_name[1m] offset 30s)
+          and max_over_time(rollcall:rejects_cluster_name[1m] offset 2m)
+          and on (job) count by (job) (group by (job, cluster_name) (rollcall:node)) > 1
+        keep_firing_for: 3m
+        labels: {severity: critical}
+        annotations:
+          summary: "{{ $labels.cluster_name }} keeps rejecting nodes that have another cluster name"
+          description: "The event cluster_mismatch in the log names them. Set the same --cluster-name, or correct their seeds."
       - alert: RollcallNotReady
         expr: >-
           rollcall_ready == 0 unless on (job, instance) rollcall_draining == 1
@@ -159,8 +198,9 @@ groups:
   - name: rollcall-warnings
     rules:
       # Counts the scrapes at which links had been lost, so that one outage of many links is one.
+      # A restart also changes the counter, and does not count.
       - alert: RollcallLinksFlapping
-        expr: changes(rollcall_links_lost_total[10m]) >= 4
+        expr: changes(rollcall_links_lost_total[10m]) - resets(rollcall_links_lost_total[10m]) >= 4
         labels: {severity: warning}
         annotations:
           summary: "{{ $labels.node }} keeps losing links"

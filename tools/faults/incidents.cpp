@@ -50,6 +50,21 @@ struct timeline {
     now += outage();
     add_to_all({op::start});
   }
+  /// A setting reaches two of four nodes, so that no node is alone, and is then rolled back.
+  void stall_rollout(int first, node_action change) {
+    const auto roll = [&](node_action setting) {
+      for (const int node : {first, first + 1}) {
+        wait(20, 40);
+        add(node, {setting, op::stop, op::restart});
+      }
+    };
+    add(usual_nodes, {op::start});
+    roll(change);
+    now += outage();
+    roll(op::revert_setting);
+    wait(30, 60);
+    add(usual_nodes, {op::stop, op::retire, op::undiscover});
+  }
 };
 
 struct incident_kind {
@@ -98,6 +113,9 @@ constexpr incident_kind all_incidents[] = {
        t.hold(n, {op::stop, op::start_limited}, {op::stop, op::start});
      }},
     {"hang", [](timeline& t, int n) { t.hold(n, {op::pause}, {op::resume}); }},
+    {"two-trackers", [](timeline& t, int n) { t.stall_rollout(n, op::change_tracker); }},
+    {"two-cluster-names", [](timeline& t, int n) { t.stall_rollout(n, op::change_cluster_name); }},
+    {"two-pool-sizes", [](timeline& t, int n) { t.stall_rollout(n, op::change_pool_size); }},
 };
 
 /// Fills the time until `end` with work that harms nobody.

@@ -1,7 +1,7 @@
 // The schedule of `rollcall_faults --record`: incidents that last for minutes, and routine work.
 //
 // There are two clusters. The first has an incident in each cycle. Both have deploys, scaling and
-// short pauses, which must page nobody. Pure: the same seed and cycle give the same steps.
+// short pauses, which must alert nobody. Pure: the same seed and cycle give the same steps.
 #pragma once
 
 #include <cstddef>
@@ -32,6 +32,11 @@ enum class node_action : std::uint8_t {
   deafen, ///< Nothing arrives at the node.
   narrow, ///< Large packets do not arrive at the node.
   heal,
+  // These take effect when the node next starts.
+  change_tracker,
+  change_cluster_name,
+  change_pool_size,
+  revert_setting,
 };
 
 struct timed_action {

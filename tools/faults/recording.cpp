@@ -143,6 +143,8 @@ private:
     int scrape_offset = 0;
     std::string health;   ///< where it serves its metrics
     std::string instance; ///< its name as a target; empty if it is none
+    std::vector<int> seed_ports;
+    node_action setting = node_action::revert_setting; ///< the last change of its settings
     bool wanted = false;
     bool running = false;
   };
@@ -188,6 +190,12 @@ private:
       return set_paths(n, {.max_packet = 1200}, {});
     case node_action::heal:
       return set_paths(n, {}, {});
+    case node_action::change_tracker:
+    case node_action::change_cluster_name:
+    case node_action::change_pool_size:
+    case node_action::revert_setting:
+      x.setting = what;
+      return;
     }
   }
 
@@ -199,9 +207,10 @@ private:
   }
 
   std::vector<std::string> command_of(int n, node_action how) {
+    const auto* suffix = at(n).setting == node_action::change_cluster_name ? "-new" : "";
     std::vector<std::string> words{
         args_.program,          "node",
-        "--name=" + name_at(n), fmt::format("--cluster-name={}", cluster_of(n)),
+        "--name=" + name_at(n), fmt::format("--cluster-name={}{}", cluster_of(n), suffix),
         "--health=127.0.0.1:0", "--advertise=" + proxy_.address(at(n).port)};
     const auto scaled = [&](const char* option, milliseconds usual) {
       words.push_back(fmt::format("--{}={}ms", option, (usual / args_.speed).count()));
@@ -221,10 +230,25 @@ private:
     if (how == node_action::start_broken)
       words.push_back("--tls-key=" + directory_ + "/missing.key");
     if (how == node_action::start_limited) words.emplace_back("--max-presences=30");
-    for (int other = 0; other < all_seats && how != node_action::start_alone; ++other)
-      if (other / seats == n / seats && at(other).running)
-        words.push_back("--seed=" + proxy_.address(at(other).port));
+    if (at(n).setting == node_action::change_tracker) words.emplace_back("--tracker=other");
+    if (at(n).setting == node_action::change_pool_size) words.emplace_back("--pool-size=2");
+    for (const int port : at(n).seed_ports) words.push_back("--seed=" + proxy_.address(port));
     return words;
+  }
+
+  /// Returns the ports of the running nodes in the cluster of node `n`.
+  std::vector<int> running_ports(int n) {
+    std::vector<int> ports;
+    for (int other = 0; other < all_seats; ++other)
+      if (other / seats == n / seats && at(other).running) ports.push_back(at(other).port);
+    return ports;
+  }
+
+  bool has_dead_seed(int n) {
+    const auto live = running_ports(n);
+    return std::any_of(at(n).seed_ports.begin(), at(n).seed_ports.end(), [&](int port) {
+      return std::find(live.begin(), live.end(), port) == live.end();
+    });
   }
 
   void launch(int n, node_action how) {
@@ -239,6 +263,7 @@ private:
       x.scrape_offset = static_cast<int>(random_.up_to(scrape_interval - 1));
     }
     x.wanted = true;
+    x.seed_ports = how == node_action::start_alone ? std::vector<int>{} : running_ports(n);
     x.process.start(command_of(n, how), fmt::format("{}/{}.log", directory_, x.instance));
     if (how == node_action::start_broken) return;
     route(x.port, x.process.pid(), 0);
@@ -292,6 +317,7 @@ private:
         fmt::format(R"({{cluster_name="{}",node="{}"}})", cluster_of(n), name_at(n));
     table_.set("truth_missing" + labels, now_, is_serving(n) ? "0" : "1");
     if (!is_serving(n)) return;
+    table_.set("truth_seed" + labels, now_, has_dead_seed(n) ? "1" : "0");
     std::set<std::string> listed;
     const auto reply = x.process.call(R"({"op":"list","topic":"room"})", args_.patience);
     for (const auto& one : reply.at("presences").as_array())
