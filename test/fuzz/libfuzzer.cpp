@@ -1,6 +1,6 @@
 // The entry points for libFuzzer. If FUZZ_SEEDS=<folder> is in the environment, the program writes
-// the seeds there and exits.
-#include "test/fuzz/target.hpp"
+// the seeds and the saved inputs there and exits.
+#include "test/fuzz/corpus.hpp"
 
 #include <filesystem>
 #include <fstream>
@@ -9,7 +9,7 @@ extern "C" int LLVMFuzzerInitialize(int*, char***) {
   if (const char* folder = std::getenv("FUZZ_SEEDS")) {
     std::filesystem::create_directories(folder);
     std::size_t n = 0;
-    for (auto& seed : rollcall::fuzz::target::all().front()->seeds()) {
+    for (auto& seed : known_inputs(*rollcall::fuzz::target::all().front())) {
       std::ofstream out(std::string{folder} + "/seed-" + std::to_string(n++), std::ios::binary);
       out.write(seed.data(), static_cast<std::streamsize>(seed.size()));
     }

@@ -1,9 +1,9 @@
 // Runs a fuzz target without libFuzzer, so that builds without clang test it, too. The inputs are
-// its seeds, the given files and folders, and mutations of all of these, which are the same in
-// every run.
+// its seeds, its saved inputs, the given files and folders, and mutations of all of these, which
+// are the same in every run.
 //
-//     fuzz_replay wire corpus/wire [--mutations 2000]
-#include "test/fuzz/target.hpp"
+//     fuzz_replay wire [build/fuzz/broken] [--mutations 2000]
+#include "test/fuzz/corpus.hpp"
 
 #include <algorithm>
 #include <cstring>
@@ -62,7 +62,7 @@ int main(int argc, char** argv) {
     return 2;
   }
   std::size_t mutations = 2000;
-  auto inputs = target->seeds();
+  auto inputs = rollcall::fuzz::known_inputs(*target);
   for (int i = 2; i < argc; ++i) {
     if (std::strcmp(argv[i], "--mutations") == 0 && i + 1 < argc) {
       mutations = std::strtoull(argv[++i], nullptr, 10);
