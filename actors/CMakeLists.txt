@@ -8,7 +8,7 @@ rollcall_target(rollcall_actors)
 # An edit recompiles one group. The groups take similar times to compile, and each adds the time for
 # CAF's headers. A file that matches no pattern joins the group "other".
 rollcall_together(rollcall_actors GROUPS behaviors "^(shard_behavior|reader)"
-                                         shard "^(shard|actor_monitors|exit_hooks|inbound_|subscri|change_|receiver_|open_)"
+                                         shard "^(shard|actor_monitors|exit_hooks|inbound_|subscri|change_|receiver_|open_|dispatch|resolver|sync_|load_)"
                                          supervisor "^(supervisor|pool|router|observers|actor_work)"
                                          callbacks "^(callback|roster|notices)"
                                          tracker "^(tracker|call|async)"

@@ -1,6 +1,7 @@
 #include "runtime/own_threads.hpp"
 
 #include <algorithm>
+#include <chrono>
 #include <condition_variable>
 #include <map>
 #include <thread>
@@ -17,6 +18,18 @@ std::size_t most() {
 
 /// Messages that an actor may handle while others wait for a thread.
 constexpr std::size_t most_in_a_row = 128;
+
+/// Returns false if messages are left. Slow handlers shorten the turn, because other actors would
+/// otherwise wait for seconds.
+bool run_turn(compat::present_thread& here, caf::resumable* actor) {
+  constexpr std::size_t messages_per_check = 8;
+  const auto end = std::chrono::steady_clock::now() + std::chrono::milliseconds{2};
+  for (std::size_t handled = 0; handled < most_in_a_row; handled += messages_per_check) {
+    if (here.run(actor, messages_per_check)) return true;
+    if (std::chrono::steady_clock::now() >= end) break;
+  }
+  return false;
+}
 
 thread_local caf::actor_clock* clock_of_fixture = nullptr;
 
@@ -133,6 +146,23 @@ void own_threads::execute_here(caf::resumable* x) {
   executing_here_ = false;
 }
 
+void own_threads::set_urgent(const caf::resumable* x, bool urgent) {
+  const std::lock_guard guard{mutex_};
+  std::erase(urgent_, x);
+  if (urgent) urgent_.push_back(x);
+}
+
+/// Requires the mutex. Urgent actors take turns among themselves.
+void own_threads::make_ready(caf::resumable* x) {
+  const auto is_urgent = [this](const caf::resumable* actor) {
+    return std::find(urgent_.begin(), urgent_.end(), actor) != urgent_.end();
+  };
+  if (!ready_.empty() && is_urgent(x))
+    ready_.insert(std::find_if_not(ready_.begin(), ready_.end(), is_urgent), x);
+  else
+    ready_.push_back(x);
+}
+
 void own_threads::execute(caf::resumable* x) {
   if (deterministic_) return execute_here(x);
   std::unique_lock lock{mutex_};
@@ -140,7 +170,7 @@ void own_threads::execute(caf::resumable* x) {
     lock.unlock();
     return compat::execute_elsewhere(system_, x);
   }
-  ready_.push_back(x);
+  make_ready(x);
   if (auto& here = present::get(); here.threads == this && !here.owes) {
     here.owes = true;
     return;
@@ -184,11 +214,11 @@ void own_threads::serve() {
     bool done = here.run(next, 1);
     if (!done) {
       may_block(); // there are more messages
-      done = here.run(next, most_in_a_row);
+      done = run_turn(here, next);
     }
     now = {};
     lock.lock();
-    if (!done) ready_.push_back(next);
+    if (!done) make_ready(next);
   }
   if (--threads_ == 0) unused_.notify_all();
 }

@@ -51,6 +51,8 @@ public:
   /// Waits until no actor and no thread is left.
   void wait_until_unused();
   void execute(caf::resumable*) override;
+  /// An urgent actor gets the next free thread, however many others are waiting.
+  void set_urgent(const caf::resumable*, bool);
   /// Call it in a handler before code that may take long, or wait for other actors, such as that of
   /// users. Else the actor that this handler has sent a message may have to wait for its end.
   static void may_block();
@@ -60,6 +62,7 @@ private:
   struct present;
   struct sleeper;
   void serve();
+  void make_ready(caf::resumable*);
   void execute_here(caf::resumable*);
   void wake_one(std::unique_lock<std::mutex>);
 
@@ -68,6 +71,7 @@ private:
   bool executing_here_ = false;
   mutable std::mutex mutex_;
   std::deque<caf::resumable*> ready_;
+  std::vector<const caf::resumable*> urgent_;
   std::vector<std::shared_ptr<sleeper>> sleepers_; ///< The threads without work, latest last.
   std::size_t actors_ = 0, threads_ = 0, awaited_ = 0;
   std::condition_variable unused_;

@@ -233,7 +233,7 @@ using inner_shard =
                      caf::result<void>(cluster::frame_received),
                      caf::result<void>(cluster::link_changed),
                      caf::result<cluster::resolved>(cluster::find_actors),
-                     caf::result<void>(cluster::message_for_topic)>;
+                     caf::result<void>(cluster::dispatches_received)>;
 
 /// The number by which another node asks a shard for the reader of its tracker. No actor has it.
 inline constexpr cluster::actor_number reader_number{};

@@ -1,6 +1,7 @@
 #include "actors/handles/router.hpp"
 
 #include "actors/lifecycle/supervisor.hpp"
+#include "actors/shard/clock.hpp"
 #include "actors/subscriptions/reader.hpp"
 
 #include <algorithm>
@@ -105,8 +106,16 @@ void tracker_request::send(const stats_msg& request, const reply_to<stats_reply>
   ask_all(request, reply);
 }
 
+/// A group of syncs waits for its turn in one shard, so it grows with the tracker's backlog.
 void tracker_request::send(const sync_msg& request, const reply_to<sync_reply>& reply) const {
-  ask_all(request, reply);
+  auto& groups = pool_->memory(0)->syncs;
+  const auto group = groups.join(request, reply, steady_now());
+  if (!group) return;
+  const auto begin = [*this, request, &groups, group](const expected<void>& /*turn*/) {
+    ask_all(request, groups.close(group));
+  };
+  if (group->is_alone || !pool_->node()) return begin({});
+  ask<void>(pool_->first_running(), await_turn_msg{}, begin);
 }
 
 void tracker_request::send(const topics_msg& request, const reply_to<topics_reply>& reply) const {

@@ -107,7 +107,7 @@ void change_recorder::note_event(const cluster::replica_event& event) {
 
 void change_recorder::record_report(const cluster::report& report, const crdt::store& state,
                                     step_origin origin, cluster::instant now) {
-  const bool local = report.whose.name == state.self().name;
+  const bool local = is_same_shard(report.whose, state.self());
   if (local && origin.cause != story_cause::restart) origin = {};
   const auto found = local ? outages_.end() : outages_.find(report.whose.name);
   const auto down = found == outages_.end() ? outage{} : found->second;

@@ -19,6 +19,12 @@
 
 namespace rollcall::actors {
 
+/// Returns true if both are incarnations of one run of a shard. A rebirth keeps the salt. An
+/// earlier process of the node, whose drained presences may still be listed, has another one.
+inline bool is_same_shard(const replica_id& a, const replica_id& b) noexcept {
+  return a.inc.salt == b.inc.salt && a.name == b.name;
+}
+
 /// The event that has caused a step of the state machine.
 struct step_origin {
   story_cause cause = story_cause::operation;

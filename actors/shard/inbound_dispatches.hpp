@@ -1,4 +1,5 @@
-// Limits the messages that other nodes have dispatched and that a shard has not delivered yet.
+// Accounts for the messages that other nodes have dispatched and that a shard has not delivered
+// yet. Each of them is delivered, or counted and logged as dropped.
 //
 // The endpoint acknowledges a message when it passes it on, so `max_dispatch_backlog` does not slow
 // a sender down when only the shard is slow.
@@ -6,12 +7,11 @@
 // Thread-safety: any thread.
 #pragma once
 
-#include "cluster/caf/messages.hpp"
-#include "cluster/gossip/dispatch_order.hpp"
-
 #include <atomic>
 #include <cstddef>
 #include <cstdint>
+#include <memory>
+#include <mutex>
 #include <string>
 #include <utility>
 
@@ -22,20 +22,29 @@ public:
   /// The default `max_dispatch_backlog` of 16 peers, or about a million small messages.
   static constexpr std::size_t max_bytes = 256 * 1024 * 1024;
 
-  inbound_dispatches(std::string node, std::string tracker)
-      : node_(std::move(node)), tracker_(std::move(tracker)) {}
+  using drop_counter = std::shared_ptr<std::atomic<std::uint64_t>>;
+  inbound_dispatches(std::string node, std::string tracker, drop_counter dropped)
+      : node_(std::move(node)), tracker_(std::move(tracker)), dropped_(std::move(dropped)) {}
 
-  /// Returns false if the limit is reached. The message is then counted and logged as dropped.
-  [[nodiscard]] bool admit(const cluster::message_for_topic&);
-  /// Call it when an admitted message is delivered.
-  void release(const cluster::stamped_message&) noexcept;
-  std::uint64_t dropped() const noexcept { return dropped_; }
+  /// Returns false if the batch is dropped, because the limit is reached or the shard has exited.
+  [[nodiscard]] bool admit(std::size_t messages, std::size_t bytes);
+  /// Call it when an admitted batch is delivered.
+  void release(std::size_t messages, std::size_t bytes);
+  /// Call it when the shard exits. `has_failed` is false if the program has stopped it.
+  void close(bool has_failed);
 
 private:
+  enum class state : std::uint8_t { open, stopped, failed };
+
+  void drop(std::size_t messages) const;
+
   const std::string node_;
   const std::string tracker_;
-  std::atomic<std::size_t> bytes_{0};
-  std::atomic<std::uint64_t> dropped_{0};
+  const drop_counter dropped_;
+  std::mutex mutex_;
+  std::size_t messages_ = 0;
+  std::size_t bytes_ = 0;
+  state state_ = state::open;
 };
 
 } // namespace rollcall::actors

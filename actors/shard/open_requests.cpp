@@ -22,6 +22,13 @@ bool open_requests::is_full() const {
   return unanswered_bytes_ >= max_bytes;
 }
 
+caf::error open_requests::refusal() {
+  return make_error(errc::limit_reached,
+                    std::to_string(max_bytes >> 20)
+                        + " MiB of dispatch and resolve calls are waiting for other nodes or for "
+                          "this node's links: wait for replies before you send more");
+}
+
 void open_requests::complete(const response_arrived& response) {
   if (const auto found = callbacks_.extract(response.request)) found.mapped()(response.content);
 }

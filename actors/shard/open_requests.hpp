@@ -32,6 +32,8 @@ public:
 
   /// Returns true while the limit is reached. The caller must not begin an operation then.
   bool is_full() const;
+  /// Returns the error for such an operation.
+  static caf::error refusal();
 
   /// Sends a request without a timeout. `then` gets the reply or the error. `bytes` is the size of
   /// its content, which counts until the response is in the mailbox.

@@ -1,16 +1,16 @@
-// The actor of a shard. It mirrors the GenServer `Phoenix.Tracker.Shard`:
+// The actor of a shard. It mirrors the GenServer `Phoenix.Tracker.Shard`, and shard.cpp has its
+// callbacks:
 //
-//   Phoenix.Tracker.Shard           shard                      file
-//   init                            start                      shard.cpp
-//   handle_call                     handle(track_msg), ...     shard_operations.cpp
-//   handle_info(:heartbeat)         heartbeat                  shard.cpp
-//   handle_info({:pub, ...})        on_frame                   shard.cpp
-//   handle_info({:EXIT, ...})       on(actor_exited)           shard.cpp
-//   report_diff, handle_diff        commit, report             shard.cpp
-//   terminate                       stop, on_exit              shard.cpp
+//   Phoenix.Tracker.Shard           shard
+//   init                            start
+//   handle_call                     handle(track_msg), ...
+//   handle_info(:heartbeat)         heartbeat
+//   handle_info({:pub, ...})        on_frame
+//   handle_info({:EXIT, ...})       on(actor_exited)
+//   terminate                       stop
 //
-// shard_dispatch.cpp sends messages to tracked actors. shard_behavior.cpp connects all of these
-// functions to CAF's mailbox, and is the only one of these files that is slow to compile.
+// shard_steps.cpp calls `handle_diff`, and shard_operations.cpp has the calls that Phoenix lacks.
+// shard_behavior.cpp connects all of them to CAF's mailbox.
 //
 // The shard decides nothing about the protocol. It passes each event to the state machine
 // (`cluster::gossip`), and `commit` carries out the resulting actions.
@@ -22,11 +22,13 @@
 #include "actors/lifecycle/pool.hpp"
 #include "actors/monitoring/notices.hpp"
 #include "actors/shard/change_recorder.hpp"
+#include "actors/shard/dispatcher.hpp"
 #include "actors/shard/handler_host.hpp"
 #include "actors/shard/inbound_dispatches.hpp"
+#include "actors/shard/load_shedder.hpp"
 #include "actors/shard/long_copies.hpp"
 #include "actors/shard/open_requests.hpp"
-#include "actors/shard/receiver_index.hpp"
+#include "actors/shard/resolver.hpp"
 #include "actors/shard/shard_drains.hpp"
 #include "actors/shard/shard_memory.hpp"
 #include "actors/shard/shard_sync.hpp"
@@ -112,6 +114,7 @@ public:
   void handle(const resolve_msg&, const reply_to<resolve_reply>&);
   void handle(const dispatch_msg&, const reply_to<dispatch_reply>&);
   void handle(const sync_msg&, const reply_to<sync_reply>&);
+  expected<void> handle(const await_turn_msg&) { return {}; }
   expected<std::string> handle(const await_drained_msg&);
   expected<std::size_t> handle(const count_leaving_msg&);
 
@@ -139,6 +142,7 @@ private:
   bool is_awaited() const override { return !pool_->supervised(); }
 
   // -- shard_behavior.cpp
+  class message_scope;
   class call_scope;
   template <class Reply, class Message>
   auto handler_for(caf::result<Reply> (*signature)(Message));
@@ -148,17 +152,21 @@ private:
   void send_to_self(std::optional<cluster::instant> at, timer_msg);
 
   // -- shard.cpp
-  void restore();
-  void shut_down(bool bye, caf::error reason);
   void heartbeat();
-  void on(const timer_fired&);
-  void on(task);
-  void on(const actor_exited&);
-  void on(const response_arrived& response) { requests_.complete(response); }
   void on_frame(const cluster::frame_received&);
   void on_link(const cluster::link_changed&);
+  void on(const actor_exited&);
+  void shut_down(bool bye, caf::error reason);
+
+  // -- shard_steps.cpp
+  void start_machine();
+  void restore();
+  void on(const timer_fired&);
+  void on(task);
+  void on(const response_arrived& response) { requests_.complete(response); }
   void attach_to_endpoint();
   void catch_up();
+  void check_load();
 
   void run(const cluster::event&, step_origin = {});
   cluster::actions step(const cluster::event&);
@@ -174,10 +182,13 @@ private:
 
   // -- shard_operations.cpp
   errc why_closed() const noexcept;
+  bool has_caller();
+  caf::error overload();
   target locate(const caf::actor_addr&, std::string_view topic, std::string_view key) const;
   target locate(const pid&, std::string_view topic, std::string_view key) const;
   target locate(const lease&) const;
   expected<ref> track(const cluster::op_track&, const meta&);
+  expected<lease_reply> track(const track_lease_msg&);
   expected<update_reply> update(const target&, const meta&);
   expected<void> untrack(const target&);
   caf::error reject_track(caf::error);
@@ -186,20 +197,6 @@ private:
   void reply_with(presence_list, const reply_to<presences_reply>&);
   tracker_stats stats() const;
   std::size_t memory_bytes() const noexcept;
-
-  // -- shard_dispatch.cpp
-  std::size_t deliver(const std::vector<std::uint64_t>& actors, const caf::message&) const;
-  std::string stamp_for(std::span<const std::string> nodes);
-  void push_changes();
-  void on_dispatch(cluster::message_for_topic);
-  void share_progress(const cluster::actions&);
-  void release_dispatches();
-  void deliver(const cluster::stamped_message&);
-  void post_to(std::uint32_t other, task) const;
-  cluster::resolved find_actors(const std::vector<cluster::actor_number>&) const;
-
-  // -- shard_sync.cpp
-  void begin_sync(const cluster::op_sync&, const reply_to<sync_reply>&);
 
   const tracker_options& options() const noexcept { return pool_->options(); }
   /// Requires that the shard has started.
@@ -229,26 +226,24 @@ private:
   std::vector<std::uint64_t> exited_; ///< Actors that have exited and are still to be untracked.
   std::multimap<std::uint64_t, reply_to<void>> untrack_replies_; ///< The key is the actor.
   std::vector<reply_to<void>> drain_replies_;
-  std::map<std::uint64_t, reply_to<sync_reply>> sync_replies_; ///< The key is the sync's number.
   long_copies copies_;
   open_requests requests_;
   inbound_dispatches inbound_;
-  cluster::dispatch_order order_{
-      number_,
-      pool_->size(), [this](std::uint32_t other) -> auto& {return pool_->memory(other)->progress;
-}
-}; // namespace rollcall::actors
-shard_timers timers_;
-cluster::instant next_heartbeat_{0};
-memory_watch memory_watch_;
+  load_shedder shedder_;
+  shard_timers timers_;
+  cluster::instant next_heartbeat_{0};
+  memory_watch memory_watch_;
 
-// Those who learn of each change.
-diff_builder diffs_;
-handler_host handler_;
-subscriber_feed feed_;
-change_recorder recorder_;
-receiver_index receivers_;
-}
-;
+  // Those who learn of each change.
+  diff_builder diffs_;
+  handler_host handler_;
+  subscriber_feed feed_;
+  change_recorder recorder_;
+
+  // The jobs besides tracking. These exist as long as the state machine.
+  std::optional<dispatcher> dispatcher_;
+  std::optional<resolver> resolver_;
+  std::optional<shard_sync> syncs_;
+};
 
 } // namespace rollcall::actors

@@ -14,13 +14,13 @@
 
 namespace rollcall::actors {
 
-namespace {
-
-/// Adds its own lifetime to the histogram `tracker_stats::busy`.
-class busy_timer {
+/// Exists while the shard handles a message, and adds that time to `tracker_stats::busy`.
+class shard::message_scope {
 public:
-  explicit busy_timer(tracker_stats& counters) noexcept : counters_(counters) {}
-  ~busy_timer() {
+  explicit message_scope(shard& self) : counters_(self.counters_) {
+    if (self.shedder_.count_departure() && self.phase_ == phase::running) self.check_load();
+  }
+  ~message_scope() {
     const auto elapsed = std::max(steady_now_us() - start_, std::chrono::microseconds{0});
     const auto us = static_cast<std::uint64_t>(elapsed.count());
     const auto bucket = static_cast<std::size_t>(std::bit_width(us));
@@ -28,27 +28,25 @@ public:
     counters_.busy_sum_us += us;
     counters_.longest_busy_us = std::max(counters_.longest_busy_us, us);
   }
-  busy_timer(const busy_timer&) = delete;
-  busy_timer& operator=(const busy_timer&) = delete;
+  message_scope(const message_scope&) = delete;
+  message_scope& operator=(const message_scope&) = delete;
 
 private:
   tracker_stats& counters_;
   std::chrono::microseconds start_ = steady_now_us();
 };
 
-} // namespace
-
 /// Exists while the shard handles a call. As in a GenServer, any call cancels the timeout that
 /// `init` has asked for. The call sees the effects of all earlier messages.
 class shard::call_scope {
 public:
-  explicit call_scope(shard& self) : busy_(self.counters_) {
+  explicit call_scope(shard& self) : message_(self) {
     self.timers_.cancel(timer::init_timeout);
     self.catch_up();
   }
 
 private:
-  busy_timer busy_;
+  message_scope message_;
 };
 
 template <class Reply, class Message>
@@ -89,7 +87,7 @@ shard::behavior_type shard::behavior_for(const compat::interface<Signatures...>&
       // CAF tries the handlers in order, and each exit of a tracked actor is one of these messages.
       [this](const timer_msg& message) {
         if (phase_ != phase::running) return;
-        const busy_timer busy{counters_};
+        const message_scope scope{*this};
         std::visit([this](const auto& what) { this->on(what); }, message.what);
       },
       handler_for(static_cast<Signatures*>(nullptr))...,
@@ -98,19 +96,22 @@ shard::behavior_type shard::behavior_for(const compat::interface<Signatures...>&
         if (x.run) x.run();
       },
       [this](const cluster::frame_received& frame) {
-        const busy_timer busy{counters_};
+        const message_scope scope{*this};
         on_frame(frame);
       },
       [this](const cluster::link_changed& link) {
-        const busy_timer busy{counters_};
+        const message_scope scope{*this};
         on_link(link);
       },
-      [this](cluster::message_for_topic& message) {
-        const busy_timer busy{counters_};
-        on_dispatch(std::move(message));
+      [this](cluster::dispatches_received& message) {
+        const message_scope scope{*this};
+        if (phase_ != phase::running) return;
+        catch_up();
+        dispatcher_->receive(std::move(message));
       },
       [this](const cluster::find_actors& request) -> caf::result<cluster::resolved> {
-        return find_actors(request.who);
+        const message_scope scope{*this};
+        return resolver_ ? resolver_->find_actors(request.who) : cluster::resolved{};
       },
   };
 }
@@ -146,7 +147,7 @@ shard::behavior_type shard::make_behavior() {
 /// The batch is released when it is full, when the messages that are in the mailbox now have
 /// been handled, or before any message other than a track.
 caf::result<track_reply> shard::track_in_batch(const track_msg& call) {
-  const busy_timer busy{counters_};
+  const message_scope scope{*this};
   timers_.cancel(timer::init_timeout);
   if (!exited_.empty()) catch_up();
   const auto reply = handle(call);
@@ -181,9 +182,10 @@ compat::enqueued shard::enqueue(caf::mailbox_element_ptr element, compat::execut
       return compat::enqueued(true);
     element = compat::make_element(nullptr, caf::make_message_id(), std::move(message));
   } else if (auto& content = element->content();
-             content.match_elements<cluster::message_for_topic>()
-             && !inbound_.admit(content.get_as<cluster::message_for_topic>(0))) {
-    return compat::enqueued(false);
+             content.match_elements<cluster::dispatches_received>()) {
+    const auto& arrived = content.get_as<cluster::dispatches_received>(0);
+    if (!inbound_.admit(arrived.count, arrived.batch.size() + arrived.stamp.size()))
+      return compat::enqueued(false);
   } else if (content.match_elements<caf::exit_msg>() && content.get_as<caf::exit_msg>(0).reason) {
     // Requests behind this message would be lost with the mailbox.
     if (const auto home = pool_for_senders_.lock()) home->hold_requests(number_, address());
@@ -193,6 +195,7 @@ compat::enqueued shard::enqueue(caf::mailbox_element_ptr element, compat::execut
       return compat::enqueued(true);
     }
   }
+  shedder_.count_arrival();
   return on_own_threads::enqueue(std::move(element), context);
 }
 

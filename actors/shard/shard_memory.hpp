@@ -2,7 +2,10 @@
 #pragma once
 
 #include "actors/shard/actor_monitors.hpp"
+#include "actors/shard/change_recorder.hpp"
+#include "actors/shard/inbound_dispatches.hpp"
 #include "actors/shard/lease_table.hpp"
+#include "actors/shard/sync_groups.hpp"
 #include "actors/subscriptions/subscription_table.hpp"
 #include "base/instant.hpp"
 #include "cluster/gossip/dispatch_order.hpp"
@@ -13,7 +16,6 @@
 #include <atomic>
 #include <cstdint>
 #include <optional>
-#include <string_view>
 #include <vector>
 
 namespace rollcall::actors {
@@ -26,10 +28,13 @@ struct shard_memory {
   subscription_table subscriptions;
   std::optional<cluster::instant> drain_until; ///< Set while the node drains.
   tracker_stats before;                        ///< The counters of previous incarnations.
+  replica_id publisher;                        ///< The incarnation that has published the table.
+  const inbound_dispatches::drop_counter dropped = std::make_shared<std::atomic<std::uint64_t>>(0);
 
   // The other shards of the tracker access these, too.
   cluster::shard_progress progress;
   std::atomic<std::uint64_t> tracker_changes{0}; ///< All shards count in that of shard 0.
+  sync_groups syncs;                             ///< The router uses that of shard 0.
 };
 
 // Chooses the presences that a restarted shard takes over from its earlier life, and their order.
@@ -44,14 +49,14 @@ struct takeover {
   std::vector<presence_view> own;   ///< of the node, in order of ref
 };
 
-/// Returns the presences of the lives of that node. Sorted by ref, so that the new life
+/// Returns the presences of that shard. Sorted by ref, so that the new life
 /// tracks them in the order in which they joined.
-inline takeover own_presences(const crdt::presence_table& table, std::string_view node) {
+inline takeover own_presences(const crdt::presence_table& table, const replica_id& owner) {
   takeover result;
   for (const auto& [topic, count] : table.topics()) {
     result.lists.push_back(table.list(topic));
     for (const auto x : result.lists.back())
-      if (x.replica().name == node) result.own.push_back(x);
+      if (is_same_shard(x.replica(), owner)) result.own.push_back(x);
   }
   std::sort(result.own.begin(), result.own.end(),
             [](const presence_view& a, const presence_view& b) { return a.ref() < b.ref(); });

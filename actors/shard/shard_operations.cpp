@@ -1,4 +1,4 @@
-// The calls of a shard, as in `handle_call` of a GenServer: changes, queries and subscriptions.
+// The calls that `Phoenix.Tracker.Shard` does not have, and the checks that all calls share.
 #include "actors/shard/clock.hpp"
 #include "actors/shard/shard.hpp"
 #include "base/option_table.hpp"
@@ -29,6 +29,19 @@ std::optional<millis> lease_ttl(std::uint64_t ms) noexcept {
 errc shard::why_closed() const noexcept {
   if (pool_->rejects_queued()) return pool_->ended();
   return phase_ == phase::running ? errc::none : errc::shutting_down;
+}
+
+/// Returns true if somebody waits for the result of the current message.
+bool shard::has_caller() {
+  auto& element = *current_mailbox_element();
+  return element.mid.is_request() || element.content().match_elements<call_msg>();
+}
+
+/// Returns the error for a call that adds to an overload. A sender that would not learn of the
+/// error is served, since it could not try again.
+caf::error shard::overload() {
+  if (!shedder_.sheds() || !has_caller()) return {};
+  return make_error(errc::limit_reached, load_shedder::advice);
 }
 
 shard::target shard::locate(const caf::actor_addr& who, std::string_view topic,
@@ -76,17 +89,6 @@ caf::error shard::reject_track(caf::error why) {
 
 // -- track ----------------------------------------------------------------------------
 
-expected<track_reply> shard::handle(const track_msg& call) {
-  if (const auto e = locate(call.who, call.topic, call.key).rejected; e != errc::none)
-    return reject_track(make_error(e));
-  if (const auto e = check_meta(options().limits, call.meta); e != errc::none)
-    return reject_track(make_error(e, call.meta.why_text()));
-  const auto joined = track({call.topic, call.key, call.who.id(), call.meta.bytes()}, call.meta);
-  if (!joined) return joined.error();
-  memory_->monitors.add(call.who);
-  return track_reply{*joined};
-}
-
 /// Adds the track to the batch. A rejected step may still have actions, such as a flush that was
 /// due. It is committed at once, so that the replies to earlier tracks precede its error.
 expected<ref> shard::track(const cluster::op_track& what, const meta& data) {
@@ -102,6 +104,10 @@ expected<ref> shard::track(const cluster::op_track& what, const meta& data) {
 expected<track_many_reply> shard::handle(const track_many_msg& call) {
   const auto& limits = options().limits;
   track_many_reply reply;
+  if (const auto refusal = overload()) {
+    reply.code = code_of(refusal);
+    reply.limit = text_of(refusal);
+  }
   while (reply.code == errc::none && reply.count < call.keys.size()) {
     // Subscribers that have received the first diffs need not wait for the last one.
     if (reply.count != 0) cluster::own_threads::may_block();
@@ -131,21 +137,21 @@ expected<track_many_reply> shard::handle(const track_many_msg& call) {
 
 // -- update ---------------------------------------------------------------------------
 
-expected<update_reply> shard::handle(const update_msg& call) {
-  return update(locate(call.who, call.topic, call.key), call.meta);
-}
-
 expected<update_reply> shard::handle(const update_pid_msg& call) {
+  if (auto refusal = overload()) return refusal;
   return update(locate(call.who, call.topic, call.key), call.meta);
 }
 
 expected<update_reply> shard::handle(const update_lease_msg& call) {
+  if (auto refusal = overload()) return refusal;
   return update(locate(call.lease), call.meta);
 }
 
 expected<update_reply> shard::handle(const update_with_msg& call) {
+  if (auto refusal = overload()) return refusal;
   const auto which = locate(call.who, call.topic, call.key);
   if (which.rejected != errc::none) return make_error(which.rejected);
+  dispatcher_->flush();
   const auto& state = machine_->state();
   const auto record = table().find(state.find(state.self())->no, which.what);
   if (record == 0 || !table().visible(record)) return make_error(errc::nopresence);
@@ -172,10 +178,6 @@ expected<update_reply> shard::update(const target& which, const meta& data) {
 
 // -- untrack --------------------------------------------------------------------------
 
-expected<void> shard::handle(const untrack_msg& call) {
-  return untrack(locate(call.who, call.topic, call.key));
-}
-
 expected<void> shard::handle(const untrack_pid_msg& call) {
   return untrack(locate(call.who, call.topic, call.key));
 }
@@ -196,20 +198,17 @@ expected<void> shard::untrack(const target& which) {
   return {};
 }
 
-void shard::handle(const untrack_actor_msg& call, const reply_to<void>& reply) {
-  if (const auto e = why_closed(); e != errc::none) return reply(make_error(e));
-  if (const auto e = check_local(pool_->system(), call.who); e != errc::none)
-    return reply(make_error(e));
-  untrack_replies_.emplace(call.who.id(), reply);
-  run(cluster::op_untrack_all{call.who.id()});
-}
-
 // -- leases ---------------------------------------------------------------------------
 //
 // A lease is a presence whose actor ID belongs to no actor. When the lease expires, the presence
 // leaves as if that actor had exited.
 
 expected<lease_reply> shard::handle(const track_lease_msg& call) {
+  if (auto refusal = overload()) return reject_track(std::move(refusal));
+  return track(call);
+}
+
+expected<lease_reply> shard::track(const track_lease_msg& call) {
   const auto& limits = options().limits;
   const auto ttl = lease_ttl(call.ttl_ms);
   auto code = why_closed();
@@ -253,8 +252,8 @@ expected<lease_changes_reply> shard::handle(const lease_changes& call) {
     if (locate(x).rejected == errc::none) ended.push_back(x.number);
   if (!ended.empty()) run(cluster::op_actors_gone{ended});
   lease_changes_reply reply;
-  for (const auto& x : call.update) reply.updated.push_back(handle(x));
-  for (const auto& x : call.track) reply.tracked.push_back(handle(x));
+  for (const auto& x : call.update) reply.updated.push_back(update(locate(x.lease), x.meta));
+  for (const auto& x : call.track) reply.tracked.push_back(track(x));
   return reply;
 }
 
@@ -266,14 +265,6 @@ expected<presences_reply> shard::handle(const find_lease_msg& call) {
 // -- queries --------------------------------------------------------------------------
 //
 // A shard that has not started replies as an empty one would.
-
-void shard::handle(const list_msg& call, const reply_to<presences_reply>& reply) {
-  reply_with(machine_ ? table().list(call.topic) : presence_list{}, reply);
-}
-
-void shard::handle(const get_by_key_msg& call, const reply_to<presences_reply>& reply) {
-  reply_with(machine_ ? table().get_by_key(call.topic, call.key) : presence_list{}, reply);
-}
 
 void shard::handle(const dirty_list_msg& call, const reply_to<presences_reply>& reply) {
   reply_with(machine_ ? table().dirty_list(call.topic) : presence_list{}, reply);
@@ -332,11 +323,12 @@ tracker_stats shard::stats() const {
   auto total = memory_->before;
   total += counters_;
   total.resyncs += feed_.resyncs();
-  total.dispatches_dropped += inbound_.dropped();
+  total.dispatches_dropped = *memory_->dropped;
   total.subscriptions = memory_->subscriptions.size();
   total.monitored = memory_->monitors.size();
   if (!machine_) return total;
   total += machine_->stats();
+  total.dispatches_unsent += dispatcher_->unsent();
   total.presences = table().size();
   total.fullest_shard = machine_->state().find(machine_->self())->living.size();
   total.memory_bytes = memory_bytes();
@@ -345,7 +337,39 @@ tracker_stats shard::stats() const {
 
 std::size_t shard::memory_bytes() const noexcept {
   return table().memory_bytes() + memory_->monitors.memory_bytes() + memory_->leases.memory_bytes()
-         + recorder_.memory_bytes() + receivers_.memory_bytes();
+         + recorder_.memory_bytes() + dispatcher_->memory_bytes();
+}
+
+// -- dispatch, resolve and sync ---------------------------------------------------------
+
+void shard::handle(const dispatch_msg& call, const reply_to<dispatch_reply>& reply) {
+  if (const auto e = why_closed(); e != errc::none) return reply(make_error(e));
+  if (auto refusal = overload()) return reply(std::move(refusal));
+  auto refusal = dispatcher_->send(call, reply);
+  if (!refusal) return;
+  if (code_of(refusal) == errc::limit_reached || !has_caller())
+    dispatcher_->report_rejected(refusal);
+  reply(std::move(refusal));
+}
+
+void shard::handle(const resolve_msg& call, const reply_to<resolve_reply>& reply) {
+  if (const auto e = why_closed(); e != errc::none) return reply(make_error(e));
+  resolver_->resolve(call, reply);
+}
+
+void shard::handle(const sync_msg& call, const reply_to<sync_reply>& reply) {
+  if (const auto e = why_closed(); e != errc::none) return reply(make_error(e));
+  syncs_->add(call, reply);
+}
+
+expected<std::string> shard::handle(const await_drained_msg&) {
+  if (const auto e = why_closed(); e != errc::none) return make_error(e);
+  run(cluster::op_await_drained{});
+  return machine_->missing_drained();
+}
+
+expected<std::size_t> shard::handle(const count_leaving_msg&) {
+  return machine_ ? machine_->state().count_leaving() : std::size_t{0};
 }
 
 // -- subscriptions and events -----------------------------------------------------------
@@ -386,11 +410,6 @@ expected<void> shard::handle(const observe_msg& call) {
   return pool_->observe(call.who ? call.who : current_sender());
 }
 
-expected<void> shard::handle(const info_msg& call) {
-  if (handler_.present()) report_failure(handler_.handle_info(info{call.content}));
-  return {};
-}
-
 // -- shutdown -------------------------------------------------------------------------
 
 void shard::handle(const drain_msg& call, const reply_to<void>& reply) {
@@ -407,11 +426,6 @@ void shard::handle(const drain_msg& call, const reply_to<void>& reply) {
   pool_->set_draining();
   drain_replies_.push_back(reply);
   run(cluster::op_drain{duration});
-}
-
-expected<void> shard::handle(const permdown_msg&) {
-  stop(true);
-  return {};
 }
 
 expected<void> shard::handle(const stop_msg&) {

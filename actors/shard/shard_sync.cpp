@@ -1,11 +1,7 @@
-// The calls that wait for a round trip to every peer. cluster/gossip/sync.cpp has the protocol.
 #include "actors/shard/shard_sync.hpp"
 
-#include "actors/shard/shard.hpp"
-
 #include <algorithm>
-#include <iterator>
-#include <utility>
+#include <string>
 
 namespace rollcall::actors {
 
@@ -20,70 +16,67 @@ std::vector<std::string> peers_without(const std::string& tracker, const cluster
   return names;
 }
 
+void reply_to_all(const std::vector<reply_to<sync_reply>>& callers,
+                  const expected<sync_reply>& result) {
+  for (const auto& reply : callers) reply(result);
+}
+
 } // namespace
 
-void shard::handle(const sync_msg& call, const reply_to<sync_reply>& reply) {
-  if (const auto e = why_closed(); e != errc::none) return reply(make_error(e));
-  if (!endpoint_) return reply(sync_reply{});
-  if (requests_.is_full())
-    return reply(make_error(errc::limit_reached,
-                            "too many calls are waiting for this node's links: "
-                            "wait for replies before you send more"));
+void shard_sync::add(const sync_msg& call, const reply_to<sync_reply>& reply) {
   const millis timeout{std::min(call.timeout_ms, std::uint64_t{max_sync_timeout.count()})};
-  // Only the endpoint knows which peers run this tracker. Its reply also arrives after its reports
-  // of all links that are up, which a shard that has just started may not have yet.
-  requests_.send<cluster::peer_list>(
-      endpoint_, cluster::get_peers{true}, 0,
-      [this, reply, timeout](const expected<cluster::peer_list>& peers) {
-        if (!peers) return reply(sync_reply{}); // The endpoint has exited, and all links with it.
-        const auto strangers = peers_without(pool_->name(), *peers);
-        begin_sync({timeout, strangers}, reply);
+  waiting_[timeout].push_back(reply);
+  if (asking_.empty()) ask_endpoint();
+}
+
+void shard_sync::ask_endpoint() {
+  const auto request = ++requests_;
+  if (waiting_.empty()) return;
+  asking_ = std::exchange(waiting_, {});
+  if (!shard_.endpoint) return endpoint_changed();
+  shard_.requests.send<cluster::peer_list>(
+      shard_.endpoint, cluster::get_peers{true}, 0,
+      [this, request](const expected<cluster::peer_list>& peers) {
+        if (request != requests_) return;
+        if (!peers) return endpoint_changed();
+        begin(*peers);
+        ask_endpoint();
       });
 }
 
-void shard::begin_sync(const cluster::op_sync& sync, const reply_to<sync_reply>& reply) {
-  catch_up();
-  auto actions = step(sync);
-  if (actions.code == errc::none)
-    sync_replies_.emplace(actions.sync, reply);
-  else
-    reply(make_error(actions.code,
-                     "open syncs are waiting for " + std::to_string(cluster::max_sync_waits)
-                         + " responses of peers: wait for replies before you send more"));
-  commit(std::move(actions));
+// All links have ended with the endpoint, so there is no peer to wait for.
+void shard_sync::endpoint_changed() {
+  for (const auto& [timeout, group] : std::exchange(asking_, {})) reply_to_all(group, sync_reply{});
+  ask_endpoint();
 }
 
-void add_sync_reply(sync_reply& sum, const sync_reply& part) {
-  const auto unite = [](std::vector<std::string>& names, const std::vector<std::string>& more) {
-    const auto old = std::exchange(names, {});
-    std::set_union(old.begin(), old.end(), more.begin(), more.end(), std::back_inserter(names));
-  };
-  unite(sum.synced, part.synced);
-  unite(sum.timed_out, part.timed_out);
-  std::erase_if(sum.synced, [&](const std::string& name) {
-    return std::binary_search(sum.timed_out.begin(), sum.timed_out.end(), name);
-  });
-}
-
-expected<std::string> shard::handle(const await_drained_msg&) {
-  if (const auto e = why_closed(); e != errc::none) return make_error(e);
-  run(cluster::op_await_drained{});
-  return machine_->missing_drained();
-}
-
-expected<std::size_t> shard::handle(const count_leaving_msg&) {
-  return machine_ ? machine_->state().count_leaving() : std::size_t{0};
-}
-
-std::string missing_drained(const tracker& here) {
-  std::string result;
-  // Every shard is asked, so that their checks run at the same time.
-  for (std::size_t number = 0; number < here.pool_size(); ++number) {
-    auto missing = missing_drained(here, number);
-    if (!missing && code_of(missing.error()) != errc::ignored) return render(missing.error());
-    if (missing && result.empty()) result = std::move(*missing);
+void shard_sync::begin(const cluster::peer_list& peers) {
+  const auto strangers = peers_without(shard_.tracker.name(), peers);
+  for (auto& [timeout, group] : std::exchange(asking_, {})) {
+    beginning_ = std::move(group);
+    run_(cluster::op_sync{timeout, strangers});
+    if (beginning_.empty()) continue;
+    reply_to_all(std::exchange(beginning_, {}),
+                 make_error(errc::limit_reached,
+                            "open syncs are waiting for " + std::to_string(cluster::max_sync_waits)
+                                + " responses of peers: wait for replies before you send more"));
   }
-  return result;
+}
+
+void shard_sync::after_report(const cluster::actions& step) {
+  if (step.sync != 0) open_.emplace(step.sync, std::exchange(beginning_, {}));
+  for (const auto& result : step.synced)
+    if (const auto group = open_.extract(result.number))
+      reply_to_all(group.mapped(), sync_reply{result.synced, result.timed_out});
+}
+
+void shard_sync::fail_all(errc why) {
+  const auto fail = [why](auto& groups) {
+    for (const auto& [key, group] : std::exchange(groups, {})) reply_to_all(group, make_error(why));
+  };
+  fail(open_);
+  fail(asking_);
+  fail(waiting_);
 }
 
 } // namespace rollcall::actors

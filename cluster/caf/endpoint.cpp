@@ -49,6 +49,7 @@ instant endpoint::now() const {
 }
 
 caf::behavior endpoint::make_behavior() {
+  own_threads::of(system())->set_urgent(this, true); // Busy shards must not delay keepalives.
   compat::set_down_handler(this, down_handler_);
   // Peers may send any message that CAF can read; none of them ends the endpoint.
   compat::set_default_handler(this, [this](const caf::message&) { ++stats_.dropped_unknown; });
@@ -238,6 +239,7 @@ void endpoint::finish() {
 }
 
 void endpoint::on_exit() {
+  own_threads::of(system())->set_urgent(this, false);
   dialer_->close();
   setup_.gate->close();
   // This object lives as long as any handle to it, so its descriptors are released here.
@@ -553,8 +555,10 @@ void endpoint::on_packet(const caf::strong_actor_ptr& who, std::string& bytes) {
   const auto i = channels_.find(from.get());
   const auto packet = open_packet(bytes);
   // Frames and dispatches are accepted over links only, and have other limits.
-  const bool of_links = packet.kind == packet_kind::frame || packet.kind == packet_kind::dispatch
-                        || packet.kind == packet_kind::dispatch_done;
+  const bool is_dispatch =
+      packet.kind == packet_kind::dispatch || packet.kind == packet_kind::dispatch_batch;
+  const bool of_links =
+      is_dispatch || packet.kind == packet_kind::frame || packet.kind == packet_kind::dispatch_done;
   if (!of_links && !may_say(from, packet)) {
     ++stats_.dropped_unknown;
     return;
@@ -562,8 +566,8 @@ void endpoint::on_packet(const caf::strong_actor_ptr& who, std::string& bytes) {
   if (i != channels_.end()) {
     if (packet.kind == packet_kind::frame)
       on_frame(i->second, bytes);
-    else if (packet.kind == packet_kind::dispatch)
-      on_dispatch(i->second, bytes);
+    else if (is_dispatch)
+      on_dispatch(i->second, packet);
     else if (packet.kind == packet_kind::dispatch_done)
       on_dispatch_done(i->second, packet.body);
     else
@@ -585,6 +589,7 @@ mesh::received endpoint::received(channel_id channel, const caf::strong_actor_pt
   auto by = setup_.gate->connection_of(to_string(from->node()));
   auto via = by == nullptr ? std::string{} : by->via();
   remotes_.at(channel).connection = std::move(by);
+  remotes_.at(channel).reads_batches = decode_hello(packet.body).hello.dispatch_batches;
   return {channel, packet.kind, packet.body, std::move(via)};
 }
 

@@ -62,6 +62,7 @@ private:
     compat::monitor_token watch;
     dispatch_backlog backlog{};
     std::shared_ptr<const connection_state> connection{}; ///< that its last greeting came over
+    bool reads_batches = false;                           ///< of dispatches
   };
   struct shard_entry {
     std::uint32_t shard;
@@ -127,7 +128,7 @@ private:
   void on_frame(channel_id, std::string& bytes);
   const caf::actor* find_shard(std::string_view tracker, std::uint32_t shard) const;
   /// Returns null, and counts the drop, if the node is blocked or there is no such shard.
-  const caf::actor* receiver_of(const envelope&, std::string_view from);
+  const caf::actor* receiver_of(const envelope&, std::string_view from, std::size_t messages = 1);
 
   // handles of remote actors
   caf::result<resolved> resolve(const resolve_remote&);
@@ -137,7 +138,7 @@ private:
 
   // messages to a topic
   dispatched dispatch(const send_dispatch&);
-  void on_dispatch(channel_id, const std::string& bytes);
+  void on_dispatch(channel_id, const opened_packet&);
   void on_dispatch_done(channel_id, std::string_view body);
 
   endpoint_setup setup_;
@@ -163,6 +164,7 @@ private:
   std::map<handle_key, channel_id> channels_;
   std::multimap<channel_id, std::shared_ptr<gathering<resolved>>> resolves_;
   instant resolves_quiet_until_{0}; ///< no warning about rejected resolves before this time
+  instant drops_quiet_until_{0};    ///< nor about dispatches without a shard
   std::map<std::uint64_t, std::uint16_t> dials_; ///< the port
   /// Messages received before our own address was known: bounded, handled then.
   std::vector<std::pair<caf::strong_actor_ptr, std::string>> early_;

@@ -1,6 +1,6 @@
 // The endpoint and the shards of its node.
 #include "cluster/caf/endpoint.hpp"
-#include "cluster/wire/bytes.hpp"
+#include "cluster/wire/dispatch.hpp"
 #include "cluster/wire/packet.hpp"
 
 #include <algorithm>
@@ -102,14 +102,15 @@ const caf::actor* endpoint::find_shard(std::string_view tracker, std::uint32_t s
   return e == entries.end() ? nullptr : &e->handle;
 }
 
-const caf::actor* endpoint::receiver_of(const envelope& x, std::string_view from) {
+const caf::actor* endpoint::receiver_of(const envelope& x, std::string_view from,
+                                        std::size_t messages) {
   const auto b = blocked_.find(from);
   if (b != blocked_.end() && b->second.in) {
-    ++stats_.dropped_blocked;
+    stats_.dropped_blocked += messages;
     return nullptr;
   }
   const auto* shard = find_shard(x.tracker, x.shard);
-  if (shard == nullptr) ++stats_.dropped_no_shard;
+  if (shard == nullptr) stats_.dropped_no_shard += messages;
   return shard;
 }
 
@@ -169,53 +170,80 @@ void endpoint::on_frame(channel_id channel, std::string& bytes) {
 // peers acknowledge the bytes that they delivered to their shards, and a peer with more
 // unacknowledged bytes than the limit is sent nothing.
 
+namespace {
+
+/// The packets for one peer. The next peer usually gets the same ones.
+struct packed_route {
+  std::vector<std::uint32_t> messages{};
+  bool reads_batches = false;
+  std::vector<caf::message> packets{};
+  std::size_t overhead = 0; ///< the bytes on the wire besides the payloads
+};
+
+void pack_route(packed_route& route, const send_dispatch& x, std::span<const dispatch_view> all) {
+  constexpr std::size_t basp_header_bytes = 48; // with the type and length of a string
+  std::vector<std::string_view> payloads;
+  payloads.reserve(route.messages.size());
+  for (const auto i : route.messages) payloads.push_back(all[i].payload);
+  for (auto& packet :
+       pack_dispatches({x.tracker, x.shard, {}, x.stamp}, payloads, route.reads_batches)) {
+    route.overhead += basp_header_bytes + packet.size();
+    route.packets.push_back(caf::make_message(std::move(packet)));
+  }
+  for (const auto payload : payloads) route.overhead -= payload.size();
+}
+
+} // namespace
+
 dispatched endpoint::dispatch(const send_dispatch& x) {
   dispatched result;
-  result.sent.assign(x.nodes.size(), false);
   if (mesh_ == nullptr || stopped_) return result;
-  std::string payload;
-  crdt::append_varint(payload, x.topic.size());
-  payload += x.topic;
-  payload += x.content;
-  const auto size = payload.size();
-  // Peers acknowledge the payload only, so the stamp takes its share of the limit instead.
-  const auto max_backlog =
-      x.max_backlog - x.max_backlog / (size + x.stamp.size()) * x.stamp.size();
-  const auto message = caf::make_message(
-      pack(packet_kind::dispatch, encode(envelope{x.tracker, x.shard, payload, x.stamp})));
-  for (std::size_t i = 0; i < x.nodes.size(); ++i) {
-    const auto& node = x.nodes[i];
+  const auto all = split_dispatches(x.batch);
+  packed_route packed;
+  for (const auto& [node, messages] : x.routes) {
+    auto& sent = result.sent.emplace_back();
     const auto remote = remotes_.find(mesh_->link_to(node));
     const auto b = blocked_.find(node);
     if (remote == remotes_.end() || (b != blocked_.end() && b->second.out)) continue;
-    if (!remote->second.backlog.take(size, max_backlog)) continue;
-    compat::send(this, remote->second.handle, message);
-    result.sent[i] = true;
+    auto& peer = remote->second;
+    std::vector<std::uint32_t> taken;
+    for (const auto i : messages) {
+      sent.push_back(
+          peer.backlog.take(all[i].payload.size(), x.max_backlog, setup_.guard->max_write_queue));
+      if (sent.back()) taken.push_back(i);
+    }
+    if (taken.empty()) continue;
+    if (packed.messages != taken || packed.reads_batches != peer.reads_batches) {
+      packed = {std::move(taken), peer.reads_batches};
+      pack_route(packed, x, all);
+    }
+    peer.backlog.add_overhead(packed.overhead);
+    for (const auto& packet : packed.packets) compat::send(this, peer.handle, packet);
   }
   return result;
 }
 
-void endpoint::on_dispatch(channel_id channel, const std::string& bytes) {
-  if (!mesh_->heard(channel, now())) {
+void endpoint::on_dispatch(channel_id channel, const opened_packet& packet) {
+  const auto [code, to] = decode_envelope(packet.body);
+  auto messages = unpack_dispatches(packet.kind, to.payload);
+  if (!mesh_->heard(channel, now()) || code != errc::none || !messages) {
     ++stats_.dropped_unknown;
     return;
   }
-  const auto x = decode_envelope(std::string_view{bytes}.substr(1));
-  reader in{x.envelope.payload};
-  const auto topic = in.blob();
-  if (x.code != errc::none || !in.ok()) {
-    ++stats_.dropped_unknown;
-    return;
-  }
-  // Acknowledge it in any case.
+  // Acknowledge them in any case.
   if (const auto i = remotes_.find(channel); i != remotes_.end())
     compat::send(this, i->second.handle,
-                 pack_number(packet_kind::dispatch_done, x.envelope.payload.size()));
-  const auto* shard = receiver_of(x.envelope, mesh_->node_of(channel));
-  if (shard == nullptr) return;
-  compat::send(this, *shard,
-               message_for_topic{std::string{topic}, std::string{in.bytes(in.left())},
-                                 std::string{mesh_->node_of(channel)}, std::string{x.envelope.stamp}});
+                 pack_number(packet_kind::dispatch_done, messages->payload_bytes));
+  std::string from{mesh_->node_of(channel)};
+  if (const auto* shard = receiver_of(to, from, messages->count))
+    return compat::send(this, *shard,
+                        dispatches_received{std::move(messages->batch), messages->count,
+                                            std::move(from), std::string{to.stamp}});
+  if (find_shard(to.tracker, to.shard) != nullptr || now() < drops_quiet_until_) return;
+  drops_quiet_until_ = now() + setup_.mesh.say_again;
+  tell({cluster_event_kind::warning, std::move(from), {}, errc::shutting_down,
+        "dispatched messages were dropped, because the tracker " + printable(to.tracker, 64)
+            + " has stopped on this node or is restarting"});
 }
 
 void endpoint::on_dispatch_done(channel_id channel, std::string_view body) {

@@ -108,25 +108,31 @@ struct resolved {
 
 // -- messages to a topic -------------------------------------------------------------
 
-/// Shard -> endpoint: sends these bytes to the same shard on each of these nodes, which
-/// gets them as `message_for_topic` -> dispatched.
+/// Shard -> endpoint: sends messages to the same shard on other nodes, which gets them as
+/// `dispatches_received` -> dispatched.
 struct send_dispatch {
-  std::vector<std::string> nodes;
+  struct route {
+    std::string node;
+    std::vector<std::uint32_t> messages; ///< positions in `batch`, ascending
+  };
+
   std::string tracker;
   std::uint32_t shard = 0;
-  std::string topic;
-  std::string content;
   std::size_t max_backlog = 0; ///< limit of undelivered bytes to one node
   std::string stamp{};         ///< see cluster/wire/stamp.hpp
+  std::string batch{};         ///< see cluster/wire/dispatch.hpp
+  std::vector<route> routes{};
 };
 struct dispatched {
-  std::vector<bool> sent; ///< in the order of `nodes`: the link is up, and the limit not reached
+  /// For each route and each of its messages: false if the limit was reached. A route without a link
+  /// has no entries.
+  std::vector<std::vector<bool>> sent;
 };
 /// Endpoint -> shard.
-struct message_for_topic {
-  std::string topic;
-  std::string content;
-  std::string from{}; ///< the node that has dispatched it
+struct dispatches_received {
+  std::string batch;
+  std::size_t count = 0; ///< of the messages in `batch`
+  std::string from{};    ///< the node that has dispatched them
   std::string stamp{};
 };
 
@@ -234,7 +240,7 @@ ROLLCALL_LOCAL_MESSAGE(rollcall::cluster::resolve_remote)
 ROLLCALL_LOCAL_MESSAGE(rollcall::cluster::find_actors)
 ROLLCALL_LOCAL_MESSAGE(rollcall::cluster::send_dispatch)
 ROLLCALL_LOCAL_MESSAGE(rollcall::cluster::dispatched)
-ROLLCALL_LOCAL_MESSAGE(rollcall::cluster::message_for_topic)
+ROLLCALL_LOCAL_MESSAGE(rollcall::cluster::dispatches_received)
 ROLLCALL_LOCAL_MESSAGE(rollcall::cluster::resolved)
 ROLLCALL_LOCAL_MESSAGE(rollcall::cluster::summon_node)
 ROLLCALL_LOCAL_MESSAGE(rollcall::cluster::shard_behind)
@@ -263,7 +269,7 @@ CAF_ADD_TYPE_ID(rollcall_cluster, (rollcall::cluster::find_actors))
 CAF_ADD_TYPE_ID(rollcall_cluster, (rollcall::cluster::resolved))
 CAF_ADD_TYPE_ID(rollcall_cluster, (rollcall::cluster::send_dispatch))
 CAF_ADD_TYPE_ID(rollcall_cluster, (rollcall::cluster::dispatched))
-CAF_ADD_TYPE_ID(rollcall_cluster, (rollcall::cluster::message_for_topic))
+CAF_ADD_TYPE_ID(rollcall_cluster, (rollcall::cluster::dispatches_received))
 CAF_ADD_TYPE_ID(rollcall_cluster, (rollcall::cluster::summon_node))
 CAF_ADD_TYPE_ID(rollcall_cluster, (rollcall::cluster::shard_behind))
 CAF_ADD_TYPE_ID(rollcall_cluster, (rollcall::cluster::bytes_arriving))

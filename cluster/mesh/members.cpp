@@ -19,6 +19,7 @@ hello make_hello(const options& config, const std::vector<hello::tracker>& track
   x.trackers = trackers;
   x.links = static_cast<std::uint32_t>(links);
   x.passages = config.passages;
+  x.dispatch_batches = true;
   return x;
 }
 

@@ -318,6 +318,7 @@ void membership::on_packet(const received& e) {
     return;
   case packet_kind::frame:
   case packet_kind::dispatch:
+  case packet_kind::dispatch_batch:
   case packet_kind::dispatch_done:
   case packet_kind::unknown:
     ++stats_.dropped_unknown;

@@ -46,3 +46,29 @@ packet_meter::verdict packet_meter::take(std::string_view name, packet_kind kind
 }
 
 } // namespace rollcall::cluster::mesh
+
+namespace rollcall::cluster {
+
+bool dispatch_backlog::take(std::size_t size, std::size_t limit,
+                            std::size_t max_write_queue) noexcept {
+  // A quarter of the write queue is left for frames, unless the limit asks for more.
+  const auto wire_limit =
+      std::max<std::uint64_t>(max_write_queue / 4 * 3, std::uint64_t{limit} + limit / 2);
+  const auto payloads = taken_ - done_ + size;
+  if (bytes() != 0 && (payloads > limit || payloads + overhead_bytes_ > wire_limit)) return false;
+  taken_ += size;
+  return true;
+}
+
+void dispatch_backlog::add_overhead(std::size_t size) {
+  overheads_.push_back({taken_, size});
+  overhead_bytes_ += size;
+}
+
+void dispatch_backlog::done(std::uint64_t size) noexcept {
+  done_ += std::min(taken_ - done_, size);
+  for (; !overheads_.empty() && overheads_.front().until <= done_; overheads_.pop_front())
+    overhead_bytes_ -= overheads_.front().bytes;
+}
+
+} // namespace rollcall::cluster

@@ -9,6 +9,7 @@
 #include <chrono>
 #include <cstddef>
 #include <cstdint>
+#include <deque>
 #include <map>
 #include <string>
 #include <string_view>
@@ -64,25 +65,33 @@ namespace rollcall::cluster {
 //
 // Counts the bytes of dispatches that were sent to a peer and are not delivered yet.
 //
+// The peer acknowledges payloads, and `max_dispatch_backlog` limits those. Tiny messages that travel
+// one by one consist mostly of headers and stamps, and could fill the link's write queue long
+// before that limit, which would end the link. So the bytes on the wire have a limit, too.
+//
 // Pure. Thread-safety: none; one call at a time.
 
 class dispatch_backlog {
 public:
-  /// Adds `size` bytes. Returns false, and adds nothing, if the sum would exceed `limit`. If
-  /// the backlog is empty, any size is accepted.
-  bool take(std::size_t size, std::size_t limit) noexcept {
-    if (bytes_ != 0 && (bytes_ > limit || size > limit - bytes_)) return false;
-    bytes_ += size;
-    return true;
-  }
+  /// Adds a payload. Returns false, and adds nothing, if it would exceed a limit. If the backlog is
+  /// empty, any size is accepted.
+  bool take(std::size_t size, std::size_t limit, std::size_t max_write_queue = 0) noexcept;
+  /// Adds the headers and the stamp of the payloads that were taken since the previous call.
+  void add_overhead(std::size_t size);
   /// The peer has delivered `size` bytes.
-  void done(std::uint64_t size) noexcept {
-    bytes_ -= static_cast<std::size_t>(std::min<std::uint64_t>(bytes_, size));
-  }
-  std::size_t bytes() const noexcept { return bytes_; }
+  void done(std::uint64_t size) noexcept;
+  std::size_t bytes() const noexcept { return static_cast<std::size_t>(taken_ - done_); }
 
 private:
-  std::size_t bytes_ = 0;
+  struct overhead {
+    std::uint64_t until; ///< It counts until `done_` has reached this value.
+    std::size_t bytes;
+  };
+
+  std::uint64_t taken_ = 0;
+  std::uint64_t done_ = 0;
+  std::deque<overhead> overheads_;
+  std::size_t overhead_bytes_ = 0; ///< The sum of `overheads_`.
 };
 
 // -- memory -------------------------------------------------------------------

@@ -59,6 +59,7 @@ enum : std::uint64_t {
   says_asks = 11,  // number of buckets, those that are asked for
   says_release = 12,
   says_passages = 13,
+  says_dispatch_batches = 14,
 };
 constexpr unsigned required =
     1u << says_versions | 1u << says_cluster | 1u << says_node | 1u << says_incarnation;
@@ -152,6 +153,9 @@ bool read_field(std::uint64_t tag, reader& r, hello& x) {
     return read_asks(r, x.asks.emplace());
   case says_release:
     return text(x.release, 0);
+  case says_dispatch_batches:
+    x.dispatch_batches = true;
+    return true;
   case says_passages:
     x.passages = true;
     return true;
@@ -220,6 +224,7 @@ std::string encode(const hello& x) {
     flush(says_asks);
   }
   if (x.passages) w.field(says_passages, std::string_view{});
+  if (x.dispatch_batches) w.field(says_dispatch_batches, std::string_view{});
   std::size_t members = 0;
   for (auto& m : x.members) {
     if (members == max_hello_members) break;
@@ -244,7 +249,7 @@ decoded_hello decode_hello(std::string_view bytes) {
   std::uint64_t tag = 0;
   reader body, all{head.body};
   while (ok && all.field(tag, body)) {
-    if (tag < says_versions || tag > says_passages) continue; // of a later version
+    if (tag < says_versions || tag > says_dispatch_batches) continue; // of a later version
     auto bit = 1u << tag;
     ok = (seen & bit & ~repeatable) == 0 && read_field(tag, body, result.hello);
     seen |= bit;

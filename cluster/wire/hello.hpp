@@ -93,6 +93,7 @@ struct hello {
   std::optional<question> asks{};
   std::string release{}; ///< of rollcall, such as "0.4.0"; earlier ones do not send it
   bool passages = false; ///< the node asks for passages, and gives them
+  bool dispatch_batches = false; ///< the node reads `packet_kind::dispatch_batch`
 
   /// Returns true if the sender has links: a node that has just started has none.
   bool has_links() const noexcept { return links != 0 || !members.empty(); }

@@ -62,6 +62,7 @@ opened_packet open_packet(std::string_view bytes) noexcept {
   case packet_kind::frame:
   case packet_kind::bye:
   case packet_kind::dispatch:
+  case packet_kind::dispatch_batch:
   case packet_kind::dispatch_done:
   case packet_kind::ask_life:
   case packet_kind::vouch:

@@ -2,6 +2,9 @@
 #include "actors/shard/shard_drains.hpp"
 #include "test/actors/fixture.hpp"
 
+#include <caf/io/middleman.hpp>
+#include <caf/io/network/multiplexer.hpp>
+
 using namespace fixture;
 
 namespace {
@@ -18,6 +21,7 @@ struct unflushed_node {
   explicit unflushed_node(const std::string& name, const unflushed_node* seed = nullptr,
                           rollcall::handler_factory handler = {}) {
     rollcall::cluster_options settings{.node_name = name, .listen = "127.0.0.1:0"};
+    settings.timeouts.silence = patience;
     if (seed != nullptr) settings.seeds = {seed->node.listen()};
     const auto started = rollcall::start_cluster(system.get(), settings);
     REQUIRE(started);
@@ -99,6 +103,65 @@ TEST_CASE("a dispatch waits for a busy shard of the receiver, but not forever") 
     CHECK(eventually([&] { return notices.count("message_early") == 1; }));
     go.set_value();
   }
+  rollcall::send_notices_to(nullptr);
+}
+
+TEST_CASE("a dispatch from handle_diff does not overtake the join of that diff") {
+  notes log;
+  const auto announce = [](const rollcall::handler_context& here, const rollcall::diff& changes) {
+    if (changes[0].topic == "service" || changes[0].joins.empty()) return;
+    rollcall::compat::anon_send(
+        here.tracker->as_actor(),
+        rollcall::dispatch_msg{"service", caf::make_message(changes[0].topic)});
+    std::this_thread::sleep_for(200ms); // A message that is not held would be delivered now.
+  };
+  unflushed_node a{"a", nullptr, scripted_handler({.diff = announce})};
+  unflushed_node b{"b", &a};
+  b.serve(log);
+  const auto topic = a.topic_in_other_shard();
+  REQUIRE(a.lobby.track(a.system.idle(), topic, "me"));
+  REQUIRE(eventually([&] { return !log.get().empty(); }));
+  CHECK(log.get().front() == topic + " 1");
+}
+
+TEST_CASE("a link takes dispatches of all sizes up to its backlog, and counts each one beyond") {
+  notes sizes;
+  notes notices;
+  unflushed_node a{"a"};
+  unflushed_node b{"b", &a};
+  const auto sink = b.system.get().spawn([&sizes]() -> caf::behavior {
+    return {[&sizes](const std::string& text) { sizes.add(std::to_string(text.size())); }};
+  });
+  b.system.adopt(sink);
+  REQUIRE(b.lobby.track(sink, "jobs", "sink"));
+  for (int i = 0; i < 32; ++i) REQUIRE(a.lobby.track_lease(std::to_string(i), "stamp", {}, 1h));
+  REQUIRE(a.sync().synced.size() == 1);
+
+  // The receiver acknowledges nothing while its network thread is blocked.
+  std::promise<void> go;
+  std::promise<void> blocked;
+  b.system.get().middleman().backend().post([&blocked, resume = go.get_future().share()] {
+    blocked.set_value();
+    resume.wait();
+  });
+  blocked.get_future().wait();
+  rollcall::send_notices_to([&](const rollcall::notice& notice) { notices.add(notice.what); });
+  std::vector<std::future<rollcall::expected<rollcall::dispatch_reply>>> replies;
+  std::vector<std::string> expected;
+  for (int i = 0; i < 18; ++i)
+    for (const std::size_t size : {1'048'000U, 4U, 5U}) {
+      replies.push_back(
+          a.lobby.async(rollcall::dispatch_msg{"jobs", caf::make_message(std::string(size, 'x'))}));
+      if (i < 16 || size < 10) expected.push_back(std::to_string(size));
+    }
+  std::size_t sent = 0;
+  for (auto& reply : replies) sent += reply.get()->nodes;
+  go.set_value();
+  CHECK(sent == expected.size());
+  CHECK(a.lobby.stats()->dispatches_unsent == 2);
+  CHECK(
+      eventually([&] { return sizes.get().size() == sent && notices.count("message_lost") == 1; }));
+  CHECK(sizes.get() == expected);
   rollcall::send_notices_to(nullptr);
 }
 

@@ -1,4 +1,4 @@
-// `dispatch` sends a message to all actors in a topic; `resolve` returns the handles of actors.
+// `dispatch` sends a message to all actors in a topic.
 #include "test/actors/fabric.hpp"
 
 #include <atomic>
@@ -69,6 +69,7 @@ TEST_CASE("a dispatch does not count a node that it cannot reach") {
   REQUIRE(sent);
   CHECK(sent->nodes == 1);
   CHECK(sent->actors == 1);
+  CHECK(a.stats()->dispatches_unsent == 1);
 }
 
 TEST_CASE("a program says that it got a dispatched message of a type that it does not know") {
@@ -80,7 +81,7 @@ TEST_CASE("a program says that it got a dispatched message of a type that it doe
     // All types of this process are known to both, so these are bytes of none.
     const auto shard = caf::actor_cast<caf::actor>(net.b.shard_for("room"));
     for (const auto* topic : {"nobody there", "room", "room"})
-      rollcall::compat::anon_send(shard, rollcall::cluster::message_for_topic{topic, "\x7f"});
+      rollcall::compat::anon_send(shard, arrival(topic, "\x7f"));
     CHECK(eventually([&] { return !told.get().empty(); }));
     REQUIRE(net.b.dispatch("room", text("x")));
     CHECK(eventually([&] { return heard.count("bob:x") == 1; }));
@@ -140,39 +141,6 @@ TEST_CASE("a dispatch_msg works like a call of dispatch") {
   CHECK(eventually([&] { return heard.count("ada:x") == 1; }));
 }
 
-TEST_CASE("one message resolves many actors, but only with the correct node and incarnation") {
-  two_nodes net;
-  auto &a = net.a, &b = net.b;
-  const auto ada = net.sa.idle(), eve = net.sa.idle(), bob = net.sb.idle();
-  REQUIRE(a.track(ada, "room", "ada"));
-  REQUIRE(a.track(eve, "room", "eve"));
-  REQUIRE(b.track(bob, "room", "bob"));
-  REQUIRE(a.track_lease("room", "lease", {}, 1min));
-  CHECK(eventually([&] { return a.count("room") == 4; }));
-  std::map<std::string, rollcall::pid> who;
-  for (const auto p : a.list("room")) who[std::string{p.key()}] = p.who();
-  // The id of an actor on a, combined with the replica of b.
-  auto mistaken = who["bob"];
-  mistaken.actor = ada.id();
-  auto old_life = who["ada"];
-  --old_life.replica.inc.start_us;
-  const auto reply = ask<rollcall::resolve_reply>(
-      net.sa.get(), a.as_actor(),
-      rollcall::resolve_msg{{who["eve"], mistaken, old_life, who["lease"], who["ada"]}});
-  REQUIRE(reply);
-  REQUIRE(reply->actors.size() == 5);
-  const auto handle = [](const caf::actor& x) { return caf::actor_cast<caf::strong_actor_ptr>(x); };
-  CHECK(reply->actors[0].handle == handle(eve));
-  CHECK(reply->actors[1].code == errc::unreachable);
-  CHECK(reply->actors[2].code == errc::nopresence);
-  CHECK(reply->actors[3].code == errc::nopresence);
-  CHECK(reply->actors[4].handle == handle(ada));
-  CHECK(code(ask<rollcall::resolve_reply>(
-            net.sa.get(), a.as_actor(),
-            rollcall::resolve_msg{std::vector<rollcall::pid>(5000, who["ada"])}))
-        == errc::limit_reached);
-}
-
 TEST_CASE("dispatches to a slow actor wait for it, in order, and delay no other actor") {
   notes heard;
   std::atomic<bool> go{false};
@@ -204,4 +172,57 @@ TEST_CASE("dispatches to a slow actor wait for it, in order, and delay no other 
     in_order = in_order && line.substr(at + 1) == std::to_string(next[line.substr(0, at)]++);
   }
   CHECK(in_order);
+}
+
+TEST_CASE("dispatches that wait for the endpoint travel together, each to its own receivers") {
+  fabric net;
+  notes at_b, at_c;
+  test_system sa, sb, sc;
+  const auto a = sa.started({.broadcast_period = 10min, .permdown_period = 24h}, {}, net.join(sa, "a"));
+  const auto b = sb.started(a.options(), {}, net.join(sb, "b"));
+  const auto c = sc.started(a.options(), {}, net.join(sc, "c"));
+  const auto bob = reader(sb, at_b, "bob");
+  REQUIRE(b.track(bob, "both", "bob"));
+  REQUIRE(b.track(bob, "only b", "bob"));
+  REQUIRE(c.track(reader(sc, at_c, "eve"), "both", "eve"));
+  REQUIRE(eventually([&] { return a.count_presences() == 3; }));
+
+  auto paused = net.pause();
+  std::vector<std::future<rollcall::expected<rollcall::dispatch_reply>>> replies;
+  std::vector<std::string> for_b, for_c;
+  for (int i = 0; i < 300; ++i) {
+    const auto number = std::to_string(i);
+    replies.push_back(a.async(rollcall::dispatch_msg{i % 3 == 0 ? "both" : "only b", text(number)}));
+    for_b.push_back("bob:" + number);
+    if (i % 3 == 0) for_c.push_back("eve:" + number);
+  }
+  REQUIRE(a.stats());
+  paused.unlock();
+  for (std::size_t i = 0; i < replies.size(); ++i)
+    CHECK(replies[i].get()->nodes == (i % 3 == 0 ? 2U : 1U));
+  CHECK(eventually([&] { return at_b.get() == for_b && at_c.get() == for_c; }));
+  CHECK(net.requests() < 20); // Two, and one for each frame that has arrived in between.
+}
+
+TEST_CASE("a later leave does not overtake dispatches that wait for the endpoint") {
+  notes heard;
+  two_nodes net;
+  const auto bob = net.sb.get().spawn([&heard]() -> caf::behavior {
+    return {[&heard](const std::string& line) { heard.add(line); },
+            [&heard](const rollcall::diff_msg& x) { heard.add(brief(*x.changes)); },
+            [](const rollcall::state_msg&) {}};
+  });
+  net.sb.adopt(bob);
+  const auto ada = net.sa.idle();
+  REQUIRE(net.a.track(ada, "room", "ada"));
+  REQUIRE(net.b.track(bob, "chat", "bob"));
+  REQUIRE(eventually([&] { return net.a.count("chat") == 1 && net.b.count("room") == 1; }));
+  REQUIRE(net.b.subscribe_actor(bob, rollcall::on_topic("room")));
+  auto paused = net.frames.pause();
+  for (const auto* line : {"good", "bye"})
+    rollcall::compat::anon_send(net.a.as_actor(), rollcall::dispatch_msg{"chat", text(line)});
+  REQUIRE(net.a.untrack(ada, "room", "ada"));
+  paused.unlock();
+  CHECK(eventually([&] { return heard.get().size() == 3; }));
+  CHECK(heard.get() == std::vector<std::string>{"good", "bye", "-ada"});
 }

@@ -57,11 +57,10 @@ TEST_CASE("a slow shard drops, counts and logs dispatched messages beyond its li
   REQUIRE(lobby.track(spawn_text_counter(system, received), "room", "ada"));
   const auto shard = caf::actor_cast<caf::actor>(lobby.shard(0));
   // All copies of a message share its content, so the test needs little memory.
-  const auto large =
-      caf::make_message(rollcall::cluster::message_for_topic{"empty", std::string(1 << 20, 'x')});
-  const rollcall::cluster::message_for_topic small{
+  const auto large = caf::make_message(arrival("empty", std::string(1 << 20, 'x')));
+  const auto small = arrival(
       "room",
-      rollcall::compat::message_bytes(system.get(), caf::make_message(std::string{"hi"})).value()};
+      rollcall::compat::message_bytes(system.get(), caf::make_message(std::string{"hi"})).value());
 
   rollcall::compat::anon_send(shard, rollcall::info_msg{});
   rollcall::compat::anon_send(shard, small);
@@ -76,5 +75,42 @@ TEST_CASE("a slow shard drops, counts and logs dispatched messages beyond its li
   rollcall::compat::anon_send(shard, small);
   CHECK(eventually([&] { return received == 2; }));
   CHECK(lobby.stats()->dispatches_dropped == 2);
+  rollcall::send_notices_to(nullptr);
+}
+
+TEST_CASE("a shard that fails counts and logs the dispatches that it holds or has not read") {
+  notes logged;
+  test_system system;
+  std::promise<void> go;
+  const auto lobby = system.started({}, blocks_on_info(go));
+  rollcall::send_notices_to([&](const rollcall::notice& notice) { logged.add(notice.what); });
+  const auto shard = caf::actor_cast<caf::actor>(lobby.shard(0));
+  auto held = arrival("room", "x");
+  const rollcall::cluster::shard_clock unseen{0, 1, 1};
+  held.stamp = rollcall::cluster::encode_stamp({&unseen, 1});
+  rollcall::compat::anon_send(shard, held);
+  rollcall::compat::anon_send(shard, rollcall::info_msg{});
+  caf::anon_send_exit(shard, caf::exit_reason::kill);
+  rollcall::compat::anon_send(shard, held);
+  go.set_value();
+  static_cast<void>(exit_reason_of(shard));
+  rollcall::compat::anon_send(shard, held);
+  CHECK(eventually([&] {
+    const auto stats = lobby.stats();
+    return stats && stats->dispatches_dropped == 3 && logged.count("message_lost") == 1;
+  }));
+  rollcall::send_notices_to(nullptr);
+}
+
+TEST_CASE("a rejected dispatch is counted and logged if its sender waits for no reply") {
+  notes logged;
+  test_system system;
+  const auto lobby = system.started();
+  rollcall::send_notices_to([&](const rollcall::notice& notice) { logged.add(notice.what); });
+  const auto large = caf::make_message(std::string(2 << 20, 'x'));
+  CHECK(code(lobby.dispatch("room", large)) == errc::too_large);
+  rollcall::compat::anon_send(lobby.as_actor(), rollcall::dispatch_msg{"room", large});
+  CHECK(lobby.stats()->dispatches_unsent == 1);
+  CHECK(eventually([&] { return logged.count("message_lost") == 1; }));
   rollcall::send_notices_to(nullptr);
 }

@@ -4,6 +4,7 @@
 
 #include "actors/handles/access.hpp"
 #include "actors/lifecycle/node_state.hpp"
+#include "cluster/wire/dispatch.hpp"
 #include "test/actors/fixture.hpp"
 
 #include <map>
@@ -24,7 +25,11 @@ public:
           },
           [this, name](const rollcall::cluster::send_frame& x) { pass(name, x); },
           [this, name](const rollcall::cluster::send_dispatch& x) { return pass(name, x); },
-          [](const rollcall::cluster::get_peers&) { return rollcall::cluster::peer_list{}; },
+          [this](const rollcall::cluster::get_peers&) {
+            const std::lock_guard guard{mutex_};
+            ++requests_;
+            return rollcall::cluster::peer_list{};
+          },
           [](const rollcall::cluster::resolve_remote&) -> caf::result<rollcall::cluster::resolved> {
             return rollcall::make_error(errc::unreachable); // handles cannot be sent here
           },
@@ -56,6 +61,11 @@ public:
     const std::lock_guard guard{mutex_};
     return dispatches_[node];
   }
+  /// Returns the number of requests that dispatches and syncs have sent to the endpoints.
+  std::size_t requests() {
+    const std::lock_guard guard{mutex_};
+    return requests_;
+  }
 
 private:
   using address = std::tuple<std::string, std::string, std::uint32_t>;
@@ -74,14 +84,18 @@ private:
                                      const rollcall::cluster::send_dispatch& x) {
     const std::lock_guard guard{mutex_};
     rollcall::cluster::dispatched result;
-    for (const auto& node : x.nodes) {
+    const auto all = rollcall::cluster::split_dispatches(x.batch);
+    ++requests_;
+    for (const auto& [node, messages] : x.routes) {
       const auto found = shards_.find({node, x.tracker, x.shard});
       const bool sent = found != shards_.end() && cuts_.count({name, node}) == 0;
-      result.sent.push_back(sent);
+      result.sent.emplace_back(sent ? messages.size() : 0, true);
       if (!sent) continue;
-      ++dispatches_[node];
-      rollcall::compat::anon_send(found->second,
-                                  rollcall::cluster::message_for_topic{x.topic, x.content, name, x.stamp});
+      dispatches_[node] += messages.size();
+      rollcall::cluster::dispatches_received out{{}, messages.size(), name, x.stamp};
+      for (const auto i : messages)
+        rollcall::cluster::append_dispatch(out.batch, all[i].topic, all[i].content);
+      rollcall::compat::anon_send(found->second, std::move(out));
     }
     return result;
   }
@@ -98,7 +112,16 @@ private:
   std::map<address, caf::actor> shards_;
   std::set<std::pair<std::string, std::string>> cuts_;
   std::map<std::string, std::size_t> dispatches_;
+  std::size_t requests_ = 0;
 };
+
+/// Returns what an endpoint passes to a shard for one dispatched message.
+inline rollcall::cluster::dispatches_received arrival(std::string_view topic,
+                                                      std::string_view content) {
+  rollcall::cluster::dispatches_received result{{}, 1};
+  rollcall::cluster::append_dispatch(result.batch, topic, content);
+  return result;
+}
 
 /// Options with short periods: a silent node is down within 0.2 s.
 inline rollcall::tracker_options quick(std::size_t pool_size = 1) {

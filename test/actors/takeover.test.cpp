@@ -28,12 +28,15 @@ TEST_CASE(
   state.open(owner);
   REQUIRE(state.merge(a_range(0, 1, {born(1, "theirs")}), changes).applied);
   state.publish();
-  const auto taken = own_presences(state.table(), "here");
+  const auto taken = own_presences(state.table(), here);
   std::string order;
   for (const auto& x : taken.own) order += std::string{x.topic()} + std::string{x.key()} + " ";
   CHECK(order == "ay za mx zb ");
-  CHECK(own_presences(state.table(), "owner").own.size() == 1);
-  CHECK(own_presences(state.table(), "nobody").own.empty());
+  CHECK(own_presences(state.table(), owner).own.size() == 1);
+  CHECK(own_presences(state.table(), {"nobody", here.inc}).own.empty());
+  // A rebirth keeps the salt. Another process of the node, which may have drained, does not.
+  CHECK(own_presences(state.table(), {"here", {here.inc.start_us + 1, here.inc.salt}}).own.size() == 4);
+  CHECK(own_presences(state.table(), {"here", {here.inc.start_us, here.inc.salt + 1}}).own.empty());
 }
 
 TEST_CASE("the views of a takeover stay valid when the table they came from is gone") {
@@ -41,7 +44,7 @@ TEST_CASE("the views of a takeover stay valid when the table they came from is g
   crdt::changes changes;
   REQUIRE(state->track("room", "ada", 7, test::some_meta(1), changes) == errc::none);
   state->publish();
-  const auto taken = own_presences(state->table(), "here");
+  const auto taken = own_presences(state->table(), here);
   state.reset();
   REQUIRE(taken.own.size() == 1);
   CHECK(taken.own[0].key() == "ada");

@@ -24,3 +24,16 @@ TEST_CASE("a peer without a backlog always gets one dispatch, however large") {
   x.done(std::numeric_limits<std::uint64_t>::max()); // a peer may report any number
   CHECK(x.bytes() == 0);
 }
+
+TEST_CASE("stamps do not count against the backlog, but cannot fill the write queue") {
+  const auto fill = [](dispatch_backlog& x, std::size_t overhead) {
+    while (x.take(10, 1000, 4000)) x.add_overhead(overhead);
+    return x.bytes();
+  };
+  dispatch_backlog x;
+  CHECK(fill(x, 290) == 100);
+  x.done(50);
+  CHECK(fill(x, 290) == 100);
+  x.done(100);
+  CHECK(fill(x, 20) == 1000);
+}

@@ -1,0 +1,222 @@
+#include "actors/shard/dispatcher.hpp"
+
+#include "actors/monitoring/notices.hpp"
+#include "actors/shard/clock.hpp"
+#include "base/encoding.hpp"
+#include "rollcall/detail/caf_system.hpp"
+
+#include <memory>
+#include <utility>
+
+namespace rollcall::actors {
+
+dispatcher::dispatcher(shard_context context, const cluster::gossip& machine,
+                       inbound_dispatches& inbound, std::function<void(const cluster::event&)> run)
+    : shard_(context),
+      machine_(machine),
+      inbound_(inbound),
+      run_(std::move(run)),
+      caf_node_(compat::bytes_of(shard_.tracker.system(), shard_.tracker.system().node())),
+      order_(shard_.number, shard_.tracker.size(),
+             [context](std::uint32_t other) -> cluster::shard_progress& {
+               return context.tracker.memory(other)->progress;
+             }) {
+  shard_.memory.progress.restart();
+}
+
+/// The result is valid until the next call. Consecutive messages often have the same topic.
+const topic_receivers& dispatcher::receivers_of(std::string_view topic) {
+  if (last_topic_ != topic) {
+    last_topic_ = topic;
+    last_receivers_ = receivers_.find(machine_.state(), topic);
+  }
+  return last_receivers_;
+}
+
+// -- the sender -----------------------------------------------------------------------
+
+caf::error dispatcher::send(const dispatch_msg& call, const reply_to<dispatch_reply>& reply) {
+  if (call.topic.empty() || call.topic.size() > shard_.tracker.options().limits.max_topic_bytes)
+    return make_error(errc::bad_topic);
+  const auto bytes = call.local ? expected<std::string>{std::string{}} : encode(call.content);
+  if (!bytes) return bytes.error();
+  const auto& receivers = receivers_of(call.topic);
+  const bool travels = !call.local && !receivers.remote.empty();
+  if (travels)
+    if (auto refusal = make_room(call, bytes->size())) return refusal;
+
+  const auto actors = deliver(receivers.local, call.content);
+  const dispatch_reply local{actors != 0 ? 1U : 0U, actors};
+  if (travels)
+    batch_.add(call.topic, *bytes, receivers.remote, local, reply);
+  else
+    reply(local);
+  if (!awaits_endpoint_ || !batch_.has_room_for(1)) flush();
+  return {};
+}
+
+expected<std::string> dispatcher::encode(const caf::message& content) const {
+  auto& system = shard_.tracker.system();
+  auto bytes = compat::message_bytes(system, content);
+  if (!bytes) return make_error(errc::cannot_travel);
+  // The search spares nearly all messages the full check, which copies them.
+  if (shard_.endpoint && bytes->find(caf_node_) != std::string::npos
+      && compat::has_actor_handle(system, *bytes))
+    return make_error(errc::cannot_travel);
+  const auto limit = shard_.tracker.options().limits.max_dispatch_bytes;
+  if (bytes->size() <= limit) return std::move(*bytes);
+  return make_error(errc::too_large, "the message has " + std::to_string(bytes->size())
+                                         + " bytes, and max_dispatch_bytes is "
+                                         + std::to_string(limit)
+                                         + ": send a smaller message, or raise the limit");
+}
+
+/// Returns the reason if the batch cannot take the message.
+caf::error dispatcher::make_room(const dispatch_msg& call, std::size_t content_bytes) {
+  if (!batch_.has_room_for(call.topic.size() + content_bytes)) flush();
+  if (batch_.empty() && shard_.requests.is_full()) return open_requests::refusal();
+  // A link leaves room for the stamp of a few hundred shards. A larger one counts as content.
+  constexpr std::size_t free_stamp_bytes = 4096;
+  constexpr std::size_t max_bytes_per_shard = 3 * crdt::max_varint_bytes;
+  const auto limit = shard_.tracker.options().limits.max_dispatch_bytes + free_stamp_bytes;
+  if (content_bytes + shard_.tracker.size() * max_bytes_per_shard <= limit) return {};
+  const auto size = content_bytes + order_.depart({}).stamp.size();
+  if (size <= limit) return {};
+  return make_error(errc::too_large,
+                    "the message has " + std::to_string(size)
+                        + " bytes with the clocks of all shards, which exceeds max_dispatch_bytes: "
+                          "send a smaller message, or raise the limit");
+}
+
+void dispatcher::flush() {
+  if (batch_.empty()) return;
+  const auto batch = std::make_shared<dispatch_batch>(std::exchange(batch_, {}));
+  const auto complete = [this, batch](const expected<cluster::dispatched>& result) {
+    awaits_endpoint_ = false;
+    flush();
+    // After an error the endpoint has exited, so no other node was reached.
+    for (const auto& loss : batch->complete(result ? *result : cluster::dispatched{}))
+      report_loss(loss);
+  };
+  if (!shard_.endpoint) return complete(cluster::dispatched{});
+
+  auto departure = order_.depart(batch->nodes());
+  for (const auto other : departure.must_push)
+    if (other == shard_.number)
+      push_changes();
+    else
+      shard_.post_to(other, task::push);
+  const auto bytes = batch->memory_bytes() + departure.stamp.size();
+  cluster::send_dispatch request{shard_.tracker.name(), shard_.number,
+                                 shard_.tracker.options().limits.max_dispatch_backlog,
+                                 std::move(departure.stamp)};
+  batch->fill_in(request);
+  awaits_endpoint_ = true;
+  shard_.requests.send<cluster::dispatched>(shard_.endpoint, std::move(request), bytes, complete);
+}
+
+// On CAF 0.17, an actor that exits may leave a request without a response.
+void dispatcher::endpoint_changed() {
+  awaits_endpoint_ = false;
+  flush();
+}
+
+void dispatcher::push_changes() {
+  const auto nodes = shard_.memory.progress.take_push_requests();
+  run_(cluster::op_push{nodes});
+}
+
+void dispatcher::report_rejected(const caf::error& why) {
+  ++unsent_;
+  // That text names the size of the message, so each message would get a line of its own.
+  const auto text = code_of(why) == errc::too_large
+                        ? "it exceeds max_dispatch_bytes: send less, or raise the limit"
+                        : render(why);
+  warn("message_lost", code_of(why), "a dispatch was refused: " + text);
+}
+
+void dispatcher::report_loss(const dispatch_batch::loss& loss) {
+  unsent_ += loss.messages;
+  const auto what = "dispatched messages were not sent to " + loss.node;
+  if (loss.linked)
+    warn("message_lost", errc::limit_reached,
+         what
+             + ", which has not acknowledged too many earlier ones: dispatch less, check the link "
+               "to that node, or raise max_dispatch_backlog");
+  else // The loss of the link has a log message of its own.
+    warn("message_lost", errc::unreachable, what + ", because there is no link to it", false);
+}
+
+// -- the receiver ---------------------------------------------------------------------
+
+void dispatcher::receive(cluster::dispatches_received arrived) {
+  order_.hold(arrived.from, {{}, std::move(arrived.batch), std::move(arrived.stamp)}, steady_now());
+  release();
+}
+
+void dispatcher::release() {
+  const auto released = order_.release(steady_now());
+  for (const auto& node : released.overdue)
+    warn("message_early", errc::timed_out,
+         "messages that " + node + " has dispatched are delivered before its presences, which "
+             + "have not arrived in time: check the link to that node, whether the tracker has "
+               "reached a limit, and whether a handler blocks");
+  for (const auto& held : released.messages) {
+    const auto messages = cluster::split_dispatches(held.content);
+    inbound_.release(messages.size(), held.content.size() + held.stamp.size());
+    deliver(messages);
+  }
+  if (released.wake_at) shard_.timers.set_no_later_than(timer::release, *released.wake_at);
+}
+
+void dispatcher::deliver(const std::vector<cluster::dispatch_view>& messages) {
+  for (const auto& message : messages) {
+    const auto& actors = receivers_of(message.topic).local;
+    if (actors.empty()) continue;
+    if (const auto content = compat::message_of_bytes(shard_.tracker.system(), message.content))
+      deliver(actors, *content);
+    else // The text names no topic, so that all such messages share one log line.
+      warn("message_lost", errc::none,
+           "a message that another node has dispatched was dropped, because this program does "
+           "not know its type: register the same type with CAF in all programs",
+           false);
+  }
+}
+
+/// Returns the number of actors that were sent the message.
+std::size_t dispatcher::deliver(const std::vector<std::uint64_t>& actors,
+                                const caf::message& content) const {
+  std::size_t count = 0;
+  for (const auto actor : actors)
+    if (const auto to = shard_.memory.monitors.find(actor)) {
+      // Without a sender, the result of the receiver's handler is discarded.
+      compat::anon_send(caf::actor_cast<caf::actor>(to), content);
+      ++count;
+    }
+  return count;
+}
+
+// -- each step of the state machine -----------------------------------------------------
+
+void dispatcher::before_report(const cluster::actions& step) {
+  last_topic_.reset();
+  for (const auto& report : step.reports)
+    receivers_.update(machine_.state().table(), report.changes);
+  for (const auto& event : step.events)
+    if (event.what == tracker_event_kind::reborn) receivers_.clear();
+  shard_.memory.progress.update(machine_, {});
+}
+
+void dispatcher::after_report(const cluster::actions& step) {
+  if (step.visible.empty()) return;
+  for (const auto waiter : shard_.memory.progress.update(machine_, step.visible))
+    shard_.post_to(waiter, task::release);
+}
+
+void dispatcher::warn(const char* what, errc code, std::string text, bool needs_action) const {
+  notify({notice_level::warning, what, code, shard_.tracker.node_name(), shard_.tracker.name(),
+          std::move(text)},
+         needs_action);
+}
+
+} // namespace rollcall::actors

@@ -1,0 +1,89 @@
+// Sends a message to all actors of a topic.
+//
+// The shard of the topic sends the message to its local actors. The endpoint forwards it to the
+// same shard on each other node that has actors in the topic. There is one path from the caller
+// to each actor, so the messages of one caller arrive in order.
+//
+// A message goes to the endpoint at once, unless the endpoint has yet to respond to an earlier
+// one. The messages that wait for that response travel together, so batches grow with the load and
+// need no timer.
+//
+// Thread-safety: none.
+#pragma once
+
+#include "actors/shard/dispatch_batch.hpp"
+#include "actors/shard/inbound_dispatches.hpp"
+#include "actors/shard/receiver_index.hpp"
+#include "actors/shard/shard_context.hpp"
+#include "cluster/gossip/dispatch_order.hpp"
+#include "cluster/wire/dispatch.hpp"
+
+#include <cstddef>
+#include <cstdint>
+#include <functional>
+#include <optional>
+#include <string>
+#include <string_view>
+#include <vector>
+
+namespace rollcall::actors {
+
+class dispatcher {
+public:
+  /// `run` passes an event to the shard's state machine, and commits the step.
+  dispatcher(shard_context, const cluster::gossip&, inbound_dispatches&,
+             std::function<void(const cluster::event&)> run);
+
+  // -- the sender
+
+  /// Returns the error if the message is rejected. Otherwise `reply` is called, now or later.
+  caf::error send(const dispatch_msg&, const reply_to<dispatch_reply>& reply);
+  /// Counts and logs a rejected message.
+  void report_rejected(const caf::error&);
+  /// Passes the waiting messages to the endpoint. Call it before each step of the state machine, so
+  /// that no later change overtakes them, and before user code, which may take long.
+  void flush();
+  void endpoint_changed();
+  /// Sends the changes that the stamps of messages name (`task::push`).
+  void push_changes();
+
+  // -- the receiver
+
+  void receive(cluster::dispatches_received);
+  /// Delivers the messages that need not wait any longer (`task::release`, `timer::release`).
+  void release();
+
+  // -- each step of the state machine
+
+  /// Call it before the handler learns of the step. A dispatch of the handler then waits for it.
+  void before_report(const cluster::actions&);
+  /// Call it after the subscribers were sent the step. Messages that waited for it then follow.
+  void after_report(const cluster::actions&);
+
+  std::uint64_t unsent() const noexcept { return unsent_; }
+  std::size_t memory_bytes() const noexcept { return receivers_.memory_bytes(); }
+
+private:
+  const topic_receivers& receivers_of(std::string_view topic);
+  expected<std::string> encode(const caf::message&) const;
+  caf::error make_room(const dispatch_msg&, std::size_t content_bytes);
+  void report_loss(const dispatch_batch::loss&);
+  void deliver(const std::vector<cluster::dispatch_view>&);
+  std::size_t deliver(const std::vector<std::uint64_t>& actors, const caf::message&) const;
+  void warn(const char* what, errc, std::string text, bool needs_action = true) const;
+
+  shard_context shard_;
+  const cluster::gossip& machine_;
+  inbound_dispatches& inbound_;
+  std::function<void(const cluster::event&)> run_;
+  std::string caf_node_; ///< The bytes that each handle of a local actor contains.
+  cluster::dispatch_order order_;
+  receiver_index receivers_;
+  std::optional<std::string> last_topic_; ///< Is set while `last_receivers_` is up to date.
+  topic_receivers last_receivers_;
+  dispatch_batch batch_;
+  bool awaits_endpoint_ = false; ///< Is true whenever `batch_` has messages.
+  std::uint64_t unsent_ = 0;
+};
+
+} // namespace rollcall::actors

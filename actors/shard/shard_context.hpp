@@ -1,0 +1,27 @@
+// What the parts of a shard may use of it. The references are valid until the shard exits.
+#pragma once
+
+#include "actors/lifecycle/pool.hpp"
+#include "actors/shard/open_requests.hpp"
+#include "actors/shard/shard_memory.hpp"
+
+#include <cstdint>
+
+namespace rollcall::actors {
+
+struct shard_context {
+  /// Does nothing while the other shard is not running.
+  void post_to(std::uint32_t other, task which) const {
+    auto why = errc::none;
+    if (const auto to = tracker.handle(other, why)) compat::anon_send(to, timer_msg{which});
+  }
+
+  pool& tracker;
+  std::uint32_t number;
+  shard_memory& memory;
+  open_requests& requests;
+  shard_timers& timers;
+  const caf::actor& endpoint; ///< Is null while the node has none.
+};
+
+} // namespace rollcall::actors

@@ -1,0 +1,70 @@
+#include "cluster/wire/dispatch.hpp"
+
+#include "cluster/wire/bytes.hpp"
+
+namespace rollcall::cluster {
+
+namespace {
+
+/// Returns false if the batch is malformed.
+template <class Visit>
+bool for_each_dispatch(std::string_view batch, Visit visit) {
+  for (reader in{batch}; !in.at_end();) {
+    const auto payload = in.blob();
+    reader fields{payload};
+    const auto topic = fields.blob();
+    if (!fields.ok()) return false;
+    visit(dispatch_view{payload, topic, fields.bytes(fields.left())});
+  }
+  return true;
+}
+
+} // namespace
+
+void append_dispatch(std::string& batch, std::string_view topic, std::string_view content) {
+  writer out{batch};
+  out.varint(crdt::varint_size(topic.size()) + topic.size() + content.size());
+  out.blob(topic);
+  batch += content;
+}
+
+std::vector<dispatch_view> split_dispatches(std::string_view batch) {
+  std::vector<dispatch_view> messages;
+  if (!for_each_dispatch(batch, [&](const dispatch_view& one) { messages.push_back(one); }))
+    messages.clear();
+  return messages;
+}
+
+std::vector<std::string> pack_dispatches(envelope to, std::span<const std::string_view> payloads,
+                                         bool reads_batches) {
+  std::vector<std::string> packets;
+  if (reads_batches && payloads.size() > 1) {
+    std::string batch;
+    for (const auto payload : payloads) writer{batch}.blob(payload);
+    to.payload = batch;
+    packets.push_back(pack(packet_kind::dispatch_batch, encode(to)));
+    return packets;
+  }
+  for (const auto payload : payloads) {
+    to.payload = payload;
+    packets.push_back(pack(packet_kind::dispatch, encode(to)));
+    to.stamp = {}; // The receiver keeps the order, so the others wait behind the first.
+  }
+  return packets;
+}
+
+std::optional<unpacked_dispatches> unpack_dispatches(packet_kind kind, std::string_view payload) {
+  unpacked_dispatches result;
+  if (kind == packet_kind::dispatch)
+    writer{result.batch}.blob(payload);
+  else
+    result.batch = payload;
+  const bool ok = for_each_dispatch(result.batch, [&](const dispatch_view& one) {
+    ++result.count;
+    result.payload_bytes += one.payload.size();
+  });
+  if (!ok || result.count == 0) return std::nullopt;
+  return result;
+}
+
+} // namespace rollcall::cluster

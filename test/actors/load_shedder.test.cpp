@@ -1,0 +1,97 @@
+// A shard that gets more calls than it can serve, on virtual time and as an actor.
+#include "actors/shard/load_shedder.hpp"
+
+#include "test/actors/fixture.hpp"
+
+#include <atomic>
+#include <deque>
+
+using namespace fixture;
+
+namespace {
+
+/// A mailbox whose calls take 5 ms each, so that it serves 200 of them per second.
+struct loaded_mailbox {
+  void send(int calls) {
+    for (; calls > 0; --calls) enqueue(true);
+  }
+  void enqueue(bool is_call) {
+    shedder.count_arrival();
+    messages.push_back(is_call);
+  }
+  void run(rollcall::millis duration, int calls_per_second) {
+    for (const auto end = now + duration; now < end; ++now) {
+      due += calls_per_second;
+      send(std::exchange(due, due % 1000) / 1000);
+      while (!messages.empty() && now >= busy_until) handle_next();
+    }
+  }
+  void handle_next() {
+    const bool is_call = messages.front();
+    messages.pop_front();
+    if (shedder.count_departure() && shedder.check(now).send_probe) enqueue(false);
+    if (!is_call) return shedder.probe_returned();
+    ++(shedder.sheds() ? rejected : served);
+    if (!shedder.sheds()) busy_until = now + 5ms;
+  }
+
+  rollcall::actors::load_shedder shedder;
+  std::deque<bool> messages;
+  rollcall::millis now{1};
+  rollcall::millis busy_until{0};
+  int due = 0; ///< In thousandths of a call.
+  int served = 0;
+  int rejected = 0;
+};
+
+} // namespace
+
+TEST_CASE("a shard rejects nothing of a burst or after a pause, while its other load goes on") {
+  loaded_mailbox shard;
+  SECTION("a burst at once") { shard.send(5000); }
+  SECTION("a burst of almost two seconds") { shard.run(1900ms, 2500); }
+  SECTION("a pause") { shard.busy_until = 30s; }
+  shard.run(150s, 150);
+  CHECK(shard.rejected == 0);
+  CHECK(shard.messages.size() < 2);
+}
+
+TEST_CASE("an overloaded shard serves all that it can, and recovers soon after the load ends") {
+  loaded_mailbox shard;
+  shard.run(30s, GENERATE(230, 450, 5000));
+  CHECK(shard.rejected > 0);
+  CHECK(shard.served > 5990);
+  shard.run(1200ms, 0);
+  CHECK(shard.messages.empty());
+  shard.rejected = 0;
+  shard.send(1000);
+  shard.run(10s, 0);
+  CHECK(shard.rejected == 0);
+}
+
+TEST_CASE("an overloaded tracker logs it and rejects requests, but drops no other message") {
+  notes logged;
+  std::atomic<bool> is_slow{true};
+  std::atomic<bool> rejected{false};
+  test_system system;
+  const auto lobby = system.started({}, scripted_handler({.diff = [&](const auto&, const auto&) {
+                                      if (is_slow) std::this_thread::sleep_for(50ms);
+                                    }}));
+  const auto ada = system.idle();
+  REQUIRE(lobby.track(ada, "room", "ada"));
+  rollcall::send_notices_to([&](const rollcall::notice& notice) { logged.add(notice.what); });
+  std::size_t sent = 0;
+  CHECK(eventually([&] {
+    rollcall::compat::anon_send(lobby.as_actor(),
+                                rollcall::track_msg{ada.address(), "hall", std::to_string(++sent)});
+    static_cast<void>(
+        lobby.async(rollcall::update_msg{ada.address(), "room", "ada", {}}, [&](const auto& reply) {
+          if (code(reply) == errc::limit_reached) rejected = true;
+        }));
+    return rejected && logged.count("overloaded") == 1;
+  }));
+  is_slow = false;
+  CHECK(eventually([&] { return lobby.count("hall") == sent; }));
+  CHECK(lobby.track(ada, "room", "again"));
+  rollcall::send_notices_to(nullptr);
+}
