@@ -64,8 +64,7 @@ void change_recorder::set_wall_clock(std::uint64_t wall_us, cluster::instant now
 
 step_origin change_recorder::note_frame(const std::string& sender, std::string_view bytes,
                                         cluster::instant now) {
-  if (!enabled()) return {};
-  contacts_[sender] = {now, false};
+  if (enabled()) contacts_[sender] = {now, false};
   // A frame of an unknown kind changes nothing, so its cause is never recorded.
   return {cause_of(cluster::peek_kind(bytes).value_or(frame_kind::heartbeat)), sender};
 }

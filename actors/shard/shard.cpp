@@ -79,6 +79,7 @@ expected<void> shard::handle(const permdown_msg&) {
 // -- handle_info ----------------------------------------------------------------------
 
 void shard::heartbeat() {
+  take_frames();
   recorder_.set_wall_clock(wall_now_us(), steady_now());
   run(cluster::tick{wall_now_us()});
   if (table().has_garbage()) timers_.post(task::free_memory);
@@ -90,15 +91,22 @@ void shard::heartbeat() {
   timers_.set(timer::heartbeat, next_heartbeat_);
 }
 
-void shard::on_frame(const cluster::frame_received& frame) {
-  catch_up();
-  run(cluster::frame_in{frame.bytes, frame.from, wall_now_us()},
-      recorder_.note_frame(frame.from, frame.bytes, steady_now()));
+/// A tracker that is busy with diffs takes the frames that wait in its mailbox together.
+void shard::on_frame(cluster::frame_received frame) {
+  if (frames_.empty() && !load_.is_high(steady_now())) {
+    catch_up();
+    return run(cluster::frame_in{frame.bytes, frame.from, wall_now_us()},
+               recorder_.note_frame(frame.from, frame.bytes, steady_now()));
+  }
+  frames_.add(frame.from, std::move(frame.bytes));
+  if (frames_.full()) return take_frames();
+  timers_.post(task::take_frames);
 }
 
 void shard::on_link(const cluster::link_changed& link) {
   catch_up();
   if (link.receiving) return run(cluster::link_receiving{link.node});
+  take_frames();
   if (link.up) return run(cluster::link_up{link.node, link.life});
   recorder_.note_link_lost(link.node);
   run(cluster::link_down{link.node});
@@ -130,6 +138,7 @@ void shard::stop(bool bye) { shut_down(bye, {}); }
 
 void shard::shut_down(bool bye, caf::error reason) {
   if (phase_ == phase::stopping) return;
+  take_frames();
   if (bye)
     run(cluster::say_bye{});
   else

@@ -37,6 +37,7 @@
 #include "actors/subscriptions/subscriber_feed.hpp"
 #include "base/free_memory.hpp"
 #include "cluster/gossip/diff_builder.hpp"
+#include "cluster/gossip/frame_inbox.hpp"
 #include "cluster/gossip/gossip.hpp"
 #include "runtime/own_threads.hpp"
 
@@ -153,7 +154,7 @@ private:
 
   // -- shard.cpp
   void heartbeat();
-  void on_frame(const cluster::frame_received&);
+  void on_frame(cluster::frame_received);
   void on_link(const cluster::link_changed&);
   void on(const actor_exited&);
   void shut_down(bool bye, caf::error reason);
@@ -165,6 +166,7 @@ private:
   void on(task);
   void on(const response_arrived& response) { requests_.complete(response); }
   void attach_to_endpoint();
+  void take_frames();
   void catch_up();
   void check_load();
 
@@ -223,6 +225,8 @@ private:
 
   // Work that waits.
   track_batch batch_;
+  cluster::frame_inbox frames_;
+  cluster::report_load& load_;        ///< Frames wait while it is high.
   std::vector<std::uint64_t> exited_; ///< Actors that have exited and are still to be untracked.
   std::multimap<std::uint64_t, reply_to<void>> untrack_replies_; ///< The key is the actor.
   std::vector<reply_to<void>> drain_replies_;

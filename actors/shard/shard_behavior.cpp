@@ -95,9 +95,9 @@ shard::behavior_type shard::behavior_for(const compat::interface<Signatures...>&
         const call_scope scope{*this};
         if (x.run) x.run();
       },
-      [this](const cluster::frame_received& frame) {
+      [this](cluster::frame_received& frame) {
         const message_scope scope{*this};
-        on_frame(frame);
+        on_frame(std::move(frame));
       },
       [this](const cluster::link_changed& link) {
         const message_scope scope{*this};
@@ -107,6 +107,7 @@ shard::behavior_type shard::behavior_for(const compat::interface<Signatures...>&
         const message_scope scope{*this};
         if (phase_ != phase::running) return;
         catch_up();
+        if (message.stamp.empty()) take_frames(); // Nothing else would hold it back.
         dispatcher_->receive(std::move(message));
       },
       [this](const cluster::find_actors& request) -> caf::result<cluster::resolved> {

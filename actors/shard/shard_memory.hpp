@@ -9,6 +9,7 @@
 #include "actors/subscriptions/subscription_table.hpp"
 #include "base/instant.hpp"
 #include "cluster/gossip/dispatch_order.hpp"
+#include "cluster/gossip/report_load.hpp"
 #include "crdt/table/presence_table.hpp"
 #include "rollcall/stats.hpp"
 
@@ -34,6 +35,7 @@ struct shard_memory {
   // The other shards of the tracker access these, too.
   cluster::shard_progress progress;
   std::atomic<std::uint64_t> tracker_changes{0}; ///< All shards count in that of shard 0.
+  cluster::report_load load;                     ///< All shards use that of shard 0.
   sync_groups syncs;                             ///< The router uses that of shard 0.
 };
 

@@ -67,6 +67,7 @@ shard::shard(caf::actor_config& config, std::shared_ptr<pool> home, std::uint32_
       number_(number),
       farewell_(std::move(on_exited)),
       memory_(pool_->memory(number)),
+      load_(pool_->memory(0)->load),
       requests_(*this),
       inbound_(pool_->node_name(), pool_->name(), memory_->dropped),
       timers_([this](std::optional<cluster::instant> at, timer_msg message) {
@@ -215,6 +216,8 @@ void shard::on(task which) {
   case task::release:
     catch_up();
     return dispatcher_->release();
+  case task::take_frames:
+    return take_frames();
   case task::probe:
     return shedder_.probe_returned();
   case task::take_acks:
@@ -251,10 +254,23 @@ void shard::schedule_work() {
 
 // -- the cluster ------------ -----------------------------------------------------------
 
+void shard::take_frames() {
+  if (frames_.empty() || phase_ != phase::running) return;
+  catch_up();
+  frames_.drain([this](const std::string& link, std::span<const std::string> frames) {
+    const auto origin = recorder_.note_frame(link, frames.front(), steady_now());
+    auto actions = step(cluster::frames_in{frames, link, wall_now_us()});
+    const auto taken = actions.frames_taken;
+    commit(std::move(actions), nullptr, origin);
+    return taken;
+  });
+}
+
 // A new endpoint has no links yet.
 void shard::endpoint_changed() {
   if (phase_ != phase::running) return;
   endpoint_ = nullptr;
+  take_frames();
   for (const auto& replica : machine_->replicas())
     if (replica.id.name != pool_->node_name()) run(cluster::link_down{replica.id.name});
   attach_to_endpoint();
@@ -322,7 +338,13 @@ void shard::commit(std::span<unpublished_step> steps, step_origin origin) {
     actions.reports = reports_by_node(std::move(actions.reports));
     dispatcher_->before_report(actions);
   }
+  // Only the cost of frames counts, because only that falls when the peers batch.
+  const bool counts_as_load = !origin.sender.empty() && !steps.front().actions.reports.empty();
+  const auto began = counts_as_load ? steady_now_us() : std::chrono::microseconds{};
   report(steps);
+  const auto [messages, unanswered] = feed_.take_fanout();
+  if (counts_as_load && (messages != 0 || handler_.present()))
+    load_.record({began, steady_now_us(), messages, unanswered});
   for (auto& [actions, known] : steps) carry_out(std::move(actions));
 }
 

@@ -40,6 +40,7 @@ enum class task : std::uint8_t {
   take_acks,   ///< Return credit to the subscribers that have acknowledged messages.
   push,        ///< Send the changes that a dispatch of another shard depends on.
   release,     ///< Deliver the dispatched messages that waited for another shard.
+  take_frames, ///< Pass the frames that have waited to the state machine.
   probe,       ///< Tell the `load_shedder` that its oldest probe has passed the mailbox.
 };
 

@@ -226,3 +226,30 @@ TEST_CASE("a later leave does not overtake dispatches that wait for the endpoint
   CHECK(eventually([&] { return heard.get().size() == 3; }));
   CHECK(heard.get() == std::vector<std::string>{"good", "bye", "-ada"});
 }
+
+TEST_CASE("a slow handler gets the frames that wait as one diff, also with dispatches in between") {
+  notes heard;
+  std::atomic<int> diffs{0};
+  std::promise<void> go;
+  const script slow{.diff = [&diffs](const auto&, const auto&) {
+                      ++diffs;
+                      std::this_thread::sleep_for(20ms);
+                    },
+                    .info = [resume = go.get_future().share()](const auto&, const auto&) { resume.wait(); }};
+  auto options = patient();
+  options.flush_interval = 1ms;
+  two_nodes net{options, scripted_handler(slow)};
+  REQUIRE(net.b.track(reader(net.sb, heard, "bob"), "chat", "bob"));
+  REQUIRE(eventually([&] { return net.a.count("chat") == 1; }));
+  const auto ada = net.sa.idle();
+  rollcall::compat::anon_send(net.b.as_actor(), rollcall::info_msg{});
+  for (int i = 0; i < 200; ++i) {
+    CHECK(net.a.track(ada, "room", std::to_string(i)));
+    CHECK(net.a.dispatch("chat", text("x")));
+    std::this_thread::sleep_for(2ms);
+  }
+  go.set_value();
+  CHECK(eventually([&] { return heard.count("bob:x") == 200; }));
+  CHECK(net.b.count("room") == 200);
+  CHECK(diffs < 100);
+}
