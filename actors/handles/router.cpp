@@ -1,5 +1,6 @@
 #include "actors/handles/router.hpp"
 
+#include "actors/handles/operations.hpp"
 #include "actors/lifecycle/supervisor.hpp"
 #include "actors/shard/clock.hpp"
 #include "actors/subscriptions/reader.hpp"
@@ -7,29 +8,13 @@
 #include <algorithm>
 #include <map>
 #include <mutex>
-#include <variant>
+#include <tuple>
 
 namespace rollcall::actors {
 
 // -- the replies of several shards ----------------------------------------------------
 
 namespace {
-
-template <class T>
-void append_to(std::vector<T>& all, const std::vector<T>& more) {
-  all.insert(all.end(), more.begin(), more.end());
-}
-
-void add_reply(topics_reply& sum, const topics_reply& part) { append_to(sum.topics, part.topics); }
-void add_reply(stats_reply& sum, const stats_reply& part) { sum.stats += part.stats; }
-void add_reply(sync_reply& sum, const sync_reply& part) { add_sync_reply(sum, part); }
-void add_reply(replicas_reply& sum, const replicas_reply& part) {
-  append_to(sum.replicas, part.replicas);
-}
-void add_reply(renew_reply& sum, const renew_reply& part) {
-  sum.renewed += part.renewed;
-  append_to(sum.missing, part.missing);
-}
 
 /// Returns a function that takes `count` replies, from any threads, and then replies with their sum
 /// or with one of their errors. Requires a count above 0.
@@ -50,6 +35,8 @@ reply_to<Reply> sum_of_replies(std::size_t count, const reply_to<Reply>& reply) 
     }
     if (++all->arrived != count) return;
     lock.unlock();
+    if constexpr (requires(Reply * sum) { sort_reply(*sum); })
+      if (*all->sum) sort_reply(**all->sum);
     reply(std::move(*all->sum));
   };
 }
@@ -88,23 +75,19 @@ void tracker_request::ask_all(const Message& message, const reply_to<Reply>& rep
   for (const auto number : numbers) ask(number, message, add);
 }
 
+template <class Message>
+void tracker_request::route(const Message& message,
+                            const reply_to<reply_of<Message>>& reply) const {
+  using way = decltype(route_of(message)); // If this fails, add a row to operations.hpp.
+  if constexpr (std::is_same_v<way, routed::to_all_shards>)
+    ask_all(message, reply);
+  else if constexpr (std::is_same_v<way, routed::to_any_shard>)
+    ask(pool_->first_running(), message, reply);
+  else
+    send(message, reply);
+}
+
 // -- requests to all shards -----------------------------------------------------------
-
-void tracker_request::send(const untrack_actor_msg& request, const reply_to<void>& reply) const {
-  ask_all(request, reply);
-}
-
-void tracker_request::send(const info_msg& request, const reply_to<void>& reply) const {
-  ask_all(request, reply);
-}
-
-void tracker_request::send(const drain_msg& request, const reply_to<void>& reply) const {
-  ask_all(request, reply);
-}
-
-void tracker_request::send(const stats_msg& request, const reply_to<stats_reply>& reply) const {
-  ask_all(request, reply);
-}
 
 /// A group of syncs waits for its turn in one shard, so it grows with the tracker's backlog.
 void tracker_request::send(const sync_msg& request, const reply_to<sync_reply>& reply) const {
@@ -116,23 +99,6 @@ void tracker_request::send(const sync_msg& request, const reply_to<sync_reply>& 
   };
   if (group->is_alone || !pool_->node()) return begin({});
   ask<void>(pool_->first_running(), await_turn_msg{}, begin);
-}
-
-void tracker_request::send(const topics_msg& request, const reply_to<topics_reply>& reply) const {
-  ask_all<topics_msg, topics_reply>(request, [reply](expected<topics_reply> sum) {
-    if (sum) std::sort(sum->topics.begin(), sum->topics.end());
-    reply(std::move(sum));
-  });
-}
-
-void tracker_request::send(const replicas_msg& request,
-                           const reply_to<replicas_reply>& reply) const {
-  ask_all<replicas_msg, replicas_reply>(request, [reply](expected<replicas_reply> sum) {
-    if (sum)
-      std::stable_sort(sum->replicas.begin(), sum->replicas.end(),
-                       [](const auto& a, const auto& b) { return a.shard < b.shard; });
-    reply(std::move(sum));
-  });
 }
 
 /// Many leases in one message save messages, but other messages must not wait long.
@@ -153,11 +119,6 @@ void tracker_request::send(const renew_msg& request, const reply_to<renew_reply>
   const auto add = sum_of_replies(count, reply);
   for (auto& [number, parts] : by_shard)
     for (auto& part : parts) ask(number, std::move(part), add);
-}
-
-/// Any shard can resolve the pids of all.
-void tracker_request::send(const resolve_msg& request, const reply_to<resolve_reply>& reply) const {
-  ask(pool_->first_running(), request, reply);
 }
 
 // -- subscriptions --------------------------------------------------------------------
@@ -278,8 +239,8 @@ void send_and_respond(const tracker_request& request, caf::abstract_actor& self,
       };
   const auto& message = content.get_as<Message>(0);
   if (detail::is_incomplete(message)) return respond(make_error(errc::cannot_travel));
-  request.send(message,
-               ticket<Reply>{std::make_shared<call_result<Reply>>(respond), errc::shutting_down});
+  request.route(message,
+                ticket<Reply>{std::make_shared<call_result<Reply>>(respond), errc::shutting_down});
 }
 
 void pass_to_shard(const pool& home, std::size_t number, caf::mailbox_element_ptr element) {
@@ -304,6 +265,9 @@ void route_message(const std::shared_ptr<pool>& shards, caf::abstract_actor& sel
   if (why != errc::none && !detail::one_of<Message, stop_msg, permdown_msg>)
     return compat::reject(*element, make_error(why));
   if constexpr (detail::names_one_shard<Message>) {
+    static_assert(
+        requires { typename compat::interface_of<inner_shard>::reply<Message>; },
+        "add the signature of this message to inner_shard");
     const auto number = shards->shard_of(detail::shard_key(element->content().get_as<Message>(0)));
     pass_to_shard(*shards, number, std::move(element));
   } else {
@@ -321,6 +285,22 @@ message_route find_route_in(caf::mailbox_element& element,
        || ...));
   return found;
 }
+
+/// Naming each `route` instantiates it for `route_call`, which other files use.
+template <class Message>
+constexpr auto instance_of_route() {
+  if constexpr (detail::names_one_shard<Message>)
+    return nullptr;
+  else
+    return &tracker_request::route<Message>;
+}
+template <class... Reply, class... Message>
+constexpr auto
+instances_of_route(const compat::interface<caf::result<Reply>(Message)...>& /*all*/) {
+  return std::tuple{instance_of_route<Message>()...};
+}
+[[gnu::used]] constexpr auto all_routes =
+    instances_of_route(compat::interface_of<extended_tracker_actor>{});
 
 } // namespace
 

@@ -28,15 +28,13 @@ public:
     only_handle_ = std::move(handle);
   }
 
-  void send(const untrack_actor_msg&, const reply_to<void>&) const;
-  void send(const info_msg&, const reply_to<void>&) const;
-  void send(const drain_msg&, const reply_to<void>&) const;
-  void send(const topics_msg&, const reply_to<topics_reply>&) const;
-  void send(const replicas_msg&, const reply_to<replicas_reply>&) const;
-  void send(const stats_msg&, const reply_to<stats_reply>&) const;
+  /// Follows the message's row in operations.hpp.
+  template <class Message>
+  void route(const Message&, const reply_to<reply_of<Message>>&) const;
+
+private:
   void send(const sync_msg&, const reply_to<sync_reply>&) const;
   void send(const renew_msg&, const reply_to<renew_reply>&) const;
-  void send(const resolve_msg&, const reply_to<resolve_reply>&) const;
   void send(subscribe_msg, const reply_to<subscribe_reply>&) const;
   void send(const unsubscribe_msg&, const reply_to<void>&) const;
   void send(const observe_msg&, const reply_to<void>&) const;
@@ -44,7 +42,6 @@ public:
   void send(const permdown_msg&, const reply_to<void>&) const;
   void send(const stop_msg&, const reply_to<void>&) const;
 
-private:
   std::vector<std::size_t> shards(std::optional<std::size_t> only = {}) const;
   template <class Reply, class Message>
   void ask(std::size_t shard, Message, reply_to<Reply>) const;
@@ -70,7 +67,7 @@ void route_call(const std::shared_ptr<pool>& shards, Message message,
     call_shard(*shards, number, std::move(message), result);
   } else if (result->begins()) {
     result->ends();
-    tracker_request{shards}.send(std::move(message), ticket<Reply>{result, errc::shutting_down});
+    tracker_request{shards}.route(message, ticket<Reply>{result, errc::shutting_down});
   }
 }
 

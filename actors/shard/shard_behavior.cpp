@@ -14,6 +14,16 @@
 
 namespace rollcall::actors {
 
+namespace {
+
+template <class... Reply, class... Message>
+bool is_part_of(const compat::interface<caf::result<Reply>(Message)...>& /*interface*/,
+                const caf::message& message) {
+  return (message.match_elements<Message>() || ...);
+}
+
+} // namespace
+
 /// Exists while the shard handles a message, and adds that time to `tracker_stats::busy`.
 class shard::message_scope {
 public:
@@ -131,7 +141,7 @@ shard::behavior_type shard::make_behavior() {
   const auto handle_unknown = [this](caf::message message) {
     const call_scope scope{*this};
     // A shard has the same type of handle as its tracker, so `extended` also accepts it.
-    if (message.match_elements<ready_msg>() || message.match_elements<sync_msg>()) {
+    if (is_part_of(compat::interface_of<extended_tracker_actor>{}, message)) {
       auto request = compat::take_over(*current_mailbox_element(), std::move(message));
       const auto route = find_route(*request);
       return route(pool_, *this, std::move(request));
