@@ -116,13 +116,12 @@ public:
     return Base::enqueue(std::move(x), placement_.executor(caller));
   }
   void launch(compat::executor* caller, bool lazy, bool) override {
-    const bool hide = placement_.enter(is_awaited());
-    if (hide) this->setf(caf::abstract_actor::is_hidden_flag); // as `spawn<caf::hidden>` does
+    const bool hide = placement_.enter(false);
+    this->setf(caf::abstract_actor::is_hidden_flag); // as `spawn<caf::hidden>` does
     Base::launch(placement_.executor(caller), lazy, hide);
   }
 
 protected:
-  virtual bool is_awaited() const { return false; }
   void on_cleanup(const caf::error& why) override {
     Base::on_cleanup(why);
     placement_.leave();

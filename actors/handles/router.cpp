@@ -46,7 +46,7 @@ reply_to<Reply> sum_of_replies(std::size_t count, const reply_to<Reply>& reply) 
 /// Leaves out shards whose handler returned ignore.
 std::vector<std::size_t> tracker_request::shards(std::optional<std::size_t> only) const {
   if (only_shard_) return {*only_shard_};
-  if (!pool_->supervised()) return {pool_->first_running()};
+  if (const auto single = pool_->only_shard()) return {*single};
   if (only) return {*only};
   std::vector<std::size_t> result;
   for (std::size_t i = 0; i < pool_->size(); ++i)
@@ -91,7 +91,7 @@ void tracker_request::route(const Message& message,
 
 /// A group of syncs waits for its turn in one shard, so it grows with the tracker's backlog.
 void tracker_request::send(const sync_msg& request, const reply_to<sync_reply>& reply) const {
-  auto& groups = pool_->memory(0)->syncs;
+  auto& groups = pool_->syncs();
   const auto group = groups.join(request, reply, steady_now());
   if (!group) return;
   const auto begin = [*this, request, &groups, group](const expected<void>& /*turn*/) {
@@ -104,7 +104,7 @@ void tracker_request::send(const sync_msg& request, const reply_to<sync_reply>& 
 /// Many leases in one message save messages, but other messages must not wait long.
 void tracker_request::send(const renew_msg& request, const reply_to<renew_reply>& reply) const {
   constexpr std::size_t max_leases = 4096;
-  if (request.leases.empty() || !pool_->supervised())
+  if (request.leases.empty() || pool_->only_shard())
     return ask(pool_->first_running(), request, reply);
   std::map<std::size_t, std::vector<renew_msg>> by_shard;
   std::size_t count = 0;
@@ -209,14 +209,9 @@ void tracker_request::send(const stop_msg& /*request*/, const reply_to<void>& re
 }
 
 void tracker_request::stop(bool permdown, const reply_to<void>& reply) const {
-  if (!pool_->supervised())
-    return permdown ? ask_all(permdown_msg{}, reply) : ask_all(stop_msg{}, reply);
   pool_->end(errc::shutting_down); // Later requests are rejected, and earlier ones are served.
   const auto how = permdown ? stop_order::kind::permdown : stop_order::kind::graceful;
-  run_in<supervisor>(pool_->supervisor(), [how, reply, from = sender_](supervisor& self) {
-    self.report_if_remote(caf::actor_cast<caf::actor_addr>(from));
-    self.stop({how}, reply);
-  });
+  pool_->stop({how}, reply, caf::actor_cast<caf::actor_addr>(sender_));
 }
 
 // -- messages -------------------------------------------------------------------------

@@ -8,7 +8,6 @@
 #include "actors/lifecycle/node_state.hpp"
 #include "actors/monitoring/notices.hpp"
 #include "actors/handles/router.hpp"
-#include "actors/lifecycle/supervisor.hpp"
 #include "rollcall/detail/caf_system.hpp"
 #include "rollcall/scoped.hpp"
 
@@ -67,7 +66,7 @@ shard_actor tracker::shard(std::size_t number) const {
 shard_actor tracker::as_actor() const { return pool_ ? pool_->supervisor() : shard_actor{}; }
 
 shard_actor tracker::route(std::size_t number) const {
-  if (pool_ && !pool_->supervised()) return shard(pool_->first_running());
+  if (pool_ && pool_->only_shard()) return shard(*pool_->only_shard());
   // A request must not overtake those that wait at the tracker's actor, nor a stop.
   const bool others_wait = !running() || !pool_->start()->is_open() || pool_->held_by_fixture != 0
                            || (number < pool_size() && pool_->holds_requests(number));
@@ -408,7 +407,7 @@ expected<void> tracker::unsubscribe(std::uint64_t id) const {
 
 expected<subscription> tracker::subscribe(selector what, subscription_callbacks callbacks) const {
   if (auto why = refuses_callbacks(pool_.get())) return why;
-  const auto worker = spawn_callback_actor(pool_, std::move(callbacks), nullptr);
+  const auto worker = pool_->workers().spawn(pool_->system(), std::move(callbacks), nullptr);
   if (!worker.queue) return make_error(errc::limit_reached, actors::no_callback_thread);
   auto id = do_subscribe(caf::actor_cast<caf::strong_actor_ptr>(worker.actor), std::move(what));
   if (!id) {
@@ -425,7 +424,7 @@ expected<void> tracker::do_observe(const caf::strong_actor_ptr& who) const {
 
 expected<subscription> tracker::observe(event_callback callback) const {
   if (auto why = refuses_callbacks(pool_.get())) return why;
-  const auto worker = spawn_callback_actor(pool_, {}, std::move(callback));
+  const auto worker = pool_->workers().spawn(pool_->system(), {}, std::move(callback));
   if (!worker.queue) return make_error(errc::limit_reached, actors::no_callback_thread);
   if (auto x = do_observe(caf::actor_cast<caf::strong_actor_ptr>(worker.actor)); !x) {
     access::make_subscription(0, worker.queue).cancel();
@@ -441,16 +440,13 @@ namespace {
 expected<void> end(const std::shared_ptr<pool>& where, stop_order::kind how, millis timeout) {
   if (!where) return make_error(errc::no_such_tracker);
   if (handler_scope::inside(&where->system())) return make_error(errc::would_deadlock);
-  const auto whole = where->supervisor();
   // From now on new operations are refused, also those that wait in mailboxes.
   where->end(errc::shutting_down);
   where->reject_queued();
   const auto until = deadline_after(timeout);
   const auto result = std::make_shared<call_result<void>>();
   // Unlike other calls, this one takes place even if the caller has given up.
-  run_in<supervisor>(whole, [how, mine = ticket<void>{result, errc::shutting_down}](supervisor& x) {
-    x.stop({how}, mine);
-  });
+  where->stop({how}, ticket<void>{result, errc::shutting_down});
   if (where->deterministic() && where->closed() == errc::none) return blocked_by_fixture();
   // Whatever the reply is, the tracker has ended when all shards have.
   (void)result->wait_until(until, [&] { return where->closed(); });

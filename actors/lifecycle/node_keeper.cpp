@@ -1,8 +1,8 @@
 #include "actors/lifecycle/node_keeper.hpp"
 
 #include "actors/lifecycle/pool.hpp"
-#include "actors/lifecycle/supervisor.hpp"
 #include "actors/monitoring/notices.hpp"
+#include "actors/shard/shard.hpp"
 #include "cluster/caf/write_queue.hpp"
 #include "runtime/end_reason.hpp"
 #include "runtime/own_threads.hpp"
@@ -114,12 +114,23 @@ problem node_keeper::open_endpoint(const cluster::endpoint_config& config) {
       node_->advertise = std::move(started.advertise);
     }
   }
-  node_->endpoint_is(started.endpoint);
+  publish_endpoint(started.endpoint);
   endpoint_ = started.endpoint.address();
   compat::monitor(&self_, started.endpoint, on_down_);
   compat::anon_send(started.endpoint,
                     cluster::observe_endpoint{caf::actor_cast<caf::actor>(self_.ctrl())});
   return {};
+}
+
+/// A shard that is not reachable yet reads the endpoint after it has become so.
+void node_keeper::publish_endpoint(caf::actor endpoint) {
+  std::unique_lock lock{node_->mutex};
+  std::swap(node_->endpoint, endpoint); // The old one is destroyed without the lock.
+  lock.unlock();
+  auto why = errc::none;
+  for (const auto& home : node_->all_pools())
+    for (std::size_t i = 0; i < home->size(); ++i)
+      run_in<shard>(home->handle(i, why), [](shard& self) { self.endpoint_changed(); });
 }
 
 void node_keeper::forward_event(const cluster_event& event) {
@@ -207,7 +218,7 @@ void node_keeper::handle_endpoint_exit(const caf::actor_addr& actor, const caf::
   if (actor != endpoint_) return;
   endpoint_ = nullptr;
   if (closes_endpoint_) return finish();
-  node_->endpoint_is(nullptr);
+  publish_endpoint(nullptr);
   std::vector<cluster_event> lost_links;
   {
     const std::lock_guard guard{node_->mutex};
@@ -283,10 +294,10 @@ void node_keeper::stop_children() {
 void node_keeper::stop_trackers(const stop_order& how, bool spawned_only,
                                 const std::shared_ptr<void>& all_down) {
   for (const auto& shards : node_->all_pools()) {
-    if (!shards->supervised() || (spawned_only && !shards->spawned())) continue;
+    if (shards->only_shard() || (spawned_only && !shards->spawned())) continue;
     shards->down().wait([all_down](const caf::error& /*none*/) {});
     if (shards->ended() == errc::none) // Otherwise it keeps its own exit reason.
-      run_in<supervisor>(shards->supervisor(), [how](supervisor& self) { self.stop(how); });
+      shards->stop(how);
   }
 }
 

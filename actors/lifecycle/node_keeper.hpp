@@ -66,6 +66,7 @@ private:
   expected<void> add_observer(const caf::strong_actor_ptr&);
   void tell_observers(const cluster_event&);
   problem open_endpoint(const cluster::endpoint_config&);
+  void publish_endpoint(caf::actor);
   void forward_event(const cluster_event&);
   void handle_endpoint_exit(const caf::actor_addr&, const caf::error& reason);
   void restart_endpoint(std::chrono::steady_clock::time_point give_up_at);

@@ -155,18 +155,6 @@ std::vector<std::shared_ptr<actors::pool>> actors::node_state::running_pools() c
   return result;
 }
 
-void actors::node_state::endpoint_is(const caf::actor& x) {
-  std::vector<std::shared_ptr<actors::pool>> all;
-  caf::actor old; // destroyed without the lock
-  {
-    const std::lock_guard guard{mutex};
-    old = std::exchange(endpoint, x);
-    for (const auto& y : pools)
-      if (auto strong = y.lock()) all.push_back(std::move(strong));
-  }
-  for (const auto& y : all) y->endpoint_is(x);
-}
-
 bool actors::node_state::has_links() const {
   const std::lock_guard guard{mutex};
   return !up.empty();

@@ -88,7 +88,6 @@ struct actors::node_state : std::enable_shared_from_this<actors::node_state> {
   std::vector<std::weak_ptr<actors::pool>> pools;
   std::vector<std::shared_ptr<actors::pool>> all_pools() const;
   std::vector<std::shared_ptr<actors::pool>> running_pools() const;
-  void endpoint_is(const caf::actor&); ///< sets the endpoint, and attaches all trackers to it
 
   /// The pointer in the cluster_node values of users.
   std::weak_ptr<node_state> value;

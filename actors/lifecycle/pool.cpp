@@ -3,22 +3,21 @@
 #include "actors/handles/access.hpp"
 #include "actors/lifecycle/node_state.hpp"
 #include "actors/monitoring/notices.hpp"
-#include "actors/subscriptions/reader.hpp"
-#include "actors/shard/shard.hpp"
 #include "base/hash.hpp"
+#include "rollcall/detail/caf_system.hpp"
 
 #include <algorithm>
 #include <utility>
 
 namespace rollcall::actors {
 
-pool::pool(caf::actor_system& system, tracker_spec spec, const cluster_node& node, origin made_by)
+pool::pool(caf::actor_system& system, tracker_spec spec, const cluster_node& node, const setup& how)
     : system_(system),
       spec_(std::move(spec)),
       node_name_(node.name()),
       // Not the user's pointer, which would count as a handle of the node.
       node_(node ? access::state_of(node)->shared_from_this() : nullptr),
-      origin_(made_by),
+      setup_(how),
       deterministic_(compat::is_deterministic(system)),
       calls_(std::make_shared<async_calls>(node_name_, name())),
       observers_(node_name_, options().limits.max_subscriptions),
@@ -39,8 +38,6 @@ pool::pool(caf::actor_system& system, tracker_spec spec, const cluster_node& nod
   // A larger message would end the links to its receivers.
   auto& dispatches = spec_.options.limits.max_dispatch_bytes;
   dispatches = std::min(dispatches, node_->max_message_bytes - node_state::message_overhead);
-  const std::lock_guard guard{node_->mutex};
-  endpoint_ = node_->endpoint;
 }
 
 std::size_t shard_number(std::string_view topic, std::size_t pool_size) noexcept {
@@ -132,21 +129,9 @@ bool pool::has_value() const {
 }
 
 caf::actor pool::endpoint() const {
-  const std::lock_guard guard{mutex_};
-  return endpoint_;
-}
-
-void pool::endpoint_is(caf::actor x) {
-  {
-    const std::lock_guard guard{mutex_};
-    if (closing_) return;
-    std::swap(endpoint_, x); // the old one is destroyed without the lock
-  }
-  for (std::size_t i = 0; i < size(); ++i) {
-    auto why = errc::none;
-    if (const auto shard = handle(i, why))
-      run_in<actors::shard>(shard, [](actors::shard& y) { y.endpoint_changed(); });
-  }
+  if (!node_) return nullptr;
+  const std::lock_guard guard{node_->mutex};
+  return node_->endpoint;
 }
 
 shard_actor pool::supervisor() const {
@@ -154,9 +139,11 @@ shard_actor pool::supervisor() const {
   return supervisor_;
 }
 
-void pool::set_supervisor(shard_actor x) {
+void pool::set_supervisor(shard_actor x, actor_work& work) {
   const std::lock_guard guard{mutex_};
   supervisor_ = std::move(x);
+  work_ = &work;
+  if (only_shard()) return;
   const auto handle = caf::actor_cast<caf::strong_actor_ptr>(supervisor_);
   if (!compat::register_name(system_, name(), handle) && spawned())
     notify({notice_level::warning, "not_registered", errc::bad_option, node_name_, name(),
@@ -165,12 +152,18 @@ void pool::set_supervisor(shard_actor x) {
             "use find_tracker"});
 }
 
+void pool::stop(const stop_order& order, const reply_to<void>& reply, const caf::actor_addr& sender) const {
+  const auto to = supervisor();
+  if (!to) return;
+  post(caf::actor_cast<caf::actor>(to), [work = work_, order, reply, sender] {
+    work->report_if_remote(sender);
+    work->stop(order, reply);
+  });
+}
+
 reader_actor pool::reader() {
   const std::lock_guard guard{mutex_};
-  if (!reader_ && !closing_ && supervised()) {
-    const compat::caller_thread caller;
-    reader_ = caf::actor_cast<reader_actor>(system_.spawn<actors::reader>(shared_from_this()));
-  }
+  if (!reader_ && !closing_ && setup_.spawn_reader) reader_ = setup_.spawn_reader(shared_from_this());
   return reader_;
 }
 
@@ -186,22 +179,20 @@ void pool::close(const caf::error& failure) {
   for (std::size_t i = 0; i < size(); ++i) publish(i, {});
   shard_actor supervisor;
   reader_actor reader;
-  caf::actor endpoint;
   {
     const std::lock_guard guard{mutex_};
     closing_ = true;
-    std::swap(endpoint, endpoint_);
     std::swap(supervisor, supervisor_);
     std::swap(reader, reader_);
     for (std::size_t i = 0; i < size(); ++i) slots_[i].life = {};
   }
   observers_.clear();
   if (failure)
-    workers_.finish(); // Observers are told of the failure first.
+    workers_->finish(); // Observers are told of the failure first.
   else
-    workers_.close();
+    workers_->close();
   // Those who monitor the reader, as flows do, can tell a failure from a stop.
-  run_in<actors::reader>(reader, [failure](actors::reader& x) { x.quit(failure); });
+  run_in<caf::scheduled_actor>(reader, [failure](caf::scheduled_actor& x) { x.quit(failure); });
   if (journal_ && shards_ == 0) journal_->close();
   if (supervisor)
     compat::unregister_name(system_, name(), caf::actor_cast<caf::strong_actor_ptr>(supervisor));
@@ -234,7 +225,8 @@ place place_of(const pool& x) { return {&x.system(), x.name()}; }
 
 } // namespace
 
-errc add(const std::shared_ptr<pool>& x, std::optional<std::size_t> shard) {
+errc add(const std::shared_ptr<pool>& x) {
+  const auto shard = x->only_shard();
   const std::lock_guard guard{mutex};
   auto& all = entries()[place_of(*x)];
   for (const auto& e : all)

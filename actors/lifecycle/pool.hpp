@@ -1,5 +1,5 @@
-// The state that the shards of one tracker, its supervisor and all copies of the tracker
-// value share, and what a restarted shard takes over.
+// The directory of a tracker: how its shards, its actors and its handles find each other, and the
+// tables that they share. The state that survives the restart of a shard is the supervisor's.
 //
 // Thread-safety: any thread. Actors keep it alive while they run; it releases them when the
 // tracker ends.
@@ -7,11 +7,15 @@
 
 #include "actors/handles/async_calls.hpp"
 #include "actors/handles/call.hpp"
+#include "actors/lifecycle/actor_work.hpp"
 #include "actors/subscriptions/callback_workers.hpp"
 #include "actors/shard/journal.hpp"
 #include "actors/subscriptions/observers.hpp"
-#include "actors/shard/shard_memory.hpp"
+#include "actors/shard/sync_groups.hpp"
+#include "actors/subscriptions/subscription_ids.hpp"
 #include "base/instant.hpp"
+#include "cluster/gossip/dispatch_order.hpp"
+#include "cluster/gossip/report_load.hpp"
 #include "crdt/table/presence_table.hpp"
 #include "crdt/table/reader_gate.hpp"
 #include "rollcall/cluster.hpp"
@@ -53,8 +57,12 @@ struct published_shard {
 
 class pool : public std::enable_shared_from_this<pool> {
 public:
-  enum class origin : std::uint8_t { spawn, start_tracker, spawn_shard };
-  pool(caf::actor_system&, tracker_spec, const cluster_node&, origin);
+  struct setup {
+    bool spawned = false; ///< Otherwise its actor system waits until the program has stopped it.
+    std::optional<std::size_t> only_shard{}; ///< Only this one runs, and it is not restarted.
+    reader_actor (*spawn_reader)(const std::shared_ptr<pool>&) = nullptr;
+  };
+  pool(caf::actor_system&, tracker_spec, const cluster_node&, const setup&);
 
   caf::actor_system& system() const noexcept { return system_; }
   const std::string& name() const noexcept { return spec_.options.name; }
@@ -69,8 +77,8 @@ public:
   }
   /// A shard refuses the leases of others: any one may answer for a wrong number.
   std::size_t shard_of(const lease& x) const noexcept { return x.shard < size() ? x.shard : first_running(); }
-  bool supervised() const noexcept { return origin_ != origin::spawn_shard; }
-  bool spawned() const noexcept { return origin_ == origin::spawn; }
+  const std::optional<std::size_t>& only_shard() const noexcept { return setup_.only_shard; }
+  bool spawned() const noexcept { return setup_.spawned; }
   /// Null without a journal file.
   journal_file* journal() const noexcept { return journal_.get(); }
 
@@ -80,7 +88,7 @@ public:
   bool deterministic() const noexcept { return deterministic_; }
   const std::shared_ptr<start_gate>& start() const noexcept { return start_; }
   async_calls& calls() const noexcept { return *calls_; }
-  callback_workers& workers() noexcept { return workers_; }
+  callback_workers& workers() noexcept { return *workers_; }
   subscription_ids& subscriptions() const noexcept { return *subscriptions_; }
   /// Is finished after the monitors of the tracker's actor have fired.
   start_gate& down() noexcept { return down_; }
@@ -136,10 +144,10 @@ public:
   inner_shard handle(std::size_t shard, errc& why) const;
   /// Returns a shard that runs; 0 if there is none.
   std::size_t first_running() const;
-  /// State that survives a restart of the shard. Only the running shard accesses it.
-  const std::shared_ptr<shard_memory>& memory(std::size_t shard) const {
-    return slots_[shard].memory;
-  }
+  cluster::shard_progress& progress(std::size_t shard) const { return slots_[shard].progress; }
+  sync_groups& syncs() noexcept { return syncs_; }
+  std::atomic<std::uint64_t> tracker_changes{0}; ///< The local changes of all shards.
+  cluster::report_load load;
   /// Sets the life of a shard, for `resolve`.
   void set_life(std::size_t shard, const replica_id&);
   /// Returns the shard with that life; the pool size if there is none.
@@ -148,8 +156,6 @@ public:
   /// Returns the endpoint of the node; null without a node, and while the endpoint is
   /// restarted. Shards have copies.
   caf::actor endpoint() const;
-  /// Sets the endpoint, and attaches all shards to it.
-  void endpoint_is(caf::actor);
 
   /// Returns the pointer for tracker values of users.
   std::shared_ptr<pool> value();
@@ -157,7 +163,9 @@ public:
 
   shard_actor supervisor() const;
   /// Also puts it into CAF's registry.
-  void set_supervisor(shard_actor);
+  void set_supervisor(shard_actor, actor_work&);
+  /// Passes the order to the supervisor, unless that has ended.
+  void stop(const stop_order&, const reply_to<void>& = nullptr, const caf::actor_addr& sender = {}) const;
   /// Returns the read-only actor, which the first call spawns. Null once the tracker has ended.
   reader_actor reader();
 
@@ -174,7 +182,7 @@ public:
 private:
   struct slot {
     crdt::read_mostly<published_shard> face;
-    std::shared_ptr<shard_memory> memory = std::make_shared<shard_memory>();
+    cluster::shard_progress progress;
     replica_id life;
     start_gate start;
   };
@@ -185,15 +193,16 @@ private:
   tracker_spec spec_;
   std::string node_name_;
   const std::shared_ptr<node_state> node_;
-  const origin origin_;
+  const setup setup_;
   const bool deterministic_;
   const std::shared_ptr<start_gate> start_ = std::make_shared<start_gate>();
   const std::shared_ptr<async_calls> calls_;
   tracker_observers observers_;
-  callback_workers workers_;
+  const std::shared_ptr<callback_workers> workers_ = std::make_shared<callback_workers>(node_name_, name());
   const std::shared_ptr<subscription_ids> subscriptions_ =
       std::make_shared<subscription_ids>(node_name_, name());
   start_gate down_;
+  sync_groups syncs_;
   std::unique_ptr<journal_file> journal_;
   crdt::reader_gate gate_; // of all slots
   std::mutex publishing_;  // one writer at a time uses the gate
@@ -207,16 +216,16 @@ private:
   mutable std::mutex mutex_; // guards all members below, and slot::life
   bool closing_ = false;
   std::optional<millis> ready_with_; ///< the longest `alone_after` of a check that has succeeded
-  caf::actor endpoint_;
   std::weak_ptr<pool> value_;
   shard_actor supervisor_;
+  actor_work* work_ = nullptr; ///< of `supervisor_`
   reader_actor reader_;
 };
 
 /// The trackers that run in this process, by actor system and name.
 namespace registry {
-/// Errors: tracker_exists if the name is in use (for a single `shard`: that shard of it).
-errc add(const std::shared_ptr<pool>&, std::optional<std::size_t> shard = std::nullopt);
+/// Errors: tracker_exists if the name is in use (with `only_shard`: that shard of it).
+errc add(const std::shared_ptr<pool>&);
 void remove(const pool*);
 std::shared_ptr<pool> find(const caf::actor_system&, std::string_view name);
 } // namespace registry

@@ -32,7 +32,7 @@ supervisor::supervisor(tracker_impl& self, std::shared_ptr<pool> x)
 void supervisor::publish_handle() {
   // CAF runs the monitor that was attached first after all others.
   if (pool_->node()) self_.attach_functor([home = pool_] { home->down().finish({}); });
-  pool_->set_supervisor(tracker_actor{&self_});
+  pool_->set_supervisor(tracker_actor{&self_}, *this);
 }
 
 void supervisor::start() {
@@ -51,7 +51,8 @@ void supervisor::start() {
 }
 
 void supervisor::start_next() {
-  if (next_ < children_.size()) return spawn_child(next_);
+  for (; next_ < children_.size(); ++next_)
+    if (pool_->only_shard().value_or(next_) == next_) return spawn_child(next_);
   const bool any = std::any_of(children_.begin(), children_.end(),
                                [](const child& x) { return x.state == state::running; });
   if (!any) return start_failed(make_error(errc::ignored));
@@ -61,12 +62,15 @@ void supervisor::start_next() {
 
 void supervisor::spawn_child(std::size_t number) {
   const auto me = self_.address();
-  auto handle = pool_->system().spawn<shard>(
-      pool_, static_cast<std::uint32_t>(number), [me, home = pool_, number](const caf::actor_addr& who) {
-        home->hold_requests(number, who);
-        run_in<supervisor>(me, [who](supervisor& self) { self.is_over(who); });
-      });
-  children_[number] = {.handle = handle, .state = state::starting};
+  const auto memory = children_[number].memory;
+  const auto farewell = [me, home = pool_, number](const caf::actor_addr& who) {
+    if (home->only_shard()) registry::remove(home.get()); // Its own monitors may spawn it again.
+    home->hold_requests(number, who);
+    run_in<supervisor>(me, [who](supervisor& self) { self.is_over(who); });
+  };
+  auto handle = pool_->system().spawn<shard>(pool_, static_cast<std::uint32_t>(number),
+                                             shard::setup{memory, farewell, route_subscription});
+  children_[number] = {.handle = handle, .state = state::starting, .memory = memory};
   compat::monitor(&self_, handle, on_down_);
   run_in<shard>(handle, [me, number](shard& it) {
     it.start([me, number, who = it.address()](const init_result& result) {
@@ -137,6 +141,7 @@ void supervisor::ended(child& x) {
   if (number == next_)
     return start_failed(
         make_error(errc::init_failed, "the shard exited during init: " + words_of(why)));
+  if (pool_->only_shard()) return stop({});
   restart(number, why);
 }
 
@@ -146,7 +151,7 @@ void supervisor::restart(std::size_t number, const caf::error& why) {
   restarts_.push_back(time);
   if (restarts_.size() > pool_->size() * 2)
     return stop({stop_order::kind::failure, make_error(errc::too_many_restarts)});
-  ++pool_->memory(number)->before.restarts;
+  ++children_[number].memory->before.restarts;
   tracker_event x;
   x.kind = tracker_event_kind::shard_restarted;
   x.tracker = pool_->name();
@@ -183,7 +188,7 @@ void supervisor::stop_children() {
                    || (how != kind::failure && how != kind::start_failed
                        && pool_->options().permdown_on_shutdown);
   for (std::size_t i = 0; i < children_.size(); ++i)
-    run_in<shard>(children_[i].handle, [bye, how, memory = pool_->memory(i)](shard& it) {
+    run_in<shard>(children_[i].handle, [bye, how, memory = children_[i].memory](shard& it) {
       if (how != kind::system_end) return it.stop(bye);
       memory->monitors.report_exiting(); // The handler gets their leaves before the stop.
       run_in<shard>(it.address(), [bye](shard& later) { later.stop(bye); });
@@ -201,6 +206,7 @@ void supervisor::release() {
   cluster::own_threads::may_block(); // for the journal, and for destructors of the application
   pool_->close(order().how == stop_order::kind::failure ? order().reason : caf::error{});
   pool_->drop_handler();
+  for (const auto& x : children_) x.memory->monitors.clear();
   pool_->start()->finish(order().reason);
   step(lifecycle::event::released);
 }

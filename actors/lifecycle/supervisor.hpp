@@ -7,6 +7,7 @@
 #include "actors/lifecycle/actor_work.hpp"
 #include "actors/lifecycle/pool.hpp"
 #include "actors/lifecycle/ready_requests.hpp"
+#include "actors/shard/shard_memory.hpp"
 #include "rollcall/spawn.hpp"
 #include "rollcall/tracker_handler.hpp"
 
@@ -43,6 +44,8 @@ private:
     bool down = false; ///< reported by CAF
     bool over = false; ///< reported by the shard at its very end
     caf::error why{};
+    /// Passes from one incarnation to the next. While a shard runs, only that shard accesses it.
+    std::shared_ptr<shard_memory> memory = std::make_shared<shard_memory>();
   };
 
   void publish_handle() override;
@@ -50,7 +53,7 @@ private:
   void release() override;
   bool callbacks_are_idle() override;
   void abandon() override;
-  bool has_value() const override { return pool_->has_value(); }
+  bool has_value() const override { return pool_->only_shard() || pool_->has_value(); }
 
   void spawn_child(std::size_t number);
   void started(std::size_t number, const caf::actor_addr& who, const init_result&);

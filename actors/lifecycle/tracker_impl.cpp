@@ -61,12 +61,12 @@ caf::error name_is_taken(const caf::actor_system& system, const std::string& nam
   return make_error(errc::tracker_exists, text);
 }
 
-/// Checks the spec, and reserves the name. `single_shard` is set for `spawn_shard`.
+/// Checks the spec, and reserves the name.
 expected<std::shared_ptr<pool>> make_pool(caf::actor_system& system, const tracker_spec& spec,
-                                          const cluster_node& node, pool::origin made_by,
-                                          std::optional<std::size_t> single_shard = {}) {
+                                          const cluster_node& node, const pool::setup& how) {
   if (auto wrong = check_can_start(system)) return wrong;
   const auto& options = spec.options;
+  const auto& single_shard = how.only_shard;
   if (const auto wrong = validate(options)) return make_error(wrong.code, wrong.message);
   if (single_shard && *single_shard >= options.pool_size)
     return make_error(errc::bad_option, "there is no shard " + std::to_string(*single_shard)
@@ -75,20 +75,39 @@ expected<std::shared_ptr<pool>> make_pool(caf::actor_system& system, const track
   if (host)
     if (auto wrong = check_node(system, options, *host)) return wrong;
   if (auto wrong = check_journal_file(options.journal_file)) return wrong;
-  auto result = std::make_shared<pool>(system, spec, node, made_by);
+  auto result = std::make_shared<pool>(system, spec, node, how);
   if (!host) {
-    if (registry::add(result, single_shard) != errc::none)
-      return name_is_taken(system, options.name);
+    if (registry::add(result) != errc::none) return name_is_taken(system, options.name);
     return result;
   }
   // Under one lock, so that a node either waits for the tracker, or the tracker never has the name.
   const std::lock_guard guard{host->mutex};
   if (const auto& why = host->stopping) return make_error(why.code, why.message);
-  if (registry::add(result, single_shard) != errc::none) return name_is_taken(system, options.name);
+  if (registry::add(result) != errc::none) return name_is_taken(system, options.name);
   std::erase_if(host->pools, [](const auto& other) { return other.expired(); });
   host->pools.push_back(result);
-  result->endpoint_is(host->endpoint); // it may have started or restarted in the meantime
   return result;
+}
+
+reader_actor spawn_reader(const std::shared_ptr<pool>& home) {
+  const compat::caller_thread caller;
+  return caf::actor_cast<reader_actor>(home->system().spawn<reader>(home));
+}
+
+expected<std::shared_ptr<pool>> spawn_and_wait(caf::actor_system& system, const tracker_spec& spec,
+                                               const cluster_node& node, const pool::setup& how) {
+  if (handler_scope::inside(&system)) return make_error(errc::would_deadlock);
+  auto postponed_end = cluster::postpone_system_end(system);
+  auto shards = make_pool(system, spec, node, how);
+  if (!shards) return shards;
+  const compat::caller_thread caller;
+  const auto actor = system.spawn<tracker_impl>(*shards);
+  postponed_end = nullptr;
+  const auto started = wait_for_start(*(*shards)->start(), deadline_after(longest_start));
+  if (started) return shards;
+  if (code_of(started.error()) == errc::timed_out) // It exits when `init` returns.
+    (*shards)->stop({stop_order::kind::start_failed, started.error()});
+  return started.error();
 }
 
 } // namespace
@@ -108,7 +127,7 @@ tracker_impl::any_node::any_node(const node_actor& node) : any_node() {
 
 tracker_impl::tracker_impl(caf::actor_config& cfg, const tracker_spec& spec, const any_node& node)
     : hosting_actor(cfg, true) {
-  take_pool(node.node_ ? make_pool(home_system(), spec, *node.node_, pool::origin::spawn)
+  take_pool(node.node_ ? make_pool(home_system(), spec, *node.node_, {true, {}, spawn_reader})
                        : node.node_.error());
   const auto its_node = node.node_ ? *node.node_ : cluster_node{};
   start_->wait([host = std::weak_ptr{access::state_of(its_node)}, node_name = its_node.name(),
@@ -186,20 +205,9 @@ supervisor& supervisor::of(caf::abstract_actor& actor) {
 
 expected<tracker> start_tracker(caf::actor_system& system, const tracker_spec& spec,
                                 const cluster_node& node) {
-  if (handler_scope::inside(&system)) return make_error(errc::would_deadlock);
-  auto postponed_end = cluster::postpone_system_end(system);
-  const auto shards = make_pool(system, spec, node, pool::origin::start_tracker);
+  const auto shards = spawn_and_wait(system, spec, node, {false, {}, spawn_reader});
   if (!shards) return shards.error();
-  const compat::caller_thread caller;
-  const auto actor = system.spawn<tracker_impl>(*shards);
-  postponed_end = nullptr;
-  const auto started = wait_for_start(*(*shards)->start(), deadline_after(longest_start));
-  if (started) return access::make_tracker((*shards)->value());
-  if (code_of(started.error()) == errc::timed_out) // it exits when `init` returns
-    run_in<supervisor>(actor, [](supervisor& self) {
-      self.stop({stop_order::kind::start_failed, make_error(errc::timed_out)});
-    });
-  return started.error();
+  return access::make_tracker((*shards)->value());
 }
 
 expected<tracker> start_tracker(caf::actor_system& system, handler_factory handler,
@@ -228,29 +236,11 @@ expected<tracker> find_tracker(const tracker_actor& handle) {
 
 expected<shard_actor> spawn_shard(caf::actor_system& system, const tracker_spec& spec,
                                   std::size_t number, const cluster_node& node) {
-  if (handler_scope::inside(&system)) return make_error(errc::would_deadlock);
-  const auto shards = make_pool(system, spec, node, pool::origin::spawn_shard, number);
+  const auto shards = spawn_and_wait(system, spec, node, {false, number});
   if (!shards) return shards.error();
-  (*shards)->start()->finish({}); // without a supervisor, nobody has the handle before the start
-  const compat::caller_thread caller;
-  const auto actor = system.spawn<shard>(*shards, static_cast<std::uint32_t>(number));
-  const auto result = std::make_shared<call_result<void>>();
-  call<shard>(actor, result, errc::init_failed, [](shard& self, const ticket<void>& reply) {
-    self.start([reply](const init_result& init) {
-      if (init.what() == init_result::kind::ok)
-        reply({});
-      else if (init.what() == init_result::kind::ignore)
-        reply(make_error(errc::ignored));
-      else
-        reply(init.why());
-    });
-  });
-  const auto started = result->wait_until(deadline_after(longest_start));
-  if (started) return shard_actor{actor};
-  if (code_of(started.error()) == errc::timed_out) // it exits when `init` returns
-    run_in<shard>(actor, [](shard& self) { self.stop(false); });
-  (*shards)->close(); // frees the name at once
-  return started.error();
+  auto why = errc::none;
+  if (const auto handle = (*shards)->handle(number, why)) return shard_actor{handle};
+  return make_error(why); // Its handler has stopped it already.
 }
 
 } // namespace rollcall

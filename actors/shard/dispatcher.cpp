@@ -19,9 +19,9 @@ dispatcher::dispatcher(shard_context context, const cluster::gossip& machine,
       caf_node_(compat::bytes_of(shard_.tracker.system(), shard_.tracker.system().node())),
       order_(shard_.number, shard_.tracker.size(),
              [context](std::uint32_t other) -> cluster::shard_progress& {
-               return context.tracker.memory(other)->progress;
+               return context.tracker.progress(other);
              }) {
-  shard_.memory.progress.restart();
+  shard_.tracker.progress(shard_.number).restart();
 }
 
 /// The result is valid until the next call. Consecutive messages often have the same topic.
@@ -122,7 +122,7 @@ void dispatcher::endpoint_changed() {
 }
 
 void dispatcher::push_changes() {
-  const auto nodes = shard_.memory.progress.take_push_requests();
+  const auto nodes = shard_.tracker.progress(shard_.number).take_push_requests();
   run_(cluster::op_push{nodes});
 }
 
@@ -204,12 +204,12 @@ void dispatcher::before_report(const cluster::actions& step) {
     receivers_.update(machine_.state().table(), report.changes);
   for (const auto& event : step.events)
     if (event.what == tracker_event_kind::reborn) receivers_.clear();
-  shard_.memory.progress.update(machine_, {});
+  shard_.tracker.progress(shard_.number).update(machine_, {});
 }
 
 void dispatcher::after_report(const cluster::actions& step) {
   if (step.visible.empty()) return;
-  for (const auto waiter : shard_.memory.progress.update(machine_, step.visible))
+  for (const auto waiter : shard_.tracker.progress(shard_.number).update(machine_, step.visible))
     shard_.post_to(waiter, task::release);
 }
 

@@ -71,11 +71,6 @@ void shard::handle(const get_by_key_msg& call, const reply_to<presences_reply>& 
   reply_with(machine_ ? table().get_by_key(call.topic, call.key) : presence_list{}, reply);
 }
 
-expected<void> shard::handle(const permdown_msg&) {
-  stop(true);
-  return {};
-}
-
 // -- handle_info ----------------------------------------------------------------------
 
 void shard::heartbeat() {

@@ -58,8 +58,17 @@ class shard : public cluster::on_own_threads<inner_shard::base> {
 public:
   /// Is called at the end of `on_exit`. After it, the shard accesses no shared state.
   using farewell = std::function<void(const caf::actor_addr&)>;
+  /// Takes a `subscribe_msg` or an `unsubscribe_msg` that was sent to the shard's own handle.
+  using subscription_router = void (*)(const std::shared_ptr<pool>&, std::size_t number,
+                                       const inner_shard&, caf::mailbox_element_ptr);
+  /// What a shard gets from its supervisor.
+  struct setup {
+    std::shared_ptr<shard_memory> memory;
+    farewell on_exited;
+    subscription_router route_subscription;
+  };
 
-  shard(caf::actor_config&, std::shared_ptr<pool>, std::uint32_t number, farewell = nullptr);
+  shard(caf::actor_config&, std::shared_ptr<pool>, std::uint32_t number, setup);
   ~shard() override;
 
   const char* name() const override { return "rollcall.shard"; }
@@ -128,8 +137,6 @@ public:
 
   /// Replies when all linked peers know of the drain, or have had time to learn of it.
   void handle(const drain_msg&, const reply_to<void>&);
-  expected<void> handle(const permdown_msg&);
-  expected<void> handle(const stop_msg&);
 
 private:
   enum class phase : std::uint8_t { starting, running, stopping, exited };
@@ -139,8 +146,6 @@ private:
     errc rejected = errc::none;
     crdt::identity what{}; ///< Is valid unless the call is rejected, until the presence changes.
   };
-
-  bool is_awaited() const override { return !pool_->supervised(); }
 
   // -- shard_behavior.cpp
   class message_scope;
@@ -209,6 +214,7 @@ private:
   const std::weak_ptr<pool> pool_for_senders_ = pool_; ///< `enqueue` runs in any thread.
   const std::uint32_t number_;
   farewell farewell_;
+  const subscription_router route_subscription_;
   caf::actor endpoint_; ///< Is null while the node has none.
   phase phase_ = phase::starting;
 

@@ -1,6 +1,5 @@
 // Connects a shard to its mailbox. CAF's templates make this file slow to compile, so it only
 // routes messages.
-#include "actors/handles/router.hpp"
 #include "actors/shard/clock.hpp"
 #include "actors/shard/shard.hpp"
 #include "runtime/user_code.hpp"
@@ -71,11 +70,10 @@ auto shard::handler_for(caf::result<Reply> (*)(Message)) {
       const call_scope scope{*this};
       if (detail::is_incomplete(call)) return make_error(errc::cannot_travel);
       if constexpr (std::is_same_v<Message, permdown_msg> || std::is_same_v<Message, stop_msg>) {
-        // In a pool, these stop the whole tracker. Its supervisor would restart a single shard.
+        // These stop the whole tracker. Its supervisor would restart a single shard.
         if (const auto tracker = pool_->supervisor()) return compat::delegate(this, tracker, call);
-        if (pool_->supervised()) return make_error(errc::shutting_down);
-      }
-      if constexpr (requires(shard & me) { me.handle(call); }) {
+        return make_error(errc::shutting_down);
+      } else if constexpr (requires(shard & me) { me.handle(call); }) {
         auto reply = handle(call);
         release_tracks(); // Readers see a track before its caller gets the reply.
         return result_of(std::move(reply));
@@ -134,7 +132,7 @@ shard::behavior_type shard::make_behavior() {
   });
   compat::set_exit_handler(this, [this](const caf::exit_msg& exit) {
     if (!exit.reason) return; // As any actor does, the shard survives a normal exit of a link.
-    if (pool_->supervised()) return quit(exit.reason); // The supervisor restarts it.
+    if (!pool_->only_shard()) return quit(exit.reason); // The supervisor restarts it.
     const call_scope scope{*this};
     shut_down(options().permdown_on_shutdown, exit.reason);
   });
@@ -143,8 +141,10 @@ shard::behavior_type shard::make_behavior() {
     // A shard has the same type of handle as its tracker, so `extended` also accepts it.
     if (is_part_of(compat::interface_of<extended_tracker_actor>{}, message)) {
       auto request = compat::take_over(*current_mailbox_element(), std::move(message));
-      const auto route = find_route(*request);
-      return route(pool_, *this, std::move(request));
+      const auto tracker = pool_->supervisor();
+      if (!tracker) return compat::reject(*request, make_error(errc::shutting_down));
+      caf::actor_cast<caf::abstract_actor*>(tracker)->enqueue(std::move(request), nullptr);
+      return;
     }
     static_cast<void>(handle(info_msg{std::move(message)}));
   };
@@ -202,7 +202,7 @@ compat::enqueued shard::enqueue(caf::mailbox_element_ptr element, compat::execut
     if (const auto home = pool_for_senders_.lock()) home->hold_requests(number_, address());
   } else if (content.match_elements<subscribe_msg>() || content.match_elements<unsubscribe_msg>()) {
     if (const auto home = pool_for_senders_.lock(); home && !getf(is_terminated_flag)) {
-      route_subscription(home, number_, inner_shard{this}, std::move(element));
+      route_subscription_(home, number_, inner_shard{this}, std::move(element));
       return compat::enqueued(true);
     }
   }

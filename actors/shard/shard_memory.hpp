@@ -5,11 +5,8 @@
 #include "actors/shard/change_recorder.hpp"
 #include "actors/shard/inbound_dispatches.hpp"
 #include "actors/shard/lease_table.hpp"
-#include "actors/shard/sync_groups.hpp"
 #include "actors/subscriptions/subscription_table.hpp"
 #include "base/instant.hpp"
-#include "cluster/gossip/dispatch_order.hpp"
-#include "cluster/gossip/report_load.hpp"
 #include "crdt/table/presence_table.hpp"
 #include "rollcall/stats.hpp"
 
@@ -31,12 +28,6 @@ struct shard_memory {
   tracker_stats before;                        ///< The counters of previous incarnations.
   replica_id publisher;                        ///< The incarnation that has published the table.
   const inbound_dispatches::drop_counter dropped = std::make_shared<std::atomic<std::uint64_t>>(0);
-
-  // The other shards of the tracker access these, too.
-  cluster::shard_progress progress;
-  std::atomic<std::uint64_t> tracker_changes{0}; ///< All shards count in that of shard 0.
-  cluster::report_load load;                     ///< All shards use that of shard 0.
-  sync_groups syncs;                             ///< The router uses that of shard 0.
 };
 
 // Chooses the presences that a restarted shard takes over from its earlier life, and their order.

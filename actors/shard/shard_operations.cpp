@@ -428,11 +428,6 @@ void shard::handle(const drain_msg& call, const reply_to<void>& reply) {
   run(cluster::op_drain{duration});
 }
 
-expected<void> shard::handle(const stop_msg&) {
-  stop(options().permdown_on_shutdown);
-  return {};
-}
-
 // -- for tests of the audit -------------------------------------------------------------
 
 expected<void> shard::handle(const damage& call) {

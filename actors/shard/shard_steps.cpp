@@ -61,13 +61,14 @@ tracker_stats without_gauges(const tracker_stats& stats) {
 } // namespace
 
 shard::shard(caf::actor_config& config, std::shared_ptr<pool> home, std::uint32_t number,
-             farewell on_exited)
+             setup given)
     : on_own_threads(config),
       pool_(std::move(home)),
       number_(number),
-      farewell_(std::move(on_exited)),
-      memory_(pool_->memory(number)),
-      load_(pool_->memory(0)->load),
+      farewell_(std::move(given.on_exited)),
+      route_subscription_(given.route_subscription),
+      memory_(std::move(given.memory)),
+      load_(pool_->load),
       requests_(*this),
       inbound_(pool_->node_name(), pool_->name(), memory_->dropped),
       timers_([this](std::optional<cluster::instant> at, timer_msg message) {
@@ -161,8 +162,6 @@ void shard::on_exit() {
   dispatcher_.reset();
   machine_.reset();
 
-  if (!pool_->supervised()) pool_->close();
-  if (pool_->ended() != errc::none) memory_->monitors.clear(); // No restart will follow.
   pool_->shard_ends();
   // Pending timers may keep this object for a long time, and it must not keep the pool.
   memory_ = nullptr;
@@ -311,7 +310,7 @@ void shard::share_rate(cluster::instant now) {
   if (now == shared_.at) return;
   const auto own = machine_->local_changes();
   const auto added = own - shared_.own;
-  const auto before = pool_->memory(0)->tracker_changes.fetch_add(added, std::memory_order_relaxed);
+  const auto before = pool_->tracker_changes.fetch_add(added, std::memory_order_relaxed);
   machine_->count_other_changes(before - shared_.of_tracker);
   shared_ = {now, own, before + added};
 }

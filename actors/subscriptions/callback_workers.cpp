@@ -28,7 +28,7 @@ void callback_workers::finish() {
   has_ended_ = true;
   const auto all = workers_;
   lock.unlock();
-  for (const auto& [id, one] : all) finish_callbacks(one.actor);
+  for (const auto& [id, one] : all) finish(one.actor);
 }
 
 void callback_workers::close() {

@@ -14,10 +14,19 @@
 
 namespace rollcall::actors {
 
-class callback_workers {
+struct callback_worker {
+  caf::actor actor; ///< null if the process can start no thread
+  std::shared_ptr<callback_queue> queue;
+};
+
+class callback_workers : public std::enable_shared_from_this<callback_workers> {
 public:
-  /// Returns false if the tracker has ended.
-  bool add(std::uint64_t id, const callback_worker&);
+  callback_workers(std::string node, std::string tracker)
+      : node_(std::move(node)), tracker_(std::move(tracker)) {}
+
+  /// The actor is a normal subscriber. It passes its messages to the queue, and responds (which
+  /// returns the credit) when the callback has run. It exits when the queue is closed.
+  callback_worker spawn(caf::actor_system&, subscription_callbacks, event_callback);
   void remove(std::uint64_t id);
   /// Lets each worker run the callbacks for the messages that it has, and then exit.
   void finish();
@@ -33,7 +42,12 @@ private:
     std::weak_ptr<callback_queue> queue;
   };
   std::vector<std::shared_ptr<callback_queue>> queues() const;
+  /// Returns false if the tracker has ended.
+  bool add(std::uint64_t id, const callback_worker&);
+  static void finish(const caf::actor&);
 
+  const std::string node_;
+  const std::string tracker_;
   mutable std::mutex mutex_;
   bool has_ended_ = false;
   std::map<std::uint64_t, worker> workers_;

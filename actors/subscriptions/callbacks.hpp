@@ -1,5 +1,4 @@
-// The threads that run callbacks of users, the queue of each subscription, and the actor that receives
-// its messages.
+// The threads that run callbacks of users, and the queue of each subscription.
 //
 // A callback may block, so callbacks do not run in CAF's scheduler. All queues of the
 // process share at most `most_callback_threads` threads, since one thread for each
@@ -52,24 +51,5 @@ private:
   bool scheduled_ = false; // it is in the list of ready queues, or a thread runs it
   bool closed_ = false;
 };
-
-// -- subscriptions of trackers ---------------------------------------------------------
-
-class pool;
-
-struct callback_worker {
-  caf::actor actor; ///< null if the process can start no thread
-  std::shared_ptr<callback_queue> queue;
-};
-
-/// The actor is a normal subscriber. It passes its messages to the queue, and responds
-/// (which returns the credit) when the callback has run. It ends when the queue is closed:
-/// by `cancel`, by an exception of a callback, or by the end of the tracker. Until then
-/// the pool keeps it alive.
-callback_worker spawn_callback_actor(const std::shared_ptr<pool>&, subscription_callbacks,
-                                     event_callback);
-
-/// Ends the actor after the callbacks for all its messages have run.
-void finish_callbacks(const caf::actor&);
 
 } // namespace rollcall::actors

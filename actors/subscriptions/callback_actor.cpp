@@ -1,0 +1,125 @@
+// The actor that receives the messages of a subscription with callbacks.
+#include "actors/handles/call.hpp"
+#include "actors/monitoring/notices.hpp"
+#include "actors/subscriptions/callback_workers.hpp"
+#include "actors/subscriptions/subscription_ids.hpp"
+#include "runtime/own_threads.hpp"
+
+namespace rollcall::actors {
+
+namespace {
+
+/// The payload of a queue.
+struct callbacks {
+  subscription_callbacks subscription;
+  event_callback event;
+};
+
+/// Events have no credit: beyond this number of waiting events, new ones are dropped.
+constexpr std::size_t most_waiting_events = 65'536;
+
+class callback_actor : public cluster::on_own_threads<caf::event_based_actor> {
+public:
+  callback_actor(caf::actor_config& cfg, std::weak_ptr<callback_workers> home, std::uint64_t key,
+                 std::shared_ptr<callback_queue> queue, const callbacks& what)
+      : on_own_threads(cfg),
+        home_(std::move(home)),
+        key_(key),
+        queue_(std::move(queue)),
+        what_(&what) {}
+
+  const char* name() const override { return "rollcall.callbacks"; }
+
+  caf::behavior make_behavior() override {
+    return {
+        [this](const state_msg& x) {
+          return run([what = what_, x] {
+            if (what->subscription.state) what->subscription.state(x.shard, x.presences);
+          });
+        },
+        [this](const diff_msg& x) {
+          return run([what = what_, x] {
+            if (what->subscription.diff) what->subscription.diff(x.shard, *x.changes);
+          });
+        },
+        [this](const event_msg& x) {
+          if (queue_->waiting() >= most_waiting_events) return;
+          queue_->push([what = what_, x] {
+            if (what->event) what->event(x.event);
+          });
+        },
+        [](const call_msg& x) { x.run(); },
+    };
+  }
+
+  void finish() {
+    queue_->push([queue = std::weak_ptr{queue_}] {
+      if (const auto x = queue.lock()) x->close();
+    });
+  }
+
+  void on_exit() override {
+    queue_->close();
+    // CAF 0.17 answers nothing when a promise is destroyed.
+    for (auto& x : std::exchange(waiting_, {})) compat::deliver_done(x);
+    if (auto home = home_.lock()) home->remove(key_);
+  }
+
+private:
+  /// The queue keeps its payload while functions run, and `what_` is part of the payload.
+  caf::response_promise run(std::function<void()> f) {
+    auto promise = make_response_promise();
+    waiting_.push_back(promise);
+    queue_->push([f = std::move(f), me = caf::weak_actor_ptr{ctrl()}] {
+      f();
+      run_in<callback_actor>(me.lock(), [](callback_actor& x) { x.answer_first(); });
+    });
+    return promise;
+  }
+
+  void answer_first() {
+    if (waiting_.empty()) return;
+    auto first = std::move(waiting_.front());
+    waiting_.pop_front();
+    compat::deliver_done(first);
+  }
+
+  std::weak_ptr<callback_workers> home_;
+  std::uint64_t key_;
+  std::shared_ptr<callback_queue> queue_;
+  const callbacks* what_;
+  std::deque<caf::response_promise> waiting_; // in the order of the queue
+};
+
+} // namespace
+
+callback_worker callback_workers::spawn(caf::actor_system& system, subscription_callbacks x,
+                                        event_callback on_event) {
+  auto what = std::make_shared<callbacks>();
+  what->subscription = std::move(x);
+  what->event = std::move(on_event);
+  callback_worker result;
+  result.queue = callback_queue::make(what);
+  if (!result.queue) return result;
+  const auto key = next_subscription_key();
+  const compat::caller_thread mine;
+  result.actor = system.spawn<callback_actor>(weak_from_this(), key, result.queue, *what);
+  what.reset(); // now only the queue owns it
+  result.queue->on_close(
+      [actor = caf::weak_actor_ptr{actor_cast<caf::strong_actor_ptr>(result.actor).get()},
+       name = tracker_, node = node_](const std::string& thrown) {
+        if (!thrown.empty())
+          notify({notice_level::error, "callback_failed", errc::none, node, name,
+                  "a callback threw an exception, so its subscription has ended: " + thrown});
+        if (const auto strong = actor.lock())
+          caf::anon_send_exit(caf::actor_cast<caf::actor>(strong), caf::exit_reason::user_shutdown);
+      });
+  if (!add(key, result)) result.queue->close(); // the tracker has ended meanwhile
+  return result;
+}
+
+void callback_workers::finish(const caf::actor& x) {
+  run_in<callback_actor>(x, [](callback_actor& self) { self.finish(); });
+}
+
+} // namespace rollcall::actors
