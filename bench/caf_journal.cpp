@@ -6,7 +6,7 @@
 // leases_second/N: the cost of N leases of 30 s that are renewed every 10 s, for one second: a
 // tenth of them is renewed, one by one, and the timer fires ten times. `cpu_percent`: of one
 // core.
-#include "actors/shard/journal.hpp"
+#include "actors/directory/journal.hpp"
 #include "actors/shard/lease_table.hpp"
 #include "bench/population.hpp"
 #include "bench/rows.hpp"

@@ -7,7 +7,7 @@
 // restarting, a table was full), is made again with the next renewal.
 #pragma once
 
-#include "actors/handles/access.hpp"
+#include "actors/basics/access.hpp"
 #include "phoenix/remote_slice.hpp"
 #include "rollcall/tracker.hpp"
 

@@ -1,9 +1,9 @@
 // The functions of a `cluster_node`.
-#include "actors/handles/access.hpp"
-#include "actors/handles/call.hpp"
+#include "actors/basics/access.hpp"
+#include "actors/basics/call.hpp"
+#include "actors/directory/node_state.hpp"
+#include "actors/node/node_keeper.hpp"
 #include "actors/shard/handler_host.hpp"
-#include "actors/lifecycle/node_keeper.hpp"
-#include "actors/lifecycle/node_state.hpp"
 #include "rollcall/cluster.hpp"
 
 #include <atomic>

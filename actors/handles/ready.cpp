@@ -1,9 +1,9 @@
 #include "rollcall/ready.hpp"
 
-#include "actors/handles/access.hpp"
-#include "actors/lifecycle/ready_requests.hpp"
+#include "actors/basics/access.hpp"
 #include "actors/shard/clock.hpp"
 #include "actors/shard/handler_host.hpp"
+#include "actors/tracker/ready_requests.hpp"
 
 #include <chrono>
 #include <mutex>

@@ -2,12 +2,12 @@
 // messages.hpp and waits for the replies, and reads the tables without a message.
 #include "rollcall/tracker.hpp"
 
-#include "actors/handles/access.hpp"
-#include "actors/subscriptions/callbacks.hpp"
+#include "actors/basics/access.hpp"
+#include "actors/basics/callbacks.hpp"
+#include "actors/basics/notices.hpp"
+#include "actors/directory/node_state.hpp"
 #include "actors/shard/handler_host.hpp"
-#include "actors/lifecycle/node_state.hpp"
-#include "actors/monitoring/notices.hpp"
-#include "actors/handles/router.hpp"
+#include "actors/tracker/router.hpp"
 #include "rollcall/detail/caf_system.hpp"
 #include "rollcall/scoped.hpp"
 

@@ -1,6 +1,6 @@
 #include "actors/lifecycle/actor_work.hpp"
 
-#include "actors/monitoring/notices.hpp"
+#include "actors/basics/notices.hpp"
 #include "actors/values/type_registration.hpp"
 #include "runtime/own_threads.hpp"
 #include "runtime/system_end.hpp"

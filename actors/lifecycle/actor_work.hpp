@@ -4,7 +4,7 @@
 // Thread-safety: none. Except for `launch`, all functions run in the actor.
 #pragma once
 
-#include "actors/handles/call.hpp"
+#include "actors/basics/call.hpp"
 #include "actors/lifecycle/lifecycle.hpp"
 
 #include <chrono>

@@ -1,7 +1,7 @@
 // What the actors of trackers and nodes have in common: how they start, run and exit.
-#include "actors/handles/call.hpp"
+#include "actors/basics/call.hpp"
+#include "actors/basics/notices.hpp"
 #include "actors/lifecycle/actor_work.hpp"
-#include "actors/monitoring/notices.hpp"
 #include "rollcall/detail/caf_system.hpp"
 #include "rollcall/spawn.hpp"
 #include "runtime/own_threads.hpp"

@@ -1,9 +1,9 @@
 // Metrics of trackers and nodes; as text for Prometheus; in the registry of CAF.
 #include "rollcall/metrics.hpp"
 
-#include "actors/handles/access.hpp"
-#include "actors/lifecycle/node_state.hpp"
-#include "actors/lifecycle/pool.hpp"
+#include "actors/basics/access.hpp"
+#include "actors/directory/node_state.hpp"
+#include "actors/directory/pool.hpp"
 #include "actors/shard/shard_drains.hpp"
 #include "base/lost_nodes.hpp"
 #include "rollcall/caf_metrics.hpp"

@@ -6,7 +6,7 @@
 // Pure: no CAF, no clock. Thread-safety: none.
 #pragma once
 
-#include "actors/shard/journal.hpp"
+#include "actors/directory/journal.hpp"
 #include "base/instant.hpp"
 #include "cluster/gossip/gossip.hpp"
 

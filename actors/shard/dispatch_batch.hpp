@@ -3,7 +3,7 @@
 // Pure: no actor, no clock. Thread-safety: none.
 #pragma once
 
-#include "actors/handles/call.hpp"
+#include "actors/basics/call.hpp"
 #include "cluster/caf/messages.hpp"
 
 #include <cstddef>

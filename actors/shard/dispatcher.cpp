@@ -1,6 +1,6 @@
 #include "actors/shard/dispatcher.hpp"
 
-#include "actors/monitoring/notices.hpp"
+#include "actors/basics/notices.hpp"
 #include "actors/shard/clock.hpp"
 #include "base/encoding.hpp"
 #include "rollcall/detail/caf_system.hpp"

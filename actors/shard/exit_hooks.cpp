@@ -1,6 +1,6 @@
 #include "actors/shard/exit_hooks.hpp"
 
-#include "actors/handles/call.hpp" // for the `inspect` of timer_msg
+#include "actors/basics/call.hpp" // for the `inspect` of timer_msg
 
 #include <array>
 #include <bit>

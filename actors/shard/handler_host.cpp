@@ -1,7 +1,7 @@
 #include "actors/shard/handler_host.hpp"
 
-#include "actors/handles/access.hpp"
-#include "actors/lifecycle/pool.hpp"
+#include "actors/basics/access.hpp"
+#include "actors/directory/pool.hpp"
 #include "runtime/user_code.hpp"
 
 #include <utility>

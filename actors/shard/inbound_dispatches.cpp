@@ -1,6 +1,6 @@
 #include "actors/shard/inbound_dispatches.hpp"
 
-#include "actors/monitoring/notices.hpp"
+#include "actors/basics/notices.hpp"
 
 namespace rollcall::actors {
 

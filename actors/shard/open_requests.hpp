@@ -7,7 +7,7 @@
 // Thread-safety: none, except for `intercept`, which any thread may call.
 #pragma once
 
-#include "actors/shard/shard_timers.hpp"
+#include "actors/basics/shard_timers.hpp"
 #include "rollcall/detail/caf_compat.hpp"
 
 #include <cstddef>

@@ -1,7 +1,7 @@
 // What the parts of a shard may use of it. The references are valid until the shard exits.
 #pragma once
 
-#include "actors/lifecycle/pool.hpp"
+#include "actors/directory/pool.hpp"
 #include "actors/shard/open_requests.hpp"
 #include "actors/shard/shard_memory.hpp"
 

@@ -4,6 +4,7 @@
 // its keys again, would wait for its own drain to expire.
 #pragma once
 
+#include "rollcall/detail/drained.hpp"
 #include "rollcall/tracker.hpp"
 
 #include <cstddef>
@@ -11,11 +12,7 @@
 
 namespace rollcall::actors {
 
-/// Returns what is missing, for people. Returns an empty string, from then on, once those presences
-/// have moved or expired. The first call starts the check, so make it when the node is ready.
-std::string missing_drained(const tracker&);
-
-/// The same for one shard.
+/// `missing_drained` for one shard.
 struct await_drained_msg {};
 expected<std::string> missing_drained(const tracker&, std::size_t shard);
 

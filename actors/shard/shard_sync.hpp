@@ -8,8 +8,8 @@
 // Thread-safety: none.
 #pragma once
 
+#include "actors/directory/sync_groups.hpp"
 #include "actors/shard/shard_context.hpp"
-#include "actors/shard/sync_groups.hpp"
 #include "cluster/gossip/gossip.hpp"
 
 #include <cstdint>

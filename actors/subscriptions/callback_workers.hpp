@@ -3,7 +3,7 @@
 // Thread-safety: any thread.
 #pragma once
 
-#include "actors/subscriptions/callbacks.hpp"
+#include "actors/basics/callbacks.hpp"
 
 #include <chrono>
 #include <cstdint>

@@ -1,6 +1,6 @@
 #include "actors/subscriptions/observers.hpp"
 
-#include "actors/monitoring/notices.hpp"
+#include "actors/basics/notices.hpp"
 
 #include <algorithm>
 

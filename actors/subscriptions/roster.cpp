@@ -1,7 +1,7 @@
 #include "rollcall/roster.hpp"
 
-#include "actors/subscriptions/callback_gate.hpp"
-#include "actors/monitoring/notices.hpp"
+#include "actors/basics/callback_gate.hpp"
+#include "actors/basics/notices.hpp"
 #include "actors/subscriptions/roster_subscribers.hpp"
 #include "actors/subscriptions/roster_table.hpp"
 #include "runtime/user_code.hpp"

@@ -7,7 +7,7 @@
 // Thread-safety: none, except for `collect_ack`.
 #pragma once
 
-#include "actors/shard/long_copies.hpp"
+#include "actors/subscriptions/long_copies.hpp"
 #include "actors/subscriptions/subscription_table.hpp"
 #include "rollcall/detail/caf_compat.hpp"
 

@@ -1,6 +1,6 @@
 #include "rollcall/subscription.hpp"
 
-#include "actors/subscriptions/callbacks.hpp"
+#include "actors/basics/callbacks.hpp"
 
 namespace rollcall {
 

@@ -1,7 +1,7 @@
 #include "actors/values/type_registration.hpp"
 
-#include "actors/handles/call.hpp"
-#include "actors/monitoring/notices.hpp"
+#include "actors/basics/call.hpp"
+#include "actors/basics/notices.hpp"
 #include "rollcall/config.hpp"
 #include "rollcall/type_ids.hpp"
 

@@ -1,8 +1,8 @@
 #include "program/monitoring/health.hpp"
 
-#include "actors/handles/access.hpp"
-#include "actors/lifecycle/node_state.hpp"
-#include "actors/lifecycle/pool.hpp"
+#include "actors/basics/access.hpp"
+#include "actors/directory/node_state.hpp"
+#include "actors/directory/pool.hpp"
 #include "cluster/caf/tls.hpp"
 #include "program/commands/answers.hpp"
 #include "program/monitoring/log.hpp"

@@ -1,7 +1,7 @@
 // The monitors of a shard, with real actors.
 #include "actors/shard/actor_monitors.hpp"
 
-#include "actors/handles/call.hpp"
+#include "actors/basics/call.hpp"
 #include "test/actors/fixture.hpp"
 
 using namespace fixture;

@@ -1,4 +1,4 @@
-// One contract for every kind of callback (actors/subscriptions/callback_gate.hpp). Each test runs
+// One contract for every kind of callback (actors/basics/callback_gate.hpp). Each test runs
 // for each row of the table `kinds`.
 #include "test/actors/fixture.hpp"
 #include "test/matchers.hpp"

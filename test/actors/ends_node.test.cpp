@@ -1,6 +1,6 @@
 // The end of nodes: by `stop`, by a killed endpoint, with their scope, and without any handle left.
-#include "actors/handles/access.hpp"
-#include "actors/lifecycle/node_state.hpp"
+#include "actors/basics/access.hpp"
+#include "actors/directory/node_state.hpp"
 #include "test/actors/fixture.hpp"
 
 #include <atomic>

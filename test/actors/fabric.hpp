@@ -2,8 +2,8 @@
 // to each other. Must outlive the actor systems.
 #pragma once
 
-#include "actors/handles/access.hpp"
-#include "actors/lifecycle/node_state.hpp"
+#include "actors/basics/access.hpp"
+#include "actors/directory/node_state.hpp"
 #include "cluster/wire/dispatch.hpp"
 #include "test/actors/fixture.hpp"
 

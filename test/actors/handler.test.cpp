@@ -1,4 +1,4 @@
-#include "actors/subscriptions/callbacks.hpp"
+#include "actors/basics/callbacks.hpp"
 #include "runtime/own_threads.hpp"
 #include "test/actors/fixture.hpp"
 

@@ -1,4 +1,4 @@
-#include "actors/handles/call.hpp"
+#include "actors/basics/call.hpp"
 #include "test/actors/fabric.hpp"
 
 #include <chrono>

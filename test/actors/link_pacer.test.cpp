@@ -1,5 +1,5 @@
 // The pacing of readers' messages on a link.
-#include "actors/subscriptions/link_pacer.hpp"
+#include "actors/node/link_pacer.hpp"
 
 #include "test/catch.hpp"
 

@@ -1,4 +1,4 @@
-#include "actors/subscriptions/message_size.hpp"
+#include "actors/tracker/message_size.hpp"
 
 #include "test/actors/fixture.hpp"
 

@@ -1,5 +1,5 @@
 // Several nodes in one process, with a `fabric` in place of the network.
-#include "actors/handles/call.hpp"
+#include "actors/basics/call.hpp"
 #include "test/actors/fabric.hpp"
 
 #include <atomic>

@@ -1,7 +1,7 @@
 // Requests that bypass CAF's list of open requests, between real actors.
 #include "actors/shard/open_requests.hpp"
 
-#include "actors/handles/call.hpp"
+#include "actors/basics/call.hpp"
 #include "rollcall/detail/caf_system.hpp"
 #include "test/actors/fixture.hpp"
 

@@ -1,7 +1,7 @@
 // When a node counts as ready.
 #include "rollcall/ready.hpp"
 
-#include "actors/handles/access.hpp"
+#include "actors/basics/access.hpp"
 #include "cluster/caf/messages.hpp"
 #include "test/actors/fixture.hpp"
 #include "test/cluster/gossip/others.hpp"

@@ -1,7 +1,7 @@
 // Queries and subscriptions from another actor system: over a connection of the application, and
 // over a link of the cluster.
-#include "actors/handles/call.hpp"
-#include "actors/subscriptions/reader.hpp"
+#include "actors/basics/call.hpp"
+#include "actors/tracker/reader.hpp"
 #include "test/actors/fixture.hpp"
 
 #include <caf/io/middleman.hpp>

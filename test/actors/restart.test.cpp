@@ -1,5 +1,5 @@
 // A shard that crashes is restarted: it has a new incarnation and its old presences.
-#include "actors/handles/call.hpp"
+#include "actors/basics/call.hpp"
 #include "test/actors/fabric.hpp"
 
 #include <algorithm>

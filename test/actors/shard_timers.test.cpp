@@ -1,5 +1,5 @@
 // The timers and tasks of a shard send no more messages than necessary, and ignore old ones.
-#include "actors/shard/shard_timers.hpp"
+#include "actors/basics/shard_timers.hpp"
 
 #include "test/catch.hpp"
 

@@ -1,8 +1,8 @@
 // Trackers and nodes that are spawned like any actor.
-#include "actors/handles/access.hpp"
-#include "actors/lifecycle/node_state.hpp"
-#include "actors/lifecycle/pool.hpp"
-#include "actors/lifecycle/start_gate.hpp"
+#include "actors/basics/access.hpp"
+#include "actors/basics/start_gate.hpp"
+#include "actors/directory/node_state.hpp"
+#include "actors/directory/pool.hpp"
 #include "test/actors/fixture.hpp"
 
 #include <caf/actor_registry.hpp>

@@ -1,5 +1,5 @@
 // The gate that holds back work until a tracker or a node has started.
-#include "actors/lifecycle/start_gate.hpp"
+#include "actors/basics/start_gate.hpp"
 
 #include "test/catch.hpp"
 

@@ -1,6 +1,6 @@
 // Parts of the actors' contract that random schedules (schedules/) reach seldom or never.
-#include "actors/handles/access.hpp"
-#include "actors/lifecycle/node_state.hpp"
+#include "actors/basics/access.hpp"
+#include "actors/directory/node_state.hpp"
 #include "test/actors/fixture.hpp"
 #include "test/open_descriptors.hpp"
 

@@ -1,5 +1,5 @@
 // How the syncs of a tracker share their requests, and how the replies of its shards combine.
-#include "actors/shard/sync_groups.hpp"
+#include "actors/directory/sync_groups.hpp"
 
 #include "test/actors/fixture.hpp"
 

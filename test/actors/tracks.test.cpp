@@ -1,6 +1,6 @@
 // Tracks that wait in a shard's mailbox together are published in one step, but each has its own
 // diff and its own answer.
-#include "actors/handles/call.hpp"
+#include "actors/basics/call.hpp"
 #include "test/actors/fixture.hpp"
 
 #include <atomic>

@@ -1,6 +1,6 @@
 // The journal behind `why`, the file that it can be written to, and the marks `first` and `last` in
 // diffs.
-#include "actors/shard/journal.hpp"
+#include "actors/directory/journal.hpp"
 #include "test/actors/fabric.hpp"
 
 #include <algorithm>

@@ -2,9 +2,9 @@
 // the real middleman.
 #pragma once
 
-#include "actors/handles/access.hpp"
-#include "actors/handles/call.hpp"
-#include "actors/lifecycle/node_state.hpp"
+#include "actors/basics/access.hpp"
+#include "actors/basics/call.hpp"
+#include "actors/directory/node_state.hpp"
 #include "test/actors/fixture.hpp"
 
 #include <atomic>

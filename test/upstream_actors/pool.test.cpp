@@ -1,6 +1,6 @@
 // The tests of the pool in phoenix_pubsub ("upstream"), with several pool sizes, and those tests of
 // its shard, replica and tracker that need actors.
-#include "actors/handles/call.hpp"
+#include "actors/basics/call.hpp"
 #include "actors/shard/clock.hpp"
 #include "test/actors/fixture.hpp"
 

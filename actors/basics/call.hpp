@@ -1,0 +1,243 @@
+// Replies to operations, on two ways: to a thread that waits, and to the sender of a message.
+//
+// Blocking operations use `call_msg` in place of CAF's scoped_actor: it needs no actor for each
+// call, no timer for each request, and no copies of the arguments. If no result can come any more
+// (the actor died, or ended with the call in its mailbox), the caller returns at once.
+#pragma once
+
+#include "actors/basics/shard_timers.hpp"
+#include "actors/basics/start_gate.hpp"
+#include "runtime/gathering.hpp"
+#include "cluster/caf/messages.hpp"
+#include "rollcall/error.hpp"
+#include "rollcall/messages.hpp"
+#include "rollcall/options.hpp"
+
+#include <algorithm>
+#include <chrono>
+#include <condition_variable>
+#include <cstdint>
+#include <functional>
+#include <memory>
+#include <mutex>
+#include <optional>
+#include <type_traits>
+#include <utility>
+
+namespace rollcall::actors {
+
+using cluster::gathering;
+
+/// Takes the reply to an operation, now or later.
+template <class T>
+using reply_to = std::function<void(expected<T>)>;
+
+// -- a thread that waits ---------------------------------------------------------------
+
+/// Calls `run` inside the receiving actor: see `run_in`.
+struct call_msg {
+  std::function<void()> run;
+};
+
+/// Returns the time that is so far from now. A very long timeout must not overflow the clock.
+inline std::chrono::steady_clock::time_point deadline_after(millis timeout) {
+  constexpr millis forever = std::chrono::hours{24 * 365 * 30};
+  return std::chrono::steady_clock::now() + std::clamp(timeout, millis{0}, forever);
+}
+
+/// A result that a thread waits for; shared with the actor that sets it. The first value
+/// that is set counts.
+template <class T>
+class call_result {
+public:
+  call_result() = default;
+  /// For a caller that does not wait: `done` gets the result, in the thread that sets it.
+  explicit call_result(reply_to<T> done) : done_(std::move(done)) {}
+
+  /// The actor begins the call. Returns false if the caller has given up: then the call must not
+  /// take place.
+  bool begins() {
+    const std::lock_guard guard{mutex_};
+    running_ = !given_up_;
+    return running_;
+  }
+  /// The call has returned. The result may come later.
+  void ends() {
+    const std::lock_guard guard{mutex_};
+    running_ = false;
+  }
+
+  void set(expected<T> x) {
+    std::unique_lock lock{mutex_};
+    if (std::exchange(is_set_, true)) return;
+    const auto done = std::exchange(done_, nullptr);
+    if (done) {
+      lock.unlock();
+      return done(std::move(x));
+    }
+    value_.emplace(std::move(x));
+    lock.unlock();
+    ready_.notify_one();
+  }
+
+  /// `ended` returns none while a result can still come; it is polled. Polling is necessary
+  /// because CAF may destroy messages of an ended actor only with its last handle.
+  ///
+  /// A call that runs at the deadline gets some more time: otherwise the caller would hear
+  /// `timed_out` of something that is done a moment later.
+  template <class Ended>
+  expected<T> wait_until(std::chrono::steady_clock::time_point deadline, Ended ended) {
+    using namespace std::chrono_literals;
+    std::unique_lock lock{mutex_};
+    for (;;) {
+      const auto now = std::chrono::steady_clock::now();
+      const auto last = running_ ? deadline + 1s : deadline;
+      if (ready_.wait_until(lock, std::min(last, now + 20ms),
+                            [this] { return value_.has_value(); }))
+        return std::move(*value_);
+      if (const errc e = ended(); e != errc::none) return make_error(e);
+      if (now < last) continue;
+      given_up_ = true;
+      return make_error(errc::timed_out);
+    }
+  }
+  expected<T> wait_until(std::chrono::steady_clock::time_point deadline) {
+    return wait_until(deadline, [] { return errc::none; });
+  }
+
+private:
+  std::mutex mutex_;
+  std::condition_variable ready_;
+  std::optional<expected<T>> value_;
+  reply_to<T> done_;
+  bool is_set_ = false;
+  bool running_ = false;
+  bool given_up_ = false;
+};
+
+/// Sets the result of a call. Copies share the state; if the last copy is destroyed and no
+/// result was set, the result is `broken`.
+template <class T>
+class ticket {
+public:
+  ticket(std::shared_ptr<call_result<T>> to, errc broken)
+      : state_(std::make_shared<state>(std::move(to), broken)) {}
+  void operator()(expected<T> x) const { state_->to->set(std::move(x)); }
+
+private:
+  struct state {
+    state(std::shared_ptr<call_result<T>> x, errc y) : to(std::move(x)), broken(y) {}
+    ~state() { to->set(make_error(broken)); }
+    state(const state&) = delete;
+    state& operator=(const state&) = delete;
+    std::shared_ptr<call_result<T>> to;
+    errc broken;
+  };
+  std::shared_ptr<state> state_;
+};
+
+// -- calls of an actor -----------------------------------------------------------------
+
+void post(const caf::actor&, std::function<void()>);
+
+/// Calls `f(Actor&)` inside that actor, unless it has exited. `Actor` is the class of the actor, or
+/// has a function `of` that finds it in the actor.
+template <class Actor, class Handle, class F>
+void run_in(const Handle& to, F f) {
+  const auto receiver = caf::actor_cast<caf::actor>(to);
+  if (!receiver) return;
+  auto& actor = *caf::actor_cast<caf::abstract_actor*>(receiver);
+  Actor* self = nullptr;
+  if constexpr (requires { Actor::of(actor); })
+    self = &Actor::of(actor);
+  else
+    self = &dynamic_cast<Actor&>(actor);
+  post(receiver, [self, f = std::move(f)] { f(*self); });
+}
+
+/// Calls `f(Actor&, const ticket<T>&)` inside that actor, unless the caller has given up waiting for
+/// `result`. The result is `broken` if the actor exits without setting one.
+template <class Actor, class Handle, class T, class F>
+void call(const Handle& to, const std::shared_ptr<call_result<T>>& result, errc broken, F f) {
+  run_in<Actor>(to, [result, f = std::move(f), reply = ticket<T>{result, broken}](Actor& self) {
+    if (!result->begins()) return;
+    f(self, reply);
+    result->ends();
+  });
+}
+
+/// Returns a pointer to `object` with a count of its own, which `users` observes. It shows whether
+/// the program still holds the object, while rollcall's actors hold it by other pointers.
+template <class T>
+std::shared_ptr<T> share_with_users(std::shared_ptr<T> object, std::weak_ptr<T>& users) {
+  if (auto shared = users.lock()) return shared;
+  auto* const raw = object.get();
+  std::shared_ptr<T> result{std::make_shared<std::shared_ptr<T>>(std::move(object)), raw};
+  users = result;
+  return result;
+}
+
+expected<void> wait_for_start(start_gate&, std::chrono::steady_clock::time_point deadline);
+
+// -- the sender of a message -----------------------------------------------------------
+
+/// Gives the reply to the sender. If it is destroyed before, the sender gets the error that
+/// `broken` returns: CAF 0.17 sends none when a promise is destroyed.
+template <class T, class Promise, class Broken>
+reply_to<T> deliver_to(Promise promise, Broken broken) {
+  struct state {
+    state(Promise x, Broken y) : to(std::move(x)), broken(std::move(y)) {}
+    ~state() {
+      if (!given) to.deliver(make_error(broken()));
+    }
+    state(const state&) = delete;
+    state& operator=(const state&) = delete;
+    Promise to;
+    Broken broken;
+    bool given = false;
+  };
+  return [all = std::make_shared<state>(std::move(promise), std::move(broken))](expected<T> x) {
+    if (std::exchange(all->given, true)) return;
+    if (!x)
+      all->to.deliver(caf::error{std::move(x.error())});
+    else if constexpr (std::is_void_v<T>)
+      compat::deliver_done(all->to);
+    else
+      all->to.deliver(std::move(*x));
+  };
+}
+
+/// The result of the handler of a message.
+template <class T>
+caf::result<T> result_of(expected<T> x) {
+  if (!x) return caf::error{std::move(x.error())};
+  if constexpr (std::is_void_v<T>)
+    return {};
+  else
+    return std::move(*x);
+}
+
+template <class Inspector, class T>
+requires compat::is_local_message<T>::value auto inspect(Inspector& f, T&) {
+  return compat::refuse_travel(f);
+}
+
+// -- all messages of shards and supervisors ----------------------------------------------
+//
+// Those that are not in rollcall/messages.hpp cannot leave the process.
+
+using shard_interface = compat::interface_of<shard_actor>;
+
+using inner_shard =
+    compat::extended<shard_actor, caf::result<void>(call_msg), caf::result<void>(timer_msg),
+                     caf::result<void>(cluster::frame_received),
+                     caf::result<void>(cluster::link_changed),
+                     caf::result<cluster::resolved>(cluster::find_actors),
+                     caf::result<void>(cluster::dispatches_received)>;
+
+/// The number by which another node asks a shard for the reader of its tracker. No actor has it.
+inline constexpr cluster::actor_number reader_number{};
+
+} // namespace rollcall::actors
+
+ROLLCALL_LOCAL_MESSAGE(rollcall::actors::call_msg)

@@ -1,0 +1,401 @@
+#include "actors/tracker/reader.hpp"
+
+#include "actors/node/node_keeper.hpp"
+#include "actors/subscriptions/exit_watch.hpp"
+#include "actors/tracker/message_size.hpp"
+#include "actors/tracker/router.hpp"
+
+#include <string>
+#include <vector>
+
+namespace rollcall::actors {
+
+namespace {
+
+/// This much may be unanswered for one subscription on a cluster link. A state that is too large
+/// for one message travels in pieces of this size.
+constexpr std::size_t link_window_bytes = link_pacer::window_bytes;
+
+template <class... Messages>
+bool is_one_of(caf::mailbox_element& element) {
+  return (element.content().match_elements<Messages>() || ...);
+}
+
+bool is_query(caf::mailbox_element& element) {
+  return is_one_of<list_msg, get_by_key_msg, dirty_list_msg, count_msg, topics_msg, replicas_msg,
+                   stats_msg, why_msg>(element);
+}
+
+/// Returns an upper bound for a reply that can be large, and 0 for any other.
+std::size_t encoded_size_of_reply(const caf::message& reply) {
+  constexpr std::size_t per_entry = 128;
+  std::size_t sum = 0;
+  if (reply.match_elements<presences_reply>())
+    return encoded_size(reply.get_as<presences_reply>(0).presences);
+  if (reply.match_elements<stats_reply>()) return 2 * sizeof(stats_reply);
+  if (reply.match_elements<topics_reply>())
+    for (const auto& [topic, count] : reply.get_as<topics_reply>(0).topics)
+      sum += topic.size() + 2 * sizeof count;
+  if (reply.match_elements<replicas_reply>())
+    for (const auto& replica : reply.get_as<replicas_reply>(0).replicas)
+      sum += replica.id.name.size() + per_entry;
+  if (reply.match_elements<why_reply>())
+    for (const auto& entry : reply.get_as<why_reply>(0).story)
+      sum += entry.who.replica.name.size() + entry.from.size() + per_entry;
+  return sum;
+}
+
+caf::error too_many_queries() {
+  return make_error(errc::limit_reached,
+                    std::to_string(reader::max_open_queries)
+                        + " queries are in flight: wait for some responses before you send more");
+}
+
+caf::message diff_message(std::uint64_t id, std::uint32_t shard, diff changes) {
+  return caf::make_message(diff_msg{id, shard, std::make_shared<const diff>(std::move(changes))});
+}
+
+void enqueue_at(const caf::strong_actor_ptr& from, const caf::strong_actor_ptr& to,
+                caf::message_id id, caf::message content) {
+  to->get()->enqueue(compat::make_element(from, id, std::move(content)), nullptr);
+}
+
+} // namespace
+
+reader::reader(caf::actor_config& cfg, const std::shared_ptr<pool>& shards)
+    : on_own_threads(cfg),
+      pool_(shards),
+      ids_(std::make_shared<subscription_ids>(shards->node_name(), shards->name())) {}
+
+bool reader::is_responsible_for(caf::mailbox_element& element, const caf::node_id& own_node) {
+  if (element.sender && element.sender->node() != own_node) return true;
+  if (!is_one_of<subscribe_msg>(element)) return false;
+  const auto& listener = element.content().get_as<subscribe_msg>(0).who;
+  return listener && listener->node() != own_node;
+}
+
+// Messages are wrapped so that CAF's own handling never sees them: it would let an exit message or
+// an error stop this actor, and it searches open requests one by one.
+compat::enqueued reader::enqueue(caf::mailbox_element_ptr element, compat::executor* context) {
+  if (is_one_of<call_msg>(*element)) return on_own_threads::enqueue(std::move(element), context);
+  // A local query takes the tracker's route at once, so that no later request overtakes it.
+  if (element->sender && element->sender->node() == node() && is_query(*element))
+    if (const auto shards = pool_.lock())
+      if (const auto tracker = caf::actor_cast<caf::strong_actor_ptr>(shards->supervisor()))
+        return tracker->get()->enqueue(std::move(element), context);
+  return receive_later(std::move(element),
+                       [this](caf::mailbox_element_ptr next) { receive(std::move(next), false); });
+}
+
+void reader::take_from_tracker(const reader_actor& handle, pool& home,
+                               caf::mailbox_element_ptr element) {
+  auto& self = dynamic_cast<reader&>(*caf::actor_cast<caf::abstract_actor*>(handle));
+  const requester from{element->sender, element->mid};
+  if (from.sender && from.sender->node() != self.node()) {
+    self.receive_later(std::move(element), [&self](caf::mailbox_element_ptr next) {
+      self.receive(std::move(next), true);
+    });
+    return;
+  }
+  // The `unsubscribe_msg` of a local sender goes to the router, so the ID must be in its table.
+  const auto request = element->content().get_as<subscribe_msg>(0);
+  const auto claim = home.subscriptions().claim(
+      {{}, self.caller_of(from).actor}, {request.who->node(), request.who->id()}, request.id);
+  self.receive_later(std::move(element), [=, &self](const caf::mailbox_element_ptr& /*read*/) {
+    self.add_subscription(from, request, claim);
+  });
+}
+
+template <class Receive>
+compat::enqueued reader::receive_later(caf::mailbox_element_ptr element, Receive take) {
+  if (pool_.expired() || getf(is_terminated_flag)) {
+    compat::reject(*element, make_error(errc::shutting_down));
+    return compat::enqueued(false);
+  }
+  // If the actor exits before it runs the call, the request still gets a response.
+  struct unread_message {
+    caf::mailbox_element_ptr element;
+    ~unread_message() {
+      if (element) compat::reject(*element, make_error(errc::shutting_down));
+    }
+  };
+  const auto unread = std::make_shared<unread_message>();
+  unread->element = std::move(element);
+  call_msg call{[unread, take] { take(std::exchange(unread->element, nullptr)); }};
+  return on_own_threads::enqueue(
+      compat::make_element(nullptr, caf::make_message_id(), std::move(call)), nullptr);
+}
+
+caf::behavior reader::make_behavior() {
+  return {[](const call_msg& call) { call.run(); }};
+}
+
+void reader::on_exit() {
+  for (const auto& [number, open] : std::exchange(queries_, {}))
+    reject(open.from, make_error(errc::shutting_down));
+  deliveries_.clear();
+  subscriptions_.clear();
+  subscribers_.clear();
+}
+
+// -- queries ------------------------------------------------------------------------
+
+void reader::receive(caf::mailbox_element_ptr owned, bool may_write) {
+  auto& element = *owned;
+  if (const auto number = compat::response_number(element))
+    return take_response(*number, compat::take_content(element));
+  const requester from{element.sender, element.mid};
+  auto& content = element.content();
+  const bool local = from.sender && from.sender->node() == node();
+  if (is_query(element)) return ask_tracker({from}, compat::take_content(element));
+  if (is_one_of<subscribe_msg>(element)) return subscribe(from, content.get_as<subscribe_msg>(0));
+  if (is_one_of<unsubscribe_msg>(element))
+    return unsubscribe(from, content.get_as<unsubscribe_msg>(0).id);
+  if (local && is_one_of<state_msg>(element))
+    return pass_on(from, std::move(content.get_mutable_as<state_msg>(0)));
+  if (local && is_one_of<diff_msg>(element)) return pass_on(from, content.get_as<diff_msg>(0));
+  if (is_one_of<ready_msg>(element)) return ask_after_states(from, compat::take_content(element));
+  if (!may_write) return reject(from, caf::make_error(caf::sec::unexpected_message));
+  const auto route = find_route(element);
+  if (const auto shards = pool_.lock()) return route(shards, *this, std::move(owned));
+  reject(from, make_error(errc::shutting_down));
+}
+
+void reader::respond(const requester& to, caf::message content) {
+  if (to.sender && to.id.is_request())
+    enqueue_at(caf::strong_actor_ptr{ctrl()}, to.sender, to.id.response_id(), std::move(content));
+}
+
+/// On a cluster link, the response waits behind the reader's earlier messages to that node.
+void reader::respond_in_turn(const requester& to, caf::message content) {
+  const auto limit = link_limit_of(to.sender);
+  if (!limit || !to.id.is_request()) return respond(to, std::move(content));
+  const auto bytes = encoded_size_of_reply(content);
+  if (bytes > *limit)
+    return reject(to, make_error(errc::too_large,
+                                 "the reply exceeds max_message_bytes of the cluster link, or half "
+                                 "of its max_write_queue: subscribe to the topic instead, or raise "
+                                 "the limit"));
+  const auto send = [self = caf::strong_actor_ptr{ctrl()}, to](caf::message response) {
+    enqueue_at(self, to.sender, to.id.response_id(), std::move(response));
+  };
+  run_in<node_keeper>(node_actor_handle(), [send, content = std::move(content), bytes,
+                                            peer = to.sender->node()](node_keeper& keeper) {
+    if (keeper.send_paced(peer, {[send, content] { send(content); }, bytes, true})) return;
+    send(caf::make_message(make_error(
+        errc::limit_reached, std::to_string(link_pacer::max_response_bytes >> 20)
+                                 + " MiB of responses are waiting for the cluster link: wait for "
+                                   "some of them before you send more queries")));
+  });
+}
+
+void reader::reject(const requester& to, caf::error why) {
+  respond(to, caf::make_message(std::move(why)));
+}
+
+void reader::ask_tracker(query open, caf::message content) {
+  const auto shards = pool_.lock();
+  const auto tracker = shards ? shards->supervisor() : shard_actor{};
+  if (!tracker || queries_.size() >= max_open_queries) {
+    if (open.subscription != 0) remove_subscription(open.subscription);
+    return reject(open.from, tracker ? too_many_queries() : make_error(errc::shutting_down));
+  }
+  queries_.emplace(++last_request_, std::move(open));
+  compat::numbered_request(this, caf::actor_cast<caf::strong_actor_ptr>(tracker), last_request_,
+                           std::move(content));
+}
+
+void reader::take_response(std::uint64_t number, caf::message content) {
+  if (auto entry = deliveries_.extract(number); !entry.empty()) {
+    const auto& sent = entry.mapped();
+    auto& to = subscriptions_.at(sent.subscription);
+    to.in_flight.erase(number);
+    to.bytes_in_flight -= sent.bytes;
+    respond(sent.shard, {});
+    return send_waiting(sent.subscription, to);
+  }
+  auto entry = queries_.extract(number);
+  if (entry.empty()) return;
+  const auto& [from, key, id, reuses_id] = entry.mapped();
+  if (content.match_elements<caf::error>()) {
+    remove_subscription(key);
+  } else if (key != 0) {
+    content = caf::make_message(subscribe_reply{id});
+    if (reuses_id) return respond_in_turn(from, std::move(content));
+  } else {
+    return respond_in_turn(from, std::move(content));
+  }
+  respond(from, std::move(content));
+}
+
+caf::actor reader::node_actor_handle() const {
+  const auto shards = pool_.lock();
+  return shards ? shards->node()->actor() : nullptr;
+}
+
+std::optional<std::size_t> reader::link_limit_of(const caf::strong_actor_ptr& actor) const {
+  const auto shards = pool_.lock();
+  if (!shards || !shards->node() || !actor || actor->node() == node()) return std::nullopt;
+  return shards->node()->link_limit_of(actor);
+}
+
+// -- subscriptions ------------------------------------------------------------------
+
+caller reader::caller_of(const requester& from) const {
+  return from.sender ? caller{from.sender->node(), from.sender->id()} : caller{node()};
+}
+
+/// Passes the query on once all that now waits for its sender has been sent.
+void reader::ask_after_states(const requester& from, const caf::message& content) {
+  if (delayed_queries_ >= max_open_queries) return reject(from, too_many_queries());
+  ++delayed_queries_;
+  const std::shared_ptr<reader> ask{this, [from, content](reader* self) {
+                                      --self->delayed_queries_;
+                                      self->ask_tracker({from}, content);
+                                    }};
+  const auto asker = subscribers_.find(caf::actor_cast<caf::actor_addr>(from.sender));
+  if (asker == subscribers_.end()) return;
+  for (const auto key : asker->second.subscriptions)
+    if (auto& waiting = subscriptions_.at(key).waiting; !waiting.empty())
+      waiting.back().ready_requests.push_back(ask);
+}
+
+void reader::subscribe(const requester& from, subscribe_msg request) {
+  if (!request.who) request.who = from.sender;
+  if (!request.who) return reject(from, make_error(errc::null_actor));
+  const auto claim =
+      ids_->claim(caller_of(from), {request.who->node(), request.who->id()}, request.id);
+  add_subscription(from, std::move(request), claim);
+}
+
+void reader::add_subscription(const requester& from, subscribe_msg request,
+                              const expected<subscription_ids::claim_ptr>& claim) {
+  const auto shards = pool_.lock();
+  if (!shards) return reject(from, make_error(errc::shutting_down));
+  const auto listener = request.who;
+  if (subscriptions_.size() >= shards->options().limits.max_subscriptions)
+    return reject(from, make_error(errc::limit_reached,
+                                   "limits.max_subscriptions is reached: raise it, or end some "
+                                   "subscriptions"));
+  if (!claim) return reject(from, claim.error());
+  const auto key = (*claim)->key;
+  const auto address = caf::actor_cast<caf::actor_addr>(listener);
+  subscriptions_.emplace(key, subscription{*claim, request.first_and_last, address,
+                                           listener->node() == node() ? nullptr : listener,
+                                           link_limit_of(listener)});
+  const auto [watched, is_new] = subscribers_.try_emplace(address);
+  if (is_new)
+    watched->second.watch =
+        watch_exit(listener, [me = this->address(), address](const caf::error&) {
+          run_in<reader>(me, [address](reader& self) { self.remove_subscriber(address); });
+        });
+  watched->second.subscriptions.insert(key);
+  request.who = caf::strong_actor_ptr{ctrl()};
+  request.id = key;
+  ask_tracker({from, key, (*claim)->id, !(*claim)->predecessors.empty()},
+              caf::make_message(std::move(request)));
+}
+
+void reader::unsubscribe(const requester& from, std::uint64_t id) {
+  const auto who = caller_of(from);
+  const auto shards = pool_.lock();
+  auto* table = ids_.get();
+  auto claims = table->find(who, id);
+  if (claims && claims->empty() && shards && who.process != node()) {
+    table = &shards->subscriptions(); // An actor of this process may have subscribed it.
+    claims = table->find(who, id);
+  }
+  if (!claims) return reject(from, claims.error());
+  for (const auto& claim : *claims) {
+    table->cancel(*claim);
+    remove_subscription(claim->key);
+  }
+  respond_in_turn(from, {});
+}
+
+void reader::remove_subscriber(const caf::actor_addr& listener) {
+  if (const auto entry = subscribers_.extract(listener))
+    for (const auto key : entry.mapped().subscriptions) remove_subscription(key);
+}
+
+void reader::remove_subscription(std::uint64_t key) {
+  auto entry = subscriptions_.extract(key);
+  if (entry.empty()) return;
+  const auto& removed = entry.mapped();
+  for (const auto number : removed.in_flight) deliveries_.erase(number);
+  if (const auto watched = subscribers_.find(removed.subscriber); watched != subscribers_.end()) {
+    watched->second.subscriptions.erase(key);
+    if (watched->second.subscriptions.empty()) subscribers_.erase(watched);
+  }
+  if (const auto shards = pool_.lock())
+    if (const auto tracker = caf::actor_cast<caf::strong_actor_ptr>(shards->supervisor()))
+      compat::numbered_request(this, tracker, ++last_request_, unsubscribe_msg{key});
+}
+
+void reader::pass_on(const requester& shard, state_msg state) {
+  const auto key = state.id;
+  const auto found = subscriptions_.find(key);
+  if (found == subscriptions_.end()) return respond(shard, {});
+  auto& to = found->second;
+  state.id = to.claim->id;
+  std::vector<diff> rest;
+  if (to.max_message_bytes && encoded_size(state.presences) > *to.max_message_bytes)
+    rest = split_state(state.presences, link_window_bytes, to.first_and_last);
+  const auto number = state.shard;
+  const auto bytes = encoded_size(state.presences);
+  to.waiting.push_back({caf::make_message(std::move(state)), bytes, {}});
+  for (auto& piece : rest) {
+    const auto piece_bytes = encoded_size(piece);
+    to.waiting.push_back({diff_message(to.claim->id, number, std::move(piece)), piece_bytes, {}});
+  }
+  to.waiting.back().shard = shard;
+  send_waiting(key, to);
+}
+
+void reader::pass_on(const requester& shard, const diff_msg& change) {
+  const auto found = subscriptions_.find(change.id);
+  if (found == subscriptions_.end() || !change.changes) return respond(shard, {});
+  auto& to = found->second;
+  const auto bytes = encoded_size(*change.changes);
+  if (to.max_message_bytes && bytes > *to.max_message_bytes) {
+    for (auto& piece : split_diff(*change.changes, link_window_bytes)) {
+      const auto piece_bytes = encoded_size(piece);
+      to.waiting.push_back(
+          {diff_message(to.claim->id, change.shard, std::move(piece)), piece_bytes, {}});
+    }
+    to.waiting.back().shard = shard;
+  } else {
+    to.waiting.push_back(
+        {caf::make_message(diff_msg{to.claim->id, change.shard, change.changes}), bytes, shard});
+  }
+  send_waiting(change.id, to);
+}
+
+void reader::send_waiting(std::uint64_t key, subscription& to) {
+  const auto listener = caf::actor_cast<caf::strong_actor_ptr>(to.subscriber);
+  if (!listener) return; // its monitor will remove the subscription
+  while (!to.waiting.empty() && (!to.max_message_bytes || to.bytes_in_flight < link_window_bytes)) {
+    auto next = std::move(to.waiting.front());
+    to.waiting.pop_front();
+    to.bytes_in_flight += next.bytes;
+    to.in_flight.insert(++last_request_);
+    auto& sent = deliveries_[last_request_] = {key, next.bytes, std::move(next.shard)};
+    if (!to.max_message_bytes) {
+      compat::numbered_request(this, listener, last_request_, std::move(next.content));
+      continue;
+    }
+    sent.paced = std::make_shared<caf::message>(std::move(next.content));
+    // While it holds the claim, a new subscription with this ID knows that it has a predecessor.
+    const auto send = [self = caf::strong_actor_ptr{ctrl()}, listener, claim = to.claim,
+                       id = caf::make_message_id(compat::numbered | last_request_),
+                       paced = std::weak_ptr{sent.paced}] {
+      if (const auto content = paced.lock()) enqueue_at(self, listener, id, std::move(*content));
+    };
+    run_in<node_keeper>(node_actor_handle(),
+                        [send, bytes = next.bytes, peer = listener->node()](node_keeper& keeper) {
+                          static_cast<void>(keeper.send_paced(peer, {send, bytes, false}));
+                        });
+  }
+}
+
+} // namespace rollcall::actors

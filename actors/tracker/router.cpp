@@ -1,0 +1,317 @@
+#include "actors/tracker/router.hpp"
+
+#include "actors/shard/clock.hpp"
+#include "actors/tracker/operations.hpp"
+#include "actors/tracker/reader.hpp"
+#include "actors/tracker/supervisor.hpp"
+
+#include <algorithm>
+#include <map>
+#include <mutex>
+#include <tuple>
+
+namespace rollcall::actors {
+
+// -- the replies of several shards ----------------------------------------------------
+
+namespace {
+
+/// Returns a function that takes `count` replies, from any threads, and then replies with their sum
+/// or with one of their errors. Requires a count above 0.
+template <class Reply>
+reply_to<Reply> sum_of_replies(std::size_t count, const reply_to<Reply>& reply) {
+  if (count == 1) return reply;
+  struct state {
+    std::mutex mutex;
+    std::size_t arrived = 0;
+    std::optional<expected<Reply>> sum;
+  };
+  return [count, reply, all = std::make_shared<state>()](expected<Reply> part) {
+    std::unique_lock lock{all->mutex};
+    if (!all->sum || !part) {
+      all->sum.emplace(std::move(part));
+    } else if constexpr (!std::is_void_v<Reply>) {
+      if (*all->sum) add_reply(**all->sum, *part);
+    }
+    if (++all->arrived != count) return;
+    lock.unlock();
+    if constexpr (requires(Reply * sum) { sort_reply(*sum); })
+      if (*all->sum) sort_reply(**all->sum);
+    reply(std::move(*all->sum));
+  };
+}
+
+} // namespace
+
+/// Leaves out shards whose handler returned ignore.
+std::vector<std::size_t> tracker_request::shards(std::optional<std::size_t> only) const {
+  if (only_shard_) return {*only_shard_};
+  if (const auto single = pool_->only_shard()) return {*single};
+  if (only) return {*only};
+  std::vector<std::size_t> result;
+  for (std::size_t i = 0; i < pool_->size(); ++i)
+    if (auto why = errc::none; pool_->handle(i, why) || why != errc::ignored) result.push_back(i);
+  if (result.empty()) result.push_back(0); // It replies with `ignored`.
+  return result;
+}
+
+template <class Reply, class Message>
+void tracker_request::ask(std::size_t shard, Message message, reply_to<Reply> reply) const {
+  const auto result = std::make_shared<call_result<Reply>>(
+      [home = pool_, reply = std::move(reply)](expected<Reply> outcome) {
+        reply(home->explain(std::move(outcome)));
+      });
+  if (only_handle_)
+    call_shard(only_handle_, std::move(message), result);
+  else
+    call_shard(*pool_, shard, std::move(message), result);
+}
+
+template <class Message, class Reply>
+void tracker_request::ask_all(const Message& message, const reply_to<Reply>& reply,
+                              std::optional<std::size_t> only) const {
+  const auto numbers = shards(only);
+  const auto add = sum_of_replies(numbers.size(), reply);
+  for (const auto number : numbers) ask(number, message, add);
+}
+
+template <class Reply, class Message>
+void tracker_request::route(const Message& message, const reply_to<Reply>& reply) const {
+  using way = decltype(route_of(message)); // If this fails, add a row to operations.hpp.
+  if constexpr (std::is_same_v<way, routed::to_all_shards>)
+    ask_all(message, reply);
+  else if constexpr (std::is_same_v<way, routed::to_any_shard>)
+    ask(pool_->first_running(), message, reply);
+  else
+    send(message, reply);
+}
+
+// -- requests to all shards -----------------------------------------------------------
+
+/// A group of syncs waits for its turn in one shard, so it grows with the tracker's backlog.
+void tracker_request::send(const sync_msg& request, const reply_to<sync_reply>& reply) const {
+  auto& groups = pool_->syncs();
+  const auto group = groups.join(request, reply, steady_now());
+  if (!group) return;
+  const auto begin = [*this, request, &groups, group](const expected<void>& /*turn*/) {
+    ask_all(request, groups.close(group));
+  };
+  if (group->is_alone || !pool_->node()) return begin({});
+  ask<void>(pool_->first_running(), await_turn_msg{}, begin);
+}
+
+/// Many leases in one message save messages, but other messages must not wait long.
+void tracker_request::send(const renew_msg& request, const reply_to<renew_reply>& reply) const {
+  constexpr std::size_t max_leases = 4096;
+  if (request.leases.empty() || pool_->only_shard())
+    return ask(pool_->first_running(), request, reply);
+  std::map<std::size_t, std::vector<renew_msg>> by_shard;
+  std::size_t count = 0;
+  for (const auto& one : request.leases) {
+    auto& parts = by_shard[pool_->shard_of(one)];
+    if (parts.empty() || parts.back().leases.size() == max_leases) {
+      parts.push_back({{}, request.ttl_ms});
+      ++count;
+    }
+    parts.back().leases.push_back(one);
+  }
+  const auto add = sum_of_replies(count, reply);
+  for (auto& [number, parts] : by_shard)
+    for (auto& part : parts) ask(number, std::move(part), add);
+}
+
+// -- subscriptions --------------------------------------------------------------------
+
+/// Each shard takes the subscription and holds back its messages. They are released after the
+/// reply, or dropped if any shard has rejected it.
+void tracker_request::send(subscribe_msg request, const reply_to<subscribe_reply>& reply) const {
+  if (!request.who) request.who = sender_;
+  auto only = only_shard_;
+  if (!only && request.what == selection::topic) only = pool_->shard_of(request.text);
+  if (!only && pool_->size() == 1) only = 0;
+  const caller subscriber{{}, request.who ? request.who->id() : 0};
+  const auto claimed = pool_->subscriptions().claim(sender(), subscriber, request.id, only);
+  if (!claimed) return reply(claimed.error());
+  const auto& predecessors = (*claimed)->predecessors;
+  const auto add = sum_of_replies<void>(
+      predecessors.size() + 1, [*this, claim = *claimed, reply](const expected<void>& taken) {
+        decide(*claim, taken, reply);
+      });
+  // No message of an earlier subscription with this ID may follow the reply.
+  for (const auto& [key, where] : predecessors)
+    tracker_request{pool_}.ask_all<remove_subscription, void>(
+        {key}, [add](const expected<void>& /*removed*/) { add({}); }, where);
+  ask_all(add_subscription{std::move(request), *claimed}, add, only);
+}
+
+void tracker_request::decide(subscription_claim& claim, const expected<void>& taken,
+                             const reply_to<subscribe_reply>& reply) const {
+  const auto tell_shards = [&] {
+    // A single shard is running this function, and looks at the claim afterwards.
+    if (claim.shard && claim.predecessors.empty()) return;
+    ask_all<settle_subscription, void>(
+        {claim.key}, [](const expected<void>& /*done*/) {}, claim.shard);
+  };
+  if (!taken) {
+    pool_->subscriptions().cancel(claim);
+    tell_shards();
+    return reply(taken.error());
+  }
+  // An actor gets its reply before the state, and each shard sends the state before it serves a
+  // request that follows the reply. A function returns with the state in flight.
+  std::unique_lock lock{claim.confirming};
+  tell_shards();
+  auto pending = subscription_claim::status::pending;
+  claim.state.compare_exchange_strong(pending, subscription_claim::status::confirmed);
+  if (!sender_) lock.unlock();
+  reply(subscribe_reply{claim.id});
+}
+
+void tracker_request::send(const unsubscribe_msg& request, const reply_to<void>& reply) const {
+  auto claims = pool_->subscriptions().find(sender(), request.id);
+  if (!claims) return reply(claims.error());
+  std::erase_if(*claims, [this](const auto& claim) {
+    return only_shard_ && claim->shard && claim->shard != only_shard_;
+  });
+  if (claims->empty()) return reply({});
+  const auto add = sum_of_replies(claims->size(), reply);
+  for (const auto& claim : *claims) {
+    const bool is_remote = claim->subscriber.process != caf::node_id{};
+    if (!only_shard_ || claim->shard || is_remote) pool_->subscriptions().cancel(*claim);
+    if (is_remote)
+      run_in<reader>(pool_->reader(), [key = claim->key, add](reader& relay) {
+        relay.remove_subscription(key);
+        add({});
+      });
+    else
+      ask_all(remove_subscription{claim->key}, add, claim->shard);
+  }
+}
+
+// -- requests to the tracker itself ---------------------------------------------------
+
+void tracker_request::send(const observe_msg& request, const reply_to<void>& reply) const {
+  reply(pool_->observe(request.who ? request.who : sender_));
+}
+
+void tracker_request::send(const ready_msg& request, const reply_to<void>& reply) const {
+  run_in<supervisor>(pool_->supervisor(),
+                     [request, reply](supervisor& self) { self.await_readiness(request, reply); });
+}
+
+void tracker_request::send(const permdown_msg& /*request*/, const reply_to<void>& reply) const {
+  stop(true, reply);
+}
+
+void tracker_request::send(const stop_msg& /*request*/, const reply_to<void>& reply) const {
+  stop(false, reply);
+}
+
+void tracker_request::stop(bool permdown, const reply_to<void>& reply) const {
+  pool_->end(errc::shutting_down); // Later requests are rejected, and earlier ones are served.
+  const auto how = permdown ? stop_order::kind::permdown : stop_order::kind::graceful;
+  pool_->stop({how}, reply, caf::actor_cast<caf::actor_addr>(sender_));
+}
+
+// -- messages -------------------------------------------------------------------------
+
+namespace {
+
+template <class Reply, class Message>
+void send_and_respond(const tracker_request& request, caf::abstract_actor& self,
+                      caf::mailbox_element_ptr element) {
+  const auto content = compat::take_content(*element);
+  const auto respond =
+      [from = caf::strong_actor_ptr{self.ctrl()},
+       to = std::shared_ptr<caf::mailbox_element>{std::move(element)}](expected<Reply> reply) {
+        if (!reply)
+          compat::respond(from, *to, caf::make_message(std::move(reply.error())));
+        else if constexpr (std::is_void_v<Reply>)
+          compat::respond(from, *to, {});
+        else
+          compat::respond(from, *to, caf::make_message(std::move(*reply)));
+      };
+  const auto& message = content.get_as<Message>(0);
+  if (detail::is_incomplete(message)) return respond(make_error(errc::cannot_travel));
+  request.route<Reply>(
+      message, ticket<Reply>{std::make_shared<call_result<Reply>>(respond), errc::shutting_down});
+}
+
+void pass_to_shard(const pool& home, std::size_t number, caf::mailbox_element_ptr element) {
+  home.with_shard(
+      number, [&home, held = std::move(element)](const expected<inner_shard>& to) mutable {
+        if (to) {
+          caf::actor_cast<caf::abstract_actor*>(*to)->enqueue(std::move(held), nullptr);
+        } else if (code_of(to.error()) == errc::limit_reached && !held->mid.is_request()) {
+          notify({notice_level::warning, "message_lost", errc::limit_reached, home.node_name(),
+                  home.name(), text_of(to.error())});
+        } else {
+          compat::respond(caf::actor_cast<caf::strong_actor_ptr>(home.supervisor()), *held,
+                          caf::make_message(to.error()));
+        }
+      });
+}
+
+template <class Reply, class Message>
+void route_message(const std::shared_ptr<pool>& shards, caf::abstract_actor& self,
+                   caf::mailbox_element_ptr element) {
+  const auto why = shards->ended();
+  if (why != errc::none && !detail::one_of<Message, stop_msg, permdown_msg>)
+    return compat::reject(*element, make_error(why));
+  if constexpr (detail::names_one_shard<Message>) {
+    static_assert(
+        requires { typename compat::interface_of<inner_shard>::reply<Message>; },
+        "add the signature of this message to inner_shard");
+    const auto number = shards->shard_of(detail::shard_key(element->content().get_as<Message>(0)));
+    pass_to_shard(*shards, number, std::move(element));
+  } else {
+    const tracker_request request{shards, element->sender};
+    send_and_respond<Reply, Message>(request, self, std::move(element));
+  }
+}
+
+template <class... Reply, class... Message>
+message_route find_route_in(caf::mailbox_element& element,
+                            const compat::interface<caf::result<Reply>(Message)...>& /*all*/) {
+  message_route found = nullptr;
+  static_cast<void>(
+      ((element.content().match_elements<Message>() && (found = route_message<Reply, Message>))
+       || ...));
+  return found;
+}
+
+/// Naming each `route` instantiates it for `route_call`, which other files use.
+template <class Message>
+constexpr auto instance_of_route() {
+  if constexpr (detail::names_one_shard<Message>)
+    return nullptr;
+  else
+    return &tracker_request::route<reply_of<Message>, Message>;
+}
+template <class... Reply, class... Message>
+constexpr auto
+instances_of_route(const compat::interface<caf::result<Reply>(Message)...>& /*all*/) {
+  return std::tuple{instance_of_route<Message>()...};
+}
+[[gnu::used]] constexpr auto all_routes =
+    instances_of_route(compat::interface_of<extended_tracker_actor>{});
+
+} // namespace
+
+message_route find_route(caf::mailbox_element& element) {
+  if (element.mid.is_response()) return nullptr;
+  return find_route_in(element, compat::interface_of<extended_tracker_actor>{});
+}
+
+void route_subscription(const std::shared_ptr<pool>& shards, std::size_t number,
+                        const inner_shard& self, caf::mailbox_element_ptr element) {
+  tracker_request request{shards, element->sender};
+  request.confine_to(number, self);
+  auto& actor = *caf::actor_cast<caf::abstract_actor*>(self);
+  if (element->content().match_elements<subscribe_msg>())
+    send_and_respond<subscribe_reply, subscribe_msg>(request, actor, std::move(element));
+  else
+    send_and_respond<void, unsubscribe_msg>(request, actor, std::move(element));
+}
+
+} // namespace rollcall::actors

@@ -1,0 +1,253 @@
+#include "actors/tracker/supervisor.hpp"
+
+#include "actors/directory/node_state.hpp"
+#include "actors/tracker/router.hpp"
+#include "runtime/end_reason.hpp"
+
+#include <algorithm>
+#include <utility>
+
+namespace rollcall::actors {
+
+namespace {
+
+std::string words_of(const caf::error& why) {
+  return code_of(why) == errc::none ? cluster::end_reason(why) : render(why);
+}
+
+} // namespace
+
+using namespace std::chrono_literals;
+
+supervisor::supervisor(tracker_impl& self, std::shared_ptr<pool> x)
+    : actor_work(self, x->node_name(), x->name(), x->spawned()),
+      self_(self),
+      pool_(std::move(x)),
+      on_down_([this](const caf::actor_addr& who, const caf::error& why) { is_down(who, why); }),
+      children_(pool_->size()),
+      ready_(*this, self, pool_) {}
+
+// -- start --------------------------------------------------------------------------
+
+void supervisor::publish_handle() {
+  // CAF runs the monitor that was attached first after all others.
+  if (pool_->node()) self_.attach_functor([home = pool_] { home->down().finish({}); });
+  pool_->set_supervisor(tracker_actor{&self_}, *this);
+}
+
+void supervisor::start() {
+  if (!pool_) return; // the test fixture has ended
+  if (!pool_->node()) return start_next();
+  pool_->node()->start.wait([me = self_.address()](const caf::error& failure) {
+    run_in<supervisor>(me, [failure](supervisor& self) {
+      if (self.is_stopping()) return;
+      if (failure) return self.start_failed(failure);
+      // The node may have begun to stop before it could reach this actor.
+      if (const auto why = self.pool_->node()->refusal())
+        return self.start_failed(make_error(why.code, why.message));
+      self.start_next();
+    });
+  });
+}
+
+void supervisor::start_next() {
+  for (; next_ < children_.size(); ++next_)
+    if (pool_->only_shard().value_or(next_) == next_) return spawn_child(next_);
+  const bool any = std::any_of(children_.begin(), children_.end(),
+                               [](const child& x) { return x.state == state::running; });
+  if (!any) return start_failed(make_error(errc::ignored));
+  step(lifecycle::event::started);
+  pool_->start()->finish({});
+}
+
+void supervisor::spawn_child(std::size_t number) {
+  const auto me = self_.address();
+  const auto memory = children_[number].memory;
+  const auto farewell = [me, home = pool_, number](const caf::actor_addr& who) {
+    if (home->only_shard()) registry::remove(home.get()); // Its own monitors may spawn it again.
+    home->hold_requests(number, who);
+    run_in<supervisor>(me, [who](supervisor& self) { self.is_over(who); });
+  };
+  auto handle = pool_->system().spawn<shard>(pool_, static_cast<std::uint32_t>(number),
+                                             shard::setup{memory, farewell, route_subscription});
+  children_[number] = {.handle = handle, .state = state::starting, .memory = memory};
+  compat::monitor(&self_, handle, on_down_);
+  run_in<shard>(handle, [me, number](shard& it) {
+    it.start([me, number, who = it.address()](const init_result& result) {
+      run_in<supervisor>(me, [=](supervisor& self) { self.started(number, who, result); });
+    });
+  });
+}
+
+void supervisor::started(std::size_t number, const caf::actor_addr& who, const init_result& x) {
+  if (is_stopping()) return;
+  auto& it = children_[number];
+  if (it.handle != who) return; // a shard that has ended since
+  const bool first = number == next_;
+  switch (x.what()) {
+  case init_result::kind::ok:
+    it.state = state::running;
+    break;
+  case init_result::kind::ignore:
+    it.state = state::ignored;
+    pool_->publish(number, {{}, nullptr, errc::ignored});
+    break;
+  case init_result::kind::stop:
+    if (first) start_failed(x.why());
+    return; // the down message will come, and counts as a failure
+  }
+  if (!first) return;
+  ++next_;
+  start_next();
+}
+
+void supervisor::start_failed(caf::error why) {
+  stop({stop_order::kind::start_failed, std::move(why)});
+}
+
+// -- ends of shards -------------------------------------------------------------------------
+
+supervisor::child* supervisor::find(const caf::actor_addr& who) {
+  const auto it = std::find_if(children_.begin(), children_.end(),
+                               [&](const child& x) { return x.handle == who; });
+  return it == children_.end() ? nullptr : &*it;
+}
+
+void supervisor::is_down(const caf::actor_addr& who, const caf::error& why) {
+  auto* x = find(who);
+  if (x == nullptr) return;
+  x->down = true;
+  x->why = why;
+  if (x->over) ended(*x);
+}
+
+void supervisor::is_over(const caf::actor_addr& who) {
+  auto* x = find(who);
+  if (x == nullptr) return;
+  x->over = true;
+  if (x->down) ended(*x);
+}
+
+void supervisor::ended(child& x) {
+  const auto number = static_cast<std::size_t>(&x - children_.data());
+  const auto was = std::exchange(x.state, state::absent);
+  const auto why = std::exchange(x.why, caf::error{});
+  x.handle = inner_shard{};
+  if (is_stopping()) return finish_if_all_ended();
+  if (was == state::ignored) {
+    x.state = was;
+    return;
+  }
+  if (number == next_)
+    return start_failed(
+        make_error(errc::init_failed, "the shard exited during init: " + words_of(why)));
+  if (pool_->only_shard()) return stop({});
+  restart(number, why);
+}
+
+void supervisor::restart(std::size_t number, const caf::error& why) {
+  const auto time = std::chrono::steady_clock::now();
+  while (!restarts_.empty() && time - restarts_.front() > 1s) restarts_.pop_front();
+  restarts_.push_back(time);
+  if (restarts_.size() > pool_->size() * 2)
+    return stop({stop_order::kind::failure, make_error(errc::too_many_restarts)});
+  ++children_[number].memory->before.restarts;
+  tracker_event x;
+  x.kind = tracker_event_kind::shard_restarted;
+  x.tracker = pool_->name();
+  x.shard = static_cast<std::uint32_t>(number);
+  x.text = words_of(why);
+  pool_->emit(x);
+  spawn_child(number);
+}
+
+// -- the end ------------------------------------------------------------------------
+
+void supervisor::fail(const caf::error& why) {
+  const bool killed = code_of(why) == errc::none;
+  tracker_event x;
+  x.kind = tracker_event_kind::tracker_failed;
+  x.tracker = pool_->name();
+  x.code = killed ? errc::shutting_down : code_of(why);
+  x.text = killed ? "the tracker's actor was killed: start the tracker again" : text_of(why);
+  if (x.text.empty()) x.text = describe(x.code);
+  if (pool_->end(x.code)) pool_->emit(x);
+  pool_->reject_queued();
+}
+
+void supervisor::stop_children() {
+  using kind = stop_order::kind;
+  const auto how = order().how;
+  if (how == kind::failure) fail(order().reason);
+  pool_->end(errc::shutting_down);
+  const auto why = make_error(pool_->ended());
+  // Whoever learns of a failed start may try again at once, so that result waits for `release`.
+  if (how != kind::start_failed) pool_->start()->finish(why);
+  ready_.answer_all(why);
+  const bool bye = how == kind::permdown
+                   || (how != kind::failure && how != kind::start_failed
+                       && pool_->options().permdown_on_shutdown);
+  for (std::size_t i = 0; i < children_.size(); ++i)
+    run_in<shard>(children_[i].handle, [bye, how, memory = children_[i].memory](shard& it) {
+      if (how != kind::system_end) return it.stop(bye);
+      memory->monitors.report_exiting(); // The handler gets their leaves before the stop.
+      run_in<shard>(it.address(), [bye](shard& later) { later.stop(bye); });
+    });
+  finish_if_all_ended();
+}
+
+void supervisor::finish_if_all_ended() {
+  for (const auto& x : children_)
+    if (x.handle) return;
+  step(lifecycle::event::children_exited);
+}
+
+void supervisor::release() {
+  cluster::own_threads::may_block(); // for the journal, and for destructors of the application
+  pool_->close(order().how == stop_order::kind::failure ? order().reason : caf::error{});
+  pool_->drop_handler();
+  for (const auto& x : children_) x.memory->monitors.clear();
+  pool_->start()->finish(order().reason);
+  step(lifecycle::event::released);
+}
+
+bool supervisor::callbacks_are_idle() {
+  const auto& workers = pool_->workers();
+  return workers.empty() && workers.wait_idle({}) && pool_->calls().wait_for_all({});
+}
+
+void supervisor::abandon() {
+  if (!pool_) return;
+  if (!is_stopping()) fail({});
+  for (const auto& x : std::exchange(children_, {}))
+    if (x.handle) caf::anon_send_exit(x.handle, caf::exit_reason::kill);
+  pool_->close(is_stopping() ? caf::error{} : caf::error{caf::exit_reason::kill});
+  pool_->start()->finish(make_error(errc::shutting_down));
+  ready_.answer_all(make_error(errc::shutting_down));
+  pool_ = nullptr; // Handles may keep the actor for long.
+}
+
+// -- messages -------------------------------------------------------------------------
+
+caf::behavior supervisor::make_behavior() {
+  compat::set_down_handler(&self_, on_down_);
+  // Operations come through the mailbox only in a test fixture, so that a test can expect them.
+  compat::set_default_handler(&self_, [this](caf::message content) {
+    auto element = compat::take_over(*self_.current_mailbox_element(), std::move(content));
+    if (!pool_) return compat::reject(*element, make_error(errc::shutting_down));
+    if (const auto route = find_route(*element)) {
+      --pool_->held_by_fixture;
+      return route(pool_, self_, std::move(element));
+    }
+    notify({notice_level::warning, "unexpected_message", errc::none, pool_->node_name(),
+            pool_->name(),
+            "the tracker has ignored a message that is not in its interface: wrap messages for "
+            "the handler in an info_msg"});
+    compat::reject(*element, caf::make_error(caf::sec::unexpected_message));
+  });
+  return {[this](const call_msg& x) {
+    if (pool_) x.run();
+  }};
+}
+
+} // namespace rollcall::actors

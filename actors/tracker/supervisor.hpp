@@ -1,0 +1,79 @@
+// The supervisor of a pool: the work of the tracker's actor (`tracker_impl`).
+//
+// Starts the shards in order, restarts those that die (at most pool_size * 2 times in a
+// second; beyond, the tracker fails), and ends them. Requests do not pass through it: see router.hpp.
+#pragma once
+
+#include "actors/directory/pool.hpp"
+#include "actors/lifecycle/actor_work.hpp"
+#include "actors/shard/shard_memory.hpp"
+#include "actors/tracker/ready_requests.hpp"
+#include "rollcall/spawn.hpp"
+#include "rollcall/tracker_handler.hpp"
+
+#include <chrono>
+#include <cstdint>
+#include <deque>
+#include <functional>
+#include <memory>
+#include <string>
+#include <string_view>
+#include <vector>
+
+namespace rollcall::actors {
+
+class supervisor final : public actor_work {
+public:
+  supervisor(tracker_impl& self, std::shared_ptr<pool>);
+  static supervisor& of(caf::abstract_actor&);
+
+  caf::behavior make_behavior() override;
+
+  /// Starts the shards once the node has started. The pool's start gate gets the result.
+  void start() override;
+  void await_readiness(const ready_msg& x, const reply_to<void>& reply) { ready_.add(x, reply); }
+
+private:
+  enum class state { absent, starting, running, ignored };
+  struct child {
+    inner_shard handle;
+    supervisor::state state = state::absent;
+    // Its end has two signals, and a restart needs both: CAF 1.x reports the end before
+    // the shard has cleaned up, and the next life must not use a shard_memory that this
+    // one still writes.
+    bool down = false; ///< reported by CAF
+    bool over = false; ///< reported by the shard at its very end
+    caf::error why{};
+    /// Passes from one incarnation to the next. While a shard runs, only that shard accesses it.
+    std::shared_ptr<shard_memory> memory = std::make_shared<shard_memory>();
+  };
+
+  void publish_handle() override;
+  void stop_children() override;
+  void release() override;
+  bool callbacks_are_idle() override;
+  void abandon() override;
+  bool has_value() const override { return pool_->only_shard() || pool_->has_value(); }
+
+  void spawn_child(std::size_t number);
+  void started(std::size_t number, const caf::actor_addr& who, const init_result&);
+  void start_next();
+  void start_failed(caf::error);
+  child* find(const caf::actor_addr&);
+  void is_down(const caf::actor_addr&, const caf::error& why);
+  void is_over(const caf::actor_addr&);
+  void ended(child&);
+  void restart(std::size_t number, const caf::error& why);
+  void fail(const caf::error& why);
+  void finish_if_all_ended();
+
+  tracker_impl& self_;
+  std::shared_ptr<pool> pool_;
+  compat::down_handler on_down_;
+  std::vector<child> children_;
+  std::size_t next_ = 0; ///< the shard whose first start is awaited; then the pool size
+  std::deque<std::chrono::steady_clock::time_point> restarts_;
+  ready_requests ready_;
+};
+
+} // namespace rollcall::actors
