@@ -3,6 +3,7 @@
 #include "base/descriptor.hpp"
 #include "base/platform.hpp"
 #include "cluster/caf/connection.hpp"
+#include "cluster/caf/openssl_use.hpp"
 #include "cluster/wire/preamble.hpp"
 
 #include <algorithm>
@@ -119,7 +120,8 @@ struct passages::core {
 /// Requires the mutex. Returns an empty text if the system has no random bytes.
 std::string passages::core::new_ticket(passage_ticket x) {
   unsigned char secret[ticket_size];
-  if (RAND_bytes(secret, sizeof secret) != 1) return {};
+  const openssl_use in_use;
+  if (!in_use || RAND_bytes(secret, sizeof secret) != 1) return {};
   x.secret.assign(reinterpret_cast<const char*>(secret), sizeof secret);
   tickets.push_back(std::move(x));
   return tickets.back().secret;

@@ -1,5 +1,6 @@
 #include "cluster/caf/tls.hpp"
 
+#include "cluster/caf/openssl_use.hpp"
 #include "cluster/caf/tls_identity.hpp"
 #include "cluster/wire/packet.hpp"
 
@@ -113,6 +114,9 @@ BIO_METHOD* socket_bio() {
 
 // -- texts of errors ---------------------------------------------------------
 
+constexpr const char* no_openssl =
+    "OpenSSL is not available: the process is exiting, or OpenSSL failed to initialize";
+
 /// Translates the TLS alert of the peer to a text about our certificate.
 std::string refused_ours(const char* text) {
   return std::string{"the peer rejected the certificate of this node ("} + text
@@ -198,7 +202,8 @@ tls_peer::tls_peer(std::vector<X509*> chain) : chain_(std::move(chain)) {
 }
 
 tls_peer::~tls_peer() {
-  for (auto* x : chain_) X509_free(x);
+  if (const openssl_use in_use{})
+    for (auto* x : chain_) X509_free(x);
 }
 
 bool tls_peer::has_name(std::string_view node) const {
@@ -206,6 +211,8 @@ bool tls_peer::has_name(std::string_view node) const {
 }
 
 bool tls_context::revokes(const tls_peer& peer) const {
+  const openssl_use in_use;
+  if (!in_use) return false; // No session reads or writes any more.
   const auto is_listed = [this](X509* x) {
     return std::any_of(crls_.begin(), crls_.end(), [x](const auto& crl) {
       X509_REVOKED* found = nullptr;
@@ -254,6 +261,8 @@ tls_lifetime::time tls_context::ca_expiry() const {
 
 std::set<std::string> tls_context::ca_fingerprints() const {
   std::set<std::string> all;
+  const openssl_use in_use;
+  if (!in_use) return all;
   for (const auto& ca : authorities_) {
     unsigned char digest[EVP_MAX_MD_SIZE];
     unsigned size = 0;
@@ -293,17 +302,22 @@ int verify_peer_chain(X509_STORE_CTX* store, void* context) noexcept {
 
 } // namespace
 
-tls_context::~tls_context() { SSL_CTX_free(ctx_); }
+tls_context::~tls_context() {
+  if (const openssl_use in_use{}) SSL_CTX_free(ctx_);
+}
 
 std::shared_ptr<const tls_peer> tls_session::peer() const {
-  if (ssl_ == nullptr) return nullptr;
+  const openssl_use in_use;
+  if (!in_use || ssl_ == nullptr) return nullptr;
   auto chain = share_chain(SSL_get0_verified_chain(ssl_));
   if (chain.empty()) return nullptr;
   return std::make_shared<const tls_peer>(std::move(chain));
 }
 
-tls_session::tls_session(const tls_context& context, int fd, tls_role role)
-    : ssl_(SSL_new(context.ctx_)) {
+tls_session::tls_session(const tls_context& context, int fd, tls_role role) : ssl_(nullptr) {
+  const openssl_use in_use;
+  if (!in_use) return;
+  ssl_ = SSL_new(context.ctx_);
   auto* bio = ssl_ != nullptr ? BIO_new(socket_bio()) : nullptr;
   if (bio == nullptr) {
     why_ = "out of memory while starting a TLS session";
@@ -321,7 +335,15 @@ tls_session::tls_session(const tls_context& context, int fd, tls_role role)
     SSL_set_connect_state(ssl_);
 }
 
-tls_session::~tls_session() { SSL_free(ssl_); }
+tls_session::~tls_session() {
+  if (const openssl_use in_use{}) SSL_free(ssl_);
+}
+
+tls_session::result tls_session::fail_without_openssl() {
+  why_ = no_openssl;
+  disconnected_ = true;
+  return result::failed;
+}
 
 tls_session::result tls_session::outcome(int returned) {
   switch (SSL_get_error(ssl_, returned)) {
@@ -352,6 +374,8 @@ tls_session::result tls_session::outcome(int returned) {
 }
 
 tls_session::result tls_session::handshake() {
+  const openssl_use in_use;
+  if (!in_use) return fail_without_openssl();
   if (ssl_ == nullptr) return result::failed;
   ERR_clear_error();
   return outcome(SSL_do_handshake(ssl_));
@@ -359,6 +383,8 @@ tls_session::result tls_session::handshake() {
 
 tls_session::result tls_session::read(void* to, std::size_t most, std::size_t& moved) {
   moved = 0;
+  const openssl_use in_use;
+  if (!in_use) return fail_without_openssl();
   if (ssl_ == nullptr) return result::failed;
   ERR_clear_error();
   const auto n = SSL_read(ssl_, to, static_cast<int>(std::min<std::size_t>(most, INT_MAX)));
@@ -368,6 +394,8 @@ tls_session::result tls_session::read(void* to, std::size_t most, std::size_t& m
 
 tls_session::result tls_session::write(const void* from, std::size_t size, std::size_t& moved) {
   moved = 0;
+  const openssl_use in_use;
+  if (!in_use) return fail_without_openssl();
   if (ssl_ == nullptr) return result::failed;
   ERR_clear_error();
   const auto n = SSL_write(ssl_, from, static_cast<int>(std::min<std::size_t>(size, INT_MAX)));
@@ -376,7 +404,8 @@ tls_session::result tls_session::write(const void* from, std::size_t size, std::
 }
 
 std::size_t tls_session::pending() const noexcept {
-  return ssl_ == nullptr ? 0 : static_cast<std::size_t>(SSL_pending(ssl_));
+  const openssl_use in_use;
+  return !in_use || ssl_ == nullptr ? 0 : static_cast<std::size_t>(SSL_pending(ssl_));
 }
 
 // -- files --------------------------------------------------------------------
@@ -393,6 +422,12 @@ struct stack_free {
 };
 using certificates = std::vector<x509_ptr>;
 using shared_certificates = std::vector<std::shared_ptr<X509>>;
+
+/// Deletes an object that a context holds, and that may therefore outlive OpenSSL.
+template <auto Free>
+constexpr auto free_while_usable = [](auto* object) {
+  if (const openssl_use in_use{}) Free(object);
+};
 
 std::string subject_of(const X509* x) { return name_in(X509_get_subject_name(x)); }
 
@@ -497,7 +532,7 @@ std::vector<std::shared_ptr<X509_CRL>> read_crls(const tls_options& tls, const c
   std::vector<std::shared_ptr<X509_CRL>> all;
   if (tls.crl.empty()) return all;
   pem_file{"CRL", tls.crl}.each(PEM_read_bio_X509_CRL, [&](X509_CRL* x) {
-    all.emplace_back(x, X509_CRL_free);
+    all.emplace_back(x, free_while_usable<X509_CRL_free>);
     check_signer(x, tls, chain, authorities);
   });
   ERR_clear_error();
@@ -528,11 +563,14 @@ ctx_ptr make_context(const tls_identity& own, const shared_certificates& authori
 } // namespace
 
 tls_context::loaded tls_context::load(const tls_options& tls) {
+  const openssl_use in_use;
+  if (!in_use) return {nullptr, {errc::bad_tls, no_openssl}};
   loaded result;
   try {
     auto own = read_identity(tls.certificate, tls.key, tls.passphrase);
     shared_certificates authorities;
-    for (auto& x : read_certificates("CA", tls.ca)) authorities.emplace_back(std::move(x));
+    for (auto& x : read_certificates("CA", tls.ca))
+      authorities.emplace_back(x.release(), free_while_usable<X509_free>);
     auto lifetimes = check_dates(tls, own.chain, authorities);
     const store_ptr trusted{X509_STORE_new()};
     if (!trusted) refuse_tls("out of memory while loading the CA");
@@ -563,7 +601,9 @@ tls_context::loaded tls_context::load(const tls_options& tls) {
                  + "\": issue a new certificate");
     }
   } catch (const tls_refusal& why) {
-    result.problem = {errc::bad_tls, why.text};
+    // Once OpenSSL has begun its cleanup, all checks fail, and the files are not to blame.
+    const bool is_exiting = OPENSSL_init_crypto(0, nullptr) != 1;
+    result.problem = {errc::bad_tls, is_exiting ? no_openssl : why.text};
   }
   ERR_clear_error();
   return result;

@@ -165,6 +165,7 @@ public:
 
 private:
   result outcome(int returned);
+  result fail_without_openssl();
 
   ssl_st* ssl_;
   std::string why_;
