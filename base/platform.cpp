@@ -5,14 +5,17 @@
 #include <cerrno>
 #include <cstdint>
 #include <fcntl.h>
+#include <fstream>
 #include <netinet/in.h>
 #include <netinet/tcp.h>
 #include <poll.h>
+#include <thread>
 #include <tuple>
 #include <unistd.h>
 
 #if defined(__linux__) && !defined(ROLLCALL_PORTABLE)
 #  define ROLLCALL_USE_LINUX_CALLS
+#  include <sched.h>
 #  include <sys/eventfd.h>
 #endif
 
@@ -23,6 +26,25 @@ namespace {
 /// All options that are set here are optimizations, so a failure is ignored.
 void set_socket_option(int fd, int level, int option, int value) noexcept {
   static_cast<void>(::setsockopt(fd, level, option, &value, sizeof value));
+}
+
+std::size_t cpus_of_host() noexcept { return std::max(1U, std::thread::hardware_concurrency()); }
+
+/// Reads the files of cgroup v2 or v1. A group without a quota has "max" or -1 in them.
+std::optional<std::size_t> quota_of_group(const std::string& directory) {
+  const auto open = [&](const char* name) {
+    std::ifstream file{directory + name};
+    file.imbue(std::locale::classic()); // In the application's locale, a space may group digits.
+    return file;
+  };
+  std::int64_t quota = 0;
+  std::int64_t period = 0;
+  if (!(open("/cpu.max") >> quota >> period)) {
+    open("/cpu.cfs_quota_us") >> quota;
+    open("/cpu.cfs_period_us") >> period;
+  }
+  if (quota <= 0 || period <= 0) return std::nullopt;
+  return static_cast<std::size_t>((quota - 1) / period + 1);
 }
 
 } // namespace
@@ -75,6 +97,14 @@ std::optional<bool> is_path_dead(int fd, std::chrono::milliseconds timeout) noex
 
 short peer_closed_event() noexcept { return POLLRDHUP; }
 
+std::size_t usable_cpus() {
+  auto cpus = cpus_of_host();
+  std::array<cpu_set_t, 8> mask{}; // Linux supports up to 8,192 CPUs.
+  if (::sched_getaffinity(0, sizeof mask, mask.data()) == 0)
+    cpus = static_cast<std::size_t>(CPU_COUNT_S(sizeof mask, mask.data()));
+  return std::min(cpus, cpu_quota().value_or(cpus));
+}
+
 wakeup::wakeup() noexcept : read_end_(::eventfd(0, EFD_CLOEXEC | EFD_NONBLOCK)) {}
 
 #else
@@ -126,6 +156,8 @@ std::optional<bool> is_path_dead(int, std::chrono::milliseconds) noexcept { retu
 
 short peer_closed_event() noexcept { return 0; }
 
+std::size_t usable_cpus() { return cpus_of_host(); }
+
 wakeup::wakeup() noexcept { std::tie(read_end_, write_end_) = open_socket_pair(); }
 
 #endif
@@ -145,6 +177,25 @@ void enable_tcp_keepalive(int fd, std::chrono::milliseconds timeout) noexcept {
   set_socket_option(fd, IPPROTO_TCP, TCP_KEEPINTVL, interval_s);
   set_socket_option(fd, IPPROTO_TCP, TCP_KEEPCNT, probes);
   limit_retransmission_interval(fd, interval_s);
+}
+
+std::optional<std::size_t> cpu_quota(const std::string& root) {
+  std::optional<std::size_t> lowest;
+  std::ifstream groups{root + "proc/self/cgroup"};
+  for (std::string id, controllers, path; std::getline(groups, id, ':')
+                                          && std::getline(groups, controllers, ':')
+                                          && std::getline(groups, path);) {
+    const bool is_v2 = controllers.empty();
+    if (!is_v2 && ("," + controllers + ",").find(",cpu,") == std::string::npos) continue;
+    const auto mount = root + (is_v2 ? "sys/fs/cgroup" : "sys/fs/cgroup/cpu");
+    // A container may see the host's path here, while its own group is mounted as the top one.
+    for (auto end = path.size(); end != std::string::npos; end = path.rfind('/')) {
+      path.resize(end);
+      if (const auto quota = quota_of_group(mount + path))
+        lowest = std::min(*quota, lowest.value_or(*quota));
+    }
+  }
+  return lowest;
 }
 
 void wakeup::signal() const noexcept {

@@ -10,7 +10,9 @@
 #include "base/descriptor.hpp"
 
 #include <chrono>
+#include <cstddef>
 #include <optional>
+#include <string>
 #include <sys/socket.h>
 #include <utility>
 
@@ -42,6 +44,18 @@ std::optional<bool> is_path_dead(int fd, std::chrono::milliseconds timeout) noex
 /// Returns the poll(2) event for "the peer has closed its end", which does not fire for unread
 /// data. Returns 0 if the system has no such event.
 short peer_closed_event() noexcept;
+
+/// Returns how many CPUs this process may use, at least 1. On Linux, its affinity mask and its CPU
+/// quota limit that number.
+std::size_t usable_cpus();
+
+/// Returns the lowest CPU quota of this process's control groups and their ancestors, rounded up
+/// to whole CPUs. `root` is the directory that contains proc/ and sys/, with a trailing slash.
+std::optional<std::size_t> cpu_quota(const std::string& root = "/");
+
+inline constexpr const char* no_thread_message =
+    "a thread could not be started: raise the thread limit (ulimit -u, TasksMax of systemd, or the "
+    "container's PID limit)";
 
 /// Wakes a thread that waits in poll(2).
 class wakeup {

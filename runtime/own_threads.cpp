@@ -1,19 +1,23 @@
 #include "runtime/own_threads.hpp"
 
+#include "base/platform.hpp"
+
 #include <algorithm>
 #include <chrono>
 #include <condition_variable>
 #include <map>
-#include <thread>
 
 namespace rollcall::cluster {
 
 namespace {
 
-/// As many as CAF's scheduler has by default: handlers of users run here, and may block.
-std::size_t most() {
-  static const std::size_t value = std::max(4u, std::thread::hardware_concurrency());
-  return value;
+/// As many as CAF's scheduler may have, if there are CPUs for them.
+std::size_t thread_count_for(const caf::actor_system& system) {
+  constexpr std::size_t min_threads = 4; // Handlers of users run here, and may block.
+  static const auto cpus = platform::usable_cpus();
+  const auto workers = compat::config_value<std::size_t>(
+      system.config(), compat::config_key("scheduler.max-threads"));
+  return std::max(min_threads, std::min(cpus, workers.value_or(cpus)));
 }
 
 /// Messages that an actor may handle while others wait for a thread.
@@ -102,7 +106,7 @@ void own_threads::enter(bool awaited) {
     const std::lock_guard guard{mutex_};
     ++actors_;
     if (awaited) ++awaited_;
-    missing = most() - threads_;
+    missing = thread_count_for(system_) - threads_;
     threads_ += missing;
   }
   while (missing != 0 && compat::spawn_thread<runner>(system_, shared_from_this())) --missing;

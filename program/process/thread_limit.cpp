@@ -1,5 +1,6 @@
 #include "program/process/thread_limit.hpp"
 
+#include "base/platform.hpp"
 #include "program/monitoring/log.hpp"
 #include "program/settings/options.hpp"
 
@@ -10,15 +11,11 @@
 #include <exception>
 #include <mutex>
 #include <pthread.h>
-#include <thread>
 #include <vector>
 
 namespace rollcall::tool {
 
 namespace {
-
-constexpr const char* raise_thread_limit =
-    "raise the thread limit (ulimit -u, TasksMax of systemd, or the container's PID limit)";
 
 /// Returns how many further threads can run at once, up to `wanted`.
 std::size_t count_startable_threads(std::size_t wanted) {
@@ -41,9 +38,14 @@ std::size_t count_startable_threads(std::size_t wanted) {
 
 } // namespace
 
-std::size_t threads_at_start(bool companion, bool health) {
-  const std::size_t cores = std::thread::hardware_concurrency();
-  const auto pools = 2 * std::max<std::size_t>(4, cores); // CAF's scheduler, and our actors
+std::size_t scheduler_threads(std::size_t shards) {
+  constexpr std::size_t min_threads = 4;  // as in CAF and in the library
+  constexpr std::size_t other_actors = 7; // that may be busy at once, such as the endpoint
+  return std::clamp(platform::usable_cpus(), min_threads, shards + other_actors);
+}
+
+std::size_t threads_at_start(bool companion, bool health, std::size_t shards) {
+  const auto pools = 2 * scheduler_threads(shards); // CAF's scheduler, and our actors
   // Network, clock, signals, output, log, callbacks. The number depends on the version of CAF, so
   // this is a lower bound.
   constexpr std::size_t others = 11;
@@ -53,12 +55,12 @@ std::size_t threads_at_start(bool companion, bool health) {
 std::string too_few_threads(std::size_t wanted) {
   const auto possible = 1 + count_startable_threads(wanted - 1);
   if (possible >= wanted) return {};
-  return fmt::format("this process can run only {} threads, but it needs at least {}: {}", possible,
-                     wanted, raise_thread_limit);
+  return fmt::format("this process can run only {} threads, but it needs at least {}; {}", possible,
+                     wanted, platform::no_thread_message);
 }
 
 void exit_when_threads_run_out(const std::string& program) {
-  static const auto message = program + ": a thread could not be started: " + raise_thread_limit;
+  static const auto message = program + ": " + platform::no_thread_message;
   static const std::terminate_handler previous = std::set_terminate([] {
     if (count_startable_threads(1) == 0) {
       log_end(message);

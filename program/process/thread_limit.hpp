@@ -7,9 +7,13 @@
 
 namespace rollcall::tool {
 
+/// Returns the value of CAF's `scheduler.max-threads` for a node with that many shards. The
+/// library's thread pool follows it.
+std::size_t scheduler_threads(std::size_t shards);
+
 /// Returns how many threads a node needs at least, including the main thread.
 /// `companion`: it has a gateway or a bridge. `health`: it serves `--health`.
-std::size_t threads_at_start(bool companion, bool health);
+std::size_t threads_at_start(bool companion, bool health, std::size_t shards = 1);
 
 /// Tries to run that many threads at once, including the caller's. Returns what is wrong and what
 /// to do; empty without error.

@@ -4,9 +4,15 @@
 
 #include "test/catch.hpp"
 
+#include <cstdlib>
 #include <fcntl.h>
+#include <filesystem>
+#include <fstream>
+#include <map>
 #include <netinet/in.h>
 #include <poll.h>
+#include <sched.h>
+#include <thread>
 
 using namespace rollcall;
 
@@ -57,3 +63,39 @@ TEST_CASE("a wakeup is readable from any number of signals until one reset") {
   alarm.reset();
   CHECK_FALSE(polls_readable(alarm.fd(), 0));
 }
+
+TEST_CASE("the CPU quota is the lowest one of a control group and its ancestors") {
+  const auto quota_with = [](const char* groups, std::map<std::string, std::string> files) {
+    std::string root = std::filesystem::temp_directory_path() / "rollcall-cgroup-XXXXXX";
+    REQUIRE(::mkdtemp(root.data()) != nullptr);
+    files["../../../proc/self/cgroup"] = groups;
+    for (const auto& [name, content] : files) {
+      const auto path = (std::filesystem::path{root} / "sys/fs/cgroup" / name).lexically_normal();
+      std::filesystem::create_directories(path.parent_path());
+      std::ofstream{path} << content << '\n';
+    }
+    const auto quota = platform::cpu_quota(root + "/");
+    std::filesystem::remove_all(root);
+    return quota;
+  };
+  CHECK(!quota_with("", {}));
+  CHECK(!quota_with("0::/", {{"cpu.max", "max 100000"}}));
+  CHECK(!quota_with("0::/", {{"cpu.max", "100000 0"}}));
+  CHECK(quota_with("0::/", {{"cpu.max", "10000 100000"}}) == 1U);
+  CHECK(quota_with("0::/a/b", {{"a/cpu.max", "250 100"}, {"a/b/cpu.max", "800 100"}}) == 3U);
+  const auto* v1 = "5:cpuset:/other\n4:cpu,cpuacct:/docker/1";
+  CHECK(quota_with(v1, {{"cpu/cpu.cfs_quota_us", "600"}, {"cpu/cpu.cfs_period_us", "100"}}) == 6U);
+  CHECK(!quota_with(v1, {{"cpu/cpu.cfs_quota_us", "-1"}, {"cpu/cpu.cfs_period_us", "100"}}));
+}
+
+#if defined(__linux__) && !defined(ROLLCALL_PORTABLE)
+TEST_CASE("CPUs outside the affinity mask are not usable") {
+  std::size_t usable = 0;
+  std::thread{[&usable] {
+    cpu_set_t mask{};
+    CPU_SET(static_cast<std::size_t>(::sched_getcpu()), &mask);
+    if (::sched_setaffinity(0, sizeof mask, &mask) == 0) usable = platform::usable_cpus();
+  }}.join();
+  CHECK(usable == 1);
+}
+#endif
