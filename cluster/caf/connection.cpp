@@ -107,6 +107,12 @@ std::string connection_state::why_ended() const {
                       : "the connection through " + printable(via_, 64) + " was closed";
 }
 
+bool connection_state::has_unread_bytes() const noexcept {
+  const std::lock_guard lock{mutex_};
+  char next = 0;
+  return fd_ >= 0 && ::recv(fd_, &next, 1, MSG_PEEK | MSG_DONTWAIT) == 1;
+}
+
 std::optional<bool> connection_state::path_is_dead(std::chrono::milliseconds timeout) const noexcept {
   const std::lock_guard lock{mutex_};
   if (fd_ < 0) return false;

@@ -82,6 +82,8 @@ public:
   std::chrono::steady_clock::time_point since() const noexcept { return since_; }
   /// See `platform::is_path_dead`. False if the connection is closed.
   std::optional<bool> path_is_dead(std::chrono::milliseconds timeout) const noexcept;
+  /// Returns true if bytes of the peer wait in the socket.
+  bool has_unread_bytes() const noexcept;
 
 private:
   const std::chrono::steady_clock::time_point since_ = std::chrono::steady_clock::now();

@@ -24,9 +24,6 @@ namespace {
 using std::chrono::milliseconds;
 using steady = std::chrono::steady_clock;
 
-constexpr const char* no_thread =
-    "no thread can be started: raise the thread limit of this process";
-
 /// Returns 0, ECANCELED or ETIMEDOUT.
 int wait_until(int fd, short events, steady::time_point end, int cancel_fd) {
   for (;;) {
@@ -250,7 +247,7 @@ void dialer::ask(address where, std::shared_ptr<const dial_how> how, const callb
                                        std::make_shared<outcome>(dial(where, *how, cancel_fd));
                                    return [found, done] { done(std::move(*found)); };
                                  });
-  if (!added) done(no(errc::unreachable, no_thread));
+  if (!added) done(no(errc::unreachable, platform::no_thread_message));
 }
 
 void dialer::look_up(address name, const look_up_callback& done) {
@@ -259,7 +256,7 @@ void dialer::look_up(address name, const look_up_callback& done) {
         auto found = cluster::look_up(name);
         return [found = std::move(found), done] { done(found); };
       });
-  if (!added) done({{}, no_thread});
+  if (!added) done({{}, platform::no_thread_message});
 }
 
 void dialer::close() {

@@ -31,6 +31,9 @@ namespace rollcall::cluster {
 namespace {
 
 constexpr const char* lost_race = "another connection to it already exists";
+constexpr const char* network_thread_blocked =
+    "a link timed out although data of the peer had arrived, because CAF's network thread in this "
+    "process is blocked or overloaded: check that no broker of the application blocks";
 
 /// Returns true if the peer has closed the connection, and all that it sent has been read.
 bool has_hung_up(int fd) {
@@ -73,7 +76,7 @@ public:
   std::shared_ptr<const connection_state> connection_of(const std::string& caf_node) const;
 
   void cut_if(const std::function<bool(const connection_state&)>&);
-  bool empty() const; ///< no connection is open
+  std::set<std::string> nodes(); ///< those with an open connection
 
 private:
   list standing();
@@ -202,12 +205,11 @@ void open_connections::cut_if(const std::function<bool(const connection_state&)>
     if (f(*x)) x->cut();
 }
 
-bool open_connections::empty() const {
+std::set<std::string> open_connections::nodes() {
   const std::lock_guard lock{mutex_};
-  return std::all_of(all_.begin(), all_.end(), [](const std::weak_ptr<connection_state>& x) {
-    const auto state = x.lock();
-    return state == nullptr || state->is_closed();
-  });
+  std::set<std::string> names;
+  for (const auto& x : standing()) names.insert(x->node());
+  return names;
 }
 
 // -- the gate -----------------------------------------------------------------
@@ -217,7 +219,7 @@ namespace {
 using std::chrono::milliseconds;
 using steady = std::chrono::steady_clock;
 
-constexpr milliseconds shutdown_grace{5000};       ///< for CAF to send the rest after `close`
+constexpr milliseconds slow_end_after{3000};       ///< leaves time to log it before the process ends
 constexpr milliseconds accept_retry_delay{200};    ///< after accept failed for lack of descriptors
 constexpr milliseconds max_poll_interval{500};     ///< for changes that do not wake the thread
 constexpr milliseconds replace_timeout{1000};      ///< until CAF has closed a replaced connection
@@ -225,6 +227,21 @@ constexpr milliseconds replace_check_interval{5};
 constexpr int most_looks_for_ticket = 16;
 constexpr milliseconds speak_first_after{100}; ///< without TLS, to a connection that says nothing
 constexpr std::chrono::hours date_check_interval{1}; ///< of the ends of certificates
+
+std::string slow_end_message(const std::set<std::string>& nodes) {
+  const auto others = nodes.size() > 1 ? " and " + std::to_string(nodes.size() - 1) + " more" : "";
+  return "the shutdown of this node is not confirmed by " + printable(*nodes.begin(), 64) + others
+         + ", and links are cut after " + std::to_string(shutdown_grace.count())
+         + " ms; a peer that misses the shutdown treats it as a crash: check that peer and its "
+           "network";
+}
+
+const char* advice_for_listen_error(int error) {
+  if (error == EMFILE || error == ENFILE) return "give this process more file descriptors";
+  if (error == EACCES) return "this process may not use that port; choose a port above 1023";
+  return "it is in use, or is not an address of this host; choose another, or port 0 for any free "
+         "one";
+}
 
 } // namespace
 
@@ -332,6 +349,7 @@ struct gate::core {
   rollcall::problem add(const std::shared_ptr<connection_state>&, open_connections::list& replaced);
   void look_at_certificates(steady::time_point);
   void look_after_young(steady::time_point);
+  void wait_for_peers_to_close();
   static void run(const std::shared_ptr<core>&);
 };
 
@@ -532,17 +550,20 @@ void gate::core::drop_late(steady::time_point now) {
 }
 
 void gate::core::look_after_young(steady::time_point now) {
+  bool is_not_reading = false;
   {
     const std::lock_guard lock{mutex};
     for (auto& x : std::exchange(dialed, {}))
       handed_over_links.push_back({std::move(x), {}, now + setup.greeting_timeout});
     for (const auto& g : std::exchange(given_up, {}))
       connections.cut_if([&](const connection_state& x) {
+        if (g.was_silent && x.node() == g.node && x.has_unread_bytes()) is_not_reading = true;
         // Less than the link's timeout, since the last acknowledgement may follow the last byte.
         const auto timeout = setup.silence_timeout * 4 / 5;
         return x.node() == g.node && (!g.dead_only || x.path_is_dead(timeout).value_or(g.was_silent));
       });
   }
+  if (is_not_reading) call([&] { setup.warned(network_thread_blocked); });
   admit_successors(now);
   std::erase_if(handed_over_links, [&](handed_over& x) {
     if (is_finished(x)) return true;
@@ -593,6 +614,19 @@ void gate::core::look_at_certificates(steady::time_point now) {
            {errc::bad_tls, "its certificate is revoked, so its link was closed"});
 }
 
+/// CAF has this time to send what it has queued. This counts intervals, so that a pause of the
+/// process does not use up the grace.
+void gate::core::wait_for_peers_to_close() {
+  constexpr milliseconds interval{20};
+  for (milliseconds waited{0}; waited < shutdown_grace; waited += interval) {
+    look_after_young(steady::now());
+    const auto open = connections.nodes();
+    if (open.empty()) return;
+    if (waited == slow_end_after && setup.slow_end) setup.slow_end(slow_end_message(open));
+    std::this_thread::sleep_for(interval);
+  }
+}
+
 void gate::core::run(const std::shared_ptr<core>& self) {
   std::vector<pollfd> fds;
   std::vector<std::list<guest>::iterator> owners;
@@ -635,16 +669,9 @@ void gate::core::run(const std::shared_ptr<core>& self) {
     self->listener.close();
   }
   self->listener_closed.notify_all();
-  // CAF has this time to send what it has queued.
   self->guests.clear();
   self->successors.clear();
-  self->look_after_young(steady::now());
-  // This counts intervals, so that a pause of the process does not use up the grace.
-  constexpr milliseconds interval{20};
-  for (auto left = shutdown_grace / interval; left > 0 && !self->connections.empty(); --left) {
-    std::this_thread::sleep_for(interval);
-    self->look_after_young(steady::now());
-  }
+  self->wait_for_peers_to_close();
   self->connections.cut_if([](const connection_state&) { return true; });
 }
 
@@ -660,11 +687,9 @@ gate::~gate() { close(); }
 
 gate::opened gate::open(const std::string& host, std::uint16_t port) {
   opened result;
-  auto fail = [&](const std::string& reason) {
-    result.problem = {errc::cannot_listen, "cannot listen on " + to_string(address{host, port})
-                                               + ": it is in use, or is not an address of this host; "
-                                                 "choose another, or port 0 for any free one ("
-                                               + reason + ")"};
+  auto fail = [&](const std::string& reason, int error = 0) {
+    result.problem = {errc::cannot_listen, "cannot listen on " + to_string(address{host, port}) + ": "
+                                               + advice_for_listen_error(error) + " (" + reason + ")"};
     return result;
   };
   addrinfo hints{};
@@ -675,7 +700,7 @@ gate::opened gate::open(const std::string& host, std::uint16_t port) {
       error != 0)
     return fail(::gai_strerror(error));
   const std::unique_ptr<addrinfo, decltype(&::freeaddrinfo)> addresses{found, &::freeaddrinfo};
-  std::string reason = "it has no address";
+  int last_error = EADDRNOTAVAIL;
   descriptor fd;
   for (const auto* i = addresses.get(); i != nullptr; i = i->ai_next) {
     fd = platform::open_socket(i->ai_family, i->ai_protocol);
@@ -683,10 +708,10 @@ gate::opened gate::open(const std::string& host, std::uint16_t port) {
     if (fd && ::setsockopt(fd.get(), SOL_SOCKET, SO_REUSEADDR, &on, sizeof on) == 0
         && ::bind(fd.get(), i->ai_addr, i->ai_addrlen) == 0 && ::listen(fd.get(), 128) == 0)
       break;
-    reason = text_of(errno);
+    last_error = errno;
     fd.close();
   }
-  if (!fd) return fail(reason);
+  if (!fd) return fail(text_of(last_error), last_error);
   const auto own = own_end(fd.get());
   if (own.port.empty()) return fail("its port is not known");
   core_->listener = std::move(fd);
@@ -694,7 +719,7 @@ gate::opened gate::open(const std::string& host, std::uint16_t port) {
     std::thread{core::run, core_}.detach();
   } catch (const std::system_error&) {
     core_->listener.close();
-    return fail("no thread can be started");
+    return {0, {errc::limit_reached, platform::no_thread_message}};
   }
   result.port = static_cast<std::uint16_t>(std::stoul(own.port));
   return result;
@@ -743,7 +768,9 @@ void gate::cut_dead(std::string node, bool was_silent) {
   core_->give_up({std::move(node), true, was_silent});
 }
 
-void gate::cut_all(std::string node) { core_->give_up({std::move(node), false}); }
+void gate::cut_all(std::string node, bool was_silent) {
+  core_->give_up({std::move(node), false, was_silent});
+}
 
 void gate::close() {
   {

@@ -36,6 +36,9 @@
 
 namespace rollcall::cluster {
 
+/// How long peers have after `gate::close` to read the rest and to close their ends.
+inline constexpr std::chrono::milliseconds shutdown_grace{5000};
+
 struct gate_refusal {
   std::string from; ///< numeric address without port
   rollcall::problem why;
@@ -54,6 +57,8 @@ struct gate_setup {
   std::function<void(std::unique_ptr<tcp_connection>)> admitted;
   std::function<void(gate_refusal)> refused;
   std::function<void(std::string)> warned; ///< what an operator should correct
+  /// Is called after `close`, if peers are slow to close their ends. May be empty.
+  std::function<void(std::string)> slow_end{};
   passage_limits passing{};
   passages::summon summon{};
 };
@@ -67,7 +72,7 @@ public:
 
   struct opened {
     std::uint16_t port = 0;
-    rollcall::problem problem; ///< cannot_listen
+    rollcall::problem problem; ///< cannot_listen; limit_reached if no thread can be started
   };
   /// Binds and listens.
   opened open(const std::string& host, std::uint16_t port);
@@ -94,12 +99,13 @@ public:
   /// Cuts the connections to that node that transport nothing any more. Otherwise CAF
   /// would continue to use one of them, as long as TCP retransmits, even after we have
   /// dialed again. `was_silent` decides on systems that do not report the state of a connection.
+  /// Warns if the node only seemed silent, because this process has not read its data.
   void cut_dead(std::string node, bool was_silent);
-  /// Cuts all connections to that node.
-  void cut_all(std::string node);
+  /// Cuts all connections to that node, with the same warning.
+  void cut_all(std::string node, bool was_silent = false);
 
   /// Stops listening. Waits for a running callback only; after it returns, no callback
-  /// runs, and the port is free.
+  /// but `slow_end` runs, and the port is free.
   void close();
 
 private:

@@ -27,6 +27,9 @@ public:
 
 private:
   class reader;
+#if !ROLLCALL_CAF_0
+  using own_executor::start; // The function above would hide this one of CAF's scheduler.
+#endif
 
   std::mutex mutex_;
   std::shared_ptr<const platform::wakeup> wakeup_; ///< Is null once the executor has stopped.

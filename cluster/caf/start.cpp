@@ -121,6 +121,7 @@ started_endpoint start_endpoint(caf::actor_system& system, const endpoint_config
                                         std::move(x.why.message)}});
   };
   entry.refused = refused;
+  entry.slow_end = config.slow_end;
   entry.warned = [weak](std::string text) {
     if (const auto strong = weak->lock())
       compat::anon_send(

@@ -21,6 +21,7 @@
 #include "rollcall/detail/caf_compat.hpp"
 #include "rollcall/options.hpp"
 
+#include <functional>
 #include <memory>
 #include <string>
 
@@ -36,6 +37,8 @@ struct endpoint_config : cluster_options {
   std::size_t max_open_resolves = 8 * max_resolved;
   /// Set it if the actor system may begin to end before `start_endpoint` runs.
   std::shared_ptr<network_executor> network;
+  /// Gets a warning if peers are slow to close their links. The endpoint has exited by then.
+  std::function<void(std::string)> slow_end;
 };
 
 struct started_endpoint {

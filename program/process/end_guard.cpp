@@ -1,5 +1,8 @@
 #include "program/process/end_guard.hpp"
 
+#include "cluster/caf/gate.hpp"
+#include "program/monitoring/log.hpp"
+
 #include <chrono>
 #include <system_error>
 #include <unistd.h>
@@ -29,6 +32,7 @@ end_guard::~end_guard() {
 void end_guard::no_more_progress() {
   const std::lock_guard guard{mutex_};
   progress_ = nullptr;
+  extension_ = cluster::shutdown_grace;
 }
 
 void end_guard::run() {
@@ -42,7 +46,10 @@ void end_guard::run() {
       before = done;
       until = now + patience;
     }
-    if (now >= until) ::_exit(code_());
+    if (now < until + extension_) continue;
+    log_end("rollcall: the shutdown made no progress and was cut short, so peers may treat it as a "
+            "crash: check the reader of stdout, the journal's disk and the peers");
+    ::_exit(code_());
   }
 }
 

@@ -1,6 +1,7 @@
 // Ends a program in bounded time, whatever blocks it.
 #pragma once
 
+#include <chrono>
 #include <condition_variable>
 #include <cstdint>
 #include <functional>
@@ -10,8 +11,8 @@
 namespace rollcall::tool {
 
 /// After `begin`, the process is ended by force with exit code `code()` if `progress()` does not
-/// change for 1.8 s. So a reader that does not read, a file system that hangs, or a peer cannot
-/// block the end; a slow reader still gets everything.
+/// change for 1.8 s, and this is logged. So a reader that does not read, a file system that hangs,
+/// or a peer cannot block the end; a slow reader still gets everything.
 class end_guard {
 public:
   end_guard(std::function<int()> code, std::function<std::uint64_t()> progress)
@@ -21,7 +22,8 @@ public:
   end_guard& operator=(const end_guard&) = delete;
 
   void begin();
-  /// `progress` is not called any more, since its data is about to be destroyed.
+  /// `progress` is not called any more, since its data is about to be destroyed. The time limit grows
+  /// by the time that the links may take to close.
   void no_more_progress();
 
 private:
@@ -31,6 +33,7 @@ private:
   std::function<std::uint64_t()> progress_;
   std::mutex mutex_;
   std::condition_variable ended_;
+  std::chrono::milliseconds extension_{0};
   bool over_ = false;
   std::thread thread_;
 };

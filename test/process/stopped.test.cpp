@@ -79,6 +79,7 @@ TEST_CASE("a node shuts down although a peer does not read what was sent to it")
   const auto took = std::chrono::duration_cast<std::chrono::milliseconds>(
       std::chrono::steady_clock::now() - start);
   WARN("the end took " << took.count() << " ms");
+  CHECK(a.log().find("the shutdown of this node is not confirmed by b") != std::string::npos);
   // c reads, so it got the bye and dropped the slice at once.
   CHECK(eventually([&] { return c.count("hall") == 0 && c.replica("a").empty(); }));
   b.resume();
