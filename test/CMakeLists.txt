@@ -41,8 +41,9 @@ function(rollcall_test area)
   elseif(arg_SHORT)
     target_compile_options(test_${area} PRIVATE $<$<CONFIG:Release>:-O0>)
   endif()
-  add_test(NAME ${area} COMMAND test_${area})
-  set_tests_properties(${area} PROPERTIES TIMEOUT 600)
+  # Catch2 3 would shuffle the cases, and RapidCheck would draw a seed. script/properties tries new seeds.
+  add_test(NAME ${area} COMMAND test_${area} --order decl)
+  set_tests_properties(${area} PROPERTIES TIMEOUT 600 ENVIRONMENT RC_PARAMS=seed=1)
   if(arg_PURE) # these only compute, at a low priority and also under the sanitizers
     set_tests_properties(${area} PROPERTIES LABELS pure TIMEOUT 900)
     if(ROLLCALL_SANITIZE) # ten times slower
@@ -71,7 +72,7 @@ function(rollcall_portable_test area)
   get_target_property(libraries test_${area} LINK_LIBRARIES)
   target_link_libraries(${program} PRIVATE ${libraries})
   rollcall_target(${program})
-  add_test(NAME ${area}_portable COMMAND ${program} ${ARGN})
+  add_test(NAME ${area}_portable COMMAND ${program} --order decl ${ARGN})
   set_tests_properties(${area}_portable PROPERTIES TIMEOUT 600)
 endfunction()
 
@@ -104,7 +105,7 @@ if(TARGET rollcall_sim AND NOT ROLLCALL_SANITIZE)
     # If a known seed fails, a change broke it. New seeds differ in each run, to find unknown errors.
     add_test(NAME simulation_known_seeds_1 COMMAND rollcall_sim --seeds 7000 --from 120000000)
     add_test(NAME simulation_known_seeds_2 COMMAND rollcall_sim --seeds 7000 --from 120007000)
-    add_test(NAME simulation_new_seeds
+    add_test(NAME simulation_new_seeds CONFIGURATIONS all
              COMMAND sh -c [[exec "$0" --seeds 3000 --from "$(date +%s)000000"]] $<TARGET_FILE:rollcall_sim>)
   endif()
 endif()
@@ -192,6 +193,7 @@ if(ROLLCALL_WITH_CAF)
     endif()
   endif()
   if(PROJECT_IS_TOP_LEVEL AND NOT ROLLCALL_SANITIZE)
+    add_subdirectory(guest)
     add_subdirectory(install)
     add_subdirectory(released)
     add_subdirectory(docs)

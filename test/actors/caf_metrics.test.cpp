@@ -4,25 +4,24 @@
 
 using namespace fixture;
 
+#if ROLLCALL_CAF_0
+
+TEST_CASE("CAF 0.17 has no metrics registry", "[metrics]") { CHECK(!rollcall::caf_has_metrics()); }
+
+#else
+
 namespace {
 
 /// All metrics of CAF's registry, as its exporter shows them.
-std::string metrics_text([[maybe_unused]] caf::actor_system& system) {
-#if ROLLCALL_CAF_0
-  return {};
-#else
+std::string metrics_text(caf::actor_system& system) {
   caf::telemetry::collector::prometheus collector;
   return std::string{collector.collect_from(system.metrics())};
-#endif
 }
 
 } // namespace
 
 TEST_CASE("CAF's registry has the metrics of a tracker, by the same names", "[metrics]") {
-  if (!rollcall::caf_has_metrics()) {
-    WARN("skipped: CAF 0.17 has no registry");
-    return;
-  }
+  REQUIRE(rollcall::caf_has_metrics());
   test_system system;
   auto t = system.started({.name = "hall"});
   auto who = system.get().spawn(
@@ -40,7 +39,6 @@ TEST_CASE("CAF's registry has the metrics of a tracker, by the same names", "[me
   CHECK(eventually([&] { return has("rollcall_joins_total{tracker=\"hall\"} 2 "); }));
 }
 
-#if !ROLLCALL_CAF_0
 TEST_CASE("CAF's registry drops a dead tracker's gauges, and counts its successor once", "[metrics]") {
   test_system system;
   const auto has = [&](const std::string& line) {

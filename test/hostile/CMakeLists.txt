@@ -9,13 +9,15 @@ rollcall_together(test_hostile)
 set(cases)
 if(CAF_VERSION VERSION_GREATER_EQUAL 1)
   set(cases "a handshake of CAF*,a header that*,fuzz*,a thousand connections*")
+  add_test(NAME hostile_linked COMMAND ${CMAKE_COMMAND} -E echo "SKIPPED: the other cases need CAF 0.17")
+  set_tests_properties(hostile_linked PROPERTIES LABELS "hostile;extended" SKIP_REGULAR_EXPRESSION SKIPPED)
 endif()
 add_test(NAME hostile COMMAND test_hostile ${cases})
 set_tests_properties(hostile PROPERTIES LABELS hostile TIMEOUT 600)
 if(TARGET test_simulation)
   add_test(NAME security_commands
            COMMAND ${CMAKE_COMMAND} -DPAGE=${CMAKE_CURRENT_SOURCE_DIR}/protections.md
-                   -DPROGRAMS=${CMAKE_RUNTIME_OUTPUT_DIRECTORY}
+                   -DPROGRAMS=${CMAKE_RUNTIME_OUTPUT_DIRECTORY} -DCATCH_VERSION=${Catch2_VERSION}
                    -P ${CMAKE_CURRENT_SOURCE_DIR}/commands.cmake)
   set_tests_properties(security_commands PROPERTIES LABELS scenarios)
 endif()

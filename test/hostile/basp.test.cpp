@@ -26,12 +26,6 @@ std::string to(std::uint64_t actor, const std::string& payload, basp_head x = {}
   return message(x, payload);
 }
 
-bool other_caf(const member& x) {
-  if (x.speaks_our_caf()) return false;
-  WARN("skipped: CAF " << x.there().caf << " writes its messages in another form");
-  return true;
-}
-
 /// Returns a message that contains a message, which contains another one, `depth` times.
 std::string nested(int depth) {
   std::string inner = std::string(2, '\0') + length(3) + "@<>";
@@ -81,7 +75,7 @@ TEST_CASE("messages that no node sends are dropped before they reach CAF, and cr
   honest_cluster honest;
   member evil{honest.a().address(), {}};
   REQUIRE(evil.greet());
-  if (other_caf(evil)) return;
+  REQUIRE(evil.speaks_our_caf());
   // Without a link, a busy node could close the connection before the test is over.
   evil.say(evil.hello());
   const auto endpoint = evil.there().endpoint;

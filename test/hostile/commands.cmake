@@ -1,5 +1,5 @@
 # Checks that each test command in protections.md finds a test.
-#   cmake -DPAGE=protections.md -DPROGRAMS=build/release/bin -P commands.cmake
+#   cmake -DPAGE=protections.md -DPROGRAMS=build/release/bin -DCATCH_VERSION=2 -P commands.cmake
 cmake_minimum_required(VERSION 3.22)
 
 set(program_H hostile)
@@ -9,6 +9,11 @@ set(program_P process)
 set(program_S simulation)
 set(program_A actors)
 set(program_D crdt)
+
+set(list_names --list-test-names-only)
+if(CATCH_VERSION VERSION_GREATER_EQUAL 3)
+  set(list_names --list-tests --verbosity quiet)
+endif()
 
 file(READ ${PAGE} page)
 string(REGEX MATCHALL "`[HNCPSAD] \"[^\".]+\"`" commands "${page}")
@@ -25,7 +30,7 @@ foreach(command IN LISTS commands spelt)
   endif()
   set(pattern "${CMAKE_MATCH_2}")
   # Catch2 returns the number of tests as exit status.
-  execute_process(COMMAND ${PROGRAMS}/${program} --list-test-names-only "${pattern}"
+  execute_process(COMMAND ${PROGRAMS}/${program} ${list_names} "${pattern}"
                   OUTPUT_VARIABLE names ERROR_VARIABLE complaint RESULT_VARIABLE status)
   string(STRIP "${names}" names)
   if(names STREQUAL "")

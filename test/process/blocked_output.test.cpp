@@ -152,8 +152,8 @@ TEST_CASE("a node refuses to start if its descriptor limit is too low, and works
   }
 }
 
-TEST_CASE("a seed is reached by its second address if nobody listens at the first") {
-  if (!knows_localhost()) return;
+TEST_CASE("a seed is reached by its second address if nobody listens at the first",
+          needs_localhost()) {
   node a({.name = "a"});
   const auto port = a.address().substr(a.address().rfind(':'));
   node b({.name = "b", .seeds = {"localhost" + port, "nobody-has-this-name.invalid:4000"}});

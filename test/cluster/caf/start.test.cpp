@@ -110,8 +110,8 @@ TEST_CASE("go-betweens that do not answer do not delay direct dials") {
   CHECK(answered.get_future().wait_for(60s) == std::future_status::ready);
 }
 
-TEST_CASE("a node does not link to itself if it is its own seed, under any of its names") {
-  if (!rollcall::test::knows_localhost()) return;
+TEST_CASE("a node does not link to itself if it is its own seed, under any of its names",
+          rollcall::test::needs_localhost()) {
   mute_listener place;
   const auto address = place.close();
   const auto port = parse_address(address).value.port;

@@ -9,7 +9,9 @@ using namespace rollcall::cluster;
 using namespace rollcall::cluster::test;
 using namespace std::chrono_literals;
 
-TEST_CASE("a link is cut when more than max_write_queue bytes wait for a peer that does not read") {
+// The member writes messages of CAF 0.17. On CAF 1.x the case is hidden: it is neither run nor counted.
+TEST_CASE("a link is cut when more than max_write_queue bytes wait for a peer that does not read",
+          ROLLCALL_CAF_0 ? "" : "[.]") {
   constexpr std::size_t bound = 1'000'000;
   node a{"a", {}, [](endpoint_config& c) {
            c.cluster_name = "rollcall";
@@ -17,10 +19,7 @@ TEST_CASE("a link is cut when more than max_write_queue bytes wait for a peer th
          }};
   rollcall::test::member evil{a.address(), {.small_buffer = true}};
   if (!evil.greet()) FAIL("no greeting");
-  if (!evil.speaks_our_caf()) {
-    WARN("skipped: CAF " << evil.there().caf << " writes its messages in another form");
-    return;
-  }
+  REQUIRE(evil.speaks_our_caf());
   evil.say(evil.hello());
   REQUIRE(a.wait_links({"evil"}));
   const std::string much(100'000, 'x');

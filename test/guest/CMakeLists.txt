@@ -1,0 +1,28 @@
+# rollcall as a guest in an application's process: its threads, and `exit()` at any moment.
+foreach(name exit network_thread threads)
+  add_executable(guest_${name} ${name}.cpp)
+  target_link_libraries(guest_${name} PRIVATE rollcall::rollcall)
+  rollcall_target(guest_${name})
+  rollcall_light(guest_${name})
+endforeach()
+
+add_test(NAME guest_network_thread COMMAND guest_network_thread)
+
+set(certificates ${CMAKE_CURRENT_BINARY_DIR}/certificates)
+add_test(NAME guest_certificates COMMAND ${PROJECT_SOURCE_DIR}/script/certs ${certificates} node)
+set_tests_properties(guest_certificates PROPERTIES FIXTURES_SETUP guest_certificates)
+foreach(variant plain tls shared_openssl)
+  add_test(NAME guest_exit_${variant} COMMAND guest_exit ${variant} 40 ${certificates})
+  add_test(NAME guest_exit_${variant}_long CONFIGURATIONS all COMMAND guest_exit ${variant} 2000 ${certificates})
+  set_tests_properties(guest_exit_${variant} guest_exit_${variant}_long PROPERTIES
+                       FIXTURES_REQUIRED guest_certificates TIMEOUT 1800)
+endforeach()
+
+add_library(guest_large_host MODULE large_host.cpp)
+rollcall_target(guest_large_host)
+set(on_large_host env LD_PRELOAD=$<TARGET_FILE:guest_large_host>)
+add_test(NAME guest_threads COMMAND ${on_large_host} $<TARGET_FILE:guest_threads>)
+if(TARGET rollcall_program)
+  add_test(NAME guest_cli_threads
+           COMMAND ${on_large_host} ${CMAKE_CURRENT_SOURCE_DIR}/cli-threads $<TARGET_FILE:rollcall_program>)
+endif()

@@ -1,0 +1,106 @@
+// `exit()` neither crashes nor hangs while a node starts, connects or exchanges presences.
+//
+//     guest_exit plain|tls|shared_openssl ROUNDS CERTIFICATE_DIRECTORY
+//
+// With shared_openssl the application has used OpenSSL first, so OpenSSL cleans up at exit.
+#include <chrono>
+#include <cstdio>
+#include <cstdlib>
+#include <iostream>
+#include <malloc.h>
+#include <openssl/ssl.h>
+#include <rollcall/rollcall.hpp>
+#include <string>
+#include <sys/wait.h>
+#include <thread>
+#include <unistd.h>
+
+namespace {
+
+using namespace std::chrono_literals;
+
+/// Lets other threads run after the last destructor of any library: `exit()` flushes streams last.
+void linger_at_exit() {
+  cookie_io_functions_t slow{};
+  slow.write = [](void* /*cookie*/, const char* /*bytes*/, std::size_t size) {
+    std::this_thread::sleep_for(20ms);
+    return static_cast<ssize_t>(size);
+  };
+  if (std::fputc('x', ::fopencookie(nullptr, "w", slow)) == EOF) std::abort();
+}
+
+struct application {
+  explicit application(const rollcall::tls_options& tls) : system(loaded(config, tls)) {}
+
+  static rollcall::config& loaded(rollcall::config& config, const rollcall::tls_options& tls) {
+    if (rollcall::load(config, tls)) std::abort();
+    return config;
+  }
+
+  rollcall::config config;
+  caf::actor_system system;
+};
+
+/// Runs both ends of a link, and exits at a moment that depends on the round.
+[[noreturn]] void run_and_exit(const rollcall::tls_options& tls, int round) {
+  const auto exit_if = [round](int stage) {
+    constexpr int stages = 4;
+    if (round % stages != stage) return;
+    std::this_thread::sleep_for(round / stages % 20 * 200us);
+    std::exit(EXIT_SUCCESS); // NOLINT(concurrency-mt-unsafe): this is what is tested
+  };
+  application first{tls};
+  application second{tls};
+  rollcall::cluster_options options{.node_name = "a"};
+  options.tls = tls.any();
+  const auto starting = first.system.spawn<rollcall::node_impl>(options);
+  exit_if(0);
+  const auto a = rollcall::find_node(starting).value();
+  options.node_name = "b";
+  options.seeds = {a.listen()};
+  const auto b = rollcall::start_cluster(second.system, options).value();
+  exit_if(1);
+  const auto writer = rollcall::start_tracker(first.system, {}, {}, a).value();
+  const auto reader = rollcall::start_tracker(second.system, {}, {}, b).value();
+  exit_if(2);
+  std::thread{[writer] {
+    for (int key = 0; writer.track_lease("room", std::to_string(key), {}, 1h); ++key)
+      std::this_thread::sleep_for(1ms);
+  }}.detach();
+  while (reader.count("room") == 0) std::this_thread::sleep_for(1ms);
+  exit_if(3);
+  std::abort();
+}
+
+} // namespace
+
+int main(int argc, char** argv) {
+  if (argc != 4) return EXIT_FAILURE;
+  const std::string variant = argv[1];
+  const int rounds = std::stoi(argv[2]);
+  const std::string directory = argv[3];
+  rollcall::tls_options tls;
+  if (variant != "plain")
+    tls = {.certificate = directory + "/node.pem",
+           .key = directory + "/node.key",
+           .ca = directory + "/ca.pem",
+           .any_name = true};
+  if (variant == "shared_openssl") OPENSSL_init_ssl(0, nullptr);
+  ::mallopt(M_PERTURB, 0xa5); // NOLINT(concurrency-mt-unsafe): overwrites freed memory
+
+  int failures = 0;
+  for (int round = 0; round < rounds; ++round) {
+    const auto child = ::fork();
+    if (child == 0) {
+      ::alarm(120); // ends a process that hangs
+      linger_at_exit();
+      run_and_exit(tls, round);
+    }
+    int status = 0;
+    if (child > 0 && ::waitpid(child, &status, 0) == child && status == 0) continue;
+    std::cerr << "round " << round << " ended with wait status " << status << '\n';
+    ++failures;
+  }
+  std::cout << failures << " of " << rounds << " exits failed\n";
+  return failures == 0 ? EXIT_SUCCESS : EXIT_FAILURE;
+}
