@@ -1,4 +1,4 @@
-# Runs the tests that every change must pass, on the oldest supported system.
+# Runs the tests that every change must pass on Debian 12, and the README's commands on Debian 13.
 name: test
 on:
   push:
@@ -14,7 +14,19 @@ jobs:
     steps:
       - run: apt-get update -qq && apt-get install -y -qq --no-install-recommends git ca-certificates
       - uses: actions/checkout@v4
+      - uses: mamba-org/setup-micromamba@v2 # for script/syntax-check
+        with:
+          init-shell: none
       - run: .ci/run
+  debian-13:
+    runs-on: ubuntu-latest
+    container: debian:trixie
+    timeout-minutes: 120
+    steps:
+      - run: apt-get update -qq && apt-get install -y -qq --no-install-recommends git ca-certificates
+      - uses: actions/checkout@v4
+      - run: script/demo
+      - run: script/test
   all:
     if: github.event_name == 'schedule'
     runs-on: ubuntu-latest
@@ -23,4 +35,7 @@ jobs:
     steps:
       - run: apt-get update -qq && apt-get install -y -qq --no-install-recommends git ca-certificates
       - uses: actions/checkout@v4
+        with:
+          fetch-depth: 0 # The previous release is built from the history.
+      - run: git config --global --add safe.directory "$GITHUB_WORKSPACE"
       - run: script/test --all
