@@ -581,6 +581,8 @@ tls_context::loaded tls_context::load(const tls_options& tls) {
     X509_STORE_set_flags(trusted.get(), X509_V_FLAG_PARTIAL_CHAIN);
     auto verified = check_signed(tls, own.chain, trusted.get());
     auto crls = read_crls(tls, own.chain, authorities);
+    refuse_unused_crls("CA", tls.ca, crls);
+    refuse_unused_crls("certificate", tls.certificate, crls);
     // Peers may not have the CAs between ours and the node.
     for (const auto& x : verified) {
       const auto is_same = [&](const x509_ptr& y) { return X509_cmp(x.get(), y.get()) == 0; };
