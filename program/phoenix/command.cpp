@@ -201,7 +201,10 @@ int run_phoenix(const std::vector<std::string>& args) {
   settings options;
   std::string cookie;
   more_options more{bridge, bridge_intro,
-                    [&](option_reader& all) { all.add<settings>(bridge_options, options); },
+                    [&](option_reader& all) {
+                      all.add<settings>(bridge_options, options);
+                      all.split_quoted("erlang-node");
+                    },
                     [&](const node_options& node) {
                       options.atom_keys = split(options.atom_key_list);
                       options.insecure = node.cluster.insecure_plain_tcp;
