@@ -6,7 +6,6 @@
 
 #include <algorithm>
 #include <chrono>
-#include <thread>
 
 using namespace rollcall::test;
 using namespace std::chrono_literals;
@@ -74,7 +73,11 @@ TEST_CASE("a node that joins an idle cluster does not wait for a heartbeat") {
   for (int i = 0; i < 100; ++i) a.track("many", "lobby", "a" + std::to_string(i));
   b.track("bob", "lobby", "bob");
   REQUIRE(eventually([&] { return b.count("lobby") == 101 && a.count("lobby") == 101; }));
-  std::this_thread::sleep_for(4s); // two periods later the nodes are idle
+  const auto frames = [&] { return a.ask(R"({"op":"stats"})").at("frames_out"); };
+  REQUIRE(eventually([&] { // A node is idle if it sends nothing for two periods.
+    const auto before = frames();
+    return always([&] { return frames() == before; }, 3s);
+  }));
   node c({.name = "c", .seeds = {a.address()}, .periods = rare});
   CHECK(eventually([&] { return c.count("lobby") == 101; }, 60s));
 }

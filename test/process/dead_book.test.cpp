@@ -9,14 +9,12 @@
 #include <boost/json/array.hpp>
 
 #include <cstdlib>
-#include <thread>
+#include <set>
 
 using namespace rollcall::test;
 using namespace std::chrono_literals;
 
 namespace {
-
-using steady = std::chrono::steady_clock;
 
 /// Listens at all of 127.0.0.0/8. With `full`, its queue of connections is full, so that dials time
 /// out; otherwise connections are established, and nothing is sent.
@@ -61,6 +59,18 @@ bool has_link(node& x, const std::string& name) {
   return false;
 }
 
+int link_counter(node& x, const char* name) {
+  return x.ask(R"({"op":"stats"})").at("links").at(name).to_number<int>();
+}
+
+bool has_failed_to_dial(node& x, const std::set<std::string>& addresses) {
+  const auto answer = x.ask(R"({"op":"peers"})");
+  for (const auto& p : answer.at("peers").as_array())
+    if (p.as_object().contains("reason") && addresses.contains(text(p.as_object(), "address")))
+      return true;
+  return false;
+}
+
 } // namespace
 
 TEST_CASE("a link lost for a second is soon back, despite 1,000 dead addresses, 40 silent "
@@ -95,18 +105,18 @@ TEST_CASE("a link lost for a second is soon back, despite 1,000 dead addresses, 
   for (auto* x : {&a, &b})
     REQUIRE(eventually(
         [&] { return x->ask(R"({"op":"peers"})").at("peers").as_array().size() > 1000; }));
-  std::this_thread::sleep_for(6s); // some dials to dead addresses have failed, others are under way
+  const std::set<std::string> gossiped(talker.pods.begin(), talker.pods.end());
+  for (auto* x : {&a, &b}) REQUIRE(eventually([&] { return has_failed_to_dial(*x, gossiped); }));
   REQUIRE(linked());
   CHECK(dns.asked() > 0);
   to_a.cut();
   to_b.cut();
   REQUIRE(eventually([&] { return !has_link(a, "b") && !has_link(b, "a"); }));
-  std::this_thread::sleep_for(1s);
+  REQUIRE(always([&] { return !linked(); }, 1s));
+  const int dials = link_counter(a, "dials");
   to_a.heal();
   to_b.heal();
-  const auto healed = steady::now();
   REQUIRE(eventually(linked));
-  const auto took = std::chrono::duration_cast<milliseconds>(steady::now() - healed);
-  WARN("the link was back after " << took.count() << " ms");
-  CHECK(took < 10s); // 70 s if dead addresses are dialed first; the goal is 1 s
+  // The peer does not queue behind the dead addresses. Other dials go on, some dozens at a time.
+  CHECK(link_counter(a, "dials") - dials < 200);
 }

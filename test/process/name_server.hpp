@@ -44,7 +44,7 @@ public:
     at.sin_port = htons(53);
     at.sin_addr.s_addr = htonl(INADDR_LOOPBACK);
     REQUIRE(::bind(fd_, reinterpret_cast<sockaddr*>(&at), sizeof at) == 0);
-    std::ofstream{file_} << "nameserver 127.0.0.1\noptions timeout:20 attempts:3\n";
+    std::ofstream{file_} << "nameserver 127.0.0.1\noptions timeout:30 attempts:5\n";
     // Local to this namespace; unmounted with it.
     REQUIRE(::mount(file_.c_str(), "/etc/resolv.conf", nullptr, MS_BIND, nullptr) == 0);
   }

@@ -8,6 +8,7 @@
 #include <condition_variable>
 #include <csignal>
 #include <set>
+#include <sys/wait.h>
 
 using namespace rollcall::tool;
 using rollcall::test::sleeper;
@@ -66,7 +67,8 @@ TEST_CASE("a process that is already a zombie is reported as ended") {
   process_watch watch([&](std::uint64_t ticket) { seen.add(ticket); });
   auto child = sleeper();
   child.send_signal(SIGKILL);
-  std::this_thread::sleep_for(50ms); // most likely a zombie now; the test holds either way
+  siginfo_t status{}; // WNOWAIT leaves the zombie.
+  REQUIRE(::waitid(P_PID, static_cast<id_t>(child.pid()), &status, WEXITED | WNOWAIT) == 0);
   std::string why;
   CHECK(watch.watch(child.pid(), 1, why) == process_watch::result::watching);
   CHECK(seen.wait_for({1}));
