@@ -23,6 +23,7 @@
 //   L3  dead nodes are called down in time, and living ones are not
 //   L4  a copy is current in time, or hidden, or its node says that it is behind
 //   L5  a transfer takes at most 1.5 times the time and 1.2 times the bytes that its line needs
+//   L6  under a load that batching can serve, delays and mailboxes stay bounded (load_runs.hpp)
 #pragma once
 
 #include <stdexcept>

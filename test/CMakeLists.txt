@@ -94,13 +94,7 @@ if(TARGET rollcall_sim AND NOT ROLLCALL_SANITIZE)
   add_test(NAME simulation_mesh_scale COMMAND rollcall_sim --mesh-scale 50)
   set_tests_properties(simulation_scale simulation_scale_threads PROPERTIES LABELS scale TIMEOUT 1800)
   add_test(NAME simulation_seeds COMMAND rollcall_sim --seeds 2000 --from 100000)
-  # A pull is answered after the peer has restarted or was dropped, and must not complete a sync.
-  # In the last seed it is never answered, and must not block one.
-  add_test(NAME simulation_late_responses COMMAND rollcall_sim --seed 7052271 --seed 7086568 --seed 8005567)
-  # A peer's pull was dropped at max_replicas, so its silence must not complete a sync.
-  add_test(NAME simulation_dropped_pull COMMAND rollcall_sim --seed 9016896)
-  # Two peers die during their transfers, and their permdown must not prolong the wait.
-  add_test(NAME simulation_ready_after_permdown COMMAND rollcall_sim --seed 11081999)
+  add_test(NAME simulation_loads COMMAND rollcall_sim --loads --seeds 50 --from 1)
   if(CMAKE_BUILD_TYPE STREQUAL "Release")
     # If a known seed fails, a change broke it. New seeds differ in each run, to find unknown errors.
     add_test(NAME simulation_known_seeds_1 COMMAND rollcall_sim --seeds 7000 --from 120000000)

@@ -346,6 +346,10 @@ canary(unflushed_greeting cluster/gossip/sender.cpp
   [[if (has_unsent()) flush(false);]]
   [[if (has_unsent() && !canary(bug::unflushed_greeting)) flush(false);]])
 
+canary(ready_after_permdown cluster/gossip/readiness.cpp
+  [[before && sum.shards_heard > 0)]]
+  [[before && (sum.shards_heard > 0 || canary(bug::ready_after_permdown)))]])
+
 # -- order --------------------------------------------------------------------
 
 canary(dispatch_order cluster/gossip/dispatch_order.cpp
@@ -359,6 +363,47 @@ canary(sync_merged cluster/gossip/syncer.cpp
 canary(sync_fetched cluster/gossip/syncer.cpp
   [[lives_.visible_clock(p) >= *round->their_clock]]
   [[(lives_.visible_clock(p) >= *round->their_clock || canary(bug::sync_fetched))]])
+
+canary(late_response cluster/gossip/peer_lives.cpp
+  [[p.forget_life();]]
+  [[p.forget_life();
+  if (canary(bug::late_response)) p.link.open_pulls = 0;]])
+
+canary(lost_pull cluster/gossip/syncer.cpp
+  [[sync.support = sync_support::by_pull;
+    sync.answered_at =]]
+  [[sync.support = sync_support::by_pull;
+    if (!canary(bug::lost_pull)) sync.answered_at =]])
+
+canary(dropped_pull cluster/gossip/syncer.cpp
+  [[if (f.kind != frame_kind::pull &&]]
+  [[if (f.kind != frame_kind::pull && !canary(bug::dropped_pull) &&]])
+
+# -- load ---------------------------------------------------------------------
+
+canary(paced_push cluster/gossip/sender.cpp
+  [[if (!may_push(to.size(), to_slow)) return;]]
+  [[if (!canary(bug::paced_push) && !may_push(to.size(), to_slow)) return;]])
+
+canary(paced_sync cluster/gossip/sender.cpp
+  [[defers_syncs_ = to_busy &&]]
+  [[defers_syncs_ = to_busy && !canary(bug::paced_sync) &&]])
+
+canary(one_step cluster/gossip/receiver.cpp
+  [[|| !may_continue(run)]]
+  [[|| !may_continue(run) || canary(bug::one_step)]])
+
+canary(busy cluster/gossip/sender.cpp
+  [[if (f.busy)]]
+  [[if (f.busy && !canary(bug::busy))]])
+
+canary(lagging_subscriber cluster/gossip/report_load.cpp
+  [[> tolerated_unanswered)]]
+  [[> tolerated_unanswered && !canary(bug::lagging_subscriber))]])
+
+canary(full_window cluster/gossip/sender.cpp
+  [[} else if (p.up()) {]]
+  [[} else if (p.up() && !canary(bug::full_window)) {]])
 
 # -- the mesh: names, addresses, contests -------------------------------------
 

@@ -61,6 +61,7 @@ po::options_description described() {
   d.add_options()("canaries", "the number of seeds until each bug that can be built in is caught");
   d.add_options()("cuts", "partial partitions of the mesh instead (with --seed or --seeds)");
   d.add_options()("lines", "nodes that join over slow lines instead (with --seed or --seeds)");
+  d.add_options()("loads", "steady loads with costly work instead (with --seed or --seeds)");
   d.add_options()("scale", text(),
                   "number of nodes (2 to 1000), for ten virtual minutes; prints a line of JSON");
   d.add_options()(
@@ -102,6 +103,7 @@ arguments read(const po::variables_map& given) {
   a.canaries = given.contains("canaries");
   a.cuts = given.contains("cuts");
   a.lines = given.contains("lines");
+  a.loads = given.contains("loads");
   if (given.contains("story")) {
     const auto& name = given["story"].as<std::string>();
     a.tale = find_story(name);
@@ -123,6 +125,8 @@ arguments read(const po::variables_map& given) {
                        "sanitizers, or with ROLLCALL_CANARIES=OFF; use one of a release build");
   if (a.cuts && (a.canaries || a.canary || a.tale || given.contains("faults")))
     throw bad_argument("give --cuts alone, with --seed, or with --seeds and --from");
+  if (a.loads && (a.lines || a.cuts || a.canaries || a.tale || given.contains("faults")))
+    throw bad_argument("give --loads alone, with --seed, or with --seeds and --from");
   if (a.lines && (a.cuts || a.canaries || a.canary || a.tale || given.contains("faults")))
     throw bad_argument("give --lines alone, with --seed, or with --seeds and --from");
   if (a.verbose && a.only.empty() && !a.tale)

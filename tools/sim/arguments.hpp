@@ -21,6 +21,7 @@ struct arguments {
   unsigned threads = 2;
   bool cuts = false;                  ///< partial partitions of the mesh, not whole clusters
   bool lines = false;                 ///< nodes that join over slow lines
+  bool loads = false;                 ///< steady loads in which work takes time
   bool canaries = false;              ///< print the table of all bugs
   std::size_t scale = 0;              ///< --scale: number of nodes; in place of seeds
   std::size_t mesh_scale = 0;         ///< --mesh-scale: the same for the mesh

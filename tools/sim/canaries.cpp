@@ -42,17 +42,19 @@ finding hunt(const canary_row& c, const arguments& a, const std::set<std::string
   finding f;
   auto m = a.mix;
   m.wall_time = c.wall_time;
-  for (std::uint64_t i = 0; i < most_seeds; ++i) {
+  if (auto* s = find_story(c.name)) {
+    f.has_story = true;
+    f.by_story = how_it_ends(*s);
+  }
+  // If its story has caught the bug, seeds only show whether random runs find it easily too.
+  const auto seeds = f.caught() ? most_seeds / 10 : most_seeds;
+  for (std::uint64_t i = 0; i < seeds; ++i) {
     if (bad.count("seed " + std::to_string(a.from + i)) != 0) continue;
     auto was = run(a.from + i, m);
     if (was.passed()) continue;
     f.seeds = i + 1;
     f.by_seed = std::move(was.what);
     break;
-  }
-  if (auto* s = find_story(c.name)) {
-    f.has_story = true;
-    f.by_story = how_it_ends(*s);
   }
   return f;
 }

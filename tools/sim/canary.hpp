@@ -73,11 +73,22 @@ enum class bug : std::uint8_t {
   clock_step,
   catch_up,
   early_ready,
+  ready_after_permdown,
   unflushed_greeting,
+  // load
+  paced_push,
+  paced_sync,
+  one_step,
+  busy,
+  lagging_subscriber,
+  full_window,
   // order
   dispatch_order,
   sync_merged,
   sync_fetched,
+  late_response,
+  lost_pull,
+  dropped_pull,
   end, ///< of the bugs that rollcall_sim runs
   // the membership machine: names, addresses, contests
   lost_in_line,

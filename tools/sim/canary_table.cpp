@@ -67,11 +67,22 @@ constexpr canary_row table[] = {
     {"clock_step", bug::clock_step, false, "a step of the sender's wall clock counts as a queue"},
     {"catch_up", bug::catch_up, false, "a replica that is back is shown before its changes are merged"},
     {"early_ready", bug::early_ready, false, "a node is ready once it has heard from its peers"},
+    {"ready_after_permdown", bug::ready_after_permdown, false, "dropping the copy of a dead peer counts as progress"},
     {"unflushed_greeting", bug::unflushed_greeting, false, "the greeting of a newcomer omits unflushed changes"},
+    // Errors under load.
+    {"paced_push", bug::paced_push, false, "each dispatch flushes, whatever the load"},
+    {"paced_sync", bug::paced_sync, false, "each round trip of a sync flushes, even to a busy peer"},
+    {"one_step", bug::one_step, false, "a busy shard reports each waiting frame by itself"},
+    {"busy", bug::busy, false, "a request to batch is ignored"},
+    {"lagging_subscriber", bug::lagging_subscriber, false, "the backlog of a subscriber does not count as load"},
+    {"full_window", bug::full_window, false, "changes that exceed the send window wait for a tick"},
     // Errors of order.
     {"dispatch_order", bug::dispatch_order, false, "a dispatch waits only for the changes of its own shard"},
     {"sync_merged", bug::sync_merged, false, "a peer responds to a sync before it shows the requester's changes"},
     {"sync_fetched", bug::sync_fetched, false, "a sync completes before the peer's changes are shown"},
+    {"late_response", bug::late_response, false, "open pulls are forgotten when their peer restarts"},
+    {"lost_pull", bug::lost_pull, false, "a pull to a peer that has crashed stays open"},
+    {"dropped_pull", bug::dropped_pull, false, "a new peer that does not pull is taken to lack nothing"},
 };
 // clang-format on
 

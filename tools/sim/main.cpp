@@ -5,6 +5,7 @@
 #include "tools/sim/canaries.hpp"
 #include "tools/sim/cuts.hpp"
 #include "tools/sim/lines.hpp"
+#include "tools/sim/loads.hpp"
 #include "tools/sim/mesh_scale.hpp"
 #include "tools/sim/scale.hpp"
 #include "program/settings/version.hpp"
@@ -192,6 +193,7 @@ int main(int argc, char** argv) {
   }
   if (a.cuts) return run_cuts(a);
   if (a.lines) return run_lines(a);
+  if (a.loads) return run_loads(a);
   if (!a.tale) return simulate(a);
   const with_canary in{a.canary};
   return tell(*a.tale, a);
