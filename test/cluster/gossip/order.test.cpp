@@ -1,122 +1,12 @@
-// How long changes, dispatches and syncs take. The simulation checks what they show (S18 and S19).
-// In these clusters a frame takes 1 ms.
+// How long dispatches and syncs take. The simulation checks what they show (S18 and S19).
 #include "cluster/gossip/dispatch_order.hpp"
-#include "cluster/gossip/flush_pacer.hpp"
-#include "sim/world.hpp"
 #include "test/catch.hpp"
+#include "test/cluster/gossip/running_cluster.hpp"
 
 using namespace rollcall;
 using namespace rollcall::cluster;
+using namespace rollcall::cluster::test;
 using namespace std::chrono_literals;
-
-namespace {
-
-struct running_cluster : sim::world {
-  explicit running_cluster(sim::settings settings) : sim::world{1, std::move(settings)} {
-    start_all();
-    pass(5s);
-  }
-  void pass(instant time) { run_until(now() + time); }
-  /// Returns the key.
-  std::string join(int node, std::string_view topic = "t") {
-    auto key = "k" + std::to_string(++keys);
-    track(node, topic, key);
-    return key;
-  }
-  /// Makes n0 update one presence. Returns the number of heartbeats that it sends.
-  std::uint64_t load(int per_step, instant step, instant duration) {
-    track(0, "t", "busy");
-    const auto before = heartbeats();
-    for (const auto end = now() + duration; now() < end; pass(step))
-      for (int i = 0; i < per_step; ++i) update(0, "t", "busy");
-    return heartbeats() - before;
-  }
-  std::uint64_t heartbeats() const {
-    return machine(0).stats().frames_out[static_cast<std::size_t>(frame_kind::heartbeat)];
-  }
-
-  int keys = 0;
-};
-
-/// Returns a cluster in which only a tick flushes, after the first change.
-sim::settings batching(int nodes, int shards = 1) {
-  auto settings = sim::settings::calm(nodes);
-  settings.shards = shards;
-  settings.options.flush_interval = 1min;
-  return settings;
-}
-
-} // namespace
-
-// -- the flush window ---------------------------------------------------------
-
-TEST_CASE("flush: four nodes send each of 5,000 changes per second at once") {
-  running_cluster w{sim::settings::calm(4)};
-  w.weather = {.delay = 0ms, .exact = true};
-  CHECK(w.load(5, 1ms, 300ms) >= 3 * 1500);
-  CHECK(w.machine(1).stats().longest_lag_ms == 0);
-}
-
-TEST_CASE("flush: a longer round trip opens the window at a high rate only") {
-  running_cluster w{sim::settings::calm(2)};
-  w.weather = {.delay = 2ms, .exact = true};
-  CHECK(w.load(1, 2ms, 600ms) >= 300);
-  CHECK(w.load(2, 1ms, 400ms) < 100);
-}
-
-TEST_CASE("flush: a few late acknowledgements do not open the window") {
-  running_cluster w{sim::settings::calm(2)};
-  w.weather = {.delay = 0ms, .exact = true};
-  w.load(5, 1ms, 100ms);
-  w.weather = {.delay = 2ms, .exact = true};
-  CHECK(w.load(5, 1ms, 40ms) >= 200);
-}
-
-TEST_CASE("flush: the window grows with the rate, and closes again") {
-  running_cluster w{sim::settings::calm(2)};
-  w.load(7, 1ms, 200ms);
-  const auto medium = w.load(7, 1ms, 200ms);
-  CHECK((medium > 10 && medium < 20));
-  w.load(50, 1ms, 100ms);
-  CHECK(w.load(50, 1ms, 200ms) <= 10);
-  w.load(1, 2ms, 200ms);
-  CHECK(w.load(1, 2ms, 200ms) >= 100);
-}
-
-TEST_CASE("flush: a burst is batched before the average rate has risen") {
-  running_cluster w{sim::settings::calm(2)};
-  CHECK(w.load(200, 10ms, 10ms) <= 17);
-}
-
-TEST_CASE("flush: the window grows with the number of peers") {
-  flush_pacer pacer{tracker_options{}};
-  pacer.count_changes(500, 1s);
-  CHECK(pacer.window(6) == 0ms);
-  CHECK(pacer.window(9) == 25ms);
-  pacer.count_changes(1, 1min);
-  CHECK(pacer.window(24) == 0ms);
-  CHECK(pacer.window(99) == 99ms);
-}
-
-TEST_CASE("flush: options that ask for more batching apply at any load") {
-  auto settings = sim::settings::calm(2);
-  SECTION("flush_interval") { settings.options.flush_interval = 100ms; }
-  SECTION("max_frames_per_second") { settings.options.max_frames_per_second = 10; }
-  CHECK(running_cluster{settings}.load(1, 20ms, 1s) <= 12);
-}
-
-TEST_CASE("flush: a slow link carries about as many bytes as with a fixed window") {
-  const auto bytes_with = [](instant flush_interval) {
-    auto settings = sim::settings::calm(2);
-    settings.options.flush_interval = flush_interval;
-    running_cluster w{settings};
-    w.limit_bandwidth(1, 8000);
-    w.load(1, 2ms, 30s);
-    CHECK(w.machine(1).stats().longest_lag_ms < 1500);
-    return static_cast<double>(w.bytes_carried_to(1));
-  };
-  CHECK(bytes_with(25ms) < 1.1 * bytes_with(26ms) * 26 / 25);
-}
 
 // -- dispatch -----------------------------------------------------------------
 
