@@ -12,8 +12,8 @@ namespace rollcall::cluster {
 
 namespace {
 
-/// A stamp may be so far ahead without a sign of wrong clocks: both nodes round to milliseconds, may
-/// be preempted between reading their two clocks, and NTP leaves some difference, too.
+/// A stamp may be so far ahead without a sign of wrong clocks: both nodes round to milliseconds,
+/// may be preempted between reading their two clocks, and NTP leaves some difference, too.
 constexpr std::uint64_t clock_tolerance_ms = 100;
 
 /// The most merge steps that a frame of so many bytes may take. A correct frame takes a
@@ -161,15 +161,16 @@ void receiver::merge_piece() {
 // -- several frames in one step -----------------------------------------------
 
 bool receiver::extend_run(frame_run& run, const decoded& in) {
-  const bool is_heartbeat =
-      in.code == errc::none && !in.unknown_kind && in.frame.kind == frame_kind::heartbeat;
+  // A drained slice has a report of its own.
+  const bool may_share = in.code == errc::none && !in.unknown_kind
+                         && in.frame.kind == frame_kind::heartbeat && !in.frame.drained_response;
   if (run.frames == 0) {
-    if (is_heartbeat) run.from = in.frame.from;
-  } else if (!is_heartbeat || run.from != in.frame.from || !may_continue(run)) {
+    if (may_share) run.from = in.frame.from;
+  } else if (!may_share || run.from != in.frame.from || !may_continue(run)) {
     return false;
   }
   ++run.frames;
-  if (is_heartbeat && !in.frame.deltas.empty()) ++run.with_deltas;
+  if (may_share && !in.frame.deltas.empty()) ++run.with_deltas;
   return true;
 }
 
