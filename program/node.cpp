@@ -160,13 +160,14 @@ int run_node(const node_options& o, const std::string& program, const companion&
     if (x.what == "message_lost")
       log_seldom(log_level::warning, "message_lost",
                  {{"why", has_unknown_type ? unknown_type : x.text}});
-    if (x.what == "journal_in_use")
-      log_seldom(log_level::warning, "journal_in_use", {{"why", x.text}});
+    if (x.what == "journal_in_use" || x.what == "slow_end")
+      log_seldom(log_level::warning, x.what, {{"why", x.text}});
   });
   if (auto wrong = too_few_descriptors(); !wrong.empty())
     return say({exit_bad_arguments, program + ": " + wrong});
   exit_when_threads_run_out(program);
-  if (auto wrong = too_few_threads(threads_at_start(beside.start != nullptr, !o.health.empty()));
+  if (auto wrong = too_few_threads(
+          threads_at_start(beside.start != nullptr, !o.health.empty(), o.tracker.pool_size));
       !wrong.empty())
     return say({exit_bad_arguments, program + ": " + wrong});
   const int lines = take_stdout();
@@ -188,6 +189,8 @@ int run_node(const node_options& o, const std::string& program, const companion&
   config cfg;
   if (auto why = load(cfg, o.tls)) return start_failed(why);
   turn_off_caf_heartbeats(cfg);
+  compat::set_config(cfg, compat::config_key("scheduler.max-threads"),
+                     static_cast<std::int64_t>(scheduler_threads(o.tracker.pool_size)));
   caf::actor_system system(cfg);
   auto node = start_cluster(system, o.cluster);
   if (!node) return start_failed(node.error());

@@ -1,11 +1,13 @@
 // The node as a CAF actor, and the functions that start and find nodes. `node_keeper` does the work
 // of that actor.
 #include "actors/basics/access.hpp"
+#include "actors/basics/notices.hpp"
 #include "actors/node/node_keeper.hpp"
 #include "actors/shard/clock.hpp"
 #include "actors/shard/handler_host.hpp"
 #include "actors/values/type_registration.hpp"
 #include "base/option_table.hpp"
+#include "cluster/caf/openssl_use.hpp"
 #include "rollcall/config.hpp"
 #include "rollcall/detail/caf_system.hpp"
 
@@ -28,7 +30,11 @@ expected<cluster::endpoint_config> make_endpoint_config(caf::actor_system& syste
   static_cast<cluster_options&>(config) = std::move(options);
   config.inc = actors::next_incarnation();
   config.network = cluster::network_executor::start(system);
+  config.slow_end = [node = config.node_name](std::string text) {
+    actors::notify({notice_level::warning, "slow_end", errc::none, node, {}, std::move(text)});
+  };
   if (config.tls) {
+    const cluster::openssl_use first_use; // in this thread, since it may call exit() next
     auto tls = read_tls_options(system.config());
     if (!tls) return std::move(tls.error());
     if (!tls->any())

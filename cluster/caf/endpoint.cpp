@@ -315,7 +315,7 @@ void endpoint::carry_out(mesh::action& x) {
           [this](mesh::down& a) {
             setup_.gate->linked(a.node, false);
             if (a.stalled)
-              setup_.gate->cut_all(a.node);
+              setup_.gate->cut_all(a.node, true);
             else
               setup_.gate->cut_dead(a.node, a.cause == mesh::link_end::silent);
             tell_shards(a.node, false);
