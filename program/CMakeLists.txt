@@ -3,7 +3,7 @@
 set(Boost_NO_WARN_NEW_VERSIONS ON)
 find_package(Boost 1.81 REQUIRED COMPONENTS program_options OPTIONAL_COMPONENTS json)
 
-rollcall_sources(sources *.cpp commands/*.cpp demo/*.cpp monitoring/*.cpp process/*.cpp settings/*.cpp)
+rollcall_sources(sources *.cpp commands/*.cpp demo/*.cpp monitoring/*.cpp output/*.cpp process/*.cpp settings/*.cpp)
 list(FILTER sources EXCLUDE REGEX "/main\\.cpp$")
 add_library(rollcall_tool STATIC ${sources})
 target_link_libraries(rollcall_tool PUBLIC rollcall_actors rollcall_json rollcall_gateway_protocol Boost::headers fmt::fmt Threads::Threads

@@ -15,7 +15,7 @@
 #include "program/commands/events.hpp"
 #include "program/monitoring/cluster_watch.hpp"
 #include "program/monitoring/health.hpp"
-#include "program/process/systemd.hpp"
+#include "program/output/systemd.hpp"
 #include "program/process/interrupt.hpp"
 #include "program/process/thread_limit.hpp"
 #include "program/commands/session.hpp"

@@ -1,6 +1,6 @@
 #include "program/commands/answers.hpp"
 
-#include "program/monitoring/departures.hpp"
+#include "program/commands/departures.hpp"
 
 #include <string>
 

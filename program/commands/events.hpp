@@ -7,8 +7,8 @@
 #include "rollcall/cluster.hpp"
 #include "rollcall/stats.hpp"
 #include "rollcall/tracker.hpp"
-#include "program/commands/line_output.hpp"
-#include "program/monitoring/log.hpp"
+#include "program/output/line_output.hpp"
+#include "program/output/log.hpp"
 
 #include <functional>
 #include <mutex>

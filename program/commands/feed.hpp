@@ -14,7 +14,7 @@
 #include "rollcall/subscription.hpp"
 #include "rollcall/tracker.hpp"
 #include "program/commands/arguments.hpp"
-#include "program/commands/line_output.hpp"
+#include "program/output/line_output.hpp"
 
 #include <chrono>
 #include <condition_variable>

@@ -2,7 +2,7 @@
 
 #include "base/text.hpp"
 #include "program/commands/answers.hpp"
-#include "program/monitoring/log.hpp"
+#include "program/output/log.hpp"
 
 #include <fmt/format.h>
 #include <fmt/ranges.h>

@@ -13,7 +13,7 @@
 #include "program/commands/feed.hpp"
 #include "program/commands/json_lines.hpp"
 #include "program/commands/lease_names.hpp"
-#include "program/commands/line_output.hpp"
+#include "program/output/line_output.hpp"
 #include "program/commands/stand_ins.hpp"
 
 #include <functional>

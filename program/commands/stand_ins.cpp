@@ -2,7 +2,7 @@
 
 #include "json/writer.hpp"
 #include "rollcall/detail/caf_compat.hpp"
-#include "program/monitoring/log.hpp"
+#include "program/output/log.hpp"
 
 #include <chrono>
 #include <future>

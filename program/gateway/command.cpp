@@ -3,9 +3,9 @@
 #include "gateway/shell/options.hpp"
 #include "program/commands/session.hpp"
 #include "gateway/auth/mistakes.hpp"
-#include "program/monitoring/departures.hpp"
+#include "program/commands/departures.hpp"
 #include "program/monitoring/health.hpp"
-#include "program/monitoring/log.hpp"
+#include "program/output/log.hpp"
 #include "program/node.hpp"
 #include "rollcall/gateway.hpp"
 

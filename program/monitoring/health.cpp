@@ -5,7 +5,7 @@
 #include "actors/directory/pool.hpp"
 #include "cluster/caf/tls.hpp"
 #include "program/commands/answers.hpp"
-#include "program/monitoring/log.hpp"
+#include "program/output/log.hpp"
 #include "program/monitoring/process_figures.hpp"
 #include "rollcall/metrics.hpp"
 #include "rollcall/version.hpp"

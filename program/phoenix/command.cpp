@@ -1,7 +1,7 @@
 #include "program/phoenix/command.hpp"
 
 #include "phoenix/server.hpp"
-#include "program/monitoring/log.hpp"
+#include "program/output/log.hpp"
 #include "program/node.hpp"
 #include "program/phoenix/monitoring.hpp"
 

@@ -1,6 +1,6 @@
 #include "program/phoenix/monitoring.hpp"
 
-#include "program/monitoring/log.hpp"
+#include "program/output/log.hpp"
 #include "rollcall/metrics.hpp"
 
 #include <vector>

@@ -1,7 +1,7 @@
 #include "program/process/end_guard.hpp"
 
 #include "cluster/caf/gate.hpp"
-#include "program/monitoring/log.hpp"
+#include "program/output/log.hpp"
 
 #include <chrono>
 #include <system_error>

@@ -1,7 +1,7 @@
 #include "program/process/thread_limit.hpp"
 
 #include "base/platform.hpp"
-#include "program/monitoring/log.hpp"
+#include "program/output/log.hpp"
 #include "program/settings/options.hpp"
 
 #include <fmt/format.h>

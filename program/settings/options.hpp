@@ -4,7 +4,7 @@
 #pragma once
 
 #include "base/option_table.hpp"
-#include "program/monitoring/log.hpp"
+#include "program/output/log.hpp"
 #include "program/settings/option_reader.hpp"
 
 #include <functional>

@@ -46,9 +46,9 @@ if(TARGET rollcall_tool)
 elseif(TARGET Boost::program_options)
   set(tool ${PROJECT_SOURCE_DIR}/program)
   add_library(rollcall_fuzz_tool STATIC ${tool}/commands/arguments.cpp
-              ${tool}/settings/environment.cpp ${tool}/commands/json_lines.cpp ${tool}/commands/line_output.cpp ${tool}/monitoring/log.cpp
+              ${tool}/settings/environment.cpp ${tool}/commands/json_lines.cpp ${tool}/output/line_output.cpp ${tool}/output/log.cpp
               ${tool}/settings/option_reader.cpp ${tool}/settings/options.cpp ${tool}/settings/settings_file.cpp
-              ${tool}/process/systemd.cpp)
+              ${tool}/output/systemd.cpp)
   target_link_libraries(rollcall_fuzz_tool PUBLIC rollcall_gossip rollcall_mesh rollcall_json Boost::headers fmt::fmt
                                                   $<TARGET_NAME_IF_EXISTS:Boost::json>
                                            PRIVATE Boost::program_options)

@@ -1,5 +1,5 @@
 // The table of why clients of a gateway went away.
-#include "program/monitoring/departures.hpp"
+#include "program/commands/departures.hpp"
 
 #include "test/catch.hpp"
 

@@ -1,4 +1,4 @@
-#include "program/commands/line_output.hpp"
+#include "program/output/line_output.hpp"
 
 #include "test/catch.hpp"
 #include "program/commands/json_lines.hpp"

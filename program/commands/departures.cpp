@@ -1,4 +1,4 @@
-#include "program/monitoring/departures.hpp"
+#include "program/commands/departures.hpp"
 
 #include <deque>
 #include <mutex>

@@ -1,4 +1,4 @@
-#include "program/process/systemd.hpp"
+#include "program/output/systemd.hpp"
 
 #include "base/descriptor.hpp"
 

@@ -1,9 +1,9 @@
-#include "program/monitoring/log.hpp"
+#include "program/output/log.hpp"
 
 #include "base/text.hpp"
 #include "json/writer.hpp"
-#include "program/commands/line_output.hpp"
-#include "program/process/systemd.hpp"
+#include "program/output/line_output.hpp"
+#include "program/output/systemd.hpp"
 
 #include <fmt/format.h>
 
