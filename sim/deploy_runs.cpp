@@ -52,7 +52,8 @@ private:
 
   void expect(bool holds, int n, const std::string& problem) const {
     if (!holds)
-      throw violation("S22: " + world::name_of(n) + problem + ", in deploy " + std::to_string(seed_));
+      throw violation("S20: " + world::name_of(n) + problem + ", in deploy "
+                      + std::to_string(seed_));
   }
 
   /// A new node starts after the old one has exited, or under another name while it still runs.
@@ -76,7 +77,8 @@ private:
         expect(ms < 1000, next, " waits for the drain");
       } else if (ms < 300) {
         for (const auto& x : users_)
-          expect(x.node == gone || world_.sees(next, "t", x.key), next, " is ready without " + x.key);
+          expect(x.node == gone || world_.sees(next, "t", x.key), next,
+                 " is ready without " + x.key);
       }
     }
     check_lists();
@@ -98,9 +100,8 @@ private:
     x.node = to;
     if (random_.below(3) != 0) return;
     // A join and a leave in one delta cancel, so the user stays until all nodes have seen the join.
-    world_.at(world_.now() + instant{1200}, [this, &x] {
-      world_.untrack(std::exchange(x.node, gone), "t", x.key);
-    });
+    world_.at(world_.now() + instant{1200},
+              [this, &x] { world_.untrack(std::exchange(x.node, gone), "t", x.key); });
   }
 
   void check_lists() const {

@@ -6,7 +6,7 @@
 
 namespace rollcall::sim {
 
-/// Checks S22: a node that starts during a drain is ready within a few round trips, and from then
+/// Checks S20: a node that starts during a drain is ready within a few round trips, and from then
 /// on lists the drained presences as its peers do. Throws `violation`.
 void run_deploy(std::uint64_t seed, std::ostream* story = nullptr);
 

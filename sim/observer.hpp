@@ -85,7 +85,7 @@ private:
   };
   sight& at(const life&);
   bool is_own(const replica_id&);
-  /// Returns true if the step copies a peer's view of that life. S22 checks the result.
+  /// Returns true if the step copies a peer's view of that life. S20 checks the result.
   bool is_copied(const life& l) const {
     return read_ != nullptr && read_->has_drained_piece && read_->about.front() == &l;
   }

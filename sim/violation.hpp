@@ -17,7 +17,7 @@
 //   S15 when a drain is acknowledged, all linked peers have heard of it
 //   S16 a node that is ready has what its peers had when it started, or names the peer
 //   S17 a presence that left while its replica was down does not join again; the others do in time
-//   S22 a node that starts during a drain is soon ready, and lists the drained presences as its peers do
+//   S20 a node that starts during a drain is soon ready, and lists the drained presences as its peers do
 //   L1  after healing, all nodes agree within the heartbeat interval and two broadcast periods
 //   L2  an idle cluster pulls nothing
 //   L3  dead nodes are called down in time, and living ones are not

@@ -23,7 +23,8 @@ void drain_transfer::hear(peer& p, const frame& f) {
   if (f.drained_response && find_clock(f.clocks, ctx_.st.self()) != nullptr) on_response(f);
   if (ctx_.now - *first_frame_ >= starting_period) return;
   for (const auto& [slice, prefix] : f.drained_offers)
-    if (is_wanted(slice) && wanted_.size() < format::max_leaving) wanted_[slice].insert(f.from.name);
+    if (is_wanted(slice) && wanted_.size() < format::max_leaving)
+      wanted_[slice].insert(f.from.name);
 }
 
 bool drain_transfer::waits_for(const peer_life& life) const {
@@ -101,6 +102,12 @@ peer* drain_transfer::find_owner(const replica_id& slice) const {
   return owner != nullptr && owner->life->id == slice ? owner : nullptr;
 }
 
+/// Takeovers must wait while the owner is sending the presences that they apply to.
+bool drain_transfer::is_arriving(const replica_id& slice) const {
+  const auto* owner = find_owner(slice);
+  return owner != nullptr && !owner->life->is_synced();
+}
+
 /// A peer has no say in a slice that we have, unless its owner has announced a drain.
 bool drain_transfer::is_wanted(const replica_id& slice) const {
   if (drains_.is_draining() || slice == ctx_.st.self() || ctx_.known_drains.is_settled(slice))
@@ -129,11 +136,10 @@ void drain_transfer::begin_transfer() {
       i = wanted_.erase(i);
       continue;
     }
-    const auto* owner = find_owner(i->first);
     const auto source = std::find_if(sources.begin(), sources.end(), [this](const auto& name) {
       return find_linked(name)->life->is_synced();
     });
-    if (source != sources.end() && (owner == nullptr || owner->life->is_synced())) {
+    if (source != sources.end() && !is_arriving(i->first)) {
       open_ = transfer{*source, {0, i->first}, ctx_.now, ctx_.now};
       return;
     }
@@ -166,6 +172,7 @@ void drain_transfer::on_response(const frame& f) {
   open_->unanswered = 0;
   open_->read_proof = f.read_proof;
   if (response.left == instant{0} || !is_wanted(request.slice)) return drop_source();
+  if (is_arriving(request.slice)) return end_transfer();
   const bool is_patient = ctx_.now - open_->began < max_join_wait;
   if (f.deltas.empty() || (is_patient && !ctx_.st.is_recording_joins())) {
     if (request.merged.empty()) return drop_source();

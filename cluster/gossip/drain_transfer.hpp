@@ -50,6 +50,7 @@ private:
 
   peer* find_linked(const std::string& name) const;
   peer* find_owner(const replica_id&) const;
+  bool is_arriving(const replica_id&) const;
   bool is_wanted(const replica_id&) const;
   void advance();
   void begin_transfer();

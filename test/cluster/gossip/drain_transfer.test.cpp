@@ -58,7 +58,8 @@ TEST_CASE_METHOD(drained_cluster, "a moved presence is not shown although its ow
   CHECK(w.seen_of(1, 0) == 2);
 }
 
-TEST_CASE_METHOD(drained_cluster, "a draining node that links late keeps its moved presences hidden") {
+TEST_CASE_METHOD(drained_cluster,
+                 "a draining node that links late keeps its moved presences hidden") {
   const sim::links partition{{0, 1}, {1, 0}};
   w.cut(partition);
   restart(1);
