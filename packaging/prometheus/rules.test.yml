@@ -333,3 +333,20 @@ tests:
       - expr: count by (alertname, cluster_name) (max_over_time(ALERTS{alertstate="firing",severity="critical"}[8m]))
         eval_time: 8m
         exp_samples: []
+  - name: a bridge fails without links or with losses, but not as a standby or in a takeover
+    interval: 15s
+    input_series:
+      - {series: 'rollcall_bridge_active{job="rollcall",instance="1",node="alone"}', values: '1x40'}
+      - {series: 'rollcall_bridge_links{job="rollcall",instance="1",node="alone"}', values: '0x40'}
+      - {series: 'rollcall_bridge_active{job="rollcall",instance="2",node="standby"}', values: '0x22 1x17'}
+      - {series: 'rollcall_bridge_links{job="rollcall",instance="2",node="standby"}', values: '0x24 3x15'}
+      - {series: 'rollcall_bridge_losses_total{job="rollcall",instance="3",node="lossy",reason="refused"}', values: '0x8 1x31'}
+      - {series: 'rollcall_bridge_losses_total{job="rollcall",instance="4",node="tuples",reason="printed"}', values: '0+5x40'}
+      - {series: 'rollcall_bridge_not_shown{job="rollcall",instance="5",node="full"}', values: '9x40'}
+    promql_expr_test:
+      - expr: count by (node) (ALERTS{alertname="RollcallBridgeFailing",alertstate="firing"})
+        eval_time: 6m
+        exp_samples:
+          - {labels: '{node="alone"}', value: 1}
+          - {labels: '{node="lossy"}', value: 1}
+          - {labels: '{node="full"}', value: 1}

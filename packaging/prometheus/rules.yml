@@ -248,6 +248,17 @@ groups:
         annotations:
           summary: "{{ $labels.instance }} is overloaded: it is behind, or it sheds events"
           description: "Add gateways, lower --update-rate, or split large rooms."
+      - alert: RollcallBridgeFailing
+        # `printed` counts values that were converted to strings, which is normal.
+        expr: >-
+          group by (job, instance, node) (
+          (rollcall_bridge_active == 1 and rollcall_bridge_links == 0) or rollcall_bridge_not_shown > 0
+          or increase(rollcall_bridge_losses_total{reason!="printed"}[10m]) > 0)
+        for: 2m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.node }} reaches no Erlang node, or drops Phoenix presences"
+          description: "Look for erlang_not_reached, presence_rejected and bridge_losses in the log."
       - alert: RollcallNearLimit
         expr: >-
           rollcall_limit_usage_ratio > 0.9
