@@ -49,6 +49,9 @@ if("library" IN_LIST PARTS)
   public_tests(test_actors actors rollcall::rollcall)
   public_tests(test_upstream_actors upstream_actors rollcall::rollcall)
   add_subdirectory(${TREE}/test/spawn spawn)
+  # A race at the exit of a program shows in only a few runs of a hundred.
+  add_test(NAME spawn_repeated COMMAND ${CMAKE_CTEST_COMMAND} --test-dir spawn -R ^spawn_caf_main$
+                                       --repeat until-fail:300 --output-on-failure)
   if(EXISTS ${TREE}/test/actors/schedules)
     add_library(rollcall_actors INTERFACE)
     target_link_libraries(rollcall_actors INTERFACE rollcall::rollcall)
