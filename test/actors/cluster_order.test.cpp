@@ -1,9 +1,13 @@
 // Dispatches that do not overtake tracks, and syncs, between nodes on loopback.
+#include "actors/basics/access.hpp"
+#include "actors/directory/node_state.hpp"
 #include "actors/shard/shard_drains.hpp"
 #include "test/actors/fixture.hpp"
 
 #include <caf/io/middleman.hpp>
 #include <caf/io/network/multiplexer.hpp>
+
+#include <atomic>
 
 using namespace fixture;
 
@@ -163,6 +167,30 @@ TEST_CASE("a link takes dispatches of all sizes up to its backlog, and counts ea
       eventually([&] { return sizes.get().size() == sent && notices.count("message_lost") == 1; }));
   CHECK(sizes.get() == expected);
   rollcall::send_notices_to(nullptr);
+}
+
+TEST_CASE("the endpoint gets the next free thread, however many shards wait for one") {
+  std::atomic<unsigned> entered{0};
+  std::atomic<unsigned> released{0};
+  const auto wait_for_release = [&](const auto&, const auto&) {
+    for (const auto mine = entered++; mine >= released;) std::this_thread::sleep_for(1ms);
+  };
+  unflushed_node a{"a"};
+  const auto shards = std::thread::hardware_concurrency() + 8;
+  const auto busy = a.system.started({.name = "busy", .pool_size = shards},
+                                     scripted_handler({.info = wait_for_release}), a.node);
+  rollcall::compat::anon_send(busy.as_actor(), rollcall::info_msg{});
+  std::this_thread::sleep_for(100ms); // Handlers now occupy all threads.
+  caf::scoped_actor self{a.system.get()};
+  auto request =
+      rollcall::compat::request(self, rollcall::actors::access::state_of(a.node)->endpoint,
+                                patience, rollcall::cluster::get_peers{});
+  released = 1;
+  bool answered = false;
+  std::move(request).receive([&](const rollcall::cluster::peer_list&) { answered = true; },
+                             [](const caf::error&) {});
+  released = shards;
+  CHECK(answered);
 }
 
 TEST_CASE("after a sync, both nodes list what either had acknowledged") {
