@@ -21,6 +21,25 @@ bool is_part_of(const compat::interface<caf::result<Reply>(Message)...>& /*inter
   return (message.match_elements<Message>() || ...);
 }
 
+template <class... Signatures>
+struct signature_set {
+  /// Appends the signature unless the set has it already.
+  template <class Next>
+  auto operator+(Next* /*signature*/) const {
+    return std::conditional_t<detail::one_of<Next, Signatures...>, signature_set,
+                              signature_set<Signatures..., Next>>{};
+  }
+  static compat::interface<Signatures...> as_interface() { return {}; }
+};
+
+/// CAF tries the handlers in order, which would take a sixth of the time of a dispatch.
+template <class... Signatures>
+auto frequent_first(const compat::interface<Signatures...>& /*all*/) {
+  using frequent =
+      signature_set<caf::result<track_reply>(track_msg), caf::result<dispatch_reply>(dispatch_msg)>;
+  return (frequent{} + ... + static_cast<Signatures*>(nullptr)).as_interface();
+}
+
 } // namespace
 
 /// Exists while the shard handles a message, and adds that time to `tracker_stats::busy`.
@@ -79,6 +98,12 @@ auto shard::handler_for(caf::result<Reply> (*)(Message)) {
         return result_of(std::move(reply));
       } else {
         auto promise = compat::make_promise<Reply>(this);
+        if constexpr (std::is_same_v<Message, dispatch_msg>) {
+          if (!promise.pending()) { // Nobody would get the reply.
+            handle(call, [](const expected<Reply>& /*unused*/) {});
+            return promise;
+          }
+        }
         handle(call, deliver_to<Reply>(promise, [home = pool_] {
                  const auto ended = home->ended();
                  return ended != errc::none ? ended : errc::timed_out;
@@ -98,11 +123,11 @@ shard::behavior_type shard::behavior_for(const compat::interface<Signatures...>&
         const message_scope scope{*this};
         std::visit([this](const auto& what) { this->on(what); }, message.what);
       },
-      handler_for(static_cast<Signatures*>(nullptr))...,
       [this](const call_msg& x) {
         const call_scope scope{*this};
         if (x.run) x.run();
       },
+      handler_for(static_cast<Signatures*>(nullptr))...,
       [this](cluster::frame_received& frame) {
         const message_scope scope{*this};
         on_frame(std::move(frame));
@@ -152,7 +177,7 @@ shard::behavior_type shard::make_behavior() {
   compat::set_error_handler(this, [handle_unknown](const caf::error& error) {
     handle_unknown(caf::make_message(error));
   });
-  return behavior_for(shard_interface{});
+  return behavior_for(frequent_first(shard_interface{}));
 }
 
 /// The batch is released when it is full, when the messages that are in the mailbox now have
