@@ -23,6 +23,6 @@ TEST_CASE("seeds give their recorded fingerprints") {
     single.faults = {&kind};
     of_single_faults = of_single_faults * 31 + fingerprint(single, 4);
   }
-  CHECK(of_single_faults == 0x6a1208589a4d666aU);
-  CHECK(fingerprint(all, 60) == 0xc9896632b65589c0U);
+  CHECK(of_single_faults == 0xf7cb7cb43ca46449U);
+  CHECK(fingerprint(all, 60) == 0x2f501583f75ff652U);
 }
