@@ -73,7 +73,7 @@ test("a list may be in one pair of quotes, unless its values may have commas", (
   const lists = config(`backend-event = "alert , admin:*"\nmeta-claim = 'role,team'\njwt-audience = "Shop, Inc."
     origin = "https://a.example, https://b.example"\ntrusted-proxy = "127.0.0.1, ::1"\nseed = "127.0.0.1:1, [::1]:2"\nallow = "read, track on a"`)
   const claims = { sub: "ada", role: "member", team: "red" }
-  assert.match(explain(signed({ ...claims, aud: "Shop, Inc." }), [...tokens, ...lists]).stdout, /{"role":"member","team":"red"}\n.*may not send: alert, admin:\*\n$/)
+  assert.match(explain(signed({ ...claims, aud: "Shop, Inc." }), [...tokens, ...lists]).stdout, /{"role":"member","team":"red"}\n.*may not send: alert admin:\*\n$/)
   assert.equal(explain(signed({ ...claims, aud: "Shop" }), [...tokens, ...lists]).status, 1)
   for (const value of ['" , "', '"admin news"']) assert.equal(explain(claims, tokens, { ROLLCALL_BACKEND_EVENT: value }).status, 2, value)
 })
