@@ -101,11 +101,11 @@ function(rollcall_light target)
   target_precompile_headers(${target} REUSE_FROM rollcall_header)
 endfunction()
 
-# rollcall_link_quickly(): the linker gold, where it is installed, links the programs of this folder, in half
+# rollcall_link_quickly(): the linker gold, where it works, links the programs of this folder, in half
 # the time. What users install is linked by the usual one.
 function(rollcall_link_quickly)
-  find_program(ROLLCALL_GOLD ld.gold)
-  mark_as_advanced(ROLLCALL_GOLD)
+  include(CheckLinkerFlag)
+  check_linker_flag(CXX -fuse-ld=gold ROLLCALL_GOLD)
   if(ROLLCALL_GOLD AND PROJECT_IS_TOP_LEVEL AND CMAKE_CXX_COMPILER_ID STREQUAL "GNU" AND NOT ROLLCALL_SANITIZE)
     add_link_options(-fuse-ld=gold)
   endif()
