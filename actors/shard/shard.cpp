@@ -5,6 +5,7 @@
 #include "actors/shard/shard.hpp"
 
 #include "actors/shard/clock.hpp"
+#include "base/presence_rules.hpp"
 
 #include <algorithm>
 #include <utility>
