@@ -300,6 +300,9 @@ instances_of_route(const compat::interface<caf::result<Reply>(Message)...>& /*al
 
 message_route find_route(caf::mailbox_element& element) {
   if (element.mid.is_response()) return nullptr;
+  // Dispatches are the most frequent messages, and nearly the last of the interface.
+  if (element.content().match_elements<dispatch_msg>())
+    return route_message<dispatch_reply, dispatch_msg>;
   return find_route_in(element, compat::interface_of<extended_tracker_actor>{});
 }
 
