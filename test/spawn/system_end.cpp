@@ -1,4 +1,6 @@
 // What happens while an actor system ends.
+#include <caf/actor_registry.hpp>
+
 #include <atomic>
 #include <cstdio>
 #include <cstdlib>
