@@ -10,4 +10,7 @@ target_link_libraries(rollcall_workload_node PRIVATE rollcall::rollcall)
 if(PROJECT_NAME STREQUAL "rollcall")
   rollcall_target(rollcall_workload_node)
   rollcall_light(rollcall_workload_node)
+  add_test(NAME workload
+           COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/run --short --build $<TARGET_FILE:rollcall_workload_node>)
+  set_tests_properties(workload PROPERTIES TIMEOUT 900)
 endif()
