@@ -11,10 +11,10 @@
 namespace rollcall::cluster {
 
 enum class due : std::uint8_t {
-  flush, ///< The end of the flush window, if changes wait for it.
-  grace, ///< The earliest deadline of a lost link.
-  lease, ///< The earliest end of a lease.
-  sync,  ///< The next retry or timeout. It is set while a sync is open.
+  flush,   ///< The end of the flush window, if changes wait for it.
+  grace,   ///< The earliest deadline of a lost link.
+  lease,   ///< The earliest end of a lease.
+  sync,    ///< The next retry or timeout. It is set while a sync is open.
   drained, ///< The next request for drained presences.
   // The following ones need no timer, because the next tick is early enough.
   verdict, ///< No peer is down or permdown before this time.

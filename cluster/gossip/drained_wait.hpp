@@ -1,8 +1,8 @@
 // Waits for the presences that only the peers have.
 //
 // A peer of a release before 0.11.0 does not pass on drained presences (drain_transfer.hpp), and no
-// peer passes on those of a crashed node during `link_grace`. A node that starts can only wait until
-// they have moved or expired.
+// peer passes on those of a crashed node during `link_grace`. A node that starts can only wait
+// until they have moved or expired.
 //
 // It also waits if it has the slice, but with takeovers: all presences look new to a node that
 // starts, so an old one may have hidden a presence that the peers still show.

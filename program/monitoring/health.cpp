@@ -5,8 +5,8 @@
 #include "actors/directory/pool.hpp"
 #include "cluster/caf/tls.hpp"
 #include "program/commands/answers.hpp"
-#include "program/output/log.hpp"
 #include "program/monitoring/process_figures.hpp"
+#include "program/output/log.hpp"
 #include "rollcall/metrics.hpp"
 #include "rollcall/version.hpp"
 
