@@ -246,7 +246,7 @@ TEST_CASE("an open sync fails when its tracker stops") {
   CHECK(code(reply.get()) == errc::shutting_down);
 }
 
-TEST_CASE("a new node learns when the drained presences of its peers have moved") {
+TEST_CASE("a new node lists the drained presences of its peers until they have moved") {
   using rollcall::actors::missing_drained;
   unflushed_node a{"a"};
   {
@@ -256,8 +256,10 @@ TEST_CASE("a new node learns when the drained presences of its peers have moved"
     REQUIRE(old.sync().synced.size() == 1);
   }
   const unflushed_node b{"b", &a};
-  CHECK(eventually([&] { return missing_drained(b.lobby).starts_with("a still lists"); }));
-  REQUIRE(a.lobby.track(a.system.idle(), "room", "ada"));
   CHECK(eventually([&] { return missing_drained(b.lobby).empty(); }));
+  CHECK(keys(b.lobby.list("room")) == "ada");
+  REQUIRE(a.lobby.track(a.system.idle(), "room", "ada"));
+  REQUIRE(a.sync().synced.size() == 1);
+  CHECK(b.lobby.list("room").to_vector().at(0).who.replica.name == "a");
   CHECK(b.lobby.count("room") == 1);
 }
