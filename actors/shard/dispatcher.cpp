@@ -24,7 +24,7 @@ dispatcher::dispatcher(shard_context context, const cluster::gossip& machine,
   shard_.tracker.progress(shard_.number).restart();
 }
 
-/// The result is valid until the next call. Consecutive messages often have the same topic.
+/// The result is valid until the next call or step. Consecutive messages often have the same topic.
 const topic_receivers& dispatcher::receivers_of(std::string_view topic) {
   if (last_topic_ != topic) {
     last_topic_ = topic;
@@ -40,11 +40,11 @@ caf::error dispatcher::send(const dispatch_msg& call, const reply_to<dispatch_re
     return make_error(errc::bad_topic);
   const auto bytes = call.local ? expected<std::string>{std::string{}} : encode(call.content);
   if (!bytes) return bytes.error();
-  const auto& receivers = receivers_of(call.topic);
-  const bool travels = !call.local && !receivers.remote.empty();
+  const bool travels = !call.local && !receivers_of(call.topic).remote.empty();
   if (travels)
     if (auto refusal = make_room(call, bytes->size())) return refusal;
 
+  const auto& receivers = receivers_of(call.topic);
   const auto actors = deliver(receivers.local, call.content);
   const dispatch_reply local{actors != 0 ? 1U : 0U, actors};
   if (travels)
@@ -210,7 +210,10 @@ void dispatcher::before_report(const cluster::actions& step) {
 void dispatcher::after_report(const cluster::actions& step) {
   if (step.visible.empty()) return;
   for (const auto waiter : shard_.tracker.progress(shard_.number).update(machine_, step.visible))
-    shard_.post_to(waiter, task::release);
+    if (waiter == shard_.number)
+      release(); // At once, so that no later frame or reply overtakes the messages.
+    else
+      shard_.post_to(waiter, task::release);
 }
 
 void dispatcher::warn(const char* what, errc code, std::string text, bool needs_action) const {

@@ -38,6 +38,8 @@ public:
   verdict check(cluster::instant now);
   void probe_returned();
 
+  /// Returns true if the current message has waited for longer than a flush window, in a backlog.
+  bool is_behind() const noexcept { return !probes_.empty() && wait_ > cluster::instant{25}; }
   /// Returns true if the current message should be rejected.
   bool sheds() const noexcept { return is_overloaded_ && wait_ > max_wait; }
 

@@ -135,7 +135,6 @@ void shard::stop(bool bye) { shut_down(bye, {}); }
 void shard::shut_down(bool bye, caf::error reason) {
   if (phase_ == phase::stopping) return;
   take_frames();
-  if (dispatcher_) dispatcher_->release(); // These messages have waited for those frames.
   if (bye)
     run(cluster::say_bye{});
   else

@@ -140,7 +140,9 @@ shard::behavior_type shard::behavior_for(const compat::interface<Signatures...>&
         const message_scope scope{*this};
         if (phase_ != phase::running) return;
         catch_up();
-        if (message.stamp.empty()) take_frames(); // Nothing else would hold it back.
+        // The message keeps its place between the frames. Only a shard that is behind cannot afford
+        // a diff for each message, and leaves it to the stamp to hold the message back.
+        if (!shedder_.is_behind() || message.stamp.empty()) take_frames();
         dispatcher_->receive(std::move(message));
       },
       [this](const cluster::find_actors& request) -> caf::result<cluster::resolved> {

@@ -253,3 +253,37 @@ TEST_CASE("a slow handler gets the frames that wait as one diff, also with dispa
   CHECK(net.b.count("room") == 200);
   CHECK(diffs < 100);
 }
+
+TEST_CASE("a busy receiver that keeps up delivers a dispatch between its sender's join and leave") {
+  notes heard;
+  std::promise<void> go;
+  caf::actor_addr listener;
+  script slow;
+  slow.diff = [&listener](const auto&, const rollcall::diff& changes) {
+    if (changes[0].topic == "room")
+      rollcall::compat::anon_send(caf::actor_cast<caf::actor>(listener), brief(changes));
+    std::this_thread::sleep_for(20ms);
+  };
+  slow.info = [resume = go.get_future().share()](const auto&, const auto&) { resume.wait(); };
+  two_nodes net{{.broadcast_period = 10min, .permdown_period = 24h}, scripted_handler(slow)};
+  const auto bob = reader(net.sb, heard, "bob");
+  listener = bob.address();
+  REQUIRE(net.b.track(bob, "chat", "bob"));
+  REQUIRE(eventually([&] { return net.a.count("chat") == 1; }));
+  REQUIRE(net.a.sync(patience));
+  const auto ada = net.sa.idle();
+  const auto in_own_frame = [&net](const auto& change) {
+    const auto before = net.a.stats()->frames_out;
+    CHECK(change());
+    CHECK(eventually([&] { return net.a.stats()->frames_out != before; }));
+  };
+  rollcall::compat::anon_send(net.b.as_actor(), rollcall::info_msg{});
+  for (const auto* topic : {"these", "make", "it", "busy", "room"})
+    in_own_frame([&] { return net.a.track(ada, topic, "ada"); });
+  CHECK(net.a.dispatch("chat", text("hi")));
+  in_own_frame([&] { return net.a.untrack(ada, "room", "ada"); });
+  go.set_value();
+  CHECK(eventually([&] { return heard.get().size() == 3; }));
+  CHECK(heard.get() == std::vector<std::string>{"bob:+ada", "bob:hi", "bob:-ada"});
+  listener = nullptr;
+}
