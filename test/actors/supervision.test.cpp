@@ -307,11 +307,11 @@ auto inspect(Inspector& f, optional_ints<Count>& x) {
 
 } // namespace
 
-TEST_CASE("on CAF 0.17, a meta is not read as a type with another number of fields") {
+TEST_CASE("on CAF 0.17, a type may gain fields at its end") {
   const auto three = meta::from(optional_ints<3>{{80, 443, std::nullopt}});
   CHECK(three.view().as<optional_ints<3>>());
-  CHECK(!three.view().as<optional_ints<2>>());
-  CHECK(!three.view().as<optional_ints<4>>());
+  CHECK(three.view().as<optional_ints<2>>().value().fields[1].value() == 443);
+  CHECK_FALSE(three.view().as<optional_ints<4>>().value().fields[3].has_value());
 }
 #endif
 
