@@ -52,11 +52,13 @@ evidence hidden_condition(std::string_view before, std::string_view comment) {
                               && (text[at + 1] == 'i' || has_part(before, " if "));
   if (has_part(before, condition) || !is_valid_rule("read on x if" + condition))
     return evidence::none;
-  // Prose does not begin with "if role=admin", and does not follow a comma or a topic like #ops.
+  // Prose does not begin with "if role=admin" or "if is_admin", and does not follow a comma or a
+  // topic like #ops.
   const bool has_value = has_part(condition, "=");
+  const bool is_code = has_value || (continues_rule && has_part(condition, "_"));
   const bool follows_topic =
       looks_like_name(comment) && text.find(' ', 1) == at && text[at - 1] != ':';
-  if ((has_value && (at == 0 || follows_topic)) || (continues_rule && before.ends_with(',')))
+  if ((is_code && (at == 0 || follows_topic)) || (continues_rule && before.ends_with(',')))
     return evidence::plain;
   return continues_rule || has_value ? evidence::doubtful : evidence::none;
 }

@@ -28,6 +28,7 @@ test("a setting that would open a topic or turn a guard off is refused with its 
   }
   for (const [name, value, cause] of [
     ["allow", "read on team, #ops if role=admin", /"#ops if role=admin" is read as a comment.*double quotes/],
+    ...["; if is_admin", "#ops if is_admin"].map(x => ["allow", "read on team " + x, /would apply without that condition/]),
     ...["# if role = admin", "# IF role=admin", "if role #=admin", "#ops if role=admin", ", # ops if admin"].map(x => ["allow", "read on team " + x, /without that condition/]),
     ["allow", "read on team if paid # and role=admin", /would apply without that condition/],
     ["allow", "read on team, custom:role=admin", /looks like a condition/],
@@ -48,13 +49,12 @@ test("a setting that would open a topic or turn a guard off is refused with its 
 
 test("a comment that may be a part of the value gets a warning, and the gateway starts", () => {
   for (const [name, value, cause] of [
-    ["allow", "read on team ; if is_admin", /applies without that condition/],
     ["allow", '"read on team" # only if role=admin', /applies without that condition/],
     ["allow", "read on team if name=Team #1", /double quotes/],
     ["allow", "read on a ; track on b", /each rule on a line of its own/],
     ["backend-event", "alert ; admin:*", /separate names with commas/],
     ["meta-claim", "name ; role, plan", /separate names with commas/],
-    ...["# if signed_in", "if role=admin # and owners", "# before: if plan=free", "#before: if plan=free"]
+    ...["# if authenticated", "if role=admin # and owners", "# before: if plan=free", "#before: if plan=free"]
       .map(x => ["allow", "read on team " + x, /applies without that condition/]),
     ["backend-event", "alert ; outages, from the pager", /separate names with commas/],
   ]) {
