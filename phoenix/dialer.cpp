@@ -61,12 +61,16 @@ dialer::dialer(dial_options o, on_result on) : options_(std::move(o)), on_result
 }
 
 dialer::~dialer() {
+  stop();
+  for (auto& t : threads_) t.join();
+}
+
+void dialer::stop() {
   {
     std::lock_guard guard(mutex_);
     ends_ = true;
   }
   changed_.notify_all();
-  for (auto& t : threads_) t.join();
 }
 
 void dialer::dial(std::string node) {

@@ -39,6 +39,8 @@ public:
   ~dialer();
 
   void dial(std::string node);
+  /// Drops the dials that have not started, and ignores later ones. Does not block.
+  void stop();
 
 private:
   void run();

@@ -51,6 +51,8 @@ public:
 
   /// Adds a node to those that are dialed.
   void add_node(const std::string& name);
+  /// Starts no more dials, because the destructor would have to wait for them.
+  void stop_dialing() { dialer_.stop(); }
   /// Handles the end of a dial. Takes ownership of the descriptor.
   void take(const dialed&);
   void add_descriptors(std::vector<pollfd>&) const;

@@ -116,6 +116,12 @@ void mirror::run() {
       renew();
       guard.lock();
     }
+    // During a handover, the other bridge's copies can fill a topic. They leave within seconds.
+    if (!missing_.empty() && clock::now() >= next_retry_) {
+      guard.unlock();
+      track_missing();
+      guard.lock();
+    }
     if (new_own_meta_) {
       options_.own_meta = std::move(*std::exchange(new_own_meta_, std::nullopt));
       guard.unlock();
@@ -125,7 +131,8 @@ void mirror::run() {
     }
     if (queue_.empty()) {
       // The end may have come while the lock was free.
-      if (!ends_) changed_.wait_until(guard, next_renewal_);
+      const auto until = missing_.empty() ? next_renewal_ : std::min(next_renewal_, next_retry_);
+      if (!ends_) changed_.wait_until(guard, until);
       continue;
     }
     const bool was_full = queue_.size() >= limit::mirror_queue;
@@ -155,6 +162,7 @@ void mirror::end_all() {
 
 void mirror::announce() {
   own_lease_.reset();
+  if (options_.own_meta == meta{}) return;
   auto done =
       tracker_.track_lease(bridges_topic, options_.own_key, options_.own_meta, options_.ttl);
   if (done)
@@ -165,7 +173,8 @@ void mirror::announce() {
 
 /// A failure keeps the lease: a full shard would reject a new one, and the bridge would stop.
 void mirror::update_own_meta() {
-  own_meta_is_stale_ = own_lease_ && !tracker_.update(*own_lease_, options_.own_meta);
+  if (!own_lease_) return announce();
+  own_meta_is_stale_ = !tracker_.update(*own_lease_, options_.own_meta);
 }
 
 void mirror::renew() {
@@ -218,6 +227,7 @@ void mirror::track_missing() {
     }
     carry_out(std::move(todo), true);
   }
+  next_retry_ = clock::now() + try_again;
   not_shown_ = missing_.size();
 }
 

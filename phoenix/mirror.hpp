@@ -3,8 +3,8 @@
 // shard.
 //
 // Leases are short and renewed, so that no presence stays shown without this thread. A lease that
-// has ended nevertheless (the process was suspended), or could not be made (a shard was
-// restarting, a table was full), is made again with the next renewal.
+// has ended nevertheless (the process was suspended) is made again with the next renewal. One that
+// could not be made (a shard was restarting, a table was full) is retried every second.
 #pragma once
 
 #include "actors/basics/access.hpp"
@@ -30,7 +30,7 @@ namespace rollcall::phoenix {
 
 struct mirror_options {
   std::string own_key; ///< the presence of this bridge among the bridges
-  meta own_meta;
+  meta own_meta; ///< if empty, that presence is not tracked until `set_own_meta`
   millis ttl{60'000};
   millis renew_period{15'000};
   /// Called in the thread of the mirror if a presence of Phoenix has the key of one of rollcall.
@@ -112,7 +112,7 @@ private:
   std::set<std::pair<std::string, std::string>> only_in_phoenix_;
   std::optional<lease> own_lease_;
   bool own_meta_is_stale_ = false;
-  clock::time_point next_renewal_;
+  clock::time_point next_renewal_, next_retry_;
   // Guarded by the mutex.
   std::atomic<std::uint64_t> printed_{0}, refused_{0}, tracked_again_{0}, same_key_{0},
       not_shown_{0};

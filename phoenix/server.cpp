@@ -63,6 +63,7 @@ private:
     std::unique_ptr<erlang_cluster> erlang;
     subscription from;
     std::uint64_t number = 0;
+    std::optional<instant> first_dial;
   };
 
   void signal(std::atomic<bool>& flag) {
@@ -78,7 +79,6 @@ private:
   mirror_options mirror_setup() {
     mirror_options o;
     o.own_key = bridges_.key();
-    o.own_meta = bridges_.meta_of(election_.own_entry());
     o.on_rejected = [this](const rejection& x) { report(x); };
     o.on_same_key = on_.same_key;
     o.on_room = [this] { inbox_.wake(); };
@@ -124,20 +124,32 @@ private:
   }
 
   void tick() {
-    const auto published = election_.own_entry();
     const auto current = status();
     const bool active = election_.step(bridges_.read(), current, now());
-    if (election_.own_entry() != published)
-      mirror_.set_own_meta(bridges_.meta_of(election_.own_entry()));
+    // An older bridge that never catches up must not keep the others from becoming active.
+    if (current.caught_up && published_ != election_.own_entry()) {
+      published_ = election_.own_entry();
+      mirror_.set_own_meta(bridges_.meta_of(*published_));
+    }
     if (active && !work_) start_work();
     if (!active && work_) stop_work();
     count();
     // Dial only when all presences were put, so that each node gets them in one message.
     if (!work_ || work_->list.shards() != tracker_.pool_size()) return;
-    if (current.linked_nodes.empty())
-      for (const auto& node : election_.erlang_nodes()) work_->erlang->add_node(node);
+    if (current.stopping) work_->erlang->stop_dialing();
+    if (current.linked_nodes.empty()) add_inherited_nodes();
     work_->erlang->tick();
     step([](bridge& b, bridge_actions& out) { b.tick(now(), out); });
+  }
+
+  /// The configured nodes come first, because they may belong to another Erlang cluster than the
+  /// predecessor's. They get a third of the handover's time.
+  void add_inherited_nodes() {
+    auto& erlang = *work_->erlang;
+    if (!work_->first_dial) work_->first_dial = now();
+    const bool all_failed = !erlang.is_exploring() && erlang.counters().links == 0;
+    if (!all_failed && now() - *work_->first_dial < election::handover_timeout / 3) return;
+    for (const auto& node : election_.erlang_nodes()) erlang.add_node(node);
   }
 
   void start_work() {
@@ -350,6 +362,7 @@ private:
   server_events on_;
   bridge_list bridges_;
   election election_;
+  std::optional<bridge_entry> published_;
   std::atomic<bool> caught_up_{false}, stopping_{false}, tick_now_{false};
   inbox inbox_;
   mirror mirror_;

@@ -80,6 +80,20 @@ TEST_CASE("the presence of a bridge names its replica in Phoenix", "[phoenix]") 
   }));
 }
 
+TEST_CASE("a bridge has no presence until it has a meta", "[phoenix]") {
+  test_system system;
+  auto t = system.started();
+  auto o = options();
+  o.own_meta = rollcall::meta{};
+  o.renew_period = std::chrono::hours{1};
+  mirror m(t, o);
+  m.add(changes{join(1, "ada")});
+  REQUIRE(eventually([&] { return shows(t, "ada", 0); }));
+  CHECK(t.count(bridges_topic) == 0);
+  m.set_own_meta({{"vsn", 7}});
+  CHECK(eventually([&] { return t.count(bridges_topic) == 1; }));
+}
+
 TEST_CASE("a bridge keeps its presence if an update of its meta fails", "[phoenix]") {
   test_system system;
   rollcall::tracker_options small;
@@ -101,7 +115,7 @@ TEST_CASE("a presence of Phoenix past a limit is tracked once there is space", "
   small.limits.max_leases = 2; // one is the bridge's own
   auto t = system.started(small);
   auto o = options();
-  o.renew_period = 50ms;
+  o.renew_period = std::chrono::hours{1}; // The retry does not wait for a renewal.
   mirror m(t, o);
   REQUIRE(eventually([&] { return t.count(bridges_topic) == 1; }));
   m.add(changes{join(1, "ada"), join(2, "bob")});
