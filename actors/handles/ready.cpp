@@ -1,6 +1,7 @@
 #include "rollcall/ready.hpp"
 
 #include "actors/basics/access.hpp"
+#include "actors/directory/node_state.hpp"
 #include "actors/shard/clock.hpp"
 #include "actors/shard/handler_host.hpp"
 #include "actors/tracker/ready_requests.hpp"

@@ -10,7 +10,8 @@ namespace rollcall::actors {
 std::size_t dispatch_batch::memory_bytes() const noexcept {
   auto bytes = messages_.size() + callers_.size() * open_requests::overhead_bytes;
   for (const auto& [node, to] : routes_)
-    bytes += sizeof node + to.messages.size() * (2 * sizeof(std::uint32_t) + sizeof(std::size_t));
+    bytes += sizeof(std::string)
+             + to.messages.size() * (2 * sizeof(std::uint32_t) + sizeof(std::size_t));
   return bytes;
 }
 

@@ -187,6 +187,7 @@ TEST_CASE("the endpoint gets the next free thread, however many shards wait for 
                                 patience, rollcall::cluster::get_peers{});
   released = 1;
   bool answered = false;
+  // NOLINTNEXTLINE(performance-move-const-arg): CAF 1.x requires an rvalue
   std::move(request).receive([&](const rollcall::cluster::peer_list&) { answered = true; },
                              [](const caf::error&) {});
   released = shards;

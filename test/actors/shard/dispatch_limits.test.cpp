@@ -1,6 +1,7 @@
 // The limits on the queues that a dispatched message passes through.
 #include "actors/shard/inbound_dispatches.hpp"
 #include "actors/shard/open_requests.hpp"
+#include "cluster/wire/stamp.hpp"
 #include "test/actors/fabric.hpp"
 
 #include <atomic>
