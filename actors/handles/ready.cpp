@@ -48,7 +48,7 @@ struct ready_check::impl {
     if (!node) return {};
     const auto& state = *actors::access::state_of(node);
     auto& home = *actors::access::pool_of(here);
-    if (home.is_ready(alone_after) && !state.refusal()) return {};
+    // An earlier result does not count: a program may start a check later in order to wait longer.
     auto missing = actors::find_missing(rules, take_snapshot(here, state), state);
     if (missing.empty() && home.node().get() == &state) home.set_ready(alone_after);
     return missing;
@@ -79,6 +79,7 @@ expected<void> wait_until_ready(const tracker& t, const cluster_node& n, millis 
     if (auto counted = t.stats(); !counted) return std::move(counted.error());
     if (n)
       if (auto peers = n.peers(); !peers) return std::move(peers.error());
+    if (n && actors::access::pool_of(t)->is_ready(detail::default_alone_after)) return {};
     const auto what = check.missing();
     if (what.empty()) return {};
     if (actors::steady_now() - start >= most) return make_error(errc::timed_out, what);
