@@ -17,6 +17,8 @@ constexpr instant election_tick{100};
 class simulated_bridges {
 public:
   struct process {
+    explicit process(std::int64_t start) : machine(start, "bridge" + std::to_string(start)) {}
+
     election machine;
     bridge_status status{};
     bridge_entry published = machine.own_entry();
@@ -28,10 +30,7 @@ public:
 
   explicit simulated_bridges(std::uint64_t seed) : random(seed) {}
 
-  void start() {
-    ++started_;
-    all.push_back({election(started_, "bridge" + std::to_string(started_))});
-  }
+  void start() { all.emplace_back(++started_); }
 
   /// Runs until nothing changes. Returns the number of ticks in which no bridge was in sync.
   int settle() {
