@@ -260,8 +260,10 @@ TEST_CASE("a busy receiver that keeps up delivers a dispatch between its sender'
   caf::actor_addr listener;
   script slow;
   slow.diff = [&listener](const auto&, const rollcall::diff& changes) {
-    if (changes[0].topic == "room")
-      rollcall::compat::anon_send(caf::actor_cast<caf::actor>(listener), brief(changes));
+    for (const auto& part : changes) // The frames before the message may be merged into one diff.
+      if (part.topic == "room")
+        rollcall::compat::anon_send(caf::actor_cast<caf::actor>(listener),
+                                    brief(rollcall::diff{part}));
     std::this_thread::sleep_for(20ms);
   };
   slow.info = [resume = go.get_future().share()](const auto&, const auto&) { resume.wait(); };
