@@ -509,8 +509,14 @@ expected<std::unique_ptr<server>> server::start(caf::actor_system& system, track
                     c.topics->on_refused(topic, id, why);
                   }});
   c.others->on_peers_changed();
-  // A gateway without peers is ready when this function returns.
-  c.on_start_progress(c.arrival.poll(c.links->gateways()), c.missing_keys().empty());
+  // A gateway without peers is ready when this function returns. Any other must not wait for its
+  // peers here, because its port is open and nobody responds yet.
+  const auto has_peers = [&c] {
+    const auto peers = c.cluster.peers();
+    return peers && !peers->empty();
+  };
+  if (!c.cluster || !has_peers())
+    c.on_start_progress(c.arrival.poll(c.links->gateways()), c.missing_keys().empty());
   asio::post(c.io, [raw = x.get()] { raw->catch_up(); });
   asio::post(c.io, [raw = x.get()] { raw->accept(); });
   x->watch();

@@ -26,6 +26,11 @@ bool authenticator::admits_everybody() const noexcept {
   return !verifies_tokens(options_) && !options_.authorize;
 }
 
+bool authenticator::depends_on_provider() const noexcept {
+  return published != nullptr && options_.jwt_secret_file.empty() && options_.jwt_key_file.empty()
+         && !rules_.guest();
+}
+
 admission authenticator::check_token(const credentials& who, std::chrono::seconds now,
                                      std::vector<rule_effect>* effects) const {
   auto result = verifier->check(who.token, now, published, foreign_topics_of(options_));

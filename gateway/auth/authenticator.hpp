@@ -31,6 +31,8 @@ public:
 
   /// Returns true if every client has all permissions.
   bool admits_everybody() const noexcept;
+  /// Returns true if no client gets a permission without the keys of `jwt_key_url`.
+  bool depends_on_provider() const noexcept;
   const access_rules& rules() const noexcept { return rules_; }
 
   std::unique_ptr<tokens> verifier;             ///< must be set if the options name keys

@@ -843,6 +843,19 @@ bool client::uses(const channel& x, std::string_view key) const {
          || (x.waiting && x.waiting->key == key);
 }
 
+void client::collect_keys(std::vector<std::string>& keys) const {
+  const auto add = [&keys](const std::string& key) {
+    if (!key.empty() && (keys.empty() || keys.back() != key)) keys.push_back(key);
+  };
+  add(grant_.subject.value_or(""));
+  add(guest_key_);
+  for (const auto& [topic, x] : channels_) {
+    add(x.key);
+    add(x.later_key);
+    if (x.waiting) add(x.waiting->key);
+  }
+}
+
 void client::close_for_good(channel_map::iterator which, actions& out) {
   const auto& [topic, x] = *which;
   // Without a reply, the join times out, and phoenix.js repeats it in spite of `phx_close`.

@@ -155,6 +155,8 @@ public:
   /// Returns true if the client is, or was going to be, in a topic under that key, or may use no
   /// other.
   bool uses(std::string_view key) const;
+  /// Appends all keys that it `uses`.
+  void collect_keys(std::vector<std::string>&) const;
   /// Ends all channels, so that the client does not join them again.
   actions close_channels();
   /// Ends the channel of that topic for good, if the client uses that key in it. The last action

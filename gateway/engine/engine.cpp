@@ -15,7 +15,7 @@ namespace rollcall::gateway {
 engine::engine(gateway_options o, environment& outside, std::string gateway_name, instant now,
                const load_limits& sizes)
     : context(std::move(o), outside, std::move(gateway_name), now, sizes),
-      removals(*this, [this](const auto& topic, const auto& key) { expel(topic, key); }),
+      removals(*this, [this](const auto& topic, const auto& key) { return expel(topic, key); }),
       slow(capacity, options.max_waiting_bytes),
       load(
           capacity, [this] { return sessions->updates().size(); }, env, timers),
@@ -42,7 +42,7 @@ relay_targets engine::targets_of_relay() {
             for (auto* x : backend_queues()) x->resume();
           },
           [this](const std::string& gateway) { removals.on_new_gateway(gateway); },
-          [this] { removals.on_gateway_gone(); }};
+          [this](const std::string& gateway) { removals.on_gateway_gone(gateway); }};
 }
 
 void engine::on_start_progress(start_stage stage, bool has_keys) {
@@ -82,20 +82,18 @@ void engine::remove_here(const std::string& topic, const std::string& key) {
   removals.add(topic, key);
 }
 
-void engine::expel(const std::string& topic, const std::string& key) {
-  if (topic.empty()) {
-    streams->disconnect(key, env.now());
-    sessions->disconnect(key);
-  } else {
-    streams->remove(topic, key, env.now());
-    sessions->remove(topic, key);
-  }
+bool engine::expel(const std::string& topic, const std::string& key) {
+  topic.empty() ? streams->disconnect(key, env.now()) : streams->remove(topic, key, env.now());
+  const bool had_session = topic.empty() ? sessions->disconnect(key) : sessions->remove(topic, key);
   leases->end_leases_of(key, topic);
+  return had_session;
 }
 
-bool engine::keeps_out(const follow_request& x) const {
-  return x.subject && !x.backend
-         && removals.keeps_out(x.topics.text, *x.subject, env.now(), x.topics.is_prefix);
+bool engine::apply_removals(follow_request& x) const {
+  if (!x.subject || x.backend) return true;
+  for (const auto& topic : removals.topics_of(*x.subject))
+    if (topic.empty() || !x.topics.exclude(topic)) return false;
+  return true;
 }
 
 relay::confirmation engine::logging_unconfirmed(const char* what, relay::confirmation done) {
@@ -121,7 +119,11 @@ void engine::remove_key(const std::string& topic, const std::string& key,
 
 void engine::retire(bool draining) {
   if (std::exchange(stopping, true)) return;
-  removals.announce_stop();
+  std::vector<std::string> users;
+  sessions->collect_users(users);
+  streams->collect_users(users);
+  leases->collect_users(users);
+  removals.announce_stop(users);
   gate.review();
   for (auto* x : backend_queues()) x->flush();
   polls->stop();

@@ -53,8 +53,9 @@ struct engine : context {
                   relay::confirmation done = nullptr);
   /// The same, on this gateway only.
   void remove_here(const std::string& topic, const std::string& key);
-  /// Returns true if a recent removal holds for this new stream.
-  bool keeps_out(const follow_request&) const;
+  /// Excludes from a new stream the topics for which a recent removal holds. Returns false if
+  /// nothing is left.
+  bool apply_removals(follow_request&) const;
 
   /// Asks all clients to reconnect, and hands the HTTP leases to another gateway. `draining`: the
   /// tracker keeps the presences visible until another node takes them over. Idempotent.
@@ -90,7 +91,8 @@ struct engine : context {
 private:
   relay_targets targets_of_relay();
   /// Ends what the key has in the topic. An empty topic stands for all, and for its connections.
-  void expel(const std::string& topic, const std::string& key);
+  /// Returns true if the key had a session.
+  bool expel(const std::string& topic, const std::string& key);
   /// Returns a confirmation that logs the nodes which have not confirmed, and then calls `done`.
   relay::confirmation logging_unconfirmed(const char* what, relay::confirmation done);
 

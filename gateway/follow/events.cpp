@@ -60,17 +60,21 @@ void add_topic_events(event_text& to, const topic_diff& changes) {
 
 } // namespace
 
-event_text state_events(const std::vector<presence>& all, event_time time) {
+event_text state_events(const std::vector<presence>& all, event_time time,
+                        const std::set<std::string>& excluded) {
   event_text result;
   result.time = time;
-  for (const auto& x : all) add_presence_event(result, "present", x);
+  for (const auto& x : all)
+    if (!excluded.contains(x.topic)) add_presence_event(result, "present", x);
   return result;
 }
 
-event_text change_events(const diff& changes, event_time time) {
+event_text change_events(const diff& changes, event_time time,
+                         const std::set<std::string>& excluded) {
   event_text result;
   result.time = time;
-  for (const auto& x : changes) add_topic_events(result, x);
+  for (const auto& x : changes)
+    if (!excluded.contains(x.topic)) add_topic_events(result, x);
   return result;
 }
 

@@ -14,6 +14,7 @@
 
 #include <chrono>
 #include <cstddef>
+#include <set>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -35,12 +36,13 @@ struct event_text {
   event_time time{};
 };
 
-/// Returns an event `present` for each presence.
-event_text state_events(const std::vector<presence>&, event_time);
+/// Returns an event `present` for each presence, except in the `excluded` topics.
+event_text state_events(const std::vector<presence>&, event_time,
+                        const std::set<std::string>& excluded = {});
 
 /// Returns the events `join`, `update` and `leave`. The leaves of a topic come last, so that a key
 /// that moves to another node is never absent.
-event_text change_events(const diff&, event_time);
+event_text change_events(const diff&, event_time, const std::set<std::string>& excluded = {});
 
 /// Announces a state, which replaces everything that the reader knows.
 std::string reset_event(std::string_view reason, event_time);

@@ -21,6 +21,10 @@ std::string follower_user(const follow_request& x) {
   return x.subject ? "user " + *x.subject : "address " + x.address;
 }
 
+void add_id_to_first_event(std::string& events, std::string_view id) {
+  events.insert(events.find("\n\n"), std::string{"\nid: "}.append(id));
+}
+
 } // namespace
 
 follow_limits follow_limits::of(const gateway_options& options) {
@@ -85,10 +89,25 @@ void followers::disconnect(const std::string& subject, instant now) {
 }
 
 void followers::remove(const std::string& topic, const std::string& subject, instant now) {
-  for (auto& [number, x] : all_)
-    if (x.request.subject == subject && !x.request.backend && x.request.topics.includes(topic))
+  for (auto& [number, x] : all_) {
+    if (x.request.subject != subject || x.request.backend || !x.request.topics.includes(topic)
+        || !x.farewell.empty())
+      continue;
+    if (!x.request.topics.exclude(topic)) {
       end_stream(x, disconnected_error, "the backend has removed this user from " + topic, now);
+      continue;
+    }
+    x.reset_reason = "removed";
+    x.owes_id = true;
+    drop_subscription(x);
+    send_next(x, now);
+  }
   give_turns(now);
+}
+
+void followers::collect_users(std::vector<std::string>& keys) const {
+  for (const auto& [number, x] : all_)
+    if (x.request.subject) keys.push_back(*x.request.subject);
 }
 
 void followers::stop(instant now) {
@@ -105,8 +124,8 @@ void followers::end_stream(follower& x, std::string_view error, std::string_view
                            instant now) {
   if (!x.farewell.empty()) return;
   x.farewell = end_event(error, message, wall_time_at(now));
-  if (error == disconnected_error && !x.request.backend) // before the empty line
-    x.farewell.insert(x.farewell.size() - 1, "id: " + std::string{removed_event_id} + "\n");
+  if (error == disconnected_error && !x.request.backend)
+    add_id_to_first_event(x.farewell, removed_event_id);
   drop_subscription(x);
   if (!x.writing) write(x, x.farewell, now);
 }
@@ -166,9 +185,7 @@ void followers::give_turns(group& to, instant now) {
     to.queued.erase(next);
     x.subscribed_at = now;
     const auto shards = x.port->subscribe(x.request.topics);
-    change_backlog(x, [&] {
-      x.backlog = std::make_unique<event_backlog>(shards, x.fell_behind ? "behind" : "start");
-    });
+    change_backlog(x, [&] { x.backlog = std::make_unique<event_backlog>(shards, x.reset_reason); });
   }
 }
 
@@ -181,7 +198,7 @@ void followers::drop_subscription(follower& x) {
 
 void followers::start_over(follower& x, instant now) {
   ++count_.stream_resets;
-  x.fell_behind = true;
+  x.reset_reason = "behind";
   drop_subscription(x);
   send_next(x, now);
 }
@@ -261,6 +278,8 @@ void followers::send_next(follower& x, instant now) {
   std::string events;
   if (x.backlog) {
     change_backlog(x, [&] { events = x.backlog->take(); });
+    if (!events.empty() && std::exchange(x.owes_id, false) && !x.request.topics.excluded.empty())
+      add_id_to_first_event(events, x.request.topics.event_id());
   } else if (auto& queued = group_of(x).queued;
              std::find(queued.begin(), queued.end(), &x) == queued.end()) {
     queued.push_back(&x);

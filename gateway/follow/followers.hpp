@@ -30,6 +30,7 @@
 #include <optional>
 #include <string>
 #include <string_view>
+#include <vector>
 
 namespace rollcall::gateway {
 
@@ -105,9 +106,11 @@ public:
   void tick(instant now, std::chrono::milliseconds wall_time);
   /// Ends the streams whose token has this subject.
   void disconnect(const std::string& subject, instant now);
-  /// Ends the streams of that user which include the topic. Those of the backend stay, because a
-  /// moderator of one topic may name any key.
+  /// Ends that user's streams of the topic. A stream of a prefix gets its state again, without the
+  /// topic. Those of the backend stay, because a moderator of one topic may name any key.
   void remove(const std::string& topic, const std::string& subject, instant now);
+  /// Appends the subject of each stream.
+  void collect_users(std::vector<std::string>& keys) const;
   /// Ends all streams.
   void stop(instant now);
 
@@ -131,7 +134,8 @@ private:
     instant expires = instant::max();
     std::unique_ptr<event_backlog> backlog{}; ///< exists while it is subscribed
     std::string farewell{};                   ///< the event `end`; not empty while it is ending
-    bool fell_behind = false;                 ///< at least once
+    std::string_view reset_reason = "start";  ///< for its next state
+    bool owes_id = true;                      ///< the reader lacks `followed_topics::event_id`
     bool writing = false;
     instant wrote_at{};
     instant queued_at{}, subscribed_at{};

@@ -1,11 +1,36 @@
 #include "gateway/follow/request.hpp"
 
+#include "gateway/auth/json_web_key.hpp"
 #include "gateway/auth/missing_permission.hpp"
+#include "gateway/follow/events.hpp"
 
 #include <utility>
 #include <vector>
 
 namespace rollcall::gateway {
+
+bool followed_topics::exclude(const std::string& topic) {
+  if (!includes(topic)) return true;
+  if (!is_prefix) return false;
+  excluded.insert(topic);
+  return event_id().size() <= max_event_id_bytes;
+}
+
+std::string followed_topics::event_id() const {
+  std::string id{removed_event_id};
+  for (const auto& topic : excluded) id.append(".").append(encode_base64url(topic));
+  return id;
+}
+
+bool followed_topics::resume(std::string_view id) {
+  if (!id.starts_with(removed_event_id)) return true;
+  if (id == removed_event_id || id.size() > max_event_id_bytes) return false;
+  for (auto dot = id.find('.'); is_prefix && dot != id.npos; dot = id.find('.')) {
+    id.remove_prefix(dot + 1);
+    if (const auto topic = decode_base64(id.substr(0, id.find('.')))) excluded.insert(*topic);
+  }
+  return true;
+}
 
 std::variant<follow_request, http_reply> read_follow_request(const url& target, const grant& rights,
                                                              std::string address) {

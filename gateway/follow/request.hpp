@@ -9,6 +9,7 @@
 
 #include <chrono>
 #include <optional>
+#include <set>
 #include <string>
 #include <string_view>
 #include <variant>
@@ -18,10 +19,22 @@ namespace rollcall::gateway {
 struct followed_topics {
   std::string text; ///< the topic, or the prefix
   bool is_prefix = false;
+  std::set<std::string> excluded{}; ///< the backend has removed the user from these
 
-  bool includes(std::string_view topic) const noexcept {
-    return is_prefix ? topic.starts_with(text) : topic == text;
+  /// The ID comes back in a header, and proxies limit those to 8 KiB.
+  static constexpr std::size_t max_event_id_bytes = 4096;
+
+  bool includes(const std::string& topic) const noexcept {
+    return is_prefix ? topic.starts_with(text) && !excluded.contains(topic) : topic == text;
   }
+  /// Leaves the topic out. Returns false if the stream must end, because it has no other topic or
+  /// has lost too many.
+  [[nodiscard]] bool exclude(const std::string& topic);
+  /// Returns an event ID that names the excluded topics. An EventSource sends it when it
+  /// reconnects.
+  std::string event_id() const;
+  /// Excludes what the reader's former stream had lost. Returns false if that was everything.
+  [[nodiscard]] bool resume(std::string_view last_event_id);
 };
 
 struct follow_request {

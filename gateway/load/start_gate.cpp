@@ -7,6 +7,7 @@ namespace rollcall::gateway {
 
 void start_gate::on_progress(start_stage stage, bool has_keys) {
   if (is_open() || (stage == stage_ && has_keys == has_keys_)) return;
+  if (stage_ == start_stage::alone) linked_at_ = context_.env.now();
   stage_ = stage;
   has_keys_ = has_keys;
   if (is_open()) context_.env.peers().announce_open();
@@ -14,36 +15,53 @@ void start_gate::on_progress(start_stage stage, bool has_keys) {
 }
 
 void start_gate::enter(gated_request request, std::function<void(bool)> done) {
+  if (!is_open()) look_for_open_peer();
   settle({request, context_.env.now(), std::move(done)});
 }
 
 void start_gate::review() {
   if (waiting_.empty()) return;
+  look_for_open_peer();
+  for (auto& x : std::exchange(waiting_, {})) settle(std::move(x));
+}
+
+void start_gate::look_for_open_peer() {
   has_open_peer_ = std::ranges::any_of(context_.env.peers().all(),
                                        [](const peer_gateway& x) { return x.up && x.open; });
-  for (auto& x : std::exchange(waiting_, {})) settle(std::move(x));
 }
 
 start_gate::verdict start_gate::decide(const waiter& x) const {
   using kind = gated_request::kind;
-  if (is_open()) return verdict::admit;
-  const auto [what, proxied] = x.request;
-  const auto waited = context_.env.now() - x.since;
+  using key_need = gated_request::key_need;
+  const auto [what, proxied, keys] = x.request;
+  const bool has_alternative = proxied && has_open_peer_;
+  // The next fetch is seconds away, so waiting would not help.
+  if (!has_keys_ && (keys == key_need::certain || (keys == key_need::possible && has_alternative)))
+    return verdict::reject;
+  if (stage_ == start_stage::complete) return verdict::admit;
+
+  const auto now = context_.env.now();
+  const auto after = [&](millis patience, verdict then) {
+    return now - x.since < patience ? verdict::wait : then;
+  };
   // A single peer that hangs must keep neither the backend nor the drained clients out.
-  const bool is_stalled = stage_ >= start_stage::linked && waited >= short_wait;
+  const bool is_linked = stage_ >= start_stage::linked;
+  const bool is_stalled = is_linked && now - std::max(linked_at_, x.since) >= stall_time;
   if (what == kind::write && (stage_ >= start_stage::synced || is_stalled)) return verdict::admit;
   if (context_.stopping) return verdict::reject;
-  if (what == kind::session && has_keys_ && is_stalled && !(proxied && has_open_peer_))
-    return verdict::admit;
-  const auto patience = proxied && what != kind::write ? short_wait : long_wait;
-  return waited < patience ? verdict::wait : verdict::reject;
+  if (!proxied)
+    return what == kind::session ? after(stall_time, verdict::admit)
+                                 : after(long_wait, verdict::reject);
+  if (what == kind::write) return after(write_wait, verdict::reject);
+  if (has_alternative || !is_linked) return after(short_wait, verdict::reject);
+  return after(stall_time, what == kind::session ? verdict::admit : verdict::reject);
 }
 
 void start_gate::settle(waiter x) {
   if (const auto result = decide(x); result != verdict::wait)
     return x.done(result == verdict::admit);
   waiting_.push_back(std::move(x));
-  if (!timer_.pending()) timer_.set(context_.env.now() + short_wait / 10, [this] { review(); });
+  if (!timer_.pending()) timer_.set(context_.env.now() + short_wait / 2, [this] { review(); });
 }
 
 } // namespace rollcall::gateway

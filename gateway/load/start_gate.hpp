@@ -1,7 +1,8 @@
 // Decides which requests a starting gateway serves. Every route and transport passes here.
 //
-// A gateway without the presences of its peers would show users as offline, and one without its
-// keys would accept clients that it cannot serve. So a request waits briefly, and is then rejected.
+// A gateway without the presences of its peers would show users as offline. So a request waits, and
+// is then rejected. Missing keys matter only for a client that shows its token after it has
+// connected. The authenticator decides on all other tokens.
 //
 // A client that has nowhere else to go may connect earlier, and gets its lists later. Otherwise its
 // drained presence would expire while the gateway waits for that presence to move.
@@ -30,16 +31,24 @@ struct gated_request {
     session, ///< a WebSocket, or the first request of a long poll
     write,   ///< it returns no list, and only has to reach the other gateways
   };
+  /// Whether a token that the client shows later needs the keys of the provider.
+  enum class key_need : std::uint8_t { none, possible, certain };
+
   kind what = kind::read;
   bool proxied = false; ///< a proxy has forwarded it, and can try another gateway
+  key_need keys = key_need::none;
 };
 
 class start_gate {
 public:
-  /// Short enough that a client has its list from another gateway within a second.
-  static constexpr millis short_wait{500};
-  /// For requests that no proxy repeats. A usual start takes less, even on a busy host.
-  static constexpr millis long_wait{2000};
+  /// A proxy may try several starting gateways, and its client should have a list within a second.
+  static constexpr millis short_wait{100};
+  /// Once one peer has been heard, the others follow within this time, unless they hang.
+  static constexpr millis stall_time{500};
+  /// A proxy repeats some writes elsewhere, but no POST.
+  static constexpr millis write_wait{2000};
+  /// For requests without a proxy. It outlasts the default `alone_after`, even on a busy host.
+  static constexpr millis long_wait{8000};
 
   explicit start_gate(context& c) : context_(c), timer_(c.timers) {}
 
@@ -62,11 +71,13 @@ private:
 
   verdict decide(const waiter&) const;
   void settle(waiter);
+  void look_for_open_peer();
 
   context& context_;
   start_stage stage_ = start_stage::alone;
   bool has_keys_ = false;
-  bool has_open_peer_ = false; ///< at the last review
+  bool has_open_peer_ = false;
+  instant linked_at_{}; ///< when the stage `alone` ended
   std::vector<waiter> waiting_;
   timer timer_;
 };

@@ -21,13 +21,18 @@ export class Refusal extends Error {
 
 const patience = 5000;
 
+const whyNotReady = () => fetch(address("ready"), { signal: AbortSignal.timeout(500) })
+  .then((reply) => reply.json()).then((x) => x.reason, () => "");
+
 export async function get(path, options = {}) {
   let reply, text;
   try {
     reply = await fetch(address(path), { ...options, signal: AbortSignal.timeout(patience) });
     text = await reply.text();
-  } catch {
-    throw new Refusal(0, "silent", "it does not answer");
+  } catch (error) {
+    // A starting gateway holds requests for longer.
+    const reason = error.name === "TimeoutError" && await whyNotReady();
+    throw reason ? new Refusal(503, "unavailable", reason) : new Refusal(0, "silent", "it does not answer");
   }
   let body = {};
   try {

@@ -47,6 +47,10 @@ public:
 
   /// Ends the leases that this user has made: in one topic, or without a topic in all of them.
   void end_leases_of(const std::string& key, const std::string& topic = {});
+  /// Appends the keys of the users who have made leases.
+  void collect_users(std::vector<std::string>& keys) const {
+    for (const auto& [key, name] : user_leases_) keys.push_back(key);
+  }
 
   /// Passes all leases to another gateway. Unless the tracker drains, they are then removed here.
   void hand_over(bool draining);

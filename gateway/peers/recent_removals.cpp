@@ -1,29 +1,72 @@
 #include "gateway/peers/recent_removals.hpp"
 
+#include "base/hash.hpp"
+
 #include <algorithm>
 #include <charconv>
 #include <cstdint>
 
 namespace rollcall::gateway {
 
-void recent_removals::add(const std::string& topic, const std::string& key) {
-  remove_(topic, key);
-  if (auto* x = remember(topic, key))
-    x->second = {context_.env.now(), std::max(x->second.holds_until, moving_until_)};
+namespace {
+
+constexpr std::size_t mover_digits = 8;
+constexpr std::size_t bytes_around_movers = 1024; // an upper bound
+
+/// A collision only takes one more user for a mover.
+std::uint32_t mover_hash(const std::string& key) {
+  return static_cast<std::uint32_t>(stable_hash(key, 0));
 }
 
-bool recent_removals::keeps_out(const std::string& topic, const std::string& key, instant connected,
-                                bool is_prefix) const {
-  if (entries_.empty()) return false;
-  const auto now = context_.env.now();
-  for (auto i = entries_.lower_bound({key, {}}); i != entries_.end() && i->first.first == key;
-       ++i) {
-    const auto& from = i->first.second;
-    if ((from.empty() || (is_prefix ? from.starts_with(topic) : from == topic))
-        && now < i->second.holds_until && connected + rejoin_time > i->second.removed_at)
-      return true;
-  }
-  return false;
+std::uint32_t leading_number(std::string_view text, int base = 10) {
+  std::uint32_t x = 0;
+  std::from_chars(text.data(), text.data() + text.size(), x, base);
+  return x;
+}
+
+std::vector<std::uint32_t> read_mover_hashes(std::string_view text) {
+  std::vector<std::uint32_t> hashes;
+  for (; text.size() >= mover_digits; text.remove_prefix(mover_digits))
+    hashes.push_back(leading_number(text.substr(0, mover_digits), 16));
+  std::ranges::sort(hashes);
+  return hashes;
+}
+
+} // namespace
+
+bool recent_removals::movers::includes(const std::string& key) const {
+  return !hashes || std::ranges::binary_search(*hashes, mover_hash(key));
+}
+
+instant recent_removals::moving_until(const std::string& key) const {
+  instant until{};
+  for (const auto& [gateway, x] : moving_)
+    if (x.includes(key)) until = std::max(until, x.until);
+  return until;
+}
+
+void recent_removals::add(const std::string& topic, const std::string& key) {
+  const bool had_session = remove_(topic, key);
+  if (auto* x = remember(topic, key))
+    x->second = {context_.env.now(), std::max(x->second.holds_until, moving_until(key)),
+                 had_session || x->second.had_session};
+}
+
+bool recent_removals::keeps_out(const std::string& topic, const std::string& key,
+                                instant connected) const {
+  const auto holds = [&](const std::string& from) {
+    const auto found = entries_.find({key, from});
+    return found != entries_.end() && context_.env.now() < found->second.holds_until
+           && connected + rejoin_time > found->second.removed_at;
+  };
+  return !entries_.empty() && (holds(topic) || holds({}));
+}
+
+std::vector<std::string> recent_removals::topics_of(const std::string& key) const {
+  std::vector<std::string> topics;
+  for (auto i = entries_.lower_bound({key, {}}); i != entries_.end() && i->first.first == key; ++i)
+    if (context_.env.now() < i->second.holds_until) topics.push_back(i->first.second);
+  return topics;
 }
 
 recent_removals::entry_map::value_type* recent_removals::remember(const std::string& topic,
@@ -31,7 +74,7 @@ recent_removals::entry_map::value_type* recent_removals::remember(const std::str
   schedule_sweep();
   if (entries_.size() < max_entries || entries_.contains({key, topic}))
     return &*entries_.try_emplace({key, topic}).first;
-  if (context_.env.now() < moving_until_)
+  if (context_.env.now() < moving_until(key))
     context_.report_overload("it cannot remember more removals, so users who are moving from "
                              "another gateway may rejoin: repeat the removals after the deploy");
   return nullptr;
@@ -47,11 +90,15 @@ void recent_removals::schedule_sweep() {
   });
 }
 
-void recent_removals::expect_clients_until(instant until) {
-  moving_until_ = std::max(moving_until_, until);
+void recent_removals::expect(const std::string& gateway, movers news) {
   const auto now = context_.env.now();
+  std::erase_if(moving_, [now](const auto& x) { return x.second.until <= now; });
+  auto& known = moving_[gateway];
+  if (known.hashes) return; // The gateway has said all there is to know.
+  known = {std::max(known.until, news.until), std::move(news.hashes)};
   for (auto& x : entries_)
-    if (now < x.second.removed_at + notice_time) hold(x, until);
+    if (now < x.second.removed_at + notice_time && known.includes(x.first.first))
+      hold(x, known.until);
 }
 
 void recent_removals::hold(entry_map::value_type& x, instant until) {
@@ -62,17 +109,41 @@ void recent_removals::hold(entry_map::value_type& x, instant until) {
 
 // -- other gateways ----------------------------------------------------------------------
 
+void recent_removals::on_gateway_gone(const std::string& name) {
+  expect(name, {context_.env.now() + moving_time});
+}
+
 void recent_removals::on_new_gateway(const std::string& name) {
-  send(name, "moving", moving_until_);
+  for (const auto& [gateway, x] : moving_) send(name, "moving", x.until, describe(gateway, x));
   for (const auto& [who, x] : entries_)
     send(name, "removed", x.holds_until,
          std::to_string(who.first.size()) + " " + who.first + who.second);
 }
 
-void recent_removals::announce_stop() {
-  moving_until_ = context_.env.now() + moving_time;
+void recent_removals::announce_stop(const std::vector<std::string>& keys) {
+  std::vector<std::uint32_t> hashes(keys.size());
+  std::ranges::transform(keys, hashes.begin(), mover_hash);
+  // A client that has just been removed may lose its `phx_close` with the connection.
+  for (const auto& [who, x] : entries_)
+    if (x.had_session) hashes.push_back(mover_hash(who.first));
+  std::ranges::sort(hashes);
+  hashes.erase(std::unique(hashes.begin(), hashes.end()), hashes.end());
+  auto& own = moving_[context_.name];
+  own = {context_.env.now() + moving_time, std::move(hashes)};
+  const auto text = describe(context_.name, own);
   for (const auto& x : context_.env.peers().all())
-    if (x.up && x.confirms) send(x.name, "moving", moving_until_);
+    if (x.up && x.confirms) send(x.name, "moving", own.until, text);
+}
+
+std::string recent_removals::describe(const std::string& gateway, const movers& x) const {
+  if (!x.hashes
+      || x.hashes->size() * mover_digits + bytes_around_movers > context_.env.peers().max_bytes())
+    return gateway;
+  auto text = gateway + " ";
+  for (const auto hash : *x.hashes)
+    for (auto digit = mover_digits; digit-- != 0;)
+      text += "0123456789abcdef"[(hash >> (4 * digit)) & 15];
+  return text;
 }
 
 void recent_removals::send(const std::string& gateway, const char* what, instant until,
@@ -86,15 +157,16 @@ void recent_removals::send(const std::string& gateway, const char* what, instant
 
 bool recent_removals::on_message(const peer_message& m) {
   if (m.what != "moving" && m.what != "removed") return false;
-  const auto leading_number = [](const std::string& text) {
-    std::uint32_t x = 0;
-    std::from_chars(text.data(), text.data() + text.size(), x);
-    return x;
-  };
   const auto now = context_.env.now();
   const auto until = now + std::min(millis{leading_number(m.token)}, moving_time);
-  if (m.what == "moving") return expect_clients_until(until), true;
-  const auto names = m.text.substr(m.text.find(' ') + 1);
+  const auto space = m.text.find(' ');
+  const auto names = m.text.substr(space + 1);
+  if (m.what == "moving") {
+    movers news{until};
+    if (space != std::string::npos) news.hashes = read_mover_hashes(names);
+    expect(m.text.substr(0, space), std::move(news));
+    return true;
+  }
   const auto key_size = leading_number(m.text);
   if (key_size == 0 || key_size > names.size()) return true;
   if (auto* x = remember(names.substr(key_size), names.substr(0, key_size))) hold(*x, until);

@@ -1,11 +1,13 @@
 // Makes a removal or a disconnect hold for a user who is between two gateways.
 //
 // Such a user has no connection that could be closed, and its client rejoins by itself. That join
-// looks like any other. So while the clients of a gateway that has stopped or crashed are moving, a
-// removal also applies to new connections. At other times the user may join again at once.
+// looks like any other. So while the clients of a gateway are moving, a removal of one of them also
+// applies to new connections. A gateway that stops names its users. If it has not, because it has
+// crashed or is of an earlier release, anyone may be moving.
 //
 //     what      token                  text
-//     moving    milliseconds from now
+//     moving    milliseconds from now  the gateway; if its users are known, a space, and for each
+//                                      of them a hash of the key in 8 hexadecimal digits
 //     removed   milliseconds from now  the length of the key, a space, the key, the topic
 //
 // A gateway sends `moving` when it stops, and both to each gateway that it discovers. Earlier
@@ -16,11 +18,14 @@
 
 #include "gateway/basics/context.hpp"
 
+#include <cstdint>
 #include <functional>
 #include <map>
+#include <optional>
 #include <string>
 #include <string_view>
 #include <utility>
+#include <vector>
 
 namespace rollcall::gateway {
 
@@ -36,37 +41,47 @@ public:
   static constexpr std::size_t max_entries = 16'384;
   static constexpr std::string_view denial = "the backend has just removed this user";
 
-  using remover = std::function<void(const std::string& topic, const std::string& key)>;
+  using remover = std::function<bool(const std::string& topic, const std::string& key)>;
 
-  /// `remove` ends what the key has on this gateway.
+  /// `remove` ends what the key has on this gateway, and returns true if it had a session.
   recent_removals(context& c, remover remove)
       : context_(c), remove_(std::move(remove)), sweep_timer_(c.timers) {}
 
   /// Carries out a removal on this gateway, and remembers it.
   void add(const std::string& topic, const std::string& key);
-  /// Returns true if a connection that began at `connected` must not use the key in the topic, or
-  /// with `is_prefix` in some topic that starts with it.
-  bool keeps_out(const std::string& topic, const std::string& key, instant connected,
-                 bool is_prefix = false) const;
+  /// Returns true if a connection that began at `connected` must not use the key in the topic.
+  bool keeps_out(const std::string& topic, const std::string& key, instant connected) const;
+  /// Returns the topics that a new connection of this key is kept out of.
+  std::vector<std::string> topics_of(const std::string& key) const;
 
   /// Another gateway has stopped, or may have crashed.
-  void on_gateway_gone() { expect_clients_until(context_.env.now() + moving_time); }
+  void on_gateway_gone(const std::string& name);
   /// Tells a gateway what it has missed.
   void on_new_gateway(const std::string& name);
-  /// Tells the other gateways that the clients of this one are about to come.
-  void announce_stop();
+  /// Tells the other gateways that these users of this one are about to come.
+  void announce_stop(const std::vector<std::string>& keys);
   /// Returns false if the message is not for this class.
   bool on_message(const peer_message&);
 
 private:
   struct entry {
     instant removed_at{}, holds_until{};
+    bool had_session = false; ///< on this gateway
+  };
+  /// The users of a gateway that is gone.
+  struct movers {
+    instant until{};
+    std::optional<std::vector<std::uint32_t>> hashes{}; ///< sorted; nothing: they are unknown
+
+    bool includes(const std::string& key) const;
   };
   using entry_map = std::map<std::pair<std::string, std::string>, entry>; ///< by key, then topic
 
   /// Returns null, and logs that if it matters, if the table is full.
   entry_map::value_type* remember(const std::string& topic, const std::string& key);
-  void expect_clients_until(instant);
+  instant moving_until(const std::string& key) const;
+  void expect(const std::string& gateway, movers);
+  std::string describe(const std::string& gateway, const movers&) const;
   void hold(entry_map::value_type&, instant until);
   void send(const std::string& gateway, const char* what, instant until, std::string text = {});
   void schedule_sweep();
@@ -74,7 +89,7 @@ private:
   context& context_;
   const remover remove_;
   entry_map entries_;
-  instant moving_until_{};
+  std::map<std::string, movers> moving_; ///< by gateway
   timer sweep_timer_;
 };
 

@@ -258,16 +258,21 @@ private:
 
   void pass_gate(const url& target, const route_match& found) {
     if (core_.gate.is_open()) return carry_out(target, found);
-    if (!core_.missing_keys().empty()) core_.provider->on_unknown_key();
+    gated_request asked{gate_kind_of(*found.of_path), is_proxied()};
+    // realtime-js may show the token of its user only in a join.
+    if (asked.what == gated_request::kind::session && !target.parameter("apikey").empty()
+        && !core_.missing_keys().empty()) {
+      core_.provider->on_unknown_key();
+      asked.keys = core_.callers.depends_on_provider() ? gated_request::key_need::certain
+                                                       : gated_request::key_need::possible;
+    }
     core_.answering.insert(shared_from_this());
-    core_.gate.enter({gate_kind_of(*found.of_path), request_.count("X-Forwarded-For") != 0},
-                     [weak = weak_from_this(), target, found](bool admitted) {
-                       const auto self = weak.lock();
-                       if (!self) return;
-                       self->core_.answering.erase(self);
-                       admitted ? self->carry_out(target, found)
-                                : self->not_ready(found.of_path->kind);
-                     });
+    core_.gate.enter(asked, [weak = weak_from_this(), target, found](bool admitted) {
+      const auto self = weak.lock();
+      if (!self) return;
+      self->core_.answering.erase(self);
+      admitted ? self->carry_out(target, found) : self->not_ready(found.of_path->kind);
+    });
   }
 
   void not_ready(route_kind kind) {
@@ -303,15 +308,22 @@ private:
                           stream_.encrypted(), core_.options.origins);
   }
 
-  std::string client_address() const {
+  std::string remote_address() const {
     error_code error;
     const auto remote = const_cast<net_stream&>(stream_).tcp().socket().remote_endpoint(error);
-    if (error) return {};
+    return error ? std::string{} : remote.address().to_string();
+  }
+
+  bool is_proxied() const {
+    return request_.count("X-Forwarded-For") != 0 && core_.proxies.includes(remote_address());
+  }
+
+  std::string client_address() const {
     std::string forwarded;
     const auto [begin, end] = request_.equal_range("X-Forwarded-For");
     for (auto it = begin; it != end; ++it)
       forwarded.append(forwarded.empty() ? "" : ",").append(view(it->value()));
-    return core_.proxies.client(remote.address().to_string(), forwarded);
+    return core_.proxies.client(remote_address(), forwarded);
   }
 
   credentials show(const url& target, std::string token) const {
@@ -510,7 +522,7 @@ private:
     auto read = read_follow_request(target, rights, client_address());
     if (auto* refusal = std::get_if<http_reply>(&read)) return reply(std::move(*refusal));
     auto& wanted = std::get<follow_request>(read);
-    if (view(request_["Last-Event-ID"]) == removed_event_id || core_.keeps_out(wanted))
+    if (!wanted.topics.resume(view(request_["Last-Event-ID"])) || !core_.apply_removals(wanted))
       return reply(error_reply(403, "unauthorized", recent_removals::denial));
     if (auto refusal = core_.streams->check_room(wanted)) return reply(*std::move(refusal));
     http::response<http::string_body> header{http::status::ok, request_.version()};

@@ -37,9 +37,9 @@ constexpr const char* updates_replaced_text =
 
 client_setup session::with_checks(client_setup how, session_table& table) {
   how.gate = &table.topics_;
-  how.is_removed = [&table, connected = table.context_.env.now()](const std::string& topic,
-                                                                  const std::string& key) {
-    return table.turns_away(topic, key, connected);
+  how.is_removed = [this, connected = table.context_.env.now()](const std::string& topic,
+                                                                const std::string& key) {
+    return (!removed_from_ || *removed_from_ != topic) && table_.turns_away(topic, key, connected);
   };
   return how;
 }
@@ -341,6 +341,7 @@ void session::remove(const std::string& topic, const std::string& key) {
   auto all = client_.close_channel(topic, key);
   if (all.empty()) return;
   ++context_.count.removed;
+  removed_from_ = std::make_unique<std::string>(topic);
   // `phx_close` waits among the events, so that it follows them and delays no other channel.
   outgoing notice{std::move(std::get<send_text>(all.back()).text), nullptr};
   notice.event_of = this;

@@ -44,6 +44,7 @@ public:
   auto presences() const { return client_.presences(); }
   auto topics() const { return client_.topics(); }
   bool uses(std::string_view key) const { return client_.uses(key); }
+  void collect_keys(std::vector<std::string>& keys) const { client_.collect_keys(keys); }
   /// Ends the connection because the application wants it. It joins nothing again, and presences
   /// leave at once.
   void disconnect();
@@ -57,7 +58,7 @@ public:
   void drained();
 
 private:
-  static client_setup with_checks(client_setup, session_table&);
+  client_setup with_checks(client_setup, session_table&);
   std::string too_large() const;
   void carry_out(actions);
   void arm();
@@ -80,6 +81,8 @@ private:
   member_id member();
 
   session_table& table_;
+  /// The topic of the last removal. The client has been told, so its next join there is deliberate.
+  std::unique_ptr<std::string> removed_from_;
   client client_;
   member_id member_ = 0;
   update_queue::sender waiting_updates_{this};

@@ -13,17 +13,25 @@ std::vector<std::shared_ptr<session>> session_table::users_of(const std::string&
   return users;
 }
 
-void session_table::disconnect(const std::string& key) {
-  for (const auto& x : users_of(key)) {
+void session_table::collect_users(std::vector<std::string>& keys) const {
+  for (const auto& [id, x] : all_) x->collect_keys(keys);
+}
+
+bool session_table::disconnect(const std::string& key) {
+  const auto users = users_of(key);
+  for (const auto& x : users) {
     ++context_.count.disconnected;
     x->disconnect();
   }
   for (const auto& topic : lingering_.topics_of(key)) end_grace(topic, key);
+  return !users.empty();
 }
 
-void session_table::remove(const std::string& topic, const std::string& key) {
-  for (const auto& x : users_of(key)) x->remove(topic, key);
+bool session_table::remove(const std::string& topic, const std::string& key) {
+  const auto users = users_of(key);
+  for (const auto& x : users) x->remove(topic, key);
   end_grace(topic, key);
+  return !users.empty();
 }
 
 bool session_table::turns_away(const std::string& topic, const std::string& key,

@@ -49,10 +49,14 @@ public:
 
   /// Removes the lingering presences whose clients have come back on another gateway.
   void on_diff(const diff&);
-  /// Ends the connections of all clients that use the key, with their presences.
-  void disconnect(const std::string& key);
+  /// Ends the connections of all clients that use the key, with their presences. Returns true if
+  /// there were any.
+  bool disconnect(const std::string& key);
   /// Ends the channels of one topic in which clients use the key, with their presences.
-  void remove(const std::string& topic, const std::string& key);
+  /// Returns true if any client used the key.
+  bool remove(const std::string& topic, const std::string& key);
+  /// Appends the keys that the clients use.
+  void collect_users(std::vector<std::string>& keys) const;
   /// Asks all clients to reconnect.
   void stop();
 

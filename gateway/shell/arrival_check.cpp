@@ -30,13 +30,15 @@ start_stage arrival_check::poll(const tracker& gateways) {
 }
 
 std::string arrival_check::advance(const tracker& gateways) {
-  if (auto what = readiness_.missing(); !what.empty()) {
+  auto what = readiness_.missing();
+  if (what.empty() && node_ != nullptr) what = node_->missing_peers();
+  if (!what.empty()) {
     stage_ = hears_a_peer(tracker_) ? start_stage::linked : start_stage::alone;
     return what;
   }
   // Events and removals go only to the gateways that their sender knows.
   if (stage_ < start_stage::synced) static_cast<void>(gateways.sync(introduction_timeout));
-  auto what = actors::missing_drained(tracker_);
+  what = actors::missing_drained(tracker_);
   stage_ = what.empty() ? start_stage::complete : start_stage::synced;
   return what;
 }

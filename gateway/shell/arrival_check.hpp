@@ -4,6 +4,7 @@
 #pragma once
 
 #include "gateway/load/start_gate.hpp"
+#include "gateway/shell/options.hpp"
 #include "rollcall/ready.hpp"
 
 #include <mutex>
@@ -13,8 +14,11 @@ namespace rollcall::gateway {
 
 class arrival_check {
 public:
-  arrival_check(const tracker& t, const cluster_node& node, millis alone_after)
-      : tracker_(t), readiness_(t, node, alone_after) {}
+  /// Requires options that outlive this object.
+  arrival_check(const tracker& t, const cluster_node& node, const gateway_options& options)
+      : tracker_(t),
+        readiness_(t, node, options.alone_after),
+        node_(options.unready.target<node_readiness>()) {}
 
   /// Asks the trackers, which blocks for a moment. `gateways`: the tracker of `peer_links`.
   start_stage poll(const tracker& gateways);
@@ -27,6 +31,7 @@ private:
 
   const tracker tracker_;
   ready_check readiness_;
+  const node_readiness* node_; ///< null outside the CLI
   start_stage stage_ = start_stage::alone;
   mutable std::mutex mutex_; ///< guards `missing_`
   std::string missing_ = "the peers have not been asked yet";

@@ -56,7 +56,7 @@ struct core final : private environment, engine {
   // access at their end are declared above it, members with timers below it.
   rollcall::tracker tracker;
   cluster_node cluster;
-  arrival_check arrival{tracker, cluster, options.alone_after};
+  arrival_check arrival{tracker, cluster, options};
   const trusted_proxies proxies;
   rate_table changes; ///< by HTTP
   authenticator callers;

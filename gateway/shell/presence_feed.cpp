@@ -15,10 +15,11 @@ namespace rollcall::gateway {
 /// Carries events from the callbacks of the subscription to the gateway's thread.
 struct presence_feed::channel : std::enable_shared_from_this<channel> {
   channel(std::shared_ptr<doorbell> to, const follow_limits& bounds, receivers targets,
-          bool backend)
+          bool backend, std::set<std::string> without)
       : bell(std::move(to)),
         limits(bounds),
         receive(std::move(targets)),
+        excluded(std::move(without)),
         all_waiting_bytes(backend ? backend_bytes : user_bytes) {}
   ~channel() { all_waiting_bytes -= waiting_bytes; }
   channel(const channel&) = delete;
@@ -37,7 +38,7 @@ struct presence_feed::channel : std::enable_shared_from_this<channel> {
   }
 
   void send_state(std::uint32_t shard, const std::vector<presence>& all) {
-    deliver([shard, events = state_events(all, wall_time())](channel& self) mutable {
+    deliver([shard, events = state_events(all, wall_time(), excluded)](channel& self) mutable {
       self.receive.state(shard, std::move(events));
     });
   }
@@ -45,7 +46,7 @@ struct presence_feed::channel : std::enable_shared_from_this<channel> {
   void send_changes(const diff& changes) {
     if (waiting_bytes > limits.max_change_bytes || all_waiting_bytes > limits.max_total_bytes)
       return send_gap();
-    auto events = change_events(changes, wall_time());
+    auto events = change_events(changes, wall_time(), excluded);
     waiting_bytes += events.bytes;
     all_waiting_bytes += events.bytes;
     deliver([events = std::move(events)](channel& self) mutable {
@@ -74,6 +75,7 @@ struct presence_feed::channel : std::enable_shared_from_this<channel> {
   const std::shared_ptr<doorbell> bell;
   const follow_limits limits;
   const receivers receive;
+  const std::set<std::string> excluded;
   std::atomic<bool> open{true};
   std::atomic<std::size_t> waiting_bytes{0};
   static inline std::atomic<std::size_t> backend_bytes{0},
@@ -85,7 +87,8 @@ struct presence_feed::channel : std::enable_shared_from_this<channel> {
 presence_feed::presence_feed(core& c, const followed_topics& topics, bool backend,
                              receivers receive)
     : core_(c),
-      channel_(std::make_shared<channel>(c.bell, c.streams->limits(), std::move(receive), backend)),
+      channel_(std::make_shared<channel>(c.bell, c.streams->limits(), std::move(receive), backend,
+                                         topics.excluded)),
       subscription_(std::make_shared<scoped_subscription>()) {
   selector wanted{topics.is_prefix ? selection::prefix : selection::topic, topics.text, true};
   boost::asio::post(c.blocking, [source = c.tracker, wanted = std::move(wanted), to = channel_,

@@ -69,6 +69,11 @@ bool trusted_proxies::trusts(const ip::address& x) const {
   });
 }
 
+bool trusted_proxies::includes(const std::string& remote) const {
+  const auto address = read_address(remote);
+  return address && trusts(*address);
+}
+
 std::string trusted_proxies::client(const std::string& remote, std::string_view forwarded) const {
   auto seen = read_address(remote);
   if (!seen) return remote;

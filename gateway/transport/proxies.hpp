@@ -24,6 +24,8 @@ public:
   /// X-Forwarded-For, to which each proxy appends the address that it saw. Only what a trusted
   /// proxy has appended is believed: everybody else may send any text.
   std::string client(const std::string& remote, std::string_view forwarded) const;
+  /// Returns true if `remote` is the address of a trusted proxy.
+  bool includes(const std::string& remote) const;
 
 private:
   using network = std::variant<boost::asio::ip::network_v4, boost::asio::ip::network_v6>;

@@ -138,16 +138,24 @@ int run_gateway(const std::vector<std::string>& args) {
   options.departed = record_departure;
   std::unique_ptr<gateway::server> server;
   std::atomic<const health*> state{nullptr}; // null while the node starts
-  options.unready = [&] {
+  const auto unready = [&] {
     const auto* x = state.load();
     return x != nullptr ? x->unready() : std::string{"the node is starting"};
   };
+  std::atomic<bool> waits_for_dns{node.wait_for_dns && !node.cluster.seeds.empty()};
+  const auto missing_peers = [&]() -> std::string {
+    return waits_for_dns ? "no seed's host name has been resolved yet, or no seed has answered "
+                           "since: check the name and the name server"
+                         : "";
+  };
+  options.unready = gateway::node_readiness{unready, missing_peers};
   options.more_metrics = [&] {
     const auto* x = state.load();
     return x != nullptr ? x->own_metrics() : std::string{};
   };
   companion beside;
   beside.watched_by = [&](const health& x) { state = &x; };
+  beside.caught_up = [&] { waits_for_dns = false; };
   beside.metrics = [&] { return server->metrics(); };
   beside.start = [&](caf::actor_system& system, const tracker& t,
                      const cluster_node& n) -> caf::error {

@@ -3,6 +3,7 @@
 #include "gateway/peers/lease_desk.hpp"
 #include "gateway/peers/relay.hpp"
 #include "gateway/rooms/rooms.hpp"
+#include "gateway/sessions/session.hpp"
 #include "gateway/transport/long_poll.hpp"
 
 #include <set>
@@ -50,10 +51,25 @@ void gateway_host::start(instant without_keys) {
                in_gateway([this] { catch_up(); }));
 }
 
+void gateway_host::await_dial(instant delay) {
+  stage_.say(node_name_, "is dialed in " + std::to_string(delay.count()) + " ms");
+  dialed_at_ = stage_.now() + delay;
+  seed_readiness_.emplace(stage_.now(), engine_->options.alone_after);
+  for (int other = 0; other < stage_.nodes.size(); ++other)
+    if (other != node_) stage_.nodes.clog({{node_, other}, {other, node_}}, delay);
+}
+
 // What `arrival_check` does.
 gateway::start_stage gateway_host::find_stage() {
   using gateway::start_stage;
   if (stage_.options.bug == canary::ready_too_early) return start_stage::complete;
+  if (seed_readiness_ && stage_.now() < dialed_at_) {
+    cluster::node_snapshot known;
+    if (stage_.options.bug != canary::lone_seed)
+      known.peers.push_back({{}, node_name_, cluster::contact_state::unreachable});
+    return seed_readiness_->evaluate(known, stage_.now()).ready() ? start_stage::complete
+                                                                  : start_stage::alone;
+  }
   if (!stage_.nodes.is_ready(node_))
     return all().empty() ? start_stage::alone : start_stage::linked;
   if (stage_.nodes.has_drained(node_)) return start_stage::complete;
@@ -74,8 +90,11 @@ void gateway_host::catch_up() {
 
 void gateway_host::enter(request_kind what, std::function<void(bool)> done) {
   if (stage_.options.bug == canary::ungated_reads && what == request_kind::read) return done(true);
-  engine_->gate.enter({what, true}, [this, what, done = std::move(done)](bool admitted) {
-    if (admitted && what != request_kind::write && stage_.now() < keys_at_)
+  // Pages have the provider's tokens, and the backend has a local secret.
+  gateway::gated_request request{what, true};
+  if (what == request_kind::session) request.keys = gateway::gated_request::key_need::certain;
+  engine_->gate.enter(request, [this, what, done = std::move(done)](bool admitted) {
+    if (admitted && what == request_kind::session && stage_.now() < keys_at_)
       stage_.fail("G14: " + node_name_ + " has admitted a client without its keys");
     done(admitted && running_);
   });
@@ -108,6 +127,10 @@ void gateway_host::stop_gracefully() {
                                     + (stage_.hosts.size() > 1 ? drain_time - max_node_lag : 0ms));
     stage_.after(200ms, in_gateway([this] {
                    if (stage_.options.bug == canary::no_handover) return end(true);
+                   stage_.drained.push_back(stage_.nodes.machine(node_).self());
+                   for (const auto& user : stage_.users)
+                     for (const auto& [id, x] : engine_->sessions->all())
+                       if (x->uses(user)) sent_away_.insert(user);
                    engine_->retire(true);
                    finish_stop(stage_.now() + 3s);
                  }));
@@ -315,10 +338,25 @@ void gateway_host::end_member(gateway::member_id who) {
   });
 }
 
+bool gateway_host::is_room_full(const std::string& topic, const std::string& key,
+                                gateway::member_id who) const {
+  if (!stage_.full_room || draining_) return false;
+  const auto members = list(topic);
+  const bool full = stage_.options.bug == canary::limit_first
+                        ? members.size() >= stage_.users.size()
+                        : stage_.nodes.machine(node_).state().limit_for({0, topic, key, who, {}})
+                              != crdt::limit::none;
+  for (const auto x : members)
+    if (full && x.key() == key && std::ranges::count(stage_.drained, x.replica()) != 0)
+      stage_.fail("G15: a full room rejects " + key + ", who is moving");
+  return full;
+}
+
 void gateway_host::track(gateway::member_id who, std::string topic, std::string key, meta data,
                          answer to) {
   to_shard([=, this] {
-    reply(to, is_full() ? errc::limit_reached : stage_.nodes.track(node_, topic, key, who, &data));
+    const bool full = is_full() || is_room_full(topic, key, who);
+    reply(to, full ? errc::limit_reached : stage_.nodes.track(node_, topic, key, who, &data));
   });
 }
 
@@ -446,6 +484,8 @@ std::optional<gateway::peer_gateway> gateway_host::find(const std::string& name)
 void gateway_host::send(const std::string& gateway, gateway::peer_message x) {
   if (stage_.options.bug == canary::handover_once && engine_->stopping && x.what == "events")
     post([this, ack = gateway::peer_message{gateway, "ack", x.id}] { engine_->on_message(ack); });
+  if (stage_.options.bug == canary::unnamed_movers && x.what == "moving")
+    x.text = x.text.substr(0, x.text.find(' ')) + " ";
   if (!find(gateway) || stage_.fault(.02)) return;
   for (const auto& other : stage_.hosts) {
     if (!other || other->name_ != gateway) continue;

@@ -1,6 +1,7 @@
 // One run of a gateway process: a real engine, with its environment on the simulated cluster.
 #pragma once
 
+#include "cluster/gossip/readiness.hpp"
 #include "gateway/engine/engine.hpp"
 #include "sim/gateway/crowd.hpp"
 #include "sim/gateway/socket_loop.hpp"
@@ -10,6 +11,7 @@
 #include <map>
 #include <memory>
 #include <optional>
+#include <set>
 #include <string>
 #include <vector>
 
@@ -30,6 +32,8 @@ public:
 
   /// Starts the node and the gateway. Its key server is down for `without_keys`.
   void start(instant without_keys);
+  /// The node is its own only seed, and its peers dial it after this time. Call it before `start`.
+  void await_dial(instant delay);
   /// Passes a request from the proxy through the gate. Call it by `execute`.
   void enter(request_kind, std::function<void(bool admitted)>);
   void crash();
@@ -63,6 +67,8 @@ public:
   bool draining() const noexcept { return draining_; }
   /// Returns what `/ready` says.
   bool ready() const noexcept { return running_ && !draining_ && engine_->gate.is_open(); }
+  /// Returns true if this user had a session when the gateway asked its clients to move.
+  bool has_sent_away(const std::string& user) const { return sent_away_.contains(user); }
   int node() const noexcept { return node_; }
   const std::string& name() const noexcept { return name_; }
   /// Requires that the gateway is running.
@@ -138,6 +144,8 @@ private:
   gateway::start_stage find_stage();
   void catch_up();
   bool is_full() const { return stage_.now() < full_until_; }
+  /// Returns true if the limit of the topic rejects this track. Checks G15.
+  bool is_room_full(const std::string& topic, const std::string& key, gateway::member_id) const;
   void drain_backlog();
   void drive_crowd(instant until);
   void finish_stop(instant deadline);
@@ -160,6 +168,9 @@ private:
   std::size_t operations_ = 0, backlog_bytes_ = 0;
   std::optional<instant> overloaded_until_;
   instant full_until_{0}, keys_at_{0}, synced_at_ = instant::max();
+  instant dialed_at_{0};
+  std::optional<cluster::readiness> seed_readiness_; ///< decides until then
+  std::set<std::string> sent_away_;
   std::shared_ptr<feed> feed_;
   bool ignores_untracks_ = false; ///< for `canary::rejoin_ghost`
   instant alarm_ = instant::max();

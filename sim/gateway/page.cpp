@@ -46,6 +46,7 @@ page::page(stage& s, std::string key, const gateway::gateway_options& options)
       // One response to a long poll may have all of `max_waiting_bytes`.
       slow_(s.chance.chance(.5) && (!polls_ || options.max_waiting_bytes <= slow_line_rate / 2)),
       grace_(options.leave_grace) {
+  stage_.users.push_back(key_);
   connect();
 }
 
@@ -80,7 +81,7 @@ void page::on_closed() {
   // A long-poll session waits for its client for two seconds.
   const auto back_by = stage_.now() + grace_ + (polls_ ? 2s : 0s) - max_node_lag;
   const bool moves = !open_ || connection_->home()->draining();
-  if (open_) moving_ = connection_->home()->logic().stopping;
+  if (open_) moving_ = connection_->home()->has_sent_away(key_);
   open_ = awaits_heartbeat_ = false;
   connection_.reset();
   for (auto& [topic, x] : channels_) {
@@ -111,7 +112,7 @@ std::shared_ptr<bool> page::watch_removal(const std::string& topic) {
   auto confirmed = std::make_shared<bool>(false);
   // Nobody remembers the removals of the only gateway.
   if (!stage_.orderly || stage_.hosts.size() == 1) return confirmed;
-  if (open_ ? connection_->home()->logic().stopping : moving_)
+  if (open_ ? connection_->home()->has_sent_away(key_) : moving_)
     for (auto& [name, x] : channels_)
       if (topic.empty() || name == topic) x.removed = confirmed;
   return confirmed;
@@ -137,7 +138,7 @@ void page::push(const std::string& topic, const channel& x, const std::string& e
 void page::mount(const std::string& topic) {
   leave(topic);
   auto& x = channels_[topic];
-  x.tracks = stage_.chance.chance(.8);
+  x.tracks = stage_.full_room || stage_.chance.chance(.8);
   record(topic, R"("mount":true)");
   if (open_) join(topic, x);
 }

@@ -22,6 +22,9 @@ namespace {
 
 const std::string device_key = "device";
 constexpr std::size_t tiny_inbox = 200;
+constexpr int small_room = 5;
+/// Real peers have dialed a restarted seed within this time.
+constexpr int max_redial_ms = 1700;
 
 /// How much goes wrong in a run.
 enum class severity : std::uint8_t { calm, restarts, faults };
@@ -34,6 +37,7 @@ settings cluster_for(std::uint64_t seed) {
   x.options.max_silent_periods = 2;
   x.options.down_period = r.pick({3000ms, 5000ms});
   x.weather.delay = r.pick({5ms, 40ms});
+  if (x.nodes > 1 && r.chance(.1)) x.options.limits.max_presences_per_topic = small_room;
   return x;
 }
 
@@ -43,6 +47,9 @@ public:
     auto& r = stage_.chance;
     level_ = r.pick({severity::calm, severity::restarts, severity::restarts, severity::faults,
                      severity::faults});
+    stage_.full_room = stage_.nodes.options().limits.max_presences_per_topic == small_room;
+    if (stage_.full_room) level_ = severity::restarts;
+    has_sole_seed_ = level_ == severity::restarts && r.chance(.4);
     stage_.calm = level_ == severity::calm;
     stage_.orderly = level_ != severity::faults;
     stage_.kernel_buffer = r.pick<std::size_t>({400, 2000});
@@ -87,7 +94,7 @@ public:
     for (int n = 0; n < nodes.size(); ++n) start(n);
     nodes.run_until(3s);
     stage_.faulty = level_ == severity::faults;
-    for (int i = 3 + stage_.chance.index(4); i != 0; --i)
+    for (int i = stage_.full_room ? small_room : 3 + stage_.chance.index(4); i != 0; --i)
       pages_.emplace_back(stage_, "p" + std::to_string(i), options_).mount(room_names[0]);
     if (stage_.orderly) backend_.emplace(stage_, room_names[stage_.chance.chance(.8) ? 0 : 1]);
     request_lease();
@@ -132,6 +139,8 @@ private:
     if (slot) return stage_.after(50ms, [this, n] { start(n); }); // it is still stopping
     slot = all_hosts_.emplace_back(std::make_shared<gateway_host>(stage_, n, options_, capacity_));
     const bool lacks_keys = restarting_.contains(n) && stage_.chance.chance(.1);
+    if (has_sole_seed_ && n == 0 && restarting_.contains(n))
+      slot->await_dial(stage_.up_to(max_redial_ms));
     slot->start(lacks_keys ? stage_.up_to(4000) : 0ms);
     for (const auto& other : stage_.hosts)
       if (other && !stage_.cuts.contains({other->node(), n}))
@@ -143,7 +152,7 @@ private:
   void act() {
     auto& r = stage_.chance;
     auto& who = pages_[r.below(pages_.size())];
-    const auto& topic = room_names[r.chance(.8) ? 0 : 1];
+    const auto& topic = room_names[stage_.full_room || r.chance(.8) ? 0 : 1];
     const auto choice = r.below(100);
     // The first two pages never leave, so that they must be shown all the time.
     if ((&who == &pages_[0] || &who == &pages_[1]) && (choice < 28 || choice >= 97)) return;
@@ -295,7 +304,7 @@ private:
     stage_.after(2s, [this] { request_lease(); });
     const auto at = pick_gateway(stage_);
     if (!at) return;
-    at->execute([this, at, name = lease_, number = ++lease_requests_] {
+    send_request(at, request_kind::write, [this, at, name = lease_, number = ++lease_requests_] {
       const auto done = [this, name, number](const gateway::http_reply& x) {
         stage_.say(device_key, std::to_string(x.status) + " " + x.body);
         if (x.status == 201 && number == lease_requests_)
@@ -341,6 +350,8 @@ private:
       if (size > 2) restart(next, 0ms, pause);
     } else {
       restart(n, 0ms, pause);
+      // A node that starts while its only seed is down cannot find its cluster.
+      if (has_sole_seed_ && (n == 0 || next == 0)) return;
       if (size > 2 && r.chance(.7)) restart(next, stage_.up_to(r.pick({25, 300})), pause);
     }
   }
@@ -465,6 +476,7 @@ private:
 
   stage stage_;
   severity level_ = severity::calm;
+  bool has_sole_seed_ = false; ///< the first node; otherwise all nodes are seeds
   gateway::gateway_options options_;
   gateway::load_limits capacity_;
   std::map<const gateway_host*, int> open_requests_;     ///< those of the backend

@@ -20,7 +20,8 @@
 //       connected, or has come back within the drain or the grace
 //   G13 at any time, the list of a client that reads is at most `max_list_lag` behind, and its
 //       heartbeats are answered within that time
-//   G14 a starting gateway admits no client without its keys, and waits for no drain to expire
+//   G14 a starting gateway admits no page without its keys, and waits for no drain to expire
+//   G15 a full room admits a member who moves in a drain
 //
 // G12 and G13 are checked in the runs without crashes, hangs and partitions. For WebSockets, G13 is
 // also checked during crashes and partitions, until something hangs or is overloaded.
@@ -49,6 +50,9 @@ enum class canary : std::uint8_t {
   handover_once,     ///< a lease counts as handed over once it is sent
   rejoin_ghost,      ///< a rejoin that the tracker rejects leaves the old presence
   ungated_reads,     ///< queries and streams do not pass the gate of a starting gateway
+  unnamed_movers,    ///< a gateway that stops says that it had no users
+  lone_seed,         ///< a node that is its own only seed does not wait for its peers
+  limit_first,       ///< the limit of a topic is checked before the takeover
 };
 
 struct canary_name {
@@ -69,6 +73,9 @@ inline constexpr canary_name all_canaries[] = {
     {canary::handover_once, "handover_once"},
     {canary::rejoin_ghost, "rejoin_ghost"},
     {canary::ungated_reads, "ungated_reads"},
+    {canary::unnamed_movers, "unnamed_movers"},
+    {canary::lone_seed, "lone_seed"},
+    {canary::limit_first, "limit_first"},
 };
 
 struct run_options {

@@ -79,9 +79,12 @@ struct stage {
   links cuts;                                       ///< where messages of gateways are lost
   std::uint64_t last_number = 0;                    ///< for actors, refs and publishers
   std::int64_t max_delay_ms = 1;
-  std::size_t kernel_buffer = 0; ///< of each socket
+  std::size_t kernel_buffer = 0;  ///< of each socket
+  std::vector<std::string> users; ///< the keys of the pages
   online_users online;
-  bool orderly = true;  ///< in this run nothing crashes or hangs, and no message is lost
+  std::vector<replica_id> drained; ///< the nodes whose clients have been asked to move
+  bool full_room = false;          ///< the first room has just one place for each page
+  bool orderly = true;             ///< in this run nothing crashes or hangs, and no message is lost
   bool stalled = false; ///< a gateway, a client or the application has hung or been overloaded
   bool flooded = false; ///< the backend publishes more than a slow client can read
   bool faulty = false;  ///< messages are lost, delayed and repeated now

@@ -145,7 +145,9 @@ private:
     const lease which{0, first_lease_number + ++last_number_, static_cast<std::uint64_t>(node_[0])};
     unanswered.emplace_back([to, which](const tracker_answer& x) { to(which, x); });
   }
-  void find_lease(const lease&, lease_lookup) override {}
+  void find_lease(const lease&, lease_lookup to) override {
+    post([to] { to({}, {}); });
+  }
   void renew_lease(const lease&, std::optional<millis>, answer) override {}
   void update_lease(const lease&, meta, answer) override {}
   void untrack_lease(const lease&, answer) override { ++untracks; }

@@ -10,12 +10,12 @@ test("who connects to a gateway that has just started gets the people of the oth
   const n = await Program.start(["--name", "n"], { command: "node" })
   await n.ask("track", { as: "ada", topic: "room:1", key: "ada" })
   n.child.kill("SIGSTOP") // so it answers the gateway later than the client joins
-  const a = await gateway("--seed", n.ready.listen, "--alone-after", "1min")
+  const a = await gateway("--seed", n.ready.listen)
   const socket = connect(a)
   t.after(() => { socket.disconnect(); return Promise.all([a.stop(), n.stop()]) })
   const x = join(socket, "room:1", { track: false })
   const first = new Promise(resolve => x.presence.onSync(() => resolve(keys(x.presence))))
-  await within(new Promise(resolve => socket.onError(resolve)), "status 503")
+  await x.reply
   n.child.kill("SIGCONT")
   assert.deepEqual(await within(first, "the first list"), ["ada"])
 })

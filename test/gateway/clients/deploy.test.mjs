@@ -39,14 +39,14 @@ const names = (prefix, count) => Array.from({ length: count }, (_, i) => prefix 
 const listedAt = async (x, topic) => (await (await api(x, `topics/${topic}`)).json()).presences.map(p => p.key).sort()
 const ready = x => until(async () => (await fetch(x.url + "/ready")).ok, "a gateway is ready")
 
-async function cluster(t, { seedCount = 3, args = [] } = {}) {
+async function cluster(t, { seedCount = 3, args = [], executable } = {}) {
   const address = async () => `127.0.0.1:${await freePort()}`
   const seeds = [await address(), await address(), await address()], all = []
   t.after(() => Promise.all(all.map(x => x.stop())))
   // The drain is longer than the default only because the machine may be loaded.
   for (const [i, listen] of seeds.entries())
     all.push(await Program.start(["--name", "web" + i, "--listen", listen, "--http", await address(), "--drain-on-terminate", "30s",
-      ...settings, ...args, ...seeds.slice(0, seedCount).flatMap(x => ["--seed", x])]))
+      ...settings, ...args, ...seeds.slice(0, seedCount).flatMap(x => ["--seed", x])], { executable }))
   for (const x of all) await ready(x)
   return all
 }
@@ -63,8 +63,9 @@ async function createLeases(where, topic, devices) {
   }))
 }
 
-test("ten rolling restarts show nobody as offline, and lose no lease", async t => {
-  const all = await cluster(t), proxy = await documentedProxy(t, "nginx", all, tls), topic = "realtime:online"
+// Starts the gateways from `executable`, and replaces them with this build in that order.
+async function restartInOrder(t, order, executable) {
+  const all = await cluster(t, { executable }), proxy = await documentedProxy(t, "nginx", all, tls), topic = "realtime:online"
   const [phoenix, realtime, devices] = ["phoenix", "realtime", "device"].map(x => names(x, 6))
   const everybody = [...phoenix, ...realtime, ...devices], complete = new Set(), wrong = []
   const shows = (viewer, list) => {
@@ -97,14 +98,13 @@ test("ten rolling restarts show nobody as offline, and lose no lease", async t =
   await allCaughtUp()
 
   complete.add("a ready gateway")
-  for (let round = 0; round < rounds; ++round)
-    for (const [i, x] of all.entries()) {
-      await x.kill("SIGTERM")
-      await ready(all[i] = await Program.start(x.args))
-      shows("a ready gateway", await listedAt(all[i], topic))
-      assert.deepEqual(wrong, [], `round ${round}`)
-      if (i === round % all.length) await renewLeases(proxy)
-    }
+  for (const [step, i] of order.entries()) {
+    await all[i].kill("SIGTERM")
+    await ready(all[i] = await Program.start(all[i].args))
+    shows("a ready gateway", await listedAt(all[i], topic))
+    assert.deepEqual(wrong, [], `restart ${step}`)
+    if (i === Math.floor(step / all.length) % all.length) await renewLeases(proxy)
+  }
 
   // A newcomer shows that all pages and backends are still following.
   complete.clear()
@@ -113,7 +113,15 @@ test("ten rolling restarts show nobody as offline, and lose no lease", async t =
   await allCaughtUp()
   await renewLeases(proxy)
   for (const { rows } of readers) assert.deepEqual(rows.filter(([, lastSeen]) => lastSeen !== null), [])
-})
+}
+
+test("ten rolling restarts show nobody as offline, and lose no lease",
+  t => restartInOrder(t, Array.from({ length: 3 * rounds }, (_, i) => i % 3)))
+
+// OLDER_ROLLCALL names a `rollcall` program of 0.10.0 or later. New gateways restart beside it, too.
+const older = process.env.OLDER_ROLLCALL
+test("a rolling upgrade shows nobody as offline, and loses no lease", { skip: !older },
+  t => restartInOrder(t, [0, 0, 1, 0, 1, 2], older))
 
 // Runs the quickstart's script, and then a recipe. Only its socket differs. Returns the page's objects.
 function manualPage(proxy, key, authToken, recipe = "") {
@@ -156,9 +164,13 @@ for (const seedCount of [1, 3])
     t.after(() => { deploying = false })
     const repeat = async (pause, step) => { for (; deploying; await sleep(pause)) await step() }
     const visit = async () => {
-      const began = performance.now(), tab = open("visitor")
+      const began = performance.now(), tab = open("visitor"), steps = []
+      const note = what => () => steps.push(`${what} at ${(performance.now() - began).toFixed()}`)
+      tab.socket.onOpen(note("connected"))
+      tab.socket.onClose(note("closed"))
+      tab.channel.joinPush.receive("ok", note("joined")).receive("error", note("rejected"))
       await within(new Promise(resolve => tab.presence.onSync(resolve)), "the list of a new tab")
-      waits.push(performance.now() - began)
+      waits.push({ ms: performance.now() - began, steps: steps.join(", ") })
       check("a new tab", metasOn(tab))
       tab.socket.disconnect()
     }
@@ -189,9 +201,9 @@ for (const seedCount of [1, 3])
     await until(() => [...pages, ...inFullRoom].every(x => x.channel.state === "joined"), "all have moved")
     await renewLeases(proxy)
     assert.deepEqual([wrong, rows.filter(([key, lastSeen]) => users.includes(key) && lastSeen !== null)], [[], []])
-    waits.sort((a, b) => a - b)
+    waits.sort((a, b) => a.ms - b.ms)
     t.diagnostic(`${queries} queries; ${waits.length} new tabs waited for their list: `
-      + `median ${waits[waits.length >> 1].toFixed()} ms, maximum ${waits.at(-1).toFixed()} ms`)
+      + `median ${waits[waits.length >> 1].ms.toFixed()} ms, maximum ${waits.at(-1).ms.toFixed()} ms (${waits.at(-1).steps})`)
   })
 
 test("an EventSource behind nginx survives while all gateways are down", async t => {

@@ -65,7 +65,7 @@ export async function three(t, ...args) {
   const all = [a, b, c]
   t.after(() => Promise.all(all.map(x => x.stop())))
   for (const x of all)
-    await until(async () => (await (await fetch(x.url + "/api/cluster")).json()).nodes?.length === 3, "all nodes")
+    await until(async () => (await (await fetch(x.url + "/api/cluster")).json()).nodes.length === 3, "all nodes")
   return all
 }
 

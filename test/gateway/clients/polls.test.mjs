@@ -144,7 +144,7 @@ test("a link that breaks between two polls, or during one, is not noticed by any
   }
   t.after(() => Promise.all(all.map(x => x.stop())))
   const [a, b] = all
-  const linked = async () => (await (await fetch(b.url + "/api/cluster")).json()).peers?.some(p => p.name === "a" && p.state === "up")
+  const linked = async () => (await (await fetch(b.url + "/api/cluster")).json()).peers.some(p => p.name === "a" && p.state === "up")
 
   // The session is in a, and all its requests go to b, which has just started and does not know a yet.
   const { token } = await (await fetch(a.url + path)).json()

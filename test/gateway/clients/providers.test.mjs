@@ -189,10 +189,10 @@ describe("an identity provider", { concurrency: 4 }, () => {
     for (const path of ["/api/topics", "/socket/longpoll"]) assert.equal(await statusFor(a, jwt, path), 503, path)
     for (const name of ["token", "apikey"]) await assert.rejects(raw(a, { path: `/socket/websocket?${name}=${jwt}` }), { status: 503 })
     await assert.rejects(raw(a, { path: "/socket/websocket?apikey=public" }), { status: 503 }, "supabase-js shows its token later")
+    assert.equal(await statusFor(a, "no.such.token"), 401)
     const provider = await Provider.start(t, identity, port)
     provider.keys = [ec.jwk]
     for (const host of [a.http, health]) await until(async () => (await fetch(`http://${host}/ready`)).ok, "/ready")
-    assert.equal(await statusFor(a, "no.such.token"), 401)
     assert.equal(await rejection(a, ec.token({ sub: "ada" })), "")
   })
 

@@ -3,7 +3,7 @@ import test from "node:test"
 import assert from "node:assert/strict"
 import { RealtimeClient } from "@supabase/realtime-js"
 import { EventSource } from "eventsource"
-import { LongPoll, Program, WebSocket, connect, gateway, join, keys, member, metric, push, token, until } from "./harness.mjs"
+import { LongPoll, Program, WebSocket, connect, freePort, gateway, join, keys, member, metric, push, token, until } from "./harness.mjs"
 import { file } from "./identity.mjs"
 import { exitAfterTests, linkedPair } from "./network.mjs"
 
@@ -74,6 +74,9 @@ test("a disconnect holds for tabs that are between two gateways, also on a gatew
   assert.deepEqual(await (await fetch(a.url + "/api/connections/ada", { method: "DELETE" })).json(), {})
   const next = await Program.start(b.args)
   t.after(() => next.stop())
+  await a.ask("disconnect", { key: "bob" })
+  const bob = await member(a, "hall", "bob") // He was no client of b, so he may come back at once.
+  bob.close()
   const channels = [a, next].flatMap(at => {
     const sockets = [WebSocket, LongPoll].map(transport => connect(at, { transport }))
     const realtime = new RealtimeClient(`ws://${at.http}/socket`, { transport: WebSocket, params: { apikey: "public" } })
@@ -98,11 +101,32 @@ test("a removal and a disconnect end the user's EventSource for good", async t =
   const closed = source => until(() => source.readyState === EventSource.CLOSED, "the end of the stream")
   const [one, all, other] = await Promise.all(["topic=room:1", "prefix=room:", "topic=room:2"].map(follow))
   await a.ask("remove", { topic: "room:1", key: "ada" })
-  await Promise.all([one, all].map(closed))
-  assert.equal(other.readyState, EventSource.OPEN)
+  await closed(one)
+  for (const x of [all, other]) assert.equal(x.readyState, EventSource.OPEN)
   await a.ask("disconnect", { key: "ada" })
-  await closed(other)
+  await Promise.all([all, other].map(closed))
   await follow("topic=room:1") // The token is still valid.
+})
+
+test("a stream of a prefix loses only the topic of a removal, also when it reconnects", async t => {
+  let a = await gateway("--http", `127.0.0.1:${await freePort()}`, "--jwt-secret-file", file(secret), "--allow", "read on room:*")
+  const source = new EventSource(`${a.url}/api/changes?prefix=room:&token=${token({ sub: "ada" }, { secret })}`)
+  t.after(() => { source.close(); return a.stop() })
+  let shown = []
+  source.addEventListener("reset", () => { shown = [] })
+  for (const name of ["present", "join"]) source.addEventListener(name, ({ data }) => shown.push(JSON.parse(data)))
+  const enter = async key => { for (const topic of ["room:1", "room:2"]) await a.ask("track", { as: key, topic, key }) }
+  const shows = text => until(() => shown.map(x => `${x.topic} ${x.key}`).sort().join() === text, text)
+  await enter("bob")
+  await shows("room:1 bob,room:2 bob")
+  await a.ask("remove", { topic: "room:1", key: "ada" })
+  await shows("room:2 bob")
+  await enter("cy")
+  await shows("room:2 bob,room:2 cy")
+  await a.stop()
+  a = await Program.start(a.args)
+  await enter("eve")
+  await shows("room:2 eve")
 })
 
 test("a removal from a pattern is an error, unless a topic has that name", async t => {

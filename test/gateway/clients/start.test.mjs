@@ -1,9 +1,10 @@
 // A gateway that has just started is right or unavailable, on every route.
 import test from "node:test"
 import assert from "node:assert/strict"
-import { readFileSync } from "node:fs"
-import { Program, freePort, gateway, member, named, raw, until } from "./harness.mjs"
-import { Provider, SigningKey, certificate } from "./identity.mjs"
+import { spawnSync } from "node:child_process"
+import { chmodSync, readFileSync } from "node:fs"
+import { Program, freePort, gateway, member, named, raw, token, until } from "./harness.mjs"
+import { Provider, SigningKey, certificate, file } from "./identity.mjs"
 import { exitAfterTests } from "./network.mjs"
 
 exitAfterTests()
@@ -11,18 +12,19 @@ exitAfterTests()
 const table = readFileSync(process.env.ROLLCALL_DOCS + "/../gateway/api/routes.cpp", "utf8").match(/route_table\[\] = \{([^]*?)\n\};/)[1]
 const routes = [...table.matchAll(/\{"([A-Z]+)",\s+"([^"]+)"/g)].map(([, method, path]) => ({ method, path }))
 const ungated = ["GET health", "GET metrics", "POST socket/longpoll"]
+const proxied = { "x-forwarded-for": "127.0.0.1" }, trust = ["--trusted-proxy", "127.0.0.1"]
 
-async function checkAllRoutes(at, reason, token) {
+async function checkAllRoutes(at, reason, jwt) {
   assert.equal(routes.length, table.match(/access_to::/g).length)
   await Promise.all(routes.flatMap(({ method, path }) => ["", "realtime/v1/"].map(async alias => {
     if (alias && path === "metrics") return
-    const response = await fetch(`${at.url}/${alias}${path.replace(/\{\w+\}/g, "room")}?topic=room&apikey=${token}`, { method })
+    const response = await fetch(`${at.url}/${alias}${path.replace(/\{\w+\}/g, "room")}?topic=room&apikey=${jwt}`, { method, headers: proxied })
     const what = `${method} ${path}`
     assert.deepEqual([what, response.status, response.headers.get("retry-after")], ungated.includes(what) ? [what, 200, null] : [what, 503, "1"])
     const text = await response.text()
     if (!response.ok) assert.match(text, reason, what)
   })))
-  await assert.rejects(raw(at, { path: "/socket/websocket?apikey=public", headers: { "x-forwarded-for": "127.0.0.1" } }), { status: 503 })
+  await assert.rejects(raw(at, { path: `/socket/websocket?apikey=${jwt}`, headers: proxied }), { status: 503 })
 }
 
 test("no route responds before the presences of the peers have arrived", async t => {
@@ -30,20 +32,58 @@ test("no route responds before the presences of the peers have arrived", async t
   t.after(() => n.kill())
   await n.ask("track", { as: "ada", topic: "room", key: "ada" })
   n.child.kill("SIGSTOP")
-  const a = await gateway("--seed", n.ready.listen, "--alone-after", "10min")
+  const a = await gateway(...trust, "--seed", n.ready.listen, "--alone-after", "10min")
   t.after(() => a.stop())
   await checkAllRoutes(a, /seed|link/)
+  const direct = await raw(a)
+  direct.say("1", "1", "room", "phx_join", { track: false })
+  await direct.reply("1")
   n.child.kill("SIGCONT")
   const first = await until(() => fetch(a.url + "/api/topics/room").then(x => x.ok && x.json()), "a list")
   assert.equal(first.count, 1)
+  assert.deepEqual(Object.keys((await direct.hear("presence_state"))[4]), ["ada"])
 })
 
-test("no route responds before the keys have arrived", async t => {
+test("no route accepts the provider's tokens before its keys have arrived", async t => {
   const provider = await Provider.start(t, certificate()), key = new SigningKey("one")
   provider.respond = response => response.writeHead(503).end()
-  const a = await gateway(...provider.options, "--allow", "read on * for guests")
+  const a = await gateway(...provider.options)
   t.after(() => a.stop())
   await checkAllRoutes(a, /key/, key.token({ sub: "ada" }))
+})
+
+test("a local secret works while the provider is down, and when it publishes no key", async t => {
+  const provider = await Provider.start(t, certificate()), serveKeys = provider.respond, secret = "0123456789abcdef".repeat(2)
+  provider.respond = response => response.writeHead(503).end()
+  const a = await gateway(...trust, ...provider.options, "--jwt-secret-file", file(secret), "--allow", "read, track on *")
+  t.after(() => a.stop())
+  const local = token({ sub: "ada" }, { secret }), foreign = new SigningKey("one").token({ sub: "bob" })
+  const status = async jwt => (await fetch(`${a.url}/api/topics/room?token=${jwt}`, { headers: proxied })).status
+  for (const ofProvider of [503, 401]) {
+    await until(async () => await status(foreign) === ofProvider, `status ${ofProvider}`)
+    assert.equal(await status(local), 200)
+    for (const name of ["token", "apikey"]) {
+      const tab = await raw(a, { path: `/socket/websocket?vsn=2.0.0&${name}=${local}`, headers: proxied })
+      tab.say("1", "1", "room", "phx_join", {})
+      await tab.hear("presence_state")
+    }
+    provider.respond = serveKeys
+  }
+})
+
+test("with --wait-for-dns, no route responds until a seed is resolved or a peer connects", async t => {
+  if (spawnSync("unshare", ["-rm", "mount", "--bind", file(""), "/etc/hosts"]).status !== 0) return t.skip("no mount namespace")
+  // In the gateway's own mount namespace, /etc/hosts is a pipe that nobody writes to.
+  const executable = file(`#!/bin/sh
+    mkfifo "$0.pipe" && exec unshare -rm sh -c 'mount --bind "$0" /etc/hosts && exec "$ROLLCALL" "$@"' "$0.pipe" "$@"`)
+  chmodSync(executable, 0o700)
+  const a = await Program.start(["--name", "a", ...trust, "--seed", `localhost:${await freePort()}`, "--wait-for-dns", "--alone-after", "1ms"], { executable })
+  t.after(() => a.kill())
+  await until(async () => /resolved/.test(await (await fetch(a.url + "/ready")).text()), "the reason")
+  await checkAllRoutes(a, /resolved/)
+  const n = await Program.start(["--name", "n", "--seed", a.ready.listen], { command: "node" })
+  t.after(() => n.stop())
+  await until(async () => (await fetch(a.url + "/api/topics")).ok, "a list")
 })
 
 test("a restarted seed lists everybody, and does not wait for a tab that was closed", async t => {

@@ -199,7 +199,7 @@ TEST_CASE("follow: changes wait for the states of all shards", "[gateway]") {
   CHECK(f.read(x) == event_names{"present eve", "synced", "join bob"});
 }
 
-TEST_CASE("follow: a removal ends the user's streams that include the topic", "[gateway]") {
+TEST_CASE("follow: a removal ends the user's streams of that topic", "[gateway]") {
   follow_fixture f;
   const auto ends = [&f](follow_request request) {
     auto& x = f.open_synced(std::move(request));
@@ -207,11 +207,29 @@ TEST_CASE("follow: a removal ends the user's streams that include the topic", "[
     return x.ended && x.unread.ends_with("\nid: removed\n\n");
   };
   CHECK(ends({{"room:1"}, "ada"}));
-  CHECK(ends({{"room:", true}, "ada"}));
   CHECK_FALSE(ends({{"room:"}, "ada"}));
   CHECK_FALSE(ends({{"room:1"}, "bob"}));
   ends({.topics = {"room:1"}, .subject = "ada", .backend = true});
   CHECK_FALSE(f.readers.back().ended);
+}
+
+TEST_CASE("follow: a prefix loses the topics of removals, up to a limit", "[gateway]") {
+  follow_fixture f;
+  auto& x = f.open_synced({{"ro", true}, "ada"});
+  for (const auto* topic : {"room", "room", "hall"}) f.all.remove(topic, "ada", f.now);
+  CHECK(x.subscriptions == 2);
+  f.all.on_state(x.id, 0, state_events({followed("bob", 1)}, {}, {"room"}), f.now);
+  CHECK(x.unread.find("\nid: removed.cm9vbQ\n\n") != std::string::npos);
+  CHECK(f.read(x) == event_names{"reset removed", "synced"});
+
+  followed_topics next{"ro", true};
+  CHECK(next.resume("removed.cm9vbQ.?."));
+  CHECK_FALSE(next.includes("room"));
+  CHECK(next.includes("roof"));
+
+  for (int i = 0; i < 40; ++i)
+    f.all.remove("ro" + std::string(100, 'o') + std::to_string(i), "ada", f.now);
+  CHECK(f.read(x) == event_names{"end disconnected"});
 }
 
 TEST_CASE("follow: a slow reader gets the state again when it reads on", "[gateway]") {

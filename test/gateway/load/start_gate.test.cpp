@@ -8,11 +8,13 @@ namespace rig {
 
 struct starting_gateway {
   using kind = gated_request::kind;
+  using key_need = gated_request::key_need;
 
   /// Returns the result and the time that the request has waited, such as "503 after 500".
-  std::string ask(kind what, bool proxied) {
+  std::string ask(kind what, bool proxied, key_need keys = key_need::none) {
     std::string result;
-    a.logic->gate.enter({what, proxied}, [&](bool admitted) { result = admitted ? "ok" : "503"; });
+    a.logic->gate.enter({what, proxied, keys},
+                        [&](bool admitted) { result = admitted ? "ok" : "503"; });
     int waited = 0;
     for (; result.empty() && waited < 10'000; waited += 50) a.advance(50ms);
     return result + " after " + std::to_string(waited);
@@ -21,12 +23,13 @@ struct starting_gateway {
   host a{'a', {}, {}, start_stage::alone};
 };
 
-TEST_CASE_METHOD(starting_gateway, "gate: no read passes without the presences and the keys") {
-  const auto stage =
-      GENERATE(start_stage::alone, start_stage::linked, start_stage::synced, start_stage::complete);
-  a.logic->on_start_progress(stage, stage != start_stage::complete);
-  CHECK(ask(kind::read, true) == "503 after 500");
-  CHECK(ask(kind::read, false) == "503 after 2000");
+TEST_CASE_METHOD(starting_gateway, "gate: no read passes without the presences") {
+  a.logic->on_start_progress(GENERATE(start_stage::alone, start_stage::linked, start_stage::synced),
+                             true);
+  CHECK(ask(kind::read, true).starts_with("503"));
+  a.list_peers({{"b", "b"}});
+  CHECK(ask(kind::read, true) == "503 after 100");
+  CHECK(ask(kind::read, false) == "503 after 8000");
   bool served = false;
   a.logic->gate.enter({}, [&](bool admitted) { served = admitted; });
   CHECK(a.announcements == 0);
@@ -36,17 +39,38 @@ TEST_CASE_METHOD(starting_gateway, "gate: no read passes without the presences a
 }
 
 TEST_CASE_METHOD(starting_gateway, "gate: a client connects early only if it cannot go elsewhere") {
-  CHECK(ask(kind::session, true) == "503 after 500");
-  CHECK(ask(kind::session, false) == "503 after 2000");
+  CHECK(ask(kind::session, true) == "503 after 100");
+  CHECK(ask(kind::session, false) == "ok after 500");
   a.logic->on_start_progress(GENERATE(start_stage::linked, start_stage::synced), true);
   a.list_peers(
       {{.name = "b", .node = "b", .open = false}, {.name = "c", .node = "c", .up = false}});
   CHECK(ask(kind::session, true) == "ok after 500");
   a.list_peers({{"b", "b"}});
-  CHECK(ask(kind::session, true) == "503 after 500");
+  CHECK(ask(kind::session, true) == "503 after 100");
   CHECK(ask(kind::session, false) == "ok after 500");
+}
+
+TEST_CASE_METHOD(starting_gateway, "gate: missing keys stop only a client that may need them") {
   a.logic->on_start_progress(start_stage::complete, false);
-  CHECK(ask(kind::session, false) == "503 after 2000");
+  CHECK(ask(kind::session, false, key_need::certain) == "503 after 0");
+  CHECK(ask(kind::session, true, key_need::possible) == "ok after 0");
+  a.list_peers({{"b", "b"}});
+  CHECK(ask(kind::session, true, key_need::possible) == "503 after 0");
+  CHECK(ask(kind::session, false, key_need::possible) == "ok after 0");
+  for (const auto what : {kind::read, kind::session, kind::write})
+    CHECK(ask(what, true) == "ok after 0");
+  CHECK(a.announcements == 0);
+}
+
+TEST_CASE_METHOD(starting_gateway,
+                 "gate: a write that has waited does not pass at the first link") {
+  bool served = false;
+  a.logic->gate.enter({kind::write}, [&](bool admitted) { served = admitted; });
+  a.advance(1s);
+  a.logic->on_start_progress(start_stage::linked, true);
+  CHECK_FALSE(served);
+  a.logic->on_start_progress(start_stage::synced, true);
+  CHECK(served);
 }
 
 TEST_CASE_METHOD(starting_gateway, "gate: a client that has connected early gets its lists later") {

@@ -4,6 +4,8 @@
 #include "test/catch.hpp"
 #include "test/gateway/engine_rig.hpp"
 
+#include <boost/json/parse.hpp>
+
 namespace rig {
 
 struct lease_clients {
@@ -110,6 +112,33 @@ TEST_CASE("leases: a handover that events push out of the log makes no second le
   a.deliver_to(b);
   CHECK(b.unanswered.empty());
   CHECK(c.unanswered.empty());
+}
+
+TEST_CASE("leases: of two heirs, only the later one keeps the lease") {
+  host a{'a'}, suspended{'c'}, heir{'b'};
+  a.meet(suspended);
+  heir.meet(suspended);
+  std::string name;
+  a.logic->leases->create("room", R"({"ttl":"1h","key":"eve"})", grant::all(),
+                          [&](const http_reply& x) {
+                            name = boost::json::parse(x.body).at("lease").as_string().c_str();
+                          });
+  a.answer_one();
+  a.logic->retire(true);
+  a.deliver_to(suspended); // Its acknowledgment never arrives.
+  a.meet(heir);
+  a.logic->on_message({suspended.logic->name, "bye"});
+  a.advance(100ms);
+  a.advance(100ms);
+  a.deliver_to(heir);
+  for (auto* x : {&suspended, &heir}) {
+    REQUIRE(x->unanswered.size() == 1);
+    x->answer_one();
+  }
+  heir.logic->leases->change(name, false, {}, grant::all(), [](const http_reply&) {});
+  heir.deliver_to(suspended);
+  CHECK(suspended.untracks == 1);
+  CHECK(heir.untracks == 0);
 }
 
 } // namespace rig

@@ -1,6 +1,7 @@
 // Removals of users who are between two gateways.
 #include "gateway/peers/recent_removals.hpp"
 
+#include "gateway/follow/request.hpp"
 #include "test/catch.hpp"
 #include "test/gateway/engine_rig.hpp"
 
@@ -12,6 +13,9 @@ struct deploying_pair {
     b.meet(a);
   }
   void stop_b() {
+    browser tab{b};
+    for (const std::string key : {"ada", "2 ada", "eve"})
+      tab.push(key, "phx_join", R"({"key":")" + key + "\"}");
     b.logic->retire(true);
     b.deliver_to(a);
   }
@@ -72,6 +76,8 @@ TEST_CASE_METHOD(deploying_pair,
   CHECK(is_kept_out(c, "1 room", "2 ada"));
   c.logic->disconnect_here("eve");
   CHECK(is_kept_out(c, "hall", "eve"));
+  c.logic->disconnect_here("bob");
+  CHECK_FALSE(is_kept_out(c, "hall", "bob"));
 }
 
 TEST_CASE_METHOD(deploying_pair, "removals: a full table is logged, and empties by itself") {
@@ -85,6 +91,55 @@ TEST_CASE_METHOD(deploying_pair, "removals: a full table is logged, and empties 
   a.logic->on_link_lost("b");
   a.logic->disconnect_here("ada");
   CHECK(is_kept_out(a, "room"));
+}
+
+TEST_CASE_METHOD(deploying_pair, "removals: they hold only for users of the gateway that stops") {
+  a.logic->disconnect_here("bob");
+  stop_b();
+  a.logic->on_message({b.logic->name, "bye"});
+  a.logic->on_link_lost("b");
+  for (const auto* key : {"ada", "cy"}) a.logic->disconnect_here(key);
+  CHECK(is_kept_out(a, "room", "ada"));
+  CHECK_FALSE(is_kept_out(a, "room", "bob"));
+  CHECK_FALSE(is_kept_out(a, "room", "cy"));
+}
+
+TEST_CASE_METHOD(deploying_pair, "removals: anyone may be moving if the users fit in no message") {
+  std::vector<std::string> users;
+  while (users.size() < 140'000) users.push_back(std::to_string(users.size()));
+  b.logic->removals.announce_stop(users);
+  b.deliver_to(a);
+  a.logic->disconnect_here("ada");
+  CHECK(is_kept_out(a, "room"));
+}
+
+TEST_CASE_METHOD(deploying_pair, "removals: one holds if a stop may have cut off its notice") {
+  browser tab{b};
+  tab.join("room", "bob");
+  for (auto* at : {&a, &b}) at->logic->remove_here("room", "bob");
+  stop_b();
+  CHECK(is_kept_out(a, "room", "bob"));
+}
+
+TEST_CASE_METHOD(deploying_pair, "removals: a client that had arrived already may join again") {
+  stop_b();
+  browser tab{a};
+  tab.join("room", "ada");
+  a.logic->remove_here("room", "ada");
+  tab.push("room", "phx_join", R"({"key":"ada"})");
+  CHECK(tab.count("phx_close") == 1);
+  CHECK(is_kept_out(a, "room")); // another tab may still be moving
+}
+
+TEST_CASE_METHOD(deploying_pair, "removals: the stream of a moving user loses only that topic") {
+  stop_b();
+  a.logic->remove_here("room:1", "ada");
+  follow_request one{{"room:1"}, "ada"}, all{{"room:", true}, "ada"};
+  CHECK_FALSE(a.logic->apply_removals(one));
+  CHECK(a.logic->apply_removals(all));
+  CHECK(all.topics.excluded == std::set<std::string>{"room:1"});
+  a.logic->disconnect_here("ada");
+  CHECK_FALSE(a.logic->apply_removals(all));
 }
 
 } // namespace rig

@@ -27,4 +27,14 @@ TEST_CASE(
   CHECK(gone);
 }
 
+TEST_CASE("poll relay: a sole gateway soon ends the polls of its predecessor") {
+  host a;
+  const std::string former(16, 'b');
+  bool gone = false;
+  a.logic->polls->poll(former + "-" + former + "-" + std::string(32, '0'),
+                       [&](const std::optional<std::string>& json) { gone = !json; });
+  for (int i = 0; i < 30; ++i) a.advance(100ms);
+  CHECK(gone);
+}
+
 } // namespace rig

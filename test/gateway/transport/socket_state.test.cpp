@@ -88,4 +88,21 @@ TEST_CASE("socket: events that wait are dropped when the client leaves their top
   CHECK(phone.receive(1'000'000).ends_with(R"("phx_close",{}])"));
 }
 
+TEST_CASE("socket: a removal follows the events of its topic, and delays no other channel") {
+  host a;
+  slow_socket phone{a};
+  phone.push("hall", "phx_join", R"({"key":"ada"})");
+  a.answer_one();
+  a.advance(1s);
+  phone.receive(10'000);
+  for (const auto& x : news("hall", 3000)) a.logic->events->send(x);
+  a.logic->remove_here("hall", "ada");
+  phone.push("lobby", "phx_join", R"({"track":false})");
+  a.advance(1s);
+  const auto text = phone.receive(1'000'000);
+  CHECK(text.find("presence_state") < a.logic->capacity.line_window + 1000);
+  CHECK(text.find(R"("n":2999)") != std::string::npos);
+  CHECK(text.ends_with(R"("phx_close",{}])"));
+}
+
 } // namespace rig
