@@ -29,10 +29,13 @@ constexpr unsigned flushes_per_ack = 32;
 constexpr instant time_per_frame{1};
 /// Rare messages to a slow peer do not wait, and frequent ones add a tenth to its frames.
 constexpr instant time_per_slow_push = 10 * default_flush_window;
+/// Such a flush also ends a window, so frequent ones add about a quarter to the frames.
+constexpr instant time_per_leave_flush = 2 * default_flush_window;
 
 /// A token bucket that is kept as the time at which all earlier costs are paid off.
-bool try_spend(instant& paid_at, instant cost, instant now) noexcept {
-  constexpr instant max_debt{100}; // It allows a burst of a hundred frames.
+/// The default debt allows a burst of a hundred frames.
+bool try_spend(instant& paid_at, instant cost, instant now,
+               instant max_debt = instant{100}) noexcept {
   if (paid_at > now + max_debt) return false;
   paid_at = std::max(paid_at, now) + std::min(cost, time_per_slow_push);
   return true;
@@ -110,6 +113,11 @@ bool flush_pacer::try_push(std::uint64_t frames, instant now) noexcept {
 
 bool flush_pacer::try_push_to_slow(instant now) noexcept {
   return try_spend(slow_pushes_paid_at_, time_per_slow_push, now);
+}
+
+bool flush_pacer::try_flush_before_leave(std::uint64_t shares, instant now) noexcept {
+  return try_spend(leave_flushes_paid_at_, time_per_leave_flush * static_cast<std::int64_t>(shares),
+                   now, 10 * time_per_leave_flush);
 }
 
 instant flush_pacer::push_deadline(std::int64_t peers) const noexcept {

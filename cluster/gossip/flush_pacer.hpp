@@ -71,6 +71,8 @@ public:
   bool try_push(std::uint64_t frames, instant now) noexcept;
   /// The same for a push that reaches a peer which is slow or busy.
   bool try_push_to_slow(instant now) noexcept;
+  /// The same for a denied push that a leave would overtake. `shares` shards divide the budget.
+  bool try_flush_before_leave(std::uint64_t shares, instant now) noexcept;
   /// Returns when to flush in place of a push that was denied: at the end of the default window.
   instant push_deadline(std::int64_t peers) const noexcept;
 
@@ -87,6 +89,7 @@ private:
   unsigned flushes_ = 0;
   instant pushes_paid_at_ = instant::min();
   instant slow_pushes_paid_at_ = instant::min();
+  instant leave_flushes_paid_at_ = instant::min();
 };
 
 } // namespace rollcall::cluster

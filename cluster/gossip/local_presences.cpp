@@ -80,6 +80,7 @@ void local_presences::on(const op_restore& e) {
 }
 
 void local_presences::on(const op_untrack& e) {
+  sender_.expect_leaves();
   auto did = ctx_.spare_changes.take();
   const auto code = ctx_.st.untrack(e.topic, e.key, e.actor, did);
   if (code == errc::none) report_changes(std::move(did));
@@ -99,6 +100,7 @@ void local_presences::on(const op_actors_gone& e) {
 /// Untracks as many presences of these actors as a step may. Actors that have more are left in
 /// `untracks`.
 void local_presences::untrack_batch(std::span<const std::uint64_t> actors, leave_reason why) {
+  sender_.expect_leaves();
   crdt::changes did;
   ctx_.st.untrack_all(actors, ctx_.opt.limits.batch, did, why);
   report_changes(std::move(did));

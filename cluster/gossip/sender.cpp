@@ -53,9 +53,18 @@ void sender::on(const op_push& e) {
   }
   if (to.empty()) return;
   const bool to_slow = std::any_of(to.begin(), to.end(), [this](peer* p) { return is_slow(*p); });
-  if (!may_push(to.size(), to_slow)) return; // Rule "paced_push".
+  if (!may_push(to.size(), to_slow)) { // Rule "paced_push".
+    defers_push_ = true;
+    return;
+  }
   if (!to_few || !std::all_of(to.begin(), to.end(), [this](peer* p) { return push_early(*p); }))
     flush(false);
+}
+
+/// In the frame that a message waits for, a leave would overtake the message, or cancel the join of
+/// its sender. That order costs a diff for each leave, so it yields to batching at high rates.
+void sender::expect_leaves() {
+  if (defers_push_ && pacer_.try_flush_before_leave(budget_shares(), ctx_.now)) flush(false);
 }
 
 /// A sync has one round trip in flight, so it cannot flood a link. It waits only for busy peers.
@@ -72,12 +81,15 @@ bool sender::push_for_sync(peer* to) {
   return true;
 }
 
+/// The shards divide a budget in proportion to their changes.
+std::uint64_t sender::budget_shares() const {
+  return std::min<std::uint64_t>(
+      ctx_.opt.pool_size, 1 + since_push_.others / std::max<std::uint64_t>(1, since_push_.own));
+}
+
 /// If the budget is used up, it schedules a flush instead. That flush may take place at once.
 bool sender::may_push(std::size_t frames, bool to_slow) {
-  // The shards divide the budget in proportion to their changes.
-  const auto shares = std::min<std::uint64_t>(
-      ctx_.opt.pool_size, 1 + since_push_.others / std::max<std::uint64_t>(1, since_push_.own));
-  if (to_slow ? pacer_.try_push_to_slow(ctx_.now) : pacer_.try_push(frames * shares, ctx_.now)) {
+  if (to_slow ? pacer_.try_push_to_slow(ctx_.now) : pacer_.try_push(frames * budget_shares(), ctx_.now)) {
     since_push_ = {};
     return true;
   }
@@ -168,7 +180,7 @@ bool sender::push_early(peer& p) {
 /// every peer that is up. The next delta always starts where this one ended.
 bool sender::flush(bool tick) {
   ctx_.deadlines.clear(due::flush);
-  flush_now_ = defers_syncs_ = false;
+  flush_now_ = defers_syncs_ = defers_push_ = false;
   const auto a = flushed_, b = ctx_.st.clock();
   if (a == b) return false;
   flushed_ = b;

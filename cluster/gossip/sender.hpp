@@ -25,6 +25,8 @@ public:
     since_push_.others += count;
   }
   void on(const op_push&);
+  /// Call it before an operation that untracks.
+  void expect_leaves();
   /// Sends the changes that a sync needs: to that peer, or to all if it is null. Returns false if
   /// they must wait. Then call it again when `defers_syncs` is false.
   bool push_for_sync(peer*);
@@ -62,6 +64,7 @@ private:
   bool open_window(); ///< returns true if this flush must be acknowledged
   bool is_slow(const peer&) const;
   bool is_minority(std::size_t peers) const noexcept { return 2 * peers < ctx_.peers.size(); }
+  std::uint64_t budget_shares() const;
   bool may_push(std::size_t frames, bool to_slow);
   bool push_early(peer&);
   bool flush(bool tick); ///< pushes the open delta; returns false if it is empty
@@ -82,6 +85,7 @@ private:
   std::optional<instant> window_ends_;
   bool flush_now_ = false;    ///< flush at the end of this step
   bool defers_syncs_ = false; ///< Invariant: if it is set, so is `due::flush`.
+  bool defers_push_ = false;  ///< A dispatched message waits at a peer for the open delta.
   struct {
     std::uint64_t own = 0;
     std::uint64_t others = 0;

@@ -382,8 +382,8 @@ canary(dropped_pull cluster/gossip/syncer.cpp
 # -- load ---------------------------------------------------------------------
 
 canary(paced_push cluster/gossip/sender.cpp
-  [[if (!may_push(to.size(), to_slow)) return;]]
-  [[if (!canary(bug::paced_push) && !may_push(to.size(), to_slow)) return;]])
+  [[if (!may_push(to.size(), to_slow))]]
+  [[if (!canary(bug::paced_push) && !may_push(to.size(), to_slow))]])
 
 canary(paced_sync cluster/gossip/sender.cpp
   [[defers_syncs_ = to_busy &&]]
