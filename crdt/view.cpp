@@ -64,8 +64,11 @@ view::former_presence view::find_former(const slice& joined, const birth& b) con
 
 void view::take_over(const slice& joined, const birth& b, changes& out) {
   if (joins_ && ++recorded_ > max_recorded_joins) joins_.reset();
-  if (joins_) (*joins_)[hash_of_key(b)].emplace_back(joined.id, b.dot);
   const auto [of, h] = find_former(joined, b);
+  if (joins_)
+    (*joins_)[hash_of_key(b)].push_back(
+        h == 0 ? recorded_join{joined.id, b.dot}
+               : recorded_join{joined.id, b.dot, of->no, table_.dot_of(h)});
   if (h == 0) return;
   table_.take(h);
   of->has_taken = true;
@@ -78,14 +81,16 @@ void view::record_joins(bool on) {
   if (on) joins_.emplace();
 }
 
-bool view::use_recorded_join(const slice& of, const birth& b,
+bool view::use_recorded_join(const slice& of, const birth& b, dot first_of_piece,
                              const std::map<replica_id, clock_value>& merged) {
   if (!joins_) return false;
   const auto i = joins_->find(hash_of_key(b));
   while (i != joins_->end() && !i->second.empty()) {
-    const auto [whose, d] = std::move(i->second.back());
+    const auto join = std::move(i->second.back());
     i->second.pop_back();
-    if (whose != of.id && !is_within(merged, whose, d)) return true;
+    // A join replaces one presence. The takeovers in this piece and in later ones are made anew.
+    const bool is_spent = join.took != 0 && (join.took_from != of.no || join.took < first_of_piece);
+    if (!is_spent && join.whose != of.id && !is_within(merged, join.whose, join.at)) return true;
   }
   return false;
 }
@@ -97,8 +102,8 @@ void view::copy_takeovers(remote_slice& s, std::span<const birth> presences,
   for (const auto& b : presences) {
     const auto h = s.living.find(b.dot);
     if (h == 0) continue;
-    const bool has_moved =
-        std::binary_search(moved.begin(), moved.end(), b.dot) || use_recorded_join(s, b, merged);
+    const bool has_moved = std::binary_search(moved.begin(), moved.end(), b.dot)
+                           || use_recorded_join(s, b, presences.front().dot, merged);
     has_moved ? table_.mark_taken(h) : table_.untake(h);
     s.has_taken = s.has_taken || has_moved;
     if (table_.visible(h) != has_moved) continue;

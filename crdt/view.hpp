@@ -80,14 +80,20 @@ private:
     slice* of = nullptr;
     handle what = 0;
   };
+  struct recorded_join {
+    replica_id whose;
+    dot at = 0;
+    slice_no took_from = 0;
+    dot took = 0; ///< The presence that it has taken over; 0 if none.
+  };
   former_presence find_former(const slice& joined, const birth&) const;
-  bool use_recorded_join(const slice& of, const birth&,
+  bool use_recorded_join(const slice& of, const birth&, dot first_of_piece,
                          const std::map<replica_id, clock_value>& merged);
 
   presence_table& table_;
   std::vector<slice*> leaving_; ///< by number in the table
   /// By the hash of topic and key. The joins of a key are in their order of arrival.
-  std::optional<std::unordered_map<std::uint64_t, std::vector<std::pair<replica_id, dot>>>> joins_;
+  std::optional<std::unordered_map<std::uint64_t, std::vector<recorded_join>>> joins_;
   std::size_t recorded_ = 0;
 };
 

@@ -2,6 +2,7 @@
 #include "sim/deploy_runs.hpp"
 #include "sim/world.hpp"
 #include "test/catch.hpp"
+#include "test/cluster/gossip/others.hpp"
 #include "test/sample.hpp"
 
 using namespace rollcall;
@@ -34,6 +35,43 @@ struct drained_cluster {
   bool is_ready_within(int n, instant time) {
     return w.run_until(w.now() + time, [&] { return w.is_ready(n) && w.has_drained(n); });
   }
+};
+
+/// A starting node, and a peer that invents drained presences.
+struct lying_peer {
+  static tracker_options few_replicas() {
+    tracker_options result;
+    result.limits.max_replicas = 4;
+    return result;
+  }
+  lying_peer() { here.step(link_up{"liar"}, now); }
+
+  /// Offers the slice, and responds to the request with a presence of `owner`, for a day.
+  void invent(const replica_id& slice, const replica_id& owner) {
+    auto lie = cluster::test::heartbeat(cluster::test::liar, 0);
+    lie.clocks.emplace_back(here.self(), 0);
+    lie.drained_offers = {{slice, 1}};
+    for (const auto& sent : here.step(frame_in{encode(lie), "liar"}, now).frames) {
+      const auto request = decode(*sent.bytes, {}).frame.drained_request;
+      if (!request) continue;
+      lie.drained_response = drained_response{request->number, 24h, 1};
+      crdt::part piece{{lie.from, 1}, 0, 1, 0, {}, {}};
+      piece.adds.emplace_back(1, "t", owner.name, 1, cluster::test::empty_meta);
+      lie.deltas = {{owner, piece, 1}};
+      here.step(frame_in{encode(lie), "liar"}, now);
+    }
+  }
+  void invent(const replica_id& slice) { invent(slice, slice); }
+  void pass(instant time) {
+    for (const auto end = now + time; now < end; now += 1500ms) {
+      here.step(frame_in{cluster::test::heartbeat_of(cluster::test::liar), "liar"}, now);
+      here.step(tick{}, now);
+    }
+  }
+  std::size_t listed() const { return here.state().table().count("t"); }
+
+  gossip here{{"a", {1, 1}}, few_replicas(), 0ms, 1500ms};
+  instant now{0};
 };
 
 } // namespace
@@ -91,4 +129,56 @@ TEST_CASE_METHOD(drained_cluster, "the transfer of drained presences survives lo
 TEST_CASE("a node that starts in a deploy lists what its peers list") {
   for (std::uint64_t seed = 100; seed < 100 + sample_of(300); ++seed)
     CHECK_NOTHROW(sim::run_deploy(seed));
+}
+
+TEST_CASE_METHOD(lying_peer, "invented drained presences are limited", "[hostile]") {
+  const replica_id absent{"absent", {5, 5}};
+  SECTION("they end after permdown_period") {
+    invent(absent);
+    REQUIRE(listed() == 1);
+    pass(tracker_options{}.permdown_period + 3s);
+  }
+  SECTION("they end when their owner appears") {
+    invent(absent);
+    REQUIRE(listed() == 1);
+    auto greeting = cluster::test::heartbeat(absent, 0);
+    greeting.sum = 0;
+    here.step(frame_in{encode(greeting)}, now);
+  }
+  SECTION("they count towards max_replicas") {
+    for (int i = 0; i < 50; ++i) invent({"absent" + std::to_string(i), {5, 5}});
+    REQUIRE(listed() == 4);
+    pass(tracker_options{}.permdown_period + 3s);
+  }
+  SECTION("they cannot belong to this node, or to a peer that does not drain") {
+    here.step(frame_in{cluster::test::heartbeat_of(cluster::test::b)}, now);
+    invent(here.self());
+    invent(cluster::test::b);
+    invent(absent, cluster::test::b);
+  }
+  SECTION("only a starting node accepts them") {
+    pass(10min);
+    invent(absent);
+  }
+  CHECK(listed() == 0);
+}
+
+TEST_CASE("a join during the transfer replaces one tab, even if the tabs are in two pieces") {
+  const auto& drained = cluster::test::b;
+  crdt::store here{{"a", {1, 1}}, {}};
+  crdt::changes changes;
+  const auto receive_tab = [&](crdt::dot number) {
+    crdt::part piece{{cluster::test::c, 2}, number - 1, number, 0, {}, {}};
+    piece.adds.emplace_back(number, "t", "bob", number, cluster::test::empty_meta);
+    const crdt::delta delta{drained, piece, 2};
+    here.merge_hidden(delta, changes);
+    here.copy_takeovers(delta, {}, {}, changes);
+  };
+  REQUIRE(here.open_lingering(drained));
+  here.record_joins(true);
+  receive_tab(1);
+  REQUIRE(here.track("t", "bob", 9, cluster::test::empty_meta, changes) == errc::none);
+  receive_tab(2);
+  here.publish();
+  CHECK(here.table().count("t") == 2);
 }
