@@ -94,6 +94,11 @@ std::size_t own_threads::awaited_actors() const {
   return awaited_;
 }
 
+bool own_threads::lacks_threads() const {
+  const std::lock_guard guard{mutex_};
+  return actors_ != 0 && threads_ < thread_count_for(system_);
+}
+
 void own_threads::wait_until_unused() {
   std::unique_lock lock{mutex_};
   unused_.wait(lock, [this] { return actors_ == 0 && threads_ == 0; });

@@ -48,6 +48,8 @@ public:
   /// It has ended.
   void leave(bool awaited);
   std::size_t awaited_actors() const;
+  /// Returns true if a thread could not be started. Each `enter` tries again.
+  bool lacks_threads() const;
   /// Waits until no actor and no thread is left.
   void wait_until_unused();
   void execute(caf::resumable*) override;

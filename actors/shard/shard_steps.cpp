@@ -104,6 +104,11 @@ void shard::start_machine() {
   phase_ = phase::running;
   pool_->set_life(number_, machine_->self());
   recorder_.set_wall_clock(wall_now_us(), now);
+  if (cluster::own_threads::of(pool_->system())->lacks_threads())
+    notify({notice_level::warning, "thread_limit", errc::limit_reached, pool_->node_name(),
+            pool_->name(),
+            "a thread could not be started, so shards share fewer threads, or those of CAF's "
+            "scheduler: raise the thread limit of the process"});
 }
 
 /// Takes over what the previous incarnation has left, and makes the shard reachable. This is done

@@ -1,5 +1,6 @@
 // An application that limits CAF to two workers has few threads on a large host (large_host.cpp).
 // A node that cannot start a thread says so.
+#include <atomic>
 #include <cstdlib>
 #include <filesystem>
 #include <iostream>
@@ -38,6 +39,16 @@ bool reports_thread_limit(caf::actor_system& system) {
          && message.find("raise the thread limit") != std::string::npos;
 }
 
+bool warns_of_missing_threads(caf::actor_system& system) {
+  static std::atomic<bool> warned{false};
+  rollcall::send_notices_to([](const rollcall::notice& x) {
+    if (x.what == "thread_limit") warned = true;
+  });
+  const no_new_threads limit;
+  const auto lobby = rollcall::start_tracker(system, {}, {.name = "lobby"}).value();
+  return lobby.stop() && warned;
+}
+
 bool has_few_threads(caf::actor_system& system) {
   const auto node = rollcall::start_cluster(system, {.node_name = "a"}).value();
   const auto lobby = rollcall::start_tracker(system, {}, {.name = "lobby"}, node).value();
@@ -50,7 +61,7 @@ bool has_few_threads(caf::actor_system& system) {
 
 int main() {
   int status = EXIT_SUCCESS;
-  for (const auto check : {has_few_threads, reports_thread_limit}) {
+  for (const auto check : {has_few_threads, reports_thread_limit, warns_of_missing_threads}) {
     rollcall::config config;
     config.set(rollcall::compat::config_key("scheduler.max-threads"), 2);
     caf::actor_system system{config};
