@@ -60,7 +60,6 @@ void actors::node_state::warn(std::string text) const {
 std::vector<cluster_event> actors::node_state::take_first_events() {
   std::vector<cluster_event> result;
   for (const auto& [node, x] : up) result.push_back(x);
-  for (const auto& x : warnings) result.push_back(x);
   observed = true;
   for (const auto& x : std::exchange(early, {})) result.push_back(x);
   if (fatal) result.push_back({cluster_event_kind::fatal, name, {}, fatal.code, fatal.message});
@@ -75,8 +74,7 @@ bool actors::node_state::is_told_again(const cluster_event& x) const {
   case cluster_event_kind::fatal:
     return true;
   default:
-    return std::any_of(warnings.begin(), warnings.end(),
-                       [&](auto& y) { return y.kind == x.kind && y.text == x.text; });
+    return false;
   }
 }
 

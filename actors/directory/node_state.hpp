@@ -62,7 +62,6 @@ struct actors::node_state : std::enable_shared_from_this<actors::node_state> {
   std::map<std::uint64_t, observer> observers;
   std::vector<std::weak_ptr<actors::callback_queue>> late; ///< cancelled while they ran
   std::map<std::string, cluster_event> up;                 ///< the peer_up of each link, by node
-  std::vector<cluster_event> warnings;                     ///< of the start
   bool observed = false;                                   ///< somebody has observed
   std::vector<cluster_event> early; ///< for the first observer: what came before it
 
@@ -73,7 +72,7 @@ struct actors::node_state : std::enable_shared_from_this<actors::node_state> {
   /// Returns what a new observer gets first. Requires the mutex.
   std::vector<cluster_event> take_first_events();
   bool is_told_again(const cluster_event&) const;
-  /// The observer gets the present links and warnings first, and the first observer also what
+  /// The observer gets the present links first, and the first observer also what
   /// happened before it: a seed that refuses does so within a millisecond. Returns null if no
   /// thread can be started.
   std::shared_ptr<actors::callback_queue> add_observer(std::uint64_t id, callback);
