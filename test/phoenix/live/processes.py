@@ -88,10 +88,10 @@ class Node(Process):
 class Bridge(Node):
     """Is configured only with the first Erlang node, even after that node has been replaced."""
 
-    def __init__(self, site, name, seed, *options, program=None):
+    def __init__(self, site, name, seed, *options, program=None, erlang_node="app1@127.0.0.1"):
         super().__init__(
             site, name, f"--seed={seed.addresses['listen']}", f"--erlang-name={name}@127.0.0.1",
-            "--erlang-cookie-file=cookie", "--erlang-node=app1@127.0.0.1", "--pubsub=PS", "--phoenix-tracker=TR",
+            "--erlang-cookie-file=cookie", f"--erlang-node={erlang_node}", "--pubsub=PS", "--phoenix-tracker=TR",
             f"--phoenix-pool-size={site.pool_size}", "--phoenix-broadcast-period=200ms",
             f"--phoenix-down-period={site.down_period_s}s", "--to-phoenix=room:*", "--from-phoenix=room:*",
             "--from-phoenix=bulk:*", *options, command="phoenix", program=program)

@@ -90,6 +90,16 @@ TEST_CASE("a node that epmd does not know is named as such", "[phoenix]") {
   CHECK(text.find("cookie") == text.npos);
 }
 
+TEST_CASE("a dialer that was stopped starts no more dials", "[phoenix]") {
+  const fake_epmd epmd;
+  std::promise<void> dialed;
+  dialer d({"bridge@127.0.0.1", "cookie", 4, false},
+           [&](const std::string&, int, const std::string&) { dialed.set_value(); });
+  d.stop();
+  d.dial("refused@127.0.0.2");
+  CHECK(dialed.get_future().wait_for(std::chrono::milliseconds{200}) == std::future_status::timeout);
+}
+
 TEST_CASE("patterns name topics, or the begin of topics", "[phoenix]") {
   phoenix_options o;
   o.erlang_name = "bridge@127.0.0.1";
