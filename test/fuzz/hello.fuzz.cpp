@@ -3,6 +3,7 @@
 #include "cluster/wire/hello.hpp"
 
 #include "cluster/mesh/address.hpp"
+#include "cluster/wire/dispatch.hpp"
 #include "cluster/wire/packet.hpp"
 #include "test/fuzz/sealed.hpp"
 
@@ -57,6 +58,14 @@ void packet_of(std::string_view bytes) {
              && again->incumbent == r->incumbent && again->self == r->self,
          "refusal: the same after a round trip");
   }
+  for (const auto kind : {packet_kind::dispatch, packet_kind::dispatch_batch})
+    if (const auto unpacked = unpack_dispatches(kind, x.body)) {
+      const auto messages = split_dispatches(unpacked->batch);
+      std::size_t payload_bytes = 0;
+      for (const auto& message : messages) payload_bytes += message.payload.size();
+      must(messages.size() == unpacked->count && payload_bytes == unpacked->payload_bytes,
+           "dispatches: the shard finds the messages that the endpoint has counted");
+    }
   read_number(x.body);
   if (const auto n = read_alive(x.body))
     must(read_alive(open_packet(pack_alive(*n)).body) == n, "alive: the same after a round trip");
@@ -115,6 +124,7 @@ static std::vector<std::string> seeds() {
           "\x01" + encode(envelope{"lobby", 3, "payload"}).substr(head_size),
           "\x02" + pack_refusal({errc::name_in_use, "do this", {1, 2}, true}),
           "\x02" + pack_number(packet_kind::ping, 77),
+          "\x02" + pack(packet_kind::dispatch_batch, "\7\4roomhi\2\1x"),
           "\x02" + pack(packet_kind::hello, encode(h)),
           "\x03"
           "127.0.0.1:4369",
