@@ -70,6 +70,7 @@ private:
   void perform(action what, std::int64_t due_us) {
     switch (what) {
     case action::update:
+      updated_us_ = due_us;
       return ask(rollcall::update_msg{address(), user_.room, user_.key, status(due_us)});
     case action::say:
       return say(app_.message_bytes, due_us);
@@ -131,6 +132,10 @@ private:
             [this, sent_us](const caf::error& why) {
               seen_.note("failed:" + to_string(rollcall::code_of(why)));
               if (std::is_same_v<Message, rollcall::track_msg>) reject();
+              // The other nodes wait for an archive's update, to measure the age of their lists.
+              if (std::is_same_v<Message, rollcall::update_msg> && user_.is_archive
+                  && open_requests_ == 1)
+                perform(action::update, updated_us_);
               finish(sent_us);
             });
   }
@@ -157,6 +162,7 @@ private:
   observations& seen_;
   user user_;
   std::uint32_t next_number_ = 0;
+  std::int64_t updated_us_ = 0;
   std::size_t open_requests_ = 0;
   bool leaving_ = false;
   bool rejected_ = false;
