@@ -85,6 +85,15 @@ function(rollcall_hot target)
   endif()
 endfunction()
 
+# rollcall_unoptimized(<target>): for tests and examples that run for less time than the optimizer would take.
+function(rollcall_unoptimized target)
+  if(ROLLCALL_SANITIZE)
+    target_compile_options(${target} PRIVATE -O0)
+  else()
+    target_compile_options(${target} PRIVATE $<$<CONFIG:Release>:-O0>)
+  endif()
+endfunction()
+
 # rollcall_light(<target>): for a program that includes rollcall/rollcall.hpp and computes little. A
 # release build does not optimise it, and reads this header, with all of CAF, once for all of them.
 function(rollcall_light target)
@@ -94,10 +103,11 @@ function(rollcall_light target)
     add_library(rollcall_header OBJECT EXCLUDE_FROM_ALL ${empty})
     target_link_libraries(rollcall_header PRIVATE rollcall::rollcall)
     rollcall_target(rollcall_header)
-    target_compile_options(rollcall_header PRIVATE -fPIE $<$<CONFIG:Release>:-O0>) # as the programs
+    target_compile_options(rollcall_header PRIVATE -fPIE) # as the programs
+    rollcall_unoptimized(rollcall_header)
     target_precompile_headers(rollcall_header PRIVATE <rollcall/rollcall.hpp>)
   endif()
-  target_compile_options(${target} PRIVATE $<$<CONFIG:Release>:-O0>)
+  rollcall_unoptimized(${target})
   target_precompile_headers(${target} REUSE_FROM rollcall_header)
 endfunction()
 

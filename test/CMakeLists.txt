@@ -18,7 +18,7 @@ add_custom_target(pure_tests)
 # rollcall_test(<area> [PURE] [SHORT | ACTORS] [FOLDERS <folders>...] LIBS <libraries>... [ALONE <files>...])
 # FOLDERS: the folders of its files, if not <area>.
 # PURE: no CAF in it; `ctest -L pure` runs these, under the sanitizers too.
-# SHORT: it runs for less time than the optimizer would take, so a release build does not optimize it.
+# SHORT: it runs for less time than the optimizer would take, so it is not optimized.
 # ACTORS: it includes CAF (rollcall_light).
 # ALONE: files with names that others have, too (rollcall_together).
 function(rollcall_test area)
@@ -39,7 +39,7 @@ function(rollcall_test area)
   if(arg_ACTORS)
     rollcall_light(test_${area})
   elseif(arg_SHORT)
-    target_compile_options(test_${area} PRIVATE $<$<CONFIG:Release>:-O0>)
+    rollcall_unoptimized(test_${area})
   endif()
   # Catch2 3 would shuffle the cases, and RapidCheck would draw a seed. script/properties tries new seeds.
   add_test(NAME ${area} COMMAND test_${area} --order decl)
