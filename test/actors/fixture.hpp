@@ -4,6 +4,7 @@
 
 #include "rollcall/rollcall.hpp"
 #include "test/catch.hpp"
+#include "test/eventually.hpp"
 
 #include <algorithm>
 #include <chrono>
@@ -28,15 +29,7 @@ using rollcall::meta;
 /// Generous, so that tests do not fail on a busy machine.
 constexpr auto patience = std::chrono::seconds{60};
 
-template <class Predicate>
-bool eventually(Predicate p) {
-  const auto until = std::chrono::steady_clock::now() + patience;
-  while (!p()) {
-    if (std::chrono::steady_clock::now() > until) return false;
-    std::this_thread::sleep_for(1ms);
-  }
-  return true;
-}
+using polling::eventually;
 
 /// An actor system. Stops its trackers before it ends.
 class test_system {

@@ -2,6 +2,7 @@
 
 #include "json/writer.hpp"
 #include "test/catch.hpp"
+#include "test/eventually.hpp"
 #include "test/process/relay.hpp"
 
 #include <boost/json/array.hpp>
@@ -42,12 +43,7 @@ const auto no_sigpipe = std::signal(SIGPIPE, SIG_IGN);
 } // namespace
 
 bool eventually(const std::function<bool()>& holds, milliseconds limit) {
-  const auto end = clock::now() + limit;
-  while (true) {
-    if (holds()) return true;
-    if (clock::now() >= end) return false;
-    std::this_thread::sleep_for(25ms);
-  }
+  return polling::eventually(holds, limit, 25ms); // Each poll is a request to a process.
 }
 
 bool always(const std::function<bool()>& holds, milliseconds time) {

@@ -6,6 +6,7 @@
 #include "test/cluster/caf/certs.hpp"
 #include "test/cluster/caf/node.hpp"
 #include "test/cluster/caf/raw.hpp"
+#include "test/eventually.hpp"
 
 #include <sys/socket.h>
 #include <unistd.h>
@@ -21,13 +22,7 @@ preamble stranger(const std::string& name = "s") {
   return {compat::caf_release(), "no id of any CAF here", name, {77, 7}};
 }
 
-bool eventually(const std::function<bool()>& holds) {
-  for (int i = 0; i < 3000; ++i) {
-    if (holds()) return true;
-    std::this_thread::sleep_for(20ms);
-  }
-  return false;
-}
+using polling::eventually;
 
 /// Sends these bytes on each connection, and nothing else.
 class false_node {

@@ -8,6 +8,7 @@
 #include "test/cluster/caf/certs.hpp"
 #include "test/cluster/caf/node.hpp"
 #include "test/cluster/caf/raw.hpp"
+#include "test/eventually.hpp"
 #include "test/process/relay.hpp"
 
 #include <poll.h>
@@ -52,13 +53,7 @@ std::string via(node& x, const std::string& name) {
   return "unknown";
 }
 
-bool soon(const std::function<bool()>& holds) {
-  for (int i = 0; i < 3000; ++i) {
-    if (holds()) return true;
-    std::this_thread::sleep_for(20ms);
-  }
-  return false;
-}
+using polling::eventually;
 
 /// Until it is heard, since a link may be replaced by a better one, and lose what is under way.
 void say(node& from, const std::string& to, node& far, const std::string& text) {
@@ -137,18 +132,18 @@ TEST_CASE(
   hidden_node a{"a", {c.address()}, shows("a")}, b{"b", {c.address()}, shows("b")};
   REQUIRE(a->wait_links({"b", "c"}));
   REQUIRE(b->wait_links({"a", "c"}));
-  CHECK(soon([&] { return via(*a, "b") == "c" && via(*b, "a") == "c"; }));
+  CHECK(eventually([&] { return via(*a, "b") == "c" && via(*b, "a") == "c"; }));
   CHECK(via(*a, "c").empty());
   talk(*a, *b);
-  CHECK(soon([&] { return c.stats().passages == 1; })); // if both have asked, one is given up
+  CHECK(eventually([&] { return c.stats().passages == 1; })); // if both have asked, one is given up
   CHECK(c.stats().passage_bytes > 300'000);
-  CHECK(soon([&] { return a->stats().links_via == 1; }));
+  CHECK(eventually([&] { return a->stats().links_via == 1; }));
 
   a.heal();
   b.heal();
-  REQUIRE(soon([&] { return via(*a, "b").empty() && via(*b, "a").empty(); }));
+  REQUIRE(eventually([&] { return via(*a, "b").empty() && via(*b, "a").empty(); }));
   talk(*a, *b);
-  CHECK(soon([&] { return c.stats().passages == 0; }));
+  CHECK(eventually([&] { return c.stats().passages == 0; }));
 }
 
 TEST_CASE("a go-between connects to a node of an earlier release, which does not know it") {
@@ -157,7 +152,7 @@ TEST_CASE("a go-between connects to a node of an earlier release, which does not
   hidden_node a{"a", {c.address()}};
   REQUIRE(a->wait_links({"b", "c"}));
   REQUIRE(b->wait_links({"a", "c"}));
-  CHECK(soon([&] { return via(*a, "b") == "c"; }));
+  CHECK(eventually([&] { return via(*a, "b") == "c"; }));
   talk(*a, *b);
 }
 
@@ -168,14 +163,14 @@ TEST_CASE("if the go-between dies, another one takes its place") {
   REQUIRE(a->wait_links({"b", "c", "d"}));
   REQUIRE(b->wait_links({"a", "c", "d"}));
   std::string first;
-  REQUIRE(soon([&] { // if both have asked, the link is away while one passage is given up
+  REQUIRE(eventually([&] { // if both have asked, the link is away while one passage is given up
     first = via(*a, "b");
     return (first == "c" || first == "d") && via(*b, "a") == first
            && c->stats().passages + d->stats().passages == 1;
   }));
   (first == "c" ? c : d)->crash();
   const std::string other = first == "c" ? "d" : "c";
-  REQUIRE(soon([&] { return via(*a, "b") == other; }));
+  REQUIRE(eventually([&] { return via(*a, "b") == other; }));
   REQUIRE(b->wait_links({"a", other}));
   talk(*a, *b);
 }
@@ -244,7 +239,7 @@ TEST_CASE("passages: bytes pass both ways, and the end of either side reaches th
   CHECK(read_from(asker.near.get(), 4) == "last");
   ::shutdown(b.get(), SHUT_WR);
   CHECK(read_from(asker.near.get(), 1).empty());
-  CHECK(soon([&] { return p.counts().open == 0; }));
+  CHECK(eventually([&] { return p.counts().open == 0; }));
 }
 
 TEST_CASE("passages: a node that only connects to others is summoned when the asker has come") {
@@ -258,7 +253,7 @@ TEST_CASE("passages: a node that only connects to others is summoned when the as
   pair_of_sockets a, b;
   REQUIRE(p.enter(a.far.release(), p.open("a", "b", {}).ticket));
   write_to(a.near.get(), "first");
-  REQUIRE(soon([&] {
+  REQUIRE(eventually([&] {
     const std::lock_guard lock{mutex};
     return !ticket.empty();
   }));

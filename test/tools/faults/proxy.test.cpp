@@ -4,6 +4,7 @@
 
 #include "base/descriptor.hpp"
 #include "test/catch.hpp"
+#include "test/eventually.hpp"
 
 #include <arpa/inet.h>
 #include <netinet/in.h>
@@ -28,15 +29,7 @@ std::uint16_t port_in(const std::string& address) {
   return static_cast<std::uint16_t>(std::stoul(address.substr(address.rfind(':') + 1)));
 }
 
-template <class F>
-bool soon(F condition) {
-  const auto end = std::chrono::steady_clock::now() + 30s;
-  while (!condition()) {
-    if (std::chrono::steady_clock::now() >= end) return false;
-    std::this_thread::sleep_for(5ms);
-  }
-  return true;
-}
+using polling::eventually;
 
 } // namespace
 
@@ -58,9 +51,9 @@ TEST_CASE("the proxy joins two nodes while a connection between them passes thro
   descriptor ours{::socket(AF_INET, SOCK_STREAM | SOCK_CLOEXEC, 0)};
   where = loopback(port_in(between.address(1)));
   REQUIRE(::connect(ours.get(), any, size) == 0);
-  CHECK(soon([&] { return between.joins(0, 1); }));
+  CHECK(eventually([&] { return between.joins(0, 1); }));
   CHECK(between.joins(1, 0));
   CHECK_FALSE(between.joins(0, 2));
   ours.close();
-  CHECK(soon([&] { return !between.joins(0, 1); }));
+  CHECK(eventually([&] { return !between.joins(0, 1); }));
 }
