@@ -49,7 +49,8 @@ struct slice {
   bool leaving = false;
   bool has_taken = false; ///< may hold presences that were taken over
   /// A peer has told us what the joins up to these clocks took over, so they take over nothing more.
-  std::map<replica_id, clock_value> counted_joins;
+  /// Each entry holds for the dots above its key.
+  std::map<dot, std::map<replica_id, clock_value>> counted_joins;
   /// Sum of audit_hash over `living`: the audit.
   std::uint64_t sum = 0;
   /// The same, computed again from memory for the dots up to `cursor`.

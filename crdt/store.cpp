@@ -459,8 +459,11 @@ void store::copy_takeovers(const delta& d, std::span<const dot> moved,
   auto& s = *p_->any_copy(d.slice);
   const auto& piece = std::get<part>(d.what);
   p_->showing.copy_takeovers(s, piece.adds, moved, clocks, out);
-  // Only the joins before the first piece are counted in all pieces.
-  if (piece.x == 0) s.counted_joins = std::move(clocks);
+  // Beyond this limit, later pieces keep the clocks of an earlier one.
+  constexpr std::size_t max_clocks = 16'384;
+  if (piece.x == 0) s.counted_joins.clear();
+  if (s.counted_joins.size() * (clocks.size() + 1) < max_clocks)
+    s.counted_joins[piece.x] = std::move(clocks);
 }
 
 // -- deltas for others -------------------------------------------------------

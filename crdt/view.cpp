@@ -21,6 +21,12 @@ bool is_within(const std::map<replica_id, clock_value>& clocks, const replica_id
   return i != clocks.end() && d <= i->second;
 }
 
+/// Returns true if the peer that passed on the presence had already applied the join.
+bool is_counted(const slice& of, dot presence, const replica_id& whose, dot join) {
+  auto piece = of.counted_joins.lower_bound(presence);
+  return piece != of.counted_joins.begin() && is_within((--piece)->second, whose, join);
+}
+
 } // namespace
 
 // -- keys that move -----------------------------------------------------------
@@ -56,7 +62,7 @@ view::former_presence view::find_former(const slice& joined, const birth& b) con
     const auto whose = table_.slice_of(h);
     i = std::lower_bound(i, leaving_.end(), whose, below);
     if (i == leaving_.end() || (*i)->no != whose) continue;
-    if (*i != &joined && !is_within((*i)->counted_joins, joined.id, b.dot)) return {*i, h};
+    if (*i != &joined && !is_counted(**i, table_.dot_of(h), joined.id, b.dot)) return {*i, h};
     ++i;
   }
   return {};

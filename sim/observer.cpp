@@ -20,8 +20,10 @@ std::uint64_t slot(const fact& f) { return (std::uint64_t{f.of->number} << 32) |
 /// Returns true if the join has already taken over at the peer that passed on that copy.
 bool was_counted(const fact& join, const crdt::slice* copy) {
   if (copy == nullptr) return false;
-  const auto i = copy->counted_joins.find(join.of->id);
-  return i != copy->counted_joins.end() && join.dot <= i->second;
+  return std::any_of(copy->counted_joins.begin(), copy->counted_joins.end(), [&](const auto& piece) {
+    const auto i = piece.second.find(join.of->id);
+    return i != piece.second.end() && join.dot <= i->second;
+  });
 }
 
 } // namespace

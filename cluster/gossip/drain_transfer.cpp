@@ -20,7 +20,10 @@ void drain_transfer::hear(peer& p, const frame& f) {
   if (!first_frame_) first_frame_ = ctx_.now;
   if (f.drained_request && p.link.up) respond(p, f);
   // A frame that does not name us is meant for an earlier incarnation.
-  if (f.drained_response && find_clock(f.clocks, ctx_.st.self()) != nullptr) on_response(f);
+  if (f.drained_response && find_clock(f.clocks, ctx_.st.self()) != nullptr) {
+    p.drained_read = f.read_proof;
+    on_response(f);
+  }
   if (ctx_.now - *first_frame_ >= starting_period) return;
   for (const auto& [slice, prefix] : f.drained_offers)
     if (is_wanted(slice) && wanted_.size() < format::max_leaving)
@@ -60,6 +63,9 @@ void drain_transfer::respond(peer& p, const frame& f) {
       || !p.drained_sent.may_answer(f.read_proof, ctx_.peer_window, ctx_.now,
                                     ctx_.opt.broadcast_period))
     return;
+  p.drained_pace.record_pull(f.read_proof, ctx_.now);
+  const auto max_bytes = std::min(ctx_.cutting.max_frame_bytes, p.drained_pace.limit());
+  bool has_more = false;
   const auto& request = *f.drained_request;
   auto reply = sender_.heartbeat_to(p);
   auto& response = reply.drained_response.emplace();
@@ -72,9 +78,10 @@ void drain_transfer::respond(peer& p, const frame& f) {
   }
   if (response.left > instant{0} && has_merged(request.merged)) {
     const auto& table = ctx_.st.table();
-    auto piece = crdt::cut_part(*copy, table, request.from, response.end, 0,
-                                {std::min(ctx_.cutting.max_frame_presences, format::max_births),
-                                 std::min(ctx_.cutting.max_frame_bytes, p.pace.limit())});
+    auto piece =
+        crdt::cut_part(*copy, table, request.from, response.end, 0,
+                       {std::min(ctx_.cutting.max_frame_presences, format::max_births), max_bytes});
+    has_more = piece.y < response.end;
     piece.answer = {ctx_.st.self(), response.end};
     for (const auto& presence : piece.adds)
       if (table.taken(copy->living.find(presence.dot))) response.moved.push_back(presence.dot);
@@ -85,7 +92,10 @@ void drain_transfer::respond(peer& p, const frame& f) {
   }
   reply.read_proof = ctx_.box.unforeseen();
   const auto bytes = outbox::pack(reply);
-  p.drained_sent.sent(bytes->size(), reply.read_proof, p.pace.is_slow(bytes->size()), ctx_.now);
+  if (has_more) // Only a full piece says what the line carries.
+    p.drained_pace.record_frame({max_bytes, bytes->size(), reply.read_proof, false, ctx_.now});
+  p.drained_sent.sent(bytes->size(), reply.read_proof, p.drained_pace.is_slow(bytes->size()),
+                      ctx_.now);
   ctx_.box.send(f.from.name, reply.kind, bytes);
 }
 
@@ -158,7 +168,7 @@ void drain_transfer::ask(peer& source) {
   }
   auto f = sender_.heartbeat_to(source);
   f.drained_request = request;
-  f.read_proof = open_->read_proof;
+  f.read_proof = source.drained_read;
   ctx_.box.send(open_->source, f);
   open_->ask_at = ctx_.now + ctx_.opt.broadcast_period;
 }
@@ -170,7 +180,6 @@ void drain_transfer::on_response(const frame& f) {
     return;
   auto& request = open_->request;
   open_->unanswered = 0;
-  open_->read_proof = f.read_proof;
   if (response.left == instant{0} || !is_wanted(request.slice)) return drop_source();
   if (is_arriving(request.slice)) return end_transfer();
   const bool is_patient = ctx_.now - open_->began < max_join_wait;
@@ -213,6 +222,7 @@ bool drain_transfer::apply(const crdt::delta& piece, const drained_response& res
     if (const auto i = ctx_.peers.find(piece.slice.name); i != ctx_.peers.end())
       puller_.count_gap(i->second);
   }
+  receiving_until_ = ctx_.now + ctx_.opt.broadcast_period;
   replacements_ = {response.merged.begin(), response.merged.end()};
   replacements_deadline_ = ctx_.now + max_join_wait;
   ctx_.st.copy_takeovers(piece, response.moved, replacements_, changes);

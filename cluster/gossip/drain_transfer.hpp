@@ -33,6 +33,8 @@ public:
   /// Returns true if we lack drained presences that the peer has offered, or joins of the peer
   /// that have replaced drained presences.
   bool waits_for(const peer_life&) const;
+  /// Returns true if a piece has just arrived. That is progress for all peers that we wait for.
+  bool is_receiving() const noexcept { return ctx_.now < receiving_until_; }
 
 private:
   struct transfer {
@@ -41,7 +43,6 @@ private:
     instant began{0};
     instant ask_at{0};
     int unanswered = 0;
-    std::uint64_t read_proof = 0;
   };
 
   clock_list merged_clocks(bool only_linked) const;
@@ -71,6 +72,7 @@ private:
   std::uint64_t requests_ = 0;
   std::map<replica_id, crdt::clock_value> replacements_; ///< The `merged` of the last response.
   instant replacements_deadline_{0};
+  instant receiving_until_ = instant::min();
 };
 
 } // namespace rollcall::cluster

@@ -257,12 +257,14 @@ const tracker_stats& gossip::stats() const noexcept { return impl_->ctx_.stats; 
 std::vector<replica_info> gossip::replicas() const {
   std::vector<replica_info> all;
   all.push_back({impl_->ctx_.st.self(), replica_status::up, impl_->ctx_.st.clock()});
-  for (auto& [name, p] : impl_->ctx_.peers)
-    if (p.life)
-      all.push_back({p.life->id, p.life->up ? replica_status::up : replica_status::down,
-                     p.life->copy->prefix, p.link.up, p.hears_us,
-                     p.life->is_synced() && !impl_->drain_transfer_.waits_for(*p.life),
-                     p.link.is_receiving(impl_->ctx_.now)});
+  const auto& drained = impl_->drain_transfer_;
+  for (auto& [name, p] : impl_->ctx_.peers) {
+    if (!p.life) continue;
+    const bool lacks_drained = drained.waits_for(*p.life);
+    all.push_back({p.life->id, p.life->up ? replica_status::up : replica_status::down,
+                   p.life->copy->prefix, p.link.up, p.hears_us, p.life->is_synced() && !lacks_drained,
+                   p.link.is_receiving(impl_->ctx_.now) || (lacks_drained && drained.is_receiving())});
+  }
   return all;
 }
 

@@ -67,6 +67,8 @@ struct incarnation_state {
   bool drain_heard = false; ///< it knows that we drain
   // drain_transfer
   answer_window drained_sent;
+  transfer_pace drained_pace;
+  std::uint64_t drained_read = 0; ///< The `read_proof` of its last response.
   // receiver
   std::unique_ptr<pending_merge> pending; ///< its frame that is being merged
   instant busy_frame_at = instant::min(); ///< When its deltas last found us busy.

@@ -36,6 +36,7 @@ void peer_lives::on(const link_up& e) {
   p.pull.abandon();
   p.flow.clear();
   p.answered.clear();
+  p.drained_sent.clear();
   p.forget_requests();
   ctx_.touch(e.node);
   sender_.greet(*i);
@@ -52,6 +53,7 @@ void peer_lives::on(const link_down& e) {
   p.pull.abandon();
   p.flow.clear();
   p.answered.clear();
+  p.drained_sent.clear();
   forget_if_empty(e.node);
 }
 

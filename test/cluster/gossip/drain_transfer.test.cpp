@@ -65,7 +65,7 @@ struct lying_peer {
   void pass(instant time) {
     for (const auto end = now + time; now < end; now += 1500ms) {
       here.step(frame_in{cluster::test::heartbeat_of(cluster::test::liar), "liar"}, now);
-      here.step(tick{}, now);
+      for (bool more = here.step(tick{}, now).more; more;) more = here.step(proceed{}, now).more;
     }
   }
   std::size_t listed() const { return here.state().table().count("t"); }
@@ -163,22 +163,73 @@ TEST_CASE_METHOD(lying_peer, "invented drained presences are limited", "[hostile
   CHECK(listed() == 0);
 }
 
-TEST_CASE("a join during the transfer replaces one tab, even if the tabs are in two pieces") {
+TEST_CASE("a join during the transfer replaces one tab, however the tabs are cut into pieces") {
   const auto& drained = cluster::test::b;
+  const auto& no_meta = cluster::test::empty_meta;
   crdt::store here{{"a", {1, 1}}, {}};
   crdt::changes changes;
-  const auto receive_tab = [&](crdt::dot number) {
-    crdt::part piece{{cluster::test::c, 2}, number - 1, number, 0, {}, {}};
-    piece.adds.emplace_back(number, "t", "bob", number, cluster::test::empty_meta);
-    const crdt::delta delta{drained, piece, 2};
+  std::vector<crdt::dot> moved;
+  std::map<replica_id, crdt::clock_value> merged;
+  const auto receive = [&](crdt::dot number, std::string_view key) {
+    crdt::part piece{{cluster::test::c, 3}, number - 1, number, 0, {}, {}};
+    piece.adds.emplace_back(number, "t", key, number, no_meta);
+    const crdt::delta delta{drained, piece, 3};
     here.merge_hidden(delta, changes);
-    here.copy_takeovers(delta, {}, {}, changes);
+    here.copy_takeovers(delta, moved, merged, changes);
   };
   REQUIRE(here.open_lingering(drained));
   here.record_joins(true);
-  receive_tab(1);
-  REQUIRE(here.track("t", "bob", 9, cluster::test::empty_meta, changes) == errc::none);
-  receive_tab(2);
+  receive(1, "ada");
+  SECTION("it arrives between the tabs") {
+    receive(2, "bob");
+    REQUIRE(here.track("t", "bob", 9, no_meta, changes) == errc::none);
+    receive(3, "bob");
+  }
+  SECTION("it reaches the peer after the first piece, and this node after the last") {
+    moved = {2};
+    merged[here.self()] = 1;
+    receive(2, "bob");
+    receive(3, "bob");
+    REQUIRE(here.track("t", "bob", 9, no_meta, changes) == errc::none);
+  }
   here.publish();
-  CHECK(here.table().count("t") == 2);
+  CHECK(here.table().count("t") == 3);
+}
+
+TEST_CASE("drained presences arrive at the pace of the link, and before readiness") {
+  struct drain {
+    int nodes;
+    int presences;
+    std::size_t per_frame;
+    int round_trips;
+  };
+  // The last transfer takes longer than readiness waits without progress.
+  const auto given = GENERATE(drain{2, 25, 4096, 5}, drain{10, 1, 4096, 14}, drain{1, 600, 4096, 8},
+                              drain{1, 150, 1, 155});
+  CAPTURE(given.nodes, given.presences);
+  const int starter = given.nodes + 1;
+  auto cluster = sim::settings::calm(starter + 1);
+  cluster.weather = {.delay = 100ms, .exact = true};
+  cluster.options.limits.max_frame_presences = given.per_frame;
+  sim::world w{1, cluster};
+  for (int n = 0; n < starter; ++n) w.start(n);
+  sim::random source{1};
+  for (int i = 0; i < given.nodes * given.presences; ++i) {
+    std::string text(1000, ' ');
+    for (auto& letter : text) letter = static_cast<char>('a' + source.index(26));
+    const meta data{{"text", text}};
+    w.track(i % given.nodes, "t", std::to_string(i), 1, &data);
+  }
+  w.run_until(100s);
+  for (int n = 0; n < given.nodes; ++n) w.drain(n, 300s);
+  w.run_until(101s);
+  for (int n = 0; n < given.nodes; ++n) w.stop(n, true);
+  w.run_until(102s);
+  w.start(starter);
+  const auto missing = [&] {
+    return given.nodes * given.presences - std::ssize(w.presences(starter, "t"));
+  };
+  w.run_until(102s + given.round_trips * 200ms,
+              [&] { return missing() == 0 || w.is_ready(starter); });
+  CHECK(missing() == 0);
 }
