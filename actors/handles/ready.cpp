@@ -79,7 +79,6 @@ expected<void> wait_until_ready(const tracker& t, const cluster_node& n, millis 
     if (auto counted = t.stats(); !counted) return std::move(counted.error());
     if (n)
       if (auto peers = n.peers(); !peers) return std::move(peers.error());
-    if (n && actors::access::pool_of(t)->is_ready(detail::default_alone_after)) return {};
     const auto what = check.missing();
     if (what.empty()) return {};
     if (actors::steady_now() - start >= most) return make_error(errc::timed_out, what);

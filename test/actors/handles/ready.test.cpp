@@ -164,10 +164,11 @@ TEST_CASE("a shard learns that its link is receiving, and does not take that for
   }));
 }
 
-TEST_CASE("a tracker that was found ready is ready at once for whoever asks next") {
+TEST_CASE("ready_msg keeps the result of an earlier wait, and wait_until_ready looks again") {
   const linked_pair x;
   REQUIRE(rollcall::wait_until_ready(x.lobby, *x.a, rollcall::millis{patience}));
   x.b_sends(rollcall::cluster::test::heartbeat(rollcall::cluster::test::b, 5)); // never delivered
   CHECK(x.lobby.async(rollcall::ready_msg{0}).get());
-  CHECK(rollcall::wait_until_ready(x.lobby, *x.a, 0ms));
+  CHECK(eventually([&] { return !rollcall::wait_until_ready(x.lobby, *x.a, 0ms); }));
+  CHECK(x.lobby.async(rollcall::ready_msg{0}).get());
 }
