@@ -5,6 +5,7 @@
 #include "base/encoding.hpp"
 #include "rollcall/detail/caf_system.hpp"
 
+#include <algorithm>
 #include <memory>
 #include <utility>
 
@@ -136,6 +137,12 @@ void dispatcher::report_rejected(const caf::error& why) {
 }
 
 void dispatcher::report_loss(const dispatch_batch::loss& loss) {
+  // The drained presences of a node that has shut down have no actors that could miss a message.
+  if (!loss.linked) {
+    const auto known = machine_.replicas();
+    const auto is_receiver = [&loss](const auto& replica) { return replica.id.name == loss.node; };
+    if (std::none_of(known.begin(), known.end(), is_receiver)) return;
+  }
   unsent_ += loss.messages;
   const auto what = "dispatched messages were not sent to " + loss.node;
   if (loss.linked)

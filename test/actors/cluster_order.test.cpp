@@ -256,6 +256,11 @@ TEST_CASE("a new node lists the drained presences of its peers until they have m
     REQUIRE(old.lobby.drain(1h));
     REQUIRE(old.sync().synced.size() == 1);
   }
+  // The actors of that node are gone, so no message is lost.
+  REQUIRE(eventually([&] { return a.lobby.replicas()->size() == 1; }));
+  REQUIRE(eventually(
+      [&] { return a.lobby.dispatch("room", caf::make_message(std::string{"hi"}))->nodes == 0; }));
+  CHECK(a.lobby.stats()->dispatches_unsent == 0);
   const unflushed_node b{"b", &a};
   CHECK(eventually([&] { return missing_drained(b.lobby).empty(); }));
   CHECK(keys(b.lobby.list("room")) == "ada");
