@@ -70,6 +70,36 @@ TEST_CASE("a presence that was taken over is not tracked a second time") {
   CHECK(s.table().count_of_actor(5) == 1);
 }
 
+TEST_CASE("a restored presence takes over its own ref, and no other presence of its key") {
+  const replica_id former{"former", {3, 3}};
+  store s{self, limits{}};
+  changes out;
+  s.open(peer);
+  fill(s, 1, out);
+  s.open(former);
+  const auto meta = bytes(0);
+  REQUIRE(s.merge({former, range{0, 1, {{1, "room", "k1", 9, meta, {}, {}}}, {}}}, out).applied);
+  s.publish();
+  for (const auto& id : {peer, former}) s.set_leaving(id, true);
+  REQUIRE(s.track({0, "room", "k1", 9, meta, ref{former.inc, 1}, {}}, out) == errc::none);
+  s.publish();
+  CHECK(s.table().count("room") == 2);
+  for (const auto x : s.table().list("room")) CHECK(x.replica().name != former.name);
+}
+
+// A starting node may get an old presence of the key late, which took nothing over on its peers.
+TEST_CASE("a drained copy of which a presence was taken over is not shown in full") {
+  store s{self, limits{}};
+  changes out;
+  s.open(peer);
+  fill(s, 2, out);
+  s.publish();
+  s.set_leaving(peer, true);
+  CHECK(s.shown_prefix(peer) == 2);
+  REQUIRE(s.track("room", "k1", 5, bytes(1), out) == errc::none);
+  CHECK(s.shown_prefix(peer) == 0);
+}
+
 // `rebirth` left the leaving slices out of order.
 TEST_CASE("a join takes over a presence of any leaving slice, also after a rebirth") {
   const replica_id third{"third", {3, 3}};
