@@ -149,8 +149,9 @@ std::uint64_t observer::may_apply(const cluster::gossip& machine, const letter& 
   std::uint64_t n = l.ranges.size();
   for (std::size_t i = 0; i < l.parts.size(); ++i) {
     const auto& p = l.parts[i];
-    const auto* copy = static_cast<const crdt::remote_slice*>(
-        p.of->id.name == machine.self().name ? nullptr : machine.state().find(p.of->id));
+    // The owner also continues a copy that a peer has passed on.
+    const auto* copy =
+        p.of->id.name == machine.self().name ? nullptr : machine.state().any_copy(p.of->id);
     const bool ranged = std::find(l.ranges.begin(), l.ranges.end(), p.of) != l.ranges.end();
     bool turn = p.x == 0;
     auto prefix = copy ? copy->prefix : 0;
