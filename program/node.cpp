@@ -251,7 +251,7 @@ int run_node(const node_options& o, const std::string& program, const companion&
               {"listen", node->listen()},
               {"cluster", o.cluster.cluster_name},
               {"version", ROLLCALL_VERSION_STRING}});
-    for (const auto& x : o.warnings) log_line(log_level::warning, "environment", {{"what", x}});
+    for (const auto& x : o.warnings) log_always(log_level::warning, "environment", {{"what", x}});
     if (o.cluster.insecure_plain_tcp && !o.tls.any()) // reported before there are observers
       log_line(
           log_level::warning, "insecure",

@@ -30,6 +30,19 @@ bool is_valid_rule(std::string_view text) {
   return std::holds_alternative<access_rule>(parse_rule(text));
 }
 
+/// `condition` begins with a space.
+bool has_condition(std::string_view rule, const std::string& condition) {
+  const auto at = rule.find(" if ");
+  return at != rule.npos && has_part(std::string{rule.substr(at)} + " ", condition + " ");
+}
+
+/// Returns the position of the space after a list such as " a, b".
+std::size_t end_of_list(std::string_view text) {
+  auto end = text.find(' ', 1);
+  while (end != text.npos && text[end - 1] == ',') end = text.find(' ', end + 1);
+  return end;
+}
+
 enum class evidence { none, doubtful, plain };
 
 /// Returns whether the comment ends with a condition that the rule lacks. Prose such as "only if
@@ -50,14 +63,18 @@ evidence hidden_condition(std::string_view before, std::string_view comment) {
   const auto condition = text.substr(text.find(' ', at + 1));
   const bool continues_rule = (at == 0 || looks_like_name(comment) || before.ends_with(','))
                               && (text[at + 1] == 'i' || has_part(before, " if "));
-  if (has_part(before, condition) || !is_valid_rule("read on x if" + condition))
-    return evidence::none;
+  if (has_condition(before, condition)) return evidence::none;
+  if (!is_valid_rule("read on x if" + condition)) { // Prose may follow the condition.
+    const auto first = condition.substr(0, condition.find(' ', 1));
+    return has_part(first, "=") && !has_condition(before, first) ? evidence::doubtful
+                                                                 : evidence::none;
+  }
   // Prose does not begin with "if role=admin" or "if is_admin", and does not follow a comma or a
   // topic like #ops.
   const bool has_value = has_part(condition, "=");
   const bool is_code = has_value || (continues_rule && has_part(condition, "_"));
   const bool follows_topic =
-      looks_like_name(comment) && text.find(' ', 1) == at && text[at - 1] != ':';
+      looks_like_name(comment) && end_of_list(text) == at && text[at - 1] != ':';
   if ((is_code && (at == 0 || follows_topic)) || (continues_rule && before.ends_with(',')))
     return evidence::plain;
   return continues_rule || has_value ? evidence::doubtful : evidence::none;
@@ -125,6 +142,8 @@ std::string_view cut_list_doubt(std::string_view before, std::string_view commen
                        && (next == text.npos || text[next] == ';' || text[next] == '#'
                            || first_word.ends_with(',') || first_word.ends_with(';'));
   if (comment.starts_with(';') && is_list && !before.empty()) return "separate names with commas";
+  if (looks_like_name(comment) && is_list && !before.empty())
+    return "separate names with commas, and put a name that starts with # in quotes";
   return {};
 }
 

@@ -114,7 +114,10 @@ void set_log_format(log_format x) noexcept { format = x; }
 bool logs(log_level x) noexcept { return x <= threshold.load(std::memory_order_relaxed); }
 
 void log_line(log_level level, std::string_view event, log_fields fields) {
-  if (!logs(level)) return;
+  if (logs(level)) log_always(level, event, fields);
+}
+
+void log_always(log_level level, std::string_view event, log_fields fields) {
   auto line = line_of(level, event, fields);
   std::shared_ptr<line_output> to;
   {

@@ -51,6 +51,8 @@ void set_log_format(log_format) noexcept;
 
 using log_fields = std::initializer_list<std::pair<std::string_view, std::string_view>>;
 void log_line(log_level, std::string_view event, log_fields fields = {});
+/// Ignores the log level, for mistakes that may widen access.
+void log_always(log_level, std::string_view event, log_fields fields = {});
 /// Writes an equal line at most once a minute, for failures that repeat for ever.
 void log_seldom(log_level, std::string_view event, log_fields fields = {});
 

@@ -28,7 +28,7 @@ test("a setting that would open a topic or turn a guard off is refused with its 
   }
   for (const [name, value, cause] of [
     ["allow", "read on team, #ops if role=admin", /"#ops if role=admin" is read as a comment.*double quotes/],
-    ...["; if is_admin", "#ops if is_admin"].map(x => ["allow", "read on team " + x, /would apply without that condition/]),
+    ...["; if is_admin", "#ops if is_admin", "#ops, #dev if role=admin"].map(x => ["allow", "read on team " + x, /would apply without that condition/]),
     ...["# if role = admin", "# IF role=admin", "if role #=admin", "#ops if role=admin", ", # ops if admin"].map(x => ["allow", "read on team " + x, /without that condition/]),
     ["allow", "read on team if paid # and role=admin", /would apply without that condition/],
     ["allow", "read on team, custom:role=admin", /looks like a condition/],
@@ -50,6 +50,10 @@ test("a setting that would open a topic or turn a guard off is refused with its 
 test("a comment that may be a part of the value gets a warning, and the gateway starts", () => {
   for (const [name, value, cause] of [
     ["allow", '"read on team" # only if role=admin', /applies without that condition/],
+    ["allow", "read on admin:* # if admin", /applies without that condition/],
+    ["allow", "read on team if admins # and admin", /applies without that condition/],
+    ["allow", "read on team # if role=admin see below", /applies without that condition/],
+    ["backend-event", "kick #ban", /separate names with commas/],
     ["allow", "read on team if name=Team #1", /double quotes/],
     ["allow", "read on a ; track on b", /each rule on a line of its own/],
     ["backend-event", "alert ; admin:*", /separate names with commas/],
@@ -60,7 +64,7 @@ test("a comment that may be a part of the value gets a warning, and the gateway 
   ]) {
     const variable = "ROLLCALL_" + name.toUpperCase().replace("-", "_")
     for (const [place, { status, stderr }] of [
-      ["line 1: " + name, run(["gateway", ...tokens, ...config(`${name} = ${value}`)], {}, "\n")],
+      ["line 1: " + name, run(["gateway", "--log-level=error", ...tokens, ...config(`${name} = ${value}`)], {}, "\n")],
       [variable, explain({ sub: "ada" }, tokens, { [variable]: value })],
     ]) {
       assert.match(stderr, new RegExp(`${place}: .* is read as a comment: .*${cause.source}`), value + stderr)
