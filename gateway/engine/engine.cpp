@@ -28,7 +28,9 @@ engine::engine(gateway_options o, environment& outside, std::string gateway_name
       leases(std::make_unique<lease_desk>(*this, *others, removals)),
       sessions(std::make_unique<session_table>(*this, load, slow, *topics, *events, removals)),
       polls(std::make_unique<long_polls>(*this, *sessions, slow, load.full_polls(), *others)),
-      streams(std::make_unique<followers>(follow_limits::of(options), count)) {}
+      streams(
+          std::make_unique<followers>(follow_limits::of(options), count,
+                                      [this](const auto& key) { removals.on_departure(key); })) {}
 
 engine::~engine() = default;
 

@@ -131,6 +131,7 @@ void followers::end_stream(follower& x, std::string_view error, std::string_view
 }
 
 void followers::forget(follower& x) {
+  if (on_departure_ && x.request.subject) on_departure_(*x.request.subject);
   change_backlog(x, [&] { x.backlog.reset(); });
   auto& peers = group_of(x);
   std::erase(peers.queued, &x);

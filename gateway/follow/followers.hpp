@@ -25,6 +25,7 @@
 #include <cstddef>
 #include <cstdint>
 #include <deque>
+#include <functional>
 #include <map>
 #include <memory>
 #include <optional>
@@ -78,7 +79,10 @@ class followers {
 public:
   using id = std::uint64_t;
 
-  followers(const follow_limits& limits, counters& count) : limits_(limits), count_(count) {}
+  /// `on_departure` gets the subject of each stream that has ended.
+  followers(const follow_limits& limits, counters& count,
+            std::function<void(const std::string&)> on_departure = {})
+      : limits_(limits), count_(count), on_departure_(std::move(on_departure)) {}
 
   const follow_limits& limits() const noexcept { return limits_; }
   bool empty() const noexcept { return all_.empty(); }
@@ -162,6 +166,7 @@ private:
 
   const follow_limits limits_;
   counters& count_;
+  const std::function<void(const std::string&)> on_departure_;
   std::map<id, follower> all_;
   group backend_, users_;
   instant wall_epoch_{}; ///< the start of 1970, by the last reading of the wall clock

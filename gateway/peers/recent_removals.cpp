@@ -120,9 +120,22 @@ void recent_removals::on_new_gateway(const std::string& name) {
          std::to_string(who.first.size()) + " " + who.first + who.second);
 }
 
+void recent_removals::on_departure(const std::string& key) {
+  forget_old_departures();
+  if (departures_.size() > max_departures) departures_.pop_front();
+  departures_.emplace_back(context_.env.now(), mover_hash(key));
+}
+
+void recent_removals::forget_old_departures() {
+  while (!departures_.empty() && departures_.front().first + moving_time <= context_.env.now())
+    departures_.pop_front();
+}
+
 void recent_removals::announce_stop(const std::vector<std::string>& keys) {
   std::vector<std::uint32_t> hashes(keys.size());
   std::ranges::transform(keys, hashes.begin(), mover_hash);
+  forget_old_departures();
+  for (const auto& [at, hash] : departures_) hashes.push_back(hash);
   // A client that has just been removed may lose its `phx_close` with the connection.
   for (const auto& [who, x] : entries_)
     if (x.had_session) hashes.push_back(mover_hash(who.first));
@@ -130,6 +143,7 @@ void recent_removals::announce_stop(const std::vector<std::string>& keys) {
   hashes.erase(std::unique(hashes.begin(), hashes.end()), hashes.end());
   auto& own = moving_[context_.name];
   own = {context_.env.now() + moving_time, std::move(hashes)};
+  if (departures_.size() > max_departures) own.hashes.reset();
   const auto text = describe(context_.name, own);
   for (const auto& x : context_.env.peers().all())
     if (x.up && x.confirms) send(x.name, "moving", own.until, text);

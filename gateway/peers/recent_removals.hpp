@@ -19,6 +19,7 @@
 #include "gateway/basics/context.hpp"
 
 #include <cstdint>
+#include <deque>
 #include <functional>
 #include <map>
 #include <optional>
@@ -39,6 +40,8 @@ public:
   static constexpr millis rejoin_time{5000};
   /// A thousand removals per second, in at most 32 MiB.
   static constexpr std::size_t max_entries = 16'384;
+  /// If more users have left within `moving_time`, a gateway that stops names none.
+  static constexpr std::size_t max_departures = 65'536;
   static constexpr std::string_view denial = "the backend has just removed this user";
 
   using remover = std::function<bool(const std::string& topic, const std::string& key)>;
@@ -58,6 +61,8 @@ public:
   void on_gateway_gone(const std::string& name);
   /// Tells a gateway what it has missed.
   void on_new_gateway(const std::string& name);
+  /// A connection of that user has ended. A load balancer may have cut it just before a stop.
+  void on_departure(const std::string& key);
   /// Tells the other gateways that these users of this one are about to come.
   void announce_stop(const std::vector<std::string>& keys);
   /// Returns false if the message is not for this class.
@@ -84,12 +89,14 @@ private:
   std::string describe(const std::string& gateway, const movers&) const;
   void hold(entry_map::value_type&, instant until);
   void send(const std::string& gateway, const char* what, instant until, std::string text = {});
+  void forget_old_departures();
   void schedule_sweep();
 
   context& context_;
   const remover remove_;
   entry_map entries_;
-  std::map<std::string, movers> moving_; ///< by gateway
+  std::map<std::string, movers> moving_;                     ///< by gateway
+  std::deque<std::pair<instant, std::uint32_t>> departures_; ///< with the hashes, oldest first
   timer sweep_timer_;
 };
 

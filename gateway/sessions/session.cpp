@@ -39,7 +39,8 @@ client_setup session::with_checks(client_setup how, session_table& table) {
   how.gate = &table.topics_;
   how.is_removed = [this, connected = table.context_.env.now()](const std::string& topic,
                                                                 const std::string& key) {
-    return (!removed_from_ || *removed_from_ != topic) && table_.turns_away(topic, key, connected);
+    return std::ranges::find(removed_from_, topic) == removed_from_.end()
+           && table_.turns_away(topic, key, connected);
   };
   return how;
 }
@@ -341,7 +342,9 @@ void session::remove(const std::string& topic, const std::string& key) {
   auto all = client_.close_channel(topic, key);
   if (all.empty()) return;
   ++context_.count.removed;
-  removed_from_ = std::make_unique<std::string>(topic);
+  if (removed_from_.size() >= context_.options.client.max_channels)
+    removed_from_.erase(removed_from_.begin());
+  removed_from_.push_back(topic);
   // `phx_close` waits among the events, so that it follows them and delays no other channel.
   outgoing notice{std::move(std::get<send_text>(all.back()).text), nullptr};
   notice.event_of = this;
@@ -355,6 +358,9 @@ void session::remove(const std::string& topic, const std::string& key) {
 
 void session::ended(std::string_view reason, millis min_grace) {
   if (to_ == nullptr) return;
+  std::vector<std::string> keys;
+  collect_keys(keys);
+  for (const auto& key : keys) table_.removals_.on_departure(key);
   // A presence with a random key would be shown beside its successor, which gets another key.
   std::vector<lingering_members::place> kept;
   const auto grace = std::max(context_.options.leave_grace, min_grace);

@@ -81,8 +81,8 @@ private:
   member_id member();
 
   session_table& table_;
-  /// The topic of the last removal. The client has been told, so its next join there is deliberate.
-  std::unique_ptr<std::string> removed_from_;
+  /// The topics of the last removals. The client has been told, so its next join there is deliberate.
+  std::vector<std::string> removed_from_;
   client client_;
   member_id member_ = 0;
   update_queue::sender waiting_updates_{this};

@@ -34,7 +34,7 @@ public:
   static constexpr millis overlap{250};
 
   session_table(context& c, load_control& load, const slow_clients& slow, rooms& topics,
-                broadcaster& events, const recent_removals& removals)
+                broadcaster& events, recent_removals& removals)
       : context_(c),
         load_(load),
         slow_(slow),
@@ -88,7 +88,7 @@ private:
   const slow_clients& slow_;
   rooms& topics_;
   broadcaster& events_;
-  const recent_removals& removals_;
+  recent_removals& removals_;
   std::uint64_t last_id_ = 0;
   std::unordered_map<std::uint64_t, session*> all_;
   version_1_copies version_1_;

@@ -124,10 +124,10 @@ TEST_CASE_METHOD(deploying_pair, "removals: one holds if a stop may have cut off
 TEST_CASE_METHOD(deploying_pair, "removals: a client that had arrived already may join again") {
   stop_b();
   browser tab{a};
-  tab.join("room", "ada");
-  a.logic->remove_here("room", "ada");
+  for (const auto* topic : {"room", "hall"}) tab.join(topic, "ada");
+  for (const auto* topic : {"room", "hall"}) a.logic->remove_here(topic, "ada");
   tab.push("room", "phx_join", R"({"key":"ada"})");
-  CHECK(tab.count("phx_close") == 1);
+  CHECK(tab.count("phx_close") == 2);
   CHECK(is_kept_out(a, "room")); // another tab may still be moving
 }
 
@@ -140,6 +140,19 @@ TEST_CASE_METHOD(deploying_pair, "removals: the stream of a moving user loses on
   CHECK(all.topics.excluded == std::set<std::string>{"room:1"});
   a.logic->disconnect_here("ada");
   CHECK_FALSE(a.logic->apply_removals(all));
+}
+
+TEST_CASE_METHOD(deploying_pair, "removals: they hold for users who were cut off before the stop") {
+  browser{b}.join("room", "cy");
+  b.advance(recent_removals::moving_time);
+  browser{b}.join("room", "bob");
+  const bool too_many = GENERATE(false, true);
+  for (std::size_t i = 0; too_many && i <= recent_removals::max_departures; ++i)
+    b.logic->removals.on_departure("eve");
+  stop_b();
+  for (const auto* key : {"bob", "cy"}) a.logic->disconnect_here(key);
+  CHECK(is_kept_out(a, "room", "bob"));
+  CHECK(is_kept_out(a, "room", "cy") == too_many);
 }
 
 } // namespace rig
