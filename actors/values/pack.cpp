@@ -5,6 +5,7 @@
 #include "cluster/wire/bytes.hpp"
 #include "rollcall/detail/caf_system.hpp"
 #include "rollcall/messages.hpp"
+#include "runtime/exit_barrier.hpp"
 
 #include <exception>
 #include <initializer_list>
@@ -237,6 +238,8 @@ bool has_actor_handle(caf::actor_system& system, std::string bytes) {
 }
 
 std::optional<caf::message> message_of_bytes(caf::actor_system& system, std::string_view bytes) {
+  const cluster::caf_use in_use;
+  if (!in_use) return std::nullopt;
   try {
     return load_message(system, bytes);
   } catch (const std::exception&) { // a length that exceeds the memory

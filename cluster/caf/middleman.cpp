@@ -4,6 +4,7 @@
 #include "cluster/caf/link_proxy.hpp"
 #include "cluster/wire/arrival_meter.hpp"
 #include "rollcall/detail/caf_system.hpp"
+#include "runtime/exit_barrier.hpp"
 
 #include <caf/actor_system_config.hpp>
 #include <caf/binary_serializer.hpp>
@@ -375,7 +376,8 @@ public:
   /// CAF 0.17 moves from a lost connection to another one of that node, and keeps its proxies. The
   /// peer may have dropped its own, and messages are lost, but no monitor would fire here.
   bool consume(caf::execution_unit* context, const void* bytes, std::size_t n) override {
-    if (lingers_) return true;
+    const caf_use in_use;
+    if (lingers_ || !in_use) return true;
     // A handshake has a header and a payload. A dialer that has no route to us repeats it.
     constexpr unsigned handshake = 2;
     const caf::intrusive_ptr<connection_scribe> alive{this};
@@ -397,7 +399,8 @@ public:
   /// the sender of a message that it cannot read, without a check for null. So such a connection is
   /// closed, on both sides, and dialed again.
   bool consume(caf::scheduler* context, const void* bytes, std::size_t n) override {
-    if (lingers_) return true;
+    const caf_use in_use;
+    if (lingers_ || !in_use) return true;
     constexpr unsigned handshake = 2; // its header and its payload
     if (!routed_ && ++consumed_ > handshake) {
       auto* broker = dynamic_cast<io::basp_broker*>(parent());

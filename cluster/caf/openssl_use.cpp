@@ -1,45 +1,31 @@
 #include "cluster/caf/openssl_use.hpp"
 
-#include <atomic>
-#include <chrono>
+#include "runtime/exit_barrier.hpp"
+
 #include <openssl/crypto.h>
 #include <openssl/ssl.h>
-#include <thread>
-#include <unistd.h>
 
 namespace rollcall::cluster {
 
 namespace {
 
-// These have no destructors, since they are used while the process exits.
-std::atomic<int> threads_in_openssl{0};
-std::atomic<bool> openssl_is_closed{false};
+constinit exit_barrier openssl_barrier;
 thread_local int openssl_uses_of_thread = 0;
 
 /// Returns false if OpenSSL has been cleaned up already.
 bool watch_openssl_cleanup() {
   if (OPENSSL_init_ssl(OPENSSL_INIT_NO_ATEXIT, nullptr) != 1) return false;
 #if OPENSSL_VERSION_MAJOR < 4 // Later versions have no exit handler.
-  static const pid_t process = ::getpid();
-  OPENSSL_atexit([] {
-    openssl_is_closed = true;
-    if (::getpid() != process) return; // A forked child has none of our threads.
-    // A thread that reads a certificate from a hung file system must not block the exit.
-    constexpr std::chrono::seconds timeout{5};
-    constexpr std::chrono::milliseconds interval{1};
-    for (auto left = timeout / interval; left > 0 && threads_in_openssl != 0; --left)
-      std::this_thread::sleep_for(interval);
-  });
+  OPENSSL_atexit([] { openssl_barrier.close(); });
 #endif
   return true;
 }
 
 bool enter_openssl() {
-  ++threads_in_openssl;
+  if (!openssl_barrier.enter()) return false;
   static const bool is_initialized = watch_openssl_cleanup();
-  if (is_initialized && !openssl_is_closed) return true;
-  --threads_in_openssl;
-  return false;
+  if (!is_initialized) openssl_barrier.leave();
+  return is_initialized;
 }
 
 } // namespace
@@ -49,7 +35,7 @@ openssl_use::openssl_use() noexcept : is_allowed_(openssl_uses_of_thread != 0 ||
 }
 
 openssl_use::~openssl_use() {
-  if (is_allowed_ && --openssl_uses_of_thread == 0) --threads_in_openssl;
+  if (is_allowed_ && --openssl_uses_of_thread == 0) openssl_barrier.leave();
 }
 
 } // namespace rollcall::cluster
