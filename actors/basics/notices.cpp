@@ -185,6 +185,10 @@ void notify(notice x, bool needs_action) {
   if (all.to->caf_log) return;
   queue = all.queue.lock();
   if (!queue) all.queue = queue = callback_queue::make(nullptr);
+  if (!queue && x.level >= notice_level::warning) { // No thread can be started for the sink.
+    lock.unlock();
+    return say_on_stderr(x);
+  }
   if (!queue || queue->waiting() >= most_waiting) {
     ++all.lost;
     return;

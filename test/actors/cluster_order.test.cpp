@@ -255,9 +255,10 @@ TEST_CASE("a new node lists the drained presences of its peers until they have m
     REQUIRE(old.lobby.track(old.system.idle(), "room", "ada"));
     REQUIRE(old.lobby.drain(1h));
     REQUIRE(old.sync().synced.size() == 1);
+    REQUIRE(old.lobby.graceful_permdown());
   }
   // The actors of that node are gone, so no message is lost.
-  REQUIRE(eventually([&] { return a.lobby.replicas()->size() == 1; }));
+  REQUIRE(eventually([&] { return a.lobby.replicas()->size() == a.lobby.pool_size(); }));
   REQUIRE(eventually(
       [&] { return a.lobby.dispatch("room", caf::make_message(std::string{"hi"}))->nodes == 0; }));
   CHECK(a.lobby.stats()->dispatches_unsent == 0);

@@ -1,13 +1,17 @@
 // An application that limits CAF to two workers has few threads on a large host (large_host.cpp).
 // A node that cannot start a thread says so.
-#include <atomic>
+#include "../eventually.hpp"
+
+#include <array>
 #include <cstdlib>
+#include <fcntl.h>
 #include <filesystem>
 #include <iostream>
 #include <iterator>
 #include <pthread.h>
 #include <rollcall/detail/caf_system.hpp>
 #include <rollcall/rollcall.hpp>
+#include <unistd.h>
 
 namespace {
 
@@ -40,12 +44,16 @@ bool reports_thread_limit(caf::actor_system& system) {
 }
 
 bool warns_of_missing_threads(caf::actor_system& system) {
-  static std::atomic<bool> warned{false};
-  rollcall::send_notices_to([](const rollcall::notice& x) {
-    if (x.what == "thread_limit") warned = true;
-  });
+  std::array<int, 2> log{};
+  if (::pipe2(log.data(), O_NONBLOCK) != 0 || ::dup2(log[1], STDERR_FILENO) < 0) return false;
   const no_new_threads limit;
   const auto lobby = rollcall::start_tracker(system, {}, {.name = "lobby"}).value();
+  std::string text(4096, ' ');
+  const bool warned = polling::eventually([&] {
+    return ::read(log[0], text.data(), text.size()) > 0
+           && text.find("thread_limit") != std::string::npos;
+  });
+  std::cout << (warned ? "a" : "no") << " warning of missing threads\n";
   return lobby.stop() && warned;
 }
 
