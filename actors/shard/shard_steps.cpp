@@ -229,6 +229,10 @@ void shard::on(task which) {
     for (const auto subscription : feed_.take_acks()) {
       catch_up();
       feed_.resync(subscription);
+      notify({notice_level::warning, "slow_subscriber", errc::limit_reached, pool_->node_name(),
+              pool_->name(),
+              "a subscriber fell behind, and gets the state instead of the diffs that it missed: "
+              "make it faster, or raise subscriber_credit and subscriber_credit_bytes for bursts"});
     }
     return schedule_work();
   }
@@ -256,7 +260,7 @@ void shard::schedule_work() {
   if (!copies_.empty()) timers_.post(task::copy);
 }
 
-// -- the cluster ------------ -----------------------------------------------------------
+// -- the cluster -----------------------------------------------------------------------
 
 void shard::take_frames() {
   if (frames_.empty() || phase_ != phase::running) return;

@@ -150,6 +150,14 @@ private:
   std::vector<std::string> lines_;
 };
 
+/// Records the kind of each notice during its lifetime.
+struct notice_kinds : notes {
+  notice_kinds() {
+    rollcall::send_notices_to([this](const rollcall::notice& x) { add(x.what); });
+  }
+  ~notice_kinds() { rollcall::send_notices_to(nullptr); }
+};
+
 /// A handler made of functions.
 struct script {
   std::function<rollcall::init_result(const rollcall::handler_context&)> init{};

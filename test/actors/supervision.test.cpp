@@ -33,13 +33,6 @@ void kill_and_respawn(Handle actor, const std::function<void()>& respawn) { // N
   respawned.wait();
 }
 
-struct notice_kinds : notes {
-  notice_kinds() {
-    rollcall::send_notices_to([this](const rollcall::notice& x) { add(x.what); });
-  }
-  ~notice_kinds() { rollcall::send_notices_to(nullptr); }
-};
-
 } // namespace
 
 TEST_CASE("a killed tracker or node can be spawned again inside its monitor, 1000 times") {

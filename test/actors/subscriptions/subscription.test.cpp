@@ -169,6 +169,7 @@ TEST_CASE("a state that is copied in pieces is followed by its diffs, or copied 
 }
 
 TEST_CASE("a slow subscriber gets the state again in place of what it missed") {
+  const notice_kinds notices;
   view slow;
   std::atomic<bool> hold{true};
   std::atomic<std::size_t> diffs{0};
@@ -193,6 +194,7 @@ TEST_CASE("a slow subscriber gets the state again in place of what it missed") {
   CHECK(slow.wrong() == 0);
   CHECK(slow.states() == 2);
   CHECK(t.stats()->resyncs == 1);
+  CHECK(eventually([&] { return notices.count("slow_subscriber") == 1; }));
   REQUIRE(t.untrack(ada, "room", "7")); // diffs follow again
   CHECK(eventually([&] { return slow.size() == 499; }));
 }
