@@ -3,7 +3,9 @@
 #include <boost/json/basic_parser_impl.hpp>
 #include <boost/json/value_stack.hpp>
 
+#include <algorithm>
 #include <charconv>
+#include <cmath>
 #include <limits>
 #include <utility>
 
@@ -138,6 +140,15 @@ bool is_json(std::string_view text, std::size_t max_depth) {
   json::basic_parser<syntax_check> parser(options);
   boost::system::error_code error;
   return parser.write_some(false, text.data(), text.size(), error) == text.size() && !error;
+}
+
+bool is_finite(const json::value& x) {
+  if (x.is_double()) return std::isfinite(x.get_double());
+  if (x.is_array()) return std::all_of(x.get_array().begin(), x.get_array().end(), is_finite);
+  if (x.is_object())
+    return std::all_of(x.get_object().begin(), x.get_object().end(),
+                       [](const auto& item) { return is_finite(item.value()); });
+  return true;
 }
 
 } // namespace rollcall

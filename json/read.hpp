@@ -34,4 +34,8 @@ read_json(std::string_view text, std::size_t max_depth, std::size_t first_line =
 /// pair. It builds no value, and so takes a fraction of the time of `read_json`.
 bool is_json(std::string_view text, std::size_t max_depth);
 
+/// Returns false if the value contains a number that JSON text cannot hold. Depending on its
+/// version, Boost serializes such a number as invalid JSON or as another value.
+bool is_finite(const boost::json::value&);
+
 } // namespace rollcall

@@ -120,9 +120,9 @@ std::variant<frame, bad_frame> parse_frame(std::string_view text, serializer for
     result.join_ref = result.ref;
   result.payload_text = payload_of(text, form);
   if (!result.payload_text.empty()) return result;
-  result.payload_text = json::serialize(x.payload);
-  if (!is_json(result.payload_text, max_frame_depth))
+  if (!is_finite(x.payload))
     return bad("a number in the payload is too large: send it as a string");
+  result.payload_text = json::serialize(x.payload);
   return result;
 }
 

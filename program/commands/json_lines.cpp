@@ -6,7 +6,6 @@
 #include <boost/json/serialize.hpp>
 
 #include <algorithm>
-#include <cmath>
 
 namespace rollcall::tool {
 
@@ -18,16 +17,6 @@ bad_line no_json(const std::string& why) {
   return {{},
           {"bad_json", "not a JSON object (" + why
                            + R"(): send one object per line, for example {"op":"topics"})"}};
-}
-
-/// Returns false for a value that JSON text cannot hold. Recursion is bounded by max_json_depth.
-bool is_finite(const json::value& x) {
-  if (x.is_double()) return std::isfinite(x.get_double());
-  if (x.is_array()) return std::all_of(x.get_array().begin(), x.get_array().end(), is_finite);
-  if (x.is_object())
-    return std::all_of(x.get_object().begin(), x.get_object().end(),
-                       [](const auto& item) { return is_finite(item.value()); });
-  return true;
 }
 
 } // namespace
