@@ -6,6 +6,9 @@ set_property(DIRECTORY PROPERTY TEST_INCLUDE_FILES ${CMAKE_CURRENT_SOURCE_DIR}/s
 # default_tests builds everything, except for the directories that only `script/test --extended` needs.
 set(extended_only ${PROJECT_SOURCE_DIR}/bench ${PROJECT_SOURCE_DIR}/test/exhaustive)
 add_custom_target(default_tests)
+if(TARGET rollcall_workload_node) # the one program of bench/ that a regular test runs
+  add_dependencies(default_tests rollcall_workload_node)
+endif()
 set(directories ${PROJECT_SOURCE_DIR})
 while(directories)
   list(POP_FRONT directories directory)
