@@ -184,9 +184,10 @@ bool campaign::go_around(std::uint64_t number, const fault& cut, const std::stri
   bool passed = settle(number, story, moment::beside_a_cut);
   for (int n = args_.spared; n < args_.nodes && cut.kind == fault_kind::kill_between; ++n) {
     if (std::find(cut.nodes.begin(), cut.nodes.end(), n) != cut.nodes.end()) continue;
-    const fault kill{fault_kind::kill, {n}, 0ms, cut.lasts};
-    play({kill});
-    passed = settle(number, story + ", " + to_string(kill), moment::healed) && passed;
+    std::vector<fault> kill; // A copy of the fault would get a false -Warray-bounds from g++ 14.
+    kill.push_back({fault_kind::kill, {n}, 0ms, cut.lasts});
+    play(kill);
+    passed = settle(number, story + ", " + to_string(kill[0]), moment::healed) && passed;
   }
   // Two links in a row that fall silent within 10 s would count as a failing path.
   if (cut.kind == fault_kind::new_address) wait(7s);
