@@ -5,11 +5,7 @@ rollcall_sources(sources */*.cpp)
 add_library(rollcall_actors STATIC ${sources})
 target_link_libraries(rollcall_actors PUBLIC rollcall_gossip rollcall_caf fmt::fmt)
 rollcall_target(rollcall_actors)
-# An edit recompiles one group. The groups take similar times to compile, and each adds the time for
-# CAF's headers. A file that matches no pattern joins the group "other".
-rollcall_together(rollcall_actors GROUPS behaviors "^(shard_behavior|reader)"
-                                         shard "^(shard|actor_monitors|exit_hooks|inbound_|subscri|change_|receiver_|open_|dispatch|resolver|sync_|load_)"
-                                         supervisor "^(supervisor|pool|router|observers|actor_work)"
-                                         callbacks "^(callback|roster|notices)"
-                                         tracker "^(tracker|call|async)"
-                                         node "^(cluster|node|ready|config)")
+# Each group parses CAF's headers and instantiates its templates again, so there are few groups, and files
+# that use the same message types share one. A larger group would need more than 2 GB to compile.
+rollcall_together(rollcall_actors GROUPS shard "^(shard/|values/|tracker/reader)"
+                                         tracker "^(tracker/|handles/|directory/)")

@@ -47,7 +47,8 @@ endfunction()
 # build, since the headers of CAF and Boost take longer to compile than the files. If CMAKE_UNITY_BUILD
 # is set, it decides instead.
 # ALONE: files that are compiled by themselves.
-# GROUPS: each file joins the first group whose regular expression matches its name, or the group "other".
+# GROUPS: each file joins the first group whose regular expression matches its path in this directory, or
+# the group "other".
 function(rollcall_together target)
   cmake_parse_arguments(arg "" "" "ALONE;GROUPS" ${ARGN})
   get_target_property(type ${target} TYPE)
@@ -66,7 +67,7 @@ function(rollcall_together target)
     set_target_properties(${target} PROPERTIES UNITY_BUILD_MODE GROUP)
     get_target_property(sources ${target} SOURCES)
     foreach(source IN LISTS sources)
-      cmake_path(GET source FILENAME name)
+      cmake_path(RELATIVE_PATH source OUTPUT_VARIABLE name)
       set(groups ${arg_GROUPS} other .)
       list(POP_FRONT groups group pattern)
       while(NOT name MATCHES "${pattern}")

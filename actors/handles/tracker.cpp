@@ -135,6 +135,34 @@ expected<Reply> ask_shard(const tracker& t, std::size_t number, Message x) {
   });
 }
 
+/// Counts a call that no thread waits for, and returns the result that calls `done`. It does not
+/// depend on the type of the message, so messages with the same reply share its code.
+template <class Reply>
+expected<std::shared_ptr<call_result<Reply>>> begin_async(pool* where, reply_to<Reply>&& done,
+                                                          bool may_block) {
+  if (where == nullptr) return make_error(errc::no_such_tracker);
+  if (const auto e = where->ended(); e != errc::none) return make_error(e);
+  auto complete = where->calls().begin(may_block && !where->deterministic());
+  if (!complete) return std::move(complete.error());
+  return std::make_shared<call_result<Reply>>(
+      [weak = where->weak_from_this(), complete = std::move(*complete),
+       done = std::move(done)](expected<Reply> y) mutable {
+        if (const auto strong = weak.lock()) y = strong->explain(std::move(y));
+        complete([done = std::exchange(done, nullptr), y = std::move(y)]() mutable {
+          if (done) done(std::move(y));
+        });
+      });
+}
+
+/// Fails the call if a handler has started it and then waits for its future.
+template <class Reply>
+void watch_handler(pool& where, const std::shared_ptr<call_result<Reply>>& result) {
+  if (!handler_scope::inside(&where.system()) || where.deterministic()) return;
+  where.calls().watch_handler(handler_scope::token(), [open = std::weak_ptr{result}](caf::error why) {
+    if (const auto waiting = open.lock()) waiting->set(std::move(why));
+  });
+}
+
 } // namespace
 
 template <class Reply, class Message>
@@ -145,24 +173,10 @@ expected<Reply> tracker::ask(Message x) const {
 template <class Reply, class Message>
 expected<void> tracker::submit(Message x, std::function<void(expected<Reply>)> done,
                                bool may_block) const {
-  if (!pool_) return make_error(errc::no_such_tracker);
-  if (const auto e = pool_->ended(); e != errc::none) return make_error(e);
-  auto complete = pool_->calls().begin(may_block && !pool_->deterministic());
-  if (!complete) return std::move(complete.error());
-  const auto result = std::make_shared<call_result<Reply>>(
-      [where = pool_->weak_from_this(), complete = std::move(*complete),
-       done = std::move(done)](expected<Reply> y) mutable {
-        if (const auto strong = where.lock()) y = strong->explain(std::move(y));
-        complete([done = std::exchange(done, nullptr), y = std::move(y)]() mutable {
-          if (done) done(std::move(y));
-        });
-      });
-  after_start(pool_->shared_from_this(), std::move(x), result, route_call<Reply, Message>);
-  if (!may_block && handler_scope::inside(&pool_->system()) && !pool_->deterministic()) {
-    pool_->calls().watch_handler(handler_scope::token(), [open = std::weak_ptr{result}](caf::error why) {
-      if (const auto waiting = open.lock()) waiting->set(std::move(why));
-    });
-  }
+  auto result = begin_async<Reply>(pool_.get(), std::move(done), may_block);
+  if (!result) return std::move(result.error());
+  after_start(pool_->shared_from_this(), std::move(x), *result, route_call<Reply, Message>);
+  if (!may_block) watch_handler(*pool_, *result);
   return {};
 }
 
