@@ -35,7 +35,8 @@ public:
     running_.clear();
     if (has_stopped) backend().del(operation::read, fd(), this);
   }
-  void removed_from_loop(operation /*removed*/) override { delete this; }
+  /// g++ 16 would inline this for other event handlers on a guess, and warn of the `delete` there.
+  [[gnu::noinline]] void removed_from_loop(operation /*removed*/) override { delete this; }
   void graceful_shutdown() override {}
 
 private:
