@@ -97,7 +97,8 @@ const std::string* path_parameter(const route& x, const api_request& r, std::str
 std::vector<named_topic> topics_of_route(const route& x, const api_request& r) {
   if (const auto* topic = path_parameter(x, r, "{topic}")) return {{*topic}};
   if (const auto* channel = path_parameter(x, r, "{channel}")) return {{"realtime:" + *channel}};
-  return x.topics != nullptr ? x.topics(r) : std::vector<named_topic>{{"", true}};
+  if (x.topics != nullptr) return x.topics(r);
+  return {{"", true}};
 }
 
 } // namespace
