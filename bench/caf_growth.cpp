@@ -2,6 +2,7 @@
 // whole job for N and for 10 N, in CPU time of the process. Counters: `exponent` e, for a cost of
 // N^e (n log n shows as some 1.1), and `n`, which is 10 N.
 #include "bench/population.hpp"
+#include "bench/rows.hpp"
 #include "cluster/mesh/membership.hpp"
 #include "program/commands/lease_names.hpp"
 #include "rollcall/rollcall.hpp"
@@ -385,9 +386,7 @@ void growth(benchmark::State& state, double (*job)(std::int64_t), std::int64_t n
   }
 }
 
-void once(benchmark::internal::Benchmark* b) {
-  b->Iterations(1)->UseManualTime()->Unit(benchmark::kMillisecond);
-}
+void once(bench::registration b) { b->Iterations(1)->UseManualTime()->Unit(benchmark::kMillisecond); }
 BENCHMARK_CAPTURE(growth, prefixes, prefixes, 1000)->Apply(once);
 BENCHMARK_CAPTURE(growth, observers, observers, 1000)->Apply(once);
 BENCHMARK_CAPTURE(growth, rosters, rosters, 1000)->Apply(once);

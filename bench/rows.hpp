@@ -18,8 +18,11 @@ inline double heap_in_use() {
   return static_cast<double>(info.uordblks + info.hblkhd);
 }
 
+/// A registered benchmark. Google Benchmark 1.9.5 has moved this class to another namespace.
+using registration = decltype(benchmark::RegisterBenchmark("", static_cast<void (*)(benchmark::State&)>(nullptr)));
+
 /// 1000, 10000, 100000, 1000000.
-inline void each_size(benchmark::internal::Benchmark* b) {
+inline void each_size(registration b) {
   for (const auto n : {1'000, 10'000, 100'000, 1'000'000}) b->Arg(n);
   b->UseRealTime();
 }

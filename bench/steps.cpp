@@ -91,7 +91,7 @@ void steps_hide(benchmark::State& s) { report(s, "hide"); }
 void steps_show(benchmark::State& s) { report(s, "show"); }
 void steps_drop(benchmark::State& s) { report(s, "drop"); }
 void steps_untrack(benchmark::State& s) { report(s, "untrack"); }
-void one_size(benchmark::internal::Benchmark* b) {
+void one_size(registration b) {
   b->Arg(1'000'000)->Iterations(1)->UseRealTime();
 }
 BENCHMARK(steps_extract)->Apply(one_size);

@@ -2,7 +2,7 @@
 // of a frame has an `@`, so one `memchr` replaces a JSON parser.
 #include "bench/gateway/crowd.hpp"
 
-#include <fmt/core.h>
+#include <fmt/format.h>
 
 #include <charconv>
 #include <cmath>

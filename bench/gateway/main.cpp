@@ -3,7 +3,7 @@
 #include "bench/gateway/rows.hpp"
 
 #include <boost/program_options.hpp>
-#include <fmt/core.h>
+#include <fmt/format.h>
 
 #include <csignal>
 #include <fnmatch.h>

@@ -1,6 +1,6 @@
 #include "bench/gateway/relay.hpp"
 
-#include <fmt/core.h>
+#include <fmt/format.h>
 
 #include <cstdio>
 #include <deque>

@@ -2,7 +2,7 @@
 // of its size and at its full size, and prints e if the CPU time grows as N^e.
 #include "bench/gateway/rows.hpp"
 
-#include <fmt/core.h>
+#include <fmt/format.h>
 
 #include <cmath>
 #include <future>

@@ -1,7 +1,7 @@
 // Rows with a steady load of cursors: on one or two gateways, and on clusters of growing size.
 #include "bench/gateway/rows.hpp"
 
-#include <fmt/core.h>
+#include <fmt/format.h>
 
 #include <map>
 #include <numeric>

@@ -1,7 +1,7 @@
 // Rows that ask a gateway for many times what it can serve.
 #include "bench/gateway/rows.hpp"
 
-#include <fmt/core.h>
+#include <fmt/format.h>
 
 #include <future>
 #include <thread>

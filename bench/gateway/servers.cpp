@@ -2,7 +2,7 @@
 
 #include "bench/gateway/crowd.hpp"
 
-#include <fmt/core.h>
+#include <fmt/format.h>
 
 #include <cstdlib>
 #include <ctime>

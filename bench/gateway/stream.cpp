@@ -1,6 +1,6 @@
 #include "bench/gateway/stream.hpp"
 
-#include <fmt/core.h>
+#include <fmt/format.h>
 
 #include <algorithm>
 #include <cerrno>

@@ -1,6 +1,6 @@
 // A client waits until its tracker is ready, picks one worker on another node, and gets an answer.
 #include <caf/all.hpp>
-#include <fmt/core.h>
+#include <fmt/format.h>
 
 #include <cstdlib>
 #include <rollcall/rollcall.hpp>

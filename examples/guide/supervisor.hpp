@@ -2,7 +2,7 @@
 #pragma once
 
 #include <caf/all.hpp>
-#include <fmt/core.h>
+#include <fmt/format.h>
 
 #include <chrono>
 #include <rollcall/rollcall.hpp>
