@@ -25,6 +25,7 @@ function(canary bug file was becomes)
   string(REGEX MATCHALL "<the bug>" places "${marked}")
   list(LENGTH places count)
   if(count EQUAL 1)
+    string(STRIP "${becomes}" becomes) # as the pattern, so that the first line keeps its indentation
     string(REPLACE "<the bug>" "${becomes}" text "${marked}")
     set(text "${text}" PARENT_SCOPE)
   else()
