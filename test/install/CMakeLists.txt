@@ -4,8 +4,11 @@ set(prefix ${CMAKE_CURRENT_BINARY_DIR}/prefix)
 add_test(NAME install COMMAND ${CMAKE_COMMAND} --install ${PROJECT_BINARY_DIR} --prefix ${prefix})
 set_tests_properties(install PROPERTIES FIXTURES_SETUP installed LABELS install)
 
+# A compiler from another directory may have an older standard library than rollcall was built with.
+cmake_path(GET CMAKE_CXX_COMPILER PARENT_PATH compilers)
+find_program(CLANG NAMES clang++-14 clang++ PATHS ${compilers} NO_DEFAULT_PATH)
+
 # rollcall_consumer(<compiler> <standard> <static|shared> [CONFIGURATIONS all])
-find_program(CLANG NAMES clang++-14 clang++)
 function(rollcall_consumer compiler standard kind)
   cmake_path(GET compiler FILENAME name)
   set(test installed_${name}_cxx${standard}_${kind})
@@ -71,7 +74,7 @@ if(PKG_CONFIG)
                    ${CMAKE_CURRENT_BINARY_DIR}/pkg_config_lobby)
   set_tests_properties(installed_pkg_config PROPERTIES FIXTURES_REQUIRED installed LABELS install)
   # The two compilers initialize CAF's statics differently: see rollcall_clang_programs.
-  find_program(GXX g++)
+  find_program(GXX g++ PATHS ${compilers} NO_DEFAULT_PATH)
   if(GXX AND CMAKE_CXX_COMPILER_ID STREQUAL "Clang" AND TARGET rollcall_static)
     add_test(NAME installed_pkg_config_static
              COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/pkg-config ${prefix}/${CMAKE_INSTALL_LIBDIR}
