@@ -1,11 +1,14 @@
 #include "runtime/own_threads.hpp"
 
 #include "base/platform.hpp"
+#include "runtime/exit_barrier.hpp"
 
 #include <algorithm>
 #include <chrono>
 #include <condition_variable>
 #include <map>
+#include <optional>
+#include <unistd.h>
 
 namespace rollcall::cluster {
 
@@ -23,13 +26,27 @@ std::size_t thread_count_for(const caf::actor_system& system) {
 /// Messages that an actor may handle while others wait for a thread.
 constexpr std::size_t most_in_a_row = 128;
 
+/// Delays `exit()` while this thread executes an actor, until the actor calls `may_block`.
+thread_local std::optional<caf_use>* exit_delay = nullptr;
+
+/// Returns false if messages are left. A message from another node refers to a table of CAF that
+/// `exit()` destroys, so from then on the thread only waits for the end of the process.
+bool run_messages(compat::present_thread& here, caf::resumable* actor, std::size_t count) {
+  std::optional<caf_use> in_use{std::in_place};
+  while (!*in_use) ::pause();
+  exit_delay = &in_use;
+  const bool done = here.run(actor, count);
+  exit_delay = nullptr;
+  return done;
+}
+
 /// Returns false if messages are left. Slow handlers shorten the turn, because other actors would
 /// otherwise wait for seconds.
 bool run_turn(compat::present_thread& here, caf::resumable* actor) {
   constexpr std::size_t messages_per_check = 8;
   const auto end = std::chrono::steady_clock::now() + std::chrono::milliseconds{2};
   for (std::size_t handled = 0; handled < most_in_a_row; handled += messages_per_check) {
-    if (here.run(actor, messages_per_check)) return true;
+    if (run_messages(here, actor, messages_per_check)) return true;
     if (std::chrono::steady_clock::now() >= end) break;
   }
   return false;
@@ -188,6 +205,7 @@ void own_threads::execute(caf::resumable* x) {
 }
 
 void own_threads::may_block() {
+  if (exit_delay != nullptr) exit_delay->reset();
   auto& here = present::get();
   auto* const threads = std::exchange(here.threads, nullptr);
   if (std::exchange(here.owes, false)) threads->wake_one(std::unique_lock{threads->mutex_});
@@ -220,7 +238,7 @@ void own_threads::serve() {
     ready_.pop_front();
     lock.unlock();
     now = {this, false};
-    bool done = here.run(next, 1);
+    bool done = run_messages(here, next, 1);
     if (!done) {
       may_block(); // there are more messages
       done = run_turn(here, next);
