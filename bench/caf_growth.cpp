@@ -386,7 +386,9 @@ void growth(benchmark::State& state, double (*job)(std::int64_t), std::int64_t n
   }
 }
 
-void once(bench::registration b) { b->Iterations(1)->UseManualTime()->Unit(benchmark::kMillisecond); }
+void once(bench::registration b) {
+  b->Iterations(1)->UseManualTime()->Unit(benchmark::kMillisecond);
+}
 BENCHMARK_CAPTURE(growth, prefixes, prefixes, 1000)->Apply(once);
 BENCHMARK_CAPTURE(growth, observers, observers, 1000)->Apply(once);
 BENCHMARK_CAPTURE(growth, rosters, rosters, 1000)->Apply(once);
