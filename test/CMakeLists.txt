@@ -6,6 +6,15 @@ find_package(rapidcheck QUIET)
 add_compile_options($<$<CONFIG:Release>:-O1>)
 rollcall_link_quickly()
 
+# With sanitizers, optimizing these layers takes much longer than their tests run.
+if(ROLLCALL_SANITIZE AND CMAKE_BUILD_TYPE STREQUAL "Debug" AND NOT ROLLCALL_FUZZ)
+  foreach(layer runtime caf actors gateway_protocol gateway)
+    if(TARGET rollcall_${layer})
+      rollcall_unoptimized(rollcall_${layer})
+    endif()
+  endforeach()
+endif()
+
 add_library(rollcall_test_main INTERFACE)
 target_link_libraries(rollcall_test_main INTERFACE Catch2::Catch2WithMain)
 target_include_directories(rollcall_test_main INTERFACE ${PROJECT_SOURCE_DIR})

@@ -10,10 +10,3 @@ add_test(NAME schedules COMMAND test_schedules 1 60)
 set_tests_properties(schedules PROPERTIES LABELS threads TIMEOUT 900)
 # Builds the tests with the label threads, for the sanitizers.
 add_custom_target(thread_tests DEPENDS test_schedules)
-
-# With sanitizers, optimizing CAF's templates takes much longer than these tests run.
-if(ROLLCALL_SANITIZE AND CMAKE_BUILD_TYPE STREQUAL "Debug")
-  foreach(layer runtime caf actors)
-    rollcall_unoptimized(rollcall_${layer})
-  endforeach()
-endif()
