@@ -51,7 +51,7 @@ set(_caf_advice "add the prefix of a supported CAF to CMAKE_PREFIX_PATH")
 if(CAF_VERSION AND NOT CAF_VERSION VERSION_EQUAL 0.17.6
    AND (CAF_VERSION VERSION_LESS 1 OR CAF_VERSION VERSION_GREATER_EQUAL 2))
   message(FATAL_ERROR
-          " rollcall needs CAF 0.17.6 or 1.x, and found ${CAF_VERSION} in ${CAF_HEADERS}: ${_caf_advice}")
+          " rollcall needs CAF 0.17.6 or 1.1, and found ${CAF_VERSION} in ${CAF_HEADERS}: ${_caf_advice}")
 endif()
 if(CAF_VERSION MATCHES "^1\\.0\\.")
   message(FATAL_ERROR " rollcall cannot use CAF ${CAF_VERSION} in ${CAF_HEADERS}, which runs the compiler out of "
@@ -60,7 +60,7 @@ endif()
 # CAF's development branch calls itself 1.1.0, but has the incompatible API of the next major version.
 _caf_header_line(_caf_next_api fwd.hpp "^enum class type_id_t")
 if(_caf_next_api)
-  message(FATAL_ERROR " rollcall needs CAF 0.17.6 or 1.x, and found CAF's development branch in "
+  message(FATAL_ERROR " rollcall needs CAF 0.17.6 or 1.1, and found CAF's development branch in "
                       "${CAF_HEADERS}: use a release of CAF, such as 1.1.0")
 endif()
 

@@ -37,5 +37,8 @@ jobs:
       - uses: actions/checkout@v4
         with:
           fetch-depth: 0 # The previous release is built from the history.
+      - uses: mamba-org/setup-micromamba@v2 # for script/syntax-check
+        with:
+          init-shell: none
       - run: git config --global --add safe.directory "$GITHUB_WORKSPACE"
       - run: script/test --all

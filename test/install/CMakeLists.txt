@@ -31,6 +31,8 @@ rollcall_consumer(${CMAKE_CXX_COMPILER} 23 shared CONFIGURATIONS all)
 if(CLANG AND CMAKE_CXX_COMPILER_ID STREQUAL "GNU")
   rollcall_consumer(${CLANG} 23 shared)
   rollcall_consumer(${CLANG} 20 static CONFIGURATIONS all)
+elseif(NOT CLANG)
+  message(STATUS "no clang++ in ${compilers}: the installed library is not tested with clang")
 endif()
 
 # A gateway in a program of the user's.
