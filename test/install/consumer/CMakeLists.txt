@@ -9,9 +9,8 @@ enable_testing()
 add_executable(lobby ${LOBBY})
 target_link_libraries(lobby PRIVATE rollcall::rollcall)
 set_target_properties(lobby PROPERTIES NO_SYSTEM_FROM_IMPORTED ON)
-if(CAF_VERSION VERSION_GREATER_EQUAL 1) # CAF's own headers have such warnings
-  target_include_directories(lobby SYSTEM PRIVATE $<TARGET_PROPERTY:CAF::core,INTERFACE_INCLUDE_DIRECTORIES>)
-endif()
+# CAF's own headers have such warnings.
+target_include_directories(lobby SYSTEM PRIVATE $<TARGET_PROPERTY:CAF::core,INTERFACE_INCLUDE_DIRECTORIES>)
 target_compile_options(lobby PRIVATE -Wall -Wextra -Wpedantic -Wconversion -Wshadow -Werror)
 add_test(NAME lobby COMMAND lobby)
 
