@@ -2,6 +2,7 @@
 set(Boost_NO_WARN_NEW_VERSIONS ON)
 find_package(Boost 1.81 REQUIRED COMPONENTS json)
 set(rollcall_boost ${Boost_VERSION_MAJOR}.${Boost_VERSION_MINOR} PARENT_SCOPE) # for the package
+set(rollcall_boost_release ${Boost_VERSION_STRING} PARENT_SCOPE) # for Boost, an exact 1.81 is not 1.81.0
 find_package(OpenSSL REQUIRED)
 
 rollcall_sources(pure auth/*.cpp basics/*.cpp channels/*.cpp engine/*.cpp events/*.cpp follow/*.cpp load/*.cpp
