@@ -23,6 +23,9 @@ function(rollcall_target target)
                                              -fno-sanitize-recover=all)
     target_link_options(${target} PRIVATE -fsanitize=${ROLLCALL_SANITIZE})
   endif()
+  if(ROLLCALL_SANITIZE STREQUAL "thread" AND CMAKE_CXX_COMPILER_ID STREQUAL "GNU")
+    target_compile_options(${target} PRIVATE -Wno-tsan) # Boost.Asio has fences, which this sanitizer ignores.
+  endif()
 endfunction()
 
 # rollcall_clang_programs(<library>): for programs that link the library, if clang has built
