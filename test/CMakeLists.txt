@@ -191,6 +191,12 @@ if(ROLLCALL_WITH_CAF)
                           gateway/load gateway/peers gateway/rooms gateway/sessions gateway/shell
                           gateway/transport)
     rollcall_test(gateway_sockets ACTORS FOLDERS gateway/server LIBS rollcall_gateway OpenSSL::SSL)
+    if(ROLLCALL_SANITIZE STREQUAL "thread")
+      # Without this, each word that memmove copies out of CAF's uninstrumented mailboxes is a suppressed
+      # report, and a test that sends megabytes takes many minutes.
+      set_tests_properties(gateway_sockets PROPERTIES ENVIRONMENT_MODIFICATION
+                           TSAN_OPTIONS=string_append::ignore_interceptors_accesses=1)
+    endif()
     rollcall_tests_named(limits_gateway limits/gateway.tsv limits/gateway.cmake)
     if(NOT ROLLCALL_SANITIZE)
       add_subdirectory(gateway)
