@@ -136,16 +136,19 @@ TEST_CASE("backpressure: acknowledgements arrive while all of CAF's workers are 
   REQUIRE(comes_true(
       [&] { return !a.server->broadcast("room", "hello", {}) && b.bytes_sent() > before; }));
 
+  // Without an argument, CAF 0.17 dereferences a null pointer, which the sanitizer reports.
   for (std::size_t i = 0; i < worker_count; ++i)
-    a.system.spawn([&] {
-      ++busy_workers;
-      comes_true([&] { return busy_workers == worker_count; });
-      const rollcall::meta payload{{"text", std::string(event_bytes, 'x')}};
-      for (std::size_t sent = 0; sent < events_per_worker && !finished;)
-        if (!a.server->broadcast("room", "news", payload)) ++sent;
-      while (!finished) std::this_thread::sleep_for(std::chrono::milliseconds{20});
-      --busy_workers;
-    });
+    a.system.spawn(
+        [&](std::size_t /*worker*/) {
+          ++busy_workers;
+          comes_true([&] { return busy_workers == worker_count; });
+          const rollcall::meta payload{{"text", std::string(event_bytes, 'x')}};
+          for (std::size_t sent = 0; sent < events_per_worker && !finished;)
+            if (!a.server->broadcast("room", "news", payload)) ++sent;
+          while (!finished) std::this_thread::sleep_for(std::chrono::milliseconds{20});
+          --busy_workers;
+        },
+        i);
   CHECK(
       comes_true([&] { return b.bytes_sent() > worker_count * events_per_worker * event_bytes; }));
   finished = true;

@@ -34,7 +34,8 @@ struct program {
     return web->address();
   }
   caf::actor spawn_guest() {
-    return system.spawn([](caf::event_based_actor*) -> caf::behavior { return {[](int) {}}; });
+    // Without an argument, CAF 0.17 dereferences a null pointer, which the sanitizer reports.
+    return system.spawn([](int /*unused*/) -> caf::behavior { return {[](int) {}}; }, 0);
   }
 
   rollcall::config cfg;
