@@ -8,7 +8,7 @@
 #include <condition_variable>
 #include <map>
 #include <optional>
-#include <unistd.h>
+#include <thread>
 
 namespace rollcall::cluster {
 
@@ -29,11 +29,18 @@ constexpr std::size_t most_in_a_row = 128;
 /// Delays `exit()` while this thread executes an actor, until the actor calls `may_block`.
 thread_local std::optional<caf_use>* exit_delay = nullptr;
 
+/// The rest of `exit()` takes milliseconds. If the process outlives the wait, the destructor of
+/// another library is probably waiting for our actors, so they must run again.
+void wait_for_process_exit() {
+  static const auto deadline = std::chrono::steady_clock::now() + std::chrono::seconds{1};
+  std::this_thread::sleep_until(deadline);
+}
+
 /// Returns false if messages are left. A message from another node refers to a table of CAF that
-/// `exit()` destroys, so from then on the thread only waits for the end of the process.
+/// `exit()` destroys.
 bool run_messages(compat::present_thread& here, caf::resumable* actor, std::size_t count) {
   std::optional<caf_use> in_use{std::in_place};
-  while (!*in_use) ::pause();
+  if (!*in_use) wait_for_process_exit();
   exit_delay = &in_use;
   const bool done = here.run(actor, count);
   exit_delay = nullptr;

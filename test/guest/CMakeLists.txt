@@ -1,5 +1,5 @@
 # rollcall as a guest in an application's process: its threads, and `exit()` at any moment.
-foreach(name exit network_thread threads)
+foreach(name exit late_stop network_thread threads)
   add_executable(guest_${name} ${name}.cpp)
   target_link_libraries(guest_${name} PRIVATE rollcall::rollcall)
   rollcall_target(guest_${name})
@@ -7,6 +7,13 @@ foreach(name exit network_thread threads)
 endforeach()
 
 add_test(NAME guest_network_thread COMMAND guest_network_thread)
+
+add_library(guest_registry SHARED registry.cpp)
+target_link_libraries(guest_registry PRIVATE CAF::core)
+rollcall_target(guest_registry)
+target_link_libraries(guest_late_stop PRIVATE guest_registry)
+add_test(NAME guest_late_stop COMMAND guest_late_stop)
+set_tests_properties(guest_late_stop PROPERTIES TIMEOUT 120)
 
 set(certificates ${CMAKE_CURRENT_BINARY_DIR}/certificates)
 add_test(NAME guest_certificates COMMAND ${PROJECT_SOURCE_DIR}/script/certs ${certificates} node)
