@@ -78,6 +78,10 @@ foreach(release IN LISTS releases)
       SKIP_REGULAR_EXPRESSION "SKIPPED: no Node.js")
   endif()
 endforeach()
+if(TEST released_0.1.0_programs)
+  set_tests_properties(released_0.1.0_programs PROPERTIES ENVIRONMENT
+                       "NODE_OPTIONS=--import \"${CMAKE_CURRENT_SOURCE_DIR}/output_before_exit.mjs\"")
+endif()
 
 add_test(NAME released_later_versions
          COMMAND ${CMAKE_COMMAND} -DFILE=${PROJECT_BINARY_DIR}/rollcall-config-version.cmake
