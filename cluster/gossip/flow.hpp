@@ -105,7 +105,6 @@ public:
   /// `is_slow`: the frame may take long although it is small.
   void sent(std::size_t bytes, std::uint64_t proof, bool is_slow, instant now);
   void clear() noexcept { *this = {}; }
-  std::size_t unread() const noexcept { return bytes_; }
 
 private:
   std::size_t bytes_ = 0, frames_ = 0, repeats_ = 0;

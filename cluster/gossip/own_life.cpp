@@ -49,14 +49,7 @@ void own_life::be_reborn(const incarnation& above, std::uint64_t most_start_us) 
   ctx_.report_of(ctx_.st.self()) = std::move(joins);
   // Peers ignore frames of the old life from now on, so its answers, bytes under way and
   // pulls are void.
-  for (auto& [name, p] : ctx_.peers) {
-    p.flow.clear();
-    p.reply.reset();
-    p.pull.abandon();
-    p.drain_heard = false;
-    p.forget_requests();
-    p.sync.doubtful = 0;
-  }
+  for (auto& [name, p] : ctx_.peers) p.forget_our_incarnation();
   ++ctx_.stats.rebirths;
   ctx_.note(tracker_event_kind::reborn, ctx_.st.self());
   sender_.start_over();

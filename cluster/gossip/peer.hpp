@@ -108,6 +108,20 @@ struct peer : incarnation_state {
     told_of_gap = is_owed_clock = false;
     sync.round.reset();
   }
+  void forget_frames_in_flight() {
+    pull.abandon();
+    flow.clear();
+    answered.clear();
+    drained_sent.clear();
+  }
+  void forget_our_incarnation() {
+    forget_requests();
+    pull.abandon();
+    flow.clear();
+    reply.reset();
+    drain_heard = false;
+    sync.doubtful = 0;
+  }
 };
 
 /// Ordered by name, so that the same events give the same actions.

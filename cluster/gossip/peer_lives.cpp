@@ -33,10 +33,7 @@ void peer_lives::on(const link_up& e) {
   const bool is_back = !p.life || p.life->node == e.life;
   p.link = {true, is_back ? std::nullopt : p.link.deadline, e.life};
   // Frames under way were lost with the previous link.
-  p.pull.abandon();
-  p.flow.clear();
-  p.answered.clear();
-  p.drained_sent.clear();
+  p.forget_frames_in_flight();
   p.forget_requests();
   ctx_.touch(e.node);
   sender_.greet(*i);
@@ -50,10 +47,7 @@ void peer_lives::on(const link_down& e) {
   if (!p.up()) p.link.deadline.reset();
   if (p.link.deadline) ctx_.st.set_leaving(p.life->id, true);
   if (p.link.deadline) ctx_.deadlines.set_no_later_than(due::grace, *p.link.deadline);
-  p.pull.abandon();
-  p.flow.clear();
-  p.answered.clear();
-  p.drained_sent.clear();
+  p.forget_frames_in_flight();
   forget_if_empty(e.node);
 }
 
