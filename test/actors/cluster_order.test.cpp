@@ -2,6 +2,7 @@
 #include "actors/basics/access.hpp"
 #include "actors/directory/node_state.hpp"
 #include "actors/shard/shard_drains.hpp"
+#include "base/platform.hpp"
 #include "test/actors/fixture.hpp"
 
 #include <caf/io/middleman.hpp>
@@ -176,11 +177,12 @@ TEST_CASE("the endpoint gets the next free thread, however many shards wait for 
     for (const auto mine = entered++; mine >= released;) std::this_thread::sleep_for(1ms);
   };
   unflushed_node a{"a"};
-  const auto shards = std::thread::hardware_concurrency() + 8;
+  const auto threads = std::max(4U, static_cast<unsigned>(rollcall::platform::usable_cpus()));
+  const auto shards = threads + 8;
   const auto busy = a.system.started({.name = "busy", .pool_size = shards},
                                      scripted_handler({.info = wait_for_release}), a.node);
   rollcall::compat::anon_send(busy.as_actor(), rollcall::info_msg{});
-  std::this_thread::sleep_for(100ms); // Handlers now occupy all threads.
+  CHECK(eventually([&] { return entered == threads; }));
   caf::scoped_actor self{a.system.get()};
   auto request =
       rollcall::compat::request(self, rollcall::actors::access::state_of(a.node)->endpoint,
