@@ -276,7 +276,9 @@ double roster_one_key(std::int64_t n) {
 double brief_subscribers(std::int64_t n) {
   const place p{n};
   std::vector<std::string> names;
-  for (std::int64_t i = 0; i < 20'000; ++i) names.push_back(number("k", i));
+  constexpr std::int64_t members = 20'000;
+  names.reserve(members);
+  for (std::int64_t i = 0; i < members; ++i) names.push_back(number("k", i));
   require(static_cast<bool>(p.t.track_many(p.who[0], "room", names)), "a track is rejected");
   // The shard waits in an updater until all messages are in its mailbox.
   std::promise<void> all_sent;

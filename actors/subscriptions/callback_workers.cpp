@@ -53,6 +53,7 @@ bool callback_workers::wait_idle(std::chrono::steady_clock::time_point until) co
 std::vector<std::shared_ptr<callback_queue>> callback_workers::queues() const {
   std::vector<std::shared_ptr<callback_queue>> result;
   const std::lock_guard guard{mutex_};
+  result.reserve(workers_.size() + late_.size());
   for (const auto& [id, one] : workers_) result.push_back(one.queue.lock());
   for (const auto& queue : late_) result.push_back(queue.lock());
   std::erase(result, nullptr);

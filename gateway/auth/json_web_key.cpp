@@ -25,14 +25,14 @@ int value_of(char c) noexcept {
   return -1;
 }
 
-std::string text_of(const json::object& from, std::string_view name) {
+std::string string_field(const json::object& from, std::string_view name) {
   const auto* x = from.if_contains({name.data(), name.size()});
   const auto* text = x != nullptr ? x->if_string() : nullptr;
   return text != nullptr ? std::string{text->data(), text->size()} : std::string{};
 }
 
 std::string bytes_of(const json::object& from, std::string_view name) {
-  return decode_base64(text_of(from, name)).value_or("");
+  return decode_base64(string_field(from, name)).value_or("");
 }
 
 const unsigned char* raw(const std::string& x) {
@@ -82,8 +82,8 @@ key_ptr ec_key(const std::string& curve, const std::string& x, const std::string
 }
 
 key_ptr public_key_of(const json::object& from) {
-  const auto kind = text_of(from, "kty");
-  const auto curve = text_of(from, "crv");
+  const auto kind = string_field(from, "kty");
+  const auto curve = string_field(from, "crv");
   if (kind == "RSA") return rsa_key(bytes_of(from, "n"), bytes_of(from, "e"));
   if (kind == "EC" && (curve == "P-256" || curve == "P-384" || curve == "P-521"))
     return ec_key(curve, bytes_of(from, "x"), bytes_of(from, "y"));
@@ -94,15 +94,16 @@ key_ptr public_key_of(const json::object& from) {
 }
 
 void add(json_web_keys& to, const json::object& from) {
-  if (text_of(from, "use") == "enc") return;
-  if (text_of(from, "kty") == "oct") {
+  if (string_field(from, "use") == "enc") return;
+  if (string_field(from, "kty") == "oct") {
     if (auto secret = bytes_of(from, "k"); !secret.empty()) to.secrets.push_back(std::move(secret));
   } else if (from.contains("d")) {
     to.wrong =
         "it holds a private key, which only the issuer of tokens should have: replace it with "
         "the public key, which has none of the fields d, p, q, dp, dq and qi";
   } else if (auto key = public_key_of(from)) {
-    to.public_keys.push_back({text_of(from, "alg"), std::move(key), text_of(from, "kid")});
+    to.public_keys.push_back(
+        {string_field(from, "alg"), std::move(key), string_field(from, "kid")});
   }
 }
 

@@ -41,10 +41,10 @@ std::optional<std::variant<ip::network_v4, ip::network_v6>> read_network(std::st
   if (x.find('/') == x.npos) x += x.find(':') == x.npos ? "/32" : "/128";
   boost::system::error_code error;
   if (x.find(':') == x.npos) {
-    const auto result = ip::make_network_v4(x, error);
+    auto result = ip::make_network_v4(x, error);
     if (!error) return result;
   } else {
-    const auto result = ip::make_network_v6(x, error);
+    auto result = ip::make_network_v6(x, error);
     if (!error) return result;
   }
   return std::nullopt;

@@ -182,6 +182,7 @@ option_reader::option* option_reader::find(std::string_view flag) {
 
 std::string_view option_reader::nearest(std::string_view name) const {
   std::vector<std::string_view> names;
+  names.reserve(all_.size());
   for (const auto& x : all_) names.emplace_back(x.flag);
   return nearest_name(name, names);
 }

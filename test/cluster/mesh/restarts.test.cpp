@@ -18,6 +18,7 @@ TEST_CASE("a node that is killed and starts again is lost once, also if it has m
       const auto n = 3 + w.pick(4);
       const auto with_passages = [](options& x) { x.passages = true; };
       std::vector<life*> all;
+      all.reserve(n);
       for (std::size_t i = 0; i < n; ++i)
         all.push_back(&w.start(std::string{static_cast<char>('a' + w.pick(26))} + std::to_string(i),
                                i, i == 0 ? std::vector<std::size_t>{} : std::vector<std::size_t>{0},
