@@ -6,9 +6,10 @@ find_package(rapidcheck QUIET)
 add_compile_options($<$<CONFIG:Release>:-O1>)
 rollcall_link_quickly()
 
-# With sanitizers, optimizing these layers takes much longer than their tests run.
+# With sanitizers, optimizing the tests and these layers takes much longer than the tests run.
 if(ROLLCALL_SANITIZE AND CMAKE_BUILD_TYPE STREQUAL "Debug" AND NOT ROLLCALL_FUZZ)
-  foreach(layer runtime caf actors gateway_protocol gateway)
+  add_compile_options(-O0)
+  foreach(layer runtime caf actors json gateway_protocol gateway faults_lib)
     if(TARGET rollcall_${layer})
       rollcall_unoptimized(rollcall_${layer})
     endif()
@@ -24,14 +25,15 @@ target_compile_definitions(rollcall_test_main INTERFACE CATCH_CONFIG_FAST_COMPIL
 # Builds all tests with the label pure, and nothing else.
 add_custom_target(pure_tests)
 
-# rollcall_test(<area> [PURE] [SHORT | ACTORS] [FOLDERS <folders>...] LIBS <libraries>... [ALONE <files>...])
+# rollcall_test(<area> [PURE [LARGE]] [SHORT | ACTORS] [FOLDERS <folders>...] LIBS <libraries>... [ALONE <files>...])
 # FOLDERS: the folders of its files, if not <area>.
 # PURE: no CAF in it; `ctest -L pure` runs these, under the sanitizers too.
+# LARGE: it has cases with the tag [large]. Under the sanitizers, these run only with `ctest -C all`.
 # SHORT: it runs for less time than the optimizer would take, so it is not optimized.
 # ACTORS: it includes CAF (rollcall_light).
 # ALONE: files with names that others have, too (rollcall_together).
 function(rollcall_test area)
-  cmake_parse_arguments(arg "PURE;SHORT;ACTORS" "" "FOLDERS;LIBS;ALONE" ${ARGN})
+  cmake_parse_arguments(arg "PURE;LARGE;SHORT;ACTORS" "" "FOLDERS;LIBS;ALONE" ${ARGN})
   if(NOT arg_FOLDERS)
     set(arg_FOLDERS ${area})
   endif()
@@ -50,13 +52,20 @@ function(rollcall_test area)
   elseif(arg_SHORT)
     rollcall_unoptimized(test_${area})
   endif()
+  set(tests ${area})
+  set(filter)
+  if(arg_LARGE AND ROLLCALL_SANITIZE)
+    add_test(NAME ${area}_large CONFIGURATIONS all COMMAND test_${area} --order decl "[large]")
+    list(APPEND tests ${area}_large)
+    set(filter "~[large]~[.]") # With a filter, Catch2 2 would also run hidden cases.
+  endif()
   # Catch2 3 would shuffle the cases, and RapidCheck would draw a seed. script/properties tries new seeds.
-  add_test(NAME ${area} COMMAND test_${area} --order decl)
-  set_tests_properties(${area} PROPERTIES TIMEOUT 600 ENVIRONMENT RC_PARAMS=seed=1)
+  add_test(NAME ${area} COMMAND test_${area} --order decl ${filter})
+  set_tests_properties(${tests} PROPERTIES TIMEOUT 600 ENVIRONMENT RC_PARAMS=seed=1)
   if(arg_PURE) # these only compute, at a low priority and also under the sanitizers
-    set_tests_properties(${area} PROPERTIES LABELS pure TIMEOUT 900)
+    set_tests_properties(${tests} PROPERTIES LABELS pure TIMEOUT 900)
     if(ROLLCALL_SANITIZE) # ten times slower
-      set_tests_properties(${area} PROPERTIES TIMEOUT 3600)
+      set_tests_properties(${tests} PROPERTIES TIMEOUT 3600)
     endif()
     add_dependencies(pure_tests test_${area})
   endif()
@@ -88,17 +97,17 @@ endfunction()
 add_subdirectory(layers)
 rollcall_test(base PURE SHORT LIBS rollcall_base rapidcheck)
 rollcall_portable_test(base "every descriptor is*,a wakeup is*")
-rollcall_test(crdt PURE FOLDERS crdt crdt/table LIBS rollcall_crdt rapidcheck)
-rollcall_test(cluster PURE FOLDERS cluster/wire cluster/mesh LIBS rollcall_mesh rapidcheck)
+rollcall_test(crdt PURE LARGE FOLDERS crdt crdt/table LIBS rollcall_crdt rapidcheck)
+rollcall_test(cluster PURE LARGE FOLDERS cluster/wire cluster/mesh LIBS rollcall_mesh rapidcheck)
 target_sources(test_cluster PRIVATE $<TARGET_OBJECTS:rollcall_mesh_storms>)
 add_subdirectory(cluster/mesh)
-rollcall_test(simulation PURE FOLDERS cluster/gossip sim LIBS rollcall_sim_lib rapidcheck)
+rollcall_test(simulation PURE LARGE FOLDERS cluster/gossip sim LIBS rollcall_sim_lib rapidcheck)
 rollcall_test(upstream PURE SHORT LIBS rollcall_sim_lib)
 rollcall_test(regression PURE SHORT LIBS rollcall_sim_lib)
 if(TARGET rollcall_sim AND NOT ROLLCALL_SANITIZE)
   # 200 nodes for ten virtual minutes; 1000 by hand: rollcall_sim --scale 1000
   # One thread leaves the other core to other tests. A small cluster tests the default of two.
-  add_test(NAME simulation_scale COMMAND rollcall_sim --scale 200 --threads 1)
+  add_test(NAME simulation_scale CONFIGURATIONS all COMMAND rollcall_sim --scale 200 --threads 1)
   add_test(NAME simulation_scale_threads COMMAND rollcall_sim --scale 50)
   add_test(NAME simulation_mesh_scale COMMAND rollcall_sim --mesh-scale 50)
   set_tests_properties(simulation_scale simulation_scale_threads PROPERTIES LABELS scale TIMEOUT 1800)
@@ -118,7 +127,7 @@ if(TARGET rollcall_canaries AND TARGET rollcall_sim)
   set_tests_properties(canaries PROPERTIES LABELS canaries TIMEOUT 600 PROCESSORS 2)
 endif()
 if(TARGET rollcall_phoenix_protocol)
-  rollcall_test(phoenix PURE LIBS rollcall_phoenix_protocol)
+  rollcall_test(phoenix PURE LARGE LIBS rollcall_phoenix_protocol)
 endif()
 if(TARGET rollcall_json)
   rollcall_test(json PURE SHORT LIBS rollcall_json)

@@ -35,7 +35,8 @@ handle some(dot d) { return static_cast<handle>(d * 2654435761u) | 1u; }
 
 } // namespace
 
-TEST_CASE("a presence that stays while ten million come and go keeps the dot index small") {
+TEST_CASE("a presence that stays while ten million come and go keeps the dot index small",
+          "[large]") {
   dot_index x;
   x.insert(1, some(1));
   std::size_t most = 0, leaves = 0;

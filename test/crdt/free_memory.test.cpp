@@ -3,6 +3,7 @@
 
 #include "crdt/store.hpp"
 #include "test/catch.hpp"
+#include "test/crdt/glibc_heap.hpp"
 #include "test/crdt/world.hpp"
 
 #include <fstream>
@@ -12,7 +13,7 @@
 using namespace rollcall;
 using namespace rollcall::crdt;
 
-#if defined(__GLIBC__) && !defined(__SANITIZE_ADDRESS__) && !defined(__SANITIZE_THREAD__)
+#ifdef ROLLCALL_GLIBC_HEAP
 
 namespace {
 

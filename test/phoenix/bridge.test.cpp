@@ -478,7 +478,7 @@ TEST_CASE("the scope answers a discover, and joins every group of the adapter", 
 }
 
 TEST_CASE("the state of a replica may have more presences than fit in memory as terms",
-          "[phoenix]") {
+          "[phoenix][large]") {
   constexpr int n = 320'000; // with 13 terms each
   bridge b(options());
   phoenix_replica p;

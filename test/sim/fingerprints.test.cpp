@@ -8,7 +8,7 @@
 
 #include <cstdint>
 
-TEST_CASE("seeds give their recorded fingerprints") {
+TEST_CASE("seeds give their recorded fingerprints", "[large]") {
   using namespace rollcall::sim;
   const auto fingerprint = [](const mix& faults, std::uint64_t seeds) {
     std::uint64_t sum = 0;

@@ -32,7 +32,7 @@ TEST_CASE("clusters with all faults keep all invariants, and agree after the fau
 
 TEST_CASE("clusters without faults agree at all times") { all_pass(1, 40, with("none")); }
 
-TEST_CASE("clusters with a single kind of fault pass, for each kind") {
+TEST_CASE("clusters with a single kind of fault pass, for each kind", "[large]") {
   for (auto& f : all_faults()) all_pass(1000, 10, with(std::string{f.name}));
 }
 

@@ -20,7 +20,7 @@ void track_three(world& w, int n) {
 
 } // namespace
 
-TEST_CASE("the failure that each rule prevents does not occur") {
+TEST_CASE("the failure that each rule prevents does not occur", "[large]") {
   // With the rule switched off each of these fails: rollcall_sim --canaries.
   for (auto& s : sim::all_stories()) {
     INFO("rollcall_sim --story " << s.name << " --verbose: " << s.what);

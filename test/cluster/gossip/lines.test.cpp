@@ -12,7 +12,8 @@
 using namespace rollcall;
 using namespace std::chrono_literals;
 
-TEST_CASE("a node joins over a slow line in about the time and the bytes that the line needs") {
+TEST_CASE("a node joins over a slow line in about the time and the bytes that the line needs",
+          "[large]") {
   for (std::uint64_t seed = 1; seed <= rollcall::sample_of(24); ++seed) {
     INFO("replay: rollcall_sim --lines --verbose --seed " << seed);
     sim::transfer_cost cost;

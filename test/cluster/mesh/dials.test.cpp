@@ -40,7 +40,8 @@ std::size_t dials_to_dead(const life& x) {
 } // namespace
 
 TEST_CASE(
-    "a link that was lost for a second is back a second later, whatever else is being dialed") {
+    "a link that was lost for a second is back a second later, whatever else is being dialed",
+    "[large]") {
   // 1,000 dead addresses in the book, 40 silent seeds and a dead name server.
   for (const bool swallowed : {false, true}) {
     millis worst{0};
@@ -84,7 +85,8 @@ TEST_CASE(
   }
 }
 
-TEST_CASE("dead addresses that are hearsay are dialed less and less, and forgotten in the end") {
+TEST_CASE("dead addresses that are hearsay are dialed less and less, and forgotten in the end",
+          "[large]") {
   world w{3};
   auto& a = w.start("a", 0, {}, [](options& x) { x.max_peers = 2000; });
   tell_dead(w, a, 1000);

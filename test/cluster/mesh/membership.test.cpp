@@ -219,7 +219,7 @@ TEST_CASE("at most max_peers peers are known, and seeds are never forgotten") {
   CHECK(std::any_of(peers.begin(), peers.end(), [](auto& p) { return p.address == "10.9.9.9:1"; }));
 }
 
-TEST_CASE("4,096 nodes are known by default, and one more is refused") {
+TEST_CASE("4,096 nodes are known by default, and one more is refused", "[large]") {
   options o;
   o.cluster = "c";
   o.node = "a";

@@ -135,7 +135,8 @@ TEST_CASE("a sign of life that cannot be read is counted") {
   CHECK(m.links() == 1);
 }
 
-TEST_CASE("an idle mesh of sixty nodes loses no link, also after most of them have left") {
+TEST_CASE("an idle mesh of sixty nodes loses no link, also after most of them have left",
+          "[large]") {
   world w{21};
   start_sixty(w);
   for (auto* x : w.living()) x->downs.clear();
@@ -151,7 +152,7 @@ TEST_CASE("an idle mesh of sixty nodes loses no link, also after most of them ha
   CHECK(w.broken.empty());
 }
 
-TEST_CASE("in a mesh of sixty nodes a silent one is down within 10 s") {
+TEST_CASE("in a mesh of sixty nodes a silent one is down within 10 s", "[large]") {
   world w{22};
   start_sixty(w);
   w.run(20s);

@@ -1,6 +1,7 @@
 // Tests of the memory of a presence table: what it keeps for readers, and what it frees.
 #include "crdt/table/presence_table.hpp"
 #include "test/catch.hpp"
+#include "test/crdt/glibc_heap.hpp"
 
 #include <malloc.h>
 #include <optional>
@@ -160,7 +161,7 @@ TEST_CASE("lists outlive the table and keep their content") {
 }
 
 // The sanitizers have a heap of their own, and the address sanitizer reports leaks itself.
-#if defined(__GLIBC__) && !defined(__SANITIZE_ADDRESS__) && !defined(__SANITIZE_THREAD__)
+#ifdef ROLLCALL_GLIBC_HEAP
 TEST_CASE("the last list frees the memory of a table that is gone") {
   const auto heap_in_use = [] {
     const auto info = ::mallinfo2();
