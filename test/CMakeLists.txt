@@ -6,7 +6,7 @@ find_package(rapidcheck QUIET)
 add_compile_options($<$<CONFIG:Release>:-O1>)
 rollcall_link_quickly()
 
-# With sanitizers, optimizing the tests and these layers takes much longer than the tests run.
+# Instrumented code is slow to optimize, so only the layers that compute most are optimized.
 if(ROLLCALL_SANITIZE AND CMAKE_BUILD_TYPE STREQUAL "Debug" AND NOT ROLLCALL_FUZZ)
   add_compile_options(-O0)
   foreach(layer runtime caf actors json gateway_protocol gateway faults_lib)
