@@ -121,7 +121,8 @@ compat::enqueued reader::receive_later(caf::mailbox_element_ptr element, Receive
   };
   const auto unread = std::make_shared<unread_message>();
   unread->element = std::move(element);
-  call_msg call{[unread, take] { take(std::exchange(unread->element, nullptr)); }};
+  call_msg call{
+      [unread, take = std::move(take)] { take(std::exchange(unread->element, nullptr)); }};
   return on_own_threads::enqueue(
       compat::make_element(nullptr, caf::make_message_id(), std::move(call)), nullptr);
 }

@@ -195,6 +195,7 @@ void tracker_request::send(const observe_msg& request, const reply_to<void>& rep
 }
 
 void tracker_request::send(const ready_msg& request, const reply_to<void>& reply) const {
+  // NOLINTNEXTLINE(clang-analyzer-cplusplus.NewDeleteLeaks): the lambda owns its copy of `reply`
   run_in<supervisor>(pool_->supervisor(),
                      [request, reply](supervisor& self) { self.await_readiness(request, reply); });
 }
@@ -223,6 +224,7 @@ void send_and_respond(const tracker_request& request, caf::abstract_actor& self,
   const auto content = compat::take_content(*element);
   const auto respond =
       [from = caf::strong_actor_ptr{self.ctrl()},
+       // NOLINTNEXTLINE(performance-unnecessary-value-param): its value is moved, unless it is void
        to = std::shared_ptr<caf::mailbox_element>{std::move(element)}](expected<Reply> reply) {
         if (!reply)
           compat::respond(from, *to, caf::make_message(std::move(reply.error())));

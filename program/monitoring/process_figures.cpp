@@ -20,8 +20,8 @@ std::string read(const char* path) {
   const std::unique_ptr<std::FILE, int (*)(std::FILE*)> file{std::fopen(path, "re"), std::fclose};
   std::string text;
   std::array<char, 4096> chunk{};
-  while (const auto n = file ? std::fread(chunk.data(), 1, chunk.size(), file.get()) : 0)
-    text.append(chunk.data(), n);
+  while (file && std::feof(file.get()) == 0 && std::ferror(file.get()) == 0)
+    text.append(chunk.data(), std::fread(chunk.data(), 1, chunk.size(), file.get()));
   return text;
 }
 
