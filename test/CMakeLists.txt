@@ -96,6 +96,10 @@ endfunction()
 
 add_subdirectory(layers)
 rollcall_test(base PURE SHORT LIBS rollcall_base rapidcheck)
+if(ROLLCALL_SANITIZE STREQUAL "thread")
+  # Unoptimized, the destructor of the deepest meta needs more than this sanitizer's 65,536 frames.
+  target_compile_options(test_base PRIVATE -O1)
+endif()
 rollcall_portable_test(base "every descriptor is*,a wakeup is*")
 rollcall_test(crdt PURE LARGE FOLDERS crdt crdt/table LIBS rollcall_crdt rapidcheck)
 rollcall_test(cluster PURE LARGE FOLDERS cluster/wire cluster/mesh LIBS rollcall_mesh rapidcheck)
