@@ -4,7 +4,7 @@
 //
 // If rollcall is the first in the process to use OpenSSL, it turns off OpenSSL's exit handler, so
 // links still work in destructors of static objects. Otherwise OpenSSL's cleanup waits for the uses
-// that have begun, and later uses are denied.
+// that have begun, and later uses are denied. The end of a thread counts as its last use.
 //
 // Thread-safety: any thread. An object must stay in its thread.
 #pragma once

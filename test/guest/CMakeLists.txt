@@ -1,5 +1,5 @@
 # rollcall as a guest in an application's process: its threads, and `exit()` at any moment.
-foreach(name exit late_stop network_thread threads)
+foreach(name exit late_stop network_thread thread_end threads)
   add_executable(guest_${name} ${name}.cpp)
   target_link_libraries(guest_${name} PRIVATE rollcall::rollcall)
   rollcall_target(guest_${name})
@@ -24,6 +24,8 @@ foreach(variant plain tls shared_openssl)
   set_tests_properties(guest_exit_${variant} guest_exit_${variant}_long PROPERTIES
                        FIXTURES_REQUIRED guest_certificates TIMEOUT 1800)
 endforeach()
+add_test(NAME guest_thread_end COMMAND guest_thread_end ${certificates})
+set_tests_properties(guest_thread_end PROPERTIES FIXTURES_REQUIRED guest_certificates)
 
 add_library(guest_large_host MODULE large_host.cpp)
 rollcall_target(guest_large_host)
