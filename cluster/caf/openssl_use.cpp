@@ -7,6 +7,7 @@
 #include <cstdlib>
 #include <openssl/crypto.h>
 #include <openssl/ssl.h>
+#include <pthread.h>
 #include <thread>
 #include <unistd.h>
 #include <utility>
@@ -21,6 +22,10 @@ thread_local int openssl_uses_of_thread = 0;
 thread_local bool thread_has_used_openssl = false;
 thread_local bool thread_cleans_up_openssl = false;
 
+/// It keeps its OpenSSL state, because the application's exit handlers may still need that.
+constinit pthread_t main_thread{};
+[[gnu::constructor(101)]] void remember_main_thread() { main_thread = ::pthread_self(); }
+
 [[maybe_unused]] void begin_openssl_cleanup() {
   thread_cleans_up_openssl = true;
   openssl_barrier.close();
@@ -28,7 +33,8 @@ thread_local bool thread_cleans_up_openssl = false;
   static_cast<void>(std::atexit([] { openssl_cleanup_has_ended = true; }));
 }
 
-/// The timeout is for an application that calls `OPENSSL_cleanup` itself.
+/// The cleanup takes milliseconds. Its end goes unnoticed if the application calls
+/// `OPENSSL_cleanup` itself, so the wait is limited.
 void wait_for_openssl_cleanup() {
   static const auto deadline = std::chrono::steady_clock::now() + std::chrono::seconds{1};
   while (!openssl_cleanup_has_ended && std::chrono::steady_clock::now() < deadline)
@@ -63,7 +69,8 @@ bool enter_openssl() {
   static const bool is_initialized = watch_openssl_cleanup();
   if (!is_initialized) {
     openssl_barrier.leave();
-  } else if (!std::exchange(thread_has_used_openssl, true)) {
+  } else if (!std::exchange(thread_has_used_openssl, true)
+             && ::pthread_equal(::pthread_self(), main_thread) == 0) {
     thread_local const openssl_thread_state state;
   }
   return is_initialized;

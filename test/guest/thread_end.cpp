@@ -8,6 +8,7 @@
 #include <cstring>
 #include <iostream>
 #include <malloc.h>
+#include <openssl/err.h>
 #include <openssl/ssl.h>
 #include <pthread.h>
 #include <rollcall/rollcall.hpp>
@@ -58,6 +59,10 @@ void free_block(void* block, const char* file, int /*line*/) {
   if (counts && --frees_until_thread_ends == 0) std::this_thread::sleep_for(20ms);
 }
 
+void check_state_of_main_thread() {
+  if (ERR_peek_error() == 0) std::abort();
+}
+
 /// The node loads its certificate, which has another name. So it fails, and its threads end.
 [[noreturn]] void exit_while_thread_ends(const std::string& directory) {
   rollcall::config config;
@@ -70,6 +75,8 @@ void free_block(void* block, const char* file, int /*line*/) {
   options.tls = true;
   system.spawn<rollcall::node_impl>(options);
   while (!thread_is_ending) std::this_thread::sleep_for(1ms);
+  ERR_raise(ERR_LIB_USER, 1);
+  if (std::atexit(check_state_of_main_thread) != 0) std::abort();
   std::exit(EXIT_SUCCESS); // NOLINT(concurrency-mt-unsafe): this is what is tested
 }
 
@@ -82,7 +89,6 @@ int main(int argc, char** argv) {
   OPENSSL_init_ssl(0, nullptr);
   ::mallopt(M_PERTURB, 0xa5); // NOLINT(concurrency-mt-unsafe): overwrites freed memory
 
-  int failures = 0;
   for (int round = 0; round < 24; ++round) {
     const auto child = ::fork();
     if (child == 0) {
@@ -94,7 +100,7 @@ int main(int argc, char** argv) {
     int status = 0;
     if (child > 0 && ::waitpid(child, &status, 0) == child && status == 0) continue;
     std::cerr << "round " << round << " ended with wait status " << status << '\n';
-    ++failures;
+    return EXIT_FAILURE;
   }
-  return failures == 0 ? EXIT_SUCCESS : EXIT_FAILURE;
+  return EXIT_SUCCESS;
 }
