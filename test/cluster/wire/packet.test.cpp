@@ -7,6 +7,7 @@
 #include <rapidcheck.h>
 
 #include <string>
+#include <string_view>
 
 using namespace rollcall;
 using namespace rollcall::cluster;
@@ -58,10 +59,23 @@ TEST_CASE("a sign of life takes one byte, and three with the usual time until th
   CHECK(!read_alive("\x80"));
 }
 
+constexpr std::string_view packet_letters = "hwurlpqfbdmkavcnte";
+
+TEST_CASE("a packet is unknown unless its first byte names a kind") {
+  CHECK(open_packet("").kind == packet_kind::unknown);
+  for (int byte = 0; byte < 256; ++byte) {
+    CAPTURE(byte);
+    const auto first = static_cast<char>(byte);
+    const auto kind = packet_letters.find(first) == std::string::npos ? '\0' : first;
+    for (const auto* body : {"", "body"})
+      CHECK(static_cast<char>(open_packet(first + std::string{body}).kind) == kind);
+  }
+}
+
 TEST_CASE("random bytes crash neither open_packet nor the readers of its body") {
   CHECK(rc::check([](const std::string& bytes) {
     const auto x = open_packet(bytes);
-    if (bytes.empty() || std::string{"hwurlpqfbdkavcnte"}.find(bytes[0]) == std::string::npos)
+    if (bytes.empty() || packet_letters.find(bytes[0]) == std::string::npos)
       RC_ASSERT(x.kind == packet_kind::unknown);
     read_refusal(bytes);
     read_number(bytes);
