@@ -29,10 +29,8 @@ enum class notice_level : std::uint8_t { info, warning, error };
 
 struct notice {
   notice_level level = notice_level::warning;
-  /// The kind: `refused`, `warning`, `name_in_use`, `name_lost`, `endpoint_restarted`,
-  /// `endpoint_failed`, `handler_failed`, `callback_failed`, `shard_restarted`,
-  /// `tracker_failed`, `name_conflict`, `forgotten`, `slow_end`, `message_lost`, `journal_in_use`,
-  /// `start_failed`, `notices_lost`.
+  /// The kind, such as `refused`, `handler_failed` or `overloaded`. docs/monitoring.md lists all
+  /// kinds under "Notices".
   std::string what;
   errc code = errc::none;
   std::string node;    ///< this node
