@@ -32,11 +32,14 @@ test("with a long --alone-after, a gateway responds with 503 until it has its se
 })
 
 test("with --wait-for-dns and an unresolved seed, a gateway responds with 503 until a peer connects", async t => {
-  // In the gateway's own mount namespace, the only source of host names is an empty file.
+  // In the gateway's own mount namespace, the only source of host names is an empty file. nscd would ask DNS.
   const cwd = folder("dns")
   writeFileSync(`${cwd}/hosts`, "")
   writeFileSync(`${cwd}/nsswitch.conf`, "hosts: files\n")
-  const withoutNames = ["-rm", "sh", "-ec", 'for x in hosts nsswitch.conf; do mount --bind $x /etc/$x; done; exec "$@"', "sh"]
+  const withoutNames = ["-rm", "sh", "-ec", `
+    for x in hosts nsswitch.conf; do mount --bind $x /etc/$x; done
+    [ ! -d /var/run/nscd ] || mount -t tmpfs none /var/run/nscd
+    exec "$@"`, "sh"]
   if (spawnSync("unshare", [...withoutNames, "true"], { cwd }).status !== 0) return t.skip("no mount namespace")
   const a = spawn("unshare", [...withoutNames, program("rollcall"), "gateway", "--name", "a", "--seed", "seed.invalid:4001",
     "--alone-after", "1ms", "--wait-for-dns"], { cwd, stdio: ["pipe", "pipe", "ignore"] })

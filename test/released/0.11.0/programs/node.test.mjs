@@ -31,6 +31,8 @@ test("a metric counts the dispatches to a node without a link", async t => {
   })
 })
 
-test("rollcall_sim --loads passes", async () => {
-  assert.equal((await run("rollcall_sim", ["--loads", "--seeds", "2", "--from", "1"])).code, 0)
+test("rollcall_sim --loads runs each seed", async () => {
+  const { code, stdout } = await run("rollcall_sim", ["--loads", "--seeds", "2", "--from", "1"])
+  assert.equal(code, 0)
+  assert.match(stdout, /\b2 passed/)
 })

@@ -1,9 +1,10 @@
-// `rollcall phoenix`, as of 0.11.0: its metrics and its readiness.
+// `rollcall phoenix`, as of 0.11.0: its metrics, its readiness, and the presences that it rejects.
 import test from "node:test"
 import assert from "node:assert/strict"
 import { spawn, spawnSync } from "node:child_process"
 import { once } from "node:events"
 import { createServer } from "node:net"
+import { fileURLToPath } from "node:url"
 import { Node, folder, until } from "../../0.1.0/programs/harness.mjs"
 
 // Starts an epmd on a free port, and returns the environment that leads to it.
@@ -19,22 +20,41 @@ const startEpmd = t => until(async () => {
   return epmd.exitCode === null && env
 })
 
-test("a bridge counts its links to Erlang nodes, and is not ready without one", async t => {
-  if (spawnSync("erl", ["-version"]).status !== 0) return t.skip("no Erlang")
+const withErlang = { skip: spawnSync("erl", ["-version"]).status !== 0 && "no Erlang" }
+
+// Starts tracker.escript, and a bridge to it with these options.
+async function startBridge(t, options) {
   const cwd = folder("phoenix"), env = { ...await startEpmd(t), HOME: cwd }
-  const erlang = spawn("erl", ["-noinput", "-name", "app@127.0.0.1", "-setcookie", "a_cookie", "-start_epmd", "false",
-    "-kernel", "inet_dist_use_interface", "{127,0,0,1}"], { env, stdio: "ignore" })
+  const flags = "-noinput -name app@127.0.0.1 -setcookie a_cookie -start_epmd false -kernel inet_dist_use_interface {127,0,0,1}"
+  const erlang = spawn("escript", [fileURLToPath(new URL("tracker.escript", import.meta.url))],
+    { env: { ...env, ERL_FLAGS: flags }, stdio: "ignore" })
   t.after(() => erlang.kill("SIGKILL"))
-  const a = await Node.start(t, "phoenix", ["--name", "a", "--health", "127.0.0.1:0", "--erlang-name", "bridge@127.0.0.1",
-    "--erlang-node", "app@127.0.0.1", "--pubsub", ":my_pubsub", "--phoenix-tracker", ":my_tracker"],
+  const bridge = await Node.start(t, "phoenix", ["--name", "a", "--health", "127.0.0.1:0", "--erlang-name", "bridge@127.0.0.1",
+    "--erlang-node", "app@127.0.0.1", "--pubsub", "PS", "--phoenix-tracker", "TR", ...options],
   { cwd, env: { ...env, ROLLCALL_ERLANG_COOKIE: "a_cookie" } })
-  const ask = path => fetch(`http://${a.ready.health}${path}`)
+  const ask = path => fetch(`http://${bridge.ready.health}${path}`)
   const value = async name =>
     Number((await (await ask("/metrics")).text()).match(new RegExp(`^rollcall_bridge_${name}\\b.* (.*)$`, "m"))?.[1])
+  return { erlang, bridge, ask, value }
+}
 
+test("a bridge counts its links to Erlang nodes, and is not ready without one", withErlang, async t => {
+  const { erlang, ask, value } = await startBridge(t, [])
   await until(async () => await value("links") === 1 && await value("active") === 1 && (await ask("/ready")).ok)
-  assert.deepEqual(await Promise.all(["not_shown", 'losses_total.*reason="refused'].map(value)), [0, 0])
   erlang.kill("SIGKILL")
   await until(async () => await value("links") === 0 && await value("links_lost_total") > 0)
   await until(async () => (await ask("/ready")).status === 503)
+})
+
+test("a bridge logs and counts a presence that it rejects, and copies the others", withErlang, async t => {
+  const { bridge, value } = await startBridge(t, [])
+  await until(() => /presence_rejected.*key=large/.test(bridge.log))
+  await until(async () => await value('losses_total.*reason="refused') > 0)
+  await until(async () => (await bridge.ask("list", { topic: "room" })).presences.length === 2)
+  assert.equal(await value("not_shown"), 0)
+})
+
+test("a bridge counts the presences that it has no lease for", withErlang, async t => {
+  const { value } = await startBridge(t, ["--max-leases", "1"])
+  await until(async () => await value("not_shown") > 0)
 })
