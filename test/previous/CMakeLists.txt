@@ -1,5 +1,6 @@
 # Builds the tests and examples of an earlier release against an installed rollcall. `run` sets TREE (the
-# sources of that release), INSTALLED, PARTS, HARNESS_SOURCES and PUBLIC_TESTS (the files that need no internals).
+# sources of that release), INSTALLED, PARTS, ALL_PARTS, HARNESS_SOURCES and PUBLIC_TESTS (the files that
+# need no internals).
 cmake_minimum_required(VERSION 3.22)
 project(previous LANGUAGES CXX)
 list(PREPEND CMAKE_PREFIX_PATH ${INSTALLED})
@@ -27,7 +28,10 @@ target_include_directories(rollcall_test_main INTERFACE ${TREE})
 target_compile_definitions(rollcall_test_main INTERFACE CATCH_CONFIG_FAST_COMPILE ROLLCALL_SOURCE_DIR="${TREE}")
 
 # public_tests(<program> <pattern of paths> <libraries>...): adds a test for each file, named by its path.
+set(unused ${PUBLIC_TESTS})
 function(public_tests program pattern)
+  list(FILTER unused EXCLUDE REGEX "^test/(${pattern})/")
+  set(unused "${unused}" PARENT_SCOPE)
   list(FILTER PUBLIC_TESTS INCLUDE REGEX "^test/(${pattern})/")
   if(NOT PUBLIC_TESTS)
     return()
@@ -46,6 +50,7 @@ function(public_tests program pattern)
 endfunction()
 
 if("library" IN_LIST PARTS)
+  public_tests(test_base base rollcall::rollcall)
   public_tests(test_actors actors rollcall::rollcall)
   public_tests(test_upstream_actors upstream_actors rollcall::rollcall)
   add_subdirectory(${TREE}/test/spawn spawn)
@@ -98,4 +103,10 @@ endif()
 if("gateway" IN_LIST PARTS)
   public_tests(test_gateway_sockets gateway rollcall::gateway)
   add_subdirectory(${TREE}/test/gateway gateway)
+endif()
+
+if(unused AND PARTS STREQUAL ALL_PARTS)
+  list(JOIN unused " " unused)
+  message(FATAL_ERROR "No part runs these tests of public behavior: ${unused}. Add their folders to a "
+                      "call of public_tests, or to UNRELATED in test/previous/run.")
 endif()
