@@ -27,7 +27,8 @@ async function startBridge(t, options) {
   const cwd = folder("phoenix"), env = { ...await startEpmd(t), HOME: cwd }
   const flags = "-noinput -name app@127.0.0.1 -setcookie a_cookie -start_epmd false -kernel inet_dist_use_interface {127,0,0,1}"
   const erlang = spawn("escript", [fileURLToPath(new URL("tracker.escript", import.meta.url))],
-    { env: { ...env, ERL_FLAGS: flags }, stdio: "ignore" })
+    { env: { ...env, ERL_FLAGS: flags }, stdio: ["ignore", 2, 2] })
+  erlang.on("exit", () => assert.ok(erlang.killed, "tracker.escript has exited"))
   t.after(() => erlang.kill("SIGKILL"))
   const bridge = await Node.start(t, "phoenix", ["--name", "a", "--health", "127.0.0.1:0", "--erlang-name", "bridge@127.0.0.1",
     "--erlang-node", "app@127.0.0.1", "--pubsub", "PS", "--phoenix-tracker", "TR", ...options],
