@@ -27,8 +27,9 @@ target_link_libraries(rollcall_test_main INTERFACE Catch2::Catch2WithMain OpenSS
 target_include_directories(rollcall_test_main INTERFACE ${TREE})
 target_compile_definitions(rollcall_test_main INTERFACE CATCH_CONFIG_FAST_COMPILE ROLLCALL_SOURCE_DIR="${TREE}")
 
-# public_tests(<program> <pattern of paths> <libraries>...): adds a test for each file, named by its path.
 set(unused ${PUBLIC_TESTS})
+
+# public_tests(<program> <pattern of paths> <libraries>...): adds a test for each file, named by its path.
 function(public_tests program pattern)
   list(FILTER unused EXCLUDE REGEX "^test/(${pattern})/")
   set(unused "${unused}" PARENT_SCOPE)
