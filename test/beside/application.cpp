@@ -97,11 +97,11 @@ public:
       tls = {.certificate = at + ".pem", .key = at + ".key", .ca = certificates + "/ca.pem"};
     }
     if (auto why = rollcall::load(cfg_, tls)) throw std::runtime_error(rollcall::render(why));
-#if ROLLCALL_CAF_0
-    // CAF's timeout closes a connection while a busy machine still sends a large text. CAF 0.17
-    // also closes a new one if it checks the timeout before the handshake has arrived.
-    compat::set_config(cfg_, compat::config_key("middleman.connection-timeout"), caf::timespan{0});
-#endif
+    // CAF's timeout closes a connection while a busy machine still sends a large text. It also
+    // closes a new one before its handshake, because CAF counts its silence from the host's boot.
+    // A value of 0 does not turn the timeout off on CAF 1.x.
+    compat::set_config(cfg_, compat::config_key("middleman.connection-timeout"),
+                       caf::timespan{std::chrono::years{100}});
     system_ = std::make_unique<caf::actor_system>(cfg_);
     service_ = system_->spawn(service);
   }
