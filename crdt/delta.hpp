@@ -33,6 +33,7 @@ namespace rollcall::crdt {
 /// Each join and each leave of a replica takes the next clock. 0 is before the
 /// first.
 using clock_value = std::uint64_t;
+inline constexpr clock_value no_clock = ~clock_value{0}; ///< It is above all clocks.
 
 /// Names a presence within its slice: the clock of its join. A clock is a birth
 /// or a death and never both, so a dot that is known to be dead may simply

@@ -4,6 +4,7 @@
 
 #include <algorithm>
 #include <cassert>
+#include <utility>
 
 namespace rollcall::crdt {
 
@@ -48,18 +49,22 @@ clock_value end_of(const delta& d) {
 } // namespace
 
 store::merged merger::merge(remote_slice& s, const delta& d, std::size_t most, clock_value& done,
-                            changes& out) {
+                            changes& out, bool defers_leaves) {
   const auto before = s.prefix;
   const auto forgotten = s.forgotten;
   const auto as_of = std::max(d.as_of, end_of(d));
   if (as_of < s.told_anew_at && s.prefix < s.told_anew_at) return {};
   store::merged result;
   if (const auto* r = std::get_if<range>(&d.what)) {
-    result.applied = merge(s, *r, as_of, out);
+    result.applied = merge(s, *r, as_of, defers_leaves, out);
   } else {
     const auto& p = std::get<part>(d.what);
     result.applied = merge(s, p, as_of, std::max<std::size_t>(most, 1), done, out);
     result.more = result.applied && done < p.y;
+  }
+  if (limit_ != limit::none && !s.deferred.empty()) {
+    release_leaves(s, no_clock, out);
+    return merge(s, d, most, done, out, defers_leaves);
   }
   // Also after a piece: its leaves are as recent as those at the end of the delta.
   if (result.applied) s.as_of = std::max(s.as_of, as_of);
@@ -69,7 +74,8 @@ store::merged merger::merge(remote_slice& s, const delta& d, std::size_t most, c
   return result;
 }
 
-bool merger::merge(remote_slice& s, const range& r, clock_value as_of, changes& out) {
+bool merger::merge(remote_slice& s, const range& r, clock_value as_of, bool defers_leaves,
+                   changes& out) {
   limit_ = limit::none;
   if (!well_formed(r)) return false;
   steps_ += 1 + r.adds.size() + 2 * r.dead.size();
@@ -96,6 +102,7 @@ bool merger::merge(remote_slice& s, const range& r, clock_value as_of, changes& 
   check_limits(s, r.a, r.b, as_of, out);
   if (limit_ != limit::none) return false;
   if (gone_.size() > told) find_updated(s);
+  if (defers_leaves) defer_leaves(s);
   apply(s, out);
   // A range past a gap may move all intervals behind it; eight count as one step.
   if (r.a > s.prefix || !r.dead.empty()) steps_ += s.beyond.intervals() / 8;
@@ -187,6 +194,46 @@ void merger::find_updated(const remote_slice& s) {
   }
 }
 
+/// Moves the leaves that readers would see from `gone_` to `s.deferred`, except those of updates.
+void merger::defer_leaves(remote_slice& s) {
+  why_.resize(gone_.size(), leave_reason::untracked);
+  const auto waits = [&](std::size_t i, dot d, handle h) {
+    return why_[i] != leave_reason::updated && table_.visible(h) && !s.doubted(d);
+  };
+  auto all = std::exchange(gone_, {});
+  for (std::size_t i = 0; i < all.size(); ++i)
+    if (!waits(i, all[i].first, all[i].second)) gone_.push_back(all[i]);
+  if (limit_for(s) != limit::none) return gone_.swap(all);
+  for (std::size_t i = 0, kept = 0; i < all.size(); ++i)
+    if (waits(i, all[i].first, all[i].second)) {
+      s.deferred.insert({all[i].first, {why_[i], s.prefix}});
+      s.deferred_after = std::min(s.deferred_after, s.prefix);
+    } else {
+      why_[kept++] = why_[i];
+    }
+}
+
+void merger::release_leaves(remote_slice& s, clock_value before, changes& out) {
+  if (s.deferred_after >= before) return;
+  gone_.clear();
+  why_.clear();
+  born_.clear();
+  s.deferred_after = no_clock;
+  std::erase_if(s.deferred, [&](const auto& entry) {
+    const auto& [d, leave] = entry;
+    if (leave.after >= before) {
+      s.deferred_after = std::min(s.deferred_after, leave.after);
+      return false;
+    }
+    if (const auto h = s.living.find(d)) { // A later join of its identity may have replaced it.
+      gone_.emplace_back(d, h);
+      why_.push_back(leave.why);
+    }
+    return true;
+  });
+  apply(s, out);
+}
+
 /// Returns the limit that the births would exceed, if any.
 limit merger::limit_for(const remote_slice& s) const noexcept {
   if (born_.empty()) return limit::none;
@@ -209,6 +256,7 @@ void merger::check_limits(remote_slice& s, clock_value x, clock_value y, clock_v
                           changes& out) {
   limit_ = limit_for(s);
   if (limit_ == limit::none || s.leaving || x > s.prefix || table_.nearly_full()) return;
+  if (!s.deferred.empty()) return; // Those leaves make room first.
   // A delta that was cut earlier may bring back a presence that one past the gap has replaced.
   if (as_of < s.highest()) return;
   const auto keep = std::max(s.prefix, y);

@@ -60,20 +60,22 @@ public:
 
   /// store::merge, for the copy that the delta is about.
   store::merged merge(remote_slice&, const delta&, std::size_t most, clock_value& done,
-                      changes& out);
+                      changes& out, bool defers_leaves = false);
+  void release_leaves(remote_slice&, clock_value before, changes& out);
   /// The number of dots, births and intervals that all merges so far have visited or moved,
   /// without presences that died, which were counted when they joined.
   std::uint64_t steps() const noexcept { return steps_; }
 
 private:
   /// Returns true if it was applied. `as_of`: the owner's clock when the delta was cut.
-  bool merge(remote_slice&, const range&, clock_value as_of, changes& out);
+  bool merge(remote_slice&, const range&, clock_value as_of, bool defers_leaves, changes& out);
   /// Merges a part until `most` presences have died. It is merged up to `done`; if that is
   /// below its end, the next call continues there.
   bool merge(remote_slice&, const part&, clock_value as_of, std::size_t most, clock_value& done,
              changes& out);
   void find_born(const remote_slice&, const std::vector<birth>& adds, clock_value x, clock_value y);
   void find_updated(const remote_slice&);
+  void defer_leaves(remote_slice&);
   limit limit_for(const remote_slice&) const noexcept;
   void check_limits(remote_slice&, clock_value x, clock_value y, clock_value as_of, changes& out);
   void apply(remote_slice&, changes& out);

@@ -96,6 +96,13 @@ struct remote_slice : slice {
   dot taken_up_to = 0;
   /// The reason of leaves while the slice is hidden or dropped.
   leave_reason why_hidden = leave_reason::node_down;
+  /// Presences that have left, but stay in `living` until `store::release_leaves`.
+  struct deferred_leave {
+    leave_reason why;
+    clock_value after; ///< The prefix when the leave arrived.
+  };
+  std::map<dot, deferred_leave> deferred;
+  clock_value deferred_after = no_clock; ///< The lowest `after` in `deferred`.
 
   bool knows(clock_value c) const noexcept { return c <= prefix || beyond.contains(c); }
   /// True if it shows just what lived at that clock of its owner. A copy that was pulled may

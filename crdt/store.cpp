@@ -331,9 +331,17 @@ store::merged store::merge(const delta& d, changes& out) {
   return merge(d, SIZE_MAX, done, out);
 }
 
-store::merged store::merge(const delta& d, std::size_t most, clock_value& done, changes& out) {
+store::merged store::merge(const delta& d, std::size_t most, clock_value& done, changes& out,
+                           bool defers_leaves) {
   auto* s = p_->copy_of(d.slice);
-  return s ? p_->merging.merge(*s, d, most, done, out) : merged{};
+  return s ? p_->merging.merge(*s, d, most, done, out, defers_leaves) : merged{};
+}
+
+std::size_t store::release_leaves(const replica_id& id, clock_value before, changes& out) {
+  auto* s = p_->any_copy(id);
+  if (s == nullptr) return 0;
+  p_->merging.release_leaves(*s, before, out);
+  return s->deferred.size();
 }
 
 void store::set_visible(const replica_id& id, bool on, leave_reason why) {

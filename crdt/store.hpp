@@ -11,7 +11,7 @@
 // Invariants of every copy of a slice:
 //   sound     what a copy knows and does not hold alive is dead at its owner;
 //   complete  what lives at or below a copy's prefix c was alive at the
-//             owner's clock c.
+//             owner's clock c, unless its leave is deferred.
 // Hence equal clocks mean equal state, whatever was lost, duplicated or late.
 //
 // Complexity: a range costs O(adds + dead), a part O(what it names): the dead are
@@ -131,7 +131,12 @@ public:
   /// The same, but stops a part when `most` presences (at least 1) have died. `done`
   /// is 0 at first; repeat the call while there is `more`. Other deltas may be
   /// merged in between, as between two parts of an answer.
-  merged merge(const delta&, std::size_t most, clock_value& done, changes& out);
+  /// With `defers_leaves`, a range removes only the presences that it replaces or needs room from.
+  merged merge(const delta&, std::size_t most, clock_value& done, changes& out,
+               bool defers_leaves = false);
+  /// Carries out the deferred leaves that arrived before the copy's prefix reached that clock.
+  /// Returns the number of the others.
+  std::size_t release_leaves(const replica_id&, clock_value before, changes& out);
   std::uint64_t merge_steps() const noexcept; ///< see merger::steps
 
   /// Shows or hides the slice; `sweep` does the work in pieces. Hidden presences leave with that

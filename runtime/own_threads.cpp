@@ -14,13 +14,13 @@ namespace rollcall::cluster {
 
 namespace {
 
-/// As many as CAF's scheduler may have, if there are CPUs for them.
+/// As many as CAF's scheduler may have, if there are CPUs for them, and one for urgent actors.
 std::size_t thread_count_for(const caf::actor_system& system) {
   constexpr std::size_t min_threads = 4; // Handlers of users run here, and may block.
   static const auto cpus = platform::usable_cpus();
   const auto workers = compat::config_value<std::size_t>(
       system.config(), compat::config_key("scheduler.max-threads"));
-  return std::max(min_threads, std::min(cpus, workers.value_or(cpus)));
+  return 1 + std::max(min_threads, std::min(cpus, workers.value_or(cpus)));
 }
 
 /// Messages that an actor may handle while others wait for a thread.
@@ -185,13 +185,22 @@ void own_threads::set_urgent(const caf::resumable* x, bool urgent) {
   if (urgent) urgent_.push_back(x);
 }
 
-/// Requires the mutex. Urgent actors take turns among themselves.
+/// Requires the mutex, as the next two do.
+bool own_threads::is_urgent(const caf::resumable* x) const {
+  return std::find(urgent_.begin(), urgent_.end(), x) != urgent_.end();
+}
+
+/// Handlers that block must not take the last thread, or the links would time out.
+bool own_threads::has_work() const {
+  return !ready_.empty()
+         && (occupied_ == 0 || occupied_ + 1 < threads_ || is_urgent(ready_.front()));
+}
+
+/// Urgent actors take turns among themselves.
 void own_threads::make_ready(caf::resumable* x) {
-  const auto is_urgent = [this](const caf::resumable* actor) {
-    return std::find(urgent_.begin(), urgent_.end(), actor) != urgent_.end();
-  };
   if (!ready_.empty() && is_urgent(x))
-    ready_.insert(std::find_if_not(ready_.begin(), ready_.end(), is_urgent), x);
+    ready_.insert(std::ranges::find_if(ready_, [this](auto* other) { return !is_urgent(other); }),
+                  x);
   else
     ready_.push_back(x);
 }
@@ -221,7 +230,7 @@ void own_threads::may_block() {
 /// Wakes the thread that slept last, whose caches and heap the actor has probably just used.
 /// Signals after it has unlocked, so that this thread does not run into the lock.
 void own_threads::wake_one(std::unique_lock<std::mutex> lock) {
-  if (sleepers_.empty()) return;
+  if (sleepers_.empty() || !has_work()) return;
   const auto thread = std::move(sleepers_.back());
   sleepers_.pop_back();
   thread->woken = true;
@@ -235,7 +244,7 @@ void own_threads::serve() {
   const auto me = std::make_shared<sleeper>();
   std::unique_lock lock{mutex_};
   for (;;) {
-    while (ready_.empty() && actors_ != 0) {
+    while (!has_work() && actors_ != 0) {
       me->woken = false;
       sleepers_.push_back(me);
       me->signal.wait(lock, [&] { return me->woken; });
@@ -243,6 +252,8 @@ void own_threads::serve() {
     if (ready_.empty()) break;
     auto* const next = ready_.front();
     ready_.pop_front();
+    const bool occupies = !is_urgent(next);
+    if (occupies) ++occupied_;
     lock.unlock();
     now = {this, false};
     bool done = run_messages(here, next, 1);
@@ -252,6 +263,7 @@ void own_threads::serve() {
     }
     now = {};
     lock.lock();
+    if (occupies) --occupied_;
     if (!done) make_ready(next);
   }
   if (--threads_ == 0) unused_.notify_all();

@@ -53,7 +53,7 @@ public:
   /// Waits until no actor and no thread is left.
   void wait_until_unused();
   void execute(caf::resumable*) override;
-  /// An urgent actor gets the next free thread, however many others are waiting.
+  /// An urgent actor precedes all others, and one thread is kept free of those.
   void set_urgent(const caf::resumable*, bool);
   /// Call it in a handler before code that may take long, or wait for other actors, such as that of
   /// users. Else the actor that this handler has sent a message may have to wait for its end.
@@ -64,6 +64,8 @@ private:
   struct present;
   struct sleeper;
   void serve();
+  bool is_urgent(const caf::resumable*) const;
+  bool has_work() const;
   void make_ready(caf::resumable*);
   void execute_here(caf::resumable*);
   void wake_one(std::unique_lock<std::mutex>);
@@ -76,6 +78,7 @@ private:
   std::vector<const caf::resumable*> urgent_;
   std::vector<std::shared_ptr<sleeper>> sleepers_; ///< The threads without work, latest last.
   std::size_t actors_ = 0, threads_ = 0, awaited_ = 0;
+  std::size_t occupied_ = 0; ///< The threads that execute an actor which is not urgent.
   std::condition_variable unused_;
 };
 

@@ -1,9 +1,10 @@
 #include "sim/load_runs.hpp"
 
-#include "cluster/gossip/dispatch_order.hpp"
-#include "cluster/gossip/frame_inbox.hpp"
-#include "cluster/gossip/report_load.hpp"
+#include "cluster/gossip/diff_builder.hpp"
+#include "cluster/gossip/inbox.hpp"
+#include "crdt/slice.hpp"
 #include "sim/random.hpp"
+#include "sim/subscriber_view.hpp"
 #include "sim/violation.hpp"
 
 #include <algorithm>
@@ -22,16 +23,19 @@ using namespace std::chrono_literals;
 using micros = std::chrono::microseconds;
 
 // These costs have the order of magnitude of those of a real node.
-constexpr micros link_delay = 150us;
 constexpr micros step_cost = 5us;
-constexpr micros frame_cost = 10us; ///< The sender and the receiver both pay it.
+constexpr micros frame_cost = 10us;  ///< The sender and the receiver both pay it.
+constexpr micros reply_delay = 30us; ///< From a call until its caller makes the next one.
 constexpr micros change_cost = 1us;
 constexpr micros fanout_cost = 2us; ///< A shard pays it for each message to a subscriber.
 
-constexpr micros load_begins = 100ms;
+constexpr micros load_begins = 1s;
 constexpr micros load_lasts = 3s;
 constexpr micros max_delay = 250ms;
 constexpr std::size_t max_mailbox = 1000;
+/// A node keeps up as long as it has never needed longer, and no subscriber had a longer mailbox.
+constexpr micros prompt_delay = 20ms;
+constexpr std::size_t prompt_mailbox = 30;
 
 micros report_time(const steady_load& load) {
   return load.handler + load.subscribers * fanout_cost;
@@ -53,12 +57,18 @@ public:
       repeat(node, load_.updates, &timed_cluster::update);
       repeat(node, load_.dispatches, &timed_cluster::dispatch);
       repeat(node, load_.syncs, &timed_cluster::sync);
+      repeat(node, load_.visits, &timed_cluster::visit);
+      for (int i = 0; i < load_.burst; ++i)
+        call_at(node, load_begins + load_lasts / 3 + i * reply_delay, &timed_cluster::visit);
     }
+    for (int i = 0; i < load_.restarts; ++i)
+      call_at(random_.index(static_cast<std::size_t>(load_.nodes)), random_time(),
+              &timed_cluster::restart);
   }
 
   void add_burst(int calls, int keys_per_call) {
     auto& x = shard_at(1, 0);
-    for (int call = 0; call < calls; ++call)
+    for (int i = 0; i < calls; ++i)
       post(x, load_begins, [=, this, &x] {
         std::vector<std::string> keys(static_cast<std::size_t>(keys_per_call));
         for (auto& key : keys) key = std::to_string(random_.next());
@@ -68,7 +78,7 @@ public:
   }
 
   load_figures run() {
-    while (events_.begin()->first < load_begins + load_lasts + max_delay) {
+    while (events_.begin()->first < load_begins + load_lasts + max_delay + sync_travel()) {
       const auto next = events_.extract(events_.begin());
       now_ = next.key();
       next.mapped()();
@@ -76,6 +86,9 @@ public:
     if (open_calls_ != 0)
       throw violation("L6: " + std::to_string(open_calls_)
                       + " calls are still open after the load");
+    for (auto& x : shards_)
+      if (x.view.sum_of(x.name()) != shard_at(0, x.number).view.sum_of(x.name()))
+        throw violation("S21: a subscriber lacks a change after the load");
     return figures_;
   }
 
@@ -83,24 +96,41 @@ private:
   using task = std::function<void()>;
 
   struct shard {
-    shard(int its_node, int its_number, gossip its_machine, dispatch_order its_order)
+    shard(int its_node, int its_number, gossip its_machine, inbox its_input)
         : node(its_node),
           number(its_number),
           machine(std::move(its_machine)),
-          order(std::move(its_order)) {}
+          input(std::move(its_input)) {}
+
+    std::string name() const { return std::to_string(node); }
 
     int node;
     int number;
     gossip machine;
-    dispatch_order order;
+    inbox input;
     shard_progress progress;
-    frame_inbox inbox;
+    std::list<arrival> arrivals;
+    bool will_receive = false;
+    std::optional<instant> receive_at;
     std::deque<std::pair<micros, task>> mailbox; ///< Its first message is being handled.
+    subscriber_view view; ///< Except at node 0, it has only the local presences.
     std::optional<instant> wake_at;
-    std::deque<micros> answers; ///< When the slowest subscriber will have handled each diff.
-    std::deque<std::pair<crdt::clock_value, micros>> unseen; ///< Changes that node 0 lacks.
+    std::size_t unanswered = 0; ///< The diffs in the mailbox of the slowest subscriber.
+    micros answered_at{0};      ///< When it will have handled them.
+    std::deque<std::pair<ref, micros>> unseen; ///< Changes that node 0 lacks.
     std::map<std::uint64_t, micros> syncs;
   };
+
+  struct message {
+    micros sent;
+    std::string from;
+    std::uint64_t sum;   ///< That of the presences of its shard.
+    std::string visitor; ///< Is empty for other messages.
+  };
+
+  micros link_delay() const { return load_.round_trip / 2; }
+  /// A sync may wait for the round trip of an earlier one, and a restart repeats a round trip.
+  micros sync_travel() const { return (2 + load_.restarts) * load_.round_trip; }
 
   // -- mailboxes
 
@@ -111,9 +141,9 @@ private:
     return shards_[static_cast<std::size_t>(index)];
   }
 
-  void post(shard& x, micros when, task message) {
-    events_.emplace(when, [this, &x, message = std::move(message)] {
-      x.mailbox.emplace_back(now_, message);
+  void post(shard& x, micros when, task work) {
+    events_.emplace(when, [this, &x, work = std::move(work)] {
+      x.mailbox.emplace_back(now_, work);
       check_length("shard", x.mailbox.size());
       if (x.mailbox.size() == 1) serve(x);
     });
@@ -142,56 +172,82 @@ private:
 
   // -- calls
 
-  void repeat(int node, int per_second, void (timed_cluster::*call)(shard&)) {
-    for (auto left = per_second * load_lasts / 1s; left > 0; --left) {
-      auto& x = shard_at(node, random_.index(options_.pool_size));
-      post(x, load_begins + micros{random_.index(load_lasts.count())},
-           [this, &x, call] { (this->*call)(x); });
-    }
+  using call = void (timed_cluster::*)(shard&);
+
+  micros random_time() { return load_begins + micros{random_.index(load_lasts.count())}; }
+
+  void call_at(int node, micros when, call what) {
+    auto& x = shard_at(node, random_.index(options_.pool_size));
+    post(x, when, [this, &x, what] { (this->*what)(x); });
   }
 
-  void update(shard& x) { change(x, op_update{"lobby", "ada", 1, meta{}.bytes()}); }
+  void repeat(int node, int per_second, call what) {
+    for (auto left = per_second * load_lasts / 1s; left > 0; --left)
+      call_at(node, random_time(), what);
+  }
+
+  void update(shard& x) { change(x, op_update{"lobby", x.name(), 1, meta{}.bytes()}); }
+
+  void visit(shard& x) {
+    const auto key = "visitor " + std::to_string(figures_.changes);
+    change(x, op_track{"lobby", key, 2, meta{}.bytes()});
+    post(x, now_ + reply_delay, [this, &x, key] {
+      dispatch_as(x, key);
+      post(x, now_ + reply_delay, [this, &x, key] { change(x, op_untrack{{"lobby", key, 2}}); });
+    });
+  }
+
+  /// S24: a shard that restarts keeps all presences.
+  void restart(shard& x) {
+    const auto before = x.machine.state().table().count();
+    step(x, op_restart{{static_cast<std::uint64_t>(now_.count()), 1}});
+    if (x.machine.state().table().count() != before)
+      throw violation("S24: a restart has lost presences");
+  }
 
   void change(shard& x, const event& operation) {
     step(x, operation);
     ++open_calls_;
     ++figures_.changes;
-    x.unseen.emplace_back(x.machine.state().clock(), now_);
-    for (int other = 0; other < load_.shards; ++other)
-      if (other != x.number) shard_at(x.node, other).machine.count_other_changes(1);
+    x.unseen.emplace_back(ref{x.machine.self().inc, x.machine.state().clock()}, now_);
   }
 
-  void dispatch(shard& x) {
+  void dispatch(shard& x) { dispatch_as(x, {}); }
+
+  void dispatch_as(shard& x, const std::string& visitor) {
     ++open_calls_;
     auto& to = shard_at(0, x.number);
-    const auto departure = x.order.depart({&to.machine.self().name, 1});
+    const auto departure = x.input.order().depart({&to.machine.self().name, 1});
     for (const auto number : departure.must_push) {
       auto& other = shard_at(x.node, static_cast<int>(number));
-      post(other, now_, [this, &other] {
+      const task push = [this, &other] {
         const auto nodes = other.progress.take_push_requests();
         step(other, op_push{nodes});
-      });
+      };
+      &other == &x ? push() : post(other, now_, push);
     }
-    const stamped_message message{std::to_string(now_.count()), {}, departure.stamp};
-    post(to, now_ + link_delay, [this, &x, &to, message] {
-      to.order.hold(x.machine.self().name, message, clock());
-      release(to);
-    });
+    transmit(
+        to,
+        {arrival::kind::messages, {}, x.name(), std::to_string(messages_.size()), departure.stamp});
+    messages_.push_back({now_, x.name(), x.view.sum_of(x.name()), visitor});
   }
 
-  void release(shard& x) {
-    for (const auto& message : x.order.release(clock()).messages) {
-      now_ += step_cost;
-      --open_calls_;
-      check_delay("a dispatch has taken", figures_.dispatch,
-                  now_ - micros{std::stoll(message.topic)});
-    }
+  /// S21: a visitor's message comes between its join and its leave. S22: a node that keeps up
+  /// delivers a message after exactly the changes that preceded it.
+  void deliver(shard& x, const message& what) {
+    now_ += step_cost;
+    --open_calls_;
+    check_delay("a dispatch has taken", figures_.dispatch, now_ - what.sent - link_delay());
+    if (!what.visitor.empty() && !x.view.has(what.visitor))
+      throw violation("S21: a message has arrived while its sender was absent");
+    if (keeps_up_ && std::max({figures_.wait, figures_.dispatch, figures_.age}) < prompt_delay
+        && x.view.sum_of(what.from) != what.sum)
+      throw violation("S22: a node that keeps up has reordered a message and a change");
   }
 
   void sync(shard& x) {
     ++open_calls_;
-    const auto number = step(x, op_sync{1min}).sync;
-    x.syncs.emplace(number, now_);
+    step(x, op_sync{1min});
   }
 
   // -- the driver of a shard
@@ -203,65 +259,94 @@ private:
     };
     auto& x = shards_.emplace_back(
         node, number, gossip{{std::to_string(node), {1, 1}}, options_, 0ms, first_tick},
-        dispatch_order{static_cast<std::uint32_t>(number), options_.pool_size, lookup});
+        inbox{{static_cast<std::uint32_t>(number), options_.pool_size, lookup}, options_});
     x.progress.restart();
     post(x, 0us, [this, &x] {
       for (int other = 0; other < load_.nodes; ++other) step(x, link_up{std::to_string(other)});
-      if (x.node != 0) step(x, op_track{"lobby", "ada", 1, meta{}.bytes()});
+      if (x.node != 0) step(x, op_track{"lobby", x.name(), 1, meta{}.bytes()});
     });
     tick_at(x, first_tick);
   }
 
   void tick_at(shard& x, micros when) {
     post(x, when, [this, &x, when] {
-      take_frames(x);
       step(x, tick{});
       tick_at(x, when + options_.broadcast_period);
     });
   }
 
-  void on_frame(shard& x, const std::string& from, const std::string& bytes) {
+  void transmit(shard& to, arrival what) {
     now_ += frame_cost;
-    if (x.node != 0 && load_.peers_ignore_busy && decode(bytes, options_.limits).frame.busy) return;
-    if (x.inbox.empty() && (x.node != 0 || !reports_.is_high(clock()))) {
-      step(x, frame_in{bytes, from});
-      return;
-    }
-    if (x.inbox.empty()) post(x, now_, [this, &x] { take_frames(x); });
-    x.inbox.add(from, bytes);
-    if (x.inbox.full()) take_frames(x);
-  }
-
-  void take_frames(shard& x) {
-    x.inbox.drain([&](const std::string& from, std::span<const std::string> frames) {
-      return step(x, frames_in{frames, from}).frames_taken;
+    events_.emplace(now_ + link_delay(), [this, &to, what = std::move(what)] {
+      to.arrivals.emplace_back(what).at = clock();
+      wake(to);
     });
   }
 
-  actions step(shard& x, const event& input) {
-    auto did = x.machine.step(input, clock());
+  void wake(shard& x) {
+    if (std::exchange(x.will_receive, true)) return;
+    post(x, now_, [this, &x] {
+      x.will_receive = false;
+      receive(x);
+    });
+  }
+
+  void receive(shard& x) {
+    now_ += frame_cost * static_cast<int>(x.arrivals.size());
+    x.input.add(std::exchange(x.arrivals, {}));
+    const auto next = x.input.serve({
+        .now = [&] { return clock(); },
+        .step = [&](const event& input) { return decide(x, input); },
+        .commit = [&](const actions& did) { commit(x, did); },
+        .deliver =
+            [&](const dispatch_order::released& all) {
+              for (const auto& one : all.messages) deliver(x, messages_[std::stoul(one.content)]);
+            },
+    });
+    if (!next || (x.receive_at && x.receive_at <= next)) return;
+    x.receive_at = next;
+    post(x, std::max<micros>(now_, *next), [this, &x, next] {
+      if (x.receive_at != next) return;
+      x.receive_at.reset();
+      receive(x);
+    });
+  }
+
+  actions decide(shard& x, const event& input) const {
+    auto did = x.machine.step_unpublished(input, clock());
+    did.reports = actors::reports_by_node(std::move(did.reports));
+    return did;
+  }
+
+  void step(shard& x, const event& input) { commit(x, decide(x, input)); }
+
+  void commit(shard& x, const actions& did) {
+    x.machine.publish();
     now_ += step_cost;
     for (const auto& one : did.reports) {
       now_ += change_cost * static_cast<int>(one.changes.size());
-      if (x.node == 0) deliver_diff(x, one.whose);
+      if (x.node == 0 || one.whose.name == x.name())
+        x.view.apply(diffs_.build(x.machine.state().table(), one.changes, nullptr));
+      if (x.node == 0) deliver_diff(x);
     }
+    if (x.node == 0)
+      for (const auto& progress : did.visible) measure_age(x, progress.node);
     for (const auto& frame : did.frames)
       for (const auto& name : frame.to) {
-        now_ += frame_cost;
-        auto& to = shard_at(std::stoi(name), x.number);
-        post(to, now_ + link_delay,
-             [this, &x, &to, bytes = frame.bytes] { on_frame(to, x.machine.self().name, *bytes); });
+        ++figures_.frames;
+        transmit(shard_at(std::stoi(name), x.number),
+                 {arrival::kind::frame, {}, x.name(), *frame.bytes});
       }
-    for (const auto waiter : x.progress.update(x.machine, did.visible)) {
-      auto& other = shard_at(x.node, static_cast<int>(waiter));
-      post(other, now_, [this, &other] { release(other); });
-    }
+    for (const auto waiter : x.progress.update(x.machine, did.visible))
+      events_.emplace(now_,
+                      [this, &x, waiter] { wake(shard_at(x.node, static_cast<int>(waiter))); });
+    if (did.sync != 0) x.syncs.emplace(did.sync, now_);
     for (const auto& result : did.synced) {
       --open_calls_;
-      check_delay("a sync has taken", figures_.sync, now_ - x.syncs.at(result.number));
+      check_delay("a sync has taken", figures_.sync,
+                  now_ - x.syncs.at(result.number) - sync_travel());
     }
     set_timers(x, did);
-    return did;
   }
 
   void set_timers(shard& x, const actions& did) {
@@ -274,22 +359,29 @@ private:
     });
   }
 
-  void deliver_diff(shard& x, const replica_id& whose) {
+  void deliver_diff(shard& x) {
     ++figures_.diffs;
-    const auto began = std::exchange(now_, now_ + report_time(load_));
-    while (!x.answers.empty() && x.answers.front() <= now_) x.answers.pop_front();
-    reports_.record({began, now_, static_cast<std::size_t>(load_.subscribers), x.answers.size()});
-    auto seen_at = now_;
-    if (load_.subscribers != 0) {
-      seen_at = (x.answers.empty() ? now_ : x.answers.back()) + load_.subscriber;
-      x.answers.push_back(seen_at);
-      check_length("subscriber", x.answers.size());
-    }
-    auto& unseen = shard_at(std::stoi(whose.name), x.number).unseen;
-    for (; !unseen.empty() && unseen.front().first <= x.machine.state().prefix(whose);
+    now_ += report_time(load_);
+    if (load_.subscribers == 0) return;
+    x.answered_at = std::max(now_, x.answered_at) + load_.subscriber;
+    check_length("subscriber", ++x.unanswered);
+    if (x.unanswered > prompt_mailbox) keeps_up_ = false;
+    x.input.note_backlog(x.unanswered, {}, clock());
+    events_.emplace(x.answered_at, [this, &x, sent = clock()] {
+      if (--x.unanswered != 0) x.input.note_backlog(0, clock() - sent, clock());
+    });
+  }
+
+  void measure_age(shard& x, const std::string& node) {
+    auto& owner = shard_at(std::stoi(node), x.number);
+    const auto* copy = x.machine.state().copy_of(owner.machine.self());
+    if (copy == nullptr) return;
+    const ref shown{copy->id.inc, std::min(copy->prefix, copy->deferred_after)};
+    for (auto& unseen = owner.unseen; !unseen.empty() && unseen.front().first <= shown;
          unseen.pop_front()) {
       --open_calls_;
-      check_delay("a change is seen after", figures_.age, seen_at - unseen.front().second);
+      check_delay("a change is seen after", figures_.age,
+                  std::max(now_, x.answered_at) - unseen.front().second - link_delay());
     }
   }
 
@@ -297,8 +389,10 @@ private:
   tracker_options options_;
   random random_;
   std::deque<shard> shards_;
-  report_load reports_; ///< Only node 0 has reports that take time.
   std::multimap<micros, task> events_;
+  std::vector<message> messages_;
+  actors::diff_builder diffs_;
+  bool keeps_up_ = true;
   micros now_{0};
   std::size_t open_calls_ = 0;
   load_figures figures_;
@@ -306,7 +400,7 @@ private:
 
 void print_figures(const load_figures& worst, std::ostream* story) {
   if (story == nullptr) return;
-  *story << worst.changes << " changes in " << worst.diffs
+  *story << worst.changes << " changes in " << worst.frames << " frames and " << worst.diffs
          << " diffs; at worst, in microseconds: age " << worst.age.count() << ", dispatch "
          << worst.dispatch.count() << ", sync " << worst.sync.count() << ", wait "
          << worst.wait.count() << "; longest mailbox " << worst.mailbox << '\n';
@@ -323,6 +417,10 @@ steady_load steady_load::drawn(std::uint64_t seed) {
   load.updates = draw.pick({50, 450, 900, 2000, 8000}) / peers;
   load.dispatches = draw.pick({0, 20, 350, 3000}) / peers;
   load.syncs = draw.pick({0, 0, 10, 500}) / peers;
+  load.visits = draw.pick({0, 10, 50, 1000}) / peers;
+  load.burst = draw.pick({0, 0, 300}) / peers;
+  load.restarts = draw.pick({0, 0, 3});
+  load.round_trip = micros{draw.pick({300, 300, 2000, 80'000, 150'000})};
   // With one diff per peer and flush window, no actor may need more than half of its time.
   const auto affordable = micros{tracker_options{}.flush_interval} / (2 * peers);
   do {
@@ -338,12 +436,6 @@ load_figures run_under_load(const steady_load& load, std::ostream* story) {
   nodes.add_steady_calls();
   const auto worst = nodes.run();
   print_figures(worst, story);
-  const auto batched =
-      (load.nodes - 1) * load.shards * (load_lasts / tracker_options{}.flush_interval);
-  const auto excess = static_cast<std::int64_t>(worst.diffs) - batched * 12 / 10;
-  if (!load.peers_ignore_busy && excess * report_time(load) > load_lasts * 15 / 100)
-    throw violation("L6: " + std::to_string(worst.diffs) + " costly diffs, where batching needs "
-                    + std::to_string(batched));
   return worst;
 }
 

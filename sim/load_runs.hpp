@@ -23,11 +23,13 @@ struct steady_load {
   int updates = 0;    ///< They are spread over the shards.
   int dispatches = 0; ///< They go to node 0.
   int syncs = 0;
+  int visits = 0;   ///< A visitor tracks, dispatches and untracks.
+  int burst = 0;    ///< So many visitors arrive at once, a single time.
+  int restarts = 0; ///< So many shards of any node restart during the run.
+  std::chrono::microseconds round_trip{300};
   std::chrono::microseconds handler{0};    ///< The cost of one diff.
   int subscribers = 0;                     ///< Each shard has so many.
   std::chrono::microseconds subscriber{5}; ///< The cost of one diff for the slowest of them.
-  /// The peers ignore requests to batch, as release 0.10.0 does.
-  bool peers_ignore_busy = false;
   std::uint64_t seed = 1;
 
   /// Returns a load that batching can serve.
@@ -44,11 +46,11 @@ struct load_figures {
   std::size_t mailbox = 0;           ///< The length of the mailbox of a shard or a subscriber.
   std::size_t diffs = 0;
   std::size_t changes = 0;
+  std::size_t frames = 0;
 };
 
-/// L6: under the load, no change, dispatch, sync or queued message is older than 250 ms, and no
-/// mailbox has 1,000 messages. Reports take at most 1.2 times as long as with one diff per peer and
-/// flush window, plus 15 % of one core.
+/// Checks S21 to S24, and L6: no change, dispatch, sync or queued message takes 250 ms longer than
+/// the network needs, and no mailbox has 1,000 messages.
 load_figures run_under_load(const steady_load&, std::ostream* story = nullptr);
 
 /// L6: a dispatch follows a burst of joins that fills the send window several times.

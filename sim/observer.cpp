@@ -103,7 +103,7 @@ void observer::reads(const cluster::gossip& machine, const letter& l, int from, 
     at(*l.sender).heard = now;
   touch(*l.sender);
   for (auto* x : l.about) touch(*x);
-  may_apply_ = (read_ != nullptr ? may_apply_ : 0) + may_apply(machine, l);
+  may_apply_ = may_apply(machine, l);
   read_ = &l;
 }
 
@@ -126,8 +126,8 @@ bool observer::saw(const cluster::gossip& machine, const cluster::actions& did,
                    std::uint64_t merges, instant now) {
   if (!did.reports.empty() || !did.own_changes.empty()) at(*truth_.find(machine.self())).is_own = true;
   changed(did.events, machine, now);
-  reborn_ = std::any_of(did.events.begin(), did.events.end(),
-                        [](const auto& e) { return e.what == tracker_event_kind::reborn; });
+  reborn_ =
+      std::exchange(self_, machine.self().inc).value_or(machine.self().inc) != machine.self().inc;
   // The reports of a draining node lack changes of presences that were taken over.
   if (!did.own_changes.empty()) own(did.own_changes, machine);
   for (auto& r : did.reports) {

@@ -118,6 +118,7 @@ private:
   instant stalled_at_; // silence of peers counts from this time on
   instant last_tick_{-1};
   std::uint64_t evicted_ = 0; ///< number so far
+  std::optional<incarnation> self_; ///< at the previous step
   bool reborn_ = false;       ///< in this step: its joins are of presences that it already had
 
   // of the current step

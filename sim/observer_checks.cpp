@@ -103,7 +103,7 @@ void observer::check_slice(const cluster::gossip& machine, const life& l) {
     ++held;
     const auto* f = l.at(d);
     if (!f) fail("S6: sound: holds a presence that never was", machine);
-    if (d <= copy->prefix && f->died != 0 && f->died <= copy->prefix)
+    if (d <= copy->prefix && f->died != 0 && f->died <= copy->prefix && !copy->deferred.contains(d))
       fail("S6: complete: holds a dead presence: " + to_string(*f) + ", prefix "
                + std::to_string(copy->prefix),
            machine);

@@ -373,20 +373,35 @@ void congested_join(std::ostream* out) {
   join_over_slow_line({.peers = 6, .kbit_per_second = 64, .links_time_out = true}, out);
 }
 
-void dispatches_to_slow_handler(std::ostream* out) {
-  run_under_load({.updates = 450, .dispatches = 350, .handler = 5ms}, out);
+void visits_from_afar(std::ostream* out) {
+  run_under_load({.updates = 2000, .visits = 50, .round_trip = 80ms}, out);
 }
 
-void syncs_with_slow_handler(std::ostream* out) {
-  run_under_load({.updates = 450, .syncs = 350, .handler = 5ms}, out);
+void visits_to_slow_handler(std::ostream* out) {
+  run_under_load({.shards = 4, .visits = 2000, .handler = 5ms}, out);
 }
 
-void unbatched_peer(std::ostream* out) {
-  run_under_load({.nodes = 10, .updates = 100, .handler = 5ms, .peers_ignore_busy = true}, out);
+void messages_across_shards(std::ostream* out) {
+  run_under_load({.shards = 4, .updates = 3000, .visits = 300, .handler = 500us}, out);
+}
+
+void slow_handler(std::ostream* out) {
+  run_under_load({.nodes = 10, .updates = 100, .dispatches = 40, .syncs = 40, .handler = 5ms}, out);
+}
+
+void flood_of_changes(std::ostream* out) {
+  const auto figures = run_under_load({.updates = 20'000, .handler = 1ms}, out);
+  if (figures.frames > figures.changes / 5)
+    throw violation("L6: a peer that is behind gets no batches");
 }
 
 void many_subscribers(std::ostream* out) {
-  run_under_load({.updates = 500, .subscribers = 500}, out);
+  if (run_under_load({.updates = 450, .dispatches = 350, .subscribers = 2500}, out).diffs > 200)
+    throw violation("L6: a shard that is behind spends its time on diffs");
+}
+
+void restarts_under_load(std::ostream* out) {
+  run_under_load({.updates = 500, .visits = 500, .restarts = 8, .handler = 1ms}, out);
 }
 
 void slow_subscriber(std::ostream* out) {
@@ -418,12 +433,10 @@ const std::vector<story>& all_stories() {
       {"unflushed_greeting", "a new node is not ready without changes that wait for a flush",
        unflushed_greeting},
       {"catch_up", "a presence that left during a partition does not join again", catch_up},
-      {"drained_offer", "a node that starts gets the drained presences",
-       deploys},
-      {"drained_moved", "a drained presence that has moved does not come back on a node that starts",
-       deploys},
-      {"drained_race", "a join takes over a drained presence that arrives after it",
-       deploys},
+      {"drained_offer", "a node that starts gets the drained presences", deploys},
+      {"drained_moved",
+       "a drained presence that has moved does not come back on a node that starts", deploys},
+      {"drained_race", "a join takes over a drained presence that arrives after it", deploys},
       {"late_response", "the response to an earlier pull does not complete a sync", late_response},
       {"lost_pull", "a pull that a crashed peer took with it does not block syncs", lost_pull},
       {"dropped_pull", "a peer whose pull found no room does not count as synced", dropped_pull},
@@ -433,17 +446,23 @@ const std::vector<story>& all_stories() {
       {"patient", "no pull is repeated while its response arrives over a slow line", slow_join},
       {"in_transit", "a large frame is not sent again before it can have arrived", slow_join},
       {"pace", "a link that times out during a transfer wastes few bytes", congested_join},
-      {"behind", "a node whose links keep stalling says that it is behind", change_over_narrow_path},
+      {"behind", "a node whose links keep stalling says that it is behind",
+       change_over_narrow_path},
       {"backlog", "a node whose line is too slow for the changes says that it is behind",
        overload_slow_line},
       {"clock_step", "a node does not say that it is behind because a wall clock was set",
        set_clocks_on_slow_line},
-      {"paced_push", "dispatches do not undo the batching for a slow handler",
-       dispatches_to_slow_handler},
-      {"paced_sync", "syncs do not undo the batching for a slow handler", syncs_with_slow_handler},
-      {"one_step", "a slow handler keeps up with peers that do not batch", unbatched_peer},
-      {"busy", "peers batch for a node with many subscribers", many_subscribers},
-      {"lagging_subscriber", "peers batch for a slow subscriber", slow_subscriber},
+      {"push", "a visitor's join precedes its message while changes are batched", visits_from_afar},
+      {"late_leave", "a node that is behind reports a leave after the message",
+       visits_to_slow_handler},
+      {"in_order", "no change overtakes a message that waits for another shard",
+       messages_across_shards},
+      {"chain", "combined updates name the leave beside them", slow_handler},
+      {"one_step", "a slow handler keeps up with changes, dispatches and syncs", slow_handler},
+      {"credit", "a peer that is behind gets batches", flood_of_changes},
+      {"recovery", "a node with many subscribers has time left", many_subscribers},
+      {"restart", "a shard that restarts keeps the presences of its peers", restarts_under_load},
+      {"lagging_subscriber", "a shard batches for a slow subscriber", slow_subscriber},
       {"full_window", "changes that exceed the send window do not wait for a tick",
        dispatch_after_burst},
   };

@@ -104,13 +104,9 @@ void world::serve(int n) {
   const auto life = h.life;
   do {
     if (h.inbox.empty()) return;
-    if (h.inbox.front().is_plain_frame() && r_.below(2) == 0) {
-      take_waiting_frames(n);
-    } else {
-      const auto e = std::move(h.inbox.front());
-      h.inbox.pop_front();
-      take(e);
-    }
+    const auto e = std::move(h.inbox.front());
+    h.inbox.pop_front();
+    take(e);
     if (h.life != life || h.paused) return;
   } while (now_ >= h.slow_until);
   if (h.inbox.empty()) return;
@@ -121,25 +117,6 @@ void world::serve(int n) {
   again.life = life;
   queue_.push(now_ + instant{r_.index(static_cast<std::size_t>(h.cost.count()) + 1)},
               std::move(again));
-}
-
-/// Takes the first frames of the inbox as a busy shard does.
-void world::take_waiting_frames(int n) {
-  auto& h = host_at(n);
-  const auto first = h.inbox.front();
-  std::vector<std::string> frames;
-  for (const auto& e : h.inbox) {
-    if (!e.is_plain_frame() || e.from != first.from || e.shard != first.shard) break;
-    frames.push_back(*e.sent->bytes);
-  }
-  if (story_) tell(first);
-  auto& s = shard_at(n, first.shard);
-  s.eyes->reads(*s.machine, *first.sent, first.from, now_);
-  const cluster::frames_in event{frames, host_at(first.from).name, wall_clock(h)};
-  for (auto taken = step(n, first.shard, event).frames_taken; taken > 0; --taken) {
-    after_frame(h.inbox.front());
-    h.inbox.pop_front();
-  }
 }
 
 void world::after_frame(const happening& e) {
@@ -162,7 +139,7 @@ void world::take(const happening& e) {
     if (e.sent->lie && e.sent->sender) s.eyes->hears_lie(*e.sent->sender, now_);
     step(e.node, e.shard,
          cluster::frame_in{e.damaged ? *e.damaged : *e.sent->bytes, host_at(e.from).name,
-                           wall_clock(h)},
+                           wall_clock(h), slow(h)},
          e.damaged || e.sent->lie ? nullptr : e.sent.get(), e.damaged != nullptr);
     return after_frame(e);
   case happening::type::link_receiving:

@@ -188,10 +188,6 @@ private:
     std::shared_ptr<const std::string> damaged; ///< its damaged bytes
     std::function<void()> call;
     bool timer() const noexcept { return what >= type::tick; }
-    /// Returns true for a frame whose checks do not need a step of its own.
-    bool is_plain_frame() const noexcept {
-      return what == type::frame && !damaged && !sent->lie && !sent->newer && sent->parts.empty();
-    }
   };
   struct acknowledged {
     std::string meta;
@@ -259,7 +255,6 @@ private:
   void arrive(happening&);
   void take(const happening&);
   void serve(int n);
-  void take_waiting_frames(int n);
   void after_frame(const happening&);
   bool slow(const host&) const;
 
@@ -289,7 +284,8 @@ private:
   // world_order.cpp
   void begin_order(int n, int s);
   history history_of(int n, int s) const;
-  void check_shows(const char* promise, int n, int s, int owner, const history&);
+  void check_shows(const char* promise, int n, int s, int owner, const history&,
+                   bool allows_late_leaves = false);
   void follow_order(int n, int s, const cluster::actions&);
   void post(int n, int s, instant when, std::function<void()> task);
   void release_dispatches(int n, int s);

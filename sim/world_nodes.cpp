@@ -106,6 +106,11 @@ void world::crash_shard(int n, int s) {
   auto& x = shard_at(n, s);
   // Within a process incarnations only grow, whatever the clock does.
   const auto above = std::max(wall_clock(h), x.machine->self().inc.start_us + 1);
+  // The state machine survives, unless the shard dies within one of its steps.
+  if (h.hears == nullptr && r_.below(2) == 0) {
+    step(n, s, op_restart{{above, r_.next()}});
+    return check_own(n, s);
+  }
   end(n, s);
   begin(n, s, above);
   for (auto& [no, p] : x.acked) {

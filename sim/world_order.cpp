@@ -55,21 +55,23 @@ world::history world::history_of(int n, int s) const {
 }
 
 /// Checks that a shard of node `n` shows the joins and leaves of that history of `owner`.
-void world::check_shows(const char* promise, int n, int s, int owner, const history& had) {
+void world::check_shows(const char* promise, int n, int s, int owner, const history& had,
+                        bool allows_late_leaves) {
   if (had.of->over || host_at(owner).has_lied) return;
   // After its clock was set back, a node is taken for its earlier incarnation until it is reborn.
   for (const auto& other : truth_at(s).lives())
     if (other.get() != had.of && other->id.name == had.of->id.name
         && other->id.inc.start_us >= had.of->id.inc.start_us)
       return;
-  const auto* copy = machine(n, s).state().find(had.of->id);
+  const auto* copy = machine(n, s).state().copy_of(had.of->id);
   if (copy != nullptr && (copy->leaving || copy->has_taken)) return; // S12 and S13 apply.
   const auto& shown = shard_at(n, s).eyes->of(*had.of);
   for (const auto* presence : had.of->alive)
     if (presence->dot <= had.clock && find_dot(shown, presence->dot) == nullptr)
       fail(promise + (" the join of " + to_string(*presence)), machine(n, s));
   for (const auto* presence : shown)
-    if (presence->died != 0 && presence->died <= had.clock)
+    if (presence->died != 0 && presence->died <= had.clock
+        && !(allows_late_leaves && copy != nullptr && copy->deferred.contains(presence->dot)))
       fail(promise + (" the leave of " + to_string(*presence)), machine(n, s));
 }
 
@@ -80,6 +82,11 @@ void world::follow_order(int n, int s, const actions& did) {
   for (const auto waiter : state.progress.update(machine(n, s), did.visible))
     post(n, static_cast<int>(waiter), now_,
          [=, this] { release_dispatches(n, static_cast<int>(waiter)); });
+  // A slow node defers leaves. Here any event may come before they are released.
+  if (did.deferred_leaves != 0)
+    post(n, s, now_ + instant{r_.index(20)}, [=, this] {
+      step(n, s, op_release_leaves{[](const replica_id&) { return crdt::no_clock; }});
+    });
   if (did.sync != 0) record_sync(n, s, did.sync);
   for (const auto& result : did.synced) check_sync(n, s, result);
 }
@@ -140,7 +147,7 @@ void world::release_dispatches(int n, int s) {
     if (state.overdue.contains(sender)) continue;
     for (int other = 0; other < shards(); ++other)
       check_shows("S18: a message has overtaken", n, other, message.from,
-                  message.had[static_cast<std::size_t>(other)]);
+                  message.had[static_cast<std::size_t>(other)], true);
   }
   if (std::exchange(state.wake_at, released.wake_at) != released.wake_at && released.wake_at)
     post(n, s, *released.wake_at, [=, this] { release_dispatches(n, s); });

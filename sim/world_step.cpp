@@ -36,11 +36,6 @@ actions world::step(int n, int s, const event& ev, const letter* read, bool dama
   if (const auto* down = std::get_if<link_down>(&ev))
     x.eyes->link(number_of(down->node), false, now_);
   auto did = m.step(ev, now_ + offset(h));
-  // Only now is it known how many frames of the inbox the machine has taken.
-  for (std::size_t i = 1; i < did.frames_taken; ++i) {
-    if (story_) tell(h.inbox[i]);
-    x.eyes->reads(m, *h.inbox[i].sent, h.inbox[i].from, now_);
-  }
 
   absorb(static_cast<std::uint64_t>(now_.count()) * 256 + static_cast<std::uint64_t>(n) * 16
          + ev.index());
@@ -51,7 +46,7 @@ actions world::step(int n, int s, const event& ev, const letter* read, bool dama
     if (m.self().inc < before) throw violation("S5: an incarnation went back, at " + h.name);
     x.own->over = true;
     x.own = &truth_at(s).begin(m.self());
-    ++count_.rebirths;
+    if (!std::holds_alternative<op_restart>(ev)) ++count_.rebirths;
   }
   if (story_) tell(n, s, did);
   if (damaged) {

@@ -2,8 +2,8 @@
 
 namespace rollcall::actors {
 
-void post(const caf::actor& receiver, std::function<void()> run) {
-  compat::anon_send(receiver, call_msg{std::move(run)});
+void post(const caf::actor& receiver, std::function<void()> run, work_kind kind) {
+  compat::anon_send(receiver, call_msg{std::move(run), kind});
 }
 
 expected<void> wait_for_start(start_gate& start, std::chrono::steady_clock::time_point deadline) {

@@ -7,11 +7,12 @@
 
 #include "actors/basics/shard_timers.hpp"
 #include "actors/basics/start_gate.hpp"
-#include "runtime/gathering.hpp"
+#include "actors/basics/work_kind.hpp"
 #include "cluster/caf/messages.hpp"
 #include "rollcall/error.hpp"
 #include "rollcall/messages.hpp"
 #include "rollcall/options.hpp"
+#include "runtime/gathering.hpp"
 
 #include <algorithm>
 #include <chrono>
@@ -37,6 +38,7 @@ using reply_to = std::function<void(expected<T>)>;
 /// Calls `run` inside the receiving actor: see `run_in`.
 struct call_msg {
   std::function<void()> run;
+  work_kind kind = work_kind::query;
 };
 
 /// Returns the time that is so far from now. A very long timeout must not overflow the clock.
@@ -138,12 +140,12 @@ private:
 
 // -- calls of an actor -----------------------------------------------------------------
 
-void post(const caf::actor&, std::function<void()>);
+void post(const caf::actor&, std::function<void()>, work_kind = work_kind::query);
 
 /// Calls `f(Actor&)` inside that actor, unless it has exited. `Actor` is the class of the actor, or
 /// has a function `of` that finds it in the actor.
 template <class Actor, class Handle, class F>
-void run_in(const Handle& to, F f) {
+void run_in(const Handle& to, F f, work_kind kind = work_kind::query) {
   const auto receiver = caf::actor_cast<caf::actor>(to);
   if (!receiver) return;
   auto& actor = *caf::actor_cast<caf::abstract_actor*>(receiver);
@@ -152,18 +154,23 @@ void run_in(const Handle& to, F f) {
     self = &Actor::of(actor);
   else
     self = &dynamic_cast<Actor&>(actor);
-  post(receiver, [self, f = std::move(f)] { f(*self); });
+  post(
+      receiver, [self, f = std::move(f)] { f(*self); }, kind);
 }
 
 /// Calls `f(Actor&, const ticket<T>&)` inside that actor, unless the caller has given up waiting for
 /// `result`. The result is `broken` if the actor exits without setting one.
 template <class Actor, class Handle, class T, class F>
-void call(const Handle& to, const std::shared_ptr<call_result<T>>& result, errc broken, F f) {
-  run_in<Actor>(to, [result, f = std::move(f), reply = ticket<T>{result, broken}](Actor& self) {
-    if (!result->begins()) return;
-    f(self, reply);
-    result->ends();
-  });
+void call(const Handle& to, const std::shared_ptr<call_result<T>>& result, errc broken, F f,
+          work_kind kind = work_kind::query) {
+  run_in<Actor>(
+      to,
+      [result, f = std::move(f), reply = ticket<T>{result, broken}](Actor& self) {
+        if (!result->begins()) return;
+        f(self, reply);
+        result->ends();
+      },
+      kind);
 }
 
 /// Returns a pointer to `object` with a count of its own, which `users` observes. It shows whether
@@ -230,10 +237,7 @@ using shard_interface = compat::interface_of<shard_actor>;
 
 using inner_shard =
     compat::extended<shard_actor, caf::result<void>(call_msg), caf::result<void>(timer_msg),
-                     caf::result<void>(cluster::frame_received),
-                     caf::result<void>(cluster::link_changed),
-                     caf::result<cluster::resolved>(cluster::find_actors),
-                     caf::result<void>(cluster::dispatches_received)>;
+                     caf::result<cluster::resolved>(cluster::find_actors)>;
 
 /// The number by which another node asks a shard for the reader of its tracker. No actor has it.
 inline constexpr cluster::actor_number reader_number{};

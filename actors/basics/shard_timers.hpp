@@ -28,19 +28,18 @@ enum class timer : std::uint8_t {
   flush,        ///< Fires at `actions::wake_at`.
   leases,       ///< Fires when the next lease may expire.
   init_timeout, ///< Fires after the timeout that the handler's `init` has asked for.
-  release,      ///< Fires when a dispatched message has been held for too long.
+  receive,      ///< Fires when the inbox has asked for it.
 };
 
 /// Work that is due once the messages that are in the mailbox now have been handled.
 enum class task : std::uint8_t {
-  catch_up,    ///< Publish the held tracks, and untrack the actors that have exited.
+  settle,      ///< End the open batch.
   proceed,     ///< Let the state machine do the next piece of its long work.
   copy,        ///< Copy the next piece of a long list.
   free_memory, ///< Free the next piece of what readers have released.
   take_acks,   ///< Return credit to the subscribers that have acknowledged messages.
   push,        ///< Send the changes that a dispatch of another shard depends on.
-  release,     ///< Deliver the dispatched messages that waited for another shard.
-  take_frames, ///< Pass the frames that have waited to the state machine.
+  receive,     ///< Take what the peers have sent, and what has waited for another shard.
   probe,       ///< Tell the `load_shedder` that its oldest probe has passed the mailbox.
 };
 

@@ -5,6 +5,7 @@
 #include "runtime/user_code.hpp"
 
 #include <algorithm>
+#include <system_error>
 #include <thread>
 #include <utility>
 
@@ -46,18 +47,29 @@ void async_calls::watch_handler(std::weak_ptr<void> handler_call,
   // The API promises the error within a second. A handler that does not block takes microseconds.
   constexpr std::chrono::milliseconds longest_handler{900};
   std::unique_lock lock{mutex_};
-  if (!watchdog_) watchdog_ = callback_queue::make(nullptr);
-  const auto queue = watchdog_;
-  lock.unlock();
-  if (!queue) return fail(make_error(errc::limit_reached, no_callback_thread));
-  queue->push([call = std::move(handler_call), fail = std::move(fail),
-               deadline = clock::now() + longest_handler] {
-    while (!call.expired() && clock::now() < deadline)
-      std::this_thread::sleep_for(std::chrono::milliseconds{10});
-    if (call.expired()) return;
-    fail(make_error(errc::would_deadlock, "the operation cannot run before the handler that "
-                                          "started it has returned: pass a callback to async"));
-  });
+  try {
+    if (watched_.empty()) std::thread{[self = shared_from_this()] { self->watch(); }}.detach();
+  } catch (const std::system_error&) {
+    lock.unlock();
+    return fail(make_error(errc::limit_reached, no_callback_thread));
+  }
+  watched_.push_back({std::move(handler_call), std::move(fail), clock::now() + longest_handler});
+}
+
+void async_calls::watch() {
+  constexpr std::chrono::milliseconds interval{10};
+  std::this_thread::sleep_for(interval); // Frequent calls then share this thread.
+  for (std::unique_lock lock{mutex_}; !watched_.empty(); watched_.pop_front()) {
+    auto [call, fail, deadline] = std::move(watched_.front());
+    lock.unlock();
+    while (!call.expired() && std::chrono::steady_clock::now() < deadline)
+      std::this_thread::sleep_for(interval);
+    if (!call.expired())
+      fail(make_error(errc::would_deadlock, "the operation cannot run before the handler that "
+                                            "started it has returned: pass a callback to async"));
+    fail = nullptr;
+    lock.lock();
+  }
 }
 
 bool async_calls::wait_for_all(std::chrono::steady_clock::time_point until) {
@@ -72,7 +84,6 @@ bool async_calls::wait_for_all(std::chrono::steady_clock::time_point until) {
     all_completed_.wait_until(lock, std::min(until, now + deadlock_check_interval));
   }
   idle = std::exchange(queue_, nullptr);
-  watchdog_ = nullptr;
   return true;
 }
 

@@ -8,6 +8,7 @@
 #include <chrono>
 #include <condition_variable>
 #include <cstddef>
+#include <deque>
 #include <functional>
 #include <memory>
 #include <mutex>
@@ -40,6 +41,13 @@ public:
   bool wait_for_all(std::chrono::steady_clock::time_point until);
 
 private:
+  struct watched_call {
+    std::weak_ptr<void> handler_call;
+    std::function<void(caf::error)> fail;
+    std::chrono::steady_clock::time_point deadline;
+  };
+
+  void watch();
   void complete(std::function<void()> deliver);
 
   const std::string node_;
@@ -48,9 +56,9 @@ private:
   std::condition_variable all_completed_;
   std::size_t in_flight_ = 0;
   std::shared_ptr<callback_queue> queue_; ///< made for the first callback
-  /// It runs on a callback thread, because handlers may occupy all the threads of rollcall's
-  /// actors.
-  std::shared_ptr<callback_queue> watchdog_;
+  /// While it has entries, a thread of its own watches them: all other threads may be waiting for
+  /// the handler.
+  std::deque<watched_call> watched_;
 };
 
 } // namespace rollcall::actors

@@ -15,7 +15,6 @@
 #include "actors/subscriptions/subscription_ids.hpp"
 #include "base/instant.hpp"
 #include "cluster/gossip/dispatch_order.hpp"
-#include "cluster/gossip/report_load.hpp"
 #include "crdt/table/presence_table.hpp"
 #include "crdt/table/reader_gate.hpp"
 #include "rollcall/cluster.hpp"
@@ -146,8 +145,6 @@ public:
   std::size_t first_running() const;
   cluster::shard_progress& progress(std::size_t shard) const { return slots_[shard].progress; }
   sync_groups& syncs() noexcept { return syncs_; }
-  std::atomic<std::uint64_t> tracker_changes{0}; ///< The local changes of all shards.
-  cluster::report_load load;
   /// Sets the life of a shard, for `resolve`.
   void set_life(std::size_t shard, const replica_id&);
   /// Returns the shard with that life; the pool size if there is none.

@@ -62,9 +62,9 @@ void change_recorder::set_wall_clock(std::uint64_t wall_us, cluster::instant now
   wall_offset_ms_ = static_cast<std::int64_t>(wall_us / 1000) - now.count();
 }
 
-step_origin change_recorder::note_frame(const std::string& sender, std::string_view bytes,
+step_origin change_recorder::note_frame(std::string_view sender, std::string_view bytes,
                                         cluster::instant now) {
-  if (enabled()) contacts_[sender] = {now, false};
+  if (enabled()) contacts_[std::string{sender}] = {now, false};
   // A frame of an unknown kind changes nothing, so its cause is never recorded.
   return {cause_of(cluster::peek_kind(bytes).value_or(frame_kind::heartbeat)), sender};
 }
@@ -107,7 +107,11 @@ void change_recorder::note_event(const cluster::replica_event& event) {
 void change_recorder::record_report(const cluster::report& report, const crdt::store& state,
                                     step_origin origin, cluster::instant now) {
   const bool local = is_same_shard(report.whose, state.self());
+  if (!local && origin.cause == story_cause::restart) return; // It is the previous incarnation.
   if (local && origin.cause != story_cause::restart) origin = {};
+  // Deferred leaves are reported after the step of their frame.
+  if (origin.cause == story_cause::heartbeat && origin.sender.empty())
+    origin.sender = report.whose.name;
   const auto found = local ? outages_.end() : outages_.find(report.whose.name);
   const auto down = found == outages_.end() ? outage{} : found->second;
   journal::step step{now.count() + wall_offset_ms_, now.count(),   &report.whose, origin.sender,

@@ -40,7 +40,7 @@ public:
   void set_wall_clock(std::uint64_t wall_us, cluster::instant now) noexcept;
 
   /// Returns the origin of the step that handles this frame. The result refers to `sender`.
-  step_origin note_frame(const std::string& sender, std::string_view bytes, cluster::instant now);
+  step_origin note_frame(std::string_view sender, std::string_view bytes, cluster::instant now);
   void note_link_lost(const std::string& node);
 
   /// Records the changes of one step. `state` is the state after that step.

@@ -12,18 +12,11 @@
 namespace rollcall::actors {
 
 dispatcher::dispatcher(shard_context context, const cluster::gossip& machine,
-                       inbound_dispatches& inbound, std::function<void(const cluster::event&)> run)
+                       std::function<void(const cluster::event&)> run)
     : shard_(context),
       machine_(machine),
-      inbound_(inbound),
       run_(std::move(run)),
-      caf_node_(compat::bytes_of(shard_.tracker.system(), shard_.tracker.system().node())),
-      order_(shard_.number, shard_.tracker.size(),
-             [context](std::uint32_t other) -> cluster::shard_progress& {
-               return context.tracker.progress(other);
-             }) {
-  shard_.tracker.progress(shard_.number).restart();
-}
+      caf_node_(compat::bytes_of(shard_.tracker.system(), shard_.tracker.system().node())) {}
 
 /// The result is valid until the next call or step. Consecutive messages often have the same topic.
 const topic_receivers& dispatcher::receivers_of(std::string_view topic) {
@@ -81,7 +74,7 @@ caf::error dispatcher::make_room(const dispatch_msg& call, std::size_t content_b
   constexpr std::size_t max_bytes_per_shard = 3 * crdt::max_varint_bytes;
   const auto limit = shard_.tracker.options().limits.max_dispatch_bytes + free_stamp_bytes;
   if (content_bytes + shard_.tracker.size() * max_bytes_per_shard <= limit) return {};
-  const auto size = content_bytes + order_.depart({}).stamp.size();
+  const auto size = content_bytes + shard_.memory.inbox.order().depart({}).stamp.size();
   if (size <= limit) return {};
   return make_error(errc::too_large,
                     "the message has " + std::to_string(size)
@@ -101,7 +94,7 @@ void dispatcher::flush() {
   };
   if (!shard_.endpoint) return complete(cluster::dispatched{});
 
-  auto departure = order_.depart(batch->nodes());
+  auto departure = shard_.memory.inbox.order().depart(batch->nodes());
   for (const auto other : departure.must_push)
     if (other == shard_.number)
       push_changes();
@@ -151,18 +144,13 @@ void dispatcher::report_loss(const dispatch_batch::loss& loss) {
              + ", which has not acknowledged too many earlier ones: dispatch less, check the link "
                "to that node, or raise max_dispatch_backlog");
   else // The loss of the link has a log message of its own.
-    warn("message_lost", errc::unreachable, what + ", because there is no link to it", false);
+    warn("message_lost", errc::unreachable, what + ", because there is no link to it",
+         /*needs_action=*/false);
 }
 
 // -- the receiver ---------------------------------------------------------------------
 
-void dispatcher::receive(cluster::dispatches_received arrived) {
-  order_.hold(arrived.from, {{}, std::move(arrived.batch), std::move(arrived.stamp)}, steady_now());
-  release();
-}
-
-void dispatcher::release() {
-  const auto released = order_.release(steady_now());
+void dispatcher::deliver(const cluster::dispatch_order::released& released) {
   for (const auto& node : released.overdue)
     warn("message_early", errc::timed_out,
          "messages that " + node + " has dispatched are delivered before its presences, which "
@@ -170,23 +158,24 @@ void dispatcher::release() {
                "reached a limit, and whether a handler blocks");
   for (const auto& held : released.messages) {
     const auto messages = cluster::split_dispatches(held.content);
-    inbound_.release(messages.size(), held.content.size() + held.stamp.size());
+    shard_.memory.input->count_delivered(messages.size(), held.content.size() + held.stamp.size());
     deliver(messages);
   }
-  if (released.wake_at) shard_.timers.set_no_later_than(timer::release, *released.wake_at);
 }
 
 void dispatcher::deliver(const std::vector<cluster::dispatch_view>& messages) {
   for (const auto& message : messages) {
     const auto& actors = receivers_of(message.topic).local;
     if (actors.empty()) continue;
-    if (const auto content = compat::message_of_bytes(shard_.tracker.system(), message.content))
+    if (const auto content = compat::message_of_bytes(shard_.tracker.system(), message.content)) {
       deliver(actors, *content);
-    else // The text names no topic, so that all such messages share one log line.
-      warn("message_lost", errc::none,
-           "a message that another node has dispatched was dropped, because this program does "
-           "not know its type: register the same type with CAF in all programs",
-           false);
+      continue;
+    }
+    ++shard_.memory.input->dropped;
+    // The text names no topic, so that all such messages share one log line.
+    warn("message_lost", errc::none,
+         "a message that another node has dispatched was dropped, because this program does "
+         "not know its type: register the same type with CAF in all programs");
   }
 }
 
@@ -217,10 +206,7 @@ void dispatcher::before_report(const cluster::actions& step) {
 void dispatcher::after_report(const cluster::actions& step) {
   if (step.visible.empty()) return;
   for (const auto waiter : shard_.tracker.progress(shard_.number).update(machine_, step.visible))
-    if (waiter == shard_.number)
-      release(); // At once, so that no later frame or reply overtakes the messages.
-    else
-      shard_.post_to(waiter, task::release);
+    shard_.post_to(waiter, task::receive);
 }
 
 void dispatcher::warn(const char* what, errc code, std::string text, bool needs_action) const {

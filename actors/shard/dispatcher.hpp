@@ -12,7 +12,6 @@
 #pragma once
 
 #include "actors/shard/dispatch_batch.hpp"
-#include "actors/shard/inbound_dispatches.hpp"
 #include "actors/shard/receiver_index.hpp"
 #include "actors/shard/shard_context.hpp"
 #include "cluster/gossip/dispatch_order.hpp"
@@ -31,8 +30,7 @@ namespace rollcall::actors {
 class dispatcher {
 public:
   /// `run` passes an event to the shard's state machine, and commits the step.
-  dispatcher(shard_context, const cluster::gossip&, inbound_dispatches&,
-             std::function<void(const cluster::event&)> run);
+  dispatcher(shard_context, const cluster::gossip&, std::function<void(const cluster::event&)> run);
 
   // -- the sender
 
@@ -40,8 +38,7 @@ public:
   caf::error send(const dispatch_msg&, const reply_to<dispatch_reply>& reply);
   /// Counts and logs a rejected message.
   void report_rejected(const caf::error&);
-  /// Passes the waiting messages to the endpoint. Call it before each step of the state machine, so
-  /// that no later change overtakes them, and before user code, which may take long.
+  /// Passes the waiting messages to the endpoint. No later change may precede this call.
   void flush();
   void endpoint_changed();
   /// Sends the changes that the stamps of messages name (`task::push`).
@@ -49,9 +46,7 @@ public:
 
   // -- the receiver
 
-  void receive(cluster::dispatches_received);
-  /// Delivers the messages that need not wait any longer (`task::release`, `timer::release`).
-  void release();
+  void deliver(const cluster::dispatch_order::released&);
 
   // -- each step of the state machine
 
@@ -74,10 +69,8 @@ private:
 
   shard_context shard_;
   const cluster::gossip& machine_;
-  inbound_dispatches& inbound_;
   std::function<void(const cluster::event&)> run_;
   std::string caf_node_; ///< The bytes that each handle of a local actor contains.
-  cluster::dispatch_order order_;
   receiver_index receivers_;
   std::optional<std::string> last_topic_; ///< Is set while `last_receivers_` is up to date.
   topic_receivers last_receivers_;

@@ -1,52 +1,69 @@
 #include "actors/shard/load_shedder.hpp"
 
+#include <algorithm>
+#include <utility>
+
 namespace rollcall::actors {
 
 namespace {
 
-/// A shorter mailbox is not worth a probe.
-constexpr std::int64_t min_probed_backlog = 16;
 constexpr auto probe_interval = load_shedder::max_wait / 10;
 /// The backlog must grow for three seconds. Clients that all reconnect at once take less.
-constexpr cluster::instant backlog_sample_interval{1000};
 constexpr int samples_of_overload = 4;
 
 } // namespace
 
-bool load_shedder::count_departure() noexcept {
-  ++departed_;
-  return !probes_.empty() || backlog() >= min_probed_backlog;
+load_shedder::counts load_shedder::backlog() const noexcept {
+  counts result{};
+  for (std::size_t i = 0; i < work_kinds; ++i)
+    result[i] = arrived_[i].load(std::memory_order_relaxed) - departed_[i];
+  return result;
 }
 
-load_shedder::verdict load_shedder::check(cluster::instant now) {
+double load_shedder::work_of(const counts& messages) const noexcept {
+  double sum = 0;
+  for (std::size_t i = 0; i < index(work_kind::internal); ++i)
+    if (served_[i] != 0)
+      sum += static_cast<double>(messages[i]) * static_cast<double>(spent_us_[i])
+             / static_cast<double>(served_[i]);
+  return sum;
+}
+
+load_shedder::verdict load_shedder::count_departure(work_kind kind, cluster::instant now) {
+  ++departed_[index(kind)];
+  ++served_[index(kind)];
   verdict result;
-  if (now >= next_probe_ && backlog() >= min_probed_backlog) {
+  if (now >= next_probe_ && std::ranges::max(backlog()) > 1) {
     next_probe_ = now + probe_interval;
-    probes_.push_back({now, departed_ + backlog() + 1});
+    if (probes_.empty()) { // A backlog begins.
+      is_overloaded_ = false;
+      samples_ = growing_samples_ = 0;
+      served_ = spent_us_ = {};
+      next_sample_ = now;
+    }
+    probes_.push_back({now, arrived_[index(work_kind::query)].load(std::memory_order_relaxed)});
     result.send_probe = true;
   }
-  if (probes_.empty()) return result;
-  wait_ = now - probes_.front().sent;
-  if (now < next_sample_) return result;
+  wait_ = probes_.empty() ? cluster::instant{0} : now - probes_.front().sent;
+  if (probes_.empty() || now < next_sample_) return result;
 
-  next_sample_ = now + backlog_sample_interval;
-  const auto calls = backlog() - static_cast<std::int64_t>(probes_.size());
-  growing_samples_ = calls > sampled_backlog_ ? growing_samples_ + 1 : 0;
-  sampled_backlog_ = calls;
-  if (growing_samples_ >= samples_of_overload && wait_ > 2 * max_wait) is_overloaded_ = true;
+  next_sample_ = now + max_wait;
+  const auto previous = std::exchange(sampled_, backlog());
+  const auto work = work_of(sampled_);
+  growing_samples_ = work > work_of(previous) ? growing_samples_ + 1 : 1;
+  if (++samples_ < samples_of_overload || work < work_of(burst_)) burst_ = sampled_;
+  // A steady overload adds more than this share to what its first seconds have brought.
+  const bool exceeds_burst = work > work_of(burst_) * (1 + 1.0 / samples_of_overload);
+  if (growing_samples_ >= samples_of_overload && exceeds_burst && wait_ > 2 * max_wait)
+    is_overloaded_ = true;
   result.log_overload = is_overloaded_;
   return result;
 }
 
 void load_shedder::probe_returned() {
-  departed_ = probes_.front().position; // CAF handles some messages that the shard cannot count.
+  // CAF handles some messages that the shard cannot count.
+  departed_[index(work_kind::query)] = probes_.front().queries;
   probes_.pop_front();
-  if (!probes_.empty()) return;
-  // The shard has caught up.
-  is_overloaded_ = false;
-  growing_samples_ = 0;
-  sampled_backlog_ = 0;
-  next_sample_ = {};
 }
 
 } // namespace rollcall::actors

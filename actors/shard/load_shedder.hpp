@@ -1,8 +1,9 @@
 // Decides when a shard rejects calls because they arrive faster than it can serve them.
 //
-// A burst of any size is served, since its backlog shrinks once it has arrived. A shard is
-// overloaded only if its mailbox keeps growing. It then rejects the calls that have waited for too
-// long, which bounds the delay of all other messages, and the time to recover.
+// The backlog is measured as work: each message counts with the average time of its kind. A burst
+// of any size is served, since its work stops growing once it has arrived. A shard is overloaded
+// only if the work keeps growing. It then rejects the calls that have waited for too long, which
+// bounds the delay of all other messages, and the time to recover.
 //
 // Messages carry no time of arrival. So a shard with a backlog sends itself probes: a message has
 // waited at least as long as the oldest probe behind it.
@@ -10,8 +11,10 @@
 // Pure: no actor, no clock. Thread-safety: none, except for `count_arrival`.
 #pragma once
 
+#include "actors/basics/work_kind.hpp"
 #include "base/instant.hpp"
 
+#include <array>
 #include <atomic>
 #include <cstdint>
 #include <deque>
@@ -26,40 +29,45 @@ public:
       "a shard is behind and rejects calls, because they arrive faster than it can serve them: "
       "send fewer, make the tracker's handler faster, or spread the topics over more shards";
 
-  /// Counts a message that enters the mailbox.
-  void count_arrival() noexcept { arrived_.fetch_add(1, std::memory_order_relaxed); }
-  /// Counts a message that leaves it. Returns true if the shard must call `check`.
-  bool count_departure() noexcept;
+  void count_arrival(work_kind kind) noexcept {
+    arrived_[index(kind)].fetch_add(1, std::memory_order_relaxed);
+  }
+  void count_time(work_kind kind, std::chrono::microseconds time) noexcept {
+    spent_us_[index(kind)] += time.count();
+  }
 
   struct verdict {
     bool send_probe = false;
     bool log_overload = false;
   };
-  verdict check(cluster::instant now);
+  verdict count_departure(work_kind, cluster::instant now);
   void probe_returned();
 
-  /// Returns true if the current message has waited for longer than a flush window, in a backlog.
-  bool is_behind() const noexcept { return !probes_.empty() && wait_ > cluster::instant{25}; }
+  cluster::instant wait() const noexcept { return wait_; }
   /// Returns true if the current message should be rejected.
   bool sheds() const noexcept { return is_overloaded_ && wait_ > max_wait; }
 
 private:
+  using counts = std::array<std::int64_t, work_kinds>;
   struct probe {
     cluster::instant sent;
-    std::int64_t position; ///< The number of arrivals up to and including the probe.
+    std::int64_t queries; ///< Those that have arrived before it.
   };
 
-  std::int64_t backlog() const noexcept {
-    return arrived_.load(std::memory_order_relaxed) - departed_;
-  }
+  static std::size_t index(work_kind kind) noexcept { return static_cast<std::size_t>(kind); }
+  counts backlog() const noexcept;
+  double work_of(const counts&) const noexcept;
 
-  std::atomic<std::int64_t> arrived_{0};
-  std::int64_t departed_ = 0;
-  std::deque<probe> probes_; ///< Those in the mailbox, oldest first.
+  std::array<std::atomic<std::int64_t>, work_kinds> arrived_{};
+  counts departed_{};
+  counts served_{}, spent_us_{}; ///< Both count from the start of the backlog.
+  std::deque<probe> probes_;     ///< Those in the mailbox, oldest first.
   cluster::instant next_probe_{0};
   cluster::instant wait_{0}; ///< That of the current message.
   cluster::instant next_sample_{0};
-  std::int64_t sampled_backlog_ = 0;
+  counts sampled_{};
+  counts burst_{}; ///< The smallest backlog since a burst would have arrived in full.
+  int samples_ = 0;
   int growing_samples_ = 0; ///< The number of consecutive samples in which the backlog has grown.
   bool is_overloaded_ = false;
 };

@@ -12,6 +12,25 @@
 
 namespace rollcall::actors {
 
+namespace {
+
+/// Calls `visit` for each track in the changes: with the presences that it takes over, if any,
+/// followed by its join.
+template <class Visit>
+void for_each_track(const crdt::changes& changes, Visit visit) {
+  if (changes.size() == 1) return visit(changes);
+  crdt::changes track;
+  for (const auto& change : changes) {
+    track.push_back(change);
+    if (!change.join) continue;
+    visit(track);
+    track.clear();
+  }
+  if (!track.empty()) visit(track);
+}
+
+} // namespace
+
 // -- init -----------------------------------------------------------------------------
 
 void shard::start(const std::function<void(init_result)>& started) {
@@ -21,10 +40,11 @@ void shard::start(const std::function<void(init_result)>& started) {
     started(std::move(init));
     return quit();
   }
+  const bool has_machine = memory_->machine.has_value();
   start_machine();
   report_failure(handler_.ask_first_and_last());
-  restore();
-  attach_to_endpoint();
+  has_machine ? resume() : restore();
+  open();
   timers_.set(timer::heartbeat, next_heartbeat_);
   if (const auto timeout = init.timeout())
     timers_.set(timer::init_timeout, steady_now() + *timeout);
@@ -75,8 +95,9 @@ void shard::handle(const get_by_key_msg& call, const reply_to<presences_reply>& 
 // -- handle_info ----------------------------------------------------------------------
 
 void shard::heartbeat() {
-  take_frames();
-  recorder_.set_wall_clock(wall_now_us(), steady_now());
+  memory_->inbox.hurry(); // A peer whose frames wait is not silent.
+  receive();
+  memory_->recorder.set_wall_clock(wall_now_us(), steady_now());
   run(cluster::tick{wall_now_us()});
   if (table().has_garbage()) timers_.post(task::free_memory);
   if (memory_watch_.look(memory_bytes())) give_back_free_memory();
@@ -87,25 +108,28 @@ void shard::heartbeat() {
   timers_.set(timer::heartbeat, next_heartbeat_);
 }
 
-/// A tracker that is busy with diffs takes the frames that wait in its mailbox together.
-void shard::on_frame(cluster::frame_received frame) {
-  if (frames_.empty() && !load_.is_high(steady_now())) {
-    catch_up();
-    return run(cluster::frame_in{frame.bytes, frame.from, wall_now_us()},
-               recorder_.note_frame(frame.from, frame.bytes, steady_now()));
-  }
-  frames_.add(frame.from, std::move(frame.bytes));
-  if (frames_.full()) return take_frames();
-  timers_.post(task::take_frames);
-}
-
-void shard::on_link(const cluster::link_changed& link) {
-  catch_up();
-  if (link.receiving) return run(cluster::link_receiving{link.node});
-  take_frames();
-  if (link.up) return run(cluster::link_up{link.node, link.life});
-  recorder_.note_link_lost(link.node);
-  run(cluster::link_down{link.node});
+void shard::receive() {
+  if (phase_ != phase::running) return;
+  auto arrivals = input_->take();
+  if (!arrivals.empty()) note_lag(steady_now() - arrivals.front().at);
+  memory_->inbox.add(std::move(arrivals));
+  const auto take = [this](cluster::event event) {
+    step_origin origin{story_cause::heartbeat};
+    if (auto* frame = std::get_if<cluster::frame_in>(&event)) {
+      frame->wall_us = wall_now_us();
+      origin = memory_->recorder.note_frame(frame->link, frame->bytes, steady_now());
+    } else if (const auto* lost = std::get_if<cluster::link_down>(&event)) {
+      memory_->recorder.note_link_lost(std::string{lost->node});
+    }
+    return step(event, origin);
+  };
+  const auto publish = [this](cluster::actions actions) {
+    commit(std::move(actions));
+    take_acks();
+  };
+  const auto deliver = [this](const auto& messages) { dispatcher_->deliver(messages); };
+  if (const auto next = memory_->inbox.serve({steady_now, take, publish, deliver}))
+    timers_.set_no_later_than(timer::receive, *next);
 }
 
 void shard::on(const actor_exited& exit) {
@@ -117,15 +141,64 @@ void shard::on(const actor_exited& exit) {
   if (table().count_of_actor(exit.actor) == 0) return;
   exited_.push_back(exit.actor);
   if (exited_.size() >= max_exits_per_step)
-    catch_up();
+    settle();
   else
-    timers_.post(task::catch_up);
+    timers_.post(task::settle);
 }
 
 expected<void> shard::handle(const info_msg& call) {
-  if (dispatcher_) dispatcher_->flush();
   if (handler_.present()) report_failure(handler_.handle_info(info{call.content}));
   return {};
+}
+
+// -- handle_diff ----------------------------------------------------------------------
+
+/// Calls `handle_diff`, then feeds the subscribers. A diff is built only if somebody wants it.
+void shard::report(std::span<const unpublished_step> steps) {
+  const bool has_handler = handler_.present();
+  if (!has_handler && memory_->subscriptions.empty()) return;
+
+  // The table already has the changes of all steps. `counts` knows which ones are still to come.
+  std::optional<first_and_last> counts;
+  if (handler_.wants_first_and_last() || memory_->subscriptions.wants_first_and_last()) {
+    counts.emplace();
+    for (const auto& [actions, known] : steps)
+      for (const auto& x : actions.reports) counts->expect(table(), x.changes);
+  }
+  const auto build_diff = [&](const crdt::changes& changes, const meta* known) {
+    diffs_.build(table(), changes, known);
+    if (counts) counts->fill_in(table(), diffs_.last());
+  };
+  const auto call_handler = [&](const crdt::changes& changes, const meta* known) {
+    if (counts) counts->passed(table(), changes);
+    if (!has_handler) return;
+    build_diff(changes, known);
+    report_failure(handler_.handle_diff(diffs_.last()));
+  };
+
+  if (const auto& [actions, known] = steps.front(); steps.size() == 1 && actions.tracked <= 1) {
+    for (const auto& x : actions.reports) {
+      call_handler(x.changes, known);
+      if (!feed_.wants(x.changes)) continue;
+      if (!has_handler) build_diff(x.changes, known);
+      feed_.send_diff(diffs_.take(), steady_now());
+    }
+    return;
+  }
+
+  // Of several tracks, the handler gets one diff each. Subscribers get one diff for all of them.
+  // Otherwise a thousand actors that enter a room at once would cause a million messages.
+  crdt::changes all;
+  for (const auto& one : steps)
+    for (const auto& x : one.actions.reports) {
+      if (has_handler || counts)
+        for_each_track(x.changes, [&](const auto& track) { call_handler(track, one.known); });
+      if (!memory_->subscriptions.empty())
+        all.insert(all.end(), x.changes.begin(), x.changes.end());
+    }
+  if (!feed_.wants(all)) return;
+  build_diff(all, nullptr);
+  feed_.send_diff(diffs_.take(), steady_now());
 }
 
 // -- terminate ------------------------------------------------------------------------
@@ -134,7 +207,8 @@ void shard::stop(bool bye) { shut_down(bye, {}); }
 
 void shard::shut_down(bool bye, caf::error reason) {
   if (phase_ == phase::stopping) return;
-  take_frames();
+  memory_->inbox.hurry();
+  receive();
   if (bye)
     run(cluster::say_bye{});
   else

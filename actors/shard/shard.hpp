@@ -5,11 +5,12 @@
 //   init                            start
 //   handle_call                     handle(track_msg), ...
 //   handle_info(:heartbeat)         heartbeat
-//   handle_info({:pub, ...})        on_frame
+//   handle_info({:pub, ...})        receive
 //   handle_info({:EXIT, ...})       on(actor_exited)
+//   report_diff                     report
 //   terminate                       stop
 //
-// shard_steps.cpp calls `handle_diff`, and shard_operations.cpp has the calls that Phoenix lacks.
+// shard_operations.cpp has the calls that Phoenix lacks.
 // shard_behavior.cpp connects all of them to CAF's mailbox.
 //
 // The shard decides nothing about the protocol. It passes each event to the state machine
@@ -25,7 +26,6 @@
 #include "actors/shard/change_recorder.hpp"
 #include "actors/shard/dispatcher.hpp"
 #include "actors/shard/handler_host.hpp"
-#include "actors/shard/inbound_dispatches.hpp"
 #include "actors/shard/load_shedder.hpp"
 #include "actors/shard/open_requests.hpp"
 #include "actors/shard/resolver.hpp"
@@ -37,7 +37,6 @@
 #include "actors/subscriptions/subscriber_feed.hpp"
 #include "base/free_memory.hpp"
 #include "cluster/gossip/diff_builder.hpp"
-#include "cluster/gossip/frame_inbox.hpp"
 #include "cluster/gossip/gossip.hpp"
 #include "runtime/own_threads.hpp"
 
@@ -89,12 +88,12 @@ public:
   // -- calls: one function for each message of the interface --------------------------
   // Call them only while the shard handles a message. Those with a `reply_to` may reply later.
 
-  /// These three leave their tracks in the batch, for `release_tracks`.
+  /// These three leave their tracks in the batch, for `settle`.
   expected<track_reply> handle(const track_msg&);
   expected<lease_changes_reply> handle(const lease_changes&);
   expected<lease_reply> handle(const track_lease_msg&);
-  /// Commits the batch of tracks and sends their replies.
-  void release_tracks();
+  /// Ends the open batch of tracks, exits or dispatches.
+  void settle();
 
   expected<track_many_reply> handle(const track_many_msg&);
   expected<update_reply> handle(const update_msg&);
@@ -159,33 +158,33 @@ private:
 
   // -- shard.cpp
   void heartbeat();
-  void on_frame(cluster::frame_received);
-  void on_link(const cluster::link_changed&);
+  void receive();
+  void report(std::span<const unpublished_step>);
   void on(const actor_exited&);
   void shut_down(bool bye, caf::error reason);
 
   // -- shard_steps.cpp
   void start_machine();
   void restore();
+  void resume();
+  void open();
   void on(const timer_fired&);
   void on(task);
   void on(const response_arrived& response) { requests_.complete(response); }
   void attach_to_endpoint();
-  void take_frames();
-  void catch_up();
-  void check_load();
+  void take_acks();
+  void begin(work_kind, cluster::instant now);
+  void note_lag(cluster::instant wait);
 
   void run(const cluster::event&, step_origin = {});
-  cluster::actions step(const cluster::event&);
-  void commit(cluster::actions, const meta* known = nullptr, step_origin = {});
-  void commit(std::span<unpublished_step>, step_origin);
-  void report(std::span<const unpublished_step>);
+  cluster::actions step(const cluster::event&, step_origin = {});
+  void commit(cluster::actions, const meta* known = nullptr);
+  void commit(std::span<unpublished_step>);
   void carry_out(cluster::actions&&);
   void emit(const tracker_event&);
   void report_failure(const handler_host::failure&);
   void release_if_unused(std::uint64_t actor);
   void schedule_work();
-  void share_rate(cluster::instant now);
 
   // -- shard_operations.cpp
   errc why_closed() const noexcept;
@@ -222,33 +221,27 @@ private:
   std::optional<cluster::gossip> machine_; ///< Exists from `start` to `on_exit`.
   std::shared_ptr<shard_memory> memory_;   ///< Monitors, leases and subscriptions.
   tracker_stats counters_;                 ///< What the shard itself counts in this incarnation.
-  /// The counts of changes at the last `share_rate`.
-  struct {
-    cluster::instant at{0};
-    std::uint64_t own = 0;
-    std::uint64_t of_tracker = 0;
-  } shared_;
+  bool is_mid_step_ = false;               ///< An exception now leaves the state machine broken.
 
   // Work that waits.
   track_batch batch_;
-  cluster::frame_inbox frames_;
-  cluster::report_load& load_;        ///< Frames wait while it is high.
+  work_kind last_kind_ = work_kind::query; ///< Only a batch of this kind can be open.
   std::vector<std::uint64_t> exited_; ///< Actors that have exited and are still to be untracked.
   std::multimap<std::uint64_t, reply_to<void>> untrack_replies_; ///< The key is the actor.
   std::vector<reply_to<void>> drain_replies_;
   long_copies copies_;
   open_requests requests_;
-  inbound_dispatches inbound_;
+  const std::shared_ptr<peer_input> input_ = memory_->input;
   load_shedder shedder_;
   shard_timers timers_;
   cluster::instant next_heartbeat_{0};
+  cluster::instant lag_logged_at_{0};
   memory_watch memory_watch_;
 
   // Those who learn of each change.
   diff_builder diffs_;
   handler_host handler_;
   subscriber_feed feed_;
-  change_recorder recorder_;
 
   // The jobs besides tracking. These exist as long as the state machine.
   std::optional<dispatcher> dispatcher_;

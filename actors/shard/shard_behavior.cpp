@@ -40,16 +40,56 @@ auto frequent_first(const compat::interface<Signatures...>& /*all*/) {
   return (frequent{} + ... + static_cast<Signatures*>(nullptr)).as_interface();
 }
 
+work_kind kind_of(const timer_msg& message) {
+  if (std::holds_alternative<actor_exited>(message.what)) return work_kind::exit;
+  const auto* which = std::get_if<task>(&message.what);
+  const bool counts = which != nullptr && (*which == task::take_acks || *which == task::probe);
+  return counts ? work_kind::bookkeeping : work_kind::internal;
+}
+
+work_kind kind_of(caf::mailbox_element& element) {
+  const auto& content = element.content();
+  if (content.match_elements<timer_msg>()) return kind_of(content.get_as<timer_msg>(0));
+  if (content.match_elements<track_msg>()) return work_kind::track;
+  if (content.match_elements<dispatch_msg>()) return work_kind::dispatch;
+  if (content.match_elements<call_msg>()) return content.get_as<call_msg>(0).kind;
+  return change_messages::matches(content) ? work_kind::change : work_kind::query;
+}
+
+/// Returns false unless the endpoint has sent the message.
+bool pass_to(peer_input& input, caf::mailbox_element& element) {
+  using kind = cluster::arrival::kind;
+  if (const auto& content = element.content(); content.match_elements<cluster::frame_received>()) {
+    const auto& x = content.get_as<cluster::frame_received>(0);
+    input.add({kind::frame, steady_now(), x.from, x.bytes});
+  } else if (content.match_elements<cluster::dispatches_received>()) {
+    const auto& x = content.get_as<cluster::dispatches_received>(0);
+    input.add({kind::messages, steady_now(), x.from, x.batch, x.stamp}, x.count);
+  } else if (content.match_elements<cluster::link_changed>()) {
+    const auto& x = content.get_as<cluster::link_changed>(0);
+    const auto what = x.up ? kind::link_up : kind::link_down;
+    input.add({x.receiving ? kind::link_receiving : what, steady_now(), x.node, {}, {}, x.life});
+  } else {
+    return false;
+  }
+  return true;
+}
+
 } // namespace
 
 /// Exists while the shard handles a message, and adds that time to `tracker_stats::busy`.
 class shard::message_scope {
 public:
-  explicit message_scope(shard& self) : counters_(self.counters_) {
-    if (self.shedder_.count_departure() && self.phase_ == phase::running) self.check_load();
+  message_scope(shard& self, work_kind kind) : self_(self), kind_(kind) {
+    const auto batch = self.last_kind_;
+    self.begin(kind, std::chrono::floor<cluster::instant>(start_));
+    if (batch == self.last_kind_) return;
+    settling_ = steady_now_us() - start_;
+    self.shedder_.count_time(batch, settling_);
   }
   ~message_scope() {
     const auto elapsed = std::max(steady_now_us() - start_, std::chrono::microseconds{0});
+    self_.shedder_.count_time(kind_, elapsed - settling_);
     const auto us = static_cast<std::uint64_t>(elapsed.count());
     const auto bucket = static_cast<std::size_t>(std::bit_width(us));
     ++counters_.busy[std::min(bucket, counters_.busy.size() - 1)];
@@ -60,17 +100,19 @@ public:
   message_scope& operator=(const message_scope&) = delete;
 
 private:
-  tracker_stats& counters_;
+  shard& self_;
+  work_kind kind_;
+  tracker_stats& counters_ = self_.counters_;
+  std::chrono::microseconds settling_{0};
   std::chrono::microseconds start_ = steady_now_us();
 };
 
 /// Exists while the shard handles a call. As in a GenServer, any call cancels the timeout that
-/// `init` has asked for. The call sees the effects of all earlier messages.
+/// `init` has asked for.
 class shard::call_scope {
 public:
-  explicit call_scope(shard& self) : message_(self) {
+  explicit call_scope(shard& self, work_kind kind = work_kind::query) : message_(self, kind) {
     self.timers_.cancel(timer::init_timeout);
-    self.catch_up();
   }
 
 private:
@@ -86,7 +128,7 @@ auto shard::handler_for(caf::result<Reply> (*)(Message)) {
       static_cast<void>(this);
       return make_error(errc::shutting_down); // `enqueue` routes these while the tracker exists.
     } else {
-      const call_scope scope{*this};
+      const call_scope scope{*this, kind_of_call<Message>};
       if (detail::is_incomplete(call)) return make_error(errc::cannot_travel);
       if constexpr (std::is_same_v<Message, permdown_msg> || std::is_same_v<Message, stop_msg>) {
         // These stop the whole tracker. Its supervisor would restart a single shard.
@@ -94,7 +136,7 @@ auto shard::handler_for(caf::result<Reply> (*)(Message)) {
         return make_error(errc::shutting_down);
       } else if constexpr (requires(shard & me) { me.handle(call); }) {
         auto reply = handle(call);
-        release_tracks(); // Readers see a track before its caller gets the reply.
+        settle(); // Readers see a track before its caller gets the reply.
         return result_of(std::move(reply));
       } else {
         auto promise = compat::make_promise<Reply>(this);
@@ -120,33 +162,16 @@ shard::behavior_type shard::behavior_for(const compat::interface<Signatures...>&
       // CAF tries the handlers in order, and each exit of a tracked actor is one of these messages.
       [this](const timer_msg& message) {
         if (phase_ != phase::running) return;
-        const message_scope scope{*this};
+        const message_scope scope{*this, kind_of(message)};
         std::visit([this](const auto& what) { this->on(what); }, message.what);
       },
       [this](const call_msg& x) {
-        const call_scope scope{*this};
+        const call_scope scope{*this, x.kind};
         if (x.run) x.run();
       },
       handler_for(static_cast<Signatures*>(nullptr))...,
-      [this](cluster::frame_received& frame) {
-        const message_scope scope{*this};
-        on_frame(std::move(frame));
-      },
-      [this](const cluster::link_changed& link) {
-        const message_scope scope{*this};
-        on_link(link);
-      },
-      [this](cluster::dispatches_received& message) {
-        const message_scope scope{*this};
-        if (phase_ != phase::running) return;
-        catch_up();
-        // The message keeps its place between the frames. Only a shard that is behind cannot afford
-        // a diff for each message, and leaves it to the stamp to hold the message back.
-        if (!shedder_.is_behind() || message.stamp.empty()) take_frames();
-        dispatcher_->receive(std::move(message));
-      },
       [this](const cluster::find_actors& request) -> caf::result<cluster::resolved> {
-        const message_scope scope{*this};
+        const message_scope scope{*this, work_kind::query};
         return resolver_ ? resolver_->find_actors(request.who) : cluster::resolved{};
       },
   };
@@ -185,17 +210,15 @@ shard::behavior_type shard::make_behavior() {
 /// The batch is released when it is full, when the messages that are in the mailbox now have
 /// been handled, or before any message other than a track.
 caf::result<track_reply> shard::track_in_batch(const track_msg& call) {
-  const message_scope scope{*this};
-  timers_.cancel(timer::init_timeout);
-  if (!exited_.empty()) catch_up();
+  const call_scope scope{*this, work_kind::track};
   const auto reply = handle(call);
   if (!reply) return reply.error();
   auto promise = compat::make_promise<track_reply>(this);
   batch_.defer(promise, *reply);
   if (batch_.full())
-    release_tracks();
+    settle();
   else
-    timers_.post(task::catch_up);
+    timers_.post(task::settle);
   return promise;
 }
 
@@ -209,8 +232,8 @@ void shard::send_to_self(std::optional<cluster::instant> at, timer_msg message) 
 }
 
 /// Runs in the sender's thread. Responses to numbered requests bypass CAF's list of open
-/// requests, and many acknowledgements of subscribers share one message. Dispatched messages
-/// from other nodes are limited here, before they reach the mailbox.
+/// requests, and many acknowledgements of subscribers share one message. The input of the peers
+/// has its own queue.
 compat::enqueued shard::enqueue(caf::mailbox_element_ptr element, compat::executor* context) {
   if (const auto number = compat::response_number(*element)) {
     timer_msg message{task::take_acks};
@@ -219,11 +242,12 @@ compat::enqueued shard::enqueue(caf::mailbox_element_ptr element, compat::execut
     else if (!feed_.collect_ack(*number))
       return compat::enqueued(true);
     element = compat::make_element(nullptr, caf::make_message_id(), std::move(message));
-  } else if (auto& content = element->content();
-             content.match_elements<cluster::dispatches_received>()) {
-    const auto& arrived = content.get_as<cluster::dispatches_received>(0);
-    if (!inbound_.admit(arrived.count, arrived.batch.size() + arrived.stamp.size()))
-      return compat::enqueued(false);
+  }
+  const auto kind = kind_of(*element);
+  if (const auto& content = element->content(); kind != work_kind::query) {
+    // The frequent messages need none of the following checks.
+  } else if (pass_to(*input_, *element)) {
+    return compat::enqueued(true);
   } else if (content.match_elements<caf::exit_msg>() && content.get_as<caf::exit_msg>(0).reason) {
     // Requests behind this message would be lost with the mailbox.
     if (const auto home = pool_for_senders_.lock()) home->hold_requests(number_, address());
@@ -233,7 +257,7 @@ compat::enqueued shard::enqueue(caf::mailbox_element_ptr element, compat::execut
       return compat::enqueued(true);
     }
   }
-  shedder_.count_arrival();
+  shedder_.count_arrival(kind);
   return on_own_threads::enqueue(std::move(element), context);
 }
 

@@ -1,34 +1,47 @@
 // What a restarted shard takes over from its previous incarnation.
 #pragma once
 
+#include "actors/directory/pool.hpp"
 #include "actors/shard/actor_monitors.hpp"
 #include "actors/shard/change_recorder.hpp"
-#include "actors/shard/inbound_dispatches.hpp"
 #include "actors/shard/lease_table.hpp"
+#include "actors/shard/peer_input.hpp"
 #include "actors/subscriptions/subscription_table.hpp"
 #include "base/instant.hpp"
 #include "crdt/table/presence_table.hpp"
 #include "rollcall/stats.hpp"
 
 #include <algorithm>
-#include <atomic>
 #include <cstdint>
 #include <optional>
 #include <vector>
 
 namespace rollcall::actors {
 
-/// The state of a shard that survives its restart. Its presences are taken from the last
-/// published table (`own_presences`).
 struct shard_memory {
-  actor_monitors monitors; ///< Local actors that have presences or subscriptions.
-  lease_table leases;
-  subscription_table subscriptions;
-  std::optional<cluster::instant> drain_until; ///< Set while the node drains.
-  tracker_stats before;                        ///< The counters of previous incarnations.
-  replica_id publisher;                        ///< The incarnation that has published the table.
-  const inbound_dispatches::drop_counter dropped = std::make_shared<std::atomic<std::uint64_t>>(0);
-};
+  shard_memory(const pool& home, std::uint32_t number)
+      : input(std::make_shared<peer_input>(home.node_name(), home.name())),
+        inbox({number, home.size(), [&home](auto other) -> auto& { return home.progress(other);
+}
+} // namespace rollcall::actors
+,
+              home.options()),
+        recorder(home.options().limits, home.journal()) {}
+
+/// Is set during a restart, unless the shard has died within a step. Then the own presences are
+/// taken from the last published table (`own_presences`), and the peers send theirs again.
+std::optional<cluster::gossip> machine;
+const std::shared_ptr<peer_input> input;
+cluster::inbox inbox;
+change_recorder recorder;
+actor_monitors monitors; ///< Local actors that have presences or subscriptions.
+lease_table leases;
+subscription_table subscriptions;
+std::optional<cluster::instant> drain_until; ///< Set while the node drains.
+tracker_stats before;                        ///< The counters of previous incarnations.
+replica_id publisher;                        ///< The incarnation that has published the table.
+}
+;
 
 // Chooses the presences that a restarted shard takes over from its earlier life, and their order.
 //

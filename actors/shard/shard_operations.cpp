@@ -97,7 +97,7 @@ expected<ref> shard::track(const cluster::op_track& what, const meta& data) {
   const auto joined = actions.ref;
   batch_.add(std::move(actions), data);
   if (code == errc::none) return joined.value();
-  release_tracks();
+  settle();
   return reject_track(error_for(code, what));
 }
 
@@ -151,7 +151,6 @@ expected<update_reply> shard::handle(const update_with_msg& call) {
   if (auto refusal = overload()) return refusal;
   const auto which = locate(call.who, call.topic, call.key);
   if (which.rejected != errc::none) return make_error(which.rejected);
-  dispatcher_->flush();
   const auto& state = machine_->state();
   const auto record = table().find(state.find(state.self())->no, which.what);
   if (record == 0 || !table().visible(record)) return make_error(errc::nopresence);
@@ -314,7 +313,7 @@ expected<why_reply> shard::handle(const why_msg& call) {
   if (const auto e = why_closed(); e != errc::none) return make_error(e);
   if (const auto e = check_names(options().limits, call.topic, call.key); e != errc::none)
     return make_error(e);
-  return why_reply{recorder_.history(call.topic, call.key)};
+  return why_reply{memory_->recorder.history(call.topic, call.key)};
 }
 
 expected<stats_reply> shard::handle(const stats_msg&) { return stats_reply{stats()}; }
@@ -323,7 +322,7 @@ tracker_stats shard::stats() const {
   auto total = memory_->before;
   total += counters_;
   total.resyncs += feed_.resyncs();
-  total.dispatches_dropped = *memory_->dropped;
+  total.dispatches_dropped = input_->dropped;
   total.subscriptions = memory_->subscriptions.size();
   total.monitored = memory_->monitors.size();
   if (!machine_) return total;
@@ -337,7 +336,7 @@ tracker_stats shard::stats() const {
 
 std::size_t shard::memory_bytes() const noexcept {
   return table().memory_bytes() + memory_->monitors.memory_bytes() + memory_->leases.memory_bytes()
-         + recorder_.memory_bytes() + dispatcher_->memory_bytes();
+         + memory_->recorder.memory_bytes() + dispatcher_->memory_bytes();
 }
 
 // -- dispatch, resolve and sync ---------------------------------------------------------

@@ -2,9 +2,11 @@
 // machine.
 #include "actors/shard/clock.hpp"
 #include "actors/shard/shard.hpp"
+#include "crdt/slice.hpp"
 
 #include <algorithm>
 #include <cassert>
+#include <unordered_set>
 #include <utility>
 
 namespace rollcall::actors {
@@ -33,21 +35,6 @@ tracker_event explain(const cluster::replica_event& event, const pool& home, std
   return result;
 }
 
-/// Calls `visit` for each track in the changes: with the presences that it takes over, if any,
-/// followed by its join.
-template <class Visit>
-void for_each_track(const crdt::changes& changes, Visit visit) {
-  if (changes.size() == 1) return visit(changes);
-  crdt::changes track;
-  for (const auto& change : changes) {
-    track.push_back(change);
-    if (!change.join) continue;
-    visit(track);
-    track.clear();
-  }
-  if (!track.empty()) visit(track);
-}
-
 /// Returns what continues in the next incarnation: the totals, and the records of their histograms.
 tracker_stats without_gauges(const tracker_stats& stats) {
   auto result = stats;
@@ -68,15 +55,12 @@ shard::shard(caf::actor_config& config, std::shared_ptr<pool> home, std::uint32_
       farewell_(std::move(given.on_exited)),
       route_subscription_(given.route_subscription),
       memory_(std::move(given.memory)),
-      load_(pool_->load),
       requests_(*this),
-      inbound_(pool_->node_name(), pool_->name(), memory_->dropped),
       timers_([this](std::optional<cluster::instant> at, timer_msg message) {
         send_to_self(at, std::move(message));
       }),
       handler_(pool_),
-      feed_(*this, number, options().limits, memory_->subscriptions, copies_),
-      recorder_(options().limits, pool_->journal()) {
+      feed_(*this, number, options().limits, memory_->subscriptions, copies_) {
   pool_->shard_begins();
 }
 
@@ -91,19 +75,19 @@ void shard::start_machine() {
   const auto now = steady_now();
   const auto spread = static_cast<std::uint64_t>(options().broadcast_period.count()) / 4;
   next_heartbeat_ = now + millis{random_below(spread)};
-  machine_.emplace(replica_id{pool_->node_name(), next_incarnation()}, options(), now,
-                   next_heartbeat_, wall_now_us());
+  machine_ = std::exchange(memory_->machine, std::nullopt);
+  if (!machine_) {
+    machine_.emplace(replica_id{pool_->node_name(), next_incarnation()}, options(), now,
+                     next_heartbeat_, wall_now_us());
+    pool_->progress(number_).restart();
+  }
   const shard_context context{*pool_, number_, *memory_, requests_, timers_, endpoint_};
-  const auto run_event = [this](const cluster::event& event) {
-    release_tracks();
-    run(event);
-  };
-  dispatcher_.emplace(context, *machine_, inbound_, run_event);
+  const auto run_event = [this](const cluster::event& event) { run(event); };
+  dispatcher_.emplace(context, *machine_, run_event);
   resolver_.emplace(context, machine_->state());
   syncs_.emplace(context, run_event);
   phase_ = phase::running;
-  pool_->set_life(number_, machine_->self());
-  recorder_.set_wall_clock(wall_now_us(), now);
+  memory_->recorder.set_wall_clock(wall_now_us(), now);
   if (cluster::own_threads::of(pool_->system())->lacks_threads())
     notify({notice_level::warning, "thread_limit", errc::limit_reached, pool_->node_name(),
             pool_->name(),
@@ -111,8 +95,7 @@ void shard::start_machine() {
             "scheduler: raise the thread limit of the process"});
 }
 
-/// Takes over what the previous incarnation has left, and makes the shard reachable. This is done
-/// in one piece, since the shard cannot serve a call before it is complete.
+/// Fills a new state machine with the own presences that readers have seen last, if any.
 void shard::restore() {
   auto& monitors = memory_->monitors;
   auto& leases = memory_->leases;
@@ -125,11 +108,50 @@ void shard::restore() {
     const crdt::birth birth{0, x.topic(), x.key(), actor, x.meta().bytes(), x.ref(), x.prev_ref()};
     run(cluster::op_restore{birth}, {story_cause::restart});
   }
-  leases.keep_only([this](std::uint64_t lease) { return table().count_of_actor(lease) != 0; });
+}
+
+/// Continues with the previous actor's state machine. The new handler gets all that readers see.
+void shard::resume() {
+  std::vector<std::uint64_t> gone;
+  machine_->state().find(machine_->self())->living.walk(0, crdt::no_clock, [&](auto, auto record) {
+    const auto actor = table().view(record).actor();
+    if (!is_lease(actor) && !memory_->monitors.find(actor)) gone.push_back(actor);
+    return true;
+  });
+  const auto commit_unreported = [this](cluster::actions actions) {
+    actions.reports.clear();
+    commit(std::move(actions));
+  };
+  commit_unreported(step(cluster::op_actors_gone{gone}));
+  commit_unreported(step(cluster::op_restart{next_incarnation()}, {story_cause::restart}));
+  if (!handler_.present()) return;
+  for (const auto& peer : machine_->replicas())
+    if (peer.status == cluster::replica_status::up && peer.id != machine_->self())
+      report_failure(handler_.handle_event(
+          explain({tracker_event_kind::replica_up, peer.id}, *pool_, number_)));
+  std::map<std::string, diff> by_node;
+  for (const auto& [topic, count] : table().topics()) {
+    std::map<std::string, std::vector<rollcall::join>> joins;
+    for (const auto x : table().list(topic)) joins[x.replica().name].push_back({x.to_presence()});
+    std::unordered_set<std::string_view> keys;
+    for (auto& [node, some] : joins) {
+      for (auto& x : some) x.first = handler_.wants_first_and_last() && keys.insert(x.key).second;
+      by_node[node].push_back({topic, std::move(some), {}});
+    }
+  }
+  for (const auto& [node, all] : by_node) report_failure(handler_.handle_diff(all));
+}
+
+/// Makes the shard reachable.
+void shard::open() {
+  auto& monitors = memory_->monitors;
+  memory_->leases.keep_only(
+      [this](std::uint64_t lease) { return table().count_of_actor(lease) != 0; });
   for (const auto actor : monitors.ids()) release_if_unused(actor);
   monitors.set_observer(address());
 
-  // Until now, readers have seen the table of the previous incarnation.
+  pool_->set_life(number_, machine_->self());
+  attach_to_endpoint();
   memory_->publisher = machine_->self();
   pool_->publish(number_, {inner_shard{this}, machine_->state().shared_table(), errc::none});
   if (const auto until = memory_->drain_until)
@@ -144,11 +166,16 @@ void shard::restore() {
 void shard::on_exit() {
   if (phase_ == phase::exited) return;
   phase_ = phase::exited;
+  const bool is_final = pool_->ended() != errc::none || pool_->only_shard();
   if (machine_) {
     dispatcher_->flush();
+    memory_->before.dispatches_unsent += dispatcher_->unsent();
+    if (is_mid_step_) memory_->before += machine_->stats();
+    if (!is_mid_step_ && !is_final) memory_->machine = std::move(machine_);
+    machine_.reset();
     memory_->before = without_gauges(stats());
   }
-  if (endpoint_) compat::anon_send(endpoint_, cluster::detach_shard{pool_->name(), address()});
+  if (is_final) input_->close();
   endpoint_ = nullptr;
   handler_.end();
 
@@ -161,11 +188,9 @@ void shard::on_exit() {
   for (auto& [actor, reply] : std::exchange(untrack_replies_, {})) reply(make_error(why));
   for (auto& reply : std::exchange(drain_replies_, {})) reply(make_error(why));
   if (syncs_) syncs_->fail_all(why);
-  inbound_.close(ended == errc::none);
   syncs_.reset();
   resolver_.reset();
   dispatcher_.reset();
-  machine_.reset();
 
   pool_->shard_ends();
   // Pending timers may keep this object for a long time, and it must not keep the pool.
@@ -178,7 +203,6 @@ void shard::on_exit() {
 
 void shard::on(const timer_fired& fired) {
   if (!timers_.accept(fired)) return;
-  catch_up();
   switch (fired.which) {
   case timer::heartbeat:
     return heartbeat();
@@ -189,8 +213,8 @@ void shard::on(const timer_fired& fired) {
         !expired.empty())
       run(cluster::op_actors_gone{expired});
     return schedule_work(); // The timer is due at once if more leases have expired.
-  case timer::release:
-    return dispatcher_->release();
+  case timer::receive:
+    return receive();
   case timer::init_timeout:
     if (handler_.present()) report_failure(handler_.handle_info(info{}));
     return;
@@ -200,58 +224,76 @@ void shard::on(const timer_fired& fired) {
 void shard::on(task which) {
   timers_.accept(which);
   switch (which) {
-  case task::catch_up:
-    return catch_up();
+  case task::settle:
+    return; // `begin` has done it.
   case task::proceed:
-    catch_up();
     return run(cluster::proceed{});
   case task::copy:
-    catch_up();
     copies_.step(options().limits.batch);
     return schedule_work();
   case task::free_memory:
-    catch_up();
     machine_->publish(); // Each call frees a bounded amount.
     if (table().has_garbage()) timers_.post(task::free_memory);
     return;
   case task::push:
-    catch_up();
     return dispatcher_->push_changes();
-  case task::release:
-    catch_up();
-    return dispatcher_->release();
-  case task::take_frames:
-    return take_frames();
+  case task::receive:
+    return receive();
   case task::probe:
     return shedder_.probe_returned();
   case task::take_acks:
-    // Acknowledgements are frequent, so they interrupt a batch of tracks only for a resync.
-    for (const auto subscription : feed_.take_acks()) {
-      catch_up();
-      feed_.resync(subscription);
-      notify({notice_level::warning, "slow_subscriber", errc::limit_reached, pool_->node_name(),
-              pool_->name(),
-              "a subscriber fell behind, and gets the state instead of the diffs that it missed: "
-              "make it faster, or raise subscriber_credit and subscriber_credit_bytes for bursts"});
-    }
-    return schedule_work();
+    return take_acks();
   }
 }
 
-/// Finishes the work that earlier messages have left in order to batch it.
-void shard::catch_up() {
-  release_tracks();
+void shard::take_acks() {
+  const auto now = steady_now();
+  for (const auto subscription : feed_.take_acks(now)) {
+    settle();
+    feed_.resync(subscription);
+    notify({notice_level::warning, "slow_subscriber", errc::limit_reached, pool_->node_name(),
+            pool_->name(),
+            "a subscriber fell behind, and gets the state instead of the diffs that it missed: "
+            "make it faster, or raise subscriber_credit and subscriber_credit_bytes for bursts"});
+    schedule_work();
+  }
+  const auto [diffs, wait] = feed_.take_backlog();
+  memory_->inbox.note_backlog(diffs, wait, now);
+  note_lag(wait);
+}
+
+/// Runs before each message. So a message sees the effects of all earlier ones, and the peers get
+/// changes and dispatches in the order of the mailbox.
+void shard::begin(work_kind kind, cluster::instant now) {
+  if (kind != last_kind_ && kind != work_kind::bookkeeping) {
+    settle();
+    last_kind_ = kind;
+  }
+  const auto verdict = shedder_.count_departure(kind, now);
+  if (verdict.send_probe) send_to_self(std::nullopt, {task::probe});
+  if (verdict.log_overload)
+    notify({notice_level::warning, "overloaded", errc::limit_reached, pool_->node_name(),
+            pool_->name(), load_shedder::advice});
+  note_lag(shedder_.wait());
+}
+
+void shard::settle() {
+  if (phase_ != phase::running) return;
+  dispatcher_->flush();
+  if (!batch_.empty()) batch_.release([this](std::span<unpublished_step> steps) { commit(steps); });
   if (exited_.empty()) return;
   const auto actors = std::exchange(exited_, {});
   run(cluster::op_actors_gone{actors});
 }
 
-void shard::check_load() {
-  const auto verdict = shedder_.check(steady_now());
-  if (verdict.send_probe) send_to_self(std::nullopt, {task::probe});
-  if (verdict.log_overload)
-    notify({notice_level::warning, "overloaded", errc::limit_reached, pool_->node_name(),
-            pool_->name(), load_shedder::advice});
+void shard::note_lag(cluster::instant wait) {
+  if (wait <= load_shedder::max_wait || steady_now() - lag_logged_at_ < load_shedder::max_wait)
+    return;
+  lag_logged_at_ = steady_now();
+  notify(
+      {notice_level::warning, "behind", errc::timed_out, pool_->node_name(), pool_->name(),
+       "calls, changes or messages have waited for over a second: if this lasts, send fewer, make "
+       "the tracker's handler and subscribers faster, or give the node more CPU time"});
 }
 
 /// Makes sure that a message will come for the leases and the copies that wait.
@@ -262,25 +304,10 @@ void shard::schedule_work() {
 
 // -- the cluster -----------------------------------------------------------------------
 
-void shard::take_frames() {
-  if (frames_.empty() || phase_ != phase::running) return;
-  catch_up();
-  frames_.drain([this](const std::string& link, std::span<const std::string> frames) {
-    const auto origin = recorder_.note_frame(link, frames.front(), steady_now());
-    auto actions = step(cluster::frames_in{frames, link, wall_now_us()});
-    const auto taken = actions.frames_taken;
-    commit(std::move(actions), nullptr, origin);
-    return taken;
-  });
-}
-
-// A new endpoint has no links yet.
 void shard::endpoint_changed() {
   if (phase_ != phase::running) return;
   endpoint_ = nullptr;
-  take_frames();
-  for (const auto& replica : machine_->replicas())
-    if (replica.id.name != pool_->node_name()) run(cluster::link_down{replica.id.name});
+  receive(); // The state machine must know the links that have ended.
   attach_to_endpoint();
   dispatcher_->endpoint_changed();
   syncs_->endpoint_changed();
@@ -288,6 +315,10 @@ void shard::endpoint_changed() {
 
 void shard::attach_to_endpoint() {
   endpoint_ = pool_->endpoint();
+  if (input_->open(address(), endpoint_.address())) // A new endpoint has no links yet.
+    for (const auto& peer : machine_->replicas())
+      if (peer.linked) input_->add({cluster::arrival::kind::link_down, steady_now(), peer.id.name});
+  timers_.post(task::receive); // What has arrived during a restart precedes the requests.
   if (!endpoint_) return;
   const auto& o = options();
   compat::anon_send(
@@ -295,113 +326,44 @@ void shard::attach_to_endpoint() {
       cluster::attach_shard{{o.name, static_cast<std::uint32_t>(o.pool_size), o.broadcast_period,
                              o.effective_down_period(), o.permdown_period},
                             number_,
-                            caf::actor_cast<caf::actor>(inner_shard{this})});
+                            caf::actor_cast<caf::actor>(inner_shard{this}),
+                            true});
 }
 
-// -- steps of the state machine, and handle_diff ------------------------------------------
+// -- steps of the state machine -----------------------------------------------------
 
 /// Passes an event to the state machine and commits the step. Does nothing unless the shard runs.
 void shard::run(const cluster::event& event, step_origin origin) {
-  if (phase_ == phase::running) commit(step(event), nullptr, origin);
+  if (phase_ == phase::running) commit(step(event, origin));
 }
 
-/// The caller must commit the step before any step other than a track.
-cluster::actions shard::step(const cluster::event& event) {
-  dispatcher_->flush();
+/// The caller must commit the step. Tracks, or frames, may share one commit.
+cluster::actions shard::step(const cluster::event& event, step_origin origin) {
   const auto now = steady_now();
-  share_rate(now);
-  return machine_->step_unpublished(event, now);
+  is_mid_step_ = true;
+  auto actions = machine_->step_unpublished(event, now);
+  is_mid_step_ = false;
+  memory_->recorder.record(actions, machine_->state(), origin, now);
+  actions.reports = reports_by_node(std::move(actions.reports));
+  return actions;
 }
 
-/// The shards share their links, so the rate of the whole tracker determines how they batch. They
-/// exchange their counts once per millisecond, which keeps the shared counter uncontended.
-void shard::share_rate(cluster::instant now) {
-  if (now == shared_.at) return;
-  const auto own = machine_->local_changes();
-  const auto added = own - shared_.own;
-  const auto before = pool_->tracker_changes.fetch_add(added, std::memory_order_relaxed);
-  machine_->count_other_changes(before - shared_.of_tracker);
-  shared_ = {now, own, before + added};
-}
-
-void shard::release_tracks() {
-  if (!batch_.empty())
-    batch_.release([this](std::span<unpublished_step> steps) { commit(steps, {}); });
-}
-
-void shard::commit(cluster::actions actions, const meta* known, step_origin origin) {
+void shard::commit(cluster::actions actions, const meta* known) {
   assert(batch_.empty());
   unpublished_step only{std::move(actions), known};
-  commit({&only, 1}, origin);
+  commit({&only, 1});
 }
 
 /// Every change takes this path, in the order that the API promises: readers see it, the handler
 /// gets it, the subscribers get it, and only then does the caller get its reply. No other step
 /// takes place in between, since a handler can only send messages. So the reports stay valid.
-void shard::commit(std::span<unpublished_step> steps, step_origin origin) {
+void shard::commit(std::span<unpublished_step> steps) {
+  is_mid_step_ = true;
   machine_->publish();
-  const auto now = steady_now();
-  for (auto& [actions, known] : steps) {
-    recorder_.record(actions, machine_->state(), origin, now);
-    actions.reports = reports_by_node(std::move(actions.reports));
-    dispatcher_->before_report(actions);
-  }
-  // Only the cost of frames counts, because only that falls when the peers batch.
-  const bool counts_as_load = !origin.sender.empty() && !steps.front().actions.reports.empty();
-  const auto began = counts_as_load ? steady_now_us() : std::chrono::microseconds{};
+  is_mid_step_ = false;
+  for (auto& [actions, known] : steps) dispatcher_->before_report(actions);
   report(steps);
-  const auto [messages, unanswered] = feed_.take_fanout();
-  if (counts_as_load && (messages != 0 || handler_.present()))
-    load_.record({began, steady_now_us(), messages, unanswered});
   for (auto& [actions, known] : steps) carry_out(std::move(actions));
-}
-
-/// Calls `handle_diff`, then feeds the subscribers. A diff is built only if somebody wants it.
-void shard::report(std::span<const unpublished_step> steps) {
-  const bool has_handler = handler_.present();
-  if (!has_handler && memory_->subscriptions.empty()) return;
-
-  // The table already has the changes of all steps. `counts` knows which ones are still to come.
-  std::optional<first_and_last> counts;
-  if (handler_.wants_first_and_last() || memory_->subscriptions.wants_first_and_last()) {
-    counts.emplace();
-    for (const auto& [actions, known] : steps)
-      for (const auto& x : actions.reports) counts->expect(table(), x.changes);
-  }
-  const auto build_diff = [&](const crdt::changes& changes, const meta* known) {
-    diffs_.build(table(), changes, known);
-    if (counts) counts->fill_in(table(), diffs_.last());
-  };
-  const auto call_handler = [&](const crdt::changes& changes, const meta* known) {
-    if (counts) counts->passed(table(), changes);
-    if (!has_handler) return;
-    build_diff(changes, known);
-    report_failure(handler_.handle_diff(diffs_.last()));
-  };
-
-  if (const auto& [actions, known] = steps.front(); steps.size() == 1 && actions.tracked <= 1) {
-    for (const auto& x : actions.reports) {
-      call_handler(x.changes, known);
-      if (!feed_.wants(x.changes)) continue;
-      if (!has_handler) build_diff(x.changes, known);
-      feed_.send_diff(diffs_.take());
-    }
-    return;
-  }
-
-  // Of several tracks, the handler gets one diff each. Subscribers get one diff for all of them.
-  // Otherwise a thousand actors that enter a room at once would cause a million messages.
-  crdt::changes all;
-  for (const auto& one : steps)
-    for (const auto& x : one.actions.reports) {
-      if (has_handler || counts)
-        for_each_track(x.changes, [&](const auto& track) { call_handler(track, one.known); });
-      if (!memory_->subscriptions.empty())
-        all.insert(all.end(), x.changes.begin(), x.changes.end());
-    }
-  if (!feed_.wants(all)) return;
-  build_diff(all, nullptr);
-  feed_.send_diff(diffs_.take());
 }
 
 /// Carries out what a step asks for besides its reports: frames, events, replies and timers.

@@ -2,7 +2,7 @@
 //
 // Publishing a track costs as much as inserting it, because the next change must copy the tree
 // nodes that readers can see. So tracks that wait in the mailbox together are published together.
-// A shard that dies has published and answered none of the tracks in its batch.
+// A shard that dies answers the tracks in its batch with an error.
 //
 // Thread-safety: none.
 #pragma once

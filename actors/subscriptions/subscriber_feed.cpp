@@ -101,7 +101,8 @@ bool subscriber_feed::wants(const crdt::changes& changes) const {
   });
 }
 
-void subscriber_feed::send_diff(const shared_diff& all) {
+void subscriber_feed::send_diff(const shared_diff& all, millis now) {
+  now_ = now;
   // Many subscribers in a row usually get the same part, which is measured once.
   shared_diff measured;
   std::size_t bytes = 0;
@@ -117,8 +118,7 @@ void subscriber_feed::send_diff(const shared_diff& all) {
 void subscriber_feed::offer(subscriber& to, const shared_diff& changes, std::size_t bytes) {
   switch (to.credit.offer(bytes, {limits_.subscriber_credit, limits_.subscriber_credit_bytes})) {
   case subscriber_credit::verdict::send:
-    ++fanout_.messages;
-    fanout_.unanswered = std::max(fanout_.unanswered, to.credit.messages());
+    backlog_.diffs = std::max(backlog_.diffs, to.credit.messages());
     return send(to, bytes, diff_msg{to.claim->id, shard_, changes});
   case subscriber_credit::verdict::keep:
     return to.later.push_back(changes);
@@ -194,20 +194,24 @@ void subscriber_feed::send(subscriber& to, std::size_t bytes, Message message) {
     prune_at_ = 2 * in_flight_.size() + 1024;
   }
   to.credit.sent(bytes);
-  in_flight_.emplace(++sent_, in_flight{to.id, bytes});
+  in_flight_.emplace(++sent_, in_flight{to.id, bytes, now_});
   if (to.held)
     to.held->emplace_back(sent_, caf::make_message(std::move(message)));
   else
     compat::numbered_request(self_, receiver, sent_, std::move(message));
 }
 
-std::vector<std::uint64_t> subscriber_feed::take_acks() {
+std::vector<std::uint64_t> subscriber_feed::take_acks(millis now) {
   std::vector<std::uint64_t> ready;
   for (const auto number : acks_.take()) {
     const auto message = in_flight_.extract(number);
     if (!message) continue;
-    auto* from = subscriptions_.find(message.mapped().subscription);
-    if (from != nullptr && from->credit.answered(message.mapped().bytes)) ready.push_back(from->id);
+    const auto& [subscription, bytes, sent] = message.mapped();
+    auto* from = subscriptions_.find(subscription);
+    if (from == nullptr) continue;
+    if (from->credit.answered(bytes)) ready.push_back(from->id);
+    if (bytes != 0 && from->credit.messages() != 0)
+      backlog_.wait = std::max(backlog_.wait, now - sent);
   }
   return ready;
 }

@@ -52,22 +52,22 @@ public:
   /// Returns true if a subscriber wants one of these changes. Before `open`, none does.
   bool wants(const crdt::changes&) const;
   /// Sends each subscriber the topics of the diff that it wants.
-  void send_diff(const shared_diff&);
+  void send_diff(const shared_diff&, millis now);
 
-  /// What the diffs have cost. The shard has its peers batch their changes if that is much.
-  struct fanout {
-    std::size_t messages = 0;   ///< The diffs that were sent.
-    std::size_t unanswered = 0; ///< The most messages that one of their receivers had open.
+  /// How far the slowest subscribers are behind.
+  struct backlog {
+    std::size_t diffs = 0;
+    millis wait{0}; ///< The time until a diff was acknowledged, if others were waiting behind it.
   };
-  /// Returns the counts since the last call.
-  fanout take_fanout() noexcept { return std::exchange(fanout_, {}); }
+  /// Returns the highest values since the last call.
+  backlog take_backlog() noexcept { return std::exchange(backlog_, {}); }
 
   /// Collects the response to the numbered request. Returns true for the first one since the last
   /// `take_acks`: then the caller must arrange for another call of `take_acks`.
   bool collect_ack(std::uint64_t number) { return acks_.add(number); }
   /// Returns the credit for all collected responses. The result lists the subscriptions that
   /// have missed diffs and are ready for `resync`.
-  std::vector<std::uint64_t> take_acks();
+  std::vector<std::uint64_t> take_acks(millis now);
   /// Sends the state again. Requires that all changes of the table were sent as diffs.
   void resync(std::uint64_t subscription);
   std::uint64_t resyncs() const noexcept { return resyncs_; }
@@ -76,7 +76,8 @@ private:
   /// A message that its subscriber has not acknowledged yet.
   struct in_flight {
     std::uint64_t subscription;
-    std::size_t bytes;
+    std::size_t bytes; ///< Is 0 for a state.
+    millis sent;
   };
 
   void offer(subscriber&, const shared_diff&, std::size_t bytes);
@@ -96,7 +97,8 @@ private:
   std::size_t prune_at_ = 0; ///< The size of `in_flight_` at which it is pruned next.
   std::uint64_t sent_ = 0;
   std::uint64_t resyncs_ = 0;
-  fanout fanout_;
+  backlog backlog_;
+  millis now_{0}; ///< The time of the latest diff.
   answer_box acks_;
 };
 

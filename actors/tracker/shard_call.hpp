@@ -17,16 +17,18 @@ namespace rollcall::actors {
 template <class Reply, class Message>
 void call_shard(const inner_shard& receiver, Message message,
                 const std::shared_ptr<call_result<Reply>>& result) {
-  call<shard>(receiver, result, errc::timed_out,
-              [message = std::move(message)](shard& self, const ticket<Reply>& reply) {
-                if constexpr (requires { self.handle(message); }) {
-                  auto done = self.handle(message);
-                  self.release_tracks(); // readers see a track before its reply
-                  reply(std::move(done));
-                } else {
-                  self.handle(message, reply);
-                }
-              });
+  call<shard>(
+      receiver, result, errc::timed_out,
+      [message = std::move(message)](shard& self, const ticket<Reply>& reply) {
+        if constexpr (requires { self.handle(message); }) {
+          auto done = self.handle(message);
+          self.settle(); // readers see a track before its reply
+          reply(std::move(done));
+        } else {
+          self.handle(message, reply);
+        }
+      },
+      kind_of_call<Message>);
 }
 
 template <class Reply, class Message>

@@ -25,7 +25,10 @@ supervisor::supervisor(tracker_impl& self, std::shared_ptr<pool> x)
       pool_(std::move(x)),
       on_down_([this](const caf::actor_addr& who, const caf::error& why) { is_down(who, why); }),
       children_(pool_->size()),
-      ready_(*this, self, pool_) {}
+      ready_(*this, self, pool_) {
+  for (std::uint32_t i = 0; i < children_.size(); ++i)
+    children_[i].memory = std::make_shared<shard_memory>(*pool_, i);
+}
 
 // -- start --------------------------------------------------------------------------
 
@@ -90,6 +93,8 @@ void supervisor::started(std::size_t number, const caf::actor_addr& who, const i
     break;
   case init_result::kind::ignore:
     it.state = state::ignored;
+    it.memory->input->close();
+    it.memory->machine.reset();
     pool_->publish(number, {{}, nullptr, errc::ignored});
     break;
   case init_result::kind::stop:
@@ -204,6 +209,7 @@ void supervisor::finish_if_all_ended() {
 
 void supervisor::release() {
   cluster::own_threads::may_block(); // for the journal, and for destructors of the application
+  for (const auto& x : children_) x.memory->input->close();
   pool_->close(order().how == stop_order::kind::failure ? order().reason : caf::error{});
   pool_->drop_handler();
   for (const auto& x : children_) x.memory->monitors.clear();
@@ -219,8 +225,10 @@ bool supervisor::callbacks_are_idle() {
 void supervisor::abandon() {
   if (!pool_) return;
   if (!is_stopping()) fail({});
-  for (const auto& x : std::exchange(children_, {}))
+  for (const auto& x : std::exchange(children_, {})) {
+    x.memory->input->close();
     if (x.handle) caf::anon_send_exit(x.handle, caf::exit_reason::kill);
+  }
   pool_->close(is_stopping() ? caf::error{} : caf::error{caf::exit_reason::kill});
   pool_->start()->finish(make_error(errc::shutting_down));
   ready_.answer_all(make_error(errc::shutting_down));

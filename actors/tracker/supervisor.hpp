@@ -45,7 +45,7 @@ private:
     bool over = false; ///< reported by the shard at its very end
     caf::error why{};
     /// Passes from one incarnation to the next. While a shard runs, only that shard accesses it.
-    std::shared_ptr<shard_memory> memory = std::make_shared<shard_memory>();
+    std::shared_ptr<shard_memory> memory{};
   };
 
   void publish_handle() override;

@@ -92,12 +92,13 @@ public:
   explicit server(arguments given) : given_(std::move(given)) {
     const rollcall::millis timeout{given_.number("timeout_ms")};
     rollcall::send_notices_to([this](const rollcall::notice& x) {
-      if (x.level == rollcall::notice_level::info) return;
+      if (x.level == rollcall::notice_level::info || x.what == "shard_restarted") return;
       app_.seen.note("logged:" + x.what);
       std::cerr << to_string(x) + '\n';
     });
     rollcall::cluster_options options{.node_name = fmt::format("node{}", index_)};
     options.timeouts.silence = timeout;
+    options.advertise = given_.text("advertise");
     if (index_ > 0) options.seeds = {given_.text("peer")};
     node_ = required(rollcall::start_cluster(system_, options));
     const auto handler =
@@ -109,7 +110,8 @@ public:
     app_.sync_timeout_ms = given_.size("timeout_ms");
     follow_all_rooms(microseconds{given_.number("callback_us")});
     for (std::size_t i = 0; i < rooms_; ++i)
-      archives_.push_back(start({.room = room(i), .key = archive_key(index_), .is_archive = true}));
+      archives_.push_back(start(
+          {.room = room(i), .key = archive_key(index_), .subscribes = i == 0, .is_archive = true}));
     while (sessions_.size() < given_.size("sessions")) log_in();
   }
 
@@ -125,14 +127,17 @@ public:
         return per_second == 0 ? INT64_MAX : begun * 1'000'000 / per_second;
       }
     };
-    std::array<stream, 5> streams{{{action::update, given_.number("updates")},
+    std::array<stream, 7> streams{{{action::update, given_.number("updates")},
                                    {action::say, given_.number("messages")},
                                    {action::upload, given_.number("uploads")},
                                    {action::sync, given_.number("syncs")},
+                                   {action::visit, given_.number("visits")},
+                                   {action::restart, given_.number("restarts")},
                                    {action::leave, given_.number("logins")}}};
     const auto earlier = [](const stream& a, const stream& b) { return a.next_us() < b.next_us(); };
     const auto deadline_us = start_us + duration_us_ + given_.number("patience_ms") * 1000;
     app_.seen.start_us = start_us;
+    for (auto i = given_.number("burst"); i > 0; --i) begin(action::visit, start_us);
     for (bool finished = false; !finished; std::this_thread::sleep_for(tick)) {
       const auto elapsed_us = std::min(now_us() - start_us, duration_us_);
       for (;;) {
@@ -216,6 +221,13 @@ private:
   }
 
   void begin(action what, std::int64_t due_us) {
+    if (what == action::restart)
+      return caf::anon_send_exit(app_.tracker.shard_for(room(0)), caf::exit_reason::kill);
+    if (what == action::visit) {
+      const auto number = static_cast<std::int64_t>(++visits_ * nodes_ + index_);
+      start({.room = room(0), .key = std::to_string(number), .visitor = number});
+      return;
+    }
     if (what != action::leave) return tell(sessions_[random_() % sessions_.size()], what, due_us);
     tell(sessions_.front(), what, due_us);
     sessions_.pop_front();
@@ -283,6 +295,7 @@ private:
   std::vector<caf::actor> archives_;
   std::deque<caf::actor> sessions_; ///< Oldest first.
   std::size_t logins_ = 0;
+  std::size_t visits_ = 0;
   /// The checksum of what the callback has seen, by shard.
   std::vector<observations::counter> followed_ =
       std::vector<observations::counter>(given_.size("shards"));

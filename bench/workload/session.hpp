@@ -8,12 +8,13 @@
 #include <cstring>
 #include <rollcall/rollcall.hpp>
 #include <rollcall/version.hpp>
+#include <set>
 
 #define WORKLOAD_HAS_SYNC (ROLLCALL_VERSION_MAJOR > 0 || ROLLCALL_VERSION_MINOR >= 10)
 
 namespace workload {
 
-enum class action : std::int32_t { update, say, upload, sync, leave };
+enum class action : std::int32_t { update, say, upload, sync, leave, visit, restart };
 
 /// What all actors of a server share.
 struct application {
@@ -31,6 +32,8 @@ struct user {
   bool subscribes = false;
   /// An archive never leaves, so it must receive every message of its room.
   bool is_archive = false;
+  /// A visitor has a number, which is also its key. It dispatches that number, and leaves.
+  std::int64_t visitor = 0;
 };
 
 /// Joins its room, and then carries out each `action` that it is sent, with the time when it was
@@ -53,8 +56,22 @@ public:
         [this](const std::string& text) {
           if (user_.is_archive) archive(text);
         },
-        [](const rollcall::state_msg&) {},
-        [this](const rollcall::diff_msg& x) { time_diff(seen_, *x.changes); },
+        [this](std::int64_t visitor) {
+          if (!user_.is_archive) return;
+          if (!keys_.contains(std::to_string(visitor))) seen_.note("absent_senders");
+          ++seen_.received;
+        },
+        [this](const rollcall::state_msg& x) {
+          if (!user_.is_archive) return;
+          keys_.clear();
+          for (const auto& present : x.presences) keys_.insert(present.key);
+          if (now_us() >= seen_.start_us && !keys_.contains("archive:0"))
+            seen_.note("wrong_states");
+        },
+        [this](const rollcall::diff_msg& x) {
+          time_diff(seen_, *x.changes);
+          if (user_.is_archive) follow(x.changes->front());
+        },
     };
   }
 
@@ -66,6 +83,19 @@ public:
 
 private:
   static rollcall::meta status(std::int64_t at) { return {{"at", at}, {"status", "online"}}; }
+
+  void follow(const rollcall::topic_diff& room) {
+    std::set<rollcall::ref> updated;
+    for (const auto& left : room.leaves) {
+      keys_.erase(left.key);
+      if (left.reason == rollcall::leave_reason::updated) updated.insert(left.ref);
+    }
+    for (const auto& joined : room.joins) {
+      keys_.insert(joined.key);
+      if (joined.prev_ref) updated.erase(*joined.prev_ref);
+    }
+    if (!updated.empty()) seen_.note("broken_updates");
+  }
 
   void perform(action what, std::int64_t due_us) {
     switch (what) {
@@ -81,6 +111,9 @@ private:
       ask(rollcall::sync_msg{app_.sync_timeout_ms});
 #endif
       return;
+    case action::visit:
+    case action::restart:
+      return; // The server carries these out.
     case action::leave:
       leaving_ = true;
       leave_when_done();
@@ -124,6 +157,9 @@ private:
               if constexpr (std::is_same_v<Message, rollcall::dispatch_msg>) {
                 ++seen_.dispatched;
                 seen_.promised += static_cast<std::int64_t>(reply.nodes);
+              } else if constexpr (std::is_same_v<Message, rollcall::track_msg>) {
+                if (user_.visitor != 0)
+                  ask(rollcall::dispatch_msg{user_.room, caf::make_message(user_.visitor)});
               } else if constexpr (requires { reply.timed_out; }) {
                 if (!reply.timed_out.empty()) seen_.note("failed:sync");
               }
@@ -164,7 +200,8 @@ private:
   std::uint32_t next_number_ = 0;
   std::int64_t updated_us_ = 0;
   std::size_t open_requests_ = 0;
-  bool leaving_ = false;
+  std::set<std::string> keys_; ///< Those of the room, if this is an archive that subscribes.
+  bool leaving_ = user_.visitor != 0;
   bool rejected_ = false;
 };
 

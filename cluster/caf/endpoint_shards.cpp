@@ -21,7 +21,8 @@ void endpoint::take_shard(const attach_shard& x) {
     old->watch.dispose();
     entries.erase(old);
   }
-  entries.push_back({x.shard, x.tracker, x.handle, compat::monitor(this, x.handle, down_handler_)});
+  entries.push_back({x.shard, x.tracker, x.handle, {}});
+  if (!x.outlives_exit) entries.back().watch = compat::monitor(this, x.handle, down_handler_);
   std::sort(entries.begin(), entries.end(),
             [](const shard_entry& a, const shard_entry& b) { return a.shard < b.shard; });
   tell_trackers();
@@ -241,9 +242,12 @@ void endpoint::on_dispatch(channel_id channel, const opened_packet& packet) {
                                             std::move(from), std::string{to.stamp}});
   if (find_shard(to.tracker, to.shard) != nullptr || now() < drops_quiet_until_) return;
   drops_quiet_until_ = now() + setup_.mesh.say_again;
-  tell({cluster_event_kind::warning, std::move(from), {}, errc::shutting_down,
+  tell({cluster_event_kind::warning,
+        std::move(from),
+        {},
+        errc::shutting_down,
         "dispatched messages were dropped, because the tracker " + printable(to.tracker, 64)
-            + " has stopped on this node or is restarting"});
+            + " has stopped on this node"});
 }
 
 void endpoint::on_dispatch_done(channel_id channel, std::string_view body) {

@@ -37,6 +37,8 @@ struct attach_shard {
   hello::tracker tracker;
   std::uint32_t shard = 0;
   caf::actor handle;
+  /// The handle takes input for a successor after its exit, so only `detach_shard` removes it.
+  bool outlives_exit = false;
 };
 
 /// It names the actor, so that a late one cannot detach a successor.

@@ -5,6 +5,7 @@
 #include <algorithm>
 #include <cstddef>
 #include <string_view>
+#include <tuple>
 #include <utility>
 
 namespace rollcall::actors {
@@ -29,6 +30,23 @@ template <class T>
 T& next_of(std::vector<T>& list, std::size_t& used) {
   if (used++ == list.size()) list.emplace_back();
   return list[used - 1];
+}
+
+/// Rule "chain": if updates were combined, the join names the presence that the reader knew.
+void link_updates(topic_diff& topic) {
+  const auto identity = [](const presence* x) {
+    return std::tie(x->key(), x->who.actor, x->who.replica);
+  };
+  std::vector<presence*> joins;
+  for (auto& left : topic.leaves) {
+    if (left.reason != leave_reason::updated) continue;
+    if (joins.empty()) {
+      for (auto& joined : topic.joins) joins.push_back(&joined);
+      std::ranges::sort(joins, {}, identity);
+    }
+    const auto same = std::ranges::lower_bound(joins, identity(&left), {}, identity);
+    if (same != joins.end() && identity(*same) == identity(&left)) (*same)->prev_ref = left.ref;
+  }
 }
 
 } // namespace
@@ -59,6 +77,7 @@ const diff& diff_builder::build(const crdt::presence_table& table, const crdt::c
     if (topics == 0) return;
     diff_[topics - 1].joins.resize(joins);
     diff_[topics - 1].leaves.resize(leaves);
+    link_updates(diff_[topics - 1]);
     joins = leaves = 0;
   };
   for (const auto& x : entries_) {

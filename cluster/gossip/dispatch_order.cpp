@@ -118,6 +118,25 @@ void dispatch_order::release_from(const std::string& node, sender_queue& queue, 
   }
 }
 
+std::optional<shard_clock> dispatch_order::own_clock_of_first(const std::string& node) const {
+  const auto found = senders_.find(node);
+  if (found == senders_.end() || found->second.messages.empty()) return std::nullopt;
+  for (const auto& entry : decode_stamp(found->second.messages.front().message.stamp, pool_size_))
+    if (entry.shard == shard_) return entry;
+  return shard_clock{shard_};
+}
+
+bool dispatch_order::awaits_other_shard(const std::string& node) const {
+  const auto own = own_clock_of_first(node);
+  return own && progress_(shard_).shows(node, *own, shard_);
+}
+
+crdt::clock_value dispatch_order::first_held(const replica_id& whose) const {
+  const auto own = own_clock_of_first(whose.name);
+  if (!own || own->start_us > whose.inc.start_us) return crdt::no_clock;
+  return own->start_us == whose.inc.start_us ? own->clock : 0;
+}
+
 dispatch_order::released dispatch_order::release(instant now) {
   released result;
   for (auto i = senders_.begin(); i != senders_.end();) {

@@ -89,6 +89,10 @@ public:
     std::optional<instant> wake_at; ///< When to call `release` at the latest.
   };
   released release(instant now);
+  /// Returns true if a message of that node is held although this shard shows what preceded it.
+  bool awaits_other_shard(const std::string& node) const;
+  /// Returns the replica's clock at its first message that is held, or `crdt::no_clock`.
+  crdt::clock_value first_held(const replica_id&) const;
 
 private:
   struct held_message {
@@ -102,6 +106,7 @@ private:
   };
 
   std::optional<shard_clock> find_missing(const std::string& node, std::string_view stamp) const;
+  std::optional<shard_clock> own_clock_of_first(const std::string& node) const;
   void release_from(const std::string& node, sender_queue&, instant now, released&) const;
 
   std::uint32_t shard_;

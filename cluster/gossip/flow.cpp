@@ -23,7 +23,8 @@ std::uint64_t outbox::unforeseen() noexcept {
 
 std::vector<outgoing> outbox::take() noexcept { return std::exchange(frames_, {}); }
 
-void send_window::sent(crdt::clock_value upto, std::size_t bytes) {
+void send_window::sent(crdt::clock_value upto, std::size_t bytes, bool wants_ack) {
+  since_request_ = wants_ack ? 0 : since_request_ + 1;
   sent_.push_back({upto, bytes});
   outstanding_ += bytes;
 }

@@ -62,7 +62,10 @@ public:
     return outstanding_ + bytes <= limit;
   }
   /// Deltas up to our clock `upto` were sent.
-  void sent(crdt::clock_value upto, std::size_t bytes);
+  void sent(crdt::clock_value upto, std::size_t bytes, bool wants_ack = false);
+  /// Returns true if the next deltas must ask for an acknowledgement, so that credit returns in
+  /// time.
+  bool needs_ack() const noexcept { return since_request_ + 1 >= credit / 2; }
   /// The peer has everything of ours up to `clock`.
   void acknowledged(crdt::clock_value clock) noexcept;
   void clear() noexcept;
@@ -82,6 +85,7 @@ private:
   std::vector<entry> sent_; ///< from first_ on; there are few, or none
   std::size_t first_ = 0;
   std::size_t outstanding_ = 0;
+  std::size_t since_request_ = 0;
   std::size_t owed_ = 0;
 };
 

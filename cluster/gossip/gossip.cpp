@@ -42,6 +42,8 @@ struct gossip::impl {
   void on(const op_sync& e) { syncer_.on(e); }
   void on(const op_push& e) { sender_.on(e); }
   void on(const op_await_drained& e) { drained_wait_.on(e); }
+  void on(const op_release_leaves& e) { receiver_.on(e); }
+  void on(const op_restart& e) { own_life_.on(e); }
   void on(const link_up& e) { lives_.on(e); }
   void on(const link_down& e) { lives_.on(e); }
   void on(const link_receiving& e) { lives_.on(e); }
@@ -53,9 +55,7 @@ struct gossip::impl {
   void on(const tick&);
   void on(const timer_due&);
   void on(const frame_in&);
-  void on(const frames_in&);
   void on(const flip_a_bit&);
-  void take_frame(const frame_in&, const decoded&);
   void finish();
   void finish_syncs();
 
@@ -139,20 +139,8 @@ void gossip::impl::on(const timer_due& e) {
   drains_.check_leases();
 }
 
-void gossip::impl::on(const frame_in& e) { take_frame(e, decode(e.bytes, ctx_.opt.limits)); }
-
-void gossip::impl::on(const frames_in& e) {
-  frame_run run;
-  for (const auto& bytes : e.frames) {
-    const auto in = decode(bytes, ctx_.opt.limits);
-    if (!receiver_.extend_run(run, in)) break;
-    take_frame({bytes, e.link, e.wall_us}, in);
-  }
-  receiver_.end_run(run, e.link);
-  ctx_.out.frames_taken = run.frames;
-}
-
-void gossip::impl::take_frame(const frame_in& e, const decoded& in) {
+void gossip::impl::on(const frame_in& e) {
+  const auto in = decode(e.bytes, ctx_.opt.limits);
   ctx_.hear_wall_clock(e.wall_us);
   const bool unknown = in.unknown_kind || in.code == errc::unknown_version;
   const auto slot = in.code == errc::none && !unknown ? static_cast<std::size_t>(in.frame.kind) : 0;
@@ -188,9 +176,9 @@ void gossip::impl::take_frame(const frame_in& e, const decoded& in) {
 
   switch (f.kind) {
   case frame_kind::heartbeat:
-    return receiver_.on_heartbeat(*p, f, e.bytes);
+    return receiver_.on_heartbeat(*p, f, e);
   case frame_kind::state:
-    return receiver_.on_state(*p, f, e.bytes);
+    return receiver_.on_state(*p, f, e);
   case frame_kind::pull:
     return responder_.on_pull(*p, f);
   case frame_kind::bye:
@@ -245,10 +233,6 @@ bool gossip::draining() const noexcept { return impl_->drains_.is_draining(); }
 bool gossip::drain_waits() const { return !impl_->closed && impl_->drains_.drain_waits(); }
 std::string gossip::missing_drained() const { return impl_->drained_wait_.missing(); }
 bool gossip::has_unsent_changes() const noexcept { return impl_->sender_.has_unsent(); }
-std::uint64_t gossip::local_changes() const noexcept { return impl_->sender_.local_changes(); }
-void gossip::count_other_changes(std::uint64_t n) noexcept {
-  impl_->sender_.count_other_changes(n);
-}
 void gossip::take_back(actions x) noexcept { impl_->ctx_.take_back(x); }
 const replica_id& gossip::self() const noexcept { return impl_->ctx_.st.self(); }
 const crdt::store& gossip::state() const noexcept { return impl_->ctx_.st; }

@@ -19,6 +19,7 @@
 #include "rollcall/stats.hpp"
 
 #include <cstdint>
+#include <functional>
 #include <memory>
 #include <optional>
 #include <span>
@@ -28,6 +29,12 @@
 #include <vector>
 
 namespace rollcall::cluster {
+
+/// A receiver is behind if it has more than `credit` frames or diffs to acknowledge, or if one has
+/// waited for it longer than `max_lag`. Below that, batching would add more delay than it saves:
+/// `max_lag` is the default `flush_interval`.
+inline constexpr std::size_t credit = 32;
+inline constexpr instant max_lag{25};
 
 // -- events: input of the machine --------------------------------
 // A presence has one form from here to the frames: a birth (crdt/delta.hpp). The machine gives it a
@@ -83,8 +90,7 @@ struct op_sync {
 };
 /// The limit on open syncs times their peers. They take about 100 MB then.
 inline constexpr std::size_t max_sync_waits = 262'144;
-/// Asks to send these nodes the changes that wait for the next flush. Under load they may still
-/// wait, but not for longer than the default window (flush_pacer.hpp).
+/// Sends these nodes the changes that wait for the next flush.
 struct op_push {
   std::span<const std::string> nodes;
 };
@@ -105,14 +111,15 @@ struct frame_in {
   /// The wall clock in µs. Lives that begin more than a day ahead of it are refused.
   /// 0: not checked.
   std::uint64_t wall_us = 0;
+  bool defers_leaves = false; ///< Its leaves wait for `op_release_leaves`.
 };
-/// The waiting frames of one link, at a shard that is busy (report_load.hpp). The step takes the
-/// first frame and the heartbeats that can share its report, and asks their sender to batch. A
-/// presence that joins and leaves within them is not reported. See `actions::frames_taken`.
-struct frames_in {
-  std::span<const std::string> frames;
-  std::string_view link = {};
-  std::uint64_t wall_us = 0;
+/// Carries out the deferred leaves of each replica that have preceded the given clock.
+struct op_release_leaves {
+  std::function<crdt::clock_value(const replica_id&)> before;
+};
+/// The shard's actor was restarted. The own presences move to this incarnation, or to a higher one.
+struct op_restart {
+  incarnation life;
 };
 /// Frames to that node can be sent from now on.
 struct link_up {
@@ -136,7 +143,7 @@ struct say_bye {}; ///< orderly stop: flushes, says bye to all; afterwards only 
 using event = std::variant<op_track, op_track_many, op_update, op_restore, op_untrack,
                            op_untrack_all, op_actors_gone, op_drain, tick, timer_due, proceed,
                            frame_in, link_up, link_down, flip_a_bit, say_bye, link_receiving,
-                           op_sync, op_push, op_await_drained, frames_in>;
+                           op_sync, op_push, op_await_drained, op_release_leaves, op_restart>;
 
 // -- actions: what the shell carries out, in this order -----------------------
 /// Joins and leaves of one slice in one step: one `handle_diff`. The handles are valid
@@ -162,7 +169,7 @@ struct outgoing {
 /// How far readers see the changes of a peer.
 struct visible_progress {
   /// The clock of an incarnation from which no more changes will come.
-  static constexpr auto ended = ~crdt::clock_value{0};
+  static constexpr auto ended = crdt::no_clock;
 
   std::string node;
   std::uint64_t start_us = 0; ///< The start of its incarnation, or 0 if the peer is forgotten.
@@ -190,7 +197,7 @@ struct actions {
   std::vector<visible_progress> visible; ///< of the peers that this step concerned
   std::uint64_t sync = 0;                ///< of op_sync: its number
   std::vector<sync_result> synced;
-  std::size_t frames_taken = 0; ///< of frames_in: at least one, except after `say_bye`
+  std::size_t deferred_leaves = 0; ///< of frame_in: new ones; of op_release_leaves: the rest
   /// When to send `timer_due`: the end of the flush window, of a link's grace or of a
   /// lease. Each step returns the current value: keep one timer, and set it again when
   /// the value has changed.
@@ -246,10 +253,6 @@ public:
   /// we have those that replaced them. Otherwise says what is missing. See `op_await_drained`.
   std::string missing_drained() const;
   bool has_unsent_changes() const noexcept;
-  /// Returns the number of local joins, updates and leaves so far.
-  std::uint64_t local_changes() const noexcept;
-  /// Adds changes of the tracker's other shards to the rate that determines the flush window.
-  void count_other_changes(std::uint64_t) noexcept;
   /// The counters of the machine; other members are 0.
   const tracker_stats& stats() const noexcept;
 

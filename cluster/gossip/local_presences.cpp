@@ -80,7 +80,6 @@ void local_presences::on(const op_restore& e) {
 }
 
 void local_presences::on(const op_untrack& e) {
-  sender_.expect_leaves();
   auto did = ctx_.spare_changes.take();
   const auto code = ctx_.st.untrack(e.topic, e.key, e.actor, did);
   if (code == errc::none) report_changes(std::move(did));
@@ -100,7 +99,6 @@ void local_presences::on(const op_actors_gone& e) {
 /// Untracks as many presences of these actors as a step may. Actors that have more are left in
 /// `untracks`.
 void local_presences::untrack_batch(std::span<const std::uint64_t> actors, leave_reason why) {
-  sender_.expect_leaves();
   crdt::changes did;
   ctx_.st.untrack_all(actors, ctx_.opt.limits.batch, did, why);
   report_changes(std::move(did));
@@ -157,7 +155,7 @@ void local_presences::drop_drained_piece() {
 
 void local_presences::report_changes(crdt::changes did) {
   if (did.empty()) return;
-  sender_.note_changes(did);
+  sender_.note_changes();
   if (drains_.is_draining()) drains_.only_seen(did);
   auto& all = ctx_.report_of(ctx_.st.self());
   if (all.empty())

@@ -32,15 +32,26 @@ void own_life::check_name_conflict(const frame& f, std::uint64_t wall_us) {
 }
 
 void own_life::be_reborn(const incarnation& above, std::uint64_t most_start_us) {
-  const auto old = ctx_.st.self();
-  crdt::changes leaves, joins;
   // The last rebirth that need not wait leaps ahead: delayed frames may name one former
   // life of ours after the other, each higher than the one before, and a peer that
   // remembers the highest would ignore us.
   const bool leaps =
       lives_.ended_lives().was_last_rebirth() && most_start_us - above.start_us >= hour_us;
   const auto leap = leaps ? hour_us : 1;
-  ctx_.st.rebirth({old.name, {above.start_us + leap, old.inc.salt}}, leaves, joins);
+  begin({above.start_us + leap, ctx_.st.self().inc.salt});
+  ++ctx_.stats.rebirths;
+  ctx_.note(tracker_event_kind::reborn, ctx_.st.self());
+}
+
+void own_life::on(const op_restart& e) {
+  sender_.flush_unsent(); // The peers would otherwise show those who have left for `link_grace`.
+  begin({std::max(e.life.start_us, ctx_.st.self().inc.start_us + 1), e.life.salt});
+}
+
+void own_life::begin(const incarnation& next) {
+  const auto old = ctx_.st.self();
+  crdt::changes leaves, joins;
+  ctx_.st.rebirth({old.name, next}, leaves, joins);
   if (drains_.is_draining()) {
     drains_.only_seen(leaves);
     drains_.only_seen(joins);
@@ -50,8 +61,6 @@ void own_life::be_reborn(const incarnation& above, std::uint64_t most_start_us) 
   // Peers ignore frames of the old life from now on, so its answers, bytes under way and
   // pulls are void.
   for (auto& [name, p] : ctx_.peers) p.forget_our_incarnation();
-  ++ctx_.stats.rebirths;
-  ctx_.note(tracker_event_kind::reborn, ctx_.st.self());
   sender_.start_over();
 }
 

@@ -17,9 +17,11 @@ public:
 
   void check_name_conflict(const frame&, std::uint64_t wall_us);
   void hear_of_our_clock();
+  void on(const op_restart&);
 
 private:
   void be_reborn(const incarnation& above, std::uint64_t most_start_us);
+  void begin(const incarnation&);
 
   shard_context& ctx_;
   sender& sender_;

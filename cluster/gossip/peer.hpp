@@ -5,7 +5,6 @@
 
 #include "base/indexed_map.hpp"
 #include "cluster/gossip/flow.hpp"
-#include "cluster/gossip/flush_pacer.hpp"
 #include "cluster/gossip/lives.hpp"
 #include "cluster/gossip/pace.hpp"
 
@@ -22,6 +21,7 @@ struct merge_position {
   crdt::clock_value done = 0; ///< of it
   bool moved = false;         ///< a prefix
   bool seen = false;          ///< by readers: a presence joined or left
+  bool defers_leaves = false;
 };
 
 /// A frame that ends very many presences, and is merged in pieces.
@@ -71,12 +71,9 @@ struct incarnation_state {
   std::uint64_t drained_read = 0; ///< The `read_proof` of its last response.
   // receiver
   std::unique_ptr<pending_merge> pending; ///< its frame that is being merged
-  instant busy_frame_at = instant::min(); ///< When its deltas last found us busy.
-  instant busy_told_at = instant::min();
   // sender
   send_window flow;
   crdt::clock_value pushed = 0; ///< Our clock when it was last sent changes before a flush.
-  ack_timer acks;
   bool told_of_gap = false; ///< It got our clock in place of deltas, and its window is still full.
   bool is_owed_clock = false; ///< Further deltas have not fit since then.
   // puller
@@ -104,7 +101,6 @@ struct peer : incarnation_state {
   /// Call it when our frames in flight are lost, or will be ignored.
   void forget_requests() {
     pushed = 0;
-    acks = {};
     told_of_gap = is_owed_clock = false;
     sync.round.reset();
   }

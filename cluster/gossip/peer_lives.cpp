@@ -86,6 +86,7 @@ peer_lives::admission peer_lives::admit(const frame& f, bool by_link) {
     return {};
   }
   if (life && life->id.inc != inc) { // superseded: final
+    sender_.flush_unsent();          // A restarted shard keeps its copy, and must see no gap.
     drop(i, true, leave_reason::superseded);
     life = nullptr;
   }
@@ -106,7 +107,8 @@ peer_lives::admission peer_lives::admit(const frame& f, bool by_link) {
   }
   auto& p = i->second;
   if (!p.up()) {
-    if (!p.life) sender_.expect_newcomer();
+    // A newcomer is ready at the clock of our greeting, so that clock must cover all we have.
+    if (!p.life) sender_.flush_unsent();
     if (!come_up(p, f)) {
       forget_if_empty(name);
       return {};
@@ -264,6 +266,7 @@ void peer_lives::begin_catch_up(peer& p, const frame& f) {
   const auto* clock = find_clock(f.clocks, f.from);
   life.catch_up_clock = std::max(life.announced_clock, clock != nullptr ? *clock : 0);
   life.catch_up_deadline = ctx_.now + behind_after;
+  ctx_.st.release_leaves(life.id, crdt::no_clock, ctx_.report_of(life.id));
   ctx_.st.show_only_new(life.id);
   check_catch_up(p);
 }

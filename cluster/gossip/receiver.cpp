@@ -3,9 +3,6 @@
 #include <algorithm>
 #include <bit>
 #include <chrono>
-#include <map>
-#include <tuple>
-#include <unordered_set>
 #include <utility>
 
 namespace rollcall::cluster {
@@ -22,34 +19,11 @@ std::uint64_t max_merge_steps(std::size_t bytes) {
   return 65'536 + 4 * std::uint64_t{bytes} * static_cast<std::uint64_t>(std::bit_width(bytes));
 }
 
-/// Removes the presences that have both joined and left.
-void keep_net_changes(crdt::changes& all, const crdt::presence_table& table) {
-  const auto identity_of = [&](const crdt::change& change) {
-    const auto presence = table.as_birth(change.what);
-    return std::tuple{presence.topic, presence.key, presence.actor};
-  };
-  std::unordered_set<crdt::handle> joined, transient;
-  std::map<decltype(identity_of({})), leave_reason> last_reasons;
-  for (const auto& change : all)
-    if (change.join) {
-      joined.insert(change.what);
-    } else if (joined.contains(change.what)) {
-      transient.insert(change.what);
-      if (change.why != leave_reason::updated)
-        last_reasons.try_emplace(identity_of(change), change.why);
-    }
-  std::erase_if(all, [&](const auto& change) { return transient.contains(change.what); });
-  // The reason `updated` promises a join in the same diff.
-  for (auto& change : all)
-    if (!change.join && change.why == leave_reason::updated)
-      if (const auto found = last_reasons.find(identity_of(change)); found != last_reasons.end())
-        change.why = found->second;
-}
-
 } // namespace
 
-void receiver::on_heartbeat(peer& p, const frame& f, std::string_view bytes) {
-  merge_position at;
+void receiver::on_heartbeat(peer& p, const frame& f, const frame_in& e) {
+  const auto bytes = e.bytes;
+  merge_position at{.defers_leaves = e.defers_leaves};
   const bool whole = merge_some(p, f, bytes.size(), at);
   for (auto& d : f.deltas)
     if (auto r = std::get_if<crdt::range>(&d.what); r && d.slice == f.from)
@@ -62,11 +36,12 @@ void receiver::on_heartbeat(peer& p, const frame& f, std::string_view bytes) {
   whole ? merged(p, f, at) : keep_pending(p, bytes, at);
 }
 
-void receiver::on_state(peer& p, const frame& f, std::string_view bytes) {
+void receiver::on_state(peer& p, const frame& f, const frame_in& e) {
+  const auto bytes = e.bytes;
   p.pull.read(f.read_proof);
   if (p.pending) p.pull.discarded();
   if (p.pending) return; // the next frame is asked for when that one is merged
-  merge_position at;
+  merge_position at{.defers_leaves = e.defers_leaves};
   merge_some(p, f, bytes.size(), at) ? merged(p, f, at) : keep_pending(p, bytes, at);
 }
 
@@ -97,8 +72,14 @@ bool receiver::merge_some(peer& p, const frame& f, std::size_t bytes, merge_posi
     if (d.slice != f.from) continue;
     auto& changes = ctx_.report_of(d.slice);
     const auto reported = changes.size();
-    const auto did = ctx_.st.merge(d, budget, at.done, changes);
-    at.seen |= changes.size() > reported;
+    const auto& deferred = p.life->copy->deferred;
+    const auto known = deferred.size();
+    const auto did = ctx_.st.merge(d, budget, at.done, changes, at.defers_leaves);
+    if (deferred.size() > known) {
+      ctx_.out.deferred_leaves += deferred.size() - known;
+      deferring_.insert(d.slice);
+    }
+    at.seen |= changes.size() > reported || deferred.size() > known;
     ctx_.stats.merges += did.applied;
     at.moved |= did.moved;
     puller_.count_gap(p);
@@ -125,7 +106,7 @@ bool receiver::merge_some(peer& p, const frame& f, std::size_t bytes, merge_posi
 /// wrong that the protocol cannot see (a bug, bad memory): this copy alone is pulled
 /// again.
 void receiver::audit(peer& p, const frame& f) {
-  if (!f.sum || p.pending) return;
+  if (!f.sum || p.pending || !p.life->copy->deferred.empty()) return;
   const auto* clock = find_clock(f.clocks, f.from);
   const auto& copy = *p.life->copy;
   if (!clock || !copy.is_exact(*clock) || copy.sum == *f.sum) return;
@@ -140,6 +121,7 @@ void receiver::audit(peer& p, const frame& f) {
 void receiver::keep_pending(peer& p, std::string_view bytes, const merge_position& at) {
   if (p.pending) return;
   p.pending = std::make_unique<pending_merge>(pending_merge{std::string{bytes}, {}, at});
+  p.pending->at.defers_leaves = false;
   p.pending->what = decode(p.pending->bytes, ctx_.opt.limits).frame;
   const auto& name = p.life->id.name; // may be in the list since a life before it
   if (std::find(merging_.begin(), merging_.end(), name) == merging_.end()) merging_.push_back(name);
@@ -158,53 +140,14 @@ void receiver::merge_piece() {
   merged(p, all->what, all->at);
 }
 
-// -- several frames in one step -----------------------------------------------
-
-bool receiver::extend_run(frame_run& run, const decoded& in) {
-  // A drained slice has a report of its own.
-  const bool may_share = in.code == errc::none && !in.unknown_kind
-                         && in.frame.kind == frame_kind::heartbeat && !in.frame.drained_response;
-  if (run.frames == 0) {
-    if (may_share) run.from = in.frame.from;
-  } else if (!may_share || run.from != in.frame.from || !may_continue(run)) {
-    return false;
-  }
-  ++run.frames;
-  if (may_share && !in.frame.deltas.empty()) ++run.with_deltas;
-  return true;
-}
-
-/// Returns true if the step is still short, and has only applied the sender's changes in order.
-/// Then its net changes are those of one larger frame. A takeover, for example, must keep its join.
-bool receiver::may_continue(frame_run& run) {
-  const auto found = ctx_.peers.find(run.from->name);
-  if (found == ctx_.peers.end() || found->second.gap || found->second.pending) return false;
-  if (!ctx_.out.events.empty() || ctx_.sweep_now) return false;
-  const std::span changes{ctx_.report_of(*run.from)};
-  const auto added = changes.subspan(std::exchange(run.checked, changes.size()));
-  return std::max(changes.size(), run.frames) < ctx_.opt.limits.batch
-         && std::all_of(added.begin(), added.end(), [](const crdt::change& change) {
-              return change.join || crdt::known_to_owner(change.why);
-            });
-}
-
-void receiver::end_run(const frame_run& run, std::string_view link) {
-  if (run.with_deltas == 0) return;
-  if (run.with_deltas > 1) keep_net_changes(ctx_.report_of(*run.from), ctx_.st.table());
-  if (const auto found = ctx_.peers.find(link); found != ctx_.peers.end())
-    ask_to_batch(found->second, run.with_deltas);
-}
-
-/// Rule "busy". The request is renewed before it expires, but only while the peer sends so often
-/// that batching makes a difference.
-void receiver::ask_to_batch(peer& p, std::size_t frames) {
-  const auto previous = std::exchange(p.busy_frame_at, ctx_.now);
-  if (frames == 1 && previous < ctx_.now - 2 * default_flush_window) return;
-  if (!p.link.up || !p.up() || p.busy_told_at > ctx_.now - ack_timer::busy_period * 4 / 5) return;
-  p.busy_told_at = ctx_.now;
-  auto request = sender_.heartbeat_to(p);
-  request.busy = true;
-  ctx_.box.send(p.life->id.name, request);
+void receiver::on(const op_release_leaves& e) {
+  std::erase_if(deferring_, [&](const replica_id& whose) {
+    auto& leaves = ctx_.report_of(whose);
+    const auto rest = ctx_.st.release_leaves(whose, e.before(whose), leaves);
+    if (!leaves.empty() || rest == 0) ctx_.touch(whose.name);
+    ctx_.out.deferred_leaves += rest;
+    return rest == 0;
+  });
 }
 
 // -- lag ----------------------------------------------------------------------

@@ -7,13 +7,7 @@ namespace rollcall::cluster {
 
 // -- when changes leave -------------------------------------------------------
 
-void sender::note_changes(const crdt::changes& did) {
-  for (const auto& change : did) {
-    if (!change.join && change.why == leave_reason::updated) continue; // Its join is counted.
-    ++local_changes_;
-    ++unpaced_changes_;
-    ++since_push_.own;
-  }
+void sender::note_changes() {
   if (ctx_.deadlines.at(due::flush)) return;
   // The flush window opens after a change: the first change after a quiet window goes
   // out at once, and later ones within the window are gathered. Without peers there is nothing to
@@ -36,71 +30,19 @@ void sender::finish_step() {
   if (flush_now_ || ctx_.deadlines.is_due(due::flush, ctx_.now)) flush(false);
 }
 
-/// A flush costs a frame for every peer. So if only a few peers need the changes now, they get a
-/// copy, and the window stays open.
+/// Rule "push": it takes place at any load, since order rests on it. A flush costs a frame for
+/// every peer. So if only a few peers need the changes now, they get a copy, and the window stays
+/// open.
 void sender::on(const op_push& e) {
-  if (!has_unsent()) return;
-  std::vector<peer*> to;
-  const auto add = [&](peer& p) {
-    if (p.link.up && p.pushed != ctx_.st.clock()) to.push_back(&p);
+  if (!has_unsent() || e.nodes.empty()) return;
+  const auto push = [this](const std::string& name) {
+    const auto found = ctx_.peers.find(name);
+    return found == ctx_.peers.end() || !found->second.link.up || push_early(found->second);
   };
-  const bool to_few = is_minority(e.nodes.size());
-  if (to_few) {
-    for (const auto& name : e.nodes)
-      if (const auto i = ctx_.peers.find(name); i != ctx_.peers.end()) add(i->second);
-  } else {
-    for (auto& [name, p] : ctx_.peers.in_order()) add(p);
-  }
-  if (to.empty()) return;
-  const bool to_slow = std::any_of(to.begin(), to.end(), [this](peer* p) { return is_slow(*p); });
-  if (!may_push(to.size(), to_slow)) { // Rule "paced_push".
-    defers_push_ = true;
-    return;
-  }
-  if (!to_few || !std::all_of(to.begin(), to.end(), [this](peer* p) { return push_early(*p); }))
-    flush(false);
+  if (2 * e.nodes.size() >= ctx_.peers.size() || !std::ranges::all_of(e.nodes, push)) flush(false);
 }
 
-/// In the frame that a message waits for, a leave would overtake the message, or cancel the join of
-/// its sender. That order costs a diff for each leave, so it yields to batching at high rates.
-void sender::expect_leaves() {
-  if (defers_push_ && pacer_.try_flush_before_leave(budget_shares(), ctx_.now)) flush(false);
-}
-
-/// A sync has one round trip in flight, so it cannot flood a link. It waits only for busy peers.
-bool sender::push_for_sync(peer* to) {
-  if (!has_unsent()) return true;
-  if (defers_syncs_) return false;
-  const bool to_one = to != nullptr && is_minority(1);
-  const auto is_busy = [this](const auto& entry) { return entry.second.acks.is_busy(ctx_.now); };
-  const bool to_busy = to_one ? to->acks.is_busy(ctx_.now)
-                              : std::any_of(ctx_.peers.begin(), ctx_.peers.end(), is_busy);
-  defers_syncs_ = to_busy && !may_push(1, true);
-  if (defers_syncs_) return false;
-  if (!to_one || !push_early(*to)) flush(false);
-  return true;
-}
-
-/// The shards divide a budget in proportion to their changes.
-std::uint64_t sender::budget_shares() const {
-  return std::min<std::uint64_t>(
-      ctx_.opt.pool_size, 1 + since_push_.others / std::max<std::uint64_t>(1, since_push_.own));
-}
-
-/// If the budget is used up, it schedules a flush instead. That flush may take place at once.
-bool sender::may_push(std::size_t frames, bool to_slow) {
-  if (to_slow ? pacer_.try_push_to_slow(ctx_.now) : pacer_.try_push(frames * budget_shares(), ctx_.now)) {
-    since_push_ = {};
-    return true;
-  }
-  const auto deadline = pacer_.push_deadline(static_cast<std::int64_t>(ctx_.peers.size()));
-  if (deadline <= ctx_.now) return flush(false);
-  ctx_.deadlines.set_no_later_than(due::flush, deadline);
-  return false;
-}
-
-/// A newcomer is ready at the clock of our greeting, so that clock must cover all we have.
-void sender::expect_newcomer() {
+void sender::flush_unsent() {
   if (has_unsent()) flush(false);
 }
 
@@ -127,32 +69,35 @@ void sender::hear_ack(peer& p, const frame& f, const crdt::clock_value* ours) {
     p.flow.clear();
   else if (ours != nullptr)
     p.flow.acknowledged(*ours);
-  if (ours != nullptr) p.acks.acknowledged(*ours, ctx_.now);
-  if (f.busy) p.acks.said_busy(ctx_.now);
   if (p.flow.outstanding() == outstanding) return;
   p.told_of_gap = false;
   if (std::exchange(p.is_owed_clock, false) && p.link.up) ctx_.box.send(f.from.name, heartbeat());
 }
 
-bool sender::is_slow(const peer& p) const {
-  // An earlier release does not acknowledge on request, so the speed of its link is unknown.
-  return p.up() && (p.sync.support != sync_support::native || p.acks.is_slow(ctx_.now));
+bool sender::needs_ack(const peer& p) const {
+  return uses_credit_ && p.link.up && p.up() && p.flow.needs_ack();
 }
 
-bool sender::open_window() {
-  std::int64_t up = 0;
-  bool slow = false;
-  auto round_trip = ack_timer::max_round_trip;
+/// Rule "credit".
+void sender::open_window() {
+  // The frames of a cluster grow with the square of its size. Up to this size that does not matter.
+  constexpr std::size_t few_peers = 3;
+  static const tracker_options defaults;
+  const auto& options = ctx_.opt;
+  std::size_t peers = 0;
+  bool has_credit = true;
   for (auto& [name, p] : ctx_.peers.in_order()) {
     if (!p.link.up || !p.up()) continue;
-    ++up;
-    round_trip = std::min(round_trip, p.acks.round_trip());
-    slow = slow || is_slow(p);
+    ++peers;
+    // Releases before 0.10.0 do not acknowledge on request.
+    if (p.flow.entries() >= credit || p.sync.support != sync_support::native) has_credit = false;
   }
-  pacer_.count_changes(std::exchange(unpaced_changes_, 0), ctx_.now);
-  const bool wants_ack = pacer_.count_flush(up, ctx_.now);
-  window_ends_ = ctx_.now + (slow ? pacer_.full_window(up) : pacer_.window(up, round_trip));
-  return wants_ack;
+  const instant spacing{peers * 1000 / options.max_frames_per_second};
+  const auto full = std::max(options.flush_interval, spacing);
+  const auto least = peers <= few_peers ? instant{0} : spacing;
+  uses_credit_ = least < full && peers != 0 && options.flush_interval <= defaults.flush_interval
+                 && options.max_frames_per_second >= defaults.max_frames_per_second;
+  window_ends_ = ctx_.now + (uses_credit_ && has_credit ? least : full);
 }
 
 // -- deltas -------------------------------------------------------------------
@@ -167,11 +112,12 @@ bool sender::push_early(peer& p) {
       ctx_.st.next_piece(rest, {}, ctx_.cutting.max_frame_presences, ctx_.cutting.max_frame_bytes);
   if (!range || !ctx_.st.done(rest)) return false;
   auto f = heartbeat();
+  f.wants_ack = needs_ack(p);
   f.deltas.push_back(std::move(*range));
   const auto bytes = outbox::pack(f);
   if (!p.flow.fits(bytes->size(), ctx_.peer_window)) return false;
   p.pushed = ctx_.st.clock();
-  p.flow.sent(p.pushed, bytes->size());
+  p.flow.sent(p.pushed, bytes->size(), f.wants_ack);
   ctx_.box.send(p.life->id.name, f.kind, bytes);
   return true;
 }
@@ -180,27 +126,28 @@ bool sender::push_early(peer& p) {
 /// every peer that is up. The next delta always starts where this one ended.
 bool sender::flush(bool tick) {
   ctx_.deadlines.clear(due::flush);
-  flush_now_ = defers_syncs_ = defers_push_ = false;
+  flush_now_ = false;
   const auto a = flushed_, b = ctx_.st.clock();
   if (a == b) return false;
   flushed_ = b;
   const auto oldest = std::exchange(oldest_change_ms_, 0);
   flushed_sum_ = ctx_.st.audit_sum(ctx_.st.self());
-  const bool wants_ack = open_window();
+  open_window();
+  const bool asks = std::any_of(ctx_.peers.begin(), ctx_.peers.end(),
+                                [this](const auto& x) { return needs_ack(x.second); });
   changed_ = true; // rule "echo": see the tick
   silent_ = 0;
 
   auto takes_deltas = [](const peer& p) { return p.link.up && p.up(); };
   const bool wanted = std::any_of(ctx_.peers.begin(), ctx_.peers.end(),
                                   [&](const auto& x) { return takes_deltas(x.second); });
-  const auto cut = wanted ? cut_open_delta(a, oldest, wants_ack) : cut_frames{};
+  const auto cut = wanted ? cut_open_delta(a, oldest, asks) : cut_frames{};
   const bool too_large = wanted && cut.frames.empty(); // all peers pull it, without waiting
   std::vector<std::string_view> deltas_to, bare_to;
   for (auto& [name, p] : ctx_.peers.in_order()) {
     if (!p.link.up) continue;
     if (p.up() && !cut.frames.empty() && p.flow.fits(cut.bytes, ctx_.peer_window)) {
-      p.flow.sent(b, cut.bytes);
-      if (wants_ack) p.acks.requested(b, ctx_.now);
+      p.flow.sent(b, cut.bytes, asks);
       if (cut.has_parts) p.sync.doubtful = b;
       deltas_to.push_back(name);
     } else if (tick || !p.life || (too_large && p.up())) {

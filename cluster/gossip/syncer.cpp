@@ -8,8 +8,6 @@ namespace rollcall::cluster {
 /// Runs at the end of each step, when all its merges and sweeps are done.
 void syncer::report_progress() {
   lives_.finish_reveals();
-  if (!deferred_.empty() && !sender_.defers_syncs())
-    for (const auto& name : std::exchange(deferred_, {})) ctx_.touch(name);
   for (auto& progress : ctx_.out.visible) {
     if (const auto i = ctx_.peers.find(progress.node); i != ctx_.peers.end() && i->second.life) {
       progress.start_us = i->second.life->id.inc.start_us;
@@ -21,6 +19,11 @@ void syncer::report_progress() {
       progress.clock = visible_progress::ended;
     }
   }
+}
+
+/// Unlike a dispatch, a sync also waits for deferred leaves.
+crdt::clock_value syncer::shown_clock(const peer& p) const {
+  return std::min(lives_.visible_clock(p), p.life->copy->deferred_after);
 }
 
 // -- the requester ------------------------------------------------------------
@@ -53,7 +56,7 @@ void syncer::advance_sync(peer& p) {
   auto& round = p.sync.round;
   const auto& name = p.life->id.name;
   // Rule "sync_fetched".
-  if (round && round->their_clock && lives_.visible_clock(p) >= *round->their_clock) {
+  if (round && round->their_clock && shown_clock(p) >= *round->their_clock) {
     syncs_.confirm(name, round->request.number);
     round.reset();
   }
@@ -64,7 +67,7 @@ void syncer::advance_sync(peer& p) {
     if (ctx_.now - round->sent_at < (round->is_void ? sync_retry : ctx_.opt.broadcast_period))
       return;
   }
-  if (!sender_.push_for_sync(nullptr)) return defer(p);
+  sender_.flush_unsent();
   if (by_pull) return sync_by_pull(p);
   // A repeated request keeps its number, so that a slow response still counts.
   if (!round || round->by_pull) round = sync_round{{syncs_.last_number(), sender_.flushed()}};
@@ -117,8 +120,8 @@ bool syncer::hear_sync(peer& p, const frame& f, const crdt::clock_value* ours) {
 void syncer::answer_sync(peer& p) {
   auto& owed = p.sync.owed;
   if (!owed || !p.link.up || !p.up()) return;
-  if (lives_.visible_clock(p) < owed->clock) return; // Rule "sync_merged".
-  if (!sender_.push_for_sync(&p)) return defer(p);
+  if (shown_clock(p) < owed->clock) return; // Rule "sync_merged".
+  sender_.on(op_push{{&p.life->id.name, 1}});
   auto response = sender_.heartbeat_to(p);
   response.sync_response = {owed->number, ctx_.st.clock()};
   if (ctx_.deadlines.at(due::lease) || ctx_.deadlines.at(due::grace))

@@ -7,7 +7,6 @@
 #include "cluster/gossip/sync_table.hpp"
 
 #include <cstdint>
-#include <set>
 #include <string>
 #include <vector>
 
@@ -35,7 +34,7 @@ public:
   std::vector<sync_result> take_results() noexcept { return syncs_.take_results(); }
 
 private:
-  void defer(const peer& p) { deferred_.insert(p.life->id.name); }
+  crdt::clock_value shown_clock(const peer&) const;
   void advance_sync(peer&);
   void answer_sync(peer&);
   void sync_by_pull(peer&);
@@ -46,7 +45,6 @@ private:
   puller& puller_;
   peer_lives& lives_;
   sync_table syncs_;
-  std::set<std::string> deferred_; ///< Peers whose request or response waits for our next flush.
 };
 
 } // namespace rollcall::cluster

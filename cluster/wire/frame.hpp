@@ -112,7 +112,7 @@ struct frame {
   clock_list drained_offers{};
   std::optional<cluster::drained_request> drained_request{};
   std::optional<cluster::drained_response> drained_response{};
-  /// Heartbeat: the sender is behind with its diffs, and asks the receiver to batch its changes.
+  /// Heartbeat: a request to batch, which only release 0.11.0 sends and follows.
   bool busy = false;
 };
 

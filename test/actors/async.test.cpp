@@ -141,3 +141,23 @@ TEST_CASE("wait_until_ready with the largest timeout keeps waiting") {
   CHECK(ready.get());
   CHECK(waited);
 }
+
+TEST_CASE("a handler that waits for its own call is freed while all callback threads are blocked") {
+  constexpr std::size_t callback_threads = 32;
+  std::atomic<errc> result{errc::none};
+  std::atomic<bool> blocks{true};
+  std::atomic<std::size_t> blocked{0};
+  test_system system;
+  const auto lobby =
+      system.started({}, scripted_handler({.info = [&](auto& context, auto&) {
+                       result = code(context.tracker->async(rollcall::count_msg{"room"}).get());
+                     }}));
+  for (std::size_t i = 0; i < callback_threads; ++i)
+    CHECK(lobby.subscribe(rollcall::on_all(), {.state = [&](auto, auto&) {
+                            for (++blocked; blocks;) std::this_thread::sleep_for(10ms);
+                          }}));
+  CHECK(eventually([&] { return blocked == callback_threads; }));
+  rollcall::compat::anon_send(lobby.shard(0), rollcall::info_msg{});
+  CHECK(eventually([&] { return result == errc::would_deadlock; }));
+  blocks = false;
+}

@@ -272,3 +272,60 @@ TEST_CASE("a new node lists the drained presences of its peers until they have m
   CHECK(b.lobby.list("room").to_vector().at(0).who.replica.name == "a");
   CHECK(b.lobby.count("room") == 1);
 }
+
+TEST_CASE("a shard's restart hides no presence of a peer, and loses no message") {
+  notes log;
+  notes diffs;
+  notes states;
+  std::atomic<bool> holds_init{false};
+  unflushed_node a{"a"};
+  unflushed_node b{
+      "b", &a,
+      scripted_handler({.init =
+                            [&](auto&) {
+                              while (holds_init) std::this_thread::sleep_for(1ms);
+                              return rollcall::init_result::ok();
+                            },
+                        .diff = [&](auto&, auto& changes) { diffs.add(brief(changes)); }})};
+  a.serve(log);
+  b.serve(log);
+  REQUIRE(b.lobby.subscribe(rollcall::on_topic("service"), {.state = [&](auto, const auto& all) {
+                              states.add(std::to_string(all.size()));
+                            }}));
+  REQUIRE(eventually([&] { return states.count("2") == 1; }));
+  const auto shard = caf::actor_cast<caf::actor>(b.lobby.shard_for("service"));
+  holds_init = true;
+  caf::anon_send_exit(shard, caf::exit_reason::kill);
+  static_cast<void>(exit_reason_of(shard));
+  const auto message = caf::make_message(std::string{"service"});
+  auto sent = b.lobby.async(rollcall::dispatch_msg{"service", message});
+  auto list = b.lobby.async(rollcall::list_msg{"service"});
+  CHECK(a.lobby.dispatch("service", message));
+  holds_init = false;
+  CHECK(sent.get().value().nodes == 2);
+  CHECK(list.get().value().presences.size() == 2);
+  CHECK(eventually([&] { return log.count("service 2") == 4 && states.count("2") == 2; }));
+  CHECK(diffs.count("+one") == 4);
+}
+
+TEST_CASE("handlers that block all their threads do not stall the node's links") {
+  std::atomic<bool> blocks{true};
+  std::atomic<int> blocked{0};
+  unflushed_node a{"a"};
+  const auto stuck = a.system.started({.name = "stuck", .pool_size = 256},
+                                      scripted_handler({.info = [&](auto&, auto&) {
+                                        for (++blocked; blocks;) std::this_thread::sleep_for(5ms);
+                                      }}));
+  for (std::size_t i = 0; i < stuck.pool_size(); ++i)
+    rollcall::compat::anon_send(stuck.shard(i), rollcall::info_msg{});
+  CHECK(eventually([&] { return blocked >= 4; }));
+  test_system other;
+  const auto b = rollcall::start_cluster(
+      other.get(), {.node_name = "b", .listen = "127.0.0.1:0", .seeds = {a.node.listen()}});
+  CHECK(eventually([&] {
+    return b && b->peers() && !b->peers()->empty()
+           && b->peers()->front().state == rollcall::peer_state::up;
+  }));
+  blocks = false;
+  CHECK((b && b->stop()));
+}

@@ -342,9 +342,9 @@ canary(early_ready cluster/gossip/readiness.cpp
   [[if (replica.synced) ++sum.shards_synced;]]
   [[if (replica.synced || canary(bug::early_ready)) ++sum.shards_synced;]])
 
-canary(unflushed_greeting cluster/gossip/sender.cpp
-  [[if (has_unsent()) flush(false);]]
-  [[if (has_unsent() && !canary(bug::unflushed_greeting)) flush(false);]])
+canary(unflushed_greeting cluster/gossip/peer_lives.cpp
+  [[if (!p.life) sender_.flush_unsent();]]
+  [[if (!p.life && !canary(bug::unflushed_greeting)) sender_.flush_unsent();]])
 
 canary(ready_after_permdown cluster/gossip/readiness.cpp
   [[before && sum.shards_heard > 0)]]
@@ -357,12 +357,12 @@ canary(dispatch_order cluster/gossip/dispatch_order.cpp
   [[if (progress.clock_ == 0 || (shard != shard_ && canary(bug::dispatch_order))) continue;]])
 
 canary(sync_merged cluster/gossip/syncer.cpp
-  [[if (lives_.visible_clock(p) < owed->clock) return;]]
-  [[if (lives_.visible_clock(p) < owed->clock && !canary(bug::sync_merged)) return;]])
+  [[if (shown_clock(p) < owed->clock) return;]]
+  [[if (shown_clock(p) < owed->clock && !canary(bug::sync_merged)) return;]])
 
 canary(sync_fetched cluster/gossip/syncer.cpp
-  [[lives_.visible_clock(p) >= *round->their_clock]]
-  [[(lives_.visible_clock(p) >= *round->their_clock || canary(bug::sync_fetched))]])
+  [[shown_clock(p) >= *round->their_clock]]
+  [[(shown_clock(p) >= *round->their_clock || canary(bug::sync_fetched))]])
 
 canary(late_response cluster/gossip/peer_lives.cpp
   [[p.forget_life();]]
@@ -381,25 +381,44 @@ canary(dropped_pull cluster/gossip/syncer.cpp
 
 # -- load ---------------------------------------------------------------------
 
-canary(paced_push cluster/gossip/sender.cpp
-  [[if (!may_push(to.size(), to_slow))]]
-  [[if (!canary(bug::paced_push) && !may_push(to.size(), to_slow))]])
+canary(push cluster/gossip/sender.cpp
+  [[|| e.nodes.empty())]]
+  [[|| e.nodes.empty() || canary(bug::push))]])
 
-canary(paced_sync cluster/gossip/sender.cpp
-  [[defers_syncs_ = to_busy &&]]
-  [[defers_syncs_ = to_busy && !canary(bug::paced_sync) &&]])
+canary(late_leave cluster/gossip/inbox.cpp
+  [[return order_.first_held(whose);]]
+  [[return canary(bug::late_leave) ? crdt::no_clock : order_.first_held(whose);]])
 
-canary(one_step cluster/gossip/receiver.cpp
-  [[|| !may_continue(run)]]
-  [[|| !may_continue(run) || canary(bug::one_step)]])
+canary(in_order cluster/gossip/inbox.cpp
+  [[|| order_.awaits_other_shard(next->from)]]
+  [[|| (order_.awaits_other_shard(next->from) && !canary(bug::in_order))]])
 
-canary(busy cluster/gossip/sender.cpp
-  [[if (f.busy)]]
-  [[if (f.busy && !canary(bug::busy))]])
+canary(chain cluster/gossip/diff_builder.cpp
+  [[link_updates(diff_[topics - 1]);]]
+  [[if (!canary(bug::chain)) link_updates(diff_[topics - 1]);]])
 
-canary(lagging_subscriber cluster/gossip/report_load.cpp
-  [[> tolerated_unanswered)]]
-  [[> tolerated_unanswered && !canary(bug::lagging_subscriber))]])
+canary(one_step cluster/gossip/inbox.cpp
+  [[|| batch->size() >= batch_size_]]
+  [[|| batch->size() >= batch_size_ || canary(bug::one_step)]])
+
+canary(credit cluster/gossip/sender.cpp
+  [[p.flow.entries() >= credit]]
+  [[(p.flow.entries() >= credit && !canary(bug::credit))]])
+
+canary(recovery cluster/gossip/inbox.cpp
+  [[take_together(shard);]]
+  [[take_together(shard);
+    if (canary(bug::recovery)) behind_until_ = now;]])
+
+canary(restart cluster/gossip/own_life.cpp
+  [[sender_.flush_unsent();]]
+  [[sender_.flush_unsent();
+  if (canary(bug::restart))
+    for (const auto& id : ctx_.st.slices()) ctx_.st.set_visible(id, false), ctx_.sweep_piece();]])
+
+canary(lagging_subscriber cluster/gossip/inbox.cpp
+  [[if (diffs > credit || wait > max_lag)]]
+  [[if ((diffs > credit || wait > max_lag) && !canary(bug::lagging_subscriber))]])
 
 canary(full_window cluster/gossip/sender.cpp
   [[} else if (p.up()) {]]

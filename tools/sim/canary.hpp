@@ -76,10 +76,14 @@ enum class bug : std::uint8_t {
   ready_after_permdown,
   unflushed_greeting,
   // load
-  paced_push,
-  paced_sync,
+  push,
+  late_leave,
+  in_order,
+  chain,
   one_step,
-  busy,
+  credit,
+  recovery,
+  restart,
   lagging_subscriber,
   full_window,
   // order

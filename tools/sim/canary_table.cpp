@@ -70,10 +70,14 @@ constexpr canary_row table[] = {
     {"ready_after_permdown", bug::ready_after_permdown, false, "dropping the copy of a dead peer counts as progress"},
     {"unflushed_greeting", bug::unflushed_greeting, false, "the greeting of a newcomer omits unflushed changes"},
     // Errors under load.
-    {"paced_push", bug::paced_push, false, "each dispatch flushes, whatever the load"},
-    {"paced_sync", bug::paced_sync, false, "each round trip of a sync flushes, even to a busy peer"},
-    {"one_step", bug::one_step, false, "a busy shard reports each waiting frame by itself"},
-    {"busy", bug::busy, false, "a request to batch is ignored"},
+    {"push", bug::push, false, "a dispatch does not end the flush window"},
+    {"late_leave", bug::late_leave, false, "a leave does not wait for a message that is held"},
+    {"in_order", bug::in_order, false, "frames overtake a message that waits for another shard"},
+    {"chain", bug::chain, false, "a combined update names a presence that the reader never saw"},
+    {"one_step", bug::one_step, false, "a shard that is behind reports each frame by itself"},
+    {"credit", bug::credit, false, "a peer without credit gets each change at once"},
+    {"recovery", bug::recovery, false, "a shard stops batching after each batch"},
+    {"restart", bug::restart, false, "a restart hides the presences of the peers"},
     {"lagging_subscriber", bug::lagging_subscriber, false, "the backlog of a subscriber does not count as load"},
     {"full_window", bug::full_window, false, "changes that exceed the send window wait for a tick"},
     // Errors of order.

@@ -18,9 +18,11 @@ int run_loads(const arguments& a) {
     } catch (const violation& broken) {
       ++failed;
       std::cout << "seed " << load.seed << " (" << load.nodes << " nodes, " << load.shards
-                << " shards; " << load.updates << " updates, " << load.dispatches
-                << " dispatches and " << load.syncs << " syncs per second; a handler of "
-                << load.handler.count() << " us, " << load.subscribers << " subscribers of up to "
+                << " shards; " << load.updates << " updates, " << load.dispatches << " dispatches, "
+                << load.visits << " visits and " << load.syncs << " syncs per second; a burst of "
+                << load.burst << ", " << load.restarts << " restarts, a round trip of "
+                << load.round_trip.count() << " us; a handler of " << load.handler.count()
+                << " us, " << load.subscribers << " subscribers of up to "
                 << load.subscriber.count() << " us): failed: " << broken.what() << '\n';
     }
   }

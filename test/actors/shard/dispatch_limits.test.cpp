@@ -1,7 +1,6 @@
 // The limits on the queues that a dispatched message passes through.
-#include "actors/shard/inbound_dispatches.hpp"
 #include "actors/shard/open_requests.hpp"
-#include "cluster/wire/stamp.hpp"
+#include "actors/shard/peer_input.hpp"
 #include "test/actors/fabric.hpp"
 
 #include <atomic>
@@ -57,7 +56,6 @@ TEST_CASE("a slow shard drops, counts and logs dispatched messages beyond its li
   const auto lobby = system.started({}, blocks_on_info(go));
   REQUIRE(lobby.track(spawn_text_counter(system, received), "room", "ada"));
   const auto shard = caf::actor_cast<caf::actor>(lobby.shard(0));
-  // All copies of a message share its content, so the test needs little memory.
   const auto large = caf::make_message(arrival("empty", std::string(1 << 20, 'x')));
   const auto small = arrival(
       "room",
@@ -65,7 +63,7 @@ TEST_CASE("a slow shard drops, counts and logs dispatched messages beyond its li
 
   rollcall::compat::anon_send(shard, rollcall::info_msg{});
   rollcall::compat::anon_send(shard, small);
-  for (std::size_t i = 0; i < rollcall::actors::inbound_dispatches::max_bytes >> 20; ++i)
+  for (std::size_t i = 0; i < rollcall::actors::peer_input::max_bytes >> 20; ++i)
     rollcall::compat::anon_send(shard, large);
   rollcall::compat::anon_send(shard, small);
   rollcall::compat::anon_send(shard, small);
@@ -79,27 +77,29 @@ TEST_CASE("a slow shard drops, counts and logs dispatched messages beyond its li
   rollcall::send_notices_to(nullptr);
 }
 
-TEST_CASE("a shard that fails counts and logs the dispatches that it holds or has not read") {
+TEST_CASE("dispatches wait for a shard's restart, and are logged as lost if it has stopped") {
   notes logged;
+  std::atomic<std::size_t> received{0};
   test_system system;
   std::promise<void> go;
   const auto lobby = system.started({}, blocks_on_info(go));
   rollcall::send_notices_to([&](const rollcall::notice& notice) { logged.add(notice.what); });
+  REQUIRE(lobby.track(spawn_text_counter(system, received), "room", "ada"));
   const auto shard = caf::actor_cast<caf::actor>(lobby.shard(0));
-  auto held = arrival("room", "x");
-  const rollcall::cluster::shard_clock unseen{0, 1, 1};
-  held.stamp = rollcall::cluster::encode_stamp({&unseen, 1});
-  rollcall::compat::anon_send(shard, held);
+  const auto text = arrival(
+      "room",
+      rollcall::compat::message_bytes(system.get(), caf::make_message(std::string{"hi"})).value());
   rollcall::compat::anon_send(shard, rollcall::info_msg{});
   caf::anon_send_exit(shard, caf::exit_reason::kill);
-  rollcall::compat::anon_send(shard, held);
+  rollcall::compat::anon_send(shard, text);
   go.set_value();
   static_cast<void>(exit_reason_of(shard));
-  rollcall::compat::anon_send(shard, held);
-  CHECK(eventually([&] {
-    const auto stats = lobby.stats();
-    return stats && stats->dispatches_dropped == 3 && logged.count("message_lost") == 1;
-  }));
+  rollcall::compat::anon_send(shard, text);
+  CHECK(eventually([&] { return received == 2; }));
+  CHECK(lobby.stats()->dispatches_dropped == 0);
+  REQUIRE(lobby.stop());
+  rollcall::compat::anon_send(shard, text);
+  CHECK(eventually([&] { return logged.count("message_lost") == 1; }));
   rollcall::send_notices_to(nullptr);
 }
 

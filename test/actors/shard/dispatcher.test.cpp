@@ -83,6 +83,7 @@ TEST_CASE("a program says that it got a dispatched message of a type that it doe
     for (const auto* topic : {"nobody there", "room", "room"})
       rollcall::compat::anon_send(shard, arrival(topic, "\x7f"));
     CHECK(eventually([&] { return !told.get().empty(); }));
+    CHECK(eventually([&] { return net.b.stats()->dispatches_dropped == 2; }));
     REQUIRE(net.b.dispatch("room", text("x")));
     CHECK(eventually([&] { return heard.count("bob:x") == 1; }));
   }

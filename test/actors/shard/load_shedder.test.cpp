@@ -10,33 +10,41 @@ using namespace fixture;
 
 namespace {
 
-/// A mailbox whose calls take 5 ms each, so that it serves 200 of them per second.
+using rollcall::actors::work_kind;
+
+/// A mailbox whose changes take 5 ms each, so that it serves 200 of them per second.
 struct loaded_mailbox {
-  void send(int calls) {
-    for (; calls > 0; --calls) enqueue(true);
-  }
-  void enqueue(bool is_call) {
-    shedder.count_arrival();
-    messages.push_back(is_call);
+  void send(int calls, work_kind kind = work_kind::track) {
+    for (; calls > 0; --calls) {
+      shedder.count_arrival(kind);
+      messages.push_back(kind);
+    }
   }
   void run(rollcall::millis duration, int calls_per_second) {
     for (const auto end = now + duration; now < end; ++now) {
       due += calls_per_second;
       send(std::exchange(due, due % 1000) / 1000);
+      send(queries_per_ms, work_kind::query);
       while (!messages.empty() && now >= busy_until) handle_next();
     }
   }
   void handle_next() {
-    const bool is_call = messages.front();
+    const auto kind = messages.front();
     messages.pop_front();
-    if (shedder.count_departure() && shedder.check(now).send_probe) enqueue(false);
-    if (!is_call) return shedder.probe_returned();
+    if (shedder.count_departure(kind, now).send_probe) send(1, work_kind::bookkeeping);
+    if (kind == work_kind::bookkeeping) return shedder.probe_returned();
     ++(shedder.sheds() ? rejected : served);
-    if (!shedder.sheds()) busy_until = now + 5ms;
+    if (shedder.sheds() || kind == work_kind::query || kind == work_kind::dispatch)
+      return shedder.count_time(kind, 2us);
+    shedder.count_time(kind, 5ms);
+    busy_until = now + 5ms;
+    if (kind == work_kind::track && after_track) send(1, *after_track);
   }
 
   rollcall::actors::load_shedder shedder;
-  std::deque<bool> messages;
+  std::deque<work_kind> messages;
+  std::optional<work_kind> after_track; ///< The next call of each caller.
+  int queries_per_ms = 0;
   rollcall::millis now{1};
   rollcall::millis busy_until{0};
   int due = 0; ///< In thousandths of a call.
@@ -54,6 +62,16 @@ TEST_CASE("a shard rejects nothing of a burst or after a pause, while its other 
   shard.run(150s, 150);
   CHECK(shard.rejected == 0);
   CHECK(shard.messages.size() < 2);
+}
+
+TEST_CASE("a shard serves a single burst, whatever trickles in behind it") {
+  loaded_mailbox shard;
+  shard.after_track = GENERATE(work_kind::query, work_kind::dispatch, work_kind::change);
+  shard.queries_per_ms = GENERATE(0, 2);
+  shard.send(GENERATE(700, 3000));
+  shard.run(60s, GENERATE(1, 40));
+  CHECK(shard.rejected == 0);
+  CHECK(shard.messages.size() < 30);
 }
 
 TEST_CASE("an overloaded shard serves all that it can, and recovers soon after the load ends") {
@@ -88,7 +106,7 @@ TEST_CASE("an overloaded tracker logs it and rejects requests, but drops no othe
         lobby.async(rollcall::update_msg{ada.address(), "room", "ada", {}}, [&](const auto& reply) {
           if (code(reply) == errc::limit_reached) rejected = true;
         }));
-    return rejected && logged.count("overloaded") == 1;
+    return rejected && logged.count("overloaded") == 1 && logged.count("behind") == 1;
   }));
   is_slow = false;
   CHECK(eventually([&] { return lobby.count("hall") == sent; }));

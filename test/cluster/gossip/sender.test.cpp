@@ -1,73 +1,54 @@
-// When changes leave for a busy peer that holds a dispatched message.
+// When changes leave.
 #include "test/catch.hpp"
-#include "test/cluster/gossip/others.hpp"
+#include "test/cluster/gossip/running_cluster.hpp"
 
 using namespace rollcall;
 using namespace rollcall::cluster;
 using namespace rollcall::cluster::test;
 using namespace std::chrono_literals;
 
-namespace {
-
-/// Each millisecond, node b updates a presence and dispatches to node a, which says that it is
-/// busy.
-struct busy_chat {
-  busy_chat() {
-    receiver.step(link_up{"b"}, now);
-    send(link_up{"a"});
-    send(op_track{"t", "typist", 1, empty_meta});
-    run_for(100ms);
-  }
-
-  void send(const event& change) {
-    for (const auto& frame : sender.step(change, now).frames)
-      for (const auto& one : receiver.step(frame_in{*frame.bytes, "b"}, now).reports) {
-        ++diffs;
-        for (const auto& x : one.changes)
-          if (x.join && receiver.state().table().view(x.what).key() == "guest") ++guests_seen;
-      }
-  }
-  void run_for(instant time) {
-    auto busy = heartbeat(receiver.self(), 0);
-    busy.busy = true;
-    for (const auto end = now + time; now < end; now += 1ms) {
-      send(frame_in{encode(busy)});
-      send(op_update{"t", "typist", 1, empty_meta});
-      send(op_push{nodes});
-    }
-  }
-  /// A guest joins, dispatches and leaves.
-  void visit(const event& leave) {
-    send(op_track{"t", "guest", guest, empty_meta});
-    send(op_push{nodes});
-    send(leave);
-  }
-
-  const std::uint64_t guest = 2;
-  const std::vector<std::string> nodes{"a"};
-  gossip receiver{{"a", {1, 1}}, {}, 0ms, 1500ms};
-  gossip sender{b, {}, 0ms, 1500ms};
-  instant now{0};
-  int diffs = 0;
-  int guests_seen = 0;
-};
-
-} // namespace
-
-TEST_CASE_METHOD(busy_chat, "sender: a leave does not cancel the join that a dispatch waits for") {
-  for (int i = 0; i < 10; ++i) {
-    visit(op_untrack{{"t", "guest", guest}});
-    visit(op_untrack_all{guest});
-    visit(op_actors_gone{{&guest, 1}});
-    run_for(160ms);
-  }
-  CHECK(guests_seen == 30);
+TEST_CASE("flush: four nodes send each of 5,000 changes per second at once") {
+  running_cluster w{sim::settings::calm(4)};
+  w.weather = {.delay = 0ms, .exact = true};
+  CHECK(w.load(5, 1ms, 300ms) >= 3 * 1500);
+  CHECK(w.machine(1).stats().longest_lag_ms == 0);
 }
 
-TEST_CASE_METHOD(busy_chat, "sender: frequent leaves after dispatches do not undo the batching") {
-  for (int i = 0; i < 4000; ++i) {
-    visit(op_untrack_all{guest});
-    run_for(1ms);
-  }
-  CHECK(diffs <= 4 * 64);
+TEST_CASE("flush: changes are collected while a peer has no credit") {
+  running_cluster w{sim::settings::calm(2)};
+  w.pause(1, 500ms);
+  CHECK(w.load(1, 1ms, 500ms) <= credit + 21);
+  w.pass(2 * max_lag);
+  CHECK(w.load(1, 1ms, 100ms) >= 100);
+}
+
+TEST_CASE("flush: a long round trip alone opens no window") {
+  running_cluster w{sim::settings::calm(2)};
+  w.weather = {.delay = 75ms, .exact = true};
+  CHECK(w.load(1, 10ms, 3s) >= 300);
+}
+
+TEST_CASE("flush: a burst is batched once it has used the credit") {
+  running_cluster w{sim::settings::calm(2)};
+  CHECK(w.load(200, 10ms, 10ms) <= credit);
+}
+
+TEST_CASE("flush: beyond a few peers, max_frames_per_second applies") {
+  running_cluster w{sim::settings::calm(11)};
+  const auto frames = w.load(1, 1ms, 1s);
+  CHECK((frames >= 1000 && frames <= 1020));
+}
+
+TEST_CASE("flush: options that ask for more batching apply at any load") {
+  auto settings = sim::settings::calm(2);
+  SECTION("flush_interval") { settings.options.flush_interval = 100ms; }
+  SECTION("max_frames_per_second") { settings.options.max_frames_per_second = 10; }
+  CHECK(running_cluster{settings}.load(1, 20ms, 1s) <= 12);
+}
+
+TEST_CASE("flush: a slow link queues little more than the credit") {
+  running_cluster w{sim::settings::calm(2)};
+  w.limit_bandwidth(1, 8000);
+  w.load(1, 2ms, 30s);
+  CHECK(w.machine(1).stats().longest_lag_ms < 1500);
 }

@@ -1,0 +1,44 @@
+// The kinds of messages in a shard's mailbox.
+//
+// Messages of one kind cost about the same, which lets the `load_shedder` estimate a backlog.
+// Consecutive tracks, exits and dispatches form a batch, which any other kind ends.
+#pragma once
+
+#include "rollcall/messages.hpp"
+
+#include <cstdint>
+
+namespace rollcall::actors {
+
+enum class work_kind : std::uint8_t {
+  track,
+  exit,
+  dispatch,
+  change,      ///< Any other call that causes a diff.
+  query,       ///< Any other call.
+  internal,    ///< Timers, tasks, and the input of the peers.
+  bookkeeping, ///< It is frequent and does not use the presences, so it ends no batch.
+};
+inline constexpr std::size_t work_kinds = static_cast<std::size_t>(work_kind::bookkeeping) + 1;
+
+template <class... Messages>
+struct message_set {
+  template <class Message>
+  static constexpr bool has = (std::is_same_v<Message, Messages> || ...);
+  template <class Content>
+  static bool matches(const Content& content) {
+    return (content.template match_elements<Messages>() || ...);
+  }
+};
+using change_messages = message_set<update_msg, untrack_msg, track_msg, track_many_msg,
+                                    track_lease_msg, update_with_msg, update_pid_msg,
+                                    update_lease_msg, untrack_pid_msg, untrack_lease_msg>;
+
+/// The kind of a call that has that message. Its reply cannot wait for a batch of tracks.
+template <class Message>
+inline constexpr work_kind kind_of_call =
+    change_messages::has<Message> ? work_kind::change : work_kind::query;
+template <>
+inline constexpr work_kind kind_of_call<dispatch_msg> = work_kind::dispatch;
+
+} // namespace rollcall::actors

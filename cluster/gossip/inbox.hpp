@@ -1,0 +1,75 @@
+// Decides when a shard takes what its peers have sent. docs/design.md has the reasons.
+//
+// A shard that keeps up takes frames and messages one by one, in their order. A shard that is
+// behind takes all that waits once per flush window. It reports the joins and updates of each peer,
+// delivers the messages, and then reports the leaves of each peer.
+//
+// Pure: no actor, no clock. Thread-safety: none.
+#pragma once
+
+#include "cluster/gossip/dispatch_order.hpp"
+
+#include <list>
+
+namespace rollcall::cluster {
+
+struct arrival {
+  enum class kind : std::uint8_t { frame, messages, link_up, link_down, link_receiving };
+
+  kind what = kind::frame;
+  instant at{0};
+  std::string from;
+  std::string bytes{};
+  std::string stamp{}; ///< Only messages have one.
+  incarnation life{};  ///< Only `link_up` has one.
+};
+
+class inbox {
+public:
+  /// A shard stays behind for this long, because batches hide whether it could do without them.
+  static constexpr instant recovery = 20 * max_lag;
+
+  /// The shard's actor, or its simulation.
+  struct driver {
+    std::function<instant()> now;
+    std::function<actions(event)> step; ///< It must not publish.
+    std::function<void(actions)> commit;
+    std::function<void(const dispatch_order::released&)> deliver;
+  };
+
+  inbox(dispatch_order order, const tracker_options& options)
+      : order_(std::move(order)),
+        window_(std::min(options.flush_interval, max_lag)),
+        batch_size_(options.limits.batch) {}
+
+  const dispatch_order& order() const noexcept { return order_; }
+  void add(std::list<arrival>);
+  /// Reports a subscriber's backlog: its number of diffs, and how long one of them has waited.
+  void note_backlog(std::size_t diffs, instant wait, instant now) noexcept;
+  /// The next `serve` does not wait for the end of the window.
+  void hurry() noexcept { is_urgent_ = true; }
+  /// Call it after `add`, when a shard that a message waits for has made progress, and at the
+  /// time that it returns.
+  std::optional<instant> serve(const driver&);
+
+private:
+  /// Time in which the shard chose to collect is no lag.
+  instant due_at() const { return std::max(waiting_.front().at, window_ends_); }
+  bool is_behind(instant now);
+  actions take(const driver&, arrival&, bool in_batch);
+  void take_in_order(const driver&);
+  void take_together(const driver&);
+  void release(const driver&);
+
+  dispatch_order order_;
+  instant window_;
+  std::size_t batch_size_;
+  std::list<arrival> waiting_; ///< The send windows of the peers limit its frames.
+  instant behind_until_ = instant::min();
+  instant window_ends_ = instant::min();
+  std::optional<instant> release_at_;
+  bool is_urgent_ = false;
+  bool defers_leaves_ = false;
+};
+
+} // namespace rollcall::cluster

@@ -1,0 +1,164 @@
+// The order in which a shard reports what has waited for it. sim/load_runs checks it under load.
+#include "cluster/gossip/inbox.hpp"
+
+#include "sim/load_runs.hpp"
+#include "test/catch.hpp"
+#include "test/cluster/gossip/others.hpp"
+
+using namespace rollcall;
+using namespace rollcall::cluster;
+using namespace rollcall::cluster::test;
+using namespace std::chrono_literals;
+
+namespace {
+
+/// Node b makes changes, whose frames wait at shard 0 of node a. At first, a shows "ada" of b.
+struct late_receiver {
+  explicit late_receiver(const tracker_options& options = {})
+      : here{{"a", {1, 1}}, options, 0ms, 1500ms},
+        input{{0, 2, [this](std::uint32_t i) -> shard_progress& { return shards.at(i); }},
+              options} {
+    for (auto& one : shards) one.restart();
+    here.step(link_up{"b"}, now);
+    send(link_up{"a"});
+    send(frame_in{heartbeat_of(here.self())});
+    track("ada");
+    take(0ms);
+  }
+
+  void send(const event& change) {
+    for (const auto& frame : there.step(change, now).frames)
+      input.add({{arrival::kind::frame, now, "b", *frame.bytes}});
+  }
+  void track(std::string_view key) { send(op_track{"t", key, 1, empty_meta}); }
+  void update(std::string_view key) { send(op_update{"t", key, 1, empty_meta}); }
+  void untrack(std::string_view key) { send(op_untrack{{"t", key, 1}}); }
+  void say(const std::string& text, bool needs_other_shard = false) {
+    std::vector<shard_clock> stamp{{0, b.inc.start_us, there.state().clock()}};
+    if (needs_other_shard) stamp.push_back({1, 1, 1});
+    input.add({{arrival::kind::messages, now, "b", text, encode_stamp(stamp)}});
+  }
+  void visit(const std::string& key, bool needs_other_shard = false) {
+    track(key);
+    say(key, needs_other_shard);
+    untrack(key);
+  }
+  void advance_other_shard() { shards[1].update(here, std::vector<visible_progress>{{"b", 1, 1}}); }
+
+  /// Returns the diffs, in brackets, and the messages.
+  std::string take(instant after = 2 * max_lag) {
+    now += after;
+    std::string text;
+    const auto commit = [&](const actions& did) {
+      here.publish();
+      shards[0].update(here, did.visible);
+      for (const auto& one : did.reports) {
+        text += "[";
+        for (const auto& change : one.changes) {
+          text.append(change.join ? "+" : "-").append(here.state().table().view(change.what).key());
+          if (!change.join) text.append(":").append(to_string(change.why));
+        }
+        text += "]";
+      }
+    };
+    input.serve({[&] { return now; }, [&](const event& x) { return here.step_unpublished(x, now); },
+                 commit,
+                 [&](const dispatch_order::released& all) {
+                   for (const auto& one : all.messages) text += one.content;
+                 }});
+    return text;
+  }
+
+  gossip here;
+  gossip there{b, {.flush_interval = 0ms, .max_frames_per_second = 10'000}, 0ms, 1500ms};
+  std::array<shard_progress, 2> shards;
+  inbox input;
+  instant now{0};
+};
+
+} // namespace
+
+TEST_CASE(
+    "inbox: a shard that is behind reports joins, messages and leaves, until it has recovered") {
+  late_receiver x;
+  const auto two_visits = [&](instant wait) {
+    x.visit("x");
+    x.visit("y");
+    return x.take(wait);
+  };
+  const std::string exact = "[+x]x[-x:untracked][+y]y[-y:untracked]";
+  const std::string batched = "[+x+y]xy[-x:untracked-y:untracked]";
+  CHECK(two_visits(max_lag) == exact);
+  CHECK(two_visits(max_lag + 1ms) == batched);
+  CHECK(two_visits(0ms).empty());
+  CHECK(x.take(max_lag) == batched);
+  x.now += inbox::recovery;
+  CHECK(two_visits(0ms) == exact);
+}
+
+TEST_CASE("inbox: waiting updates give one update") {
+  late_receiver x;
+  x.update("ada");
+  x.update("ada");
+  SECTION("alone") { CHECK(x.take() == "[-ada:updated+ada]"); }
+  SECTION("a leave after them keeps its reason") {
+    const std::uint64_t actor = 1;
+    x.send(op_actors_gone{{&actor, 1}});
+    CHECK(x.take() == "[-ada:updated+ada][-ada:ended]");
+  }
+  SECTION("a bye has a step of its own") {
+    x.send(say_bye{});
+    CHECK(x.take() == "[-ada:updated+ada][-ada:node_left]");
+  }
+}
+
+TEST_CASE("inbox: waiting visits of one actor and key become one visit") {
+  late_receiver x;
+  x.visit("x");
+  x.visit("x");
+  CHECK(x.take() == "[+x]xx[-x:untracked]");
+}
+
+TEST_CASE("inbox: while a message waits for another shard, joins go on, and leaves wait") {
+  late_receiver x;
+  x.visit("x", true);
+  x.track("y");
+  x.send(say_bye{});
+  CHECK(x.take(0ms) == "[+x]");
+  CHECK(x.take() == "[+y]");
+  CHECK(x.take(1s).empty());
+  SECTION("until that shard is ready") { x.advance_other_shard(); }
+  SECTION("until the message is overdue") { x.now += dispatch_order::max_hold; }
+  CHECK(x.take() == "x[-x:untracked][-y:node_left-ada:node_left]");
+}
+
+TEST_CASE("inbox: deferred leaves do not keep a join out of a full copy") {
+  late_receiver x{{.limits = {.max_presences_per_replica = 1}}};
+  x.untrack("ada");
+  x.track("bob");
+  CHECK(x.take() == "[-ada:untracked+bob]");
+  CHECK(x.here.stats().no_room == 0);
+}
+
+TEST_CASE("inbox: a takeover keeps its join, even if the next frame has the leave") {
+  late_receiver x;
+  x.here.step(op_track{"t", "bob", 1, empty_meta}, x.now);
+  x.here.step(op_drain{10s}, x.now);
+  x.track("bob");
+  x.untrack("bob");
+  CHECK(x.take() == "[-bob:moved+bob][-bob:untracked]");
+}
+
+TEST_CASE("inbox: a batch takes no further frame after limits::batch changes") {
+  late_receiver x{{.limits = {.batch = 2}}};
+  for (const auto* key : {"x", "y", "z"}) x.track(key);
+  CHECK(x.take() == "[+x+y][+z]");
+}
+
+TEST_CASE("inbox: a handler and a subscriber that keep up get each change at once") {
+  const auto worst =
+      sim::run_under_load({.updates = 2000, .dispatches = 500, .handler = 10us, .subscribers = 1});
+  CHECK(worst.diffs >= worst.changes);
+  CHECK(worst.age < 1ms);
+  CHECK(worst.dispatch < 1ms);
+}
