@@ -71,16 +71,6 @@ function(rollcall_test area)
   endif()
 endfunction()
 
-# rollcall_tests_named(<name> <table.tsv> <script>): adds a test that all tests that
-# the table names exist in the test programs.
-function(rollcall_tests_named name table script)
-  add_test(NAME ${name}
-           COMMAND ${CMAKE_COMMAND} -DTABLE=${CMAKE_CURRENT_SOURCE_DIR}/${table}
-                   -DPROGRAMS=${CMAKE_RUNTIME_OUTPUT_DIRECTORY}
-                   -P ${CMAKE_CURRENT_SOURCE_DIR}/${script})
-  set_tests_properties(${name} PROPERTIES LABELS scenarios)
-endfunction()
-
 # rollcall_portable_test(<area> [<test>...]): runs test_<area> again, with the portable system calls.
 # The linker prefers the program's own platform.cpp to the one in the library.
 function(rollcall_portable_test area)
@@ -153,7 +143,6 @@ if(ROLLCALL_WITH_CAF)
   target_sources(test_net PRIVATE hostile/member.cpp process/relay.cpp)
   rollcall_portable_test(net)
   rollcall_test(upstream_actors ACTORS LIBS rollcall_actors)
-  rollcall_tests_named(scenarios upstream/scenarios.tsv upstream/check.cmake)
   rollcall_test(beside SHORT LIBS Threads::Threads)
   add_subdirectory(beside)
   add_subdirectory(spawn)
@@ -167,7 +156,6 @@ if(ROLLCALL_WITH_CAF)
              COMMAND sh -c [=[test -n "$OLDER_ROLLCALL" || exit 77
                               exec "$0" "[older]"]=] $<TARGET_FILE:test_process>)
     set_tests_properties(sync_mixed PROPERTIES TIMEOUT 300 SKIP_RETURN_CODE 77)
-    rollcall_tests_named(limits limits/limits.tsv limits/check.cmake)
     find_program(UNSHARE unshare)
     if(UNSHARE AND NOT ROLLCALL_SANITIZE)
       set(cases [slow-dns])
@@ -210,7 +198,6 @@ if(ROLLCALL_WITH_CAF)
       set_tests_properties(gateway_sockets PROPERTIES ENVIRONMENT_MODIFICATION
                            TSAN_OPTIONS=string_append::ignore_interceptors_accesses=1)
     endif()
-    rollcall_tests_named(limits_gateway limits/gateway.tsv limits/gateway.cmake)
     if(NOT ROLLCALL_SANITIZE)
       add_subdirectory(gateway)
     endif()

@@ -1,14 +1,12 @@
 // Times until other nodes see a change: real `rollcall node` processes on loopback, with the
 // default periods.
 //
-//     rollcall_cluster_bench                  everything, about eight minutes
+//     rollcall_cluster_bench                  everything
 //     rollcall_cluster_bench --only burst --only late_join
-//     rollcall_cluster_bench --million 100000 --idle-seconds 0    quicker
 //     rollcall_cluster_bench --only crowd --nodes 100
 //
 // Except in `delay`, the times include both pipes and the JSON. Progress goes to stderr, a table to
 // stdout, with a JSON line at its end.
-#include "bench/cluster/bare.hpp"
 #include "bench/cluster/scenarios.hpp"
 #include "program/settings/command_line.hpp"
 
@@ -32,11 +30,6 @@ const std::vector<std::pair<std::string, scenario>> scenarios{{"propagation", pr
                                                               {"delay", delay_over_rate},
                                                               {"burst", burst},
                                                               {"late_join", late_join},
-                                                              {"million", million},
-                                                              {"down_and_back", down_and_back},
-                                                              {"kill_seen", kill_seen},
-                                                              {"deploy", deploy},
-                                                              {"dispatch", dispatch},
                                                               {"crowd", crowd}};
 
 void check(const char* name, std::int64_t x, std::int64_t least, std::int64_t most) {
@@ -48,29 +41,21 @@ void check(const char* name, std::int64_t x, std::int64_t least, std::int64_t mo
 int main(int argc, char** argv) {
   sizes n;
   std::vector<std::string> only;
-  bool bare = false;
   bool delay_peer = false;
   po::options_description options{"Real nodes on loopback, default periods"};
   const auto size = [](std::int64_t& x) { return po::value(&x)->default_value(x); };
   // clang-format off
   options.add_options()
     ("help", "this text")
-    ("only", po::value(&only)->composing(), "one of propagation, delay, burst, late_join, million, down_and_back, kill_seen, deploy, dispatch, crowd; any number of times")
+    ("only", po::value(&only)->composing(), "one of propagation, delay, burst, late_join, crowd; any number of times")
     ("joins", size(n.joins), "number of single joins to measure")
     ("burst", size(n.burst), "number of joins at once")
     ("late", size(n.late), "number of presences for a late joiner")
-    ("million", size(n.million), "presences in the large scenarios")
-    ("changed", size(n.changed), "number of them that change")
-    ("idle-seconds", size(n.idle_seconds), "duration of the idle measurement; 0: skip it")
-    ("kills", size(n.kills), "number of nodes to kill, to measure when others report it")
-    ("deployed", size(n.deployed), "keys of each of the eight nodes in the deploy")
-    ("listeners", size(n.listeners), "number of actors that get a dispatch")
     ("nodes", size(n.nodes), "number of nodes in the crowd")
     ("crowd-joins", size(n.crowd_joins), "number of single joins in the crowd to measure")
     ("crowd-seconds", size(n.crowd_seconds), "idle time of the crowd")
     ("delay-percent", size(n.delay_percent), "length of the delay scenario, in percent")
-    ("delay-peer", po::bool_switch(&delay_peer), "internal: run a receiver of the delay scenario")
-    ("bare-caf", po::bool_switch(&bare), "internal: run the baseline for idle nodes");
+    ("delay-peer", po::bool_switch(&delay_peer), "internal: run a receiver of the delay scenario");
   // clang-format on
   try {
     po::variables_map given;
@@ -84,16 +69,10 @@ int main(int argc, char** argv) {
     check("joins", n.joins, 1, 100'000);
     check("burst", n.burst, 1, 1'000'000);
     check("late", n.late, 1, 1'000'000);
-    check("million", n.million, 100, 10'000'000);
-    check("changed", n.changed, 1, n.million / 10);
     check("delay-percent", n.delay_percent, 1, 1000);
-    check("kills", n.kills, 1, 10'000);
-    check("deployed", n.deployed, 8, 1'000'000);
-    check("listeners", n.listeners, 3, 100'000);
     check("nodes", n.nodes, 4, 1'000);
     check("crowd-joins", n.crowd_joins, 1, 10'000);
     check("crowd-seconds", n.crowd_seconds, 1, 3600);
-    check("idle-seconds", n.idle_seconds, 0, 3600);
     for (const auto& x : only)
       if (std::none_of(scenarios.begin(), scenarios.end(),
                        [&](const auto& s) { return s.first == x; }))
@@ -102,7 +81,6 @@ int main(int argc, char** argv) {
     std::cerr << "rollcall_cluster_bench: " << e.what() << "; see --help\n";
     return 2;
   }
-  if (bare) return run_bare_caf();
   try {
     if (delay_peer) return run_delay_peer();
     results all;

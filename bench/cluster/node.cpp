@@ -8,7 +8,6 @@
 #include <algorithm>
 #include <filesystem>
 #include <fstream>
-#include <map>
 #include <poll.h>
 #include <stdexcept>
 #include <thread>
@@ -27,18 +26,6 @@ std::vector<std::string> command_line(const std::string& name, const std::string
   if (!seed.empty()) argv.insert(argv.end(), {"--seed", seed});
   argv.insert(argv.end(), options.begin(), options.end());
   return argv;
-}
-
-/// Returns the clock up to which the node knows each replica, by name.
-std::map<std::string, std::int64_t> clocks_of(node& x) {
-  std::map<std::string, std::int64_t> result;
-  const auto answer = x.ask(R"({"op":"replicas"})");
-  for (const auto& r : answer.at("replicas").as_array()) {
-    if (r.at("status").as_string() != "up") continue;
-    auto& clock = result[json::value_to<std::string>(r.at("name"))];
-    clock = std::max(clock, r.at("clock").to_number<std::int64_t>());
-  }
-  return result;
 }
 
 } // namespace
@@ -71,11 +58,6 @@ node::node(const std::string& name, const std::string& seed, std::vector<std::st
 
 void node::send(const std::string& line) {
   if (!process_.write_line(line)) throw std::runtime_error{"node " + name_ + " has ended"};
-}
-
-void node::leave() {
-  ask(R"({"op":"permdown"})");
-  if (!process_.wait(10s)) throw std::runtime_error{"node " + name_ + " does not end"};
 }
 
 json::object node::await(std::string_view event) {
@@ -143,10 +125,6 @@ double node::track_many(const std::string& as, const char* topic, std::int64_t f
       .to_number<double>();
 }
 
-void node::block(const std::string& peer, bool blocked) {
-  ask(fmt::format(R"({{"op":"{}","peer":"{}"}})", blocked ? "block" : "unblock", peer));
-}
-
 void until_counted(node& x, const char* topic, std::int64_t wanted) {
   const auto until = steady::now() + patience;
   for (std::int64_t seen = 0; (seen = x.count(topic)) != wanted;) {
@@ -154,23 +132,6 @@ void until_counted(node& x, const char* topic, std::int64_t wanted) {
       throw std::runtime_error{
           fmt::format("node {} holds {} of {} in time", x.name(), seen, wanted)};
     std::this_thread::sleep_for(1ms);
-  }
-}
-
-void until_all_know(const node& of, const std::vector<node*>& all) {
-  const auto until = steady::now() + patience;
-  for (;; std::this_thread::sleep_for(2ms)) {
-    std::int64_t least = INT64_MAX, most = -1;
-    for (auto* x : all) {
-      const auto clocks = clocks_of(*x);
-      const auto i = clocks.find(of.name());
-      least = std::min(least, i == clocks.end() ? -1 : i->second);
-      most = std::max(most, i == clocks.end() ? -1 : i->second);
-    }
-    if (least == most && least >= 0) return;
-    if (steady::now() > until)
-      throw std::runtime_error{fmt::format(
-          "not all nodes know the changes of node {} in time: {} of {}", of.name(), least, most)};
   }
 }
 

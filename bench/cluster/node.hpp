@@ -42,8 +42,6 @@ public:
   /// Passes all waiting events to `on_event`. Does not block.
   void read_events();
   int output_fd() const noexcept { return process_.output_fd(); }
-  /// Says bye to all nodes and ends.
-  void leave();
 
   void send(const std::string& line);
   /// Returns the next line that is this event; for "", the next answer.
@@ -55,7 +53,6 @@ public:
   /// Actor `as` tracks the keys k<first>, k<first + 1> ... ; returns the ms it took there.
   double track_many(const std::string& as, const char* topic, std::int64_t first,
                     std::int64_t count);
-  void block(const std::string& peer, bool blocked);
 
 private:
   std::string name_, address_;
@@ -69,8 +66,6 @@ bool until_told(const std::vector<node*>& all, const std::function<bool()>& so,
 
 /// Repeats the request until the count is right. Throws after a timeout.
 void until_counted(node&, const char* topic, std::int64_t wanted);
-/// Waits until all nodes have the same clock of the replica `of`.
-void until_all_know(const node& of, const std::vector<node*>& all);
 
 /// Returns the bytes that the links of all nodes have sent, as frames.
 double bytes_on_the_wire(const std::vector<node*>& all);

@@ -16,13 +16,8 @@ namespace {
 
 namespace po = boost::program_options;
 
-constexpr auto short_rows = {"cursors/600/*/1",
-                             "cursors/1800/*/plain",
-                             "overload/events",
-                             "backend/2",
-                             "scaling/*/4",
-                             "scaling/bystander",
-                             "joins"};
+constexpr auto short_rows = {"cursors/600/*/1", "cursors/1800/*/plain", "overload/events",
+                             "scaling/*/4", "scaling/bystander"};
 
 po::options_description describe_options(settings& given, std::vector<std::string>& patterns) {
   po::options_description options{"Usage: rollcall_fanout_bench [options] [ROW...]\n"
@@ -33,7 +28,7 @@ po::options_description describe_options(settings& given, std::vector<std::strin
   add("help", "print this help");
   add("list", "print the names of the chosen rows");
   add("only", po::value(&patterns), "the same as ROW");
-  add("short", "run fewer, shorter and smaller rows");
+  add("short", "run fewer and shorter rows");
   add("program", po::value(&given.server.program), "path of rollcall (default: of this build)");
   add("gateway-arg", po::value(&given.server.gateway_args),
       "pass an argument to each gateway, as in --gateway-arg=--pool-size=2");
@@ -51,8 +46,6 @@ po::options_description describe_options(settings& given, std::vector<std::strin
   add("receive-buffer", number(given.overload_receive_buffer),
       "SO_RCVBUF of the clients under overload; 0: the system's default");
   add("best-rate", po::value(&given.best_rate), "deliveries per second (default: measured)");
-  add("burst", number(given.burst), "events in the backend's burst");
-  add("joins", number(given.joins), "clients that join at once");
   add("relay", "run the bare relay, and print its address");
   add("http-cert", po::value<std::string>(), "certificate of the relay");
   add("http-key", po::value<std::string>(), "private key of the relay");
@@ -67,15 +60,12 @@ void check_settings(const settings& given) {
   if (!(given.seconds > 0 && given.hz > 0 && given.overload_seconds > 0 && given.overload_factor > 0
         && given.best_rate >= 0))
     throw std::runtime_error("durations and rates must be positive");
-  if (given.burst < 10 || given.joins < 10)
-    throw std::runtime_error("--burst and --joins must be at least 10");
 }
 
 std::vector<row> choose_rows(const settings& given, const std::vector<std::string>& patterns) {
   std::vector<row> rows;
   add_cursor_rows(rows);
   add_overload_rows(rows);
-  add_burst_rows(rows);
   add_scaling_rows(rows);
   std::erase_if(rows, [&](const row& x) {
     if (given.server.port != 0 && x.gateways > 1) return true;
@@ -127,8 +117,6 @@ int run_command(int argc, char** argv) {
     if (patterns.empty()) patterns.assign(short_rows.begin(), short_rows.end());
     if (values["seconds"].defaulted()) given.seconds = 1;
     if (values["overload-seconds"].defaulted()) given.overload_seconds = 5;
-    if (values["burst"].defaulted()) given.burst /= 10;
-    if (values["joins"].defaulted()) given.joins /= 5;
   }
   given.with_floor = !has("no-floor");
   check_settings(given);

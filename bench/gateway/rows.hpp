@@ -21,8 +21,6 @@ struct settings {
   double overload_factor = 10;
   double best_rate = 0; ///< If not 0, the overload rows do not measure it.
   int overload_receive_buffer = 64 * 1024;
-  std::size_t burst = 400'000;
-  std::size_t joins = 15'000;
 
   /// Returns the plan of a row with the changes from the command line.
   crowd_plan adjusted(crowd_plan plan) const {
@@ -41,7 +39,6 @@ struct row {
 void add_cursor_rows(std::vector<row>& rows);
 void add_scaling_rows(std::vector<row>& rows);
 void add_overload_rows(std::vector<row>& rows);
-void add_burst_rows(std::vector<row>& rows);
 
 inline const char* name_of(carrier by) { return by == carrier::events ? "events" : "updates"; }
 inline std::int64_t to_us(double seconds) { return static_cast<std::int64_t>(seconds * 1e6); }

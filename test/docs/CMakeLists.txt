@@ -21,11 +21,10 @@ add_test(NAME docs_way_of_a_track COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/way-of-a-t
 set_tests_properties(docs_way_of_a_track PROPERTIES LABELS docs)
 find_package(Python3 COMPONENTS Interpreter QUIET)
 if(Python3_FOUND)
-  add_test(NAME bench_compare COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/bench-compare ${PROJECT_SOURCE_DIR})
   add_test(NAME docs_api_is_complete COMMAND ${Python3_EXECUTABLE} ${CMAKE_CURRENT_SOURCE_DIR}/api_documented.py
                                              ${PROJECT_SOURCE_DIR})
   add_test(NAME docs_figures COMMAND ${PROJECT_SOURCE_DIR}/bench/report --check)
-  set_tests_properties(bench_compare docs_api_is_complete docs_figures PROPERTIES LABELS docs)
+  set_tests_properties(docs_api_is_complete docs_figures PROPERTIES LABELS docs)
   if(ROLLCALL_BUILD_EXAMPLES)
     foreach(page README.md docs/tutorial.md)
       cmake_path(GET page STEM name)
