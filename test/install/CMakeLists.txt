@@ -140,7 +140,9 @@ add_test(NAME missing_packages COMMAND ${CMAKE_COMMAND} -DSOURCE=${PROJECT_SOURC
                                        -DSCRATCH=${CMAKE_CURRENT_BINARY_DIR}/missing_packages
                                        -P ${CMAKE_CURRENT_SOURCE_DIR}/missing_packages.cmake)
 add_test(NAME without_apt COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/without-apt ${PROJECT_SOURCE_DIR}/script/bootstrap)
-set_tests_properties(missing_packages without_apt PROPERTIES LABELS install)
+add_test(NAME no_servers COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/no-servers ${PROJECT_SOURCE_DIR}/script/bootstrap)
+set_tests_properties(no_servers PROPERTIES SKIP_RETURN_CODE 77)
+set_tests_properties(missing_packages without_apt no_servers PROPERTIES LABELS install)
 
 # The shared library exports the public names only.
 add_test(NAME exported_names COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/exported-names ${CMAKE_NM}

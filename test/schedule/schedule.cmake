@@ -3,14 +3,27 @@
 #
 # A test that is not named here runs in script/test, side by side with other tests that mostly wait.
 
-# These run in `script/test --extended`: long searches and floods, benchmarks, what needs Chromium or
-# Erlang, and repetitions of a suite in another variant. test/released labels the older releases itself.
+# These run in `script/test --extended`. test/released labels the older releases itself.
 set_tests_properties(
-  exhaustive exhaustive_canaries canaries simulation_scale simulation_scale_threads simulation_mesh_scale
+  # long searches and floods, benchmarks, and repetitions of a suite in another variant
+  exhaustive simulation_scale simulation_scale_threads simulation_mesh_scale
   simulation_seeds simulation_new_seeds simulation_known_seeds_1 simulation_known_seeds_2
-  faults_loopback faults_upgrade gateway_deploy hostile
-  crowd gateway_browser gateway_live_room gateway_quickstart phoenix_live phoenix_scenarios net_portable
+  faults_loopback faults_upgrade hostile crowd net_portable
+  # seeded bugs
+  canaries canaries_fit exhaustive_canaries mesh_canaries gateway_sim_canaries
+  # Chromium
+  gateway_browser gateway_live_room gateway_quickstart
+  # nginx
+  gateway_deploy gateway_proxy gateway_soak
+  # Prometheus
+  alert_rules alerts_recorded
+  # Erlang, or its libei
+  phoenix_node phoenix_live phoenix_scenarios
+  released_0.1.0_programs released_0.3.0_programs released_0.11.0_programs
   PROPERTIES LABELS extended)
+
+# These leave out a few cases if nginx, HAProxy or libei is missing, so both commands run them.
+set_tests_properties(gateway_changes gateway_http docs_options PROPERTIES LABELS partly_extended)
 
 # These keep a core busy, like all tests with the label pure, fuzz or install. They run at a low
 # priority, one for each core.
