@@ -13,7 +13,7 @@ import { languages, lastSeenReader } from "./readers.mjs"
 exitAfterTests()
 
 if (!installed("nginx")) {
-  console.log("SKIPPED: no nginx: script/bootstrap installs it")
+  console.log("SKIPPED: no nginx: script/bootstrap --extended installs it")
   process.exit(0)
 }
 

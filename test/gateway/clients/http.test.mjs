@@ -83,7 +83,7 @@ test("a long poll's POST may have more than 100 frames", async t => {
 })
 
 for (const name of ["haproxy", "nginx"])
-  test(`behind ${name}, clients are served and metrics are not`, { skip: !installed(name) && `no ${name}: script/bootstrap installs it` }, async t => {
+  test(`behind ${name}, clients are served and metrics are not`, { skip: !installed(name) && `no ${name}: script/bootstrap --extended installs it` }, async t => {
     const all = await three(t), proxy = await documentedProxy(t, name, all)
     const sockets = [connect(proxy), connect(proxy, { transport: LongPoll })]
     t.after(() => sockets.forEach(x => x.disconnect()))

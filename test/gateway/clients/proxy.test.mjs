@@ -16,7 +16,7 @@ exitAfterTests()
 
 const nginx = ["/usr/sbin/nginx", "/usr/local/sbin/nginx", "nginx"].find(x => spawnSync(x, ["-v"]).status === 0)
 if (!nginx) {
-  console.log("SKIPPED: no nginx: script/bootstrap installs it")
+  console.log("SKIPPED: no nginx: script/bootstrap --extended installs it")
   process.exit(0)
 }
 

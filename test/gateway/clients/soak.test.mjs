@@ -9,7 +9,7 @@ import { documentedProxy, exitAfterTests, installed } from "./network.mjs"
 exitAfterTests()
 
 if (!installed("nginx")) {
-  console.log("SKIPPED: no nginx: script/bootstrap installs it")
+  console.log("SKIPPED: no nginx: script/bootstrap --extended installs it")
   process.exit(0)
 }
 
