@@ -41,4 +41,7 @@ jobs:
         with:
           init-shell: none
       - run: git config --global --add safe.directory "$GITHUB_WORKSPACE"
-      - run: script/test --all
+      - run: >-
+          script/release-check tests previous-tests single-files clang tsan gateway-asan gateway-tsan
+          properties fuzzing reference || { tail -n 200 build/release-check/*/*.log; exit 1; }
+      - run: script/packages --try

@@ -118,7 +118,8 @@ add_test(NAME other_caf COMMAND ${CMAKE_COMMAND} -DSOURCE=${PROJECT_SOURCE_DIR}
                                 -P ${CMAKE_CURRENT_SOURCE_DIR}/other_caf.cmake)
 add_test(NAME scripts_help COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/scripts-help
                                    ${PROJECT_SOURCE_DIR}/script)
-set_tests_properties(other_caf scripts_help PROPERTIES LABELS install)
+add_test(NAME release_check COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/release-check)
+set_tests_properties(other_caf scripts_help release_check PROPERTIES LABELS install)
 
 # A program never links two CAFs, or another CAF than rollcall was built with.
 add_test(NAME one_caf COMMAND ${CMAKE_COMMAND} -DSOURCE=${PROJECT_SOURCE_DIR} -DPREFIX=${prefix}
