@@ -140,6 +140,11 @@ if(TARGET rollcall_program)
     rollcall_example_test(example_drive_node "b sees it leave: backup"
                           ${Python3_EXECUTABLE} ${CMAKE_CURRENT_SOURCE_DIR}/drive_node.py
                           $<TARGET_FILE:rollcall_program>)
+    rollcall_example_test(example_make_token "Accepted as the user .ada" sh -c
+                          [[head -c 32 /dev/urandom | base64 >token.secret &&
+                            "$0" "$1" token.secret ada | "$2" token --explain - --jwt-secret-file token.secret]]
+                          ${Python3_EXECUTABLE} ${CMAKE_CURRENT_SOURCE_DIR}/make_token.py
+                          $<TARGET_FILE:rollcall_program>)
     rollcall_example_test(example_match "table-1: ada and bob\n.*table-2: bob and eve"
                           ${Python3_EXECUTABLE} ${CMAKE_CURRENT_SOURCE_DIR}/run_match.py
                           $<TARGET_FILE:rollcall_program> $<TARGET_FILE:example_match>)
