@@ -118,7 +118,8 @@ add_test(NAME other_caf COMMAND ${CMAKE_COMMAND} -DSOURCE=${PROJECT_SOURCE_DIR}
                                 -P ${CMAKE_CURRENT_SOURCE_DIR}/other_caf.cmake)
 add_test(NAME scripts_help COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/scripts-help
                                    ${PROJECT_SOURCE_DIR}/script)
-set_tests_properties(other_caf scripts_help PROPERTIES LABELS install)
+add_test(NAME release_check COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/release-check)
+set_tests_properties(other_caf scripts_help release_check PROPERTIES LABELS install)
 
 # A program never links two CAFs, or another CAF than rollcall was built with.
 add_test(NAME one_caf COMMAND ${CMAKE_COMMAND} -DSOURCE=${PROJECT_SOURCE_DIR} -DPREFIX=${prefix}
@@ -140,7 +141,9 @@ add_test(NAME missing_packages COMMAND ${CMAKE_COMMAND} -DSOURCE=${PROJECT_SOURC
                                        -DSCRATCH=${CMAKE_CURRENT_BINARY_DIR}/missing_packages
                                        -P ${CMAKE_CURRENT_SOURCE_DIR}/missing_packages.cmake)
 add_test(NAME without_apt COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/without-apt ${PROJECT_SOURCE_DIR}/script/bootstrap)
-set_tests_properties(missing_packages without_apt PROPERTIES LABELS install)
+add_test(NAME no_servers COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/no-servers ${PROJECT_SOURCE_DIR}/script/bootstrap)
+set_tests_properties(no_servers PROPERTIES SKIP_RETURN_CODE 77)
+set_tests_properties(missing_packages without_apt no_servers PROPERTIES LABELS install)
 
 # The shared library exports the public names only.
 add_test(NAME exported_names COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/exported-names ${CMAKE_NM}
