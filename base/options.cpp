@@ -47,7 +47,7 @@ constexpr option_row<tracker_options> tracker_rows[] = {
      [](tracker_options& x) -> option_value { return &x.flush_interval; }, option_form::any, 0,
      an_hour},
     {"max-frames-per-second", "max-frames-per-second", "N",
-     "after sending changes, a shard waits (peers / N) seconds before it sends more; this applies "
+     "a shard collects changes so that it sends about N frames per second at most; this applies "
      "with over three peers, or if N is below the default; dispatch and sync do not wait",
      [](tracker_options& x) -> option_value { return &x.max_frames_per_second; }, option_form::any,
      1, 1'000'000},

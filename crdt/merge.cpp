@@ -102,7 +102,7 @@ bool merger::merge(remote_slice& s, const range& r, clock_value as_of, bool defe
   check_limits(s, r.a, r.b, as_of, out);
   if (limit_ != limit::none) return false;
   if (gone_.size() > told) find_updated(s);
-  if (defers_leaves) defer_leaves(s);
+  if (defers_leaves) defer_leaves(s, std::max(s.prefix, r.a));
   apply(s, out);
   // A range past a gap may move all intervals behind it; eight count as one step.
   if (r.a > s.prefix || !r.dead.empty()) steps_ += s.beyond.intervals() / 8;
@@ -195,7 +195,7 @@ void merger::find_updated(const remote_slice& s) {
 }
 
 /// Moves the leaves that readers would see from `gone_` to `s.deferred`, except those of updates.
-void merger::defer_leaves(remote_slice& s) {
+void merger::defer_leaves(remote_slice& s, clock_value after) {
   why_.resize(gone_.size(), leave_reason::untracked);
   const auto waits = [&](std::size_t i, dot d, handle h) {
     return why_[i] != leave_reason::updated && table_.visible(h) && !s.doubted(d);
@@ -206,8 +206,8 @@ void merger::defer_leaves(remote_slice& s) {
   if (limit_for(s) != limit::none) return gone_.swap(all);
   for (std::size_t i = 0, kept = 0; i < all.size(); ++i)
     if (waits(i, all[i].first, all[i].second)) {
-      s.deferred.insert({all[i].first, {why_[i], s.prefix}});
-      s.deferred_after = std::min(s.deferred_after, s.prefix);
+      s.deferred.insert({all[i].first, {why_[i], after}});
+      s.deferred_after = std::min(s.deferred_after, after);
     } else {
       why_[kept++] = why_[i];
     }

@@ -75,7 +75,7 @@ private:
              changes& out);
   void find_born(const remote_slice&, const std::vector<birth>& adds, clock_value x, clock_value y);
   void find_updated(const remote_slice&);
-  void defer_leaves(remote_slice&);
+  void defer_leaves(remote_slice&, clock_value after);
   limit limit_for(const remote_slice&) const noexcept;
   void check_limits(remote_slice&, clock_value x, clock_value y, clock_value as_of, changes& out);
   void apply(remote_slice&, changes& out);

@@ -99,7 +99,7 @@ struct remote_slice : slice {
   /// Presences that have left, but stay in `living` until `store::release_leaves`.
   struct deferred_leave {
     leave_reason why;
-    clock_value after; ///< The prefix when the leave arrived.
+    clock_value after; ///< The leave has a higher clock.
   };
   std::map<dot, deferred_leave> deferred;
   clock_value deferred_after = no_clock; ///< The lowest `after` in `deferred`.

@@ -134,7 +134,7 @@ public:
   /// With `defers_leaves`, a range removes only the presences that it replaces or needs room from.
   merged merge(const delta&, std::size_t most, clock_value& done, changes& out,
                bool defers_leaves = false);
-  /// Carries out the deferred leaves that arrived before the copy's prefix reached that clock.
+  /// Carries out the deferred leaves that may have a clock of at most `before`.
   /// Returns the number of the others.
   std::size_t release_leaves(const replica_id&, clock_value before, changes& out);
   std::uint64_t merge_steps() const noexcept; ///< see merger::steps

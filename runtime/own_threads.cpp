@@ -254,7 +254,9 @@ void own_threads::serve() {
     ready_.pop_front();
     const bool occupies = !is_urgent(next);
     if (occupies) ++occupied_;
+    const bool leaves_work = !occupies && has_work(); // It may have waited for this thread's place.
     lock.unlock();
+    if (leaves_work) wake_one(std::unique_lock{mutex_});
     now = {this, false};
     bool done = run_messages(here, next, 1);
     if (!done) {

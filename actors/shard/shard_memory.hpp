@@ -21,27 +21,26 @@ namespace rollcall::actors {
 struct shard_memory {
   shard_memory(const pool& home, std::uint32_t number)
       : input(std::make_shared<peer_input>(home.node_name(), home.name())),
-        inbox({number, home.size(), [&home](auto other) -> auto& { return home.progress(other);
-}
-} // namespace rollcall::actors
-,
+        inbox({number, home.size(),
+               [&home](std::uint32_t other) -> cluster::shard_progress& {
+                 return home.progress(other);
+               }},
               home.options()),
         recorder(home.options().limits, home.journal()) {}
 
-/// Is set during a restart, unless the shard has died within a step. Then the own presences are
-/// taken from the last published table (`own_presences`), and the peers send theirs again.
-std::optional<cluster::gossip> machine;
-const std::shared_ptr<peer_input> input;
-cluster::inbox inbox;
-change_recorder recorder;
-actor_monitors monitors; ///< Local actors that have presences or subscriptions.
-lease_table leases;
-subscription_table subscriptions;
-std::optional<cluster::instant> drain_until; ///< Set while the node drains.
-tracker_stats before;                        ///< The counters of previous incarnations.
-replica_id publisher;                        ///< The incarnation that has published the table.
-}
-;
+  /// Is set during a restart, unless the shard has died within a step. Then the own presences are
+  /// taken from the last published table (`own_presences`), and the peers send theirs again.
+  std::optional<cluster::gossip> machine;
+  const std::shared_ptr<peer_input> input;
+  cluster::inbox inbox;
+  change_recorder recorder;
+  actor_monitors monitors; ///< Local actors that have presences or subscriptions.
+  lease_table leases;
+  subscription_table subscriptions;
+  std::optional<cluster::instant> drain_until; ///< Set while the node drains.
+  tracker_stats before;                        ///< The counters of previous incarnations.
+  replica_id publisher;                        ///< The incarnation that has published the table.
+};
 
 // Chooses the presences that a restarted shard takes over from its earlier life, and their order.
 //

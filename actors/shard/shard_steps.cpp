@@ -112,6 +112,7 @@ void shard::restore() {
 
 /// Continues with the previous actor's state machine. The new handler gets all that readers see.
 void shard::resume() {
+  endpoint_ = pool_->endpoint();
   std::vector<std::uint64_t> gone;
   machine_->state().find(machine_->self())->living.walk(0, crdt::no_clock, [&](auto, auto record) {
     const auto actor = table().view(record).actor();
@@ -122,6 +123,7 @@ void shard::resume() {
     actions.reports.clear();
     commit(std::move(actions));
   };
+  commit_unreported(step(cluster::timer_due{})); // The last dispatch may lack its changes.
   commit_unreported(step(cluster::op_actors_gone{gone}));
   commit_unreported(step(cluster::op_restart{next_incarnation()}, {story_cause::restart}));
   if (!handler_.present()) return;
@@ -129,17 +131,20 @@ void shard::resume() {
     if (peer.status == cluster::replica_status::up && peer.id != machine_->self())
       report_failure(handler_.handle_event(
           explain({tracker_event_kind::replica_up, peer.id}, *pool_, number_)));
-  std::map<std::string, diff> by_node;
   for (const auto& [topic, count] : table().topics()) {
-    std::map<std::string, std::vector<rollcall::join>> joins;
-    for (const auto x : table().list(topic)) joins[x.replica().name].push_back({x.to_presence()});
-    std::unordered_set<std::string_view> keys;
-    for (auto& [node, some] : joins) {
-      for (auto& x : some) x.first = handler_.wants_first_and_last() && keys.insert(x.key).second;
-      by_node[node].push_back({topic, std::move(some), {}});
+    const auto all = table().list(topic);
+    std::unordered_set<std::string> keys;
+    for (auto next = all.begin(); next != all.end();) {
+      std::map<std::string, std::vector<rollcall::join>> by_node;
+      for (auto left = options().limits.batch; left != 0 && next != all.end(); --left, ++next)
+        by_node[(*next).replica().name].push_back({(*next).to_presence()});
+      for (auto& [node, joins] : by_node) {
+        for (auto& x : joins)
+          x.first = handler_.wants_first_and_last() && keys.insert(x.key).second;
+        report_failure(handler_.handle_diff({{topic, std::move(joins), {}}}));
+      }
     }
   }
-  for (const auto& [node, all] : by_node) report_failure(handler_.handle_diff(all));
 }
 
 /// Makes the shard reachable.
@@ -175,7 +180,11 @@ void shard::on_exit() {
     machine_.reset();
     memory_->before = without_gauges(stats());
   }
-  if (is_final) input_->close();
+  if (is_final) {
+    // The supervisor may have closed the input just before this actor was attached.
+    if (endpoint_) input_->open(address(), endpoint_.address());
+    input_->close();
+  }
   endpoint_ = nullptr;
   handler_.end();
 
@@ -307,6 +316,7 @@ void shard::schedule_work() {
 void shard::endpoint_changed() {
   if (phase_ != phase::running) return;
   endpoint_ = nullptr;
+  memory_->inbox.hurry();
   receive(); // The state machine must know the links that have ended.
   attach_to_endpoint();
   dispatcher_->endpoint_changed();

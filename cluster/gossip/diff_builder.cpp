@@ -39,13 +39,14 @@ void link_updates(topic_diff& topic) {
   };
   std::vector<presence*> joins;
   for (auto& left : topic.leaves) {
-    if (left.reason != leave_reason::updated) continue;
     if (joins.empty()) {
       for (auto& joined : topic.joins) joins.push_back(&joined);
       std::ranges::sort(joins, {}, identity);
     }
     const auto same = std::ranges::lower_bound(joins, identity(&left), {}, identity);
-    if (same != joins.end() && identity(*same) == identity(&left)) (*same)->prev_ref = left.ref;
+    if (same != joins.end() && identity(*same) == identity(&left)
+        && (left.reason == leave_reason::updated || (*same)->prev_ref))
+      (*same)->prev_ref = left.ref;
   }
 }
 

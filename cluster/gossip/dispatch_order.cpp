@@ -85,6 +85,7 @@ dispatch_order::departure dispatch_order::depart(std::span<const std::string> no
 
 void dispatch_order::hold(const std::string& from, stamped_message message, instant now) {
   auto& queue = senders_[from];
+  message.number = ++arrivals_;
   queue.messages.push_back({std::move(message), now});
   queue.last_arrival = now;
 }
@@ -144,6 +145,7 @@ dispatch_order::released dispatch_order::release(instant now) {
     release_from(node, queue, now, result);
     i = queue.messages.empty() && !queue.overdue ? senders_.erase(i) : std::next(i);
   }
+  std::ranges::sort(result.messages, {}, &stamped_message::number);
   return result;
 }
 

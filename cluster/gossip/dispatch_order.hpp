@@ -57,7 +57,8 @@ private:
 struct stamped_message {
   std::string topic;
   std::string content;
-  std::string stamp{}; ///< Is empty if the sender runs a release before 0.10.0.
+  std::string stamp{};      ///< Is empty if the sender runs a release before 0.10.0.
+  std::uint64_t number = 0; ///< `hold` numbers the messages of all nodes.
 };
 
 /// The messages that one shard sends and receives. Thread-safety: none.
@@ -89,6 +90,7 @@ public:
     std::optional<instant> wake_at; ///< When to call `release` at the latest.
   };
   released release(instant now);
+  bool holds(const std::string& node) const { return own_clock_of_first(node).has_value(); }
   /// Returns true if a message of that node is held although this shard shows what preceded it.
   bool awaits_other_shard(const std::string& node) const;
   /// Returns the replica's clock at its first message that is held, or `crdt::no_clock`.
@@ -113,6 +115,7 @@ private:
   std::size_t pool_size_;
   progress_lookup progress_;
   std::map<std::string, sender_queue> senders_;
+  std::uint64_t arrivals_ = 0;
 };
 
 } // namespace rollcall::cluster

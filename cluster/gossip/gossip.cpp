@@ -43,7 +43,10 @@ struct gossip::impl {
   void on(const op_push& e) { sender_.on(e); }
   void on(const op_await_drained& e) { drained_wait_.on(e); }
   void on(const op_release_leaves& e) { receiver_.on(e); }
-  void on(const op_restart& e) { own_life_.on(e); }
+  void on(const op_restart& e) {
+    own_life_.on(e);
+    ctx_.stats.leaves -= ctx_.out.reports.front().changes.size(); // Nobody is told of these.
+  }
   void on(const link_up& e) { lives_.on(e); }
   void on(const link_down& e) { lives_.on(e); }
   void on(const link_receiving& e) { lives_.on(e); }

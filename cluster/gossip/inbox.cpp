@@ -90,7 +90,8 @@ bool inbox::is_behind(instant now) {
 
 std::optional<instant> inbox::serve(const driver& shard) {
   const bool is_urgent = std::exchange(is_urgent_, false);
-  release(shard);
+  release_messages(shard);
+  release_leaves(shard);
   take_in_order(shard);
   if (waiting_.empty()) return release_at_;
   if (const auto now = shard.now(); is_behind(now)) {
@@ -100,29 +101,39 @@ std::optional<instant> inbox::serve(const driver& shard) {
   return waiting_.empty() ? release_at_ : shard.now() + max_lag;
 }
 
-actions inbox::take(const driver& shard, arrival& x, bool in_batch) {
+actions inbox::take(const driver& shard, arrival& x, bool defers_leaves) {
   if (x.what == arrival::kind::link_up) return shard.step(link_up{x.from, x.life});
   if (x.what == arrival::kind::link_down) return shard.step(link_down{x.from});
   if (x.what == arrival::kind::link_receiving) return shard.step(link_receiving{x.from});
-  auto did = shard.step(frame_in{.bytes = x.bytes, .link = x.from, .defers_leaves = in_batch});
+  auto did = shard.step(frame_in{.bytes = x.bytes, .link = x.from, .defers_leaves = defers_leaves});
   if (did.deferred_leaves != 0) defers_leaves_ = true;
   return did;
 }
 
-/// Rule "in_order": a link pauses while its message waits for another shard.
+/// Rule "in_order": a link pauses while its message waits for another shard. Between two batches,
+/// it also pauses at whatever causes a diff.
 void inbox::take_in_order(const driver& shard) {
   std::set<std::string_view> paused;
-  for (auto next = waiting_.begin(); next != waiting_.end() && !is_behind(shard.now());) {
-    if (paused.contains(next->from) || order_.awaits_other_shard(next->from)) {
+  for (auto next = waiting_.begin(); next != waiting_.end();) {
+    const auto now = shard.now();
+    const bool collects = is_behind(now);
+    if (collects && now >= window_ends_) return;
+    const bool is_message = next->what == arrival::kind::messages;
+    if (paused.contains(next->from) || order_.awaits_other_shard(next->from)
+        || (collects && !is_message && (!fits_a_batch(*next) || peek_deltas(next->bytes)))) {
+      if (collects && is_message) return; // An answer from another node must not pass it.
       paused.insert(next++->from);
       continue;
     }
-    if (next->what == arrival::kind::messages)
-      order_.hold(next->from, {{}, std::move(next->bytes), std::move(next->stamp)}, shard.now());
-    else
-      shard.commit(take(shard, *next, false));
+    if (is_message) {
+      order_.hold(next->from, {{}, std::move(next->bytes), std::move(next->stamp)}, now);
+    } else {
+      shard.commit(take(shard, *next, order_.holds(next->from)));
+      release_leaves(shard); // These have preceded the messages that are held.
+    }
     next = waiting_.erase(next);
-    release(shard);
+    release_messages(shard);
+    release_leaves(shard);
   }
 }
 
@@ -130,16 +141,27 @@ void inbox::take_together(const driver& shard) {
   const auto began = shard.now();
   std::optional<frame_batch> batch;
   const auto commit = [&] {
-    if (batch && batch->size() != 0) window_ends_ = began + window_;
-    if (batch) shard.commit(batch->take());
+    actions responses; // Those of syncs follow the messages.
+    if (batch) {
+      if (batch->size() != 0) window_ends_ = began + window_;
+      auto did = batch->take();
+      responses.frames.swap(did.frames);
+      responses.synced.swap(did.synced);
+      responses.wake_at = did.wake_at;
+      shard.commit(std::move(did));
+    }
+    release_messages(shard);
+    if (batch) shard.commit(std::move(responses));
+    release_leaves(shard);
     batch.reset();
-    release(shard);
   };
+  std::set<std::string_view> paused;
   for (auto next = waiting_.begin(); next != waiting_.end();) {
     if (!fits_a_batch(*next)) commit();
     // A bye removes all presences of its node, so it waits for the messages as a leave does.
-    if (is_frame(*next, frame_kind::bye) && order_.awaits_other_shard(next->from)) {
-      ++next;
+    if (paused.contains(next->from)
+        || (is_frame(*next, frame_kind::bye) && order_.awaits_other_shard(next->from))) {
+      paused.insert(next++->from);
       continue;
     }
     if (next->what == arrival::kind::messages) {
@@ -153,11 +175,14 @@ void inbox::take_together(const driver& shard) {
   commit();
 }
 
-/// Rule "late_leave": a leave is reported after the messages that have preceded it.
-void inbox::release(const driver& shard) {
+void inbox::release_messages(const driver& shard) {
   const auto released = order_.release(shard.now());
   release_at_ = released.wake_at;
   if (!released.messages.empty()) shard.deliver(released);
+}
+
+/// Rule "late_leave": a leave is reported after the messages that have preceded it.
+void inbox::release_leaves(const driver& shard) {
   if (!defers_leaves_) return;
   auto leaves = shard.step(
       op_release_leaves{[this](const replica_id& whose) { return order_.first_held(whose); }});

@@ -56,10 +56,11 @@ private:
   /// Time in which the shard chose to collect is no lag.
   instant due_at() const { return std::max(waiting_.front().at, window_ends_); }
   bool is_behind(instant now);
-  actions take(const driver&, arrival&, bool in_batch);
+  actions take(const driver&, arrival&, bool defers_leaves);
   void take_in_order(const driver&);
   void take_together(const driver&);
-  void release(const driver&);
+  void release_messages(const driver&);
+  void release_leaves(const driver&);
 
   dispatch_order order_;
   instant window_;

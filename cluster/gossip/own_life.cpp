@@ -46,6 +46,8 @@ void own_life::be_reborn(const incarnation& above, std::uint64_t most_start_us) 
 void own_life::on(const op_restart& e) {
   sender_.flush_unsent(); // The peers would otherwise show those who have left for `link_grace`.
   begin({std::max(e.life.start_us, ctx_.st.self().inc.start_us + 1), e.life.salt});
+  sender_.note_restored();
+  for (auto& [name, p] : ctx_.peers) p.greeted = p.link.up && p.up(); // The others got no flush.
 }
 
 void own_life::begin(const incarnation& next) {

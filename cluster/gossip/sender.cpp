@@ -97,7 +97,10 @@ void sender::open_window() {
   const auto least = peers <= few_peers ? instant{0} : spacing;
   uses_credit_ = least < full && peers != 0 && options.flush_interval <= defaults.flush_interval
                  && options.max_frames_per_second >= defaults.max_frames_per_second;
-  window_ends_ = ctx_.now + (uses_credit_ && has_credit ? least : full);
+  // The spacing is an average, so that a few changes after a quiet time do not wait.
+  const auto begins =
+      std::clamp(window_ends_.value_or(instant::min()), ctx_.now - full + least, ctx_.now);
+  window_ends_ = uses_credit_ && has_credit ? begins + least : ctx_.now + full;
 }
 
 // -- deltas -------------------------------------------------------------------

@@ -743,6 +743,14 @@ std::optional<frame_kind> peek_kind(std::string_view bytes) noexcept {
   return static_cast<frame_kind>(kind);
 }
 
+bool peek_deltas(std::string_view bytes) noexcept {
+  reader fields{bytes.substr(std::min(bytes.size(), head_size))};
+  reader body;
+  for (std::uint64_t tag = 0; fields.field(tag, body);)
+    if (tag == tag_range || tag == tag_part) return true;
+  return false;
+}
+
 decoded decode(std::string_view bytes, const limits& x) {
   decoded result;
   if (bytes.size() > max_frame_bytes) {

@@ -137,6 +137,8 @@ decoded decode(std::string_view bytes, const limits&);
 
 /// Returns the kind that the head of a frame names, if this version knows it. Checks nothing else.
 std::optional<frame_kind> peek_kind(std::string_view bytes) noexcept;
+/// Returns true if the frame has a delta, without decoding it.
+bool peek_deltas(std::string_view bytes) noexcept;
 
 // -- the layout of the body, version 1 --------------------------------------------------
 //

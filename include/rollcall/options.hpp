@@ -74,13 +74,11 @@ struct tracker_options {
   std::optional<millis> down_period{}; ///< default: broadcast_period * max_silent_periods * 2
   millis permdown_period{1'200'000};
   std::size_t clock_sample_periods = 2;
-  /// How long a shard collects changes under load: at a high rate, with many peers, or with a slow
-  /// or busy peer. Otherwise it sends each change at once. A value above the default applies at any
-  /// load, except to the first change after a quiet time. `dispatch` and `sync` wait only under
-  /// load, and at most as long as with the defaults of this option and the next.
+  /// How long a shard collects changes while a peer is behind. A value above the default applies at
+  /// any load, except to the first change after a quiet time. `dispatch` and `sync` end that wait.
   millis flush_interval{25};
-  /// Under load, a shard collects changes for (peers / this number) seconds if that is longer than
-  /// flush_interval. So this is no hard limit. A value below the default applies at any load.
+  /// With more than three peers, a shard collects changes so that it stays near this rate, not
+  /// counting `dispatch` and `sync`. A value below the default applies to any number of peers.
   std::size_t max_frames_per_second = 1000;
   /// A node is down if its link is lost and not back within this time. nullopt: it is
   /// down after `down_period` only, like a node that is silent while its link is up.

@@ -117,7 +117,11 @@ struct presence {
   operator join() const;
   operator leave() const;
 
-  friend bool operator==(const presence&, const presence&) = default;
+  /// Ignores `prev_ref`: if updates were combined, a diff names an earlier one than a list does.
+  friend bool operator==(const presence& x, const presence& y) {
+    return x.ref == y.ref && x.who == y.who && x.key == y.key && x.topic == y.topic
+           && x.meta == y.meta;
+  }
 };
 
 /// Why a presence left. The node that tracked the presence reports the first four to the

@@ -74,7 +74,7 @@ struct tracker_stats {
   std::uint64_t lags_negative = 0;  ///< values in `lag` that were below 0 and count as 0
   refusal_counts tracks_refused{};  ///< of actors and of leases
   /// Messages that other nodes dispatched, and that were dropped because the shard was too slow
-  /// or has exited.
+  /// or has stopped, or because their type is unknown.
   std::uint64_t dispatches_dropped = 0;
   /// Messages of this node that were not sent to a peer, once for each such peer, and those that
   /// were rejected because the links were busy or whose sender waited for no reply.

@@ -271,8 +271,9 @@ TEST_CASE("the restart of a shard is one diff for its peers, and its presences s
   notes heard;
   std::atomic<bool> end{false};
   std::atomic<int> vanished{0};
-  two_nodes net{patient(),
-                scripted_handler({.diff = [&](auto&, auto& d) { heard.add(brief(d)); }})};
+  auto options = patient();
+  if (GENERATE(false, true)) options.link_grace.reset();
+  two_nodes net{options, scripted_handler({.diff = [&](auto&, auto& d) { heard.add(brief(d)); }})};
   auto &a = net.a, &b = net.b;
   auto ada = net.sa.idle();
   REQUIRE(a.track_many(ada, "room", {"x", "y"}, {{"n", 1}}));

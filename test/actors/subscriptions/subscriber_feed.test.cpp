@@ -26,7 +26,7 @@ struct feed_world {
     state.publish();
     if (!feed.wants(changes)) return false;
     diffs.build(state.table(), changes, nullptr);
-    feed.send_diff(diffs.take());
+    feed.send_diff(diffs.take(), 0ms);
     return true;
   }
   /// Returns what the subscriber has received since the last call, as in "1:state(2) 1:+ada ".
@@ -80,9 +80,9 @@ TEST_CASE_METHOD(feed_world, "feed: without credit, the state replaces the misse
   CHECK(received() == "1:state(0) 1:+a 1:+b ");
   CHECK(feed.collect_ack(1));
   CHECK_FALSE(feed.collect_ack(2));
-  CHECK(feed.take_acks().empty());
+  CHECK(feed.take_acks(0ms).empty());
   CHECK(feed.collect_ack(3));
-  REQUIRE(feed.take_acks() == std::vector<std::uint64_t>{1});
+  REQUIRE(feed.take_acks(0ms) == std::vector<std::uint64_t>{1});
   feed.resync(1);
   CHECK(received() == "1:state(4) ");
   CHECK(feed.resyncs() == 1);
@@ -127,7 +127,7 @@ TEST_CASE_METHOD(feed_world,
   copies.step(5);
   CHECK(received() == "1:state(5) ");
   feed.collect_ack(1);
-  REQUIRE(feed.take_acks() == std::vector<std::uint64_t>{1});
+  REQUIRE(feed.take_acks(0ms) == std::vector<std::uint64_t>{1});
   feed.resync(1);
   for (int i = 20; i < 60; ++i) track(std::to_string(i)); // The copy waits for its turn.
   copies.step(1);
@@ -136,12 +136,13 @@ TEST_CASE_METHOD(feed_world,
   CHECK(received() == "1:state(60) 1:+late ");
 }
 
-TEST_CASE_METHOD(feed_world, "feed: the fan-out counts the diffs that were sent, and the backlog") {
+TEST_CASE_METHOD(feed_world, "feed: the backlog is that of the slowest subscriber") {
   REQUIRE(subscribe(1));
   REQUIRE(subscribe(2));
   for (const auto* key : {"a", "b", "skipped"}) track(key);
-  const auto fanout = feed.take_fanout();
-  CHECK(fanout.messages == 4);
-  CHECK(fanout.unanswered == 2);
-  CHECK(feed.take_fanout().messages == 0);
+  CHECK(feed.take_backlog().diffs == 2);
+  feed.collect_ack(3);
+  feed.take_acks(40ms);
+  CHECK(feed.take_backlog().wait == 40ms);
+  CHECK(feed.take_backlog().diffs == 0);
 }

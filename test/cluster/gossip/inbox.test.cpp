@@ -132,6 +132,29 @@ TEST_CASE("inbox: while a message waits for another shard, joins go on, and leav
   CHECK(x.take() == "x[-x:untracked][-y:node_left-ada:node_left]");
 }
 
+TEST_CASE("inbox: a leave waits for a message that waits for a gap") {
+  late_receiver x;
+  const auto late = x.there.step(op_track{"t", "late", 1, empty_meta}, x.now).frames.at(0).bytes;
+  x.visit("x");
+  CHECK(x.take(GENERATE(0ms, 50ms)) == "[+x]");
+  x.input.add({{arrival::kind::frame, x.now, "b", *late}});
+  CHECK(x.take() == "[+late]x[-x:untracked]");
+}
+
+TEST_CASE("inbox: messages of all nodes keep their order, and need no batch of their own") {
+  late_receiver x;
+  const auto answer = [&] { x.input.add({{arrival::kind::messages, x.now, "another", "!"}}); };
+  x.track("x");
+  REQUIRE(x.take() == "[+x]");
+  x.track("y");
+  answer();
+  CHECK(x.take(0ms) == "!");
+  x.say("?");
+  answer();
+  CHECK(x.take(0ms).empty());
+  CHECK(x.take() == "[+y]?!");
+}
+
 TEST_CASE("inbox: deferred leaves do not keep a join out of a full copy") {
   late_receiver x{{.limits = {.max_presences_per_replica = 1}}};
   x.untrack("ada");

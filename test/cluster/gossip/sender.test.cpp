@@ -35,6 +35,7 @@ TEST_CASE("flush: a burst is batched once it has used the credit") {
 
 TEST_CASE("flush: beyond a few peers, max_frames_per_second applies") {
   running_cluster w{sim::settings::calm(11)};
+  CHECK(w.load(1, 1ms, 1ms) == 10); // The second change after a quiet time does not wait.
   const auto frames = w.load(1, 1ms, 1s);
   CHECK((frames >= 1000 && frames <= 1020));
 }
