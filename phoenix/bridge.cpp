@@ -93,10 +93,14 @@ void bridge::link_up(const std::string& node, instant now, bridge_actions& out) 
   lost_links_.erase(node);
   connected(node, now);
   for (std::size_t i = 0; i < shards_.size(); ++i) {
-    greet(i, node, true, out);
     look_for(i, node, now, out);
+    // Any other replica is greeted when it responds.
     const auto known = shards_[i].peers.find(node);
-    if (known != shards_[i].peers.end() && known->second.waits) ask(i, known->second, now, out);
+    if (known == shards_[i].peers.end()) continue;
+    auto& p = known->second;
+    p.state_in_flight = 0;
+    if (p.up) greet(i, p, true, out);
+    if (p.waits) ask(i, p, now, out);
   }
 }
 
@@ -160,20 +164,25 @@ void bridge::remove(const std::string& id) {
   shard_of_.erase(x);
 }
 
-void bridge::all_are_put() {
-  all_are_put_ = true;
-  for (auto& s : shards_) s.put_at_start = s.own.clock();
-}
-
 void bridge::hidden_nodes(const std::string& node, const std::set<std::string>& names,
-                          bridge_actions& out) {
-  if (!all_are_put_ || std::any_of(shards_.begin(), shards_.end(), [](const shard& s) {
-        return s.own.flushed() < s.put_at_start;
-      }))
-    return;
-  for (const auto& other : options_.other_bridges) {
-    if (names.contains(other.name) || !ended_.emplace(node, other.name).second) continue;
-    for (std::size_t i = 0; i < shards_.size(); ++i) send(i, node, write_permdown(other), out);
+                          const std::vector<std::string>& predecessors, bridge_actions& out) {
+  const bool has_ours = std::all_of(shards_.begin(), shards_.end(), [&](const shard& s) {
+    const auto p = s.peers.find(node);
+    return p != s.peers.end() && p->second.up && p->second.state_in_flight == 0;
+  });
+  const auto is_gone = [&](const std::string& name) {
+    return !names.contains(name) && std::count(predecessors.begin(), predecessors.end(), name) != 0;
+  };
+  std::erase_if(ended_, [&](const auto& x) { return x.first == node && !is_gone(x.second); });
+  for (const auto& name : predecessors) {
+    if (!has_ours || !is_gone(name) || !ended_.emplace(node, name).second) continue;
+    // A permdown reports the leaves again if the replica is already down. Another vsn of the same
+    // name does not, so an empty replica replaces the predecessor, and then leaves.
+    const replica empty{name, 0};
+    for (std::size_t i = 0; i < shards_.size(); ++i) {
+      send(i, node, write_bare_heartbeat(empty), out);
+      send(i, node, write_permdown(empty), out);
+    }
   }
 }
 
@@ -183,7 +192,7 @@ void bridge::flush(instant now, bridge_actions& out) {
     if (!own.has_delta() || now < shards_[i].next_flush) continue;
     ++counters_.deltas_sent;
     const auto delta = own.take_delta();
-    send(i, "", write_heartbeat(options_.self, delta, own.clock()), out);
+    send(i, "", write_heartbeat(options_.self, delta, own.clock()), out, traffic::delta);
     auto& s = shards_[i];
     s.flushed_at = now;
     s.merging.clear();
@@ -194,14 +203,18 @@ void bridge::flush(instant now, bridge_actions& out) {
       continue;
     }
     s.next_flush = now + patience(own.size() + s.held);
-    send(i, "", write_echo({options_.self.name, 1, 0, options_.creation}, i, own.clock()), out);
+    send_echo("", {i, own.clock(), echo::kind::delta}, out);
   }
 }
 
 void bridge::receive_echo(const std::string& node, const term& tag, instant now) {
   const auto x = read_echo(tag);
-  if (!x || x->shard >= shards_.size() || x->clock != shards_[x->shard].own.flushed()) return;
+  if (!x || x->shard >= shards_.size()) return;
   auto& s = shards_[x->shard];
+  const auto p = s.peers.find(node);
+  if (x->what == echo::kind::state && p != s.peers.end() && p->second.state_in_flight == x->number)
+    p->second.state_in_flight = 0;
+  if (x->what != echo::kind::delta || x->number != s.own.flushed()) return;
   if (s.merging.erase(node) == 0 || !s.merging.empty()) return;
   s.next_flush =
       std::min(s.next_flush, now + std::max(least_pause, pause_per_merge * (now - s.flushed_at)));
@@ -230,14 +243,19 @@ void bridge::tick(instant now, bridge_actions& out) {
       s.beats = true;
       s.beat = now;
       beat(i, "", out);
+      // The PubSub loses messages if it restarts.
+      for (const auto& [name, p] : s.peers)
+        if (p.up && p.state_in_flight != 0)
+          send_echo(name, {i, p.state_in_flight, echo::kind::state}, out);
     }
     for (auto& [name, p] : s.peers) {
       const auto lost = lost_links_.find(name);
       const bool linked = lost == lost_links_.end();
       const auto silent = now - p.heard;
-      if (silent > options_.down_period * (p.waits && linked ? periods_to_collect : 1)
-          || (!linked && now - lost->second > options_.link_grace && p.heard <= lost->second))
-        lose(i, p, out);
+      const bool is_down =
+          silent > options_.down_period * (p.waits && linked ? periods_to_collect : 1)
+          || (!linked && now - lost->second > options_.link_grace && p.heard <= lost->second);
+      if (is_down && !keeps_copies_) lose(i, p, out);
       // One that is silent is collecting it: another request would silence it again.
       else if (p.waits ? now - p.asked > options_.down_period * (1 << p.repeats)
                              && silent < options_.down_period / 2
@@ -254,6 +272,8 @@ void bridge::tick(instant now, bridge_actions& out) {
 
 void bridge::end(bridge_actions& out) {
   for (std::size_t i = 0; i < shards_.size(); ++i) {
+    // Phoenix would report the leaves twice if it has marked us down.
+    send(i, "", write_bare_heartbeat(options_.self), out);
     send(i, "", write_permdown(options_.self), out);
     for (auto& [name, p] : shards_[i].peers) lose(i, p, out);
   }
@@ -270,9 +290,18 @@ bool bridge::in_sync_with(const std::set<std::string>& nodes) const {
   for (const auto& s : shards_)
     for (const auto& node : nodes) {
       const auto p = s.peers.find(node);
-      if (p == s.peers.end() || !p->second.up || p->second.waits) return false;
+      if (p == s.peers.end() || !p->second.up || p->second.waits || p->second.state_in_flight != 0)
+        return false;
     }
-  return all_are_put_ && !has_more();
+  return !has_more();
+}
+
+std::size_t bridge::progress() const {
+  auto sum = outgoing_count() + incoming_count();
+  for (const auto& s : shards_)
+    for (const auto& [name, p] : s.peers)
+      if (p.up) sum += (p.waits ? 0U : 1U) + (p.state_in_flight != 0 ? 0U : 1U);
+  return sum;
 }
 
 void bridge::proceed(bridge_actions& out) {
@@ -287,9 +316,14 @@ void bridge::beat(std::size_t number, std::string node, bridge_actions& out) con
        out);
 }
 
-void bridge::send(std::size_t number, std::string node, term message, bridge_actions& out) const {
-  out.send.push_back(
-      {std::move(node), write_forward(shard_topic(options_.tracker, number), std::move(message))});
+void bridge::send(std::size_t number, std::string node, term message, bridge_actions& out,
+                  traffic kind) const {
+  const auto topic = shard_topic(options_.tracker, number);
+  out.send.push_back({std::move(node), write_forward(topic, std::move(message)), kind});
+}
+
+void bridge::send_echo(std::string node, const echo& x, bridge_actions& out) const {
+  send(x.shard, std::move(node), write_echo({options_.self.name, 1, 0, options_.creation}, x), out);
 }
 
 /// Makes a reference of our node.

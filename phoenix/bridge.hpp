@@ -6,6 +6,7 @@
 #include "phoenix/limits.hpp"
 #include "phoenix/own_slice.hpp"
 #include "phoenix/remote_slice.hpp"
+#include "phoenix/timeouts.hpp"
 #include "phoenix/topic_filter.hpp"
 
 #include <chrono>
@@ -20,9 +21,6 @@
 
 namespace rollcall::phoenix {
 
-/// Steady time.
-using instant = std::chrono::milliseconds;
-
 struct bridge_options {
   replica self;               ///< the name of our node, and a life greater than all before
   std::uint32_t creation = 1; ///< part of our pids; different in each life of the node
@@ -36,7 +34,6 @@ struct bridge_options {
   /// First id of a mirrored presence. The next bridge of a process begins at `next_id` of the one
   /// before, since the mirror may still have changes of that one in its queue.
   std::uint64_t first_id = 1;
-  std::vector<replica> other_bridges; ///< that worked before us, and may have ended
 };
 
 /// A presence of the rollcall cluster, for Phoenix.
@@ -51,6 +48,7 @@ struct bridge_actions {
   struct message_to {
     std::string node; ///< empty: all nodes
     term forward;
+    traffic kind = traffic::control;
   };
   std::vector<message_to> send;
   std::vector<mirror_change> mirror;
@@ -87,12 +85,11 @@ public:
   /// Adds a presence, or changes its meta and ref.
   void put(outgoing&&);
   void remove(const std::string& id);
-  /// Call this when all presences that the rollcall cluster had at the start were put.
-  void all_are_put();
-  /// Handles the list of hidden nodes that a node is connected to. Ends the replicas of other
-  /// bridges there that are not among them, once the node has our presences: otherwise it would
+  /// Handles the list of hidden nodes that a node is connected to. Ends the replicas of the
+  /// `predecessors` that are not among them, once the node has our presences: otherwise it would
   /// show those of the rollcall cluster twice until its down_period is over.
-  void hidden_nodes(const std::string& node, const std::set<std::string>& names, bridge_actions&);
+  void hidden_nodes(const std::string& node, const std::set<std::string>& names,
+                    const std::vector<std::string>& predecessors, bridge_actions&);
   /// Handles the answer of a shard of Phoenix to `write_echo`.
   void receive_echo(const std::string& node, const term& tag, instant now);
   /// Sends the changes since the last flush to all nodes. Limits its rate, since each merge of
@@ -102,6 +99,8 @@ public:
   std::optional<instant> until_flush(instant now) const;
   /// Call this a few times per broadcast period.
   void tick(instant now, bridge_actions&);
+  /// While this is set, the presences of unreachable replicas stay, for a successor to replace.
+  void keep_copies(bool keep) noexcept { keeps_copies_ = keep; }
   /// Leaves the cluster: Phoenix drops our presences, and its presences leave here.
   void end(bridge_actions&);
   /// Large messages are merged in pieces, and so do the presences of lost replicas leave. Returns
@@ -110,8 +109,9 @@ public:
   /// Does the next piece.
   void proceed(bridge_actions&);
 
-  /// Returns true if these nodes have sent all their presences, and all of them have been merged.
-  /// They then also have ours, which were sent before our request.
+  /// Returns the number of presences that were copied, plus that of the completed state transfers.
+  std::size_t progress() const;
+  /// Returns true if these nodes have merged our state, and we have merged theirs.
   bool in_sync_with(const std::set<std::string>& nodes) const;
   std::size_t outgoing_count() const noexcept { return shard_of_.size(); }
   std::size_t incoming_count() const noexcept { return held_; }
@@ -130,6 +130,7 @@ private:
     std::optional<instant> answered{}; ///< its last request for our state
     bool waits = false;                ///< for the full state of the peer
     bool up = false;
+    std::uint64_t state_in_flight = 0; ///< The serial number of a state that it has yet to merge.
   };
   /// A shard of a linked node that has not answered: it runs later than its node.
   struct question {
@@ -146,7 +147,6 @@ private:
     instant flushed_at{0};
     std::set<std::string> merging;  ///< nodes that have not merged the last delta yet
     std::size_t held = 0;           ///< number of presences of Phoenix
-    std::uint64_t put_at_start = 0; ///< clock of the last of them
   };
   struct out_entry {
     std::size_t shard = 0;
@@ -168,11 +168,14 @@ private:
   void leave_piece(bridge_actions&);
   bool still_leaves(std::size_t number, const std::string& node) const;
   bool wants(const tracked&, bridge_actions&);
-  void greet(std::size_t number, const std::string& node, bool with_state, bridge_actions&);
+  void greet(std::size_t number, peer&, bool with_state, bridge_actions&);
+  void send_state(std::size_t number, peer&, const term& ref, bridge_actions&);
+  void send_echo(std::string node, const echo&, bridge_actions&) const;
   void answer(std::size_t number, peer&, const term& ref, instant now, bridge_actions&);
   void ask(std::size_t number, peer&, instant now, bridge_actions&);
   void lose(std::size_t number, peer&, bridge_actions&);
-  void send(std::size_t number, std::string node, term message, bridge_actions&) const;
+  void send(std::size_t number, std::string node, term message, bridge_actions&,
+            traffic = traffic::control) const;
   void beat(std::size_t number, std::string node, bridge_actions&) const;
   void look_for(std::size_t number, const std::string& node, instant now, bridge_actions&);
   void look_again(instant now, bridge_actions&);
@@ -185,7 +188,7 @@ private:
   std::map<std::string, instant> lost_links_;
   std::set<std::string> other_trackers_;
   std::optional<instant> complain_at_; ///< that a shard is unheard
-  bool all_are_put_ = false;
+  bool keeps_copies_ = false;
   std::set<std::pair<std::string, std::string>> ended_; ///< other bridges, by node
   std::size_t held_ = 0;                                ///< presences in all slices
   std::vector<departure> leaving_;

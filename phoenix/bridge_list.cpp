@@ -2,6 +2,7 @@
 
 #include "base/presence_rules.hpp"
 
+#include <algorithm>
 #include <array>
 
 namespace rollcall::phoenix {
@@ -20,6 +21,11 @@ bridge_entry read_entry(meta_view data) {
     if (data["phase"].as_string() == phase_names[i]) x.phase = static_cast<bridge_phase>(i);
   for (const auto [none, node] : data["nodes"])
     if (const auto name = node.as_string()) x.erlang_nodes.emplace(*name);
+  // The bound keeps the next term from overflowing.
+  x.term = std::clamp<std::int64_t>(data["term"].as_int().value_or(0), 0, INT64_MAX - 1);
+  x.reached = data["reached"].as_int().value_or(0);
+  x.progress = data["progress"].as_int().value_or(0);
+  x.elects_by_age = !data["term"];
   return x;
 }
 
@@ -34,15 +40,19 @@ meta bridge_list::meta_of(const bridge_entry& x) const {
               {"life", x.id},
               {"vsn", x.in_phoenix.vsn},
               {"phase", phase_names.at(static_cast<std::size_t>(x.phase))},
+              {"term", x.term},
+              {"reached", x.reached},
+              {"progress", x.progress},
               {"nodes", nodes}};
     if (nodes.empty() || check_meta(tracker_.options().limits, data) == errc::none) return data;
   }
 }
 
-std::vector<bridge_entry> bridge_list::read() const {
+std::vector<bridge_entry> bridge_list::read(const peer_watch& peers) const {
   std::vector<bridge_entry> all;
   // Presences of one key are in order of their refs: the oldest first.
-  for (const auto& p : tracker_.get_by_key(bridges_topic, key_)) all.push_back(read_entry(p.meta()));
+  for (const auto& p : tracker_.get_by_key(bridges_topic, key_))
+    if (!peers.has_failed(p.who().replica.name)) all.push_back(read_entry(p.meta()));
   return all;
 }
 

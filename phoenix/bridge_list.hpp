@@ -3,6 +3,7 @@
 
 #include "phoenix/election.hpp"
 #include "phoenix/options.hpp"
+#include "phoenix/peer_watch.hpp"
 #include "rollcall/tracker.hpp"
 
 #include <string>
@@ -18,8 +19,8 @@ public:
   const std::string& key() const noexcept { return key_; }
   /// Returns the meta of a bridge's presence, with as many Erlang nodes as fit.
   meta meta_of(const bridge_entry&) const;
-  /// Returns all bridges, oldest first.
-  std::vector<bridge_entry> read() const;
+  /// Returns the bridges whose nodes have not failed, oldest first.
+  std::vector<bridge_entry> read(const peer_watch&) const;
 
 private:
   tracker tracker_;

@@ -51,7 +51,7 @@ bridge::peer* bridge::hear(std::size_t number, const message& m, instant now, br
     const auto& own = shards_[number].own;
     const bool with_state =
         m.what != message::kind::transfer_req && clock_of(m, options_.self) != own.flushed();
-    greet(number, m.from.name, with_state, out);
+    greet(number, p, with_state, out);
     // A shard is silent while it collects a large state, and may be down when that comes. Another
     // request would silence it again.
     if (m.part.what != own_part::form::full) ask(number, p, now, out);
@@ -75,9 +75,17 @@ void bridge::answer(std::size_t number, peer& p, const term& ref, instant now,
                     bridge_actions& out) {
   if (p.answered && now - *p.answered < options_.broadcast_period / 2) return;
   p.answered = now;
-  ++counters_.states_sent;
-  send(number, p.slice.who().name,
-       write_transfer_ack(options_.self, ref, shards_[number].own.full()), out);
+  send_state(number, p, ref, out);
+}
+
+/// Phoenix keeps requesting a large state while that state is on its way.
+void bridge::send_state(std::size_t number, peer& p, const term& ref, bridge_actions& out) {
+  if (p.state_in_flight != 0) return;
+  p.state_in_flight = ++counters_.states_sent;
+  const auto& node = p.slice.who().name;
+  send(number, node, write_transfer_ack(options_.self, ref, shards_[number].own.full()), out,
+       traffic::state);
+  send_echo(node, {number, p.state_in_flight, echo::kind::state}, out);
 }
 
 void bridge::take_part(std::size_t number, peer& p, own_part&& part,
@@ -119,13 +127,9 @@ bool bridge::wants(const tracked& v, bridge_actions& out) {
 
 /// Sends a replica that has just come up all our presences: first a heartbeat, so that it takes us
 /// for up.
-void bridge::greet(std::size_t number, const std::string& node, bool with_state,
-                   bridge_actions& out) {
-  beat(number, node, out);
-  if (!with_state || shards_[number].own.clock() == 0) return;
-  ++counters_.states_sent;
-  send(number, node, write_transfer_ack(options_.self, next_ref(), shards_[number].own.full()),
-       out);
+void bridge::greet(std::size_t number, peer& p, bool with_state, bridge_actions& out) {
+  beat(number, p.slice.who().name, out);
+  if (with_state && shards_[number].own.clock() != 0) send_state(number, p, next_ref(), out);
 }
 
 void bridge::ask(std::size_t number, peer& p, instant now, bridge_actions& out) {

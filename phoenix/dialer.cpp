@@ -29,6 +29,11 @@ std::optional<in_addr> resolve(const std::string& host) {
 
 bool is_loopback(in_addr x) { return ntohl(x.s_addr) >> 24 == 127; }
 
+std::string without_outer_spaces(const std::string& x) {
+  const auto first = x.find_first_not_of(' ');
+  return first == std::string::npos ? x : x.substr(first, x.find_last_not_of(' ') + 1 - first);
+}
+
 /// `result`: what libei returned; it tells the step that failed.
 std::string reason(int result, int error, const node_name& node) {
   if (result == ERL_NO_PORT && error == EIO)
@@ -94,7 +99,7 @@ void dialer::run() {
   }
 }
 
-void dialer::dial_now(const std::string& node) const {
+void dialer::dial_now(const std::string& node) {
   const auto own = split_node_name(options_.name);
   const auto other = split_node_name(node);
   auto address = resolve(other.host);
@@ -102,20 +107,29 @@ void dialer::dial_now(const std::string& node) const {
   if (!options_.insecure && !is_loopback(*address))
     return on_result_(node, -1,
                       "the node is not on a loopback address: use a tunnel, or set --insecure");
-  ei_cnode self;
-  if (::ei_connect_xinit(&self, own.host.c_str(), own.alive.c_str(), options_.name.c_str(), nullptr,
-                         options_.cookie.c_str(), options_.creation)
-      != 0)
-    return on_result_(node, -1, "libei does not accept this name or cookie");
-  std::string alive = other.alive;
-  errno = 0;
-  const int fd = ::ei_xconnect_tmo(&self, &*address, alive.data(), patience_ms);
-  if (fd >= 0) {
-    ::fcntl(fd, F_SETFD, FD_CLOEXEC); // libei opens its sockets without this flag
-    return on_result_(node, fd, {});
+  // Erlang keeps the spaces in its own cookie file, but in a copy they are usually an accident.
+  const auto trimmed = without_outer_spaces(options_.cookie);
+  const bool first_choice = trims_cookie_;
+  std::string why;
+  for (const bool trims : {first_choice, !first_choice}) {
+    ei_cnode self;
+    if (::ei_connect_xinit(&self, own.host.c_str(), own.alive.c_str(), options_.name.c_str(),
+                           nullptr, (trims ? trimmed : options_.cookie).c_str(), options_.creation)
+        != 0)
+      return on_result_(node, -1, "libei does not accept this name or cookie");
+    std::string alive = other.alive;
+    errno = 0;
+    const int fd = ::ei_xconnect_tmo(&self, &*address, alive.data(), patience_ms);
+    if (fd >= 0) {
+      trims_cookie_ = trims;
+      ::fcntl(fd, F_SETFD, FD_CLOEXEC); // libei opens its sockets without this flag
+      return on_result_(node, fd, {});
+    }
+    const int error = erl_errno != 0 ? erl_errno : errno;
+    why = reason(fd, error, other);
+    if (fd != ERL_ERROR || error != EIO || trimmed == options_.cookie) break;
   }
-  const int why = erl_errno != 0 ? erl_errno : errno;
-  on_result_(node, -1, reason(fd, why, other));
+  on_result_(node, -1, why);
 }
 
 } // namespace rollcall::phoenix

@@ -2,6 +2,7 @@
 // several, so that a node that does not answer does not delay the others.
 #pragma once
 
+#include <atomic>
 #include <condition_variable>
 #include <cstdint>
 #include <deque>
@@ -44,10 +45,11 @@ public:
 
 private:
   void run();
-  void dial_now(const std::string& node) const;
+  void dial_now(const std::string& node);
 
   dial_options options_;
   on_result on_result_;
+  std::atomic<bool> trims_cookie_{false}; ///< The form of the cookie that was last accepted.
   std::mutex mutex_;
   std::condition_variable changed_;
   std::deque<std::string> queue_;

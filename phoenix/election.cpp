@@ -1,5 +1,7 @@
 #include "phoenix/election.hpp"
 
+#include "phoenix/limits.hpp"
+
 #include <algorithm>
 #include <utility>
 
@@ -8,6 +10,11 @@ namespace rollcall::phoenix {
 namespace {
 
 constexpr std::size_t max_predecessors = 64;
+/// By default, Phoenix itself removes a silent replica after this time.
+constexpr instant predecessor_retention = std::chrono::minutes{20};
+/// The lowest term. A bridge that returns from isolation must not displace the one that has served
+/// the cluster meanwhile.
+constexpr std::int64_t isolated_term = 1;
 /// How long the name of a lost Erlang node is kept. A takeover needs less time, and each dial of an
 /// obsolete name can delay it.
 constexpr instant node_retention = std::chrono::minutes{1};
@@ -20,20 +27,76 @@ void evict_oldest(Map& table, std::size_t capacity) {
                                [](const auto& a, const auto& b) { return a.second < b.second; }));
 }
 
+std::vector<std::string> names_in(const std::map<std::string, instant>& table) {
+  std::vector<std::string> all;
+  all.reserve(table.size());
+  for (const auto& [name, seen] : table) all.push_back(name);
+  return all;
+}
+
+bool stays(const bridge_entry& x) { return x.phase != bridge_phase::leaving; }
+
+/// Two bridges that work for different Erlang clusters are not compared.
+bool outreaches(const bridge_entry& a, const bridge_entry& b) {
+  if (a.elects_by_age || b.elects_by_age || a.reached <= b.reached) return false;
+  return b.reached == 0
+         || std::any_of(a.erlang_nodes.begin(), a.erlang_nodes.end(),
+                        [&](const auto& x) { return b.erlang_nodes.contains(x); });
+}
+
+const bridge_entry* find_leader(const std::vector<bridge_entry>& bridges) {
+  const auto oldest = std::find_if(bridges.begin(), bridges.end(), stays);
+  if (oldest != bridges.end() && oldest->elects_by_age) return &*oldest;
+  const bridge_entry* leader = nullptr;
+  for (const auto& x : bridges)
+    if (stays(x) && x.term > (leader == nullptr ? 0 : leader->term)) leader = &x;
+  return leader;
+}
+
+/// Returns the oldest of the bridges that could replace `leader` and reach the most Erlang nodes.
+const bridge_entry* find_candidate(const std::vector<bridge_entry>& bridges,
+                                   const bridge_entry* leader) {
+  const bridge_entry* best = nullptr;
+  for (const auto& x : bridges)
+    if (stays(x) && (leader == nullptr || outreaches(x, *leader))
+        && (best == nullptr || outreaches(x, *best)))
+      best = &x;
+  return best;
+}
+
 } // namespace
 
-election::election(std::int64_t id, std::string erlang_name)
-    : own_{id, {std::move(erlang_name), 0}} {}
+election::election(std::int64_t id, std::string erlang_name, timeouts times)
+    : timeouts_(times), own_{id, {std::move(erlang_name), 0}}, highest_term_(isolated_term) {}
 
-bool election::step(const std::vector<bridge_entry>& bridges, const bridge_status& status,
-                    instant now) {
+bool election::step(entries bridges, const bridge_status& status, instant now) {
   for (const auto& entry : bridges) remember(entry, now);
-  active_ = must_be_active(bridges, status, now);
-  update_own_entry(status, now);
-  return active_;
+  std::erase_if(predecessors_,
+                [&](const auto& x) { return now - x.second > predecessor_retention; });
+  update_own_entry(bridges, status, now);
+  // The published entry lags behind, and is missing while its lease is being replaced.
+  const auto published =
+      std::find_if(bridges.begin(), bridges.end(), [&](const auto& x) { return x.id == own_.id; });
+  if (published != bridges.end())
+    *published = own_;
+  else if (own_.term != 0)
+    bridges.push_back(own_);
+  compare_reach(bridges, now);
+
+  if (status.caught_up && !status.stopping)
+    own_.term = next_term(bridges, now);
+  else if (!awaits_successor(bridges, status, now))
+    own_.term = 0;
+  if (status.isolated) own_.term = std::min(own_.term, isolated_term);
+  if (own_.term != 0) return true;
+  handover_.reset();
+  if (stays(own_)) own_.phase = bridge_phase::waiting;
+  return false;
 }
 
 void election::remember(const bridge_entry& entry, instant now) {
+  if (entry.term == 0 && !entry.elects_by_age) return;
+  highest_term_ = std::max(highest_term_, entry.term);
   for (const auto& node : entry.erlang_nodes) {
     erlang_nodes_[node] = now;
     evict_oldest(erlang_nodes_, limit::nodes);
@@ -42,36 +105,100 @@ void election::remember(const bridge_entry& entry, instant now) {
   if (entry.phase == bridge_phase::in_sync)
     std::erase_if(erlang_nodes_, [&](const auto& x) { return now - x.second > node_retention; });
   if (entry.in_phoenix.vsn == 0 || entry.in_phoenix.name == own_.in_phoenix.name) return;
-  predecessors_[entry.in_phoenix.name] = entry.in_phoenix.vsn;
+  predecessors_[entry.in_phoenix.name] = now;
   evict_oldest(predecessors_, max_predecessors);
 }
 
-bool election::must_be_active(const std::vector<bridge_entry>& bridges, const bridge_status& status,
-                              instant now) {
-  const auto leader = std::find_if(bridges.begin(), bridges.end(), [&](const bridge_entry& x) {
-    return x.id == own_.id ? !status.stopping : x.phase != bridge_phase::leaving;
-  });
-  if (leader == bridges.end() || !status.caught_up) return false;
-  if (leader->id == own_.id) {
-    handover_start_.reset();
-    return true;
+void election::compare_reach(const entries& bridges, instant now) {
+  const auto before = std::exchange(outreaching_since_, {});
+  outreached_ = false;
+  for (const auto& x : bridges) {
+    if (stays(x) && outreaches(x, own_)) outreached_ = true;
+    if (outreaches(own_, x))
+      outreaching_since_[x.id] = before.contains(x.id) ? before.at(x.id) : now;
   }
-  if (!active_ || leader->phase != bridge_phase::waiting) return false;
-  // Erlang accepts one connection per name, so such a leader cannot start before we stop.
-  if (leader->in_phoenix.name == own_.in_phoenix.name) return false;
-  if (!handover_start_) handover_start_ = now;
-  return now - *handover_start_ < handover_timeout;
 }
 
-void election::update_own_entry(const bridge_status& status, instant now) {
+/// When an Erlang node starts or fails, one bridge always notices that before the other.
+bool election::keeps_outreaching(const bridge_entry& other, instant now) const {
+  const auto since = outreaching_since_.find(other.id);
+  return since != outreaching_since_.end() && now - since->second >= timeouts_.detection;
+}
+
+std::int64_t election::next_term(const entries& bridges, instant now) {
+  const auto lead_with = [&](std::int64_t next) {
+    handover_.reset();
+    return next;
+  };
+  const auto* leader = find_leader(bridges);
+  if (leader != nullptr && leader->id == own_.id) return lead_with(own_.term);
+  const auto* candidate = find_candidate(bridges, leader);
+  if (candidate != nullptr && candidate->id == own_.id
+      && (leader == nullptr || keeps_outreaching(*leader, now)))
+    return lead_with(highest_term_ + 1);
+  if (own_.term == 0 || leader == nullptr || !can_overlap_with(*leader)) return 0;
+  const bool stalled = handover_has_stalled(*leader, now);
+  // After a partition, the leader's entry is out of date, and its links return one by one.
+  if (is_replaced_by(*leader) && handover_ && now - handover_->start >= timeouts_.detection)
+    return 0;
+  if (!stalled) return own_.term;
+  return own_.phase == bridge_phase::in_sync && !outreached_ ? lead_with(highest_term_ + 1) : 0;
+}
+
+/// Returns true while a bridge that is stopping has a reason to stay active.
+bool election::awaits_successor(const entries& bridges, const bridge_status& status, instant now) {
+  entries able;
+  for (const auto& x : bridges) {
+    const bool reaches_none = !x.elects_by_age && x.reached == 0;
+    const bool is_at_its_best = reaches_none || x.phase == bridge_phase::in_sync;
+    if (is_at_its_best && keeps_outreaching(x, now)) continue;
+    if (!reaches_none || !status.linked_nodes.empty()) able.push_back(x);
+  }
+  const auto* successor = find_leader(able);
+  if (successor == nullptr) successor = find_candidate(able, nullptr);
+  return successor != nullptr && can_overlap_with(*successor) && !is_replaced_by(*successor)
+         && !handover_has_stalled(*successor, now);
+}
+
+/// Erlang accepts one connection per name, so a successor with our name cannot start before we
+/// stop.
+bool election::can_overlap_with(const bridge_entry& successor) const {
+  return successor.phase != bridge_phase::unknown
+         && successor.in_phoenix.name != own_.in_phoenix.name;
+}
+
+bool election::is_replaced_by(const bridge_entry& successor) const {
+  return successor.phase == bridge_phase::in_sync && !outreaches(own_, successor);
+}
+
+/// The first call starts the handover.
+bool election::handover_has_stalled(const bridge_entry& successor, instant now) {
+  if (!handover_) handover_ = handover{now, now, successor.progress};
+  if (std::exchange(handover_->progress, successor.progress) != successor.progress)
+    handover_->last_progress = now;
+  return now - handover_->last_progress >= timeouts_.progress;
+}
+
+void election::update_own_entry(const entries& bridges, const bridge_status& status, instant now) {
   const auto& linked = status.linked_nodes;
   own_.in_phoenix.vsn = status.vsn;
+  const auto before = std::exchange(also_active_, {});
+  for (const auto& x : bridges)
+    if (x.id != own_.id && x.term != 0) also_active_.insert(x.id);
+  // Another bridge stops on our word, so that word must be newer than any change around us.
+  const bool changed =
+      std::exchange(own_.reached, status.reached) != status.reached
+      || !std::includes(before.begin(), before.end(), also_active_.begin(), also_active_.end());
   if (status.stopping)
     own_.phase = bridge_phase::leaving;
-  else if (!active_ || linked.empty())
+  else if (changed || status.reached == 0)
     own_.phase = bridge_phase::waiting;
   else if (status.in_sync)
     own_.phase = bridge_phase::in_sync;
+  // Only a new maximum counts, because users who come and go are no progress.
+  const bool takes_over =
+      own_.term != 0 && own_.phase == bridge_phase::waiting && !also_active_.empty();
+  own_.progress = takes_over ? std::max(own_.progress, status.progress) : 0;
   // If the fault is on our side, the links fail one by one, and the standby needs all the names.
   auto& published = own_.erlang_nodes;
   if (!std::includes(published.begin(), published.end(), linked.begin(), linked.end())
@@ -80,18 +207,8 @@ void election::update_own_entry(const bridge_status& status, instant now) {
   if (published == linked) fully_linked_ = now;
 }
 
-std::vector<replica> election::predecessors() const {
-  std::vector<replica> all;
-  all.reserve(predecessors_.size());
-  for (const auto& [name, vsn] : predecessors_) all.push_back({name, vsn});
-  return all;
-}
+std::vector<std::string> election::predecessors() const { return names_in(predecessors_); }
 
-std::vector<std::string> election::erlang_nodes() const {
-  std::vector<std::string> all;
-  all.reserve(erlang_nodes_.size());
-  for (const auto& [name, published] : erlang_nodes_) all.push_back(name);
-  return all;
-}
+std::vector<std::string> election::erlang_nodes() const { return names_in(erlang_nodes_); }
 
 } // namespace rollcall::phoenix

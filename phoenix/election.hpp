@@ -1,11 +1,13 @@
 // Decides which of the bridges to one Phoenix tracker is active. Pure.
 //
-// Each bridge publishes an entry in the rollcall cluster. The oldest bridge that is not leaving is
-// the leader, and becomes active once its node has caught up. A bridge that stops being the leader
-// stays active until the new leader is in sync, so that no key disappears from either cluster.
+// Each bridge publishes an entry in the rollcall cluster. The active bridge with the highest term
+// is the leader. Another bridge takes a higher term only if there is no leader, or if it keeps
+// reaching more Erlang nodes than the leader. The former leader stays active until its successor is
+// in sync, so that no key disappears from either cluster.
 #pragma once
 
-#include "phoenix/bridge.hpp"
+#include "phoenix/message.hpp"
+#include "phoenix/timeouts.hpp"
 
 #include <cstdint>
 #include <map>
@@ -28,6 +30,11 @@ struct bridge_entry {
   replica in_phoenix;  ///< `vsn` is 0 until the bridge first becomes active.
   bridge_phase phase = bridge_phase::waiting;
   std::set<std::string> erlang_nodes{}; ///< The nodes that the bridge last reached.
+  std::int64_t term = 0;                ///< 0 for a standby.
+  std::int64_t reached = 0;             ///< The Erlang nodes whose tracker it reaches now.
+  std::int64_t progress = 0;            ///< Grows while it takes over.
+  /// Releases before 0.12 publish none of these three numbers, and elect the oldest bridge.
+  bool elects_by_age = false;
 
   friend bool operator==(const bridge_entry&, const bridge_entry&) = default;
 };
@@ -36,39 +43,58 @@ struct bridge_entry {
 struct bridge_status {
   bool caught_up = false; ///< Its node has received the presences of the rollcall cluster.
   bool stopping = false;
-  bool in_sync = false;
-  std::int64_t vsn = 0;
+  bool isolated = false; ///< It reaches no other rollcall node.
+  bool in_sync = false;  ///< Both clusters have just confirmed that they have its copies.
+  std::int64_t vsn = 0, reached = 0, progress = 0;
   std::set<std::string> linked_nodes{};
 };
 
 class election {
 public:
-  /// With the default `--stop-delay`, a bridge still exits within the 10 s that Docker allows.
-  static constexpr instant handover_timeout{3000};
+  election(std::int64_t id, std::string erlang_name, timeouts);
 
-  election(std::int64_t id, std::string erlang_name);
-
-  /// `bridges` must be ordered by age, oldest first. Returns true if this bridge must be active.
-  bool step(const std::vector<bridge_entry>& bridges, const bridge_status&, instant now);
+  /// `bridges` must be the reachable bridges, oldest first. Returns true if this bridge must be
+  /// active.
+  bool step(std::vector<bridge_entry> bridges, const bridge_status&, instant now);
 
   /// Returns the entry that this bridge must publish.
   const bridge_entry& own_entry() const noexcept { return own_; }
-  /// Returns the replicas of other bridges that have been active. They may have exited.
-  std::vector<replica> predecessors() const;
-  /// Returns the Erlang nodes that any bridge has recently published.
+  /// Returns true if another bridge reaches more Erlang nodes.
+  bool is_outreached() const noexcept { return outreached_; }
+  /// Returns true if another bridge is taking over from this one, or is about to.
+  bool expects_successor() const noexcept { return outreached_ || handover_.has_value(); }
+  /// Returns the Erlang names of other bridges that have been active. They may have exited.
+  std::vector<std::string> predecessors() const;
+  /// Returns the Erlang nodes that an active bridge has recently published.
   std::vector<std::string> erlang_nodes() const;
 
 private:
-  void remember(const bridge_entry&, instant now);
-  bool must_be_active(const std::vector<bridge_entry>&, const bridge_status&, instant now);
-  void update_own_entry(const bridge_status&, instant now);
+  using entries = std::vector<bridge_entry>;
+  struct handover {
+    instant start{0}, last_progress{0};
+    std::int64_t progress = 0;
+  };
 
+  void remember(const bridge_entry&, instant now);
+  void update_own_entry(const entries&, const bridge_status&, instant now);
+  void compare_reach(const entries&, instant now);
+  bool keeps_outreaching(const bridge_entry&, instant now) const;
+  std::int64_t next_term(const entries&, instant now);
+  bool awaits_successor(const entries&, const bridge_status&, instant now);
+  bool can_overlap_with(const bridge_entry&) const;
+  bool is_replaced_by(const bridge_entry&) const;
+  bool handover_has_stalled(const bridge_entry& successor, instant now);
+
+  timeouts timeouts_;
   bridge_entry own_;
-  bool active_ = false;
-  std::optional<instant> handover_start_;
+  std::int64_t highest_term_;
+  bool outreached_ = false;
+  std::map<std::int64_t, instant> outreaching_since_; ///< By the ID of the other bridge.
+  std::set<std::int64_t> also_active_;
+  std::optional<handover> handover_;
   instant fully_linked_{0}; ///< When this bridge last had links to all nodes of its entry.
-  std::map<std::string, std::int64_t> predecessors_; ///< The last `vsn` of each name.
-  std::map<std::string, instant> erlang_nodes_;      ///< When each node was last published.
+  std::map<std::string, instant> predecessors_; ///< When each name was last active.
+  std::map<std::string, instant> erlang_nodes_; ///< When each node was last published.
 };
 
 } // namespace rollcall::phoenix

@@ -19,6 +19,7 @@ struct dialed {
   std::string node;
   int fd = -1;
   std::string why;
+  bool by_probe = false;
 };
 struct shard_state {
   std::uint64_t subscription = 0;

@@ -32,7 +32,7 @@ inline constexpr std::size_t groups = 256;
 /// 130 bytes for a presence, and its meta: some 200 in all for a name and a time. While it is read,
 /// it takes its size twice.
 inline constexpr std::size_t packet_bytes = std::size_t{2} << 30;
-/// Bytes that a node has not read yet. More end the link.
+/// Bytes of deltas, and of control messages, that a node has not read yet: see `traffic`.
 inline constexpr std::size_t backlog_bytes = std::size_t{256} << 20;
 /// Queued diffs of the rollcall tracker. At the limit the subscription blocks, and gets the state
 /// if it exceeds its credit.

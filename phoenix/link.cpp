@@ -1,7 +1,6 @@
 #include "phoenix/link.hpp"
 
-#include "phoenix/message.hpp"
-
+#include <algorithm>
 #include <cerrno>
 #include <cstring>
 #include <fcntl.h>
@@ -9,6 +8,7 @@
 #include <netinet/tcp.h>
 #include <sys/socket.h>
 #include <unistd.h>
+#include <utility>
 
 namespace rollcall::phoenix {
 
@@ -57,6 +57,7 @@ void link::read(const on_message& on) {
     heard_ = clock::now();
     in_.append(chunk, static_cast<std::size_t>(n));
     take_packets(on);
+    if (!in_.empty()) transferred_ = clock::now();
   }
 }
 
@@ -108,50 +109,60 @@ void link::write() {
     const auto n = ::send(fd_, p.bytes->data() + p.sent, p.bytes->size() - p.sent, MSG_NOSIGNAL);
     if (n < 0) {
       if (errno != EAGAIN && errno != EINTR) fail(std::strerror(errno));
+      if (!blocked_since_) blocked_since_ = clock::now();
       return;
     }
+    if (std::exchange(blocked_since_, std::nullopt)) transferred_ = clock::now();
     p.sent += static_cast<std::size_t>(n);
-    waiting_ -= static_cast<std::size_t>(n);
+    waiting_[p.kind] -= static_cast<std::size_t>(n);
+    if (p.kind == traffic::state) state_bytes_ += static_cast<std::size_t>(n);
     if (p.sent == p.bytes->size()) out_.pop_front();
   }
 }
 
 void link::tick(clock::time_point now) {
-  if (now - heard_ > silence) return fail("silent for a minute");
+  if (blocked_since_ && now - *blocked_since_ > silence)
+    return fail("the Erlang node has read nothing for a minute");
+  if (now - std::max(heard_, transferred_) > silence) return fail("silent for a minute");
   if (now - sent_ < tick_period || !out_.empty()) return;
   sent_ = now;
-  waiting_ += 4;
-  out_.push_back({std::make_shared<const std::string>(4, '\0'), 0});
+  waiting_[traffic::control] += 4;
+  out_.push_back({std::make_shared<const std::string>(4, '\0')});
   write();
 }
 
 void link::send(const erlang_pid& to, std::shared_ptr<const std::string> message) {
   std::string head =
       std::string(1, pass_through) + encode_message(tuple({integer(op_send), atom(""), pid(to)}));
-  send_packet(std::move(head), std::move(message));
+  send_packet(std::move(head), std::move(message), traffic::control);
 }
 
 void link::send(const erlang_pid& from, std::string_view to_name,
-                std::shared_ptr<const std::string> message) {
+                std::shared_ptr<const std::string> message, traffic kind) {
   std::string head =
       std::string(1, pass_through)
       + encode_message(tuple({integer(op_reg_send), pid(from), atom(""), atom(to_name)}));
-  send_packet(std::move(head), std::move(message));
+  send_packet(std::move(head), std::move(message), kind);
 }
 
-void link::send_packet(std::string head, std::shared_ptr<const std::string> message) {
+void link::send_packet(std::string head, std::shared_ptr<const std::string> message, traffic kind) {
   if (!broken_.empty()) return;
-  // One message may be larger than the limit: the state of a shard with a million presences is.
-  if (waiting_ > limit::backlog_bytes)
-    return fail("the Erlang node does not read what is sent to it");
+  if (waiting_[kind] > limit::backlog_bytes) {
+    if (kind == traffic::delta) return;
+    if (kind == traffic::control) return fail("the Erlang node does not read what is sent to it");
+  }
   const auto size = head.size() + message->size();
+  if (size >= limit::packet_bytes)
+    return fail("the presences for one Phoenix shard take " + std::to_string(size >> 20)
+                + " MiB, but the limit is " + std::to_string(limit::packet_bytes >> 20)
+                + " MiB: give the tracker a larger pool_size, or narrow --to-phoenix");
   head.insert(0, length_of(size));
-  waiting_ += head.size() + message->size();
+  waiting_[kind] += head.size() + message->size();
   sent_ = clock::now();
   const bool copied = message->size() <= copied_bytes;
   if (copied) head += *message;
-  out_.push_back({std::make_shared<const std::string>(std::move(head)), 0});
-  if (!copied) out_.push_back({std::move(message), 0});
+  out_.push_back({std::make_shared<const std::string>(std::move(head)), kind});
+  if (!copied) out_.push_back({std::move(message), kind});
   write();
 }
 

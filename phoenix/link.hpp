@@ -5,12 +5,13 @@
 #pragma once
 
 #include "phoenix/limits.hpp"
-#include "phoenix/term.hpp"
+#include "phoenix/message.hpp"
 
 #include <chrono>
 #include <cstddef>
 #include <deque>
 #include <functional>
+#include <map>
 #include <memory>
 #include <string>
 #include <string_view>
@@ -37,16 +38,20 @@ public:
 
   void read(const on_message&);
   void write();
-  /// Sends ticks, and fails the link after a minute without input.
+  /// Returns when a large message last moved on. Responses wait behind such a message.
+  clock::time_point last_transfer() const noexcept { return transferred_; }
+  /// Returns the bytes of states that were sent, plus those of the message that is arriving.
+  std::size_t transfer_bytes() const noexcept { return state_bytes_ + in_.size(); }
+  /// Sends ticks, and fails the link after a minute without progress.
   void tick(clock::time_point now);
   /// `message`: encoded with its version byte; shared by all receivers.
   void send(const erlang_pid& to, std::shared_ptr<const std::string> message);
   void send(const erlang_pid& from, std::string_view to_name,
-            std::shared_ptr<const std::string> message);
+            std::shared_ptr<const std::string> message, traffic = traffic::control);
   std::size_t unreadable() const noexcept { return unreadable_; }
 
 private:
-  void send_packet(std::string head, std::shared_ptr<const std::string> message);
+  void send_packet(std::string head, std::shared_ptr<const std::string> message, traffic);
   void take_packets(const on_message&);
   void take_packet(std::string_view, const on_message&);
   void fail(std::string why);
@@ -57,12 +62,14 @@ private:
   std::string in_;
   struct piece {
     std::shared_ptr<const std::string> bytes;
+    traffic kind = traffic::control;
     std::size_t sent = 0;
   };
   std::deque<piece> out_;
-  std::size_t waiting_ = 0;
-  std::size_t unreadable_ = 0;
-  clock::time_point heard_, sent_;
+  std::map<traffic, std::size_t> waiting_; ///< The bytes in `out_`.
+  std::optional<clock::time_point> blocked_since_;
+  std::size_t unreadable_ = 0, state_bytes_ = 0;
+  clock::time_point heard_, sent_, transferred_{};
 };
 
 } // namespace rollcall::phoenix

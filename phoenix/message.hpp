@@ -50,6 +50,13 @@ struct own_part {
   friend bool operator==(const own_part&, const own_part&) = default;
 };
 
+/// What limits the messages of a kind that wait for a slow Erlang node.
+enum class traffic : std::uint8_t {
+  control, ///< They are small. Too many of them close the link.
+  delta,   ///< Too many of them are dropped. Phoenix notices the gap, and requests the state.
+  state,   ///< The bridge sends one at a time to each shard.
+};
+
 struct message {
   enum class kind : std::uint8_t { heartbeat, transfer_req, transfer_ack, permdown };
   kind what = kind::heartbeat;
@@ -80,14 +87,20 @@ term write_transfer_ack(const replica& from, const term& ref, const own_part& pa
 term write_transfer_req(const replica& from, const term& ref, const replica& of);
 term write_permdown(const replica& from);
 
+/// A heartbeat without clocks, which causes no request for the sender's state.
+term write_bare_heartbeat(const replica& from);
+
+struct echo {
+  /// What a response confirms.
+  enum class kind : std::uint8_t { delta, state, shard_exists };
+  std::size_t shard = 0;
+  std::uint64_t number = 0; ///< The clock of a delta, or the serial number of a state.
+  kind what = kind::delta;
+};
 /// Asks a shard of Phoenix for an answer when it has handled all messages before this one. Any
 /// process of OTP answers `{Tag, _}` to this system message; it changes nothing. `to`: gets the
 /// answer.
-term write_echo(const erlang_pid& to, std::size_t shard, std::uint64_t clock);
-struct echo {
-  std::size_t shard = 0;
-  std::uint64_t clock = 0;
-};
+term write_echo(const erlang_pid& to, const echo&);
 /// Reads the tag of the answer.
 std::optional<echo> read_echo(const term& tag);
 

@@ -165,10 +165,11 @@ std::optional<std::uint64_t> clock_of(const message& m, const replica& of) {
 }
 
 std::optional<echo> read_echo(const term& tag) {
-  if (!tag.is_tuple(2)) return {};
-  const auto shard = read_clock(tag.items[0]), clock = read_clock(tag.items[1]);
-  if (!shard || !clock) return {};
-  return echo{static_cast<std::size_t>(*shard), *clock};
+  if (!tag.is_tuple(3)) return {};
+  const auto shard = read_clock(tag.items[0]), number = read_clock(tag.items[1]),
+             what = read_clock(tag.items[2]);
+  if (!shard || !number || !what) return {};
+  return echo{static_cast<std::size_t>(*shard), *number, static_cast<echo::kind>(*what)};
 }
 
 bool is_application_broadcast(std::string_view bytes) {

@@ -4,6 +4,14 @@ namespace rollcall::phoenix {
 
 namespace {
 
+/// A braced list would copy the terms, and a state can have gigabytes.
+template <class... Terms>
+term moved_tuple(Terms... all) {
+  std::vector<term> items;
+  (items.push_back(std::move(all)), ...);
+  return tuple(std::move(items));
+}
+
 term write(const replica& x) { return tuple({atom(x.name), integer(x.vsn)}); }
 
 term clock_term(std::uint64_t x) { return integer(static_cast<std::int64_t>(x)); }
@@ -52,9 +60,9 @@ term part(const replica& of, const own_part& x) {
                  tuple({context_of(of, x.from), context_of(of, x.to)}), values_of(of, x.values),
                  map({}));
   case own_part::form::full:
-    return tuple({state(of, "normal", map({write(of), set_of(of, {})}), context_of(of, x.to),
-                        tuple({map({}), map({})}), atom("nil"), map({write(of), atom("up")})),
-                  values_of(of, x.values)});
+    return moved_tuple(state(of, "normal", map({write(of), set_of(of, {})}), context_of(of, x.to),
+                             tuple({map({}), map({})}), atom("nil"), map({write(of), atom("up")})),
+                       values_of(of, x.values));
   }
   return {};
 }
@@ -64,12 +72,12 @@ term pub(const char* name) { return atom(name); }
 } // namespace
 
 term write_heartbeat(const replica& from, const own_part& x, std::uint64_t clock) {
-  return tuple({pub("pub"), pub("heartbeat"), write(from), part(from, x),
-                tuple({write(from), context_of(from, clock)})});
+  return moved_tuple(pub("pub"), pub("heartbeat"), write(from), part(from, x),
+                     tuple({write(from), context_of(from, clock)}));
 }
 
 term write_transfer_ack(const replica& from, const term& ref, const own_part& x) {
-  return tuple({pub("pub"), pub("transfer_ack"), ref, write(from), part(from, x)});
+  return moved_tuple(pub("pub"), pub("transfer_ack"), ref, write(from), part(from, x));
 }
 
 term write_transfer_req(const replica& from, const term& ref, const replica& of) {
@@ -82,14 +90,21 @@ term write_permdown(const replica& from) {
   return tuple({pub("pub"), pub("graceful_permdown"), write(from)});
 }
 
-term write_echo(const erlang_pid& to, std::size_t shard, std::uint64_t clock) {
-  return tuple({atom("system"), tuple({pid(to), tuple({clock_term(shard), clock_term(clock)})}),
+term write_bare_heartbeat(const replica& from) {
+  return tuple(
+      {pub("pub"), pub("heartbeat"), write(from), atom("empty"), tuple({write(from), map({})})});
+}
+
+term write_echo(const erlang_pid& to, const echo& x) {
+  const auto tag =
+      tuple({clock_term(x.shard), clock_term(x.number), integer(static_cast<int>(x.what))});
+  return tuple({atom("system"), tuple({pid(to), tag}),
                 tuple({atom("debug"), tuple({atom("log"), atom("get")})})});
 }
 
 term write_forward(std::string_view topic, term message) {
-  return tuple(
-      {atom("forward_to_local"), binary(topic), std::move(message), atom("Elixir.Phoenix.PubSub")});
+  return moved_tuple(atom("forward_to_local"), binary(topic), std::move(message),
+                     atom("Elixir.Phoenix.PubSub"));
 }
 
 } // namespace rollcall::phoenix

@@ -77,6 +77,11 @@ bool mirror::has_room() const {
   return queue_.size() < limit::mirror_queue;
 }
 
+bool mirror::is_idle() const {
+  std::lock_guard guard(mutex_);
+  return queue_.empty() && !applying_;
+}
+
 /// Takes changes from the queue, as many as a shard handles in one piece.
 std::list<mirror_change> mirror::take_some() {
   const auto n = std::min(queue_.size(), tracker_.options().limits.batch);
@@ -138,10 +143,12 @@ void mirror::run() {
     const bool was_full = queue_.size() >= limit::mirror_queue;
     const auto some = take_some();
     const bool has_room_again = was_full && queue_.size() < limit::mirror_queue;
+    applying_ = true;
     guard.unlock();
     if (has_room_again && options_.on_room) options_.on_room();
     apply(some);
     guard.lock();
+    applying_ = false;
   }
   guard.unlock();
   end_all();

@@ -62,6 +62,8 @@ public:
   void add(std::vector<mirror_change>);
   /// Returns false while so many changes wait that large messages should wait, too.
   bool has_room() const;
+  /// Returns true if the tracker has applied all changes.
+  bool is_idle() const;
   /// Changes the meta of the presence of this bridge.
   void set_own_meta(meta);
   mirror_counters counters() const;
@@ -121,7 +123,7 @@ private:
   std::list<mirror_change> queue_; ///< at most one for each id
   std::unordered_map<std::uint64_t, std::list<mirror_change>::iterator> place_;
   std::optional<meta> new_own_meta_;
-  bool ends_ = false;
+  bool applying_ = false, ends_ = false;
   std::thread thread_;
 };
 

@@ -18,6 +18,8 @@ namespace {
 
 using std::chrono::steady_clock;
 
+constexpr const char* starting = "the bridge has not dialed an Erlang node yet";
+
 instant now() {
   return std::chrono::duration_cast<instant>(steady_clock::now().time_since_epoch());
 }
@@ -27,17 +29,22 @@ std::int64_t wall_us() {
   return duration_cast<microseconds>(system_clock::now().time_since_epoch()).count();
 }
 
+/// libei and Erlang reserve the numbers up to 3 for older nodes.
+std::uint32_t new_creation() { return static_cast<std::uint32_t>(wall_us() / 1000) | 4; }
+
 } // namespace
 
 class server::impl {
 public:
-  impl(tracker t, const phoenix_options& o, std::string cookie, server_events on)
+  impl(tracker t, const cluster_node& node, const phoenix_options& o, std::string cookie,
+       server_events on)
       : tracker_(std::move(t)),
         options_(o),
         cookie_(std::move(cookie)),
         on_(std::move(on)),
         bridges_(tracker_, o),
-        election_(wall_us(), o.erlang_name),
+        peers_(tracker_, node),
+        election_(wall_us(), o.erlang_name, timeouts{o.down_period}),
         mirror_(tracker_, mirror_setup()),
         thread_([this] { run(); }) {}
   ~impl() {
@@ -52,6 +59,11 @@ public:
     return counters_;
   }
 
+  std::string unready() const {
+    std::lock_guard guard(counters_mutex_);
+    return caught_up_ ? unready_ : std::string{};
+  }
+
 private:
   /// The parts that exist only while this bridge is active.
   struct work {
@@ -63,7 +75,8 @@ private:
     std::unique_ptr<erlang_cluster> erlang;
     subscription from;
     std::uint64_t number = 0;
-    std::optional<instant> first_dial;
+    bool has_explored = false; ///< Until then, the probe tells which nodes this bridge reaches.
+    background_sync replication;
   };
 
   void signal(std::atomic<bool>& flag) {
@@ -91,9 +104,11 @@ private:
     while (!stopping_ || work_) {
       ready.assign(1, pollfd{inbox_.fd(), POLLIN, 0});
       if (work_) work_->erlang->add_descriptors(ready);
+      if (probe_) probe_->add_descriptors(ready);
       ::poll(ready.data(), ready.size(), patience(next_tick));
       for (auto& item : inbox_.take()) std::visit([this](auto& x) { take(x); }, item);
       if (work_) work_->erlang->serve(ready);
+      if (probe_) probe_->serve(ready);
       if (tick_now_.exchange(false) || steady_clock::now() >= next_tick) {
         next_tick = steady_clock::now() + std::chrono::milliseconds{100};
         tick();
@@ -114,18 +129,63 @@ private:
     return static_cast<int>(std::max<long>(0, left.count()));
   }
 
-  bridge_status status() const {
-    bridge_status x{.caught_up = caught_up_, .stopping = stopping_, .vsn = last_vsn_};
-    if (!work_) return x;
-    x.linked_nodes = work_->erlang->pubsub_nodes();
-    x.in_sync = !work_->erlang->is_exploring() && work_->machine.in_sync_with(x.linked_nodes)
-                && mirror_.counters().waiting == 0;
+  /// Returns the connections that tell which nodes this bridge reaches, or null.
+  const erlang_cluster* connections() const {
+    return work_ && (work_->has_explored || !probe_) ? work_->erlang.get() : probe_.get();
+  }
+
+  /// Returns true once Phoenix and all rollcall nodes have confirmed that they have our copies.
+  bool confirm_sync() {
+    if (!work_ || !work_->has_explored) return false;
+    if (election_.own_entry().phase != bridge_phase::waiting) return false;
+    const auto& erlang = *work_->erlang;
+    if (erlang.reached() == 0 || erlang.is_exploring()) {
+      work_->replication = {};
+      return false;
+    }
+    if (const auto reply = work_->replication.take_reply()) return reply->timed_out.empty();
+    if (work_->machine.in_sync_with(erlang.tracker_nodes()) && mirror_.is_idle())
+      work_->replication.start(tracker_);
+    return false;
+  }
+
+  bridge_status status() {
+    bridge_status x{.caught_up = caught_up_,
+                    .stopping = stopping_,
+                    .isolated = peers_.is_isolated(),
+                    .in_sync = confirm_sync(),
+                    .vsn = last_vsn_};
+    if (const auto* erlang = connections()) {
+      x.linked_nodes = erlang->pubsub_nodes();
+      x.reached = static_cast<std::int64_t>(erlang->reached());
+    }
+    if (work_) // A mebibyte of a state counts like one presence.
+      x.progress = static_cast<std::int64_t>(work_->machine.progress())
+                   + static_cast<std::int64_t>(work_->erlang->counters().transfer_bytes >> 20)
+                   - static_cast<std::int64_t>(mirror_.counters().waiting);
     return x;
   }
 
+  std::string why_unready() const {
+    const auto* erlang = connections();
+    if (erlang == nullptr) return starting;
+    const std::string who = work_ ? "the bridge is active, but" : "this standby";
+    if (erlang->reached() == 0) return who + " reaches no Erlang node: " + erlang->problem();
+    if (work_ || !election_.is_outreached()) return {};
+    return who + " reaches fewer Erlang nodes than another bridge: " + erlang->problem();
+  }
+
   void tick() {
+    const auto bridges = bridges_.read(peers_);
+    peers_.tick(bridges.size() > 1, now());
+    if (work_ && !work_->has_explored && !work_->erlang->is_exploring()) {
+      work_->has_explored = true;
+      if (probe_) probe_->disconnect();
+    }
     const auto current = status();
-    const bool active = election_.step(bridges_.read(), current, now());
+    // A sync that began before a node was reached does not cover that node's presences.
+    if (work_ && current.reached != election_.own_entry().reached) work_->replication = {};
+    const bool active = election_.step(bridges, current, now());
     // An older bridge that never catches up must not keep the others from becoming active.
     if (current.caught_up && published_ != election_.own_entry()) {
       published_ = election_.own_entry();
@@ -134,31 +194,33 @@ private:
     if (active && !work_) start_work();
     if (!active && work_) stop_work();
     count();
+    if (work_ ? probe_ && !work_->has_explored : bridges.size() > 1 && !current.stopping) probe();
     // Dial only when all presences were put, so that each node gets them in one message.
     if (!work_ || work_->list.shards() != tracker_.pool_size()) return;
     if (current.stopping) work_->erlang->stop_dialing();
-    if (current.linked_nodes.empty()) add_inherited_nodes();
+    work_->machine.keep_copies(election_.expects_successor());
+    work_->erlang->fall_back_to(election_.erlang_nodes());
     work_->erlang->tick();
     step([](bridge& b, bridge_actions& out) { b.tick(now(), out); });
   }
 
-  /// The configured nodes come first, because they may belong to another Erlang cluster than the
-  /// predecessor's. They get a third of the handover's time.
-  void add_inherited_nodes() {
-    auto& erlang = *work_->erlang;
-    if (!work_->first_dial) work_->first_dial = now();
-    const bool all_failed = !erlang.is_exploring() && erlang.counters().links == 0;
-    if (!all_failed && now() - *work_->first_dial < election::handover_timeout / 3) return;
-    for (const auto& node : election_.erlang_nodes()) erlang.add_node(node);
+  /// Checks that this bridge could take over.
+  void probe() {
+    if (!probe_) {
+      erlang_cluster::handlers h;
+      h.not_reached = on_.not_reached ? on_.not_reached : [](const auto&, const auto&) {};
+      probe_ = std::make_unique<erlang_cluster>(erlang_cluster::role::probe, options_, cookie_,
+                                                new_creation(), inbox_, std::move(h));
+    }
+    probe_->fall_back_to(election_.erlang_nodes());
+    probe_->tick();
   }
 
   void start_work() {
     bridge_options b;
-    const auto us = wall_us();
-    b.self = {options_.erlang_name, std::max(us, last_vsn_ + 1)};
+    b.self = {options_.erlang_name, std::max(wall_us(), last_vsn_ + 1)};
     last_vsn_ = b.self.vsn;
-    // libei and Erlang reserve the numbers up to 3 for older nodes.
-    b.creation = static_cast<std::uint32_t>(us / 1000) | 4;
+    b.creation = new_creation();
     b.tracker = options_.tracker;
     b.from = topic_filter{options_.from_phoenix};
     b.pool_size = options_.pool_size;
@@ -166,7 +228,6 @@ private:
     b.down_period = options_.down_period;
     b.link_grace = options_.link_grace;
     b.first_id = next_id_;
-    b.other_bridges = election_.predecessors();
     work_ = std::make_unique<work>(b, options_,
                                    [this](const presence& p) { look_for_same_key(p); });
     erlang_cluster::handlers h;
@@ -177,7 +238,9 @@ private:
       step([&](bridge& m, bridge_actions&) { m.receive_echo(node, tag, now()); });
     };
     h.hidden = [this](const std::string& node, const std::set<std::string>& names) {
-      step([&](bridge& m, bridge_actions& out) { m.hidden_nodes(node, names, out); });
+      step([&](bridge& m, bridge_actions& out) {
+        m.hidden_nodes(node, names, election_.predecessors(), out);
+      });
     };
     h.up = [this](const std::string& node) {
       step([&](bridge& m, bridge_actions&) { m.connected(node, now()); });
@@ -192,8 +255,10 @@ private:
       if (on_.down) on_.down(node, why);
     };
     h.not_reached = on_.not_reached ? on_.not_reached : [](const auto&, const auto&) {};
-    work_->erlang =
-        std::make_unique<erlang_cluster>(options_, cookie_, b.creation, inbox_, std::move(h));
+    work_->erlang = std::make_unique<erlang_cluster>(erlang_cluster::role::member, options_, cookie_,
+                                                     b.creation, inbox_, std::move(h));
+    if (probe_)
+      for (const auto& node : probe_->pubsub_nodes()) work_->erlang->add_node(node);
     const auto number = work_->number = ++subscriptions_;
     auto from = tracker_.subscribe(
         on_all(), {[this, number](std::uint32_t shard, const std::vector<presence>& all) {
@@ -247,7 +312,7 @@ private:
     if (!work_) return;
     bridge_actions out;
     f(work_->machine, out);
-    for (const auto& m : out.send) work_->erlang->send(m.node, m.forward);
+    for (const auto& m : out.send) work_->erlang->send(m.node, m.forward, m.kind);
     if (!out.mirror.empty()) mirror_.add(std::move(out.mirror));
     for (const auto& x : out.rejected) report(x);
     for (const auto& other : out.clashes)
@@ -277,7 +342,9 @@ private:
   }
 
   void take(dialed& x) {
-    if (work_)
+    if (x.by_probe)
+      probe_->take(x);
+    else if (work_)
       work_->erlang->take(x);
     else if (x.fd >= 0)
       ::close(x.fd);
@@ -285,9 +352,7 @@ private:
   void take(shard_state& x) {
     if (!work_ || x.subscription != work_->number) return;
     work_->list.take_state(x.shard, x.all);
-    if (work_->list.shards() != tracker_.pool_size()) return;
-    work_->machine.all_are_put();
-    tick_now_ = true;
+    if (work_->list.shards() == tracker_.pool_size()) tick_now_ = true;
   }
   void take(shard_diff& x) {
     if (!work_ || x.subscription != work_->number) return;
@@ -344,6 +409,7 @@ private:
     {
       std::lock_guard guard(counters_mutex_);
       counters_ = x;
+      unready_ = why_unready();
     }
     if (steady_clock::now() < next_losses_) return;
     std::string text;
@@ -361,11 +427,13 @@ private:
   std::string cookie_;
   server_events on_;
   bridge_list bridges_;
+  peer_watch peers_;
   election election_;
   std::optional<bridge_entry> published_;
   std::atomic<bool> caught_up_{false}, stopping_{false}, tick_now_{false};
   inbox inbox_;
   mirror mirror_;
+  std::unique_ptr<erlang_cluster> probe_; ///< It is kept, because its destructor waits for dials.
   std::unique_ptr<work> work_;
   std::int64_t last_vsn_ = 0;
   std::uint64_t subscriptions_ = 0;
@@ -375,16 +443,20 @@ private:
   steady_clock::time_point next_losses_{};
   mutable std::mutex counters_mutex_;
   phoenix_counters counters_;
+  std::string unready_ = starting;
   std::thread thread_;
 };
 
-server::server(tracker t, const phoenix_options& o, std::string cookie, server_events on)
-    : impl_(std::make_unique<impl>(std::move(t), o, std::move(cookie), std::move(on))) {}
+server::server(tracker t, const cluster_node& node, const phoenix_options& o, std::string cookie,
+               server_events on)
+    : impl_(std::make_unique<impl>(std::move(t), node, o, std::move(cookie), std::move(on))) {}
 
 server::~server() = default;
 
 void server::caught_up() { impl_->caught_up(); }
 
 phoenix_counters server::counters() const { return impl_->counters(); }
+
+std::string server::unready() const { return impl_->unready(); }
 
 } // namespace rollcall::phoenix

@@ -1,12 +1,13 @@
 // The bridge as a part of a rollcall node: one thread is a member of the Erlang cluster, another
 // one mirrors the presences of Phoenix.
 //
-// If there are several bridges to one Phoenix tracker, the oldest one is active, and the others
+// If there are several bridges to one Phoenix tracker, one is active (election.hpp), and the others
 // stand by. Each is a presence in the topic `bridges_topic`.
 #pragma once
 
 #include "phoenix/counters.hpp"
 #include "phoenix/options.hpp"
+#include "rollcall/cluster.hpp"
 #include "rollcall/tracker.hpp"
 
 #include <functional>
@@ -42,7 +43,7 @@ class server {
 public:
   /// Requires valid options. Events are called in the thread of the bridge, unless stated
   /// otherwise.
-  server(tracker, const phoenix_options&, std::string cookie, server_events);
+  server(tracker, const cluster_node&, const phoenix_options&, std::string cookie, server_events);
   /// Hands over to a standby, leaves the Phoenix cluster, ends the mirrored presences, and waits
   /// for the threads.
   ~server();
@@ -54,6 +55,9 @@ public:
   void caught_up();
   /// Returns the counters, at most some tenths of a second old. Thread-safety: any thread.
   phoenix_counters counters() const;
+  /// Returns why this bridge does not work, or could not take over. Returns an empty string if there
+  /// is no such reason, or if the node itself has not caught up. Thread-safety: any thread.
+  std::string unready() const;
 
 private:
   class impl;

@@ -123,6 +123,10 @@ public:
     std::lock_guard guard(mutex_);
     return server_ ? server_->counters() : last_;
   }
+  std::string unready() {
+    std::lock_guard guard(mutex_);
+    return server_ ? server_->unready() : std::string{};
+  }
 
 private:
   std::mutex mutex_;
@@ -222,16 +226,16 @@ int run_phoenix(const std::vector<std::string>& args) {
   event_lines lines;
   shared_server server;
   companion beside;
-  beside.start = [&](caf::actor_system&, const tracker& t, const cluster_node&) -> caf::error {
+  beside.start = [&](caf::actor_system&, const tracker& t, const cluster_node& n) -> caf::error {
     warn_of_all_topics(options);
-    server.reset(std::make_unique<phoenix::server>(t, options, cookie, events_to(lines)));
+    server.reset(std::make_unique<phoenix::server>(t, n, options, cookie, events_to(lines)));
     return {};
   };
   beside.describe = [&](json_writer& out) { out.member("erlang", options.erlang_name); };
   beside.count = [&](json_writer& out) { append_members(out, server.counters()); };
   beside.caught_up = [&] { server.caught_up(); };
   beside.metrics = [&] { return bridge_metrics(node.cluster.node_name, server.counters()); };
-  beside.unready = [&] { return bridge_unready(server.counters()); };
+  beside.unready = [&] { return server.unready(); };
   beside.told_by = [&](std::function<void(std::string)> out) { lines.to(std::move(out)); };
   beside.stop = [&] {
     server.reset();

@@ -7,12 +7,6 @@
 
 namespace rollcall::tool {
 
-std::string bridge_unready(const phoenix::phoenix_counters& x) {
-  if (x.active == 0 || x.nodes != 0) return {};
-  return "the bridge is active, but reaches no Erlang node: check --erlang-node, and look for "
-         "erlang_not_reached in the log";
-}
-
 std::string bridge_metrics(const std::string& node, const phoenix::phoenix_counters& x) {
   std::vector<metric> all;
   const auto add = [&](const std::string& name, const char* help, std::uint64_t value) {

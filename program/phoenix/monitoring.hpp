@@ -1,4 +1,4 @@
-// What an operator sees of a bridge: its readiness, its metrics, and the presences that it rejects.
+// What an operator sees of a bridge: its metrics, and the presences that it rejects.
 #pragma once
 
 #include "phoenix/counters.hpp"
@@ -12,8 +12,6 @@
 
 namespace rollcall::tool {
 
-/// Returns why the bridge is not ready, or an empty string.
-std::string bridge_unready(const phoenix::phoenix_counters&);
 /// Returns the metrics in the text format of Prometheus.
 std::string bridge_metrics(const std::string& node, const phoenix::phoenix_counters&);
 

@@ -43,6 +43,13 @@ bool asks(const bridge_actions& out) {
   });
 }
 
+/// Responds to the echoes in `out`, as a shard does when it has merged the messages before them.
+void confirm(bridge& b, const bridge_actions& out) {
+  for (const auto& x : out.send)
+    if (const auto& m = x.forward.items[2]; m.items[0].is_atom("system"))
+      b.receive_echo("a@h", m.items[1].items[1], milliseconds{0});
+}
+
 std::vector<std::string> changes(const std::vector<mirror_change>& some) {
   std::vector<std::string> all;
   for (const auto& x : some)
@@ -269,9 +276,49 @@ TEST_CASE("a node that requests the state all the time is answered twice in a pe
   b.put({"1", "room", "ada", map({})});
   const auto request = write_transfer_req(elixir, atom("r"), options().self);
   bridge_actions out;
-  for (int ms = 0; ms < 1500; ++ms)
+  for (int ms = 0; ms < 1500; ++ms) {
     b.receive("a@h", phoenix_replica{}.say(request), milliseconds{ms}, out);
+    confirm(b, out);
+  }
   CHECK(b.counters().states_sent == 2);
+}
+
+TEST_CASE("the state is not sent again while it is on its way", "[phoenix]") {
+  bridge b(options());
+  b.put({"1", "room", "ada", map({})});
+  const phoenix_replica p;
+  bridge_actions out;
+  b.link_up("a@h", milliseconds{0}, out);
+  b.receive("a@h", p.full(), milliseconds{0}, out);
+  b.receive("a@h", p.say(write_transfer_req(elixir, atom("r"), options().self)), milliseconds{5000},
+            out);
+  CHECK(b.counters().states_sent == 1);
+  CHECK_FALSE(b.in_sync_with({"a@h"}));
+  out = {};
+  SECTION("a lost echo is repeated") {
+    b.tick(milliseconds{6000}, out);
+    confirm(b, out);
+    CHECK(b.in_sync_with({"a@h"}));
+  }
+  SECTION("a new link gets it again") {
+    b.link_down("a@h", milliseconds{6000}, out);
+    b.link_up("a@h", milliseconds{6000}, out);
+    CHECK(b.counters().states_sent == 2);
+  }
+}
+
+TEST_CASE("the presences of an unreachable replica stay for a successor", "[phoenix]") {
+  bridge b(options());
+  phoenix_replica p;
+  p.put("x", 1);
+  bridge_actions out;
+  b.receive("a@h", p.full(), milliseconds{0}, out);
+  b.link_down("a@h", milliseconds{0}, out);
+  for (const bool keep : {true, false}) {
+    b.keep_copies(keep);
+    b.tick(milliseconds{60'000}, out);
+    CHECK((b.incoming_count() == 1) == keep);
+  }
 }
 
 TEST_CASE("a presence that is too large for rollcall is not kept", "[phoenix]") {
@@ -335,7 +382,8 @@ TEST_CASE("a replica that comes up gets the state of the bridge, and so does one
   bridge_actions out;
   phoenix_replica p;
   b.receive("a@h", p.beat(), milliseconds{0}, out);
-  REQUIRE(out.send.size() == 3);
+  REQUIRE(out.send.size() == 4);
+  confirm(b, out);
   CHECK(out.send[0].forward.items[2].items[1].is_atom("heartbeat"));
   CHECK(out.send[1].forward.items[2].items[1].is_atom("transfer_ack"));
   CHECK(out.send[0].node == "a@h");
@@ -344,7 +392,7 @@ TEST_CASE("a replica that comes up gets the state of the bridge, and so does one
             p.say(tuple({atom("pub"), atom("transfer_req"), atom("r"),
                          tuple({atom("a@h"), integer(100)}), tuple({})})),
             milliseconds{1}, out);
-  REQUIRE(out.send.size() == 1);
+  REQUIRE(out.send.size() == 2);
   auto m = read_message(std::move(out.send[0].forward.items[2]));
   REQUIRE(m);
   CHECK(m->ref == atom("r"));
@@ -787,30 +835,28 @@ TEST_CASE("presences past the limit are not taken, and requested when there is s
 
 TEST_CASE("a bridge ends the replica of a dead one in Phoenix, once it has sent all presences",
           "[phoenix]") {
-  auto o = options();
-  o.other_bridges = {{"old@h", 7}, {"alive@h", 8}};
-  bridge b(o);
+  bridge b(options());
   const std::set<std::string> hidden{"alive@h", "bridge@h"};
   const auto ended = [&] {
     bridge_actions out;
-    b.hidden_nodes("a@h", hidden, out);
+    b.hidden_nodes("a@h", hidden, {"old@h", "alive@h"}, out);
     std::vector<std::string> all;
     for (auto& x : out.send) {
       const auto m = read_message(std::move(x.forward.items[2]));
       REQUIRE(m);
-      CHECK(m->what == message::kind::permdown);
-      CHECK(m->from.vsn == 7);
+      CHECK(m->what == (all.empty() ? message::kind::heartbeat : message::kind::permdown));
+      CHECK(m->from.vsn == 0);
       all.push_back(x.node + " " + m->from.name);
     }
     return all;
   };
   CHECK(ended().empty());
   b.put({"1", "room", "ada", map({})});
-  b.all_are_put();
-  CHECK(ended().empty());
   bridge_actions out;
-  b.flush(milliseconds{0}, out);
-  CHECK(ended() == texts{"a@h old@h"});
+  b.receive("a@h", phoenix_replica{}.beat(), milliseconds{0}, out);
+  CHECK(ended().empty());
+  confirm(b, out);
+  CHECK(ended() == texts{"a@h old@h", "a@h old@h"});
   CHECK(ended().empty());
 }
 

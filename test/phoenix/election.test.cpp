@@ -12,20 +12,26 @@ using namespace rollcall::phoenix;
 namespace {
 
 constexpr instant election_tick{100};
+constexpr timeouts election_times{std::chrono::seconds{30}};
 
 /// Bridges that see each other's entries after a random delay, and one Erlang node.
 class simulated_bridges {
 public:
   struct process {
-    explicit process(std::int64_t start) : machine(start, "bridge" + std::to_string(start)) {}
+    explicit process(std::int64_t start)
+        : machine(start, "bridge" + std::to_string(start), election_times) {}
 
     election machine;
     bridge_status status{};
     bridge_entry published = machine.own_entry();
     bool active = false, paused = false, isolated = false;
+    bool cut_off = false; ///< Only its path to Erlang has failed.
     int takeovers = 0;
+    std::int64_t steps_to_sync = 0;
 
     bool reachable() const { return !paused && !isolated; }
+    bool healthy() const { return reachable() && !cut_off; }
+    bool serves() const { return healthy() && status.in_sync; }
   };
 
   explicit simulated_bridges(std::uint64_t seed) : random(seed) {}
@@ -35,7 +41,7 @@ public:
   /// Runs until nothing changes. Returns the number of ticks in which no bridge was in sync.
   int settle() {
     int gaps = 0;
-    for (int i = 0; i < 40; ++i) {
+    for (int i = 0; i < 350; ++i) {
       now_ += election_tick;
       for (auto& p : all)
         if (!p.paused && (i % 4 == 0 || random() % 2 == 0)) step(p);
@@ -47,7 +53,7 @@ public:
 
   std::ptrdiff_t serving() const {
     return std::count_if(all.begin(), all.end(), [&](const process& p) {
-      return p.reachable() && p.status.in_sync && p.status.linked_nodes.contains(erlang_node);
+      return p.serves() && p.status.linked_nodes.contains(erlang_node);
     });
   }
 
@@ -69,16 +75,22 @@ private:
       if (&other == &p || (p.status.caught_up && p.reachable() && other.reachable()))
         visible.push_back(other.published);
     p.published = p.machine.own_entry();
+    p.status.isolated = p.isolated;
     const bool was_active = std::exchange(p.active, p.machine.step(visible, p.status, now_));
-    if (p.active && !was_active) ++p.takeovers;
+    if (p.active && !was_active) {
+      ++p.takeovers;
+      p.steps_to_sync = 1 + static_cast<std::int64_t>(random() % 80);
+    }
     p.status.caught_up = true;
     const auto known = p.machine.erlang_nodes();
     const bool was_linked = p.status.linked_nodes.contains(erlang_node);
     const bool reaches = was_linked || erlang_node == "seed"
                          || std::find(known.begin(), known.end(), erlang_node) != known.end();
-    p.status.in_sync = p.active && was_linked;
     p.status.linked_nodes.clear();
-    if (p.active && reaches) p.status.linked_nodes.insert(erlang_node);
+    if (reaches && !p.cut_off) p.status.linked_nodes.insert(erlang_node);
+    p.status.reached = std::ssize(p.status.linked_nodes);
+    p.status.progress = p.active && p.status.reached != 0 ? p.status.progress + 1 : 0;
+    p.status.in_sync = p.status.progress > p.steps_to_sync;
   }
 
   instant now_{0};
@@ -88,12 +100,16 @@ private:
 void apply_random_event(simulated_bridges& world) {
   const auto p = world.all.begin() + static_cast<std::ptrdiff_t>(world.random() % world.all.size());
   const bool has_spare = std::any_of(world.all.begin(), world.all.end(),
-                                     [&](const auto& x) { return &x != &*p && x.reachable(); });
-  const auto event = world.random() % 6;
+                                     [&](const auto& x) { return &x != &*p && x.healthy(); });
+  const auto event = world.random() % 7;
   if (event == 0) {
     world.deploy();
-  } else if (!p->reachable()) {
+  } else if (!p->healthy()) {
+    // The path to Erlang may return later than the one to the rollcall cluster.
+    p->cut_off = !p->reachable() && world.random() % 2 == 0;
     p->paused = p->isolated = false;
+    REQUIRE(world.settle() == 0);
+    REQUIRE_FALSE(p->active);
   } else if (!has_spare || event == 1) {
     world.start();
     REQUIRE(world.settle() == 0);
@@ -104,13 +120,21 @@ void apply_random_event(simulated_bridges& world) {
   } else if (event == 3) {
     world.all.erase(p);
   } else {
-    (event == 4 ? p->paused : p->isolated) = true;
+    (event == 4 ? p->paused : event == 5 ? p->isolated : p->cut_off) = true;
   }
+}
+
+bridge_status working(std::int64_t reached = 1) {
+  return {.caught_up = true, .in_sync = true, .reached = reached, .linked_nodes = {"app"}};
+}
+
+bridge_entry second_bridge(bridge_phase phase, std::int64_t number, std::int64_t reached) {
+  return {2, {"second@h", 0}, phase, {"app"}, number, reached};
 }
 
 } // namespace
 
-TEST_CASE("exactly one bridge serves after each fault, and a start or stop leaves no gap",
+TEST_CASE("exactly one bridge serves after each fault, and a start, stop or return leaves no gap",
           "[phoenix]") {
   for (std::uint64_t seed = 1; seed <= rollcall::sample_of(100); ++seed) {
     INFO("seed " << seed);
@@ -124,37 +148,70 @@ TEST_CASE("exactly one bridge serves after each fault, and a start or stop leave
   }
 }
 
-TEST_CASE("a stopping bridge waits only for a standby that can report its progress", "[phoenix]") {
-  const auto wait_for = [](const bridge_entry& standby) {
-    election first(1, "first@h");
-    const std::vector bridges{first.own_entry(), standby};
+TEST_CASE("a stopping bridge waits for as long as its successor makes progress", "[phoenix]") {
+  const auto wait_for = [](bridge_entry next, instant progress_until = {}) {
+    election first(1, "first@h", election_times);
+    auto status = working();
     instant now{0};
-    REQUIRE(first.step(bridges, {.caught_up = true}, now));
-    while (first.step(bridges, {.caught_up = true, .stopping = true}, now)) now += election_tick;
+    REQUIRE(first.step({first.own_entry()}, status, now));
+    status.stopping = true;
+    for (; first.step({first.own_entry(), next}, status, now); now += election_tick)
+      if (now < progress_until) ++next.progress;
     return now;
   };
-  CHECK(wait_for({2, {"second@h", 0}, bridge_phase::waiting}) == election::handover_timeout);
-  CHECK(wait_for({2, {"second@h", 0}, bridge_phase::unknown}) == instant{0});
-  CHECK(wait_for({2, {"second@h", 0}, bridge_phase::leaving}) == instant{0});
-  CHECK(wait_for({2, {"first@h", 0}, bridge_phase::waiting}) == instant{0});
+  auto next = second_bridge(bridge_phase::waiting, 9, 1);
+  CHECK(wait_for(next) == election_times.progress);
+  CHECK(wait_for(next, instant{90'000}) == instant{90'000} + election_times.progress);
+  CHECK(wait_for(second_bridge(bridge_phase::waiting, 9, 0)) == election_times.detection);
+  for (const auto phase : {bridge_phase::unknown, bridge_phase::in_sync, bridge_phase::leaving})
+    CHECK(wait_for(second_bridge(phase, 9, 1)) == instant{0});
+  next.in_phoenix.name = "first@h";
+  CHECK(wait_for(next) == instant{0});
+}
+
+TEST_CASE("a standby takes over only from a bridge that keeps reaching fewer nodes", "[phoenix]") {
+  election standby(1, "first@h", election_times);
+  auto leader = second_bridge(bridge_phase::in_sync, 2, 1);
+  const auto takes_over = [&](instant now) {
+    return standby.step({leader, standby.own_entry()}, working(2), now);
+  };
+  CHECK_FALSE(takes_over(instant{0}));
+  CHECK_FALSE(takes_over(election_times.detection - election_tick));
+  bool expected = false;
+  SECTION("it stays behind") { expected = true; }
+  SECTION("it recovers") { leader.reached = 2; }
+  SECTION("it serves another Erlang cluster") { leader.erlang_nodes = {"other"}; }
+  SECTION("it runs an earlier release") { leader.elects_by_age = true; }
+  CHECK(takes_over(election_times.detection) == expected);
+}
+
+TEST_CASE("a working bridge takes its role back from a successor that is stuck", "[phoenix]") {
+  election first(1, "first@h", election_times);
+  REQUIRE(first.step({first.own_entry()}, working(), instant{0}));
+  const auto stuck = second_bridge(bridge_phase::waiting, 9, 1);
+  for (instant now{0}; now <= election_times.progress; now += election_tick)
+    REQUIRE(first.step({first.own_entry(), stuck}, working(), now));
+  CHECK(first.own_entry().term > stuck.term);
 }
 
 TEST_CASE("a standby remembers the latest bridges and Erlang nodes", "[phoenix]") {
-  election standby(0, "standby@h");
+  election standby(0, "standby@h", election_times);
   for (std::int64_t i = 1; i <= 100; ++i) {
     const auto name = std::to_string(i);
-    standby.step({{i, {name, i}, bridge_phase::in_sync, {name}}}, {}, std::chrono::hours{i});
+    standby.step({{i, {name, i}, bridge_phase::in_sync, {name}, i}}, {},
+                 std::chrono::seconds{i == 100 ? 200 : i});
   }
+  const auto all = standby.predecessors();
   standby.step({}, {}, std::chrono::hours{200});
   CHECK(standby.erlang_nodes() == std::vector<std::string>{"100"});
-  const auto all = standby.predecessors();
+  CHECK(standby.predecessors().empty());
   CHECK(all.size() == 64);
-  CHECK(std::count(all.begin(), all.end(), replica{"100", 100}) == 1);
+  CHECK(std::count(all.begin(), all.end(), "100") == 1);
 }
 
 TEST_CASE("a bridge withdraws the name of an Erlang node only while it reaches others",
           "[phoenix]") {
-  election first(1, "first@h");
+  election first(1, "first@h", election_times);
   const auto published = [&](int second, std::set<std::string> linked) {
     first.step({first.own_entry()}, {.caught_up = true, .linked_nodes = std::move(linked)},
                std::chrono::seconds{second});

@@ -3,12 +3,13 @@
 %% Uses phoenix_pubsub if that is on the code path, and model_tracker otherwise.
 -module(app).
 -export([main/1, init/1, handle_diff/2]).
--export([track/3, untrack/2, fill/2, broadcast/1, browser/0, count/1]).
+-export([track/3, untrack/2, fill/2, broadcast/1, browser/0, count/1, incidents/0, shards/1, replicas/0]).
 
 -define(PHOENIX, 'Elixir.Phoenix.Tracker').
 
 main([PoolSize, DownPeriod]) ->
     ets:new(browser, [named_table, public, bag]),
+    ets:new(incidents, [named_table, public]),
     ets:new(counters, [named_table, public]),
     {ok, _} = pg:start_link('Elixir.Phoenix.PubSub'),
     put(tracker, start(code:which(?PHOENIX), list_to_integer(PoolSize), list_to_integer(DownPeriod))),
@@ -63,19 +64,39 @@ broadcast(Message) ->
     [erlang:send({any, Node}, {forward_to_local, <<"chat">>, Message, none}, [noconnect]) || Node <- nodes(hidden)],
     ok.
 
+%% Suspends or resumes the shards of the tracker.
+shards(Action) -> [sys:Action(Shard) || Shard <- shard_names(get(tracker))].
+
+%% Returns the replicas that one shard knows, and whether they are up.
+replicas() ->
+    All = gen_server:call(hd(shard_names(get(tracker))), replicas, infinity),
+    lists:sort([[Name, Status] || {Name, #{status := Status}} <- maps:to_list(All)]).
+
+shard_names(model_tracker) -> ['Elixir.PS.Adapter'];
+shard_names(?PHOENIX) -> [Name || Name <- registered(), lists:prefix("Elixir.TR_shard", atom_to_list(Name))].
+
 %% -- the browser
 
 init(State) -> {ok, State}.
 
 handle_diff(Diff, State) ->
     [fold(Topic, Joins, Leaves) || {<<"room:", _/binary>> = Topic, {Joins, Leaves}} <- maps:to_list(Diff)],
+    [add(bulk, length(Joins) - length(Leaves)) || {<<"bulk:", _/binary>>, {Joins, Leaves}} <- maps:to_list(Diff)],
     {ok, State}.
 
 fold(Topic, Joins, Leaves) ->
     add(diffs, 1),
     [ets:insert(browser, {{Topic, Key}, ref(Meta), maps:get(<<"n">>, Meta)}) || {Key, Meta} <- Joins],
-    [ets:match_delete(browser, {{Topic, Key}, ref(Meta), '_'}) || {Key, Meta} <- Leaves],
-    add(vanished_keys, length([Key || {Key, _} <- Leaves, not ets:member(browser, {Topic, Key})])).
+    [leave({Topic, Key}, ref(Meta)) || {Key, Meta} <- Leaves].
+
+leave({_, Key} = Name, Ref) ->
+    case {ets:select_delete(browser, [{{Name, Ref, '_'}, [], [true]}]), ets:member(browser, Name)} of
+        {0, _} -> ets:insert(incidents, {['left twice', Key]});
+        {_, false} -> ets:insert(incidents, {[vanished, Key]});
+        _ -> true
+    end.
+
+incidents() -> [X || {X} <- ets:tab2list(incidents)].
 
 %% In JSON, a binary key follows the atom of the same name, and replaces it.
 ref(#{<<"phx_ref">> := Ref}) -> Ref;

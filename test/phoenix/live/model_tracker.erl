@@ -27,6 +27,9 @@ handle_call({track, Pid, Topic, Key, Meta}, _, S = #state{replica = Me, clock = 
     Row = #{{Me, Clock + 1} => {Pid, Topic, Key, Meta#{phx_ref => Ref}}},
     report(Row, #{}),
     {reply, {ok, Ref}, S#state{clock = Clock + 1, rows = maps:merge(Rows, Row)}};
+handle_call(replicas, _, S) ->
+    Status = fun(_, #peer{up = true}) -> #{status => up}; (_, _) -> #{status => down} end,
+    {reply, maps:map(Status, S#state.peers), S};
 handle_call({untrack, Topic, Key}, _, S = #state{clock = Clock, rows = Rows}) ->
     Left = maps:filter(fun(_, {_, T, K, _}) -> {T, K} =:= {Topic, Key} end, Rows),
     report(#{}, Left),
@@ -41,7 +44,9 @@ handle_info(tick, S = #state{replica = Me, clock = Clock, peers = Peers}) ->
     Deadline = now_ms() - S#state.down_period,
     {noreply, S#state{peers = maps:map(fun(_, P) -> set_up(P#peer.heard > Deadline, P) end, Peers)}};
 handle_info({forward_to_local, ?TOPIC, Message, _}, S) ->
-    {noreply, S#state{peers = handle(Message, S)}}.
+    {noreply, S#state{peers = handle(Message, S)}};
+handle_info({forward_to_local, _, _, _}, S) ->
+    {noreply, S}.
 
 %% Returns the new peers.
 handle({system, {Pid, Tag}, _}, S) ->
@@ -53,7 +58,7 @@ handle({pub, heartbeat, {Name, _} = From, Delta, {_, Clocks}}, #state{replica = 
                 Earlier -> set_up(false, Earlier), #peer{replica = From}
             end,
     P = merge(Delta, set_up(true, Known#peer{heard = now_ms()})),
-    P#peer.clock < maps:get(From, Clocks) andalso
+    P#peer.clock < maps:get(From, Clocks, 0) andalso
         send({?ADAPTER, Name}, {pub, transfer_req, make_ref(), Me, {Me, #{From => P#peer.clock}}}),
     Peers#{Name => P};
 handle({pub, transfer_req, Ref, {Name, _}, {_, Clocks}}, S = #state{replica = Me}) ->

@@ -14,6 +14,8 @@ import urllib.error
 import urllib.request
 from pathlib import Path
 
+from tunnel import Tunnel
+
 TIMEOUT_S = 60
 
 
@@ -27,12 +29,12 @@ def wait_for(read, expected, timeout_s=TIMEOUT_S):
 class Process(subprocess.Popen):
     """A program that replies to each line of its input."""
 
-    def __init__(self, site, name, command):
-        super().__init__(command, env=site.environment, cwd=site.directory, text=True, errors="replace",
+    def __init__(self, site, name, command, **variables):
+        super().__init__(command, env=site.environment | variables, cwd=site.directory, text=True, errors="replace",
                          stdin=subprocess.PIPE, stdout=subprocess.PIPE, stderr=subprocess.PIPE)
         site.own(self)
         site.processes.append(self)
-        self.name, self.log, self.replies = name, [], queue.Queue()
+        self.name, self.log, self.diffs, self.replies = name, [], [], queue.Queue()
         for stream in self.stdout, self.stderr:
             threading.Thread(target=self.read, args=[stream], daemon=True).start()
 
@@ -40,6 +42,8 @@ class Process(subprocess.Popen):
         for line in stream:
             if line.startswith(("= ", '{"ok"', '{"error"', '{"event":"ready"')):
                 self.replies.put(json.loads(line.removeprefix("= ")))
+            elif line.startswith('{"event":"diff"'):
+                self.diffs.append(json.loads(line))
             else:
                 self.log.append(line)
 
@@ -62,11 +66,12 @@ class App(Process):
 
 
 class Node(Process):
-    def __init__(self, site, name, *options, command="node", program=None):
+    def __init__(self, site, name, *options, command="node", program=None, **variables):
         super().__init__(site, name, [
             program or site.program, command, f"--name={name}", f"--cluster-name={site.cookie}",
-            "--listen=127.0.0.1:0", "--health=127.0.0.1:0", "--stop-delay=0s", "--alone-after=60s", "--link-grace=1s",
-            "--broadcast-period=200ms", f"--down-period={site.down_period_s}s", *site.node_options, *options])
+            "--listen=127.0.0.1:0", "--health=127.0.0.1:0", "--stop-delay=0s", "--alone-after=60s",
+            f"--link-grace={site.link_grace_s}s", "--broadcast-period=200ms", f"--down-period={site.down_period_s}s",
+            *site.node_options, *options], **variables)
         self.addresses = self.replies.get(timeout=TIMEOUT_S)
         wait_for(lambda: self.logged("caught_up"), True)
 
@@ -88,13 +93,24 @@ class Node(Process):
 class Bridge(Node):
     """Is configured only with the first Erlang node, even after that node has been replaced."""
 
-    def __init__(self, site, name, seed, *options, program=None, erlang_node="app1@127.0.0.1"):
+    def __init__(self, site, name, seed, *options, program=None, cookie=None, **settings):
+        self.tunnel = Tunnel(int(site.environment["ERL_EPMD_PORT"]))
+        site.callback(self.tunnel.close)
+        (site.directory / name).write_text(cookie or site.cookie)
+        settings = {"erlang_name": f"{name}@127.0.0.1", "erlang_node": "app1@127.0.0.1", "pubsub": "PS",
+                    "phoenix_tracker": "TR", "phoenix_pool_size": site.pool_size, **settings}
         super().__init__(
-            site, name, f"--seed={seed.addresses['listen']}", f"--erlang-name={name}@127.0.0.1",
-            "--erlang-cookie-file=cookie", f"--erlang-node={erlang_node}", "--pubsub=PS", "--phoenix-tracker=TR",
-            f"--phoenix-pool-size={site.pool_size}", "--phoenix-broadcast-period=200ms",
-            f"--phoenix-down-period={site.down_period_s}s", "--to-phoenix=room:*", "--from-phoenix=room:*",
-            "--from-phoenix=bulk:*", *options, command="phoenix", program=program)
+            site, name, f"--seed={seed.addresses['listen']}", f"--erlang-cookie-file={name}",
+            *(f"--{option.replace('_', '-')}={value}" for option, value in settings.items()),
+            "--phoenix-broadcast-period=200ms", f"--phoenix-down-period={site.down_period_s}s",
+            "--to-phoenix=room:*", "--from-phoenix=room:*", "--from-phoenix=bulk:*", *options,
+            command="phoenix", program=program, ERL_EPMD_PORT=str(self.tunnel.epmd_port))
+
+    def wait_until_ready(self):
+        wait_for(lambda: json.loads(self.get("/ready")[1]), {"ready": True})
+
+    def wait_until_unready(self, reason):
+        wait_for(lambda: reason if reason in (body := self.get("/ready")[1]) else body, reason)
 
     def counter(self, name):
         return self.op("stats")["phoenix"][name]
@@ -106,10 +122,9 @@ class Site(contextlib.ExitStack):
     def __init__(self, program, code_path, pool_size):
         super().__init__()
         self.program, self.code_path, self.pool_size = program, code_path, pool_size
-        self.down_period_s, self.node_options, self.processes = 600, [], []
+        self.down_period_s, self.link_grace_s, self.node_options, self.processes = 600, 1, [], []
         self.directory = Path(self.enter_context(tempfile.TemporaryDirectory()))
         self.cookie = "c" + secrets.token_hex(8)
-        (self.directory / "cookie").write_text(self.cookie)
         # Holding the port keeps other tests from getting it. epmd can still listen on it.
         reservation = self.enter_context(socket.socket())
         reservation.setsockopt(socket.SOL_SOCKET, socket.SO_REUSEADDR, 1)

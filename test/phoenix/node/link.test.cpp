@@ -1,4 +1,4 @@
-// What a link to an Erlang node reads.
+// What a link to an Erlang node reads and writes.
 #include "phoenix/link.hpp"
 
 #include "phoenix/limits.hpp"
@@ -26,6 +26,41 @@ TEST_CASE("a message larger than 2 GiB ends the link, with the reason") {
   SECTION("above it") {
     CHECK(announce(2049U << 20)
               .starts_with("the Erlang node sent a message of 2049 MiB, but the limit is 2048"));
+  }
+  ::close(ends[1]);
+}
+
+TEST_CASE("a link is closed for making no progress, and not for a large backlog") {
+  std::array<int, 2> ends{};
+  REQUIRE(::socketpair(AF_UNIX, SOCK_STREAM, 0, ends.data()) == 0);
+  rollcall::phoenix::link one{ends[0], "chat@127.0.0.1"};
+  const auto mebibyte = std::make_shared<const std::string>(std::size_t{1} << 20, 'x');
+  const auto send_300 = [&](traffic kind) {
+    for (int i = 0; i < 300; ++i) one.send({"bridge@h", 1, 0, 1}, "adapter", mebibyte, kind);
+  };
+  const auto received_mebibytes = [&] {
+    std::string buffer = *mebibyte;
+    for (ssize_t sum = 0;;) {
+      one.write();
+      const auto n = ::recv(ends[1], buffer.data(), buffer.size(), MSG_DONTWAIT);
+      if (n <= 0) return sum >> 20;
+      sum += n;
+    }
+  };
+  send_300(traffic::state);
+  SECTION("all states arrive, and the deltas up to the limit") {
+    send_300(traffic::delta);
+    one.send({"bridge@h", 1, 0, 1}, "rex", mebibyte);
+    CHECK(received_mebibytes() == 300 + 256 + 1);
+    CHECK(one.broken() == "");
+  }
+  SECTION("nothing is read") {
+    one.tick(std::chrono::steady_clock::now() + std::chrono::seconds{61});
+    CHECK(one.broken() == "the Erlang node has read nothing for a minute");
+  }
+  SECTION("control messages have a limit") {
+    send_300(traffic::control);
+    CHECK(one.broken() == "the Erlang node does not read what is sent to it");
   }
   ::close(ends[1]);
 }
