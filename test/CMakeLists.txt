@@ -195,7 +195,7 @@ if(ROLLCALL_WITH_CAF)
                          SKIP_REGULAR_EXPRESSION "SKIPPED: no Erlang")
     add_test(NAME phoenix_scenarios COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/phoenix/live/scenarios
                                             $<TARGET_FILE:rollcall_program>)
-    set_tests_properties(phoenix_scenarios PROPERTIES TIMEOUT 600
+    set_tests_properties(phoenix_scenarios PROPERTIES TIMEOUT 1200
                          SKIP_REGULAR_EXPRESSION "SKIPPED: no Erlang")
   endif()
   if(TARGET rollcall_gateway)

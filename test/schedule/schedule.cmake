@@ -30,7 +30,7 @@ set_tests_properties(
   PROPERTIES COST 300) # they run one after the other
 set_tests_properties(
   cluster simulation net net_portable actors kubernetes alerts_staged alerts_fresh schedules gateway_deploy
-  released_common_header released_0.1.0_library
+  released_common_header released_0.1.0_library phoenix_scenarios
   PROPERTIES COST 200)
 set_tests_properties(
   canaries exhaustive_canaries simulation_known_seeds_1 simulation_known_seeds_2 crdt phoenix
