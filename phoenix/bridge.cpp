@@ -207,6 +207,10 @@ void bridge::flush(instant now, bridge_actions& out) {
   }
 }
 
+void bridge::skip_deltas() noexcept {
+  for (auto& s : shards_) s.own.skip_delta();
+}
+
 void bridge::receive_echo(const std::string& node, const term& tag, instant now) {
   const auto x = read_echo(tag);
   if (!x || x->shard >= shards_.size()) return;

@@ -95,6 +95,8 @@ public:
   /// Sends the changes since the last flush to all nodes. Limits its rate, since each merge of
   /// Phoenix walks over all its presences. Changes after a quiet time are sent at once.
   void flush(instant now, bridge_actions&);
+  /// Call this in place of `flush` while no node is linked. A new link gets the state.
+  void skip_deltas() noexcept;
   /// Returns the time until pending changes may be flushed.
   std::optional<instant> until_flush(instant now) const;
   /// Call this a few times per broadcast period.

@@ -53,6 +53,11 @@ own_part own_slice::take_delta() {
   return x;
 }
 
+void own_slice::skip_delta() noexcept {
+  ended_.clear();
+  flushed_ = clock_;
+}
+
 own_part own_slice::full() const {
   own_part x;
   x.what = own_part::form::full;

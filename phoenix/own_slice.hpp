@@ -26,6 +26,8 @@ public:
   bool has_delta() const noexcept { return clock_ != flushed_; }
   /// Returns the open delta, and begins a new one.
   own_part take_delta();
+  /// Begins a new delta without building the open one.
+  void skip_delta() noexcept;
   /// Returns all presences. The open delta stays open.
   own_part full() const;
   std::uint64_t clock() const noexcept { return clock_; }

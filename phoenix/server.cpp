@@ -113,6 +113,7 @@ private:
         next_tick = steady_clock::now() + std::chrono::milliseconds{100};
         tick();
       }
+      if (work_ && work_->erlang->counters().links == 0) work_->machine.skip_deltas();
       step([](bridge& b, bridge_actions& out) { b.flush(now(), out); });
       if (may_proceed()) step([](bridge& b, bridge_actions& out) { b.proceed(out); });
     }

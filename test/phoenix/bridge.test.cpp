@@ -307,6 +307,17 @@ TEST_CASE("the state is not sent again while it is on its way", "[phoenix]") {
   }
 }
 
+TEST_CASE("changes from before the first link are sent only in the state", "[phoenix]") {
+  bridge b(options());
+  b.put({"1", "room", "ada", map({})});
+  b.skip_deltas();
+  bridge_actions out;
+  b.receive("a@h", phoenix_replica{}.beat(), milliseconds{0}, out);
+  b.flush(milliseconds{0}, out);
+  CHECK(b.counters().states_sent == 1);
+  CHECK(b.counters().deltas_sent == 0);
+}
+
 TEST_CASE("the presences of an unreachable replica stay for a successor", "[phoenix]") {
   bridge b(options());
   phoenix_replica p;
