@@ -25,6 +25,7 @@ bridge_entry read_entry(meta_view data) {
   x.term = std::clamp<std::int64_t>(data["term"].as_int().value_or(0), 0, INT64_MAX - 1);
   x.reached = data["reached"].as_int().value_or(0);
   x.progress = data["progress"].as_int().value_or(0);
+  x.failing = data["failing"].as_bool().value_or(false);
   x.elects_by_age = !data["term"];
   return x;
 }
@@ -43,6 +44,7 @@ meta bridge_list::meta_of(const bridge_entry& x) const {
               {"term", x.term},
               {"reached", x.reached},
               {"progress", x.progress},
+              {"failing", x.failing},
               {"nodes", nodes}};
     if (nodes.empty() || check_meta(tracker_.options().limits, data) == errc::none) return data;
   }

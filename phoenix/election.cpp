@@ -15,6 +15,9 @@ constexpr instant predecessor_retention = std::chrono::minutes{20};
 /// The lowest term. A bridge that returns from isolation must not displace the one that has served
 /// the cluster meanwhile.
 constexpr std::int64_t isolated_term = 1;
+/// Steps are normally 100 ms apart. In a longer pause the bridge was busy, for example with a large
+/// state, and could not try to reach a node.
+constexpr instant longest_step{250};
 /// How long the name of a lost Erlang node is kept. A takeover needs less time, and each dial of an
 /// obsolete name can delay it.
 constexpr instant node_retention = std::chrono::minutes{1};
@@ -109,20 +112,14 @@ void election::remember(const bridge_entry& entry, instant now) {
   evict_oldest(predecessors_, max_predecessors);
 }
 
-void election::compare_reach(const entries& bridges, instant now) {
-  const auto before = std::exchange(outreaching_since_, {});
-  outreached_ = false;
-  for (const auto& x : bridges) {
-    if (stays(x) && outreaches(x, own_)) outreached_ = true;
-    if (outreaches(own_, x))
-      outreaching_since_[x.id] = before.contains(x.id) ? before.at(x.id) : now;
-  }
-}
-
 /// When an Erlang node starts or fails, one bridge always notices that before the other.
-bool election::keeps_outreaching(const bridge_entry& other, instant now) const {
-  const auto since = outreaching_since_.find(other.id);
-  return since != outreaching_since_.end() && now - since->second >= timeouts_.detection;
+void election::compare_reach(const entries& bridges, instant now) {
+  const auto is_better = [&](const bridge_entry& x) { return outreaches(x, own_); };
+  outreached_ = std::any_of(bridges.begin(), bridges.end(),
+                            [&](const auto& x) { return stays(x) && is_better(x); });
+  outreached_for_ += std::min(now - std::exchange(last_step_, now), longest_step);
+  if (std::none_of(bridges.begin(), bridges.end(), is_better)) outreached_for_ = {};
+  own_.failing = outreached_for_ >= timeouts_.detection;
 }
 
 std::int64_t election::next_term(const entries& bridges, instant now) {
@@ -133,8 +130,7 @@ std::int64_t election::next_term(const entries& bridges, instant now) {
   const auto* leader = find_leader(bridges);
   if (leader != nullptr && leader->id == own_.id) return lead_with(own_.term);
   const auto* candidate = find_candidate(bridges, leader);
-  if (candidate != nullptr && candidate->id == own_.id
-      && (leader == nullptr || keeps_outreaching(*leader, now)))
+  if (candidate != nullptr && candidate->id == own_.id && (leader == nullptr || leader->failing))
     return lead_with(highest_term_ + 1);
   if (own_.term == 0 || leader == nullptr || !can_overlap_with(*leader)) return 0;
   const bool stalled = handover_has_stalled(*leader, now);
@@ -151,7 +147,7 @@ bool election::awaits_successor(const entries& bridges, const bridge_status& sta
   for (const auto& x : bridges) {
     const bool reaches_none = !x.elects_by_age && x.reached == 0;
     const bool is_at_its_best = reaches_none || x.phase == bridge_phase::in_sync;
-    if (is_at_its_best && keeps_outreaching(x, now)) continue;
+    if (is_at_its_best && x.failing && outreaches(own_, x)) continue;
     if (!reaches_none || !status.linked_nodes.empty()) able.push_back(x);
   }
   const auto* successor = find_leader(able);

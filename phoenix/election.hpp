@@ -1,9 +1,9 @@
 // Decides which of the bridges to one Phoenix tracker is active. Pure.
 //
 // Each bridge publishes an entry in the rollcall cluster. The active bridge with the highest term
-// is the leader. Another bridge takes a higher term only if there is no leader, or if it keeps
-// reaching more Erlang nodes than the leader. The former leader stays active until its successor is
-// in sync, so that no key disappears from either cluster.
+// is the leader. Another bridge takes a higher term only if there is no leader, or if the leader
+// reports that it keeps reaching fewer Erlang nodes. The former leader stays active until its
+// successor is in sync, so that no key disappears from either cluster.
 #pragma once
 
 #include "phoenix/message.hpp"
@@ -33,7 +33,8 @@ struct bridge_entry {
   std::int64_t term = 0;                ///< 0 for a standby.
   std::int64_t reached = 0;             ///< The Erlang nodes whose tracker it reaches now.
   std::int64_t progress = 0;            ///< Grows while it takes over.
-  /// Releases before 0.12 publish none of these three numbers, and elect the oldest bridge.
+  bool failing = false;                 ///< It keeps reaching fewer nodes than another bridge.
+  /// Releases before 0.12 publish none of these four fields, and elect the oldest bridge.
   bool elects_by_age = false;
 
   friend bool operator==(const bridge_entry&, const bridge_entry&) = default;
@@ -78,7 +79,6 @@ private:
   void remember(const bridge_entry&, instant now);
   void update_own_entry(const entries&, const bridge_status&, instant now);
   void compare_reach(const entries&, instant now);
-  bool keeps_outreaching(const bridge_entry&, instant now) const;
   std::int64_t next_term(const entries&, instant now);
   bool awaits_successor(const entries&, const bridge_status&, instant now);
   bool can_overlap_with(const bridge_entry&) const;
@@ -89,7 +89,7 @@ private:
   bridge_entry own_;
   std::int64_t highest_term_;
   bool outreached_ = false;
-  std::map<std::int64_t, instant> outreaching_since_; ///< By the ID of the other bridge.
+  instant last_step_{0}, outreached_for_{0};
   std::set<std::int64_t> also_active_;
   std::optional<handover> handover_;
   instant fully_linked_{0}; ///< When this bridge last had links to all nodes of its entry.

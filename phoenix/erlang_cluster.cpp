@@ -150,7 +150,10 @@ void erlang_cluster::serve(const std::vector<pollfd>& all) {
   std::vector<link*> links;
   for (auto& [name, n] : nodes_)
     if (n.connection != nullptr) links.push_back(n.connection.get());
-  for (auto* l : links) {
+  // Each node may request a large state. The timers must run between two of those.
+  const auto end = clock::now() + question_period;
+  for (auto left = links.size(); left != 0 && clock::now() < end; --left) {
+    auto* l = links[next_served_++ % links.size()];
     for (const auto& p : all) {
       if (p.fd != l->fd()) continue;
       if ((p.revents & POLLOUT) != 0) l->write();

@@ -133,6 +133,7 @@ private:
   handlers on_;
   std::map<std::string, known> nodes_;
   std::optional<clock::time_point> unlinked_since_;
+  std::size_t next_served_ = 0;
   bool has_fallen_back_ = false;
   erlang_counters counters_;
   dialer dialer_; // last: its thread ends first

@@ -162,7 +162,9 @@ TEST_CASE("a stopping bridge waits for as long as its successor makes progress",
   auto next = second_bridge(bridge_phase::waiting, 9, 1);
   CHECK(wait_for(next) == election_times.progress);
   CHECK(wait_for(next, instant{90'000}) == instant{90'000} + election_times.progress);
-  CHECK(wait_for(second_bridge(bridge_phase::waiting, 9, 0)) == election_times.detection);
+  auto unfit = second_bridge(bridge_phase::waiting, 9, 0);
+  unfit.failing = true;
+  CHECK(wait_for(unfit) == instant{0});
   for (const auto phase : {bridge_phase::unknown, bridge_phase::in_sync, bridge_phase::leaving})
     CHECK(wait_for(second_bridge(phase, 9, 1)) == instant{0});
   next.in_phoenix.name = "first@h";
@@ -176,13 +178,25 @@ TEST_CASE("a standby takes over only from a bridge that keeps reaching fewer nod
     return standby.step({leader, standby.own_entry()}, working(2), now);
   };
   CHECK_FALSE(takes_over(instant{0}));
-  CHECK_FALSE(takes_over(election_times.detection - election_tick));
+  CHECK_FALSE(takes_over(election_times.progress));
+  leader.failing = true;
   bool expected = false;
   SECTION("it stays behind") { expected = true; }
   SECTION("it recovers") { leader.reached = 2; }
   SECTION("it serves another Erlang cluster") { leader.erlang_nodes = {"other"}; }
   SECTION("it runs an earlier release") { leader.elects_by_age = true; }
-  CHECK(takes_over(election_times.detection) == expected);
+  CHECK(takes_over(election_times.progress + election_tick) == expected);
+}
+
+TEST_CASE("a bridge does not count as failing for the time in which it was busy", "[phoenix]") {
+  const auto fails_with_steps_of = [](instant step) {
+    election first(1, "first@h", election_times);
+    for (instant now{0}; now <= election_times.detection; now += step)
+      first.step({first.own_entry(), second_bridge(bridge_phase::waiting, 0, 2)}, working(), now);
+    return first.own_entry().failing;
+  };
+  CHECK(fails_with_steps_of(election_tick));
+  CHECK_FALSE(fails_with_steps_of(election_times.detection));
 }
 
 TEST_CASE("a working bridge takes its role back from a successor that is stuck", "[phoenix]") {
