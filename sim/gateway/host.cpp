@@ -81,7 +81,8 @@ gateway::start_stage gateway_host::find_stage() {
 
 void gateway_host::catch_up() {
   from_shard([this, reached = find_stage()] {
-    engine_->on_start_progress(reached, stage_.now() >= keys_at_);
+    has_keys_ = stage_.now() >= keys_at_;
+    engine_->on_start_progress(reached, has_keys_);
     if (!engine_->gate.is_open()) return stage_.after(20ms, in_gateway([this] { catch_up(); }));
     stage_.say(node_name_, "is ready");
     check_lists();
@@ -96,6 +97,9 @@ void gateway_host::enter(request_kind what, std::function<void(bool)> done) {
   engine_->gate.enter(request, [this, what, done = std::move(done)](bool admitted) {
     if (admitted && what == request_kind::session && stage_.now() < keys_at_)
       stage_.fail("G14: " + node_name_ + " has admitted a client without its keys");
+    if (!admitted && what == request_kind::session && running_ && !draining_ && has_keys_
+        && std::ranges::none_of(all(), &gateway::peer_gateway::open))
+      stage_.fail("G16: " + node_name_ + " turns a client away, but knows no better gateway");
     done(admitted && running_);
   });
 }

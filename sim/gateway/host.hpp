@@ -157,7 +157,7 @@ private:
   std::unique_ptr<gateway::engine> engine_;
   std::optional<socket_loop> sockets_; ///< until the process ends
   std::optional<crowd> crowd_;
-  bool running_ = false, draining_ = false;
+  bool running_ = false, draining_ = false, has_keys_ = false;
   std::deque<task> backlog_;
   ordered_path to_shard_, from_shard_;
   std::map<int, ordered_path> to_nodes_;

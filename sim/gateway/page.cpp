@@ -34,6 +34,14 @@ void apply_diff(keys_by_ref& refs, const boost::json::value& diff) {
   for (const auto& x : refs_in(diff.at("leaves"))) refs.erase(x.first);
 }
 
+/// The defaults of phoenix.js and supabase-js.
+instant reconnect_delay(dialect client, std::size_t failures) {
+  const auto delays = client == dialect::realtime
+                          ? std::vector{1000, 2000, 5000, 10'000}
+                          : std::vector{10, 50, 100, 150, 200, 250, 500, 1000, 2000, 5000};
+  return instant{delays[std::min(failures, delays.size() - 1)]};
+}
+
 } // namespace
 
 page::page(stage& s, std::string key, const gateway::gateway_options& options)
@@ -62,6 +70,7 @@ void page::connect() {
         stage_.say(key_, std::string{polls_ ? "polls " : "connects to "}
                              + world::name_of(connection_->home()->node()));
         open_ = true;
+        reconnects_ = 0;
         publisher_ = ++stage_.last_number;
         for (auto& [topic, x] : channels_) join(topic, x);
       },
@@ -70,13 +79,13 @@ void page::connect() {
         for (const auto& [topic, x] : channels_)
           if (stage_.calm && x.state == phase::joined)
             stage_.fail("G6: " + key_ + " will rejoin after a disconnect");
-        on_closed();
+        on_closed(reconnect_delay(dialect_, reconnects_++));
       }};
   connection_ = (polls_ ? open_long_poll : open_web_socket)(stage_, who, to);
   if (slow_) connection_->slow_down();
 }
 
-void page::on_closed() {
+void page::on_closed(instant back_after) {
   stage_.say(key_, "is disconnected");
   // A long-poll session waits for its client for two seconds.
   const auto back_by = stage_.now() + grace_ + (polls_ ? 2s : 0s) - max_node_lag;
@@ -90,13 +99,13 @@ void page::on_closed() {
     // No server can correct diffs of an earlier channel that a client keeps across connections.
     if (dialect_ == dialect::version_1 || dialect_ == dialect::unfiltered) x.pending_diffs.clear();
   }
-  stage_.after(10ms + stage_.up_to(1000), [this] { connect(); });
+  stage_.after(back_after, [this] { connect(); });
 }
 
 void page::reconnect() {
   if (!connection_) return;
   connection_->close();
-  on_closed();
+  on_closed(10ms + stage_.up_to(1000));
 }
 
 void page::close_tab(instant length) {

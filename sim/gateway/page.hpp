@@ -78,7 +78,7 @@ private:
   };
 
   void connect();
-  void on_closed();
+  void on_closed(instant back_after);
   void on_frame(const std::string& text);
   void on_reply(const std::string& topic, channel&, const gateway::frame&);
   void on_presence(channel&, gateway::frame&);
@@ -110,6 +110,7 @@ private:
   bool open_ = false;
   bool moving_ = false; ///< its last connection was ended by a drain
   instant closed_until_{0};
+  std::size_t reconnects_ = 0; ///< since it was last connected
   std::uint64_t last_ref_ = 0, publisher_ = 0, joins_ = 0;
   std::map<std::string, channel> channels_;        ///< by topic
   std::map<std::string, std::size_t> sent_events_; ///< their ids, by ref, until the reply

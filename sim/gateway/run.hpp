@@ -22,6 +22,7 @@
 //       heartbeats are answered within that time
 //   G14 a starting gateway admits no page without its keys, and waits for no drain to expire
 //   G15 a full room admits a member who moves in a drain
+//   G16 a starting gateway with its keys turns a client away only if it knows a better gateway
 //
 // G12 and G13 are checked in the runs without crashes, hangs and partitions. For WebSockets, G13 is
 // also checked during crashes and partitions, until something hangs or is overloaded.

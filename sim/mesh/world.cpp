@@ -9,6 +9,7 @@ namespace {
 
 constexpr millis no_answer{2000}; // duration of a dial to an address that drops packets
 constexpr millis no_word{5000};   // and to one that accepts connections and sends nothing
+constexpr millis syn_retry{1000}; // the kernel repeats the first packet of a connection
 constexpr millis ticket_lasts{5000};
 constexpr std::uint64_t no_room_for_ms = 2000; // ask again after this time
 
@@ -218,6 +219,16 @@ void world::dial_out(life& x, const dial& a) {
   const auto place = place_of(a.where);
   ++x.dials_to[place];
   x.dialing[a.id] = place;
+  auto routed = a;
+  if (const auto balancer = balancers.find(place); balancer != balancers.end())
+    if (const auto behind = balancer->second(x); !behind.empty())
+      routed.where = address_of(behind[pick(behind.size())]);
+  if (black.count(place) == 0) return connect_out(x, routed);
+  later(syn_retry, [this, &x, a] { connect_out(x, a); });
+}
+
+void world::connect_out(life& x, const dial& a) {
+  const auto place = place_of(a.where);
   auto fail = [this, &x, id = a.id](millis delay) {
     later(delay, [this, &x, id] {
       deliver(x, [this, &x, id] { step(x, dial_failed{id, "nobody is there"}); });
@@ -231,7 +242,7 @@ void world::dial_out(life& x, const dial& a) {
   const auto& times = x.config.times;
   const auto connect_timeout = a.ticket.empty() ? times.connect : times.relay_connect;
   if (mute.count(place) != 0) return fail(no_word);
-  if (black.count(place) != 0) return fail(no_answer);
+  if (black.count(place) != 0) return fail(no_answer - syn_retry);
   const auto* target = listening(place);
   if (target == nullptr) return fail(millis{1 + random_.up_to(20)});
   if (answering(x, place) == nullptr || target->paused) {

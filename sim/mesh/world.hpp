@@ -77,6 +77,8 @@ public:
   /// Returns the places of a name, for a life; none: there is no such name.
   using name_server = std::function<std::vector<std::size_t>(const life&)>;
   std::map<std::string, name_server> names;
+  /// Places that pass each connection on to one of the returned places, chosen at random.
+  std::map<std::size_t, name_server> balancers;
   /// Duration of a look-up. If the name server is dead, the look-up fails then.
   millis look_up_takes{20};
   bool dead_resolver = false;
@@ -168,6 +170,7 @@ private:
   void deliver(life&, std::function<void()>);
   void carry_out(life&, const actions&);
   void dial_out(life&, const dial&);
+  void connect_out(life&, const dial&);
   void resolve(life&, const look_up&);
   void look_at(life&, const verify&);
   void connected(life&, const dial&);

@@ -59,6 +59,7 @@ po::options_description described() {
   d.add_options()("story", text(), "one scenario, by the name of its rule");
   d.add_options()("canary", text(), "with this bug built in (with --seed, --seeds or --story)");
   d.add_options()("canaries", "the number of seeds until each bug that can be built in is caught");
+  d.add_options()("starts", "installations that start and restart instead (with --seed or --seeds)");
   d.add_options()("cuts", "partial partitions of the mesh instead (with --seed or --seeds)");
   d.add_options()("lines", "nodes that join over slow lines instead (with --seed or --seeds)");
   d.add_options()("loads", "steady loads with costly work instead (with --seed or --seeds)");
@@ -101,6 +102,7 @@ arguments read(const po::variables_map& given) {
   a.verbose = given.contains("verbose");
   a.shrink = given.contains("shrink") || (a.only.empty() && !given.contains("no-shrink"));
   a.canaries = given.contains("canaries");
+  a.starts = given.contains("starts");
   a.cuts = given.contains("cuts");
   a.lines = given.contains("lines");
   a.loads = given.contains("loads");
@@ -123,6 +125,10 @@ arguments read(const po::variables_map& given) {
   if ((a.canaries || a.canary) && !canaries_alive)
     throw bad_argument("no bug is built into this rollcall_sim: it was built with assertions or "
                        "sanitizers, or with ROLLCALL_CANARIES=OFF; use one of a release build");
+  if (a.starts
+      && (a.cuts || a.lines || a.loads || a.canaries || a.canary || a.tale
+          || given.contains("faults")))
+    throw bad_argument("give --starts alone, with --seed, or with --seeds and --from");
   if (a.cuts && (a.canaries || a.canary || a.tale || given.contains("faults")))
     throw bad_argument("give --cuts alone, with --seed, or with --seeds and --from");
   if (a.loads && (a.lines || a.cuts || a.canaries || a.tale || given.contains("faults")))

@@ -19,6 +19,7 @@ struct arguments {
   bool verbose = false;
   bool shrink = false; ///< shrink the first failing run
   unsigned threads = 2;
+  bool starts = false;                ///< installations that start and restart
   bool cuts = false;                  ///< partial partitions of the mesh, not whole clusters
   bool lines = false;                 ///< nodes that join over slow lines
   bool loads = false;                 ///< steady loads in which work takes time

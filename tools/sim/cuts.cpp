@@ -1,6 +1,7 @@
 #include "tools/sim/cuts.hpp"
 
 #include "sim/mesh/cut_storms.hpp"
+#include "sim/mesh/installations.hpp"
 
 #include <cstdio>
 #include <iostream>
@@ -9,11 +10,15 @@
 namespace rollcall::sim {
 
 int run_cuts(const arguments& a) {
+  const auto run =
+      a.starts ? cluster::mesh::test::installation_run : cluster::mesh::test::storm_of_cuts;
+  const auto command =
+      std::string{"rollcall_sim "} + (a.starts ? "--starts" : "--cuts") + " --verbose --seed ";
   std::uint64_t failed = 0;
   std::string replay;
   for (std::uint64_t i = 0; i < count_of(a); ++i) {
     const auto seed = seed_at(a, i);
-    const auto what = cluster::mesh::test::storm_of_cuts(seed, a.verbose ? &std::cout : nullptr);
+    const auto what = run(seed, a.verbose ? &std::cout : nullptr);
     std::cout.flush();
     const auto number = std::to_string(seed);
     if (what.empty()) {
@@ -21,7 +26,7 @@ int run_cuts(const arguments& a) {
       continue;
     }
     ++failed;
-    if (replay.empty()) replay = "rollcall_sim --cuts --verbose --seed " + number;
+    if (replay.empty()) replay = command + number;
     std::printf("seed %s: failed: %s\n", number.c_str(), what.c_str());
     std::fflush(stdout);
   }

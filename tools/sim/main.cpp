@@ -191,7 +191,7 @@ int main(int argc, char** argv) {
     std::printf("%s\n", to_json(result).c_str());
     return result.good() ? 0 : 1;
   }
-  if (a.cuts) return run_cuts(a);
+  if (a.cuts || a.starts) return run_cuts(a);
   if (a.lines) return run_lines(a);
   if (a.loads) return run_loads(a);
   if (!a.tale) return simulate(a);

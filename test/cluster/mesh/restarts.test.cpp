@@ -1,5 +1,6 @@
 // Nodes that end and start again while nothing is cut: their first links are direct ones, so none
 // has to be replaced.
+#include "sim/mesh/installations.hpp"
 #include "sim/mesh/world.hpp"
 #include "test/catch.hpp"
 #include "test/sample.hpp"
@@ -52,4 +53,11 @@ TEST_CASE("a lost peer is looked for where it was reached, however many addresse
   }
   CHECK(book.at(there) == &x);
   CHECK(x.places.size() == 4);
+}
+
+TEST_CASE("nodes are one cluster and are not ready too early, however they were started") {
+  for (std::uint64_t seed = 1; seed <= rollcall::sample_of(600); ++seed) {
+    INFO("rollcall_sim --starts --verbose --seed " << seed);
+    REQUIRE(installation_run(seed) == "");
+  }
 }
