@@ -2,6 +2,7 @@
 #pragma once
 
 #include <algorithm>
+#include <atomic>
 #include <cstddef>
 #include <cstdlib> // defines __GLIBC__
 #include <vector>
@@ -41,12 +42,14 @@ public:
     last_ = held;
     most_ = std::max(most_, held);
     const auto freed = most_ - held;
-    if (!settled || freed < much || freed < most_ / 4) return false;
+    if (!settled || freed == 0 || freed < most_ / 4) return false;
     most_ = held;
-    return true;
+    return (freed_by_all_ += freed) >= much && freed_by_all_.exchange(0) >= much;
   }
 
 private:
+  /// All shards of the process share one allocator, so what they free adds up.
+  static inline std::atomic<std::size_t> freed_by_all_{0};
   std::size_t last_ = 0;
   std::size_t most_ = 0;
 };

@@ -79,7 +79,8 @@ void shard::heartbeat() {
   recorder_.set_wall_clock(wall_now_us(), steady_now());
   run(cluster::tick{wall_now_us()});
   if (table().has_garbage()) timers_.post(task::free_memory);
-  if (memory_watch_.look(memory_bytes())) give_back_free_memory();
+  // The journal grows with each leave, which would hide what the leaves have freed.
+  if (memory_watch_.look(memory_bytes() - recorder_.memory_bytes())) give_back_free_memory();
   // Heartbeats keep their phase, so that one delay does not shift all later ones. After a long
   // pause the phase starts again, and the missed heartbeats are not made up for.
   const auto period = options().broadcast_period;

@@ -15,4 +15,8 @@ TEST_CASE("memory is given back once, when much of it has become free") {
   CHECK_FALSE(w.look(9 * mb));
   CHECK_FALSE(w.look(3 * mb));
   CHECK_FALSE(w.look(3 * mb)); // too little
+  memory_watch other_shard;
+  CHECK_FALSE(other_shard.look(4 * mb));
+  CHECK_FALSE(other_shard.look(1 * mb));
+  CHECK(other_shard.look(1 * mb)); // enough together
 }
