@@ -6,9 +6,12 @@
 #include <algorithm>
 #include <cerrno>
 #include <chrono>
+#include <condition_variable>
+#include <csignal>
 #include <cstdio>
 #include <fcntl.h>
 #include <limits>
+#include <mutex>
 #include <sys/stat.h>
 #include <unistd.h>
 #include <utility>
@@ -193,23 +196,55 @@ std::string journal_line(std::string_view topic, std::string_view key, const sto
   return out += "}\n";
 }
 
-journal_file::journal_file(std::string path, bounds b, std::function<void()> in_use)
-    : path_(std::move(path)),
-      bounds_(b),
-      in_use_(std::move(in_use)),
-      thread_([this] { run(); }) {}
+struct journal_file::writer {
+  writer(std::string path, bounds b, std::function<void()> in_use)
+      : path_(std::move(path)), bounds_(b), in_use_(std::move(in_use)) {}
+
+  void write(std::string_view line);
+  enum class state { ready, failed, in_use };
+  void run();
+  void put(const std::string& lines, std::uint64_t lost_before);
+  state open();
+
+  const std::string path_;
+  const bounds bounds_;
+  mutable std::mutex mutex_;
+  std::condition_variable wake_, idle_;
+  std::string waiting_;
+  std::uint64_t waiting_lines_ = 0;
+  std::uint64_t lost_ = 0, lost_told_ = 0;
+  bool writing_ = false;
+  bool ended_ = false;
+  bool closed_ = false; ///< the thread has released the file
+  // Used by the thread only.
+  std::FILE* file_ = nullptr;
+  bool cut_ = false;             ///< the last line in the file has no end
+  std::function<void()> in_use_; ///< empty once it was called
+};
+
+journal_file::journal_file(std::string path, bounds b, std::function<void()> in_use,
+                           std::function<void()> hangs)
+    : writer_(std::make_shared<writer>(std::move(path), b, std::move(in_use))),
+      hangs_(std::move(hangs)),
+      thread_([x = writer_] { x->run(); }) {}
 
 void journal_file::close() {
-  {
-    const std::lock_guard guard{mutex_};
-    if (std::exchange(ended_, true)) return;
-  }
-  wake_.notify_one();
-  thread_.join();
-  if (file_ != nullptr) std::fclose(file_);
+  // As long as a node waits for a peer that does not confirm its shutdown.
+  constexpr std::chrono::seconds close_timeout{5};
+  std::unique_lock lock{writer_->mutex_};
+  if (std::exchange(writer_->ended_, true)) return;
+  writer_->wake_.notify_one();
+  const bool closed =
+      writer_->idle_.wait_for(lock, close_timeout, [this] { return writer_->closed_; });
+  lock.unlock();
+  if (closed) return thread_.join();
+  thread_.detach();
+  if (hangs_) hangs_();
 }
 
-void journal_file::write(std::string_view line) {
+void journal_file::write(std::string_view line) { writer_->write(line); }
+
+void journal_file::writer::write(std::string_view line) {
   {
     const std::lock_guard guard{mutex_};
     if (waiting_.size() + line.size() > bounds_.backlog_bytes) {
@@ -224,16 +259,21 @@ void journal_file::write(std::string_view line) {
 }
 
 std::uint64_t journal_file::lost() const {
-  const std::lock_guard guard{mutex_};
-  return lost_;
+  const std::lock_guard guard{writer_->mutex_};
+  return writer_->lost_;
 }
 
 void journal_file::flush() {
-  std::unique_lock lock{mutex_};
-  idle_.wait(lock, [this] { return waiting_.empty() && !writing_; });
+  std::unique_lock lock{writer_->mutex_};
+  writer_->idle_.wait(lock, [this] { return writer_->waiting_.empty() && !writer_->writing_; });
 }
 
-void journal_file::run() {
+void journal_file::writer::run() {
+  // A write beyond `ulimit -f` then fails as on a full disk, and does not kill the process.
+  sigset_t too_large;
+  sigemptyset(&too_large);
+  sigaddset(&too_large, SIGXFSZ);
+  ::pthread_sigmask(SIG_BLOCK, &too_large, nullptr);
   const auto has_work = [this] { return ended_ || !waiting_.empty(); };
   std::unique_lock lock{mutex_};
   for (;; wake_.wait(lock, has_work)) {
@@ -260,13 +300,18 @@ void journal_file::run() {
       writing_ = false;
     }
     idle_.notify_all();
-    if (ended_ && waiting_.empty()) return;
+    if (ended_ && waiting_.empty()) break;
   }
+  lock.unlock();
+  if (file_ != nullptr) std::fclose(file_);
+  lock.lock();
+  closed_ = true;
+  idle_.notify_all();
 }
 
 // An editor or logrotate may have put another file in the place of the open one, or none: lines go
 // to the file that has the name.
-journal_file::state journal_file::open() {
+journal_file::writer::state journal_file::writer::open() {
   struct stat mine {
   }, named{};
   const auto has_the_name = [&] {
@@ -290,7 +335,7 @@ journal_file::state journal_file::open() {
   }
 }
 
-void journal_file::put(const std::string& lines, std::uint64_t lost_before) {
+void journal_file::writer::put(const std::string& lines, std::uint64_t lost_before) {
   std::string note{std::exchange(cut_, false) ? "\n" : ""};
   if (lost_before != 0) note += "{\"lost\":" + std::to_string(lost_before) + "}\n";
   const auto noted = std::fwrite(note.data(), 1, note.size(), file_);

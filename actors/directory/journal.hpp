@@ -4,13 +4,10 @@
 
 #include "rollcall/story.hpp"
 
-#include <condition_variable>
 #include <cstddef>
 #include <cstdint>
-#include <cstdio>
 #include <functional>
 #include <memory>
-#include <mutex>
 #include <string>
 #include <string_view>
 #include <thread>
@@ -136,9 +133,11 @@ public:
     std::size_t backlog_bytes = 0; ///< size of the buffer
   };
   /// `in_use`: called once, by the thread of the file, if another process writes the file.
-  journal_file(std::string path, bounds, std::function<void()> in_use = nullptr);
+  /// `hangs`: called by `close` if it stops waiting.
+  journal_file(std::string path, bounds, std::function<void()> in_use = nullptr,
+               std::function<void()> hangs = nullptr);
   ~journal_file() { close(); }
-  /// Writes the lines in the buffer, and releases the file. Idempotent.
+  /// Writes the lines in the buffer, and releases the file. Waits at most 5 s for that. Idempotent.
   void close();
   journal_file(const journal_file&) = delete;
   journal_file& operator=(const journal_file&) = delete;
@@ -151,24 +150,10 @@ public:
   void flush();
 
 private:
-  enum class state { ready, failed, in_use };
-  void run();
-  void put(const std::string& lines, std::uint64_t lost_before);
-  state open();
+  struct writer;
 
-  const std::string path_;
-  const bounds bounds_;
-  mutable std::mutex mutex_;
-  std::condition_variable wake_, idle_;
-  std::string waiting_;
-  std::uint64_t waiting_lines_ = 0;
-  std::uint64_t lost_ = 0, lost_told_ = 0;
-  bool writing_ = false;
-  bool ended_ = false;
-  // Used by the thread only.
-  std::FILE* file_ = nullptr;
-  bool cut_ = false;             ///< the last line in the file has no end
-  std::function<void()> in_use_; ///< empty once it was called
+  std::shared_ptr<writer> writer_; ///< The thread shares it, because it may outlive this object.
+  std::function<void()> hangs_;
   std::thread thread_; ///< the last member, so that all others exist when it starts
 };
 

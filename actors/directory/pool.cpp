@@ -33,6 +33,11 @@ pool::pool(caf::actor_system& system, tracker_spec spec, const cluster_node& nod
                   "another process is writing the journal " + path
                       + ", so changes are queued until that process exits: give each node its "
                         "own file"});
+        },
+        [path = o.journal_file, node = node_name_, tracker = name()] {
+          notify({notice_level::warning, "slow_end", errc::timed_out, node, tracker,
+                  "the tracker has stopped before its last changes were written to the journal "
+                      + path + ": check the disk"});
         });
   if (!node) return;
   // A larger message would end the links to its receivers.

@@ -7,6 +7,7 @@
 #include <cstdio>
 #include <fstream>
 #include <sstream>
+#include <sys/stat.h>
 #include <unistd.h>
 
 using namespace fixture;
@@ -289,6 +290,17 @@ TEST_CASE("a journal survives a cut line, a file that was moved, and a full disk
   full.write("two\n");
   full.flush();
   CHECK(full.lost() == 2);
+}
+
+TEST_CASE("a journal whose disk hangs is given up at the end, and that is reported") {
+  const auto path = temporary();
+  std::remove(path.c_str());
+  REQUIRE(::mkfifo(path.c_str(), 0600) == 0); // Opening it blocks until there is a reader.
+  bool reported = false;
+  journal_file{path, {1 << 20, 1 << 20}, nullptr, [&] { reported = true; }}.write("late\n");
+  CHECK(reported);
+  CHECK(content(path) == "late\n");
+  std::remove(path.c_str());
 }
 
 TEST_CASE("a journal file that cannot be written is refused at the start") {
