@@ -9,6 +9,7 @@
 
 #include <algorithm>
 #include <filesystem>
+#include <map>
 #include <memory>
 #include <sstream>
 #include <system_error>
@@ -116,8 +117,39 @@ void put_defaults(caf::settings& to, std::span<const option_row<T>> rows, T defa
 } // namespace
 
 #if ROLLCALL_CAF_0
+namespace {
+
+/// Removes arguments such as `--rollcall.passages=false`, because a switch of CAF 0.17 takes no
+/// value. Returns them by key.
+std::map<std::string, bool> take_switches(std::vector<std::string>& args,
+                                          const caf::config_option_set& declared) {
+  std::map<std::string, bool> result;
+  for (auto i = args.begin(); i != args.end() && *i != "--";) {
+    const auto key = i->starts_with("--rollcall.") ? i->substr(2, i->find('=') - 2) : "";
+    const auto* option = key.empty() ? nullptr : declared.qualified_name_lookup(key);
+    const bool is_on = *i == "--" + key || *i == "--" + key + "=true";
+    if (option != nullptr && option->is_flag() && (is_on || *i == "--" + key + "=false")) {
+      result[key] = is_on;
+      if (is_on) *i = "--" + key;
+      i = is_on ? i + 1 : args.erase(i);
+    } else {
+      ++i;
+    }
+  }
+  return result;
+}
+
+} // namespace
+
 caf::error config::parse(string_list args, const char* file) {
-  auto why = caf::actor_system_config::parse(args, file);
+  const auto switches = take_switches(args, custom_options_);
+  const auto parse_with = [&](auto& source) {
+    for (const auto& [key, value] : switches) caf::put(content, key, value); // for --dump-config
+    auto result = caf::actor_system_config::parse(args, source);
+    for (const auto& [key, value] : switches) caf::put(content, key, value); // over the file's
+    return result;
+  };
+  auto why = parse_with(file);
   const auto is_in_file = [&] { return text_of(why).starts_with("line "); };
   const auto& path = config_file_path;
   std::error_code none;
@@ -134,7 +166,7 @@ caf::error config::parse(string_list args, const char* file) {
   for (auto i = text.find("\r\n"); i != text.npos; i = text.find("\r\n", i)) text.erase(i, 1);
   if (text.size() != found.bytes.size()) {
     std::istringstream in{text};
-    why = caf::actor_system_config::parse(std::move(args), in);
+    why = parse_with(in);
   }
   return is_in_file() ? make_error(errc::bad_option, path + ", " + text_of(why)) : why;
 }

@@ -45,7 +45,7 @@ bool host_char(char c) noexcept {
 
 bool ipv6_char(char c) noexcept {
   // '%' begins the zone, as in fe80::1%eth0
-  return host_char(c) || c == ':' || c == '%';
+  return host_char(lower(c)) || c == ':' || c == '%';
 }
 
 /// Returns true for exactly four numbers separated by dots.
@@ -100,8 +100,8 @@ parsed_address parse_address(std::string_view text, port_zero zero) {
     port = text.substr(end + 1);
     if (port.empty() || port.front() != ':') return fail("the port is missing");
     port.remove_prefix(1);
-    if (host.find(':') == std::string_view::npos)
-      return fail("brackets are for IPv6 addresses only");
+    if (host.find(':') == std::string_view::npos && !parse_ipv4(host))
+      return fail("brackets are for IP addresses only");
   } else {
     const auto colon = text.find(':');
     if (colon == std::string_view::npos) return fail("the port is missing");
@@ -114,7 +114,9 @@ parsed_address parse_address(std::string_view text, port_zero zero) {
   if (port.empty()) return fail("the port is missing");
   if (host.size() > max_host_bytes) return fail("the host is longer than 255 bytes");
   result.value.host.assign(host);
-  for (char& c : result.value.host) c = lower(c);
+  // A zone is the name of an interface, in which case matters.
+  for (std::size_t i = 0; i < host.size() && host[i] != '%'; ++i)
+    result.value.host[i] = lower(host[i]);
   if (!std::all_of(result.value.host.begin(), result.value.host.end(),
                    brackets ? ipv6_char : host_char)) {
     result.value = {};

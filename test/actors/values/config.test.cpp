@@ -194,6 +194,15 @@ TEST_CASE("options on the command line have the types of the options, and are re
 }
 
 #if ROLLCALL_CAF_0
+TEST_CASE("a switch on the command line takes a value") {
+  for (const std::string value : {"true", "false"}) {
+    rollcall::config cfg;
+    REQUIRE_FALSE(cfg.parse(
+        std::vector<std::string>{"--rollcall.node-name=a", "--rollcall.passages=" + value}));
+    CHECK(read_cluster_options(cfg)->passages == (value == "true"));
+  }
+}
+
 TEST_CASE(
     "a config file is read as Windows programs save it, and errors name the file and the line") {
   rollcall::init_types();

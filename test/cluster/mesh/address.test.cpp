@@ -20,6 +20,8 @@ TEST_CASE("a valid address is parsed, and printed in its canonical form") {
   check("LocalHost:1", "localhost", 1, "localhost:1");
   check("a-b.example_x.org:65535", "a-b.example_x.org", 65535, "a-b.example_x.org:65535");
   check("[::1]:80", "::1", 80, "[::1]:80");
+  check("[10.0.0.1]:80", "10.0.0.1", 80, "10.0.0.1:80");
+  check("[fe80::1%enP1s0]:80", "fe80::1%enP1s0", 80, "[fe80::1%enP1s0]:80");
   check("[FE80::1%eth0]:80", "fe80::1%eth0", 80, "[fe80::1%eth0]:80");
 }
 
