@@ -62,6 +62,21 @@ bool is_pem_content(std::string_view line) noexcept {
              && std::all_of(line.begin(), line.begin() + base64_line, is_base64));
 }
 
+/// Returns true for a line that only mentions the markers: it has both, or one amid other text,
+/// and no word that is long enough to be the base64 of a block.
+bool is_pem_prose(std::string_view line) noexcept {
+  constexpr std::size_t longest_word = 40;
+  const bool has_begin = line.find(pem_begin) != line.npos;
+  const bool has_end = line.find(pem_end) != line.npos;
+  if (!has_begin && !has_end) return false;
+  if (has_begin != has_end && (line.starts_with('-') || line.ends_with('-'))) return false;
+  std::size_t word = 0;
+  return std::all_of(line.begin(), line.end(), [&](unsigned char c) {
+    word = std::isalnum(c) || c == '+' || c == '/' ? word + 1 : 0;
+    return word <= longest_word;
+  });
+}
+
 std::string unescape_pem(std::string_view x) {
   if (x.find("-----\\n") == std::string_view::npos
       && x.find("-----\\r\\n") == std::string_view::npos)
@@ -105,6 +120,8 @@ bool pem_is_cut(std::string_view x) noexcept {
       if (has(pem_begin) && line.find(pem_begin) == line.find_first_not_of("#;/ \t"))
         place = commented_out;
       if (has(pem_end)) place = outside;
+    } else if (!begins && is_pem_prose(line)) {
+      continue;
     } else if (has(pem_begin)) {
       if (!begins || !line.ends_with("-----") || has(pem_end)) return true;
       place = inside;

@@ -541,6 +541,19 @@ std::vector<std::shared_ptr<X509_CRL>> read_crls(const tls_options& tls, const c
   return all;
 }
 
+/// Adds the lists in the files of certificates, unless the CRL file has a list of the same CA. They
+/// need no check of their signer: whoever writes these files decides whom this node trusts.
+void add_bundled_crls(const tls_options& tls, std::vector<std::shared_ptr<X509_CRL>>& all) {
+  const auto of_crl_file = all;
+  const auto add = [&](X509_CRL* found) {
+    std::shared_ptr<X509_CRL> list{found, free_while_usable<X509_CRL_free>};
+    const auto same_issuer = [&](const auto& x) { return X509_CRL_cmp(x.get(), found) == 0; };
+    if (std::ranges::none_of(of_crl_file, same_issuer)) all.push_back(std::move(list));
+  };
+  pem_file{"CA", tls.ca}.each(PEM_read_bio_X509_CRL, add);
+  pem_file{"certificate", tls.certificate}.each(PEM_read_bio_X509_CRL, add);
+}
+
 ctx_ptr make_context(const tls_identity& own, const shared_certificates& authorities,
                      X509_STORE* trusted) {
   ctx_ptr ctx{SSL_CTX_new(TLS_method())};
@@ -581,8 +594,7 @@ tls_context::loaded tls_context::load(const tls_options& tls) {
     X509_STORE_set_flags(trusted.get(), X509_V_FLAG_PARTIAL_CHAIN);
     auto verified = check_signed(tls, own.chain, trusted.get());
     auto crls = read_crls(tls, own.chain, authorities);
-    refuse_unused_crls("CA", tls.ca, crls);
-    refuse_unused_crls("certificate", tls.certificate, crls);
+    add_bundled_crls(tls, crls);
     // Peers may not have the CAs between ours and the node.
     for (const auto& x : verified) {
       const auto is_same = [&](const x509_ptr& y) { return X509_cmp(x.get(), y.get()) == 0; };
@@ -599,8 +611,9 @@ tls_context::loaded tls_context::load(const tls_options& tls) {
     result.context = made;
     if (result.context->revokes(result.context->own())) {
       result.context = nullptr;
-      refuse_tls(named("certificate", tls.certificate) + " is revoked by the CRL in \"" + tls.crl
-                 + "\": issue a new certificate");
+      refuse_tls(named("certificate", tls.certificate) + " is revoked by a CRL in "
+                 + (tls.crl.empty() ? "" : "\"" + tls.crl + "\", in ")
+                 + "that file or in the CA file: issue a new certificate");
     }
   } catch (const tls_refusal& why) {
     // Once OpenSSL has begun its cleanup, all checks fail, and the files are not to blame.

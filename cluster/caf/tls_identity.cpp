@@ -100,18 +100,6 @@ void pem_file::check_end() const {
                + "\": convert it to CERTIFICATE or X509 CRL, or remove it");
 }
 
-void refuse_unused_crls(const char* what, const std::string& path,
-                        const std::vector<std::shared_ptr<X509_CRL>>& used) {
-  pem_file{what, path}.each(PEM_read_bio_X509_CRL, [&](X509_CRL* found) {
-    const std::unique_ptr<X509_CRL, freed<X509_CRL_free>> owner{found};
-    const auto same_issuer = [&](const auto& x) { return X509_CRL_cmp(x.get(), found) == 0; };
-    if (std::none_of(used.begin(), used.end(), same_issuer))
-      refuse_tls(named(what, path) + " contains a revocation list of \""
-                 + name_in(X509_CRL_get_issuer(found))
-                 + "\", which has no effect there: move it to the CRL file (--tls-crl)");
-  });
-}
-
 std::vector<x509_ptr> read_certificates(const char* what, const std::string& path) {
   std::vector<x509_ptr> all;
   // The AUX form reads TRUSTED CERTIFICATE blocks as well.

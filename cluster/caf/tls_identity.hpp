@@ -63,9 +63,6 @@ private:
 
 /// Returns at least one.
 std::vector<x509_ptr> read_certificates(const char* what, const std::string& path);
-/// Refuses a file of certificates that also has a revocation list whose issuer has none in `used`.
-void refuse_unused_crls(const char* what, const std::string& path,
-                        const std::vector<std::shared_ptr<X509_CRL>>& used);
 /// Never asks for a passphrase.
 key_ptr read_key(const std::string& path, const std::string& passphrase);
 

@@ -162,7 +162,8 @@ TEST_CASE("a later block of a file is read, or the file is rejected") {
   };
   for (const auto& second :
        {" " + list, "\n\xef\xbb\xbf" + list, "\t" + edited("\n", "\n\t"), edited("\n", "\r"),
-        edited("\n", " \r\n"), edited("\n", "\\n"), "Issuer: cluster\n" + list + '\0'}) {
+        edited("\n", " \r\n"), edited("\n", "\\n"), "Issuer: cluster\n" + list + '\0',
+        "Copy all from -----BEGIN to -----END.\n" + list, list + "The -----END line is above.\n"}) {
     INFO(second);
     CHECK(verdict(second) == "revoked");
   }
@@ -178,16 +179,19 @@ TEST_CASE("a later block of a file is read, or the file is rejected") {
   CHECK(verdict("# " + edited("\n", "\n# ")) == "");
 }
 
-TEST_CASE("a revocation list among certificates is rejected unless the CRL file covers it") {
+TEST_CASE("a revocation list among certificates applies unless the CRL file has one of its CA") {
   company made;
   auto a = made.node("a");
   const auto b = made.node("b");
   const auto list = made.revoke("cluster", {"b"});
   auto in_chain = a;
   in_chain.certificate = made.write("chain", made.read("a.pem") + list);
-  CHECK(says(problem_of(in_chain), "has no effect there"));
+  CHECK(refusal_of(in_chain, b) == "revoked");
   a.ca = made.write("bundle", made.read("root.pem") + list);
-  CHECK(says(problem_of(a), "has no effect there"));
+  CHECK(refusal_of(a, b) == "revoked");
+  CHECK(refusal_of(a, made.node("c")) == "");
+  a.crl = made.write("crl", made.revoke("cluster", {}));
+  CHECK(refusal_of(a, b) == "");
   a.crl = a.ca;
   CHECK(refusal_of(a, b) == "revoked");
 }
