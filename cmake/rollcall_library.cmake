@@ -25,7 +25,7 @@ function(rollcall_library kind)
                                                      $<INSTALL_INTERFACE:${CMAKE_INSTALL_INCLUDEDIR}>)
   target_compile_features(rollcall_${kind} PUBLIC cxx_std_20)
   target_link_libraries(rollcall_${kind} PUBLIC CAF::io CAF::core fmt::fmt
-                                                OpenSSL::SSL OpenSSL::Crypto Threads::Threads)
+                                                OpenSSL::SSL OpenSSL::Crypto Threads::Threads ${CMAKE_DL_LIBS})
   if(ROLLCALL_FIRST_TYPE_ID)
     target_compile_definitions(rollcall_${kind} INTERFACE
                                ROLLCALL_FIRST_TYPE_ID=${ROLLCALL_FIRST_TYPE_ID})

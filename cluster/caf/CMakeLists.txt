@@ -2,6 +2,6 @@
 rollcall_sources(sources *.cpp)
 add_library(rollcall_caf STATIC ${sources})
 add_library(rollcall::caf ALIAS rollcall_caf)
-target_link_libraries(rollcall_caf PUBLIC rollcall_mesh rollcall_runtime OpenSSL::SSL OpenSSL::Crypto)
+target_link_libraries(rollcall_caf PUBLIC rollcall_mesh rollcall_runtime OpenSSL::SSL OpenSSL::Crypto ${CMAKE_DL_LIBS})
 rollcall_target(rollcall_caf)
 rollcall_together(rollcall_caf)

@@ -5,6 +5,7 @@
 #include <atomic>
 #include <chrono>
 #include <cstdlib>
+#include <dlfcn.h>
 #include <openssl/crypto.h>
 #include <openssl/ssl.h>
 #include <pthread.h>
@@ -59,6 +60,9 @@ struct openssl_thread_state {
 bool watch_openssl_cleanup() {
   if (OPENSSL_init_ssl(OPENSSL_INIT_NO_ATEXIT, nullptr) != 1) return false;
 #if OPENSSL_VERSION_MAJOR < 4 // Later versions have no exit handler.
+  // OpenSSL cannot forget a handler, so a plugin that contains this code must stay loaded.
+  if (Dl_info module{}; ::dladdr(&openssl_barrier, &module) != 0)
+    static_cast<void>(::dlopen(module.dli_fname, RTLD_LAZY | RTLD_NOLOAD | RTLD_NODELETE));
   OPENSSL_atexit(begin_openssl_cleanup);
 #endif
   return true;

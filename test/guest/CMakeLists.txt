@@ -27,6 +27,17 @@ endforeach()
 add_test(NAME guest_thread_end COMMAND guest_thread_end ${certificates})
 set_tests_properties(guest_thread_end PROPERTIES FIXTURES_REQUIRED guest_certificates)
 
+if(NOT ROLLCALL_SANITIZE)
+  # A plugin that exports the unique symbols of C++ is never unloaded.
+  file(CONFIGURE OUTPUT plugin.map CONTENT "{ global: load_certificates; local: *; };\n")
+  add_library(guest_plugin MODULE plugin.cpp)
+  target_link_libraries(guest_plugin PRIVATE rollcall::rollcall)
+  target_link_options(guest_plugin PRIVATE LINKER:--version-script=${CMAKE_CURRENT_BINARY_DIR}/plugin.map)
+  rollcall_target(guest_plugin)
+  add_test(NAME guest_unload COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/unload $<TARGET_FILE:guest_plugin> ${certificates})
+  set_tests_properties(guest_unload PROPERTIES FIXTURES_REQUIRED guest_certificates TIMEOUT 120)
+endif()
+
 add_library(guest_large_host MODULE large_host.cpp)
 rollcall_target(guest_large_host)
 set(on_large_host env LD_PRELOAD=$<TARGET_FILE:guest_large_host>)
