@@ -69,6 +69,18 @@ bool names_this_host(std::string_view host) {
   return cluster::is_numeric(where) || cluster::is_loopback(where);
 }
 
+/// Istio's sidecar calls from 127.0.0.6.
+bool is_usual_loopback(const asio::ip::address& x) {
+  return x == asio::ip::address_v4::loopback() || x == asio::ip::address_v6::loopback();
+}
+
+/// A sidecar proxy calls from this host on behalf of another one.
+bool is_proxy_header(const http::fields::value_type& x) {
+  for (const beast::string_view prefix : {"forwarded", "via", "x-forwarded-", "x-envoy-", "l5d-"})
+    if (beast::iequals(x.name_string().substr(0, prefix.size()), prefix)) return true;
+  return false;
+}
+
 } // namespace
 
 std::string http_question::parameter(std::string_view name) const {
@@ -177,7 +189,8 @@ private:
     const auto from = stream_.socket().remote_endpoint(error).address();
     const auto here = error ? from : stream_.socket().local_endpoint(error).address();
     const auto host = r[http::field::host];
-    x.from_here = !error && (from == here || from.is_loopback())
+    x.from_here = !error && (from == here || is_usual_loopback(from))
+                  && std::none_of(r.begin(), r.end(), is_proxy_header)
                   && r.count(http::field::origin) == 0
                   && names_this_host({host.data(), host.size()});
     if (auto ready = all_.to.now(x)) return send(std::move(*ready));
