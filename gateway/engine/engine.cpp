@@ -44,7 +44,9 @@ relay_targets engine::targets_of_relay() {
             for (auto* x : backend_queues()) x->resume();
           },
           [this](const std::string& gateway) { removals.on_new_gateway(gateway); },
-          [this](const std::string& gateway) { removals.on_gateway_gone(gateway); }};
+          [this](const std::string& gateway, bool said_bye) {
+            removals.on_gateway_gone(gateway, said_bye);
+          }};
 }
 
 void engine::on_start_progress(start_stage stage, bool has_keys) {
@@ -98,8 +100,11 @@ bool engine::apply_removals(follow_request& x) const {
   return true;
 }
 
-relay::confirmation engine::logging_unconfirmed(const char* what, relay::confirmation done) {
-  return [this, what, done = std::move(done)](const std::vector<std::string>& nodes) {
+relay::confirmation engine::finishing_removal(const std::string& topic, const std::string& key,
+                                              relay::confirmation done) {
+  return [this, topic, key, done = std::move(done)](const std::vector<std::string>& nodes) {
+    const char* what = topic.empty() ? "disconnect" : "removal";
+    if (nodes.empty()) removals.announce_finished(topic, key);
     if (!nodes.empty()) ++count.disconnects_unconfirmed;
     for (const auto& node : nodes)
       warn("the gateway of node " + node + " has not confirmed a " + what
@@ -110,13 +115,13 @@ relay::confirmation engine::logging_unconfirmed(const char* what, relay::confirm
 
 void engine::disconnect_key(const std::string& key, relay::confirmation done) {
   disconnect_here(key);
-  others->send_disconnect(key, logging_unconfirmed("disconnect", std::move(done)));
+  others->send_disconnect(key, finishing_removal({}, key, std::move(done)));
 }
 
 void engine::remove_key(const std::string& topic, const std::string& key,
                         relay::confirmation done) {
   remove_here(topic, key);
-  others->send_removal(topic, key, logging_unconfirmed("removal", std::move(done)));
+  others->send_removal(topic, key, finishing_removal(topic, key, std::move(done)));
 }
 
 void engine::retire(bool draining) {

@@ -94,7 +94,8 @@ private:
   /// Returns true if the key had a session.
   bool expel(const std::string& topic, const std::string& key);
   /// Returns a confirmation that logs the nodes which have not confirmed, and then calls `done`.
-  relay::confirmation logging_unconfirmed(const char* what, relay::confirmation done);
+  relay::confirmation finishing_removal(const std::string& topic, const std::string& key,
+                                        relay::confirmation done);
 
   timer stream_timer_{timers};
 };

@@ -32,6 +32,10 @@ std::vector<std::uint32_t> read_mover_hashes(std::string_view text) {
   return hashes;
 }
 
+std::string removal_text(const std::string& topic, const std::string& key) {
+  return std::to_string(key.size()) + " " + key + topic;
+}
+
 } // namespace
 
 bool recent_removals::movers::includes(const std::string& key) const {
@@ -49,7 +53,19 @@ void recent_removals::add(const std::string& topic, const std::string& key) {
   const bool had_session = remove_(topic, key);
   if (auto* x = remember(topic, key))
     x->second = {context_.env.now(), std::max(x->second.holds_until, moving_until(key)),
-                 had_session || x->second.had_session};
+                 had_session || x->second.had_session, x->second.unfinished + 1};
+}
+
+void recent_removals::finish(const std::string& topic, const std::string& key) {
+  const auto found = entries_.find({key, topic});
+  if (found != entries_.end() && found->second.unfinished > 0) --found->second.unfinished;
+}
+
+void recent_removals::announce_finished(const std::string& topic, const std::string& key) {
+  finish(topic, key);
+  for (const auto& x : context_.env.peers().all())
+    if (x.up && x.confirms)
+      send(x.name, "finished", context_.env.now() + notice_time, removal_text(topic, key));
 }
 
 bool recent_removals::keeps_out(const std::string& topic, const std::string& key,
@@ -90,14 +106,15 @@ void recent_removals::schedule_sweep() {
   });
 }
 
-void recent_removals::expect(const std::string& gateway, movers news) {
+void recent_removals::expect(const std::string& gateway, movers news, bool is_graceful) {
   const auto now = context_.env.now();
   std::erase_if(moving_, [now](const auto& x) { return x.second.until <= now; });
   auto& known = moving_[gateway];
   if (known.hashes) return; // The gateway has said all there is to know.
   known = {std::max(known.until, news.until), std::move(news.hashes)};
   for (auto& x : entries_)
-    if (now < x.second.removed_at + notice_time && known.includes(x.first.first))
+    if (now < x.second.removed_at + notice_time && known.includes(x.first.first)
+        && (is_graceful || x.second.unfinished > 0))
       hold(x, known.until);
 }
 
@@ -109,15 +126,14 @@ void recent_removals::hold(entry_map::value_type& x, instant until) {
 
 // -- other gateways ----------------------------------------------------------------------
 
-void recent_removals::on_gateway_gone(const std::string& name) {
-  expect(name, {context_.env.now() + moving_time});
+void recent_removals::on_gateway_gone(const std::string& name, bool said_bye) {
+  expect(name, {context_.env.now() + moving_time}, said_bye);
 }
 
 void recent_removals::on_new_gateway(const std::string& name) {
   for (const auto& [gateway, x] : moving_) send(name, "moving", x.until, describe(gateway, x));
   for (const auto& [who, x] : entries_)
-    send(name, "removed", x.holds_until,
-         std::to_string(who.first.size()) + " " + who.first + who.second);
+    send(name, "removed", x.holds_until, removal_text(who.second, who.first));
 }
 
 void recent_removals::on_departure(const std::string& key) {
@@ -170,7 +186,7 @@ void recent_removals::send(const std::string& gateway, const char* what, instant
 }
 
 bool recent_removals::on_message(const peer_message& m) {
-  if (m.what != "moving" && m.what != "removed") return false;
+  if (m.what != "moving" && m.what != "removed" && m.what != "finished") return false;
   const auto now = context_.env.now();
   const auto until = now + std::min(millis{leading_number(m.token)}, moving_time);
   const auto space = m.text.find(' ');
@@ -178,12 +194,16 @@ bool recent_removals::on_message(const peer_message& m) {
   if (m.what == "moving") {
     movers news{until};
     if (space != std::string::npos) news.hashes = read_mover_hashes(names);
-    expect(m.text.substr(0, space), std::move(news));
+    expect(m.text.substr(0, space), std::move(news), true);
     return true;
   }
   const auto key_size = leading_number(m.text);
   if (key_size == 0 || key_size > names.size()) return true;
-  if (auto* x = remember(names.substr(key_size), names.substr(0, key_size))) hold(*x, until);
+  const auto topic = names.substr(key_size), key = names.substr(0, key_size);
+  if (m.what == "finished")
+    finish(topic, key);
+  else if (auto* x = remember(topic, key))
+    hold(*x, until);
   return true;
 }
 

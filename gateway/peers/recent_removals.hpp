@@ -9,9 +9,10 @@
 //     moving    milliseconds from now  the gateway; if its users are known, a space, and for each
 //                                      of them a hash of the key in 8 hexadecimal digits
 //     removed   milliseconds from now  the length of the key, a space, the key, the topic
+//     finished  (ignored)              the same; all gateways have confirmed that removal
 //
-// A gateway sends `moving` when it stops, and both to each gateway that it discovers. Earlier
-// releases ignore them. An empty topic stands for all topics.
+// A gateway sends `moving` when it stops, and the first two to each gateway that it discovers.
+// Earlier releases ignore what they do not know. An empty topic stands for all topics.
 //
 // Thread-safety: the gateway's thread only.
 #pragma once
@@ -52,13 +53,15 @@ public:
 
   /// Carries out a removal on this gateway, and remembers it.
   void add(const std::string& topic, const std::string& key);
+  /// All gateways have confirmed a removal that began here, so no later crash has missed it.
+  void announce_finished(const std::string& topic, const std::string& key);
   /// Returns true if a connection that began at `connected` must not use the key in the topic.
   bool keeps_out(const std::string& topic, const std::string& key, instant connected) const;
   /// Returns the topics that a new connection of this key is kept out of.
   std::vector<std::string> topics_of(const std::string& key) const;
 
   /// Another gateway has stopped, or may have crashed.
-  void on_gateway_gone(const std::string& name);
+  void on_gateway_gone(const std::string& name, bool said_bye);
   /// Tells a gateway what it has missed.
   void on_new_gateway(const std::string& name);
   /// A connection of that user has ended. A load balancer may have cut it just before a stop.
@@ -72,6 +75,7 @@ private:
   struct entry {
     instant removed_at{}, holds_until{};
     bool had_session = false; ///< on this gateway
+    unsigned unfinished = 0;  ///< the removals that some gateway may have missed
   };
   /// The users of a gateway that is gone.
   struct movers {
@@ -85,7 +89,9 @@ private:
   /// Returns null, and logs that if it matters, if the table is full.
   entry_map::value_type* remember(const std::string& topic, const std::string& key);
   instant moving_until(const std::string& key) const;
-  void expect(const std::string& gateway, movers);
+  /// A gateway that stops gracefully still confirms removals after its clients have left.
+  void expect(const std::string& gateway, movers, bool is_graceful);
+  void finish(const std::string& topic, const std::string& key);
   std::string describe(const std::string& gateway, const movers&) const;
   void hold(entry_map::value_type&, instant until);
   void send(const std::string& gateway, const char* what, instant until, std::string text = {});

@@ -217,7 +217,7 @@ void relay::on_link_lost(const std::string& node) {
   for (auto& [name, x] : peers_) {
     if (x.node != node) continue;
     x.linked = false;
-    if (x.up) local_.gateway_gone(name);
+    if (x.up) local_.gateway_gone(name, false);
   }
 }
 
@@ -298,7 +298,7 @@ bool relay::on_message(const peer_message& m) {
     on_ack(x, m);
   } else {
     if ((x.inbox ? x.inbox->received() : 0) < m.id) local_.topics.report_gap(x.last_seen);
-    local_.gateway_gone(m.from);
+    local_.gateway_gone(m.from, true);
     x.stopped = true;
     x.active = x.expected = false;
     trim_log();
@@ -366,7 +366,7 @@ void relay::on_peers_changed() {
     x.crashed = x.crashed || x.incarnation < newest[x.node];
     x.up = x.listed && found->second.up && !x.crashed;
     if (was_up || x.up) x.last_seen = now;
-    if (was_up && !x.up && x.linked) local_.gateway_gone(name);
+    if (was_up && !x.up && x.linked) local_.gateway_gone(name, false);
     if (!x.up || was_up || x.stopped) continue;
     if (!std::exchange(x.met, true)) local_.new_gateway(name);
     x.expected = true;

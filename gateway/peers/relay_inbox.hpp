@@ -41,7 +41,7 @@ struct relay_targets {
   std::function<void()> resume_backend;
   std::function<void(const std::string& name)> new_gateway;
   /// Called when a gateway has stopped, or may have crashed.
-  std::function<void(const std::string& name)> gateway_gone;
+  std::function<void(const std::string& name, bool said_bye)> gateway_gone;
 };
 
 class relay_inbox : public std::enable_shared_from_this<relay_inbox> {

@@ -57,6 +57,24 @@ TEST_CASE_METHOD(deploying_pair,
   CHECK(tab.count("phx_close") == 1);
 }
 
+TEST_CASE_METHOD(deploying_pair, "removals: a crash repeats only those that were not confirmed") {
+  const bool is_confirmed = GENERATE(false, true);
+  const bool began_here = GENERATE(false, true);
+  auto& origin = began_here ? a : b;
+  auto& other = began_here ? b : a;
+  origin.logic->disconnect_key("ada");
+  origin.deliver_to(other);
+  if (is_confirmed) {
+    other.advance(500ms);
+    other.deliver_to(origin);
+    origin.deliver_to(other);
+  }
+  browser tab{a};
+  tab.join("room", "ada");
+  a.logic->on_link_lost("b");
+  CHECK(tab.count("phx_close") == (is_confirmed ? 0 : 1));
+}
+
 TEST_CASE_METHOD(deploying_pair, "removals: a client that has not moved may join again") {
   browser tab{a};
   a.advance(recent_removals::rejoin_time);
