@@ -31,6 +31,8 @@ struct peer_contact {
   /// The trackers of this node that a linked peer is known not to run. The peer has confirmed its
   /// list after they were started.
   std::vector<std::string> missing_trackers{};
+  /// True while all linked peers are starting, too, and nodes that stayed up may still dial them.
+  bool may_lack_members = false;
 };
 
 } // namespace rollcall::cluster

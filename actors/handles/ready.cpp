@@ -5,6 +5,8 @@
 #include "actors/shard/clock.hpp"
 #include "actors/shard/handler_host.hpp"
 #include "actors/tracker/ready_requests.hpp"
+#include "cluster/mesh/failure_times.hpp"
+#include "rollcall/detail/start_check.hpp"
 
 #include <chrono>
 #include <mutex>
@@ -29,44 +31,42 @@ expected<cluster::node_snapshot> take_snapshot(const tracker& here,
 
 } // namespace
 
-struct ready_check::impl {
-  impl(tracker t, cluster_node n, millis wait)
-      : here(std::move(t)),
-        node(std::move(n)),
-        alone_after(wait),
-        rules(actors::steady_now(), wait) {}
+static_assert(detail::default_alone_after == cluster::mesh::failure_times::alone_after);
 
-  tracker here;
-  cluster_node node;
-  millis alone_after;
-  std::mutex mutex; ///< Guards the members below.
-  bool ready = false;
-  cluster::readiness rules;
-
-  std::string find_missing() {
-    if (!here.running()) return "the tracker has ended";
-    if (!node) return {};
-    const auto& state = *actors::access::state_of(node);
-    auto& home = *actors::access::pool_of(here);
+std::function<actors::start_progress()> actors::make_start_check(tracker t, cluster_node n,
+                                                                 millis alone_after) {
+  return [here = std::move(t), node = std::move(n), alone_after, ready = false,
+          rules = cluster::readiness{steady_now(), alone_after}]() mutable -> start_progress {
+    if (!ready && !here.running()) return {"the tracker has ended"};
+    ready = ready || !node;
+    if (ready) return {{}, true};
+    const auto& state = *access::state_of(node);
+    auto& home = *access::pool_of(here);
     // An earlier result does not count: a program may start a check later in order to wait longer.
-    auto missing = actors::find_missing(rules, take_snapshot(here, state), state);
-    if (missing.empty() && home.node().get() == &state) home.set_ready(alone_after);
-    return missing;
-  }
+    auto verdict = find_missing(rules, take_snapshot(here, state), state);
+    ready = verdict.ready();
+    if (ready && home.node().get() == &state) home.set_ready(alone_after);
+    return {std::move(verdict.missing), verdict.cause == cluster::obstacle::peers,
+            verdict.cause == cluster::obstacle::configuration};
+  };
+}
+
+struct ready_check::impl {
+  std::mutex mutex; ///< Guards `check`.
+  std::function<actors::start_progress()> check;
 };
 
 ready_check::ready_check(tracker t, cluster_node n, millis alone_after)
-    : impl_(std::make_unique<impl>(std::move(t), std::move(n), alone_after)) {}
+    : impl_(std::make_unique<impl>()) {
+  impl_->check = actors::make_start_check(std::move(t), std::move(n), alone_after);
+}
 ready_check::~ready_check() = default;
 ready_check::ready_check(ready_check&&) noexcept = default;
 ready_check& ready_check::operator=(ready_check&&) noexcept = default;
 
 std::string ready_check::missing() {
   const std::lock_guard guard{impl_->mutex};
-  if (impl_->ready) return {};
-  auto what = impl_->find_missing();
-  impl_->ready = what.empty();
-  return what;
+  return impl_->check().missing;
 }
 
 void ready_check::heard(const cluster_event&) {}

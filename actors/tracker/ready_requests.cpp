@@ -51,13 +51,14 @@ void collect_snapshot(const std::shared_ptr<pool>& home, const node_state& node,
   });
 }
 
-std::string find_missing(cluster::readiness& rules,
-                         const expected<cluster::node_snapshot>& snapshot, const node_state& node) {
-  if (!snapshot) return render(snapshot.error());
+cluster::readiness_verdict find_missing(cluster::readiness& rules,
+                                        const expected<cluster::node_snapshot>& snapshot,
+                                        const node_state& node) {
+  if (!snapshot) return {render(snapshot.error())};
   auto verdict = rules.evaluate(*snapshot, steady_now());
   for (const auto& peer : verdict.skipped)
     node.warn("this node is ready without the presences of " + peer.name + ": " + peer.reason);
-  return std::move(verdict.missing);
+  return verdict;
 }
 
 void ready_requests::add(const ready_msg& request, const reply_to<void>& reply) {
@@ -101,7 +102,7 @@ void ready_requests::take_snapshot(const expected<cluster::node_snapshot>& snaps
   if (home->is_ready(detail::default_alone_after)) return answer_all({});
   const auto& node = *home->node();
   if (const auto why = node.refusal()) return answer_all(make_error(why.code, why.message));
-  missing_ = find_missing(*rules_, snapshot, node);
+  missing_ = find_missing(*rules_, snapshot, node).missing;
   if (!missing_.empty()) return;
   home->set_ready(detail::default_alone_after);
   answer_all({});

@@ -20,8 +20,8 @@ void collect_snapshot(const std::shared_ptr<pool>&, const node_state&,
                       const reply_to<cluster::node_snapshot>&);
 
 /// Returns what is missing, and warns the node's observers of each peer that a ready node lacks.
-std::string find_missing(cluster::readiness&, const expected<cluster::node_snapshot>&,
-                         const node_state&);
+cluster::readiness_verdict find_missing(cluster::readiness&,
+                                        const expected<cluster::node_snapshot>&, const node_state&);
 
 class ready_requests {
 public:

@@ -380,7 +380,7 @@ std::shared_ptr<dial_how> endpoint::dialing() const {
 }
 
 void endpoint::dial(const mesh::dial& x) {
-  dials_[x.id] = x.where.port;
+  dials_[x.id] = x;
   auto how = dialing();
   how->ticket = x.ticket;
   how->ours.via = x.via;
@@ -458,8 +458,12 @@ void endpoint::on_probe(const dial_result& note) {
     return;
   }
   const auto state = x.connection->state;
+  if (const auto link = mesh_->link_to(state->node()); link != 0 && i->second.explores) {
+    dials_.erase(i);
+    return step(mesh::dial_done{note.dial, link});
+  }
   compat::request(this, setup_.broker, setup_.mesh.times.handshake,
-                  connect_message(system(), *x.connection, i->second, setup_.guard))
+                  connect_message(system(), *x.connection, i->second.where.port, setup_.guard))
       .then(
           [this, dial = note.dial, state](
               const caf::node_id& node, const caf::strong_actor_ptr& who,

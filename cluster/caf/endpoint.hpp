@@ -165,7 +165,7 @@ private:
   std::multimap<channel_id, std::shared_ptr<gathering<resolved>>> resolves_;
   instant resolves_quiet_until_{0}; ///< no warning about rejected resolves before this time
   instant drops_quiet_until_{0};    ///< nor about dispatches without a shard
-  std::map<std::uint64_t, std::uint16_t> dials_; ///< the port
+  std::map<std::uint64_t, mesh::dial> dials_;
   /// Messages received before our own address was known: bounded, handled then.
   std::vector<std::pair<caf::strong_actor_ptr, std::string>> early_;
 

@@ -46,8 +46,7 @@ void endpoint::drop_shard(const std::string& tracker, const caf::actor_addr& sha
 void endpoint::tell_trackers() {
   if (mesh_ == nullptr || stopped_) return;
   mesh::trackers_changed x;
-  for (const auto& [tracker, entries] : shards_)
-    if (x.trackers.size() < max_hello_trackers) x.trackers.push_back(entries.front().about);
+  for (const auto& [tracker, entries] : shards_) x.trackers.push_back(entries.front().about);
   step(x);
 }
 

@@ -124,13 +124,16 @@ void readiness::evaluate_peer(const node_snapshot& node, const peer_contact& pee
 readiness_verdict readiness::evaluate(const node_snapshot& node, instant now) {
   auto transfers = sum_transfers(node);
   if (auto problem = find_misconfiguration(node, transfers); !problem.empty())
-    return {std::move(problem)};
+    return {std::move(problem), {}, obstacle::configuration};
 
   readiness_verdict verdict;
   const bool waits_for_seeds = now - start_ < alone_after_;
   if (waits_for_seeds && !node.peers.empty()
       && std::none_of(node.peers.begin(), node.peers.end(), is_linked_contact))
     keep_waiting(verdict, "no seed has answered yet");
+  if (waits_for_seeds && std::ranges::any_of(node.peers, &peer_contact::may_lack_members))
+    keep_waiting(verdict, "its peers are starting, too, and other nodes may still connect");
+  if (verdict.ready()) verdict.cause = obstacle::peers;
 
   std::set<std::string_view> names;
   for (const auto& peer : node.peers) {

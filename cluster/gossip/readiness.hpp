@@ -35,9 +35,17 @@ struct skipped_peer {
   std::string reason;
 };
 
+/// What keeps a node from being ready.
+enum class obstacle : std::uint8_t {
+  discovery,     ///< It may not know all of its peers yet.
+  peers,         ///< It waits for known peers.
+  configuration, ///< Waiting does not help.
+};
+
 struct readiness_verdict {
   std::string missing;                 ///< What the node is waiting for; empty if it is ready.
   std::vector<skipped_peer> skipped{}; ///< The peers that a ready node has stopped waiting for.
+  obstacle cause = obstacle::discovery;
 
   bool ready() const noexcept { return missing.empty(); }
 };

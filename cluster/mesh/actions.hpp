@@ -82,6 +82,9 @@ struct dial {
   /// connection that the peer or we have given up, it is closed before.
   std::string ticket{};
   std::string via{}; ///< name of the go-between
+  /// If the node there has a link already, the shell drops the new connection, and answers with the
+  /// channel of that link.
+  bool explores = false;
 };
 /// Requests the addresses of a name. The shell answers with looked_up.
 struct look_up {

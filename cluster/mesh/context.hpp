@@ -51,6 +51,8 @@ struct link {
   std::vector<hello::tracker> trackers;    ///< The trackers that the peer runs.
   bool tell_trackers = false;              ///< The next update must list our trackers.
   std::vector<hello::member> tell_members; ///< The newcomers that the next update lists.
+  std::vector<hello::member> tell_departed;
+  bool lists_all_members = false; ///< The peer knew the whole cluster when the link came up.
   member_list_limit answers;
   tracker_check their_trackers; ///< It starts anew whenever our own trackers change.
 
@@ -67,7 +69,8 @@ struct attempt {
   peer_key dialed;
   address where;
   dial_class why = dial_class::hearsay;
-  std::string via{}; ///< The name of the relay at `where`; empty for a direct dial.
+  std::string via{};  ///< The name of the relay at `where`; empty for a direct dial.
+  address explores{}; ///< If no peer is dialed: the address or host name that has led to `where`.
 };
 
 struct dial_table {

@@ -10,8 +10,7 @@ namespace {
 
 /// Longest wait between direct attempts while a go-between passes on the link.
 constexpr millis beside_a_passage{10'000};
-/// How long an address that turned out to be our own is not dialed. Behind a load balancer it
-/// may lead to another node the next time.
+/// How long the address that this node advertises is not dialed.
 constexpr millis ours_again{20'000};
 /// Longest wait for an address of a seed's name if another of its addresses has a link. As
 /// long as the interval of look-ups.
@@ -78,7 +77,7 @@ std::string membership::describe_seed(const name_entry& x) const {
   if (!x.answered) return x.reason.empty() ? "not looked up yet" : x.reason;
   if (!x.reason.empty()) return x.reason + "; previously it resolved to " + list(x.addresses);
   const bool ours = std::all_of(x.addresses.begin(), x.addresses.end(),
-                                [&](const address& a) { return book_.is_ours(a, now_); });
+                                [&](const address& a) { return book_.was_ours(a); });
   if (ours)
     return "it resolves to this node alone (" + list(x.addresses) + "); the lookup will be repeated";
   return "it resolves to " + list(x.addresses);
@@ -237,6 +236,12 @@ void membership::on_dial_done(const dial_done& e) {
   if (done.empty()) return;
   const auto& by = done.mapped();
   auto* x = book_.find(by.dialed);
+  const auto greet = [&](std::string_view name) {
+    greetings_.emplace(e.channel, greeting{by, now_ + options_.times.hello});
+    emit(send{e.channel, pack(packet_kind::hello, encode(with_discovery(hello_to(name, 0))))});
+  };
+  if (!by.explores.empty() && !links_.contains(e.channel) && !greetings_.contains(e.channel))
+    greet({});
   if (x == nullptr) return; // forgotten in the meantime
   (by.via.empty() ? x->dial : x->passage) = 0;
   if (const auto i = links_.find(e.channel); i != links_.end()) {
@@ -249,6 +254,7 @@ void membership::on_dial_done(const dial_done& e) {
       failed(*x, errc::unreachable,
              "the node at " + to_string(by.where) + " is " + printable(owner.name));
     book_.place_belongs(by.where, owner, peer_book::proof::reached);
+    explore_at_ = now_;
     return;
   }
   if (x->link != 0) return; // it connected to us in the meantime
@@ -258,14 +264,14 @@ void membership::on_dial_done(const dial_done& e) {
     return;
   }
   x->greeted = e.channel;
-  greetings_.emplace(e.channel, greeting{by, now_ + options_.times.hello});
-  emit(send{e.channel, pack(packet_kind::hello, encode(hello_to(x->name, 0)))});
+  greet(x->name);
 }
 
 void membership::on_dial_failed(const dial_failed& e) {
   const auto done = dials_.running.extract(e.dial);
   if (done.empty()) return;
   ++stats_.dials_failed;
+  if (e.code != errc::unreachable) departed_.erase(done.mapped().explores); // A stranger is there.
   auto* x = book_.find(done.mapped().dialed);
   if (x == nullptr) return;
   const auto& by = done.mapped();
@@ -286,8 +292,9 @@ void membership::on_dial_self(const dial_self& e) {
 
 void membership::forget_own_address(const attempt& x) {
   if (!x.via.empty()) return; // the address is that of the go-between
-  const auto jitter = millis{random_.up_to(static_cast<std::uint64_t>((ours_again / 4).count()))};
-  const auto until = now_ + ours_again - jitter;
+  if (!x.explores.empty()) return;
+  const bool is_advertised = to_string(x.where) == options_.address;
+  const auto until = now_ + (is_advertised ? jittered(ours_again) : balancer_pause());
   book_.place_is_ours(x.where, until);
   auto* left = book_.find(x.dialed);
   if (left == nullptr || !left->idle()) return;
@@ -302,6 +309,7 @@ void membership::forget_own_address(const attempt& x) {
 }
 
 void membership::give_up(const greeting& x, errc code, const std::string& reason, bool may_be_race) {
+  if (code != errc::unreachable) departed_.erase(x.by.explores); // A stranger is there.
   auto* p = book_.find(x.by.dialed);
   if (p == nullptr) return;
   p->greeted = 0;

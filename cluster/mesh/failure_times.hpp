@@ -17,6 +17,15 @@ struct failure_times {
   /// With many links the keepalive interval grows, so that a node sends this many per second.
   static constexpr std::size_t keepalives_per_second = 16;
 
+  // -- starts (see discovery.cpp). Each node relies on its peers' values, so they are fixed.
+  /// The default of the option: a node that has no link by then is ready alone.
+  static constexpr millis alone_after{5000};
+  /// Within this time after its start, a seed is dialed by all nodes that stayed up.
+  static constexpr millis discovery = alone_after / 2;
+  /// The longest pause between the dials, and between the lookups, of a node without a live seed.
+  /// `discovery` covers one pause, the second that a dial into the void may lose, and a handshake.
+  static constexpr millis redial = discovery * 2 / 5;
+
   constexpr failure_times() : failure_times(link_timeouts{}) {}
   constexpr explicit failure_times(const link_timeouts& set)
       : keepalive(set.keepalive),

@@ -17,6 +17,7 @@ hello make_hello(const options& config, const std::vector<hello::tracker>& track
   x.caf = config.caf;
   x.release = config.release;
   x.trackers = trackers;
+  x.trackers.resize(std::min(trackers.size(), max_hello_trackers));
   x.links = static_cast<std::uint32_t>(links);
   x.passages = config.passages;
   x.dispatch_batches = true;
@@ -66,15 +67,14 @@ void membership::list_members(hello& x, std::string_view whom,
 
 /// The answer to a hello. The members that the peer lacks are found in two steps: its digest
 /// differs from ours, so the answer has our digests by bucket; then it sends its members of
-/// the buckets that differ, and asks for ours (answer_knowledge). A peer that knows nobody
-/// gets the list at once.
+/// the buckets that differ, and asks for ours (answer_knowledge). A peer that knows nobody,
+/// or that asks, gets the list at once.
 hello membership::welcome_for(const hello& x) const {
   auto result = hello_to(x.node, 0);
   if (!x.known || x.known->root == result.known->root) return result;
-  if (x.known->count == 0)
-    list_members(result, x.node, nullptr, 1);
-  else if (const auto ours = result.known->count; ours > 0)
+  if (const auto ours = result.known->count; ours > 0 && x.known->count > 0)
     result = hello_to(x.node, buckets_for(std::max(ours, x.known->count)));
+  if (x.known->count == 0 || x.asks) list_members(result, x.node, nullptr, 1);
   return result;
 }
 
@@ -117,7 +117,7 @@ void membership::tell_links() {
   for (auto& [channel, x] : links_) {
     if (channel == all_to)
       send_update(channel, hello_to(book_.find(x.peer)->name, buckets_for(book_.all().size())));
-    else if (x.tell_trackers || !x.tell_members.empty())
+    else if (x.tell_trackers || !x.tell_members.empty() || !x.tell_departed.empty())
       send_update(channel, own_hello());
     if (x.their_trackers.next_due() > now_) continue;
     const auto nonce = x.their_trackers.start_ping(++dials_.last_id, now_);
@@ -129,6 +129,8 @@ void membership::tell_links() {
 void membership::send_update(channel_id channel, hello update) {
   auto& x = links_.at(channel);
   update.members = std::exchange(x.tell_members, {});
+  update.departed = std::exchange(x.tell_departed, {});
+  std::erase_if(update.departed, [this](const auto& gone) { return link_to(gone.name) != 0; });
   x.tell_trackers = false;
   emit(send{channel, pack(packet_kind::update, encode(update))});
 }
@@ -140,6 +142,9 @@ void membership::tell_others(const peer& newcomer) {
   for (auto& [channel, l] : links_)
     if (l.peer != newcomer.key && l.tell_members.size() < max_hello_members)
       l.tell_members.push_back({newcomer.name, newcomer.told_address});
+  for (auto& [channel, x] : greetings_)
+    if (x.tell_members.size() < max_hello_members)
+      x.tell_members.push_back({newcomer.name, newcomer.told_address});
 }
 
 void membership::on_update(channel_id channel, const hello& x) {
@@ -151,13 +156,15 @@ void membership::on_update(channel_id channel, const hello& x) {
     refuse(channel, x, why);
     return;
   }
-  learn_members(x.members);
+  learn_members(x.members, x.node);
+  forget_departed(x.departed);
+  if (links_.at(channel).lists_all_members) know_members_by(now_);
   relays_.on_update(context(), channel, x);
   compare(channel, x);
   answer_knowledge(channel, x);
 }
 
-void membership::learn_members(const std::vector<hello::member>& all) {
+void membership::learn_members(const std::vector<hello::member>& all, const std::string& sender) {
   bool evicted = false; // at most one for each hello, since it visits all peers
   for (const auto& m : all) {
     if (m.name.empty() || m.name == options_.node || m.address == options_.address) continue;
@@ -193,6 +200,8 @@ void membership::learn_members(const std::vector<hello::member>& all) {
       if (options_.node > p->name)
         p->dial_at = now_ + options_.second_dialer + p->wait.next(random_);
     }
+    p->named_by = sender;
+    p->may_have_left = false;
     book_.place_belongs(where.value, *p, peer_book::proof::hearsay);
   }
 }

@@ -74,6 +74,7 @@ actions membership::step(const event& x, instant now) {
   // `tick_period` after the last one, or than now: else it would be late (`absorb_lateness`).
   const auto* packet = std::get_if<received>(&x);
   const bool may_be_sooner = packet == nullptr || packet->kind != packet_kind::alive;
+  if (!joined_ && now_ >= members_known_at_) joined_ = !awaits_members();
   if (!ended_ && may_be_sooner && tick_expected_ > std::max(now_, last_tick_ + options_.tick_period))
     tick_expected_ = std::min(tick_expected_, std::max(now_, earliest_need()));
   return out_.take();
@@ -95,17 +96,23 @@ void membership::absorb_lateness() {
   names_.discount_pause(late);
 }
 
-/// Returns when the next tick is needed.
+/// Limits the pauses, and returns when the next tick is needed.
 instant membership::earliest_need() {
   const auto soon = last_tick_ + options_.tick_period;
   auto first = last_tick_ + options_.times.keepalive;
   const auto need = [&](instant at) { first = std::min(first, at); };
+  const bool has_live_seed = seed_heard_at().has_value();
+  limit_pauses(has_live_seed);
+  if (!has_live_seed)
+    for (const auto& [where, x] : departed_) need(x.dial_at);
+  if (members_known_at_ > now_) need(members_known_at_);
+  need(explore_at_);
   for (const auto& [channel, x] : greetings_) need(x.until);
   for (const auto& [channel, x] : links_) {
     need(x.verify_at);
     need(x.blame_path_at);
     need(x.their_trackers.next_due());
-    if (x.tell_trackers || !x.tell_members.empty()) need(soon);
+    if (x.tell_trackers || !x.tell_members.empty() || !x.tell_departed.empty()) need(soon);
   }
   need(liveness_.next_due());
   need(names_.next_due());
@@ -146,6 +153,8 @@ void membership::on_tick() {
   blame_paths();
   start_verifying();
   start_dials();
+  if (!departed_.empty()) recall_departed(seed_heard_at());
+  explore_balancers();
   relays_.tick(context());
   start_look_ups();
 }
@@ -167,7 +176,7 @@ std::vector<cluster_peer> membership::peers() const {
   std::vector<cluster_peer> result;
   for (const auto& [key, x] : book_.all()) {
     const auto where = book_.target(x, now_);
-    if (x.name.empty() && !where) continue; // our own address
+    if (x.name.empty() && (!where || book_.was_ours(*where))) continue; // our own address
     cluster_peer v;
     v.name = x.name;
     v.address = x.link != 0 || !where ? x.told_address : to_string(*where);
@@ -211,6 +220,11 @@ std::vector<cluster_peer> membership::peers() const {
 }
 
 std::vector<peer_contact> membership::contacts() const {
+  const auto is_unresolved = [this](const peer& x) {
+    const auto* name = book_.name_of(x);
+    return name != nullptr && book_.names.contains(*name) && !book_.names.at(*name).reason.empty()
+           && !book_.target(x, now_);
+  };
   std::vector<peer_contact> result;
   for (const auto& [key, x] : book_.all()) {
     const auto where = book_.target(x, now_);
@@ -221,7 +235,11 @@ std::vector<peer_contact> membership::contacts() const {
     }
     auto& v = result.emplace_back(peer_contact{x.name, where ? to_string(*where) : x.told_address,
                                                x.contact, x.reason, now_ - x.heard_of});
+    // An attempt that has lost a race shows that the peer runs.
+    if (x.may_have_left && (x.next_place > x.races || is_unresolved(x)))
+      v.state = contact_state::left;
     if (x.link == 0) continue;
+    v.may_lack_members = now_ < members_known_at_;
     const auto& theirs = links_.at(x.link).trackers;
     v.state = contact_state::linked;
     v.absent_for = millis{0};
@@ -371,7 +389,8 @@ void membership::on_hello(channel_id channel, hello x, bool welcome, std::string
     }
     if (known->link == channel && welcome) {
       // Both sent a hello at once: the peer's hello has already brought the link up.
-      learn_members(x.members);
+      learn_members(x.members, x.node);
+      if (links_.at(channel).lists_all_members) know_members_by(now_);
       answer_knowledge(channel, x);
       return;
     }
@@ -434,6 +453,9 @@ void membership::establish(channel_id channel, const hello& x, bool welcome, std
   link l;
   if (we_dialed && greeted->second.by.via.empty()) l.reached = greeted->second.by.where;
   l.tell_trackers = we_dialed && greeted->second.tell_trackers;
+  // Digests by bucket would reveal the newcomers, but a plain welcome only answers the old hello.
+  if (we_dialed && welcome && x.known && x.known->buckets.empty())
+    l.tell_members = std::move(greeted->second.tell_members);
   settle_greeting(channel, *p);
   names_.link_up(x.node);
   assert(p->link == 0);
@@ -444,6 +466,8 @@ void membership::establish(channel_id channel, const hello& x, bool welcome, std
   p->races = 0;
   p->up_since = now_;
   p->was_up = true;
+  p->named_by.clear();
+  p->may_have_left = false;
   p->via = std::move(via);
   p->no_dial_before = now_;
   // Both ends wait equally long, so one waits a little more. Otherwise their dials would cross.
@@ -457,8 +481,11 @@ void membership::establish(channel_id channel, const hello& x, bool welcome, std
   p->faults.clear();
   p->told_address.clear();
   p->release = printable(x.release, 32);
-  if (const auto where = parse_address(x.address); !where.problem)
+  if (const auto where = parse_address(x.address); !where.problem) {
     book_.place_belongs(where.value, *p, peer_book::proof::told);
+    departed_.erase(where.value);
+  }
+  if (p->is_seed()) explore_at_ = now_;
   l.peer = p->key;
   // The node that a newcomer connects to checks its advertised address. Through a go-between there
   // is nothing to check: the address is known not to work.
@@ -466,13 +493,15 @@ void membership::establish(channel_id channel, const hello& x, bool welcome, std
   links_.emplace(channel, std::move(l));
   liveness_.link_up(channel, now_);
   relays_.link_up(context(), channel, x.passages);
-  if (!welcome) emit(send{channel, pack(packet_kind::welcome, encode(welcome_for(x)))});
+  if (!welcome)
+    emit(send{channel, pack(packet_kind::welcome, encode(with_discovery(welcome_for(x))))});
   emit(up{p->name, p->told_address, channel, p->release, p->via});
   if (std::exchange(p->lost_in_our_pause, false) && is_same_process) report_pause(channel);
   // A welcome counts the link that it makes.
   const bool first = !x.has_links() || (welcome && x.links == 1 && x.members.empty());
   if (news || first) tell_others(*p);
-  learn_members(x.members);
+  learn_members(x.members, x.node);
+  note_discovery(channel, x, welcome);
   compare(channel, x);
   if (welcome) answer_knowledge(channel, x);
 }
@@ -581,7 +610,7 @@ void membership::take_down(channel_id channel, link_end cause, const std::string
   x.faults.clear();
   if (then == channel_after::forgotten) emit(forget{channel});
   // The peer has given the link up because this process was paused, which is not the path's fault.
-  const bool was_paused = resumed_at_ > x.up_since && now_ - resumed_at_ < timeout;
+  const bool was_paused = resumed_at_ >= x.up_since && now_ - resumed_at_ < timeout;
   if (was_paused && is_loss(cause)) x.lost_in_our_pause = true;
   if (was_direct && !was_paused && is_loss(cause)) {
     if (awaits_blame) blame_path(x);
@@ -622,13 +651,18 @@ void membership::review_path(peer& x, link_end cause, bool was_direct) {
 void membership::on_bye(channel_id channel) {
   const auto name = std::string{node_of(channel)};
   if (auto result = names_.on_holder_left(name)) return settle_contest(std::move(result));
+  const hello::member gone{name, book_.find(name)->told_address};
   take_down(channel, link_end::peer_left, "it has left");
+  note_departure(gone);
   if (auto* p = book_.find(name)) book_.vacate(*p);
 }
 
 void membership::on_trackers(const trackers_changed& e) {
-  assert(e.trackers.size() <= max_hello_trackers);
   if (trackers_ == e.trackers) return;
+  if (e.trackers.size() > max_hello_trackers && trackers_.size() <= max_hello_trackers)
+    emit(warning{"this node announces only " + std::to_string(max_hello_trackers)
+                 + " of its trackers, so a peer becomes ready late with a tracker that this node "
+                   "does not run: use fewer trackers"});
   trackers_ = e.trackers;
   for (auto& [channel, x] : greetings_) x.tell_trackers = true;
   for (auto& [channel, x] : links_) {
@@ -646,7 +680,10 @@ void membership::on_leave() {
     emit(send{channel, pack(packet_kind::bye)});
     take_down(channel, link_end::node_left, "this node is shutting down");
   }
-  for (const auto& [channel, x] : greetings_) emit(forget{channel});
+  for (const auto& [channel, x] : greetings_) {
+    emit(send{channel, pack(packet_kind::bye)}); // Our hello may have brought its link up.
+    emit(forget{channel});
+  }
   greetings_.clear();
   dials_.running.clear();
   names_ = {};

@@ -60,7 +60,8 @@ public:
   /// Returns when a `tick` is due. Call it after each step, which may make it earlier. If
   /// nothing else is due, it is the time of the next sign of life, so an idle node sleeps.
   instant next_tick() const noexcept { return tick_expected_; }
-  instant resumed_at_{0}; ///< when a pause of this process has ended that peers may have noticed
+  /// When a pause of this process has ended that peers may have noticed.
+  instant resumed_at_ = instant::min();
 
   /// Notes that something was received over this channel. Cheap: call it for each frame.
   /// Returns false if the channel has no link: drop what was received.
@@ -92,6 +93,11 @@ private:
     attempt by;
     instant until;
     bool tell_trackers = false; ///< they have changed since the hello
+    std::vector<hello::member> tell_members{}; ///< the newcomers since the hello
+  };
+
+  struct departure {
+    instant left_at, dial_at;
   };
 
   // membership.cpp: the event loop, time
@@ -128,7 +134,7 @@ private:
   void send_update(channel_id, hello update);
   void tell_others(const peer& newcomer);
   void on_update(channel_id, const hello&);
-  void learn_members(const std::vector<hello::member>&);
+  void learn_members(const std::vector<hello::member>&, const std::string& sender = {});
 
   // how links end
   void on_lost(const channel_lost&);
@@ -171,6 +177,22 @@ private:
   void retry_later(peer&, millis head_start);
   void look_up_soon(const peer&);
 
+  // discovery.cpp: starts and restarts
+  bool awaits_members() const;
+  hello with_discovery(hello) const;
+  void note_discovery(channel_id, const hello&, bool welcome);
+  void know_members_by(instant x) { members_known_at_ = std::min(members_known_at_, x); }
+  std::optional<instant> seed_heard_at() const;
+  void limit_pauses(bool has_live_seed);
+  void note_departure(const hello::member&);
+  void forget_departed(const std::vector<hello::member>&);
+  void recall_departed(std::optional<instant> seed_heard);
+  bool advertises(const peer&, const cluster::address&) const;
+  millis balancer_pause();
+  void explore_balancers();
+  void explore(const cluster::address& where, const cluster::address& known_as, dial_class);
+  millis jittered(millis most);
+
   // warnings.cpp: configurations that operators should correct
   void start_verifying();
   void on_verified(const verified&);
@@ -206,6 +228,12 @@ private:
   std::uint64_t last_look_up_ = 0;
   instant forget_at_;
   instant tell_all_at_;
+  instant started_ = now_;
+  /// From then on this node knows all members. It is open until the first link.
+  instant members_known_at_ = options_.seeds.empty() ? now_ : instant::max();
+  bool joined_ = options_.seeds.empty();
+  instant explore_at_ = instant::max();
+  std::map<cluster::address, departure> departed_; ///< by the address that the peer advertised
   bool ended_ = false;
   cluster_stats stats_; ///< the members that `stats` names; links_up is not used
   action_list out_;

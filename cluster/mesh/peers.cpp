@@ -292,7 +292,8 @@ std::optional<instant> peer_book::next_due(instant now, const dial_slots& free) 
   std::optional<instant> first;
   for (const auto& [key, x] : peers_)
     if (x.may_dial() && (!first || x.dial_due() < *first)
-        && free[static_cast<std::size_t>(class_of(x, now))] > 0 && target(x, now))
+        && free[static_cast<std::size_t>(class_of(x, now))] > 0
+        && target(x, std::max(now, x.dial_due())))
       first = x.dial_due();
   return first;
 }

@@ -123,6 +123,8 @@ struct peer {
   instant down_since{0}; ///< or since when it is known
   instant heard_of{0};   ///< when we last knew of a node that has a link with it
   bool was_up = false;
+  std::string named_by;       ///< The peer that has last listed it, while it has no link.
+  bool may_have_left = false; ///< That peer has shut down, so nobody would tell us.
   contact_state contact = contact_state::untried; ///< while it has no link
   std::string reason;  ///< why it is not up, or has no direct link
   errc why = errc::unreachable; ///< of the last failed attempt

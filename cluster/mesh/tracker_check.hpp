@@ -24,6 +24,7 @@ public:
   /// Call whenever one of the two lists changes.
   void compare(const tracker_list& ours, const tracker_list& theirs) {
     unlisted_.clear();
+    if (theirs.size() >= max_hello_trackers) return; // The list may have been truncated.
     for (const auto& tracker : ours) {
       const auto has_name = [&](const hello::tracker& other) { return other.name == tracker.name; };
       if (std::none_of(theirs.begin(), theirs.end(), has_name)) unlisted_.push_back(tracker.name);

@@ -66,7 +66,7 @@ void membership::report_pause(channel_id channel) {
 
 /// False while one of the nodes has not started a tracker yet.
 bool membership::shares_no_tracker(const std::vector<hello::tracker>& theirs) const {
-  return !theirs.empty() && !trackers_.empty()
+  return !theirs.empty() && theirs.size() < max_hello_trackers && !trackers_.empty()
          && std::find_first_of(theirs.begin(), theirs.end(), trackers_.begin(), trackers_.end(),
                                [](const auto& a, const auto& b) { return a.name == b.name; })
                 == theirs.end();

@@ -60,10 +60,12 @@ enum : std::uint64_t {
   says_release = 12,
   says_passages = 13,
   says_dispatch_batches = 14,
+  says_discovery_left = 15,
+  says_departed = 16, // one field for each
 };
 constexpr unsigned required =
     1u << says_versions | 1u << says_cluster | 1u << says_node | 1u << says_incarnation;
-constexpr unsigned repeatable = 1u << says_tracker | 1u << says_member;
+constexpr unsigned repeatable = 1u << says_tracker | 1u << says_member | 1u << says_departed;
 
 constexpr std::uint64_t max_period_ms = std::uint64_t{1} << 53;
 
@@ -159,10 +161,14 @@ bool read_field(std::uint64_t tag, reader& r, hello& x) {
   case says_passages:
     x.passages = true;
     return true;
+  case says_discovery_left:
+    x.discovery_left = read_ms(r);
+    return r.ok();
   default: {
-    assert(tag == says_member);
-    if (x.members.size() == max_hello_members) return false;
-    auto& m = x.members.emplace_back();
+    assert(tag == says_member || tag == says_departed);
+    auto& all = tag == says_member ? x.members : x.departed;
+    if (all.size() == max_hello_members) return false;
+    auto& m = all.emplace_back();
     m.name = r.blob(1, max_hello_text);
     m.address = r.blob(1, max_hello_text);
     return r.ok();
@@ -225,16 +231,22 @@ std::string encode(const hello& x) {
   }
   if (x.passages) w.field(says_passages, std::string_view{});
   if (x.dispatch_batches) w.field(says_dispatch_batches, std::string_view{});
-  std::size_t members = 0;
-  for (auto& m : x.members) {
-    if (members == max_hello_members) break;
-    if (m.name.empty() || m.name.size() > max_hello_text || m.address.empty()
-        || m.address.size() > max_hello_text)
-      continue; // useless to the receiver
-    b.blob(m.name);
-    b.blob(m.address);
-    flush(says_member);
-    ++members;
+  if (x.discovery_left) {
+    b.varint(ms(*x.discovery_left));
+    flush(says_discovery_left);
+  }
+  for (const auto tag : {says_member, says_departed}) {
+    std::size_t members = 0;
+    for (auto& m : tag == says_member ? x.members : x.departed) {
+      if (members == max_hello_members) break;
+      if (m.name.empty() || m.name.size() > max_hello_text || m.address.empty()
+          || m.address.size() > max_hello_text)
+        continue; // useless to the receiver
+      b.blob(m.name);
+      b.blob(m.address);
+      flush(tag);
+      ++members;
+    }
   }
   seal(out.data(), out.size());
   return out;
@@ -249,7 +261,7 @@ decoded_hello decode_hello(std::string_view bytes) {
   std::uint64_t tag = 0;
   reader body, all{head.body};
   while (ok && all.field(tag, body)) {
-    if (tag < says_versions || tag > says_dispatch_batches) continue; // of a later version
+    if (tag < says_versions || tag > says_departed) continue; // of a later version
     auto bit = 1u << tag;
     ok = (seen & bit & ~repeatable) == 0 && read_field(tag, body, result.hello);
     seen |= bit;

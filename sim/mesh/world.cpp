@@ -220,7 +220,7 @@ void world::dial_out(life& x, const dial& a) {
   ++x.dials_to[place];
   x.dialing[a.id] = place;
   auto routed = a;
-  if (const auto balancer = balancers.find(place); balancer != balancers.end())
+  if (const auto balancer = balancers.find(place); a.ticket.empty() && balancer != balancers.end())
     if (const auto behind = balancer->second(x); !behind.empty())
       routed.where = address_of(behind[pick(behind.size())]);
   if (black.count(place) == 0) return connect_out(x, routed);

@@ -77,7 +77,8 @@ public:
   /// Returns the places of a name, for a life; none: there is no such name.
   using name_server = std::function<std::vector<std::size_t>(const life&)>;
   std::map<std::string, name_server> names;
-  /// Places that pass each connection on to one of the returned places, chosen at random.
+  /// Places that pass each connection on to one of the returned places, chosen at random. A dial
+  /// for a relay fails there, as if it had reached a node that does not know its ticket.
   std::map<std::size_t, name_server> balancers;
   /// Duration of a look-up. If the name server is dead, the look-up fails then.
   millis look_up_takes{20};

@@ -251,7 +251,7 @@ TEST_CASE("a node that dials itself through another address finds out, whichever
   CHECK(a.machine.peers().empty());
   const auto before = a.now;
   CHECK(a.dials().where == address{"10.9.9.9", 1}); // again: it may lead to another node next time
-  CHECK(a.now - before >= 15s);
+  CHECK(a.now - before <= failure_times::redial);
 }
 
 TEST_CASE("if another node answers at an address, it is linked, and the expected one is dialed "

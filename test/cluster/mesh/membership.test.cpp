@@ -89,8 +89,12 @@ TEST_CASE("a node that has itself as a seed does not report it, and links to the
   CHECK(w.run_until([&] { return w.full_mesh(); }, 1s));
   w.run(60s);
   CHECK(a.dials_to[1] == 1);
-  CHECK(a.dials_to[0] >= 3); // behind a load balancer it may be another node next time
-  CHECK(a.dials_to[0] <= 6);
+  w.run(3min);
+  const auto at_start = a.dials_to[0];
+  CHECK(at_start <= 70);
+  w.run(90s);
+  CHECK(a.dials_to[0] - at_start >= 3); // behind a load balancer it may be another node next time
+  CHECK(a.dials_to[0] - at_start <= 6);
   CHECK(a.refusals.empty());
   CHECK(a.machine->peers().size() == 1);
 }

@@ -61,3 +61,7 @@ TEST_CASE("nodes are one cluster and are not ready too early, however they were 
     REQUIRE(installation_run(seed) == "");
   }
 }
+
+TEST_CASE("lost races and unresolved names of peers make no node ready too early or late") {
+  CHECK(installation_run(GENERATE(2754U, 12'856U, 5330U, 8507U, 1'007'222U, 1'004'409U)) == "");
+}

@@ -94,14 +94,14 @@ TEST_CASE("a name that does not exist yet is looked up for ever, and reported") 
   world w{9};
   auto& a = w.start("a", 0, {}, by_name);
   w.run(10min);
-  CHECK(a.look_ups >= 35);
-  CHECK(a.look_ups <= 90);
+  CHECK(a.look_ups >= 600);
+  CHECK(a.look_ups <= 800);
   CHECK(shows(a, "pods.example:4369", "cannot be resolved"));
   CHECK(says(a.refusals, errc::unreachable, "cannot be resolved"));
   CHECK(a.refusals.size() <= 11);
   w.names["pods.example"] = [](const life&) { return places{1}; };
   w.start("b", 1, {});
-  CHECK(w.run_until([&] { return w.full_mesh(); }, 16s));
+  CHECK(w.run_until([&] { return w.full_mesh(); }, 2s));
   CHECK(a.resolutions == std::vector<std::string>{"it resolves to 10.0.0.1:4369"});
 }
 
@@ -277,4 +277,18 @@ TEST_CASE("a restarted node that is its own only seed waits for its peers, which
     CHECK_FALSE(after.machine->contacts().empty()); // Readiness waits while none is linked.
     CHECK(w.run_until([&] { return w.full_mesh(); }, 4s)); // `alone_after` is 5 s.
   }
+}
+
+TEST_CASE("an idle node dials its seed again only if that may be a balancer, and seldom") {
+  world w{1};
+  w.balancers[9] = [](const life&) { return places{0}; };
+  w.start("a", 0, {0});
+  const auto& direct = w.start("b", 1, {0});
+  const auto& balanced = w.start("c", 2, {9});
+  w.run(5min);
+  const auto before = std::pair{direct.dials, balanced.dials};
+  w.run(10min);
+  CHECK(direct.dials == before.first);
+  CHECK(balanced.dials - before.second >= 20);
+  CHECK(balanced.dials - before.second <= 27);
 }

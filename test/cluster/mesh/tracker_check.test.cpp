@@ -65,3 +65,19 @@ TEST_CASE("a tracker that a peer has started, but not announced yet, never count
     }
   }
 }
+
+TEST_CASE_METHOD(nodes_without_trackers, "more trackers than a hello lists mislead nobody") {
+  std::vector<std::string> many(max_hello_trackers + 1);
+  for (std::size_t i = 0; i < many.size(); ++i) many[i] = std::to_string(i);
+  start_trackers(a, many);
+  start_trackers(b, {many.back()});
+  w.run(1s);
+  CHECK(missing_on_b().size() == max_hello_trackers);
+  CHECK(b.machine->contacts().front().missing_trackers.empty());
+  CHECK(b.warnings.empty());
+  REQUIRE(a.warnings.size() == 1);
+  CHECK(a.warnings.front().starts_with("this node announces only 256"));
+  start_trackers(b, {many.front()});
+  w.run(1s);
+  CHECK(missing_on_b().back() == many.back());
+}

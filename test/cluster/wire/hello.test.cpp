@@ -21,6 +21,8 @@ hello sample() {
   h.release = "0.4.0";
   h.trackers = {{"lobby", 4, 1500ms, 30s, 1200s}, {"rooms", 1, 100ms, 2s, 10s}};
   h.members = {{"b", "10.0.0.2:4711"}, {"c", "10.0.0.3:4711"}};
+  h.discovery_left = 1200ms;
+  h.departed = {{"d", "10.0.0.4:4711"}, {"e", "10.0.0.5:4711"}};
   return h;
 }
 
