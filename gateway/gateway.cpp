@@ -336,6 +336,7 @@ struct server::impl {
     stop_called = true;
     credit.close();
     asio::post(shared.io, [this] {
+      accept(); // Closing the port would reset the connections that wait there.
       if (std::exchange(shared.closing, true)) return;
       error_code ignored;
       acceptor.close(ignored);
@@ -367,7 +368,13 @@ struct server::impl {
   /// Ends the loop when clients, tracker and other gateways have the last messages.
   void wait_for_others(instant began) {
     const auto waited = std::chrono::steady_clock::now() - began;
-    const bool clients = !shared.sockets.empty() || shared.polls->forwarder().waits();
+    // A proxy may send a POST over an idle connection just as that is closed, and cannot repeat it.
+    // So its connections get the time to end with a response, if it has another gateway.
+    const bool serves_proxy =
+        !shared.options.trusted_proxies.empty() && !shared.env.peers().all().empty();
+    const auto dispensable = serves_proxy ? 0 : shared.idle_requests.size();
+    const bool clients = !shared.sockets.empty() || shared.polls->forwarder().waits()
+                         || shared.requests.size() > dispensable;
     const bool cluster = shared.waits_for_peers() || shared.actors->waiting_operations() != 0
                          || !std::ranges::all_of(shared.backend_queues(), &backend_queue::empty);
     if (!(clients && waited < goodbye) && !(cluster && waited < handover_time))

@@ -7,7 +7,7 @@ namespace rollcall::gateway {
 
 void start_gate::on_progress(start_stage stage, bool has_keys) {
   if (is_open() || (stage == stage_ && has_keys == has_keys_)) return;
-  if (stage_ == start_stage::alone) linked_at_ = context_.env.now();
+  if (stage_ <= start_stage::alone) linked_at_ = context_.env.now();
   stage_ = stage;
   has_keys_ = has_keys;
   if (is_open()) context_.env.peers().announce_open();
@@ -34,27 +34,25 @@ start_gate::verdict start_gate::decide(const waiter& x) const {
   using kind = gated_request::kind;
   using key_need = gated_request::key_need;
   const auto [what, proxied, keys] = x.request;
-  const bool has_alternative = proxied && has_open_peer_;
+  const bool has_alternative = proxied && (has_open_peer_ || stage_ == start_stage::misconfigured);
   // The next fetch is seconds away, so waiting would not help.
   if (!has_keys_ && (keys == key_need::certain || (keys == key_need::possible && has_alternative)))
     return verdict::reject;
   if (stage_ == start_stage::complete) return verdict::admit;
 
   const auto now = context_.env.now();
-  const auto after = [&](millis patience, verdict then) {
-    return now - x.since < patience ? verdict::wait : then;
+  const auto after = [now](instant deadline, verdict then) {
+    return now < deadline ? verdict::wait : then;
   };
-  // A single peer that hangs must keep neither the backend nor the drained clients out.
-  const bool is_linked = stage_ >= start_stage::linked;
-  const bool is_stalled = is_linked && now - std::max(linked_at_, x.since) >= stall_time;
-  if (what == kind::write && (stage_ >= start_stage::synced || is_stalled)) return verdict::admit;
+  // A single peer that hangs must not keep the backend out.
+  const bool is_stalled =
+      stage_ == start_stage::linked && now - std::max(linked_at_, x.since) >= stall_time;
+  if (what == kind::write && (stage_ == start_stage::synced || is_stalled)) return verdict::admit;
   if (context_.stopping) return verdict::reject;
-  if (!proxied)
-    return what == kind::session ? after(stall_time, verdict::admit)
-                                 : after(long_wait, verdict::reject);
-  if (what == kind::write) return after(write_wait, verdict::reject);
-  if (has_alternative || !is_linked) return after(short_wait, verdict::reject);
-  return after(stall_time, what == kind::session ? verdict::admit : verdict::reject);
+  // nginx repeats no POST elsewhere.
+  if (has_alternative && what != kind::write) return after(x.since + short_wait, verdict::reject);
+  if (what == kind::session) return after(context_.started + stall_time, verdict::admit);
+  return after(x.since + long_wait, verdict::reject);
 }
 
 void start_gate::settle(waiter x) {

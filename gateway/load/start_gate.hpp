@@ -1,11 +1,11 @@
 // Decides which requests a starting gateway serves. Every route and transport passes here.
 //
-// A gateway without the presences of its peers would show users as offline. So a request waits, and
-// is then rejected. Missing keys matter only for a client that shows its token after it has
-// connected. The authenticator decides on all other tokens.
+// A gateway without the presences of its peers would show users as offline. If the proxy has a
+// better gateway, a client is sent there. Otherwise a session is admitted and gets its lists later,
+// because a client that is turned away backs off for seconds. All other requests wait.
 //
-// A client that has nowhere else to go may connect earlier, and gets its lists later. Otherwise its
-// drained presence would expire while the gateway waits for that presence to move.
+// Missing keys matter only for a client that shows its token after it has connected. The
+// authenticator decides on all other tokens.
 //
 // Thread-safety: the gateway's thread only.
 #pragma once
@@ -19,8 +19,9 @@
 namespace rollcall::gateway {
 
 enum class start_stage : std::uint8_t {
-  alone,    ///< no peer has been heard
-  linked,   ///< presences are arriving
+  misconfigured, ///< it cannot get the presences, so any other gateway is better
+  alone,         ///< it may not know all of its peers
+  linked,        ///< presences are arriving
   synced,   ///< all gateways know each other, but peers may list presences that they cannot send
   complete, ///< nothing is missing, or there are no peers
 };
@@ -45,9 +46,7 @@ public:
   static constexpr millis short_wait{100};
   /// Once one peer has been heard, the others follow within this time, unless they hang.
   static constexpr millis stall_time{500};
-  /// A proxy repeats some writes elsewhere, but no POST.
-  static constexpr millis write_wait{2000};
-  /// For requests without a proxy. It outlasts the default `alone_after`, even on a busy host.
+  /// It outlasts the default `alone_after`, even on a busy host.
   static constexpr millis long_wait{8000};
 
   explicit start_gate(context& c) : context_(c), timer_(c.timers) {}

@@ -538,7 +538,7 @@ private:
     r->set(http::field::access_control_allow_methods, "GET, POST, PUT, DELETE, OPTIONS");
     r->set(http::field::access_control_allow_headers,
            "content-type, authorization, apikey, x-phoenix-longpoll-token, x-phoenix-authtoken, "
-           "cache-control, last-event-id");
+           "cache-control, last-event-id, x-client-info, traceparent, tracestate, baggage");
     r->set(http::field::access_control_max_age, "3600");
     write(r);
   }

@@ -9,7 +9,7 @@ namespace rollcall::gateway {
 
 namespace {
 
-/// Longer than a round trip between continents. `ready_check` has waited for peers that hang.
+/// Longer than a round trip between continents. The readiness check has waited for peers that hang.
 constexpr millis introduction_timeout{1000};
 
 bool hears_a_peer(const tracker& t) {
@@ -30,10 +30,11 @@ start_stage arrival_check::poll(const tracker& gateways) {
 }
 
 std::string arrival_check::advance(const tracker& gateways) {
-  auto what = readiness_.missing();
+  auto [what, knows_peers, is_misconfigured] = readiness_();
   if (what.empty() && node_ != nullptr) what = node_->missing_peers();
   if (!what.empty()) {
-    stage_ = hears_a_peer(tracker_) ? start_stage::linked : start_stage::alone;
+    stage_ = knows_peers && hears_a_peer(tracker_) ? start_stage::linked : start_stage::alone;
+    if (is_misconfigured) stage_ = start_stage::misconfigured;
     return what;
   }
   // Events and removals go only to the gateways that their sender knows.

@@ -5,7 +5,7 @@
 
 #include "gateway/load/start_gate.hpp"
 #include "gateway/shell/options.hpp"
-#include "rollcall/ready.hpp"
+#include "rollcall/detail/start_check.hpp"
 
 #include <mutex>
 #include <string>
@@ -17,7 +17,7 @@ public:
   /// Requires options that outlive this object.
   arrival_check(const tracker& t, const cluster_node& node, const gateway_options& options)
       : tracker_(t),
-        readiness_(t, node, options.alone_after),
+        readiness_(actors::make_start_check(t, node, options.alone_after)),
         node_(options.unready.target<node_readiness>()) {}
 
   /// Asks the trackers, which blocks for a moment. `gateways`: the tracker of `peer_links`.
@@ -30,7 +30,7 @@ private:
   std::string advance(const tracker& gateways);
 
   const tracker tracker_;
-  ready_check readiness_;
+  std::function<actors::start_progress()> readiness_;
   const node_readiness* node_; ///< null outside the CLI
   start_stage stage_ = start_stage::alone;
   mutable std::mutex mutex_; ///< guards `missing_`

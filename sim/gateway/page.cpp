@@ -207,7 +207,8 @@ void page::track(const std::string& topic, channel& x) {
 void page::on_track_reply(channel& x, const gateway::frame& f) {
   if (f.parse_payload().at("status") == "ok") {
     x.track_ref.clear();
-    return stage_.online.tracked(f.topic, key_, connection_->home()->name(), stage_.now());
+    return stage_.online.tracked(f.topic, key_, connection_->home()->name(),
+                                 connection_->home()->heard_from());
   }
   stage_.after(1s, [this, topic = f.topic, ref = f.ref] {
     const auto found = channels_.find(topic);
@@ -311,7 +312,8 @@ void page::on_reply(const std::string& topic, channel& x, const gateway::frame& 
   x.joined_at = stage_.now();
   if (!x.tracks) return;
   if (dialect_ == dialect::realtime) return track(topic, x);
-  stage_.online.tracked(topic, key_, connection_->home()->name(), stage_.now());
+  stage_.online.tracked(topic, key_, connection_->home()->name(),
+                        connection_->home()->heard_from());
 }
 
 void page::on_presence(channel& x, gateway::frame& f) {

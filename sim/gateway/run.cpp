@@ -140,7 +140,8 @@ private:
     slot = all_hosts_.emplace_back(std::make_shared<gateway_host>(stage_, n, options_, capacity_));
     const bool lacks_keys = restarting_.contains(n) && stage_.chance.chance(.1);
     if (has_sole_seed_ && n == 0 && restarting_.contains(n))
-      slot->await_dial(stage_.hosts.size() > 1 ? stage_.up_to(max_redial_ms) : options_.alone_after);
+      slot->await_dial(stage_.hosts.size() > 1 ? stage_.up_to(max_redial_ms)
+                                               : options_.alone_after);
     slot->start(lacks_keys ? stage_.up_to(4000) : 0ms);
     for (const auto& other : stage_.hosts)
       if (other && !stage_.cuts.contains({other->node(), n}))

@@ -25,7 +25,8 @@
 //   G16 a starting gateway with its keys turns a client away only if it knows a better gateway
 //
 // G12 and G13 are checked in the runs without crashes, hangs and partitions. For WebSockets, G13 is
-// also checked during crashes and partitions, until something hangs or is overloaded.
+// also checked during crashes and partitions, until something hangs or is overloaded. A join at a
+// restarted seed counts for G12 from when its peers have dialed it.
 #pragma once
 
 #include <cstdint>

@@ -88,3 +88,16 @@ for (const [name, Client] of [["@supabase/realtime-js", RealtimeClient], ["realt
     const channel = page.channel("room").on("presence", { event: "sync" }, () => {}).subscribe()
     await until(() => Object.keys(channel.presenceState()).sort().join() === keys.join(), "all members")
   })
+
+test("the backend cannot send the field at which realtime-js throws", async t => {
+  const a = await gateway()
+  t.after(() => a.kill())
+  const send = (topic, payload) => a.ask("broadcast", { topic, event: "news", payload }).then(JSON.stringify)
+  assert.match(await send("realtime:room", { ids: [1] }), /nested object/)
+  assert.doesNotMatch(await send("realtime:room", { payload: { ids: [1] } }) + await send("room", { ids: [1] }), /error/)
+})
+
+test("a preflight allows the headers that supabase-js adds for tracing", async t => {
+  const a = await started(t), response = await fetch(a.url + "/api/broadcast", { method: "OPTIONS", headers: { origin: a.url } })
+  assert.match(response.headers.get("access-control-allow-headers"), /traceparent, tracestate, baggage/)
+})

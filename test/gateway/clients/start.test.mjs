@@ -3,7 +3,7 @@ import test from "node:test"
 import assert from "node:assert/strict"
 import { spawnSync } from "node:child_process"
 import { chmodSync, readFileSync } from "node:fs"
-import { Program, freePort, gateway, member, named, raw, token, until } from "./harness.mjs"
+import { Program, freePort, gateway, member, metric, named, raw, token, until } from "./harness.mjs"
 import { Provider, SigningKey, certificate, file } from "./identity.mjs"
 import { exitAfterTests } from "./network.mjs"
 
@@ -15,16 +15,18 @@ const ungated = ["GET health", "GET metrics", "POST socket/longpoll"]
 const proxied = { "x-forwarded-for": "127.0.0.1" }, trust = ["--trusted-proxy", "127.0.0.1"]
 
 async function checkAllRoutes(at, reason, jwt) {
+  // Without a token that needs the missing keys, a session is admitted, and gets its lists later.
+  const sessions = jwt ? [] : ["socket/websocket", "socket/longpoll"]
   assert.equal(routes.length, table.match(/access_to::/g).length)
   await Promise.all(routes.flatMap(({ method, path }) => ["", "realtime/v1/"].map(async alias => {
-    if (alias && path === "metrics") return
+    if ((alias && path === "metrics") || (method === "GET" && sessions.includes(path))) return
     const response = await fetch(`${at.url}/${alias}${path.replace(/\{\w+\}/g, "room")}?topic=room&apikey=${jwt}`, { method, headers: proxied })
     const what = `${method} ${path}`
     assert.deepEqual([what, response.status, response.headers.get("retry-after")], ungated.includes(what) ? [what, 200, null] : [what, 503, "1"])
     const text = await response.text()
     if (!response.ok) assert.match(text, reason, what)
   })))
-  await assert.rejects(raw(at, { path: `/socket/websocket?apikey=${jwt}`, headers: proxied }), { status: 503 })
+  if (jwt) await assert.rejects(raw(at, { path: `/socket/websocket?apikey=${jwt}`, headers: proxied }), { status: 503 })
 }
 
 test("no route responds before the presences of the peers have arrived", async t => {
@@ -35,13 +37,13 @@ test("no route responds before the presences of the peers have arrived", async t
   const a = await gateway(...trust, "--seed", n.ready.listen, "--alone-after", "10min")
   t.after(() => a.stop())
   await checkAllRoutes(a, /seed|link/)
-  const direct = await raw(a)
-  direct.say("1", "1", "room", "phx_join", { track: false })
-  await direct.reply("1")
+  const tab = await raw(a, { headers: proxied })
+  tab.say("1", "1", "room", "phx_join", { track: false })
+  await tab.reply("1")
   n.child.kill("SIGCONT")
   const first = await until(() => fetch(a.url + "/api/topics/room").then(x => x.ok && x.json()), "a list")
   assert.equal(first.count, 1)
-  assert.deepEqual(Object.keys((await direct.hear("presence_state"))[4]), ["ada"])
+  assert.deepEqual(Object.keys((await tab.hear("presence_state"))[4]), ["ada"])
 })
 
 test("no route accepts the provider's tokens before its keys have arrived", async t => {
@@ -99,4 +101,22 @@ test("a restarted seed lists everybody, and does not wait for a tab that was clo
   a = await start()
   const tab = await until(() => member(a, "room", "new").catch(error => assert.equal(error.status, 503)), "a list")
   assert.deepEqual(Object.keys(named(tab, "presence_state")[0]), ["closed", "new", "staying"])
+})
+
+test("a gateway that shares no tracker with its peer says so to the proxy", async t => {
+  const n = await Program.start(["--name", "n", "--tracker", "jobs"], { command: "node" })
+  const a = await gateway(...trust, "--seed", n.ready.listen, "--alone-after", "10min")
+  t.after(() => Promise.all([a.stop(), n.stop()]))
+  await until(async () => /shares no tracker/.test(await (await fetch(a.url + "/api/topics", { headers: proxied })).text()), "the cause")
+  await assert.rejects(raw(a, { headers: proxied }), { status: 503 })
+})
+
+test("a request that waits for the start gets its response at SIGTERM", async t => {
+  const a = await gateway("--seed", `127.0.0.1:${await freePort()}`, "--alone-after", "10min")
+  t.after(() => a.kill())
+  const response = fetch(a.url + "/api/topics")
+  let scrapes = 0
+  await until(async () => await metric(a, "rollcall_gateway_requests_total") > ++scrapes, "the request has arrived")
+  a.child.kill("SIGTERM")
+  assert.equal((await response).status, 503)
 })

@@ -26,7 +26,7 @@ struct starting_gateway {
 TEST_CASE_METHOD(starting_gateway, "gate: no read passes without the presences") {
   a.logic->on_start_progress(GENERATE(start_stage::alone, start_stage::linked, start_stage::synced),
                              true);
-  CHECK(ask(kind::read, true).starts_with("503"));
+  CHECK(ask(kind::read, true) == "503 after 8000");
   a.list_peers({{"b", "b"}});
   CHECK(ask(kind::read, true) == "503 after 100");
   CHECK(ask(kind::read, false) == "503 after 8000");
@@ -39,15 +39,17 @@ TEST_CASE_METHOD(starting_gateway, "gate: no read passes without the presences")
 }
 
 TEST_CASE_METHOD(starting_gateway, "gate: a client connects early only if it cannot go elsewhere") {
+  CHECK(ask(kind::session, true) == "ok after 500");
+  CHECK(ask(kind::session, true) == "ok after 0");
+  a.logic->on_start_progress(start_stage::misconfigured, true);
   CHECK(ask(kind::session, true) == "503 after 100");
-  CHECK(ask(kind::session, false) == "ok after 500");
   a.logic->on_start_progress(GENERATE(start_stage::linked, start_stage::synced), true);
   a.list_peers(
       {{.name = "b", .node = "b", .open = false}, {.name = "c", .node = "c", .up = false}});
-  CHECK(ask(kind::session, true) == "ok after 500");
+  CHECK(ask(kind::session, true) == "ok after 0");
   a.list_peers({{"b", "b"}});
   CHECK(ask(kind::session, true) == "503 after 100");
-  CHECK(ask(kind::session, false) == "ok after 500");
+  CHECK(ask(kind::session, false) == "ok after 0");
 }
 
 TEST_CASE_METHOD(starting_gateway, "gate: missing keys stop only a client that may need them") {
@@ -86,7 +88,7 @@ TEST_CASE_METHOD(starting_gateway, "gate: a client that has connected early gets
 }
 
 TEST_CASE_METHOD(starting_gateway, "gate: a write needs only the other gateways") {
-  CHECK(ask(kind::write, true) == "503 after 2000");
+  CHECK(ask(kind::write, true) == "503 after 8000");
   a.logic->on_start_progress(start_stage::linked, false);
   CHECK(ask(kind::write, true) == "ok after 500");
   a.logic->on_start_progress(start_stage::synced, false);
