@@ -18,15 +18,15 @@ services:
   a:
     <<: *node
     command: [node, --name=a, --listen=0.0.0.0:4001, --advertise=a:4001, --insecure,
-              --cluster-name=compose, --seed=b:4001, --seed=c:4001, --health=0.0.0.0:9100]
+              --cluster-name=compose, --seed=a:4001, --seed=b:4001, --seed=c:4001, --health=0.0.0.0:9100]
   b:
     <<: *node
     command: [node, --name=b, --listen=0.0.0.0:4001, --advertise=b:4001, --insecure,
-              --cluster-name=compose, --seed=a:4001, --seed=c:4001, --health=0.0.0.0:9100]
+              --cluster-name=compose, --seed=a:4001, --seed=b:4001, --seed=c:4001, --health=0.0.0.0:9100]
   c:
     <<: *node
     command: [node, --name=c, --listen=0.0.0.0:4001, --advertise=c:4001, --insecure,
-              --cluster-name=compose, --seed=a:4001, --seed=b:4001, --health=0.0.0.0:9100]
+              --cluster-name=compose, --seed=a:4001, --seed=b:4001, --seed=c:4001, --health=0.0.0.0:9100]
   gateway:
     <<: *node
     command: [gateway, --name=gateway, --listen=0.0.0.0:4001, --advertise=gateway:4001, --insecure,
