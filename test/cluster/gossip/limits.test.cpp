@@ -72,7 +72,7 @@ TEST_CASE("thousands of joins at once arrive, in frames of bounded size") {
   const auto t = w.now();
   CHECK(w.run_until(t + w.options().broadcast_period, [&] { return w.agreed(); }));
   CHECK(w.count().frames[static_cast<std::size_t>(frame_kind::pull)] == 0);
-  CHECK(w.count().frames[static_cast<std::size_t>(frame_kind::heartbeat)] < 60);
+  CHECK(w.count().frames[static_cast<std::size_t>(frame_kind::heartbeat)] < 2 * credit + 40);
 }
 
 TEST_CASE("a large slice is hidden, shown and dropped in pieces") {
