@@ -101,7 +101,7 @@ void shard::heartbeat() {
   run(cluster::tick{wall_now_us()});
   if (table().has_garbage()) timers_.post(task::free_memory);
   // The journal grows with each leave, which would hide what the leaves have freed.
-  if (memory_watch_.look(memory_bytes() - recorder_.memory_bytes())) give_back_free_memory();
+  if (memory_watch_.look(memory_bytes() - memory_->recorder.memory_bytes())) give_back_free_memory();
   // Heartbeats keep their phase, so that one delay does not shift all later ones. After a long
   // pause the phase starts again, and the missed heartbeats are not made up for.
   const auto period = options().broadcast_period;
