@@ -100,7 +100,7 @@ std::optional<event_refusal> check_event(const gateway_options& options, std::st
                                          std::string_view event, std::string_view payload,
                                          bool from_backend) {
   if (!from_backend && is_reserved_event(options, event)) return reserved_event;
-  if (is_realtime_topic(topic) && has_json_field(without_space(payload), "ids"))
+  if (!from_backend && is_realtime_topic(topic) && has_json_field(without_space(payload), "ids"))
     return event_refusal{false, "realtime-js takes an event with the field ids for a database "
                                 "change: move the field into a nested object"};
   // The events of realtime-js are all named "broadcast", and have their own name in the payload.

@@ -89,12 +89,11 @@ for (const [name, Client] of [["@supabase/realtime-js", RealtimeClient], ["realt
     await until(() => Object.keys(channel.presenceState()).sort().join() === keys.join(), "all members")
   })
 
-test("the backend cannot send the field at which realtime-js throws", async t => {
-  const a = await gateway()
-  t.after(() => a.kill())
-  const send = (topic, payload) => a.ask("broadcast", { topic, event: "news", payload }).then(JSON.stringify)
-  assert.match(await send("realtime:room", { ids: [1] }), /nested object/)
-  assert.doesNotMatch(await send("realtime:room", { payload: { ids: [1] } }) + await send("room", { ids: [1] }), /error/)
+test("the backend can send the field ids to a Phoenix client in a realtime topic", async t => {
+  const a = await started(t), topic = "realtime:room", client = await listener(a, topic)
+  assert.doesNotMatch(JSON.stringify(await a.ask("broadcast", { topic, event: "news", payload: { ids: [1] } })), /error/)
+  await client.hear("news")
+  assert.deepEqual(client.frames.at(-1)[4], { ids: [1] })
 })
 
 test("a preflight allows the headers that supabase-js adds for tracing", async t => {
