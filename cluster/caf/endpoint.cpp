@@ -314,6 +314,8 @@ void endpoint::carry_out(mesh::action& x) {
           },
           [this](mesh::down& a) {
             setup_.gate->linked(a.node, false);
+            // The byes of a node that leaves may still be in its passages. It closes them itself.
+            if (a.cause != mesh::link_end::peer_left) setup_.gate->passing().end_of(a.node);
             if (a.stalled)
               setup_.gate->cut_all(a.node, true);
             else

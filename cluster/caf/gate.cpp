@@ -751,10 +751,7 @@ void gate::fetch(address go_between, std::string ticket) {
 
 passages& gate::passing() noexcept { return core_->passing; }
 
-void gate::linked(const std::string& node, bool up) {
-  core_->connections.linked(node, up);
-  if (!up) core_->passing.end_of(node);
-}
+void gate::linked(const std::string& node, bool up) { core_->connections.linked(node, up); }
 
 std::string gate::name_of(const std::string& caf_node) const {
   return core_->connections.name_of(caf_node);

@@ -97,7 +97,7 @@ void world::carry_out(life& x, const actions& todo) {
                      x.via.erase(a.node);
                      x.lost_at[a.node] = now;
                      x.downs.push_back(a.reason);
-                     close_passages(x, a.node);
+                     if (a.cause != link_end::peer_left) close_passages(x, a.node);
                    },
                    [&](const open_passage& a) { open(x, a); },
                    [&](const fetch_passage& a) { fetch(x, a); },

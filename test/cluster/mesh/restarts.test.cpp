@@ -65,3 +65,7 @@ TEST_CASE("nodes are one cluster and are not ready too early, however they were 
 TEST_CASE("lost races and unresolved names of peers make no node ready too early or late") {
   CHECK(installation_run(GENERATE(2754U, 12'856U, 5330U, 8507U, 1'007'222U, 1'004'409U)) == "");
 }
+
+TEST_CASE("a node that leaves over a relayed link is not pulled back in") {
+  CHECK(installation_run(1'002'184) == "");
+}

@@ -139,3 +139,30 @@ for (const name of ["nginx", "haproxy"])
     await traffic
     assert.deepEqual(failed, [])
   })
+
+test("a relay passes on the bye of a node whose own link to it has already ended", async t => {
+  // The first two connections are the relay's links. The legs of the relayed link are slower.
+  const port = await freePort()
+  let connections = 0, lag = 0
+  const server = createServer({ allowHalfOpen: true }, client => {
+    const onward = connect(port, "127.0.0.1"), isLeg = ++connections > 2
+    const later = f => data => setTimeout(f, isLeg ? lag : 0, data), end = later(() => onward.end())
+    client.on("data", later(data => onward.write(data))).on("end", end).on("error", end)
+    onward.on("error", () => client.destroy()).pipe(client)
+  }).listen(await freePort(), "127.0.0.1")
+  await once(server, "listening")
+  t.after(() => server.close())
+  const relay = `127.0.0.1:${server.address().port}`
+  const node = async (name, ...args) => {
+    const x = await Program.start(["--name", name, ...args])
+    t.after(() => x.kill())
+    return x
+  }
+  await node("relay", "--listen", `127.0.0.1:${port}`, "--advertise", relay)
+  const [a, b] = await Promise.all(["a", "b"].map(async x => node(x, "--seed", relay, "--advertise", await address())))
+  for (const x of [a, b]) await until(async () => (await x.ask("peers")).peers.some(p => p.via), "a relayed link")
+  a.log = ""
+  lag = 200
+  await b.stop()
+  assert.match(await until(() => a.log.match(/peer_down name=b .*\n/)?.[0], "the end of the link"), /it has left/)
+})
