@@ -5,6 +5,7 @@
 #include "sim/mesh/world.hpp"
 
 #include <algorithm>
+#include <utility>
 
 namespace rollcall::cluster::mesh::test {
 
@@ -184,7 +185,12 @@ private:
   }
   std::string settled() {
     // At first a link that was cut seems to be up: so run for the whole time.
-    w_.run(upgrading() ? settled_while_upgrading : settled_within);
+    // No node gets past a relay that stays full, so all relays have room for the last request.
+    constexpr auto last_request = 3s;
+    w_.run((upgrading() ? settled_while_upgrading : settled_within) - last_request);
+    const auto full_percent = std::exchange(w_.full_percent, 0);
+    w_.run(last_request);
+    w_.full_percent = full_percent;
     // If direct attempts of both ends cross, both may fail. The next ones follow within 10 s.
     if (wrong().starts_with("direct")) w_.run(11s);
     if (!w_.broken.empty()) return "links: " + w_.broken;

@@ -17,8 +17,8 @@ TEST_CASE("links go around any partial partition, in time, and are direct again 
   };
   for (std::uint64_t seed = 1; seed <= rollcall::sample_of(400); ++seed) check(seed);
   // Several go-betweens lose their own links at one moment; a link that both ends have dialed;
-  // go-betweens that accept no connections.
-  for (const std::uint64_t seed : {15149u, 31061u, 21620u, 703406u, 710933u}) check(seed);
+  // go-betweens that accept no connections; a go-between that is full again and again.
+  for (const std::uint64_t seed : {15149u, 31061u, 21620u, 703406u, 710933u, 1698u}) check(seed);
 }
 
 // After some cuts nobody knows any more who can be reached, since links remain that only the other
