@@ -70,7 +70,9 @@ public:
   /// Returns true if this user had a session when the gateway asked its clients to move.
   bool has_sent_away(const std::string& user) const { return sent_away_.contains(user); }
   /// Returns from when on the other nodes can hear of a join that this gateway accepts now.
-  instant heard_from() const { return std::max(stage_.now(), dialed_at_); }
+  instant heard_from() const {
+    return stage_.hosts.size() > 1 ? std::max(stage_.now(), dialed_at_) : stage_.now();
+  }
   int node() const noexcept { return node_; }
   const std::string& name() const noexcept { return name_; }
   /// Requires that the gateway is running.
