@@ -172,7 +172,9 @@ bool election::handover_has_stalled(const bridge_entry& successor, instant now) 
   if (!handover_) handover_ = handover{now, now, successor.progress};
   if (std::exchange(handover_->progress, successor.progress) != successor.progress)
     handover_->last_progress = now;
-  return now - handover_->last_progress >= timeouts_.progress;
+  if (own_.reached != 0 || successor.reached != 0) handover_->reached_tracker = true;
+  return now - handover_->last_progress
+         >= (handover_->reached_tracker ? timeouts_.progress : timeouts_.detection);
 }
 
 void election::update_own_entry(const entries& bridges, const bridge_status& status, instant now) {
@@ -203,7 +205,9 @@ void election::update_own_entry(const entries& bridges, const bridge_status& sta
   if (published == linked) fully_linked_ = now;
 }
 
-std::vector<std::string> election::predecessors() const { return names_in(predecessors_); }
+std::vector<std::string> election::predecessors() const {
+  return handover_ ? std::vector<std::string>{} : names_in(predecessors_);
+}
 
 std::vector<std::string> election::erlang_nodes() const { return names_in(erlang_nodes_); }
 

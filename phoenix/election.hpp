@@ -65,6 +65,7 @@ public:
   /// Returns true if another bridge is taking over from this one, or is about to.
   bool expects_successor() const noexcept { return outreached_ || handover_.has_value(); }
   /// Returns the Erlang names of other bridges that have been active. They may have exited.
+  /// Returns none during a handover, because a successor that has yet to connect would seem gone.
   std::vector<std::string> predecessors() const;
   /// Returns the Erlang nodes that an active bridge has recently published.
   std::vector<std::string> erlang_nodes() const;
@@ -74,6 +75,7 @@ private:
   struct handover {
     instant start{0}, last_progress{0};
     std::int64_t progress = 0;
+    bool reached_tracker = false; ///< Either bridge has reached it since `start`.
   };
 
   void remember(const bridge_entry&, instant now);

@@ -5,6 +5,7 @@
 
 #include <algorithm>
 #include <unistd.h>
+#include <utility>
 
 namespace rollcall::phoenix {
 
@@ -68,9 +69,15 @@ void erlang_cluster::disconnect() {
 /// The configured nodes come first, because the others may belong to another Erlang cluster.
 void erlang_cluster::fall_back_to(const std::vector<std::string>& names) {
   const auto linked = pubsub_nodes();
-  const auto is_seed = [&](const std::string& name) { return nodes_.at(name).seed; };
-  if (role_ == role::probe && has_fallen_back_ && std::any_of(linked.begin(), linked.end(), is_seed))
-    return disconnect();
+  const bool seed_responds = std::any_of(linked.begin(), linked.end(), [&](const auto& name) {
+    return nodes_.at(name).seed && nodes_.at(name).explored;
+  });
+  if (role_ == role::probe && seed_responds && std::exchange(has_fallen_back_, false))
+    std::erase_if(nodes_, [&](const auto& x) {
+      if (x.second.seed || x.second.listed_by_seed) return false;
+      scope_.forget(x.first);
+      return true;
+    });
   if (!linked.empty()) return unlinked_since_.reset();
   if (!unlinked_since_) unlinked_since_ = clock::now();
   const bool all_failed = !is_exploring() && counters().links == 0;
@@ -198,7 +205,10 @@ void erlang_cluster::on_reply(const std::string& node, const std::string& tag, c
   if (tag == "visible") {
     nodes_[node].explored = true;
     nodes_[node].unanswered_since.reset();
-    for (const auto& name : result.items) add_node(name.text);
+    for (const auto& name : result.items) {
+      add_node(name.text);
+      if (nodes_[node].seed && nodes_.contains(name.text)) nodes_[name.text].listed_by_seed = true;
+    }
   } else if (tag == "hidden") {
     if (!result.is(term::kind::list) || scope_.worker_on(node).empty()) return;
     std::set<std::string> names;

@@ -94,6 +94,7 @@ private:
   using clock = std::chrono::steady_clock;
   struct known {
     bool seed = false;
+    bool listed_by_seed = false;
     bool dialing = false;
     std::unique_ptr<link> connection;
     clock::time_point next_dial{};

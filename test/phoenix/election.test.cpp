@@ -171,6 +171,29 @@ TEST_CASE("a stopping bridge waits for as long as its successor makes progress",
   CHECK(wait_for(next) == instant{0});
 }
 
+TEST_CASE("a stopping bridge waits only briefly if no bridge reaches the tracker", "[phoenix]") {
+  election first(1, "first@h", election_times);
+  auto status = working(0);
+  REQUIRE(first.step({first.own_entry()}, status, instant{0}));
+  status.stopping = true;
+  const auto next = second_bridge(bridge_phase::waiting, 9, 0);
+  CHECK(first.step({first.own_entry(), next}, status, instant{0}));
+  CHECK_FALSE(first.step({first.own_entry(), next}, status, election_times.detection));
+}
+
+TEST_CASE("a bridge does not take its successor for a predecessor", "[phoenix]") {
+  election first(1, "first@h", election_times);
+  auto status = working();
+  REQUIRE(first.step({first.own_entry()}, status, instant{0}));
+  status.stopping = GENERATE(false, true);
+  auto next = second_bridge(bridge_phase::waiting, 9, 1);
+  next.in_phoenix.vsn = 7;
+  REQUIRE(first.step({first.own_entry(), next}, status, election_tick));
+  CHECK(first.predecessors().empty());
+  first.step({first.own_entry()}, status, 2 * election_tick); // The successor has crashed.
+  CHECK(first.predecessors() == std::vector<std::string>{"second@h"});
+}
+
 TEST_CASE("a standby takes over only from a bridge that keeps reaching fewer nodes", "[phoenix]") {
   election standby(1, "first@h", election_times);
   auto leader = second_bridge(bridge_phase::in_sync, 2, 1);

@@ -93,8 +93,8 @@ class Node(Process):
 class Bridge(Node):
     """Is configured only with the first Erlang node, even after that node has been replaced."""
 
-    def __init__(self, site, name, seed, *options, program=None, cookie=None, **settings):
-        self.tunnel = Tunnel(int(site.environment["ERL_EPMD_PORT"]))
+    def __init__(self, site, name, seed, *options, program=None, cookie=None, dial_delay_s=0, **settings):
+        self.tunnel = Tunnel(int(site.environment["ERL_EPMD_PORT"]), dial_delay_s)
         site.callback(self.tunnel.close)
         (site.directory / name).write_text(cookie or site.cookie)
         settings = {"erlang_name": f"{name}@127.0.0.1", "erlang_node": "app1@127.0.0.1", "pubsub": "PS",

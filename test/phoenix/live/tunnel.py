@@ -3,6 +3,7 @@
 import contextlib
 import socket
 import threading
+import time
 
 
 def spawn(function, *arguments):
@@ -21,7 +22,8 @@ def shut_down(*sockets):
 class Tunnel:
     """Forwards to epmd, and replaces the port of each Erlang node with a port that forwards to it."""
 
-    def __init__(self, epmd_port):
+    def __init__(self, epmd_port, dial_delay_s):
+        self.dial_delay_s = dial_delay_s
         self.flowing, self.is_cut = threading.Event(), False
         self.listeners, self.connections, self.ports = [], set(), {}
         self.flowing.set()
@@ -61,6 +63,7 @@ class Tunnel:
         return listener.getsockname()[1]
 
     def look_up(self, client, epmd):
+        time.sleep(self.dial_delay_s)
         spawn(self.copy, client, epmd)
         response = epmd.recv(1024, socket.MSG_WAITALL)
         if response.startswith(b"w\0"):  # The node exists, and its port follows.
