@@ -305,6 +305,31 @@ double tracker_subscribers(std::int64_t n) {
   });
 }
 
+/// N sessions track themselves by `send_request`, and all their timeouts are pending at once.
+double sessions(std::int64_t n) {
+  std::atomic<std::int64_t> sent{0}, tracked{0};
+  std::promise<void> all_sent;
+  place p{1};
+  p.tell(track_msg{p.who[0].address(), "hall", "k", {}});
+  p.tell(update_with_msg{p.who[0].address(), "hall", "k", [&all_sent](meta_view) {
+                           all_sent.get_future().wait();
+                           return meta{};
+                         }});
+  const auto session = [&](caf::event_based_actor* self, std::int64_t i) {
+    send_request(self, p.t, track_msg{self->address(), number("room:", i / 20), "k", {}}, 10min)
+        .then([&](const track_reply&) { ++tracked; },
+              [](const caf::error&) { require(false, "a track is rejected"); });
+    ++sent;
+    return listener();
+  };
+  return timed([&] {
+    for (std::int64_t i = 0; i < n; ++i) p.who.push_back(p.system.spawn(session, i));
+    wait_until([&] { return sent == n; });
+    all_sent.set_value();
+    wait_until([&] { return tracked == n; });
+  });
+}
+
 /// `replicas` of a pool of N shards.
 double pool_replicas(std::int64_t n) {
   config settings;
@@ -404,6 +429,7 @@ BENCHMARK_CAPTURE(growth, trackers, trackers, 100)->Apply(once);
 BENCHMARK_CAPTURE(growth, roster_one_key, roster_one_key, 4000)->Apply(once);
 BENCHMARK_CAPTURE(growth, brief_subscribers, brief_subscribers, 1000)->Apply(once);
 BENCHMARK_CAPTURE(growth, tracker_subscribers, tracker_subscribers, 6000)->Apply(once);
+BENCHMARK_CAPTURE(growth, sessions, sessions, 5000)->Apply(once);
 BENCHMARK_CAPTURE(growth, pool_replicas, pool_replicas, 400)->Apply(once);
 BENCHMARK_CAPTURE(growth, remote_dispatches, remote_dispatches, 20'000)->Apply(once);
 BENCHMARK_CAPTURE(growth, dispatch_bystanders, dispatch_bystanders, 10'000)->Apply(once);

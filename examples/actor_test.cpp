@@ -14,8 +14,7 @@ namespace {
 
 /// The actor under test. It joins a room, and leaves by exiting when it receives a string.
 caf::behavior user(caf::event_based_actor* self, const rollcall::tracker_actor& lobby) {
-  self->mail(rollcall::track_msg{self->address(), "room:1", "ada"})
-      .request(lobby, 5s)
+  rollcall::send_request(self, lobby, rollcall::track_msg{self->address(), "room:1", "ada"})
       .then([](const rollcall::track_reply&) {});
   return {[self](const std::string&) { self->quit(); }};
 }

@@ -53,8 +53,8 @@ ws::frame to_frame(const rollcall::presence_event& x) {
 void browser(caf::event_based_actor* self, const rollcall::tracker& lobby, const std::string& name,
              caf::async::consumer_resource<ws::frame> from,
              const caf::async::producer_resource<ws::frame>& to) {
-  self->mail(rollcall::track_msg{self->address(), "lobby", name, {{"status", "online"}}})
-      .request(lobby.as_actor(), std::chrono::seconds{5})
+  rollcall::send_request(
+      self, lobby, rollcall::track_msg{self->address(), "lobby", name, {{"status", "online"}}})
       .then([](const rollcall::track_reply&) {}); // an error ends the actor
 
   rollcall::subscribe_flow(self, lobby, rollcall::on_topic("lobby"))

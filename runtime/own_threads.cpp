@@ -2,10 +2,12 @@
 
 #include "base/platform.hpp"
 #include "runtime/exit_barrier.hpp"
+#include "runtime/timer_queue.hpp"
 
 #include <algorithm>
 #include <chrono>
 #include <condition_variable>
+#include <functional>
 #include <map>
 #include <optional>
 #include <thread>
@@ -93,13 +95,13 @@ struct own_threads::sleeper {
 
 class own_threads::runner : public caf::blocking_actor {
 public:
-  runner(caf::actor_config& cfg, std::shared_ptr<own_threads> x)
-      : caf::blocking_actor(cfg), threads_(std::move(x)) {}
+  runner(caf::actor_config& cfg, std::function<void()> body)
+      : caf::blocking_actor(cfg), body_(std::move(body)) {}
   const char* name() const override { return "rollcall.thread"; }
-  void act() override { std::exchange(threads_, nullptr)->serve(); }
+  void act() override { std::exchange(body_, nullptr)(); }
 
 private:
-  std::shared_ptr<own_threads> threads_;
+  std::function<void()> body_;
 };
 
 std::shared_ptr<own_threads> own_threads::of(caf::actor_system& system) {
@@ -120,12 +122,42 @@ std::size_t own_threads::awaited_actors() const {
 
 bool own_threads::lacks_threads() const {
   const std::lock_guard guard{mutex_};
-  return actors_ != 0 && threads_ < thread_count_for(system_);
+  return actors_ != 0 && (threads_ < thread_count_for(system_) || !timers_);
 }
 
 void own_threads::wait_until_unused() {
   std::unique_lock lock{mutex_};
-  unused_.wait(lock, [this] { return actors_ == 0 && threads_ == 0; });
+  unused_.wait(lock, [this] { return actors_ == 0 && threads_ == 0 && timer_threads_ == 0; });
+}
+
+std::shared_ptr<timer_queue> own_threads::timers() const {
+  const std::lock_guard guard{mutex_};
+  return timers_;
+}
+
+/// Holds the lock meanwhile, so that nobody adds a timer to a queue that gets no thread.
+void own_threads::start_timers() {
+  const std::lock_guard guard{mutex_};
+  if (timers_) return;
+  auto timers = std::make_shared<timer_queue>();
+  const std::function<void()> body = [self = shared_from_this(), timers] {
+    self->serve_timers(*timers);
+  };
+  if (!compat::spawn_thread<runner>(system_, body)) return;
+  timers_ = std::move(timers);
+  ++timer_threads_;
+}
+
+void own_threads::serve_timers(timer_queue& timers) {
+  timers.serve();
+  const std::lock_guard guard{mutex_};
+  if (--timer_threads_ == 0) unused_.notify_all();
+}
+
+void send_after(std::chrono::milliseconds delay, const caf::actor& receiver, caf::message content) {
+  const auto timers = own_threads::of(receiver->home_system())->timers();
+  if (!timers || !timers->add_message(delay, receiver, content))
+    compat::delayed_anon_send(receiver, delay, std::move(content));
 }
 
 void own_threads::enter(bool awaited) {
@@ -138,8 +170,9 @@ void own_threads::enter(bool awaited) {
     missing = thread_count_for(system_) - threads_;
     threads_ += missing;
   }
-  while (missing != 0 && compat::spawn_thread<runner>(system_, shared_from_this())) --missing;
-  if (missing == 0) return;
+  const std::function<void()> body = [self = shared_from_this()] { self->serve(); };
+  while (missing != 0 && compat::spawn_thread<runner>(system_, body)) --missing;
+  if (missing == 0) return start_timers();
   std::deque<caf::resumable*> left;
   {
     const std::lock_guard guard{mutex_};
@@ -154,6 +187,7 @@ void own_threads::leave(bool awaited) {
   const std::lock_guard guard{mutex_};
   if (awaited) --awaited_;
   if (--actors_ != 0) return;
+  if (timers_) std::exchange(timers_, nullptr)->close();
   unused_.notify_all();
   for (const auto& thread : std::exchange(sleepers_, {})) {
     thread->woken = true;

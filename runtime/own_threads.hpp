@@ -18,6 +18,7 @@
 #include "rollcall/detail/caf_compat.hpp"
 #include "rollcall/detail/caf_system.hpp"
 
+#include <chrono>
 #include <condition_variable>
 #include <cstddef>
 #include <deque>
@@ -27,6 +28,8 @@
 #include <vector>
 
 namespace rollcall::cluster {
+
+class timer_queue;
 
 /// Thread-safety: any thread.
 class own_threads final : public compat::own_executor,
@@ -52,6 +55,9 @@ public:
   bool lacks_threads() const;
   /// Waits until no actor and no thread is left.
   void wait_until_unused();
+  /// Returns null if no thread serves them: without actors, in a test fixture, or for lack of
+  /// threads.
+  std::shared_ptr<timer_queue> timers() const;
   void execute(caf::resumable*) override;
   /// An urgent actor precedes all others, and one thread is kept free of those.
   void set_urgent(const caf::resumable*, bool);
@@ -63,6 +69,8 @@ private:
   class runner;
   struct present;
   struct sleeper;
+  void start_timers();
+  void serve_timers(timer_queue&);
   void serve();
   bool is_urgent(const caf::resumable*) const;
   bool has_work() const;
@@ -79,8 +87,14 @@ private:
   std::vector<std::shared_ptr<sleeper>> sleepers_; ///< The threads without work, latest last.
   std::size_t actors_ = 0, threads_ = 0, awaited_ = 0;
   std::size_t occupied_ = 0; ///< The threads that execute an actor which is not urgent.
+  std::shared_ptr<timer_queue> timers_;
+  std::size_t timer_threads_ = 0; ///< That of a closed queue may still be ending.
   std::condition_variable unused_;
 };
+
+/// Sends a message without a sender to one of our actors. It cannot be cancelled: number the
+/// messages, and ignore old numbers.
+void send_after(std::chrono::milliseconds delay, const caf::actor& receiver, caf::message);
 
 /// Chooses the executor of one actor.
 class placement {

@@ -101,8 +101,8 @@ void actor_work::report_if_remote(const caf::actor_addr& sender) const {
 }
 
 void actor_work::run_after(std::chrono::milliseconds delay, std::function<void()> f) const {
-  compat::delayed_anon_send(caf::actor_cast<caf::actor>(actor_.ctrl()), delay,
-                            call_msg{std::move(f)});
+  cluster::send_after(delay, caf::actor_cast<caf::actor>(actor_.ctrl()),
+                      caf::make_message(call_msg{std::move(f)}));
 }
 
 /// This only logs. A program may be without a handle for a moment, and then find it by its name.

@@ -4,6 +4,7 @@
 #include "actors/shard/clock.hpp"
 #include "base/encoding.hpp"
 #include "rollcall/detail/caf_system.hpp"
+#include "runtime/wake_batch.hpp"
 
 #include <algorithm>
 #include <memory>
@@ -157,6 +158,7 @@ void dispatcher::deliver(const cluster::dispatch_order::released& released) {
              + "have not arrived in time: check the link to that node, whether the tracker has "
                "reached a limit, and whether a handler blocks");
   for (const auto& held : released.messages) {
+    const cluster::wake_batch together{shard_.self};
     const auto messages = cluster::split_dispatches(held.content);
     shard_.memory.input->count_delivered(messages.size(), held.content.size() + held.stamp.size());
     deliver(messages);
@@ -182,11 +184,13 @@ void dispatcher::deliver(const std::vector<cluster::dispatch_view>& messages) {
 /// Returns the number of actors that were sent the message.
 std::size_t dispatcher::deliver(const std::vector<std::uint64_t>& actors,
                                 const caf::message& content) const {
+  const cluster::wake_batch together{shard_.self};
   std::size_t count = 0;
   for (const auto actor : actors)
     if (const auto to = shard_.memory.monitors.find(actor)) {
       // Without a sender, the result of the receiver's handler is discarded.
-      compat::anon_send(caf::actor_cast<caf::actor>(to), content);
+      to->get()->enqueue(compat::make_element(nullptr, caf::make_message_id(), content),
+                         shard_.self.context());
       ++count;
     }
   return count;

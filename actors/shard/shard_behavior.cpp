@@ -56,6 +56,13 @@ work_kind kind_of(caf::mailbox_element& element) {
   return change_messages::matches(content) ? work_kind::change : work_kind::query;
 }
 
+bool takes_reply(const caf::mailbox_element& element) {
+#if ROLLCALL_CAF_0
+  if (!element.stages.empty()) return true;
+#endif
+  return element.sender != nullptr;
+}
+
 /// Returns false unless the endpoint has sent the message.
 bool pass_to(peer_input& input, caf::mailbox_element& element) {
   using kind = cluster::arrival::kind;
@@ -139,13 +146,13 @@ auto shard::handler_for(caf::result<Reply> (*)(Message)) {
         settle(); // Readers see a track before its caller gets the reply.
         return result_of(std::move(reply));
       } else {
-        auto promise = compat::make_promise<Reply>(this);
         if constexpr (std::is_same_v<Message, dispatch_msg>) {
-          if (!promise.pending()) { // Nobody would get the reply.
+          if (!takes_reply(*current_mailbox_element())) {
             handle(call, [](const expected<Reply>& /*unused*/) {});
-            return promise;
+            return caf::delegated<Reply>{};
           }
         }
+        auto promise = compat::make_promise<Reply>(this);
         handle(call, deliver_to<Reply>(promise, [home = pool_] {
                  const auto ended = home->ended();
                  return ended != errc::none ? ended : errc::timed_out;
@@ -222,11 +229,11 @@ caf::result<track_reply> shard::track_in_batch(const track_msg& call) {
   return promise;
 }
 
-/// All timers of the shard pass through here, and so use the actor system's clock.
 void shard::send_to_self(std::optional<cluster::instant> at, timer_msg message) {
   const inner_shard self{this};
   if (at)
-    compat::delayed_send(this, self, std::max(*at - steady_now(), millis{0}), std::move(message));
+    cluster::send_after(std::max(*at - steady_now(), millis{0}), caf::actor_cast<caf::actor>(self),
+                        caf::make_message(std::move(message)));
   else
     compat::send(this, self, std::move(message));
 }

@@ -16,6 +16,7 @@ struct shard_context {
     if (const auto to = tracker.handle(other, why)) compat::anon_send(to, timer_msg{which});
   }
 
+  caf::local_actor& self;
   pool& tracker;
   std::uint32_t number;
   shard_memory& memory;

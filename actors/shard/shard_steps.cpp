@@ -81,7 +81,7 @@ void shard::start_machine() {
                      next_heartbeat_, wall_now_us());
     pool_->progress(number_).restart();
   }
-  const shard_context context{*pool_, number_, *memory_, requests_, timers_, endpoint_};
+  const shard_context context{*this, *pool_, number_, *memory_, requests_, timers_, endpoint_};
   const auto run_event = [this](const cluster::event& event) { run(event); };
   dispatcher_.emplace(context, *machine_, run_event);
   resolver_.emplace(context, machine_->state());
@@ -289,7 +289,8 @@ void shard::begin(work_kind kind, cluster::instant now) {
 void shard::settle() {
   if (phase_ != phase::running) return;
   dispatcher_->flush();
-  if (!batch_.empty()) batch_.release([this](std::span<unpublished_step> steps) { commit(steps); });
+  if (!batch_.empty())
+    batch_.release(*this, [this](std::span<unpublished_step> steps) { commit(steps); });
   if (exited_.empty()) return;
   const auto actors = std::exchange(exited_, {});
   run(cluster::op_actors_gone{actors});

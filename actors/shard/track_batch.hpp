@@ -9,6 +9,7 @@
 
 #include "cluster/gossip/gossip.hpp"
 #include "rollcall/messages.hpp"
+#include "runtime/wake_batch.hpp"
 
 #include <cstddef>
 #include <span>
@@ -44,9 +45,10 @@ public:
 
   /// Calls `publish(std::span<unpublished_step>)`, then sends the replies and empties the batch.
   template <class Publish>
-  void release(Publish publish) {
+  void release(caf::local_actor& shard, Publish publish) {
     for (std::size_t i = 0; i < steps_.size(); ++i) steps_[i].known = &metas_[i];
     publish(std::span{steps_});
+    const cluster::wake_batch together{shard};
     for (auto& [to, reply] : replies_) to.deliver(reply);
     clear();
   }

@@ -1,6 +1,7 @@
 #include "actors/subscriptions/subscriber_feed.hpp"
 
 #include "base/free_memory.hpp"
+#include "runtime/wake_batch.hpp"
 
 #include <algorithm>
 #include <string_view>
@@ -102,6 +103,7 @@ bool subscriber_feed::wants(const crdt::changes& changes) const {
 }
 
 void subscriber_feed::send_diff(const shared_diff& all, millis now) {
+  const cluster::wake_batch together{*self_};
   now_ = now;
   // Many subscribers in a row usually get the same part, which is measured once.
   shared_diff measured;

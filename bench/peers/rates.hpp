@@ -10,6 +10,7 @@
 #include <cstdlib>
 #include <functional>
 #include <iostream>
+#include <map>
 #include <new>
 #include <string>
 #include <sys/mman.h>
@@ -20,7 +21,7 @@
 
 namespace rates {
 
-inline constexpr std::size_t sessions = 20'000;
+inline constexpr std::size_t default_sessions = 20'000;
 inline constexpr std::size_t room_size = 20;
 inline constexpr std::size_t message_bytes = 64;
 inline constexpr std::size_t messages = 100'000;
@@ -77,17 +78,18 @@ struct row {
   std::string name;
   const counter* arrived;
   operation send;
-  std::size_t count = sessions;
-  std::size_t in_flight = sessions;
-  std::vector<double> nanoseconds{};
+  std::size_t count = default_sessions;
+  std::size_t in_flight = count;
 };
 
 inline row message_row(std::string name, const arrivals& shared, operation send) {
   return {std::move(name), &shared.messages, std::move(send), messages, messages_in_flight};
 }
 
-/// Runs the rows in alternation, prints their medians, and ends both processes.
+/// Runs the rows in alternation, prints their medians, and ends both processes. All rounds use the
+/// same keys, so `first_join` is the time for keys that are new.
 [[noreturn]] inline void measure(std::vector<row> rows) {
+  std::map<std::string, std::vector<double>> nanoseconds;
   for (std::size_t round = 0; round < rounds; ++round)
     for (auto& x : rows) {
       const std::size_t before = *x.arrived;
@@ -99,11 +101,12 @@ inline row message_row(std::string name, const arrivals& shared, operation send)
       wait_for(*x.arrived, before + x.count);
       const std::chrono::duration<double, std::nano> elapsed =
           std::chrono::steady_clock::now() - start;
-      x.nanoseconds.push_back(elapsed.count() / static_cast<double>(x.count));
+      nanoseconds[x.name].push_back(elapsed.count() / static_cast<double>(x.count));
     }
-  for (auto& x : rows) {
-    std::sort(x.nanoseconds.begin(), x.nanoseconds.end());
-    std::cout << x.name << "_ns " << std::fixed << x.nanoseconds[rounds / 2] << std::endl;
+  nanoseconds["first_join"] = {nanoseconds.at("join").front()};
+  for (auto& [name, times] : nanoseconds) {
+    std::sort(times.begin(), times.end());
+    std::cout << name << "_ns " << std::fixed << times[times.size() / 2] << std::endl;
   }
   std::_Exit(0);
 }

@@ -1,5 +1,6 @@
 // The rates of rates.hpp for rollcall, and for plain CAF messages between the same two processes.
 // A join spawns an actor that tracks itself, and a leave ends that actor.
+// With a number of sessions as its argument, it measures only their joins and leaves.
 #include "rollcall/rollcall.hpp"
 
 #include "rates.hpp"
@@ -7,6 +8,8 @@
 #include <caf/io/middleman.hpp>
 
 namespace {
+
+constexpr std::size_t max_sessions = 1'000'000;
 
 template <class Result>
 auto or_fail(Result result) {
@@ -45,9 +48,28 @@ void receive_with_rollcall(rates::arrivals& shared) {
   rates::serve(shared);
 }
 
+/// `caf_timer`: uses CAF's own `request` in place of `send_request`.
+caf::behavior session(caf::event_based_actor* self, const rollcall::tracker_actor& tracker,
+                      std::size_t number, [[maybe_unused]] bool caf_timer) {
+  rollcall::track_msg track{self->address(), "room:" + std::to_string(number / rates::room_size),
+                            std::to_string(number)};
+  const auto send = [&] {
+#if !ROLLCALL_CAF_0
+    if (caf_timer) return self->mail(std::move(track)).request(tracker, std::chrono::minutes{1});
+#endif
+    return rollcall::send_request(self, tracker, std::move(track));
+  };
+  send().then([](const rollcall::track_reply&) {},
+              [](const caf::error& why) { rates::fail(rollcall::render(why)); });
+  return {[](const std::string&) {}};
+}
+
 } // namespace
 
-int main() {
+int main(int argc, char** argv) {
+  const std::size_t count = argc > 1 ? std::strtoul(argv[1], nullptr, 10) : rates::default_sessions;
+  if (argc > 2 || count == 0 || count > max_sessions)
+    rates::fail("the only argument is the number of sessions, from 1 to a million");
   const auto& shared = rates::start_receiver(receive_with_rollcall);
   rollcall::config cfg;
   caf::actor_system system{cfg};
@@ -60,14 +82,10 @@ int main() {
   const auto reader = or_fail(system.middleman().remote_actor("127.0.0.1", shared.second_port));
   const auto handle = tracker.as_actor();
 
-  std::vector<caf::actor> sessions(rates::sessions);
-  const auto join = [&](std::size_t i) {
-    sessions[i] = system.spawn([&handle, i](caf::event_based_actor* self) -> caf::behavior {
-      const auto room = "room:" + std::to_string(i / rates::room_size);
-      rollcall::compat::send(self, handle,
-                             rollcall::track_msg{self->address(), room, std::to_string(i)});
-      return {[](const rollcall::track_reply&) {}};
-    });
+  std::vector<caf::actor> sessions(count);
+  const auto join = [&](std::size_t i) { sessions[i] = system.spawn(session, handle, i, false); };
+  const auto join_with_caf_timer = [&](std::size_t i) {
+    sessions[i] = system.spawn(session, handle, i, true);
   };
   const auto leave = [&](std::size_t i) {
     caf::anon_send_exit(sessions[i], caf::exit_reason::user_shutdown);
@@ -77,8 +95,12 @@ int main() {
     rollcall::compat::anon_send(handle, rollcall::dispatch_msg{"chat", caf::make_message(text)});
   };
   const auto send = [&](std::size_t) { rollcall::compat::anon_send(reader, text); };
-  rates::measure({{"join", &shared.joins, join},
-                  {"leave", &shared.leaves, leave},
-                  rates::message_row("message", shared, dispatch),
-                  rates::message_row("plain_message", shared, send)});
+  std::vector<rates::row> rows{{"join", &shared.joins, join, count},
+                               {"leave", &shared.leaves, leave, count}};
+  if (argc == 1)
+    rows.insert(rows.end(), {{"caf_timer_join", &shared.joins, join_with_caf_timer, count},
+                             rows.back(),
+                             rates::message_row("message", shared, dispatch),
+                             rates::message_row("plain_message", shared, send)});
+  rates::measure(std::move(rows));
 }

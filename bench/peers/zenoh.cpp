@@ -67,7 +67,7 @@ int main(int argc, char** argv) {
   z_owned_publisher_t publisher;
   check(z_declare_publisher(z_loan(session), &publisher, key{"chat"}.get(), &options));
 
-  std::vector<z_owned_liveliness_token_t> tokens(rates::sessions);
+  std::vector<z_owned_liveliness_token_t> tokens(rates::default_sessions);
   const auto join = [&](std::size_t i) {
     const auto name = "room/" + std::to_string(i / rates::room_size) + "/" + std::to_string(i);
     check(

@@ -281,11 +281,11 @@ void endpoint::step(const mesh::event& x) {
   auto todo = mesh_->step(x, now());
   for (auto& one : todo) carry_out(one);
   if (stopped_ || mesh_->ended() || mesh_->next_tick() >= armed_) return;
-  // CAF's timers wake threads, so there is a tick only when one is due. A tick that was
+  // Timers wake threads, so there is a tick only when one is due. A tick that was
   // set for a later time has an old generation and is ignored.
   armed_ = mesh_->next_tick();
   const auto wait = std::max(armed_ - now(), millis{0});
-  compat::delayed_send(this, caf::actor{this}, wait, endpoint_tick{++generation_});
+  send_after(wait, caf::actor{this}, caf::make_message(endpoint_tick{++generation_}));
 }
 
 void endpoint::carry_out(mesh::action& x) {

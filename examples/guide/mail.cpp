@@ -3,20 +3,17 @@
 #include <caf/all.hpp>
 #include <fmt/format.h>
 
-#include <chrono>
 #include <rollcall/rollcall.hpp>
 #include <string>
 #include <utility>
-
-using namespace std::chrono_literals;
 
 struct session_state {
   session_state(caf::event_based_actor* actor, rollcall::tracker_actor tracker, std::string user)
       : self(actor), lobby(std::move(tracker)), name(std::move(user)) {}
 
   caf::behavior make_behavior() {
-    self->mail(rollcall::track_msg{self->address(), "room:1", name, {{"status", "online"}}})
-        .request(lobby, 5s)
+    rollcall::send_request(
+        self, lobby, rollcall::track_msg{self->address(), "room:1", name, {{"status", "online"}}})
         .then([this](const rollcall::track_reply&) { self->println("{} is tracked", name); },
               [this](const caf::error& why) { self->quit(why); });
     return {[this](const std::string& text) { self->println("{} reads {}", name, text); }};

@@ -340,6 +340,12 @@ void delayed_anon_send(const caf::actor& to, std::chrono::duration<Rep, Period> 
 #endif
 }
 
+#if !ROLLCALL_CAF_0
+/// Uses rollcall's own timers while it has an actor in that system, because each timer of CAF 1.1
+/// costs time in proportion to the number of pending ones.
+caf::disposable set_request_timeout(caf::local_actor&, caf::timespan, caf::message_id response);
+#endif
+
 /// `timeout`: a duration, or caf::infinite. Continue with `.then(ok, failed)` in an actor,
 /// with `.receive(ok, failed)` in a scoped_actor.
 template <class Self, class Handle, class Timeout, class Message>
@@ -347,6 +353,20 @@ auto request(Self&& self, const Handle& to, const Timeout& timeout, Message&& x)
 #if ROLLCALL_CAF_0
   return self->request(to, timeout, std::forward<Message>(x));
 #else
+  using response = decltype(self->mail(std::forward<Message>(x)).request(to, timeout));
+  // A blocking actor has another kind of handle, and needs no timer.
+  if constexpr (std::is_constructible_v<response, caf::scheduled_actor*, caf::message_id,
+                                        caf::disposable>) {
+    if (const caf::timespan limit = timeout; to && limit != caf::infinite) {
+      auto* const sender = static_cast<caf::scheduled_actor*>(self->ctrl()->get());
+      const auto id = sender->new_request_id(caf::message_priority::normal);
+      auto timer = set_request_timeout(*sender, limit, id.response_id());
+      caf::actor_cast<caf::abstract_actor*>(to)->enqueue(
+          caf::make_mailbox_element(sender->ctrl(), id, std::forward<Message>(x)),
+          sender->context());
+      return response{sender, id.response_id(), std::move(timer)};
+    }
+  }
   return self->mail(std::forward<Message>(x)).request(to, timeout);
 #endif
 }

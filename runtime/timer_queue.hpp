@@ -1,0 +1,65 @@
+// The timers of rollcall's actors, and the timeouts of `send_request`.
+//
+// The clock of CAF 1.1 visits all pending timers whenever one is added, and blocks those who add
+// the next ones. A burst of requests would take quadratic time there, and an application's timers
+// would delay our keepalives.
+#pragma once
+
+#include "rollcall/detail/caf_compat.hpp"
+
+#include <chrono>
+#include <condition_variable>
+#include <cstdint>
+#include <map>
+#include <mutex>
+#include <optional>
+#include <utility>
+
+namespace rollcall::cluster {
+
+/// Thread-safety: any thread.
+class timer_queue {
+public:
+  using clock = std::chrono::steady_clock;
+  /// The deadline, and a number that keeps equal deadlines in order.
+  using timer_id = std::pair<clock::time_point, std::uint64_t>;
+
+  void close();
+  /// Fires the timers until the queue is closed. It then drops the remaining messages, and leaves
+  /// the remaining timeouts to CAF's clock.
+  void serve();
+
+  /// Returns false if the queue is closed.
+  bool add_message(clock::duration delay, const caf::actor& receiver, const caf::message&);
+  /// Responds to the request with `request_timeout`. Returns nothing if the queue is closed.
+  std::optional<timer_id> add_timeout(clock::duration delay, caf::weak_actor_ptr sender,
+                                      caf::message_id response);
+  void cancel_timeout(const timer_id&);
+
+private:
+  struct delayed_message {
+    caf::actor receiver;
+    caf::message content;
+    void fire();
+  };
+  struct request_timeout {
+    caf::weak_actor_ptr sender;
+    caf::message_id response;
+    caf::mailbox_element_ptr error() const;
+    void fire() const;
+    void leave_to_caf(clock::time_point deadline) const;
+  };
+
+  template <class Timer>
+  std::optional<timer_id> add(std::map<timer_id, Timer>&, clock::duration delay, Timer);
+
+  std::mutex mutex_;
+  std::condition_variable changed_;
+  std::map<timer_id, delayed_message> messages_;
+  std::map<timer_id, request_timeout> timeouts_; ///< However many are due, messages go first.
+  std::uint64_t added_ = 0;
+  clock::time_point sleeps_until_;
+  bool is_closed_ = false;
+};
+
+} // namespace rollcall::cluster
