@@ -48,9 +48,10 @@ void receive_with_rollcall(rates::arrivals& shared) {
   rates::serve(shared);
 }
 
+/// Tries again if the shard is overloaded, which the tracker logs.
 /// `caf_timer`: uses CAF's own `request` in place of `send_request`.
-caf::behavior session(caf::event_based_actor* self, const rollcall::tracker_actor& tracker,
-                      std::size_t number, [[maybe_unused]] bool caf_timer) {
+void track_self(caf::event_based_actor* self, const rollcall::tracker_actor& tracker,
+                std::size_t number, bool caf_timer) {
   rollcall::track_msg track{self->address(), "room:" + std::to_string(number / rates::room_size),
                             std::to_string(number)};
   const auto send = [&] {
@@ -60,7 +61,18 @@ caf::behavior session(caf::event_based_actor* self, const rollcall::tracker_acto
     return rollcall::send_request(self, tracker, std::move(track));
   };
   send().then([](const rollcall::track_reply&) {},
-              [](const caf::error& why) { rates::fail(rollcall::render(why)); });
+              [=](const caf::error& why) {
+                if (rollcall::compat::is_caf_error(why, caf::sec::request_timeout))
+                  return; // It is still served.
+                if (rollcall::code_of(why) != rollcall::errc::limit_reached)
+                  rates::fail(rollcall::render(why));
+                track_self(self, tracker, number, caf_timer);
+              });
+}
+
+caf::behavior session(caf::event_based_actor* self, const rollcall::tracker_actor& tracker,
+                      std::size_t number, bool caf_timer) {
+  track_self(self, tracker, number, caf_timer);
   return {[](const std::string&) {}};
 }
 

@@ -1,8 +1,7 @@
 // The messages of a shard, and of a tracker as an actor. One struct per operation; the
 // functions of `tracker` offer the same operations.
 //
-//     self->mail(rollcall::track_msg{self->address(), "lobby", "ada", {{"status", "here"}}})
-//       .request(lobby, 5s)
+//     rollcall::send_request(self, lobby, rollcall::track_msg{self->address(), "lobby", "ada"})
 //       .then([](rollcall::track_reply& r) { ... },
 //             [](caf::error& e) { if (rollcall::code_of(e) == rollcall::errc::already_tracked) ...
 //             });

@@ -273,13 +273,16 @@ std::string bytes_of(caf::actor_system& system, Ts... xs) {
 }
 
 inline std::optional<std::string> save_message(caf::actor_system& system, const caf::message& x) {
+  constexpr std::size_t usual_bytes = 256; // An empty buffer would grow several times.
 #if ROLLCALL_CAF_0
   std::vector<char> bytes;
+  bytes.reserve(usual_bytes);
   caf::binary_serializer sink{system, bytes};
   if (x.save(sink)) return std::nullopt;
   return std::string{bytes.begin(), bytes.end()};
 #else
   caf::byte_buffer bytes;
+  bytes.reserve(usual_bytes);
   caf::binary_serializer sink{system, bytes};
   if (!sink.apply(x)) return std::nullopt;
   return std::string{reinterpret_cast<const char*>(bytes.data()), bytes.size()};
