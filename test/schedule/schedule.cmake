@@ -23,7 +23,7 @@ set_tests_properties(
   PROPERTIES LABELS extended)
 
 # These leave out a few cases if nginx, HAProxy or libei is missing, so both commands run them.
-set_tests_properties(gateway_changes gateway_http docs_options PROPERTIES LABELS partly_extended)
+set_tests_properties(gateway_changes gateway_http gateway_seeds docs_options PROPERTIES LABELS partly_extended)
 
 # These keep a core busy, like all tests with the label pure, fuzz or install. They run at a low
 # priority, one for each core.
