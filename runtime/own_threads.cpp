@@ -16,13 +16,17 @@ namespace rollcall::cluster {
 
 namespace {
 
-/// As many as CAF's scheduler may have, if there are CPUs for them, and one for urgent actors.
-std::size_t thread_count_for(const caf::actor_system& system) {
-  constexpr std::size_t min_threads = 4; // Handlers of users run here, and may block.
+/// Handlers of users may block. CAF has the same minimum by default.
+constexpr std::size_t min_threads = 4;
+
+std::size_t cpu_count() {
   static const auto cpus = platform::usable_cpus();
-  const auto workers = compat::config_value<std::size_t>(
-      system.config(), compat::config_key("scheduler.max-threads"));
-  return 1 + std::max(min_threads, std::min(cpus, workers.value_or(cpus)));
+  return cpus;
+}
+
+/// As many as CAF's scheduler has, if there are CPUs for them, and one for urgent actors.
+std::size_t thread_count_for(std::size_t caf_workers) {
+  return 1 + std::max(min_threads, std::min(cpu_count(), caf_workers));
 }
 
 /// Messages that an actor may handle while others wait for a thread.
@@ -104,6 +108,13 @@ private:
   std::function<void()> body_;
 };
 
+own_threads::own_threads(caf::actor_system& system)
+    : system_(system),
+      deterministic_(compat::is_deterministic(system)),
+      caf_workers_(compat::config_value<std::size_t>(system.config(),
+                                                     compat::config_key("scheduler.max-threads"))
+                       .value_or(std::max(min_threads, cpu_count()))) {}
+
 std::shared_ptr<own_threads> own_threads::of(caf::actor_system& system) {
   auto& all = all_threads::get();
   const std::lock_guard guard{all.mutex};
@@ -122,7 +133,7 @@ std::size_t own_threads::awaited_actors() const {
 
 bool own_threads::lacks_threads() const {
   const std::lock_guard guard{mutex_};
-  return actors_ != 0 && (threads_ < thread_count_for(system_) || !timers_);
+  return actors_ != 0 && (threads_ < thread_count_for(caf_workers_) || !timers_);
 }
 
 void own_threads::wait_until_unused() {
@@ -167,7 +178,7 @@ void own_threads::enter(bool awaited) {
     const std::lock_guard guard{mutex_};
     ++actors_;
     if (awaited) ++awaited_;
-    missing = thread_count_for(system_) - threads_;
+    missing = thread_count_for(caf_workers_) - threads_;
     threads_ += missing;
   }
   const std::function<void()> body = [self = shared_from_this()] { self->serve(); };

@@ -38,10 +38,11 @@ public:
   /// Returns the threads of that actor system; the same for all actors that run there.
   static std::shared_ptr<own_threads> of(caf::actor_system&);
 
-  explicit own_threads(caf::actor_system& system)
-      : system_(system), deterministic_(compat::is_deterministic(system)) {}
+  explicit own_threads(caf::actor_system&);
 
   bool is_deterministic() const noexcept { return deterministic_; }
+  /// Returns the number of workers of the application's scheduler.
+  std::size_t caf_workers() const noexcept { return caf_workers_; }
   /// Returns the clock of the test fixture whose actor this thread executes; else null.
   static caf::actor_clock* fixture_clock() noexcept;
 
@@ -80,6 +81,7 @@ private:
 
   caf::actor_system& system_;
   const bool deterministic_;
+  const std::size_t caf_workers_;
   bool executing_here_ = false;
   mutable std::mutex mutex_;
   std::deque<caf::resumable*> ready_;

@@ -37,13 +37,15 @@ void timer_queue::request_timeout::fire() const {
   if (const auto actor = sender.lock()) actor->get()->enqueue(error(), nullptr);
 }
 
-void timer_queue::request_timeout::leave_to_caf(clock::time_point deadline) const {
+std::function<void()> timer_queue::request_timeout::leave_to_caf(clock::time_point deadline) const {
   const auto actor = sender.lock();
-  if (!actor) return;
+  if (!actor) return [] {};
 #if ROLLCALL_CAF_0
   actor->home_system->clock().schedule_message(deadline, actor, error());
+  return [] {};
 #else
-  actor->home_system->clock().schedule_message(deadline, sender, error());
+  auto timer = actor->home_system->clock().schedule_message(deadline, sender, error());
+  return [timer]() mutable { timer.dispose(); };
 #endif
 }
 
@@ -76,8 +78,11 @@ std::optional<timer_queue::timer_id> timer_queue::add_timeout(clock::duration de
 }
 
 void timer_queue::cancel_timeout(const timer_id& id) {
-  const std::lock_guard guard{mutex_};
+  std::unique_lock lock{mutex_};
   timeouts_.erase(id);
+  const auto cancel = cancel_in_caf_.extract(id);
+  lock.unlock();
+  if (cancel) cancel.mapped()();
 }
 
 void timer_queue::close() {
@@ -101,9 +106,14 @@ void timer_queue::serve() {
     }
   }
   const auto dropped = std::exchange(messages_, {});
-  const auto timeouts = std::exchange(timeouts_, {});
+  while (!timeouts_.empty()) {
+    const auto first = timeouts_.extract(timeouts_.begin());
+    lock.unlock();
+    auto cancel = first.mapped().leave_to_caf(first.key().first);
+    lock.lock();
+    cancel_in_caf_.emplace(first.key(), std::move(cancel));
+  }
   lock.unlock();
-  for (const auto& [id, timeout] : timeouts) timeout.leave_to_caf(id.first);
 }
 
 } // namespace rollcall::cluster

@@ -10,6 +10,7 @@
 #include <chrono>
 #include <condition_variable>
 #include <cstdint>
+#include <functional>
 #include <map>
 #include <mutex>
 #include <optional>
@@ -47,7 +48,8 @@ private:
     caf::message_id response;
     caf::mailbox_element_ptr error() const;
     void fire() const;
-    void leave_to_caf(clock::time_point deadline) const;
+    /// Returns a function that cancels it there.
+    std::function<void()> leave_to_caf(clock::time_point deadline) const;
   };
 
   template <class Timer>
@@ -57,6 +59,7 @@ private:
   std::condition_variable changed_;
   std::map<timer_id, delayed_message> messages_;
   std::map<timer_id, request_timeout> timeouts_; ///< However many are due, messages go first.
+  std::map<timer_id, std::function<void()>> cancel_in_caf_;
   std::uint64_t added_ = 0;
   clock::time_point sleeps_until_;
   bool is_closed_ = false;

@@ -1,6 +1,5 @@
 #include "runtime/wake_batch.hpp"
 
-#include "base/platform.hpp"
 #include "runtime/own_threads.hpp"
 
 #include <algorithm>
@@ -50,12 +49,15 @@ wake_batch::wake_batch(caf::local_actor& sender) : sender_(sender), outer_(sende
     sender.context(this);
 }
 
-/// Each CPU gets an equal share, so that the receivers still run in parallel.
+/// Each worker gets an equal share, so that the receivers still run in parallel.
 wake_batch::~wake_batch() {
-  static const auto cpus = platform::usable_cpus();
   sender_.context(outer_);
   std::span<caf::resumable* const> rest{receivers_};
-  for (auto shares = std::min(cpus, rest.size()); shares != 0; --shares) {
+  auto shares = rest.size();
+  if (shares > 1)
+    shares =
+        std::clamp<std::size_t>(own_threads::of(sender_.home_system())->caf_workers(), 1, shares);
+  for (; shares != 0; --shares) {
     const auto share = rest.first(rest.size() / shares);
     rest = rest.subspan(share.size());
     compat::execute_elsewhere(sender_.home_system(),

@@ -105,7 +105,7 @@ private:
     case deed::type::slow:
       return world_.slow_down(d.node, d.length, instant{d.amount});
     case deed::type::shard_crash:
-      return world_.crash_shard(d.node, static_cast<int>(d.amount));
+      return world_.crash_shard(d.node, static_cast<int>(d.amount), d.at.count() % 2 == 0);
     case deed::type::wall_clock:
       return world_.step_wall_clock(d.node, d.amount);
     case deed::type::cut:

@@ -76,7 +76,8 @@ public:
   /// The node takes up to `cost` for each event, for this time.
   void slow_down(int n, instant length, instant cost);
   /// A shard crashes and is restarted with its presences; the other shards are not affected.
-  void crash_shard(int n, int which);
+  /// Its state machine survives, unless it dies within a step. Releases before 0.12 always lose it.
+  void crash_shard(int n, int which, bool within_step = true);
   /// The node drains: its presences stay shown for this time.
   void drain(int n, instant lease);
   void step_wall_clock(int n, std::int64_t us);

@@ -99,15 +99,14 @@ void world::stop(int n, bool bye) {
   if (settings_.links == link_mode::signalled) relink_all();
 }
 
-void world::crash_shard(int n, int s) {
+void world::crash_shard(int n, int s, bool within_step) {
   auto& h = host_at(n);
   if (!h.running || h.paused || s >= shards()) return;
   say(h.name, "shard " + std::to_string(s) + " dies and is replaced");
   auto& x = shard_at(n, s);
   // Within a process incarnations only grow, whatever the clock does.
   const auto above = std::max(wall_clock(h), x.machine->self().inc.start_us + 1);
-  // The state machine survives, unless the shard dies within one of its steps.
-  if (h.hears == nullptr && r_.below(2) == 0) {
+  if (!within_step) {
     step(n, s, op_restart{{above, r_.next()}});
     return check_own(n, s);
   }

@@ -17,7 +17,7 @@ namespace rollcall {
 
 /// Sends a request, and returns CAF's handle for the response. `receiver` is the handle of any
 /// actor, or a `tracker`. For a message that only the `extended` handle has, it uses that handle.
-/// Unlike CAF 1.1's own `request`, it stays fast when many requests with a timeout are pending.
+/// Unlike CAF 1.1's own `request`, it stays fast when many actors have a request pending.
 template <class Self, class Receiver, class Message, class Timeout = std::chrono::seconds>
 auto send_request(Self&& self, const Receiver& receiver, Message message,
                   Timeout timeout = std::chrono::seconds{5}) {
