@@ -695,6 +695,8 @@ basp_rules make_basp_rules(caf::actor_system& system, const caf::actor& endpoint
   const std::uint64_t number{0};
   // Packets; requests for handles of actors, and their responses.
   x.handle_to_endpoint = start_of(system, nobody);
+  x.handle_refusal =
+      start_of(system, caf::error{}) + compat::bytes_of(system, make_error(errc::limit_reached));
   x.to_endpoint = {start_of(system, std::string{}),
                    start_of(system, std::string{}, number, number, number),
                    start_of(system, caf::error{}), x.handle_to_endpoint};

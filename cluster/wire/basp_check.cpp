@@ -342,7 +342,16 @@ basp_check::verdict basp_check::payload_to_endpoint(std::string_view x) {
       id.size() > 8 && std::all_of(id.begin(), id.begin() + 8, [](char c) { return c == 0; });
   if (null) return verdict::pass;
   const bool of_peer = id.size() == 8 + peer_node_.size() && id.substr(8) == peer_node_;
-  return of_peer && may_send(big_endian<std::uint64_t>(id.data())) ? verdict::pass : verdict::drop;
+  if (!of_peer) return verdict::drop;
+  if (may_send(big_endian<std::uint64_t>(id.data()))) return verdict::pass;
+  if ((header_.data & response_flag) == 0) return verdict::drop;
+  // A `resolve` waits for this response, and must learn of the limit.
+  ++dropped_;
+  pending_.replace(basp_header_size, x.size(), rules_->handle_refusal);
+  header_.payload = static_cast<std::uint32_t>(rules_->handle_refusal.size());
+  for (std::size_t i = 0; i < 4; ++i)
+    pending_[4 + i] = static_cast<char>(header_.payload >> (24 - 8 * i));
+  return verdict::pass;
 }
 
 basp_check::verdict basp_check::payload_to_application(std::string_view x) const {

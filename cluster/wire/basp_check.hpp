@@ -65,6 +65,8 @@ struct basp_rules {
   std::vector<std::string> to_endpoint;
   /// The beginning of the message that contains an actor handle.
   std::string handle_to_endpoint;
+  /// The error that takes the place of such a response at `max_remote_actors`.
+  std::string handle_refusal;
   /// Types that may not be sent to actors of the application: exit and down messages, nested
   /// messages. Encoded as in a type list.
   std::vector<std::string> refused_types;
