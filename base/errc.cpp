@@ -154,6 +154,11 @@ constexpr entry look_up(errc x) noexcept {
     return {"endpoint_failed",
             "the network endpoint of this node failed and could not be restarted: fix the cause "
             "that the message gives, then start the node again"};
+  case errc::not_delivered:
+    return {"not_delivered", "no actor has received the request: it is safe to retry"};
+  case errc::outcome_unknown:
+    return {"outcome_unknown",
+            "an actor may have handled the request: retry only if it is safe to repeat it"};
   }
   return {"unknown", "this release does not know the error code: upgrade rollcall"};
 }

@@ -40,6 +40,10 @@ inline constexpr clock_value no_clock = ~clock_value{0}; ///< It is above all cl
 /// count as known.
 using dot = clock_value;
 
+/// Orders the claims of one key: about the wall clock in µs. A plain presence has 0.
+using claim_rank = std::uint64_t;
+inline constexpr claim_rank max_rank = claim_rank{1} << 62; ///< No sum with it overflows.
+
 /// Identifies a presence within its slice: at most one with this identity lives there.
 struct identity {
   std::string_view topic;
@@ -63,10 +67,12 @@ struct birth : identity {
   std::string_view meta;                 ///< canonical bytes
   std::optional<rollcall::ref> ref;      ///< only where it is not (incarnation of the slice, dot)
   std::optional<rollcall::ref> prev_ref; ///< of an update
+  claim_rank rank = 0;
 
   /// Returns an estimate of its size on the wire, rather too large than too small.
   std::size_t estimated_bytes() const noexcept {
-    return topic.size() + key.size() + meta.size() + 24 + (ref ? 26 : 0) + (prev_ref ? 26 : 0);
+    return topic.size() + key.size() + meta.size() + 24 + (ref ? 26 : 0) + (prev_ref ? 26 : 0)
+           + (rank != 0 ? 12 : 0);
   }
 
   friend bool operator==(const birth&, const birth&) = default;

@@ -35,7 +35,8 @@ namespace rollcall::crdt {
 //
 // The audit finds errors. It does not protect against a malicious node.
 
-/// Over dot, topic, key, actor, meta and refs. The same on every node.
+/// Over dot, topic, key, actor, meta and refs. The same on every node. It omits the rank, which
+/// nodes before 0.12.0 do not keep.
 std::uint64_t audit_hash(const birth&) noexcept;
 
 // -- slices -------------------------------------------------------------------
@@ -45,6 +46,7 @@ struct slice {
   replica_id id;
   slice_no no = 0;  ///< in the table of presences
   dot_index living; ///< dot -> presence
+  claim_rank highest_rank = 0; ///< It includes the claims that have left.
   // view.hpp
   bool leaving = false;
   bool has_taken = false; ///< may hold presences that were taken over
@@ -60,7 +62,10 @@ struct slice {
   } scrub;
 
   /// Call these when a presence joins `living`, and when it leaves.
-  void counted_in(const birth& b) noexcept { counted(b.dot, audit_hash(b)); }
+  void counted_in(const birth& b) noexcept {
+    counted(b.dot, audit_hash(b));
+    highest_rank = std::max(highest_rank, b.rank);
+  }
   void counted_out(const birth& b) noexcept { counted(b.dot, 0 - audit_hash(b)); }
 
 private:

@@ -32,6 +32,7 @@ struct store::parts {
   std::map<replica_id, std::unique_ptr<remote_slice>> lingering;
   merger merging;
   sweeper sweeping;
+  claim_rank highest_dropped_rank = 0;
   replica_id scrubbed_next;                     ///< where `scrub` continues
   std::vector<std::pair<dot, handle>> scrubbed; ///< by one `scrub`, which reuses the memory
 
@@ -65,6 +66,7 @@ store& store::operator=(store&&) noexcept = default;
 
 const replica_id& store::self() const noexcept { return p_->own.id; }
 clock_value store::clock() const noexcept { return p_->own.clock; }
+bool store::has_claimed() const noexcept { return p_->own.highest_rank != 0; }
 
 /// Returns the limit that refuses so many more presences like this one, if any.
 /// Together they cost `cost`, and what they replace is `freed`.
@@ -197,7 +199,8 @@ errc store::update(std::string_view topic, std::string_view key, std::uint64_t a
   auto& p = *p_;
   const auto old = p.table->find(p.own.no, {topic, key, actor});
   if (old == 0) return errc::nopresence;
-  const birth next{0, topic, key, actor, meta, std::nullopt, p.table->view(old).ref()};
+  birth next{0, topic, key, actor, meta, std::nullopt, p.table->view(old).ref()};
+  next.rank = p.table->rank_of(old);
   const auto cost = record::cost(key.size(), meta.size());
   if (p.limit_reached(next, 0, cost, p.table->cost_of(old)) != limit::none)
     return errc::limit_reached;
@@ -365,8 +368,12 @@ void store::drop(const replica_id& id, leave_reason why) {
   if (!node) node = p_->lingering.extract(id);
   if (!node) return;
   node.mapped()->why_hidden = why;
+  if (why != leave_reason::node_left)
+    p_->highest_dropped_rank = std::max(p_->highest_dropped_rank, node.mapped()->highest_rank);
   p_->sweeping.give_up(std::move(node.mapped()));
 }
+
+claim_rank store::highest_dropped_rank() const noexcept { return p_->highest_dropped_rank; }
 
 void store::set_leaving(const replica_id& id, bool on) {
   if (id == p_->own.id) return on ? p_->showing.begin_leaving(p_->own) : void();

@@ -75,6 +75,7 @@ public:
   // -- the own slice -------------------------------------------------------
   const replica_id& self() const noexcept;
   clock_value clock() const noexcept; ///< of the own slice
+  bool has_claimed() const noexcept;  ///< The own slice has or has had a claim.
   /// Each of these takes the next clock(s), and appends its changes to `out`.
   /// errc: already_tracked, nopresence, limit_reached (nothing changed).
   /// A presence of an earlier life keeps the ref (and prev_ref) of its birth; the dot is set here.
@@ -148,6 +149,8 @@ public:
   /// Drops the slice. It is no longer held; `sweep` removes its presences, which leave with that
   /// reason.
   void drop(const replica_id&, leave_reason = leave_reason::node_down);
+  /// Returns the highest rank in the dropped slices whose claims may return.
+  claim_rank highest_dropped_rank() const noexcept;
   /// Marks a copy or the own slice as leaving: its presences may be taken over (view.hpp). If a
   /// copy is no longer leaving, `sweep` shows those again that were taken over. The own slice never
   /// stops leaving.

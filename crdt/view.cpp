@@ -62,7 +62,9 @@ view::former_presence view::find_former(const slice& joined, const birth& b) con
     const auto whose = table_.slice_of(h);
     i = std::lower_bound(i, leaving_.end(), whose, below);
     if (i == leaving_.end() || (*i)->no != whose) continue;
-    if (*i != &joined && !is_counted(**i, table_.dot_of(h), joined.id, b.dot)) return {*i, h};
+    const bool loses = b.rank != 0 && standing{b.rank, joined.id.name, b.actor} < table_.standing_of(h);
+    if (!loses && *i != &joined && !is_counted(**i, table_.dot_of(h), joined.id, b.dot))
+      return {*i, h};
     ++i;
   }
   return {};

@@ -35,6 +35,7 @@ using changes = std::vector<change>;
 //     presence that joined before the slice began to leave;
 //   - a presence that is restored with its ref takes over its former self, so that the ref is not
 //     shown twice. It looks in each leaving slice;
+//   - a claim does not take over a claim that beats it, since it is going to leave;
 //   - an update of a presence that was taken over is not shown either.
 // If the slice stays after all, the presences that were taken over are shown again. When its lease
 // ends, its remaining presences leave.

@@ -3,6 +3,7 @@
 #include "cluster/gossip/lives.hpp"
 #include "cluster/gossip/readiness.hpp"
 #include "sim/deploy_runs.hpp"
+#include "sim/key_runs.hpp"
 #include "sim/line_runs.hpp"
 #include "sim/load_runs.hpp"
 #include "sim/world.hpp"
@@ -465,6 +466,22 @@ const std::vector<story>& all_stories() {
       {"lagging_subscriber", "a shard batches for a slow subscriber", slow_subscriber},
       {"full_window", "changes that exceed the send window do not wait for a tick",
        dispatch_after_burst},
+      {"claim_seen", "a claim beats those that its node has seen",
+       contested_keys},
+      {"claim_dropped", "a claim beats those of a peer that returns after its permdown",
+       contested_keys},
+      {"claim_shown", "a key that changes its owner is never offline",
+       contested_keys},
+      {"claim_update", "an update keeps the rank of a claim",
+       contested_keys},
+      {"claim_moved", "a loser on a draining node is told",
+       contested_keys},
+      {"claim_takeover", "a loser does not hide the winner",
+       contested_keys},
+      {"ask_winner", "a request goes to the winning claim",
+       contested_keys},
+      {"ask_unknown", "a request that was delivered never counts as safe to retry",
+       contested_keys},
   };
   return table;
 }

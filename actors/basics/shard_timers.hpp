@@ -29,6 +29,7 @@ enum class timer : std::uint8_t {
   leases,       ///< Fires when the next lease may expire.
   init_timeout, ///< Fires after the timeout that the handler's `init` has asked for.
   receive,      ///< Fires when the inbox has asked for it.
+  asks,         ///< Fires when the next request to a key may time out.
 };
 
 /// Work that is due once the messages that are in the mailbox now have been handled.

@@ -30,15 +30,16 @@ struct message_set {
     return (content.template match_elements<Messages>() || ...);
   }
 };
-using change_messages = message_set<update_msg, untrack_msg, track_msg, track_many_msg,
-                                    track_lease_msg, update_with_msg, update_pid_msg,
-                                    update_lease_msg, untrack_pid_msg, untrack_lease_msg>;
+using change_messages =
+    message_set<update_msg, untrack_msg, track_msg, track_many_msg, track_lease_msg,
+                update_with_msg, update_pid_msg, update_lease_msg, untrack_pid_msg,
+                untrack_lease_msg, claim_msg>;
+using dispatch_messages = message_set<dispatch_msg, ask_msg, dispatch_key_msg, dispatch_except_msg>;
 
 /// The kind of a call that has that message. Its reply cannot wait for a batch of tracks.
 template <class Message>
-inline constexpr work_kind kind_of_call =
-    change_messages::has<Message> ? work_kind::change : work_kind::query;
-template <>
-inline constexpr work_kind kind_of_call<dispatch_msg> = work_kind::dispatch;
+inline constexpr work_kind kind_of_call = dispatch_messages::has<Message> ? work_kind::dispatch
+                                          : change_messages::has<Message> ? work_kind::change
+                                                                          : work_kind::query;
 
 } // namespace rollcall::actors

@@ -216,6 +216,13 @@ expected<std::size_t> tracker::do_track_many(const caf::actor_addr& who, std::st
   }
 }
 
+expected<ask_reply> tracker::do_ask(ask_msg request) const {
+  request.timeout_ms = static_cast<std::uint64_t>(std::max(timeout_, millis{0}).count());
+  auto reply = ask<ask_reply>(std::move(request));
+  if (reply || code_of(reply.error()) != errc::timed_out) return reply;
+  return make_error(errc::outcome_unknown, "no reply has arrived in time");
+}
+
 // -- leases -------------------------------------------------------------------------
 
 namespace {
@@ -381,6 +388,9 @@ expected<caf::strong_actor_ptr> tracker::resolve(const pid& who) const {
   auto x = resolve(std::vector<pid>{who});
   if (!x) return std::move(x.error());
   auto& one = x->front();
+  if (one.code == errc::limit_reached)
+    return make_error(one.code, "the link to that node has reached max_remote_actors, or that node "
+                                "has too many open resolve calls: use ask, or raise the limit");
   if (one.code != errc::none) return make_error(one.code);
   return std::move(one.handle);
 }

@@ -18,7 +18,7 @@ dispatcher::dispatcher(shard_context context, const cluster::gossip& machine,
       run_(std::move(run)),
       caf_node_(compat::bytes_of(shard_.tracker.system(), shard_.tracker.system().node())) {}
 
-/// The result is valid until the next call or step. Consecutive messages often have the same topic.
+/// The result is valid until the next call. Consecutive messages often have the same topic.
 const topic_receivers& dispatcher::receivers_of(std::string_view topic) {
   if (last_topic_ != topic) {
     last_topic_ = topic;
@@ -29,20 +29,43 @@ const topic_receivers& dispatcher::receivers_of(std::string_view topic) {
 
 // -- the sender -----------------------------------------------------------------------
 
-caf::error dispatcher::send(const dispatch_msg& call, const reply_to<dispatch_reply>& reply) {
-  if (call.topic.empty() || call.topic.size() > shard_.tracker.options().limits.max_topic_bytes)
-    return make_error(errc::bad_topic);
-  const auto bytes = call.local ? expected<std::string>{std::string{}} : encode(call.content);
-  if (!bytes) return bytes.error();
-  const bool travels = !call.local && !receivers_of(call.topic).remote.empty();
-  if (travels)
-    if (auto refusal = make_room(call, bytes->size())) return refusal;
+caf::error dispatcher::check_topic(std::string_view topic) const {
+  const bool fits =
+      !topic.empty() && topic.size() <= shard_.tracker.options().limits.max_topic_bytes;
+  return fits ? caf::error{} : make_error(errc::bad_topic);
+}
 
-  const auto& receivers = receivers_of(call.topic);
-  const auto actors = deliver(receivers.local, call.content);
+caf::error dispatcher::send(const dispatch_msg& call, const reply_to<dispatch_reply>& reply) {
+  if (auto refusal = check_topic(call.topic)) return refusal;
+  if (call.local) return send_to({receivers_of(call.topic).local, {}}, {}, {}, call.content, reply);
+  const auto bytes = encode(call.content);
+  if (!bytes) return bytes.error();
+  return send_to(receivers_of(call.topic), call.topic, *bytes, call.content, reply);
+}
+
+caf::error dispatcher::send(const dispatch_except_msg& call,
+                            const reply_to<dispatch_reply>& reply) {
+  if (auto refusal = check_topic(call.topic)) return refusal;
+  if (const auto e = check_local(shard_.tracker.system(), call.who); e != errc::none)
+    return make_error(e);
+  const auto bytes = encode(call.content);
+  if (!bytes) return bytes.error();
+  auto others = receivers_of(call.topic);
+  std::erase(others.local, call.who.id());
+  return send_to(others, call.topic, *bytes, call.content, reply);
+}
+
+caf::error dispatcher::send_to(const topic_receivers& receivers, std::string_view topic,
+                               std::string_view bytes, const caf::message& content,
+                               const reply_to<dispatch_reply>& reply) {
+  const bool travels = !receivers.remote.empty();
+  if (travels)
+    if (auto refusal = make_room(topic, bytes.size())) return refusal;
+
+  const auto actors = deliver(receivers.local, content);
   const dispatch_reply local{actors != 0 ? 1U : 0U, actors};
   if (travels)
-    batch_.add(call.topic, *bytes, receivers.remote, local, reply);
+    batch_.add(topic, bytes, receivers.remote, local, reply);
   else
     reply(local);
   if (!awaits_endpoint_ || !batch_.has_room_for(1)) flush();
@@ -66,8 +89,8 @@ expected<std::string> dispatcher::encode(const caf::message& content) const {
 }
 
 /// Returns the reason if the batch cannot take the message.
-caf::error dispatcher::make_room(const dispatch_msg& call, std::size_t content_bytes) {
-  if (!batch_.has_room_for(call.topic.size() + content_bytes)) flush();
+caf::error dispatcher::make_room(std::string_view topic, std::size_t content_bytes) {
+  if (!batch_.has_room_for(topic.size() + content_bytes)) flush();
   if (batch_.empty() && shard_.requests.is_full()) return open_requests::refusal();
   // A link leaves room for the stamp of a few hundred shards. A larger one counts as content.
   constexpr std::size_t free_stamp_bytes = 4096;
@@ -150,7 +173,8 @@ void dispatcher::report_loss(const dispatch_batch::loss& loss) {
 
 // -- the receiver ---------------------------------------------------------------------
 
-void dispatcher::deliver(const cluster::dispatch_order::released& released) {
+void dispatcher::deliver(const cluster::dispatch_order::released& released,
+                         const key_receiver& to_key) {
   for (const auto& node : released.overdue)
     warn("message_early", errc::timed_out,
          "messages that " + node + " has dispatched are delivered before its presences, which "
@@ -159,24 +183,25 @@ void dispatcher::deliver(const cluster::dispatch_order::released& released) {
   for (const auto& held : released.messages) {
     const auto messages = cluster::split_dispatches(held.content);
     shard_.memory.input->count_delivered(messages.size(), held.content.size() + held.stamp.size());
-    deliver(messages);
+    for (const auto& message : messages)
+      if (message.topic.empty())
+        to_key(held.from, message.content);
+      else
+        deliver_bytes(receivers_of(message.topic).local, message.content);
   }
 }
 
-void dispatcher::deliver(const std::vector<cluster::dispatch_view>& messages) {
-  for (const auto& message : messages) {
-    const auto& actors = receivers_of(message.topic).local;
-    if (actors.empty()) continue;
-    if (const auto content = compat::message_of_bytes(shard_.tracker.system(), message.content)) {
-      deliver(actors, *content);
-      continue;
-    }
-    ++shard_.memory.input->dropped;
-    // The text names no topic, so that all such messages share one log line.
-    warn("message_lost", errc::none,
-         "a message that another node has dispatched was dropped, because this program does "
-         "not know its type: register the same type with CAF in all programs");
+void dispatcher::deliver_bytes(const std::vector<std::uint64_t>& actors, std::string_view bytes) {
+  if (actors.empty()) return;
+  if (const auto content = compat::message_of_bytes(shard_.tracker.system(), bytes)) {
+    deliver(actors, *content);
+    return;
   }
+  ++shard_.memory.input->dropped;
+  // The text names no topic, so that all such messages share one log line.
+  warn("message_lost", errc::none,
+       "a message that another node has dispatched was dropped, because this program does "
+       "not know its type: register the same type with CAF in all programs");
 }
 
 /// Returns the number of actors that were sent the message.

@@ -36,6 +36,11 @@ public:
 
   /// Returns the error if the message is rejected. Otherwise `reply` is called, now or later.
   caf::error send(const dispatch_msg&, const reply_to<dispatch_reply>& reply);
+  caf::error send(const dispatch_except_msg&, const reply_to<dispatch_reply>& reply);
+  /// The same for given receivers. The local ones get `content`, and other nodes get `bytes`.
+  caf::error send_to(const topic_receivers&, std::string_view topic, std::string_view bytes,
+                     const caf::message& content, const reply_to<dispatch_reply>& reply);
+  expected<std::string> encode(const caf::message&) const;
   /// Counts and logs a rejected message.
   void report_rejected(const caf::error&);
   /// Passes the waiting messages to the endpoint. No later change may precede this call.
@@ -46,7 +51,10 @@ public:
 
   // -- the receiver
 
-  void deliver(const cluster::dispatch_order::released&);
+  /// Takes the messages to the empty topic (cluster/wire/key_message.hpp).
+  using key_receiver = std::function<void(const std::string& from, std::string_view bytes)>;
+  void deliver(const cluster::dispatch_order::released&, const key_receiver&);
+  void deliver_bytes(const std::vector<std::uint64_t>& actors, std::string_view);
 
   // -- each step of the state machine
 
@@ -60,10 +68,9 @@ public:
 
 private:
   const topic_receivers& receivers_of(std::string_view topic);
-  expected<std::string> encode(const caf::message&) const;
-  caf::error make_room(const dispatch_msg&, std::size_t content_bytes);
+  caf::error check_topic(std::string_view) const;
+  caf::error make_room(std::string_view topic, std::size_t content_bytes);
   void report_loss(const dispatch_batch::loss&);
-  void deliver(const std::vector<cluster::dispatch_view>&);
   std::size_t deliver(const std::vector<std::uint64_t>& actors, const caf::message&) const;
   void warn(const char* what, errc, std::string text, bool needs_action = true) const;
 

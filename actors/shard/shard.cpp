@@ -29,6 +29,13 @@ void for_each_track(const crdt::changes& changes, Visit visit) {
   if (!track.empty()) visit(track);
 }
 
+/// A claim that is replaced within its batch appears neither as a join nor as a leave.
+void add_to_batch(crdt::changes& all, const crdt::changes& more, const cluster::actions& step) {
+  for (const auto& change : more)
+    if (step.replaced.empty() || std::erase(all, crdt::change{change.what, true}) == 0)
+      all.push_back(change);
+}
+
 } // namespace
 
 // -- init -----------------------------------------------------------------------------
@@ -55,13 +62,22 @@ void shard::start(const std::function<void(init_result)>& started) {
 
 // -- handle_call ----------------------------------------------------------------------
 
-expected<track_reply> shard::handle(const track_msg& call) {
+expected<track_reply> shard::handle(const track_msg& call) { return track_actor(call, {}); }
+
+expected<track_reply> shard::handle(const claim_msg& call) {
+  return track_actor(call, wall_now_us());
+}
+
+template <class Message>
+expected<track_reply> shard::track_actor(const Message& call,
+                                         std::optional<std::uint64_t> claimed_at_us) {
   if (auto refusal = overload()) return reject_track(std::move(refusal));
   if (const auto e = locate(call.who, call.topic, call.key).rejected; e != errc::none)
     return reject_track(make_error(e));
   if (const auto e = check_meta(options().limits, call.meta); e != errc::none)
     return reject_track(make_error(e, call.meta.why_text()));
-  const auto joined = track({call.topic, call.key, call.who.id(), call.meta.bytes()}, call.meta);
+  const auto joined =
+      track({call.topic, call.key, call.who.id(), call.meta.bytes()}, call.meta, claimed_at_us);
   if (!joined) return joined.error();
   memory_->monitors.add(call.who);
   return track_reply{*joined};
@@ -101,7 +117,8 @@ void shard::heartbeat() {
   run(cluster::tick{wall_now_us()});
   if (table().has_garbage()) timers_.post(task::free_memory);
   // The journal grows with each leave, which would hide what the leaves have freed.
-  if (memory_watch_.look(memory_bytes() - memory_->recorder.memory_bytes())) give_back_free_memory();
+  if (memory_watch_.look(memory_bytes() - memory_->recorder.memory_bytes()))
+    give_back_free_memory();
   // Heartbeats keep their phase, so that one delay does not shift all later ones. After a long
   // pause the phase starts again, and the missed heartbeats are not made up for.
   const auto period = options().broadcast_period;
@@ -121,6 +138,7 @@ void shard::receive() {
       origin = memory_->recorder.note_frame(frame->link, frame->bytes, steady_now());
     } else if (const auto* lost = std::get_if<cluster::link_down>(&event)) {
       memory_->recorder.note_link_lost(std::string{lost->node});
+      keys_->link_lost(lost->node);
     }
     return step(event, origin);
   };
@@ -128,9 +146,12 @@ void shard::receive() {
     commit(std::move(actions));
     take_acks();
   };
-  const auto deliver = [this](const auto& messages) { dispatcher_->deliver(messages); };
+  const auto deliver = [this](const auto& messages) {
+    dispatcher_->deliver(messages, [this](auto& from, auto bytes) { keys_->receive(from, bytes); });
+  };
   if (const auto next = memory_->inbox.serve({steady_now, take, publish, deliver}))
     timers_.set_no_later_than(timer::receive, *next);
+  keys_->send_responses();
 }
 
 void shard::on(const actor_exited& exit) {
@@ -194,8 +215,7 @@ void shard::report(std::span<const unpublished_step> steps) {
     for (const auto& x : one.actions.reports) {
       if (has_handler || counts)
         for_each_track(x.changes, [&](const auto& track) { call_handler(track, one.known); });
-      if (!memory_->subscriptions.empty())
-        all.insert(all.end(), x.changes.begin(), x.changes.end());
+      if (!memory_->subscriptions.empty()) add_to_batch(all, x.changes, one.actions);
     }
   if (!feed_.wants(all)) return;
   build_diff(all, nullptr);

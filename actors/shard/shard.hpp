@@ -26,6 +26,7 @@
 #include "actors/shard/change_recorder.hpp"
 #include "actors/shard/dispatcher.hpp"
 #include "actors/shard/handler_host.hpp"
+#include "actors/shard/key_messenger.hpp"
 #include "actors/shard/load_shedder.hpp"
 #include "actors/shard/open_requests.hpp"
 #include "actors/shard/resolver.hpp"
@@ -88,8 +89,9 @@ public:
   // -- calls: one function for each message of the interface --------------------------
   // Call them only while the shard handles a message. Those with a `reply_to` may reply later.
 
-  /// These three leave their tracks in the batch, for `settle`.
+  /// These four leave their tracks in the batch, for `settle`.
   expected<track_reply> handle(const track_msg&);
+  expected<track_reply> handle(const claim_msg&);
   expected<lease_changes_reply> handle(const lease_changes&);
   expected<lease_reply> handle(const track_lease_msg&);
   /// Ends the open batch of tracks, exits or dispatches.
@@ -122,6 +124,9 @@ public:
 
   void handle(const resolve_msg&, const reply_to<resolve_reply>&);
   void handle(const dispatch_msg&, const reply_to<dispatch_reply>&);
+  void handle(const dispatch_except_msg&, const reply_to<dispatch_reply>&);
+  void handle(const dispatch_key_msg&, const reply_to<dispatch_reply>&);
+  void handle(const ask_msg&, const reply_to<ask_reply>&);
   void handle(const sync_msg&, const reply_to<sync_reply>&);
   expected<void> handle(const await_turn_msg&) { return {}; }
   expected<std::string> handle(const await_drained_msg&);
@@ -153,10 +158,13 @@ private:
   auto handler_for(caf::result<Reply> (*signature)(Message));
   template <class... Signatures>
   behavior_type behavior_for(const compat::interface<Signatures...>&);
-  caf::result<track_reply> track_in_batch(const track_msg&);
+  template <class Message>
+  caf::result<track_reply> track_in_batch(const Message&);
   void send_to_self(std::optional<cluster::instant> at, timer_msg);
 
   // -- shard.cpp
+  template <class Message>
+  expected<track_reply> track_actor(const Message&, std::optional<std::uint64_t> claimed_at_us);
   void heartbeat();
   void receive();
   void report(std::span<const unpublished_step>);
@@ -170,7 +178,7 @@ private:
   void open();
   void on(const timer_fired&);
   void on(task);
-  void on(const response_arrived& response) { requests_.complete(response); }
+  void on(const response_arrived&);
   void attach_to_endpoint();
   void take_acks();
   void begin(work_kind, cluster::instant now);
@@ -193,7 +201,10 @@ private:
   target locate(const caf::actor_addr&, std::string_view topic, std::string_view key) const;
   target locate(const pid&, std::string_view topic, std::string_view key) const;
   target locate(const lease&) const;
-  expected<ref> track(const cluster::op_track&, const meta&);
+  template <class Sender, class Message>
+  void dispatch(std::optional<Sender>&, const Message&, const reply_to<dispatch_reply>&);
+  expected<ref> track(const cluster::op_track&, const meta&,
+                      std::optional<std::uint64_t> claimed_at_us = {});
   expected<lease_reply> track(const track_lease_msg&);
   expected<update_reply> update(const target&, const meta&);
   expected<void> untrack(const target&);
@@ -245,6 +256,7 @@ private:
 
   // The jobs besides tracking. These exist as long as the state machine.
   std::optional<dispatcher> dispatcher_;
+  std::optional<key_messenger> keys_;
   std::optional<resolver> resolver_;
   std::optional<shard_sync> syncs_;
 };

@@ -36,7 +36,8 @@ struct signature_set {
 template <class... Signatures>
 auto frequent_first(const compat::interface<Signatures...>& /*all*/) {
   using frequent =
-      signature_set<caf::result<track_reply>(track_msg), caf::result<dispatch_reply>(dispatch_msg)>;
+      signature_set<caf::result<track_reply>(track_msg), caf::result<dispatch_reply>(dispatch_msg),
+                    caf::result<track_reply>(claim_msg), caf::result<ask_reply>(ask_msg)>;
   return (frequent{} + ... + static_cast<Signatures*>(nullptr)).as_interface();
 }
 
@@ -50,8 +51,8 @@ work_kind kind_of(const timer_msg& message) {
 work_kind kind_of(caf::mailbox_element& element) {
   const auto& content = element.content();
   if (content.match_elements<timer_msg>()) return kind_of(content.get_as<timer_msg>(0));
-  if (content.match_elements<track_msg>()) return work_kind::track;
-  if (content.match_elements<dispatch_msg>()) return work_kind::dispatch;
+  if (message_set<track_msg, claim_msg>::matches(content)) return work_kind::track;
+  if (dispatch_messages::matches(content)) return work_kind::dispatch;
   if (content.match_elements<call_msg>()) return content.get_as<call_msg>(0).kind;
   return change_messages::matches(content) ? work_kind::change : work_kind::query;
 }
@@ -68,7 +69,13 @@ bool pass_to(peer_input& input, caf::mailbox_element& element) {
   } else if (content.match_elements<cluster::link_changed>()) {
     const auto& x = content.get_as<cluster::link_changed>(0);
     const auto what = x.up ? kind::link_up : kind::link_down;
-    input.add({x.receiving ? kind::link_receiving : what, steady_now(), x.node, {}, {}, x.life});
+    input.add({x.receiving ? kind::link_receiving : what,
+               steady_now(),
+               x.node,
+               {},
+               {},
+               x.life,
+               x.knows_keys});
   } else {
     return false;
   }
@@ -122,7 +129,7 @@ private:
 template <class Reply, class Message>
 auto shard::handler_for(caf::result<Reply> (*)(Message)) {
   return [this](const Message& call) -> caf::result<Reply> {
-    if constexpr (std::is_same_v<Message, track_msg>) {
+    if constexpr (detail::one_of<Message, track_msg, claim_msg>) {
       return track_in_batch(call);
     } else if constexpr (detail::one_of<Message, subscribe_msg, unsubscribe_msg>) {
       static_cast<void>(this);
@@ -140,7 +147,7 @@ auto shard::handler_for(caf::result<Reply> (*)(Message)) {
         return result_of(std::move(reply));
       } else {
         auto promise = compat::make_promise<Reply>(this);
-        if constexpr (std::is_same_v<Message, dispatch_msg>) {
+        if constexpr (std::is_same_v<Reply, dispatch_reply>) {
           if (!promise.pending()) { // Nobody would get the reply.
             handle(call, [](const expected<Reply>& /*unused*/) {});
             return promise;
@@ -209,7 +216,8 @@ shard::behavior_type shard::make_behavior() {
 
 /// The batch is released when it is full, when the messages that are in the mailbox now have
 /// been handled, or before any message other than a track.
-caf::result<track_reply> shard::track_in_batch(const track_msg& call) {
+template <class Message>
+caf::result<track_reply> shard::track_in_batch(const Message& call) {
   const call_scope scope{*this, work_kind::track};
   const auto reply = handle(call);
   if (!reply) return reply.error();
@@ -239,6 +247,8 @@ compat::enqueued shard::enqueue(caf::mailbox_element_ptr element, compat::execut
     timer_msg message{task::take_acks};
     if (auto response = requests_.intercept(*element))
       message.what = std::move(*response);
+    else if (key_messenger::is_ask(*number))
+      message.what = response_arrived{*number, compat::take_content(*element)};
     else if (!feed_.collect_ack(*number))
       return compat::enqueued(true);
     element = compat::make_element(nullptr, caf::make_message_id(), std::move(message));

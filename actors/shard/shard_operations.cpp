@@ -91,8 +91,9 @@ caf::error shard::reject_track(caf::error why) {
 
 /// Adds the track to the batch. A rejected step may still have actions, such as a flush that was
 /// due. It is committed at once, so that the replies to earlier tracks precede its error.
-expected<ref> shard::track(const cluster::op_track& what, const meta& data) {
-  auto actions = step(what);
+expected<ref> shard::track(const cluster::op_track& what, const meta& data,
+                           std::optional<std::uint64_t> claimed_at_us) {
+  auto actions = claimed_at_us ? step(cluster::op_claim{what, *claimed_at_us}) : step(what);
   const auto code = actions.code;
   const auto joined = actions.ref;
   batch_.add(std::move(actions), data);
@@ -341,14 +342,35 @@ std::size_t shard::memory_bytes() const noexcept {
 
 // -- dispatch, resolve and sync ---------------------------------------------------------
 
-void shard::handle(const dispatch_msg& call, const reply_to<dispatch_reply>& reply) {
+template <class Sender, class Message>
+void shard::dispatch(std::optional<Sender>& part, const Message& call,
+                     const reply_to<dispatch_reply>& reply) {
   if (const auto e = why_closed(); e != errc::none) return reply(make_error(e));
   if (auto refusal = overload()) return reply(std::move(refusal));
-  auto refusal = dispatcher_->send(call, reply);
+  auto refusal = part->send(call, reply);
   if (!refusal) return;
   if (code_of(refusal) == errc::limit_reached || !has_caller())
     dispatcher_->report_rejected(refusal);
   reply(std::move(refusal));
+}
+
+void shard::handle(const dispatch_msg& call, const reply_to<dispatch_reply>& reply) {
+  dispatch(dispatcher_, call, reply);
+}
+
+void shard::handle(const dispatch_except_msg& call, const reply_to<dispatch_reply>& reply) {
+  dispatch(dispatcher_, call, reply);
+}
+
+void shard::handle(const dispatch_key_msg& call, const reply_to<dispatch_reply>& reply) {
+  dispatch(keys_, call, reply);
+}
+
+void shard::handle(const ask_msg& call, const reply_to<ask_reply>& reply) {
+  if (const auto e = why_closed(); e != errc::none) return reply(make_error(e));
+  if (const auto refusal = overload())
+    return reply(make_error(errc::not_delivered, text_of(refusal)));
+  keys_->ask(call, reply);
 }
 
 void shard::handle(const resolve_msg& call, const reply_to<resolve_reply>& reply) {

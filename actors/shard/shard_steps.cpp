@@ -84,6 +84,7 @@ void shard::start_machine() {
   const shard_context context{*pool_, number_, *memory_, requests_, timers_, endpoint_};
   const auto run_event = [this](const cluster::event& event) { run(event); };
   dispatcher_.emplace(context, *machine_, run_event);
+  keys_.emplace(context, *this, *machine_, *dispatcher_);
   resolver_.emplace(context, machine_->state());
   syncs_.emplace(context, run_event);
   phase_ = phase::running;
@@ -105,7 +106,8 @@ void shard::restore() {
   for (const auto& x : previous.own) {
     const auto actor = x.actor();
     if (is_lease(actor) ? !leases.contains(actor) : !monitors.find(actor)) continue;
-    const crdt::birth birth{0, x.topic(), x.key(), actor, x.meta().bytes(), x.ref(), x.prev_ref()};
+    crdt::birth birth{0, x.topic(), x.key(), actor, x.meta().bytes(), x.ref(), x.prev_ref()};
+    birth.rank = crdt::presence_table::rank_of(x);
     run(cluster::op_restore{birth}, {story_cause::restart});
   }
 }
@@ -173,6 +175,7 @@ void shard::on_exit() {
   phase_ = phase::exited;
   const bool is_final = pool_->ended() != errc::none || pool_->only_shard();
   if (machine_) {
+    keys_->close();
     dispatcher_->flush();
     memory_->before.dispatches_unsent += dispatcher_->unsent();
     if (is_mid_step_) memory_->before += machine_->stats();
@@ -199,6 +202,7 @@ void shard::on_exit() {
   if (syncs_) syncs_->fail_all(why);
   syncs_.reset();
   resolver_.reset();
+  keys_.reset();
   dispatcher_.reset();
 
   pool_->shard_ends();
@@ -224,6 +228,8 @@ void shard::on(const timer_fired& fired) {
     return schedule_work(); // The timer is due at once if more leases have expired.
   case timer::receive:
     return receive();
+  case timer::asks:
+    return keys_->expire();
   case timer::init_timeout:
     if (handler_.present()) report_failure(handler_.handle_info(info{}));
     return;
@@ -253,6 +259,10 @@ void shard::on(task which) {
   case task::take_acks:
     return take_acks();
   }
+}
+
+void shard::on(const response_arrived& response) {
+  key_messenger::is_ask(response.request) ? keys_->on(response) : requests_.complete(response);
 }
 
 void shard::take_acks() {
@@ -391,6 +401,11 @@ void shard::carry_out(cluster::actions&& actions) {
   }
   dispatcher_->after_report(actions);
   syncs_->after_report(actions);
+  for (auto& [topic, key, actor, winner] : actions.replaced)
+    if (const auto loser = memory_->monitors.find(actor))
+      compat::anon_send(caf::actor_cast<caf::actor>(loser),
+                        replaced_msg{std::move(topic), std::move(key), std::move(winner)});
+  for (const auto& loser : actions.replaced) release_if_unused(loser.actor);
   for (const auto actor : actions.untracked) {
     release_if_unused(actor);
     while (const auto waiting = untrack_replies_.extract(actor)) waiting.mapped()({});

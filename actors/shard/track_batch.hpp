@@ -40,7 +40,11 @@ public:
   void defer(promise to, track_reply reply) { replies_.emplace_back(std::move(to), reply); }
 
   bool empty() const noexcept { return steps_.empty(); }
-  bool full() const noexcept { return steps_.size() >= max_size; }
+  /// A claim that replaces another one ends the batch, so that a restart cannot lose the news of
+  /// it.
+  bool full() const noexcept {
+    return steps_.size() >= max_size || (!empty() && !steps_.back().actions.replaced.empty());
+  }
 
   /// Calls `publish(std::span<unpublished_step>)`, then sends the replies and empties the batch.
   template <class Publish>

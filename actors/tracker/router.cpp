@@ -263,7 +263,7 @@ void route_message(const std::shared_ptr<pool>& shards, caf::abstract_actor& sel
   if constexpr (detail::names_one_shard<Message>) {
     static_assert(
         requires { typename compat::interface_of<inner_shard>::reply<Message>; },
-        "add the signature of this message to inner_shard");
+        "add the signature of this message to extended_shard");
     const auto number = shards->shard_of(detail::shard_key(element->content().get_as<Message>(0)));
     pass_to_shard(*shards, number, std::move(element));
   } else {

@@ -595,7 +595,9 @@ mesh::received endpoint::received(channel_id channel, const caf::strong_actor_pt
   auto by = setup_.gate->connection_of(to_string(from->node()));
   auto via = by == nullptr ? std::string{} : by->via();
   remotes_.at(channel).connection = std::move(by);
-  remotes_.at(channel).reads_batches = decode_hello(packet.body).hello.dispatch_batches;
+  const auto greeting = decode_hello(packet.body).hello;
+  remotes_.at(channel).reads_batches = greeting.dispatch_batches;
+  remotes_.at(channel).knows_keys = greeting.knows_keys;
   return {channel, packet.kind, packet.body, std::move(via)};
 }
 

@@ -63,6 +63,7 @@ private:
     dispatch_backlog backlog{};
     std::shared_ptr<const connection_state> connection{}; ///< that its last greeting came over
     bool reads_batches = false;                           ///< of dispatches
+    bool knows_keys = false;
   };
   struct shard_entry {
     std::uint32_t shard;
@@ -119,6 +120,7 @@ private:
   void take_shard(const attach_shard&);
   void drop_shard(const std::string& tracker, const caf::actor_addr& shard);
   void tell_trackers();
+  link_changed link_news(const std::string& node, bool up) const;
   void tell_shards(const std::string& node, bool up);
   void on_bytes_arriving(const std::string& node);
   void on_shard_behind(const shard_behind&);

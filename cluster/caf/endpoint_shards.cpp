@@ -29,7 +29,7 @@ void endpoint::take_shard(const attach_shard& x) {
   if (mesh_ == nullptr) return;
   for (const auto& peer : mesh_->peers())
     if (peer.state == peer_state::up)
-      compat::send(this, x.handle, link_changed{peer.name, true, mesh_->life_of(peer.name)});
+      compat::send(this, x.handle, link_news(peer.name, true));
 }
 
 void endpoint::drop_shard(const std::string& tracker, const caf::actor_addr& shard) {
@@ -51,8 +51,13 @@ void endpoint::tell_trackers() {
   step(x);
 }
 
+link_changed endpoint::link_news(const std::string& node, bool up) const {
+  const auto remote = remotes_.find(mesh_->link_to(node));
+  return {node, up, mesh_->life_of(node), false, remote != remotes_.end() && remote->second.knows_keys};
+}
+
 void endpoint::tell_shards(const std::string& node, bool up) {
-  const auto message = caf::make_message(link_changed{node, up, mesh_->life_of(node)});
+  const auto message = caf::make_message(link_news(node, up));
   for (const auto& [tracker, entries] : shards_)
     for (const auto& e : entries) compat::send(this, e.handle, message);
 }

@@ -78,6 +78,7 @@ struct link_changed {
   /// The link was up already, and is in the middle of receiving a message. It is repeated a few
   /// times per second while that lasts.
   bool receiving = false;
+  bool knows_keys = false; ///< See `hello::knows_keys`.
 };
 
 // -- handles of remote actors -----------------------------------------------------

@@ -16,6 +16,7 @@ enum class due : std::uint8_t {
   lease,   ///< The earliest end of a lease.
   sync,    ///< The next retry or timeout. It is set while a sync is open.
   drained, ///< The next request for drained presences.
+  claims,  ///< The next look at the own claims that have lost.
   // The following ones need no timer, because the next tick is early enough.
   verdict, ///< No peer is down or permdown before this time.
   answer,  ///< No state transfer is given up before this time.

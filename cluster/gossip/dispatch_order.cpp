@@ -86,6 +86,7 @@ dispatch_order::departure dispatch_order::depart(std::span<const std::string> no
 void dispatch_order::hold(const std::string& from, stamped_message message, instant now) {
   auto& queue = senders_[from];
   message.number = ++arrivals_;
+  message.from = from;
   queue.messages.push_back({std::move(message), now});
   queue.last_arrival = now;
 }

@@ -59,6 +59,7 @@ struct stamped_message {
   std::string content;
   std::string stamp{};      ///< Is empty if the sender runs a release before 0.10.0.
   std::uint64_t number = 0; ///< `hold` numbers the messages of all nodes.
+  std::string from{};       ///< `hold` sets it, too.
 };
 
 /// The messages that one shard sends and receives. Thread-safety: none.

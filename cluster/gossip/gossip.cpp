@@ -23,7 +23,7 @@ constexpr bool is_one_of = (std::is_same_v<E, Es> || ...);
 /// The events that have a reply, which is `shutting_down` after bye.
 template <class E>
 constexpr bool is_operation = is_one_of<E, op_track, op_track_many, op_update, op_restore,
-                                        op_untrack, op_untrack_all, op_drain, op_sync>;
+                                        op_untrack, op_untrack_all, op_drain, op_sync, op_claim>;
 
 } // namespace
 
@@ -32,6 +32,7 @@ struct gossip::impl {
       : ctx_(std::move(self), options), lives_(ctx_, sender_, puller_, drains_, first_tick) {}
 
   void on(const op_track& e) { local_.on(e); }
+  void on(const op_claim& e) { local_.on(e); }
   void on(const op_track_many& e) { local_.on(e); }
   void on(const op_update& e) { local_.on(e); }
   void on(const op_restore& e) { local_.on(e); }
@@ -51,6 +52,7 @@ struct gossip::impl {
   void on(const link_down& e) { lives_.on(e); }
   void on(const link_receiving& e) { lives_.on(e); }
   void on(const say_bye& e) {
+    claims_.on(e);
     sender_.on(e);
     closed = true;
   }
@@ -70,7 +72,8 @@ struct gossip::impl {
   drains drains_{ctx_, sender_};
   peer_lives lives_;
   receiver receiver_{ctx_, sender_, puller_, lives_};
-  local_presences local_{ctx_, sender_, drains_, lives_};
+  claims claims_{ctx_, sender_, lives_};
+  local_presences local_{ctx_, sender_, drains_, lives_, claims_};
   own_life own_life_{ctx_, sender_, drains_, lives_};
   syncer syncer_{ctx_, sender_, puller_, lives_};
   drain_transfer drain_transfer_{ctx_, sender_, puller_, drains_, lives_};
@@ -84,6 +87,8 @@ void gossip::impl::finish() {
   if (ctx_.sweep_now) ctx_.sweep_piece();
   if (!closed) drain_transfer_.finish_step();
   if (!closed) finish_syncs();
+  if (!closed) claims_.finish_step();
+  if (drains_.is_drained()) claims_.stop_waiting();
 
   std::erase_if(ctx_.out.reports, [](const report& r) { return r.changes.empty(); });
   for (auto& r : ctx_.out.reports)
@@ -92,7 +97,7 @@ void gossip::impl::finish() {
   if (closed) return; // by this step
   ctx_.out.wake_at = ctx_.deadlines.wake_at();
   ctx_.out.more = local_.open_untracks() != 0 || receiver_.is_merging() || ctx_.st.sweeping()
-                  || local_.has_drained_presences();
+                  || local_.has_drained_presences() || claims_.has_losers();
 }
 
 void gossip::impl::finish_syncs() {
@@ -110,6 +115,8 @@ void gossip::impl::finish_syncs() {
 void gossip::impl::on(const proceed&) {
   if (local_.open_untracks() != 0)
     local_.untrack_piece();
+  else if (claims_.has_losers())
+    local_.untrack_losers();
   else if (receiver_.is_merging())
     receiver_.merge_piece();
   else if (local_.has_drained_presences())
@@ -176,6 +183,7 @@ void gossip::impl::on(const frame_in& e) {
     if (ours != nullptr && !p->life->sync_clock) p->life->sync_clock = *clock;
   }
   drain_transfer_.hear(*p, f);
+  claims_.hear(*p, f);
 
   switch (f.kind) {
   case frame_kind::heartbeat:
@@ -253,6 +261,12 @@ std::vector<replica_info> gossip::replicas() const {
                    p.link.is_receiving(impl_->ctx_.now) || (lacks_drained && drained.is_receiving())});
   }
   return all;
+}
+
+link_kind gossip::link_to(std::string_view node) const {
+  const auto found = impl_->ctx_.peers.find(node);
+  if (found == impl_->ctx_.peers.end() || !found->second.link.up) return link_kind::none;
+  return found->second.link.knows_keys ? link_kind::knows_keys : link_kind::before_keys;
 }
 
 std::vector<std::string> gossip::peers_behind() const {

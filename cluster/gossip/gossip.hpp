@@ -44,6 +44,10 @@ struct op_track : crdt::birth {
            std::string_view with) noexcept
       : birth{0, in, under, who, with} {}
 };
+/// Tracks, and replaces the earlier claims of that key: see `actions::replaced`.
+struct op_claim : op_track {
+  std::uint64_t wall_us = 0;
+};
 /// Tracks these keys as if one by one, all with this meta, up to the first that is refused.
 /// `actions::tracked` counts those before it.
 struct op_track_many {
@@ -125,6 +129,7 @@ struct op_restart {
 struct link_up {
   std::string_view node;
   incarnation life{}; ///< of the node, not of its shard; another one: its process has started again
+  bool knows_keys = false; ///< See `hello::knows_keys`.
 };
 struct link_down {
   std::string_view node;
@@ -143,7 +148,8 @@ struct say_bye {}; ///< orderly stop: flushes, says bye to all; afterwards only 
 using event = std::variant<op_track, op_track_many, op_update, op_restore, op_untrack,
                            op_untrack_all, op_actors_gone, op_drain, tick, timer_due, proceed,
                            frame_in, link_up, link_down, flip_a_bit, say_bye, link_receiving,
-                           op_sync, op_push, op_await_drained, op_release_leaves, op_restart>;
+                           op_sync, op_push, op_await_drained, op_release_leaves, op_restart,
+                           op_claim>;
 
 // -- actions: what the shell carries out, in this order -----------------------
 /// Joins and leaves of one slice in one step: one `handle_diff`. The handles are valid
@@ -182,6 +188,14 @@ struct sync_result {
   std::vector<std::string> timed_out; ///< Node names, sorted.
 };
 
+/// An own claim that has lost and was untracked. Its actor must be told.
+struct replacement {
+  std::string topic;
+  std::string key;
+  std::uint64_t actor = 0;
+  pid winner;
+};
+
 struct actions {
   errc code = errc::none;           ///< of an operation: what to answer
   std::optional<rollcall::ref> ref; ///< of track and update
@@ -197,6 +211,7 @@ struct actions {
   std::vector<visible_progress> visible; ///< of the peers that this step concerned
   std::uint64_t sync = 0;                ///< of op_sync: its number
   std::vector<sync_result> synced;
+  std::vector<replacement> replaced; ///< Only `op_claim`, `proceed` and `say_bye` have any.
   std::size_t deferred_leaves = 0; ///< of frame_in: new ones; of op_release_leaves: the rest
   /// When to send `timer_due`: the end of the flush window, of a link's grace or of a
   /// lease. Each step returns the current value: keep one timer, and set it again when
@@ -207,6 +222,7 @@ struct actions {
   bool report_behind = false;
 };
 
+enum class link_kind : std::uint8_t { none, before_keys, knows_keys };
 enum class replica_status : std::uint8_t { up, down };
 struct replica_info {
   replica_id id;
@@ -252,6 +268,7 @@ public:
   /// Returns an empty string once the peers show no presences of a leaving node that we lack, and
   /// we have those that replaced them. Otherwise says what is missing. See `op_await_drained`.
   std::string missing_drained() const;
+  link_kind link_to(std::string_view node) const;
   bool has_unsent_changes() const noexcept;
   /// The counters of the machine; other members are 0.
   const tracker_stats& stats() const noexcept;

@@ -102,7 +102,7 @@ std::optional<instant> inbox::serve(const driver& shard) {
 }
 
 actions inbox::take(const driver& shard, arrival& x, bool defers_leaves) {
-  if (x.what == arrival::kind::link_up) return shard.step(link_up{x.from, x.life});
+  if (x.what == arrival::kind::link_up) return shard.step(link_up{x.from, x.life, x.knows_keys});
   if (x.what == arrival::kind::link_down) return shard.step(link_down{x.from});
   if (x.what == arrival::kind::link_receiving) return shard.step(link_receiving{x.from});
   auto did = shard.step(frame_in{.bytes = x.bytes, .link = x.from, .defers_leaves = defers_leaves});

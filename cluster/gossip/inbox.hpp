@@ -22,6 +22,7 @@ struct arrival {
   std::string bytes{};
   std::string stamp{}; ///< Only messages have one.
   incarnation life{};  ///< Only `link_up` has one.
+  bool knows_keys = false;
 };
 
 class inbox {

@@ -58,6 +58,7 @@ struct link_state {
   bool awaits_frame = false;            ///< No frame has arrived since then.
   bool said_bye = false;                ///< Its shard has shut down, and no other has started.
   std::size_t open_pulls = 0;           ///< Our pulls that no incarnation has responded to.
+  bool knows_keys = false;
 
   /// A slow link may deliver nothing for seconds, while TCP retransmits or serves other links.
   static constexpr instant max_pause{6000};

@@ -1,5 +1,6 @@
 #include "cluster/gossip/local_presences.hpp"
 
+#include <algorithm>
 #include <limits>
 #include <utility>
 
@@ -39,6 +40,30 @@ void local_presences::on(const op_track& e) {
   if (ctx_.out.code != errc::none) return;
   ctx_.out.ref = rollcall::ref{ctx_.st.self().inc, ctx_.st.clock()};
   report_changes(std::move(did));
+}
+
+/// The join has the earlier clock, so the key stays present wherever a frame ends.
+void local_presences::on(const op_claim& e) {
+  const auto [rank, earlier] = claims_.prepare(e);
+  const auto loser = earlier != 0 ? ctx_.st.table().view(earlier).actor() : e.actor;
+  op_track claim = static_cast<const op_track&>(e);
+  claim.rank = rank;
+  on(claim);
+  if (ctx_.out.code != errc::none || loser == e.actor) return;
+  untrack_loser({std::string{e.topic}, std::string{e.key}, loser, {ctx_.st.self(), e.actor}});
+  // In a report, a join follows the presences that it replaces.
+  auto& changes = ctx_.report_of(ctx_.st.self());
+  std::swap(*std::ranges::find_if(changes, &crdt::change::join), changes.back());
+}
+
+void local_presences::untrack_losers() {
+  for (auto left = ctx_.opt.limits.batch; left != 0 && claims_.has_losers(); --left)
+    if (auto loser = claims_.take_loser()) untrack_loser(std::move(*loser));
+}
+
+void local_presences::untrack_loser(replacement loser) {
+  on(op_untrack{{loser.topic, loser.key, loser.actor}});
+  ctx_.out.replaced.push_back(std::move(loser));
 }
 
 void local_presences::on(const op_track_many& e) {

@@ -84,6 +84,9 @@ struct incarnation_state {
   std::optional<answer> reply; ///< our answer that is under way
   // syncer
   peer_sync sync;
+  // claims
+  clock_list shown;        ///< Its last `shown_response`.
+  instant ask_shown_at{0}; ///< Until then, a `shown_request` may be in flight.
 };
 
 /// The state that the machine keeps about one other node, as long as the node's link is up or a
@@ -103,6 +106,8 @@ struct peer : incarnation_state {
     pushed = 0;
     told_of_gap = is_owed_clock = false;
     sync.round.reset();
+    shown.clear();
+    ask_shown_at = {};
   }
   void forget_frames_in_flight() {
     pull.abandon();

@@ -32,6 +32,7 @@ void peer_lives::on(const link_up& e) {
   // former life leaves in time all the same.
   const bool is_back = !p.life || p.life->node == e.life;
   p.link = {true, is_back ? std::nullopt : p.link.deadline, e.life};
+  p.link.knows_keys = e.knows_keys;
   // Frames under way were lost with the previous link.
   p.forget_frames_in_flight();
   p.forget_requests();

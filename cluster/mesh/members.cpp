@@ -21,6 +21,7 @@ hello make_hello(const options& config, const std::vector<hello::tracker>& track
   x.links = static_cast<std::uint32_t>(links);
   x.passages = config.passages;
   x.dispatch_batches = true;
+  x.knows_keys = true;
   return x;
 }
 

@@ -165,7 +165,7 @@ private:
 
 bool birth_reader::read(reader r, const bounds& within, std::vector<crdt::birth>& out) {
   auto count = r.varint(r.left() / min_birth_bytes);
-  // A birth takes 128 bytes in memory but as few as 3 on the wire, so the count needs a
+  // A birth takes 136 bytes in memory but as few as 3 on the wire, so the count needs a
   // limit of its own.
   births_ += count;
   if (births_ > std::max(max_births, 2 * limits_.max_frame_presences)) return false;
@@ -200,7 +200,9 @@ bool birth_reader::read(reader r, const bounds& within, std::vector<crdt::birth>
       if (last.keys == nullptr) return false;
       b.meta = read_values(r, last);
     }
-    if ((flags & has_ext) != 0) r.blob();
+    if ((flags & has_ext) != 0)
+      if (reader ext{r.blob()}; ext.byte() == ext_rank)
+        b.rank = std::min(ext.fixed64(), crdt::max_rank);
     if (b.topic.empty()) return false; // the first birth must have a topic
   }
   return r.done();
@@ -505,6 +507,10 @@ private:
       return drained(r, out_.drained_request.emplace());
     case tag_drained_response:
       return drained(r, out_.drained_response.emplace());
+    case tag_shown_request:
+      return named_clocks(r, max_merged_clocks, out_.shown_request);
+    case tag_shown_response:
+      return named_clocks(r, max_merged_clocks, out_.shown_response);
     case tag_busy:
       return out_.busy = true;
     case tag_range:

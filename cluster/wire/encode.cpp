@@ -128,7 +128,7 @@ public:
   /// The same as encoded_size_bound, less exact and faster.
   static std::size_t room(const crdt::birth& b) noexcept {
     return 64 + b.topic.size() + b.key.size() + b.meta.size()
-           + (b.ref || b.prev_ref ? 2 * max_ref_bytes : 0);
+           + (b.ref || b.prev_ref ? 2 * max_ref_bytes : 0) + (b.rank != 0 ? 1 + ext_rank_bytes : 0);
   }
 
 private:
@@ -215,6 +215,12 @@ char* birth_writer::write(char* p, const std::vector<crdt::birth>& adds, crdt::d
       ref(*b.prev_ref, b.dot, slice);
     }
     set |= meta(b.meta.empty() ? crdt::empty_map : b.meta);
+    if (b.rank != 0) {
+      set |= has_ext;
+      number(ext_rank_bytes);
+      number(ext_rank);
+      p_ = crdt::store_le64(p_, b.rank);
+    }
     flags = static_cast<char>(set);
   }
   return p_;
@@ -409,6 +415,8 @@ private:
     for (auto& [replica, clock] : frame_.clocks) n += bound(replica) + v;
     n += 8 * v; // the fields of syncs
     n += clocks_bound(frame_.leaving) + clocks_bound(frame_.drained_offers);
+    for (const auto* shown : {&frame_.shown_request, &frame_.shown_response})
+      if (!shown->empty()) n += clocks_bound(*shown);
     if (const auto& x = frame_.drained_request) n += bound(x->slice) + 3 * v + clocks_bound(x->merged);
     if (const auto& x = frame_.drained_response)
       n += (4 + x->moved.size()) * v + clocks_bound(x->merged);
@@ -491,6 +499,8 @@ private:
     sync_fields();
     drained_fields();
     if (frame_.busy) number(tag_busy), number(0);
+    slices(tag_shown_request, frame_.shown_request);
+    slices(tag_shown_response, frame_.shown_response);
     std::size_t parts = 0;
     for (auto& d : frame_.deltas) {
       if (auto r = std::get_if<crdt::range>(&d.what))
@@ -663,6 +673,7 @@ std::size_t encoded_size_bound(const crdt::birth& b) {
            + text(b.key) + max_index_bytes + std::max(b.meta.size(), crdt::empty_map.size());
   if (b.ref) n += max_ref_bytes;
   if (b.prev_ref) n += max_ref_bytes;
+  if (b.rank != 0) n += 1 + ext_rank_bytes;
   return n;
 }
 

@@ -114,6 +114,9 @@ struct frame {
   std::optional<cluster::drained_response> drained_response{};
   /// Heartbeat: a request to batch, which only release 0.11.0 sends and follows.
   bool busy = false;
+  /// Heartbeat: the sender waits until the receiver shows these slices up to these clocks.
+  clock_list shown_request{};
+  clock_list shown_response{}; ///< How far the sender shows the slices of a `shown_request`.
 };
 
 /// Encodes a frame. The views of the deltas need not outlive the call.
@@ -154,6 +157,7 @@ bool peek_deltas(std::string_view bytes) noexcept;
 //     drained offers = (name inc clock)*
 //     drained request = number name inc from end (name inc clock)*
 //     drained response = number left end count (difference to the dot before)* (name inc clock)*
+//     shown request, shown response = (name inc clock)*
 //     range  = replica subfield*            bounds = a (b - a)        as_of = (as_of - end)
 //     part   = replica subfield*            bounds = x (y - x) a
 //     births = count birth*
@@ -179,7 +183,7 @@ bool peek_deltas(std::string_view bytes) noexcept;
 //              or by one of the codes of cluster/wire/packing.hpp, relative to those of births
 //              of the same shape before
 //     raw      in place of shape and values: length, the whole meta
-//     ext      length, bytes to skip: for later versions
+//     ext      length, then a claim's `ext_rank` and rank (8 bytes); other bytes are skipped
 //
 // "Previous" and "before" are within the delta, so that a delta can be skipped. A ref is a varint:
 // n > 0 is clock `dot - n` of the slice's own incarnation; 0 is followed by an incarnation and a
@@ -209,6 +213,8 @@ enum frame_tag : std::uint64_t {
   tag_drained_request = 20,
   tag_drained_response = 21,
   tag_busy = 22, ///< a flag: the field is empty
+  tag_shown_request = 23,
+  tag_shown_response = 24,
   frame_tag_end, ///< This tag and higher ones belong to later versions.
 };
 
@@ -232,6 +238,9 @@ enum birth_flag : std::uint8_t {
   has_raw = 64,
   has_ext = 128,
 };
+
+inline constexpr std::uint8_t ext_rank = 1;
+inline constexpr std::size_t ext_rank_bytes = 1 + sizeof(crdt::claim_rank);
 
 /// Longer shapes are not shared: a thousand references to a shape of 60 kB would make the
 /// reader build 60 MB from a few kB.

@@ -62,6 +62,7 @@ enum : std::uint64_t {
   says_dispatch_batches = 14,
   says_discovery_left = 15,
   says_departed = 16, // one field for each
+  says_knows_keys = 17,
 };
 constexpr unsigned required =
     1u << says_versions | 1u << says_cluster | 1u << says_node | 1u << says_incarnation;
@@ -158,6 +159,9 @@ bool read_field(std::uint64_t tag, reader& r, hello& x) {
   case says_dispatch_batches:
     x.dispatch_batches = true;
     return true;
+  case says_knows_keys:
+    x.knows_keys = true;
+    return true;
   case says_passages:
     x.passages = true;
     return true;
@@ -231,6 +235,7 @@ std::string encode(const hello& x) {
   }
   if (x.passages) w.field(says_passages, std::string_view{});
   if (x.dispatch_batches) w.field(says_dispatch_batches, std::string_view{});
+  if (x.knows_keys) w.field(says_knows_keys, std::string_view{});
   if (x.discovery_left) {
     b.varint(ms(*x.discovery_left));
     flush(says_discovery_left);
@@ -261,7 +266,7 @@ decoded_hello decode_hello(std::string_view bytes) {
   std::uint64_t tag = 0;
   reader body, all{head.body};
   while (ok && all.field(tag, body)) {
-    if (tag < says_versions || tag > says_departed) continue; // of a later version
+    if (tag < says_versions || tag > says_knows_keys) continue; // of a later version
     auto bit = 1u << tag;
     ok = (seen & bit & ~repeatable) == 0 && read_field(tag, body, result.hello);
     seen |= bit;

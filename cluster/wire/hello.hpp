@@ -94,6 +94,7 @@ struct hello {
   std::string release{}; ///< of rollcall, such as "0.4.0"; earlier ones do not send it
   bool passages = false; ///< the node asks for passages, and gives them
   bool dispatch_batches = false; ///< the node reads `packet_kind::dispatch_batch`
+  bool knows_keys = false;       ///< The node reads key messages, and confirms claims.
   /// Set in the hello or welcome of a node that may not know all members yet: how much longer it
   /// waits to be dialed. Releases before 0.12 send neither this nor `departed`.
   std::optional<millis> discovery_left{};

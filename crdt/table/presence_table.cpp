@@ -176,6 +176,12 @@ slice_no presence_table::slice_of(handle h) const noexcept { return at(*core_, h
 
 dot presence_table::dot_of(handle h) const noexcept { return at(*core_, h).dot(); }
 
+claim_rank presence_table::rank_of(handle h) const noexcept { return at(*core_, h).rank(); }
+
+standing presence_table::standing_of(handle h) const {
+  return {rank_of(h), view(h).replica().name, view(h).actor()};
+}
+
 void presence_table::describe(handle h, birth& b) const {
   auto& r = at(*core_, h);
   b.topic = topic_at(*core_, r.topic).name();
@@ -191,7 +197,7 @@ birth presence_table::as_birth(handle h) const {
 bool presence_table::flip_a_bit(handle h) noexcept {
   auto& r = at(*core_, h);
   if (r.meta_bytes() == 0) return false;
-  r.raw()[record::bytes(r.layout, r.key_bytes(), r.meta_bytes()) - 1] ^= 1;
+  r.raw()[record::key_offset(r.layout) + r.key_bytes() + r.meta_bytes() - 1] ^= 1;
   return true;
 }
 
@@ -208,6 +214,25 @@ handle presence_table::first_shown(slice_no slice, std::string_view topic,
   const auto h = p.leaf->entries()[p.index].what;
   const auto& r = at(*core_, h);
   return r.key() == key ? h : 0;
+}
+
+void presence_table::visit_key(std::string_view topic, std::string_view key,
+                               const std::function<void(handle)>& visit) const {
+  const auto* t = known_topic(topic);
+  if (!t) return;
+  const auto& mem = core_->memory;
+  for (const auto root : {t->shown, t->hidden}) {
+    if (!root) continue;
+    for (auto p = tree_lower(mem, root, search_key::before(key));; ++p.index, ++p.rank) {
+      if (p.index >= p.leaf->count) {
+        if (p.rank >= tree_size(mem, root)) break;
+        p = tree_at(mem, root, p.rank);
+      }
+      const auto h = p.leaf->entries()[p.index].what;
+      if (at(*core_, h).key() != key) break;
+      visit(h);
+    }
+  }
 }
 
 void presence_table::take(handle h) {

@@ -26,10 +26,12 @@
 
 #include <cstddef>
 #include <cstdint>
+#include <functional>
 #include <map>
 #include <memory>
 #include <string>
 #include <string_view>
+#include <tuple>
 #include <utility>
 #include <vector>
 
@@ -37,6 +39,9 @@ namespace rollcall::crdt {
 
 struct table_core;
 struct topic_state;
+
+/// The rank, the node and the actor of a claim. Of two claims, the greater one wins.
+using standing = std::tuple<claim_rank, std::string_view, std::uint64_t>;
 
 class presence_table {
 public:
@@ -81,6 +86,11 @@ public:
   handle find_among(bool visible, slice_no, const identity&) const;
   /// Returns the first shown presence of that key in this slice or a higher one, or 0. O(log n).
   handle first_shown(slice_no, std::string_view topic, std::string_view key) const;
+  /// Calls `visit(handle)` for each presence of that key, visible or not. O(log n) for each.
+  template <class Visit>
+  void each_of_key(std::string_view topic, std::string_view key, Visit visit) const {
+    visit_key(topic, key, std::ref(visit));
+  }
   /// Marks a presence as hidden because another one took its place (view.hpp). The
   /// mark stays until `untake`.
   void take(handle); ///< hides it as well
@@ -94,6 +104,9 @@ public:
   bool visible(handle) const noexcept;
   slice_no slice_of(handle) const noexcept;
   dot dot_of(handle) const noexcept;
+  claim_rank rank_of(handle) const noexcept;
+  static claim_rank rank_of(const presence_view& x) noexcept { return x.record_->rank(); }
+  standing standing_of(handle) const;
   birth as_birth(handle) const;
   void describe(handle, birth& fresh) const; ///< as `as_birth`, written in place: for batches
 
@@ -139,6 +152,8 @@ public:
   std::map<std::string, std::size_t> topics() const; ///< all of them
 
 private:
+  void visit_key(std::string_view topic, std::string_view key,
+                 const std::function<void(handle)>&) const;
   handle topic_for(std::string_view name);
   handle make_topic(std::string_view name, std::uint32_t hash);
   topic_state* known_topic(std::string_view name) const;

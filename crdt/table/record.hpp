@@ -58,6 +58,7 @@ struct record {
   static constexpr std::uint8_t has_ref = 2;   // not (incarnation of the slice, dot)
   static constexpr std::uint8_t has_prev = 4;
   static constexpr std::uint8_t is_extended = 8;
+  static constexpr std::uint8_t has_rank = 16; // It follows the meta, so it moves no offset.
   // state
   static constexpr std::uint8_t is_visible = 1;
   static constexpr std::uint8_t is_first_of_actor = 2;
@@ -74,7 +75,7 @@ struct record {
            + ((layout & has_prev) ? sizeof(rollcall::ref) : 0);
   }
   static constexpr std::size_t bytes(std::uint8_t layout, std::size_t key, std::size_t meta) {
-    return key_offset(layout) + key + meta;
+    return key_offset(layout) + key + meta + ((layout & has_rank) ? sizeof(claim_rank) : 0);
   }
 
   /// Returns the size of a presence for limits::max_bytes_per_replica: the same at its owner and
@@ -121,6 +122,10 @@ struct record {
     if (!(layout & has_prev)) return std::nullopt;
     return load<rollcall::ref>(key_offset(layout & (is_extended | has_links | has_ref)));
   }
+  claim_rank rank() const noexcept {
+    if (!(layout & has_rank)) return 0;
+    return load<claim_rank>(key_offset(layout) + key_bytes() + meta_bytes());
+  }
 
   /// Describes the presence in a fresh birth, all but its topic.
   void describe(birth& b) const noexcept {
@@ -130,6 +135,7 @@ struct record {
     b.meta = meta();
     if (layout & has_ref) b.ref = own_ref();
     if (layout & has_prev) b.prev_ref = prev_ref();
+    if (layout & has_rank) b.rank = rank();
   }
 
   bool visible() const noexcept { return state & is_visible; }
@@ -164,6 +170,7 @@ inline handle make_record(arena& mem, slice_no slice, bool local, handle topic, 
     layout |= record::is_extended;
   if (b.ref) layout |= record::has_ref;
   if (b.prev_ref) layout |= record::has_prev;
+  if (b.rank != 0) layout |= record::has_rank;
   auto flags = static_cast<std::uint8_t>(layout);
   auto h = mem.allocate(record::bytes(flags, b.key.size(), b.meta.size()), slice);
   auto* r = mem.at<record>(h);
@@ -181,6 +188,7 @@ inline handle make_record(arena& mem, slice_no slice, bool local, handle topic, 
   auto* p = r->raw() + record::key_offset(flags);
   b.key.copy(p, b.key.size());
   b.meta.copy(p + b.key.size(), b.meta.size());
+  if (b.rank != 0) std::memcpy(p + b.key.size() + b.meta.size(), &b.rank, sizeof b.rank);
   if (b.prev_ref) std::memcpy(p -= sizeof(ref), &*b.prev_ref, sizeof(ref));
   if (b.ref) std::memcpy(p - sizeof(ref), &*b.ref, sizeof(ref));
   return h;

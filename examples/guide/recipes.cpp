@@ -15,11 +15,8 @@ void failed(const caf::error& why) {
   std::_Exit(EXIT_FAILURE);
 }
 
-caf::behavior worker(caf::event_based_actor* self, const tracker_actor& jobs) {
-  return {[=](const std::string& job, const std::string& reply_topic) {
-    send_request(self, jobs, dispatch_msg{reply_topic, caf::make_message(job + " is done")})
-        .then([](const dispatch_reply&) {}, failed);
-  }};
+caf::behavior worker() {
+  return {[](const std::string& job) { return job + " is done"; }};
 }
 
 /// Pauses first, because a worker without a link also stays listed for a while.
@@ -36,13 +33,15 @@ void submit(caf::event_based_actor* self, const tracker_actor& jobs, const std::
     const auto& all = workers.presences;
     if (all.empty()) return failed(make_error(errc::nopresence, "there is no worker"));
     const auto& chosen = all[std::hash<std::string>{}(job) % all.size()];
-    send_request(self, jobs,
-                 dispatch_msg{"worker:" + chosen.key, caf::make_message(job, "reply:" + job)})
+    send_request(self, jobs, ask_msg{"workers", chosen.key, caf::make_message(job)})
         .then(
-            [=](const dispatch_reply& reached) {
-              if (reached.actors == 0) submit_later(self);
+            [=](const ask_reply& reply) {
+              if (const auto answer = reply.get<std::string>()) fmt::print("{}\n", *answer);
+              self->quit();
             },
-            failed);
+            [=](const caf::error& why) {
+              code_of(why) == errc::not_delivered ? submit_later(self) : failed(why);
+            });
   };
   send_request(self, jobs, list_msg{"workers"}).then(pick, failed);
 }
@@ -55,13 +54,8 @@ void submit_when_ready(caf::event_based_actor* self, const tracker_actor& jobs,
 
 caf::behavior client(caf::event_based_actor* self, const tracker_actor& jobs) {
   const std::string job = "job-17";
-  send_request(self, jobs, track_msg{self->address(), "reply:" + job, "client"})
-      .then([=](const track_reply&) { submit_when_ready(self, jobs, job); }, failed);
-  return {[=](caf::tick_atom) { submit(self, jobs, job); },
-          [self](const std::string& answer) {
-            fmt::print("{}\n", answer);
-            self->quit();
-          }};
+  submit_when_ready(self, jobs, job);
+  return {[=](caf::tick_atom) { submit(self, jobs, job); }};
 }
 
 } // namespace
@@ -74,9 +68,9 @@ int main() {
   const tracker_options options{.name = "jobs", .pool_size = 4};
   const auto node_a = a.spawn<node_impl>(cluster_options{.node_name = "a"});
   const auto jobs_a = a.spawn<tracker_impl>(options, node_a);
-  const auto w1 = a.spawn(worker, jobs_a);
-  for (const auto* topic : {"worker:w1", "workers"})
-    if (const auto done = find_tracker(jobs_a)->track(w1, topic, "w1"); !done) failed(done.error());
+  const auto w1 = a.spawn(worker);
+  if (const auto done = find_tracker(jobs_a)->track(w1, "workers", "w1"); !done)
+    failed(done.error());
 
   const auto seed = find_node(node_a)->listen();
   const auto node = b.spawn<node_impl>(cluster_options{.node_name = "b", .seeds = {seed}});

@@ -63,10 +63,13 @@ enum class errc : std::uint8_t {
   other_system,    ///< an actor or a node of another actor system of this process
   cluster_exists,  ///< a node runs in this actor system already: stop it first
   endpoint_failed, ///< the endpoint ended by itself too often: the node has no network
+  // -- requests to a key
+  not_delivered,   ///< no actor has got the request: a retry is safe
+  outcome_unknown, ///< an actor may have handled the request: a retry may repeat its effect
 };
 
 /// The number of codes, `none` included.
-inline constexpr std::size_t errc_count = static_cast<std::size_t>(errc::endpoint_failed) + 1;
+inline constexpr std::size_t errc_count = static_cast<std::size_t>(errc::outcome_unknown) + 1;
 
 std::string to_string(errc);
 

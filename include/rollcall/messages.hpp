@@ -219,7 +219,8 @@ struct resolve_msg {
   pid_list who;
 };
 /// `none` with a handle; `nopresence` if it is not tracked (any more) or is a lease;
-/// `unreachable` if there is no link to its node, or it was lost meanwhile.
+/// `unreachable` if there is no link to its node, or it was lost meanwhile; `limit_reached` at
+/// link_limits::max_remote_actors.
 struct resolved_actor {
   caf::strong_actor_ptr handle;
   errc code = errc::none;
@@ -258,6 +259,64 @@ struct dispatch_msg {
 struct dispatch_reply {
   std::uint64_t nodes = 0;
   std::uint64_t actors = 0;
+};
+
+/// As dispatch_msg, to all actors of the topic but one local actor -> dispatch_reply.
+/// Further errors: not_local, null_actor, other_system.
+struct dispatch_except_msg {
+  caf::actor_addr who;
+  std::string topic;
+  caf::message content;
+};
+
+// -- one key -----------------------------------------------------------------------
+
+/// Tracks, and replaces the earlier claims of that key on all nodes -> track_reply. It is not a
+/// lock: it waits for no peer, and in a partition each side has an owner. Errors: as track_msg.
+struct claim_msg {
+  caf::actor_addr who;
+  std::string topic;
+  std::string key;
+  rollcall::meta meta{};
+};
+/// An actor gets it once, when its claim has lost and was untracked. It must have a handler for it.
+struct replaced_msg {
+  std::string topic;
+  std::string key;
+  pid winner;
+};
+
+/// As dispatch_msg, to the actors of one key -> dispatch_reply. Further errors: bad_key;
+/// version_mismatch if one of them is on a node before 0.12.0. After an error nobody gets it.
+struct dispatch_key_msg {
+  std::string topic;
+  std::string key;
+  caf::message content;
+};
+
+/// Sends a request to one actor of the key, at most once -> ask_reply. That is the winning claim, if
+/// the key has one. The request and its reply have the order and the limits of a dispatch.
+/// Errors: not_delivered, after which a retry is safe; outcome_unknown; the actor's own error;
+/// bad_topic, bad_key, too_large, cannot_travel.
+struct ask_msg {
+  std::string topic;
+  std::string key;
+  caf::message content;
+  std::uint64_t timeout_ms = 3000; ///< The longest wait for the reply. At most a day counts.
+};
+struct ask_reply {
+  caf::message content{};
+
+  /// Returns the reply if it is one `T`, or empty for `void`. Errors: CAF's unexpected_response.
+  template <class T>
+  expected<T> get() const {
+    if constexpr (std::is_void_v<T>) {
+      if (content.empty()) return {};
+    } else if (content.match_elements<T>()) {
+      return content.get_as<T>(0);
+    }
+    return caf::make_error(caf::sec::unexpected_response, to_string(content));
+  }
 };
 
 // -- sync ------------------------------------------------------------------------
@@ -418,8 +477,11 @@ using node_actor =
 //
 //     self->mail(rollcall::ready_msg{}).request(rollcall::extended(lobby), caf::infinite)
 
-using extended_tracker_actor = compat::extended<tracker_actor, caf::result<void>(ready_msg),
-                                                caf::result<sync_reply>(sync_msg)>;
+using extended_tracker_actor =
+    compat::extended<tracker_actor, caf::result<void>(ready_msg), caf::result<sync_reply>(sync_msg),
+                     caf::result<track_reply>(claim_msg), caf::result<ask_reply>(ask_msg),
+                     caf::result<dispatch_reply>(dispatch_key_msg),
+                     caf::result<dispatch_reply>(dispatch_except_msg)>;
 using extended_reader_actor = compat::extended<reader_actor, caf::result<void>(ready_msg)>;
 using extended_node_actor = compat::extended<node_actor, caf::result<void>(observe_msg)>;
 
@@ -542,6 +604,12 @@ ROLLCALL_MESSAGE(sync_msg, timeout_ms)
 ROLLCALL_MESSAGE(sync_reply, synced, timed_out)
 ROLLCALL_MESSAGE(ready_msg, timeout_ms)
 CAF_ADD_TYPE_ID(rollcall, (rollcall::node_event_msg))
+ROLLCALL_MESSAGE(claim_msg, who, topic, key, meta)
+ROLLCALL_MESSAGE(replaced_msg, topic, key, winner)
+CAF_ADD_TYPE_ID(rollcall, (rollcall::ask_msg))
+ROLLCALL_MESSAGE(ask_reply, content)
+CAF_ADD_TYPE_ID(rollcall, (rollcall::dispatch_key_msg))
+CAF_ADD_TYPE_ID(rollcall, (rollcall::dispatch_except_msg))
 
 CAF_END_TYPE_ID_BLOCK(rollcall)
 
@@ -582,6 +650,15 @@ template <class Inspector>
 caf::message writable_content(Inspector& f, const caf::message& content) {
   if (!compat::fails_to_write(f, content)) return content;
   return caf::make_message(make_error(errc::cannot_travel));
+}
+
+/// Inspects the topic and the content of a message, and then its other fields.
+template <class Inspector, class Message, class... Fields>
+auto content_fields(Inspector& f, const char* name, Message& x, Fields... others) {
+  auto content = detail::writable_content(f, x.content);
+  auto loaded = [&] { x.content = std::move(content); };
+  return compat::fields_and_then(f, name, x, loaded, compat::field("topic", x.topic),
+                                 compat::field("content", content), others...);
 }
 
 /// Returns true if a part of the message was left out on its way from another process.
@@ -637,11 +714,23 @@ auto inspect(Inspector& f, info_msg& x) {
 
 template <class Inspector>
 auto inspect(Inspector& f, dispatch_msg& x) {
-  auto content = detail::writable_content(f, x.content);
-  auto loaded = [&] { x.content = std::move(content); };
-  return compat::fields_and_then(f, "rollcall::dispatch_msg", x, loaded,
-                                 compat::field("topic", x.topic), compat::field("content", content),
-                                 compat::field("local", x.local));
+  return detail::content_fields(f, "rollcall::dispatch_msg", x, compat::field("local", x.local));
+}
+
+template <class Inspector>
+auto inspect(Inspector& f, dispatch_except_msg& x) {
+  return detail::content_fields(f, "rollcall::dispatch_except_msg", x, compat::field("who", x.who));
+}
+
+template <class Inspector>
+auto inspect(Inspector& f, dispatch_key_msg& x) {
+  return detail::content_fields(f, "rollcall::dispatch_key_msg", x, compat::field("key", x.key));
+}
+
+template <class Inspector>
+auto inspect(Inspector& f, ask_msg& x) {
+  return detail::content_fields(f, "rollcall::ask_msg", x, compat::field("key", x.key),
+                                compat::field("timeout_ms", x.timeout_ms));
 }
 
 template <class Inspector>

@@ -206,7 +206,7 @@ public:
   [[nodiscard]] expected<sync_reply> sync(millis limit = millis{sync_msg{}.timeout_ms}) const;
   /// Returns the handle of a tracked actor; asks the other node if it is not local. From then on CAF
   /// keeps that actor alive there until it ends by itself, as with every handle that it sends.
-  /// Errors: nopresence if it is not tracked (any more), unreachable.
+  /// Errors: nopresence if it is not tracked (any more), unreachable, limit_reached.
   [[nodiscard]] expected<caf::strong_actor_ptr> resolve(const pid& who) const;
   /// Resolves many, in the order given: see resolve_msg.
   [[nodiscard]] expected<std::vector<resolved_actor>> resolve(std::vector<pid> who) const;
@@ -227,6 +227,38 @@ public:
   [[nodiscard]] expected<dispatch_reply> dispatch_local(std::string_view topic,
                                                         caf::message content) const {
     return ask<dispatch_reply>(dispatch_msg{std::string{topic}, std::move(content), true});
+  }
+  /// The same as `dispatch`, to all but that local actor.
+  template <class Who> // NOLINTBEGIN(performance-unnecessary-value-param): `content` is moved
+  [[nodiscard]] expected<dispatch_reply> dispatch_except(const Who& who, std::string_view topic,
+                                                         caf::message content) const {
+    return ask<dispatch_reply>(
+        dispatch_except_msg{address_of(who), std::string{topic}, std::move(content)});
+  } // NOLINTEND(performance-unnecessary-value-param)
+
+  // -- one key ---------------------------------------------------------------------
+  /// Tracks, and replaces the earlier claims of that key. It is not a lock: see claim_msg.
+  template <class Who>
+  [[nodiscard]] expected<ref> claim(const Who& who, std::string_view topic, std::string_view key,
+                                    const meta& data = {}) const {
+    auto x = ask<track_reply>(claim_msg{address_of(who), std::string{topic}, std::string{key}, data});
+    if (!x) return std::move(x.error());
+    return x->ref;
+  }
+  /// Sends `content` to every actor of that key: see dispatch_key_msg.
+  [[nodiscard]] expected<dispatch_reply> dispatch_key(std::string_view topic, std::string_view key,
+                                                      caf::message content) const {
+    return ask<dispatch_reply>(
+        dispatch_key_msg{std::string{topic}, std::string{key}, std::move(content)});
+  }
+  /// Sends a request to one actor of that key, and waits `timeout()` for its reply: see ask_msg.
+  ///     auto level = tracker.ask<battery>("devices", "pump-7", caf::make_message(get_battery{}));
+  template <class Reply>
+  [[nodiscard]] expected<Reply> ask(std::string_view topic, std::string_view key,
+                                    const caf::message& request) const {
+    auto x = do_ask({std::string{topic}, std::string{key}, request});
+    if (!x) return std::move(x.error());
+    return x->template get<Reply>();
   }
 
   // -- without blocking ------------------------------------------------------------
@@ -346,6 +378,7 @@ private:
   expected<std::size_t> do_track_many(const caf::actor_addr&, std::string_view,
                                       std::vector<std::string>, const meta&) const;
   expected<std::uint64_t> do_subscribe(caf::strong_actor_ptr, selector) const;
+  expected<ask_reply> do_ask(ask_msg) const;
   expected<void> do_observe(const caf::strong_actor_ptr&) const;
 
   std::shared_ptr<actors::pool> pool_;

@@ -541,3 +541,37 @@ canary(drained_moved cluster/gossip/drain_transfer.cpp
 canary(drained_race crdt/view.cpp
   [[if (!joins_) return false;]]
   [[if (!joins_ || canary(bug::drained_race)) return false;]])
+
+# -- claims, and requests to a key --------------------------------------------
+
+canary(claim_seen cluster/gossip/claims.cpp
+  [[std::max(e.wall_us, seen + 1)]]
+  [[std::max(e.wall_us, canary(bug::claim_seen) ? 1 : seen + 1)]])
+
+canary(claim_dropped cluster/gossip/claims.cpp
+  [[seen = ctx_.st.highest_dropped_rank();]]
+  [[seen = canary(bug::claim_dropped) ? 0 : ctx_.st.highest_dropped_rank();]])
+
+canary(claim_shown cluster/gossip/claims.cpp
+  [[if (confirms_claims(p)) lowest]]
+  [[if (confirms_claims(p) && !canary(bug::claim_shown)) lowest]])
+
+canary(claim_update crdt/store.cpp
+  [[next.rank = p.table->rank_of(old);]]
+  [[next.rank = canary(bug::claim_update) ? 0 : p.table->rank_of(old);]])
+
+canary(claim_moved cluster/gossip/claims.cpp
+  [[if (own == 0 || table.standing_of(rival)]]
+  [[if (own == 0 || (canary(bug::claim_moved) && table.taken(own)) || table.standing_of(rival)]])
+
+canary(claim_takeover crdt/view.cpp
+  [[if (!loses &&]]
+  [[if ((!loses || canary(bug::claim_takeover)) &&]])
+
+canary(ask_winner cluster/gossip/asks.cpp
+  [[preference(best) < preference(h)]]
+  [[(!canary(bug::ask_winner) && preference(best) < preference(h))]])
+
+canary(ask_unknown cluster/gossip/asks.cpp
+  [[finish(number, node, ask_status::link_lost);]]
+  [[finish(number, node, canary(bug::ask_unknown) ? ask_status::no_link : ask_status::link_lost);]])

@@ -62,6 +62,7 @@ po::options_description described() {
   d.add_options()("starts", "installations that start and restart instead (with --seed or --seeds)");
   d.add_options()("cuts", "partial partitions of the mesh instead (with --seed or --seeds)");
   d.add_options()("lines", "nodes that join over slow lines instead (with --seed or --seeds)");
+  d.add_options()("keys", "claims and requests to keys instead (with --seed or --seeds)");
   d.add_options()("loads", "steady loads with costly work instead (with --seed or --seeds)");
   d.add_options()("scale", text(),
                   "number of nodes (2 to 1000), for ten virtual minutes; prints a line of JSON");
@@ -105,6 +106,7 @@ arguments read(const po::variables_map& given) {
   a.starts = given.contains("starts");
   a.cuts = given.contains("cuts");
   a.lines = given.contains("lines");
+  a.keys = given.contains("keys");
   a.loads = given.contains("loads");
   if (given.contains("story")) {
     const auto& name = given["story"].as<std::string>();
@@ -126,11 +128,13 @@ arguments read(const po::variables_map& given) {
     throw bad_argument("no bug is built into this rollcall_sim: it was built with assertions or "
                        "sanitizers, or with ROLLCALL_CANARIES=OFF; use one of a release build");
   if (a.starts
-      && (a.cuts || a.lines || a.loads || a.canaries || a.canary || a.tale
+      && (a.cuts || a.lines || a.loads || a.keys || a.canaries || a.canary || a.tale
           || given.contains("faults")))
     throw bad_argument("give --starts alone, with --seed, or with --seeds and --from");
   if (a.cuts && (a.canaries || a.canary || a.tale || given.contains("faults")))
     throw bad_argument("give --cuts alone, with --seed, or with --seeds and --from");
+  if (a.keys && (a.loads || a.lines || a.cuts || a.canaries || a.tale || given.contains("faults")))
+    throw bad_argument("give --keys alone, with --seed, or with --seeds and --from");
   if (a.loads && (a.lines || a.cuts || a.canaries || a.tale || given.contains("faults")))
     throw bad_argument("give --loads alone, with --seed, or with --seeds and --from");
   if (a.lines && (a.cuts || a.canaries || a.canary || a.tale || given.contains("faults")))

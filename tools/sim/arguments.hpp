@@ -22,6 +22,7 @@ struct arguments {
   bool starts = false;                ///< installations that start and restart
   bool cuts = false;                  ///< partial partitions of the mesh, not whole clusters
   bool lines = false;                 ///< nodes that join over slow lines
+  bool keys = false;
   bool loads = false;                 ///< steady loads in which work takes time
   bool canaries = false;              ///< print the table of all bugs
   std::size_t scale = 0;              ///< --scale: number of nodes; in place of seeds

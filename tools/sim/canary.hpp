@@ -86,6 +86,15 @@ enum class bug : std::uint8_t {
   restart,
   lagging_subscriber,
   full_window,
+  // keys
+  claim_seen,
+  claim_dropped,
+  claim_shown,
+  claim_update,
+  claim_moved,
+  claim_takeover,
+  ask_winner,
+  ask_unknown,
   // order
   dispatch_order,
   sync_merged,

@@ -80,6 +80,15 @@ constexpr canary_row table[] = {
     {"restart", bug::restart, false, "a restart hides the presences of the peers"},
     {"lagging_subscriber", bug::lagging_subscriber, false, "the backlog of a subscriber does not count as load"},
     {"full_window", bug::full_window, false, "changes that exceed the send window wait for a tick"},
+    // Errors of claims and of requests to a key.
+    {"claim_seen", bug::claim_seen, false, "a claim is ranked by the wall clock alone"},
+    {"claim_dropped", bug::claim_dropped, false, "the ranks of a peer are forgotten at its permdown"},
+    {"claim_shown", bug::claim_shown, false, "a loser leaves before the peers show the winner"},
+    {"claim_update", bug::claim_update, false, "an update turns a claim into a plain presence"},
+    {"claim_moved", bug::claim_moved, false, "a claim that a drain has moved is not told"},
+    {"claim_takeover", bug::claim_takeover, false, "a loser takes over the winner of a leaving node"},
+    {"ask_winner", bug::ask_winner, false, "a request goes to the first presence of its key"},
+    {"ask_unknown", bug::ask_unknown, false, "a request on a lost link counts as not delivered"},
     // Errors of order.
     {"dispatch_order", bug::dispatch_order, false, "a dispatch waits only for the changes of its own shard"},
     {"sync_merged", bug::sync_merged, false, "a peer responds to a sync before it shows the requester's changes"},

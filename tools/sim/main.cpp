@@ -4,6 +4,7 @@
 #include "tools/sim/arguments.hpp"
 #include "tools/sim/canaries.hpp"
 #include "tools/sim/cuts.hpp"
+#include "tools/sim/keys.hpp"
 #include "tools/sim/lines.hpp"
 #include "tools/sim/loads.hpp"
 #include "tools/sim/mesh_scale.hpp"
@@ -193,6 +194,7 @@ int main(int argc, char** argv) {
   }
   if (a.cuts || a.starts) return run_cuts(a);
   if (a.lines) return run_lines(a);
+  if (a.keys) return run_keys(a);
   if (a.loads) return run_loads(a);
   if (!a.tale) return simulate(a);
   const with_canary in{a.canary};

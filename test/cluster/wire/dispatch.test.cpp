@@ -2,6 +2,7 @@
 #include "cluster/wire/dispatch.hpp"
 
 #include "cluster/wire/hello.hpp"
+#include "cluster/wire/key_message.hpp"
 #include "test/catch.hpp"
 
 #include <array>
@@ -47,4 +48,13 @@ TEST_CASE("a hello says whether its sender reads batches of dispatches") {
   sent.node = "a";
   sent.dispatch_batches = GENERATE(false, true);
   CHECK(decode_hello(encode(sent)).hello == sent);
+}
+
+TEST_CASE("wire: a key message has fixed bytes, and a truncated one is rejected", "[wire]") {
+  const auto bytes = encode(key_message{key_message::kind::request, 7, 100, "t", "key", "xy"});
+  CHECK(bytes == "\1\7d\1t\3keyxy");
+  CHECK(encode(decode_key_message(bytes).value()) == bytes);
+  for (std::size_t size = 0; size < bytes.size() - 2; ++size)
+    CHECK_FALSE(decode_key_message(bytes.substr(0, size)));
+  CHECK_FALSE(decode_key_message("\3" + bytes.substr(1)));
 }

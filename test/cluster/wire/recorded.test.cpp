@@ -120,6 +120,14 @@ std::vector<recording> samples() {
   f.drained_request = {3, replica("n1"), 100, 500, {{replica("n2"), 41}}};
   f.drained_response = {4, 30s, 500, {{replica("n2"), 42}}, {101, 300}};
   add(f);
+  f = {};
+  f.from = replica("node-b", 7);
+  f.shown_request = {{replica("n1"), 5}};
+  f.shown_response = {{replica("n2"), 500}};
+  crdt::birth claim{1, "devices", "pump-7", 17, meta{}.bytes()};
+  claim.rank = 1'732'345'678'901'234;
+  f.deltas.push_back({f.from, crdt::range{0, 1, {claim}, {}}});
+  add(f);
   return out;
 }
 
@@ -134,6 +142,11 @@ std::string says_all(const frame& f) {
     for (const auto& [who, clock] : all) out += label + who.name + " " + std::to_string(clock);
   };
   clocks(" | offers ", f.drained_offers);
+  clocks(" | shown request ", f.shown_request);
+  clocks(" | shown response ", f.shown_response);
+  for (const auto& delta : f.deltas)
+    for (const auto& b : std::visit([](const auto& x) { return x.adds; }, delta.what))
+      if (b.rank != 0) out += " | rank " + std::to_string(b.rank);
   if (const auto& x = f.drained_request) {
     out += " | requests " + x->slice.name;
     for (const auto n : {x->number, x->from, x->end}) out += " " + std::to_string(n);

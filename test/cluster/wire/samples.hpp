@@ -61,6 +61,7 @@ inline bool same(const frame& a, const frame& b) {
          && a.clock_ahead == b.clock_ahead && a.sum == b.sum && a.answers_syncs == b.answers_syncs
          && a.wants_ack == b.wants_ack && a.sync_request == b.sync_request
          && a.sync_response == b.sync_response && a.leaving == b.leaving
+         && a.shown_request == b.shown_request && a.shown_response == b.shown_response
          && std::equal(a.deltas.begin(), a.deltas.end(), b.deltas.begin(), b.deltas.end(),
                        [](auto& x, auto& y) { return same(x, y); });
 }

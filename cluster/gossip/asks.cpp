@@ -1,0 +1,92 @@
+#include "cluster/gossip/asks.hpp"
+
+#include "base/presence_rules.hpp"
+
+#include <tuple>
+
+namespace rollcall::cluster {
+
+/// Rule "ask_winner": the winning claim gets the request, even if only a loser can be reached.
+/// Without a claim, the choice does not vary, so that the requests of a caller keep their order.
+crdt::handle asks::choose(const request& what) const {
+  const auto& state = machine_.state();
+  const auto& table = state.table();
+  const auto preference = [&](crdt::handle h) {
+    const auto& owner = table.view(h).replica();
+    const bool is_claim = table.rank_of(h) != 0;
+    const bool is_own = owner == state.self();
+    const bool is_usable =
+        is_own || (!what.is_from_peer && machine_.link_to(owner.name) == link_kind::knows_keys);
+    return std::tuple{is_claim || is_usable, is_claim || !state.leaving(owner), is_claim || is_own,
+                      table.standing_of(h)};
+  };
+  crdt::handle best = 0;
+  table.each_of_key(what.topic, what.key, [&](crdt::handle h) {
+    if (!table.visible(h) || !takes_messages(table.view(h).actor())) return;
+    if (best == 0 || preference(best) < preference(h)) best = h;
+  });
+  return best;
+}
+
+std::optional<ask_status> asks::refusal(const request& what, crdt::handle chosen) const {
+  if (chosen == 0) return ask_status::no_actor;
+  if ((what.is_from_peer ? from_peers_ : open_.size() - from_peers_) >= max_open)
+    return ask_status::too_many;
+  const auto& owner = machine_.state().table().view(chosen).replica();
+  if (owner == machine_.self()) return std::nullopt;
+  if (what.is_from_peer) return ask_status::moved;
+  const auto link = machine_.link_to(owner.name);
+  if (link == link_kind::knows_keys) return std::nullopt;
+  return link == link_kind::none ? ask_status::no_link : ask_status::old_node;
+}
+
+std::optional<asks::destination> asks::open(const request& what, callback done) {
+  const auto chosen = choose(what);
+  if (const auto why = refusal(what, chosen)) {
+    done(*why, {});
+    return std::nullopt;
+  }
+  const auto presence = machine_.state().table().view(chosen);
+  destination to{next_number_++, {}, presence.actor()};
+  if (presence.replica() != machine_.self()) to.node = presence.replica().name;
+  open_.emplace(to.number, entry{to.node, what.deadline, what.is_from_peer, std::move(done)});
+  deadlines_.emplace_hint(deadlines_.end(), what.deadline, to.number);
+  if (what.is_from_peer) ++from_peers_;
+  return to;
+}
+
+void asks::finish(std::uint64_t number, std::string_view node, ask_status status,
+                  const std::any& reply) {
+  if (const auto found = open_.find(number); found != open_.end() && found->second.node == node)
+    end(number, status, reply);
+}
+
+void asks::end(std::uint64_t number, ask_status status, const std::any& reply) {
+  const auto found = open_.extract(number);
+  deadlines_.erase({found.mapped().deadline, number});
+  if (found.mapped().is_from_peer) --from_peers_;
+  found.mapped().done(status, reply);
+}
+
+/// Rule "ask_unknown": the link may have carried the request, and lost only the response.
+void asks::link_lost(std::string_view node) {
+  std::vector<std::uint64_t> lost;
+  for (const auto& [deadline, number] : deadlines_)
+    if (open_.at(number).node == node) lost.push_back(number);
+  for (const auto number : lost) finish(number, node, ask_status::link_lost);
+}
+
+void asks::expire(instant now) {
+  while (!deadlines_.empty() && deadlines_.begin()->first <= now)
+    end(deadlines_.begin()->second, ask_status::timed_out);
+}
+
+void asks::close() {
+  while (!deadlines_.empty()) end(deadlines_.begin()->second, ask_status::shard_exited);
+}
+
+std::optional<instant> asks::wake_at() const {
+  return deadlines_.empty() ? std::nullopt : std::optional{deadlines_.begin()->first};
+}
+
+} // namespace rollcall::cluster

@@ -1,0 +1,95 @@
+// Chooses the actor that gets a request to a key, and ends each such request exactly once.
+//
+// The caller's shard chooses a node, and the shard there chooses the actor. Neither ever repeats or
+// forwards a request, so it is delivered at most once.
+//
+// Pure: no actor, no clock. Thread-safety: none.
+#pragma once
+
+#include "cluster/gossip/gossip.hpp"
+
+#include <any>
+#include <functional>
+#include <set>
+#include <unordered_map>
+
+namespace rollcall::cluster {
+
+/// The numbers are sent between nodes.
+enum class ask_status : std::uint8_t {
+  answered,
+  // The request was not delivered, and never will be.
+  no_actor,
+  moved,
+  no_link,
+  old_node,
+  too_many,
+  unsent,
+  unknown_type,
+  // The request may have been delivered.
+  timed_out,
+  link_lost,
+  shard_exited,
+  bad_reply,
+};
+
+constexpr bool is_undelivered(ask_status x) noexcept {
+  return x >= ask_status::no_actor && x <= ask_status::unknown_type;
+}
+
+class asks {
+public:
+  /// The limit on open requests of own callers, and that on those of peers. Each takes about 500
+  /// bytes with its caller's promise.
+  static constexpr std::size_t max_open = 262'144;
+
+  /// `reply` is whatever the driver has passed to `finish`.
+  using callback = std::function<void(ask_status, const std::any& reply)>;
+
+  /// A response may be meant for an earlier run of the shard, so `first_number` must be random.
+  asks(const gossip& machine, std::uint64_t first_number)
+      : machine_(machine), next_number_(first_number) {}
+
+  struct request {
+    std::string_view topic;
+    std::string_view key;
+    instant deadline{0};
+    bool is_from_peer = false;
+  };
+  struct destination {
+    std::uint64_t number = 0;
+    std::string node; ///< Is empty for an actor of this node.
+    std::uint64_t actor = 0;
+  };
+  /// Returns where the request must be sent. Returns nothing if it has called `done` already.
+  std::optional<destination> open(const request&, callback done);
+  /// Does nothing unless that request is open, and went to that node.
+  void finish(std::uint64_t number, std::string_view node, ask_status, const std::any& reply = {});
+
+  void link_lost(std::string_view node);
+  void expire(instant now);
+  void close();
+
+  std::optional<instant> wake_at() const;
+  std::size_t size() const noexcept { return open_.size(); }
+
+private:
+  struct entry {
+    std::string node;
+    instant deadline;
+    bool is_from_peer;
+    callback done;
+  };
+
+  crdt::handle choose(const request&) const;
+  std::optional<ask_status> refusal(const request&, crdt::handle chosen) const;
+  void end(std::uint64_t number, ask_status, const std::any& reply = {});
+
+  const gossip& machine_;
+  std::uint64_t next_number_;
+  std::unordered_map<std::uint64_t, entry> open_;
+  std::set<std::pair<instant, std::uint64_t>> deadlines_;
+  std::size_t from_peers_ = 0;
+};
+
+} // namespace rollcall::cluster

@@ -1,0 +1,63 @@
+// Ranks new claims, and decides when an own claim that has lost may leave.
+//
+// A claim is a presence with a rank. Only its owner removes it, as any other presence. The winner's
+// join and the loser's leave therefore reach a third node over different links. So that the leave
+// cannot arrive first, the loser stays until the peers have confirmed that they show the winner.
+#pragma once
+
+#include "cluster/gossip/peer_lives.hpp"
+
+#include <deque>
+#include <map>
+#include <optional>
+
+namespace rollcall::cluster {
+
+class claims {
+public:
+  claims(shard_context& ctx, sender& sending, peer_lives& peers)
+      : ctx_(ctx), sender_(sending), lives_(peers) {}
+
+  struct new_claim {
+    crdt::claim_rank rank = 0;
+    crdt::handle replaces = 0; ///< The own claim of that key, if there is one.
+  };
+  new_claim prepare(const op_claim&) const;
+
+  void on(const say_bye&);
+  /// Call it for each frame of a peer that is up.
+  void hear(peer&, const frame&);
+  /// Call it at the end of each step, when its reports are complete.
+  void finish_step();
+
+  bool has_losers() const noexcept { return !confirmed_.empty(); }
+  /// Requires `has_losers`. Returns the next claim to untrack, or nothing if it has left already.
+  std::optional<replacement> take_loser();
+  /// Call it before the own presences leave for another reason, so that the losers are told.
+  void stop_waiting();
+
+private:
+  struct defeat {
+    replacement what;
+    crdt::claim_rank rank = 0; ///< The loser's actor may claim the key again meanwhile.
+    crdt::claim_rank winning_rank = 0;
+    instant deadline{0};
+  };
+
+  crdt::handle own_claim(std::string_view topic, std::string_view key) const;
+  void note_join(crdt::handle);
+  crdt::handle later_winner(const defeat&) const;
+  void confirm();
+  void ask_peers();
+  crdt::clock_value shown_by_all(const replica_id&) const;
+
+  shard_context& ctx_;
+  sender& sender_;
+  peer_lives& lives_;
+  /// The defeats that wait for the peers, by the replica and the dot of the winner.
+  std::map<replica_id, std::map<crdt::dot, defeat>> by_winner_;
+  std::deque<defeat> confirmed_;
+  instant next_round_{0};
+};
+
+} // namespace rollcall::cluster

@@ -1,0 +1,56 @@
+// The encoding of messages that concern one key.
+//
+//     key message = kind number detail topic_length topic key_length key content
+//
+// A key message is the content of a dispatch (dispatch.hpp) to the empty topic. No presence has
+// that topic, so a node that does not know key messages cannot deliver one to anybody.
+//
+// Pure: no IO. Throws nothing for malformed bytes.
+#pragma once
+
+#include "cluster/wire/bytes.hpp"
+
+#include <optional>
+#include <string>
+#include <string_view>
+
+namespace rollcall::cluster {
+
+struct key_message {
+  enum class kind : std::uint8_t { dispatch, request, response };
+
+  kind what = kind::dispatch;
+  std::uint64_t number = 0; ///< A response repeats the number of its request.
+  std::uint64_t detail = 0; ///< A request's timeout in milliseconds, or a response's `ask_status`.
+  std::string_view topic{};
+  std::string_view key{};
+  std::string_view content{};
+};
+
+inline std::string encode(const key_message& x) {
+  std::string bytes;
+  bytes.reserve(4 * crdt::max_varint_bytes + x.topic.size() + x.key.size() + x.content.size());
+  writer out{bytes};
+  out.byte(static_cast<std::uint8_t>(x.what));
+  out.varint(x.number);
+  out.varint(x.detail);
+  out.blob(x.topic);
+  out.blob(x.key);
+  bytes += x.content;
+  return bytes;
+}
+
+/// Returns nothing if the bytes are malformed, or have a kind of a later release.
+inline std::optional<key_message> decode_key_message(std::string_view bytes) noexcept {
+  reader in{bytes};
+  const auto what = in.varint(static_cast<std::uint64_t>(key_message::kind::response));
+  const key_message x{static_cast<key_message::kind>(what),
+                      in.varint(),
+                      in.varint(),
+                      in.blob(),
+                      in.blob(),
+                      in.bytes(in.left())};
+  return in.ok() ? std::optional{x} : std::nullopt;
+}
+
+} // namespace rollcall::cluster

@@ -1,0 +1,221 @@
+// Claims, requests to a key, and dispatches to a part of a topic. test/keys has whole processes.
+#include "test/actors/fixture.hpp"
+
+using namespace fixture;
+
+namespace {
+
+/// Notes each text that it gets, and replies as the text says.
+caf::behavior device_session(caf::event_based_actor* self, const std::string& name,
+                             const std::shared_ptr<notes>& log) {
+  const auto unanswered = std::make_shared<std::vector<caf::response_promise>>();
+  return {[=](const std::string& text) -> caf::result<std::string> {
+            log->add(name + " " + text);
+            if (text == "fail") return caf::make_error(caf::sec::invalid_argument);
+            if (text == "pass on") return rollcall::make_error(errc::not_delivered);
+            if (text == "large") return std::string(2'000'000, 'x');
+            if (text != "hang") return name;
+            unanswered->push_back(self->make_response_promise());
+            return caf::delegated<std::string>{};
+          },
+          [](caf::ok_atom) {},
+          [=](const rollcall::replaced_msg& x) {
+            log->add(name + " lost " + x.topic + "/" + x.key + " to " + to_string(x.winner));
+          }};
+}
+
+caf::message text_message(std::string text) { return caf::make_message(std::move(text)); }
+
+struct hub_node {
+  explicit hub_node(const std::string& name, const hub_node* seed = nullptr) {
+    rollcall::cluster_options settings{.node_name = name};
+    settings.limits.max_remote_actors = 16;
+    settings.timeouts.silence = patience;
+    if (seed != nullptr) settings.seeds = {seed->node.listen()};
+    if (seed != nullptr) log = seed->log;
+    node = *rollcall::start_cluster(system.get(), settings);
+    hub = system.started({.name = "hub"}, blocks_on_info(resume), node);
+    REQUIRE(rollcall::wait_until_ready(hub, node, patience));
+  }
+  ~hub_node() { static_cast<void>(node.stop()); }
+
+  caf::actor spawn(const std::string& name) {
+    auto session = system.get().spawn(device_session, name, log);
+    system.adopt(session);
+    return session;
+  }
+  caf::actor add(const std::string& name, const std::string& key, bool is_claim = true) {
+    auto session = spawn(name);
+    REQUIRE((is_claim ? hub.claim(session, "t", key) : hub.track(session, "t", key)));
+    REQUIRE(hub.sync(patience));
+    return session;
+  }
+  std::string ask(const std::string& key, const std::string& text = "hello") const {
+    const auto reply = hub.ask<std::string>("t", key, text_message(text));
+    return reply ? *reply : to_string(code(reply));
+  }
+  bool hears(const std::string& line) const {
+    return eventually([&] { return log->count(line) == 1; });
+  }
+  void restart_shard() const {
+    const auto old = hub.shard(0);
+    caf::anon_send_exit(old, caf::exit_reason::kill);
+    REQUIRE(eventually([&] { return hub.shard(0) && hub.shard(0) != old; }));
+  }
+
+  std::shared_ptr<notes> log = std::make_shared<notes>();
+  test_system system;
+  std::promise<void> resume;
+  rollcall::cluster_node node;
+  rollcall::tracker hub;
+};
+
+struct two_hubs {
+  hub_node a{"a"};
+  hub_node b{"b", &a};
+};
+
+} // namespace
+
+TEST_CASE_METHOD(two_hubs, "a claim replaces the earlier claim, and no plain presence", "[keys]") {
+  auto& second = GENERATE(true, false) ? a : b;
+  a.add("plain", "k", false);
+  const auto old = a.add("old", "k");
+  CHECK(code(a.hub.claim(old, "t", "k")) == errc::already_tracked);
+  REQUIRE(a.hub.update(old, "t", "k", {{"n", 1}}));
+  a.restart_shard();
+  CHECK(a.ask("k") == "old");
+  const auto winner = second.add("new", "k");
+  CHECK(a.hears("old lost t/k to " + second.node.name() + "#" + std::to_string(winner.id())));
+  CHECK(a.hub.count("t") == 2);
+  CHECK(a.hub.stats()->monitored + b.hub.stats()->monitored == 2);
+  CHECK(a.ask("k") == "new");
+  CHECK(b.ask("k") == "new");
+  CHECK(ask<std::string>(a.system.get(), old, std::string{"still there?"}));
+  REQUIRE(second.hub.untrack(winner));
+  CHECK(second.ask("k") == "plain");
+}
+
+TEST_CASE("claims of one key in one batch give a subscriber consistent diffs", "[keys]") {
+  notes diffs;
+  hub_node a{"a"};
+  const auto feed = a.hub.subscribe(
+      rollcall::on_topic("t"),
+      {.diff = [&](std::uint32_t, const rollcall::diff& changes) { diffs.add(brief(changes)); }});
+  REQUIRE(feed);
+  rollcall::compat::anon_send(a.hub.shard(0), rollcall::info_msg{});
+  for (const auto* name : {"one", "two", "three"})
+    rollcall::compat::anon_send(rollcall::extended(a.hub.shard(0)),
+                                rollcall::claim_msg{a.spawn(name).address(), "t", "k"});
+  a.resume.set_value();
+  CHECK(eventually([&] { return a.log->get().size() == 2 && diffs.get().size() == 2; }));
+  CHECK(diffs.get() == std::vector<std::string>{"+k", "-k +k"});
+  CHECK(a.ask("k") == "three");
+}
+
+TEST_CASE_METHOD(two_hubs, "the error of an ask says whether a retry is safe", "[keys]") {
+  auto& owner = GENERATE(true, false) ? a : b;
+  REQUIRE(owner.hub.track_lease("t", "lease", {}, 1h));
+  const auto session = owner.add("s", "k");
+  CHECK(a.hub.ask<void>("t", "k", caf::make_message(caf::ok_atom_v)));
+  CHECK(a.ask("absent") == "not_delivered");
+  CHECK(a.ask("lease") == "not_delivered");
+  CHECK(a.ask("") == "bad_key");
+  CHECK(a.ask("k", std::string(2'000'000, 'x')) == "too_large");
+  CHECK(code(a.hub.ask<void>("t", "k", caf::make_message(a.spawn("x")))) == errc::cannot_travel);
+  CHECK(a.log->get().empty());
+
+  CHECK(a.ask("k", "pass on") == "outcome_unknown");
+  CHECK(a.ask("k", "large") == "outcome_unknown");
+  CHECK(a.hub.ask<void>("t", "k", text_message("fail")).error() == caf::sec::invalid_argument);
+  CHECK(a.hub.ask<int>("t", "k", text_message("hi")).error() == caf::sec::unexpected_response);
+  CHECK(code(a.hub.async(rollcall::ask_msg{"t", "k", text_message("hang"), 20}).get())
+        == errc::outcome_unknown);
+  CHECK(code(a.hub.with_timeout(20ms).ask<void>("t", "k", text_message("hang")))
+        == errc::outcome_unknown);
+
+  REQUIRE(owner.hub.drain(10min)); // The presence outlives its actor.
+  owner.system.kill(session);
+  CHECK(exit_reason_of(session));
+  CHECK(a.ask("k") == "not_delivered");
+}
+
+TEST_CASE_METHOD(two_hubs, "an open ask ends with its shard or its link", "[keys]") {
+  b.add("s", "k");
+  auto reply = a.hub.async(rollcall::ask_msg{"t", "k", text_message("hang"), 3'600'000});
+  REQUIRE(a.hears("s hang"));
+  SECTION("the caller's shard") { a.restart_shard(); }
+  SECTION("the actor's shard") { b.restart_shard(); }
+  SECTION("the link") { REQUIRE(b.node.stop()); }
+  REQUIRE(reply.wait_for(patience) == std::future_status::ready);
+  CHECK(code(reply.get()) == errc::outcome_unknown);
+  CHECK(a.log->count("s hang") == 1);
+}
+
+TEST_CASE_METHOD(two_hubs, "asks and all kinds of dispatches keep their order", "[keys]") {
+  b.add("s", "k");
+  const auto sender = a.add("sender", "other");
+  const auto to = rollcall::extended(a.hub.as_actor());
+  std::vector<std::string> sent;
+  const auto next = [&] {
+    return text_message(sent.emplace_back("s " + std::to_string(sent.size())).substr(2));
+  };
+  for (int i = 0; i < 100; ++i) {
+    rollcall::compat::anon_send(to, rollcall::ask_msg{"t", "k", next()});
+    rollcall::compat::anon_send(to, rollcall::dispatch_key_msg{"t", "k", next()});
+    rollcall::compat::anon_send(to, rollcall::dispatch_except_msg{sender.address(), "t", next()});
+  }
+  REQUIRE(a.hears(sent.back()));
+  CHECK(a.log->get() == sent);
+}
+
+TEST_CASE_METHOD(two_hubs, "a dispatch goes to one key, or to all but one actor", "[keys]") {
+  const auto sender = a.add("a1", "ada", false);
+  b.add("a2", "ada", false);
+  a.add("b1", "bob", false);
+  b.add("b2", "bob", false);
+  CHECK(a.hub.dispatch_key("t", "ada", text_message("key"))->actors == 2);
+  CHECK(a.hub.dispatch_key("t", "eve", text_message("key"))->actors == 0);
+  CHECK(code(a.hub.dispatch_key("t", "", text_message("key"))) == errc::bad_key);
+  CHECK(a.hub.dispatch_except(sender, "t", text_message("others"))->actors == 3);
+  CHECK(code(a.hub.dispatch_except(caf::actor{}, "t", text_message("others"))) == errc::null_actor);
+  REQUIRE(a.hub.dispatch("t", text_message("all")));
+  for (const auto* line : {"a1 key", "a2 key", "a2 others", "b1 others", "b2 others", "a1 all",
+                           "a2 all", "b1 all", "b2 all"})
+    CHECK(a.hears(line));
+  CHECK(a.log->get().size() == 9);
+}
+
+TEST_CASE_METHOD(two_hubs, "asks keep no actor alive, and need no remote actors", "[keys]") {
+  std::vector<caf::actor> sessions;
+  for (int i = 0; i < 40; ++i) {
+    sessions.push_back(b.system.get().spawn(device_session, "s", b.log));
+    REQUIRE(b.hub.claim(sessions.back(), "t", std::to_string(i)));
+  }
+  REQUIRE(b.hub.sync(patience));
+  for (int i = 0; i < 40; ++i) CHECK(a.ask(std::to_string(i)) == "s");
+  sessions.clear();
+  CHECK(eventually([&] { return a.hub.count("t") == 0; }));
+}
+
+TEST_CASE_METHOD(two_hubs, "resolve fails with limit_reached at max_remote_actors", "[keys]") {
+  for (int i = 0; i < 20; ++i) b.add("s", std::to_string(i));
+  caf::error failure;
+  for (const auto presence : a.hub.list("t"))
+    if (const auto handle = a.hub.resolve(presence.who()); !handle) failure = handle.error();
+  CHECK(code_of(failure) == errc::limit_reached);
+  CHECK(rollcall::render(failure).find("max_remote_actors") != std::string::npos);
+  CHECK(a.ask("9") == "s");
+}
+
+TEST_CASE_METHOD(two_hubs, "the error for a resolved actor's exit blames no address", "[keys]") {
+  const auto session = b.add("s", "k");
+  const auto handle =
+      caf::actor_cast<caf::actor>(*a.hub.resolve(a.hub.list("t").to_vector()[0].who));
+  b.system.kill(session);
+  CHECK(exit_reason_of(handle));
+  const auto text =
+      rollcall::render(ask<std::string>(a.system.get(), handle, std::string{}).error());
+  CHECK(text.find("the actor has exited") != std::string::npos);
+  CHECK(text.find("address") == std::string::npos);
+}

@@ -1,0 +1,98 @@
+// The limits of claims and of requests to a key. sim/key_runs checks their rules under faults.
+#include "cluster/gossip/asks.hpp"
+#include "sim/key_runs.hpp"
+#include "test/catch.hpp"
+#include "test/sample.hpp"
+
+using namespace rollcall;
+using namespace std::chrono_literals;
+
+namespace {
+
+/// The nodes "a", "b" and "c". Frames arrive at once, and only "a" has links.
+struct claim_star {
+  explicit claim_star(bool knows_keys = true) {
+    for (const auto* name : {"a", "b", "c"})
+      nodes.try_emplace(name, replica_id{name, {1, 1}}, tracker_options{}, 0ms, 1h);
+    for (const auto* name : {"b", "c"}) {
+      step(name, cluster::link_up{"a", {}, true});
+      step("a", cluster::link_up{name, {}, knows_keys});
+    }
+  }
+
+  void step(const std::string& name, const cluster::event& input) { // NOLINT(misc-no-recursion)
+    const auto did = nodes.at(name).step(input, now);
+    for (const auto& loser : did.replaced) losers += name + std::to_string(loser.actor);
+    for (const auto& frame : did.frames)
+      for (const auto& to : frame.to) step(to, cluster::frame_in{*frame.bytes, name});
+    if (did.more) step(name, cluster::proceed{});
+  }
+  void claim(const std::string& name, std::uint64_t actor, std::uint64_t wall_us) {
+    step(name, cluster::op_claim{{"t", "k", actor, meta{}.bytes()}, wall_us});
+  }
+  void run_until(cluster::instant end) {
+    for (; now < end; now += 100ms) step("a", cluster::timer_due{});
+  }
+
+  std::map<std::string, cluster::gossip> nodes;
+  cluster::instant now{1};
+  std::string losers;
+};
+
+} // namespace
+
+TEST_CASE("claims and requests keep their rules under faults", "[keys]") {
+  for (std::uint64_t seed = 1001; seed <= 1000 + sample_of(20); ++seed) {
+    INFO("rollcall_sim --keys --verbose --seed " << seed);
+    CHECK_NOTHROW(sim::run_with_keys(seed));
+  }
+}
+
+TEST_CASE("a peer that cannot reach the winner delays the loser by ten seconds", "[keys]") {
+  claim_star star;
+  star.claim("a", 1, 500);
+  star.claim("b", 2, 100);
+  star.run_until(9s);
+  CHECK(star.losers.empty());
+  const bool claims_again = GENERATE(false, true);
+  if (claims_again) {
+    star.step("a", cluster::op_untrack{{"t", "k", 1}});
+    star.claim("a", 1, 500);
+  }
+  star.run_until(11s);
+  CHECK(star.losers == (claims_again ? "b2" : "a1"));
+}
+
+TEST_CASE("of two claims at the same time, that of the greater node name wins", "[keys]") {
+  claim_star star;
+  star.claim("c", 1, 100);
+  star.claim("b", 2, 100);
+  star.step("b", cluster::link_up{"c", {}, true});
+  star.step("c", cluster::link_up{"b", {}, true});
+  CHECK(star.losers == "b2");
+}
+
+TEST_CASE("an older peer neither delays a loser nor gets a request", "[keys]") {
+  claim_star star{false};
+  star.claim("a", 1, 100);
+  star.claim("b", 2, 200);
+  CHECK(star.losers == "a1");
+  auto result = cluster::ask_status::answered;
+  cluster::asks requests{star.nodes.at("a"), 1};
+  CHECK_FALSE(requests.open({"t", "k"}, [&](auto status, const auto&) { result = status; }));
+  CHECK(result == cluster::ask_status::old_node);
+}
+
+TEST_CASE("open requests have a limit, and only the asked node can end one", "[keys][large]") {
+  claim_star star;
+  star.claim("b", 1, 100);
+  std::map<cluster::ask_status, std::size_t> results;
+  cluster::asks requests{star.nodes.at("a"), 1};
+  for (std::size_t i = 0; i <= cluster::asks::max_open; ++i)
+    requests.open({"t", "k", 1s}, [&](auto status, const auto&) { ++results[status]; });
+  requests.finish(1, "c", cluster::ask_status::answered);
+  requests.expire(1s);
+  CHECK(results[cluster::ask_status::too_many] == 1);
+  CHECK(results[cluster::ask_status::timed_out] == cluster::asks::max_open);
+  CHECK_FALSE(requests.wake_at());
+}
