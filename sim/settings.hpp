@@ -45,6 +45,7 @@ struct settings {
   bool wall_time = false;
   /// Frames lose the fields of syncs, so each node takes its peers for a release before 0.10.0.
   /// Syncs then require what TCP gives: links that neither lose, repeat nor reorder frames.
+  /// As in those releases, no node defers leaves.
   bool older = false;
 
   /// Returns a cluster without faults, with default options.

@@ -139,7 +139,7 @@ void world::take(const happening& e) {
     if (e.sent->lie && e.sent->sender) s.eyes->hears_lie(*e.sent->sender, now_);
     step(e.node, e.shard,
          cluster::frame_in{e.damaged ? *e.damaged : *e.sent->bytes, host_at(e.from).name,
-                           wall_clock(h), slow(h)},
+                           wall_clock(h), slow(h) && !settings_.older},
          e.damaged || e.sent->lie ? nullptr : e.sent.get(), e.damaged != nullptr);
     return after_frame(e);
   case happening::type::link_receiving:

@@ -28,8 +28,7 @@ void endpoint::take_shard(const attach_shard& x) {
   tell_trackers();
   if (mesh_ == nullptr) return;
   for (const auto& peer : mesh_->peers())
-    if (peer.state == peer_state::up)
-      compat::send(this, x.handle, link_changed{peer.name, true, mesh_->life_of(peer.name)});
+    if (peer.state == peer_state::up) compat::send(this, x.handle, link_news(peer.name, true));
 }
 
 void endpoint::drop_shard(const std::string& tracker, const caf::actor_addr& shard) {
@@ -51,8 +50,14 @@ void endpoint::tell_trackers() {
   step(x);
 }
 
+link_changed endpoint::link_news(const std::string& node, bool up) const {
+  const auto remote = remotes_.find(mesh_->link_to(node));
+  return {node, up, mesh_->life_of(node), false,
+          remote != remotes_.end() && remote->second.knows_keys};
+}
+
 void endpoint::tell_shards(const std::string& node, bool up) {
-  const auto message = caf::make_message(link_changed{node, up, mesh_->life_of(node)});
+  const auto message = caf::make_message(link_news(node, up));
   for (const auto& [tracker, entries] : shards_)
     for (const auto& e : entries) compat::send(this, e.handle, message);
 }
@@ -176,6 +181,7 @@ namespace {
 struct packed_route {
   std::vector<std::uint32_t> messages{};
   bool reads_batches = false;
+  bool defers_ack = false;
   std::vector<caf::message> packets{};
   std::size_t overhead = 0; ///< the bytes on the wire besides the payloads
 };
@@ -185,8 +191,8 @@ void pack_route(packed_route& route, const send_dispatch& x, std::span<const dis
   std::vector<std::string_view> payloads;
   payloads.reserve(route.messages.size());
   for (const auto i : route.messages) payloads.push_back(all[i].payload);
-  for (auto& packet :
-       pack_dispatches({x.tracker, x.shard, {}, x.stamp}, payloads, route.reads_batches)) {
+  for (auto& packet : pack_dispatches({x.tracker, x.shard, {}, x.stamp, route.defers_ack}, payloads,
+                                      route.reads_batches)) {
     route.overhead += basp_header_bytes + packet.size();
     route.packets.push_back(caf::make_message(std::move(packet)));
   }
@@ -213,8 +219,10 @@ dispatched endpoint::dispatch(const send_dispatch& x) {
       if (sent.back()) taken.push_back(i);
     }
     if (taken.empty()) continue;
-    if (packed.messages != taken || packed.reads_batches != peer.reads_batches) {
-      packed = {std::move(taken), peer.reads_batches};
+    const bool defers_ack = peer.knows_keys && peer.backlog.defer_ack(x.max_backlog);
+    if (packed.messages != taken || packed.defers_ack != defers_ack
+        || packed.reads_batches != peer.reads_batches) {
+      packed = {std::move(taken), peer.reads_batches, defers_ack};
       pack_route(packed, x, all);
     }
     peer.backlog.add_overhead(packed.overhead);
@@ -231,9 +239,13 @@ void endpoint::on_dispatch(channel_id channel, const opened_packet& packet) {
     return;
   }
   // Acknowledge them in any case.
-  if (const auto i = remotes_.find(channel); i != remotes_.end())
-    compat::send(this, i->second.handle,
-                 pack_number(packet_kind::dispatch_done, messages->payload_bytes));
+  if (const auto i = remotes_.find(channel); i != remotes_.end()) {
+    auto& owed = i->second.unacknowledged;
+    owed += messages->payload_bytes;
+    if (!to.defers_ack)
+      compat::send(this, i->second.handle,
+                   pack_number(packet_kind::dispatch_done, std::exchange(owed, 0)));
+  }
   std::string from{mesh_->node_of(channel)};
   if (const auto* shard = receiver_of(to, from, messages->count))
     return compat::send(this, *shard,

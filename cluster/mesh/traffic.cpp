@@ -54,10 +54,22 @@ bool dispatch_backlog::take(std::size_t size, std::size_t limit,
   // A quarter of the write queue is left for frames, unless the limit asks for more.
   const auto wire_limit =
       std::max<std::uint64_t>(max_write_queue / 4 * 3, std::uint64_t{limit} + limit / 2);
-  const auto payloads = taken_ - done_ + size;
-  if (bytes() != 0 && (payloads > limit || payloads + overhead_bytes_ > wire_limit)) return false;
+  const auto awaited = taken_ - std::min(taken_, done_ + deferred_bytes_);
+  const auto payloads = awaited + size;
+  if (awaited != 0 && (payloads > limit || payloads + overhead_bytes_ > wire_limit)) return false;
   taken_ += size;
   return true;
+}
+
+bool dispatch_backlog::defer_ack(std::size_t limit) noexcept {
+  constexpr unsigned packets_per_ack = 16;
+  constexpr std::size_t shares_of_limit = 1024; // The limit is exact to within one of them.
+  deferred_bytes_ = taken_ - requested_;
+  if (++deferred_packets_ < packets_per_ack && deferred_bytes_ <= limit / shares_of_limit)
+    return true;
+  requested_ = taken_;
+  deferred_bytes_ = deferred_packets_ = 0;
+  return false;
 }
 
 void dispatch_backlog::add_overhead(std::size_t size) {

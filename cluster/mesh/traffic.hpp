@@ -78,6 +78,10 @@ public:
   bool take(std::size_t size, std::size_t limit, std::size_t max_write_queue = 0) noexcept;
   /// Adds the headers and the stamp of the payloads that were taken since the previous call.
   void add_overhead(std::size_t size);
+  /// Returns true if the payloads that were taken since the previous call need no acknowledgement
+  /// of their own, which would double the packets of a request and its reply. Until one is
+  /// requested, they do not count against a limit.
+  bool defer_ack(std::size_t limit) noexcept;
   /// The peer has delivered `size` bytes.
   void done(std::uint64_t size) noexcept;
   std::size_t bytes() const noexcept { return static_cast<std::size_t>(taken_ - done_); }
@@ -90,6 +94,10 @@ private:
 
   std::uint64_t taken_ = 0;
   std::uint64_t done_ = 0;
+  std::uint64_t requested_ =
+      0; ///< The value of `taken_` at the last request for an acknowledgement.
+  std::uint64_t deferred_bytes_ = 0;
+  unsigned deferred_packets_ = 0;
   std::deque<overhead> overheads_;
   std::size_t overhead_bytes_ = 0; ///< The sum of `overheads_`.
 };

@@ -227,7 +227,13 @@ std::string printable(std::string_view text, std::size_t most) {
 
 namespace {
 
-enum : std::uint64_t { part_tracker = 1, part_shard = 2, part_payload = 3, part_stamp = 4 };
+enum : std::uint64_t {
+  part_tracker = 1,
+  part_shard = 2,
+  part_payload = 3,
+  part_stamp = 4,
+  part_defers_ack = 5
+};
 
 constexpr std::uint64_t max_shard = 4095;
 
@@ -243,6 +249,7 @@ std::string encode(const envelope& x) {
   w.field(part_tracker, x.tracker);
   w.field(part_shard, x.shard);
   if (!x.stamp.empty()) w.field(part_stamp, x.stamp);
+  if (x.defers_ack) w.field(part_defers_ack, std::string_view{});
   w.field(part_payload, x.payload);
   const std::string_view all = out;
   seal(out.data(), out.size(), all.substr(all.size() - x.payload.size()));
@@ -259,6 +266,7 @@ decoded_envelope decode_envelope(std::string_view bytes, std::size_t max_payload
   std::uint64_t tag = 0;
   reader body, all{bytes.substr(head_size)};
   while (ok && all.field(tag, body)) {
+    if (tag == part_defers_ack) x.defers_ack = true;
     if (tag < part_tracker || tag > part_stamp) continue; // a field of a later version
     ok = (seen & (1u << tag)) == 0;
     seen |= 1u << tag;

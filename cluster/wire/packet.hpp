@@ -108,6 +108,7 @@ struct envelope {
   std::uint32_t shard = 0;  ///< below 4096
   std::string_view payload; ///< a frame, see cluster/wire/frame.hpp; not checked here
   std::string_view stamp{}; ///< of a dispatch, see cluster/wire/stamp.hpp; not checked here
+  bool defers_ack = false;  ///< The acknowledgement of a later dispatch will include this one.
 };
 
 std::string encode(const envelope&);

@@ -1,14 +1,15 @@
 // rollcall_sim: see --help.
+#include "program/settings/version.hpp"
 #include "sim/gateway/run.hpp"
 #include "sim/shrink.hpp"
 #include "tools/sim/arguments.hpp"
 #include "tools/sim/canaries.hpp"
 #include "tools/sim/cuts.hpp"
+#include "tools/sim/keys.hpp"
 #include "tools/sim/lines.hpp"
 #include "tools/sim/loads.hpp"
 #include "tools/sim/mesh_scale.hpp"
 #include "tools/sim/scale.hpp"
-#include "program/settings/version.hpp"
 
 #include <algorithm>
 #include <atomic>
@@ -193,6 +194,7 @@ int main(int argc, char** argv) {
   }
   if (a.cuts || a.starts) return run_cuts(a);
   if (a.lines) return run_lines(a);
+  if (a.keys) return run_keys(a);
   if (a.loads) return run_loads(a);
   if (!a.tale) return simulate(a);
   const with_canary in{a.canary};

@@ -37,3 +37,19 @@ TEST_CASE("stamps do not count against the backlog, but cannot fill the write qu
   x.done(100);
   CHECK(fill(x, 20) == 1000);
 }
+
+TEST_CASE("small dispatches share an acknowledgement, and do not keep a large one out meanwhile") {
+  constexpr std::size_t limit = 1U << 20U;
+  dispatch_backlog x;
+  for (int i = 1; i <= 17; ++i) {
+    REQUIRE(x.take(10, limit));
+    CHECK(x.defer_ack(limit) == (i != 16));
+  }
+  CHECK_FALSE(x.take(limit, limit));
+  x.done(160);
+  CHECK(x.take(2 * limit, limit));
+  CHECK_FALSE(x.defer_ack(limit));
+  CHECK_FALSE(x.take(1, limit));
+  x.done(10 + 2 * limit);
+  CHECK(x.bytes() == 0);
+}
