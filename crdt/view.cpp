@@ -63,7 +63,7 @@ view::former_presence view::find_former(const slice& joined, const birth& b) con
     i = std::lower_bound(i, leaving_.end(), whose, below);
     if (i == leaving_.end() || (*i)->no != whose) continue;
     const bool loses =
-        b.rank != 0 && standing{b.rank, joined.id.name, b.actor} < table_.standing_of(h);
+        table_.rank_of(h) != 0 && standing{b.rank, joined.id.name, b.actor} < table_.standing_of(h);
     if (!loses && *i != &joined && !is_counted(**i, table_.dot_of(h), joined.id, b.dot))
       return {*i, h};
     ++i;

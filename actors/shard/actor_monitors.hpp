@@ -24,6 +24,10 @@
 
 namespace rollcall::actors {
 
+inline bool has_exited(const caf::strong_actor_ptr& actor) {
+  return !actor || actor->get()->getf(caf::abstract_actor::is_terminated_flag);
+}
+
 class actor_monitors {
 public:
   actor_monitors() = default;

@@ -98,7 +98,10 @@ key_messenger::open(const key_message& request, bool is_from_peer, cluster::asks
   constexpr std::uint64_t max_ms = millis{std::chrono::hours{24}}.count();
   const auto deadline = steady_now() + millis{std::min(request.detail, max_ms)};
   shard_.timers.set_no_later_than(timer::asks, deadline);
-  return asks_.open({request.topic, request.key, deadline, is_from_peer}, std::move(done));
+  const auto is_gone = [this](std::uint64_t actor) {
+    return has_exited(shard_.memory.monitors.find(actor));
+  };
+  return asks_.open({request.topic, request.key, deadline, is_from_peer, is_gone}, std::move(done));
 }
 
 void key_messenger::serve(const std::string& from, const key_message& request) {
@@ -116,8 +119,7 @@ void key_messenger::serve(const std::string& from, const key_message& request) {
 
 void key_messenger::deliver(const cluster::asks::destination& to, const caf::message& content) {
   const auto actor = shard_.memory.monitors.find(to.actor);
-  if (!actor || actor->get()->getf(caf::abstract_actor::is_terminated_flag))
-    return asks_.finish(to.number, {}, ask_status::no_actor);
+  if (has_exited(actor)) return asks_.finish(to.number, {}, ask_status::no_actor);
   compat::numbered_request(self_, actor, ask_bit | to.number, caf::message{content});
 }
 

@@ -65,6 +65,8 @@ void shard::start(const std::function<void(init_result)>& started) {
 expected<track_reply> shard::handle(const track_msg& call) { return track_actor(call, {}); }
 
 expected<track_reply> shard::handle(const claim_msg& call) {
+  // An actor that has exited joins and leaves, and replaces nobody.
+  if (has_exited(caf::actor_cast<caf::strong_actor_ptr>(call.who))) return track_actor(call, {});
   return track_actor(call, wall_now_us());
 }
 

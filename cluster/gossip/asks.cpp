@@ -16,7 +16,8 @@ crdt::handle asks::choose(const request& what) const {
     const bool is_claim = table.rank_of(h) != 0;
     const bool is_own = owner == state.self();
     const bool is_usable =
-        is_own || (!what.is_from_peer && machine_.link_to(owner.name) == link_kind::knows_keys);
+        is_own ? !(what.has_exited && what.has_exited(table.view(h).actor()))
+               : !what.is_from_peer && machine_.link_to(owner.name) == link_kind::knows_keys;
     return std::tuple{is_claim || is_usable, is_claim || !state.leaving(owner), is_claim || is_own,
                       table.standing_of(h)};
   };

@@ -55,6 +55,8 @@ public:
     std::string_view key;
     instant deadline{0};
     bool is_from_peer = false;
+    /// A node that drains keeps listing its actors that have exited.
+    std::function<bool(std::uint64_t actor)> has_exited{};
   };
   struct destination {
     std::uint64_t number = 0;

@@ -484,7 +484,7 @@ using extended_tracker_actor =
 using extended_reader_actor = compat::extended<reader_actor, caf::result<void>(ready_msg)>;
 using extended_node_actor = compat::extended<node_actor, caf::result<void>(observe_msg)>;
 
-/// Requires an actor of rollcall 0.10 or later.
+/// Requires an actor of rollcall 0.10 or later, and of 0.12 for the messages to keys.
 inline extended_tracker_actor extended(const tracker_actor& x) {
   return caf::actor_cast<extended_tracker_actor>(x);
 }

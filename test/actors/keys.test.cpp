@@ -219,3 +219,26 @@ TEST_CASE_METHOD(two_hubs, "the error for a resolved actor's exit blames no addr
   CHECK(text.find("the actor has exited") != std::string::npos);
   CHECK(text.find("address") == std::string::npos);
 }
+
+TEST_CASE_METHOD(two_hubs, "a claim of an actor that has exited replaces nobody", "[keys]") {
+  a.add("owner", "k");
+  const auto late = a.spawn("late");
+  a.system.kill(late);
+  exit_reason_of(late);
+  REQUIRE(a.hub.claim(late, "t", "k"));
+  CHECK(a.ask("k") == "owner");
+}
+
+TEST_CASE_METHOD(two_hubs, "a drain changes neither the owner nor who can be asked", "[keys]") {
+  a.add("owner", "k");
+  a.add("first", "worker", false);
+  const auto second = a.add("second", "worker", false);
+  REQUIRE(a.hub.drain(10min));
+  a.system.kill(second);
+  exit_reason_of(second);
+  b.add("plain", "k", false);
+  for (const auto* node : {&a, &b}) {
+    CHECK(node->ask("k") == "owner");
+    CHECK(node->ask("worker") == "first");
+  }
+}
