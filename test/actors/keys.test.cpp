@@ -224,7 +224,7 @@ TEST_CASE_METHOD(two_hubs, "a claim of an actor that has exited replaces nobody"
   a.add("owner", "k");
   const auto late = a.spawn("late");
   a.system.kill(late);
-  exit_reason_of(late);
+  REQUIRE(exit_reason_of(late));
   REQUIRE(a.hub.claim(late, "t", "k"));
   CHECK(a.ask("k") == "owner");
 }
@@ -235,7 +235,7 @@ TEST_CASE_METHOD(two_hubs, "a drain changes neither the owner nor who can be ask
   const auto second = a.add("second", "worker", false);
   REQUIRE(a.hub.drain(10min));
   a.system.kill(second);
-  exit_reason_of(second);
+  REQUIRE(exit_reason_of(second));
   b.add("plain", "k", false);
   for (const auto* node : {&a, &b}) {
     CHECK(node->ask("k") == "owner");
