@@ -4,6 +4,8 @@
 #include "runtime/exit_barrier.hpp"
 #include "runtime/timer_queue.hpp"
 
+#include <caf/actor_clock.hpp>
+
 #include <algorithm>
 #include <chrono>
 #include <condition_variable>
@@ -167,8 +169,11 @@ void own_threads::serve_timers(timer_queue& timers) {
 
 void send_after(std::chrono::milliseconds delay, const caf::actor& receiver, caf::message content) {
   const auto timers = own_threads::of(receiver->home_system())->timers();
-  if (!timers || !timers->add_message(delay, receiver, content))
-    compat::delayed_anon_send(receiver, delay, std::move(content));
+  if (timers && timers->add_message(delay, receiver, content)) return;
+  // The `anon_mail` of CAF 1.1 would add the delay to the real time, also in a test fixture.
+  auto& clock = receiver->home_system().clock();
+  clock.schedule_message(clock.now() + delay, caf::actor_cast<caf::strong_actor_ptr>(receiver),
+                         compat::make_element(nullptr, caf::make_message_id(), std::move(content)));
 }
 
 void own_threads::enter(bool awaited) {

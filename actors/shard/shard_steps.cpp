@@ -309,6 +309,7 @@ void shard::settle() {
 void shard::note_lag(cluster::instant wait) {
   if (wait <= load_shedder::max_wait || steady_now() - lag_logged_at_ < load_shedder::max_wait)
     return;
+  if (pool_->deterministic()) return; // A test may advance the time while messages wait.
   lag_logged_at_ = steady_now();
   notify(
       {notice_level::warning, "behind", errc::timed_out, pool_->node_name(), pool_->name(),
