@@ -38,6 +38,11 @@ private:
   std::vector<caf::resumable*> actors_;
 };
 
+/// The caller owns a reference to the result.
+caf::resumable* job_for(std::span<caf::resumable* const> actors) {
+  return actors.size() == 1 ? actors.front() : new wake_job{actors};
+}
+
 } // namespace
 
 wake_batch::wake_batch(caf::local_actor& sender) : sender_(sender), outer_(sender.context()) {
@@ -60,8 +65,7 @@ wake_batch::~wake_batch() {
   for (; shares != 0; --shares) {
     const auto share = rest.first(rest.size() / shares);
     rest = rest.subspan(share.size());
-    compat::execute_elsewhere(sender_.home_system(),
-                              share.size() == 1 ? share.front() : new wake_job{share});
+    compat::execute_elsewhere(sender_.home_system(), job_for(share));
   }
 }
 

@@ -53,10 +53,11 @@ caf::behavior never_replies(caf::event_based_actor* self) {
 
 /// Returns once an actor has sent the request. The result says whether that has timed out.
 template <class Receiver>
-std::future<bool> request_stats(test_system& system, const Receiver& to, rollcall::millis timeout) {
+std::shared_future<bool> request_stats(test_system& system, const Receiver& to,
+                                       rollcall::millis timeout) {
   const auto sent = std::make_shared<std::promise<void>>();
   const auto timed_out = std::make_shared<std::promise<bool>>();
-  auto result = timed_out->get_future();
+  auto result = timed_out->get_future().share();
   system.adopt(system.get().spawn([=](caf::event_based_actor* self) {
     rollcall::send_request(self, to, rollcall::stats_msg{}, timeout)
         .then([timed_out](const rollcall::stats_reply&) { timed_out->set_value(false); },
@@ -70,7 +71,7 @@ std::future<bool> request_stats(test_system& system, const Receiver& to, rollcal
   return result;
 }
 
-bool times_out(std::future<bool> result) {
+bool times_out(const std::shared_future<bool>& result) {
   REQUIRE(result.wait_for(patience) == std::future_status::ready);
   return result.get();
 }
@@ -127,9 +128,9 @@ TEST_CASE("a request times out without a tracker, and after the last one has sto
   system.adopt(silent);
   CHECK(times_out(request_stats(system, silent, 10ms)));
   const auto t = system.started();
-  auto pending = request_stats(system, silent, 500ms);
+  const auto pending = request_stats(system, silent, 500ms);
   REQUIRE(t.stop());
-  CHECK(times_out(std::move(pending)));
+  CHECK(times_out(pending));
 }
 
 TEST_CASE("a timer queue fires in the order of the deadlines, and takes no timer once closed") {
