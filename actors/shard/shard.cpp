@@ -164,7 +164,7 @@ void shard::on(const actor_exited& exit) {
     feed_.remove(subscription);
   if (table().count_of_actor(exit.actor) == 0) return;
   exited_.push_back(exit.actor);
-  if (exited_.size() >= max_exits_per_step)
+  if (exited_.size() >= max_exits_per_step || mailbox().empty())
     settle();
   else
     timers_.post(task::settle);

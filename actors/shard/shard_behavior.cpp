@@ -230,7 +230,7 @@ caf::result<track_reply> shard::track_in_batch(const Message& call) {
   if (!reply) return reply.error();
   auto promise = compat::make_promise<track_reply>(this);
   batch_.defer(promise, *reply);
-  if (batch_.full())
+  if (batch_.full() || mailbox().empty())
     settle();
   else
     timers_.post(task::settle);
