@@ -128,11 +128,10 @@ void shard::take_over_machine() {
   commit_unreported(step(cluster::timer_due{})); // The last dispatch may lack its changes.
   commit_unreported(step(cluster::op_actors_gone{gone}));
   commit_unreported(step(cluster::op_restart{next_incarnation()}, {story_cause::restart}));
-  if (!handler_.present()) return;
   for (const auto& peer : machine_->replicas())
     if (peer.status == cluster::replica_status::up && peer.id != machine_->self())
-      report_failure(handler_.handle_event(
-          explain({tracker_event_kind::replica_up, peer.id}, *pool_, number_)));
+      emit(explain({tracker_event_kind::replica_up, peer.id}, *pool_, number_));
+  if (!handler_.present()) return;
   for (const auto& [topic, count] : table().topics()) {
     const auto all = table().list(topic);
     std::unordered_set<std::string> keys;

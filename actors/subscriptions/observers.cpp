@@ -71,7 +71,7 @@ void tracker_observers::note_replica(const tracker_event& x) {
     if (const auto i = up_.find(where); i != up_.end() && i->second.replica == x.replica)
       up_.erase(i);
     return;
-  case tracker_event_kind::shard_restarted: // it starts without peers
+  case tracker_event_kind::shard_restarted: // It reports its peers again.
     std::erase_if(up_, [&](const auto& y) { return y.first.first == x.shard; });
     return;
   default:

@@ -308,6 +308,19 @@ TEST_CASE("a shard's restart hides no presence of a peer, and loses no message")
   CHECK(diffs.count("+one") == 4);
 }
 
+TEST_CASE("an observer that comes after a shard's restart learns of the peers of all shards") {
+  notes events;
+  unflushed_node a{"a"};
+  unflushed_node b{"b", &a};
+  const auto shard = caf::actor_cast<caf::actor>(b.lobby.shard_for("room"));
+  caf::anon_send_exit(shard, caf::exit_reason::kill);
+  static_cast<void>(exit_reason_of(shard));
+  REQUIRE(b.lobby.async(rollcall::list_msg{"room"}).get());
+  REQUIRE(b.lobby.observe(
+      [&](const rollcall::tracker_event& event) { events.add(rollcall::to_string(event.kind)); }));
+  CHECK(eventually([&] { return events.count("replica_up") == 4; }));
+}
+
 TEST_CASE("handlers that block all their threads do not stall the node's links") {
   std::atomic<bool> blocks{true};
   std::atomic<int> blocked{0};
