@@ -2,7 +2,7 @@
 // requests under way, into a topic that grows from 0 to 100,000 and starts again.
 // echo_acknowledged: the same requests to an actor that only answers, which is the cost
 // of CAF. Both run in turns, batch by batch, so that other load on the machine affects
-// both.
+// both. echo_detached: that actor has its own thread, as a shard has.
 //
 // One actor is tracked under all keys. track_distinct: the same with an actor, and so a monitor,
 // for each presence.
@@ -93,7 +93,7 @@ class nobody : public tracker_handler {
 // An actor system with a tracker of one shard, an echo actor, and a client for each.
 class arena {
 public:
-  explicit arena(std::size_t actors) {
+  explicit arena(std::size_t actors, bool detaches_echo = false) {
     auto started = start_tracker(system_, make_handler<nobody>(), {.name = "bench"});
     if (!started) fail(render(started.error()));
     tracker_ = *started;
@@ -106,7 +106,7 @@ public:
       what->keys.push_back(key_of(static_cast<std::uint32_t>(i)));
     const std::shared_ptr<const requests> shared = what;
     track_ = system_.spawn(client<shard_actor>, shared, finished_, tracker_.shard_for(topic));
-    echo_server_ = system_.spawn(echo);
+    echo_server_ = detaches_echo ? system_.spawn<caf::detached>(echo) : system_.spawn(echo);
     echo_ = system_.spawn(client<echo_actor>, shared, finished_, echo_server_);
   }
 
@@ -171,8 +171,8 @@ void track_through(benchmark::State& state, std::size_t actors) {
 void track_acknowledged(benchmark::State& state) { track_through(state, 1); }
 BENCHMARK(track_acknowledged)->UseRealTime();
 
-void echo_acknowledged(benchmark::State& state) {
-  arena both(1);
+void echo_through(benchmark::State& state, bool detached) {
+  arena both(1, detached);
   while (state.KeepRunningBatch(batch)) {
     both.echo_all();
     state.PauseTiming();
@@ -182,7 +182,12 @@ void echo_acknowledged(benchmark::State& state) {
   }
   state.SetItemsProcessed(state.iterations());
 }
+
+void echo_acknowledged(benchmark::State& state) { echo_through(state, false); }
 BENCHMARK(echo_acknowledged)->UseRealTime();
+
+void echo_detached(benchmark::State& state) { echo_through(state, true); }
+BENCHMARK(echo_detached)->UseRealTime();
 
 void track_distinct(benchmark::State& state) { track_through(state, held_at_most); }
 BENCHMARK(track_distinct)->UseRealTime();

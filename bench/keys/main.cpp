@@ -43,6 +43,18 @@ caf::behavior device() {
   return {[](std::int32_t x) { return x; }, [](caf::get_atom) { return heap_bytes(); }};
 }
 
+/// Stands where an ask passes a shard, and does nothing else.
+caf::actor spawn_relay(caf::actor_system& system, const caf::actor& to) {
+  return system.spawn<caf::detached>([to](caf::event_based_actor* self) -> caf::behavior {
+    return {[self, to](std::int32_t x) {
+      auto promise = compat::make_promise<std::int32_t>(self);
+      send_request(self, to, x, caf::infinite)
+          .then([promise](std::int32_t y) mutable { promise.deliver(y); }, give_up);
+      return promise;
+    }};
+  });
+}
+
 /// Returns the microseconds per request, with `window` of them in flight.
 template <class Reply, class Receiver, class Make>
 double time_requests(caf::actor_system& system, const Receiver& to, int count, int window,
@@ -89,6 +101,7 @@ double time_joins(caf::actor_system& system) {
 struct ports {
   int node = 0;
   std::uint16_t plain = 0;
+  std::uint16_t relayed = 0;
 };
 
 /// Runs until the other process closes the socket. Each byte from there starts the other devices.
@@ -98,7 +111,8 @@ void host_devices(caf::actor_system& system, int socket, int keys) {
   std::vector<caf::actor> all{system.spawn(device)};
   got(hub.claim(all[0], "devices", "0"));
   const ports mine{std::stoi(node.listen().substr(node.listen().rfind(':') + 1)),
-                   got(system.middleman().publish(all[0], 0, "127.0.0.1"))};
+                   got(system.middleman().publish(all[0], 0, "127.0.0.1")),
+                   got(system.middleman().publish(spawn_relay(system, all[0]), 0, "127.0.0.1"))};
   if (::write(socket, &mine, sizeof mine) != sizeof mine) return;
   for (char byte = 0; ::read(socket, &byte, 1) == 1;)
     time_requests<track_reply>(system, hub, keys - 1, 64, [&](int i) {
@@ -134,6 +148,12 @@ void measure(caf::actor_system& system, int socket, int keys) {
   compare(
       "ask against request, 64 in flight", [&] { return asks(30'000, 64, 1); },
       [&] { return requests(30'000, 64); });
+  const auto relay =
+      spawn_relay(system, got(system.middleman().remote_actor("127.0.0.1", theirs.relayed)));
+  compare(
+      "request through two relays against request, one at a time",
+      [&] { return time_requests<std::int32_t>(system, relay, 3000, 1, [](int i) { return i; }); },
+      [&] { return requests(3000, 1); });
 
   if (::write(socket, "", 1) != 1) give_up(errc::unreachable);
   while (hub.count("devices") < static_cast<std::size_t>(keys)) {

@@ -31,15 +31,17 @@ private:
   rates::arrivals* shared_;
 };
 
+caf::behavior count_messages(caf::event_based_actor* /*self*/, rates::arrivals* counts) {
+  return {[counts](const std::string&) { ++counts->messages; }};
+}
+
 void receive_with_rollcall(rates::arrivals& shared) {
   rollcall::config cfg;
   caf::actor_system system{cfg};
   const auto node = or_fail(rollcall::start_cluster(system, {.node_name = "receiver"}));
   const auto tracker = or_fail(
       rollcall::start_tracker(system, rollcall::make_handler<arrival_counter>(&shared), {}, node));
-  const auto reader = system.spawn([&shared]() -> caf::behavior {
-    return {[&shared](const std::string&) { ++shared.messages; }};
-  });
+  const auto reader = system.spawn(count_messages, &shared);
   or_fail(tracker.track(reader, "chat", "reader"));
   rates::wait_for(shared.joins, 1);
   shared.port =
@@ -107,12 +109,24 @@ int main(int argc, char** argv) {
     rollcall::compat::anon_send(handle, rollcall::dispatch_msg{"chat", caf::make_message(text)});
   };
   const auto send = [&](std::size_t) { rollcall::compat::anon_send(reader, text); };
+  // The two mailboxes that any dispatch passes, without a tracker and without a network.
+  rates::arrivals local{};
+  const auto local_reader = system.spawn(count_messages, &local);
+  const auto relay = system.spawn<caf::detached>([local_reader]() -> caf::behavior {
+    return {[local_reader](const rollcall::dispatch_msg& x) {
+      rollcall::compat::anon_send(local_reader, x.content);
+    }};
+  });
+  const auto send_locally = [&](std::size_t) {
+    rollcall::compat::anon_send(relay, rollcall::dispatch_msg{"chat", caf::make_message(text)});
+  };
   std::vector<rates::row> rows{{"join", &shared.joins, join, count},
                                {"leave", &shared.leaves, leave, count}};
   if (argc == 1)
     rows.insert(rows.end(), {{"caf_timer_join", &shared.joins, join_with_caf_timer, count},
                              rows.back(),
                              rates::message_row("message", shared, dispatch),
-                             rates::message_row("plain_message", shared, send)});
+                             rates::message_row("plain_message", shared, send),
+                             rates::message_row("local_message", local, send_locally)});
   rates::measure(std::move(rows));
 }
