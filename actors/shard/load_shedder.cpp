@@ -32,6 +32,7 @@ double load_shedder::work_of(const counts& messages) const noexcept {
 load_shedder::verdict load_shedder::count_departure(work_kind kind, cluster::instant now) {
   ++departed_[index(kind)];
   ++served_[index(kind)];
+  is_rejecting_ = false;
   verdict result;
   if (now >= next_probe_ && std::ranges::max(backlog()) > 1) {
     next_probe_ = now + probe_interval;
@@ -58,6 +59,17 @@ load_shedder::verdict load_shedder::count_departure(work_kind kind, cluster::ins
     is_overloaded_ = true;
   result.log_overload = is_overloaded_;
   return result;
+}
+
+void load_shedder::count_time(work_kind kind, std::chrono::microseconds time) noexcept {
+  spent_us_[index(kind)] += time.count();
+  time_for_rejections_ += is_rejecting_ ? -time : time;
+  if (time_for_rejections_ > max_wait) time_for_rejections_ = max_wait;
+}
+
+bool load_shedder::shed() noexcept {
+  is_rejecting_ = is_overloaded_ && wait_ > max_wait && time_for_rejections_.count() >= 0;
+  return is_rejecting_;
 }
 
 void load_shedder::probe_returned() {

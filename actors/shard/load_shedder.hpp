@@ -3,7 +3,8 @@
 // The backlog is measured as work: each message counts with the average time of its kind. A burst
 // of any size is served, since its work stops growing once it has arrived. A shard is overloaded
 // only if the work keeps growing. It then rejects the calls that have waited for too long, which
-// bounds the delay of all other messages, and the time to recover.
+// bounds the delay of all other messages, and the time to recover. It never spends more time on
+// rejections than on other work, or callers that retry at once could keep it from serving any.
 //
 // Messages carry no time of arrival. So a shard with a backlog sends itself probes: a message has
 // waited at least as long as the oldest probe behind it.
@@ -32,9 +33,7 @@ public:
   void count_arrival(work_kind kind) noexcept {
     arrived_[index(kind)].fetch_add(1, std::memory_order_relaxed);
   }
-  void count_time(work_kind kind, std::chrono::microseconds time) noexcept {
-    spent_us_[index(kind)] += time.count();
-  }
+  void count_time(work_kind kind, std::chrono::microseconds time) noexcept;
 
   struct verdict {
     bool send_probe = false;
@@ -44,8 +43,8 @@ public:
   void probe_returned();
 
   cluster::instant wait() const noexcept { return wait_; }
-  /// Returns true if the current message should be rejected.
-  bool sheds() const noexcept { return is_overloaded_ && wait_ > max_wait; }
+  /// Returns true if the current message must be rejected.
+  bool shed() noexcept;
 
 private:
   using counts = std::array<std::int64_t, work_kinds>;
@@ -70,6 +69,8 @@ private:
   int samples_ = 0;
   int growing_samples_ = 0; ///< The number of consecutive samples in which the backlog has grown.
   bool is_overloaded_ = false;
+  bool is_rejecting_ = false; ///< That is, the current message.
+  std::chrono::microseconds time_for_rejections_{0};
 };
 
 } // namespace rollcall::actors

@@ -40,7 +40,7 @@ bool shard::has_caller() {
 /// Returns the error for a call that adds to an overload. A sender that would not learn of the
 /// error is served, since it could not try again.
 caf::error shard::overload() {
-  if (!shedder_.sheds() || !has_caller()) return {};
+  if (!has_caller() || !shedder_.shed()) return {};
   return make_error(errc::limit_reached, load_shedder::advice);
 }
 

@@ -64,9 +64,10 @@ void track_self(caf::event_based_actor* self, const rollcall::tracker_actor& tra
   };
   send().then([](const rollcall::track_reply&) {},
               [=](const caf::error& why) {
-                if (rollcall::compat::is_caf_error(why, caf::sec::request_timeout))
-                  return; // It is still served.
-                if (rollcall::code_of(why) != rollcall::errc::limit_reached)
+                const auto code = rollcall::code_of(why);
+                if (code == rollcall::errc::already_tracked) return; // after a timeout
+                if (code != rollcall::errc::limit_reached
+                    && !rollcall::compat::is_caf_error(why, caf::sec::request_timeout))
                   rates::fail(rollcall::render(why));
                 track_self(self, tracker, number, caf_timer);
               });

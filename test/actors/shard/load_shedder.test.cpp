@@ -33,8 +33,11 @@ struct loaded_mailbox {
     messages.pop_front();
     if (shedder.count_departure(kind, now).send_probe) send(1, work_kind::bookkeeping);
     if (kind == work_kind::bookkeeping) return shedder.probe_returned();
-    ++(shedder.sheds() ? rejected : served);
-    if (shedder.sheds() || kind == work_kind::query || kind == work_kind::dispatch)
+    const bool is_rejected = shedder.shed();
+    ++(is_rejected ? rejected : served);
+    if (is_rejected && has_costly_retries)
+      send(1);
+    else if (is_rejected || kind == work_kind::query || kind == work_kind::dispatch)
       return shedder.count_time(kind, 2us);
     shedder.count_time(kind, 5ms);
     busy_until = now + 5ms;
@@ -44,6 +47,7 @@ struct loaded_mailbox {
   rollcall::actors::load_shedder shedder;
   std::deque<work_kind> messages;
   std::optional<work_kind> after_track; ///< The next call of each caller.
+  bool has_costly_retries = false; ///< A rejection takes 5 ms, too, and its caller retries at once.
   int queries_per_ms = 0;
   rollcall::millis now{1};
   rollcall::millis busy_until{0};
@@ -85,6 +89,15 @@ TEST_CASE("an overloaded shard serves all that it can, and recovers soon after t
   shard.send(1000);
   shard.run(10s, 0);
   CHECK(shard.rejected == 0);
+}
+
+TEST_CASE("an overloaded shard recovers although all callers retry at once") {
+  loaded_mailbox shard;
+  shard.has_costly_retries = true;
+  shard.run(10s, 500);
+  shard.run(45s, 0);
+  CHECK(shard.rejected > 0);
+  CHECK(shard.served == 5000);
 }
 
 TEST_CASE("an overloaded tracker logs it and rejects requests, but drops no other message") {
