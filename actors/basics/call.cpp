@@ -2,6 +2,33 @@
 
 namespace rollcall::actors {
 
+bool call_progress::begins() {
+  const std::lock_guard guard{mutex_};
+  running_ = !given_up_;
+  return running_;
+}
+
+void call_progress::ends() {
+  const std::lock_guard guard{mutex_};
+  running_ = false;
+}
+
+errc call_progress::wait(std::chrono::steady_clock::time_point deadline,
+                         const std::function<errc()>& ended) {
+  using namespace std::chrono_literals;
+  std::unique_lock lock{mutex_};
+  for (;;) {
+    const auto now = std::chrono::steady_clock::now();
+    const auto last = running_ ? deadline + 1s : deadline;
+    if (ready_.wait_until(lock, std::min(last, now + 20ms), [this] { return is_set_; }))
+      return errc::none;
+    if (const auto why = ended ? ended() : errc::none; why != errc::none) return why;
+    if (now < last) continue;
+    given_up_ = true;
+    return errc::timed_out;
+  }
+}
+
 void post(const caf::actor& receiver, std::function<void()> run, work_kind kind) {
   compat::anon_send(receiver, call_msg{std::move(run), kind});
 }

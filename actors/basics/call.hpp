@@ -47,29 +47,41 @@ inline std::chrono::steady_clock::time_point deadline_after(millis timeout) {
   return std::chrono::steady_clock::now() + std::clamp(timeout, millis{0}, forever);
 }
 
+/// The part of a `call_result` that does not depend on the type of the result.
+class call_progress {
+public:
+  /// The actor begins the call. Returns false if the caller has given up: then the call must not
+  /// take place.
+  bool begins();
+  /// The call has returned. The result may come later.
+  void ends();
+
+private:
+  template <class T>
+  friend class call_result;
+
+  /// Returns none once the result is set.
+  errc wait(std::chrono::steady_clock::time_point deadline, const std::function<errc()>& ended);
+
+  std::mutex mutex_;
+  std::condition_variable ready_;
+  bool is_set_ = false;
+  bool running_ = false;
+  bool given_up_ = false;
+};
+
 /// A result that a thread waits for; shared with the actor that sets it. The first value
 /// that is set counts.
+///
+/// Here and in `ticket`, `noinline` keeps the compiler from optimizing a copy for each message.
 template <class T>
-class call_result {
+class call_result : public call_progress {
 public:
   call_result() = default;
   /// For a caller that does not wait: `done` gets the result, in the thread that sets it.
   explicit call_result(reply_to<T> done) : done_(std::move(done)) {}
 
-  /// The actor begins the call. Returns false if the caller has given up: then the call must not
-  /// take place.
-  bool begins() {
-    const std::lock_guard guard{mutex_};
-    running_ = !given_up_;
-    return running_;
-  }
-  /// The call has returned. The result may come later.
-  void ends() {
-    const std::lock_guard guard{mutex_};
-    running_ = false;
-  }
-
-  void set(expected<T> x) {
+  [[gnu::noinline]] void set(expected<T>&& x) {
     std::unique_lock lock{mutex_};
     if (std::exchange(is_set_, true)) return;
     const auto done = std::exchange(done_, nullptr);
@@ -81,40 +93,24 @@ public:
     lock.unlock();
     ready_.notify_one();
   }
+  [[gnu::noinline]] void fail(const caf::error& why) { set(why); }
 
   /// `ended` returns none while a result can still come; it is polled. Polling is necessary
   /// because CAF may destroy messages of an ended actor only with its last handle.
   ///
   /// A call that runs at the deadline gets some more time: otherwise the caller would hear
   /// `timed_out` of something that is done a moment later.
-  template <class Ended>
-  expected<T> wait_until(std::chrono::steady_clock::time_point deadline, Ended ended) {
-    using namespace std::chrono_literals;
-    std::unique_lock lock{mutex_};
-    for (;;) {
-      const auto now = std::chrono::steady_clock::now();
-      const auto last = running_ ? deadline + 1s : deadline;
-      if (ready_.wait_until(lock, std::min(last, now + 20ms),
-                            [this] { return value_.has_value(); }))
-        return std::move(*value_);
-      if (const errc e = ended(); e != errc::none) return make_error(e);
-      if (now < last) continue;
-      given_up_ = true;
-      return make_error(errc::timed_out);
-    }
-  }
-  expected<T> wait_until(std::chrono::steady_clock::time_point deadline) {
-    return wait_until(deadline, [] { return errc::none; });
+  ///
+  /// Requires a result without `done`.
+  expected<T> wait_until(std::chrono::steady_clock::time_point deadline,
+                         const std::function<errc()>& ended = nullptr) {
+    if (const auto why = wait(deadline, ended); why != errc::none) return make_error(why);
+    return std::move(*value_);
   }
 
 private:
-  std::mutex mutex_;
-  std::condition_variable ready_;
   std::optional<expected<T>> value_;
   reply_to<T> done_;
-  bool is_set_ = false;
-  bool running_ = false;
-  bool given_up_ = false;
 };
 
 /// Sets the result of a call. Copies share the state; if the last copy is destroyed and no
@@ -122,8 +118,9 @@ private:
 template <class T>
 class ticket {
 public:
-  ticket(std::shared_ptr<call_result<T>> to, errc broken)
-      : state_(std::make_shared<state>(std::move(to), broken)) {}
+  [[gnu::noinline]] ticket(const std::shared_ptr<call_result<T>>& to, errc broken)
+      : state_(std::make_shared<state>(to, broken)) {}
+  call_result<T>& result() const { return *state_->to; }
   void operator()(expected<T> x) const { state_->to->set(std::move(x)); }
 
 private:

@@ -107,31 +107,66 @@ expected<T> wait_for(const pool& where, call_result<T>& x, millis timeout) {
   return result;
 }
 
-/// Calls `send(pool, message, result)` once the shards have started.
-template <class Reply, class Message, class Send>
-void after_start(const std::shared_ptr<pool>& where, Message x,
-                 const std::shared_ptr<call_result<Reply>>& result, Send send) {
-  if (where->start()->is_open()) return send(where, std::move(x), result);
-  where->start()->hold([where, x = std::move(x), result, send](const caf::error& failure) {
-    if (failure) return result->set(failure);
-    send(where, x, result);
+/// Sends the call once the shards have started. Any shard may reject a lease with a wrong number.
+void send_after_start(pool& where, std::size_t number, shard_call&& operation) {
+  const auto send = [number](const pool& to, shard_call&& x) {
+    call_shard(to, number < to.size() ? number : to.first_running(), std::move(x));
+  };
+  if (where.start()->is_open()) return send(where, std::move(operation));
+  where.start()->hold([to = where.shared_from_this(), held = std::move(operation),
+                       send](const caf::error& failure) mutable {
+    if (failure) return held.run(failure);
+    send(*to, std::move(held));
   });
 }
 
-template <class Reply, class Message, class Send>
-expected<Reply> ask_by(const tracker& t, Message x, Send send) {
+/// Calls `route` once the shards have started.
+template <class Reply>
+void route_after_start(pool& where, const std::shared_ptr<call_result<Reply>>& result,
+                       std::function<void(const tracker_request&, const reply_to<Reply>&)> route) {
+  auto send = [request = tracker_request{where.shared_from_this()}, result,
+               route = std::move(route)](const caf::error& failure) {
+    if (failure) return result->fail(failure);
+    if (!result->begins()) return;
+    result->ends();
+    route(request, ticket<Reply>{result, errc::shutting_down});
+  };
+  if (where.start()->is_open()) return send({});
+  where.start()->hold(std::move(send));
+}
+
+std::size_t named_shard(const pool& where, std::string_view topic) { return where.shard_of(topic); }
+std::size_t named_shard(const pool&, const lease& x) { return x.shard; }
+
+/// Moves the message to the shards that it concerns.
+template <class Reply, class Message>
+void route_call(pool& where, Message& x, const std::shared_ptr<call_result<Reply>>& result) {
+  if constexpr (detail::names_one_shard<Message>) {
+    const auto number = named_shard(where, detail::shard_key(x));
+    send_after_start(where, number, make_shard_call(std::move(x), result));
+  } else {
+    route_after_start<Reply>(
+        where, result, [x = std::move(x)](const tracker_request& by, const reply_to<Reply>& reply) {
+          by.route<Reply>(x, reply);
+        });
+  }
+}
+
+/// Calls `send(pool, result)`, and waits for the result.
+template <class Reply, class Send>
+expected<Reply> ask_by(const tracker& t, Send send) {
   auto* const where = access::pool_of(t);
   if (const auto e = refuses_to_ask(where); e != errc::none) return make_error(e);
   const auto result = std::make_shared<call_result<Reply>>();
-  after_start(where->shared_from_this(), std::move(x), result, send);
+  send(*where, result);
   return wait_for(*where, *result, t.timeout());
 }
 
 /// For operations whose message does not name their shard.
 template <class Reply, class Message>
 expected<Reply> ask_shard(const tracker& t, std::size_t number, Message x) {
-  return ask_by<Reply>(t, std::move(x), [number](const auto& to, Message y, const auto& result) {
-    call_shard(*to, number, std::move(y), result);
+  return ask_by<Reply>(t, [&](pool& to, const auto& result) {
+    send_after_start(to, number, make_shard_call(std::move(x), result));
   });
 }
 
@@ -167,7 +202,7 @@ void watch_handler(pool& where, const std::shared_ptr<call_result<Reply>>& resul
 
 template <class Reply, class Message>
 expected<Reply> tracker::ask(Message x) const {
-  return ask_by<Reply>(*this, std::move(x), route_call<Reply, Message>);
+  return ask_by<Reply>(*this, [&x](pool& to, const auto& result) { route_call(to, x, result); });
 }
 
 template <class Reply, class Message>
@@ -175,7 +210,7 @@ expected<void> tracker::submit(Message x, std::function<void(expected<Reply>)> d
                                bool may_block) const {
   auto result = begin_async<Reply>(pool_.get(), std::move(done), may_block);
   if (!result) return std::move(result.error());
-  after_start(pool_->shared_from_this(), std::move(x), *result, route_call<Reply, Message>);
+  route_call(*pool_, x, *result);
   if (!may_block) watch_handler(*pool_, *result);
   return {};
 }

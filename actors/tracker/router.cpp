@@ -55,16 +55,21 @@ std::vector<std::size_t> tracker_request::shards(std::optional<std::size_t> only
   return result;
 }
 
-template <class Reply, class Message>
-void tracker_request::ask(std::size_t shard, Message message, reply_to<Reply> reply) const {
-  const auto result = std::make_shared<call_result<Reply>>(
+template <class Reply>
+std::shared_ptr<call_result<Reply>> tracker_request::result_for(reply_to<Reply> reply) const {
+  return std::make_shared<call_result<Reply>>(
       [home = pool_, reply = std::move(reply)](expected<Reply> outcome) {
         reply(home->explain(std::move(outcome)));
       });
+}
+
+template <class Reply, class Message>
+void tracker_request::ask(std::size_t shard, Message message, reply_to<Reply> reply) const {
+  auto operation = make_shard_call(std::move(message), result_for(std::move(reply)));
   if (only_handle_)
-    call_shard(only_handle_, std::move(message), result);
+    call_shard(only_handle_, std::move(operation));
   else
-    call_shard(*pool_, shard, std::move(message), result);
+    call_shard(*pool_, shard, std::move(operation));
 }
 
 template <class Message, class Reply>
@@ -218,11 +223,10 @@ void tracker_request::stop(bool permdown, const reply_to<void>& reply) const {
 
 namespace {
 
-template <class Reply, class Message>
-void send_and_respond(const tracker_request& request, caf::abstract_actor& self,
-                      caf::mailbox_element_ptr element) {
-  const auto content = compat::take_content(*element);
-  const auto respond =
+/// Returns a function that responds to the sender of `element`.
+template <class Reply>
+reply_to<Reply> responder_for(caf::abstract_actor& self, caf::mailbox_element_ptr element) {
+  auto respond =
       [from = caf::strong_actor_ptr{self.ctrl()},
        // NOLINTNEXTLINE(performance-unnecessary-value-param): its value is moved, unless it is void
        to = std::shared_ptr<caf::mailbox_element>{std::move(element)}](expected<Reply> reply) {
@@ -233,10 +237,18 @@ void send_and_respond(const tracker_request& request, caf::abstract_actor& self,
         else
           compat::respond(from, *to, caf::make_message(std::move(*reply)));
       };
+  return ticket<Reply>{std::make_shared<call_result<Reply>>(std::move(respond)),
+                       errc::shutting_down};
+}
+
+template <class Reply, class Message>
+void send_and_respond(const tracker_request& request, caf::abstract_actor& self,
+                      caf::mailbox_element_ptr element) {
+  const auto content = compat::take_content(*element);
+  const auto respond = responder_for<Reply>(self, std::move(element));
   const auto& message = content.get_as<Message>(0);
   if (detail::is_incomplete(message)) return respond(make_error(errc::cannot_travel));
-  request.route<Reply>(
-      message, ticket<Reply>{std::make_shared<call_result<Reply>>(respond), errc::shutting_down});
+  request.route<Reply>(message, respond);
 }
 
 void pass_to_shard(const pool& home, std::size_t number, caf::mailbox_element_ptr element) {
@@ -282,7 +294,7 @@ message_route find_route_in(caf::mailbox_element& element,
   return found;
 }
 
-/// Naming each `route` instantiates it for `route_call`, which other files use.
+/// Naming each `route` instantiates it for the functions of `tracker`.
 template <class Message>
 constexpr auto instance_of_route() {
   if constexpr (detail::names_one_shard<Message>)

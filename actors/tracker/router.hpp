@@ -43,6 +43,8 @@ private:
   void send(const stop_msg&, const reply_to<void>&) const;
 
   std::vector<std::size_t> shards(std::optional<std::size_t> only = {}) const;
+  template <class Reply>
+  std::shared_ptr<call_result<Reply>> result_for(reply_to<Reply>) const;
   template <class Reply, class Message>
   void ask(std::size_t shard, Message, reply_to<Reply>) const;
   template <class Message, class Reply>
@@ -57,19 +59,6 @@ private:
   std::optional<std::size_t> only_shard_;
   inner_shard only_handle_;
 };
-
-/// Routes a function call. Requires that the tracker has started.
-template <class Reply, class Message>
-void route_call(const std::shared_ptr<pool>& shards, Message message,
-                const std::shared_ptr<call_result<Reply>>& result) {
-  if constexpr (detail::names_one_shard<Message>) {
-    const auto number = shards->shard_of(detail::shard_key(message));
-    call_shard(*shards, number, std::move(message), result);
-  } else if (result->begins()) {
-    result->ends();
-    tracker_request{shards}.route<Reply>(message, ticket<Reply>{result, errc::shutting_down});
-  }
-}
 
 /// Routes a message that was sent to `self`. Requires that the tracker has started.
 using message_route = void (*)(const std::shared_ptr<pool>&, caf::abstract_actor& self,

@@ -6,39 +6,43 @@
 #include "actors/shard/shard.hpp"
 
 #include <cstddef>
+#include <functional>
 #include <memory>
+#include <type_traits>
 #include <utility>
 
 namespace rollcall::actors {
 
-/// Runs the operation in that shard, and sets `result`. If the shard dies with the call in its
-/// mailbox, the result is `timed_out`: as after a timeout, the caller cannot know whether the
-/// operation took place.
+/// An operation on its way to a shard. It hides the types of the message and the reply, so the code
+/// that carries it is compiled once, and not for each of about 50 messages.
+struct shard_call {
+  /// Is called at most once: inside the shard, or with the reason why the call cannot reach it.
+  std::function<void(const expected<shard*>&)> run;
+  work_kind kind = work_kind::query;
+};
+
+/// Returns a call that sets `result`. If the shard dies with the call in its mailbox, the result is
+/// `timed_out`: as after a timeout, the caller cannot know whether the operation took place.
 template <class Reply, class Message>
-void call_shard(const inner_shard& receiver, Message message,
-                const std::shared_ptr<call_result<Reply>>& result) {
-  call<shard>(
-      receiver, result, errc::timed_out,
-      [message = std::move(message)](shard& self, const ticket<Reply>& reply) {
-        if constexpr (requires { self.handle(message); }) {
-          auto done = self.handle(message);
-          self.settle(); // readers see a track before its reply
-          reply(std::move(done));
-        } else {
-          self.handle(message, reply);
-        }
-      },
-      kind_of_call<Message>);
+shard_call make_shard_call(Message&& operation, const std::shared_ptr<call_result<Reply>>& result) {
+  return {[message = std::forward<Message>(operation),
+           reply = ticket<Reply>{result, errc::timed_out}](const expected<shard*>& receiver) {
+            if (!receiver) return reply.result().fail(receiver.error());
+            if (!reply.result().begins()) return;
+            auto& self = **receiver;
+            if constexpr (requires { self.handle(message); }) {
+              auto done = self.handle(message);
+              self.settle(); // readers see a track before its reply
+              reply.result().set(std::move(done));
+            } else {
+              self.handle(message, reply);
+            }
+            reply.result().ends();
+          },
+          kind_of_call<std::remove_cvref_t<Message>>};
 }
 
-template <class Reply, class Message>
-void call_shard(const pool& shards, std::size_t number, Message message,
-                const std::shared_ptr<call_result<Reply>>& result) {
-  shards.with_shard(
-      number, [message = std::move(message), result](const expected<inner_shard>& to) mutable {
-        if (!to) return result->set(to.error());
-        call_shard(*to, std::move(message), result);
-      });
-}
+void call_shard(const inner_shard& receiver, shard_call);
+void call_shard(const pool& shards, std::size_t number, shard_call);
 
 } // namespace rollcall::actors
