@@ -4,7 +4,7 @@ set(Boost_NO_WARN_NEW_VERSIONS ON)
 find_package(Boost 1.81 REQUIRED COMPONENTS program_options OPTIONAL_COMPONENTS json)
 
 rollcall_sources(sources *.cpp commands/*.cpp demo/*.cpp monitoring/*.cpp output/*.cpp process/*.cpp settings/*.cpp)
-list(FILTER sources EXCLUDE REGEX "/main\\.cpp$")
+list(FILTER sources EXCLUDE REGEX "/(demo_)?main\\.cpp$")
 add_library(rollcall_tool STATIC ${sources})
 target_link_libraries(rollcall_tool PUBLIC rollcall_actors rollcall_json rollcall_gateway_protocol Boost::headers fmt::fmt Threads::Threads
                                            $<TARGET_NAME_IF_EXISTS:Boost::json>
@@ -12,6 +12,19 @@ target_link_libraries(rollcall_tool PUBLIC rollcall_actors rollcall_json rollcal
 target_include_directories(rollcall_tool PUBLIC ${PROJECT_SOURCE_DIR})
 rollcall_target(rollcall_tool)
 rollcall_together(rollcall_tool)
+
+# rollcall_demo: what script/demo shows in the terminal, which needs no HTTP. It shares the library's
+# objects with all other programs. Its files of this directory are not optimized, because the optimizer
+# would take longer than the demo runs.
+list(FILTER sources EXCLUDE REGEX "/(demo/web|monitoring/(ask|http_server|why))\\.cpp$")
+add_executable(rollcall_demo ${sources} demo_main.cpp)
+if(NOT ROLLCALL_BUILD_TESTS)
+  set_target_properties(rollcall_demo PROPERTIES EXCLUDE_FROM_ALL ON)
+endif()
+target_link_libraries(rollcall_demo PRIVATE rollcall_actors rollcall_json Boost::program_options)
+rollcall_target(rollcall_demo)
+rollcall_together(rollcall_demo)
+rollcall_unoptimized(rollcall_demo)
 
 rollcall_sources(gateway gateway/*.cpp)
 add_executable(rollcall_program main.cpp ${gateway})

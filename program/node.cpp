@@ -148,7 +148,8 @@ int say(const early_end& end) {
   return end.code;
 }
 
-int run_node(const node_options& o, const std::string& program, const companion& beside) {
+int run_node(const node_options& o, const std::string& program, const companion& beside,
+             http_server_factory make_server) {
   set_log_level(parse_log_level(o.log_level).value_or(log_level::info));
   set_log_format(parse_log_format(o.log_format).value_or(log_format::text));
   send_notices_to([](const notice& x) { // `events` reports and logs the others
@@ -217,7 +218,7 @@ int run_node(const node_options& o, const std::string& program, const companion&
                    beside.unready, [=] { return needs_dns && !watch->has_addresses(); }});
   if (beside.watched_by) beside.watched_by(*state);
   if (!o.health.empty()) {
-    if (const auto why = state->serve(); !why.empty()) {
+    if (const auto why = state->serve(make_server); !why.empty()) {
       if (beside.stop) beside.stop();
       state = nullptr;
       static_cast<void>(tracker->stop());
@@ -304,10 +305,10 @@ int run_node(const node_options& o, const std::string& program, const companion&
   return exit_ok;
 }
 
-int run_node(const std::vector<std::string>& args) {
+int run_node(const std::vector<std::string>& args, http_server_factory make_server) {
   auto parsed = read_options(args);
   if (auto* end = std::get_if<early_end>(&parsed)) return say(*end);
-  return run_node(std::get<node_options>(parsed), "rollcall node", {});
+  return run_node(std::get<node_options>(parsed), "rollcall node", {}, make_server);
 }
 
 } // namespace rollcall::tool

@@ -6,6 +6,7 @@
 #include "rollcall/tracker.hpp"
 #include "program/settings/options.hpp"
 #include "program/commands/session.hpp"
+#include "program/monitoring/http_server.hpp"
 
 #include <chrono>
 #include <functional>
@@ -50,7 +51,8 @@ struct companion {
 };
 
 /// Runs a node until its session ends. `program`: its name in messages. Returns the exit code.
-int run_node(const node_options&, const std::string& program, const companion&);
+int run_node(const node_options&, const std::string& program, const companion&,
+             http_server_factory = serve_http);
 /// Reads the options from the arguments, the environment and the settings file.
 std::variant<node_options, early_end> read_options(const std::vector<std::string>& args,
                                                    const more_options& more = {});
@@ -58,6 +60,6 @@ std::variant<node_options, early_end> read_options(const std::vector<std::string
 int say(const early_end&);
 
 /// The whole program. `args`: the arguments after `rollcall node`.
-int run_node(const std::vector<std::string>& args);
+int run_node(const std::vector<std::string>& args, http_server_factory = serve_http);
 
 } // namespace rollcall::tool

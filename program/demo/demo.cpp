@@ -3,7 +3,6 @@
 #include "program/settings/command_line.hpp"
 #include "program/demo/check.hpp"
 #include "program/demo/story.hpp"
-#include "program/demo/web.hpp"
 #include "program/settings/options.hpp"
 
 #include <boost/program_options.hpp>
@@ -26,7 +25,7 @@ struct demo_options {
   double pace = 1;
 };
 
-std::variant<demo_options, early_end> parse(const std::vector<std::string>& args) {
+std::variant<demo_options, early_end> parse(const std::vector<std::string>& args, bool has_gateway) {
   po::options_description known("Options");
   demo_options o;
   // clang-format off
@@ -54,13 +53,15 @@ std::variant<demo_options, early_end> parse(const std::vector<std::string>& args
   }
   if (!(o.pace >= 0 && o.pace <= 10))
     return bad_arguments("rollcall demo", "--pace: must be a number from 0 to 10");
+  if (o.web && !has_gateway)
+    return bad_arguments("rollcall demo", "--web: this program has no gateway: run script/demo --web");
   return o;
 }
 
 } // namespace
 
-int run_demo(const std::vector<std::string>& args) {
-  auto parsed = parse(args);
+int run_demo(const std::vector<std::string>& args, decltype(&run_web) web) {
+  auto parsed = parse(args, web != nullptr);
   if (auto* end = std::get_if<early_end>(&parsed)) {
     std::fputs((end->text + (end->code == exit_ok ? "" : "\n")).c_str(),
                end->code == exit_ok ? stdout : stderr);
@@ -69,7 +70,7 @@ int run_demo(const std::vector<std::string>& args) {
   const auto& options = std::get<demo_options>(parsed);
   stop_on_signals();
   terminal out(options.plain);
-  if (options.web) return run_web(out);
+  if (options.web) return web(out);
   stage s(out);
   const bool agrees = play(s, options.pace) && check(s);
   if (s.stopped()) {

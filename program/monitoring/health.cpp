@@ -132,9 +132,10 @@ std::string health::unready() const {
 
 // -- answers ------------------------------------------------------------------------
 
-std::string health::serve() {
+std::string health::serve(http_server_factory make_server) {
+  if (make_server == nullptr) return "this program has no HTTP server: use rollcall";
   std::string why;
-  server_ = std::make_unique<http_server>(
+  server_ = make_server(
       setup_.listen,
       http_server::answers{[this](const http_question& x) { return answer_now(x); },
                            [this](const http_question& x) { return answer_later(x); }},

@@ -49,7 +49,7 @@ public:
   /// Looks whether the node is ready, and calls back once it is, in a thread of its own.
   void watch(std::function<void()> caught_up);
   /// Begins to listen. Returns what is wrong and what to do; empty without error.
-  std::string serve();
+  std::string serve(http_server_factory);
   const std::string& address() const noexcept; ///< HOST:PORT; requires `serve`
   /// Says why the node should get no clients; empty if it should.
   std::string unready() const;

@@ -81,19 +81,11 @@ bool is_proxy_header(const http::fields::value_type& x) {
   return false;
 }
 
-} // namespace
-
-std::string http_question::parameter(std::string_view name) const {
-  for (const auto& [key, value] : parameters)
-    if (key == name) return value;
-  return {};
-}
-
-struct http_server::impl {
+struct beast_server final : http_server {
   // Connections end with `io` at the latest, and use what stands above it.
   answers to;
   spare_descriptors spare;
-  std::string address;
+  std::string bound;
   std::size_t open = 0;
   bool waits = false; ///< for a connection to end
   bool stopping = false;
@@ -104,6 +96,17 @@ struct http_server::impl {
   std::thread thread;
 
   class connection;
+
+  ~beast_server() override {
+    if (!thread.joinable()) return;
+    slow.stop();
+    slow.join(); // an answer under way
+    io.stop();
+    thread.join();
+    stopping = true;
+  }
+
+  const std::string& address() const noexcept override { return bound; }
 
   std::string listen(const std::string& text) {
     const auto where = cluster::parse_address(text, cluster::port_zero::allowed);
@@ -120,7 +123,7 @@ struct http_server::impl {
     tcp::endpoint real;
     if (!error) real = acceptor.local_endpoint(error);
     if (error) return error.message() + ": choose another address or port";
-    address = cluster::to_string({real.address().to_string(), real.port()});
+    bound = cluster::to_string({real.address().to_string(), real.port()});
     return {};
   }
 
@@ -151,9 +154,9 @@ struct http_server::impl {
   }
 };
 
-class http_server::impl::connection : public std::enable_shared_from_this<connection> {
+class beast_server::connection : public std::enable_shared_from_this<connection> {
 public:
-  connection(impl& all, tcp_socket socket) : all_(all), stream_(std::move(socket)) { ++all_.open; }
+  connection(beast_server& all, tcp_socket socket) : all_(all), stream_(std::move(socket)) { ++all_.open; }
   // NOLINTNEXTLINE(bugprone-exception-escape): only std::bad_alloc, which ends the program anyway
   ~connection() {
     beast::error_code ignored;
@@ -219,36 +222,29 @@ private:
     http::async_write(stream_, response_, [self = shared_from_this()](error_code, std::size_t) {});
   }
 
-  impl& all_;
+  beast_server& all_;
   tcp_stream stream_;
   beast::flat_buffer buffer_{64 * 1024};
   http::request_parser<http::empty_body> parser_;
   http::response<http::string_body> response_;
 };
 
-void http_server::impl::serve(tcp_socket socket) {
+void beast_server::serve(tcp_socket socket) {
   std::make_shared<connection>(*this, std::move(socket))->start();
 }
 
-http_server::http_server(const std::string& address, answers to, std::string& why)
-    : impl_(std::make_unique<impl>()) {
-  impl_->to = std::move(to);
-  why = impl_->listen(address);
-  if (!why.empty()) return;
-  impl_->accept();
-  impl_->thread = std::thread([all = impl_.get()] { all->io.run(); });
-}
+} // namespace
 
-http_server::~http_server() {
-  if (!impl_->thread.joinable()) return;
-  impl_->slow.stop();
-  impl_->slow.join(); // an answer under way
-  impl_->io.stop();
-  impl_->thread.join();
-  impl_->stopping = true;
+std::unique_ptr<http_server> serve_http(const std::string& address, http_server::answers to,
+                                        std::string& why) {
+  auto server = std::make_unique<beast_server>();
+  server->to = std::move(to);
+  why = server->listen(address);
+  if (!why.empty()) return nullptr;
+  server->accept();
+  server->thread = std::thread([all = server.get()] { all->io.run(); });
+  return server;
 }
-
-const std::string& http_server::address() const noexcept { return impl_->address; }
 
 http_result http_get(const std::string& address, const std::string& target) {
   const auto where = cluster::parse_address(address);

@@ -22,7 +22,11 @@ struct http_question {
   bool from_here = false; ///< a program of this host sent it, and no page of a browser
 
   /// Returns the first parameter of that name; empty if there is none.
-  std::string parameter(std::string_view name) const;
+  std::string parameter(std::string_view name) const {
+    for (const auto& [key, value] : parameters)
+      if (key == name) return value;
+    return {};
+  }
 };
 
 struct http_answer {
@@ -38,18 +42,19 @@ public:
     std::function<std::optional<http_answer>(const http_question&)> now;
     std::function<http_answer(const http_question&)> later; ///< one at a time
   };
-  /// Listens at HOST:PORT. If that fails, `why` says what to do, and nothing runs.
-  http_server(const std::string& address, answers, std::string& why);
-  ~http_server();
+  http_server() = default;
+  virtual ~http_server() = default;
   http_server(const http_server&) = delete;
   http_server& operator=(const http_server&) = delete;
 
-  const std::string& address() const noexcept; ///< HOST:PORT, the real port
-
-private:
-  struct impl;
-  std::unique_ptr<impl> impl_;
+  virtual const std::string& address() const noexcept = 0; ///< HOST:PORT, the real port
 };
+
+/// Listens at HOST:PORT. If that fails, `why` says what to do, and nothing runs.
+std::unique_ptr<http_server> serve_http(const std::string& address, http_server::answers,
+                                        std::string& why);
+/// `serve_http`, or null in `rollcall_demo`, which is built without Boost.Beast.
+using http_server_factory = decltype(&serve_http);
 
 struct http_result {
   unsigned status = 0; ///< 0: there was no answer, and `body` says why

@@ -6,6 +6,14 @@ add_dependencies(rollcall_process_harness rollcall_program)
 rollcall_target(rollcall_process_harness)
 rollcall_together(rollcall_process_harness)
 
+# The program that script/demo builds. It rejects what it was built without.
+set(expect ${PROJECT_SOURCE_DIR}/test/docs/expect)
+add_test(NAME demo COMMAND ${expect} "all agree" $<TARGET_FILE:rollcall_demo> --pace 0)
+add_test(NAME demo_without_http
+         COMMAND ${expect} "run script/demo --web.*no HTTP server" sh -c
+                 [[! "$0" --web 2>&1 && ! "$0" node --name a --health 127.0.0.1:0 2>&1]] $<TARGET_FILE:rollcall_demo>)
+set_tests_properties(demo demo_without_http PROPERTIES LABELS process TIMEOUT 300)
+
 # What operators use: health, metrics, and commands to a running node.
 add_test(NAME on_call COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/on-call $<TARGET_FILE:rollcall_program>)
 # The image and the composition in packaging/container.
