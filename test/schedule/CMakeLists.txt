@@ -1,28 +1,48 @@
 # What script/test builds, and how it orders the tests. This directory must be added last.
 
-# CMake cannot set properties of tests in other directories, but CTest can.
-set_property(DIRECTORY PROPERTY TEST_INCLUDE_FILES ${CMAKE_CURRENT_SOURCE_DIR}/schedule.cmake)
+# rollcall_programs(<name> <target>...): a target that builds those of the targets that this build has.
+function(rollcall_programs name)
+  add_custom_target(${name})
+  foreach(target IN LISTS ARGN)
+    if(TARGET ${target})
+      add_dependencies(${name} ${target})
+    endif()
+  endforeach()
+endfunction()
 
-# default_tests builds everything, except for what only `script/test --extended` needs.
-set(extended_only ${PROJECT_SOURCE_DIR}/bench ${PROJECT_SOURCE_DIR}/test/exhaustive)
-set(extended_targets test_mesh_canaries test_net_portable test_phoenix_node)
-add_custom_target(default_tests)
-if(TARGET rollcall_workload_node) # the one program of bench/ that a regular test runs
-  add_dependencies(default_tests rollcall_workload_node)
+# Without options, script/test builds only these programs. It compiles the second group while the
+# real-time suites run. A test that needs another program must have the label full or extended.
+rollcall_programs(default_real_time_tests
+  rollcall_demo rollcall_program rollcall_faults test_actors test_net test_process test_guarantees
+  example_readme example_first_steps example_chat)
+rollcall_programs(default_tests
+  default_real_time_tests rollcall_sim test_base test_crdt test_cluster test_gateway test_json)
+
+if(PROJECT_IS_TOP_LEVEL AND CMAKE_GENERATOR STREQUAL "Ninja" AND TARGET rollcall_demo AND NOT ROLLCALL_SANITIZE)
+  add_test(NAME default_suites COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/default-suites ${CMAKE_CTEST_COMMAND}
+                                       ${CMAKE_MAKE_PROGRAM} ${PROJECT_BINARY_DIR})
+  add_test(NAME demo_build COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/demo-build ${CMAKE_COMMAND} ${CMAKE_MAKE_PROGRAM}
+                                   ${CMAKE_CXX_COMPILER})
+  set_tests_properties(demo_build PROPERTIES LABELS "install;full")
+  rollcall_tests_find_caf()
 endif()
+
+# All tests in these directories, and in those below them, get the label full.
+set(full_directories "^(bench|examples|test/(actors/schedules|conformance|fuzz|guest|hostile|install|keys|released|spawn|upgrade))(/|$)")
+set(full_tests)
 set(directories ${PROJECT_SOURCE_DIR})
 while(directories)
   list(POP_FRONT directories directory)
   get_directory_property(below DIRECTORY ${directory} SUBDIRECTORIES)
-  list(REMOVE_ITEM below ${extended_only})
   list(APPEND directories ${below})
-  get_directory_property(targets DIRECTORY ${directory} BUILDSYSTEM_TARGETS)
-  list(REMOVE_ITEM targets ${extended_targets})
-  foreach(target IN LISTS targets)
-    get_target_property(type ${target} TYPE)
-    get_target_property(excluded ${target} EXCLUDE_FROM_ALL)
-    if(type MATCHES "^(EXECUTABLE|STATIC_LIBRARY|SHARED_LIBRARY|MODULE_LIBRARY)$" AND NOT excluded)
-      add_dependencies(default_tests ${target})
-    endif()
-  endforeach()
+  cmake_path(RELATIVE_PATH directory BASE_DIRECTORY ${PROJECT_SOURCE_DIR} OUTPUT_VARIABLE name)
+  if(name MATCHES "${full_directories}")
+    get_directory_property(tests DIRECTORY ${directory} TESTS)
+    list(APPEND full_tests ${tests})
+  endif()
 endwhile()
+file(CONFIGURE OUTPUT full_tests.cmake CONTENT "set(full_tests ${full_tests})\n")
+
+# CMake cannot set properties of tests in other directories, but CTest can.
+set_property(DIRECTORY PROPERTY TEST_INCLUDE_FILES ${CMAKE_CURRENT_BINARY_DIR}/full_tests.cmake
+                                                   ${CMAKE_CURRENT_SOURCE_DIR}/schedule.cmake)

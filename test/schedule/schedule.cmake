@@ -22,13 +22,22 @@ set_tests_properties(
   released_0.1.0_programs released_0.3.0_programs released_0.11.0_programs
   PROPERTIES LABELS extended)
 
+# These run whenever script/test builds everything, which it does with any of its options.
+set_tests_properties(
+  # Their programs are not in default_tests. CMakeLists.txt collects the tests of whole directories.
+  ${full_tests} base_portable beside conformance faults gateway_exit gateway_model gateway_sockets
+  gateway_web_chat phoenix regression simulation upstream upstream_actors
+  # These mostly wait for timeouts.
+  container faults_around_a_cut faults_new_address faults_stalls gateway_seeds
+  PROPERTIES LABELS full)
+
 # These leave out a few cases if nginx, HAProxy or libei is missing, so both commands run them.
-set_tests_properties(gateway_changes gateway_http gateway_seeds docs_options PROPERTIES LABELS partly_extended)
+set_tests_properties(gateway_changes gateway_http docs_options PROPERTIES LABELS partly_extended)
 
 # These keep a core busy, like all tests with the label pure, fuzz or install. They run at a low
 # priority, one for each core.
 set_tests_properties(
-  simulation_seeds simulation_mesh_scale
+  simulation_seeds simulation_mesh_scale simulation_loads simulation_keys
   simulation_new_seeds simulation_known_seeds_1 simulation_known_seeds_2
   conformance conformance_unpack conformance_replay conformance_replay_small_pieces
   conformance_replay_short_log gateway_sim gateway_sim_canaries alerts_recorded

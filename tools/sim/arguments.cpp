@@ -126,7 +126,7 @@ arguments read(const po::variables_map& given) {
     throw bad_argument("--canaries runs them all: give it without --seed and --canary");
   if ((a.canaries || a.canary) && !canaries_alive)
     throw bad_argument("no bug is built into this rollcall_sim: it was built with assertions or "
-                       "sanitizers, or with ROLLCALL_CANARIES=OFF; use one of a release build");
+                       "sanitizers, or with ROLLCALL_CANARIES=OFF; use the one that script/build makes");
   if (a.starts
       && (a.cuts || a.lines || a.loads || a.keys || a.canaries || a.canary || a.tale
           || given.contains("faults")))
