@@ -135,11 +135,11 @@ std::string health::unready() const {
 std::string health::serve(http_server_factory make_server) {
   if (make_server == nullptr) return "this program has no HTTP server: use rollcall";
   std::string why;
-  server_ = make_server(
-      setup_.listen,
-      http_server::answers{[this](const http_question& x) { return answer_now(x); },
-                           [this](const http_question& x) { return answer_later(x); }},
-      why);
+  server_ =
+      make_server(setup_.listen,
+                  http_server::answers{[this](const http_question& x) { return answer_now(x); },
+                                       [this](const http_question& x) { return answer_later(x); }},
+                  why);
   return why;
 }
 

@@ -156,7 +156,9 @@ struct beast_server final : http_server {
 
 class beast_server::connection : public std::enable_shared_from_this<connection> {
 public:
-  connection(beast_server& all, tcp_socket socket) : all_(all), stream_(std::move(socket)) { ++all_.open; }
+  connection(beast_server& all, tcp_socket socket) : all_(all), stream_(std::move(socket)) {
+    ++all_.open;
+  }
   // NOLINTNEXTLINE(bugprone-exception-escape): only std::bad_alloc, which ends the program anyway
   ~connection() {
     beast::error_code ignored;
