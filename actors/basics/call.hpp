@@ -12,7 +12,6 @@
 #include "rollcall/error.hpp"
 #include "rollcall/messages.hpp"
 #include "rollcall/options.hpp"
-#include "runtime/gathering.hpp"
 
 #include <algorithm>
 #include <chrono>
@@ -26,8 +25,6 @@
 #include <utility>
 
 namespace rollcall::actors {
-
-using cluster::gathering;
 
 /// Takes the reply to an operation, now or later.
 template <class T>

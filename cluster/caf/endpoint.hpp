@@ -12,7 +12,6 @@
 
 #include "cluster/caf/dialer.hpp"
 #include "cluster/caf/gate.hpp"
-#include "runtime/gathering.hpp"
 #include "cluster/caf/messages.hpp"
 #include "cluster/caf/middleman.hpp"
 #include "runtime/own_threads.hpp"
@@ -165,7 +164,14 @@ private:
   channel_id last_channel_ = 0;
   std::map<channel_id, peer_handle> remotes_;
   std::map<handle_key, channel_id> channels_;
-  std::multimap<channel_id, std::shared_ptr<gathering<resolved>>> resolves_;
+  struct open_resolve {
+    channel_id channel;
+    caf::typed_response_promise<resolved> promise;
+    std::size_t missing; ///< The number of responses that have not arrived.
+    resolved result{};
+  };
+  std::uint64_t last_resolve_ = 0;
+  std::map<std::uint64_t, open_resolve> resolves_;
   instant resolves_quiet_until_{0}; ///< no warning about rejected resolves before this time
   instant drops_quiet_until_{0};    ///< nor about dispatches without a shard
   std::map<std::uint64_t, mesh::dial> dials_;

@@ -293,37 +293,36 @@ caf::result<resolved> endpoint::resolve(const resolve_remote& x) {
   const auto channel = mesh_ == nullptr ? 0 : mesh_->link_to(x.node);
   const auto i = remotes_.find(channel);
   if (i == remotes_.end() || stopped_) return make_error(errc::unreachable);
+  if (x.who.empty()) return resolved{};
   auto promise = compat::make_promise<resolved>(this);
-  const auto entry = resolves_.emplace(channel, nullptr);
-  const auto all =
-      std::make_shared<gathering<resolved>>([this, promise, entry](expected<resolved> y) mutable {
-        resolves_.erase(entry);
-        if (y)
-          promise.deliver(std::move(*y));
-        else
-          promise.deliver(std::move(y.error()));
-      });
-  entry->second = all;
-  all->sum.handles.resize(x.who.size());
-  for (std::size_t k = 0; k < x.who.size(); ++k)
-    all->ask<caf::strong_actor_ptr>(
-        this, i->second.handle, patience,
-        caf::make_message(x.tracker, x.who[k].actor, x.who[k].life.start_us, x.who[k].life.salt),
-        [all, k](const caf::strong_actor_ptr& handle) { all->sum.handles[k] = handle; },
-        [all](const caf::error& why) {
-          const bool is_full = code_of(why) == errc::limit_reached;
-          all->give_up(make_error(is_full ? errc::limit_reached : errc::unreachable));
-        });
-  all->asked();
+  const auto id = ++last_resolve_;
+  resolves_.emplace(id, open_resolve{channel, promise, x.who.size()});
+  resolves_.at(id).result.handles.resize(x.who.size());
+  const auto on_error = [this, id](const caf::error& why) {
+    const auto code = code_of(why) == errc::limit_reached ? errc::limit_reached : errc::unreachable;
+    if (auto open = resolves_.extract(id)) open.mapped().promise.deliver(make_error(code));
+  };
+  for (std::size_t k = 0; k < x.who.size(); ++k) {
+    const auto on_handle = [this, id, k](const caf::strong_actor_ptr& handle) {
+      if (!resolves_.contains(id)) return; // It has already failed.
+      auto& open = resolves_.at(id);
+      open.result.handles[k] = handle;
+      if (--open.missing != 0) return;
+      open.promise.deliver(std::move(open.result));
+      resolves_.erase(id);
+    };
+    const auto& who = x.who[k];
+    auto query = caf::make_message(x.tracker, who.actor, who.life.start_us, who.life.salt);
+    compat::request(this, i->second.handle, patience, std::move(query)).then(on_handle, on_error);
+  }
   return promise;
 }
 
 /// The link is lost: there will be no response.
 void endpoint::end_resolves(channel_id channel) {
-  for (auto i = resolves_.find(channel); i != resolves_.end(); i = resolves_.find(channel)) {
-    const auto all = i->second; // its answer erases the entry
-    all->give_up(make_error(errc::unreachable));
-  }
+  for (auto& [id, open] : resolves_)
+    if (open.channel == channel) open.promise.deliver(make_error(errc::unreachable));
+  std::erase_if(resolves_, [channel](const auto& x) { return x.second.channel == channel; });
 }
 
 /// A request of another node: asks our shards. Responds with null if none tracks the actor.
@@ -331,7 +330,7 @@ caf::result<caf::strong_actor_ptr>
 endpoint::on_resolve(const std::string& tracker, std::uint64_t actor, const incarnation& life) {
   const auto entries = shards_.find(tracker);
   if (channels_.count(known_sender(current_sender()).get()) == 0 || entries == shards_.end()
-      || stopped_)
+      || entries->second.empty() || stopped_)
     return caf::strong_actor_ptr{};
   const auto is_full = [this](const shard_entry& x) {
     return *x.open_resolves >= setup_.max_open_resolves;
@@ -349,23 +348,25 @@ endpoint::on_resolve(const std::string& tracker, std::uint64_t actor, const inca
     }
     return make_error(errc::limit_reached);
   }
-  auto promise = compat::make_promise<caf::strong_actor_ptr>(this);
-  const auto all = std::make_shared<gathering<caf::strong_actor_ptr>>(
-      [promise](expected<caf::strong_actor_ptr> x) mutable { promise.deliver(std::move(*x)); });
+  struct search {
+    caf::typed_response_promise<caf::strong_actor_ptr> promise;
+    std::size_t missing;
+    caf::strong_actor_ptr found{};
+  };
+  const auto all = std::make_shared<search>(
+      search{compat::make_promise<caf::strong_actor_ptr>(this), entries->second.size()});
   // The peer has the time limit. One here would end the request while it is still in the mailbox.
   for (const auto& entry : entries->second) {
-    const auto open = entry.open_resolves;
-    all->ask<resolved>(
-        this, entry.handle, caf::infinite, find_actors{{{actor, life}}},
-        [all, open](const resolved& x) {
-          --*open;
-          if (!x.handles.empty() && x.handles[0]) all->sum = x.handles[0];
-        },
-        [open](const caf::error&) { --*open; }); // a shard that has ended tracks nobody
-    ++*open;
+    const auto add = [all, open = entry.open_resolves](const resolved& x) {
+      --*open;
+      if (!x.handles.empty() && x.handles[0]) all->found = x.handles[0];
+      if (--all->missing == 0) all->promise.deliver(std::move(all->found));
+    };
+    compat::request(this, entry.handle, caf::infinite, find_actors{{{actor, life}}})
+        .then(add, [add](const caf::error&) { add({}); }); // a shard that has ended tracks nobody
+    ++*entry.open_resolves;
   }
-  all->asked();
-  return promise;
+  return all->promise;
 }
 
 } // namespace rollcall::cluster
