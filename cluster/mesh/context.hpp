@@ -8,6 +8,7 @@
 #include "cluster/mesh/options.hpp"
 #include "cluster/mesh/peers.hpp"
 #include "cluster/mesh/tracker_check.hpp"
+#include "cluster/mesh/traffic.hpp"
 #include "cluster/wire/hello.hpp"
 #include "rollcall/cluster_state.hpp"
 
@@ -19,27 +20,8 @@
 
 namespace rollcall::cluster::mesh {
 
-/// A rate limit that allows `Burst` events at once, and then one every `IntervalMs`.
-template <int Burst, int IntervalMs>
-class rate_limit {
-public:
-  static constexpr int burst = Burst;
-  static constexpr millis interval{IntervalMs};
-
-  bool allows(instant now) const noexcept { return busy_until_ <= now + (burst - 1) * interval; }
-  void consume(instant now) noexcept { busy_until_ = std::max(busy_until_, now) + interval; }
-  bool try_consume(instant now) noexcept {
-    if (!allows(now)) return false;
-    consume(now);
-    return true;
-  }
-
-private:
-  instant busy_until_{0};
-};
-
 /// Limits the lists of members that are sent over one link.
-using member_list_limit = rate_limit<4, 250>;
+using member_list_limit = rate_limit<4, 4>;
 
 struct link {
   peer_key peer = 0;

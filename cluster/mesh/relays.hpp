@@ -74,7 +74,7 @@ public:
 private:
   /// Limits the questions over one link and the connections that its peer can cause. The rate is
   /// below that of `packet_meter`.
-  using request_limit = rate_limit<16, 125>;
+  using request_limit = rate_limit<16, 8>;
 
   struct link_state {
     bool peer_relays = false; ///< The peer requests and offers relays.

@@ -4,39 +4,24 @@
 
 namespace rollcall::cluster::mesh {
 
-void packet_meter::bucket::refill(double most, double rate, millis passed) noexcept {
-  left = std::min(most, left + rate * static_cast<double>(passed.count()) / 1000);
-}
-
-bool packet_meter::bucket::take() noexcept {
-  if (left < 1) return false;
-  left -= 1;
-  return true;
-}
-
 packet_meter::process& packet_meter::find(std::string_view name, instant now) {
   const auto known = processes_.find(name);
   if (known != processes_.end()) return known->second;
-  // The buckets of a process that has been silent for so long are full, like those of a new one.
+  // A process that has been silent for so long may send a whole burst, like a new one.
   constexpr millis idle{30'000};
   std::erase_if(processes_, [&](const auto& entry) { return now - entry.second.at >= idle; });
   if (processes_.size() >= most_processes)
     processes_.erase(
         std::min_element(processes_.begin(), processes_.end(),
                          [](const auto& a, const auto& b) { return a.second.at < b.second.at; }));
-  auto& x = processes_[std::string{name}];
-  x.at = now;
-  return x;
+  return processes_[std::string{name}];
 }
 
 packet_meter::verdict packet_meter::take(std::string_view name, packet_kind kind, instant now) {
   auto& x = find(name, now);
-  const auto passed = std::max(now - x.at, millis{0});
   x.at = now;
-  x.hellos.refill(hello_burst, hellos_per_second, passed);
-  x.others.refill(burst, per_second, passed);
   const bool hello = kind == packet_kind::hello || kind == packet_kind::welcome;
-  if ((hello ? x.hellos : x.others).take()) {
+  if (hello ? x.hellos.try_consume(now) : x.others.try_consume(now)) {
     if (x.dropped > 0) --x.dropped;
     return verdict::ok;
   }

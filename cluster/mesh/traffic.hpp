@@ -16,6 +16,31 @@
 
 namespace rollcall::cluster::mesh {
 
+/// A rate limit that allows `Burst` events at once, and then `PerSecond` events a second.
+template <int Burst, int PerSecond>
+class rate_limit {
+  /// The time between two events, which need not be a whole number of milliseconds.
+  using intervals = std::chrono::duration<std::int64_t, std::ratio<1, PerSecond>>;
+  using exact_time = std::common_type_t<instant, intervals>;
+
+public:
+  static constexpr int burst = Burst;
+  static constexpr millis interval = std::chrono::ceil<millis>(intervals{1});
+
+  bool allows(instant now) const noexcept { return busy_until_ <= now + intervals{burst - 1}; }
+  void consume(instant now) noexcept {
+    busy_until_ = std::max<exact_time>(busy_until_, now) + intervals{1};
+  }
+  bool try_consume(instant now) noexcept {
+    if (!allows(now)) return false;
+    consume(now);
+    return true;
+  }
+
+private:
+  exact_time busy_until_{0};
+};
+
 // -- packets ------------------------------------------------------------------
 //
 // Rate limit for each process on packets other than frames: hellos, pings, refusals.
@@ -41,14 +66,9 @@ public:
   verdict take(std::string_view process, packet_kind, instant now);
 
 private:
-  struct bucket {
-    double left;
-    void refill(double most, double rate, millis passed) noexcept;
-    bool take() noexcept;
-  };
   struct process {
-    bucket hellos{hello_burst};
-    bucket others{burst};
+    rate_limit<hello_burst, hellos_per_second> hellos;
+    rate_limit<burst, per_second> others;
     std::size_t dropped = 0;
     instant at{0};
   };

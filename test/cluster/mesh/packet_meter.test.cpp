@@ -21,6 +21,14 @@ TEST_CASE("a process may send hello_burst hellos at once, then hellos_per_second
   CHECK(ok + 1 >= 10 * packet_meter::hellos_per_second);
 }
 
+TEST_CASE("the rate of other packets is not rounded to whole milliseconds") {
+  packet_meter meter;
+  std::size_t ok = 0;
+  for (int i = 0; i <= 60'000; ++i)
+    ok += meter.take("a", packet_kind::ping, instant{i}) == verdict::ok;
+  CHECK(ok == packet_meter::burst + 60 * packet_meter::per_second);
+}
+
 TEST_CASE("packets of one process do not use up the limit of another") {
   packet_meter meter;
   for (int i = 0; i < 1000; ++i) meter.take("flood", packet_kind::hello, instant{0});
