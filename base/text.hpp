@@ -13,6 +13,13 @@ namespace rollcall {
 
 class meta_view;
 
+/// Returns `text` without any of `characters` at its start and its end.
+constexpr std::string_view trim(std::string_view text,
+                                std::string_view characters = " \t\r\n") noexcept {
+  text = text.substr(0, text.find_last_not_of(characters) + 1);
+  return text.empty() ? text : text.substr(text.find_first_not_of(characters));
+}
+
 // -- strings and numbers as JSON ---------------------------------------------------------
 
 /// Appends `text` as a JSON string. Bytes that are not UTF-8 (keys, topics and strings of metas

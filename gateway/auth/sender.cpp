@@ -74,7 +74,7 @@ bool has_json_field(std::string_view value, std::string_view name) {
   bool found = false;
   if (value.starts_with('{') && (value.find(name) != value.npos || value.find('\\') != value.npos))
     each_part(value, [&](std::string_view part) {
-      part = without_space(part);
+      part = trim(part);
       found = found || (!part.empty() && take_json_string(part) == name);
     });
   return found;
@@ -92,7 +92,7 @@ bool is_gateway_event(std::string_view topic, std::string_view event, bool from_
 
 void add_sender(std::string& tail, std::string_view sender) {
   tail.erase(tail.rfind('}'));
-  if (!without_space(tail).ends_with('{')) tail += ',';
+  if (!trim(tail).ends_with('{')) tail += ',';
   tail.append(R"("phx_sender":)").append(sender).append("}]");
 }
 
@@ -100,24 +100,24 @@ std::optional<event_refusal> check_event(const gateway_options& options, std::st
                                          std::string_view event, std::string_view payload,
                                          bool from_backend) {
   if (!from_backend && is_reserved_event(options, event)) return reserved_event;
-  if (!from_backend && is_realtime_topic(topic) && has_json_field(without_space(payload), "ids"))
+  if (!from_backend && is_realtime_topic(topic) && has_json_field(trim(payload), "ids"))
     return event_refusal{false, "realtime-js takes an event with the field ids for a database "
                                 "change: move the field into a nested object"};
   // The events of realtime-js are all named "broadcast", and have their own name in the payload.
   const bool has_inner_name =
       !from_backend
       && (!options.backend_events.empty()
-          || (is_realtime_topic(topic) && without_space(payload).starts_with('{')))
+          || (is_realtime_topic(topic) && trim(payload).starts_with('{')))
       && fold_event_name(event) == "broadcast";
   if (!options.event_sender && !has_inner_name) return std::nullopt;
-  if (!without_space(payload).starts_with('{'))
+  if (!trim(payload).starts_with('{'))
     return event_refusal{false, "the payload must be a JSON object"};
   std::optional<event_refusal> refusal;
   each_part(payload, [&](std::string_view part) {
-    part = without_space(part);
+    part = trim(part);
     if (part.empty()) return;
     const auto name = take_json_string(part);
-    auto value = without_space(without_space(part).substr(1)); // after the colon
+    auto value = trim(trim(part).substr(1)); // after the colon
     // A callback of realtime-js may look for the sender in the inner payload.
     if (options.event_sender
         && (name == "phx_sender" || (name == "payload" && has_json_field(value, "phx_sender"))))

@@ -1,5 +1,6 @@
 #include "gateway/auth/signing_keys.hpp"
 
+#include "base/text.hpp"
 #include "base/user_file.hpp"
 #include "gateway/auth/json_web_key.hpp"
 #include "gateway/auth/pasted_pem.hpp"
@@ -130,8 +131,7 @@ bool is_ascii(std::string_view x) {
 /// Returns the secret that a person sees in a text; empty if there is none.
 std::string_view bare(std::string_view x) {
   constexpr std::string_view blanks{" \t\r\n\0", 5}; // a crash may leave zeros in a new file
-  x.remove_prefix(std::min(x.find_first_not_of(blanks), x.size()));
-  x = x.substr(0, x.find_last_not_of(blanks) + 1);
+  x = trim(x, blanks);
   const bool quoted =
       x.size() > 2 && x.front() == x.back() && (x.front() == '"' || x.front() == '\'');
   return quoted ? x.substr(1, x.size() - 2) : x;

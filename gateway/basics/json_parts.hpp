@@ -3,17 +3,12 @@
 // Pure. Complexity: linear.
 #pragma once
 
-#include <algorithm>
+#include "base/text.hpp"
+
 #include <cstddef>
 #include <string_view>
 
 namespace rollcall::gateway {
-
-inline std::string_view without_space(std::string_view x) {
-  constexpr std::string_view space = " \t\r\n";
-  x.remove_prefix(std::min(x.find_first_not_of(space), x.size()));
-  return x.substr(0, x.find_last_not_of(space) + 1);
-}
 
 /// Calls `take` with the text of each element of a list, or member of an object. Requires that
 /// `text` is one of them, in valid JSON.
@@ -39,9 +34,9 @@ void each_part(std::string_view text, F take) {
 inline std::string_view member_text(std::string_view object, std::string_view name) {
   std::string_view result;
   each_part(object, [&](std::string_view part) {
-    part = without_space(part);
+    part = trim(part);
     if (!part.starts_with(name)) return;
-    result = without_space(without_space(part.substr(name.size())).substr(1)); // after the colon
+    result = trim(trim(part.substr(name.size())).substr(1)); // after the colon
   });
   return result;
 }

@@ -776,7 +776,7 @@ void client::say(frame& f, channel& x, instant now, actions& out) {
   access_decision as; // `conclude` asks if the application passes the event on
   if (!setup_.asks_events) as = require(wanted(access_to::broadcast, f.topic, &x), f, out);
   if (!setup_.asks_events && !as) return;
-  if (!without_space(f.payload_text).starts_with('{'))
+  if (!trim(f.payload_text).starts_with('{'))
     return refuse(out, f, "bad_payload", refused::what::payload, not_an_object);
   if (!may_send(f, x, out)) return;
   if (setup_.gate != nullptr && !setup_.gate->admits_event(f.topic, f.bytes, x.usage))

@@ -1,5 +1,6 @@
 #include "gateway/server/http_connection.hpp"
 
+#include "base/text.hpp"
 #include "gateway/api/page_files.hpp"
 #include "gateway/api/routes.hpp"
 #include "gateway/auth/json_web_key.hpp"
@@ -42,12 +43,6 @@ constexpr std::string_view page_policy =
 
 std::string_view view(beast::string_view x) { return {x.data(), x.size()}; }
 
-std::string_view trim(std::string_view x) {
-  while (!x.empty() && (x.front() == ' ' || x.front() == '\t')) x.remove_prefix(1);
-  while (!x.empty() && (x.back() == ' ' || x.back() == '\t')) x.remove_suffix(1);
-  return x;
-}
-
 bool plain_host(std::string_view x) {
   return x.find_first_of(" \t/\\@?#,") == std::string_view::npos;
 }
@@ -62,7 +57,7 @@ protocols read_protocols(std::string_view header) {
   protocols result;
   while (!header.empty()) {
     const auto comma = header.find(',');
-    const auto one = trim(header.substr(0, comma));
+    const auto one = trim(header.substr(0, comma), " \t");
     header.remove_prefix(comma == std::string_view::npos ? header.size() : comma + 1);
     if (one == "phoenix") result.phoenix = true;
     if (one.starts_with(token_prefix))
@@ -342,7 +337,7 @@ private:
     const auto end = header.find(' ');
     if (end == std::string_view::npos || !beast::iequals({header.data(), end}, "bearer"))
       return {};
-    return std::string(trim(header.substr(end)));
+    return std::string(trim(header.substr(end), " \t"));
   }
 
   /// Returns true, and logs it, if the gateway cannot tell yet whether the token is valid.

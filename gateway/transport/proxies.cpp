@@ -1,5 +1,7 @@
 #include "gateway/transport/proxies.hpp"
 
+#include "base/text.hpp"
+
 #include <boost/asio/ip/address.hpp>
 
 #include <algorithm>
@@ -19,9 +21,8 @@ ip::address plain(const ip::address& x) {
 
 /// Reads ADDRESS, ADDRESS:PORT or [ADDRESS]:PORT.
 std::optional<ip::address> read_address(std::string_view x) {
-  const auto first = x.find_first_not_of(" \t");
-  if (first == x.npos) return std::nullopt;
-  x = x.substr(first, x.find_last_not_of(" \t") - first + 1);
+  x = trim(x, " \t");
+  if (x.empty()) return std::nullopt;
   if (x.front() == '[')
     x = x.substr(1, x.find(']') - 1);
   else if (std::count(x.begin(), x.end(), ':') == 1)

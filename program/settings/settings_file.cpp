@@ -16,8 +16,7 @@ bool is_blank(char c) { return blanks.find(c) != blanks.npos; }
 std::string_view trimmed(std::string_view x) {
   constexpr std::string_view hard = "\u00A0"; // a blank that web pages and word processors write
   while (true) {
-    x.remove_prefix(std::min(x.find_first_not_of(blanks), x.size()));
-    x = x.substr(0, x.find_last_not_of(blanks) + 1);
+    x = trim(x, blanks);
     if (x.starts_with(hard))
       x.remove_prefix(hard.size());
     else if (x.ends_with(hard))
