@@ -12,7 +12,7 @@
 
 namespace rollcall::actors {
 
-dispatcher::dispatcher(shard_context context, const cluster::gossip& machine,
+dispatcher::dispatcher(shard_services context, const cluster::gossip& machine,
                        std::function<void(const cluster::event&)> run)
     : shard_(context),
       machine_(machine),

@@ -13,7 +13,7 @@
 
 #include "actors/shard/dispatch_batch.hpp"
 #include "actors/shard/receiver_index.hpp"
-#include "actors/shard/shard_context.hpp"
+#include "actors/shard/shard_services.hpp"
 #include "cluster/gossip/dispatch_order.hpp"
 #include "cluster/wire/dispatch.hpp"
 
@@ -30,7 +30,8 @@ namespace rollcall::actors {
 class dispatcher {
 public:
   /// `run` passes an event to the shard's state machine, and commits the step.
-  dispatcher(shard_context, const cluster::gossip&, std::function<void(const cluster::event&)> run);
+  dispatcher(shard_services, const cluster::gossip&,
+             std::function<void(const cluster::event&)> run);
 
   // -- the sender
 
@@ -74,7 +75,7 @@ private:
   std::size_t deliver(const std::vector<std::uint64_t>& actors, const caf::message&) const;
   void warn(const char* what, errc, std::string text, bool needs_action = true) const;
 
-  shard_context shard_;
+  shard_services shard_;
   const cluster::gossip& machine_;
   std::function<void(const cluster::event&)> run_;
   std::string caf_node_; ///< The bytes that each handle of a local actor contains.

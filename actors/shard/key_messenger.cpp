@@ -63,7 +63,7 @@ expected<ask_reply> ask_result(ask_status status, const std::any& reply) {
 
 } // namespace
 
-key_messenger::key_messenger(shard_context context, caf::local_actor& self,
+key_messenger::key_messenger(shard_services context, caf::local_actor& self,
                              const cluster::gossip& machine, dispatcher& sending)
     : shard_(context),
       self_(&self),

@@ -14,7 +14,7 @@ namespace rollcall::actors {
 
 class key_messenger {
 public:
-  key_messenger(shard_context, caf::local_actor& self, const cluster::gossip&, dispatcher&);
+  key_messenger(shard_services, caf::local_actor& self, const cluster::gossip&, dispatcher&);
 
   /// Returns true if the shard's numbered request went to an actor that was asked.
   static bool is_ask(std::uint64_t number) noexcept { return (number & ask_bit) != 0; }
@@ -45,7 +45,7 @@ private:
   void deliver(const cluster::asks::destination&, const caf::message&);
   topic_receivers receivers_of(std::string_view topic, std::string_view key) const;
 
-  shard_context shard_;
+  shard_services shard_;
   caf::local_actor* self_;
   const cluster::gossip& machine_;
   dispatcher& dispatcher_;

@@ -6,7 +6,7 @@
 // Thread-safety: none.
 #pragma once
 
-#include "actors/shard/shard_context.hpp"
+#include "actors/shard/shard_services.hpp"
 #include "crdt/store.hpp"
 
 #include <vector>
@@ -15,7 +15,7 @@ namespace rollcall::actors {
 
 class resolver {
 public:
-  resolver(shard_context context, const crdt::store& state) : shard_(context), state_(state) {}
+  resolver(shard_services context, const crdt::store& state) : shard_(context), state_(state) {}
 
   /// Replies when each shard and node that the pids name has responded or failed.
   void resolve(const resolve_msg&, const reply_to<resolve_reply>&) const;
@@ -24,7 +24,7 @@ public:
   cluster::resolved find_actors(const std::vector<cluster::actor_number>&) const;
 
 private:
-  shard_context shard_;
+  shard_services shard_;
   const crdt::store& state_;
 };
 

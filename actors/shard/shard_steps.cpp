@@ -81,7 +81,7 @@ void shard::start_machine() {
                      next_heartbeat_, wall_now_us());
     pool_->progress(number_).restart();
   }
-  const shard_context context{*this, *pool_, number_, *memory_, requests_, timers_, endpoint_};
+  const shard_services context{*this, *pool_, number_, *memory_, requests_, timers_, endpoint_};
   const auto run_event = [this](const cluster::event& event) { run(event); };
   dispatcher_.emplace(context, *machine_, run_event);
   keys_.emplace(context, *this, *machine_, *dispatcher_);

@@ -9,7 +9,7 @@
 #pragma once
 
 #include "actors/directory/sync_groups.hpp"
-#include "actors/shard/shard_context.hpp"
+#include "actors/shard/shard_services.hpp"
 #include "cluster/gossip/gossip.hpp"
 
 #include <cstdint>
@@ -23,7 +23,7 @@ namespace rollcall::actors {
 class shard_sync {
 public:
   /// `run` passes an event to the shard's state machine, and commits the step.
-  shard_sync(shard_context context, std::function<void(const cluster::event&)> run)
+  shard_sync(shard_services context, std::function<void(const cluster::event&)> run)
       : shard_(context), run_(std::move(run)) {}
 
   void add(const sync_msg&, const reply_to<sync_reply>&);
@@ -40,7 +40,7 @@ private:
   void ask_endpoint();
   void begin(const cluster::peer_list&);
 
-  shard_context shard_;
+  shard_services shard_;
   std::function<void(const cluster::event&)> run_;
   // A caller passes through these four in order.
   by_timeout waiting_;                    ///< These came after the open request to the endpoint.

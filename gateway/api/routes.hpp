@@ -37,7 +37,7 @@ struct route_match {
 
 route_match find_route(std::string_view method, std::vector<std::string> path);
 
-/// Returns what the route is for `start_gate`. Routes for monitoring do not pass the gate.
+/// Returns what the route is for `request_gate`. Routes for monitoring do not pass the gate.
 constexpr gated_request::kind gate_kind_of(const route& x) noexcept {
   if (x.action == access_to::connect) return gated_request::kind::session;
   return x.method == "GET" ? gated_request::kind::read : gated_request::kind::write;

@@ -8,8 +8,8 @@
 
 #include "gateway/basics/context.hpp"
 #include "gateway/load/load_control.hpp"
+#include "gateway/load/request_gate.hpp"
 #include "gateway/load/slow_clients.hpp"
-#include "gateway/load/start_gate.hpp"
 #include "gateway/peers/recent_removals.hpp"
 #include "gateway/peers/relay.hpp"
 
@@ -73,7 +73,7 @@ struct engine : context {
 
   // The driver passes requests to these parts. Each part uses only parts that are declared above
   // it.
-  start_gate gate{*this};
+  request_gate gate{*this};
   recent_removals removals;
   slow_clients slow;
   load_control load;

@@ -223,7 +223,7 @@ millis room::window() const noexcept {
   return window_of(count_, listeners_.size(), context_.options.window);
 }
 
-// A client that `start_gate` has admitted early gets its list when the gateway has caught up.
+// A client that `request_gate` has admitted early gets its list when the gateway has caught up.
 void room::schedule(millis settle) {
   if (flush_due_ || !has_state_ || !context_.caught_up) return;
   const auto now = context_.env.now();

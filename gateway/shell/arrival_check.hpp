@@ -1,9 +1,9 @@
-// Finds out how much a starting gateway knows of its cluster. `start_gate` acts on the result.
+// Finds out how much a starting gateway knows of its cluster. `request_gate` acts on the result.
 //
 // Thread-safety: `missing` in any thread, `poll` in one thread at a time.
 #pragma once
 
-#include "gateway/load/start_gate.hpp"
+#include "gateway/load/request_gate.hpp"
 #include "gateway/shell/options.hpp"
 #include "rollcall/detail/start_check.hpp"
 

@@ -40,7 +40,7 @@ struct gated_request {
   key_need keys = key_need::none;
 };
 
-class start_gate {
+class request_gate {
 public:
   /// A proxy may try several starting gateways, and its client should have a list within a second.
   static constexpr millis short_wait{100};
@@ -49,7 +49,7 @@ public:
   /// It outlasts the default `alone_after`, even on a busy host.
   static constexpr millis long_wait{8000};
 
-  explicit start_gate(context& c) : context_(c), timer_(c.timers) {}
+  explicit request_gate(context& c) : context_(c), timer_(c.timers) {}
 
   bool is_open() const noexcept { return stage_ == start_stage::complete && has_keys_; }
   void on_progress(start_stage, bool has_keys);

@@ -9,7 +9,7 @@
 
 namespace rollcall::actors {
 
-struct shard_context {
+struct shard_services {
   /// Does nothing while the other shard is not running.
   void post_to(std::uint32_t other, task which) const {
     auto why = errc::none;

@@ -1,11 +1,11 @@
-#include "gateway/load/start_gate.hpp"
+#include "gateway/load/request_gate.hpp"
 
 #include <algorithm>
 #include <utility>
 
 namespace rollcall::gateway {
 
-void start_gate::on_progress(start_stage stage, bool has_keys) {
+void request_gate::on_progress(start_stage stage, bool has_keys) {
   if (is_open() || (stage == stage_ && has_keys == has_keys_)) return;
   if (stage_ <= start_stage::alone) linked_at_ = context_.env.now();
   stage_ = stage;
@@ -14,23 +14,23 @@ void start_gate::on_progress(start_stage stage, bool has_keys) {
   review();
 }
 
-void start_gate::enter(gated_request request, std::function<void(bool)> done) {
+void request_gate::enter(gated_request request, std::function<void(bool)> done) {
   if (!is_open()) look_for_open_peer();
   settle({request, context_.env.now(), std::move(done)});
 }
 
-void start_gate::review() {
+void request_gate::review() {
   if (waiting_.empty()) return;
   look_for_open_peer();
   for (auto& x : std::exchange(waiting_, {})) settle(std::move(x));
 }
 
-void start_gate::look_for_open_peer() {
+void request_gate::look_for_open_peer() {
   has_open_peer_ = std::ranges::any_of(context_.env.peers().all(),
                                        [](const peer_gateway& x) { return x.up && x.open; });
 }
 
-start_gate::verdict start_gate::decide(const waiter& x) const {
+request_gate::verdict request_gate::decide(const waiter& x) const {
   using kind = gated_request::kind;
   using key_need = gated_request::key_need;
   const auto [what, proxied, keys] = x.request;
@@ -55,7 +55,7 @@ start_gate::verdict start_gate::decide(const waiter& x) const {
   return after(x.since + long_wait, verdict::reject);
 }
 
-void start_gate::settle(waiter x) {
+void request_gate::settle(waiter x) {
   if (const auto result = decide(x); result != verdict::wait)
     return x.done(result == verdict::admit);
   waiting_.push_back(std::move(x));

@@ -1,5 +1,5 @@
 // Which requests a starting gateway serves, and when.
-#include "gateway/load/start_gate.hpp"
+#include "gateway/load/request_gate.hpp"
 
 #include "test/catch.hpp"
 #include "test/gateway/engine_rig.hpp"
