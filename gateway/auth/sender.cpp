@@ -104,11 +104,10 @@ std::optional<event_refusal> check_event(const gateway_options& options, std::st
     return event_refusal{false, "realtime-js takes an event with the field ids for a database "
                                 "change: move the field into a nested object"};
   // The events of realtime-js are all named "broadcast", and have their own name in the payload.
-  const bool has_inner_name =
-      !from_backend
-      && (!options.backend_events.empty()
-          || (is_realtime_topic(topic) && trim(payload).starts_with('{')))
-      && fold_event_name(event) == "broadcast";
+  const bool has_inner_name = !from_backend
+                              && (!options.backend_events.empty()
+                                  || (is_realtime_topic(topic) && trim(payload).starts_with('{')))
+                              && fold_event_name(event) == "broadcast";
   if (!options.event_sender && !has_inner_name) return std::nullopt;
   if (!trim(payload).starts_with('{'))
     return event_refusal{false, "the payload must be a JSON object"};
