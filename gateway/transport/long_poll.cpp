@@ -143,11 +143,11 @@ public:
   void abandoned(std::uint64_t poll) {
     if (!poll_ || poll != polls_) return;
     poll_ = nullptr;
-    wait_for_client();
+    wait_for_client(abandoned_time);
   }
 
-  void cut_off(const std::string& node) {
-    if (via_ == node) wait_for_client();
+  void cut_off(const std::string& node, millis patience) {
+    if (via_ == node) wait_for_client(patience);
   }
 
   void hurry(std::uint64_t poll) {
@@ -203,11 +203,11 @@ private:
       pressure_.hold(session_->topics(), now);
   }
 
-  void wait_for_client() {
+  void wait_for_client(millis time) {
     come_back();
     places_ = session_->presences();
     for (const auto& x : places_) owner_.abandoned_.emplace(x, weak_from_this());
-    arm(abandoned_time, [](long_poll_session& x) { x.end(); });
+    arm(time, [](long_poll_session& x) { x.end(); });
   }
 
   void come_back() {
@@ -321,8 +321,8 @@ void long_polls::abandoned(const std::string& token, std::uint64_t poll) {
     others_.abandoned(poll);
 }
 
-void long_polls::cut_off(const std::string& node) {
-  for (const auto& [name, x] : sessions_) x->cut_off(node);
+void long_polls::cut_off(const std::string& node, millis patience) {
+  for (const auto& [name, x] : sessions_) x->cut_off(node, patience);
 }
 
 void long_polls::hurry(const std::string& token, std::uint64_t poll) {

@@ -59,8 +59,8 @@ public:
   std::uint64_t poll(const std::string& token, answer, const std::string& via = {});
   /// The client has closed the connection on which it waited for the answer to this poll.
   void abandoned(const std::string& token, std::uint64_t poll);
-  /// The link to a node is lost. Clients that polled its gateway last cannot come back from there.
-  void cut_off(const std::string& node);
+  /// The link to a node is lost. Clients that polled its gateway last have that long to come back.
+  void cut_off(const std::string& node, millis patience);
   /// Answers the poll now.
   void hurry(const std::string& token, std::uint64_t poll);
   void post(const std::string& token, std::string_view body, answer);

@@ -18,7 +18,7 @@ constexpr std::size_t part_bytes = 256 * 1024;
 constexpr std::chrono::seconds patience{5};
 /// No presence is shown for so long after the link to its node was lost.
 constexpr std::chrono::minutes forget_links_after{10};
-/// Longest time without a link. The home of a session waits as long for its client.
+/// Longest time without a link.
 constexpr std::chrono::seconds link_patience{2};
 /// A POST whose response is not confirmed may be repeated, and must not be carried out twice. It is
 /// remembered for much longer than its sender repeats it, since either process may be suspended.
@@ -49,7 +49,8 @@ void poll_relay::link_lost(const std::string& node) {
   const auto now = context_.env.now();
   std::erase_if(unlinked_, [&](const auto& x) { return now - x.second > forget_links_after; });
   unlinked_[node] = now;
-  polls_.cut_off(node);
+  // If that gateway restarts, it may hold a client's next poll for so long, until it finds us.
+  polls_.cut_off(node, patience);
   sweep(); // some questions cannot be repeated
   // A sweep must come exactly after `link_patience`, because the clients of a crashed gateway have
   // only the rest of `link_grace` to rejoin.

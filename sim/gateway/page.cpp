@@ -71,6 +71,9 @@ void page::connect() {
                              + world::name_of(connection_->home()->node()));
         open_ = true;
         reconnects_ = 0;
+        // The manual promises that a removal holds until 15 s after the stop.
+        if (stage_.now() > closed_at_ + 15s)
+          for (auto& [topic, x] : channels_) x.removed.reset();
         publisher_ = ++stage_.last_number;
         for (auto& [topic, x] : channels_) join(topic, x);
       },
@@ -90,6 +93,7 @@ void page::on_closed(instant back_after) {
   // A long-poll session waits for its client for two seconds.
   const auto back_by = stage_.now() + grace_ + (polls_ ? 2s : 0s) - max_node_lag;
   const bool moves = !open_ || connection_->home()->draining();
+  if (open_) closed_at_ = stage_.now();
   if (open_) moving_ = connection_->home()->has_sent_away(key_);
   open_ = awaits_heartbeat_ = false;
   connection_.reset();
