@@ -34,6 +34,7 @@ struct link {
   bool tell_trackers = false;              ///< The next update must list our trackers.
   std::vector<hello::member> tell_members; ///< The newcomers that the next update lists.
   std::vector<hello::member> tell_departed;
+  instant listed_at{0};           ///< When we last sent members, of whom some may have left since.
   bool lists_all_members = false; ///< The peer knew the whole cluster when the link came up.
   member_list_limit answers;
   tracker_check their_trackers; ///< It starts anew whenever our own trackers change.

@@ -26,8 +26,9 @@ hello membership::with_discovery(hello x) const {
   if (joined_) return x;
   x.discovery_left = std::max(started_ + failure_times::discovery - now_,
                               awaits_members() ? failure_times::redial : millis{0});
-  // Comparing digests would take longer than the peer's presences do.
-  if (now_ < members_known_at_ && x.known && x.known->count != 0) x.asks = {1, {0}};
+  // Comparing digests would take longer than the peer's presences do. Even a node that has joined
+  // omits a member whose link it is just replacing, so each peer is asked.
+  if (x.known && x.known->count != 0) x.asks = {1, {0}};
   return x;
 }
 
@@ -90,7 +91,7 @@ void membership::note_departure(const hello::member& gone) {
   for (auto& [key, x] : book_.all())
     if (x.named_by == gone.name) x.may_have_left = true;
   for (auto& [channel, x] : links_)
-    if (now_ - book_.all().at(x.peer).up_since < failure_times::alone_after
+    if (now_ - x.listed_at < failure_times::alone_after
         && x.tell_departed.size() < max_hello_members)
       x.tell_departed.push_back(gone);
   if (const auto where = parse_address(gone.address);

@@ -100,6 +100,7 @@ void membership::answer_knowledge(channel_id channel, const hello& x) {
   }
   if (answer.members.empty() && !answer.asks) return;
   l.answers.consume(now_);
+  l.listed_at = now_;
   emit(send{channel, pack(packet_kind::update, encode(answer))});
 }
 
@@ -130,6 +131,7 @@ void membership::tell_links() {
 void membership::send_update(channel_id channel, hello update) {
   auto& x = links_.at(channel);
   update.members = std::exchange(x.tell_members, {});
+  if (!update.members.empty()) x.listed_at = now_;
   update.departed = std::exchange(x.tell_departed, {});
   std::erase_if(update.departed, [this](const auto& gone) { return link_to(gone.name) != 0; });
   x.tell_trackers = false;

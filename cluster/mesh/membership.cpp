@@ -487,6 +487,7 @@ void membership::establish(channel_id channel, const hello& x, bool welcome, std
   }
   if (p->is_seed()) explore_at_ = now_;
   l.peer = p->key;
+  l.listed_at = now_;
   // The node that a newcomer connects to checks its advertised address. Through a go-between there
   // is nothing to check: the address is known not to work.
   if (!we_dialed && !x.has_links() && p->via.empty()) l.verify_at = now_ + millis{1000};

@@ -66,6 +66,14 @@ TEST_CASE("lost races and unresolved names of peers make no node ready too early
   CHECK(installation_run(GENERATE(2754U, 12'856U, 5330U, 8507U, 1'007'222U, 1'004'409U)) == "");
 }
 
+TEST_CASE("a list of members that crosses a goodbye does not pull the node back in") {
+  CHECK(installation_run(GENERATE(940'033'981U, 940'070'761U)) == "");
+}
+
+TEST_CASE("a node is not ready without a member whose link to the seed is being replaced") {
+  CHECK(installation_run(940'079'572) == "");
+}
+
 TEST_CASE("a node that leaves over a relayed link is not pulled back in") {
   CHECK(installation_run(1'002'184) == "");
 }
