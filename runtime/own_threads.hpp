@@ -65,17 +65,6 @@ public:
   /// Call it in a handler before code that may take long, or wait for other actors, such as that of
   /// users. Else the actor that this handler has sent a message may have to wait for its end.
   static void may_block();
-  /// The same for a part of a handler. After it, a message again needs no other thread.
-  class blocking_section {
-  public:
-    blocking_section();
-    ~blocking_section();
-    blocking_section(const blocking_section&) = delete;
-    blocking_section& operator=(const blocking_section&) = delete;
-
-  private:
-    own_threads* threads_;
-  };
 
 private:
   class runner;

@@ -19,8 +19,10 @@ namespace rollcall::actors {
 /// While it exists, the thread runs a handler of that actor system.
 class handler_scope {
 public:
-  explicit handler_scope(const void* system)
-      : system_(system), outer_(std::exchange(current(), this)) {}
+  explicit handler_scope(const void* system) 
+      : system_(system), outer_(std::exchange(current(), this)) {
+    cluster::own_threads::may_block();
+  }
   ~handler_scope() { current() = outer_; }
   handler_scope(const handler_scope&) = delete;
   handler_scope& operator=(const handler_scope&) = delete;
@@ -40,7 +42,6 @@ private:
     thread_local const handler_scope* value = nullptr;
     return value;
   }
-  cluster::own_threads::blocking_section blocking_;
   const void* system_;
   const handler_scope* outer_;
   mutable std::shared_ptr<void> token_;
