@@ -63,8 +63,8 @@ load_shedder::verdict load_shedder::count_departure(work_kind kind, cluster::ins
 
 void load_shedder::count_time(work_kind kind, std::chrono::microseconds time) noexcept {
   spent_us_[index(kind)] += time.count();
-  time_for_rejections_ += is_rejecting_ ? -time : time;
-  if (time_for_rejections_ > max_wait) time_for_rejections_ = max_wait;
+  time_for_rejections_ = std::clamp<std::chrono::microseconds>(
+      time_for_rejections_ + (is_rejecting_ ? -time : 7 * time), -max_wait, max_wait);
 }
 
 bool load_shedder::shed() noexcept {

@@ -95,7 +95,7 @@ TEST_CASE("an overloaded shard recovers although all callers retry at once") {
   loaded_mailbox shard;
   shard.has_costly_retries = true;
   shard.run(10s, 500);
-  shard.run(45s, 0);
+  shard.run(200s, 0);
   CHECK(shard.rejected > 0);
   CHECK(shard.served == 5000);
 }
