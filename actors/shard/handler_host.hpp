@@ -19,7 +19,7 @@ namespace rollcall::actors {
 /// While it exists, the thread runs a handler of that actor system.
 class handler_scope {
 public:
-  explicit handler_scope(const void* system) 
+  explicit handler_scope(const void* system)
       : system_(system), outer_(std::exchange(current(), this)) {
     cluster::own_threads::may_block();
   }

@@ -63,6 +63,7 @@ load_shedder::verdict load_shedder::count_departure(work_kind kind, cluster::ins
 
 void load_shedder::count_time(work_kind kind, std::chrono::microseconds time) noexcept {
   spent_us_[index(kind)] += time.count();
+  if (kind != work_kind::track && kind != work_kind::change && kind != work_kind::dispatch) return;
   time_for_rejections_ = std::clamp<std::chrono::microseconds>(
       time_for_rejections_ + (is_rejecting_ ? -time : 7 * time), -max_wait, max_wait);
 }

@@ -3,8 +3,8 @@
 // The backlog is measured as work: each message counts with the average time of its kind. A burst
 // of any size is served, since its work stops growing once it has arrived. A shard is overloaded
 // only if the work keeps growing. It then rejects the calls that have waited for too long, which
-// bounds the delay of all other messages, and the time to recover. It keeps an eighth of its time
-// for other work than rejections, or callers that retry at once could keep it from serving any.
+// bounds the delay of all other messages, and the time to recover. Of its time for such calls, it
+// keeps an eighth for serving them, or callers that retry at once could keep it from serving any.
 //
 // Messages carry no time of arrival. So a shard with a backlog sends itself probes: a message has
 // waited at least as long as the oldest probe behind it.

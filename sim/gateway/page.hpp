@@ -108,7 +108,7 @@ private:
   std::set<std::string> closing_;
   std::shared_ptr<connection> connection_;
   bool open_ = false;
-  bool moving_ = false;   ///< its last connection was ended by a drain
+  bool moving_ = false;  ///< its last connection was ended by a drain
   instant closed_at_{0}; ///< when that connection ended
   instant closed_until_{0};
   std::size_t reconnects_ = 0; ///< since it was last connected

@@ -13,6 +13,7 @@
 #include <netdb.h>
 #include <netinet/in.h>
 #include <poll.h>
+#include <set>
 #include <sys/socket.h>
 #include <unistd.h>
 
@@ -25,9 +26,10 @@ namespace {
 
 /// Returns a port below the range of ephemeral ports: it must be free when a killed node is
 /// started again.
-std::uint16_t free_port(rollcall::cluster::random_stream& random) {
+std::uint16_t free_port(rollcall::cluster::random_stream& random, std::set<std::uint16_t>& drawn) {
   for (int tries = 0; tries < 1000; ++tries) {
     const auto port = static_cast<std::uint16_t>(11000 + random.up_to(7999));
+    if (!drawn.insert(port).second) continue;
     const int fd = ::socket(AF_INET, SOCK_STREAM | SOCK_CLOEXEC, 0);
     sockaddr_in a{};
     a.sin_family = AF_INET;
@@ -61,8 +63,9 @@ cluster::cluster(const cluster_settings& s)
       between_(nodes_.size(), std::vector<pair_state>(nodes_.size())) {
   // Ports are random, so that several runs of one seed may run at once.
   rollcall::cluster::random_stream ports{s.seed ^ static_cast<std::uint64_t>(::getpid()) << 20};
+  std::set<std::uint16_t> drawn;
   for (int n = 0; n < s.nodes; ++n) {
-    of(n).port = s.with_namespaces ? std::uint16_t{4711} : free_port(ports);
+    of(n).port = s.with_namespaces ? std::uint16_t{4711} : free_port(ports, drawn);
     of(n).right.assign(static_cast<std::size_t>(s.topics), false);
     of(n).up_life.resize(nodes_.size());
     of(n).clocked = !s.faketime.empty() && n % 2 == 1;

@@ -33,12 +33,15 @@ struct loaded_mailbox {
     messages.pop_front();
     if (shedder.count_departure(kind, now).send_probe) send(1, work_kind::bookkeeping);
     if (kind == work_kind::bookkeeping) return shedder.probe_returned();
-    const bool is_rejected = shedder.shed();
-    ++(is_rejected ? rejected : served);
-    if (is_rejected && has_costly_retries)
+    const bool is_query = kind == work_kind::query;
+    const bool is_rejected = !is_query && shedder.shed();
+    if (!is_query) ++(is_rejected ? rejected : served);
+    if (is_rejected && has_costly_retries) {
+      if (before_retry) send(1, *before_retry);
       send(1);
-    else if (is_rejected || kind == work_kind::query || kind == work_kind::dispatch)
+    } else if (!has_costly_retries && (is_rejected || is_query || kind == work_kind::dispatch)) {
       return shedder.count_time(kind, 2us);
+    }
     shedder.count_time(kind, 5ms);
     busy_until = now + 5ms;
     if (kind == work_kind::track && after_track) send(1, *after_track);
@@ -47,7 +50,8 @@ struct loaded_mailbox {
   rollcall::actors::load_shedder shedder;
   std::deque<work_kind> messages;
   std::optional<work_kind> after_track; ///< The next call of each caller.
-  bool has_costly_retries = false; ///< A rejection takes 5 ms, too, and its caller retries at once.
+  std::optional<work_kind> before_retry;
+  bool has_costly_retries = false; ///< Every call takes 5 ms, and rejected callers retry at once.
   int queries_per_ms = 0;
   rollcall::millis now{1};
   rollcall::millis busy_until{0};
@@ -94,8 +98,10 @@ TEST_CASE("an overloaded shard serves all that it can, and recovers soon after t
 TEST_CASE("an overloaded shard recovers although all callers retry at once") {
   loaded_mailbox shard;
   shard.has_costly_retries = true;
+  const bool also_queries = GENERATE(false, true);
+  if (also_queries) shard.before_retry = work_kind::query;
   shard.run(10s, 500);
-  shard.run(200s, 0);
+  shard.run(also_queries ? 400s : 200s, 0);
   CHECK(shard.rejected > 0);
   CHECK(shard.served == 5000);
 }

@@ -53,3 +53,29 @@ TEST_CASE("flush: a slow link queues little more than the credit") {
   w.load(1, 2ms, 30s);
   CHECK(w.machine(1).stats().longest_lag_ms < 1500);
 }
+
+TEST_CASE("flush: a third node keeps a user who joins a new node just before leaving the old one") {
+  running_cluster w{sim::settings::calm(3)};
+  w.weather = {.delay = 1ms, .exact = true};
+  std::vector<std::string> users(300);
+  for (auto& user : users) user = w.join(0);
+  w.pass(1s);
+  const auto step = GENERATE(1ms, 15ms);
+  for (const auto& user : users) {
+    w.track(1, "t", user);
+    w.pass(step);
+    w.untrack(0, "t", user);
+    CHECK_FALSE(w.run_until(w.now() + 5ms, [&] { return !w.sees(2, "t", user); }));
+  }
+}
+
+TEST_CASE("flush: a caller that alternates between track and sync waits only for the network") {
+  running_cluster w{sim::settings::calm(2)};
+  w.weather = {.delay = 1ms, .exact = true};
+  for (std::uint64_t turn = 1; turn <= 300; ++turn) {
+    const auto key = w.join(0);
+    w.sync(0, 5s);
+    REQUIRE(w.run_until(w.now() + 4ms, [&] { return w.count().synced == turn; }));
+    CHECK(w.sees(1, "t", key));
+  }
+}
