@@ -189,12 +189,23 @@ void peer_book::place_is_ours(const address& where, instant until) {
                                  [](const auto& a, const auto& b) { return a.second < b.second; }));
   }
   ours_[where] = until;
+  std::optional<instant> seed_down_since;
   for (auto i = peers_.begin(); i != peers_.end();) {
     auto& x = i->second;
     ++i;
-    std::erase_if(x.places, [&](const peer::place& p) { return p.where == where && !p.seed; });
+    std::erase_if(x.places, [&](const peer::place& p) {
+      if (p.where != where || !p.seed) return p.where == where;
+      if (x.name.empty() || x.link != 0) return false;
+      seed_down_since = x.down_since;
+      return true;
+    });
     if (x.places.empty() && x.idle()) erase(x.key);
   }
+  if (!seed_down_since) return;
+  // A load balancer may lead to another node next time. It must not share a lost peer's backoff.
+  auto& seed = add_seed(where, *seed_down_since);
+  seed.contact = contact_state::unreachable;
+  seed.dial_at = until;
 }
 
 bool peer_book::is_ours(const address& where, instant now) const {

@@ -174,7 +174,7 @@ public:
   /// address, and peers without any address are forgotten. An address of a seed remains one.
   void place_belongs(const cluster::address&, peer& owner, proof);
   /// Notes that this address is our own: it is not dialed until then. Peers lose the address,
-  /// except seeds.
+  /// but that of a seed stays in the book.
   void place_is_ours(const cluster::address&, instant until);
   /// Sets the addresses of all seeds. Other addresses are no longer those of a seed; nameless
   /// peers without an address of a seed are forgotten.

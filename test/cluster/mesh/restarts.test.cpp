@@ -74,6 +74,10 @@ TEST_CASE("a node is not ready without a member whose link to the seed is being 
   CHECK(installation_run(940'079'572) == "");
 }
 
+TEST_CASE("a balancer is dialed again at once although the node that it led to has left") {
+  CHECK(installation_run(1'230'082'699) == "");
+}
+
 TEST_CASE("a node that leaves over a relayed link is not pulled back in") {
   CHECK(installation_run(1'002'184) == "");
 }
