@@ -277,6 +277,12 @@ void own_threads::may_block() {
   if (std::exchange(here.owes, false)) threads->wake_one(std::unique_lock{threads->mutex_});
 }
 
+own_threads::blocking_section::blocking_section() : threads_(present::get().threads) {
+  may_block();
+}
+
+own_threads::blocking_section::~blocking_section() { present::get().threads = threads_; }
+
 /// Wakes the thread that slept last, whose caches and heap the actor has probably just used.
 /// Signals after it has unlocked, so that this thread does not run into the lock.
 void own_threads::wake_one(std::unique_lock<std::mutex> lock) {

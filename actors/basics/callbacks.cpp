@@ -46,13 +46,13 @@ struct callback_threads {
     return true;
   }
 
-  /// Requires the mutex.
-  void schedule(callback_queue& x) {
-    if (x.scheduled_ || x.work_.empty()) return;
+  /// Requires the mutex. If the result is true, the caller must notify a thread.
+  [[nodiscard]] bool schedule(callback_queue& x) {
+    if (x.scheduled_ || x.work_.empty()) return false;
     x.scheduled_ = true;
     ready.push_back(x.shared_from_this());
     if (ready.size() > idle) (void)grow();
-    work.notify_one();
+    return true;
   }
 
   void serve() {
@@ -85,7 +85,7 @@ struct callback_threads {
       lock.lock();
     }
     x.scheduled_ = false;
-    schedule(x);
+    if (schedule(x)) work.notify_one();
   }
 };
 
@@ -108,10 +108,12 @@ callback_queue::~callback_queue() {
 
 void callback_queue::push(std::function<void()> f) {
   auto& all = callback_threads::get();
-  const std::lock_guard guard{all.mutex};
+  std::unique_lock lock{all.mutex};
   if (closed_) return;
   work_.push_back(std::move(f));
-  all.schedule(*this);
+  if (!all.schedule(*this)) return;
+  lock.unlock(); // The thread would otherwise wake up only to wait for the mutex.
+  all.work.notify_one();
 }
 
 std::size_t callback_queue::waiting() const {
@@ -128,7 +130,7 @@ void callback_queue::closed(bool captures_left) {
   dropped.swap(work_);
   if (!captures_left) return;
   work_.emplace_back(); // `run` destroys the captures
-  all.schedule(*this);
+  if (all.schedule(*this)) all.work.notify_one();
 }
 
 void callback_queue::run(const std::function<void()>& f) {

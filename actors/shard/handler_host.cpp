@@ -56,6 +56,7 @@ handler_host::failure handler_host::ask_first_and_last() {
 }
 
 handler_host::failure handler_host::handle_diff(const diff& x) {
+  const cluster::own_threads::blocking_section section;
   return guarded(pool_->system(), [&] { handler_->handle_diff(x); });
 }
 

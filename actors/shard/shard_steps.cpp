@@ -60,7 +60,8 @@ shard::shard(caf::actor_config& config, std::shared_ptr<pool> home, std::uint32_
         send_to_self(at, std::move(message));
       }),
       handler_(pool_),
-      feed_(*this, number, options().limits, memory_->subscriptions, copies_) {
+      feed_(*this, number, options().limits, memory_->subscriptions, copies_,
+            [this] { timers_.post(task::take_acks); }) {
   pool_->shard_begins();
 }
 

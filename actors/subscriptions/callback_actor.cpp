@@ -18,6 +18,28 @@ struct callbacks {
 /// Events have no credit: beyond this number of waiting events, new ones are dropped.
 constexpr std::size_t most_waiting_events = 65'536;
 
+/// Responds to a request when it is destroyed, in any thread. It does not keep the sender alive,
+/// because a callback may outlast the actor system.
+class acknowledgement {
+public:
+  explicit acknowledgement(caf::mailbox_element& request) {
+    if (!request.mid.is_request()) return;
+    sender_ = caf::weak_actor_ptr{request.sender.get()};
+    response_ = request.mid.response_id();
+    request.mid.mark_as_answered();
+  }
+  ~acknowledgement() {
+    if (const auto to = sender_.lock())
+      to->get()->enqueue(compat::make_element(nullptr, response_, caf::message{}), nullptr);
+  }
+  acknowledgement(const acknowledgement&) = delete;
+  acknowledgement& operator=(const acknowledgement&) = delete;
+
+private:
+  caf::weak_actor_ptr sender_;
+  caf::message_id response_;
+};
+
 class callback_actor : public cluster::on_own_threads<caf::event_based_actor> {
 public:
   callback_actor(caf::actor_config& cfg, std::weak_ptr<callback_workers> home, std::uint64_t key,
@@ -60,35 +82,21 @@ public:
 
   void on_exit() override {
     queue_->close();
-    // CAF 0.17 answers nothing when a promise is destroyed.
-    for (auto& x : std::exchange(waiting_, {})) compat::deliver_done(x);
     if (auto home = home_.lock()) home->remove(key_);
   }
 
 private:
   /// The queue keeps its payload while functions run, and `what_` is part of the payload.
-  caf::response_promise run(std::function<void()> f) {
-    auto promise = make_response_promise();
-    waiting_.push_back(promise);
-    queue_->push([f = std::move(f), me = caf::weak_actor_ptr{ctrl()}] {
-      f();
-      run_in<callback_actor>(me.lock(), [](callback_actor& x) { x.answer_first(); });
-    });
-    return promise;
-  }
-
-  void answer_first() {
-    if (waiting_.empty()) return;
-    auto first = std::move(waiting_.front());
-    waiting_.pop_front();
-    compat::deliver_done(first);
+  caf::delegated<void> run(std::function<void()> f) {
+    const auto ack = std::make_shared<acknowledgement>(*current_mailbox_element());
+    queue_->push([f = std::move(f), ack] { f(); });
+    return {};
   }
 
   std::weak_ptr<callback_workers> home_;
   std::uint64_t key_;
   std::shared_ptr<callback_queue> queue_;
   const callbacks* what_;
-  std::deque<caf::response_promise> waiting_; // in the order of the queue
 };
 
 } // namespace

@@ -47,12 +47,14 @@ std::size_t size_of(const std::vector<presence_list>& lists) {
 } // namespace
 
 subscriber_feed::subscriber_feed(caf::local_actor& self, std::uint32_t shard, const limits& limits,
-                                 subscription_table& subscriptions, long_copies& copies)
+                                 subscription_table& subscriptions, long_copies& copies,
+                                 std::function<void()> on_acks)
     : self_(&self),
       shard_(shard),
       limits_(limits),
       subscriptions_(subscriptions),
-      copies_(copies) {}
+      copies_(copies),
+      on_acks_(std::move(on_acks)) {}
 
 void subscriber_feed::open(const crdt::presence_table& table) {
   table_ = &table;
@@ -105,6 +107,7 @@ bool subscriber_feed::wants(const crdt::changes& changes) const {
 void subscriber_feed::send_diff(const shared_diff& all, millis now) {
   const cluster::wake_batch together{*self_};
   now_ = now;
+  return_credit(now);
   // Many subscribers in a row usually get the same part, which is measured once.
   shared_diff measured;
   std::size_t bytes = 0;
@@ -118,6 +121,7 @@ void subscriber_feed::send_diff(const shared_diff& all, millis now) {
 }
 
 void subscriber_feed::offer(subscriber& to, const shared_diff& changes, std::size_t bytes) {
+  if (to.credit.messages() != 0) await_acks();
   switch (to.credit.offer(bytes, {limits_.subscriber_credit, limits_.subscriber_credit_bytes})) {
   case subscriber_credit::verdict::send:
     backlog_.diffs = std::max(backlog_.diffs, to.credit.messages());
@@ -195,6 +199,7 @@ void subscriber_feed::send(subscriber& to, std::size_t bytes, Message message) {
     });
     prune_at_ = 2 * in_flight_.size() + 1024;
   }
+  if (to.credit.behind()) await_acks(); // It has missed diffs during the copy of this state.
   to.credit.sent(bytes);
   in_flight_.emplace(++sent_, in_flight{to.id, bytes, now_});
   if (to.held)
@@ -203,19 +208,27 @@ void subscriber_feed::send(subscriber& to, std::size_t bytes, Message message) {
     compat::numbered_request(self_, receiver, sent_, std::move(message));
 }
 
+void subscriber_feed::await_acks() {
+  if (!std::exchange(awaits_acks_, true) && acks_.set_awaited(true)) on_acks_();
+}
+
 std::vector<std::uint64_t> subscriber_feed::take_acks(millis now) {
-  std::vector<std::uint64_t> ready;
+  return_credit(now);
+  return std::exchange(caught_up_, {});
+}
+
+void subscriber_feed::return_credit(millis now) {
   for (const auto number : acks_.take()) {
     const auto message = in_flight_.extract(number);
     if (!message) continue;
     const auto& [subscription, bytes, sent] = message.mapped();
     auto* from = subscriptions_.find(subscription);
     if (from == nullptr) continue;
-    if (from->credit.answered(bytes)) ready.push_back(from->id);
+    if (from->credit.answered(bytes)) caught_up_.push_back(from->id);
     if (bytes != 0 && from->credit.messages() != 0)
       backlog_.wait = std::max(backlog_.wait, now - sent);
   }
-  return ready;
+  if (in_flight_.empty() && std::exchange(awaits_acks_, false)) acks_.set_awaited(false);
 }
 
 } // namespace rollcall::actors

@@ -4,6 +4,9 @@
 // acknowledgement returns the credit. A subscriber without credit misses diffs, and gets the state
 // again when it has caught up. `subscriber_credit` makes these decisions.
 //
+// While each subscriber handles a diff before the next one, acknowledgements do not wake the shard.
+// The next diff takes them.
+//
 // Thread-safety: none, except for `collect_ack`.
 #pragma once
 
@@ -13,6 +16,7 @@
 
 #include <cstddef>
 #include <cstdint>
+#include <functional>
 #include <unordered_map>
 #include <utility>
 #include <vector>
@@ -35,9 +39,9 @@ struct remove_subscription {
 class subscriber_feed {
 public:
   /// `self` sends the messages. A state of more than `limits::batch` presences becomes a job of
-  /// `copies`, which the caller must run.
+  /// `copies`, which the caller must run. `on_acks` must arrange for a later call of `take_acks`.
   subscriber_feed(caf::local_actor& self, std::uint32_t shard, const limits&, subscription_table&,
-                  long_copies& copies);
+                  long_copies& copies, std::function<void()> on_acks);
 
   /// Starts to serve this table, and sends its state to the subscribers that exist already.
   void open(const crdt::presence_table&);
@@ -62,8 +66,8 @@ public:
   /// Returns the highest values since the last call.
   backlog take_backlog() noexcept { return std::exchange(backlog_, {}); }
 
-  /// Collects the response to the numbered request. Returns true for the first one since the last
-  /// `take_acks`: then the caller must arrange for another call of `take_acks`.
+  /// Collects the response to the numbered request. If the result is true, the caller must
+  /// arrange for a call of `take_acks`.
   bool collect_ack(std::uint64_t number) { return acks_.add(number); }
   /// Returns the credit for all collected responses. The result lists the subscriptions that
   /// have missed diffs and are ready for `resync`.
@@ -80,6 +84,8 @@ private:
     millis sent;
   };
 
+  void return_credit(millis now);
+  void await_acks();
   void offer(subscriber&, const shared_diff&, std::size_t bytes);
   void send_state(subscriber&);
   std::vector<presence_list> begin_copy(subscriber&);
@@ -92,6 +98,7 @@ private:
   const limits& limits_;
   subscription_table& subscriptions_;
   long_copies& copies_;
+  std::function<void()> on_acks_;
   const crdt::presence_table* table_ = nullptr;
   std::unordered_map<std::uint64_t, in_flight> in_flight_; ///< The key is the request's number.
   std::size_t prune_at_ = 0; ///< The size of `in_flight_` at which it is pruned next.
@@ -100,6 +107,8 @@ private:
   backlog backlog_;
   millis now_{0}; ///< The time of the latest diff.
   answer_box acks_;
+  bool awaits_acks_ = false;
+  std::vector<std::uint64_t> caught_up_; ///< The next result of `take_acks`.
 };
 
 } // namespace rollcall::actors

@@ -185,26 +185,35 @@ void subscription_table::route(const shared_diff& all, F deliver) {
 // Collects the answers of subscribers, so that a shard handles many with one message.
 //
 // A full room answers more messages than the shard could handle one by one while it serves
-// others.
+// others. Waking the shard costs more than sending a diff, so answers wait here until it needs them.
 //
 // Thread-safety: any thread.
 
 class answer_box {
 public:
-  /// Returns true for the first answer since the last `take`: then the shard must be told.
+  /// Returns true if the shard must be told. That happens once until the next `take`.
   bool add(std::uint64_t number) {
     const std::lock_guard guard{mutex_};
     numbers_.push_back(number);
-    return numbers_.size() == 1;
+    return is_awaited_ && !std::exchange(has_told_, true);
+  }
+  /// Returns true if the shard must be told of answers that have already arrived.
+  bool set_awaited(bool is_awaited) {
+    const std::lock_guard guard{mutex_};
+    is_awaited_ = is_awaited;
+    return is_awaited_ && !numbers_.empty() && !std::exchange(has_told_, true);
   }
   std::vector<std::uint64_t> take() {
     const std::lock_guard guard{mutex_};
+    has_told_ = false;
     return std::exchange(numbers_, {});
   }
 
 private:
   std::mutex mutex_;
   std::vector<std::uint64_t> numbers_;
+  bool is_awaited_ = false;
+  bool has_told_ = false;
 };
 
 } // namespace rollcall::actors

@@ -58,7 +58,9 @@ struct feed_world {
   rollcall::actors::diff_builder diffs;
   rollcall::actors::subscription_table subscriptions;
   rollcall::actors::long_copies copies;
-  rollcall::actors::subscriber_feed feed{*self.ptr(), 0, limits, subscriptions, copies};
+  int wake_ups = 0;
+  rollcall::actors::subscriber_feed feed{*self.ptr(),   0,      limits,
+                                         subscriptions, copies, [this] { ++wake_ups; }};
 };
 
 } // namespace
@@ -113,7 +115,7 @@ TEST_CASE_METHOD(feed_world, "feed: the feed of a restarted shard starts with th
   REQUIRE(subscribe(1));
   for (const auto* key : {"a", "b", "c"}) track(key); // This uses up the credit.
   received();
-  rollcall::actors::subscriber_feed next{*self.ptr(), 0, limits, subscriptions, copies};
+  rollcall::actors::subscriber_feed next{*self.ptr(), 0, limits, subscriptions, copies, [] {}};
   next.open(state.table());
   CHECK(received() == "1:state(3) ");
   CHECK(subscriptions.find(1)->credit.messages() == 1);
@@ -126,7 +128,7 @@ TEST_CASE_METHOD(feed_world,
   for (int i = 5; i < 20; ++i) track(std::to_string(i));
   copies.step(5);
   CHECK(received() == "1:state(5) ");
-  feed.collect_ack(1);
+  CHECK(feed.collect_ack(1));
   REQUIRE(feed.take_acks(0ms) == std::vector<std::uint64_t>{1});
   feed.resync(1);
   for (int i = 20; i < 60; ++i) track(std::to_string(i)); // The copy waits for its turn.
@@ -145,4 +147,37 @@ TEST_CASE_METHOD(feed_world, "feed: the backlog is that of the slowest subscribe
   feed.take_acks(40ms);
   CHECK(feed.take_backlog().wait == 40ms);
   CHECK(feed.take_backlog().diffs == 0);
+}
+
+TEST_CASE_METHOD(feed_world, "feed: a subscriber that keeps up does not wake the shard") {
+  REQUIRE(subscribe(1));
+  for (std::uint64_t number = 1; number <= 10; ++number) {
+    CHECK_FALSE(feed.collect_ack(number));
+    track(std::to_string(number));
+    CHECK(received().ends_with("1:+" + std::to_string(number) + " "));
+  }
+  CHECK(wake_ups == 0);
+  track("backlog");
+  CHECK(feed.collect_ack(11));
+  CHECK_FALSE(feed.collect_ack(12));
+  track("caught up");
+  CHECK_FALSE(feed.collect_ack(13));
+}
+
+TEST_CASE_METHOD(feed_world, "feed: a resync is due although a diff has taken the last response") {
+  REQUIRE(subscribe(1));
+  for (const auto* key : {"a", "b", "skipped"}) track(key);
+  CHECK(feed.collect_ack(1));
+  feed.collect_ack(2);
+  feed.collect_ack(3);
+  track("also skipped");
+  CHECK(feed.take_acks(0ms) == std::vector<std::uint64_t>{1});
+}
+
+TEST_CASE("feed: a response that has arrived just before it is awaited wakes the shard") {
+  rollcall::actors::answer_box responses;
+  CHECK_FALSE(responses.add(1));
+  CHECK(responses.set_awaited(true));
+  CHECK_FALSE(responses.add(2));
+  CHECK(responses.take().size() == 2);
 }
