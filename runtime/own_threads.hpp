@@ -65,8 +65,8 @@ public:
   /// Call it in a handler before code that may take long, or wait for other actors, such as that of
   /// users. Else the actor that this handler has sent a message may have to wait for its end.
   static void may_block();
-  /// The same for a part of a handler, after which no other code of the user is left to run, such
-  /// as a destructor. The next message then needs no other thread again.
+  /// The same for a part of a handler, after which a message again needs no other thread. Do not
+  /// use it for a function that the current message owns, because its destructor runs later.
   class blocking_section {
   public:
     blocking_section();

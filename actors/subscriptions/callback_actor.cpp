@@ -18,28 +18,6 @@ struct callbacks {
 /// Events have no credit: beyond this number of waiting events, new ones are dropped.
 constexpr std::size_t most_waiting_events = 65'536;
 
-/// Responds to a request when it is destroyed, in any thread. It does not keep the sender alive,
-/// because a callback may outlast the actor system.
-class acknowledgement {
-public:
-  explicit acknowledgement(caf::mailbox_element& request) {
-    if (!request.mid.is_request()) return;
-    sender_ = caf::weak_actor_ptr{request.sender.get()};
-    response_ = request.mid.response_id();
-    request.mid.mark_as_answered();
-  }
-  ~acknowledgement() {
-    if (const auto to = sender_.lock())
-      to->get()->enqueue(compat::make_element(nullptr, response_, caf::message{}), nullptr);
-  }
-  acknowledgement(const acknowledgement&) = delete;
-  acknowledgement& operator=(const acknowledgement&) = delete;
-
-private:
-  caf::weak_actor_ptr sender_;
-  caf::message_id response_;
-};
-
 class callback_actor : public cluster::on_own_threads<caf::event_based_actor> {
 public:
   callback_actor(caf::actor_config& cfg, std::weak_ptr<callback_workers> home, std::uint64_t key,
@@ -87,9 +65,16 @@ public:
 
 private:
   /// The queue keeps its payload while functions run, and `what_` is part of the payload.
+  /// The callback's thread responds, unless the subscription ends first.
   caf::delegated<void> run(std::function<void()> f) {
-    const auto ack = std::make_shared<acknowledgement>(*current_mailbox_element());
-    queue_->push([f = std::move(f), ack] { f(); });
+    auto& request = *current_mailbox_element();
+    const caf::weak_actor_ptr shard{request.mid.is_request() ? request.sender.get() : nullptr};
+    queue_->push([f = std::move(f), shard, response = request.mid.response_id()] {
+      f();
+      if (const auto to = shard.lock())
+        to->get()->enqueue(compat::make_element(nullptr, response, caf::message{}), nullptr);
+    });
+    request.mid.mark_as_answered();
     return {};
   }
 

@@ -5,6 +5,7 @@
 
 #include <algorithm>
 #include <string_view>
+#include <type_traits>
 #include <utility>
 
 namespace rollcall::actors {
@@ -199,7 +200,7 @@ void subscriber_feed::send(subscriber& to, std::size_t bytes, Message message) {
     });
     prune_at_ = 2 * in_flight_.size() + 1024;
   }
-  if (to.credit.behind()) await_acks(); // It has missed diffs during the copy of this state.
+  if (std::is_same_v<Message, state_msg>) await_acks(); // No diff may ever come to take them.
   to.credit.sent(bytes);
   in_flight_.emplace(++sent_, in_flight{to.id, bytes, now_});
   if (to.held)

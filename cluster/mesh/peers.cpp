@@ -204,7 +204,9 @@ void peer_book::place_is_ours(const address& where, instant until) {
   if (!seed_down_since) return;
   // A load balancer may lead to another node next time. It must not share a lost peer's backoff.
   auto& seed = add_seed(where, *seed_down_since);
+  if (!seed.name.empty()) return;
   seed.contact = contact_state::unreachable;
+  seed.reason = "it is this node's own address";
   seed.dial_at = until;
 }
 

@@ -152,7 +152,8 @@ TEST_CASE_METHOD(feed_world, "feed: the backlog is that of the slowest subscribe
 TEST_CASE_METHOD(feed_world, "feed: a subscriber that keeps up does not wake the shard") {
   REQUIRE(subscribe(1));
   for (std::uint64_t number = 1; number <= 10; ++number) {
-    CHECK_FALSE(feed.collect_ack(number));
+    const bool is_state = number == 1;
+    CHECK(feed.collect_ack(number) == is_state);
     track(std::to_string(number));
     CHECK(received().ends_with("1:+" + std::to_string(number) + " "));
   }
