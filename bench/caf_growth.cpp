@@ -417,7 +417,7 @@ void once(bench::registration b) {
   b->Iterations(1)->UseManualTime()->Unit(benchmark::kMillisecond);
 }
 BENCHMARK_CAPTURE(growth, prefixes, prefixes, 1000)->Apply(once);
-BENCHMARK_CAPTURE(growth, observers, observers, 1000)->Apply(once);
+BENCHMARK_CAPTURE(growth, observers, observers, 5000)->Apply(once);
 BENCHMARK_CAPTURE(growth, rosters, rosters, 1000)->Apply(once);
 BENCHMARK_CAPTURE(growth, keys, keys, 3000)->Apply(once);
 BENCHMARK_CAPTURE(growth, topics, topics, 10'000)->Apply(once);

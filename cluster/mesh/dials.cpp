@@ -389,6 +389,7 @@ void membership::look_up_soon(const peer& x) {
 
 /// Returns true if another address of the same seed's name has a link.
 bool membership::has_linked_sibling(const peer& x) const {
+  if (links_.empty()) return false; // Without a link, dials fail at the highest rate.
   return std::any_of(book_.names.begin(), book_.names.end(), [&](const auto& entry) {
     const auto& all = entry.second.addresses;
     return entry.second.seed
