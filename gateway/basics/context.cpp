@@ -1,9 +1,28 @@
 #include "gateway/basics/context.hpp"
 
+#include "base/hash.hpp"
+
 #include <new>
 #include <utility>
 
 namespace rollcall::gateway {
+
+namespace {
+
+constexpr std::size_t node_digits = 4;
+
+} // namespace
+
+std::string make_gateway_name(std::string_view node, std::string random_digits) {
+  auto bits = stable_hash(node, 0);
+  for (std::size_t i = 0; i < node_digits; ++i, bits >>= 4U)
+    random_digits.at(i) = "0123456789abcdef"[bits & 15U];
+  return random_digits;
+}
+
+bool seem_to_share_a_node(std::string_view gateway, std::string_view other) noexcept {
+  return gateway.substr(0, node_digits) == other.substr(0, node_digits);
+}
 
 context::context(gateway_options o, environment& outside, std::string gateway_name, instant now,
                  const load_limits& sizes)

@@ -19,8 +19,14 @@
 
 namespace rollcall::gateway {
 
+/// Turns 16 random hexadecimal digits into the name of a gateway. Its first digits follow from the
+/// node's name, so that a gateway can recognize the tokens of its predecessors.
+std::string make_gateway_name(std::string_view node, std::string random_digits);
+/// For gateways of different nodes, the result is true once in 65,536 times.
+bool seem_to_share_a_node(std::string_view gateway, std::string_view other) noexcept;
+
 struct context {
-  /// `gateway_name`: 16 random hexadecimal digits. The constructor does not call the environment.
+  /// `gateway_name`: see `make_gateway_name`. The constructor does not call the environment.
   context(gateway_options, environment&, std::string gateway_name, instant now, const load_limits&);
 
   /// Logs why a client was rejected. Each text is logged once a day, and only a few for each

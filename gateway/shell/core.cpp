@@ -32,7 +32,8 @@ std::string random_digits(std::size_t digits) {
 } // namespace
 
 core::core(gateway_options o, rollcall::tracker t, cluster_node c)
-    : engine(std::move(o), *this, random_digits(16), std::chrono::steady_clock::now()),
+    : engine(std::move(o), *this, make_gateway_name(t.node_name(), random_digits(16)),
+             std::chrono::steady_clock::now()),
       tracker(std::move(t)),
       cluster(std::move(c)),
       proxies(options.trusted_proxies),

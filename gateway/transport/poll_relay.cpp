@@ -103,8 +103,9 @@ bool poll_relay::lost(const question& x, instant now) const {
   // A gateway that has just started does not know the others yet. It must not wait for long, since
   // the session may be one of its own predecessor, whose drain is running out.
   if (!there) {
-    const bool knows_cluster = context_.caught_up || !context_.env.peers().all().empty();
-    return !x.node.empty() || now - context_.started >= (knows_cluster ? link_patience : patience);
+    const bool needs_cluster = !context_.caught_up && context_.env.peers().all().empty()
+                               && !seem_to_share_a_node(x.gateway, context_.name);
+    return !x.node.empty() || now - context_.started >= (needs_cluster ? patience : link_patience);
   }
   const auto cut = unlinked_.find(there->node);
   return cut != unlinked_.end() && (!there->repeats || now - cut->second >= link_patience);

@@ -27,7 +27,10 @@ gateway::tracker_answer answer_of(errc code) {
 
 gateway_host::gateway_host(stage& s, int node, const gateway::gateway_options& options,
                            const gateway::load_limits& capacity)
-    : stage_(s), node_(node), node_name_(world::name_of(node)), name_(random_hex(16)) {
+    : stage_(s),
+      node_(node),
+      node_name_(world::name_of(node)),
+      name_(gateway::make_gateway_name(node_name_, random_hex(16))) {
   gateway::environment& outside = *this;
   engine_ = std::make_unique<gateway::engine>(options, outside, name_, now(), capacity);
   sockets_.emplace(stage_, engine_->load, [this](instant when, task f) {
