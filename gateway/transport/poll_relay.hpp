@@ -1,7 +1,7 @@
 // Passes requests for long-poll sessions on to the gateway that has the session: a balancer may
 // send each request of a client to another one.
 //
-// Each gateway is present under its own random name in the tracker of gateways. A
+// Each gateway is present under its own unique name in the tracker of gateways. A
 // request is a message to the name that is in the client's token, so it reaches members of the
 // cluster only, whatever a client has sent. A long answer comes in parts, each of which is asked
 // for, so that no more than one of them waits in a link.

@@ -123,6 +123,8 @@ void page::close_tab(instant length) {
 
 std::shared_ptr<bool> page::watch_removal(const std::string& topic) {
   auto confirmed = std::make_shared<bool>(false);
+  for (const auto& [name, x] : channels_)
+    if (topic.empty() || name == topic) removed_refs_.insert({x.join_ref, x.track_ref});
   // Nobody remembers the removals of the only gateway.
   if (!stage_.orderly || stage_.hosts.size() == 1) return confirmed;
   if (open_ ? connection_->home()->has_sent_away(key_) : moving_)
@@ -211,6 +213,7 @@ void page::track(const std::string& topic, channel& x) {
 void page::on_track_reply(channel& x, const gateway::frame& f) {
   if (f.parse_payload().at("status") == "ok") {
     x.track_ref.clear();
+    if (removed_refs_.contains(f.ref)) return;
     return stage_.online.tracked(f.topic, key_, connection_->home()->name(),
                                  connection_->home()->heard_from());
   }
@@ -316,6 +319,7 @@ void page::on_reply(const std::string& topic, channel& x, const gateway::frame& 
   x.joined_at = stage_.now();
   if (!x.tracks) return;
   if (dialect_ == dialect::realtime) return track(topic, x);
+  if (removed_refs_.contains(f.ref)) return;
   stage_.online.tracked(topic, key_, connection_->home()->name(),
                         connection_->home()->heard_from());
 }

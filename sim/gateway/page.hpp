@@ -106,6 +106,9 @@ private:
   bool awaits_heartbeat_ = false;
   instant event_lag_{0}; ///< the age of the last event when it arrived
   std::set<std::string> closing_;
+  /// The joins and tracks that preceded a removal. Their replies say nothing about the time after
+  /// it.
+  std::set<std::string> removed_refs_;
   std::shared_ptr<connection> connection_;
   bool open_ = false;
   bool moving_ = false;  ///< its last connection was ended by a drain

@@ -29,10 +29,13 @@ if(TARGET rollcall_gateway_sim)
   add_test(NAME gateway_sim_held_poll COMMAND rollcall_sim gateway --seeds 1 --from 940071173)
   # It does not wait for them if the poll's session was one of its predecessor.
   add_test(NAME gateway_sim_own_poll COMMAND rollcall_sim gateway --seeds 1 --from 1231040276)
+  # A slow client gets the reply to its join after the backend has removed it.
+  add_test(NAME gateway_sim_late_reply COMMAND rollcall_sim gateway --seeds 1 --from 1231028609)
   add_test(NAME gateway_sim_canaries COMMAND rollcall_sim gateway --canaries --seeds 2000)
   add_test(NAME gateway_model
            COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/clients/run $<TARGET_FILE:rollcall_sim>
                    ${CMAKE_CURRENT_BINARY_DIR}/clients model.test.mjs)
-  set_tests_properties(gateway_sim gateway_sim_held_poll gateway_sim_own_poll gateway_sim_canaries gateway_model
+  set_tests_properties(gateway_sim gateway_sim_held_poll gateway_sim_own_poll gateway_sim_late_reply
+                       gateway_sim_canaries gateway_model
                        PROPERTIES LABELS gateway TIMEOUT 600 SKIP_REGULAR_EXPRESSION "SKIPPED: no Node.js")
 endif()
