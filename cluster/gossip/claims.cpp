@@ -44,7 +44,8 @@ void claims::finish_step() {
   for (const auto& one : ctx_.out.reports)
     if (one.whose.name != ctx_.st.self().name)
       for (const auto& change : one.changes)
-        if (change.join && ctx_.st.table().rank_of(change.what) != 0) note_join(change.what);
+        if (change.join && ctx_.st.table().rank_of(change.what) != 0)
+          wait_for(change.what, ctx_.now + behind_after);
   if (!ctx_.deadlines.take_if_due(due::claims, ctx_.now)) return;
   confirm();
   if (by_winner_.empty()) {
@@ -55,7 +56,8 @@ void claims::finish_step() {
   ctx_.deadlines.set(due::claims, next_round_);
 }
 
-void claims::note_join(crdt::handle rival) {
+/// Does nothing unless the rival beats an own claim.
+void claims::wait_for(crdt::handle rival, instant deadline) {
   const auto& table = ctx_.st.table();
   const auto winner = table.view(rival);
   const auto own = own_claim(winner.topic(), winner.key());
@@ -67,12 +69,13 @@ void claims::note_join(crdt::handle rival) {
   // Each update of a winner adds an entry. At this limit the oldest one stops waiting.
   if (defeats.size() >= ctx_.opt.limits.max_presences_per_replica)
     confirmed_.push_back(std::move(defeats.extract(defeats.begin()).mapped()));
-  defeats.try_emplace(table.dot_of(rival),
-                      defeat{{std::string{winner.topic()}, std::string{winner.key()},
-                              table.view(own).actor(), winner.who()},
-                             table.rank_of(own),
-                             table.rank_of(rival),
-                             ctx_.now + behind_after});
+  const auto [entry, is_new] = defeats.try_emplace(
+      table.dot_of(rival), defeat{{std::string{winner.topic()}, std::string{winner.key()},
+                                   table.view(own).actor(), winner.who()},
+                                  table.rank_of(own),
+                                  table.rank_of(rival),
+                                  deadline});
+  entry->second.deadline = std::min(entry->second.deadline, deadline);
   ctx_.deadlines.set(due::claims, ctx_.now);
 }
 
@@ -84,39 +87,55 @@ crdt::clock_value claims::shown_by_all(const replica_id& whose) const {
   return lowest;
 }
 
-/// The winner may have lost in turn, before a peer that was away could see either of them.
-crdt::handle claims::later_winner(const defeat& x) const {
-  const auto& table = ctx_.st.table();
-  const crdt::standing winner{x.winning_rank, x.what.winner.replica.name, x.what.winner.actor};
-  crdt::handle found = 0;
-  table.each_of_key(x.what.topic, x.what.key, [&](crdt::handle h) {
-    if (table.visible(h) && winner < table.standing_of(h) && ctx_.st.holds(table.view(h).replica()))
-      found = h;
-  });
-  return found;
-}
-
 /// Rule "claim_shown". A peer that cannot reach the winner must not keep two owners alive, so the
 /// wait ends when that peer's copy counts as behind.
 void claims::confirm() {
-  std::vector<crdt::handle> successors;
+  std::vector<defeat> ended;
   for (auto& [whose, defeats] : by_winner_) {
-    if (const auto* copy = ctx_.st.any_copy(whose); copy != nullptr && !copy->shown) {
-      // This side of the partition keeps its owners. If the winners return, they join again.
-      defeats.clear();
+    const auto* copy = ctx_.st.any_copy(whose);
+    const bool is_hidden = copy != nullptr && !copy->shown;
+    if (is_hidden && ctx_.st.sweeping()) continue; // Some of its claims may still be listed.
+    if (is_hidden)
       for (auto& [name, p] : ctx_.peers) p.shown.clear();
-    }
-    const auto shown = shown_by_all(whose);
+    const auto shown = is_hidden ? crdt::no_clock : shown_by_all(whose);
     for (auto i = defeats.begin();
          i != defeats.end() && (i->first <= shown || i->second.deadline <= ctx_.now);
          i = defeats.erase(i))
-      if (const auto next = later_winner(i->second); next != 0 && ctx_.now < i->second.deadline)
-        successors.push_back(next);
-      else
-        confirmed_.push_back(std::move(i->second));
+      ended.push_back(std::move(i->second));
   }
-  for (const auto next : successors) note_join(next);
+  for (auto& one : ended) decide(std::move(one));
   std::erase_if(by_winner_, [](const auto& entry) { return entry.second.empty(); });
+}
+
+/// The key may have changed during the wait, so the table decides.
+void claims::decide(defeat x) {
+  const auto& table = ctx_.st.table();
+  const crdt::standing winner{x.winning_rank, x.what.winner.replica.name, x.what.winner.actor};
+  const auto* copy = ctx_.st.any_copy(x.what.winner.replica);
+  bool is_hidden = copy != nullptr && !copy->shown;
+  crdt::handle best = 0;
+  table.each_of_key(x.what.topic, x.what.key, [&](crdt::handle h) {
+    const auto& whose = table.view(h).replica();
+    if (!table.visible(h))
+      is_hidden = is_hidden || (whose == x.what.winner.replica && table.standing_of(h) == winner);
+    else if (ctx_.st.holds(whose) && (best == 0 || table.standing_of(best) < table.standing_of(h)))
+      best = h;
+  });
+  if (is_hidden) {
+    // This side of a partition keeps its best claim. If the winner returns, it joins again.
+    if (best != 0) wait_for(best, ctx_.now + behind_after);
+  } else if (best != 0 && winner < table.standing_of(best) && ctx_.now < x.deadline) {
+    // The winner has lost in turn, perhaps before a peer that was away could see either of them.
+    if (is_current(x)) wait_for(best, x.deadline);
+  } else {
+    confirmed_.push_back(std::move(x));
+  }
+}
+
+bool claims::is_current(const defeat& x) const {
+  const auto& table = ctx_.st.table();
+  const auto own = own_claim(x.what.topic, x.what.key);
+  return own != 0 && table.rank_of(own) == x.rank && table.view(own).actor() == x.what.actor;
 }
 
 void claims::stop_waiting() {
@@ -175,10 +194,7 @@ void claims::hear(peer& p, const frame& f) {
 std::optional<replacement> claims::take_loser() {
   auto next = std::move(confirmed_.front());
   confirmed_.pop_front();
-  const auto& table = ctx_.st.table();
-  const auto own = own_claim(next.what.topic, next.what.key);
-  if (own == 0 || table.rank_of(own) != next.rank || table.view(own).actor() != next.what.actor)
-    return std::nullopt;
+  if (!is_current(next)) return std::nullopt;
   return std::move(next.what);
 }
 

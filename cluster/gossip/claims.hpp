@@ -3,6 +3,9 @@
 // A claim is a presence with a rank. Only its owner removes it, as any other presence. The winner's
 // join and the loser's leave therefore reach a third node over different links. So that the leave
 // cannot arrive first, the loser stays until the peers have confirmed that they show the winner.
+//
+// Invariant: if a listed claim of a peer beats an own claim, a `defeat` of that own claim exists.
+// Each join adds one, and `decide` drops one only if no such claim is listed.
 #pragma once
 
 #include "cluster/gossip/peer_lives.hpp"
@@ -45,9 +48,10 @@ private:
   };
 
   crdt::handle own_claim(std::string_view topic, std::string_view key) const;
-  void note_join(crdt::handle);
-  crdt::handle later_winner(const defeat&) const;
+  void wait_for(crdt::handle rival, instant deadline);
   void confirm();
+  void decide(defeat);
+  bool is_current(const defeat&) const;
   void ask_peers();
   crdt::clock_value shown_by_all(const replica_id&) const;
 

@@ -24,8 +24,12 @@ struct claim_star {
     const auto did = nodes.at(name).step(input, now);
     for (const auto& loser : did.replaced) losers += name + std::to_string(loser.actor);
     for (const auto& frame : did.frames)
-      for (const auto& to : frame.to) step(to, cluster::frame_in{*frame.bytes, name});
-    if (did.more) step(name, cluster::proceed{});
+      for (const auto& to : frame.to)
+        if (delays_c_to_a && name == "c" && to == "a")
+          delayed.push_back(*frame.bytes);
+        else
+          step(to, cluster::frame_in{*frame.bytes, name});
+    if (did.more && proceeds) step(name, cluster::proceed{});
   }
   void claim(const std::string& name, std::uint64_t actor, std::uint64_t wall_us) {
     step(name, cluster::op_claim{{"t", "k", actor, meta{}.bytes()}, wall_us});
@@ -37,6 +41,9 @@ struct claim_star {
   std::map<std::string, cluster::gossip> nodes;
   cluster::instant now{1};
   std::string losers;
+  bool proceeds = true;
+  bool delays_c_to_a = false;
+  std::vector<std::string> delayed;
 };
 
 } // namespace
@@ -46,6 +53,50 @@ TEST_CASE("claims and requests keep their rules under faults", "[keys]") {
     INFO("rollcall_sim --keys --verbose --seed " << seed);
     CHECK_NOTHROW(sim::run_with_keys(seed));
   }
+}
+
+TEST_CASE("a claim loses to the second best if the best one crashes during the wait", "[keys]") {
+  CHECK_NOTHROW(sim::run_with_keys(1'236'002'396));
+}
+
+TEST_CASE("a drained claim that is no longer listed replaces no claim", "[keys]") {
+  CHECK_NOTHROW(sim::run_with_keys(1'236'000'107));
+}
+
+TEST_CASE("a claim loses to a node that returns before all its presences are hidden", "[keys]") {
+  claim_star star;
+  star.claim("a", 1, 100);
+  for (std::uint64_t actor = 10; actor < 4 * limits{}.batch; ++actor)
+    star.step("b", cluster::op_track{"t", "other", actor, meta{}.bytes()});
+  star.claim("b", 2, 200);
+  star.now = 1s;
+  star.step("b", cluster::timer_due{});
+  star.step("a", cluster::link_down{"b"});
+  star.proceeds = false;
+  star.now += 3s; // link_grace
+  star.step("a", cluster::timer_due{});
+  REQUIRE(star.nodes.at("a").state().sweeping());
+  REQUIRE(star.nodes.at("a").state().table().get_by_key("t", "k").size() == 2);
+  star.step("b", cluster::link_up{"a", {}, true});
+  star.step("a", cluster::link_up{"b", {}, true});
+  star.proceeds = true;
+  star.run_until(12s);
+  CHECK(star.losers == "a1");
+}
+
+TEST_CASE("a key that is claimed again and again delays a loser by ten seconds", "[keys]") {
+  claim_star star;
+  star.step("b", cluster::link_up{"c", {}, true});
+  star.step("c", cluster::link_up{"b", {}, true});
+  star.claim("a", 1, 100);
+  star.delays_c_to_a = true;
+  for (std::uint64_t actor = 2; star.now < 12s; ++actor) {
+    const auto responses = std::exchange(star.delayed, {});
+    star.claim("b", actor, 200);
+    for (const auto& bytes : responses) star.step("a", cluster::frame_in{bytes, "c"});
+    star.run_until(star.now + 500ms);
+  }
+  CHECK(star.losers.find("a1") != std::string::npos);
 }
 
 TEST_CASE("a peer that cannot reach the winner delays the loser by ten seconds", "[keys]") {
