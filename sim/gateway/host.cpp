@@ -162,6 +162,7 @@ void gateway_host::end(bool graceful) {
   stage_.nodes.listen(node_, nullptr);
   if (graceful) stage_.nodes.untrack(node_, gateway_topic, name_);
   stage_.nodes.stop(node_, graceful);
+  stage_.exited.insert(name_);
   stage_.hosts[static_cast<std::size_t>(node_)] = nullptr;
   backlog_.clear();
   engine_->retire(true); // its effects go nowhere
@@ -476,13 +477,14 @@ std::vector<gateway::peer_gateway> gateway_host::all() const {
   std::set<ref> visible;
   for (const auto x : list(gateway_topic)) visible.insert(x.ref());
   for (const auto x : stage_.nodes.machine(node_).state().table().dirty_list(gateway_topic))
-    if (x.key() != name_)
+    if (x.key() != name_ && !exited_before_start_.contains(std::string{x.key()}))
       result.push_back({std::string{x.key()}, x.replica().name, visible.contains(x.ref()), true,
                         true, x.replica().inc, !stage_.nodes.sees(node_, starting_topic, x.key())});
   return result;
 }
 
 std::optional<gateway::peer_gateway> gateway_host::find(const std::string& name) const {
+  if (exited_before_start_.contains(name)) return std::nullopt;
   for (const auto x : list(gateway_topic))
     if (x.key() == name) return gateway::peer_gateway{name, x.replica().name};
   return std::nullopt;

@@ -158,6 +158,9 @@ private:
   stage& stage_;
   const int node_;
   const std::string node_name_, name_;
+  /// Real gateways list each other in a second tracker, which never drains. Here they share the
+  /// users' tracker, whose drained presences would pass these names on to a new process.
+  const std::set<std::string> exited_before_start_ = stage_.exited;
   std::unique_ptr<gateway::engine> engine_;
   std::optional<socket_loop> sockets_; ///< until the process ends
   std::optional<crowd> crowd_;

@@ -12,6 +12,7 @@
 #include <functional>
 #include <memory>
 #include <ostream>
+#include <set>
 #include <string>
 #include <utility>
 #include <vector>
@@ -83,6 +84,7 @@ struct stage {
   std::vector<std::string> users; ///< the keys of the pages
   online_users online;
   std::vector<replica_id> drained; ///< the nodes whose clients have been asked to move
+  std::set<std::string> exited;    ///< the names of the gateways that have stopped or crashed
   bool full_room = false;          ///< the first room has just one place for each page
   bool orderly = true;             ///< in this run nothing crashes or hangs, and no message is lost
   bool stalled = false; ///< a gateway, a client or the application has hung or been overloaded

@@ -69,6 +69,18 @@ test("the seed and another gateway restart together, and list the third one's us
   for (const list of await Promise.all([a, b].map(x => x.again().then(listed)))) assert.ok(list.includes("c"))
 })
 
+test("a gateway that was killed in a drain passes on its users, but not its long polls", async t => {
+  const [a] = await withOneSeed(t, ["a", "b"]), polls = `${a.url}/socket/longpoll?vsn=2.0.0`
+  const { token } = await (await fetch(polls)).json()
+  await a.ask("track", { as: "ada", topic: "room", key: "ada" })
+  assert.ok((await a.ask("drain", { lease: "120s" })).ok)
+  await a.kill()
+  const next = await a.again()
+  assert.ok((await listed(next)).includes("ada"))
+  // A request to a gateway that is still listed would time out, with status 500.
+  assert.equal((await (await fetch(`${polls}&token=${token}`)).json()).status, 410)
+})
+
 test("a seed whose host name vanishes with it is found before it is ready", async t => {
   // In b's own mount namespace, this file is the only source of host names. nscd would ask DNS.
   const entry = "127.0.0.1 seed.invalid\n", hosts = file(entry)
