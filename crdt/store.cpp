@@ -33,6 +33,7 @@ struct store::parts {
   merger merging;
   sweeper sweeping;
   claim_rank highest_dropped_rank = 0;
+  claim_rank highest_superseded_rank = 0;
   replica_id scrubbed_next;                     ///< where `scrub` continues
   std::vector<std::pair<dot, handle>> scrubbed; ///< by one `scrub`, which reuses the memory
 
@@ -368,12 +369,16 @@ void store::drop(const replica_id& id, leave_reason why) {
   if (!node) node = p_->lingering.extract(id);
   if (!node) return;
   node.mapped()->why_hidden = why;
-  if (why != leave_reason::node_left)
-    p_->highest_dropped_rank = std::max(p_->highest_dropped_rank, node.mapped()->highest_rank);
+  const auto rank = std::max(p_->highest_superseded_rank, node.mapped()->highest_rank);
+  if (why == leave_reason::superseded)
+    p_->highest_superseded_rank = rank;
+  else if (why != leave_reason::node_left) // It may be a successor that was never merged.
+    p_->highest_dropped_rank = std::max(p_->highest_dropped_rank, rank);
   p_->sweeping.give_up(std::move(node.mapped()));
 }
 
 claim_rank store::highest_dropped_rank() const noexcept { return p_->highest_dropped_rank; }
+claim_rank store::highest_superseded_rank() const noexcept { return p_->highest_superseded_rank; }
 
 void store::set_leaving(const replica_id& id, bool on) {
   if (id == p_->own.id) return on ? p_->showing.begin_leaving(p_->own) : void();

@@ -149,8 +149,10 @@ public:
   /// Drops the slice. It is no longer held; `sweep` removes its presences, which leave with that
   /// reason.
   void drop(const replica_id&, leave_reason = leave_reason::node_down);
-  /// Returns the highest rank in the dropped slices whose claims may return.
+  /// Returns the highest rank in the dropped slices that may return.
   claim_rank highest_dropped_rank() const noexcept;
+  /// The same for the slices whose claims may return in a later incarnation.
+  claim_rank highest_superseded_rank() const noexcept;
   /// Marks a copy or the own slice as leaving: its presences may be taken over (view.hpp). If a
   /// copy is no longer leaving, `sweep` shows those again that were taken over. The own slice never
   /// stops leaving.

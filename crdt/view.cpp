@@ -27,6 +27,19 @@ bool is_counted(const slice& of, dot presence, const replica_id& whose, dot join
   return piece != of.counted_joins.begin() && is_within((--piece)->second, whose, join);
 }
 
+/// A slice may show both a claim and plain presences of one key.
+handle prefer_same_kind(const presence_table& table, handle first, const birth& b) {
+  const auto matches = [&](handle h) { return (table.rank_of(h) == 0) == (b.rank == 0); };
+  if (matches(first)) return first;
+  auto found = first;
+  table.each_of_key(b.topic, b.key, [&](handle h) {
+    if (found == first && matches(h) && table.visible(h)
+        && table.slice_of(h) == table.slice_of(first))
+      found = h;
+  });
+  return found;
+}
+
 } // namespace
 
 // -- keys that move -----------------------------------------------------------
@@ -57,11 +70,12 @@ view::former_presence view::find_former(const slice& joined, const birth& b) con
   const auto below = [](const slice* s, slice_no n) { return s->no < n; };
   for (auto i = leaving_.begin(); i != leaving_.end();) {
     // The presences of a key are in order of slice, so slices without it are skipped.
-    const auto h = table_.first_shown((*i)->no, b.topic, b.key);
+    auto h = table_.first_shown((*i)->no, b.topic, b.key);
     if (h == 0) break;
     const auto whose = table_.slice_of(h);
     i = std::lower_bound(i, leaving_.end(), whose, below);
     if (i == leaving_.end() || (*i)->no != whose) continue;
+    if ((*i)->highest_rank != 0) h = prefer_same_kind(table_, h, b);
     const bool loses =
         table_.rank_of(h) != 0 && standing{b.rank, joined.id.name, b.actor} < table_.standing_of(h);
     if (!loses && *i != &joined && !is_counted(**i, table_.dot_of(h), joined.id, b.dot))

@@ -382,6 +382,7 @@ private:
     if (!to) return;
     for (const auto other : listed(x, key))
       require(sessions_[other.actor()].rank == 0
+                  || x.runs->machine.has_exited_in_drain(other.replica())
                   || standing_of(other.actor()) <= standing_of(to->actor),
               "S28: a request goes to a loser");
     const auto content = std::to_string(id);

@@ -13,7 +13,8 @@ crdt::handle asks::choose(const request& what) const {
   const auto& table = state.table();
   const auto preference = [&](crdt::handle h) {
     const auto& owner = table.view(h).replica();
-    const bool is_claim = table.rank_of(h) != 0;
+    // The drained claim of a node that has exited replaces nobody, so it must not win here either.
+    const bool is_claim = table.rank_of(h) != 0 && !machine_.has_exited_in_drain(owner);
     const bool is_own = owner == state.self();
     const bool is_usable =
         is_own ? !(what.has_exited && what.has_exited(table.view(h).actor()))

@@ -16,12 +16,20 @@ crdt::clock_value shown_by(const peer& p, const replica_id& whose) {
   return clock != nullptr ? *clock : 0;
 }
 
+bool shows_slice(const crdt::store& state, const replica_id& whose) {
+  const auto* copy = state.any_copy(whose);
+  return copy != nullptr && copy->shown;
+}
+
 } // namespace
 
 /// Rule "claim_seen": hidden and dropped claims count, too, since their node may come back.
 claims::new_claim claims::prepare(const op_claim& e) const {
   const auto& table = ctx_.st.table();
   auto seen = ctx_.st.highest_dropped_rank();
+  if (const auto rank = ctx_.st.highest_superseded_rank(); rank >= e.wall_us)
+    for (const auto& [name, p] : ctx_.peers)
+      if (p.life && !p.life->is_synced()) seen = std::max(seen, rank);
   crdt::handle own = 0;
   table.each_of_key(e.topic, e.key, [&](crdt::handle h) {
     seen = std::max(seen, table.rank_of(h));
@@ -81,7 +89,6 @@ void claims::wait_for(crdt::handle rival, instant deadline) {
 
 crdt::clock_value claims::shown_by_all(const replica_id& whose) const {
   auto lowest = crdt::no_clock;
-  if (ctx_.st.any_copy(whose) == nullptr) return lowest; // No peer will get it any more.
   for (const auto& [name, p] : ctx_.peers)
     if (confirms_claims(p)) lowest = std::min(lowest, shown_by(p, whose));
   return lowest;
@@ -92,8 +99,7 @@ crdt::clock_value claims::shown_by_all(const replica_id& whose) const {
 void claims::confirm() {
   std::vector<defeat> ended;
   for (auto& [whose, defeats] : by_winner_) {
-    const auto* copy = ctx_.st.any_copy(whose);
-    const bool is_hidden = copy != nullptr && !copy->shown;
+    const bool is_hidden = !shows_slice(ctx_.st, whose);
     if (is_hidden && ctx_.st.sweeping()) continue; // Some of its claims may still be listed.
     if (is_hidden)
       for (auto& [name, p] : ctx_.peers) p.shown.clear();
@@ -111,8 +117,7 @@ void claims::confirm() {
 void claims::decide(defeat x) {
   const auto& table = ctx_.st.table();
   const crdt::standing winner{x.winning_rank, x.what.winner.replica.name, x.what.winner.actor};
-  const auto* copy = ctx_.st.any_copy(x.what.winner.replica);
-  bool is_hidden = copy != nullptr && !copy->shown;
+  bool is_hidden = !shows_slice(ctx_.st, x.what.winner.replica);
   crdt::handle best = 0;
   table.each_of_key(x.what.topic, x.what.key, [&](crdt::handle h) {
     const auto& whose = table.view(h).replica();

@@ -269,6 +269,10 @@ link_kind gossip::link_to(std::string_view node) const {
   return found->second.link.knows_keys ? link_kind::knows_keys : link_kind::before_keys;
 }
 
+bool gossip::has_exited_in_drain(const replica_id& id) const {
+  return !state().holds(id) && impl_->drains_.end_of_drain(id);
+}
+
 std::vector<std::string> gossip::peers_behind() const {
   std::vector<std::string> names;
   for (auto& [name, p] : impl_->ctx_.peers)

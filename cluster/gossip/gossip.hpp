@@ -269,6 +269,8 @@ public:
   /// we have those that replaced them. Otherwise says what is missing. See `op_await_drained`.
   std::string missing_drained() const;
   link_kind link_to(std::string_view node) const;
+  /// Returns true if only the drained presences of that replica are left.
+  bool has_exited_in_drain(const replica_id&) const;
   bool has_unsent_changes() const noexcept;
   /// The counters of the machine; other members are 0.
   const tracker_stats& stats() const noexcept;

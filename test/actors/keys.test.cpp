@@ -96,6 +96,22 @@ TEST_CASE_METHOD(two_hubs, "a claim replaces the earlier claim, and no plain pre
   CHECK(second.ask("k") == "plain");
 }
 
+TEST_CASE("claims and asks work with many shards and without a node", "[keys]") {
+  const auto log = std::make_shared<notes>();
+  test_system system;
+  const auto hub = system.started({.name = "hub", .pool_size = 64});
+  for (const std::string name : {"old", "new"}) {
+    const auto session = system.get().spawn(device_session, name, log);
+    system.adopt(session);
+    for (const auto* topic : {"t", "u", "v"}) {
+      REQUIRE(hub.claim(session, topic, "k"));
+      CHECK(hub.count(topic) == 1);
+      const auto reply = hub.ask<std::string>(topic, "k", text_message("hello"));
+      CHECK((reply && *reply == name));
+    }
+  }
+}
+
 TEST_CASE("claims of one key in one batch give a subscriber consistent diffs", "[keys]") {
   notes diffs;
   hub_node a{"a"};

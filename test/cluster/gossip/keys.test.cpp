@@ -99,6 +99,55 @@ TEST_CASE("a key that is claimed again and again delays a loser by ten seconds",
   CHECK(star.losers.find("a1") != std::string::npos);
 }
 
+TEST_CASE("a claim stays if the winner's node shuts down during the wait", "[keys]") {
+  claim_star star;
+  star.claim("a", 1, 100);
+  star.claim("b", 2, 200);
+  star.step("b", cluster::say_bye{});
+  star.run_until(12s);
+  CHECK(star.losers.empty());
+}
+
+TEST_CASE("a request goes to a live claim, not to that of a node that has exited", "[keys]") {
+  claim_star star;
+  star.claim("c", 1, 100);
+  star.claim("b", 2, 200);
+  star.step("b", cluster::op_drain{10min});
+  star.step("b", cluster::say_bye{});
+  REQUIRE(star.nodes.at("a").state().table().get_by_key("t", "k").size() == 2);
+  cluster::asks requests{star.nodes.at("a"), 1};
+  const auto to = requests.open({"t", "k"}, [](auto /*status*/, const auto& /*reply*/) {});
+  CHECK((to && to->node == "c"));
+}
+
+TEST_CASE("the fast clock of a restarted shard does not move the claims of other keys", "[keys]") {
+  claim_star star;
+  star.step("b", cluster::op_claim{{"t", "other", 1, meta{}.bytes()}, 9000});
+  star.step("b", cluster::op_restart{{2, 1}});
+  star.step("b", cluster::tick{});
+  star.run_until(5s);
+  star.claim("a", 2, 100);
+  const auto& table = star.nodes.at("a").state().table();
+  CHECK(table.rank_of(table.first_of_actor(2)) == 100);
+}
+
+TEST_CASE("a join takes over the drained presence of its own kind", "[keys]") {
+  claim_star star;
+  const auto plain = GENERATE(std::uint64_t{1}, std::uint64_t{3});
+  star.step("b", cluster::op_track{"t", "k", plain, meta{}.bytes()});
+  star.claim("b", 2, 100);
+  star.step("b", cluster::op_drain{10min});
+  star.step("b", cluster::say_bye{});
+  const bool is_claim = GENERATE(false, true);
+  if (is_claim)
+    star.claim("a", 4, 200);
+  else
+    star.step("a", cluster::op_track{"t", "k", 4, meta{}.bytes()});
+  std::set<std::uint64_t> listed;
+  for (const auto x : star.nodes.at("a").state().table().list("t")) listed.insert(x.actor());
+  CHECK(listed == std::set<std::uint64_t>{is_claim ? plain : 2, 4});
+}
+
 TEST_CASE("a peer that cannot reach the winner delays the loser by ten seconds", "[keys]") {
   claim_star star;
   star.claim("a", 1, 500);
