@@ -109,13 +109,17 @@ void membership::forget_departed(const std::vector<hello::member>& all) {
   }
 }
 
-/// Without a live seed, a peer that restarts cannot find us, so we dial it. A peer that a seed has
-/// outlived is forgotten, because it may have been taken out of the cluster.
-void membership::recall_departed(std::optional<instant> seed_heard) {
+/// A peer that a seed has outlived is forgotten, because it may have been taken out of the cluster.
+void membership::expire_departed(std::optional<instant> seed_heard) {
   std::erase_if(departed_, [&, longest = forget_after()](const auto& entry) {
     const auto left_at = entry.second.left_at;
     return seed_heard > left_at + failure_times::redial || now_ - left_at > longest;
   });
+}
+
+/// Without a live seed, a peer that restarts cannot find us, so we dial it.
+void membership::recall_departed(std::optional<instant> seed_heard) {
+  expire_departed(seed_heard);
   if (seed_heard) return;
   std::vector<std::pair<instant, address>> due; // longest wait first
   for (const auto& [where, x] : departed_)

@@ -597,6 +597,8 @@ void membership::take_down(channel_id channel, link_end cause, const std::string
   assert(x.link == channel);
   const auto timeout = liveness_.timeout(channel);
   const bool awaits_blame = i->second.blame_path_at != instant::max();
+  if (x.is_seed()) // The next tick cannot tell how long this seed has run.
+    expire_departed(cause == link_end::peer_left ? now_ : liveness_.last_activity(channel));
   links_.erase(i);
   liveness_.link_down(channel);
   relays_.link_down(channel);

@@ -186,6 +186,7 @@ private:
   void limit_pauses(bool has_live_seed);
   void note_departure(const hello::member&);
   void forget_departed(const std::vector<hello::member>&);
+  void expire_departed(std::optional<instant> seed_heard);
   void recall_departed(std::optional<instant> seed_heard);
   bool advertises(const peer&, const cluster::address&) const;
   millis balancer_pause();

@@ -211,7 +211,7 @@ private:
     stop(x, true);
     pass(200ms);
     auto& outside = world_.start(x.name, x.place, {});
-    pass(5s + up_to(5s));
+    pass(failure_times::redial + up_to(5s));
     stop(hosts_[0], true);
     pass(5s);
     if (!outside.links.empty()) fail("recalled: " + x.name + " has links again");
