@@ -29,15 +29,13 @@ bool is_counted(const slice& of, dot presence, const replica_id& whose, dot join
 
 /// A slice may show both a claim and plain presences of one key.
 handle prefer_same_kind(const presence_table& table, handle first, const birth& b) {
-  const auto matches = [&](handle h) { return (table.rank_of(h) == 0) == (b.rank == 0); };
-  if (matches(first)) return first;
-  auto found = first;
-  table.each_of_key(b.topic, b.key, [&](handle h) {
-    if (found == first && matches(h) && table.visible(h)
-        && table.slice_of(h) == table.slice_of(first))
-      found = h;
-  });
-  return found;
+  const auto whose = table.slice_of(first);
+  for (auto h = first; h != 0 && table.slice_of(h) == whose;) {
+    if ((table.rank_of(h) == 0) == (b.rank == 0)) return h;
+    const auto actor = table.view(h).actor();
+    h = actor == UINT64_MAX ? 0 : table.first_shown(whose, b.topic, b.key, actor + 1);
+  }
+  return first;
 }
 
 } // namespace

@@ -82,7 +82,8 @@ private:
     std::string key;
     crdt::claim_rank rank = 0;
     bool is_live = true;
-    bool is_beaten = false; ///< Its node has listed a higher claim, and lost no peer since.
+    /// The running node whose higher claim its node has listed last, if it has lost no peer since.
+    const node* beaten_from = nullptr;
     std::optional<std::uint64_t> replaced_by{};
     std::set<std::string> witnesses{}; ///< The nodes that were up for its node at that time.
   };
@@ -154,7 +155,9 @@ private:
   void end_sessions(const node& x, bool is_graceful) {
     for (auto& one : sessions_)
       if (one.home == &x && std::exchange(one.is_live, false) && is_graceful)
-        require(!one.is_beaten, "S26: a loser on a draining node was not told");
+        require(one.beaten_from == nullptr, "S26: a loser on a draining node was not told");
+    for (auto& one : sessions_)
+      if (one.beaten_from == &x) one.beaten_from = nullptr;
   }
 
   void stop(node& x) {
@@ -349,11 +352,12 @@ private:
     if (!change.join && change.why == leave_reason::moved) check_takeover(x, actor);
     if (!change.join
         && (change.why == leave_reason::node_down || change.why == leave_reason::node_left))
-      for (auto& own : sessions_) own.is_beaten = own.is_beaten && own.home != &x;
+      for (auto& own : sessions_)
+        if (own.home == &x) own.beaten_from = nullptr;
     if (change.join && one->is_live && link_of(x, *one->home))
       for (auto& own : sessions_)
         if (own.home == &x && own.rank != 0 && own.rank < one->rank && own.key == one->key)
-          own.is_beaten = true;
+          own.beaten_from = one->home;
     if (change.join || change.why != leave_reason::untracked || !listed(x, one->key).empty())
       return;
     if (!one->witnesses.contains(x.name)) return; // It is only just returning from a partition.

@@ -115,26 +115,27 @@ void claims::confirm() {
 
 /// The key may have changed during the wait, so the table decides.
 void claims::decide(defeat x) {
+  if (!is_current(x)) return;
   const auto& table = ctx_.st.table();
-  const crdt::standing winner{x.winning_rank, x.what.winner.replica.name, x.what.winner.actor};
-  bool is_hidden = !shows_slice(ctx_.st, x.what.winner.replica);
+  const auto& home = x.what.winner.replica;
+  const crdt::standing winner{x.winning_rank, home.name, x.what.winner.actor};
+  bool is_away = !ctx_.st.holds(home) || !shows_slice(ctx_.st, home);
   crdt::handle best = 0;
   table.each_of_key(x.what.topic, x.what.key, [&](crdt::handle h) {
     const auto& whose = table.view(h).replica();
     if (!table.visible(h))
-      is_hidden = is_hidden || (whose == x.what.winner.replica && table.standing_of(h) == winner);
+      is_away = is_away || (whose == home && table.standing_of(h) == winner);
     else if (ctx_.st.holds(whose) && (best == 0 || table.standing_of(best) < table.standing_of(h)))
       best = h;
   });
-  if (is_hidden) {
-    // This side of a partition keeps its best claim. If the winner returns, it joins again.
-    if (best != 0) wait_for(best, ctx_.now + behind_after);
-  } else if (best != 0 && winner < table.standing_of(best) && ctx_.now < x.deadline) {
-    // The winner has lost in turn, perhaps before a peer that was away could see either of them.
-    if (is_current(x)) wait_for(best, x.deadline);
-  } else {
-    confirmed_.push_back(std::move(x));
-  }
+  const auto own = own_claim(x.what.topic, x.what.key);
+  const bool has_rival = best != 0 && table.standing_of(own) < table.standing_of(best);
+  // Another claim may have taken the winner's place, before a peer could see either of them.
+  if (has_rival && (is_away || winner < table.standing_of(best)) && ctx_.now < x.deadline)
+    return wait_for(best, x.deadline);
+  if (has_rival && is_away) x.what.winner = table.view(best).who();
+  // Otherwise our claim is the best one on this side. If the winner returns, it joins again.
+  if (has_rival || !is_away || !table.visible(own)) confirmed_.push_back(std::move(x));
 }
 
 bool claims::is_current(const defeat& x) const {
@@ -157,6 +158,7 @@ void claims::on(const say_bye&) {
       ctx_.out.replaced.push_back(std::move(*loser));
 }
 
+/// Also asks the peers that have confirmed, because they may have lost the winner since.
 void claims::ask_peers() {
   const instant spacing{ctx_.peers.size() * 1000 / ctx_.opt.max_frames_per_second};
   next_round_ = ctx_.now + std::max(max_lag, spacing);
@@ -166,10 +168,7 @@ void claims::ask_peers() {
       needed.emplace_back(whose, defeats.rbegin()->first);
   for (auto& entry : ctx_.peers.in_order()) {
     auto& p = entry.second;
-    const auto has = [&p](const auto& x) { return shown_by(p, x.first) >= x.second; };
-    if (!p.link.up || !confirms_claims(p) || ctx_.now < p.ask_shown_at
-        || std::ranges::all_of(needed, has))
-      continue;
+    if (!p.link.up || !confirms_claims(p) || ctx_.now < p.ask_shown_at) continue;
     auto request = sender_.heartbeat_to(p);
     request.shown_request = needed;
     ctx_.box.send(entry.first, request);
@@ -187,7 +186,9 @@ void claims::hear(peer& p, const frame& f) {
   auto response = sender_.heartbeat_to(p);
   for (const auto& [whose, needed] : f.shown_request) {
     if (!ctx_.st.holds(whose)) continue;
-    const auto clock = lives_.visible_clock(ctx_.peers.find(whose.name)->second);
+    const auto& owner = ctx_.peers.find(whose.name)->second;
+    // Without a link, that slice may be hidden before the loser's leave arrives.
+    const auto clock = owner.link.up ? lives_.visible_clock(owner) : 0;
     if (find_clock(response.shown_response, whose) == nullptr)
       response.shown_response.emplace_back(whose, clock);
   }

@@ -201,12 +201,12 @@ bool presence_table::flip_a_bit(handle h) noexcept {
   return true;
 }
 
-handle presence_table::first_shown(slice_no slice, std::string_view topic,
-                                   std::string_view key) const {
+handle presence_table::first_shown(slice_no slice, std::string_view topic, std::string_view key,
+                                   std::uint64_t from_actor) const {
   auto* t = known_topic(topic);
   if (!t || !t->shown) return 0;
   auto& mem = core_->memory;
-  auto p = tree_lower(mem, t->shown, search_key{key, slice, 0});
+  auto p = tree_lower(mem, t->shown, search_key{key, slice, from_actor});
   if (p.index >= p.leaf->count) {
     if (p.rank >= tree_size(mem, t->shown)) return 0; // the count may be ahead of the tree
     p = tree_at(mem, t->shown, p.rank);

@@ -85,7 +85,9 @@ public:
   /// As `find`, among the visible presences only, or among the hidden ones only.
   handle find_among(bool visible, slice_no, const identity&) const;
   /// Returns the first shown presence of that key in this slice or a higher one, or 0. O(log n).
-  handle first_shown(slice_no, std::string_view topic, std::string_view key) const;
+  /// In this slice, it skips the actors below `from_actor`.
+  handle first_shown(slice_no, std::string_view topic, std::string_view key,
+                     std::uint64_t from_actor = 0) const;
   /// Calls `visit(handle)` for each presence of that key, visible or not. O(log n) for each.
   template <class Visit>
   void each_of_key(std::string_view topic, std::string_view key, Visit visit) const {

@@ -103,9 +103,35 @@ TEST_CASE("a claim stays if the winner's node shuts down during the wait", "[key
   claim_star star;
   star.claim("a", 1, 100);
   star.claim("b", 2, 200);
+  if (GENERATE(false, true)) star.step("b", cluster::op_drain{10min});
   star.step("b", cluster::say_bye{});
   star.run_until(12s);
   CHECK(star.losers.empty());
+}
+
+TEST_CASE("a claim that a drain has moved is told although the winner shuts down", "[keys]") {
+  claim_star star;
+  star.claim("a", 1, 100);
+  star.step("a", cluster::op_drain{10min});
+  star.claim("b", 2, 200);
+  star.step("b", cluster::say_bye{});
+  star.run_until(1s);
+  CHECK(star.losers == "a1");
+}
+
+TEST_CASE("a restart of the winner's shard does not prolong the wait", "[keys]") {
+  claim_star star;
+  star.claim("a", 1, 100);
+  star.claim("b", 2, 200);
+  star.run_until(9s);
+  star.step("b", cluster::op_restart{{2, 1}});
+  star.step("b", cluster::tick{});
+  star.run_until(11s);
+  CHECK(star.losers == "a1");
+}
+
+TEST_CASE("a peer that has lost its link to the winner does not confirm it", "[keys]") {
+  CHECK_NOTHROW(sim::run_with_keys(1'241'014'424));
 }
 
 TEST_CASE("a request goes to a live claim, not to that of a node that has exited", "[keys]") {
