@@ -42,13 +42,13 @@ constexpr option_row<tracker_options> tracker_rows[] = {
      [](tracker_options& x) -> option_value { return &x.clock_sample_periods; }, option_form::any,
      1, 10'000},
     {"flush-interval", "flush-interval", "TIME",
-     "how long a shard collects changes for a peer that is behind; a value above the default "
-     "applies to all peers; the first change after a quiet time never waits",
+     "how long a shard collects changes for a peer that is behind. With a value above the "
+     "default, it does so for all peers. The first change after a quiet time never waits",
      [](tracker_options& x) -> option_value { return &x.flush_interval; }, option_form::any, 0,
      an_hour},
     {"max-frames-per-second", "max-frames-per-second", "N",
-     "a shard collects changes so that it sends about N frames per second at most; this applies "
-     "with over three peers, or if N is below the default; dispatch and sync do not wait",
+     "a shard collects changes so that it sends about N frames per second at most. With up to "
+     "three peers, only a value below the default applies. A dispatch or a sync never waits",
      [](tracker_options& x) -> option_value { return &x.max_frames_per_second; }, option_form::any,
      1, 1'000'000},
     {"link-grace", "link-grace", "TIME",
@@ -308,7 +308,7 @@ constexpr option_row<node_settings> rows[] = {
      [](node_settings& x) -> option_value { return &x.cluster.limits.max_write_queue; }, form::any,
      1, 1'000'000 * mib},
     {"max-remote-actors", "max-remote-actors", "N",
-     "per-link limit on the remote actors that have sent messages to this node",
+     "per-link limit on the remote actors that this node has resolved or got messages from",
      [](node_settings& x) -> option_value { return &x.cluster.limits.max_remote_actors; },
      form::any, 1, 1'000'000'000},
 };
