@@ -47,7 +47,9 @@ void world::begin(int n, int s, std::uint64_t start_us) {
   auto& h = host_at(n);
   auto& x = shard_at(n, s);
   replica_id id{h.name, {start_us, r_.below(1 << 16)}};
-  while (truth_at(s).find(id)) ++id.inc.salt;
+  // A ref does not name its node. Real salts have 64 bits, so no two nodes share an incarnation.
+  const auto is_taken = [&](const auto& other) { return truth_at(s).find({other.name, id.inc}); };
+  while (std::ranges::any_of(hosts_, is_taken)) ++id.inc.salt;
   x.own = &truth_at(s).begin(id);
   const auto quarter = static_cast<std::uint64_t>(options().broadcast_period.count() / 4);
   const auto first_tick = now_ + instant{static_cast<std::int64_t>(r_.below(quarter))};
