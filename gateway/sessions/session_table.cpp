@@ -59,7 +59,9 @@ void session_table::end_grace(const std::string& topic, const std::string& key) 
 }
 
 void session_table::on_diff(const diff& changes) {
-  if (lingering_.empty()) return;
+  // The first state of a peer may hold the predecessor of our presence, and the two would replace
+  // each other.
+  if (lingering_.empty() || !context_.caught_up) return;
   // A reloaded page may have landed on another gateway. A join on this node has replaced its
   // predecessor already.
   for (const auto& one : changes)

@@ -342,6 +342,9 @@ void long_polls::joined(const diff& changes) {
   for (const auto& one : changes)
     for (const auto& x : one.joins) {
       if (x.prev_ref) continue; // an update
+      // As in `session_table::on_diff`, the first state of a peer replaces nothing.
+      if (!context_.caught_up && x.who.replica.name != context_.env.presences().node_name())
+        continue;
       const auto [first, last] = abandoned_.equal_range({one.topic, x.key});
       for (auto i = first; i != last; ++i)
         if (auto old = i->second.lock(); old && !old->may_own(x))

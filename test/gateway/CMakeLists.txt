@@ -35,11 +35,14 @@ if(TARGET rollcall_gateway_sim)
   add_test(NAME gateway_sim_lost_bye COMMAND rollcall_sim gateway --seeds 1 --from 1231092043)
   # Two nodes start at the same time and draw the same salt.
   add_test(NAME gateway_sim_same_salt COMMAND rollcall_sim gateway --seeds 1 --from 1251022585)
+  # A client leaves one session on a ready gateway, and one on a gateway that has no link yet.
+  add_test(NAME gateway_sim_two_reloads COMMAND rollcall_sim gateway --seeds 1 --from 1251085325)
   add_test(NAME gateway_sim_canaries COMMAND rollcall_sim gateway --canaries --seeds 2000)
   add_test(NAME gateway_model
            COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/clients/run $<TARGET_FILE:rollcall_sim>
                    ${CMAKE_CURRENT_BINARY_DIR}/clients model.test.mjs)
   set_tests_properties(gateway_sim gateway_sim_held_poll gateway_sim_own_poll gateway_sim_late_reply
-                       gateway_sim_lost_bye gateway_sim_same_salt gateway_sim_canaries gateway_model
+                       gateway_sim_lost_bye gateway_sim_same_salt gateway_sim_two_reloads
+                       gateway_sim_canaries gateway_model
                        PROPERTIES LABELS gateway TIMEOUT 600 SKIP_REGULAR_EXPRESSION "SKIPPED: no Node.js")
 endif()
