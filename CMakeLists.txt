@@ -60,6 +60,9 @@ else()
   set(with_canaries ${ROLLCALL_BUILD_TOOLS})
 endif()
 option(ROLLCALL_CANARIES "build the libraries with bugs, too, for rollcall_sim --canaries" ${with_canaries})
+if(ROLLCALL_CANARIES STREQUAL "IGNORE")
+  message(STATUS "rollcall: script/test has left out the seeded bugs: script/build adds them again")
+endif()
 
 # The layers, lowest first. test/layers checks that each includes only those below it.
 add_subdirectory(base)

@@ -120,6 +120,8 @@ add_test(NAME scripts_help COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/scripts-help
                                    ${PROJECT_SOURCE_DIR}/script)
 add_test(NAME release_check COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/release-check)
 set_tests_properties(other_caf scripts_help release_check PROPERTIES LABELS install)
+add_test(NAME presets COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/presets ${CMAKE_COMMAND})
+set_tests_properties(presets PROPERTIES LABELS "install;extended")
 
 # A program never links two CAFs, or another CAF than rollcall was built with.
 add_test(NAME one_caf COMMAND ${CMAKE_COMMAND} -DSOURCE=${PROJECT_SOURCE_DIR} -DPREFIX=${prefix}
