@@ -119,6 +119,27 @@ TEST_CASE("a claim that a drain has moved is told although the winner shuts down
   CHECK(star.losers == "a1");
 }
 
+TEST_CASE("a claim whose actor exits before it is sent wins only if its node drains", "[keys]") {
+  claim_star star;
+  const bool drains = GENERATE(false, true);
+  star.claim("a", 1, 100);
+  star.step("a", cluster::link_down{"b"});
+  star.step("b", cluster::link_down{"a"});
+  star.claim("b", 2, 200);
+  if (drains) star.step("b", cluster::op_drain{10min});
+  const std::vector<std::uint64_t> exited{2};
+  star.step("b", cluster::op_actors_gone{exited});
+  star.now = 1s;
+  star.step("b", cluster::timer_due{});
+  star.step("b", cluster::link_up{"a", {}, true});
+  star.step("a", cluster::link_up{"b", {}, true});
+  star.step("b", cluster::tick{});
+  star.run_until(2s);
+  REQUIRE(star.nodes.at("a").state().table().get_by_key("t", "k").size() == (drains ? 2 : 1));
+  star.run_until(13s);
+  CHECK(star.losers == (drains ? "a1" : ""));
+}
+
 TEST_CASE("a restart of the winner's shard does not prolong the wait", "[keys]") {
   claim_star star;
   star.claim("a", 1, 100);
