@@ -46,6 +46,11 @@ void behind_watch::announced(const cluster::gossip& machine, const replica_id& s
     unmerged_.try_emplace(sender, announcement{clock});
 }
 
+void behind_watch::forget_dropped(const cluster::actions& did) {
+  for (const auto& event : did.events)
+    if (event.what == tracker_event_kind::replica_permdown) unmerged_.erase(event.whose);
+}
+
 void behind_watch::check(const cluster::gossip& machine, cluster::instant period) {
   if (unmerged_.empty()) return;
   // The shard may be timing an earlier gap, so it can take two intervals to notice this one.

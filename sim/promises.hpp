@@ -48,6 +48,8 @@ class behind_watch {
 public:
   /// The shard has just read a frame in which `sender` announces its clock.
   void announced(const cluster::gossip&, const replica_id& sender, crdt::clock_value);
+  /// Call after each step, because a shard can drop a copy and start a new one between two ticks.
+  void forget_dropped(const cluster::actions&);
   /// Call after each tick. Throws `violation`.
   void check(const cluster::gossip&, cluster::instant period);
 

@@ -2,6 +2,7 @@
 #include "cluster/gossip/diff_builder.hpp"
 #include "base/hash.hpp"
 #include "base/presence_rules.hpp"
+#include "sim/promises.hpp"
 #include "sim/world.hpp"
 
 #include <algorithm>
@@ -82,6 +83,7 @@ actions world::step(int n, int s, const event& ev, const letter* read, bool dama
     throw violation("S5: the own clock is " + std::to_string(m.state().clock()) + ", not "
                     + std::to_string(x.own->clock) + ", at " + h.name);
   if (++x.steps % 64 == 0) x.eyes->check_all(m);
+  x.lateness->forget_dropped(did);
   if (h.hears != nullptr) tell_listener(n, s, did);
   if (std::holds_alternative<op_drain>(ev) && !drained) x.drain_asked = now_;
   if (std::holds_alternative<say_bye>(ev)) x.drain_asked.reset(); // it ends without waiting

@@ -42,6 +42,10 @@ TEST_CASE("nine replicas agree too") {
   all_pass(2000, 10, m);
 }
 
+TEST_CASE("a new copy of a peer does not count as late because a dropped one was") {
+  all_pass(1'798'713'014'002'237, 1, with("all"));
+}
+
 TEST_CASE("the same seed gives the same run, to the bit") {
   for (std::uint64_t seed = 5; seed < 9; ++seed) {
     const auto one = run(seed, with("all")), two = run(seed, with("all"));
