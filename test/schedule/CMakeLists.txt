@@ -16,7 +16,7 @@ rollcall_programs(default_real_time_tests
   rollcall_demo rollcall_program rollcall_faults test_actors test_net test_process test_guarantees
   example_readme example_first_steps example_chat)
 rollcall_programs(default_tests
-  default_real_time_tests rollcall_sim test_base test_crdt test_cluster test_gateway test_json
+  default_real_time_tests rollcall_sim test_crdt
   # cmake --install needs these, which are mostly links of the same objects.
   rollcall_shared rollcall_simulation rollcall_gateway_component rollcall_replay)
 

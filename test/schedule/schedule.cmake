@@ -25,8 +25,8 @@ set_tests_properties(
 # These run whenever script/test builds everything, which it does with any of its options.
 set_tests_properties(
   # Their programs are not in default_tests. CMakeLists.txt collects the tests of whole directories.
-  ${full_tests} base_portable beside conformance faults gateway_exit gateway_model gateway_sockets
-  gateway_web_chat phoenix regression simulation upstream upstream_actors
+  ${full_tests} base base_portable beside cluster conformance faults gateway gateway_exit gateway_model
+  gateway_sockets gateway_web_chat json phoenix regression simulation upstream upstream_actors
   # These mostly wait for timeouts.
   container faults_around_a_cut faults_new_address faults_stalls gateway_seeds
   PROPERTIES LABELS full)
