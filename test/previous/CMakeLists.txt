@@ -18,7 +18,8 @@ set(ROLLCALL_BUILD_TESTS ON)
 include(${TREE}/cmake/rollcall_target.cmake)
 rollcall_link_quickly()
 add_executable(rollcall_program IMPORTED)
-set_target_properties(rollcall_program PROPERTIES IMPORTED_LOCATION ${INSTALLED}/bin/rollcall)
+add_executable(rollcall_demo IMPORTED) # It is not installed, so `run` leaves out its tests.
+set_target_properties(rollcall_program rollcall_demo PROPERTIES IMPORTED_LOCATION ${INSTALLED}/bin/rollcall)
 add_library(rollcall_gateway_component ALIAS rollcall::gateway)
 add_library(rollcall_simulation ALIAS rollcall::simulation)
 add_library(rollcall_sim_lib ALIAS rollcall::simulation)
@@ -55,6 +56,9 @@ if("library" IN_LIST PARTS)
   public_tests(test_actors actors rollcall::rollcall)
   public_tests(test_upstream_actors upstream_actors rollcall::rollcall)
   add_subdirectory(${TREE}/test/spawn spawn)
+  if(TARGET spawn_unknown_message) # It includes internal headers.
+    set_target_properties(spawn_unknown_message PROPERTIES EXCLUDE_FROM_ALL ON)
+  endif()
   # A race at the exit of a program shows in only a few runs of a hundred.
   add_test(NAME spawn_repeated COMMAND ${CMAKE_CTEST_COMMAND} --test-dir spawn -R ^spawn_caf_main$
                                        --repeat until-fail:300 --output-on-failure)
