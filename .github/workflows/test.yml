@@ -27,6 +27,7 @@ jobs:
       - uses: actions/checkout@v4
       - run: script/demo
       - run: script/test
+      - run: ROLLCALL_TEST_BUILD=build/release script/test --caf /usr # also the programs that script/test leaves out
   all:
     if: github.event_name == 'schedule'
     runs-on: ubuntu-latest
