@@ -1,14 +1,15 @@
 // Decides when a shard takes what its peers have sent. docs/design.md has the reasons.
 //
 // A shard that keeps up takes frames and messages one by one, in their order. A shard that is
-// behind takes all that waits once per flush window. It reports the joins and updates of each peer,
-// delivers the messages, and then reports the leaves of each peer.
+// behind takes all that waits, and then pauses for a flush window. It reports the joins and updates
+// of each peer, delivers the messages, and then reports the leaves of each peer.
 //
 // Pure: no actor, no clock. Thread-safety: none.
 #pragma once
 
 #include "cluster/gossip/dispatch_order.hpp"
 
+#include <algorithm>
 #include <list>
 
 namespace rollcall::cluster {
@@ -54,8 +55,11 @@ public:
   std::optional<instant> serve(const driver&);
 
 private:
-  /// Time in which the shard chose to collect is no lag.
-  instant due_at() const { return std::max(waiting_.front().at, window_ends_); }
+  /// Time in which the shard chose to collect is no lag, but the batch before that window is.
+  instant due_at() const {
+    const auto arrived = waiting_.front().at;
+    return std::clamp(window_ends_, arrived, arrived + window_);
+  }
   bool is_behind(instant now);
   actions take(const driver&, arrival&, bool defers_leaves);
   void take_in_order(const driver&);
