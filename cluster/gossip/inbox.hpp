@@ -9,7 +9,6 @@
 
 #include "cluster/gossip/dispatch_order.hpp"
 
-#include <algorithm>
 #include <list>
 
 namespace rollcall::cluster {
@@ -55,11 +54,8 @@ public:
   std::optional<instant> serve(const driver&);
 
 private:
-  /// Time in which the shard chose to collect is no lag, but the batch before that window is.
-  instant due_at() const {
-    const auto arrived = waiting_.front().at;
-    return std::clamp(window_ends_, arrived, arrived + window_);
-  }
+  /// Time in which the shard chose to collect is no lag.
+  instant due_at() const { return std::max(waiting_.front().at, window_ends_); }
   bool is_behind(instant now);
   actions take(const driver&, arrival&, bool defers_leaves);
   void take_in_order(const driver&);

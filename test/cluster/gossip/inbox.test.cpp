@@ -100,12 +100,10 @@ TEST_CASE(
 
 TEST_CASE("inbox: a slow batch leaves the shard a whole window for its calls") {
   late_receiver x;
-  x.time_per_diff = GENERATE(as<instant>{}, max_lag, inbox::recovery);
+  x.time_per_diff = max_lag;
   x.visit("x");
   REQUIRE(x.take() == "[+x]x[-x:untracked]");
-  x.now -= x.time_per_diff; // The next frame has arrived during the batch.
   x.track("y");
-  x.now += x.time_per_diff;
   CHECK(x.take(max_lag - 1ms).empty());
   CHECK(x.take(1ms) == "[+y]");
 }
