@@ -64,6 +64,11 @@ bool takes_reply(const caf::mailbox_element& element) {
   return element.sender != nullptr;
 }
 
+bool is_receive(const timer_msg& message) {
+  const auto* which = std::get_if<task>(&message.what);
+  return which != nullptr && *which == task::receive;
+}
+
 /// Returns false unless the endpoint has sent the message.
 bool pass_to(peer_input& input, caf::mailbox_element& element) {
   using kind = cluster::arrival::kind;
@@ -175,6 +180,7 @@ shard::behavior_type shard::behavior_for(const compat::interface<Signatures...>&
   return {
       // CAF tries the handlers in order, and each exit of a tracked actor is one of these messages.
       [this](const timer_msg& message) {
+        if (is_receive(message)) is_receive_queued_ = false;
         if (phase_ != phase::running) return;
         const message_scope scope{*this, kind_of(message)};
         std::visit([this](const auto& what) { this->on(what); }, message.what);
@@ -261,7 +267,11 @@ compat::enqueued shard::enqueue(caf::mailbox_element_ptr element, compat::execut
     element = compat::make_element(nullptr, caf::make_message_id(), std::move(message));
   }
   const auto kind = kind_of(*element);
-  if (const auto& content = element->content(); kind != work_kind::query) {
+  const auto& content = element->content();
+  if (kind == work_kind::internal && content.match_elements<timer_msg>()) {
+    if (is_receive(content.get_as<timer_msg>(0)) && is_receive_queued_.exchange(true))
+      return compat::enqueued(true);
+  } else if (kind != work_kind::query) {
     // The frequent messages need none of the following checks.
   } else if (pass_to(*input_, *element)) {
     return compat::enqueued(true);

@@ -138,11 +138,12 @@ void inbox::take_in_order(const driver& shard) {
 }
 
 void inbox::take_together(const driver& shard) {
+  const auto began = shard.now();
   std::optional<frame_batch> batch;
   const auto commit = [&] {
-    const bool has_changes = batch && batch->size() != 0;
     actions responses; // Those of syncs follow the messages.
     if (batch) {
+      if (batch->size() != 0) window_ends_ = began + window_;
       auto did = batch->take();
       responses.frames.swap(did.frames);
       responses.synced.swap(did.synced);
@@ -152,8 +153,6 @@ void inbox::take_together(const driver& shard) {
     release_messages(shard);
     if (batch) shard.commit(std::move(responses));
     release_leaves(shard);
-    // The window begins after the handler's work, or a slow handler would leave no time for calls.
-    if (has_changes) window_ends_ = shard.now() + window_;
     batch.reset();
   };
   std::set<std::string_view> paused;

@@ -1,8 +1,8 @@
 // Decides when a shard takes what its peers have sent. docs/design.md has the reasons.
 //
 // A shard that keeps up takes frames and messages one by one, in their order. A shard that is
-// behind takes all that waits, and then pauses for a flush window. It reports the joins and updates
-// of each peer, delivers the messages, and then reports the leaves of each peer.
+// behind takes all that waits once per flush window. It reports the joins and updates of each peer,
+// delivers the messages, and then reports the leaves of each peer.
 //
 // Pure: no actor, no clock. Thread-safety: none.
 #pragma once

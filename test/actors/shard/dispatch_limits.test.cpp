@@ -1,4 +1,5 @@
 // The limits on the queues that a dispatched message passes through.
+#include "actors/basics/call.hpp"
 #include "actors/shard/open_requests.hpp"
 #include "actors/shard/peer_input.hpp"
 #include "test/actors/fabric.hpp"
@@ -75,6 +76,27 @@ TEST_CASE("a slow shard drops, counts and logs dispatched messages beyond its li
   CHECK(eventually([&] { return received == 2; }));
   CHECK(lobby.stats()->dispatches_dropped == 2);
   rollcall::send_notices_to(nullptr);
+}
+
+TEST_CASE("announcements of new input do not pile up in front of a shard's calls") {
+  using namespace rollcall::actors;
+  std::atomic<std::size_t> received{0};
+  std::promise<std::size_t> queued;
+  test_system system;
+  const auto lobby = system.started();
+  REQUIRE(lobby.track(spawn_text_counter(system, received), "room", "ada"));
+  const auto busy = caf::actor_cast<caf::actor>(lobby.shard(0));
+  const auto text = arrival(
+      "room",
+      rollcall::compat::message_bytes(system.get(), caf::make_message(std::string{"hi"})).value());
+  auto length = queued.get_future();
+  run_in<caf::scheduled_actor>(busy, [&](caf::scheduled_actor& self) {
+    for (int i = 0; i < 1000; ++i) rollcall::compat::anon_send(busy, timer_msg{task::receive});
+    rollcall::compat::anon_send(busy, text);
+    queued.set_value(self.mailbox().size());
+  });
+  CHECK(length.get() < 10); // Timers may have fired, too.
+  CHECK(eventually([&] { return received == 1; }));
 }
 
 TEST_CASE("dispatches wait for a shard's restart, and are logged as lost if it has stopped") {

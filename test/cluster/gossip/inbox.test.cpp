@@ -59,7 +59,6 @@ struct late_receiver {
           if (!change.join) text.append(":").append(to_string(change.why));
         }
         text += "]";
-        now += time_per_diff;
       }
     };
     input.serve({[&] { return now; }, [&](const event& x) { return here.step_unpublished(x, now); },
@@ -75,7 +74,6 @@ struct late_receiver {
   std::array<shard_progress, 2> shards;
   inbox input;
   instant now{0};
-  instant time_per_diff{0};
 };
 
 } // namespace
@@ -96,16 +94,6 @@ TEST_CASE(
   CHECK(x.take(max_lag) == batched);
   x.now += inbox::recovery;
   CHECK(two_visits(0ms) == exact);
-}
-
-TEST_CASE("inbox: a slow batch leaves the shard a whole window for its calls") {
-  late_receiver x;
-  x.time_per_diff = max_lag;
-  x.visit("x");
-  REQUIRE(x.take() == "[+x]x[-x:untracked]");
-  x.track("y");
-  CHECK(x.take(max_lag - 1ms).empty());
-  CHECK(x.take(1ms) == "[+y]");
 }
 
 TEST_CASE("inbox: waiting updates give one update") {
