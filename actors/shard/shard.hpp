@@ -244,9 +244,9 @@ private:
   long_copies copies_;
   open_requests requests_;
   const std::shared_ptr<peer_input> input_ = memory_->input;
-  /// The mailbox has at most one `task::receive`. Under load, each one takes a whole batch, during
-  /// which the next one is sent. Duplicates would pile up, and a call would wait for all of them.
-  std::atomic<bool> is_receive_queued_{false};
+  /// A `task::receive` is dropped if the mailbox has one. Under load, each takes a whole batch,
+  /// during which the next one is sent. So duplicates would pile up in front of the calls.
+  std::atomic<int> queued_receives_{0};
   load_shedder shedder_;
   shard_timers timers_;
   cluster::instant next_heartbeat_{0};

@@ -180,7 +180,7 @@ shard::behavior_type shard::behavior_for(const compat::interface<Signatures...>&
   return {
       // CAF tries the handlers in order, and each exit of a tracked actor is one of these messages.
       [this](const timer_msg& message) {
-        if (is_receive(message)) is_receive_queued_ = false;
+        if (is_receive(message)) --queued_receives_;
         if (phase_ != phase::running) return;
         const message_scope scope{*this, kind_of(message)};
         std::visit([this](const auto& what) { this->on(what); }, message.what);
@@ -268,10 +268,15 @@ compat::enqueued shard::enqueue(caf::mailbox_element_ptr element, compat::execut
   }
   const auto kind = kind_of(*element);
   const auto& content = element->content();
-  if (kind == work_kind::internal && content.match_elements<timer_msg>()) {
-    if (is_receive(content.get_as<timer_msg>(0)) && is_receive_queued_.exchange(true))
-      return compat::enqueued(true);
-  } else if (kind != work_kind::query) {
+  if (kind == work_kind::internal && content.match_elements<timer_msg>()
+      && is_receive(content.get_as<timer_msg>(0))) {
+    if (queued_receives_ > 0) return compat::enqueued(true);
+    shedder_.count_arrival(kind);
+    on_own_threads::enqueue(std::move(element), context);
+    ++queued_receives_; // If it counted earlier, another sender's next message could pass it.
+    return compat::enqueued(true);
+  }
+  if (kind != work_kind::query) {
     // The frequent messages need none of the following checks.
   } else if (pass_to(*input_, *element)) {
     return compat::enqueued(true);
