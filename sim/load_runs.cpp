@@ -12,6 +12,7 @@
 #include <functional>
 #include <map>
 #include <ostream>
+#include <set>
 #include <utility>
 
 namespace rollcall::sim {
@@ -115,6 +116,7 @@ private:
     std::deque<std::pair<micros, task>> mailbox; ///< Its first message is being handled.
     subscriber_view view; ///< Except at node 0, it has only the local presences.
     std::optional<instant> wake_at;
+    std::set<instant> timers;   ///< As in `shard_timers`, a deadline has one message.
     std::size_t unanswered = 0; ///< The diffs in the mailbox of the slowest subscriber.
     micros answered_at{0};      ///< When it will have handled them.
     std::deque<std::pair<ref, micros>> unseen; ///< Changes that node 0 lacks.
@@ -351,8 +353,10 @@ private:
 
   void set_timers(shard& x, const actions& did) {
     if (did.more) post(x, now_, [this, &x] { step(x, proceed{}); });
-    if (std::exchange(x.wake_at, did.wake_at) == did.wake_at || !did.wake_at) return;
-    post(x, std::max<micros>(now_, *did.wake_at), [this, &x, deadline = did.wake_at] {
+    x.wake_at = did.wake_at;
+    if (!did.wake_at || !x.timers.insert(*did.wake_at).second) return;
+    post(x, std::max<micros>(now_, *did.wake_at), [this, &x, deadline = *did.wake_at] {
+      x.timers.erase(deadline);
       if (x.wake_at != deadline) return;
       x.wake_at.reset();
       step(x, timer_due{});
