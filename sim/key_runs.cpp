@@ -19,7 +19,8 @@ using namespace std::chrono_literals;
 
 class key_cluster {
 public:
-  key_cluster(std::uint64_t seed, std::ostream* story) : random_(seed, "keys"), story_(story) {
+  key_cluster(std::uint64_t seed, std::ostream* story, bool has_session_times)
+      : random_(seed, "keys"), story_(story), has_session_times_(has_session_times) {
     options_.down_period = 6s;
     options_.permdown_period = random_.pick({8s, 1200s});
     nodes_.resize(3 + random_.below(3));
@@ -299,6 +300,7 @@ private:
     const op_track what{topic, key, sessions_.size(), meta_.bytes()};
     auto& added = sessions_.emplace_back(session{&x, key});
     if (key == "0" && random_.chance(0.2)) return step(x, what);
+    if (has_session_times_ && random_.chance(0.7)) return claim_late(x, what);
     const auto did = x.runs->machine.step_unpublished(op_claim{what, wall_us(x)}, now_);
     require(did.code == errc::none, "S25: a claim was rejected");
     const auto& table = x.runs->machine.state().table();
@@ -311,6 +313,16 @@ private:
             "S25: a rank does not follow the clock");
     highest_rank_ = std::max(highest_rank_, added.rank);
     commit(x, did);
+  }
+
+  /// The session began earlier. Whole seconds make equal times common.
+  void claim_late(node& x, const op_track& what) {
+    constexpr std::uint64_t second_us = 1'000'000;
+    const auto since = (wall_us(x) / second_us - random_.pick({0U, 0U, 1U, 20U})) * second_us;
+    sessions_[what.actor].rank = since;
+    highest_rank_ = std::max(highest_rank_, since);
+    tell(x, "claims key ", what.key, " for session ", what.actor, " since ", since);
+    step(x, op_claim{what, wall_us(x), since});
   }
 
   void update() {
@@ -464,6 +476,7 @@ private:
 
   random random_;
   std::ostream* story_;
+  bool has_session_times_;
   tracker_options options_;
   const meta meta_{};
   instant now_{0};
@@ -477,10 +490,12 @@ private:
 
 } // namespace
 
-void run_with_keys(std::uint64_t seed, std::ostream* story) { key_cluster{seed, story}.run(); }
+void run_with_keys(std::uint64_t seed, std::ostream* story) {
+  key_cluster{seed, story, seed % 3 == 0}.run();
+}
 
 void contested_keys(std::ostream* story) {
-  for (std::uint64_t seed = 1; seed <= 30; ++seed) run_with_keys(seed, story);
+  for (std::uint64_t seed = 1; seed <= 30; ++seed) key_cluster{seed, story, false}.run();
 }
 
 } // namespace rollcall::sim

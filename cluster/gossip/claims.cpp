@@ -25,6 +25,7 @@ bool shows_slice(const crdt::store& state, const replica_id& whose) {
 
 /// Rule "claim_seen": hidden and dropped claims count, too, since their node may come back.
 claims::new_claim claims::prepare(const op_claim& e) const {
+  if (e.since_us) return prepare_since(e, *e.since_us);
   const auto& table = ctx_.st.table();
   auto seen = ctx_.st.highest_dropped_rank();
   if (const auto rank = ctx_.st.highest_superseded_rank(); rank >= e.wall_us)
@@ -36,6 +37,25 @@ claims::new_claim claims::prepare(const op_claim& e) const {
     if (table.rank_of(h) != 0 && table.view(h).replica() == ctx_.st.self()) own = h;
   });
   return {std::min(std::max(e.wall_us, seen + 1), crdt::max_rank), own};
+}
+
+/// A hidden claim wins later, by its join.
+claims::new_claim claims::prepare_since(const op_claim& e, crdt::claim_rank rank) const {
+  const auto& table = ctx_.st.table();
+  new_claim result{rank, own_claim(e.topic, e.key)};
+  crdt::standing best{rank, ctx_.st.self().name, e.actor};
+  bool is_tracked = false;
+  table.each_of_key(e.topic, e.key, [&](crdt::handle h) {
+    const auto other = table.view(h);
+    const bool is_own = other.replica() == ctx_.st.self();
+    is_tracked = is_tracked || (is_own && other.actor() == e.actor);
+    const bool competes = is_own || (table.visible(h) && ctx_.st.holds(other.replica()));
+    if (!competes || table.standing_of(h) < best) return;
+    best = table.standing_of(h);
+    result.loses_to = h;
+  });
+  if (is_tracked) result.loses_to = 0; // The track fails with `already_tracked`.
+  return result;
 }
 
 crdt::handle claims::own_claim(std::string_view topic, std::string_view key) const {

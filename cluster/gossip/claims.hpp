@@ -24,6 +24,7 @@ public:
   struct new_claim {
     crdt::claim_rank rank = 0;
     crdt::handle replaces = 0; ///< The own claim of that key, if there is one.
+    crdt::handle loses_to = 0; ///< The best listed claim, if it beats the new one.
   };
   new_claim prepare(const op_claim&) const;
 
@@ -47,6 +48,7 @@ private:
     instant deadline{0};
   };
 
+  new_claim prepare_since(const op_claim&, crdt::claim_rank) const;
   crdt::handle own_claim(std::string_view topic, std::string_view key) const;
   void wait_for(crdt::handle rival, instant deadline);
   void confirm();

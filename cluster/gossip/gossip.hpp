@@ -47,6 +47,8 @@ struct op_track : crdt::birth {
 /// Tracks, and replaces the earlier claims of that key: see `actions::replaced`.
 struct op_claim : op_track {
   std::uint64_t wall_us = 0;
+  /// The session's own time, which is never raised. If a listed claim beats it, it does not join.
+  std::optional<std::uint64_t> since_us{};
 };
 /// Tracks these keys as if one by one, all with this meta, up to the first that is refused.
 /// `actions::tracked` counts those before it.

@@ -44,7 +44,18 @@ void local_presences::on(const op_track& e) {
 
 /// The join has the earlier clock, so the key stays present wherever a frame ends.
 void local_presences::on(const op_claim& e) {
-  const auto [rank, earlier] = claims_.prepare(e);
+  if (e.since_us && (*e.since_us == 0 || *e.since_us > e.wall_us + max_ahead_us)) {
+    ctx_.out.code = errc::bad_option;
+    return;
+  }
+  if (e.since_us) finish_untracks(e.actor); // Otherwise it could count as tracked already.
+  const auto [rank, earlier, winner] = claims_.prepare(e);
+  if (winner != 0 && !drains_.is_draining()) {
+    ctx_.out.ref.emplace();
+    ctx_.out.replaced.push_back(
+        {std::string{e.topic}, std::string{e.key}, e.actor, ctx_.st.table().view(winner).who()});
+    return;
+  }
   const auto loser = earlier != 0 ? ctx_.st.table().view(earlier).actor() : e.actor;
   op_track claim = static_cast<const op_track&>(e);
   claim.rank = rank;

@@ -219,6 +219,24 @@ TEST_CASE("of two claims at the same time, that of the greater node name wins", 
   CHECK(star.losers == "b2");
 }
 
+TEST_CASE("a late claim with its session's time loses, and never joins", "[keys]") {
+  claim_star star;
+  star.claim(GENERATE("a", "b"), 1, 200);
+  const auto claim_since = [&](std::uint64_t since_us) {
+    return star.nodes.at("a").step(cluster::op_claim{{"t", "k", 2, meta{}.bytes()}, 900, since_us},
+                                   star.now);
+  };
+  const auto late = claim_since(100);
+  CHECK(late.reports.empty());
+  REQUIRE(late.replaced.size() == 1);
+  CHECK(late.replaced[0].actor == 2);
+  CHECK(late.replaced[0].winner.actor == 1);
+  CHECK(claim_since(0).code == errc::bad_option);
+  CHECK(claim_since(std::chrono::microseconds{25h}.count()).code == errc::bad_option);
+  CHECK(claim_since(300).reports.size() == 1);
+  CHECK(claim_since(100).code == errc::already_tracked);
+}
+
 TEST_CASE("an older peer neither delays a loser nor gets a request", "[keys]") {
   claim_star star{false};
   star.claim("a", 1, 100);
