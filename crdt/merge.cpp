@@ -46,35 +46,44 @@ clock_value end_of(const delta& d) {
   return r ? r->b : std::get<part>(d.what).y;
 }
 
+/// Returns the timing for a delta of (x, y]. One that leaves the copy whole holds nothing.
+leave_timing timing_for(const remote_slice& s, clock_value x, clock_value y, clock_value as_of,
+                        leave_timing timing) {
+  const bool whole = x <= s.prefix && std::max(as_of, s.as_of) <= std::max(y, s.prefix);
+  if (!s.holds_leaves(whole)) timing.holds_since.reset();
+  return timing;
+}
+
 } // namespace
 
 store::merged merger::merge(remote_slice& s, const delta& d, std::size_t most, clock_value& done,
-                            changes& out, bool defers_leaves) {
+                            changes& out, leave_timing timing) {
   const auto before = s.prefix;
   const auto forgotten = s.forgotten;
   const auto as_of = std::max(d.as_of, end_of(d));
   if (as_of < s.told_anew_at && s.prefix < s.told_anew_at) return {};
   store::merged result;
   if (const auto* r = std::get_if<range>(&d.what)) {
-    result.applied = merge(s, *r, as_of, defers_leaves, out);
+    result.applied = merge(s, *r, as_of, timing, out);
   } else {
     const auto& p = std::get<part>(d.what);
-    result.applied = merge(s, p, as_of, std::max<std::size_t>(most, 1), done, out);
+    result.applied = merge(s, p, as_of, std::max<std::size_t>(most, 1), done, timing, out);
     result.more = result.applied && done < p.y;
   }
-  if (limit_ != limit::none && !s.deferred.empty()) {
-    release_leaves(s, no_clock, out);
-    return merge(s, d, most, done, out, defers_leaves);
+  if (limit_ != limit::none && !s.pending.empty()) {
+    release(s, s.pending.all(), out);
+    return merge(s, d, most, done, out, timing);
   }
   // Also after a piece: its leaves are as recent as those at the end of the delta.
   if (result.applied) s.as_of = std::max(s.as_of, as_of);
+  if (s.is_whole()) s.whole_at = s.prefix;
   result.exceeded = limit_;
-  result.gone = result.applied ? gone_.size() : 0;
+  result.gone = result.applied ? ended_ : 0;
   result.moved = s.prefix > before || s.forgotten != forgotten;
   return result;
 }
 
-bool merger::merge(remote_slice& s, const range& r, clock_value as_of, bool defers_leaves,
+bool merger::merge(remote_slice& s, const range& r, clock_value as_of, leave_timing timing,
                    changes& out) {
   limit_ = limit::none;
   if (!well_formed(r)) return false;
@@ -83,27 +92,12 @@ bool merger::merge(remote_slice& s, const range& r, clock_value as_of, bool defe
     if (!r.dead.empty()) steps_ += s.beyond.intervals();
     if (s.intervals_after(r) > limits_.max_beyond) return false;
   }
-  gone_.clear();
-  why_.clear();
-  reason_reader reasons{r};
-  s.living.find_all(r.dead, [&](dot d, handle h) {
-    gone_.emplace_back(d, h);
-    if (!r.reasons.empty()) why_.push_back(reasons.of(d));
-  });
-  table_.fetch(gone_);
-  const auto told = gone_.size();
-  auto add = r.adds.begin();
-  s.living.walk(r.a, r.b, [&](dot d, handle h) {
-    while (add != r.adds.end() && add->dot < d) ++add;
-    if (add == r.adds.end() || add->dot != d) gone_.emplace_back(d, h);
-    return true;
-  });
+  const auto told = find_gone(s, r);
   find_born(s, r.adds, r.a, r.b);
   check_limits(s, r.a, r.b, as_of, out);
   if (limit_ != limit::none) return false;
   if (gone_.size() > told) find_updated(s);
-  if (defers_leaves) defer_leaves(s, std::max(s.prefix, r.a));
-  apply(s, out);
+  apply_in_time(s, std::max(s.prefix, r.a), timing_for(s, r.a, r.b, as_of, timing), out);
   // A range past a gap may move all intervals behind it; eight count as one step.
   if (r.a > s.prefix || !r.dead.empty()) steps_ += s.beyond.intervals() / 8;
   s.learn_dead(r.dead);
@@ -112,7 +106,7 @@ bool merger::merge(remote_slice& s, const range& r, clock_value as_of, bool defe
 }
 
 bool merger::merge(remote_slice& s, const part& p, clock_value as_of, std::size_t most,
-                   clock_value& done, changes& out) {
+                   clock_value& done, leave_timing timing, changes& out) {
   limit_ = limit::none;
   if (!well_formed(p) || s.prefix < p.a) return false;
   const auto x = std::max(p.x, done);
@@ -132,6 +126,7 @@ bool merger::merge(remote_slice& s, const part& p, clock_value as_of, std::size_
     while (add != p.adds.end() && add->dot < d) ++add;
     if (add != p.adds.end() && add->dot == d) return true;
     --steps_;
+    if (s.pending.contains(d)) return true;
     gone_.emplace_back(d, h);
     if (gone_.size() < most) return true;
     y = d;
@@ -149,11 +144,31 @@ bool merger::merge(remote_slice& s, const part& p, clock_value as_of, std::size_
   check_limits(s, x, y, as_of, out);
   if (limit_ != limit::none) return false;
   find_updated(s);
-  apply(s, out);
+  apply_in_time(s, s.prefix, timing_for(s, 0, y, as_of, {timing.holds_since}), out);
   s.learn(s.prefix, y);
   s.progress.answer = p.answer;
   s.progress.y = done = y;
   return true;
+}
+
+std::size_t merger::find_gone(const remote_slice& s, const range& r) {
+  gone_.clear();
+  why_.clear();
+  reason_reader reasons{r};
+  s.living.find_all(r.dead, [&](dot d, handle h) {
+    if (s.pending.contains(d)) return;
+    gone_.emplace_back(d, h);
+    if (!r.reasons.empty()) why_.push_back(reasons.of(d));
+  });
+  table_.fetch(gone_);
+  const auto told = gone_.size();
+  auto add = r.adds.begin();
+  s.living.walk(r.a, r.b, [&](dot d, handle h) {
+    while (add != r.adds.end() && add->dot < d) ++add;
+    if ((add == r.adds.end() || add->dot != d) && !s.pending.contains(d)) gone_.emplace_back(d, h);
+    return true;
+  });
+  return told;
 }
 
 /// Collects the births in (x, y] that are not known yet, and the presences that they correct.
@@ -194,46 +209,6 @@ void merger::find_updated(const remote_slice& s) {
   }
 }
 
-/// Moves the leaves that readers would see from `gone_` to `s.deferred`, except those of updates.
-void merger::defer_leaves(remote_slice& s, clock_value after) {
-  why_.resize(gone_.size(), leave_reason::untracked);
-  const auto waits = [&](std::size_t i, dot d, handle h) {
-    return why_[i] != leave_reason::updated && table_.visible(h) && !s.doubted(d);
-  };
-  auto all = std::exchange(gone_, {});
-  for (std::size_t i = 0; i < all.size(); ++i)
-    if (!waits(i, all[i].first, all[i].second)) gone_.push_back(all[i]);
-  if (limit_for(s) != limit::none) return gone_.swap(all);
-  for (std::size_t i = 0, kept = 0; i < all.size(); ++i)
-    if (waits(i, all[i].first, all[i].second)) {
-      s.deferred.insert({all[i].first, {why_[i], after}});
-      s.deferred_after = std::min(s.deferred_after, after);
-    } else {
-      why_[kept++] = why_[i];
-    }
-}
-
-void merger::release_leaves(remote_slice& s, clock_value before, changes& out) {
-  if (s.deferred_after >= before) return;
-  gone_.clear();
-  why_.clear();
-  born_.clear();
-  s.deferred_after = no_clock;
-  std::erase_if(s.deferred, [&](const auto& entry) {
-    const auto& [d, leave] = entry;
-    if (leave.after >= before) {
-      s.deferred_after = std::min(s.deferred_after, leave.after);
-      return false;
-    }
-    if (const auto h = s.living.find(d)) { // A later join of its identity may have replaced it.
-      gone_.emplace_back(d, h);
-      why_.push_back(leave.why);
-    }
-    return true;
-  });
-  apply(s, out);
-}
-
 /// Returns the limit that the births would exceed, if any.
 limit merger::limit_for(const remote_slice& s) const noexcept {
   if (born_.empty()) return limit::none;
@@ -256,7 +231,7 @@ void merger::check_limits(remote_slice& s, clock_value x, clock_value y, clock_v
                           changes& out) {
   limit_ = limit_for(s);
   if (limit_ == limit::none || s.leaving || x > s.prefix || table_.nearly_full()) return;
-  if (!s.deferred.empty()) return; // Those leaves make room first.
+  if (!s.pending.empty()) return; // Those leaves make room first.
   // A delta that was cut earlier may bring back a presence that one past the gap has replaced.
   if (as_of < s.highest()) return;
   const auto keep = std::max(s.prefix, y);
@@ -294,7 +269,7 @@ void merger::apply(remote_slice& s, changes& out) {
   for (std::size_t i = 0; i < gone_.size(); ++i) {
     const auto h = gone_[i].second;
     const auto why = i < why_.size() ? why_[i] : leave_reason::untracked;
-    if (table_.visible(h)) out.push_back({h, false, why}); // a hidden one was not reported
+    if (table_.reported(h)) out.push_back({h, false, why}); // a hidden one was not reported
     s.counted_out(table_.as_birth(h));
     table_.erase_later(h);
   }
@@ -305,7 +280,13 @@ void merger::apply(remote_slice& s, changes& out) {
       twins_.emplace_back(b, b->prev_ref && table_.taken(other));
       continue;
     }
-    if (s.shown && showing_.may_take_over(s, *b) && !updates_known(s, *b))
+    const auto former = showing_.former_self(s, *b).what;
+    if (former != 0 && s.leaving && table_.taken(former)) { // Rule "stays_moved".
+      twins_.emplace_back(b, true);
+      continue;
+    }
+    const bool is_restored = former != 0 && table_.visible(former);
+    if (s.shown && (is_restored || (showing_.may_take_over(s, *b) && !updates_known(s, *b))))
       showing_.take_over(s, *b, out);
     const auto h = table_.insert_later(s.no, *b, s.shown);
     s.living.insert(b->dot, h);
@@ -340,8 +321,9 @@ void merger::begin(remote_slice& s, const birth& b, bool taken, changes& out) {
     // Dead already: its clock becomes known with the rest. A doubted presence may never have
     // existed.
     if (d > b.dot && !s.doubted(d)) return;
-    if (table_.visible(twin))
-      out.push_back({twin, false, b.prev_ref ? leave_reason::updated : leave_reason::untracked});
+    auto why = s.pending.erase(d).why;
+    if (b.prev_ref && why == leave_reason::untracked) why = leave_reason::updated;
+    if (table_.reported(twin)) out.push_back({twin, false, why});
     s.living.erase(d);
     s.counted_out(table_.as_birth(twin));
     table_.erase(twin);

@@ -60,33 +60,45 @@ public:
 
   /// store::merge, for the copy that the delta is about.
   store::merged merge(remote_slice&, const delta&, std::size_t most, clock_value& done,
-                      changes& out, bool defers_leaves = false);
-  void release_leaves(remote_slice&, clock_value before, changes& out);
+                      changes& out, leave_timing = {});
+  bool has_rejoin(const remote_slice&, const range&, const topic_filter&);
+  void release_held(remote_slice&, cluster::instant up_to, bool defers, changes& out);
+  void release_deferred(remote_slice&, clock_value before, const presence_filter&, changes& out);
   /// The number of dots, births and intervals that all merges so far have visited or moved,
   /// without presences that died, which were counted when they joined.
   std::uint64_t steps() const noexcept { return steps_; }
 
 private:
+  using presences = std::vector<std::pair<dot, handle>>;
+
   /// Returns true if it was applied. `as_of`: the owner's clock when the delta was cut.
-  bool merge(remote_slice&, const range&, clock_value as_of, bool defers_leaves, changes& out);
+  bool merge(remote_slice&, const range&, clock_value as_of, leave_timing, changes& out);
   /// Merges a part until `most` presences have died. It is merged up to `done`; if that is
   /// below its end, the next call continues there.
   bool merge(remote_slice&, const part&, clock_value as_of, std::size_t most, clock_value& done,
-             changes& out);
+             leave_timing, changes& out);
+  /// Returns the number of those that the range names.
+  std::size_t find_gone(const remote_slice&, const range&);
   void find_born(const remote_slice&, const std::vector<birth>& adds, clock_value x, clock_value y);
   void find_updated(const remote_slice&);
-  void defer_leaves(remote_slice&, clock_value after);
   limit limit_for(const remote_slice&) const noexcept;
   void check_limits(remote_slice&, clock_value x, clock_value y, clock_value as_of, changes& out);
   void apply(remote_slice&, changes& out);
   /// `taken`: it updates a presence that was taken over.
   void begin(remote_slice&, const birth&, bool taken, changes& out);
 
+  // merge_leaves.cpp
+  void apply_in_time(remote_slice&, clock_value after, const leave_timing&, changes& out);
+  presences set_leaves_aside(remote_slice&, clock_value after, const leave_timing&);
+  bool key_stays(const remote_slice&, const identity&) const;
+  void release(remote_slice&, std::vector<dot>, changes& out);
+
   presence_table& table_;
   view& showing_;
   const limits& limits_;
   // Effects of the current delta; kept between calls to reuse their memory.
-  std::vector<std::pair<dot, handle>> gone_; ///< ascending
+  std::size_t ended_ = 0;          ///< The size of `gone_` before any leave was set aside.
+  presences gone_;                 ///< ascending
   std::vector<leave_reason> why_;  ///< for the first ones of `gone_`; the rest is untracked
   std::vector<const birth*> born_; ///< ascending
   std::vector<std::pair<const birth*, bool>> twins_; ///< true if the other one was taken over

@@ -11,6 +11,7 @@
 #include "crdt/delta.hpp"
 #include "crdt/dot_index.hpp"
 #include "crdt/interval_set.hpp"
+#include "crdt/pending_leaves.hpp"
 #include "crdt/table/presence_table.hpp"
 
 #include <algorithm>
@@ -101,13 +102,15 @@ struct remote_slice : slice {
   dot taken_up_to = 0;
   /// The reason of leaves while the slice is hidden or dropped.
   leave_reason why_hidden = leave_reason::node_down;
-  /// Presences that have left, but stay in `living` until `store::release_leaves`.
-  struct deferred_leave {
-    leave_reason why;
-    clock_value after; ///< The leave has a higher clock.
-  };
-  std::map<dot, deferred_leave> deferred;
-  clock_value deferred_after = no_clock; ///< The lowest `after` in `deferred`.
+  bool is_swept = false;    ///< A sweep is still showing or hiding its presences.
+  clock_value whole_at = 0; ///< The prefix at which it was last whole.
+  pending_leaves pending;
+
+  /// A whole copy has the state of one moment of its owner. Any other copy is catching up: it may
+  /// have a leave, and lack the join that replaces it.
+  bool is_whole() const noexcept { return as_of <= prefix; }
+  /// Returns true if some presences of the owner may be shown only later.
+  bool holds_leaves(bool whole) const noexcept { return shown && (!whole || only_new || is_swept); }
 
   bool knows(clock_value c) const noexcept { return c <= prefix || beyond.contains(c); }
   /// True if it shows just what lived at that clock of its owner. A copy that was pulled may

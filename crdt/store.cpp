@@ -336,16 +336,24 @@ store::merged store::merge(const delta& d, changes& out) {
 }
 
 store::merged store::merge(const delta& d, std::size_t most, clock_value& done, changes& out,
-                           bool defers_leaves) {
+                           leave_timing timing) {
   auto* s = p_->copy_of(d.slice);
-  return s ? p_->merging.merge(*s, d, most, done, out, defers_leaves) : merged{};
+  return s ? p_->merging.merge(*s, d, most, done, out, timing) : merged{};
 }
 
-std::size_t store::release_leaves(const replica_id& id, clock_value before, changes& out) {
-  auto* s = p_->any_copy(id);
-  if (s == nullptr) return 0;
-  p_->merging.release_leaves(*s, before, out);
-  return s->deferred.size();
+bool store::has_rejoin(const delta& d, const topic_filter& counts) {
+  const auto* s = p_->copy_of(d.slice);
+  const auto* r = std::get_if<range>(&d.what);
+  return s != nullptr && r != nullptr && p_->merging.has_rejoin(*s, *r, counts);
+}
+
+void store::release_held(const replica_id& id, cluster::instant up_to, bool defers, changes& out) {
+  p_->merging.release_held(*p_->any_copy(id), up_to, defers, out);
+}
+
+void store::release_deferred(const replica_id& id, clock_value before, const presence_filter& stays,
+                             changes& out) {
+  p_->merging.release_deferred(*p_->any_copy(id), before, stays, out);
 }
 
 void store::set_visible(const replica_id& id, bool on, leave_reason why) {

@@ -11,7 +11,7 @@
 // Invariants of every copy of a slice:
 //   sound     what a copy knows and does not hold alive is dead at its owner;
 //   complete  what lives at or below a copy's prefix c was alive at the
-//             owner's clock c, unless its leave is deferred.
+//             owner's clock c, unless its leave is pending.
 // Hence equal clocks mean equal state, whatever was lost, duplicated or late.
 //
 // Complexity: a range costs O(adds + dead), a part O(what it names): the dead are
@@ -20,6 +20,7 @@
 // Thread-safety: one writer. Readers use `table()`.
 #pragma once
 
+#include "base/instant.hpp"
 #include "crdt/delta.hpp"
 #include "crdt/limit.hpp"
 #include "crdt/table/presence_table.hpp"
@@ -27,6 +28,7 @@
 
 #include <cstddef>
 #include <cstdint>
+#include <functional>
 #include <map>
 #include <memory>
 #include <optional>
@@ -54,6 +56,14 @@ struct change {
   friend bool operator==(const change&, const change&) = default;
 };
 using changes = std::vector<change>;
+
+/// Says which leaves of a delta may wait (pending_leaves.hpp). None waits if its room is needed.
+struct leave_timing {
+  std::optional<cluster::instant> holds_since{}; ///< The time now; without it, no leave is held.
+  bool defers = false;
+};
+using topic_filter = std::function<bool(std::string_view)>;
+using presence_filter = std::function<bool(handle)>;
 
 /// Cursor of an answer to a pull, which is cut piece by piece so that no step is
 /// long. See store::begin_answer.
@@ -132,12 +142,17 @@ public:
   /// The same, but stops a part when `most` presences (at least 1) have died. `done`
   /// is 0 at first; repeat the call while there is `more`. Other deltas may be
   /// merged in between, as between two parts of an answer.
-  /// With `defers_leaves`, a range removes only the presences that it replaces or needs room from.
-  merged merge(const delta&, std::size_t most, clock_value& done, changes& out,
-               bool defers_leaves = false);
-  /// Carries out the deferred leaves that may have a clock of at most `before`.
-  /// Returns the number of the others.
-  std::size_t release_leaves(const replica_id&, clock_value before, changes& out);
+  merged merge(const delta&, std::size_t most, clock_value& done, changes& out, leave_timing = {});
+  /// Returns true if, in one of these topics, the delta has a join that would be reported together
+  /// with the leave of another actor of its key.
+  bool has_rejoin(const delta&, const topic_filter&);
+  /// Carries out, or defers, a batch of the leaves that have been held since `up_to` or longer.
+  /// This function and the next one require a copy that is held or lingering.
+  void release_held(const replica_id&, cluster::instant up_to, bool defers, changes& out);
+  /// Carries out the deferred leaves that may have a clock of at most `before`, except those that
+  /// `stays` selects. Without that filter, it also unlists the presences of the other leaves.
+  void release_deferred(const replica_id&, clock_value before, const presence_filter& stays,
+                        changes& out);
   std::uint64_t merge_steps() const noexcept; ///< see merger::steps
 
   /// Shows or hides the slice; `sweep` does the work in pieces. Hidden presences leave with that

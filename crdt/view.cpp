@@ -1,6 +1,5 @@
 #include "crdt/view.hpp"
 
-#include "base/hash.hpp"
 #include "crdt/store.hpp"
 
 #include <algorithm>
@@ -13,8 +12,6 @@ namespace {
 
 /// Far more joins than arrive in a round trip. They take about 10 MB.
 constexpr std::size_t max_recorded_joins = 65'536;
-
-std::uint64_t hash_of_key(const birth& b) noexcept { return stable_hash(b.key, hash_bytes(b.topic)); }
 
 bool is_within(const std::map<replica_id, clock_value>& clocks, const replica_id& whose, dot d) {
   const auto i = clocks.find(whose);
@@ -30,11 +27,8 @@ bool is_counted(const slice& of, dot presence, const replica_id& whose, dot join
 /// A slice may show both a claim and plain presences of one key.
 handle prefer_same_kind(const presence_table& table, handle first, const birth& b) {
   const auto whose = table.slice_of(first);
-  for (auto h = first; h != 0 && table.slice_of(h) == whose;) {
+  for (auto h = first; h != 0 && table.slice_of(h) == whose; h = table.next_shown(h))
     if ((table.rank_of(h) == 0) == (b.rank == 0)) return h;
-    const auto actor = table.view(h).actor();
-    h = actor == UINT64_MAX ? 0 : table.first_shown(whose, b.topic, b.key, actor + 1);
-  }
   return first;
 }
 
@@ -60,11 +54,23 @@ bool view::may_take_over(const slice& of, const birth& b) const {
   return any_leaving() && table_.find(of.no, b) == 0;
 }
 
+view::former_presence view::former_self(const slice& joined, const birth& b) const {
+  former_presence found;
+  if (!b.ref && !b.prev_ref) return found;
+  for (const auto* slices : {&leaving_, &dropping_})
+    for (auto* s : *slices) {
+      if (s == &joined || s->id.name != joined.id.name) continue;
+      const auto h = table_.find(s->no, b);
+      if (h == 0 || table_.rank_of(h) != b.rank || table_.find(joined.no, b) != 0) continue;
+      if (table_.visible(h) && table_.view(h).ref() == b.ref) return {s, h};
+      if (found.what == 0 || table_.visible(h)) found = {s, h};
+    }
+  return found;
+}
+
 view::former_presence view::find_former(const slice& joined, const birth& b) const {
-  if (b.ref)
-    for (auto* s : leaving_)
-      if (const auto h = table_.find_among(true, s->no, b); h != 0 && table_.view(h).ref() == *b.ref)
-        return {s, h};
+  if (const auto self = former_self(joined, b); self.what != 0 && table_.visible(self.what))
+    return self;
   const auto below = [](const slice* s, slice_no n) { return s->no < n; };
   for (auto i = leaving_.begin(); i != leaving_.end();) {
     // The presences of a key are in order of slice, so slices without it are skipped.
@@ -116,15 +122,30 @@ bool view::use_recorded_join(const slice& of, const birth& b, dot first_of_piece
   return false;
 }
 
+/// If a shard has restarted in its drain, only the later incarnation shows a ref that both have.
+bool view::yields_to_other_life(const slice& of, handle h, changes& out) {
+  for (auto* other : leaving_) {
+    if (other == &of || other->id.name != of.id.name) continue;
+    const auto same = table_.find_among(true, other->no, table_.as_birth(h));
+    if (same == 0 || table_.view(same).ref() != table_.view(h).ref()) continue;
+    if (other->id.inc > of.id.inc) return true;
+    table_.take(same);
+    other->has_taken = true;
+    out.push_back({same, false, leave_reason::moved});
+  }
+  return false;
+}
+
 void view::copy_takeovers(remote_slice& s, std::span<const birth> presences,
                           std::span<const dot> moved,
                           const std::map<replica_id, clock_value>& merged, changes& out) {
   s.taken_up_to = 0;
   for (const auto& b : presences) {
     const auto h = s.living.find(b.dot);
-    if (h == 0) continue;
+    if (h == 0 || s.pending.contains(b.dot)) continue;
     const bool has_moved = std::binary_search(moved.begin(), moved.end(), b.dot)
-                           || use_recorded_join(s, b, presences.front().dot, merged);
+                           || use_recorded_join(s, b, presences.front().dot, merged)
+                           || yields_to_other_life(s, h, out);
     has_moved ? table_.mark_taken(h) : table_.untake(h);
     s.has_taken = s.has_taken || has_moved;
     if (table_.visible(h) != has_moved) continue;
@@ -142,7 +163,8 @@ void sweeper::turn(remote_slice& s) {
       j.cursor = 0;
       return;
     }
-  if (!s.living.empty()) jobs_.push_back({&s, nullptr, 0});
+  s.is_swept = !s.living.empty();
+  if (s.is_swept) jobs_.push_back({&s, nullptr, 0});
 }
 
 void sweeper::give_up(std::unique_ptr<remote_slice> s) {
@@ -155,6 +177,7 @@ void sweeper::give_up(std::unique_ptr<remote_slice> s) {
     return;
   }
   auto* what = s.get();
+  showing_.begin_dropping(*what);
   jobs_.push_back({what, std::move(s), 0});
 }
 
@@ -185,11 +208,12 @@ bool sweeper::work(job& j, std::size_t& budget, changes& out) {
   if (j.owned) {
     s.living.take_back(budget, [&](dot, handle h) {
       --budget;
-      if (table_.visible(h)) out.push_back({h, false, s.why_hidden});
+      if (table_.reported(h)) out.push_back({h, false, s.why_hidden});
       table_.erase_later(h);
     });
     carry_out();
     if (!s.living.empty()) return false;
+    showing_.end_dropping(s);
     table_.close_slice(s.no);
     return true;
   }
@@ -198,7 +222,8 @@ bool sweeper::work(job& j, std::size_t& budget, changes& out) {
     --budget;
     j.cursor = d;
     if (s.has_taken && !s.leaving) table_.untake(h);
-    const bool show = s.shown && !table_.taken(h) && (!s.only_new || table_.visible(h));
+    const bool may_return = !s.only_new && !s.pending.contains(d);
+    const bool show = s.shown && !table_.taken(h) && (may_return || table_.visible(h));
     if (table_.visible(h) != show) {
       table_.set_visible_later(h, show);
       out.push_back({h, show, s.why_hidden});
@@ -207,6 +232,7 @@ bool sweeper::work(job& j, std::size_t& budget, changes& out) {
   });
   carry_out();
   if (done && !s.leaving) s.has_taken = false;
+  s.is_swept = !done;
   return done;
 }
 

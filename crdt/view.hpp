@@ -33,8 +33,8 @@ using changes = std::vector<change>;
 //     together, as a leave (`moved`) and a join. So the key is at no moment absent;
 //   - one join takes over one presence. An update takes over none, nor does a
 //     presence that joined before the slice began to leave;
-//   - a presence that is restored with its ref takes over its former self, so that the ref is not
-//     shown twice. It looks in each leaving slice;
+//   - a presence that is restored in a new incarnation takes over its former self, so that it is
+//     not shown twice. If that one has moved in a drain, the restored presence is hidden, too;
 //   - a claim does not take over a claim that beats it, since it is going to leave;
 //   - an update of a presence that was taken over is not shown either.
 // If the slice stays after all, the presences that were taken over are shown again. When its lease
@@ -68,6 +68,16 @@ public:
     return find_former(joined, b).what != 0;
   }
 
+  struct former_presence {
+    slice* of = nullptr;
+    handle what = 0;
+  };
+  /// Returns what a birth continues in an earlier incarnation, preferably a visible presence.
+  former_presence former_self(const slice& joined, const birth&) const;
+  /// A slice that is being dropped may still show former selves.
+  void begin_dropping(slice& s) { dropping_.push_back(&s); }
+  void end_dropping(slice& s) { std::erase(dropping_, &s); }
+
   /// Starts an empty record of joins, or discards it. A record that is full is discarded, too.
   void record_joins(bool on);
   bool is_recording() const noexcept { return joins_.has_value(); }
@@ -77,10 +87,6 @@ public:
                       const std::map<replica_id, clock_value>& merged, changes& out);
 
 private:
-  struct former_presence {
-    slice* of = nullptr;
-    handle what = 0;
-  };
   struct recorded_join {
     replica_id whose;
     dot at = 0;
@@ -88,11 +94,13 @@ private:
     dot took = 0; ///< The presence that it has taken over; 0 if none.
   };
   former_presence find_former(const slice& joined, const birth&) const;
+  bool yields_to_other_life(const slice& of, handle, changes& out);
   bool use_recorded_join(const slice& of, const birth&, dot first_of_piece,
                          const std::map<replica_id, clock_value>& merged);
 
   presence_table& table_;
   std::vector<slice*> leaving_; ///< by number in the table
+  std::vector<slice*> dropping_;
   /// By the hash of topic and key. The joins of a key are in their order of arrival.
   std::optional<std::unordered_map<std::uint64_t, std::vector<recorded_join>>> joins_;
   std::size_t recorded_ = 0;

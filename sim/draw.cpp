@@ -89,6 +89,7 @@ script drawn(std::uint64_t seed, const mix& m) {
   if (m.nodes) s.cluster.nodes = *m.nodes;
   if (m.shards) s.cluster.shards = *m.shards;
   s.cluster.wall_time = m.wall_time;
+  s.cluster.judges_histories = true;
   s.span = instant{plan.pick({5'000, 20'000, 60'000, 200'000})};
   const auto nodes = static_cast<std::size_t>(s.cluster.nodes);
 

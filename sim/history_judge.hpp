@@ -37,6 +37,7 @@ public:
     std::string key; ///< It includes the topic.
     std::string node;
     std::size_t sessions = 0;
+    bool has_lost_node = false;
   };
   /// A presence, from its track to its leave.
   struct session {
@@ -76,15 +77,18 @@ public:
     over.reason = reason;
     --over.during->sessions;
   }
-  void drain(const std::string& node) { draining_.insert(node); }
+  void drain(const std::string& node) { draining_.try_emplace(node, ++now_); }
   void stop(const std::string& node) {
     draining_.erase(node);
+    for (auto& one : stays_) one.has_lost_node = one.has_lost_node || one.node == node;
     for (const auto& [id, one] : std::map{live_})
       if (one->of->during->node == node) leave(id);
   }
 
   moment now() const noexcept { return now_; }
-  bool is_draining(const std::string& node) const { return draining_.contains(node); }
+  moment drain_of(const std::string& node) const {
+    return draining_.contains(node) ? draining_.at(node) : never;
+  }
   const std::map<Ref, const version*>& live() const noexcept { return live_; }
   const version& at(const Ref& id) const {
     const auto found = versions_.find(id);
@@ -122,7 +126,7 @@ private:
   std::map<Ref, version> versions_;
   std::map<Ref, const version*> live_;
   std::map<std::pair<std::string, std::string>, stay*> current_;
-  std::set<std::string> draining_;
+  std::map<std::string, moment> draining_;
 };
 
 /// One join or leave of a diff. What the observer is not told stays empty.
@@ -152,7 +156,7 @@ inline std::vector<told<ref>> told_by(const diff& changes, bool has_markers = tr
 enum class path : std::uint8_t {
   healthy,     ///< Nothing was lost, so all rules apply.
   catching_up, ///< Leaves may be late, and may lack their reasons.
-  reordering,  ///< Frames may also overtake each other, which no real link allows.
+  reordering,  ///< Older changes may follow newer ones, as in a third node's copy of a drain.
   excused,     ///< An exception of the contract applies, so keys may go offline.
 };
 
@@ -187,6 +191,13 @@ public:
 
   const std::set<Ref>& listed() const noexcept { return listed_; }
 
+  /// Checks that the observer knows the session of that ref, with any of its metas.
+  void check_present(const Ref& id) {
+    const auto& sender = owners_->at(id);
+    require(std::ranges::count(by_key_[sender.of->during->key], sender.of, &version::of) != 0,
+            "S21: a message has arrived in the absence of ", sender);
+  }
+
   void check_at_rest() const {
     for (const auto& [id, one] : owners_->live())
       require(listed_.contains(id), "S10: at rest, the diffs lack a join of ", *one);
@@ -211,6 +222,7 @@ private:
   };
   struct seen_session {
     typename log::moment newest = 0;
+    typename log::moment known_since = log::never;
     bool is_taken_over = false;
     bool has_moved_for_good = false;
   };
@@ -253,6 +265,8 @@ private:
   }
 
   void see_reason(const told<Ref>& left, const version& what, const std::vector<entry>& joins) {
+    // A shard that restarts tracks its presences again with their refs.
+    if (std::ranges::count(joins, &what, &entry::second) != 0) return;
     auto& stay = stays_[what.of->during];
     if (left.reason == leave_reason::updated) {
       const auto follows = [&](const entry& x) { return x.first->previous == left.id; };
@@ -263,8 +277,12 @@ private:
       if (std::ranges::none_of(joins, is_elsewhere)) return;
       auto& session = sessions_[what.of];
       if (!std::exchange(session.is_taken_over, true)) ++stay.taken_over;
-      session.has_moved_for_good = owners_->is_draining(node_of(what));
-    } else if (left.reason == leave_reason::node_down || left.reason == leave_reason::node_left) {
+      // A node that starts during the drain corrects its takeovers by those of a peer.
+      const auto drain = owners_->drain_of(node_of(what));
+      session.has_moved_for_good =
+          session.known_since < drain && drain < joins[0].second->of->began;
+    } else if (left.reason == leave_reason::node_down || left.reason == leave_reason::node_left
+               || (left.reason == leave_reason::superseded && what.of->during->has_lost_node)) {
       stay.is_down = true;
     } else if (path_of(what) == path::healthy) {
       require(what.of->ended != log::never && (!what.of->reason || what.of->reason == left.reason),
@@ -281,6 +299,7 @@ private:
       require(!session.has_moved_for_good, "S29: a presence that has moved returns: ", what);
     }
     session.newest = what.began;
+    session.known_since = std::min(session.known_since, owners_->now());
     if (std::exchange(session.is_taken_over, false)) --stay.taken_over;
     ++stay.listed;
     if (stay.listed == 1) stay.is_down = false;

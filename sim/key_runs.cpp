@@ -4,6 +4,8 @@
 #include "cluster/gossip/inbox.hpp"
 #include "cluster/wire/key_message.hpp"
 #include "sim/random.hpp"
+#include "sim/shard_diffs.hpp"
+#include "sim/users.hpp"
 #include "sim/violation.hpp"
 
 #include <algorithm>
@@ -19,10 +21,19 @@ using namespace std::chrono_literals;
 
 class key_cluster {
 public:
-  key_cluster(std::uint64_t seed, std::ostream* story, bool has_session_times)
-      : random_(seed, "keys"), story_(story), has_session_times_(has_session_times) {
+  key_cluster(std::uint64_t seed, std::ostream* story, bool has_session_times, bool has_users)
+      : random_(seed, "keys"),
+        story_(story),
+        has_session_times_(has_session_times),
+        has_users_(has_users) {
     options_.down_period = 6s;
     options_.permdown_period = random_.pick({8s, 1200s});
+    if (has_users) { // Catch-ups then take many frames and steps.
+      options_.limits.max_frame_presences = random_.pick<std::size_t>({2, 5, 1000});
+      options_.limits.max_removal_log = random_.pick<std::size_t>({8, 1000});
+      options_.limits.batch = random_.pick<std::size_t>({3, 1000});
+      options_.link_grace = random_.pick({0ms, 200ms, 3000ms, 3000ms});
+    }
     nodes_.resize(3 + random_.below(3));
     const auto max_skew = random_.pick<instant>({0s, 2s, 1h});
     for (std::size_t i = 0; i < nodes_.size(); ++i) {
@@ -40,10 +51,13 @@ public:
       for (auto n = random_.pick({1, 1, 2, 3}); n > 0; --n)
         after(when + up_to(40ms), [this, key] { join(any_node(), key); });
       after(when + up_to(200ms), [this, key] { ask(any_node(), key); });
-      after(up_to(busy_time), [this] { update(); });
+      if (has_users_) after(when + up_to(400ms), [this, key] { update(key); });
+      after(up_to(busy_time), [this] { update(any_key()); });
     }
     for (auto left = random_.below(8); left > 0; --left)
       after(up_to(busy_time), [this] { fault(any_node()); });
+    for (auto left = has_users_ ? random_.pick({0, 200, 1000}) : 0; left > 0; --left)
+      after(up_to(busy_time), [this] { use(any_node()); });
     run_for(busy_time + 30s);
     check_at_rest();
   }
@@ -55,17 +69,27 @@ private:
   static constexpr instant ask_timeout = 2s;
 
   struct process {
-    process(const replica_id& id, const tracker_options& options, instant now)
+    process(const replica_id& id, const tracker_options& options, instant now,
+            const owner_log<ref>& owners)
         : machine(id, options, now, now + options.broadcast_period),
-          input({0, 1, [this](std::uint32_t) -> shard_progress& { return progress; }}, options) {}
+          input({0, 1, [this](std::uint32_t) -> shard_progress& { return progress; }}, options),
+          judge(owners, [this](const std::string& from) {
+            if (exceptions.excuses(from)) return path::excused;
+            return passed_on_by_others ? path::reordering : path::catching_up;
+          }) {}
 
     gossip machine;
     incarnation life = machine.self().inc;
     shard_progress progress;
     inbox input;
+    announced_exceptions exceptions;
+    history_judge<ref> judge;
+    users people;
     std::unique_ptr<asks> requests;
     std::optional<instant> wake_at;
     bool is_closed = false;
+    std::set<replica_id> met;
+    bool passed_on_by_others = false; ///< It has read a peer's copy of a drained slice.
     std::set<std::uint64_t> seen; ///< The sessions that it has ever listed.
   };
   struct node {
@@ -87,6 +111,7 @@ private:
     const node* beaten_from = nullptr;
     std::optional<std::uint64_t> replaced_by{};
     std::set<std::string> witnesses{}; ///< The nodes that were up for its node at that time.
+    ref current{};
   };
   struct call {
     std::optional<std::uint64_t> receiver;
@@ -139,7 +164,8 @@ private:
 
   void start(node& x) {
     tell(x, "starts");
-    x.runs = std::make_shared<process>(replica_id{x.name, {wall_us(x), 1}}, options_, now_);
+    x.runs = std::make_shared<process>(replica_id{x.name, {wall_us(x), std::stoul(x.name)}},
+                                       options_, now_, owners_);
     x.runs->progress.restart();
     x.runs->requests = std::make_unique<asks>(x.runs->machine, random_.next());
     tick_later(x);
@@ -154,6 +180,7 @@ private:
   }
 
   void end_sessions(const node& x, bool is_graceful) {
+    owners_.stop(x.name);
     for (auto& one : sessions_)
       if (one.home == &x && std::exchange(one.is_live, false) && is_graceful)
         require(one.beaten_from == nullptr, "S26: a loser on a draining node was not told");
@@ -205,6 +232,23 @@ private:
     after(up_to(40ms), x.runs, [this, &x] { strike(x); });
   }
 
+  void restart_shard(node& x) {
+    tell(x, "restarts its shard");
+    x.runs->requests->close();
+    x.runs->requests = std::make_unique<asks>(x.runs->machine, random_.next());
+    step(x, op_restart{{wall_us(x), std::stoul(x.name)}});
+  }
+
+  /// Two of a node's users also have tabs on other nodes.
+  void use(node& x) {
+    if (!x.runs || x.runs->is_closed) return;
+    const auto number = random_.below(8);
+    x.runs->people.act({owners_, x.runs->machine,
+                        [&](const event& input) { return decide(x, input); },
+                        [&](const actions& did) { commit(x, did); }},
+                       random_, "users", (number < 2 ? "" : x.name + ".") + std::to_string(number));
+  }
+
   void strike(node& x) {
     switch (random_.below(5)) {
     case 0:
@@ -217,13 +261,13 @@ private:
       disconnect(x, any_node());
       return redial(x);
     case 2:
-      tell(x, "restarts its shard");
-      x.runs->requests->close();
-      x.runs->requests = std::make_unique<asks>(x.runs->machine, random_.next());
-      return step(x, op_restart{{wall_us(x), 1}});
+      return restart_shard(x);
     case 3:
       tell(x, "drains");
       step(x, op_drain{6s});
+      if (!x.runs->is_closed) owners_.drain(x.name);
+      if (has_users_ && random_.chance(0.3))
+        after(up_to(5s), x.runs, [this, &x] { restart_shard(x); });
       return after(up_to(5s), x.runs, [this, &x] {
         step(x, say_bye{});
         x.runs->is_closed = true;
@@ -251,7 +295,10 @@ private:
     const auto take = [&](const event& input) {
       if (const auto* lost = std::get_if<link_down>(&input))
         x.runs->requests->link_lost(lost->node);
-      return x.runs->machine.step_unpublished(input, now_);
+      if (const auto* next = std::get_if<frame_in>(&input); next != nullptr && !drained_.empty())
+        x.runs->passed_on_by_others |=
+            decode(next->bytes, options_.limits).frame.drained_response.has_value();
+      return decide(x, input);
     };
     const auto deliver = [&](const dispatch_order::released& all) {
       for (const auto& one : all.messages)
@@ -263,15 +310,26 @@ private:
       after(*next - now_, x.runs, [this, &x] { receive(x, {}); });
   }
 
-  void step(node& x, const event& input) {
-    commit(x, x.runs->machine.step_unpublished(input, now_));
+  actions decide(const node& x, const event& input) const {
+    auto did = x.runs->machine.step_unpublished(input, now_);
+    did.reports = actors::reports_by_node(std::move(did.reports));
+    return did;
   }
+
+  void step(node& x, const event& input) { commit(x, decide(x, input)); }
 
   void commit(node& x, const actions& did) {
     x.runs->machine.publish();
     for (const auto& loser : did.replaced) check_replacement(x, loser);
     for (const auto& one : did.reports)
       for (const auto& change : one.changes) check_change(x, change);
+    if (x.runs->machine.draining()) drained_.insert(x.runs->machine.self());
+    for (const auto& one : did.events) {
+      if (one.what == tracker_event_kind::replica_up) x.runs->met.insert(one.whose);
+      if (one.what == tracker_event_kind::replica_permdown) x.runs->met.erase(one.whose);
+    }
+    x.runs->exceptions.hear(x.runs->machine, did);
+    show_diffs(x.runs->machine, did.reports, x.runs->judge);
     for (const auto& frame : did.frames)
       for (const auto& to : frame.to) transmit(x, named(to), arrival::kind::frame, *frame.bytes);
     if (!x.runs->progress.update(x.runs->machine, did.visible).empty())
@@ -299,7 +357,7 @@ private:
     if (!x.runs || x.runs->machine.draining()) return;
     const op_track what{topic, key, sessions_.size(), meta_.bytes()};
     auto& added = sessions_.emplace_back(session{&x, key});
-    if (key == "0" && random_.chance(0.2)) return step(x, what);
+    if (key == "0" && random_.chance(0.2)) return commit_join(x, decide(x, what));
     if (has_session_times_ && random_.chance(0.7)) return claim_late(x, what);
     const auto did = x.runs->machine.step_unpublished(op_claim{what, wall_us(x)}, now_);
     require(did.code == errc::none, "S25: a claim was rejected");
@@ -312,6 +370,14 @@ private:
     require(added.rank >= wall_us(x) && added.rank <= std::max(wall_us(x), highest_rank_ + 1),
             "S25: a rank does not follow the clock");
     highest_rank_ = std::max(highest_rank_, added.rank);
+    commit_join(x, did);
+  }
+
+  /// A claim that loses at once has an empty ref, and never joins.
+  void commit_join(node& x, const actions& did) {
+    auto& added = sessions_.back();
+    added.current = did.ref.value_or(ref{});
+    if (added.current != ref{}) owners_.join(added.current, x.name, std::string{topic}, added.key);
     commit(x, did);
   }
 
@@ -322,14 +388,16 @@ private:
     sessions_[what.actor].rank = since;
     highest_rank_ = std::max(highest_rank_, since);
     tell(x, "claims key ", what.key, " for session ", what.actor, " since ", since);
-    step(x, op_claim{what, wall_us(x), since});
+    commit_join(x, decide(x, op_claim{what, wall_us(x), since}));
   }
 
-  void update() {
-    const auto key = any_key();
+  void update(const std::string& key) {
     for (std::uint64_t actor = 0; actor < sessions_.size(); ++actor)
-      if (const auto& x = sessions_[actor]; x.is_live && x.key == key)
-        step(*x.home, op_update{topic, key, actor, meta_.bytes()});
+      if (auto& x = sessions_[actor]; x.is_live && x.key == key) {
+        const auto did = decide(*x.home, op_update{topic, key, actor, meta_.bytes()});
+        if (did.ref) owners_.update(std::exchange(x.current, *did.ref), *did.ref);
+        commit(*x.home, did);
+      }
   }
 
   void check_replacement(node& x, const replacement& what) {
@@ -342,6 +410,7 @@ private:
                 && standing_of(what.actor) < standing_of(what.winner.actor),
             "S25: a claim is replaced by one that does not beat it");
     loser.is_live = false;
+    if (loser.current != ref{}) owners_.leave(loser.current);
     loser.replaced_by = what.winner.actor;
     for (const auto& peer : x.runs->machine.replicas())
       if (peer.status == replica_status::up) loser.witnesses.insert(peer.id.name);
@@ -357,7 +426,10 @@ private:
   void check_change(node& x, const crdt::change& change) {
     const auto& table = x.runs->machine.state().table();
     const auto actor = table.view(change.what).actor();
-    tell(x, "sees session ", actor, ": ", change.join ? "join" : to_string(change.why));
+    const auto presence = table.view(change.what);
+    tell(x, "sees session ", actor, " of key ", presence.key(), " on ", presence.replica().name,
+         ": ", change.join ? "join" : to_string(change.why));
+    if (presence.topic() != topic) return;
     const auto* one = &sessions_[actor];
     require(table.rank_of(change.what) == one->rank, "S25: a claim has changed its rank");
     x.runs->seen.insert(actor);
@@ -389,6 +461,14 @@ private:
     return transmit(from, to, arrival::kind::messages, encode(what), departure.stamp);
   }
 
+  /// A node cannot tell whether a draining node that it has not met is still running.
+  bool has_exited_in_drain(const node& x, const replica_id& id) {
+    const auto& runs = named(id.name).runs;
+    return drained_.contains(id)
+           && (!runs || runs->is_closed || runs->machine.self() != id
+               || (id.name != x.name && !x.runs->met.contains(id)));
+  }
+
   void open(node& x, const std::string& key, std::size_t id, bool is_from_peer,
             asks::callback done) {
     if (x.runs->is_closed) return done(ask_status::shard_exited, {});
@@ -397,8 +477,7 @@ private:
         x.runs->requests->open({topic, key, now_ + ask_timeout, is_from_peer}, std::move(done));
     if (!to) return;
     for (const auto other : listed(x, key))
-      require(sessions_[other.actor()].rank == 0
-                  || x.runs->machine.has_exited_in_drain(other.replica())
+      require(sessions_[other.actor()].rank == 0 || has_exited_in_drain(x, other.replica())
                   || standing_of(other.actor()) <= standing_of(to->actor),
               "S28: a request goes to a loser");
     const auto content = std::to_string(id);
@@ -466,6 +545,7 @@ private:
   }
 
   void check_at_rest() {
+    for (const auto& x : nodes_) x.runs->judge.check_at_rest();
     for (std::uint64_t key = 0; key < keys; ++key) check_key_at_rest(std::to_string(key));
     for (const auto& [receiver, result] : calls_)
       require(result && !(receiver && is_undelivered(*result)),
@@ -477,10 +557,13 @@ private:
   random random_;
   std::ostream* story_;
   bool has_session_times_;
+  bool has_users_;
   tracker_options options_;
   const meta meta_{};
   instant now_{0};
   std::multimap<instant, std::function<void()>> events_;
+  owner_log<ref> owners_;
+  std::set<replica_id> drained_;
   std::vector<node> nodes_;
   std::map<std::pair<std::string, std::string>, std::shared_ptr<link>> links_;
   std::vector<session> sessions_;
@@ -491,11 +574,15 @@ private:
 } // namespace
 
 void run_with_keys(std::uint64_t seed, std::ostream* story) {
-  key_cluster{seed, story, seed % 3 == 0}.run();
+  key_cluster{seed, story, seed % 3 == 0, true}.run();
+}
+
+void run_claims_alone(std::uint64_t seed, std::ostream* story) {
+  key_cluster{seed, story, false, false}.run();
 }
 
 void contested_keys(std::ostream* story) {
-  for (std::uint64_t seed = 1; seed <= 30; ++seed) key_cluster{seed, story, false}.run();
+  for (std::uint64_t seed = 1; seed <= 30; ++seed) run_claims_alone(seed, story);
 }
 
 } // namespace rollcall::sim

@@ -16,4 +16,7 @@ void run_with_keys(std::uint64_t seed, std::ostream* story = nullptr);
 /// Runs the first seeds, which suffice to catch the seeded bugs.
 void contested_keys(std::ostream* story = nullptr);
 
+/// A run without users, session times and small limits.
+void run_claims_alone(std::uint64_t seed, std::ostream* story = nullptr);
+
 } // namespace rollcall::sim

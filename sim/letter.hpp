@@ -28,6 +28,7 @@ struct letter {
   const life* sender = nullptr;
   std::optional<crdt::clock_value> announces; ///< the sender's own clock
   std::optional<instant> drain;               ///< its sender drains with this lease
+  crdt::clock_value cut_at = 0;               ///< The latest clock that its deltas reflect.
   bool has_drained_piece = false;
   bool lie = false;                ///< of a malicious member; the members below are not set
   bool newer = false;              ///< of a kind or version that no machine here reads

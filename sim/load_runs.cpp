@@ -1,10 +1,11 @@
 #include "sim/load_runs.hpp"
 
-#include "cluster/gossip/diff_builder.hpp"
 #include "cluster/gossip/inbox.hpp"
+#include "cluster/wire/dispatch.hpp"
 #include "crdt/slice.hpp"
 #include "sim/random.hpp"
-#include "sim/subscriber_view.hpp"
+#include "sim/shard_diffs.hpp"
+#include "sim/users.hpp"
 #include "sim/violation.hpp"
 
 #include <algorithm>
@@ -34,7 +35,9 @@ constexpr micros load_begins = 1s;
 constexpr micros load_lasts = 3s;
 constexpr micros max_delay = 250ms;
 constexpr std::size_t max_mailbox = 1000;
-/// A node keeps up as long as it has never needed longer, and no subscriber had a longer mailbox.
+/// A shard keeps up if, for `recovery_time`, nothing has waited longer and no subscriber had a
+/// longer mailbox.
+constexpr micros recovery_time = 550ms;
 constexpr micros prompt_delay = 20ms;
 constexpr std::size_t prompt_mailbox = 30;
 
@@ -48,6 +51,8 @@ public:
   timed_cluster(const steady_load& load, tracker_options options)
       : load_(load), options_(std::move(options)), random_(load.seed, "calls") {
     options_.pool_size = static_cast<std::size_t>(load.shards);
+    if (load.frame_size != 0) options_.limits.max_frame_presences = load.frame_size;
+    owners_.resize(options_.pool_size);
     for (int node = 0; node < load.nodes; ++node)
       for (int number = 0; number < load.shards; ++number) start(node, number);
   }
@@ -59,6 +64,8 @@ public:
       repeat(node, load_.dispatches, &timed_cluster::dispatch);
       repeat(node, load_.syncs, &timed_cluster::sync);
       repeat(node, load_.visits, &timed_cluster::visit);
+      repeat(node, load_.chatters, &timed_cluster::chat);
+      repeat(node, load_.lurkers, &timed_cluster::lurk);
       for (int i = 0; i < load_.burst; ++i)
         call_at(node, load_begins + load_lasts / 3 + i * reply_delay, &timed_cluster::visit);
     }
@@ -73,7 +80,9 @@ public:
       post(x, load_begins, [=, this, &x] {
         std::vector<std::string> keys(static_cast<std::size_t>(keys_per_call));
         for (auto& key : keys) key = std::to_string(random_.next());
-        change(x, op_track_many{"hall", keys, 1, meta{}.bytes()});
+        auto next = latest_ref(x);
+        for (const auto& key : keys) x.owners.join({next.inc, ++next.clock}, x.name(), "hall", key);
+        change(x, decide(x, op_track_many{"hall", keys, 1, meta{}.bytes()}));
       });
     post(x, load_begins, [this, &x] { dispatch(x); });
   }
@@ -87,9 +96,7 @@ public:
     if (open_calls_ != 0)
       throw violation("L6: " + std::to_string(open_calls_)
                       + " calls are still open after the load");
-    for (auto& x : shards_)
-      if (x.view.sum_of(x.name()) != shard_at(0, x.number).view.sum_of(x.name()))
-        throw violation("S21: a subscriber lacks a change after the load");
+    for (int number = 0; number < load_.shards; ++number) shard_at(0, number).judge.check_at_rest();
     return figures_;
   }
 
@@ -97,11 +104,12 @@ private:
   using task = std::function<void()>;
 
   struct shard {
-    shard(int its_node, int its_number, gossip its_machine, inbox its_input)
+    shard(int its_node, int its_number, gossip its_machine, inbox its_input, owner_log<ref>& log)
         : node(its_node),
           number(its_number),
           machine(std::move(its_machine)),
-          input(std::move(its_input)) {}
+          input(std::move(its_input)),
+          owners(log) {}
 
     std::string name() const { return std::to_string(node); }
 
@@ -114,7 +122,12 @@ private:
     bool will_receive = false;
     std::optional<instant> receive_at;
     std::deque<std::pair<micros, task>> mailbox; ///< Its first message is being handled.
-    subscriber_view view; ///< Except at node 0, it has only the local presences.
+    owner_log<ref>& owners;                      ///< The shards of one number share it.
+    history_judge<ref> judge{owners};            ///< Only those of node 0 see diffs.
+    users chatters, lurkers{2};
+    std::map<std::string, std::deque<micros>> untaken; ///< When frames have arrived, by sender.
+    std::multiset<micros> undelivered;                 ///< The same for messages.
+    micros slow_at = -recovery_time;
     std::optional<instant> wake_at;
     std::set<instant> timers;   ///< As in `shard_timers`, a deadline has one message.
     std::size_t unanswered = 0; ///< The diffs in the mailbox of the slowest subscriber.
@@ -126,8 +139,9 @@ private:
   struct message {
     micros sent;
     std::string from;
-    std::uint64_t sum;   ///< That of the presences of its shard.
-    std::string visitor; ///< Is empty for other messages.
+    std::vector<std::uint64_t> moments; ///< Those of the owners' logs.
+    std::size_t presences;              ///< Those of its shard.
+    std::optional<ref> speaker;
   };
 
   micros link_delay() const { return load_.round_trip / 2; }
@@ -188,35 +202,65 @@ private:
       call_at(node, random_time(), what);
   }
 
-  void update(shard& x) { change(x, op_update{"lobby", x.name(), 1, meta{}.bytes()}); }
+  static ref latest_ref(const shard& x) {
+    return {x.machine.self().inc, x.machine.state().clock()};
+  }
+
+  void update(shard& x) {
+    const auto did = decide(x, op_update{"lobby", x.name(), 1, meta{}.bytes()});
+    x.owners.update(did.prev_ref.value_or(ref{}), latest_ref(x));
+    change(x, did);
+  }
+
+  actions track(shard& x, const std::string& key, std::uint64_t actor) const {
+    auto did = decide(x, op_track{"lobby", key, actor, meta{}.bytes()});
+    x.owners.join(latest_ref(x), x.name(), "lobby", key);
+    return did;
+  }
 
   void visit(shard& x) {
-    const auto key = "visitor " + std::to_string(figures_.changes);
-    change(x, op_track{"lobby", key, 2, meta{}.bytes()});
-    post(x, now_ + reply_delay, [this, &x, key] {
-      dispatch_as(x, key);
-      post(x, now_ + reply_delay, [this, &x, key] { change(x, op_untrack{{"lobby", key, 2}}); });
+    const std::uint64_t actor = 2 + figures_.changes;
+    change(x, track(x, "visitor " + std::to_string(actor), actor));
+    post(x, now_ + reply_delay, [this, &x, actor, visitor = latest_ref(x)] {
+      dispatch_as(x, visitor);
+      post(x, now_ + reply_delay, [this, &x, actor, visitor] {
+        x.owners.leave(visitor, leave_reason::ended);
+        change(x, decide(x, op_actors_gone{{&actor, 1}}));
+      });
     });
+  }
+
+  users::driver driver_of(shard& x) {
+    return {x.owners, x.machine, [&](const event& input) { return decide(x, input); },
+            [&](const actions& did) { change(x, did); }};
+  }
+  std::string any_user(const shard& x) { return x.name() + "." + std::to_string(random_.below(3)); }
+
+  void lurk(shard& x) { x.lurkers.act(driver_of(x), random_, "hall", any_user(x)); }
+  void chat(shard& x) {
+    auto driver = driver_of(x);
+    driver.speak = [&](const ref& tab) { dispatch_as(x, tab); };
+    x.chatters.act(driver, random_, "lobby", any_user(x));
   }
 
   /// S24: a shard that restarts keeps all presences.
   void restart(shard& x) {
     const auto before = x.machine.state().table().count();
-    step(x, op_restart{{static_cast<std::uint64_t>(now_.count()), 1}});
+    step(x, op_restart{{static_cast<std::uint64_t>(now_.count()), x.machine.self().inc.salt}});
     if (x.machine.state().table().count() != before)
       throw violation("S24: a restart has lost presences");
   }
 
-  void change(shard& x, const event& operation) {
-    step(x, operation);
+  void change(shard& x, const actions& did) {
+    commit(x, did);
     ++open_calls_;
     ++figures_.changes;
-    x.unseen.emplace_back(ref{x.machine.self().inc, x.machine.state().clock()}, now_);
+    x.unseen.emplace_back(latest_ref(x), now_);
   }
 
   void dispatch(shard& x) { dispatch_as(x, {}); }
 
-  void dispatch_as(shard& x, const std::string& visitor) {
+  void dispatch_as(shard& x, std::optional<ref> speaker) {
     ++open_calls_;
     auto& to = shard_at(0, x.number);
     const auto departure = x.input.order().depart({&to.machine.self().name, 1});
@@ -228,23 +272,49 @@ private:
       };
       &other == &x ? push() : post(other, now_, push);
     }
-    transmit(
-        to,
-        {arrival::kind::messages, {}, x.name(), std::to_string(messages_.size()), departure.stamp});
-    messages_.push_back({now_, x.name(), x.view.sum_of(x.name()), visitor});
+    std::string batch;
+    append_dispatch(batch, "lobby", std::to_string(messages_.size()));
+    transmit(to, {arrival::kind::messages, {}, x.name(), batch, departure.stamp});
+    const auto presences = x.machine.state().find(x.machine.self())->living.size();
+    auto& sent = messages_.emplace_back(message{now_, x.name(), {}, presences, speaker});
+    for (const auto& log : owners_) sent.moments.push_back(log.now());
   }
 
-  /// S21: a visitor's message comes between its join and its leave. S22: a node that keeps up
-  /// delivers a message after exactly the changes that preceded it.
   void deliver(shard& x, const message& what) {
+    note_waits(x);
+    x.undelivered.erase(x.undelivered.find(what.sent + link_delay()));
     now_ += step_cost;
     --open_calls_;
     check_delay("a dispatch has taken", figures_.dispatch, now_ - what.sent - link_delay());
-    if (!what.visitor.empty() && !x.view.has(what.visitor))
-      throw violation("S21: a message has arrived while its sender was absent");
-    if (keeps_up_ && std::max({figures_.wait, figures_.dispatch, figures_.age}) < prompt_delay
-        && x.view.sum_of(what.from) != what.sum)
+    if (what.speaker) x.judge.check_present(*what.speaker);
+    check_list(shard_at(0, random_.index(options_.pool_size)), what);
+    if (what.sent > x.slow_at + recovery_time) check_exact_order(x, what);
+  }
+
+  static void check_list(const shard& x, const message& what) {
+    std::vector<ref> list;
+    for (const auto* topic : {"lobby", "hall"})
+      for (const auto one : x.machine.state().table().list(topic))
+        if (one.replica().name == what.from) list.push_back(one.ref());
+    x.owners.check_list(list, what.from, what.moments[static_cast<std::size_t>(x.number)]);
+  }
+
+  static void check_exact_order(const shard& x, const message& what) {
+    const auto then = what.moments[static_cast<std::size_t>(x.number)];
+    std::size_t right = 0;
+    std::size_t wrong = 0;
+    for (const auto& id : x.judge.listed())
+      if (const auto& one = x.owners.at(id); one.of->during->node == what.from)
+        ++(one.began <= then && then < one.ended ? right : wrong);
+    if (right != what.presences || wrong != 0)
       throw violation("S22: a node that keeps up has reordered a message and a change");
+  }
+
+  void note_waits(shard& x) const {
+    auto oldest = x.undelivered.empty() ? now_ : *x.undelivered.begin();
+    for (const auto& [from, times] : x.untaken)
+      if (!times.empty()) oldest = std::min(oldest, times.front());
+    if (now_ - oldest > prompt_delay) x.slow_at = std::max(x.slow_at, now_);
   }
 
   void sync(shard& x) {
@@ -259,13 +329,18 @@ private:
     const auto lookup = [this, node](std::uint32_t other) -> shard_progress& {
       return shard_at(node, static_cast<int>(other)).progress;
     };
+    const incarnation life{1, static_cast<std::uint64_t>(node)};
     auto& x = shards_.emplace_back(
-        node, number, gossip{{std::to_string(node), {1, 1}}, options_, 0ms, first_tick},
-        inbox{{static_cast<std::uint32_t>(number), options_.pool_size, lookup}, options_});
+        node, number, gossip{{std::to_string(node), life}, options_, 0ms, first_tick},
+        inbox{{static_cast<std::uint32_t>(number), options_.pool_size, lookup}, options_},
+        owners_[static_cast<std::size_t>(number)]);
     x.progress.restart();
+    if (load_.frame_size != 0) // A flush of several frames is a short catch-up.
+      x.judge =
+          history_judge<ref>{x.owners, [](const auto& /*from*/) { return path::catching_up; }};
     post(x, 0us, [this, &x] {
       for (int other = 0; other < load_.nodes; ++other) step(x, link_up{std::to_string(other)});
-      if (x.node != 0) step(x, op_track{"lobby", x.name(), 1, meta{}.bytes()});
+      if (x.node != 0) commit(x, track(x, x.name(), 1));
     });
     tick_at(x, first_tick);
   }
@@ -281,6 +356,10 @@ private:
     now_ += frame_cost;
     events_.emplace(now_ + link_delay(), [this, &to, what = std::move(what)] {
       to.arrivals.emplace_back(what).at = clock();
+      if (what.what == arrival::kind::messages)
+        to.undelivered.insert(now_);
+      else
+        to.untaken[what.from].push_back(now_);
       wake(to);
     });
   }
@@ -298,11 +377,13 @@ private:
     x.input.add(std::exchange(x.arrivals, {}));
     const auto next = x.input.serve({
         .now = [&] { return clock(); },
-        .step = [&](const event& input) { return decide(x, input); },
+        .step = [&](const event& input) { return take(x, input); },
         .commit = [&](const actions& did) { commit(x, did); },
         .deliver =
             [&](const dispatch_order::released& all) {
-              for (const auto& one : all.messages) deliver(x, messages_[std::stoul(one.content)]);
+              for (const auto& one : all.messages)
+                deliver(x, messages_[std::stoul(
+                               std::string{split_dispatches(one.content).at(0).content})]);
             },
     });
     if (!next || (x.receive_at && x.receive_at <= next)) return;
@@ -312,6 +393,14 @@ private:
       x.receive_at.reset();
       receive(x);
     });
+  }
+
+  actions take(shard& x, const event& input) const {
+    if (x.node == 0) note_waits(x);
+    auto did = decide(x, input);
+    if (const auto* frame = std::get_if<frame_in>(&input); frame != nullptr && !did.is_postponed)
+      x.untaken[std::string{frame->link}].pop_front();
+    return did;
   }
 
   actions decide(shard& x, const event& input) const {
@@ -324,11 +413,10 @@ private:
 
   void commit(shard& x, const actions& did) {
     x.machine.publish();
+    if (x.node == 0) show_diffs(x.machine, did.reports, x.judge);
     now_ += step_cost;
     for (const auto& one : did.reports) {
       now_ += change_cost * static_cast<int>(one.changes.size());
-      if (x.node == 0 || one.whose.name == x.name())
-        x.view.apply(diffs_.build(x.machine.state().table(), one.changes, nullptr));
       if (x.node == 0) deliver_diff(x);
     }
     if (x.node == 0)
@@ -369,7 +457,8 @@ private:
     if (load_.subscribers == 0) return;
     x.answered_at = std::max(now_, x.answered_at) + load_.subscriber;
     check_length("subscriber", ++x.unanswered);
-    if (x.unanswered > prompt_mailbox) keeps_up_ = false;
+    if (x.unanswered > prompt_mailbox || x.answered_at - now_ > prompt_delay)
+      x.slow_at = x.answered_at;
     x.input.note_backlog(x.unanswered, {}, clock());
     events_.emplace(x.answered_at, [this, &x, sent = clock()] {
       if (--x.unanswered != 0) x.input.note_backlog(0, clock() - sent, clock());
@@ -380,7 +469,8 @@ private:
     auto& owner = shard_at(std::stoi(node), x.number);
     const auto* copy = x.machine.state().copy_of(owner.machine.self());
     if (copy == nullptr) return;
-    const ref shown{copy->id.inc, std::min(copy->prefix, copy->deferred_after)};
+    const ref shown{copy->id.inc, std::min({copy->prefix, copy->pending.deferred_after(),
+                                            copy->pending.held_after()})};
     for (auto& unseen = owner.unseen; !unseen.empty() && unseen.front().first <= shown;
          unseen.pop_front()) {
       --open_calls_;
@@ -392,11 +482,10 @@ private:
   steady_load load_;
   tracker_options options_;
   random random_;
+  std::deque<owner_log<ref>> owners_;
   std::deque<shard> shards_;
   std::multimap<micros, task> events_;
   std::vector<message> messages_;
-  actors::diff_builder diffs_;
-  bool keeps_up_ = true;
   micros now_{0};
   std::size_t open_calls_ = 0;
   load_figures figures_;
@@ -432,6 +521,10 @@ steady_load steady_load::drawn(std::uint64_t seed) {
     load.subscribers = draw.pick({0, 1, 100, 2000});
     load.subscriber = micros{draw.pick({5, 5, 1000, 3000})};
   } while (std::max(report_time(load), load.subscriber) > affordable);
+  load.chatters = draw.pick({0, 60, 60}) / peers;
+  load.lurkers = draw.pick({0, 100, 1000}) / peers;
+  // A restart with small frames would be a catch-up, which `--keys` covers.
+  if (load.restarts == 0) load.frame_size = draw.pick<std::size_t>({0, 4});
   return load;
 }
 

@@ -31,6 +31,9 @@ struct steady_load {
   int subscribers = 0;                     ///< Each shard has so many.
   std::chrono::microseconds subscriber{5}; ///< The cost of one diff for the slowest of them.
   std::uint64_t seed = 1;
+  int chatters = 0; ///< The actions of `users` who dispatch, in the topic of all messages.
+  int lurkers = 0;  ///< Those of `users` in a topic without messages.
+  std::size_t frame_size = 0; ///< It replaces `max_frame_presences`.
 
   /// Returns a load that batching can serve.
   static steady_load drawn(std::uint64_t seed);
@@ -49,7 +52,8 @@ struct load_figures {
   std::size_t frames = 0;
 };
 
-/// Checks S21 to S24, and L6: no change, dispatch, sync or queued message takes 250 ms longer than
+/// Checks S21 to S24, the history of node 0, and L6:
+/// no change, dispatch, sync or queued message takes 250 ms longer than
 /// the network needs, and no mailbox has 1,000 messages.
 load_figures run_under_load(const steady_load&, std::ostream* story = nullptr);
 

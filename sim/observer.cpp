@@ -60,6 +60,11 @@ bool observer::sees_the_dead() const {
   return false;
 }
 
+bool observer::is_catching_up(const life& l) {
+  const auto& s = at(l);
+  return s.cut_at > s.prefix || (s.back_at && (s.prefix < l.clock || s.has_lied));
+}
+
 void observer::touch(const life& l) {
   auto& s = at(l);
   if (std::exchange(s.touched, true)) return;
@@ -102,7 +107,10 @@ void observer::reads(const cluster::gossip& machine, const letter& l, int from, 
   else
     at(*l.sender).heard = now;
   touch(*l.sender);
-  for (auto* x : l.about) touch(*x);
+  for (auto* x : l.about) {
+    touch(*x);
+    at(*x).cut_at = std::max(at(*x).cut_at, l.cut_at);
+  }
   may_apply_ = may_apply(machine, l);
   read_ = &l;
 }
@@ -125,6 +133,7 @@ void observer::ticks(instant now) {
 bool observer::saw(const cluster::gossip& machine, const cluster::actions& did,
                    std::uint64_t merges, instant now) {
   if (!did.reports.empty() || !did.own_changes.empty()) at(*truth_.find(machine.self())).is_own = true;
+  has_more_ = did.more;
   changed(did.events, machine, now);
   reborn_ =
       std::exchange(self_, machine.self().inc).value_or(machine.self().inc) != machine.self().inc;

@@ -45,6 +45,11 @@ public:
     hears(l, now);
     at(l).has_lied = true;
   }
+  /// The machine is about to defer leaves, or to release all of them.
+  void defers(bool on) noexcept { defers_ = on; }
+  /// Returns true if the frames so far reflect later changes than those up to the copy's prefix, or
+  /// if the replica is back and its changes are missing.
+  bool is_catching_up(const life&);
   /// The machine is about to get a tick.
   void ticks(instant now);
   /// Checks the result of a step. Returns true if it reported anything. `merges`: of this step.
@@ -76,6 +81,7 @@ private:
     int node = -1;
     instant final_at{0};
     crdt::clock_value prefix = 0; // at the last check
+    crdt::clock_value cut_at = 0; // the highest of its letters
     std::vector<crdt::interval_set::interval> beyond;
     instant heard{-1};
     std::optional<instant> lease; // shown at least until then, as its node announced
@@ -122,6 +128,8 @@ private:
   bool reborn_ = false;       ///< in this step: its joins are of presences that it already had
 
   // of the current step
+  bool defers_ = false;
+  bool has_more_ = false;
   const letter* read_ = nullptr;
   std::uint64_t may_apply_ = 0;
   std::vector<std::string_view> topics_;

@@ -33,7 +33,7 @@ void observer::check_all(const cluster::gossip& machine) {
                  + rollcall::to_string(truth_.lives()[i]->id),
              machine);
   for (auto& [topic, members] : by_topic_) check_topic(machine, topic, members);
-  if (machine.state().table().topics().size() != by_topic_.size())
+  if (!defers_ && machine.state().table().topics().size() != by_topic_.size())
     fail("S10: topics differ", machine);
   check_bounds(machine);
   check_table(machine);
@@ -42,9 +42,17 @@ void observer::check_all(const cluster::gossip& machine) {
 // -- reads --------------------------------------------------------------------
 
 void observer::check_topic(const cluster::gossip& machine, std::string_view topic,
-                           const fact_list& want) const {
+                           const fact_list& told) const {
   auto& table = machine.state().table();
   const auto shown = table.list(topic);
+  fact_list listed; // Readers may see a deferred leave before it is reported.
+  if (defers_)
+    std::ranges::copy_if(told, std::back_inserter(listed), [&](const fact* f) {
+      const auto same = table.get_by_key(topic, f->key());
+      return f->died == 0
+             || std::any_of(same.begin(), same.end(), [&](auto p) { return truth::same(*f, p); });
+    });
+  const auto& want = defers_ ? listed : told;
   if (shown.size() != want.size() || table.count(topic) != want.size())
     fail("S10: the diffs add up to " + std::to_string(want.size()) + ", list "
              + std::to_string(shown.size()) + ", count " + std::to_string(table.count(topic))
@@ -96,19 +104,20 @@ void observer::check_slice(const cluster::gossip& machine, const life& l) {
     if (copy->knows(f->dot) && copy->living.find(f->dot) == 0)
       fail("S6: sound: lost: " + to_string(*f), machine);
 
+  const bool leaves_may_wait = defers_ || has_more_ || is_catching_up(l);
   std::size_t held = 0;
   static thread_local std::vector<identity_no> ids;
   ids.clear();
   copy->living.walk(0, ~crdt::dot{0}, [&](crdt::dot d, crdt::handle h) {
-    ++held;
     const auto* f = l.at(d);
     if (!f) fail("S6: sound: holds a presence that never was", machine);
-    if (d <= copy->prefix && f->died != 0 && f->died <= copy->prefix && !copy->deferred.contains(d))
+    held += find_dot(seen.shown, d) != nullptr || f->died == 0 || !leaves_may_wait;
+    if (d <= copy->prefix && f->died != 0 && f->died <= copy->prefix && !leaves_may_wait)
       fail("S6: complete: holds a dead presence: " + to_string(*f) + ", prefix "
                + std::to_string(copy->prefix),
            machine);
     ids.push_back(f->no);
-    if (st.table().visible(h) != (find_dot(seen.shown, d) != nullptr))
+    if (st.table().reported(h) != (find_dot(seen.shown, d) != nullptr))
       fail("S10: shown or hidden, unlike the reports: " + to_string(*f), machine);
     return true;
   });

@@ -47,6 +47,8 @@ struct settings {
   /// Syncs then require what TCP gives: links that neither lose, repeat nor reorder frames.
   /// As in those releases, no node defers leaves.
   bool older = false;
+  /// Each shard has a `history_judge`. That requires frames and operations from the world alone.
+  bool judges_histories = false;
 
   /// Returns a cluster without faults, with default options.
   static settings calm(int nodes = 3);

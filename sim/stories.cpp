@@ -2,6 +2,7 @@
 
 #include "cluster/gossip/lives.hpp"
 #include "cluster/gossip/readiness.hpp"
+#include "sim/catch_up_runs.hpp"
 #include "sim/deploy_runs.hpp"
 #include "sim/key_runs.hpp"
 #include "sim/line_runs.hpp"
@@ -378,6 +379,15 @@ void visits_from_afar(std::ostream* out) {
   run_under_load({.updates = 2000, .visits = 50, .round_trip = 80ms}, out);
 }
 
+void users_of_slow_handler(std::ostream* out) {
+  run_under_load({.shards = 2, .updates = 1000, .dispatches = 300, .handler = 5ms, .chatters = 100},
+                 out);
+}
+
+void visits_among_many_nodes(std::ostream* out) {
+  run_under_load({.nodes = 6, .visits = 300}, out);
+}
+
 void visits_to_slow_handler(std::ostream* out) {
   run_under_load({.shards = 4, .visits = 2000, .handler = 5ms}, out);
 }
@@ -466,6 +476,16 @@ const std::vector<story>& all_stories() {
       {"lagging_subscriber", "a shard batches for a slow subscriber", slow_subscriber},
       {"full_window", "changes that exceed the send window do not wait for a tick",
        dispatch_after_burst},
+      {"held_update", "users who update during a link drop stay online", updates_in_link_drop},
+      {"held_last", "a user who reloads during a link drop stays online", reload_in_link_drop},
+      {"held_forever", "a catch-up delays a leave or a start for a limited time", endless_catch_up},
+      {"ready_whole", "a node that is ready lists those who have updated", start_among_updates},
+      {"successor", "a large state survives the restart of its shard", restart_with_large_state},
+      {"stays_moved", "a restart in a drain revives nobody", restart_in_drain},
+      {"rejoin", "a leave is not reported after its key's next join", users_of_slow_handler},
+      {"rejoin_waits", "a user's message precedes her reload", users_of_slow_handler},
+      {"unlisted", "a message finds the leaves before it in the list", users_of_slow_handler},
+      {"pushed_reason", "a short visit ends with its true reason", visits_among_many_nodes},
       {"claim_seen", "a claim beats those that its node has seen", contested_keys},
       {"claim_dropped", "a claim beats those of a peer that returns after its permdown",
        contested_keys},

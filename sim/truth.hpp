@@ -7,6 +7,7 @@
 
 #include "crdt/delta.hpp"
 #include "crdt/table/presence_table.hpp"
+#include "sim/history_judge.hpp"
 #include "sim/violation.hpp"
 
 #include <cstdint>
@@ -90,6 +91,8 @@ public:
   static bool same(const fact&, const presence_view&);
 
   const std::vector<std::unique_ptr<life>>& lives() const noexcept { return lives_; }
+
+  owner_log<rollcall::ref> owners; ///< Is empty without `settings::judges_histories`.
 
 private:
   fact& living(life&, crdt::dot, const char* what);

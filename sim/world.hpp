@@ -201,11 +201,13 @@ private:
     crdt::clock_value clock = 0;
   };
   struct order_state;
+  struct history_state;
   struct shard {
     std::unique_ptr<cluster::gossip> machine;
     std::unique_ptr<observer> eyes;
     std::shared_ptr<behind_watch> lateness;
     std::shared_ptr<order_state> order;
+    std::shared_ptr<history_state> judged;
     life* own = nullptr;
     std::map<identity_no, acknowledged> acked; ///< acknowledged presences
     unsigned life_no = 0;                      ///< timers of former lives are ignored
@@ -227,6 +229,7 @@ private:
     std::shared_ptr<ready_watch> readiness;
     std::shared_ptr<bottleneck> line; ///< null: its bandwidth is unlimited
     bool has_lied = false;            ///< in this life
+    bool has_set_clock = false;
     std::vector<unsigned> told; ///< by peer: the life that the link leads to; 0: down
   };
   struct way { ///< a direction between two nodes
@@ -293,6 +296,12 @@ private:
   void record_sync(int n, int s, std::uint64_t number);
   void check_sync(int n, int s, const cluster::sync_result&);
   void check_nothing_waits(int n, int s) const;
+
+  // world_history.cpp
+  void begin_history(int n, int s);
+  void record_leave(int s, const rollcall::ref&);
+  void record_operation(int n, int s, const cluster::event&, const cluster::actions&);
+  void judge_history(int n, int s, const cluster::event&, const cluster::actions&);
 
   // world_state.cpp
   void check_own(int n, int s) const;

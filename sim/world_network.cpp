@@ -103,6 +103,7 @@ std::shared_ptr<letter> world::read_once(int n, int s,
     const auto* of = truth_at(s).find(delta.slice);
     if (!of) throw violation("S6: a delta of a replica that never was: " + to_string(delta.slice));
     if (std::find(l->about.begin(), l->about.end(), of) == l->about.end()) l->about.push_back(of);
+    l->cut_at = of->clock;
     if (auto p = std::get_if<crdt::part>(&delta.what))
       l->parts.push_back({of, p->answer, p->x, p->y, p->a});
     else

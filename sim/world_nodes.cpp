@@ -59,6 +59,7 @@ void world::begin(int n, int s, std::uint64_t start_us) {
   x.eyes = std::make_unique<observer>(truth_at(s), options(), now_);
   x.lateness = std::make_shared<behind_watch>();
   begin_order(n, s);
+  begin_history(n, s);
   x.flush_set.reset();
   x.proceed_set = false;
   if (h.hears != nullptr) h.hears->begins(s, id);
@@ -93,6 +94,7 @@ void world::stop(int n, bool bye) {
   for (int s = 0; s < shards(); ++s) {
     if (bye && !h.paused) step(n, s, say_bye{});
     end(n, s);
+    truth_at(s).owners.stop(h.name);
   }
   h.running = h.paused = h.serving = false;
   h.inbox.clear();
@@ -177,6 +179,7 @@ void world::step_wall_clock(int n, std::int64_t us) {
   auto& h = host_at(n);
   say(h.name, "wall clock steps by " + std::to_string(us) + " us");
   h.wall_us = std::max<std::int64_t>(1, h.wall_us + us);
+  h.has_set_clock = true;
 }
 
 } // namespace rollcall::sim

@@ -69,9 +69,14 @@ void world::check_shows(const char* promise, int n, int s, int owner, const hist
   for (const auto* presence : had.of->alive)
     if (presence->dot <= had.clock && find_dot(shown, presence->dot) == nullptr)
       fail(promise + (" the join of " + to_string(*presence)), machine(n, s));
+  if (allows_late_leaves && shard_at(n, s).eyes->is_catching_up(*had.of)) return;
+  const auto is_listed = [&](const fact& x) {
+    const auto all = machine(n, s).state().table().get_by_key(x.topic(), x.key());
+    return std::any_of(all.begin(), all.end(), [&](auto one) { return truth::same(x, one); });
+  };
   for (const auto* presence : shown)
     if (presence->died != 0 && presence->died <= had.clock
-        && !(allows_late_leaves && copy != nullptr && copy->deferred.contains(presence->dot)))
+        && (!allows_late_leaves || is_listed(*presence)))
       fail(promise + (" the leave of " + to_string(*presence)), machine(n, s));
 }
 

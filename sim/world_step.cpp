@@ -37,6 +37,8 @@ actions world::step(int n, int s, const event& ev, const letter* read, bool dama
   if (const auto* down = std::get_if<link_down>(&ev))
     x.eyes->link(number_of(down->node), false, now_);
   auto did = m.step(ev, now_ + offset(h));
+  if (did.deferred_leaves != 0 || std::holds_alternative<op_release_leaves>(ev))
+    x.eyes->defers(!std::holds_alternative<op_release_leaves>(ev));
 
   absorb(static_cast<std::uint64_t>(now_.count()) * 256 + static_cast<std::uint64_t>(n) * 16
          + ev.index());
@@ -76,6 +78,7 @@ actions world::step(int n, int s, const event& ev, const letter* read, bool dama
   for (auto& c : did.own_changes)
     if (!c.join && c.why == leave_reason::node_left) {
       const auto v = m.state().table().view(c.what);
+      record_leave(s, v.ref());
       x.acked.erase(truth_at(s).number_of(v.topic(), v.key(), v.actor()));
     }
   count_.reports += did.reports.size();
@@ -84,6 +87,7 @@ actions world::step(int n, int s, const event& ev, const letter* read, bool dama
                     + std::to_string(x.own->clock) + ", at " + h.name);
   if (++x.steps % 64 == 0) x.eyes->check_all(m);
   x.lateness->forget_dropped(did);
+  if (x.judged) judge_history(n, s, ev, did);
   if (h.hears != nullptr) tell_listener(n, s, did);
   if (std::holds_alternative<op_drain>(ev) && !drained) x.drain_asked = now_;
   if (std::holds_alternative<say_bye>(ev)) x.drain_asked.reset(); // it ends without waiting
@@ -185,6 +189,7 @@ errc world::operate(int n, std::string_view topic, std::string_view key, std::ui
     did = step(n, s, op_update{topic, key, actor, meta});
     break;
   case op::untrack:
+    if (there) record_leave(s, old->second.ref);
     did = step(n, s, op_untrack{topic, key, actor});
     break;
   }
@@ -248,8 +253,11 @@ void world::untrack_all(int n, std::uint64_t actor) {
   if (!h.running || h.paused) return;
   if (story_) say(h.name, "actor " + std::to_string(actor) + " dies");
   for (int s = 0; s < shards(); ++s) {
-    std::erase_if(shard_at(n, s).acked,
-                  [&](const auto& x) { return truth_at(s).identity_at(x.first).actor == actor; });
+    std::erase_if(shard_at(n, s).acked, [&](const auto& x) {
+      const bool ends = truth_at(s).identity_at(x.first).actor == actor;
+      if (ends) record_leave(s, x.second.ref);
+      return ends;
+    });
     step(n, s, op_untrack_all{actor});
     check_own(n, s);
   }

@@ -13,6 +13,8 @@ topic_receivers receiver_index::find(const crdt::store& state, std::string_view 
   for (const auto presence : state.table().list(topic)) scanned.add(presence);
   auto result = scanned.receivers(state.self());
   if (scanned.presences >= min_presences && scanned.presences > 2 * result.local.size()) {
+    for (const auto presence : state.table().unlisted(topic)) // Their leaves are still to come.
+      if (presence.topic() == topic) scanned.add(presence);
     indexed_actors_ += scanned.distinct_actors;
     topics_.emplace(topic, std::move(scanned));
   }

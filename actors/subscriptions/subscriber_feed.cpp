@@ -39,6 +39,21 @@ std::vector<presence_list> lists_for(const subscriber& who, const crdt::presence
   return lists;
 }
 
+void note_unlisted(subscriber& who, const crdt::presence_table& table) {
+  who.unlisted.clear();
+  for (const auto x : table.unlisted(who.what == selection::all ? "" : who.text))
+    if (who.what != selection::topic || x.topic() == who.text)
+      who.unlisted.push_back(x.to_presence());
+}
+
+std::vector<presence> with_unlisted(std::vector<presence> state, subscriber& who) {
+  const auto order = [](const presence& x) { return std::tie(x.topic(), x.key(), x.ref); };
+  const auto rest = state.insert(state.end(), who.unlisted.begin(), who.unlisted.end());
+  free_elements(who.unlisted);
+  std::ranges::inplace_merge(state, rest, {}, order);
+  return state;
+}
+
 std::size_t size_of(const std::vector<presence_list>& lists) {
   std::size_t total = 0;
   for (const auto& list : lists) total += list.size();
@@ -164,11 +179,13 @@ void subscriber_feed::send_state(subscriber& to) {
   presences.reserve(total);
   for (const auto& list : lists)
     for (const auto x : list) presences.push_back(x.to_presence());
-  send(to, 0, state_msg{to.claim->id, shard_, std::move(presences)});
+  note_unlisted(to, *table_);
+  send(to, 0, state_msg{to.claim->id, shard_, with_unlisted(std::move(presences), to)});
 }
 
 std::vector<presence_list> subscriber_feed::begin_copy(subscriber& to) {
   auto lists = lists_for(to, *table_);
+  note_unlisted(to, *table_);
   const auto total = size_of(lists);
   to.credit.caught_up();
   to.credit.copying({std::max(total, limits_.subscriber_credit),
@@ -183,7 +200,7 @@ void subscriber_feed::finish_state(std::uint64_t subscription, std::vector<prese
   if (to == nullptr) return;
   const auto later = std::exchange(to->later, {});
   to->credit.copied();
-  send(*to, 0, state_msg{to->claim->id, shard_, std::move(presences)});
+  send(*to, 0, state_msg{to->claim->id, shard_, with_unlisted(std::move(presences), *to)});
   for (const auto& changes : later) offer(*to, changes, memory_of(*changes));
 }
 

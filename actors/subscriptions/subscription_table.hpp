@@ -97,6 +97,8 @@ struct subscriber {
   std::shared_ptr<const subscription_claim> claim{};
   /// Until the claim is confirmed: the numbered requests that are held back.
   std::optional<std::vector<std::pair<std::uint64_t, caf::message>>> held{};
+  /// Its next state also has these, because their leaves will follow that state.
+  std::vector<presence> unlisted{};
 };
 
 using shared_diff = std::shared_ptr<const diff>;

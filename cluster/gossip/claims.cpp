@@ -143,7 +143,7 @@ void claims::decide(defeat x) {
   crdt::handle best = 0;
   table.each_of_key(x.what.topic, x.what.key, [&](crdt::handle h) {
     const auto& whose = table.view(h).replica();
-    if (!table.visible(h))
+    if (!table.reported(h))
       is_away = is_away || (whose == home && table.standing_of(h) == winner);
     else if (ctx_.st.holds(whose) && (best == 0 || table.standing_of(best) < table.standing_of(h)))
       best = h;
@@ -178,7 +178,8 @@ void claims::on(const say_bye&) {
       ctx_.out.replaced.push_back(std::move(*loser));
 }
 
-/// Also asks the peers that have confirmed, because they may have lost the winner since.
+/// A peer that has confirmed may lose its link to the winner. It then shows the winner for
+/// `link_grace`, so it is asked again well within that time.
 void claims::ask_peers() {
   const instant spacing{ctx_.peers.size() * 1000 / ctx_.opt.max_frames_per_second};
   next_round_ = ctx_.now + std::max(max_lag, spacing);
@@ -186,9 +187,12 @@ void claims::ask_peers() {
   for (const auto& [whose, defeats] : by_winner_)
     if (needed.size() < format::max_merged_clocks)
       needed.emplace_back(whose, defeats.rbegin()->first);
+  const instant valid_for = ctx_.opt.link_grace.value_or(ctx_.opt.effective_down_period()) / 2;
   for (auto& entry : ctx_.peers.in_order()) {
     auto& p = entry.second;
     if (!p.link.up || !confirms_claims(p) || ctx_.now < p.ask_shown_at) continue;
+    const auto is_shown = [&](const auto& x) { return shown_by(p, x.first) >= x.second; };
+    if (ctx_.now - p.shown_at < valid_for && std::ranges::all_of(needed, is_shown)) continue;
     auto request = sender_.heartbeat_to(p);
     request.shown_request = needed;
     ctx_.box.send(entry.first, request);
@@ -200,6 +204,7 @@ void claims::hear(peer& p, const frame& f) {
   if (!f.shown_response.empty() && p.ask_shown_at != instant{0}) {
     p.ask_shown_at = {};
     p.shown = f.shown_response;
+    p.shown_at = ctx_.now;
     ctx_.deadlines.set(due::claims, ctx_.now);
   }
   if (f.shown_request.empty() || !p.link.up) return;
@@ -208,7 +213,9 @@ void claims::hear(peer& p, const frame& f) {
     if (!ctx_.st.holds(whose)) continue;
     const auto& owner = ctx_.peers.find(whose.name)->second;
     // Without a link, that slice may be hidden before the loser's leave arrives.
-    const auto clock = owner.link.up ? lives_.visible_clock(owner) : 0;
+    // A copy that is catching up may have passed a winner that was updated.
+    const auto clock =
+        owner.link.up ? std::min(lives_.visible_clock(owner), owner.life->copy->whole_at) : 0;
     if (find_clock(response.shown_response, whose) == nullptr)
       response.shown_response.emplace_back(whose, clock);
   }

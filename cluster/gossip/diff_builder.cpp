@@ -47,6 +47,8 @@ void link_updates(topic_diff& topic) {
     if (same != joins.end() && identity(*same) == identity(&left)
         && (left.reason == leave_reason::updated || (*same)->prev_ref))
       (*same)->prev_ref = left.ref;
+    else if (left.reason == leave_reason::updated) // Its successor has left before it arrived.
+      left.reason = leave_reason::untracked;
   }
 }
 

@@ -1,5 +1,7 @@
 #include "cluster/gossip/dispatch_order.hpp"
 
+#include "cluster/wire/dispatch.hpp"
+
 #include <algorithm>
 #include <utility>
 
@@ -117,6 +119,8 @@ void dispatch_order::release_from(const std::string& node, sender_queue& queue, 
       result.overdue.push_back(node);
     }
     result.messages.push_back(std::move(message));
+    queue.topics.clear();
+    queue.indexed = 0;
   }
 }
 
@@ -126,6 +130,20 @@ std::optional<shard_clock> dispatch_order::own_clock_of_first(const std::string&
   for (const auto& entry : decode_stamp(found->second.messages.front().message.stamp, pool_size_))
     if (entry.shard == shard_) return entry;
   return shard_clock{shard_};
+}
+
+bool dispatch_order::holds(const std::string& node) const {
+  const auto found = senders_.find(node);
+  return found != senders_.end() && !found->second.messages.empty();
+}
+
+bool dispatch_order::holds(const std::string& node, std::string_view topic) {
+  if (!holds(node)) return false;
+  auto& queue = senders_.at(node);
+  while (queue.indexed < queue.messages.size())
+    for (const auto& one : split_dispatches(queue.messages[queue.indexed++].message.content))
+      queue.topics.emplace(one.topic);
+  return queue.topics.contains(topic);
 }
 
 bool dispatch_order::awaits_other_shard(const std::string& node) const {

@@ -91,7 +91,9 @@ public:
     std::optional<instant> wake_at; ///< When to call `release` at the latest.
   };
   released release(instant now);
-  bool holds(const std::string& node) const { return own_clock_of_first(node).has_value(); }
+  bool holds(const std::string& node) const;
+  /// Returns true if that node has a held message to the topic.
+  bool holds(const std::string& node, std::string_view topic);
   /// Returns true if a message of that node is held although this shard shows what preceded it.
   bool awaits_other_shard(const std::string& node) const;
   /// Returns the replica's clock at its first message that is held, or `crdt::no_clock`.
@@ -106,6 +108,8 @@ private:
     std::deque<held_message> messages;
     std::optional<shard_clock> overdue;
     instant last_arrival{0};
+    std::set<std::string, std::less<>> topics; ///< Those of the first `indexed` messages.
+    std::size_t indexed = 0;
   };
 
   std::optional<shard_clock> find_missing(const std::string& node, std::string_view stamp) const;

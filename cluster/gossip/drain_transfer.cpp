@@ -81,7 +81,7 @@ void drain_transfer::respond(peer& p, const frame& f) {
     auto piece =
         crdt::cut_part(*copy, table, request.from, response.end, 0,
                        {std::min(ctx_.cutting.max_frame_presences, format::max_births), max_bytes});
-    std::erase_if(piece.adds, [&](const auto& x) { return copy->deferred.contains(x.dot); });
+    std::erase_if(piece.adds, [&](const auto& x) { return copy->pending.contains(x.dot); });
     has_more = piece.y < response.end;
     piece.answer = {ctx_.st.self(), response.end};
     for (const auto& presence : piece.adds)

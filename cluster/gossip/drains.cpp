@@ -79,7 +79,13 @@ std::optional<instant> drains::lease_of_ended(const peer& p, leave_reason why) c
     if (life.lease_over) return std::nullopt;
     return life.lease;
   }
-  if (why != leave_reason::superseded || !life.up || !ctx_.opt.link_grace) return std::nullopt;
+  if (why != leave_reason::superseded || !life.up) return std::nullopt;
+  if (ctx_.opt.link_grace.value_or(instant{0}) == instant{0}) {
+    // If only its shard has restarted, the same presences are on their way.
+    const bool is_same_process =
+        p.link.up && p.link.node == life.node && life.node != incarnation{};
+    return is_same_process ? std::optional{ctx_.now + instant{1}} : std::nullopt;
+  }
   // A deadline in the past means that this node stood still and did not check it.
   const auto lost = p.link.up ? ctx_.now : p.link.deadline.value_or(ctx_.now);
   const auto until = lost > ctx_.now ? lost : ctx_.now + *ctx_.opt.link_grace;
@@ -101,6 +107,15 @@ void drains::linger_or_drop(const peer& p, bool final, leave_reason why) {
   ctx_.sweep_now = true;
 }
 
+/// Rule "successor": the first state of the next incarnation may take longer than `link_grace`.
+bool drains::awaits_successor(const ended_life& x) const {
+  const auto i = ctx_.peers.find(x.id.name);
+  if (x.is_drain || i == ctx_.peers.end() || !i->second.up()) return false;
+  const auto& next = *i->second.life;
+  return next.copy->whole_at == 0 && next.fresh.is_catching_up()
+         && !next.fresh.is_catch_up_overdue();
+}
+
 void drains::check_leases() {
   if (!ctx_.deadlines.take_if_due(due::lease, ctx_.now)) return;
   const auto over = [&](instant until) {
@@ -118,7 +133,7 @@ void drains::check_leases() {
     ctx_.sweep_now = true;
   }
   std::erase_if(lingering_, [&](const ended_life& x) {
-    if (!over(x.until)) return false;
+    if (!over(awaits_successor(x) ? std::max(x.until, ctx_.now + max_lag) : x.until)) return false;
     ctx_.st.drop(x.id, x.why);
     return ctx_.sweep_now = true;
   });

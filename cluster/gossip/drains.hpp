@@ -44,6 +44,7 @@ private:
   };
 
   std::optional<instant> lease_of_ended(const peer&, leave_reason) const;
+  bool awaits_successor(const ended_life&) const;
   void forget_lingering_of(std::string_view name);
 
   shard_context& ctx_;

@@ -22,6 +22,7 @@ public:
   /// Call at each tick while the copy has a gap. A gap that is always open is harmless if the
   /// prefix keeps reaching the announced clock of a moment ago.
   void check_gap(crdt::clock_value prefix, crdt::clock_value announced, instant now) noexcept {
+    catch_up_overdue_ = catch_up_ && now - catch_up_->since > behind_after;
     const bool overdue = target_ && now - target_->since > behind_after;
     if (target_ && prefix < target_->clock) {
       gap_overdue_ = gap_overdue_ || overdue;
@@ -37,6 +38,15 @@ public:
   }
 
   bool is_gap_overdue() const noexcept { return gap_overdue_; }
+
+  /// Call when the copy or its gap has changed. A catch-up ends each time the copy is whole.
+  void record_copy(crdt::clock_value whole_at, bool lacks_changes, instant now) noexcept {
+    if (lacks_changes && catch_up_ && catch_up_->clock == whole_at) return;
+    catch_up_ = lacks_changes ? std::optional{target{whole_at, now}} : std::nullopt;
+    catch_up_overdue_ = false;
+  }
+  bool is_catching_up() const noexcept { return catch_up_.has_value(); }
+  bool is_catch_up_overdue() const noexcept { return catch_up_overdue_; }
 
   /// Call for a frame that arrives while the link is not receiving slowly. It had no queue.
   void record_idle_link(instant now) noexcept {
@@ -57,12 +67,14 @@ private:
   };
 
   std::optional<target> target_; ///< The clock that the prefix has to reach next.
+  std::optional<target> catch_up_; ///< The clock at which the copy was whole before it.
   /// The arrival time minus the stamp, for a frame that is not queued. It cancels the offset
   /// between the two clocks.
   std::optional<instant> base_lag_;
   instant queued_for_{0};  ///< The time that the last frame spent in queues.
   instant measured_at_{0}; ///< When that frame arrived.
   bool gap_overdue_ = false;
+  bool catch_up_overdue_ = false;
 };
 
 } // namespace rollcall::cluster

@@ -97,7 +97,8 @@ void gossip::impl::finish() {
   if (closed) return; // by this step
   ctx_.out.wake_at = ctx_.deadlines.wake_at();
   ctx_.out.more = local_.open_untracks() != 0 || receiver_.is_merging() || ctx_.st.sweeping()
-                  || local_.has_drained_presences() || claims_.has_losers();
+                  || local_.has_drained_presences() || claims_.has_losers()
+                  || receiver_.has_due_leaves();
 }
 
 void gossip::impl::finish_syncs() {
@@ -119,6 +120,8 @@ void gossip::impl::on(const proceed&) {
     local_.untrack_losers();
   else if (receiver_.is_merging())
     receiver_.merge_piece();
+  else if (receiver_.has_due_leaves())
+    receiver_.release_due_leaves();
   else if (local_.has_drained_presences())
     local_.drop_drained_piece();
   else
@@ -151,6 +154,9 @@ void gossip::impl::on(const timer_due& e) {
 
 void gossip::impl::on(const frame_in& e) {
   const auto in = decode(e.bytes, ctx_.opt.limits);
+  ctx_.out.is_postponed = e.has_message && in.code == errc::none && in.frame.deltas.size() == 1
+                          && ctx_.st.has_rejoin(in.frame.deltas.front(), e.has_message);
+  if (ctx_.out.is_postponed) return;
   ctx_.hear_wall_clock(e.wall_us);
   const bool unknown = in.unknown_kind || in.code == errc::unknown_version;
   const auto slot = in.code == errc::none && !unknown ? static_cast<std::size_t>(in.frame.kind) : 0;
@@ -219,6 +225,7 @@ actions gossip::step_unpublished(const event& ev, instant now) {
   auto& m = *impl_;
   m.ctx_.now = now;
   m.ctx_.out = {};
+  m.ctx_.out.table = &m.ctx_.st.table();
   m.ctx_.out.reports = m.ctx_.spare_reports.take();
   m.ctx_.sweep_now = false;
   const bool closed = m.closed;

@@ -118,10 +118,15 @@ struct frame_in {
   /// 0: not checked.
   std::uint64_t wall_us = 0;
   bool defers_leaves = false; ///< Its leaves wait for `op_release_leaves`.
+  /// Selects the topics that have a waiting message of the sender. A frame is not taken if it would
+  /// report a leave in one of them at once (`actions::is_postponed`).
+  crdt::topic_filter has_message{};
 };
-/// Carries out the deferred leaves of each replica that have preceded the given clock.
+/// Carries out the deferred leaves of each replica that have preceded the given clock. Readers
+/// then no longer see the presences of the other ones.
 struct op_release_leaves {
   std::function<crdt::clock_value(const replica_id&)> before;
+  crdt::presence_filter stays{}; ///< If it is set, these wait, too, and all that wait stay visible.
 };
 /// The shard's actor was restarted. The own presences move to this incarnation, or to a higher one.
 struct op_restart {
@@ -222,6 +227,8 @@ struct actions {
   bool more = false; ///< long work is left: send `proceed` soon
   /// Pass on `gossip::peers_behind`. Set at each tick while the list has entries, and once more.
   bool report_behind = false;
+  bool is_postponed = false;                   ///< of frame_in: pass the frame again later
+  const crdt::presence_table* table = nullptr; ///< It has the presences of `reports`.
 };
 
 enum class link_kind : std::uint8_t { none, before_keys, knows_keys };

@@ -1,8 +1,8 @@
 // Decides when a shard takes what its peers have sent. docs/design.md has the reasons.
 //
 // A shard that keeps up takes frames and messages one by one, in their order. A shard that is
-// behind takes all that waits once per flush window. It reports the joins and updates of each peer,
-// delivers the messages, and then reports the leaves of each peer.
+// behind takes all that waits once per flush window. It reports the changes of each peer, delivers
+// the messages, and then reports the leaves that had to wait for them.
 //
 // Pure: no actor, no clock. Thread-safety: none.
 #pragma once
@@ -24,6 +24,8 @@ struct arrival {
   incarnation life{};  ///< Only `link_up` has one.
   bool knows_keys = false;
 };
+
+class frame_batch;
 
 class inbox {
 public:
@@ -57,11 +59,13 @@ private:
   /// Time in which the shard chose to collect is no lag.
   instant due_at() const { return std::max(waiting_.front().at, window_ends_); }
   bool is_behind(instant now);
-  actions take(const driver&, arrival&, bool defers_leaves);
+  actions take(const driver&, arrival&, bool defers_leaves, bool may_postpone = false);
+  void commit(const driver&, frame_batch&, instant began);
   void take_in_order(const driver&);
   void take_together(const driver&);
   void release_messages(const driver&);
   void release_leaves(const driver&);
+  actions due_leaves(const driver&, crdt::presence_filter stays = {});
 
   dispatch_order order_;
   instant window_;
@@ -71,6 +75,7 @@ private:
   instant window_ends_ = instant::min();
   std::optional<instant> release_at_;
   bool is_urgent_ = false;
+  std::set<std::string> split_links_; ///< The rest of their batch waits for their messages.
   bool defers_leaves_ = false;
 };
 

@@ -17,7 +17,9 @@ std::size_t ticks_between_beats(const tracker_options& opt) {
 } // namespace
 
 bool peer_life::is_synced() const noexcept {
-  return sync_clock && copy->prefix >= *sync_clock && !copy->only_new;
+  // Rule "ready_whole": until it is whole, a copy lacks those who have updated during the transfer.
+  const auto merged = fresh.is_catch_up_overdue() ? copy->prefix : copy->whole_at;
+  return sync_clock && merged >= *sync_clock && !copy->only_new;
 }
 
 liveness::liveness(const tracker_options& opt, instant first_tick)

@@ -86,6 +86,7 @@ struct incarnation_state {
   peer_sync sync;
   // claims
   clock_list shown;        ///< Its last `shown_response`.
+  instant shown_at{0};     ///< When that arrived.
   instant ask_shown_at{0}; ///< Until then, a `shown_request` may be in flight.
 };
 

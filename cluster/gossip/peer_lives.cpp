@@ -267,7 +267,6 @@ void peer_lives::begin_catch_up(peer& p, const frame& f) {
   const auto* clock = find_clock(f.clocks, f.from);
   life.catch_up_clock = std::max(life.announced_clock, clock != nullptr ? *clock : 0);
   life.catch_up_deadline = ctx_.now + behind_after;
-  ctx_.st.release_leaves(life.id, crdt::no_clock, ctx_.report_of(life.id));
   ctx_.st.show_only_new(life.id);
   check_catch_up(p);
 }
@@ -309,7 +308,7 @@ void peer_lives::check_freshness() {
 
 bool peer_lives::is_behind(const peer& p) const {
   if (!p.up() || p.life->lease_over) return false;
-  if (p.life->fresh.is_gap_overdue()) return true;
+  if (p.life->fresh.is_gap_overdue() || p.life->fresh.is_catch_up_overdue()) return true;
   // Frames that are queued on a slow link leave no gap.
   return p.link.may_be_receiving(ctx_.now)
          && (p.life->fresh.is_lagging()

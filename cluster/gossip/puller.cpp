@@ -20,6 +20,9 @@ std::size_t puller::count_gaps() const {
 void puller::count_gap(peer& p) {
   const bool open = lacks(p);
   if (!open && p.up()) p.life->fresh.close_gap();
+  if (p.life)
+    p.life->fresh.record_copy(p.life->copy->whole_at, open || (p.up() && !p.life->copy->is_whole()),
+                              ctx_.now);
   if (p.gap == open) return;
   p.gap = !p.gap;
   p.gap ? ++gaps_ : --gaps_;

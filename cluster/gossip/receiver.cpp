@@ -72,14 +72,19 @@ bool receiver::merge_some(peer& p, const frame& f, std::size_t bytes, merge_posi
     if (d.slice != f.from) continue;
     auto& changes = ctx_.report_of(d.slice);
     const auto reported = changes.size();
-    const auto& deferred = p.life->copy->deferred;
-    const auto known = deferred.size();
-    const auto did = ctx_.st.merge(d, budget, at.done, changes, at.defers_leaves);
-    if (deferred.size() > known) {
-      ctx_.out.deferred_leaves += deferred.size() - known;
+    const auto& copy = *p.life->copy;
+    const auto pending = copy.pending.size();
+    const auto deferred = copy.pending.deferred().size();
+    const auto did = ctx_.st.merge(d, budget, at.done, changes, {ctx_.now, at.defers_leaves});
+    if (copy.pending.first_held() != nullptr) {
+      ctx_.st.release_held(d.slice, due_since(copy), at.defers_leaves, changes);
+      holding_.insert(d.slice);
+    }
+    if (copy.pending.deferred().size() > deferred) {
+      ctx_.out.deferred_leaves += copy.pending.deferred().size() - deferred;
       deferring_.insert(d.slice);
     }
-    at.seen |= changes.size() > reported || deferred.size() > known;
+    at.seen |= changes.size() > reported || copy.pending.size() > pending;
     ctx_.stats.merges += did.applied;
     at.moved |= did.moved;
     puller_.count_gap(p);
@@ -106,7 +111,7 @@ bool receiver::merge_some(peer& p, const frame& f, std::size_t bytes, merge_posi
 /// wrong that the protocol cannot see (a bug, bad memory): this copy alone is pulled
 /// again.
 void receiver::audit(peer& p, const frame& f) {
-  if (!f.sum || p.pending || !p.life->copy->deferred.empty()) return;
+  if (!f.sum || p.pending || !p.life->copy->pending.empty()) return;
   const auto* clock = find_clock(f.clocks, f.from);
   const auto& copy = *p.life->copy;
   if (!clock || !copy.is_exact(*clock) || copy.sum == *f.sum) return;
@@ -140,14 +145,53 @@ void receiver::merge_piece() {
   merged(p, all->what, all->at);
 }
 
+// -- pending leaves -----------------------------------------------------------
+
 void receiver::on(const op_release_leaves& e) {
   std::erase_if(deferring_, [&](const replica_id& whose) {
-    auto& leaves = ctx_.report_of(whose);
-    const auto rest = ctx_.st.release_leaves(whose, e.before(whose), leaves);
-    if (!leaves.empty() || rest == 0) ctx_.touch(whose.name);
-    ctx_.out.deferred_leaves += rest;
-    return rest == 0;
+    const auto* copy = ctx_.st.any_copy(whose);
+    if (copy == nullptr) return true;
+    const auto& deferred = copy->pending.deferred();
+    const auto before = deferred.size();
+    const bool had_listed = copy->pending.has_listed();
+    ctx_.st.release_deferred(whose, e.before(whose), e.stays, ctx_.report_of(whose));
+    if (had_listed || deferred.size() != before) ctx_.touch(whose.name);
+    ctx_.out.deferred_leaves += deferred.size();
+    return deferred.empty();
   });
+}
+
+/// The leaves that have been held since the returned time, or longer, are due.
+instant receiver::due_since(const crdt::remote_slice& copy) const {
+  if (!copy.holds_leaves(copy.is_whole())) return instant::max();
+  const bool is_overdue =
+      ctx_.st.holds(copy.id)
+      && ctx_.peers.find(copy.id.name)->second.life->fresh.is_catch_up_overdue();
+  return is_overdue ? ctx_.now - behind_after : instant::min();
+}
+
+bool receiver::has_due_leaves() {
+  bool result = false;
+  std::erase_if(holding_, [&](const replica_id& whose) {
+    const auto* copy = ctx_.st.any_copy(whose);
+    const auto* first = copy != nullptr ? copy->pending.first_held() : nullptr;
+    result = result || (first != nullptr && first->since <= due_since(*copy));
+    return first == nullptr;
+  });
+  return result;
+}
+
+/// Requires `has_due_leaves`.
+void receiver::release_due_leaves() {
+  for (const auto& whose : holding_) {
+    const auto& copy = *ctx_.st.any_copy(whose);
+    auto& leaves = ctx_.report_of(whose);
+    // If earlier leaves wait for a message, these do, too.
+    ctx_.st.release_held(whose, due_since(copy), !copy.pending.deferred().empty(), leaves);
+    ctx_.st.release_deferred(whose, 0, {}, leaves);
+    ctx_.touch(whose.name);
+    if (!leaves.empty()) return;
+  }
 }
 
 // -- lag ----------------------------------------------------------------------

@@ -21,6 +21,9 @@ public:
   bool is_merging() const noexcept { return !merging_.empty(); }
   void merge_piece(); ///< of a frame that was set aside
   void on(const op_release_leaves&);
+  /// Returns true if some held leaves need not wait any longer.
+  bool has_due_leaves();
+  void release_due_leaves();
 
 private:
   bool merge_some(peer&, const frame&, std::size_t bytes, merge_position&);
@@ -28,6 +31,7 @@ private:
   void merged(peer&, const frame&, const merge_position&); ///< the whole frame
   void audit(peer&, const frame&);                         ///< its sum with that of our copy
   void measure_lag(peer&, const frame&);
+  instant due_since(const crdt::remote_slice&) const;
 
   shard_context& ctx_;
   sender& sender_;
@@ -35,6 +39,7 @@ private:
   peer_lives& lives_;
   std::deque<std::string> merging_; ///< peers that have a frame set aside
   std::set<replica_id> deferring_;  ///< copies that have deferred leaves
+  std::set<replica_id> holding_;    ///< copies that have held leaves
 };
 
 } // namespace rollcall::cluster

@@ -37,7 +37,8 @@ void sender::on(const op_push& e) {
   if (!has_unsent() || e.nodes.empty()) return;
   const auto push = [this](const std::string& name) {
     const auto found = ctx_.peers.find(name);
-    return found == ctx_.peers.end() || !found->second.link.up || push_early(found->second);
+    return found == ctx_.peers.end() || !found->second.link.up
+           || push_early(found->second, flushed_);
   };
   if (2 * e.nodes.size() >= ctx_.peers.size() || !std::ranges::all_of(e.nodes, push)) flush(false);
 }
@@ -106,9 +107,9 @@ void sender::open_window() {
 // -- deltas -------------------------------------------------------------------
 
 /// Returns false if the peer cannot be sent the changes in one range.
-bool sender::push_early(peer& p) {
+bool sender::push_early(peer& p, crdt::clock_value flushed, std::uint64_t oldest_ms) {
   if (!p.up()) return false;
-  auto rest = ctx_.st.begin_answer(std::max(flushed_, p.pushed));
+  auto rest = ctx_.st.begin_answer(std::max(flushed, p.pushed));
   if (ctx_.st.done(rest)) return true;
   if (!rest.by_log) return false;
   auto range =
@@ -116,6 +117,7 @@ bool sender::push_early(peer& p) {
   if (!range || !ctx_.st.done(rest)) return false;
   auto f = heartbeat();
   f.wants_ack = needs_ack(p);
+  f.oldest_change_ms = oldest_ms;
   f.deltas.push_back(std::move(*range));
   const auto bytes = outbox::pack(f);
   if (!p.flow.fits(bytes->size(), ctx_.peer_window)) return false;
@@ -149,6 +151,9 @@ bool sender::flush(bool tick) {
   std::vector<std::string_view> deltas_to, bare_to;
   for (auto& [name, p] : ctx_.peers.in_order()) {
     if (!p.link.up) continue;
+    // Rule "pushed_reason": in the common delta, a join that this peer has may cancel with its
+    // leave.
+    if (a < p.pushed && p.pushed < b && push_early(p, a, oldest)) continue;
     if (p.up() && !cut.frames.empty() && p.flow.fits(cut.bytes, ctx_.peer_window)) {
       p.flow.sent(b, cut.bytes, asks);
       if (cut.has_parts) p.sync.doubtful = b;
@@ -195,6 +200,7 @@ sender::cut_frames sender::cut_open_delta(crdt::clock_value a, std::uint64_t old
       // first of several would look like a gap and cause a pull. It announces no less
       // than was announced before, although parts begin again at the first dot.
       f.clocks = {{ctx_.st.self(), std::max(a, e.cursor)}};
+      f.drain = drain_left();
     }
     f.oldest_change_ms = oldest_ms;
     f.deltas.push_back(std::move(*piece));

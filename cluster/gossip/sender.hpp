@@ -51,7 +51,7 @@ private:
   cut_frames cut_open_delta(crdt::clock_value a, std::uint64_t oldest_ms, bool wants_ack);
   bool needs_ack(const peer&) const;
   void open_window();
-  bool push_early(peer&);
+  bool push_early(peer&, crdt::clock_value flushed, std::uint64_t oldest_ms = 0);
   bool flush(bool tick); ///< pushes the open delta; returns false if it is empty
   void announce();       ///< a heartbeat to every link
   bool bring_all(frame&);

@@ -11,7 +11,7 @@ void syncer::report_progress() {
   for (auto& progress : ctx_.out.visible) {
     if (const auto i = ctx_.peers.find(progress.node); i != ctx_.peers.end() && i->second.life) {
       progress.start_us = i->second.life->id.inc.start_us;
-      progress.clock = lives_.visible_clock(i->second);
+      progress.clock = listed_clock(i->second);
       answer_sync(i->second);
       advance_sync(i->second);
     } else if (const auto over = lives_.ended_lives().ended(progress.node)) {
@@ -21,9 +21,18 @@ void syncer::report_progress() {
   }
 }
 
-/// Unlike a dispatch, a sync also waits for deferred leaves.
+/// A message waits until readers see the leaves before it, except those that a catch-up holds.
+crdt::clock_value syncer::listed_clock(const peer& p) const {
+  const auto& copy = *p.life->copy;
+  return std::min({lives_.visible_clock(p),
+                   copy.is_whole() ? copy.pending.held_after() : crdt::no_clock,
+                   copy.pending.has_listed() ? copy.pending.deferred_after() : crdt::no_clock});
+}
+
+/// A sync waits until all leaves are reported.
 crdt::clock_value syncer::shown_clock(const peer& p) const {
-  return std::min(lives_.visible_clock(p), p.life->copy->deferred_after);
+  const auto& pending = p.life->copy->pending;
+  return std::min({lives_.visible_clock(p), pending.held_after(), pending.deferred_after()});
 }
 
 // -- the requester ------------------------------------------------------------

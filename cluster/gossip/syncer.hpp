@@ -34,6 +34,7 @@ public:
   std::vector<sync_result> take_results() noexcept { return syncs_.take_results(); }
 
 private:
+  crdt::clock_value listed_clock(const peer&) const;
   crdt::clock_value shown_clock(const peer&) const;
   void advance_sync(peer&);
   void answer_sync(peer&);

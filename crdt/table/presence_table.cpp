@@ -118,6 +118,7 @@ void presence_table::erased(handle h) {
   auto& r = at(c, h);
   auto& t = topic_at(c, r.topic);
   --(r.visible() ? t.shown_count : t.hidden_count);
+  if (!unlisted_.empty() && !r.visible()) unlisted_.erase(unlisted_entry(h));
   if (r.layout & record::has_links) c.actors.remove(h);
   c.slices.drop_cost(r.slice(), r.cost());
   add_garbage(c.memory, t.garbage_records, h);
@@ -216,6 +217,11 @@ handle presence_table::first_shown(slice_no slice, std::string_view topic, std::
   return r.key() == key ? h : 0;
 }
 
+handle presence_table::next_shown(handle h) const {
+  const auto x = view(h);
+  return x.actor() == UINT64_MAX ? 0 : first_shown(slice_of(h), x.topic(), x.key(), x.actor() + 1);
+}
+
 void presence_table::visit_key(std::string_view topic, std::string_view key,
                                const std::function<void(handle)>& visit) const {
   const auto* t = known_topic(topic);
@@ -233,6 +239,20 @@ void presence_table::visit_key(std::string_view topic, std::string_view key,
       visit(h);
     }
   }
+}
+
+void presence_table::unlist(handle h) {
+  if (visible(h)) unlisted_.insert(unlisted_entry(h));
+  set_visible(h, false);
+}
+
+std::vector<presence_view> presence_table::unlisted(std::string_view prefix) const {
+  std::vector<presence_view> result;
+  for (auto i = unlisted_.lower_bound({prefix, {}, 0});
+       i != unlisted_.end() && std::get<0>(*i).starts_with(prefix); ++i)
+    result.push_back(view(std::get<handle>(*i)));
+  std::ranges::sort(result, {}, [](auto x) { return std::tuple{x.topic(), x.key(), x.ref()}; });
+  return result;
 }
 
 void presence_table::take(handle h) {
@@ -353,9 +373,11 @@ std::size_t presence_table::topic_size(std::string_view topic) const {
 
 std::size_t presence_table::count_of_key(std::string_view topic, std::string_view key) const {
   auto* t = known_topic(topic);
-  if (!t || !t->shown) return 0;
+  const auto unlisted = static_cast<std::size_t>(std::distance(
+      unlisted_.lower_bound({topic, key, 0}), unlisted_.upper_bound({topic, key, ~handle{0}})));
+  if (!t || !t->shown) return unlisted;
   const auto& mem = core_->memory;
-  return tree_lower(mem, t->shown, search_key::after(key)).rank
+  return unlisted + tree_lower(mem, t->shown, search_key::after(key)).rank
          - tree_lower(mem, t->shown, search_key::before(key)).rank;
 }
 

@@ -29,6 +29,7 @@
 #include <functional>
 #include <map>
 #include <memory>
+#include <set>
 #include <string>
 #include <string_view>
 #include <tuple>
@@ -88,6 +89,8 @@ public:
   /// In this slice, it skips the actors below `from_actor`.
   handle first_shown(slice_no, std::string_view topic, std::string_view key,
                      std::uint64_t from_actor = 0) const;
+  /// Returns the next shown presence of the same key, or 0.
+  handle next_shown(handle) const;
   /// Calls `visit(handle)` for each presence of that key, visible or not. O(log n) for each.
   template <class Visit>
   void each_of_key(std::string_view topic, std::string_view key, Visit visit) const {
@@ -99,6 +102,12 @@ public:
   void mark_taken(handle) noexcept;
   void untake(handle) noexcept;
   bool taken(handle) const noexcept;
+  /// Hides a visible presence from readers before its leave is reported. Only `erase` may follow.
+  void unlist(handle);
+  /// Returns true if it is visible or unlisted, so that observers still know it.
+  bool reported(handle h) const { return visible(h) || unlisted_.contains(unlisted_entry(h)); }
+  /// Returns the unlisted presences of the topics that begin with `prefix`, by topic, key and ref.
+  std::vector<presence_view> unlisted(std::string_view prefix) const;
   /// Prefetches these presences, all at once so that the cache misses overlap.
   void fetch(const std::vector<std::pair<dot, handle>>&) const noexcept;
 
@@ -126,7 +135,7 @@ public:
 
   std::size_t size() const noexcept;                    ///< all slices, visible or not
   std::size_t topic_size(std::string_view topic) const; ///< visible, as the writer sees it
-  /// Number of presences visible under that key, as the writer sees it.
+  /// Number of presences visible or unlisted under that key, as the writer sees it.
   std::size_t count_of_key(std::string_view topic, std::string_view key) const;
   std::size_t memory_bytes() const noexcept; ///< held by records and indexes
   /// Records, nodes, topics, snapshots and garbage lists in memory. Some `publish`
@@ -167,10 +176,14 @@ private:
   presence_list pinned(std::string_view topic, bool with_hidden) const;
   presence_list pinned(const topic_state*, bool with_hidden) const;
 
+  using unlisted_presence = std::tuple<std::string_view, std::string_view, handle>;
+  unlisted_presence unlisted_entry(handle h) const { return {view(h).topic(), view(h).key(), h}; }
+
   struct staged; // for carry_out
 
   table_core* core_; // deleted by the last of the table and its lists
   std::unique_ptr<staged> staged_;
+  std::set<unlisted_presence> unlisted_;
 };
 
 template <class F>

@@ -342,3 +342,34 @@ TEST_CASE("handlers that block all their threads do not stall the node's links")
   blocks = false;
   CHECK((b && b->stop()));
 }
+
+TEST_CASE("a subscriber that starts while a leave waits for a message gets its presence first") {
+  notes log;
+  notes seen;
+  std::promise<void> go;
+  unflushed_node a{"a"};
+  unflushed_node b{"b", &a, blocks_on_info(go)};
+  const auto visitor = a.system.idle();
+  REQUIRE(a.lobby.track(visitor, "service", "visitor"));
+  b.serve(log);
+  const auto topic = b.topic_in_other_shard();
+  rollcall::compat::anon_send(b.lobby.shard_for(topic), rollcall::info_msg{});
+  CHECK(a.lobby.track(visitor, topic, "me"));
+  CHECK(a.lobby.dispatch("service", caf::make_message(topic)));
+  CHECK(a.lobby.untrack(visitor, "service", "visitor"));
+  CHECK(a.lobby.dispatch("service", caf::make_message(topic)));
+  CHECK(eventually([&] { return b.lobby.count("service") == 1; }));
+  std::atomic<std::size_t> known{0};
+  const auto feed = b.lobby.subscribe(rollcall::on_topic("service"),
+                                      {[&](auto, const auto& all) { known = all.size(); },
+                                       [&](auto, const rollcall::diff& changes) {
+                                         known -= changes[0].leaves.size();
+                                         seen.add(brief(changes));
+                                       }});
+  go.set_value();
+  b.sync();
+  CHECK(b.lobby.track(b.system.idle(), "service", "last"));
+  CHECK(eventually([&] { return seen.count("+last") == 1; }));
+  CHECK(known == 1);
+  feed->cancel();
+}

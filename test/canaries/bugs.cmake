@@ -129,9 +129,8 @@ canary(wrong_sum crdt/merge.cpp
 ]])
 
 canary(update_takes crdt/merge.cpp
-  [[if (s.shown && showing_.may_take_over(s, *b) && !updates_known(s, *b))]]
-  [[if (s.shown
-        && ((showing_.may_take_over(s, *b) && !updates_known(s, *b)) || canary(bug::update_takes)))]])
+  [[(is_restored ||]]
+  [[(is_restored || canary(bug::update_takes) ||]])
 
 canary(unique crdt/merge.cpp
   [[const auto twin = table_.find(s.no, b);]]
@@ -143,8 +142,8 @@ canary(older_wins crdt/merge.cpp
   [[if (d > b.dot && !s.doubted(d) && !canary(bug::older_wins)) return;]])
 
 canary(twin_leave crdt/merge.cpp
-  [[if (table_.visible(twin))]]
-  [[if (table_.visible(twin) && !(canary(bug::twin_leave) && s.shown))]])
+  [[if (table_.reported(twin))]]
+  [[if (table_.reported(twin) && !(canary(bug::twin_leave) && s.shown))]])
 
 # -- frames -------------------------------------------------------------------
 
@@ -289,8 +288,8 @@ canary(bye_ends_lease cluster/gossip/drains.cpp
       return std::nullopt;]])
 
 canary(restart_drops cluster/gossip/drains.cpp
-  [[if (why != leave_reason::superseded || !life.up || !ctx_.opt.link_grace) return std::nullopt;]]
-  [[if (why != leave_reason::superseded || !life.up || !ctx_.opt.link_grace || canary(bug::restart_drops))
+  [[if (why != leave_reason::superseded || !life.up) return std::nullopt;]]
+  [[if (why != leave_reason::superseded || !life.up || canary(bug::restart_drops))
     return std::nullopt;]])
 
 canary(lease_never_ends cluster/gossip/drains.cpp
@@ -398,8 +397,8 @@ canary(chain cluster/gossip/diff_builder.cpp
   [[if (!canary(bug::chain)) link_updates(diff_[topics - 1]);]])
 
 canary(one_step cluster/gossip/inbox.cpp
-  [[|| batch->size() >= batch_size_]]
-  [[|| batch->size() >= batch_size_ || canary(bug::one_step)]])
+  [[|| batch.size() >= batch_size_]]
+  [[|| batch.size() >= batch_size_ || canary(bug::one_step)]])
 
 canary(credit cluster/gossip/sender.cpp
   [[p.flow.entries() >= credit]]
@@ -423,6 +422,48 @@ canary(lagging_subscriber cluster/gossip/inbox.cpp
 canary(full_window cluster/gossip/sender.cpp
   [[} else if (p.up()) {]]
   [[} else if (p.up() && !canary(bug::full_window)) {]])
+
+# -- what an observer is told -------------------------------------------------
+
+canary(held_update crdt/merge_leaves.cpp
+  [[if (timing.holds_since && (is_update]]
+  [[if (timing.holds_since && !(is_update && canary(bug::held_update)) && (is_update]])
+
+canary(held_last crdt/merge_leaves.cpp
+  [[return !key->second;]]
+  [[return !key->second && !canary(bug::held_last);]])
+
+canary(held_forever cluster/gossip/receiver.cpp
+  [[return is_overdue ?]]
+  [[return is_overdue && !canary(bug::held_forever) ?]])
+
+canary(ready_whole cluster/gossip/lives.cpp
+  [[fresh.is_catch_up_overdue() ?]]
+  [[fresh.is_catch_up_overdue() || canary(bug::ready_whole) ?]])
+
+canary(successor cluster/gossip/drains.cpp
+  [[if (x.is_drain ||]]
+  [[if (canary(bug::successor) || x.is_drain ||]])
+
+canary(stays_moved crdt/merge.cpp
+  [[s.leaving && table_.taken(former)]]
+  [[s.leaving && table_.taken(former) && !canary(bug::stays_moved)]])
+
+canary(rejoin crdt/merge_leaves.cpp
+  [[if (!out[i].join)]]
+  [[if (!out[i].join || canary(bug::rejoin))]])
+
+canary(rejoin_waits cluster/gossip/inbox.cpp
+  [[if (may_postpone &&]]
+  [[if (may_postpone && !canary(bug::rejoin_waits) &&]])
+
+canary(unlisted crdt/merge_leaves.cpp
+  [[if (s.pending.contains(d)) table_.unlist(]]
+  [[if (s.pending.contains(d) && !canary(bug::unlisted)) table_.unlist(]])
+
+canary(pushed_reason cluster/gossip/sender.cpp
+  [[if (a < p.pushed &&]]
+  [[if (!canary(bug::pushed_reason) && a < p.pushed &&]])
 
 # -- the mesh: names, addresses, contests -------------------------------------
 

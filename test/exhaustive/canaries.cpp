@@ -35,6 +35,8 @@ constexpr row table[] = {
     {"lost_chunk", bug::lost_chunk, "two-keys/log-0"},
     {"dead_uncovered", bug::dead_uncovered, "six/log-1000"},
     {"twin_leave", bug::twin_leave, "six/log-1000"},
+    {"held_update", bug::held_update, "one-tab/log-1000"},
+    {"held_last", bug::held_last, "two-tabs/log-1000"},
     {"shrinking", bug::shrinking, "six/log-1000"},
 };
 

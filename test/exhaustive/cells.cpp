@@ -31,10 +31,11 @@ std::string text_of(const presence_view& p) {
 }
 
 /// All that a copy's future depends on (see crdt/slice.hpp).
-std::string canonical(const store& s, const replica_id& id) {
+std::string canonical(const store& s, const replica_id& id, bool holds) {
   const auto& x = static_cast<const remote_slice&>(*s.find(id));
   std::string out;
   put(out, x.prefix);
+  if (holds) put(out, x.as_of);
   for (auto& run : x.beyond.runs()) put(out, run.a), put(out, run.b);
   out += "| ";
   put(out, x.progress.y);
@@ -43,6 +44,8 @@ std::string canonical(const store& s, const replica_id& id) {
   x.living.walk(0, UINT64_MAX, [&](dot d, handle h) {
     put(out, d);
     out += text_of(s.table().view(h));
+    put(out, s.table().view(h).actor());
+    if (x.pending.contains(d)) out += to_string(x.pending.at(d).why);
     return true;
   });
   return out;
@@ -50,7 +53,8 @@ std::string canonical(const store& s, const replica_id& id) {
 
 } // namespace
 
-cells::cells(replica_id owner, std::size_t max_log) : id_(std::move(owner)) {
+cells::cells(replica_id owner, std::size_t max_log, bool has_tabs)
+    : id_(std::move(owner)), has_tabs_(has_tabs) {
   limits_.max_removal_log = max_log;
 }
 
@@ -58,22 +62,27 @@ cells::cells(replica_id owner, std::size_t max_log) : id_(std::move(owner)) {
 
 number cells::new_owner() { return intern_owner({}); }
 
+test::chronicle::identity cells::identity_of(std::size_t key) const {
+  return {"t", key_name(has_tabs_ ? 0 : key), has_tabs_ ? 1 + key : 1};
+}
+
 void cells::apply(store& s, const owner_cell& step, test::chronicle* truth) const {
   if (step.flush) return;
-  const test::chronicle::identity id{"t", key_name(step.key), 1};
+  const auto id = identity_of(step.key);
+  const auto& [topic, key, actor] = id;
   // A track and an update use different metas, so that one is not taken for the other.
   const auto& data = meta_of(step.op == operation::update);
   changes out;
   errc code{};
   switch (step.op) {
   case operation::track:
-    code = s.track("t", key_name(step.key), 1, data, out);
+    code = s.track(topic, key, actor, data, out);
     break;
   case operation::update:
-    code = s.update("t", key_name(step.key), 1, data, out);
+    code = s.update(topic, key, actor, data, out);
     break;
   case operation::untrack:
-    code = s.untrack("t", key_name(step.key), 1, out);
+    code = s.untrack(topic, key, actor, out);
   }
   require(code == errc::none, "a valid operation succeeds");
   s.publish();
@@ -101,7 +110,7 @@ number cells::intern_owner(owner_cell x) {
   put(key, x.flushed);
   put(key, x.truth.clock);
   for (auto& [d, l] : x.truth.births) {
-    put(key, d), put(key, l.died);
+    put(key, d), put(key, l.died), put(key, l.what.who.actor);
     // An update differs from a leave and a join.
     key.append(l.what.key).append(l.what.prev_ref ? "+ " : " ");
   }
@@ -114,7 +123,7 @@ number cells::operate(number owner, operation op, std::size_t key) {
   const auto [i, fresh] =
       operated_.emplace(pair(owner, static_cast<std::uint64_t>(op) << 8 | key), 0);
   if (!fresh) return i->second;
-  const auto living = owners_[owner].truth.living({"t", key_name(key), 1}) != 0;
+  const auto living = owners_[owner].truth.living(identity_of(key)) != 0;
   if (living == (op == operation::track)) return 0;
   ++computed_;
   auto next = owners_[owner];
@@ -178,6 +187,14 @@ number cells::new_copy() {
   return intern_copy(s, 0, 0);
 }
 
+store::merged cells::merge(store& s, const delta& d, changes& out) const {
+  if (!has_tabs_) return s.merge(d, out);
+  clock_value done = 0;
+  const auto result = s.merge(d, SIZE_MAX, done, out, {millis{0}});
+  if (s.copy_of(id_)->is_whole()) s.release_held(id_, millis::max(), false, out);
+  return result;
+}
+
 store cells::build_copy(number n) const {
   std::vector<number> path;
   for (; copies_[n].before != 0; n = copies_[n].before) path.push_back(copies_[n].frame);
@@ -185,15 +202,16 @@ store cells::build_copy(number n) const {
   s.open(id_);
   changes out;
   for (auto i = path.rbegin(); i != path.rend(); ++i) {
-    s.merge(frames_[*i]->frame.frame.deltas[0], out);
+    merge(s, frames_[*i]->frame.frame.deltas[0], out);
     s.publish();
   }
   return s;
 }
 
 number cells::intern_copy(const store& s, number before, number frame) {
-  const auto [i, fresh] = copy_no_.emplace(canonical(s, id_), static_cast<number>(copies_.size()));
-  if (fresh) copies_.push_back({before, frame, s.prefix(id_)});
+  const auto [i, fresh] =
+      copy_no_.emplace(canonical(s, id_, has_tabs_), static_cast<number>(copies_.size()));
+  if (fresh) copies_.push_back({before, frame, s.prefix(id_), s.find(id_)->living.last()});
   return i->second;
 }
 
@@ -202,7 +220,8 @@ number cells::deliver(number copy, number frame) {
   if (!fresh) return i->second;
   ++computed_;
   auto s = build_copy(copy);
-  require(copy_no_.at(canonical(s, id_)) == copy, "a copy is the same when it is built again");
+  require(copy_no_.at(canonical(s, id_, has_tabs_)) == copy,
+          "a copy is the same when it is built again");
   const auto& d = frames_[frame]->frame.frame.deltas[0];
   test::folded sum;
   s.find(id_)->living.walk(0, UINT64_MAX, [&](dot, handle h) {
@@ -210,7 +229,7 @@ number cells::deliver(number copy, number frame) {
     return true;
   });
   changes out;
-  const auto did = s.merge(d, out);
+  const auto did = merge(s, d, out);
   s.publish();
   require(did.applied || out.empty(), "a delta that is not applied changes nothing");
   require(did.moved == (s.prefix(id_) > copies_[copy].prefix), "moved: the prefix grew");
@@ -220,7 +239,7 @@ number cells::deliver(number copy, number frame) {
   const auto next = intern_copy(s, copy, frame);
   if (std::holds_alternative<range>(d.what)) {
     changes again;
-    s.merge(d, again);
+    merge(s, d, again);
     require(again.empty() && intern_copy(s, copy, frame) == next, "idempotent");
   }
   return delivered_[pair(copy, frame)] = next;
@@ -264,11 +283,24 @@ cut_result cells::cut(number owner, number answer) {
 
 // -- what must hold -----------------------------------------------------------
 
+void cells::check_offline(number owner, number before, number after) const {
+  if (!has_tabs_ || copies_[before].newest == 0 || copies_[after].newest != 0) return;
+  auto online_until = copies_[before].newest;
+  for (const auto& [d, l] : owners_[owner].truth.births) {
+    if (d - (l.what.prev_ref ? 1 : 0) > online_until) return;
+    require(l.died != 0, "a key that stays does not go offline");
+    online_until = std::max(online_until, l.died);
+  }
+}
+
 void cells::check(number owner, number copy) {
   if (!checked_.insert(pair(owner, copy)).second) return;
   const auto& truth = owners_[owner].truth;
   auto s = build_copy(copy);
-  test::check_copy(s, id_, truth);
+  const auto check_copy = [&] {
+    if (!has_tabs_ || s.copy_of(id_)->is_whole()) test::check_copy(s, id_, truth);
+  };
+  check_copy();
   const auto here = copies_[copy].prefix;
   require(here <= truth.clock, "no copy is ahead of its owner");
   const auto equal = [&](const store& x) {
@@ -287,9 +319,9 @@ void cells::check(number owner, number copy) {
   while (!source.done(e)) {
     const auto piece = source.next_piece(e, {id_, 1'000'000}, one_presence, enough_bytes);
     require(piece.has_value(), "an undisturbed answer continues");
-    require(s.merge(test::parcel{*piece}.what, out).applied, "a piece in order is applied");
+    require(merge(s, test::parcel{*piece}.what, out).applied, "a piece in order is applied");
     s.publish();
-    test::check_copy(s, id_, truth);
+    check_copy();
   }
   require(s.prefix(id_) == truth.clock, "an answer brings all changes");
   equal(s);

@@ -39,7 +39,7 @@ struct cut_result {
 /// All parts of one slice.
 class cells {
 public:
-  cells(replica_id owner, std::size_t max_log);
+  cells(replica_id owner, std::size_t max_log, bool has_tabs = false);
 
   // -- the states of the owner's side
   number new_owner();
@@ -64,6 +64,8 @@ public:
 
   // -- invariants of two parts
   void check(number owner, number copy); ///< sound, complete, equal; an answer makes it equal
+  /// A user goes offline at the copy only if she has been offline since the tabs that it showed.
+  void check_offline(number owner, number before, number after) const;
 
   std::size_t parts() const noexcept {
     return owners_.size() + copies_.size() + frames_.size() + answers_.size();
@@ -83,6 +85,7 @@ private:
     number before = 0;
     number frame = 0;
     crdt::clock_value prefix = 0;
+    crdt::dot newest = 0; ///< Is 0 if it shows nothing.
   };
   struct flight {
     std::string bytes;
@@ -97,9 +100,12 @@ private:
   number intern_frame(const crdt::delta&);
   number intern_answer(const crdt::extraction&, std::uint64_t no);
   void apply(crdt::store&, const owner_cell&, test::chronicle*) const;
+  crdt::store::merged merge(crdt::store&, const crdt::delta&, crdt::changes&) const;
+  test::chronicle::identity identity_of(std::size_t key) const;
 
   replica_id id_, reader_{"reader", {1, 1}};
   limits limits_;
+  bool has_tabs_;
   std::size_t computed_ = 0;
   std::vector<owner_cell> owners_{1};
   std::vector<copy_cell> copies_{1};

@@ -56,7 +56,7 @@ struct step {
 class search {
 public:
   search(const setting& x, std::size_t most)
-      : set_(x), most_(most), slice_({"a", {1, 1}}, x.max_log) {}
+      : set_(x), most_(most), slice_({"a", {1, 1}}, x.max_log, x.has_tabs) {}
 
   result run() {
     state s;
@@ -131,7 +131,10 @@ private:
     flush(s);
     ask(s);
     cut(s);
-    receive(s, &state::frames, [&](state& t, number x) { t.copy = slice_.deliver(t.copy, x); });
+    receive(s, &state::frames, [&](state& t, number x) {
+      const auto before = std::exchange(t.copy, slice_.deliver(t.copy, x));
+      slice_.check_offline(t.owner, before, t.copy);
+    });
     receive(s, &state::pulls, [&](state& t, const pull& x) {
       t.answer = slice_.begin_answer(t.owner, x.prefix, x.no);
     });

@@ -21,6 +21,8 @@ struct setting {
   std::size_t pulls = 1;
   std::size_t in_flight = 2; ///< frames under way at a time; further ones are lost
   std::size_t max_log = 1000;
+  /// The keys are tabs of one user, and the copy holds leaves, so that she must not go offline.
+  bool has_tabs = false;
 };
 
 struct result {

@@ -80,6 +80,17 @@ constexpr canary_row table[] = {
     {"restart", bug::restart, false, "a restart hides the presences of the peers"},
     {"lagging_subscriber", bug::lagging_subscriber, false, "the backlog of a subscriber does not count as load"},
     {"full_window", bug::full_window, false, "changes that exceed the send window wait for a tick"},
+    // Errors in what an observer is told.
+    {"held_update", bug::held_update, false, "a catch-up reports the leave of an update without its join"},
+    {"held_last", bug::held_last, false, "a catch-up reports the leave of a key's last presence"},
+    {"held_forever", bug::held_forever, false, "a catch-up that never ends releases no leave"},
+    {"ready_whole", bug::ready_whole, false, "a node is ready while its copy is catching up"},
+    {"successor", bug::successor, false, "an incarnation is dropped while its successor is arriving"},
+    {"stays_moved", bug::stays_moved, false, "a restored presence is shown although it had moved"},
+    {"rejoin", bug::rejoin, false, "a deferred leave follows the next join of its key"},
+    {"rejoin_waits", bug::rejoin_waits, false, "a join pulls a leave ahead of a message"},
+    {"unlisted", bug::unlisted, false, "readers see a deferred leave only when it is reported"},
+    {"pushed_reason", bug::pushed_reason, false, "a leave cancels with a join that was pushed early"},
     // Errors of claims and of requests to a key.
     {"claim_seen", bug::claim_seen, false, "a claim is ranked by the wall clock alone"},
     {"claim_dropped", bug::claim_dropped, false, "the ranks of a peer are forgotten at its permdown"},

@@ -1,6 +1,7 @@
 // The order in which a shard reports what has waited for it. sim/load_runs checks it under load.
 #include "cluster/gossip/inbox.hpp"
 
+#include "cluster/wire/dispatch.hpp"
 #include "sim/load_runs.hpp"
 #include "test/catch.hpp"
 #include "test/cluster/gossip/others.hpp"
@@ -184,4 +185,42 @@ TEST_CASE("inbox: a handler and a subscriber that keep up get each change at onc
   CHECK(worst.diffs >= worst.changes);
   CHECK(worst.age < 1ms);
   CHECK(worst.dispatch < 1ms);
+}
+
+TEST_CASE("inbox: without a message, joins and leaves share one diff") {
+  late_receiver x;
+  x.untrack("ada");
+  x.track("bob");
+  CHECK(x.take() == "[+bob-ada:untracked]");
+}
+
+TEST_CASE("inbox: a leave is reported with the next join of its key") {
+  late_receiver x;
+  std::string message;
+  std::string expected = "[-ada:ended+ada]";
+  SECTION("at once") {}
+  SECTION("with its reason, after an update") { x.update("ada"); }
+  SECTION("after a message to its topic") {
+    append_dispatch(message, "t", "bye");
+    expected = message + expected;
+  }
+  SECTION("before a message to another topic") {
+    append_dispatch(message, "other", "hello");
+    expected += message;
+  }
+  if (!message.empty()) x.say(message);
+  const std::uint64_t actor = 1;
+  x.send(op_actors_gone{{&actor, 1}});
+  x.send(op_track{"t", "ada", 2, empty_meta});
+  CHECK(x.take() == expected);
+}
+
+TEST_CASE("inbox: readers see a leave while its report waits for a message") {
+  late_receiver x;
+  x.say("bye", true);
+  x.untrack("ada");
+  CHECK(x.take().empty());
+  CHECK(x.here.state().table().list("t").empty());
+  x.advance_other_shard();
+  CHECK(x.take() == "bye[-ada:untracked]");
 }

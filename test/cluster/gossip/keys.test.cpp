@@ -56,11 +56,11 @@ TEST_CASE("claims and requests keep their rules under faults", "[keys]") {
 }
 
 TEST_CASE("a claim loses to the second best if the best one crashes during the wait", "[keys]") {
-  CHECK_NOTHROW(sim::run_with_keys(1'236'002'396));
+  CHECK_NOTHROW(sim::run_claims_alone(1'236'002'396));
 }
 
 TEST_CASE("a drained claim that is no longer listed replaces no claim", "[keys]") {
-  CHECK_NOTHROW(sim::run_with_keys(1'236'000'107));
+  CHECK_NOTHROW(sim::run_claims_alone(1'236'000'107));
 }
 
 TEST_CASE("a claim loses to a node that returns before all its presences are hidden", "[keys]") {
@@ -260,4 +260,38 @@ TEST_CASE("open requests have a limit, and only the asked node can end one", "[k
   CHECK(results[cluster::ask_status::too_many] == 1);
   CHECK(results[cluster::ask_status::timed_out] == cluster::asks::max_open);
   CHECK_FALSE(requests.wake_at());
+}
+
+TEST_CASE("while a peer hangs, a loser asks the other peers only now and then", "[keys]") {
+  claim_star star;
+  star.claim("a", 1, 100);
+  star.delays_c_to_a = true;
+  star.claim("b", 2, 200);
+  const auto& received = star.nodes.at("b").stats().frames_in;
+  const auto before = received[static_cast<std::size_t>(frame_kind::heartbeat)];
+  star.run_until(8s);
+  CHECK(star.losers.empty());
+  CHECK(received[static_cast<std::size_t>(frame_kind::heartbeat)] - before <= 6);
+}
+
+TEST_CASE("a peer does not confirm a winner whose update it lacks", "[keys]") {
+  claim_star star;
+  star.claim("a", 1, 100);
+  star.claim("b", 2, 200);
+  star.step("b", cluster::op_update{"t", "k", 2, meta{}.bytes()});
+  // "c" gets the first frame of a transfer, which has passed the first join.
+  const auto& owner = star.nodes.at("b").state();
+  star.nodes.at("c").step(cluster::link_up{"b", {}, true}, star.now);
+  const auto give = [&](const crdt::delta& piece) {
+    cluster::frame next;
+    next.from = owner.self();
+    next.deltas = {piece};
+    star.nodes.at("c").step(cluster::frame_in{cluster::encode(next), "b"}, star.now);
+    star.run_until(star.now + 1s);
+  };
+  give({owner.self(), crdt::range{0, 1, {}, {}}, owner.clock()});
+  CHECK(star.losers.empty());
+  auto rest = owner.begin_answer(1);
+  give(owner.next_piece(rest, {}, 10, 1000).value_or(crdt::delta{}));
+  CHECK(star.losers == "a1");
 }

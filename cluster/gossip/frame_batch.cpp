@@ -1,0 +1,86 @@
+#include "cluster/gossip/frame_batch.hpp"
+
+#include "crdt/pending_leaves.hpp"
+
+#include <algorithm>
+#include <utility>
+
+namespace rollcall::cluster {
+
+bool frame_batch::add(actions next) {
+  // This stops compiling when `actions` gets a member. Only operations set those that are unused.
+  auto& [code, ref, prev_ref, tracked, reports, own_changes, frames, events, untracked, visible,
+         sync, synced, replaced, deferred_leaves, wake_at, more, report_behind, is_postponed,
+         table] = next;
+  const auto append = [](auto& to, auto& from) { std::ranges::move(from, std::back_inserter(to)); };
+  sum_.table = table;
+  for (const auto& one : reports) add(one);
+  append(sum_.own_changes, own_changes);
+  append(sum_.frames, frames);
+  append(sum_.events, events);
+  append(sum_.untracked, untracked);
+  append(sum_.visible, visible);
+  append(sum_.synced, synced);
+  append(sum_.replaced, replaced);
+  sum_.deferred_leaves += deferred_leaves;
+  sum_.wake_at = wake_at;
+  sum_.more = more;
+  sum_.report_behind = sum_.report_behind || report_behind;
+  return !is_postponed;
+}
+
+/// A presence that its owner has replaced is not reported. Any other second change of a presence,
+/// such as a takeover, begins new reports.
+void frame_batch::add(const report& next) {
+  if (std::ranges::any_of(next.changes, [this](const crdt::change& x) {
+        return (x.join || !crdt::known_to_owner(x.why)) && places_.contains(x.what);
+      })) {
+    places_.clear();
+    by_node_.clear();
+  }
+  const auto index = by_node_.try_emplace(next.whose.name, sum_.reports.size()).first->second;
+  if (index == sum_.reports.size()) sum_.reports.push_back({next.whose, {}});
+  auto& changes = sum_.reports[index].changes;
+  for (const auto& change : next.changes)
+    if (const auto join = places_.extract(change.what)) {
+      sum_.reports[join.mapped().first].changes[join.mapped().second] = {};
+      if (change.why == leave_reason::ended) exited_.insert(identity_of(change.what));
+    } else {
+      places_.try_emplace(change.what, index, changes.size());
+      changes.push_back(change);
+    }
+  changes_ += next.changes.size();
+}
+
+frame_batch::identity frame_batch::identity_of(crdt::handle h) const {
+  const auto x = sum_.table->view(h);
+  return {sum_.table->slice_of(h), x.topic(), x.key(), x.actor()};
+}
+
+crdt::presence_filter frame_batch::has_join_of_key() const {
+  const auto key_of = [table = sum_.table](crdt::handle h) {
+    return crdt::hash_of_key(table->as_birth(h));
+  };
+  std::vector<std::uint64_t> keys;
+  for (const auto& one : sum_.reports)
+    for (const auto& change : one.changes)
+      if (change.join) keys.push_back(key_of(change.what));
+  std::ranges::sort(keys);
+  return [key_of, keys = std::move(keys)](crdt::handle h) {
+    return std::ranges::binary_search(keys, key_of(h));
+  };
+}
+
+actions frame_batch::take() {
+  for (auto& one : sum_.reports) {
+    std::erase(one.changes, crdt::change{});
+    for (auto& x : one.changes)
+      if (x.why == leave_reason::updated && !exited_.empty()
+          && exited_.contains(identity_of(x.what)))
+        x.why = leave_reason::ended;
+  }
+  std::erase_if(sum_.reports, [](const report& one) { return one.changes.empty(); });
+  return std::exchange(*this, {}).sum_;
+}
+
+} // namespace rollcall::cluster
