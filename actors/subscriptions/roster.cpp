@@ -2,10 +2,12 @@
 
 #include "actors/basics/callback_gate.hpp"
 #include "actors/basics/notices.hpp"
+#include "actors/subscriptions/roster_reads.hpp"
 #include "actors/subscriptions/roster_subscribers.hpp"
 #include "actors/subscriptions/roster_table.hpp"
 #include "runtime/user_code.hpp"
 
+#include <mutex>
 #include <utility>
 
 namespace rollcall {
@@ -57,6 +59,24 @@ struct roster::impl {
   std::shared_ptr<actors::roster_subscribers> subscribers =
       std::make_shared<actors::roster_subscribers>();
   subscription feed; // set before `start` returns, and not used by the callbacks
+  std::mutex mutex;  // for the next two; only the reporter changes the first one
+  actors::roster_table reported;
+  actors::roster_reads reads;
+
+  /// Reads the tracker, which may be ahead of the diffs. Without a key, it reads the whole topic.
+  roster_entries read(const std::string& topic, const std::optional<std::string>& key) {
+    std::unique_lock lock{mutex, std::defer_lock};
+    if (subscribers->has_topic(topic)) lock.lock();
+    const auto all = key ? tracker.get_by_key(topic, *key) : tracker.list(topic);
+    const bool is_recorded = !lock || reads.record(topic, key, all, reported.presences_of(topic));
+    lock = {};
+    if (!is_recorded)
+      actors::notify({notice_level::warning, "slow_subscriber", errc::limit_reached,
+                      tracker.node_name(), tracker.name(),
+                      "a roster is so far behind that its diffs may not fit its lists: make its "
+                      "handler and its subscribers faster"});
+    return fetch(topic, group(all));
+  }
 
   void report_exception(const char* who, const std::optional<std::string>& thrown) const {
     if (thrown)
@@ -79,15 +99,29 @@ struct roster::impl {
 /// the feed, whether the roster or its tracker was stopped.
 class roster::impl::reporter {
 public:
-  explicit reporter(std::shared_ptr<const impl> x) : roster_(std::move(x)) {}
-  ~reporter() { roster_->subscribers->cancel_all(); }
+  explicit reporter(std::shared_ptr<impl> x) : roster_(std::move(x)) {}
+  ~reporter() {
+    roster_->subscribers->cancel_all();
+    const std::lock_guard guard{roster_->mutex};
+    roster_->reported = {};
+    roster_->reads = {};
+  }
   reporter(const reporter&) = delete;
   reporter& operator=(const reporter&) = delete;
 
   /// The state of one shard replaces what was reported of it.
   void report_state(std::uint32_t shard, const std::vector<presence>& all) {
-    report(reported_.diff_to(
-        all, [&](const std::string& topic) { return roster_->tracker.shard_of(topic) == shard; }));
+    const auto& source = roster_->tracker;
+    const auto covers = [&](const std::string& topic) { return source.shard_of(topic) == shard; };
+    const auto changes = roster_->reported.diff_to(all, covers);
+    std::unique_lock lock{roster_->mutex};
+    for (const auto& one : changes) roster_->reads.forget(one);
+    auto undone =
+        roster_->reads.take_undone(covers, [&](auto& topic) { return source.list(topic); });
+    lock.unlock();
+    for (const auto& one : changes) report(one, std::exchange(undone[one.topic], {}));
+    for (const auto& [topic, one] : undone)
+      if (!one.topic.empty()) tell_subscribers(fetch(one));
   }
 
   void report(const diff& changes) {
@@ -97,25 +131,45 @@ public:
 private:
   static bool stopped() { return actors::callback_gate::current_call_is_cancelled(); }
 
-  void report(const topic_diff& x) {
-    reported_.apply(x);
+  roster_diff fetch(const topic_diff& x) const {
     roster_diff changes{x.topic, group_all(x.joins), group_all(x.leaves)};
-    for (auto* entries : {&changes.joins, &changes.leaves}) {
-      if (stopped()) return;
-      *entries = roster_->fetch(x.topic, std::move(*entries));
-    }
-    for (const auto& to : roster_->subscribers->of_topic(x.topic)) {
+    for (auto* entries : {&changes.joins, &changes.leaves})
+      if (!stopped()) *entries = roster_->fetch(x.topic, std::move(*entries));
+    return changes;
+  }
+
+  void tell_subscribers(const roster_diff& changes) const {
+    for (const auto& to : roster_->subscribers->of_topic(changes.topic)) {
       if (stopped()) return;
       roster_->report_exception("a subscriber", to.gate->call([&] { (*to.callback)(changes); }));
     }
+  }
+
+  /// Only the subscribers get the changes in `undone`, since the handler has not seen their cause.
+  void report(const topic_diff& x, topic_diff undone = {}) {
+    std::unique_lock lock{roster_->mutex};
+    roster_->reported.apply(x);
+    roster_->reads.forget(x);
+    lock.unlock();
+    const auto changes = fetch(x);
+    const auto add = [](auto& to, const auto& more) {
+      to.insert(to.end(), more.begin(), more.end());
+      std::ranges::sort(to, {}, &presence::ref);
+    };
+    if (undone.topic.empty()) {
+      tell_subscribers(changes);
+    } else {
+      add(undone.joins, x.joins);
+      add(undone.leaves, x.leaves);
+      tell_subscribers(fetch(undone));
+    }
     if (stopped()) return;
-    const auto& now = reported_.presences_of(x.topic);
+    const auto& now = roster_->reported.presences_of(x.topic);
     const auto handle = [&] { roster_->handler->handle_metas(x.topic, changes, now); };
     roster_->report_exception("handle_metas", call_user_code(handle));
   }
 
-  std::shared_ptr<const impl> roster_;
-  actors::roster_table reported_;
+  std::shared_ptr<impl> roster_;
 };
 
 expected<roster> roster::start(rollcall::tracker t, std::shared_ptr<roster_handler> handler,
@@ -140,12 +194,12 @@ expected<roster> roster::start(rollcall::tracker t, std::shared_ptr<roster_handl
 
 roster_entries roster::list(std::string_view topic) const {
   if (!impl_ || !selected(impl_->topics, topic)) return {};
-  return impl_->fetch(std::string(topic), group(impl_->tracker.list(topic)));
+  return impl_->read(std::string(topic), std::nullopt);
 }
 
 std::optional<roster_entry> roster::get_by_key(std::string_view topic, std::string_view key) const {
   if (!impl_ || !selected(impl_->topics, topic)) return std::nullopt;
-  auto all = impl_->fetch(std::string(topic), group(impl_->tracker.get_by_key(topic, key)));
+  auto all = impl_->read(std::string(topic), std::string(key));
   const auto found = all.find(std::string(key));
   if (found == all.end()) return std::nullopt;
   return std::move(found->second);

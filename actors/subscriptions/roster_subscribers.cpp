@@ -46,6 +46,11 @@ roster_subscribers::of_topic(const std::string& topic) const {
   return result;
 }
 
+bool roster_subscribers::has_topic(const std::string& topic) const {
+  const std::lock_guard guard{mutex_};
+  return by_topic_.contains(topic);
+}
+
 void roster_subscribers::cancel_all() {
   std::vector<std::shared_ptr<callback_gate>> gates;
   {

@@ -28,6 +28,7 @@ public:
   std::shared_ptr<callback_gate> gate_of(std::uint64_t id) const;
   /// Returns them in the order in which they subscribed.
   std::vector<subscriber> of_topic(const std::string&) const;
+  bool has_topic(const std::string&) const;
   void cancel_all();
 
 private:

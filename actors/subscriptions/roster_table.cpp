@@ -10,7 +10,6 @@ namespace rollcall::actors {
 
 void roster_table::apply(const topic_diff& changes) {
   auto& keys = topics_[changes.topic];
-  for (const auto& p : changes.joins) add(keys[p.key], p);
   for (const auto& p : changes.leaves) {
     const auto key = keys.find(p.key);
     if (key == keys.end()) continue;
@@ -19,6 +18,7 @@ void roster_table::apply(const topic_diff& changes) {
     indexes_.erase(&key->second);
     keys.erase(key);
   }
+  for (const auto& p : changes.joins) add(keys[p.key], p);
   if (keys.empty()) topics_.erase(changes.topic);
 }
 

@@ -24,7 +24,7 @@ public:
   /// get an index, and a leave moves their last presence into the gap.
   static constexpr std::size_t max_ordered = 256;
 
-  /// Applies the joins, then the leaves. Ignores known joins and unknown leaves.
+  /// Applies the leaves, then the joins. Ignores known joins and unknown leaves.
   void apply(const topic_diff&);
   /// The result is valid until the next `apply`.
   const roster_metas& presences_of(const std::string& topic) const;

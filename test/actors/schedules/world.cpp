@@ -1,5 +1,7 @@
 #include "test/actors/schedules/world.hpp"
 
+#include "test/actors/schedules/histories.hpp"
+
 #include <array>
 #include <thread>
 
@@ -42,6 +44,10 @@ void world::run() {
   }
   for (const auto& here : sites_) here->note_link_events();
   settle();
+  if (draw(2) == 0) {
+    check_histories(sites_, random_());
+    settle();
+  }
   check_dispatch_order();
   check_sync();
   end_systems();
