@@ -22,11 +22,4 @@ bool shard_timers::accept(const timer_fired& fired) {
   return true;
 }
 
-void shard_timers::post(task which) {
-  const auto bit = static_cast<std::size_t>(which);
-  if (posted_.test(bit)) return;
-  posted_.set(bit);
-  send_(std::nullopt, {which});
-}
-
 } // namespace rollcall::actors

@@ -4,13 +4,14 @@
 // deadline, and is ignored if the timer has another one by then. A timer that returns to an earlier
 // deadline reuses the message that is still in flight.
 //
-// Pure: no actor, no clock. Thread-safety: none.
+// Pure: no actor, no clock. Thread-safety: none, except for `post_by`.
 #pragma once
 
 #include "base/instant.hpp"
 #include "rollcall/messages.hpp"
 
-#include <bitset>
+#include <array>
+#include <atomic>
 #include <cstdint>
 #include <functional>
 #include <limits>
@@ -80,16 +81,27 @@ public:
   /// Returns true if the message belongs to the timer's current deadline, which it then clears.
   bool accept(const timer_fired&);
 
-  /// Sends the task unless it is in the mailbox already.
-  void post(task);
+  /// Sends the task unless it is in the mailbox already. Under load, each task takes a whole batch,
+  /// during which the next one is posted. So duplicates would pile up in front of the calls.
+  void post(task which) {
+    post_by(which, [&] { send_(std::nullopt, {which}); });
+  }
+  /// The same for a task of another thread, which `enqueue` puts into the mailbox.
+  template <class Enqueue>
+  void post_by(task which, Enqueue enqueue) {
+    auto& queued = queued_[static_cast<std::size_t>(which)];
+    if (queued > 0) return;
+    enqueue();
+    ++queued; // If it counted earlier, another sender's next message could pass it.
+  }
   /// Notes that the task has left the mailbox, so that it can be posted again.
-  void accept(task which) { posted_.reset(static_cast<std::size_t>(which)); }
+  void accept(task which) { --queued_[static_cast<std::size_t>(which)]; }
 
 private:
   sender send_;
   std::map<timer, cluster::instant> pending_;
   std::set<std::pair<timer, cluster::instant>> in_flight_;
-  std::bitset<std::numeric_limits<std::underlying_type_t<task>>::max() + 1> posted_;
+  std::array<std::atomic<std::int64_t>, std::numeric_limits<std::uint8_t>::max() + 1> queued_{};
 };
 
 } // namespace rollcall::actors

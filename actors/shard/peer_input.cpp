@@ -30,7 +30,6 @@ void peer_input::add(cluster::arrival next, std::size_t messages) {
   messages_ += messages;
   if (messages != 0) bytes_ += next.bytes.size() + next.stamp.size();
   arrivals_.push_back(std::move(next));
-  if (arrivals_.size() > 1) return;
   const auto shard = caf::actor_cast<caf::actor>(shard_);
   lock.unlock();
   if (shard) compat::anon_send(shard, timer_msg{task::receive});

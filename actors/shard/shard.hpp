@@ -34,6 +34,7 @@
 #include "actors/shard/shard_memory.hpp"
 #include "actors/shard/shard_sync.hpp"
 #include "actors/shard/track_batch.hpp"
+#include "actors/shard/update_replies.hpp"
 #include "actors/subscriptions/long_copies.hpp"
 #include "actors/subscriptions/subscriber_feed.hpp"
 #include "base/free_memory.hpp"
@@ -41,7 +42,6 @@
 #include "cluster/gossip/gossip.hpp"
 #include "runtime/own_threads.hpp"
 
-#include <atomic>
 #include <cstddef>
 #include <cstdint>
 #include <functional>
@@ -95,7 +95,7 @@ public:
   expected<track_reply> handle(const claim_msg&);
   expected<lease_changes_reply> handle(const lease_changes&);
   expected<lease_reply> handle(const track_lease_msg&);
-  /// Ends the open batch of tracks, exits or dispatches.
+  /// Ends the open batch of tracks, updates, exits or dispatches.
   void settle();
 
   expected<track_many_reply> handle(const track_many_msg&);
@@ -161,6 +161,8 @@ private:
   behavior_type behavior_for(const compat::interface<Signatures...>&);
   template <class Message>
   caf::result<track_reply> track_in_batch(const Message&);
+  caf::result<update_reply> reply_in_batch(expected<update_reply>);
+  compat::enqueued enqueue_as(work_kind, caf::mailbox_element_ptr, compat::executor*);
   void send_to_self(std::optional<cluster::instant> at, timer_msg);
 
   // -- shard.cpp
@@ -176,6 +178,7 @@ private:
   void start_machine();
   void restore();
   void take_over_machine();
+  void report_state();
   void open();
   void on(const timer_fired&);
   void on(task);
@@ -237,6 +240,7 @@ private:
 
   // Work that waits.
   track_batch batch_;
+  update_replies update_replies_;
   work_kind last_kind_ = work_kind::query; ///< Only a batch of this kind can be open.
   std::vector<std::uint64_t> exited_; ///< Actors that have exited and are still to be untracked.
   std::multimap<std::uint64_t, reply_to<void>> untrack_replies_; ///< The key is the actor.
@@ -244,9 +248,6 @@ private:
   long_copies copies_;
   open_requests requests_;
   const std::shared_ptr<peer_input> input_ = memory_->input;
-  /// A `task::receive` is dropped if the mailbox has one. Under load, each takes a whole batch,
-  /// during which the next one is sent. So duplicates would pile up in front of the calls.
-  std::atomic<int> queued_receives_{0};
   load_shedder shedder_;
   shard_timers timers_;
   cluster::instant next_heartbeat_{0};

@@ -37,7 +37,8 @@ template <class... Signatures>
 auto frequent_first(const compat::interface<Signatures...>& /*all*/) {
   using frequent =
       signature_set<caf::result<track_reply>(track_msg), caf::result<dispatch_reply>(dispatch_msg),
-                    caf::result<track_reply>(claim_msg), caf::result<ask_reply>(ask_msg)>;
+                    caf::result<update_reply>(update_msg), caf::result<track_reply>(claim_msg),
+                    caf::result<ask_reply>(ask_msg)>;
   return (frequent{} + ... + static_cast<Signatures*>(nullptr)).as_interface();
 }
 
@@ -62,11 +63,6 @@ bool takes_reply(const caf::mailbox_element& element) {
   if (!element.stages.empty()) return true;
 #endif
   return element.sender != nullptr;
-}
-
-bool is_receive(const timer_msg& message) {
-  const auto* which = std::get_if<task>(&message.what);
-  return which != nullptr && *which == task::receive;
 }
 
 /// Returns false unless the endpoint has sent the message.
@@ -153,6 +149,8 @@ auto shard::handler_for(caf::result<Reply> (*)(Message)) {
         // These stop the whole tracker. Its supervisor would restart a single shard.
         if (const auto tracker = pool_->supervisor()) return compat::delegate(this, tracker, call);
         return make_error(errc::shutting_down);
+      } else if constexpr (std::is_same_v<Reply, update_reply>) {
+        return reply_in_batch(handle(call));
       } else if constexpr (requires(shard & me) { me.handle(call); }) {
         auto reply = handle(call);
         settle(); // Readers see a track before its caller gets the reply.
@@ -180,7 +178,7 @@ shard::behavior_type shard::behavior_for(const compat::interface<Signatures...>&
   return {
       // CAF tries the handlers in order, and each exit of a tracked actor is one of these messages.
       [this](const timer_msg& message) {
-        if (is_receive(message)) --queued_receives_;
+        if (const auto* which = std::get_if<task>(&message.what)) timers_.accept(*which);
         if (phase_ != phase::running) return;
         const message_scope scope{*this, kind_of(message)};
         std::visit([this](const auto& what) { this->on(what); }, message.what);
@@ -243,13 +241,35 @@ caf::result<track_reply> shard::track_in_batch(const Message& call) {
   return promise;
 }
 
+caf::result<update_reply> shard::reply_in_batch(expected<update_reply> reply) {
+  const bool is_alone = update_replies_.empty() && mailbox().empty();
+  if (!reply || is_alone || !takes_reply(*current_mailbox_element())) {
+    settle();
+    return result_of(std::move(reply));
+  }
+  auto promise = compat::make_promise<update_reply>(this);
+  if (update_replies_.add(promise, *reply, steady_now()) && !mailbox().empty())
+    timers_.post(task::settle);
+  else
+    settle();
+  return promise;
+}
+
 void shard::send_to_self(std::optional<cluster::instant> at, timer_msg message) {
-  const inner_shard self{this};
+  const auto kind = kind_of(message);
   if (at)
-    cluster::send_after(std::max(*at - steady_now(), millis{0}), caf::actor_cast<caf::actor>(self),
+    cluster::send_after(std::max(*at - steady_now(), millis{0}),
+                        caf::actor_cast<caf::actor>(inner_shard{this}),
                         caf::make_message(std::move(message)));
   else
-    compat::send(this, self, std::move(message));
+    enqueue_as(kind, compat::make_element(ctrl(), caf::make_message_id(), std::move(message)),
+               context());
+}
+
+compat::enqueued shard::enqueue_as(work_kind kind, caf::mailbox_element_ptr element,
+                                   compat::executor* context) {
+  shedder_.count_arrival(kind);
+  return on_own_threads::enqueue(std::move(element), context);
 }
 
 /// Runs in the sender's thread. Responses to numbered requests bypass CAF's list of open
@@ -268,14 +288,11 @@ compat::enqueued shard::enqueue(caf::mailbox_element_ptr element, compat::execut
   }
   const auto kind = kind_of(*element);
   const auto& content = element->content();
-  if (kind == work_kind::internal && content.match_elements<timer_msg>()
-      && is_receive(content.get_as<timer_msg>(0))) {
-    if (queued_receives_ > 0) return compat::enqueued(true);
-    shedder_.count_arrival(kind);
-    on_own_threads::enqueue(std::move(element), context);
-    ++queued_receives_; // If it counted earlier, another sender's next message could pass it.
-    return compat::enqueued(true);
-  }
+  if (kind >= work_kind::internal && content.match_elements<timer_msg>())
+    if (const auto* which = std::get_if<task>(&content.get_as<timer_msg>(0).what)) {
+      timers_.post_by(*which, [&] { enqueue_as(kind, std::move(element), context); });
+      return compat::enqueued(true);
+    }
   if (kind != work_kind::query) {
     // The frequent messages need none of the following checks.
   } else if (pass_to(*input_, *element)) {
@@ -289,8 +306,7 @@ compat::enqueued shard::enqueue(caf::mailbox_element_ptr element, compat::execut
       return compat::enqueued(true);
     }
   }
-  shedder_.count_arrival(kind);
-  return on_own_threads::enqueue(std::move(element), context);
+  return enqueue_as(kind, std::move(element), context);
 }
 
 } // namespace rollcall::actors

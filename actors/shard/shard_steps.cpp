@@ -6,7 +6,7 @@
 
 #include <algorithm>
 #include <cassert>
-#include <unordered_set>
+#include <set>
 #include <utility>
 
 namespace rollcall::actors {
@@ -132,21 +132,34 @@ void shard::take_over_machine() {
   for (const auto& peer : machine_->replicas())
     if (peer.status == cluster::replica_status::up && peer.id != machine_->self())
       emit(explain({tracker_event_kind::replica_up, peer.id}, *pool_, number_));
-  if (!handler_.present()) return;
-  for (const auto& [topic, count] : table().topics()) {
-    const auto all = table().list(topic);
-    std::unordered_set<std::string> keys;
-    for (auto next = all.begin(); next != all.end();) {
-      std::map<std::string, std::vector<rollcall::join>> by_node;
-      for (auto left = options().limits.batch; left != 0 && next != all.end(); --left, ++next)
-        by_node[(*next).replica().name].push_back({(*next).to_presence()});
-      for (auto& [node, joins] : by_node) {
-        for (auto& x : joins)
-          x.first = handler_.wants_first_and_last() && keys.insert(x.key).second;
-        report_failure(handler_.handle_diff({{topic, std::move(joins), {}}}));
-      }
+  if (handler_.present()) report_state();
+}
+
+/// Gives the handler one diff for each node in each batch of presences.
+void shard::report_state() {
+  std::map<std::string, diff> by_node;
+  std::size_t count = 0;
+  std::set<std::pair<std::string, std::string>> keys; // A key may span nodes and batches.
+  const auto report_batch = [&] {
+    for (auto& [node, changes] : std::exchange(by_node, {})) {
+      for (auto& topic : changes)
+        for (auto& x : topic.joins)
+          x.first = handler_.wants_first_and_last() && keys.emplace(x.topic, x.key).second;
+      report_failure(handler_.handle_diff(changes));
     }
-  }
+  };
+  const auto add = [&](const presence_view& x) {
+    auto& changes = by_node[x.replica().name];
+    if (changes.empty() || changes.back().topic != x.topic())
+      changes.push_back({std::string{x.topic()}, {}, {}});
+    changes.back().joins.push_back({x.to_presence()});
+    if (++count % options().limits.batch == 0) report_batch();
+  };
+  for (const auto& [topic, size] : table().topics())
+    for (const auto x : table().list(topic)) add(x);
+  report_batch();
+  std::ranges::for_each(table().unlisted(""), add); // Their leaves are still to come.
+  report_batch();
 }
 
 /// Makes the shard reachable.
@@ -194,6 +207,7 @@ void shard::on_exit() {
   // Unless the tracker stops, a caller cannot know whether its operation has taken place.
   const auto ended = pool_->ended();
   const auto why = ended != errc::none ? ended : errc::timed_out;
+  update_replies_.release(*this);
   batch_.fail(why);
   copies_.fail(why);
   requests_.clear();
@@ -237,7 +251,6 @@ void shard::on(const timer_fired& fired) {
 }
 
 void shard::on(task which) {
-  timers_.accept(which);
   switch (which) {
   case task::settle:
     return; // `begin` has done it.
@@ -297,6 +310,7 @@ void shard::begin(work_kind kind, cluster::instant now) {
 }
 
 void shard::settle() {
+  update_replies_.release(*this);
   if (phase_ != phase::running) return;
   dispatcher_->flush();
   if (!batch_.empty())
