@@ -125,8 +125,8 @@ bool merger::merge(remote_slice& s, const part& p, clock_value as_of, std::size_
     if (run != runs && run->a < d) return true;
     while (add != p.adds.end() && add->dot < d) ++add;
     if (add != p.adds.end() && add->dot == d) return true;
-    --steps_;
     if (s.pending.contains(d)) return true;
+    --steps_;
     gone_.emplace_back(d, h);
     if (gone_.size() < most) return true;
     y = d;
@@ -165,7 +165,10 @@ std::size_t merger::find_gone(const remote_slice& s, const range& r) {
   auto add = r.adds.begin();
   s.living.walk(r.a, r.b, [&](dot d, handle h) {
     while (add != r.adds.end() && add->dot < d) ++add;
-    if ((add == r.adds.end() || add->dot != d) && !s.pending.contains(d)) gone_.emplace_back(d, h);
+    if (s.pending.contains(d))
+      ++steps_;
+    else if (add == r.adds.end() || add->dot != d)
+      gone_.emplace_back(d, h);
     return true;
   });
   return told;

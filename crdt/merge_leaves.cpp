@@ -17,7 +17,7 @@ void merger::apply_in_time(remote_slice& s, clock_value after, const leave_timin
   if (s.pending.empty()) return;
 
   std::vector<dot> due;
-  for (auto i = first; i < out.size(); ++i) { // Rule "rejoin".
+  for (auto i = first; i < out.size() && !timing.joins_early; ++i) { // Rule "rejoin".
     if (!out[i].join) continue;
     const auto key = hash_of_key(table_.as_birth(out[i].what));
     std::ranges::copy(s.pending.of_key(key), std::back_inserter(due));

@@ -61,6 +61,7 @@ using changes = std::vector<change>;
 struct leave_timing {
   std::optional<cluster::instant> holds_since{}; ///< The time now; without it, no leave is held.
   bool defers = false;
+  bool joins_early = false; ///< A join does not release the leaves of its key.
 };
 using topic_filter = std::function<bool(std::string_view)>;
 using presence_filter = std::function<bool(handle)>;

@@ -55,10 +55,10 @@ void world::record_operation(int n, int s, const event& input, const actions& di
 
 void world::judge_history(int n, int s, const event& input, const actions& did) {
   record_operation(n, s, input, did);
-  auto& [exceptions, judge] = *shard_at(n, s).judged;
+  auto& [exceptions, rules] = *shard_at(n, s).judged;
   exceptions.hear(machine(n, s), did);
   try {
-    show_diffs(machine(n, s), actors::reports_by_node(did.reports), judge);
+    show_diffs(machine(n, s), actors::reports_by_node(did.reports), rules);
   } catch (const violation& broken) {
     fail(broken.what(), machine(n, s));
   }

@@ -110,7 +110,7 @@ struct tick {
 struct timer_due {}; ///< at actions::wake_at; sent earlier, it flushes at once
 struct proceed {};   ///< after a step whose actions::more is set
 struct frame_in {
-  std::string_view bytes;
+  std::string_view bytes{};
   /// The node at the other end of the link. A frame that names another sender is
   /// refused. Empty: not checked.
   std::string_view link = {};
@@ -121,6 +121,7 @@ struct frame_in {
   /// Selects the topics that have a waiting message of the sender. A frame is not taken if it would
   /// report a leave in one of them at once (`actions::is_postponed`).
   crdt::topic_filter has_message{};
+  bool joins_early = false; ///< Its joins do not release the deferred leaves of their keys.
 };
 /// Carries out the deferred leaves of each replica that have preceded the given clock. Readers
 /// then no longer see the presences of the other ones.

@@ -26,6 +26,7 @@ void inbox::add(std::list<arrival> arrivals) {
 }
 
 void inbox::note_backlog(std::size_t diffs, instant wait, instant now) noexcept {
+  if (diffs > credit) unsplit_until_ = now + max_splitting;
   if (diffs > credit || wait > max_lag) behind_until_ = now + recovery;
 }
 
@@ -47,14 +48,13 @@ std::optional<instant> inbox::serve(const driver& shard) {
   return waiting_.empty() ? release_at_ : shard.now() + (is_urgent_ ? instant{0} : max_lag);
 }
 
-actions inbox::take(const driver& shard, arrival& x, bool defers_leaves, bool may_postpone) {
+actions inbox::take(const driver& shard, arrival& x, frame_in how) {
   if (x.what == arrival::kind::link_up) return shard.step(link_up{x.from, x.life, x.knows_keys});
   if (x.what == arrival::kind::link_down) return shard.step(link_down{x.from});
   if (x.what == arrival::kind::link_receiving) return shard.step(link_receiving{x.from});
-  frame_in input{.bytes = x.bytes, .link = x.from, .defers_leaves = defers_leaves};
-  if (may_postpone && order_.holds(x.from))
-    input.has_message = [this, &x](std::string_view topic) { return order_.holds(x.from, topic); };
-  auto did = shard.step(std::move(input));
+  how.bytes = x.bytes;
+  how.link = x.from;
+  auto did = shard.step(std::move(how));
   if (did.deferred_leaves != 0) defers_leaves_ = true;
   return did;
 }
@@ -77,7 +77,8 @@ void inbox::take_in_order(const driver& shard) {
     if (is_message) {
       order_.hold(next->from, {{}, std::move(next->bytes), std::move(next->stamp)}, now);
     } else {
-      shard.commit(take(shard, *next, order_.holds(next->from)));
+      const bool waits = order_.holds(next->from); // Its message waits for a gap to close.
+      shard.commit(take(shard, *next, {.defers_leaves = waits, .joins_early = waits}));
       release_leaves(shard); // These have preceded the messages that are held.
     }
     next = waiting_.erase(next);
@@ -101,21 +102,30 @@ void inbox::take_together(const driver& shard) {
     }
     if (next->what == arrival::kind::messages) {
       order_.hold(next->from, {{}, std::move(next->bytes), std::move(next->stamp)}, shard.now());
-    } else if (!batch.add(take(shard, *next, true, true))) {
-      // Rule "rejoin_waits": the leave must follow a message, and the key's join must not precede
-      // it.
-      commit(shard, batch, began);
-      if (order_.awaits_other_shard(next->from)) {
-        split_links_.insert(next->from);
-        paused.insert(next++->from);
-        continue;
-      }
-      batch.add(take(shard, *next, true));
+    } else if (!add_to_batch(shard, batch, *next, began)) {
+      split_links_.insert(next->from);
+      paused.insert(next++->from);
+      continue;
     }
     if (batch.has_events() || batch.size() >= batch_size_) commit(shard, batch, began);
     next = waiting_.erase(next);
   }
   commit(shard, batch, began);
+}
+
+/// Rule "rejoin_waits": if a leave must follow a message, so must the next join of its key. Returns
+/// false if that message waits for another shard.
+bool inbox::add_to_batch(const driver& shard, frame_batch& batch, arrival& x, instant began) {
+  frame_in how{.defers_leaves = true};
+  if (order_.holds(x.from))
+    how.has_message = [this, &x](std::string_view topic) { return order_.holds(x.from, topic); };
+  if (batch.add(take(shard, x, std::move(how)))) return true;
+  if (const auto now = shard.now(); now - began < max_splitting && now >= unsplit_until_) {
+    commit(shard, batch, began);
+    // Shards that take turns could also fall ever further behind.
+    if (order_.awaits_other_shard(x.from) && now - x.at < recovery) return false;
+  }
+  return batch.add(take(shard, x, {.defers_leaves = true, .joins_early = order_.holds(x.from)}));
 }
 
 void inbox::commit(const driver& shard, frame_batch& batch, instant began) {

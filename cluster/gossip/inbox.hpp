@@ -31,6 +31,9 @@ class inbox {
 public:
   /// A shard stays behind for this long, because batches hide whether it could do without them.
   static constexpr instant recovery = 20 * max_lag;
+  /// A batch is split for at most this long. A handler that needs longer could fall ever further
+  /// behind.
+  static constexpr instant max_splitting = 4 * max_lag;
 
   /// The shard's actor, or its simulation.
   struct driver {
@@ -59,7 +62,8 @@ private:
   /// Time in which the shard chose to collect is no lag.
   instant due_at() const { return std::max(waiting_.front().at, window_ends_); }
   bool is_behind(instant now);
-  actions take(const driver&, arrival&, bool defers_leaves, bool may_postpone = false);
+  actions take(const driver&, arrival&, frame_in how);
+  bool add_to_batch(const driver&, frame_batch&, arrival&, instant began);
   void commit(const driver&, frame_batch&, instant began);
   void take_in_order(const driver&);
   void take_together(const driver&);
@@ -73,6 +77,7 @@ private:
   std::list<arrival> waiting_; ///< The send windows of the peers limit its frames.
   instant behind_until_ = instant::min();
   instant window_ends_ = instant::min();
+  instant unsplit_until_ = instant::min(); ///< A subscriber cannot take further diffs.
   std::optional<instant> release_at_;
   bool is_urgent_ = false;
   std::set<std::string> split_links_; ///< The rest of their batch waits for their messages.

@@ -22,6 +22,7 @@ struct merge_position {
   bool moved = false;         ///< a prefix
   bool seen = false;          ///< by readers: a presence joined or left
   bool defers_leaves = false;
+  bool joins_early = false;
 };
 
 /// A frame that ends very many presences, and is merged in pieces.

@@ -12,17 +12,20 @@ bool puller::lacks(const peer& p) const {
   return p.life->announced_clock > copy.prefix || !copy.beyond.empty();
 }
 
+bool puller::is_catching_up(const peer& p) const {
+  return lacks(p) || (p.up() && !p.life->copy->is_whole());
+}
+
 std::size_t puller::count_gaps() const {
-  return static_cast<std::size_t>(std::count_if(ctx_.peers.begin(), ctx_.peers.end(),
-                                                [this](const auto& x) { return lacks(x.second); }));
+  return static_cast<std::size_t>(
+      std::count_if(ctx_.peers.begin(), ctx_.peers.end(),
+                    [this](const auto& x) { return is_catching_up(x.second); }));
 }
 
 void puller::count_gap(peer& p) {
-  const bool open = lacks(p);
+  const bool open = is_catching_up(p);
   if (!open && p.up()) p.life->fresh.close_gap();
-  if (p.life)
-    p.life->fresh.record_copy(p.life->copy->whole_at, open || (p.up() && !p.life->copy->is_whole()),
-                              ctx_.now);
+  if (p.life) p.life->fresh.record_copy(p.life->copy->whole_at, open, ctx_.now);
   if (p.gap == open) return;
   p.gap = !p.gap;
   p.gap ? ++gaps_ : --gaps_;

@@ -23,6 +23,7 @@ public:
   void ask(peer&, std::optional<answer_position>);
 
 private:
+  bool is_catching_up(const peer&) const;
   std::size_t count_gaps() const;
 
   shard_context& ctx_;

@@ -23,7 +23,7 @@ std::uint64_t max_merge_steps(std::size_t bytes) {
 
 void receiver::on_heartbeat(peer& p, const frame& f, const frame_in& e) {
   const auto bytes = e.bytes;
-  merge_position at{.defers_leaves = e.defers_leaves};
+  merge_position at{.defers_leaves = e.defers_leaves, .joins_early = e.joins_early};
   const bool whole = merge_some(p, f, bytes.size(), at);
   for (auto& d : f.deltas)
     if (auto r = std::get_if<crdt::range>(&d.what); r && d.slice == f.from)
@@ -41,7 +41,7 @@ void receiver::on_state(peer& p, const frame& f, const frame_in& e) {
   p.pull.read(f.read_proof);
   if (p.pending) p.pull.discarded();
   if (p.pending) return; // the next frame is asked for when that one is merged
-  merge_position at{.defers_leaves = e.defers_leaves};
+  merge_position at{.defers_leaves = e.defers_leaves, .joins_early = e.joins_early};
   merge_some(p, f, bytes.size(), at) ? merged(p, f, at) : keep_pending(p, bytes, at);
 }
 
@@ -75,13 +75,14 @@ bool receiver::merge_some(peer& p, const frame& f, std::size_t bytes, merge_posi
     const auto& copy = *p.life->copy;
     const auto pending = copy.pending.size();
     const auto deferred = copy.pending.deferred().size();
-    const auto did = ctx_.st.merge(d, budget, at.done, changes, {ctx_.now, at.defers_leaves});
+    const auto did =
+        ctx_.st.merge(d, budget, at.done, changes, {ctx_.now, at.defers_leaves, at.joins_early});
     if (copy.pending.first_held() != nullptr) {
       ctx_.st.release_held(d.slice, due_since(copy), at.defers_leaves, changes);
       holding_.insert(d.slice);
     }
-    if (copy.pending.deferred().size() > deferred) {
-      ctx_.out.deferred_leaves += copy.pending.deferred().size() - deferred;
+    if (at.defers_leaves && !copy.pending.empty()) {
+      ctx_.out.deferred_leaves += std::max(copy.pending.deferred().size(), deferred + 1) - deferred;
       deferring_.insert(d.slice);
     }
     at.seen |= changes.size() > reported || copy.pending.size() > pending;
@@ -156,8 +157,10 @@ void receiver::on(const op_release_leaves& e) {
     const bool had_listed = copy->pending.has_listed();
     ctx_.st.release_deferred(whose, e.before(whose), e.stays, ctx_.report_of(whose));
     if (had_listed || deferred.size() != before) ctx_.touch(whose.name);
-    ctx_.out.deferred_leaves += deferred.size();
-    return deferred.empty();
+    // While a message waits, the held leaves will be deferred, too.
+    const auto rest = e.before(whose) == crdt::no_clock ? deferred.size() : copy->pending.size();
+    ctx_.out.deferred_leaves += rest;
+    return rest == 0;
   });
 }
 
@@ -186,8 +189,7 @@ void receiver::release_due_leaves() {
   for (const auto& whose : holding_) {
     const auto& copy = *ctx_.st.any_copy(whose);
     auto& leaves = ctx_.report_of(whose);
-    // If earlier leaves wait for a message, these do, too.
-    ctx_.st.release_held(whose, due_since(copy), !copy.pending.deferred().empty(), leaves);
+    ctx_.st.release_held(whose, due_since(copy), deferring_.contains(whose), leaves);
     ctx_.st.release_deferred(whose, 0, {}, leaves);
     ctx_.touch(whose.name);
     if (!leaves.empty()) return;

@@ -38,7 +38,7 @@ private:
   puller& puller_;
   peer_lives& lives_;
   std::deque<std::string> merging_; ///< peers that have a frame set aside
-  std::set<replica_id> deferring_;  ///< copies that have deferred leaves
+  std::set<replica_id> deferring_;  ///< copies whose leaves wait for `op_release_leaves`
   std::set<replica_id> holding_;    ///< copies that have held leaves
 };
 

@@ -454,8 +454,8 @@ canary(rejoin crdt/merge_leaves.cpp
   [[if (!out[i].join || canary(bug::rejoin))]])
 
 canary(rejoin_waits cluster/gossip/inbox.cpp
-  [[if (may_postpone &&]]
-  [[if (may_postpone && !canary(bug::rejoin_waits) &&]])
+  [[if (order_.holds(x.from))]]
+  [[if (order_.holds(x.from) && !canary(bug::rejoin_waits))]])
 
 canary(unlisted crdt/merge_leaves.cpp
   [[if (s.pending.contains(d)) table_.unlist(]]

@@ -30,6 +30,9 @@ TEST_CASE("a million held leaves are released in batches", "[large]") {
   // Only the last presences of a key are held.
   const auto held = has_one_key ? 1000 : count;
   CHECK(out.size() == count - held);
+  const auto steps = copy.merge_steps();
+  copy.merge({test::peer, crdt::range{0, count, {}, {}}}, out);
+  CHECK(copy.merge_steps() - steps >= held); // The guard against costly frames must see this work.
   transfer([] {});
   REQUIRE(copy.copy_of(test::peer)->is_whole());
   for (auto left = held; left != 0; left -= out.size()) {

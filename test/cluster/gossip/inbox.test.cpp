@@ -55,6 +55,7 @@ struct late_receiver {
       shards[0].update(here, did.visible);
       for (const auto& one : did.reports) {
         text += "[";
+        now += handler;
         for (const auto& change : one.changes) {
           text.append(change.join ? "+" : "-").append(here.state().table().view(change.what).key());
           if (!change.join) text.append(":").append(to_string(change.why));
@@ -75,6 +76,7 @@ struct late_receiver {
   std::array<shard_progress, 2> shards;
   inbox input;
   instant now{0};
+  instant handler{0};
 };
 
 } // namespace
@@ -223,4 +225,49 @@ TEST_CASE("inbox: readers see a leave while its report waits for a message") {
   CHECK(x.here.state().table().list("t").empty());
   x.advance_other_shard();
   CHECK(x.take() == "bye[-ada:untracked]");
+}
+
+TEST_CASE("inbox: reloads between messages cost a slow observer a bounded number of diffs") {
+  late_receiver x;
+  SECTION("a handler") { x.handler = 10ms; }
+  SECTION("a subscriber") { x.input.note_backlog(credit + 1, 0ms, x.now); }
+  std::string message;
+  append_dispatch(message, "t", "bye");
+  for (std::uint64_t actor = 1; actor <= 100; ++actor) {
+    x.say(message);
+    x.send(op_untrack{{"t", "ada", actor}});
+    x.send(op_track{"t", "ada", actor + 1, empty_meta});
+  }
+  const auto text = x.take();
+  CHECK(std::ranges::count(text, '[') <= 15);
+  CHECK(std::ranges::count(text, '+') == 100);
+  CHECK(text.rfind('-') > text.rfind("bye"));
+}
+
+TEST_CASE("inbox: after a heal, a held leave still follows its message") {
+  late_receiver x;
+  x.here.step(link_down{"b"}, x.now);
+  x.here.step(timer_due{}, x.now += 3s);
+  x.here.step(link_up{"b"}, x.now);
+  const auto late = x.there.step(op_track{"t", "late", 1, empty_meta}, x.now).frames.at(0).bytes;
+  x.visit("x");
+  x.input.add({{arrival::kind::frame, x.now, "b", *late}});
+  CHECK(x.take(0ms) == "[+x][+late+ada]");
+  const auto did = x.here.step(proceed{}, x.now);
+  x.shards[0].update(x.here, did.visible);
+  CHECK(did.reports.empty());
+  CHECK(x.take(0ms) == "x[-x:untracked]");
+}
+
+TEST_CASE("inbox: a copy that never becomes whole is reported, and releases its leaves") {
+  late_receiver x;
+  auto lie = heartbeat(b, 1);
+  lie.deltas.push_back({b, crdt::range{0, 0, {}, {}}, 1'000'000});
+  x.here.step(frame_in{encode(lie)}, x.now);
+  x.untrack("ada");
+  CHECK(x.take().empty());
+  x.here.step(tick{}, x.now += behind_after + 1s);
+  x.here.step(proceed{}, x.now);
+  CHECK(x.here.peers_behind() == std::vector<std::string>{"b"});
+  CHECK(x.here.state().table().count() == 0);
 }
