@@ -47,8 +47,10 @@ if(ROLLCALL_WITH_CAF)
   rollcall_need("OpenSSL 3 or later" OpenSSL_FOUND)
   find_package(CAF MODULE) # cmake/FindCAF.cmake
   rollcall_need("CAF 0.17.6 or 1.1" CAF_FOUND)
-  find_package(fmt QUIET)
-  rollcall_need("fmt" fmt_FOUND)
+  if(NOT TARGET fmt::fmt) # otherwise the parent project builds it or has found it
+    find_package(fmt QUIET)
+  endif()
+  rollcall_need("fmt" TARGET fmt::fmt)
 endif()
 if(missing)
   list(JOIN missing ", " missing)

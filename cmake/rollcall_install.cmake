@@ -34,10 +34,15 @@ if(NOT IS_ABSOLUTE "${CMAKE_INSTALL_LIBDIR}")
   # CAF has no pkg-config file, so ours names its directories if the compiler does not search them.
   get_target_property(caf_is_installed CAF::core IMPORTED)
   if(caf_is_installed AND CAF_HEADERS AND NOT CAF_HEADERS IN_LIST CMAKE_CXX_IMPLICIT_INCLUDE_DIRECTORIES)
-    get_target_property(caf_library CAF::core LOCATION)
-    cmake_path(GET caf_library PARENT_PATH caf_libraries)
     set(pc_caf_headers " -I${CAF_HEADERS}")
-    set(pc_caf_libraries " -L${caf_libraries} -Wl,-rpath,${caf_libraries}")
+    get_target_property(caf_library CAF::core LOCATION)
+    # This searches only if the target has no location, as with Conan.
+    cmake_path(GET CAF_HEADERS PARENT_PATH caf_prefix)
+    find_library(caf_library caf_core PATHS ${caf_prefix} PATH_SUFFIXES lib lib64 NO_DEFAULT_PATH NO_CACHE)
+    if(caf_library)
+      cmake_path(GET caf_library PARENT_PATH caf_libraries)
+      set(pc_caf_libraries " -L${caf_libraries} -Wl,-rpath,${caf_libraries}")
+    endif()
   endif()
   if(CMAKE_SYSTEM_NAME STREQUAL "Linux" AND CMAKE_CXX_COMPILER_ID STREQUAL "Clang") # see rollcall_clang_programs
     set(script " -Wl,--version-script=\${libdir}/cmake/rollcall/caf_statics.map")

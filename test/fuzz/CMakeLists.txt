@@ -3,7 +3,9 @@
 # With ROLLCALL_FUZZ (preset `fuzz`, clang) each becomes a libFuzzer program fuzz_<target>. Else
 # fuzz_replay has all that are pure, and fuzz_replay_caf the others: each target is a test that replays
 # corpus/<target>.txt and mutations of it.
-find_package(fmt REQUIRED)
+if(NOT TARGET fmt::fmt)
+  find_package(fmt REQUIRED)
+endif()
 set(Boost_NO_WARN_NEW_VERSIONS ON)
 find_package(Boost 1.81 COMPONENTS program_options OPTIONAL_COMPONENTS json)
 

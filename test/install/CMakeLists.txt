@@ -130,6 +130,12 @@ add_test(NAME one_caf COMMAND ${CMAKE_COMMAND} -DSOURCE=${PROJECT_SOURCE_DIR} -D
                               -P ${CMAKE_CURRENT_SOURCE_DIR}/one_caf.cmake)
 set_tests_properties(one_caf PROPERTIES FIXTURES_REQUIRED installed LABELS install)
 
+add_test(NAME own_dependencies COMMAND ${CMAKE_COMMAND} -DSOURCE=${PROJECT_SOURCE_DIR}
+                                       -DCOMPILER=${CMAKE_CXX_COMPILER}
+                                       -DSCRATCH=${CMAKE_CURRENT_BINARY_DIR}/own_dependencies
+                                       -P ${CMAKE_CURRENT_SOURCE_DIR}/own_dependencies.cmake)
+set_tests_properties(own_dependencies PROPERTIES LABELS install)
+
 # Other systems get no options that only GNU linkers know.
 add_test(NAME other_systems COMMAND ${CMAKE_COMMAND} -DSOURCE=${PROJECT_SOURCE_DIR}
                                     -DCOMPILER=${CMAKE_CXX_COMPILER}

@@ -1,0 +1,42 @@
+# Configures parent projects that bring their own fmt or CAF. SOURCE is this project.
+file(REMOVE_RECURSE ${SCRATCH})
+
+# configure(<commands before rollcall> <options>...)
+function(configure commands)
+  file(WRITE ${SCRATCH}/CMakeLists.txt "cmake_minimum_required(VERSION 3.22)\nproject(parent CXX)\n"
+                                       "${commands}\nadd_subdirectory([[${SOURCE}]] rollcall)\n")
+  execute_process(COMMAND ${CMAKE_COMMAND} -S ${SCRATCH} -B ${SCRATCH}/build -DCMAKE_CXX_COMPILER=${COMPILER}
+                          -DCMAKE_BUILD_TYPE=Release -DCMAKE_EXPORT_COMPILE_COMMANDS=ON ${ARGN}
+                  OUTPUT_QUIET COMMAND_ERROR_IS_FATAL ANY)
+endfunction()
+
+function(expect name part)
+  file(GLOB_RECURSE path ${SCRATCH}/build/${name})
+  file(READ ${path} text)
+  string(FIND "${text}" "${part}" position)
+  if(position EQUAL -1)
+    message(SEND_ERROR "${path} lacks '${part}'")
+  endif()
+endfunction()
+
+# Conan's targets have no location, and their directories depend on the configuration.
+set(caf ${SCRATCH}/caf)
+file(WRITE ${caf}/include/caf/config.hpp "#define CAF_VERSION 10100\n")
+file(WRITE ${caf}/lib/libcaf_core.a "")
+configure([[
+  add_library(CAF::core INTERFACE IMPORTED)
+  add_library(CAF::io INTERFACE IMPORTED)
+  target_include_directories(CAF::core INTERFACE $<$<CONFIG:Release>:${PROJECT_SOURCE_DIR}/caf/include>)]])
+expect(rollcall.pc " -I${caf}/include")
+expect(rollcall.pc " -L${caf}/lib ")
+
+foreach(hide_installed_fmt OFF ON)
+  foreach(install_rules "" "install(TARGETS fmt EXPORT own)\ninstall(EXPORT own NAMESPACE fmt:: DESTINATION lib)")
+    configure("add_library(fmt INTERFACE)
+               add_library(fmt::fmt ALIAS fmt)
+               target_compile_definitions(fmt INTERFACE PARENTS_FMT)
+               ${install_rules}" -DCMAKE_DISABLE_FIND_PACKAGE_fmt=${hide_installed_fmt} --no-warn-unused-cli)
+    expect(compile_commands.json -DPARENTS_FMT)
+    expect(rollcall-targets.cmake fmt::fmt)
+  endforeach()
+endforeach()
