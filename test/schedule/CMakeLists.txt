@@ -29,6 +29,12 @@ if(PROJECT_IS_TOP_LEVEL AND CMAKE_GENERATOR STREQUAL "Ninja" AND TARGET rollcall
   rollcall_tests_find_caf()
 endif()
 
+if(PROJECT_IS_TOP_LEVEL)
+  set_property(DIRECTORY ${PROJECT_SOURCE_DIR} PROPERTY TEST_INCLUDE_FILES ${CMAKE_CURRENT_SOURCE_DIR}/isolate.cmake)
+  add_test(NAME own_network COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/own-network "" "a;[b")
+  set_tests_properties(own_network PROPERTIES SKIP_RETURN_CODE 77)
+endif()
+
 # All tests in these directories, and in those below them, get the label full.
 set(full_directories "^(bench|examples|test/(actors/schedules|conformance|fuzz|guest|hostile|install|keys|released|spawn|upgrade))(/|$)")
 set(full_tests)
