@@ -12,5 +12,10 @@ if(PROJECT_NAME STREQUAL "rollcall")
   rollcall_light(rollcall_workload_node)
   add_test(NAME workload
            COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/run --short --build $<TARGET_FILE:rollcall_workload_node>)
-  set_tests_properties(workload PROPERTIES TIMEOUT 900)
+  add_test(NAME workload_impostor
+           COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/run --short --build $<TARGET_FILE:rollcall_workload_node> visits
+                   --set impostors=1 --set burst=0 --set duration_ms=100)
+  set_tests_properties(workload_impostor PROPERTIES PASS_REGULAR_EXPRESSION "FAILED: [^\n]*absent_senders")
+  set_tests_properties(workload workload_impostor PROPERTIES TIMEOUT 900)
+  add_test(NAME workload_criteria COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/criteria-test)
 endif()

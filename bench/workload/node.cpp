@@ -137,6 +137,8 @@ public:
     const auto earlier = [](const stream& a, const stream& b) { return a.next_us() < b.next_us(); };
     const auto deadline_us = start_us + duration_us_ + given_.number("patience_ms") * 1000;
     app_.seen.start_us = start_us;
+    for (auto i = given_.number("impostors"); i > 0; --i)
+      start({.room = room(0), .key = "impostor", .visitor = -i});
     for (auto i = given_.number("burst"); i > 0; --i) begin(action::visit, start_us);
     for (bool finished = false; !finished; std::this_thread::sleep_for(tick)) {
       const auto elapsed_us = std::min(now_us() - start_us, duration_us_);

@@ -58,11 +58,15 @@ public:
         },
         [this](std::int64_t visitor) {
           if (!user_.is_archive) return;
-          if (!keys_.contains(std::to_string(visitor))) seen_.note("absent_senders");
+          if (!keys_.contains(std::to_string(visitor))) {
+            seen_.note("absent_senders");
+            ++absent_since_diff_;
+          }
           ++seen_.received;
         },
         [this](const rollcall::state_msg& x) {
           if (!user_.is_archive) return;
+          for (; absent_since_diff_ > 0; --absent_since_diff_) seen_.note("absent_before_state");
           keys_.clear();
           for (const auto& present : x.presences) keys_.insert(present.key);
           if (now_us() >= seen_.start_us && !keys_.contains("archive:0"))
@@ -85,6 +89,7 @@ private:
   static rollcall::meta status(std::int64_t at) { return {{"at", at}, {"status", "online"}}; }
 
   void follow(const rollcall::topic_diff& room) {
+    absent_since_diff_ = 0; // A subscriber that has missed a diff gets no further one.
     std::set<rollcall::ref> updated;
     for (const auto& left : room.leaves) {
       keys_.erase(left.key);
@@ -200,6 +205,7 @@ private:
   std::uint32_t next_number_ = 0;
   std::int64_t updated_us_ = 0;
   std::size_t open_requests_ = 0;
+  std::size_t absent_since_diff_ = 0;
   std::set<std::string> keys_; ///< Those of the room, if this is an archive that subscribes.
   bool leaving_ = user_.visitor != 0;
   bool rejected_ = false;

@@ -1,10 +1,9 @@
 # The harness of all tests with real processes. ../CMakeLists.txt collects the tests themselves.
-add_library(rollcall_process_harness STATIC harness.cpp relay.cpp)
-target_link_libraries(rollcall_process_harness PUBLIC rollcall_tool rollcall_test_main)
+add_library(rollcall_process_harness STATIC harness.cpp)
+target_link_libraries(rollcall_process_harness PUBLIC rollcall_tool rollcall_relay rollcall_test_main)
 target_compile_definitions(rollcall_process_harness PUBLIC ROLLCALL_PROGRAM="$<TARGET_FILE:rollcall_program>")
 add_dependencies(rollcall_process_harness rollcall_program)
 rollcall_target(rollcall_process_harness)
-rollcall_together(rollcall_process_harness)
 
 # The program that script/demo builds. It rejects what it was built without.
 set(expect ${PROJECT_SOURCE_DIR}/test/docs/expect)

@@ -1,9 +1,10 @@
-"""Real `rollcall node` and `rollcall gateway` processes for tests in Python."""
+"""Starts real processes, such as `rollcall node`, for the tests and benchmarks in Python."""
 import contextlib
 import itertools
 import json
 import socket
 import subprocess
+import threading
 import urllib.error
 import urllib.request
 
@@ -31,6 +32,39 @@ def free_port():
     raise RuntimeError("every port of this test's block is in use")
 
 
+def http_get(address: str, path: str, **headers: str) -> tuple[int, str]:
+    """Returns the status and the body."""
+    request = urllib.request.Request(f"http://{address}{path}", headers=headers)
+    try:
+        with urllib.request.build_opener(urllib.request.ProxyHandler({})).open(request, timeout=60) as response:
+            return response.status, response.read().decode()
+    except urllib.error.HTTPError as error:
+        return error.code, error.read().decode()
+
+
+class Process(subprocess.Popen):
+    """A program that reads and prints lines. A `with` statement kills it at the end."""
+
+    def __init__(self, *command: object, **popen_options: object) -> None:
+        super().__init__(command, stdin=subprocess.PIPE, stdout=subprocess.PIPE, text=True, **popen_options)
+
+    def __exit__(self, *_: object) -> None:
+        self.kill()
+        self.wait()
+
+    def send(self, *words: object) -> None:
+        print(*words, file=self.stdin, flush=True)
+
+    def receive(self, timeout_s: float) -> str:
+        """Returns the next line, or "" if the program has exited. Kills a program that stays silent."""
+        watchdog = threading.Timer(timeout_s, self.kill)
+        watchdog.start()
+        try:
+            return self.stdout.readline().strip()
+        finally:
+            watchdog.cancel()
+
+
 class NodeProcess:
     """Starts the command, and waits until it is ready. A `with` statement kills it at the end."""
 
@@ -39,8 +73,7 @@ class NodeProcess:
             command += (f"--listen=127.0.0.1:{free_port()}",)
         self.log = log
         with open(log, "w", encoding="utf-8") as file:
-            self.process = subprocess.Popen(command, stdin=subprocess.PIPE, stdout=subprocess.PIPE, stderr=file,
-                                            text=True, **popen_options)
+            self.process = Process(*command, stderr=file, **popen_options)
         self.started = self.event("ready")
         self.address, self.health = self.started["listen"], self.started.get("health")
         self.seed = f"--seed={self.address}"
@@ -63,17 +96,12 @@ class NodeProcess:
         raise RuntimeError(f"a node has exited: {self.process.args}\n{self.text()}")
 
     def ask(self, op, **fields):
-        print(json.dumps({"op": op, **fields}), file=self.process.stdin, flush=True)
+        self.process.send(json.dumps({"op": op, **fields}))
         return self.event(None)
 
     def get(self, path, address=None, **headers):
         """Returns the status and the body. The default address is that of --health."""
-        request = urllib.request.Request(f"http://{address or self.health}{path}", headers=headers)
-        try:
-            with urllib.request.build_opener(urllib.request.ProxyHandler({})).open(request, timeout=60) as response:
-                return response.status, response.read().decode()
-        except urllib.error.HTTPError as error:
-            return error.code, error.read().decode()
+        return http_get(address or self.health, path, **headers)
 
     def text(self):
         with open(self.log, encoding="utf-8") as file:

@@ -27,9 +27,6 @@ using std::chrono::milliseconds;
 
 namespace {
 
-constexpr std::size_t most_held =
-    1024 * 1024; // in each direction; beyond it the proxy stops reading
-
 /// Closes with a reset.
 void reset(descriptor& fd) noexcept {
   const linger at_once{1, 0};
@@ -60,6 +57,9 @@ struct stream {
   std::deque<piece> held;
   std::size_t size = 0;
   bool ended = false; ///< its input has ended
+  bool failed = false; ///< it has ended with an error
+  bool end_is_sent = false;
+  std::size_t number = 0;
   clock::time_point free_at{}; ///< when a line of limited bandwidth takes the next segment
 };
 
@@ -69,6 +69,7 @@ struct connection {
   bool mute = false;
   bool connecting = false;
   stream out, back; ///< dialer -> target, target -> dialer
+  bool half_open = false; ///< the proxy has closed one side, and the other does not know
   bool dead = false;
 };
 
@@ -77,6 +78,7 @@ struct connection {
 struct proxy::state {
   mutable std::mutex mutex;
   std::function<pid_t(int)> process_of;
+  observer observe;
   rollcall::cluster::random_stream random{1};
   std::vector<descriptor> listeners;
   std::vector<std::uint16_t> ports, targets;
@@ -131,32 +133,52 @@ bool due(const stream& s, const proxy_rule& r, clock::time_point now) {
 
 } // namespace
 
-proxy::proxy(int nodes, std::function<pid_t(int)> process_of, std::uint64_t seed)
+proxy::proxy(int nodes, std::function<pid_t(int)> process_of, std::uint64_t seed, observer observe)
     : state_(std::make_unique<state>()) {
   auto& s = *state_;
   const auto n = static_cast<std::size_t>(nodes);
   s.process_of = std::move(process_of);
+  s.observe = std::move(observe);
   s.random = rollcall::cluster::random_stream{seed};
   s.targets.assign(n, 0);
   s.rules.assign(n, std::vector<proxy_rule>(n));
-  for (std::size_t i = 0; i < n; ++i) {
-    descriptor fd{::socket(AF_INET, SOCK_STREAM | SOCK_NONBLOCK | SOCK_CLOEXEC, 0)};
-    auto a = loopback(0);
-    socklen_t size = sizeof a;
-    if (!fd || ::bind(fd.get(), reinterpret_cast<sockaddr*>(&a), size) != 0
-        || ::listen(fd.get(), 256) != 0
-        || ::getsockname(fd.get(), reinterpret_cast<sockaddr*>(&a), &size) != 0) {
-      failure_ = std::string{"the proxy cannot listen: "} + std::strerror(errno);
-      return;
-    }
-    s.ports.push_back(ntohs(a.sin_port));
-    s.listeners.push_back(std::move(fd));
-  }
+  s.ports.resize(n);
+  s.listeners.resize(n);
   if (::pipe2(s.wake, O_CLOEXEC | O_NONBLOCK) != 0) {
     failure_ = std::string{"no pipe: "} + std::strerror(errno);
     return;
   }
+  for (int node = 0; node < nodes; ++node) {
+    if (listen(node, 0)) continue;
+    failure_ = std::string{"the proxy cannot listen: "} + std::strerror(errno);
+    return;
+  }
   s.thread = std::thread([&s] { s.run(); });
+}
+
+bool proxy::listen(int node, std::uint16_t port) {
+  stop_listening(node);
+  descriptor fd{::socket(AF_INET, SOCK_STREAM | SOCK_NONBLOCK | SOCK_CLOEXEC, 0)};
+  const int reuse = port != 0;
+  ::setsockopt(fd.get(), SOL_SOCKET, SO_REUSEADDR, &reuse, sizeof reuse);
+  auto a = loopback(port);
+  socklen_t size = sizeof a;
+  if (!fd || ::bind(fd.get(), reinterpret_cast<sockaddr*>(&a), size) != 0
+      || ::listen(fd.get(), 256) != 0
+      || ::getsockname(fd.get(), reinterpret_cast<sockaddr*>(&a), &size) != 0)
+    return false;
+  std::lock_guard guard(state_->mutex);
+  state_->ports[static_cast<std::size_t>(node)] = ntohs(a.sin_port);
+  state_->listeners[static_cast<std::size_t>(node)] = std::move(fd);
+  [[maybe_unused]] auto n = ::write(state_->wake[1], "x", 1);
+  return true;
+}
+
+void proxy::stop_listening(int node) {
+  std::lock_guard guard(state_->mutex);
+  auto& listener = state_->listeners[static_cast<std::size_t>(node)];
+  if (listener) ::shutdown(listener.get(), SHUT_RDWR); // a poll in progress would keep it open
+  listener.close();
 }
 
 proxy::~proxy() {
@@ -170,6 +192,7 @@ proxy::~proxy() {
 }
 
 std::string proxy::address(int node) const {
+  std::lock_guard guard(state_->mutex);
   return "127.0.0.1:" + std::to_string(state_->ports[static_cast<std::size_t>(node)]);
 }
 
@@ -196,6 +219,19 @@ void proxy::close_mute() {
   [[maybe_unused]] auto n = ::write(s.wake[1], "x", 1);
 }
 
+void proxy::close(side which) {
+  std::lock_guard guard(state_->mutex);
+  for (auto& c : state_->connections) {
+    if (which != side::server) c.near.close();
+    if (which != side::client) c.far.close();
+    c.out = c.back = {};
+    c.half_open = true;
+    c.connecting = false;
+    if (!c.near && !c.far) c.dead = true;
+  }
+  [[maybe_unused]] auto n = ::write(state_->wake[1], "x", 1);
+}
+
 void proxy::reset(int node) {
   std::lock_guard guard(state_->mutex);
   state_->reset_if([&](const connection& c) { return c.dialer == node || c.target == node; });
@@ -206,7 +242,7 @@ bool proxy::joins(int a, int b) const {
   std::lock_guard guard(state_->mutex);
   const auto& all = state_->connections;
   return std::any_of(all.begin(), all.end(), [&](const connection& c) {
-    return !c.dead && c.far && !c.connecting
+    return !c.dead && c.far && !c.connecting && !c.out.end_is_sent && !c.back.end_is_sent
            && ((c.dialer == a && c.target == b) || (c.dialer == b && c.target == a));
   });
 }
@@ -224,17 +260,18 @@ void proxy::state::accept(std::size_t node) {
                             SOCK_NONBLOCK | SOCK_CLOEXEC)};
     if (!fd) return;
     std::vector<pid_t> processes;
-    for (std::size_t i = 0; i < targets.size(); ++i)
+    for (std::size_t i = 0; process_of && i < targets.size(); ++i)
       processes.push_back(process_of(static_cast<int>(i)));
     connection c;
-    c.dialer = owner_of_port(ntohs(from.sin_port), ports[node], processes);
+    c.dialer = process_of ? owner_of_port(ntohs(from.sin_port), ports[node], processes) : 0;
     c.target = static_cast<int>(node);
     if (c.dialer < 0 || c.dialer == c.target) continue; // the dialer has closed it already
     if (rule(c.dialer, c.target).refuse || rule(c.target, c.dialer).refuse) {
       faults::reset(fd);
       continue;
     }
-    ++counts.connections;
+    c.out.number = 2 * counts.connections++;
+    c.back.number = c.out.number + 1;
     at_once(fd.get());
     c.near = std::move(fd);
     c.mute = rule(c.dialer, c.target).mute || rule(c.target, c.dialer).mute;
@@ -258,10 +295,12 @@ void proxy::state::read(descriptor& from, stream& s, const proxy_rule& r) {
   const auto n = ::recv(from.get(), chunk, sizeof chunk, 0);
   if (n == 0 || (n < 0 && errno != EAGAIN && errno != EINTR)) {
     s.ended = true;
+    s.failed = n < 0;
     return;
   }
   if (n < 0) return;
   piece p{clock::now() + r.delay, {chunk, static_cast<std::size_t>(n)}};
+  if (observe) observe(s.number, p.bytes);
   const auto per_mille = [&](int x) { return x > 0 && static_cast<int>(random.up_to(999)) < x; };
   for (auto again = milliseconds{200}; again < milliseconds{3000} && per_mille(r.loss); again *= 2)
     p.due += again;
@@ -294,9 +333,18 @@ void proxy::state::write(descriptor& to, stream& s, const proxy_rule& r, connect
     if (!bytes.empty()) return;
     s.held.pop_front();
   }
+  // The end of a stream passes after all its bytes. As in TCP, the other direction stays open.
+  if (s.ended && s.held.empty() && !r.hold && !std::exchange(s.end_is_sent, true)
+      && (s.failed || ::shutdown(to.get(), SHUT_WR) != 0))
+    c.dead = true;
 }
 
 void proxy::state::step(connection& c, const pollfd* near, const pollfd* far) {
+  if (c.half_open) {
+    const auto* open = c.near ? near : far;
+    c.dead = open && (open->revents & ~POLLOUT) != 0;
+    return;
+  }
   const auto& out = rule(c.dialer, c.target);
   const auto& back = rule(c.target, c.dialer);
   if (near && (near->revents & (POLLIN | POLLHUP | POLLERR))) read(c.near, c.out, out);
@@ -314,9 +362,7 @@ void proxy::state::step(connection& c, const pollfd* near, const pollfd* far) {
     write(c.far, c.out, out, c);
     write(c.near, c.back, back, c);
   }
-  // The end of a stream passes after all its bytes.
-  if ((c.out.ended && (c.out.held.empty() || !c.far) && !out.hold)
-      || (c.back.ended && c.back.held.empty() && !back.hold))
+  if ((c.out.ended && !c.far && !out.hold) || (c.out.end_is_sent && c.back.end_is_sent))
     c.dead = true;
   if (!c.far && !c.mute && !c.dead && !cut(c)) {
     if (open_far(c))
@@ -345,10 +391,10 @@ void proxy::state::run() {
         const auto& back = rule(c.target, c.dialer);
         slots s{&c, 0, 0};
         short near = 0, far = 0;
-        if (!c.out.ended && c.out.size < most_held) near |= POLLIN;
+        if (!c.out.ended && c.out.size < out.window) near |= POLLIN;
         if (due(c.back, back, now)) near |= POLLOUT;
         if (c.connecting || due(c.out, out, now)) far |= POLLOUT;
-        if (!c.connecting && !c.back.ended && c.back.size < most_held) far |= POLLIN;
+        if (!c.connecting && !c.back.ended && c.back.size < back.window) far |= POLLIN;
         sooner(c.out, out, now, wait);
         sooner(c.back, back, now, wait);
         if (near) {
@@ -359,7 +405,7 @@ void proxy::state::run() {
           s.far = fds.size();
           fds.push_back({c.far.get(), far, 0});
         }
-        if (!c.far && !c.mute && !cut(c)) wait = milliseconds{0};
+        if (!c.far && !c.mute && !c.half_open && !cut(c)) wait = milliseconds{0};
         where.push_back(s);
       }
     }

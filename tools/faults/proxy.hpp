@@ -13,6 +13,7 @@
 #include <functional>
 #include <memory>
 #include <string>
+#include <string_view>
 #include <sys/types.h>
 #include <vector>
 
@@ -27,6 +28,7 @@ struct proxy_rule {
   bool mute = false;                  ///< new connections are accepted and never answered
   std::int64_t bytes_per_second = 0;  ///< of each connection; 0: no limit
   std::size_t max_packet = 0;         ///< a larger piece is held, with all that follow; 0: no limit
+  std::size_t window = 1 << 20;       ///< the proxy stops reading while it holds this many bytes
 };
 
 struct proxy_counts {
@@ -35,9 +37,14 @@ struct proxy_counts {
 
 class proxy {
 public:
+  /// Sees the bytes of each stream. Connection n has the streams 2n and 2n + 1. It must not call
+  /// the proxy.
+  using observer = std::function<void(std::size_t stream, std::string_view bytes)>;
+  enum class side { both, client, server };
+
   /// `process_of` returns the current process of node n (0: none). It identifies the dialer by
-  /// the process that owns the socket.
-  proxy(int nodes, std::function<pid_t(int)> process_of, std::uint64_t seed);
+  /// the process that owns the socket. Without it, every dialer counts as node 0.
+  proxy(int nodes, std::function<pid_t(int)> process_of, std::uint64_t seed, observer = {});
   ~proxy();
   proxy(const proxy&) = delete;
   proxy& operator=(const proxy&) = delete;
@@ -45,12 +52,17 @@ public:
   const std::string& failure() const noexcept { return failure_; }
   /// Returns the address that the node advertises.
   std::string address(int node) const;
+  /// Moves that address to this port (0: any). Returns false if it cannot listen there.
+  bool listen(int node, std::uint16_t port);
+  void stop_listening(int node);
   /// Sets the address at which the node listens.
   void set_target(int node, std::uint16_t port);
 
   void set_rule(int from, int to, const proxy_rule&);
   /// Closes the connections that were accepted and never answered.
   void close_mute();
+  /// Closes one or both sides of every connection. An open side learns of it when it next sends.
+  void close(side);
   /// Resets all connections of this node.
   void reset(int node);
   /// Returns true if a connection between these two nodes passes through the proxy.

@@ -1,7 +1,7 @@
 # Random schedules on real actors. main.cpp says how to run more of them.
 rollcall_sources(sources *.cpp)
-add_executable(test_schedules ${sources} ${PROJECT_SOURCE_DIR}/test/process/relay.cpp)
-target_link_libraries(test_schedules PRIVATE rollcall_actors)
+add_executable(test_schedules ${sources})
+target_link_libraries(test_schedules PRIVATE rollcall_actors rollcall_relay)
 rollcall_target(test_schedules)
 rollcall_together(test_schedules)
 rollcall_light(test_schedules)

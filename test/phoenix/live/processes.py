@@ -7,14 +7,14 @@ import queue
 import secrets
 import socket
 import subprocess
+import sys
 import tempfile
-import threading
 import time
-import urllib.error
-import urllib.request
 from pathlib import Path
 
-from tunnel import Tunnel
+sys.path.insert(0, str(Path(__file__).resolve().parents[2] / "process"))
+import nodes  # noqa: E402
+from proxy import Proxy, spawn  # noqa: E402
 
 TIMEOUT_S = 60
 
@@ -26,17 +26,37 @@ def wait_for(read, expected, timeout_s=TIMEOUT_S):
         time.sleep(0.1)
 
 
-class Process(subprocess.Popen):
+class Tunnel(Proxy):
+    """Forwards to epmd, and replaces the port of each Erlang node with a port that forwards to it."""
+
+    def __init__(self, epmd_port, dial_delay_s):
+        super().__init__()
+        self.dial_delay_s, self.ports = dial_delay_s, {}
+        self.epmd_port = self.listen(epmd_port, self.look_up)
+
+    def look_up(self, client, epmd):
+        time.sleep(self.dial_delay_s)
+        spawn(self.copy, client, epmd)
+        response = epmd.recv(1024, socket.MSG_WAITALL)
+        if response.startswith(b"w\0"):  # The node exists, and its port follows.
+            port = int.from_bytes(response[2:4], "big")
+            if port not in self.ports:
+                self.ports[port] = self.listen(port)
+            response = response[:2] + self.ports[port].to_bytes(2, "big") + response[4:]
+        client.sendall(response)
+
+
+class Process(nodes.Process):
     """A program that replies to each line of its input."""
 
     def __init__(self, site, name, command, **variables):
-        super().__init__(command, env=site.environment | variables, cwd=site.directory, text=True, errors="replace",
-                         stdin=subprocess.PIPE, stdout=subprocess.PIPE, stderr=subprocess.PIPE)
-        site.own(self)
+        super().__init__(*command, env=site.environment | variables, cwd=site.directory, errors="replace",
+                         stderr=subprocess.PIPE)
+        site.enter_context(self)
         site.processes.append(self)
         self.name, self.log, self.diffs, self.replies = name, [], [], queue.Queue()
         for stream in self.stdout, self.stderr:
-            threading.Thread(target=self.read, args=[stream], daemon=True).start()
+            spawn(self.read, stream)
 
     def read(self, stream):
         for line in stream:
@@ -48,7 +68,7 @@ class Process(subprocess.Popen):
                 self.log.append(line)
 
     def ask(self, line, timeout_s=TIMEOUT_S):
-        print(line, file=self.stdin, flush=True)
+        self.send(line)
         return self.replies.get(timeout=timeout_s)
 
     def logged(self, *words):
@@ -81,13 +101,7 @@ class Node(Process):
         return reply
 
     def get(self, path):
-        direct = urllib.request.build_opener(urllib.request.ProxyHandler({}))
-        try:
-            response = direct.open(f"http://{self.addresses['health']}{path}", timeout=TIMEOUT_S)
-        except urllib.error.HTTPError as error:
-            response = error
-        with response:
-            return response.status, response.read().decode()
+        return nodes.http_get(self.addresses["health"], path)
 
 
 class Bridge(Node):
@@ -133,9 +147,5 @@ class Site(contextlib.ExitStack):
                             "ERL_EPMD_PORT": str(reservation.getsockname()[1])}
 
     def start_epmd(self):
-        self.own(subprocess.Popen(["epmd", "-address", "127.0.0.1"], env=self.environment))
+        self.enter_context(nodes.Process("epmd", "-address", "127.0.0.1", env=self.environment))
         wait_for(lambda: subprocess.run(["epmd", "-names"], env=self.environment, capture_output=True).returncode, 0)
-
-    def own(self, process):
-        self.callback(process.wait)
-        self.callback(process.kill)
