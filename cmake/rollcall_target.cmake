@@ -49,7 +49,7 @@ endfunction()
 # rollcall_together(<target> [ALONE <sources>...] [GROUPS <name> <pattern>...]): makes the target a unity
 # build, since the headers of CAF and Boost take longer to compile than the files. If CMAKE_UNITY_BUILD
 # is set, it decides instead.
-# ALONE: files that are compiled by themselves.
+# ALONE: files that are compiled by themselves, like those that script/retest lists in ROLLCALL_EDITED.
 # GROUPS: each file joins the first group whose regular expression matches its path in this directory, or
 # the group "other".
 function(rollcall_together target)
@@ -65,7 +65,7 @@ function(rollcall_together target)
   if(type STREQUAL "EXECUTABLE") # where a local name may be that of a constant in another file
     target_compile_options(${target} PRIVATE -Wno-shadow $<$<CXX_COMPILER_ID:GNU>:-Wshadow=local>)
   endif()
-  set_source_files_properties(${arg_ALONE} PROPERTIES SKIP_UNITY_BUILD_INCLUSION ON)
+  set_source_files_properties(${arg_ALONE} ${ROLLCALL_EDITED} PROPERTIES SKIP_UNITY_BUILD_INCLUSION ON)
   if(arg_GROUPS)
     set_target_properties(${target} PROPERTIES UNITY_BUILD_MODE GROUP)
     get_target_property(sources ${target} SOURCES)

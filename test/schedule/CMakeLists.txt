@@ -16,7 +16,7 @@ rollcall_programs(default_real_time_tests
   rollcall_demo rollcall_program rollcall_faults test_actors test_net test_process test_guarantees
   example_readme example_first_steps example_chat)
 rollcall_programs(default_tests
-  default_real_time_tests rollcall_sim test_crdt
+  default_real_time_tests rollcall_sim test_crdt test_protocols
   # cmake --install needs these, which are mostly links of the same objects.
   rollcall_shared rollcall_simulation rollcall_gateway_component rollcall_replay)
 
@@ -33,6 +33,7 @@ if(PROJECT_IS_TOP_LEVEL)
   set_property(DIRECTORY ${PROJECT_SOURCE_DIR} PROPERTY TEST_INCLUDE_FILES ${CMAKE_CURRENT_SOURCE_DIR}/isolate.cmake)
   add_test(NAME own_network COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/own-network "" "a;[b")
   set_tests_properties(own_network PROPERTIES SKIP_RETURN_CODE 77)
+  include(../previous/export.cmake)
 endif()
 
 # All tests in these directories, and in those below them, get the label full.
