@@ -1,9 +1,11 @@
 # Runs the tests that every change must pass on Debian 12, and the README's commands on Debian 13.
+# Once a week, or on request, it also runs the checks that take too long for a release.
 name: test
 on:
   push:
     branches: [main]
   pull_request:
+  workflow_dispatch:
   schedule:
     - cron: "0 3 * * 0"
 jobs:
@@ -28,10 +30,17 @@ jobs:
       - run: script/demo
       - run: script/test
       - run: ROLLCALL_TEST_BUILD=build/release script/test --caf /usr # also the programs that script/test leaves out
-  all:
-    if: github.event_name == 'schedule'
+  weekly:
+    if: github.event_name == 'schedule' || github.event_name == 'workflow_dispatch'
+    strategy:
+      fail-fast: false
+      matrix:
+        step: [tests, caf-extended, single-files, clang, pure-tsan, gateway-asan, properties, fuzzing, container,
+               oldest-cmake, newest-clang, newest-gcc, arm64, previous-tests, tsan, reference, packages]
     runs-on: ubuntu-latest
-    container: debian:bookworm
+    container:
+      image: debian:bookworm
+      options: --privileged # for mounts in a chroot, and for network namespaces
     timeout-minutes: 360
     steps:
       - run: apt-get update -qq && apt-get install -y -qq --no-install-recommends git ca-certificates
@@ -42,7 +51,12 @@ jobs:
         with:
           init-shell: none
       - run: git config --global --add safe.directory "$GITHUB_WORKSPACE"
-      - run: >-
-          script/release-check tests previous-tests single-files clang tsan gateway-asan gateway-tsan
-          properties fuzzing reference || { tail -n 200 build/release-check/*/*.log; exit 1; }
-      - run: script/packages --try
+      - run: script/bootstrap --all
+      - if: matrix.step == 'caf-extended' || matrix.step == 'newest-gcc'
+        run: |
+          git clone --depth 1 --branch 1.1.0 https://github.com/actor-framework/actor-framework /tmp/caf
+          cmake -S /tmp/caf -B /tmp/caf/build -G Ninja -DCMAKE_BUILD_TYPE=Release -DCMAKE_INSTALL_PREFIX=/opt/caf \
+            -DCMAKE_INSTALL_RPATH=/opt/caf/lib -DCAF_ENABLE_EXAMPLES=OFF -DCAF_ENABLE_TESTING=OFF
+          cmake --build /tmp/caf/build --target install
+          echo WITH_CAF=--caf=/opt/caf >>"$GITHUB_ENV"
+      - run: script/release-check $WITH_CAF ${{ matrix.step }} || { tail -n 200 build/release-check/*/*.log; exit 1; }
