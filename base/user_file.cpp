@@ -7,6 +7,7 @@
 #include <cerrno>
 #include <fcntl.h>
 #include <system_error>
+#include <utility>
 
 namespace rollcall {
 
@@ -52,28 +53,18 @@ std::string_view take_pem_line(std::string_view& text) noexcept {
   return line.substr(std::min(line.find_first_not_of(" \t"), line.size()));
 }
 
-/// Returns true for the content of a block: DER, UTF-16, or the first line of DER in base64.
-bool is_pem_content(std::string_view line) noexcept {
+/// Returns true if the line has binary data, such as DER or UTF-16, or that much base64 in a row.
+/// Paths and hexadecimal fingerprints lack base64's mix of capital and small letters.
+bool has_encoded_data(std::string_view line, std::size_t min_length) noexcept {
   constexpr char der_object_id = 6;
-  constexpr std::size_t base64_line = 64;
-  const auto is_base64 = [](unsigned char c) { return std::isalnum(c) || c == '+' || c == '/'; };
-  return line.find('\0') != line.npos || line.find(der_object_id) != line.npos
-         || (line.starts_with('M') && line.size() >= base64_line
-             && std::all_of(line.begin(), line.begin() + base64_line, is_base64));
-}
-
-/// Returns true for a line that only mentions the markers: it has both, or one amid other text,
-/// and no word that is long enough to be the base64 of a block.
-bool is_pem_prose(std::string_view line) noexcept {
-  constexpr std::size_t longest_word = 40;
-  const bool has_begin = line.find(pem_begin) != line.npos;
-  const bool has_end = line.find(pem_end) != line.npos;
-  if (!has_begin && !has_end) return false;
-  if (has_begin != has_end && (line.starts_with('-') || line.ends_with('-'))) return false;
-  std::size_t word = 0;
-  return std::all_of(line.begin(), line.end(), [&](unsigned char c) {
-    word = std::isalnum(c) || c == '+' || c == '/' ? word + 1 : 0;
-    return word <= longest_word;
+  std::size_t length = 0, capitals = 0, small = 0;
+  return std::ranges::any_of(line, [&](unsigned char c) {
+    ++length;
+    if (std::isupper(c)) ++capitals;
+    if (std::islower(c)) ++small;
+    if (!std::isalnum(c) && c != '+' && c != '/') length = capitals = small = 0;
+    return c == '\0' || c == der_object_id
+           || (length >= min_length && capitals >= length / 4 && small >= length / 8);
   });
 }
 
@@ -104,34 +95,42 @@ std::string pem_lines(std::string_view x) {
   return result;
 }
 
-bool pem_is_cut(std::string_view x) noexcept {
+std::optional<std::size_t> unread_pem_line(std::string_view x) noexcept {
   using namespace std::string_view_literals;
-  if (x.find(pem_begin) == x.npos) return x.find(pem_end) != x.npos;
+  // Tools print a SHA-256 digest in 44 characters. Beside a marker, less suggests a narrow block.
+  constexpr std::size_t min_base64 = 48, min_base64_at_marker = 24;
+  if (x.find(pem_begin) == x.npos && x.find(pem_end) == x.npos) return {};
   x = x.substr(0, x.find_last_not_of("\0\n"sv) + 1); // Some programs write a C string's terminator.
-  enum { outside, inside, commented_out } place = outside;
-  while (!x.empty()) {
+  std::optional<std::size_t> open_block;
+  bool is_commented_out = false, follows_marker = false;
+  for (std::size_t number = 1; !x.empty(); ++number) {
     const bool begins = x.starts_with("-----BEGIN "); // OpenSSL allows nothing before it.
     const auto line = take_pem_line(x);
-    const auto has = [line](std::string_view part) { return line.find(part) != line.npos; };
-    if (place == inside) {
-      if (has(pem_begin)) return true;
-      if (line.starts_with(pem_end)) place = outside;
+    const bool has_begin = line.find(pem_begin) != line.npos;
+    const bool has_end = line.find(pem_end) != line.npos;
+    const bool is_at_marker = std::exchange(follows_marker, has_begin) || has_begin;
+    if (has_begin) is_commented_out = false;
+    if (open_block) {
+      if (has_begin) break;
+      if (line.starts_with(pem_end)) open_block.reset();
     } else if (line.starts_with('#') || line.starts_with(';') || line.starts_with("//")) {
-      if (has(pem_begin) && line.find(pem_begin) == line.find_first_not_of("#;/ \t"))
-        place = commented_out;
-      if (has(pem_end)) place = outside;
-    } else if (!begins && is_pem_prose(line)) {
-      continue;
-    } else if (has(pem_begin)) {
-      if (!begins || !line.ends_with("-----") || has(pem_end)) return true;
-      place = inside;
-    } else if (place == commented_out) {
-      if (has(pem_end)) place = outside;
-    } else if (has(pem_end) || is_pem_content(line)) {
-      return true;
+      if (has_begin) is_commented_out = line.find(pem_begin) == line.find_first_not_of("#;/ \t");
+    } else if (begins) {
+      if (!line.ends_with("-----") || has_end) return number;
+      open_block = number;
+    } else if (!is_commented_out) {
+      // Prose mentions both markers, or one amid other text.
+      if (has_begin != has_end && (line.starts_with('-') || line.ends_with('-'))) return number;
+      if (has_encoded_data(line, is_at_marker ? min_base64_at_marker : min_base64)) return number;
     }
+    if (has_end) is_commented_out = false;
   }
-  return place == inside;
+  return open_block;
+}
+
+std::string damaged_pem_message(std::size_t line) {
+  return "has a block that is cut off or damaged, at line " + std::to_string(line)
+         + ": copy it again, with nothing around its lines";
 }
 
 namespace {

@@ -8,6 +8,7 @@
 #pragma once
 
 #include <cstddef>
+#include <optional>
 #include <string>
 #include <string_view>
 
@@ -29,9 +30,11 @@ bool is_utf16(std::string_view) noexcept;
 /// Returns PEM text with one line per line: variables of an environment and JSON files hold it in
 /// one line, with `\n` for its ends, often in quotes. Removes indentation and byte order marks.
 std::string pem_lines(std::string_view);
-/// Returns true if a block of the PEM text has no end, as after an incomplete copy, or no beginning
-/// that OpenSSL would recognize. A block that is commented out does not count.
-bool pem_is_cut(std::string_view) noexcept;
+/// Returns the number of the first line with encoded data that OpenSSL would skip, or with a marker
+/// that lacks its counterpart. Prose and blocks that are commented out do not count.
+std::optional<std::size_t> unread_pem_line(std::string_view) noexcept;
+/// Returns the error message, without its subject.
+std::string damaged_pem_message(std::size_t line);
 
 /// Returns the form of a file in DER, PKCS #7 or PKCS #12 form, and the command that makes PEM of
 /// it; empty if it is none of them. `expected`: what openssl reads if the bytes do not tell, such

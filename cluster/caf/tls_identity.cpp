@@ -85,19 +85,24 @@ bio_ptr pem_file::open() const {
   return bio;
 }
 
-void pem_file::check_end() const {
+void pem_file::check_end(BIO* rest) const {
   // OpenSSL reports the end of the file as an error, too.
   const auto error = ERR_peek_last_error();
   ERR_clear_error();
   const bool at_end =
       error == 0
       || (ERR_GET_LIB(error) == ERR_LIB_PEM && ERR_GET_REASON(error) == PEM_R_NO_START_LINE);
-  if (!at_end || pem_is_cut(text_))
-    refuse_tls(named(what_, path_)
-               + " has a block that is cut off or damaged: copy the file again");
+  const auto line_of = [this](const char* byte) {
+    return 1 + static_cast<std::size_t>(std::count(text_.data(), byte, '\n'));
+  };
+  auto line = unread_pem_line(text_);
+  if (!line && !at_end)
+    line = line_of(&text_.back() - std::min(BIO_ctrl_pending(rest), text_.size() - 1));
+  if (line) refuse_tls(named(what_, path_) + " " + damaged_pem_message(*line));
   if (const auto label = unknown_pem_label(text_))
     refuse_tls(named(what_, path_) + " has a block of the unknown type \"" + printable(*label, 64)
-               + "\": convert it to CERTIFICATE or X509 CRL, or remove it");
+               + "\" at line " + std::to_string(line_of(label->data()))
+               + ": convert it to CERTIFICATE or X509 CRL, or remove it");
 }
 
 std::vector<x509_ptr> read_certificates(const char* what, const std::string& path) {

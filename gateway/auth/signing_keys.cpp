@@ -285,9 +285,9 @@ std::string signing_keys::add_pem(std::string_view given) {
     if (!key) return damaged;
     if (auto why = add_key({}, std::move(key)); !why.empty()) return why;
   }
+  if (const auto line = unread_pem_line(text)) return "it " + damaged_pem_message(*line);
   // OpenSSL reports the end of the text as an error, too.
-  if (ERR_GET_REASON(ERR_peek_last_error()) != PEM_R_NO_START_LINE || pem_is_cut(text))
-    return damaged;
+  if (ERR_GET_REASON(ERR_peek_last_error()) != PEM_R_NO_START_LINE) return damaged;
   if (!keys_.empty()) return {};
   const auto way = way_to_pem(text, "pkey -pubin");
   return way.empty() ? "it holds no public key: give it as PEM or as JSON Web Key" : way;

@@ -237,7 +237,7 @@ std::string trust_ca_file(boost::asio::ssl::context& tls, const std::string& pat
   const auto file = read_user_file(path, max_ca_file_bytes);
   if (!file.why.empty()) return "cannot read it: " + file.why;
   const auto text = restore_pem(without_mark(file.bytes));
-  if (pem_is_cut(text)) return "it has a block that is cut off: copy the file again";
+  if (const auto line = unread_pem_line(text)) return "it " + damaged_pem_message(*line);
   boost::system::error_code error;
   if (!text.empty()) tls.add_certificate_authority(boost::asio::buffer(text), error);
   ERR_clear_error();

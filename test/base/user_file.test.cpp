@@ -55,6 +55,28 @@ TEST_CASE("user_file: PEM in one line, and blocks that are cut off") {
         == "\n-----BEGIN A-----\nAAAA\n-----END A-----\n\n");
   CHECK(pem_lines("-----BEGIN A-----\nA\\nA\n") == "-----BEGIN A-----\nA\\nA\n");
   CHECK(pem_lines("-----BEGIN A-----\rAAAA\r") == "-----BEGIN A-----\nAAAA\n");
-  CHECK_FALSE(pem_is_cut("-----BEGIN A-----\n-----END A-----\n"));
-  CHECK(pem_is_cut("-----BEGIN A-----\n-----END A-----\n-----BEGIN A-----\n"));
+  CHECK_FALSE(unread_pem_line("-----BEGIN A-----\n-----END A-----\n"));
+  CHECK(unread_pem_line("-----BEGIN A-----\n-----END A-----\n-----BEGIN A-----\n") == 3U);
+}
+
+TEST_CASE("user_file: encoded data outside a block is found, whatever surrounds it") {
+  const std::string first = "-----BEGIN A-----\nAAAA\n-----END A-----\n";
+  const std::string data = "MIHBMGkCAQEwCgYIKoZIzj0EAwIwDjEMMAoGA1UEAwwDdHdvFw0yNzAxMDEwMTAw";
+  const std::string edge = GENERATE("\"", "\xc2\xa0", " | ", "`", "<br>", "echo ");
+  const auto line = [&](const std::string& text) { return edge + text + edge + "\n"; };
+  const auto begin = line("-----BEGIN A-----"), end = line("-----END A-----");
+  CHECK(unread_pem_line(first + begin + line(data) + end) == 5U);
+  CHECK(unread_pem_line(first + begin + line(data.substr(0, 32)) + end) == 5U);
+  CHECK(unread_pem_line(first + line(data.substr(8))) == 4U);
+  CHECK(unread_pem_line(first + "# -----BEGIN starts a block\n" + begin + line(data)) == 6U);
+  CHECK_FALSE(unread_pem_line(first + "#" + begin + "#" + line(data) + "#" + end));
+  CHECK_FALSE(unread_pem_line(first + "#-----BEGIN A-----\n" + data + "\n-----END A-----\n"));
+}
+
+TEST_CASE("user_file: what tools print between PEM blocks is prose") {
+  const std::string prose =
+      GENERATE("pin-sha256:47DEQpj8HBSa+/TImW+5JCeuQeRkm5NMpJWZG3hSuFU=",
+               "SHA256 E3B0C44298FC1C149AFBF4C8996FB92427AE41E4649B934CA495991B7852B855",
+               "URI:http://example.org/pki/Certificates/Production/ExampleRootAuthority2027.crl");
+  CHECK_FALSE(unread_pem_line(prose + "\n-----BEGIN A-----\nAAAA\n-----END A-----\n" + prose));
 }
