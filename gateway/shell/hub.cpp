@@ -7,7 +7,6 @@
 
 #include <boost/asio/post.hpp>
 
-#include <algorithm>
 #include <atomic>
 #include <chrono>
 #include <deque>
@@ -53,9 +52,6 @@ tracker_answer failed(const caf::error& why) {
   return {{}, code == errc::none ? "internal" : to_string(code), code};
 }
 
-/// Diffs whose answer may wait, and changes in each: a fraction of the credit.
-constexpr std::size_t most_unanswered = 32, most_changes_unanswered = 3;
-
 /// CAF keeps the open requests of an actor in a flat container, so each one costs in proportion to
 /// their number. Further commands wait in the hub.
 constexpr std::size_t max_open_requests = 256;
@@ -72,7 +68,6 @@ constexpr std::size_t full_update_batch = max_open_requests / 2;
 /// the event loop; when that has ended, the application's scheduler does.
 struct hub::shared final : compat::own_executor, std::enable_shared_from_this<shared> {
   shared(caf::actor_system& s, boost::asio::io_context& loop) : system(s), io(&loop) {
-    answers_due.emplace(loop);
     batch_due.emplace(loop);
   }
 
@@ -123,7 +118,6 @@ struct hub::shared final : compat::own_executor, std::enable_shared_from_this<sh
     stopped = true;
     commands.clear();
     results.clear();
-    answers_due.reset();
     batch_due.reset();
     caf::resumable* left = nullptr;
     {
@@ -141,7 +135,7 @@ struct hub::shared final : compat::own_executor, std::enable_shared_from_this<sh
 
   std::deque<command> commands;
   std::vector<std::function<void()>> results;
-  std::optional<loop_timer> answers_due, batch_due; ///< until `stopped`
+  std::optional<loop_timer> batch_due; ///< until `stopped`
   instant last_run{};
   instant batching_until{};
   token_bucket updates{batching_update_rate};
@@ -165,15 +159,9 @@ public:
     event_based_actor::launch(home_.get(), lazy, hide);
   }
 
-  // Each promise keeps this actor alive.
-  void on_exit() override { answer_diffs(); }
-
   caf::behavior make_behavior() override {
     return {
-        [this](caf::unit_t) {
-          run_commands();
-          answer_diffs();
-        },
+        [this](caf::unit_t) { run_commands(); },
         [this](state_msg& x) {
           const auto found = topics_.find(x.id);
           if (found == topics_.end()) return;
@@ -184,15 +172,6 @@ public:
         },
         [this](const diff_msg& x) {
           home_->deliver([home = home_, all = x.changes] { home->told.changed(*all); });
-          auto answer = make_response_promise();
-          unanswered_.push_back(answer);
-          std::size_t changes = 0;
-          for (const auto& one : *x.changes) changes += one.joins.size() + one.leaves.size();
-          if (unanswered_.size() >= most_unanswered_ || changes > most_changes_unanswered)
-            answer_diffs();
-          else if (unanswered_.size() == 1)
-            answer_soon();
-          return answer;
         },
     };
   }
@@ -252,27 +231,8 @@ private:
     }
   }
 
-  // The answer to a diff returns its credit, so a gateway that is behind gets the state of a topic in
-  // place of more changes. It also wakes the shard, which costs as much as a change. So answers to
-  // small diffs wait for the next operation, which wakes it anyway.
-  void answer_diffs() {
-    for (auto& x : std::exchange(unanswered_, {})) compat::deliver_done(x);
-  }
-  void answer_soon() {
-    if (home_->stopped) return;
-    home_->answers_due->expires_after(std::chrono::seconds{1});
-    home_->answers_due->async_wait(
-        [me = caf::weak_actor_ptr{ctrl()}](boost::system::error_code error) {
-          const auto self = error ? nullptr : me.lock();
-          if (self) compat::anon_send(caf::actor_cast<caf::actor>(self), caf::unit);
-        });
-  }
-
   const std::shared_ptr<hub::shared> home_;
-  const std::size_t most_unanswered_ =
-      std::min(most_unanswered, home_->tracker.options().limits.subscriber_credit / 4);
   std::size_t open_requests_ = 0;
-  std::vector<caf::response_promise> unanswered_;
   std::map<std::uint64_t, std::string> topics_; // by subscription
 };
 
