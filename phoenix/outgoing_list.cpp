@@ -48,9 +48,10 @@ void outgoing_list::take_diff(std::uint32_t shard, const diff& changes) {
     for (const auto& p : t.joins)
       if (!stays_here(p)) joined.insert(id_of(p));
     for (const auto& p : t.leaves) { // for an update only the join counts
-      const auto id = id_of(p);
-      if (joined.contains(id) || held.erase(id) == 0) continue;
-      to_.remove(id);
+      const auto entry = held.find(id_of(p));
+      if (entry == held.end() || entry->second != p.ref() || joined.contains(entry->first)) continue;
+      to_.remove(entry->first);
+      held.erase(entry);
     }
     for (const auto& p : t.joins)
       if (!stays_here(p)) put(held, id_of(p), p);
@@ -59,13 +60,14 @@ void outgoing_list::take_diff(std::uint32_t shard, const diff& changes) {
 
 void outgoing_list::put(list& held, std::string id, const presence& p) {
   const auto [entry, is_new] = held.try_emplace(id, p.ref());
+  const auto before = std::exchange(entry->second, p.ref());
   if (is_new)
     on_join_(p);
-  else if (std::exchange(entry->second, p.ref()) == p.ref())
+  else if (before == p.ref())
     return; // A client would get a join and a leave of the same ref, and drop the presence.
-  const auto& before = p.prev_ref();
+  const bool is_update = !is_new && p.prev_ref(); // `prev_ref` may be one that we never got.
   to_.put({std::move(id), p.topic(), p.key(), write_meta(p.meta(), atom_keys_, printed_),
-           to_string(p.ref()), before ? to_string(*before) : std::string{}});
+           to_string(p.ref()), is_update ? to_string(before) : std::string{}});
 }
 
 } // namespace rollcall::phoenix
