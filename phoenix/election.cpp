@@ -90,7 +90,7 @@ bool election::step(entries bridges, const bridge_status& status, instant now) {
     own_.term = next_term(bridges, now);
   else if (!awaits_successor(bridges, status, now))
     own_.term = 0;
-  if (status.isolated) own_.term = std::min(own_.term, isolated_term);
+  limit_term(status, now);
   if (own_.term != 0) return true;
   handover_.reset();
   if (stays(own_)) own_.phase = bridge_phase::waiting;
@@ -128,7 +128,10 @@ std::int64_t election::next_term(const entries& bridges, instant now) {
     return next;
   };
   const auto* leader = find_leader(bridges);
-  if (leader != nullptr && leader->id == own_.id) return lead_with(own_.term);
+  if (leader != nullptr && leader->id == own_.id) {
+    const bool has_recovered = own_.term == isolated_term && now - cut_off_at_ > timeouts_.progress;
+    return lead_with(has_recovered ? highest_term_ + 1 : own_.term);
+  }
   const auto* candidate = find_candidate(bridges, leader);
   if (candidate != nullptr && candidate->id == own_.id && (leader == nullptr || leader->failing))
     return lead_with(highest_term_ + 1);
@@ -141,12 +144,24 @@ std::int64_t election::next_term(const entries& bridges, instant now) {
   return own_.phase == bridge_phase::in_sync && !outreached_ ? lead_with(highest_term_ + 1) : 0;
 }
 
+/// A standby that has lost both the leader and Erlang is probably cut off itself, even if it still
+/// reaches the rollcall nodes on its own host.
+void election::limit_term(const bridge_status& status, instant now) {
+  has_served_ = own_.term != 0 && (has_served_ || own_.phase == bridge_phase::in_sync);
+  if (!status.isolated && (has_served_ || status.reached != 0 || predecessors_.empty())) return;
+  own_.term = std::min(own_.term, isolated_term);
+  cut_off_at_ = now;
+}
+
 /// Returns true while a bridge that is stopping has a reason to stay active.
 bool election::awaits_successor(const entries& bridges, const bridge_status& status, instant now) {
+  const auto* leader = find_leader(bridges);
+  const bool is_settled = leader != nullptr && leader->phase == bridge_phase::in_sync;
   entries able;
   for (const auto& x : bridges) {
     const bool reaches_none = !x.elects_by_age && x.reached == 0;
-    const bool is_at_its_best = reaches_none || x.phase == bridge_phase::in_sync;
+    const bool is_at_its_best =
+        reaches_none || x.phase == bridge_phase::in_sync || (is_settled && !outreaches(x, *leader));
     if (is_at_its_best && x.failing && outreaches(own_, x)) continue;
     if (!reaches_none || !status.linked_nodes.empty()) able.push_back(x);
   }

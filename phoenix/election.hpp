@@ -82,6 +82,7 @@ private:
   void update_own_entry(const entries&, const bridge_status&, instant now);
   void compare_reach(const entries&, instant now);
   std::int64_t next_term(const entries&, instant now);
+  void limit_term(const bridge_status&, instant now);
   bool awaits_successor(const entries&, const bridge_status&, instant now);
   bool can_overlap_with(const bridge_entry&) const;
   bool is_replaced_by(const bridge_entry&) const;
@@ -90,6 +91,8 @@ private:
   timeouts timeouts_;
   bridge_entry own_;
   std::int64_t highest_term_;
+  bool has_served_ = false; ///< It has been in sync since it became active.
+  instant cut_off_at_{0};   ///< When its term was last limited.
   bool outreached_ = false;
   instant last_step_{0}, outreached_for_{0};
   std::set<std::int64_t> also_active_;

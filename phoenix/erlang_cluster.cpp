@@ -118,6 +118,8 @@ void erlang_cluster::ask(known& n) {
 }
 
 void erlang_cluster::ask_tracker(const std::string& node) {
+  // A missing echo does not tell a shard that has stopped from one that is busy.
+  call(nodes_[node], find_process(self_, shard_name(options_.tracker, options_.pool_size - 1)));
   for (const auto shard : {options_.pool_size, options_.pool_size - 1})
     send(node, write_forward(shard_topic(options_.tracker, shard),
                              write_echo(self_, {shard, 0, echo::kind::shard_exists})));
@@ -209,6 +211,8 @@ void erlang_cluster::on_reply(const std::string& node, const std::string& tag, c
       add_node(name.text);
       if (nodes_[node].seed && nodes_.contains(name.text)) nodes_[name.text].listed_by_seed = true;
     }
+  } else if (tag == "whereis") {
+    if (result.is_atom("undefined")) nodes_[node].last_shard_until = nodes_[node].pubsub_found = {};
   } else if (tag == "hidden") {
     if (!result.is(term::kind::list) || scope_.worker_on(node).empty()) return;
     std::set<std::string> names;

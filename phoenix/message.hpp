@@ -111,6 +111,8 @@ term write_forward(std::string_view topic, term message);
 /// first bytes are read.
 bool is_application_broadcast(std::string_view bytes);
 
+/// Returns the name under which the shard is registered, such as "Elixir.TR_shard0".
+std::string shard_name(std::string_view tracker, std::size_t shard);
 /// "phx_presence:Elixir.TR_shard0"
 std::string shard_topic(std::string_view tracker, std::size_t shard);
 /// Returns the shard of such a topic.

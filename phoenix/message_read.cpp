@@ -202,8 +202,12 @@ std::optional<std::string> tracker_of_topic(std::string_view topic) {
   return name_of_atom(topic.substr(shard_topics.size(), end - shard_topics.size()));
 }
 
+std::string shard_name(std::string_view tracker, std::size_t shard) {
+  return atom_of(tracker) + "_shard" + std::to_string(shard);
+}
+
 std::string shard_topic(std::string_view tracker, std::size_t shard) {
-  return std::string{shard_topics} + atom_of(tracker) + "_shard" + std::to_string(shard);
+  return std::string{shard_topics} + shard_name(tracker, shard);
 }
 
 std::optional<std::size_t> shard_of_topic(std::string_view tracker, std::string_view topic) {

@@ -36,6 +36,10 @@ term list_nodes(const erlang_pid& self, std::string_view which) {
   return remote_call(self, which, "erlang", "nodes", {atom(which)});
 }
 
+term find_process(const erlang_pid& self, std::string_view name) {
+  return remote_call(self, "whereis", "erlang", "whereis", {atom(name)});
+}
+
 term start_timeout_setup(const erlang_pid& self) { return remote_call(self, "os", "os", "type"); }
 
 timeout_setup_step continue_timeout_setup(const erlang_pid& self, std::string_view tag,

@@ -10,6 +10,8 @@ namespace rollcall::phoenix {
 
 /// Returns a call of `erlang:nodes(which)`. The reply is `{which, Nodes}`.
 term list_nodes(const erlang_pid& self, std::string_view which);
+/// Returns a call of `erlang:whereis(name)`. The reply is `{whereis, Pid | undefined}`.
+term find_process(const erlang_pid& self, std::string_view name);
 
 // Erlang disconnects a hung node after `net_ticktime`, but not a hung hidden node whose socket is
 // full: the tick to it blocks, and so does every process that broadcasts. The bridge therefore sets

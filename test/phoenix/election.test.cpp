@@ -4,6 +4,7 @@
 #include "test/sample.hpp"
 
 #include <algorithm>
+#include <array>
 #include <deque>
 #include <random>
 
@@ -26,22 +27,27 @@ public:
     bridge_entry published = machine.own_entry();
     bool active = false, paused = false, isolated = false;
     bool cut_off = false; ///< Only its path to Erlang has failed.
+    bool offline = false; ///< It reaches only the rollcall nodes on its host.
+    std::int64_t host = 0;
     int takeovers = 0;
     std::int64_t steps_to_sync = 0;
 
-    bool reachable() const { return !paused && !isolated; }
+    bool reachable() const { return !paused && !isolated && !offline; }
     bool healthy() const { return reachable() && !cut_off; }
     bool serves() const { return healthy() && status.in_sync; }
   };
 
   explicit simulated_bridges(std::uint64_t seed) : random(seed) {}
 
-  void start() { all.emplace_back(++started_); }
+  void start() {
+    auto& p = all.emplace_back(++started_);
+    p.host = started_;
+  }
 
   /// Runs until nothing changes. Returns the number of ticks in which no bridge was in sync.
-  int settle() {
+  int settle(int ticks = 450) {
     int gaps = 0;
-    for (int i = 0; i < 350; ++i) {
+    for (int i = 0; i < ticks; ++i) {
       now_ += election_tick;
       for (auto& p : all)
         if (!p.paused && (i % 4 == 0 || random() % 2 == 0)) step(p);
@@ -72,13 +78,13 @@ private:
   void step(process& p) {
     std::vector<bridge_entry> visible;
     for (const auto& other : all)
-      if (&other == &p || (p.status.caught_up && p.reachable() && other.reachable()))
+      if (other.host == p.host || (p.status.caught_up && p.reachable() && other.reachable()))
         visible.push_back(other.published);
     p.published = p.machine.own_entry();
     p.status.isolated = p.isolated;
     const bool was_active = std::exchange(p.active, p.machine.step(visible, p.status, now_));
     if (p.active && !was_active) {
-      ++p.takeovers;
+      p.status.vsn = ++p.takeovers;
       p.steps_to_sync = 1 + static_cast<std::int64_t>(random() % 80);
     }
     p.status.caught_up = true;
@@ -97,13 +103,42 @@ private:
   std::int64_t started_ = 0;
 };
 
+/// One or two standbys share a host with another rollcall node, and that host loses its network.
+void fail_host_of_standbys(simulated_bridges& world) {
+  using process = simulated_bridges::process;
+  std::vector<process*> standbys;
+  const auto count = 1 + world.random() % 2;
+  for (auto& p : world.all)
+    if (p.healthy() && !p.active && standbys.size() < count) standbys.push_back(&p);
+  for (auto* p : standbys) p->host = 0;
+  for (const bool is_down : {true, false}) {
+    std::array paths{&process::offline, &process::cut_off};
+    if (world.random() % 2 == 0) std::swap(paths[0], paths[1]);
+    for (auto* p : standbys) p->*paths[0] = is_down;
+    // A bridge may not have noticed yet that Erlang is gone, but it copies nothing.
+    for (auto ticks = world.random() % (is_down ? 20 : 150); ticks > 0; --ticks) {
+      if (is_down)
+        for (auto* p : standbys) p->status.progress = 0;
+      REQUIRE(world.settle(1) == 0);
+    }
+    for (auto* p : standbys) p->*paths[1] = is_down;
+    REQUIRE(world.settle() == 0);
+  }
+  for (auto* p : standbys) {
+    REQUIRE_FALSE(p->active);
+    p->host = p->published.id;
+  }
+}
+
 void apply_random_event(simulated_bridges& world) {
   const auto p = world.all.begin() + static_cast<std::ptrdiff_t>(world.random() % world.all.size());
   const bool has_spare = std::any_of(world.all.begin(), world.all.end(),
                                      [&](const auto& x) { return &x != &*p && x.healthy(); });
-  const auto event = world.random() % 7;
+  const auto event = world.random() % 8;
   if (event == 0) {
     world.deploy();
+  } else if (event == 7) {
+    fail_host_of_standbys(world);
   } else if (!p->healthy()) {
     // The path to Erlang may return later than the one to the rollcall cluster.
     p->cut_off = !p->reachable() && world.random() % 2 == 0;
@@ -179,6 +214,33 @@ TEST_CASE("a stopping bridge waits only briefly if no bridge reaches the tracker
   const auto next = second_bridge(bridge_phase::waiting, 9, 0);
   CHECK(first.step({first.own_entry(), next}, status, instant{0}));
   CHECK_FALSE(first.step({first.own_entry(), next}, status, election_times.detection));
+}
+
+TEST_CASE("a stopping bridge waits for no standby that would not replace its successor",
+          "[phoenix]") {
+  election first(1, "first@h", election_times);
+  auto status = working(3);
+  REQUIRE(first.step({first.own_entry()}, status, instant{0}));
+  status.stopping = true;
+  auto next = second_bridge(bridge_phase::in_sync, 9, 1);
+  bridge_entry standby{3, {"third@h", 0}, bridge_phase::waiting, {"app"}, 0, GENERATE(1, 2)};
+  next.failing = standby.failing = true;
+  CHECK(first.step({first.own_entry(), next, standby}, status, election_tick)
+        == (standby.reached > next.reached));
+}
+
+TEST_CASE("a bridge that took over while Erlang was down keeps its role once it has served",
+          "[phoenix]") {
+  election standby(1, "first@h", election_times);
+  auto paused = second_bridge(bridge_phase::in_sync, 2, 1);
+  paused.in_phoenix.vsn = 7;
+  instant now{0};
+  REQUIRE_FALSE(standby.step({paused, standby.own_entry()}, working(0), now));
+  REQUIRE(standby.step({standby.own_entry()}, working(0), now));
+  for (; now < 2 * election_times.progress; now += election_tick)
+    standby.step({standby.own_entry()}, working(), now);
+  standby.step({standby.own_entry()}, working(0), now);
+  CHECK(standby.own_entry().term > paused.term);
 }
 
 TEST_CASE("a bridge does not take its successor for a predecessor", "[phoenix]") {

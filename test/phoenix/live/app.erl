@@ -2,7 +2,7 @@
 %% Evaluates each line of stdin, and prints "= " and the result as JSON.
 %% Uses phoenix_pubsub if that is on the code path, and model_tracker otherwise.
 -module(app).
--export([main/1, init/1, handle_diff/2]).
+-export([main/1, init/1, handle_diff/2, stop_tracker/0]).
 -export([track/3, untrack/2, fill/2, broadcast/1, browser/0, count/1, incidents/0, shards/1, replicas/0]).
 
 -define(PHOENIX, 'Elixir.Phoenix.Tracker').
@@ -66,6 +66,11 @@ broadcast(Message) ->
 
 %% Suspends or resumes the shards of the tracker.
 shards(Action) -> [sys:Action(Shard) || Shard <- shard_names(get(tracker))].
+
+%% Stops the tracker, as an application does before its node exits.
+stop_tracker() ->
+    process_flag(trap_exit, true),
+    gen_server:stop(case get(tracker) of model_tracker -> 'Elixir.PS.Adapter'; ?PHOENIX -> 'Elixir.TR' end, shutdown, infinity).
 
 %% Returns the replicas that one shard knows, and whether they are up.
 replicas() ->

@@ -19,6 +19,7 @@ untrack(_, _, Topic, Key) -> gen_server:call(?ADAPTER, {untrack, Topic, Key}, in
 
 init(DownPeriod) ->
     ok = pg:join(?SCOPE, ?ADAPTER, self()),
+    register('Elixir.TR_shard0', spawn_link(timer, sleep, [infinity])), % A process has only one name.
     self() ! tick,
     {ok, #state{replica = {node(), os:system_time(microsecond)}, down_period = DownPeriod}}.
 

@@ -25,6 +25,7 @@ main([Program, Cookie]) ->
     timer:sleep(500),
     {ok, _} = pg:start('Elixir.Phoenix.PubSub'),
     register(?ADAPTER, self()),
+    register('Elixir.TR_shard0', spawn_link(timer, sleep, [infinity])),
     ok = pg:join('Elixir.Phoenix.PubSub', ?ADAPTER, self()),
     ok = pg:join('Elixir.Phoenix.PubSub', 'Elixir.PS.Adapter_2', self()),
     {pub, transfer_req, _, Bridge, _} = heard(transfer_req), % to learn our vsn
