@@ -1,10 +1,10 @@
 // How a node that starts and the nodes that stayed up find each other.
 //
-// A node that stayed up either has a live seed, where the new node learns of it, or it dials its
-// seeds and its former peers every `redial`. So a seed knows all members `discovery` after its
-// start, and any other node knows them when a seed does. A node has *joined* once it also has a
-// link to each, or has tried for `alone_after`. Its list of members then ends the wait of a new
-// peer at once.
+// A node that stayed up dials its missing seeds every `redial`, because their own seeds may not
+// name it. It also dials its former peers, unless it has a live seed, where they learn of it. So a
+// seed knows all members `discovery` after its start, and any other node knows them when a seed
+// does. A node has *joined* once it also has a link to each, or has tried for `alone_after`. Its
+// list of members then ends the wait of a new peer at once.
 #include "cluster/mesh/membership.hpp"
 
 #include <algorithm>
@@ -69,20 +69,19 @@ std::optional<instant> membership::seed_heard_at() const {
 
 /// Cuts short every backoff that could lose the race against the readiness of a node that returns.
 void membership::limit_pauses(bool has_live_seed) {
-  const auto limit = [this](instant& next, millis most) {
-    if (next > now_ + most) next = now_ + jittered(most);
+  const auto limit = [this](instant& next) {
+    if (next > now_ + failure_times::redial) next = now_ + jittered(failure_times::redial);
   };
   const auto is_live = [this](const address& x) { return book_.was_ours(x) || has_link(x); };
   for (auto& [name, x] : book_.names)
     if (x.seed && !is_numeric(name.host) && std::ranges::none_of(x.addresses, is_live))
-      limit(x.ask_at, has_live_seed ? failure_times::discovery : failure_times::redial);
-  if (has_live_seed) return;
+      limit(x.ask_at);
   for (auto& [key, x] : book_.all()) {
-    if (x.link != 0 || x.why != errc::unreachable || (!x.was_up && !x.is_seed())) continue;
+    if (x.link != 0 || x.why != errc::unreachable) continue;
+    if (!x.is_seed() && (has_live_seed || !x.was_up)) continue;
     // The first pause is short, and keeps the dials of the two ends apart.
-    if (x.next_place > 0) limit(x.dial_at, failure_times::redial);
-    if (const auto* name = book_.name_of(x))
-      limit(book_.names[*name].ask_at, failure_times::redial);
+    if (x.next_place > 0) limit(x.dial_at);
+    if (const auto* name = book_.name_of(x)) limit(book_.names[*name].ask_at);
   }
 }
 

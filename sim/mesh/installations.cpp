@@ -4,6 +4,7 @@
 #include "sim/mesh/world.hpp"
 
 #include <array>
+#include <deque>
 #include <stdexcept>
 
 namespace rollcall::cluster::mesh::test {
@@ -59,6 +60,7 @@ public:
       else
         for (auto* x : some) restart({x});
     }
+    if (kind_ <= seed_kind::host_name && a_seed_runs() && world_.pick(2) == 0) add_nodes();
   }
 
 private:
@@ -73,6 +75,7 @@ private:
     std::string name;
     std::size_t place = 0;
     bool is_seed = false;
+    std::vector<address> own_seeds; ///< Those of a node that was added later.
     life* process = nullptr;
     std::optional<readiness> starting; ///< Exists until the node is ready.
     std::vector<const life*> required; ///< The nodes whose presences it must have by then.
@@ -101,15 +104,20 @@ private:
                              + std::to_string(world_.now.count()) + " ms\n" + world_.describe());
   }
 
+  address address_of(const host& x) const {
+    const bool has_name = kind_ == seed_kind::host_name && x.own_seeds.empty();
+    return has_name ? address{x.name, port} : world::address_of(x.place);
+  }
+
   void start(host& x, std::vector<const life*> required) {
     say(x, "starts");
     world_.black.erase(x.place);
     x.process = &world_.start(x.name, x.place, {}, [&](options& config) {
-      config.seeds = seeds_;
+      config.seeds = x.own_seeds.empty() ? seeds_ : x.own_seeds;
       config.passages = true;
-      if (kind_ == seed_kind::host_name) config.address = to_string(address{x.name, port});
+      config.address = to_string(address_of(x));
     });
-    x.starting.emplace(world_.now, 5s);
+    x.starting.emplace(world_.now, failure_times::alone_after);
     x.required = std::move(required);
   }
 
@@ -198,6 +206,32 @@ private:
     settle(is_beside_ready_seed ? 2s : 30s);
   }
 
+  /// The seeds of the new nodes name all nodes. The others keep their seeds, and their host fails.
+  void add_nodes() {
+    const auto old = running();
+    const auto count = 1 + world_.pick(2);
+    auto seeds = seeds_;
+    for (const auto* x : old)
+      if (!x->is_seed) seeds.push_back(address_of(*x));
+    for (std::size_t i = 1; i <= count; ++i) seeds.push_back(world::address_of(last_place_ + i));
+    for (std::size_t i = 0; i < count; ++i) {
+      auto& x = hosts_.emplace_back();
+      x.place = ++last_place_;
+      x.name = static_cast<char>('a' + world_.pick(26)) + std::to_string(x.place);
+      x.own_seeds = seeds;
+      start(x, processes());
+      settle();
+    }
+    for (auto* x : old) {
+      stop(*x, false);
+      world_.black.insert(x->place);
+    }
+    const auto stayed = processes();
+    pass(200ms + up_to(40s));
+    for (auto* x : old) start(*x, stayed);
+    settle();
+  }
+
   void retire_seed() {
     if (hosts_[0].process == nullptr) return;
     stop(hosts_[0], world_.pick(3) != 0);
@@ -235,7 +269,7 @@ private:
 
   world world_;
   seed_kind kind_;
-  std::vector<host> hosts_;
+  std::deque<host> hosts_;
   std::size_t last_place_;
   std::vector<address> seeds_;
 };
