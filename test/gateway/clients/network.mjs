@@ -69,20 +69,23 @@ export async function three(t, ...args) {
   return all
 }
 
-// A way to a node's port that can be cut: the node advertises it, so all its links pass through.
-export async function way(t) {
+// A TCP proxy to a node's port that can be cut: the node advertises it, so all its links pass through.
+// `route` returns the port for each connection, in place of `to`. `lag` returns the current delay of the
+// bytes to that port, in ms, for the connection with the given number.
+export async function way(t, { route, lag } = {}) {
   const sockets = new Set()
   const x = { open: true, to: null }
-  const server = listen(near => {
-    if (!x.open || !x.to) return near.destroy()
-    const far = dial(x.to, "127.0.0.1")
-    for (const [one, other] of [[near, far], [far, near]]) {
-      sockets.add(one)
-      one.on("error", () => {}).on("close", () => { sockets.delete(one); other.destroy() })
-      one.pipe(other)
-    }
+  let connections = 0
+  const server = listen({ allowHalfOpen: true }, near => {
+    const port = route?.() ?? x.to, number = ++connections
+    if (!x.open || !port) return near.destroy()
+    const far = dial(port, "127.0.0.1")
+    for (const one of [near, far]) sockets.add(one.on("close", () => sockets.delete(one)))
+    const later = f => lag ? data => setTimeout(f, lag(number), data) : f, end = later(() => far.end())
+    near.on("data", later(data => far.write(data))).on("end", end).on("error", end)
+    far.on("error", () => near.destroy()).pipe(near)
   })
-  server.listen(0, "127.0.0.1")
+  server.listen(await freePort(), "127.0.0.1")
   await once(server, "listening")
   t.after(() => { x.cut(); server.close() })
   x.address = `127.0.0.1:${server.address().port}`
@@ -104,8 +107,8 @@ export async function documentedProxy(t, name, gateways, tls) {
   const port = await freePort(), folder = mkdtempSync(tmpdir() + "/rollcall-"), file = folder + "/settings"
   const page = readFileSync(process.env.ROLLCALL_DOCS + "/behind-a-proxy.md", "utf8")
   const shown = page.match(new RegExp("```" + name + "\n([^]*?)```"))[1]
-    .replace(/^.*127\.0\.0\.1:4010.*\n/m, "")
-    .replace(/^.*127\.0\.0\.1:4000.*\n/m, line => gateways.map((x, i) => line.replace("127.0.0.1:4000", x.http).replace("web1", "web" + i)).join(""))
+    .replace(/^.*127\.0\.0\.1:4010.*\n/gm, "")
+    .replace(/^.*127\.0\.0\.1:4000.*\n/gm, line => gateways.map((x, i) => line.replace("127.0.0.1:4000", x.http).replace("web1", "web" + i)).join(""))
     .replace(/^( *ssl_certificate(_key)?) .*\n/gm, (_, directive, isKey) => tls ? `${directive} ${isKey ? tls.keyFile : tls.ca};\n` : "")
     .replace("listen 443 ssl", `listen 127.0.0.1:${port}${tls ? " ssl" : ""}`).replace(/bind :443.*/, `bind 127.0.0.1:${port}`)
   const places = ["client_body", "proxy", "fastcgi", "uwsgi", "scgi"].map(x => `${x}_temp_path ${folder}/${x};`).join("\n")

@@ -3,13 +3,11 @@
 import test from "node:test"
 import assert from "node:assert/strict"
 import { spawnSync } from "node:child_process"
-import { once } from "node:events"
 import { chmodSync, writeFileSync } from "node:fs"
-import { connect, createServer } from "node:net"
 import { setTimeout as sleep } from "node:timers/promises"
 import { Program, freePort, raw, until } from "./harness.mjs"
 import { file } from "./identity.mjs"
-import { documentedProxy, exitAfterTests, installed } from "./network.mjs"
+import { documentedProxy, exitAfterTests, installed, way } from "./network.mjs"
 
 exitAfterTests()
 
@@ -42,26 +40,25 @@ async function withOneSeed(t, names) {
 }
 
 // Returns the address of a load balancer for TCP, which asks `pick` where each connection goes.
-async function tcpBalancer(t, pick) {
-  const server = createServer(client => {
-    const onward = connect(Number(pick().split(":")[1]), "127.0.0.1")
-    for (const [from, to] of [[client, onward], [onward, client]]) from.on("error", () => to.destroy()).pipe(to)
-  }).listen(await freePort(), "127.0.0.1")
-  await once(server, "listening")
-  t.after(() => server.close())
-  return `127.0.0.1:${server.address().port}`
-}
+const tcpBalancer = async (t, pick) => (await way(t, { route: () => Number(pick().split(":")[1]) })).address
 
-test("a sole gateway behind nginx turns nobody away after its restart", { skip: !installed("nginx") }, async t => {
-  const [a] = await withOneSeed(t, ["a"]), proxy = await documentedProxy(t, "nginx", [a])
-  await a.kill("SIGTERM")
-  await a.again()
-  const tab = await raw(proxy)
-  tab.say("1", "1", "room", "phx_join", { key: "ada" })
-  await tab.reply("1")
-  assert.deepEqual(await listed(proxy), ["a", "ada"])
-  await tab.hear("presence_state")
-})
+for (const name of ["nginx", "haproxy"])
+  for (const names of [["a"], ["a", "b", "c"]])
+    test(`the manual's ${name} turns nobody away once the first of ${names.length} gateways is back`, { skip: !installed(name) }, async t => {
+      const all = await withOneSeed(t, names), proxy = await documentedProxy(t, name, all)
+      await Promise.all(all.map(x => x.kill("SIGTERM")))
+      if (name === "haproxy") await until(() => names.every((_, i) => proxy.log().includes(`web${i} is DOWN`)), "the checks")
+      const [stream, other] = await Promise.all(["text/event-stream", "*/*"]
+        .map(accept => fetch(`${proxy.url}/api/changes?topic=room`, { headers: { accept } })))
+      assert.deepEqual([stream.status, stream.headers.get("content-type")], [200, "text/event-stream"], "an EventSource retries")
+      assert.ok(other.status >= 502)
+      await all.at(-1).again()
+      const tabs = await Promise.all(Array.from({ length: 12 }, () => raw(proxy)))
+      for (const tab of tabs) tab.say("1", "1", "room", "phx_join", { key: "ada" })
+      for (const tab of tabs) await tab.reply("1")
+      assert.deepEqual(await listed(proxy), [names.at(-1), ...tabs.map(() => "ada")].sort())
+      for (const tab of tabs) await tab.hear("presence_state")
+    })
 
 test("the seed and another gateway restart together, and list the third one's user", async t => {
   const [a, b] = await withOneSeed(t, ["a", "b", "c"])
@@ -129,7 +126,7 @@ test("a gateway that a balancer leads to itself tries again before it is ready",
 // DEPLOY_ROUNDS sets the number of rolling restarts.
 for (const name of ["nginx", "haproxy"])
   test(`the manual's ${name} hides a rolling restart from GETs and POSTs`, { skip: !installed(name) }, async t => {
-    const all = await withOneSeed(t, ["a", "b"]), proxy = await documentedProxy(t, name, all), failed = []
+    const all = await withOneSeed(t, ["a", "b", "c"]), proxy = await documentedProxy(t, name, all), failed = []
     let deploying = true
     t.after(() => { deploying = false })
     const traffic = Promise.all([["room"], ["room/events", { event: "news", payload: {} }], ["hall/presences", { key: "device", ttl: "2s" }]]
@@ -155,16 +152,8 @@ for (const name of ["nginx", "haproxy"])
 test("a relay passes on the bye of a node whose own link to it has already ended", async t => {
   // The first two connections are the relay's links. The legs of the relayed link are slower.
   const port = await freePort()
-  let connections = 0, lag = 0
-  const server = createServer({ allowHalfOpen: true }, client => {
-    const onward = connect(port, "127.0.0.1"), isLeg = ++connections > 2
-    const later = f => data => setTimeout(f, isLeg ? lag : 0, data), end = later(() => onward.end())
-    client.on("data", later(data => onward.write(data))).on("end", end).on("error", end)
-    onward.on("error", () => client.destroy()).pipe(client)
-  }).listen(await freePort(), "127.0.0.1")
-  await once(server, "listening")
-  t.after(() => server.close())
-  const relay = `127.0.0.1:${server.address().port}`
+  let lag = 0
+  const { address: relay } = await way(t, { route: () => port, lag: connection => connection > 2 ? lag : 0 })
   const node = async (name, ...args) => {
     const x = await Program.start(["--name", name, ...args])
     t.after(() => x.kill())
