@@ -1,7 +1,6 @@
 #include "actors/shard/load_shedder.hpp"
 
 #include <algorithm>
-#include <utility>
 
 namespace rollcall::actors {
 
@@ -38,7 +37,7 @@ load_shedder::verdict load_shedder::count_departure(work_kind kind, cluster::ins
     next_probe_ = now + probe_interval;
     if (probes_.empty()) { // A backlog begins.
       is_overloaded_ = false;
-      samples_ = growing_samples_ = 0;
+      samples_ = 0;
       served_ = spent_us_ = {};
       next_sample_ = now;
     }
@@ -49,13 +48,19 @@ load_shedder::verdict load_shedder::count_departure(work_kind kind, cluster::ins
   if (probes_.empty() || now < next_sample_) return result;
 
   next_sample_ = now + max_wait;
-  const auto previous = std::exchange(sampled_, backlog());
-  const auto work = work_of(sampled_);
-  growing_samples_ = work > work_of(previous) ? growing_samples_ + 1 : 1;
-  if (++samples_ < samples_of_overload || work < work_of(burst_)) burst_ = sampled_;
+  const auto sample = backlog();
+  const auto work = work_of(sample);
+  // An overload may come in waves, so a backlog that shrinks has recovered only at a new low.
+  const bool is_lowest = samples_ == 0 || work <= work_of(burst_);
+  const bool is_highest = work > work_of(peak_);
+  if (is_lowest || is_highest) {
+    peak_ = sample;
+    peaks_ = is_lowest ? 1 : peaks_ + 1;
+  }
+  if (++samples_ < samples_of_overload || is_lowest) burst_ = sample;
   // A steady overload adds more than this share to what its first seconds have brought.
   const bool exceeds_burst = work > work_of(burst_) * (1 + 1.0 / samples_of_overload);
-  if (growing_samples_ >= samples_of_overload && exceeds_burst && wait_ > 2 * max_wait)
+  if (is_highest && peaks_ >= samples_of_overload && exceeds_burst && wait_ > 2 * max_wait)
     is_overloaded_ = true;
   result.log_overload = is_overloaded_;
   return result;

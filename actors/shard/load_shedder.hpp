@@ -64,10 +64,10 @@ private:
   cluster::instant next_probe_{0};
   cluster::instant wait_{0}; ///< That of the current message.
   cluster::instant next_sample_{0};
-  counts sampled_{};
   counts burst_{}; ///< The smallest backlog since a burst would have arrived in full.
+  counts peak_{};  ///< The largest backlog since the smallest one.
   int samples_ = 0;
-  int growing_samples_ = 0; ///< The number of consecutive samples in which the backlog has grown.
+  int peaks_ = 0; ///< The number of samples that have set `peak_` since then.
   bool is_overloaded_ = false;
   bool is_rejecting_ = false; ///< That is, the current message.
   std::chrono::microseconds time_for_rejections_{0};

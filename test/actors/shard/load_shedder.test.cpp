@@ -95,6 +95,29 @@ TEST_CASE("an overloaded shard serves all that it can, and recovers soon after t
   CHECK(shard.rejected == 0);
 }
 
+TEST_CASE("a shard bounds the wait if an overload comes in waves, and serves waves that fit") {
+  const auto period = GENERATE(700ms, 2000ms, 3000ms, 4500ms, 10'000ms);
+  const auto calls_per_second = GENERATE(190, 230, 320);
+  CAPTURE(period.count(), calls_per_second);
+  loaded_mailbox shard;
+  for (int wave = 0; wave < 60; ++wave) {
+    shard.send(static_cast<int>(period * calls_per_second / 1s));
+    shard.run(period, 0);
+    REQUIRE(shard.shedder.wait() < 2 * period + 2s);
+  }
+  CHECK((shard.rejected > 0) == (calls_per_second > 200));
+}
+
+TEST_CASE("a shard serves a burst, although small waves follow it") {
+  loaded_mailbox shard;
+  shard.send(3000);
+  for (int wave = 0; wave < 60; ++wave) {
+    shard.run(3s, 0);
+    shard.send(500);
+  }
+  CHECK(shard.rejected == 0);
+}
+
 TEST_CASE("an overloaded shard recovers although all callers retry at once") {
   loaded_mailbox shard;
   shard.has_costly_retries = true;
