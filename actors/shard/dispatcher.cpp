@@ -181,15 +181,23 @@ void dispatcher::deliver(const cluster::dispatch_order::released& released,
          "messages that " + node + " has dispatched are delivered before its presences, which "
              + "have not arrived in time: check the link to that node, whether the tracker has "
                "reached a limit, and whether a handler blocks");
+  // Messages pile up until their receivers are woken. This many take about 6 MB. With fewer, the
+  // wake-ups lower the rate in a topic of 10,000 actors.
+  constexpr std::size_t deliveries_per_wake = 65'536;
   for (const auto& held : released.messages) {
-    const cluster::wake_batch together{shard_.self};
     const auto messages = cluster::split_dispatches(held.content);
     shard_.memory.input->count_delivered(messages.size(), held.content.size() + held.stamp.size());
-    for (const auto& message : messages)
-      if (message.topic.empty())
-        to_key(held.from, message.content);
-      else
-        deliver_bytes(receivers_of(message.topic).local, message.content);
+    for (auto next = messages.begin(); next != messages.end();) {
+      const cluster::wake_batch together{shard_.self};
+      for (std::size_t sent = 0; next != messages.end() && sent < deliveries_per_wake; ++next)
+        if (next->topic.empty()) {
+          to_key(held.from, next->content);
+        } else {
+          const auto& actors = receivers_of(next->topic).local;
+          sent += actors.size();
+          deliver_bytes(actors, next->content);
+        }
+    }
   }
 }
 

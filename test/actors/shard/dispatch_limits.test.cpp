@@ -2,6 +2,7 @@
 #include "actors/basics/call.hpp"
 #include "actors/shard/open_requests.hpp"
 #include "actors/shard/peer_input.hpp"
+#include "rollcall/detail/caf_system.hpp"
 #include "test/actors/fabric.hpp"
 
 #include <atomic>
@@ -18,7 +19,53 @@ caf::actor spawn_text_counter(test_system& system, std::atomic<std::size_t>& rec
   return actor;
 }
 
+/// Keeps a sender waiting while too many of its messages are unread.
+class small_mailbox : public caf::event_based_actor {
+public:
+  struct counts {
+    std::atomic<int> sent{0}, read{0};
+    std::atomic<bool> has_overflowed{false};
+  };
+  small_mailbox(caf::actor_config& cfg, counts* messages)
+      : event_based_actor(cfg), messages_(*messages) {}
+
+  using event_based_actor::enqueue;
+  rollcall::compat::enqueued enqueue(caf::mailbox_element_ptr x,
+                                     rollcall::compat::executor* context) override {
+    if (!messages_.has_overflowed)
+      messages_.has_overflowed = !eventually([&] { return messages_.sent - messages_.read < 80; });
+    ++messages_.sent;
+    return event_based_actor::enqueue(std::move(x), context);
+  }
+  caf::behavior make_behavior() override {
+    return {[this](const std::string&) { ++messages_.read; }};
+  }
+
+private:
+  counts& messages_;
+};
+
 } // namespace
+
+TEST_CASE("the members of a large topic are woken before a burst piles up in their mailboxes") {
+  small_mailbox::counts messages;
+  std::atomic<std::size_t> received{0};
+  test_system system;
+  const auto lobby = system.started();
+  const auto ada = system.get().spawn<small_mailbox>(&messages);
+  system.adopt(ada);
+  REQUIRE(lobby.track(ada, "room", "ada"));
+  for (int i = 0; i < 1000; ++i)
+    REQUIRE(lobby.track(spawn_text_counter(system, received), "room", "guest"));
+  const auto bytes =
+      rollcall::compat::message_bytes(system.get(), caf::make_message(std::string{"hello"}));
+  rollcall::cluster::dispatches_received burst{{}, 100};
+  for (int i = 0; i < 100; ++i)
+    rollcall::cluster::append_dispatch(burst.batch, "room", bytes.value_or(""));
+  rollcall::compat::anon_send(caf::actor_cast<caf::actor>(lobby.shard(0)), std::move(burst));
+  CHECK(eventually([&] { return messages.read == 100 && received == 100'000; }));
+  CHECK_FALSE(messages.has_overflowed);
+}
 
 TEST_CASE("a shard refuses dispatch and resolve while too much waits for its endpoint") {
   std::atomic<std::size_t> local{0};
