@@ -5,7 +5,6 @@
 #include "actors/shard/clock.hpp"
 #include "actors/shard/handler_host.hpp"
 #include "actors/tracker/ready_requests.hpp"
-#include "cluster/mesh/failure_times.hpp"
 #include "rollcall/detail/start_check.hpp"
 
 #include <chrono>
@@ -30,8 +29,6 @@ expected<cluster::node_snapshot> take_snapshot(const tracker& here,
 }
 
 } // namespace
-
-static_assert(detail::default_alone_after == cluster::mesh::failure_times::alone_after);
 
 std::function<actors::start_progress()> actors::make_start_check(tracker t, cluster_node n,
                                                                  millis alone_after) {

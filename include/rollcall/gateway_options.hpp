@@ -240,7 +240,7 @@ struct gateway_options {
   std::vector<std::string> meta_claims{};
 
   /// How long a starting gateway waits for a seed, before it serves as the first of its cluster.
-  millis alone_after{5000};
+  millis alone_after = rollcall::detail::default_alone_after;
 };
 
 } // namespace rollcall::gateway

@@ -14,6 +14,10 @@ namespace rollcall {
 
 using millis = std::chrono::milliseconds;
 
+namespace detail {
+inline constexpr millis default_alone_after{5000};
+} // namespace detail
+
 /// The limits of the queues, logs, frames and tables of a tracker.
 struct limits {
   // -- what one presence may hold

@@ -23,10 +23,6 @@
 
 namespace rollcall {
 
-namespace detail {
-inline constexpr millis default_alone_after{5000};
-} // namespace detail
-
 class ready_check {
 public:
   /// `alone_after`: how long to wait for the first answer of a seed.

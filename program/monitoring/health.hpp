@@ -29,8 +29,8 @@ namespace rollcall::tool {
 struct health_setup {
   std::string listen{}; ///< HOST:PORT; empty: nothing is served
   std::vector<std::string> seeds{};
-  millis alone_after{5000};                    ///< see ready_check
-  std::function<std::string()> more_metrics{}; ///< in the text format of Prometheus
+  millis alone_after = rollcall::detail::default_alone_after; ///< see ready_check
+  std::function<std::string()> more_metrics{};                ///< in the text format of Prometheus
   /// Returns when the certificate of HTTPS expires, if there is one.
   std::function<std::optional<std::chrono::sys_seconds>()> https_expiry{};
   /// Says why another part of the program is not ready; empty if it is. Must not block.

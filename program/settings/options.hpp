@@ -22,7 +22,7 @@ struct node_options : node_settings { ///< default of the node name: "<host>-<pr
   tracker_options tracker;
   std::optional<millis> drain_on_terminate; ///< on SIGTERM: drain with this lease, then say bye
   std::string health;                       ///< HOST:PORT; empty: not served
-  millis alone_after{5000};                 ///< see ready_check
+  millis alone_after = rollcall::detail::default_alone_after; ///< see ready_check
   bool wait_for_dns = false;
   std::optional<millis> stop_delay;         ///< at SIGTERM: served, but not ready
   std::string log_level = "info";           ///< a text that `parse_log_level` knows
