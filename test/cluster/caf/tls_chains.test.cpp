@@ -178,8 +178,8 @@ TEST_CASE("a later block of a file is read, or the file is rejected") {
   const auto at_line = [&](std::ptrdiff_t in_second) {
     return "at line " + std::to_string(std::ranges::count(first, '\n') + in_second) + ":";
   };
-  CHECK(says(verdict("| " + edited("\n", " |\n| ")), at_line(2).c_str()));
-  CHECK(says(verdict(edited("\nM", "\n!")), at_line(std::ranges::count(list, '\n')).c_str()));
+  CHECK(says(verdict("| " + edited("\n", " |\n| ")), at_line(2)));
+  CHECK(says(verdict(edited("\nM", "\n!")), at_line(std::ranges::count(list, '\n'))));
   CHECK(says(verdict(edited("X509 CRL", "CRL")), "unknown type \"CRL\""));
   CHECK(verdict("# " + edited("\n", "\n# ")) == "");
 }
