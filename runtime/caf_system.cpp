@@ -10,8 +10,10 @@
 #  include <caf/detail/actor_system_access.hpp>
 #endif
 
+#include <array>
 #include <chrono>
 #include <memory>
+#include <pthread.h>
 
 namespace rollcall::compat {
 
@@ -75,6 +77,18 @@ void unregister_name(caf::actor_system& system, const std::string& name,
                      const caf::strong_actor_ptr& actor) {
   const auto key = registry_key(name);
   if (key && system.registry().get(*key) == actor) system.registry().erase(*key);
+}
+
+/// CAF marks its workers only by their names. A thread that a worker starts inherits that name, but
+/// executes no actor.
+bool is_scheduled_actor() {
+  thread_local const bool has_name = [] {
+    std::array<char, 64> name{};
+    return ::pthread_getname_np(::pthread_self(), name.data(), name.size()) == 0
+           && std::string_view{name.data()} == (ROLLCALL_CAF_0 ? "caf.multiplexer" : "caf.worker");
+  }();
+  auto* const log = caf::logger::current_logger();
+  return has_name && log != nullptr && log->thread_local_aid() != 0;
 }
 
 } // namespace rollcall::compat

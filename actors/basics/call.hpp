@@ -230,7 +230,8 @@ requires compat::is_local_message<T>::value auto inspect(Inspector& f, T&) {
 using extended_shard =
     compat::extended<shard_actor, caf::result<track_reply>(claim_msg),
                      caf::result<ask_reply>(ask_msg), caf::result<dispatch_reply>(dispatch_key_msg),
-                     caf::result<dispatch_reply>(dispatch_except_msg)>;
+                     caf::result<dispatch_reply>(dispatch_except_msg),
+                     caf::result<track_reply>(claim_since_msg)>;
 using shard_interface = compat::interface_of<extended_shard>;
 
 using inner_shard =

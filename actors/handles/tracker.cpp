@@ -12,6 +12,7 @@
 #include "rollcall/scoped.hpp"
 
 #include <algorithm>
+#include <atomic>
 #include <chrono>
 #include <iterator>
 #include <thread>
@@ -252,6 +253,12 @@ expected<std::size_t> tracker::do_track_many(const caf::actor_addr& who, std::st
 }
 
 expected<ask_reply> tracker::do_ask(ask_msg request) const {
+  static std::atomic_flag has_warned;
+  if (refuses_to_ask(pool_.get()) == errc::none && compat::is_scheduled_actor()
+      && !has_warned.test_and_set())
+    notify({notice_level::warning, "warning", errc::would_deadlock, node_name(), name(),
+            "an actor has called the blocking ask, and holds a worker of CAF's scheduler that the "
+            "asked actor may need: send an ask_msg with send_request instead"});
   request.timeout_ms = static_cast<std::uint64_t>(std::max(timeout_, millis{0}).count());
   auto reply = ask<ask_reply>(std::move(request));
   if (reply || code_of(reply.error()) != errc::timed_out) return reply;

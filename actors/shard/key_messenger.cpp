@@ -37,6 +37,9 @@ const char* ask_failure_text(ask_status status) {
     return "the link to the node of this key was lost";
   case ask_status::shard_exited:
     return "a shard has stopped or restarted";
+  case ask_status::reply_dropped:
+    return "the reply was dropped, because too many bytes wait for its link: send fewer requests "
+           "at a time, or raise max_dispatch_backlog";
   case ask_status::answered:
   case ask_status::bad_reply:
     break;
@@ -137,14 +140,23 @@ void key_messenger::on(const response_arrived& response) {
 
 void key_messenger::send_responses() {
   const auto ignore = [](const expected<dispatch_reply>& /*sent*/) {}; // A loss is logged.
+  const auto send = [&](const std::string& node, std::string_view bytes) {
+    return dispatcher_.send_to({{}, {{node, 1}}}, {}, bytes, {}, ignore);
+  };
   for (const auto& [node, bytes] : std::exchange(responses_, {}))
-    if (const auto refusal = dispatcher_.send_to({{}, {{node, 1}}}, {}, bytes, {}, ignore))
+    if (const auto refusal = send(node, bytes)) {
       dispatcher_.report_rejected(refusal);
+      errors_.emplace_back(node, cluster::without_reply(bytes));
+    }
+  for (; !errors_.empty(); errors_.pop_front())
+    if (code_of(send(errors_.front().first, errors_.front().second)) == errc::limit_reached)
+      return shard_.timers.set_no_later_than(timer::asks, steady_now() + cluster::max_lag);
 }
 
 void key_messenger::expire() {
   asks_.expire(steady_now());
   shard_.timers.set(timer::asks, asks_.wake_at());
+  send_responses();
 }
 
 void key_messenger::close() {
@@ -192,7 +204,7 @@ void key_messenger::receive(const std::string& from, std::string_view bytes) {
                                      message->content);
   if (message->what == key_message::kind::request) return serve(from, *message);
   const auto status = static_cast<ask_status>(
-      std::min(message->detail, static_cast<std::uint64_t>(ask_status::bad_reply)));
+      std::min(message->detail, static_cast<std::uint64_t>(ask_status::reply_dropped)));
   if (status != ask_status::answered) return asks_.finish(message->number, from, status);
   const auto content = compat::message_of_bytes(shard_.tracker.system(), message->content);
   if (!content) return asks_.finish(message->number, from, ask_status::bad_reply);

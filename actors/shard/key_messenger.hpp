@@ -10,6 +10,8 @@
 #include "cluster/gossip/asks.hpp"
 #include "cluster/wire/key_message.hpp"
 
+#include <deque>
+
 namespace rollcall::actors {
 
 class key_messenger {
@@ -51,6 +53,9 @@ private:
   dispatcher& dispatcher_;
   cluster::asks asks_;
   std::vector<std::pair<std::string, std::string>> responses_; ///< The node, and the bytes.
+  /// These replace the responses that the dispatcher has rejected, and wait while the endpoint is
+  /// behind. New requests pass that endpoint, too, so the open ones limit their number.
+  std::deque<std::pair<std::string, std::string>> errors_;
 };
 
 } // namespace rollcall::actors

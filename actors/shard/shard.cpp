@@ -62,24 +62,28 @@ void shard::start(const std::function<void(init_result)>& started) {
 
 // -- handle_call ----------------------------------------------------------------------
 
-expected<track_reply> shard::handle(const track_msg& call) { return track_actor(call, {}); }
+expected<track_reply> shard::handle(const track_msg& call) { return track_actor(call); }
 
-expected<track_reply> shard::handle(const claim_msg& call) {
-  // An actor that has exited joins and leaves, and replaces nobody.
-  if (has_exited(caf::actor_cast<caf::strong_actor_ptr>(call.who))) return track_actor(call, {});
-  return track_actor(call, wall_now_us());
+expected<track_reply> shard::handle(const claim_msg& call) { return track_actor(call); }
+
+expected<track_reply> shard::handle(const claim_since_msg& call) {
+  const auto since = std::max(call.since, caf::timestamp{}).time_since_epoch();
+  return track_actor(call, static_cast<std::uint64_t>(since / std::chrono::microseconds{1}));
 }
 
 template <class Message>
 expected<track_reply> shard::track_actor(const Message& call,
-                                         std::optional<std::uint64_t> claimed_at_us) {
+                                         std::optional<std::uint64_t> since_us) {
   if (auto refusal = overload()) return reject_track(std::move(refusal));
   if (const auto e = locate(call.who, call.topic, call.key).rejected; e != errc::none)
     return reject_track(make_error(e));
   if (const auto e = check_meta(options().limits, call.meta); e != errc::none)
     return reject_track(make_error(e, call.meta.why_text()));
-  const auto joined =
-      track({call.topic, call.key, call.who.id(), call.meta.bytes()}, call.meta, claimed_at_us);
+  // An actor that has exited joins and leaves, and replaces nobody.
+  const bool is_claim = !std::is_same_v<Message, track_msg>
+                        && !has_exited(caf::actor_cast<caf::strong_actor_ptr>(call.who));
+  const auto joined = track({call.topic, call.key, call.who.id(), call.meta.bytes()}, call.meta,
+                            is_claim, since_us);
   if (!joined) return joined.error();
   memory_->monitors.add(call.who);
   return track_reply{*joined};

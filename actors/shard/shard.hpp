@@ -93,6 +93,7 @@ public:
   /// These four leave their tracks in the batch, for `settle`.
   expected<track_reply> handle(const track_msg&);
   expected<track_reply> handle(const claim_msg&);
+  expected<track_reply> handle(const claim_since_msg&);
   expected<lease_changes_reply> handle(const lease_changes&);
   expected<lease_reply> handle(const track_lease_msg&);
   /// Ends the open batch of tracks, exits or dispatches.
@@ -165,7 +166,7 @@ private:
 
   // -- shard.cpp
   template <class Message>
-  expected<track_reply> track_actor(const Message&, std::optional<std::uint64_t> claimed_at_us);
+  expected<track_reply> track_actor(const Message&, std::optional<std::uint64_t> since_us = {});
   void heartbeat();
   void receive();
   void report(std::span<const unpublished_step>);
@@ -204,8 +205,8 @@ private:
   target locate(const lease&) const;
   template <class Sender, class Message>
   void dispatch(std::optional<Sender>&, const Message&, const reply_to<dispatch_reply>&);
-  expected<ref> track(const cluster::op_track&, const meta&,
-                      std::optional<std::uint64_t> claimed_at_us = {});
+  expected<ref> track(const cluster::op_track&, const meta&, bool is_claim = false,
+                      std::optional<std::uint64_t> since_us = {});
   expected<lease_reply> track(const track_lease_msg&);
   expected<update_reply> update(const target&, const meta&);
   expected<void> untrack(const target&);

@@ -51,7 +51,7 @@ work_kind kind_of(const timer_msg& message) {
 work_kind kind_of(caf::mailbox_element& element) {
   const auto& content = element.content();
   if (content.match_elements<timer_msg>()) return kind_of(content.get_as<timer_msg>(0));
-  if (message_set<track_msg, claim_msg>::matches(content)) return work_kind::track;
+  if (message_set<track_msg, claim_msg, claim_since_msg>::matches(content)) return work_kind::track;
   if (dispatch_messages::matches(content)) return work_kind::dispatch;
   if (content.match_elements<call_msg>()) return content.get_as<call_msg>(0).kind;
   return change_messages::matches(content) ? work_kind::change : work_kind::query;
@@ -141,7 +141,7 @@ private:
 template <class Reply, class Message>
 auto shard::handler_for(caf::result<Reply> (*)(Message)) {
   return [this](const Message& call) -> caf::result<Reply> {
-    if constexpr (detail::one_of<Message, track_msg, claim_msg>) {
+    if constexpr (detail::one_of<Message, track_msg, claim_msg, claim_since_msg>) {
       return track_in_batch(call);
     } else if constexpr (detail::one_of<Message, subscribe_msg, unsubscribe_msg>) {
       static_cast<void>(this);

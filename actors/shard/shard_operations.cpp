@@ -71,6 +71,9 @@ shard::target shard::locate(const lease& which) const {
 
 /// Returns the error for a track or an update that the state machine has rejected.
 caf::error shard::error_for(errc code, const crdt::birth& what) const {
+  if (code == errc::bad_option)
+    return make_error(code, "since is not set, or is more than a day ahead of this node's clock: "
+                            "pass the time at which the session began");
   const auto limit =
       code == errc::limit_reached ? machine_->state().limit_for(what) : crdt::limit::none;
   return limit == crdt::limit::none ? make_error(code) : limit_error(option_name(limit));
@@ -91,9 +94,9 @@ caf::error shard::reject_track(caf::error why) {
 
 /// Adds the track to the batch. A rejected step may still have actions, such as a flush that was
 /// due. It is committed at once, so that the replies to earlier tracks precede its error.
-expected<ref> shard::track(const cluster::op_track& what, const meta& data,
-                           std::optional<std::uint64_t> claimed_at_us) {
-  auto actions = claimed_at_us ? step(cluster::op_claim{what, *claimed_at_us}) : step(what);
+expected<ref> shard::track(const cluster::op_track& what, const meta& data, bool is_claim,
+                           std::optional<std::uint64_t> since_us) {
+  auto actions = is_claim ? step(cluster::op_claim{what, wall_now_us(), since_us}) : step(what);
   const auto code = actions.code;
   const auto joined = actions.ref;
   batch_.add(std::move(actions), data);

@@ -16,7 +16,7 @@ namespace rollcall {
 namespace {
 
 static_assert(caf::id_block::rollcall_cluster::end <= caf::id_block::rollcall_values::begin
-                  && caf::id_block::rollcall_values::end <= caf::id_block::rollcall::begin,
+                  && caf::id_block::rollcall_values::end <= caf::id_block::rollcall_detail::begin,
               "the blocks of type ids must not overlap");
 static_assert(caf::id_block::rollcall::end <= ROLLCALL_FIRST_TYPE_ID + 128,
               "detail/caf_compat.hpp promises to take no more");
@@ -30,7 +30,7 @@ struct message_type_ids {
 template <class Handle>
 void init_handle_type() {
 #if !ROLLCALL_CAF_0
-  static_assert(caf::type_id_v<Handle> >= caf::id_block::rollcall_values::end);
+  static_assert(caf::type_id_v<Handle> >= caf::id_block::rollcall_detail::end);
   const auto object = caf::detail::make_meta_object<Handle>(caf::type_name_v<Handle>);
   caf::detail::set_global_meta_objects(caf::type_id_v<Handle>, caf::make_span(&object, 1));
 #endif
@@ -50,6 +50,7 @@ void init_types() {
     compat::init_core_types<caf::io::middleman>();
     compat::init_types<caf::id_block::rollcall_cluster>();
     compat::init_types<caf::id_block::rollcall_values>();
+    compat::init_types<caf::id_block::rollcall_detail>();
     compat::init_types<message_type_ids>();
     init_handle_type<tracker_actor>();
     init_handle_type<reader_actor>();
@@ -61,6 +62,7 @@ void detail::add_types(caf::actor_system_config& cfg) {
   if (compat::is_prepared<errc>(cfg)) return;
   compat::add_types<caf::id_block::rollcall_cluster>(cfg);
   compat::add_types<caf::id_block::rollcall_values>(cfg);
+  compat::add_types<caf::id_block::rollcall_detail>(cfg);
   compat::add_types<message_type_ids>(cfg);
   compat::add_error_category<errc>(cfg, render_error_code);
 }

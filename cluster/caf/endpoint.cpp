@@ -301,8 +301,10 @@ void endpoint::carry_out(mesh::action& x) {
           [this](const mesh::forget& a) { forget(a.channel); },
           [this](mesh::up& a) {
             // The peer may have dropped what was sent before, and will not acknowledge it.
-            if (const auto i = remotes_.find(a.channel); i != remotes_.end())
+            if (const auto i = remotes_.find(a.channel); i != remotes_.end()) {
               i->second.backlog = {};
+              send_replies(i->second);
+            }
             setup_.gate->linked(a.node, true);
             tell_shards(a.node, true);
             tell({cluster_event_kind::peer_up,

@@ -16,6 +16,7 @@
 #include "cluster/caf/middleman.hpp"
 #include "runtime/own_threads.hpp"
 #include "cluster/mesh/membership.hpp"
+#include "cluster/mesh/reply_queue.hpp"
 #include "cluster/mesh/traffic.hpp"
 
 #include <map>
@@ -64,6 +65,7 @@ private:
     bool reads_batches = false;                           ///< of dispatches
     bool knows_keys = false;
     std::uint64_t unacknowledged = 0; ///< The bytes of its dispatches.
+    reply_queue replies{};
   };
   struct shard_entry {
     std::uint32_t shard;
@@ -140,6 +142,7 @@ private:
 
   // messages to a topic
   dispatched dispatch(const send_dispatch&);
+  void send_replies(peer_handle&);
   void on_dispatch(channel_id, const opened_packet&);
   void on_dispatch_done(channel_id, std::string_view body);
 

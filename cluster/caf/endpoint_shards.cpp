@@ -177,6 +177,8 @@ void endpoint::on_frame(channel_id channel, std::string& bytes) {
 
 namespace {
 
+constexpr std::size_t basp_header_bytes = 48; // with the type and length of a string
+
 /// The packets for one peer. The next peer usually gets the same ones.
 struct packed_route {
   std::vector<std::uint32_t> messages{};
@@ -187,7 +189,6 @@ struct packed_route {
 };
 
 void pack_route(packed_route& route, const send_dispatch& x, std::span<const dispatch_view> all) {
-  constexpr std::size_t basp_header_bytes = 48; // with the type and length of a string
   std::vector<std::string_view> payloads;
   payloads.reserve(route.messages.size());
   for (const auto i : route.messages) payloads.push_back(all[i].payload);
@@ -214,11 +215,19 @@ dispatched endpoint::dispatch(const send_dispatch& x) {
     auto& peer = remote->second;
     std::vector<std::uint32_t> taken;
     for (const auto i : messages) {
-      sent.push_back(
-          peer.backlog.take(all[i].payload.size(), x.max_backlog, setup_.guard->max_write_queue));
-      if (sent.back()) taken.push_back(i);
+      const bool has_room =
+          !peer.replies.must_wait(all[i], x.max_backlog)
+          && peer.backlog.take(all[i].payload.size(), x.max_backlog, setup_.guard->max_write_queue);
+      if (has_room) taken.push_back(i);
+      const bool waits =
+          !has_room && reply_queue::is_reply(all[i])
+          && peer.replies.push({x.tracker, x.shard, {}, x.stamp}, all[i], x.max_backlog);
+      sent.push_back(has_room || waits);
     }
-    if (taken.empty()) continue;
+    if (taken.empty()) {
+      send_replies(peer);
+      continue;
+    }
     const bool defers_ack = peer.knows_keys && peer.backlog.defer_ack(x.max_backlog);
     if (packed.messages != taken || packed.defers_ack != defers_ack
         || packed.reads_batches != peer.reads_batches) {
@@ -227,8 +236,19 @@ dispatched endpoint::dispatch(const send_dispatch& x) {
     }
     peer.backlog.add_overhead(packed.overhead);
     for (const auto& packet : packed.packets) compat::send(this, peer.handle, packet);
+    send_replies(peer);
   }
   return result;
+}
+
+void endpoint::send_replies(peer_handle& peer) {
+  while (const auto x = peer.replies.pop(peer.backlog)) {
+    const std::string_view payload = x->payload;
+    auto packets =
+        pack_dispatches({x->tracker, x->shard, {}, x->stamp}, {&payload, 1}, peer.reads_batches);
+    peer.backlog.add_overhead(basp_header_bytes + packets.front().size() - payload.size());
+    compat::send(this, peer.handle, std::move(packets.front()));
+  }
 }
 
 void endpoint::on_dispatch(channel_id channel, const opened_packet& packet) {
@@ -266,6 +286,7 @@ void endpoint::on_dispatch_done(channel_id channel, std::string_view body) {
   const auto i = remotes_.find(channel);
   if (!size || i == remotes_.end()) return;
   i->second.backlog.done(*size);
+  send_replies(i->second);
 }
 
 // -- handles of remote actors -------------------------------------------------

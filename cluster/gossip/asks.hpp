@@ -7,6 +7,7 @@
 #pragma once
 
 #include "cluster/gossip/gossip.hpp"
+#include "cluster/wire/key_message.hpp"
 
 #include <any>
 #include <functional>
@@ -14,24 +15,6 @@
 #include <unordered_map>
 
 namespace rollcall::cluster {
-
-/// The numbers are sent between nodes.
-enum class ask_status : std::uint8_t {
-  answered,
-  // The request was not delivered, and never will be.
-  no_actor,
-  moved,
-  no_link,
-  old_node,
-  too_many,
-  unsent,
-  unknown_type,
-  // The request may have been delivered.
-  timed_out,
-  link_lost,
-  shard_exited,
-  bad_reply,
-};
 
 constexpr bool is_undelivered(ask_status x) noexcept {
   return x >= ask_status::no_actor && x <= ask_status::unknown_type;

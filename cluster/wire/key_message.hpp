@@ -16,6 +16,25 @@
 
 namespace rollcall::cluster {
 
+/// The numbers are sent between nodes.
+enum class ask_status : std::uint8_t {
+  answered,
+  // The request was not delivered, and never will be.
+  no_actor,
+  moved,
+  no_link,
+  old_node,
+  too_many,
+  unsent,
+  unknown_type,
+  // The request may have been delivered.
+  timed_out,
+  link_lost,
+  shard_exited,
+  bad_reply,
+  reply_dropped, ///< 0.12.0 reads it as `bad_reply`.
+};
+
 struct key_message {
   enum class kind : std::uint8_t { dispatch, request, response };
 
@@ -51,6 +70,14 @@ inline std::optional<key_message> decode_key_message(std::string_view bytes) noe
                       in.blob(),
                       in.bytes(in.left())};
   return in.ok() ? std::optional{x} : std::nullopt;
+}
+
+/// Returns what the caller gets in place of a response that cannot be sent.
+inline std::string without_reply(std::string_view response) {
+  auto x = decode_key_message(response).value_or(key_message{});
+  if (!x.content.empty()) x.detail = static_cast<std::uint64_t>(ask_status::reply_dropped);
+  x.content = {};
+  return encode(x);
 }
 
 } // namespace rollcall::cluster

@@ -278,6 +278,17 @@ struct claim_msg {
   std::string key;
   rollcall::meta meta{};
 };
+/// A claim with the time at which its session began -> track_reply. That time is never raised, so a
+/// session that claims again, or late, loses to a newer one. If a listed claim beats it, it does not
+/// join: the ref is empty, and the actor gets a `replaced_msg`. Errors: as track_msg; bad_option if
+/// `since` is not set, or is more than a day ahead of this node's clock.
+struct claim_since_msg {
+  caf::actor_addr who;
+  std::string topic;
+  std::string key;
+  caf::timestamp since{}; ///< Whole microseconds count.
+  rollcall::meta meta{};
+};
 /// An actor gets it once, when its claim has lost and was untracked. It must have a handler for it.
 struct replaced_msg {
   std::string topic;
@@ -294,7 +305,8 @@ struct dispatch_key_msg {
 };
 
 /// Sends a request to one actor of the key, at most once -> ask_reply. That is the winning claim,
-/// if the key has one. The request and its reply have the order and the limits of a dispatch.
+/// if the key has one. The request and its reply have the order and the limits of a dispatch, except
+/// that a reply waits for room on its link.
 /// Errors: not_delivered, after which a retry is safe; outcome_unknown; the actor's own error;
 /// bad_topic, bad_key, too_large, cannot_travel.
 struct ask_msg {
@@ -480,11 +492,13 @@ using extended_tracker_actor =
     compat::extended<tracker_actor, caf::result<void>(ready_msg), caf::result<sync_reply>(sync_msg),
                      caf::result<track_reply>(claim_msg), caf::result<ask_reply>(ask_msg),
                      caf::result<dispatch_reply>(dispatch_key_msg),
-                     caf::result<dispatch_reply>(dispatch_except_msg)>;
+                     caf::result<dispatch_reply>(dispatch_except_msg),
+                     caf::result<track_reply>(claim_since_msg)>;
 using extended_reader_actor = compat::extended<reader_actor, caf::result<void>(ready_msg)>;
 using extended_node_actor = compat::extended<node_actor, caf::result<void>(observe_msg)>;
 
-/// Requires an actor of rollcall 0.10 or later, and of 0.12 for the messages to keys.
+/// Requires an actor of rollcall 0.10 or later, of 0.12 for the messages to keys, and of 0.13 for
+/// `claim_since_msg`.
 inline extended_tracker_actor extended(const tracker_actor& x) {
   return caf::actor_cast<extended_tracker_actor>(x);
 }
@@ -612,6 +626,11 @@ CAF_ADD_TYPE_ID(rollcall, (rollcall::dispatch_except_msg))
 
 CAF_END_TYPE_ID_BLOCK(rollcall)
 
+// A program may begin its own block where that one ends, so this message has a number below it.
+CAF_BEGIN_TYPE_ID_BLOCK(rollcall_detail, ROLLCALL_FIRST_TYPE_ID + 60)
+CAF_ADD_TYPE_ID(rollcall_detail, (rollcall::claim_since_msg))
+CAF_END_TYPE_ID_BLOCK(rollcall_detail)
+
 #undef ROLLCALL_MESSAGE
 #undef ROLLCALL_FIELDS
 #undef ROLLCALL_FIFTH
@@ -621,6 +640,14 @@ CAF_END_TYPE_ID_BLOCK(rollcall)
 #undef ROLLCALL_FIELDS_4
 
 namespace rollcall {
+
+template <class Inspector>
+auto inspect(Inspector& f, claim_since_msg& x) {
+  using compat::field;
+  return compat::fields(f, "rollcall::claim_since_msg", x, field("who", x.who),
+                        field("topic", x.topic), field("key", x.key), field("since", x.since),
+                        field("meta", x.meta));
+}
 
 template <class Inspector>
 auto inspect(Inspector& f, resolve_msg& x) {

@@ -253,6 +253,7 @@ public:
         dispatch_key_msg{std::string{topic}, std::string{key}, std::move(content)});
   }
   /// Sends a request to one actor of that key, and waits `timeout()` for its reply: see ask_msg.
+  /// A scheduled actor must send that message instead, because the asked actor needs a worker, too.
   ///     auto level = tracker.ask<battery>("devices", "pump-7", caf::make_message(get_battery{}));
   template <class Reply>
   [[nodiscard]] expected<Reply> ask(std::string_view topic, std::string_view key,

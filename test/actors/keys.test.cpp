@@ -14,6 +14,7 @@ caf::behavior device_session(caf::event_based_actor* self, const std::string& na
             if (text == "fail") return caf::make_error(caf::sec::invalid_argument);
             if (text == "pass on") return rollcall::make_error(errc::not_delivered);
             if (text == "large") return std::string(2'000'000, 'x');
+            if (text == "report") return std::string(100'000, 'x');
             if (text != "hang") return name;
             unanswered->push_back(self->make_response_promise());
             return caf::delegated<std::string>{};
@@ -27,14 +28,15 @@ caf::behavior device_session(caf::event_based_actor* self, const std::string& na
 caf::message text_message(std::string text) { return caf::make_message(std::move(text)); }
 
 struct hub_node {
-  explicit hub_node(const std::string& name, const hub_node* seed = nullptr) {
+  explicit hub_node(const std::string& name, const hub_node* seed = nullptr,
+                    const rollcall::limits& limits = {}) {
     rollcall::cluster_options settings{.node_name = name};
     settings.limits.max_remote_actors = 16;
     settings.timeouts.silence = patience;
     if (seed != nullptr) settings.seeds = {seed->node.listen()};
     if (seed != nullptr) log = seed->log;
     node = *rollcall::start_cluster(system.get(), settings);
-    hub = system.started({.name = "hub"}, blocks_on_info(resume), node);
+    hub = system.started({.name = "hub", .limits = limits}, blocks_on_info(resume), node);
     REQUIRE(rollcall::wait_until_ready(hub, node, patience));
   }
   ~hub_node() { static_cast<void>(node.stop()); }
@@ -257,4 +259,62 @@ TEST_CASE_METHOD(two_hubs, "a drain changes neither the owner nor who can be ask
     CHECK(node->ask("k") == "owner");
     CHECK(node->ask("worker") == "first");
   }
+}
+
+TEST_CASE_METHOD(two_hubs, "a session that claims late loses to a newer one", "[keys]") {
+  auto& home = GENERATE(true, false) ? a : b;
+  const auto now = caf::make_timestamp();
+  const auto claim = [&](const char* name, caf::timestamp since) {
+    const rollcall::claim_since_msg request{a.spawn(name).address(), "t", "k", since};
+    return ask<rollcall::track_reply>(a.system.get(), rollcall::extended(a.hub.as_actor()),
+                                      request);
+  };
+  const auto winner = home.add("new", "k");
+  CHECK(claim("old", now - 1min)->ref == rollcall::ref{});
+  CHECK(a.hears("old lost t/k to " + home.node.name() + "#" + std::to_string(winner.id())));
+  CHECK(a.hub.stats()->monitored + b.hub.stats()->monitored == 1);
+  for (const auto since : {caf::timestamp{}, caf::timestamp::min(), now + 25h})
+    CHECK(code(claim("wrong", since)) == errc::bad_option);
+  CHECK(a.ask("k") == "new");
+  REQUIRE(claim("newest", now + 1h));
+  CHECK(a.ask("k") == "newest");
+  a.add("plain claim", "k");
+  CHECK(a.ask("k") == "plain claim");
+}
+
+TEST_CASE("a reply waits for its link, or its caller is told", "[keys]") {
+  const auto requests = GENERATE(20, 200); // The queue holds 20 replies.
+  hub_node a{"a"};
+  hub_node b{"b", &a, {.max_dispatch_backlog = 512 * 1024}};
+  b.add("s", "k");
+  std::vector<std::future<rollcall::expected<rollcall::ask_reply>>> replies;
+  std::generate_n(std::back_inserter(replies), requests, [&] {
+    return a.hub.async(rollcall::ask_msg{"t", "k", text_message("report"), 3'600'000});
+  });
+  int answered = 0;
+  for (auto& future : replies) {
+    REQUIRE(future.wait_for(patience) == std::future_status::ready);
+    if (const auto reply = future.get())
+      ++answered;
+    else
+      CHECK(rollcall::render(reply.error()).find("max_dispatch_backlog") != std::string::npos);
+  }
+  CHECK(answered >= 20);
+}
+
+TEST_CASE("the first blocking ask of a scheduled actor is logged, and succeeds", "[keys]") {
+  notes warned;
+  const notice_kinds resets_the_sink;
+  rollcall::send_notices_to([&](const rollcall::notice& x) {
+    if (x.text.find("ask_msg") != std::string::npos) warned.add(x.node);
+  });
+  hub_node a{"a"};
+  hub_node b{"b", &a};
+  a.add("s", "k");
+  CHECK(a.ask("k") == "s");
+  a.system.get().spawn<caf::detached>([&] { a.log->add("detached " + a.ask("k")); });
+  REQUIRE(a.hears("detached s"));
+  b.system.get().spawn([&] { a.log->add("scheduled " + b.ask("k")); });
+  REQUIRE(a.hears("scheduled s"));
+  CHECK(eventually([&] { return warned.get() == std::vector<std::string>{"b"}; }));
 }

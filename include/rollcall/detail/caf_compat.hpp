@@ -38,6 +38,7 @@
 //
 //   from  0   messages of the endpoint        cluster/caf/messages.hpp
 //   from 48   values                          type_ids.hpp
+//        60   claim_since_msg                 messages.hpp
 //   from 61   handles (CAF 1.x)               messages.hpp
 //   from 64   errc, and messages of a shard   messages.hpp
 #ifndef ROLLCALL_FIRST_TYPE_ID

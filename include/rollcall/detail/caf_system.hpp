@@ -180,6 +180,9 @@ public:
 #endif
 };
 
+/// Returns true inside an actor that occupies a worker of the application's scheduler.
+bool is_scheduled_actor();
+
 /// Lets the application's scheduler execute the actor.
 inline void execute_elsewhere(caf::actor_system& system, caf::resumable* x) {
 #if ROLLCALL_CAF_0

@@ -1,0 +1,46 @@
+// Holds the replies to a peer's requests while its `dispatch_backlog` is full.
+//
+// The sender of a dispatch or a request learns that it was not sent, and can repeat it. Nobody can
+// repeat a reply, so it waits. If the queue is full, too, a short error goes in its place at once.
+//
+// Pure. Thread-safety: none.
+#pragma once
+
+#include "cluster/mesh/traffic.hpp"
+#include "cluster/wire/dispatch.hpp"
+
+#include <deque>
+#include <optional>
+#include <string>
+
+namespace rollcall::cluster {
+
+class reply_queue {
+public:
+  /// The queue holds this many times `max_dispatch_backlog`. With the default, a gigabit link
+  /// empties it well within the timeout of a request.
+  static constexpr std::size_t backlogs = 4;
+
+  struct reply {
+    std::string tracker;
+    std::uint32_t shard = 0;
+    std::string stamp;
+    std::size_t max_backlog = 0;
+    std::string payload;
+  };
+
+  static bool is_reply(const dispatch_view&) noexcept;
+  /// Returns true if the message must not pass the replies that wait, which would starve them.
+  bool must_wait(const dispatch_view&, std::size_t max_backlog) const noexcept;
+  /// Requires `is_reply`. Returns false if an error takes the reply's place.
+  bool push(const envelope& to, const dispatch_view&, std::size_t max_backlog);
+  /// Returns the next reply that has room, and adds it to the backlog. Its packet must request an
+  /// acknowledgement. Call it after `push` and after each acknowledgement.
+  std::optional<reply> pop(dispatch_backlog&);
+
+private:
+  std::deque<reply> waiting_;
+  std::size_t bytes_ = 0;
+};
+
+} // namespace rollcall::cluster

@@ -1,0 +1,79 @@
+// The replies that wait for a link.
+#include "cluster/mesh/reply_queue.hpp"
+
+#include "cluster/wire/key_message.hpp"
+#include "test/catch.hpp"
+#include "test/sample.hpp"
+
+#include <map>
+#include <random>
+
+using namespace rollcall::cluster;
+
+namespace {
+
+/// Both ends of a link. The peer acknowledges only the packets that request it.
+struct replying_link {
+  static constexpr std::size_t limit = 100'000;
+
+  void reply(std::uint64_t number, std::size_t size) {
+    std::string batch;
+    const std::string content(size, 'x');
+    append_dispatch(batch, {}, encode({key_message::kind::response, number, 0, {}, {}, content}));
+    const auto message = split_dispatches(batch).front();
+    if (!queue.must_wait(message, limit) && backlog.take(message.payload.size(), limit))
+      transmit(message.payload, backlog.defer_ack(limit));
+    else
+      queue.push({}, message, limit);
+    release();
+  }
+  void release() {
+    while (const auto next = queue.pop(backlog)) transmit(next->payload, false);
+  }
+  void transmit(std::string_view payload, bool defers_ack) {
+    const auto response = decode_key_message(payload.substr(1)).value_or(key_message{});
+    REQUIRE(results.emplace(response.number, static_cast<ask_status>(response.detail)).second);
+    owed += payload.size();
+    if (!defers_ack) acks.push_back(std::exchange(owed, 0));
+  }
+  void acknowledge(std::size_t count) {
+    for (; count != 0 && !acks.empty(); --count, acks.pop_front()) {
+      backlog.done(acks.front());
+      release();
+    }
+  }
+
+  dispatch_backlog backlog;
+  reply_queue queue;
+  std::size_t owed = 0;
+  std::deque<std::size_t> acks;
+  std::map<std::uint64_t, ask_status> results;
+};
+
+} // namespace
+
+TEST_CASE("replies wait within a bound, and later callers are told at once", "[replies]") {
+  replying_link link;
+  for (std::uint64_t number = 0; number < 20; ++number) link.reply(number, 30'000);
+  CHECK(link.results.size() == 3 + 4);
+  CHECK(link.results.at(16) == ask_status::reply_dropped);
+  link.reply(20, 10);
+  CHECK(link.results.at(20) == ask_status::answered);
+  link.acknowledge(100);
+  for (std::uint64_t number = 0; number < 16; ++number)
+    CHECK(link.results.at(number) == ask_status::answered);
+}
+
+TEST_CASE("each request gets one response, whatever the sizes and the pace", "[replies]") {
+  for (std::uint64_t seed = 1; seed <= sample_of(50); ++seed) {
+    CAPTURE(seed);
+    std::mt19937_64 random{seed};
+    replying_link link;
+    for (std::uint64_t number = 0; number < 100; ++number) {
+      link.reply(number, std::size_t{1} << (random() % 20));
+      if (random() % 8 == 0) link.acknowledge(random() % 20);
+    }
+    link.acknowledge(100);
+    CHECK(link.results.size() == 100);
+  }
+}
