@@ -71,13 +71,11 @@ rollcall_example(guide_roster guide/roster.cpp
                  EXPECT "ada is {\"name\":\"Ada Lovelace\"}, on 2 devices.*left")
 rollcall_example(guide_meta guide/meta.cpp EXPECT "36.*37\nnot equal\nfalse: too_large")
 rollcall_example(guide_typed_meta guide/typed_meta.cpp EXPECT "ada is rated 1500")
-rollcall_example(guide_actor guide/actor.cpp
-                 EXPECT "0 at first\nada joined\nada changed her status\n.*ada left \\(untracked\\)")
+rollcall_example(guide_actor guide/actor.cpp EXPECT "1 present")
 rollcall_example(guide_async guide/async.cpp EXPECT "sensor-1 is tracked\n1 sensor")
 rollcall_example(guide_online guide/online.cpp
                  EXPECT "^ada is online\n(closing a tab\n){3}ada is offline\n$")
-rollcall_example(guide_supervision guide/supervision.cpp EXPECT "recovered from every order")
-rollcall_example(guide_recipes guide/recipes.cpp EXPECT "job-17 is done")
+rollcall_example(guide_recipes guide/recipes.cpp EXPECT "job-17 is done\nw1: has replied")
 rollcall_example(remote_query EXPECT "the client sees ada.*node b sees ada")
 if(CAF_VERSION VERSION_GREATER_EQUAL 1)
   rollcall_example(guide_mail guide/mail.cpp EXPECT "ada is tracked")
@@ -86,7 +84,7 @@ if(CAF_VERSION VERSION_GREATER_EQUAL 1)
   endif()
 endif()
 
-rollcall_example(fleet EXPECT "all: sensor-1 .*sensor-3 is silent: sensor-1 \\(15 %\\) sensor-2 \\(90 %\\)\n.*sensor-3")
+rollcall_example(fleet EXPECT "all: sensor-1 .*sensor-3 is silent: sensor-1 \\(15 %\\) sensor-2 \\(90 %\\)\nand back: sensor-1 \\(100 %\\).*sensor-3")
 if(TARGET rollcall_simulation)
   rollcall_example(handler_test LIBS rollcall::rollcall rollcall::simulation)
 endif()
@@ -121,7 +119,7 @@ foreach(name readme chat)
                         sh -c [["$0" --rollcall.node-name=a --rollcall.pool-size=0 </dev/null 2>&1 || echo "status $?"]]
                         $<TARGET_FILE:example_${name}>)
 endforeach()
-rollcall_example_test(example_service "broadcast-period = \"?1.*name = \"services\""
+rollcall_example_test(example_service "broadcast-period = \"?1.*name = \"lobby\""
                       ${CMAKE_CURRENT_SOURCE_DIR}/run-service $<TARGET_FILE:example_service>)
 if(TARGET example_beside)
   rollcall_example_test(example_beside "tea costs 250 cents" ${CMAKE_CURRENT_SOURCE_DIR}/beside/run

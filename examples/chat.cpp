@@ -11,7 +11,8 @@ using namespace rollcall;
 
 caf::behavior user(caf::event_based_actor* self, const tracker_actor& lobby,
                    const std::string& name) {
-  send_request(self, lobby, subscribe_msg{.what = selection::topic, .text = "room:1"})
+  send_request(self, lobby,
+               subscribe_msg{.what = selection::topic, .text = "room:1", .first_and_last = true})
       .then([](const subscribe_reply&) {});
   send_request(self, lobby, track_msg{self->address(), "room:1", name})
       .then([](const track_reply&) {});
@@ -21,8 +22,10 @@ caf::behavior user(caf::event_based_actor* self, const tracker_actor& lobby,
       },
       [](const diff_msg& diff) {
         for (const auto& room : *diff.changes) {
-          for (const auto& p : room.leaves) fmt::print("* {} left ({})\n", p.key, p.reason);
-          for (const auto& p : room.joins) fmt::print("* {} is here\n", p.key);
+          for (const auto& p : room.leaves)
+            if (p.last) fmt::print("* {} left ({})\n", p.key, p.reason);
+          for (const auto& p : room.joins)
+            if (p.first) fmt::print("* {} is here\n", p.key);
         }
       },
       [](const std::string& from, const std::string& text) { fmt::print("{}: {}\n", from, text); },

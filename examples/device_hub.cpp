@@ -1,7 +1,8 @@
 // A device hub. Each connected device has one session, on any node. When a device reconnects, its
 // new session replaces the old one. A command finds the session by the device's ID.
 // Two actor systems stand for two hosts here.
-#include <caf/all.hpp>
+#include "retrying_actor.hpp"
+
 #include <fmt/format.h>
 
 #include <chrono>
@@ -10,66 +11,98 @@
 #include <string>
 #include <thread>
 
+using namespace rollcall;
 using namespace std::chrono_literals;
 
 namespace {
 
 template <class T>
-T checked(rollcall::expected<T> result) {
-  if (!result) throw std::runtime_error(rollcall::render(result.error()));
+T checked(expected<T> result) {
+  if (!result) throw std::runtime_error(render(result.error()));
   return std::move(*result);
 }
 
-/// A real session would own the connection to its device.
-caf::behavior session(caf::event_based_actor* self, const std::string& node) {
-  return {
-      [node](const std::string& command) { return command + " done on node " + node; },
-      [self](const rollcall::replaced_msg& news) {
-        fmt::print("{} has moved to node {}\n", news.key, news.winner.replica.name);
-        self->quit();
-      },
-  };
+/// A real session would own the connection to its device, and close it when it exits. It claims at
+/// each `tick_atom`, so it can run under the supervisor of service.cpp.
+struct device_session : retrying_actor {
+  device_session(caf::actor_config& cfg, std::string tracker, std::string key, std::string where)
+      : retrying_actor(cfg),
+        tracker_name(std::move(tracker)),
+        device(std::move(key)),
+        host(std::move(where)) {}
+
+  caf::behavior make_behavior() override {
+    return {
+        [this](caf::tick_atom) { claim(); },
+        [this](const std::string& command) { return command + " done on node " + host; },
+        [this](const replaced_msg& news) {
+          fmt::print("{} has moved to node {}\n", news.key, news.winner.replica.name);
+          quit();
+        },
+    };
+  }
+  void claim() {
+    const auto devices = find_tracker(system(), tracker_name);
+    if (!devices) return retry(devices.error());
+    send_request(this, *devices, claim_since_msg{address(), "devices", device, connected_at})
+        .then([this](const track_reply&) { failures = 0; },
+              [this](const caf::error& why) {
+                if (code_of(why) == errc::draining) return quit(); // The device tries another node.
+                if (code_of(why) != errc::already_tracked) retry(why);
+              });
+  }
+
+  const caf::timestamp connected_at = caf::make_timestamp();
+  std::string tracker_name, device, host;
+};
+
+/// Retries only while it is certain that the device has not got the command.
+std::string send_command(const tracker& devices, const std::string& device,
+                         const std::string& command) {
+  for (int attempt = 1; !devices.get_by_key("devices", device).empty(); ++attempt) {
+    const auto reply = devices.ask<std::string>("devices", device, caf::make_message(command));
+    if (reply) return *reply;
+    if (code_of(reply.error()) != errc::not_delivered || attempt == 100)
+      return render(reply.error());
+    std::this_thread::sleep_for(100ms);
+  }
+  return device + " is offline";
 }
 
 class hub {
 public:
-  explicit hub(const rollcall::cluster_options& options)
-      : node_(checked(rollcall::find_node(system_.spawn<rollcall::node_impl>(options)))),
-        tracker_(checked(rollcall::find_tracker(system_.spawn<rollcall::tracker_impl>(
-            rollcall::tracker_options{.name = "hub"}, node_)))) {
-    // A node that is ready has seen the existing claims, so its own claims beat them.
-    if (const auto ready = rollcall::wait_until_ready(tracker_, node_); !ready)
-      throw std::runtime_error(rollcall::render(ready.error()));
+  explicit hub(const cluster_options& options)
+      : node_(checked(find_node(system_.spawn<node_impl>(options)))),
+        tracker_(checked(
+            find_tracker(system_.spawn<tracker_impl>(tracker_options{.name = "hub"}, node_)))) {
+    // Until it is ready, a node would take the devices of other nodes for offline.
+    if (const auto ready = wait_until_ready(tracker_, node_); !ready)
+      throw std::runtime_error(render(ready.error()));
   }
 
   const std::string& address() const { return node_.listen(); }
 
   /// The session runs until it is replaced, or until the caller drops its handle.
   caf::actor connect(const std::string& device) {
-    auto actor = system_.spawn(session, node_.name());
-    checked(tracker_.claim(actor, "devices", device, {{"firmware", "2.1"}}));
+    auto actor = system_.spawn<device_session>(tracker_.name(), device, node_.name());
+    retrying_actor::tick(actor);
     return actor;
   }
 
-  /// Retries only while it is certain that the device has not got the command.
   std::string send(const std::string& device, const std::string& command) const {
-    for (int attempt = 0; attempt < 20; ++attempt) {
-      const auto reply = tracker_.ask<std::string>("devices", device, caf::make_message(command));
-      if (reply) return *reply;
-      if (rollcall::code_of(reply.error()) != rollcall::errc::not_delivered)
-        return rollcall::render(reply.error());
-      std::this_thread::sleep_for(50ms);
-    }
-    return device + " is offline";
+    return send_command(tracker_, device, command);
   }
 
+  void wait_for_device() const {
+    while (tracker_.count("devices") == 0) std::this_thread::sleep_for(10ms);
+  }
   void wait_for_exit(const caf::actor& actor) { caf::scoped_actor(system_)->wait_for(actor); }
 
 private:
-  rollcall::config config_;
+  config config_;
   caf::actor_system system_{config_};
-  rollcall::cluster_node node_;
-  rollcall::tracker tracker_;
+  cluster_node node_;
+  tracker tracker_;
 };
 
 } // namespace
@@ -77,6 +110,7 @@ private:
 int main() try {
   hub a{{.node_name = "a"}};
   const auto first = a.connect("pump-7");
+  a.wait_for_device();
 
   hub b{{.node_name = "b", .seeds = {a.address()}}};
   fmt::print("{}\n", b.send("pump-7", "start")); // start done on node a
@@ -86,6 +120,8 @@ int main() try {
   a.wait_for_exit(first);                       // pump-7 has moved to node b
   fmt::print("{}\n", a.send("pump-7", "stop")); // stop done on node b
   fmt::print("{}\n", a.send("pump-8", "stop")); // pump-8 is offline
+  caf::anon_send_exit(second, caf::exit_reason::user_shutdown);
+  return 0;
 } catch (const std::exception& failure) {
   fmt::print(stderr, "{}\n", failure.what());
   return 1;

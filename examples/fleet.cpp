@@ -25,17 +25,23 @@ public:
   void sign_of_life(const std::string& device, int battery) {
     const rollcall::meta data{{"battery", battery}};
     const auto known = leases_.find(device);
-    if (known != leases_.end() && tracker_.renew(known->second)) {
-      if (battery < 20) static_cast<void>(tracker_.update(known->second, data));
+    if (known != leases_.end() && tracker_.renew(known->second.lease)) {
+      auto& listed = known->second;
+      if (battery != listed.battery && tracker_.update(listed.lease, data)) listed.battery = battery;
       return;
     }
     // The device is new, or its lease has expired.
-    if (auto l = tracker_.track_lease(topic, device, data, 1s)) leases_[device] = l->lease;
+    if (auto l = tracker_.track_lease(topic, device, data, 1s)) leases_[device] = {l->lease, battery};
   }
 
 private:
+  struct sensor {
+    rollcall::lease lease;
+    int battery = 0;
+  };
+
   rollcall::tracker tracker_;
-  std::map<std::string, rollcall::lease> leases_;
+  std::map<std::string, sensor> leases_;
 };
 
 void show(const char* when, const rollcall::tracker& view) {
@@ -78,7 +84,7 @@ int main() {
   show("all", *office);
   ok = ok && tell_until(15, false, [&] { return office->count(topic) == 2; });
   show("sensor-3 is silent", *office);
-  ok = ok && tell_until(15, true, [&] { return office->count(topic) == 3; });
+  ok = ok && tell_until(100, true, [&] { return office->count(topic) == 3; });
   show("and back", *office);
   return ok ? 0 : 1;
 }

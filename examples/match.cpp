@@ -3,14 +3,17 @@
 // is an actor, tracked under "tables": browsers that listen there see when it begins, and when it
 // ends since a player has left.
 //
-//     rollcall gateway --name web --listen 127.0.0.1:4001 --http 127.0.0.1:4000
+//     rollcall gateway --name web --listen 127.0.0.1:4001 --http 127.0.0.1:4000 --leave-grace 10s
 //     example_match 127.0.0.1:4001
 //
-// The program ends with its input.
-#include <caf/all.hpp>
+// The grace keeps a player at the table during a reload. The program ends with its input, or fails
+// if its tracker exits.
+#include "retrying_actor.hpp"
+
 #include <fmt/format.h>
 
 #include <cstdio>
+#include <cstdlib>
 #include <iostream>
 #include <map>
 #include <rollcall/rollcall.hpp>
@@ -30,12 +33,13 @@ caf::behavior table() {
   return {[](caf::unit_t) {}};
 }
 
-class referee : public caf::event_based_actor {
+class referee : public retrying_actor {
 public:
   referee(caf::actor_config& cfg, rollcall::tracker players)
-      : caf::event_based_actor(cfg), players_(std::move(players)) {}
+      : retrying_actor(cfg), players_(std::move(players)) {}
 
   caf::behavior make_behavior() override {
+    monitored(players_.as_actor());
     rollcall::send_request(
         this, players_, rollcall::subscribe_msg{.what = rollcall::selection::topic, .text = "lobby"})
         .then([](const rollcall::subscribe_reply&) {}, failed);
@@ -44,6 +48,8 @@ public:
         [this](const rollcall::diff_msg&) { seat(); },
     };
   }
+
+  void on_down(const caf::actor_addr&, const caf::error& why) override { failed(why); }
 
   void on_exit() override {
     for (const auto& [name, x] : tables_) anon_send_exit(x.actor, caf::exit_reason::user_shutdown);
@@ -90,7 +96,10 @@ private:
     tables_.emplace(name, game{actor, std::move(white), std::move(black)});
   }
 
-  static void failed(const caf::error& why) { fmt::print(stderr, "{}\n", rollcall::render(why)); }
+  static void failed(const caf::error& why) {
+    fmt::print(stderr, "{}\n", rollcall::render(why));
+    std::_Exit(EXIT_FAILURE); // The main thread waits for input.
+  }
 
   rollcall::tracker players_;
   std::map<std::string, game> tables_;

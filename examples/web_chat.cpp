@@ -2,9 +2,11 @@
 // said, and gives each line its number. Pages use phoenix.js:
 //
 //     const room = socket.channel("chat:tea", { key: "ada" })
-//     room.on("said", ({ from, text }) => show(from, text))
-//     room.join().receive("ok", ({ history }) => history.forEach(x => show(x.from, x.text)))
-//     room.push("say", { text: "hello" }).receive("ok", ({ number }) => …)
+//     let lines = [] // Each rejoin brings the whole history again.
+//     room.on("said", line => show(lines = [...lines, line]))
+//     room.on("phx_missed", () => location.reload())
+//     room.join().receive("ok", ({ history }) => show(lines = history))
+//     const say = text => room.push("say", { text })
 //
 //     example_web_chat [HOST:PORT]     prints "http://HOST:PORT"
 //

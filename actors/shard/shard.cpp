@@ -80,8 +80,9 @@ expected<track_reply> shard::track_actor(const Message& call,
   if (const auto e = check_meta(options().limits, call.meta); e != errc::none)
     return reject_track(make_error(e, call.meta.why_text()));
   // An actor that has exited joins and leaves, and replaces nobody.
-  const bool is_claim = !std::is_same_v<Message, track_msg>
-                        && !has_exited(caf::actor_cast<caf::strong_actor_ptr>(call.who));
+  const bool is_claim =
+      !std::is_same_v<Message,
+                      track_msg> && !has_exited(caf::actor_cast<caf::strong_actor_ptr>(call.who));
   const auto joined = track({call.topic, call.key, call.who.id(), call.meta.bytes()}, call.meta,
                             is_claim, since_us);
   if (!joined) return joined.error();

@@ -10,16 +10,37 @@
 
 using namespace std::chrono_literals;
 
+struct chat_line {
+  std::string from;
+  std::string text;
+};
+
+template <class Inspector>
+auto inspect(Inspector& f, chat_line& x) {
+#if CAF_MAJOR_VERSION >= 1
+  return f.object(x).fields(f.field("from", x.from), f.field("text", x.text));
+#else
+  return f(x.from, x.text);
+#endif
+}
+
+CAF_BEGIN_TYPE_ID_BLOCK(chat, caf::first_custom_type_id)
+CAF_ADD_TYPE_ID(chat, (chat_line))
+CAF_END_TYPE_ID_BLOCK(chat)
+
 namespace {
 
-/// Greets each newcomer in front of the whole room.
+/// Greets each newcomer in front of the whole room. Each node does so for its own actors.
 class host : public rollcall::tracker_handler {
+  bool wants_first_and_last() const override { return true; }
+
   void handle_diff(const rollcall::diff& changes) override {
     for (const auto& room : changes)
       for (const auto& p : room.joins) {
+        if (!p.first) continue;
         // A handler must not block, so `dispatch` would return would_deadlock here.
-        const auto text = fmt::format("welcome, {}", p.key);
-        const rollcall::dispatch_msg greeting{room.topic, caf::make_message(text)};
+        const chat_line line{"host", "welcome, " + p.key};
+        const rollcall::dispatch_msg greeting{room.topic, caf::make_message(line), true};
         if (auto sent = context().tracker->async(greeting, [](const auto&) {}); !sent)
           fmt::print("{}\n", rollcall::render(sent.error()));
       }
@@ -28,9 +49,7 @@ class host : public rollcall::tracker_handler {
 
 } // namespace
 
-int main() {
-  rollcall::config cfg;
-  caf::actor_system system(cfg);
+int caf_main(caf::actor_system& system) {
   auto actor = system.spawn<rollcall::tracker_impl>(rollcall::make_handler<host>(),
                                                     rollcall::tracker_options{.name = "chat"});
   auto chat = rollcall::find_tracker(actor);
@@ -38,14 +57,14 @@ int main() {
 
   std::atomic<int> heard{0};
   auto guest = system.spawn([&heard]() -> caf::behavior {
-    return {[&heard](const std::string& text) {
-      fmt::print("ada hears: {}\n", text);
+    return {[&heard](const chat_line& line) {
+      fmt::print("ada hears: {}\n", line.text);
       ++heard;
     }};
   });
   bool ok = static_cast<bool>(chat->track(guest, "room:1", "ada"));
   // Every actor in the room receives the message once, on all nodes.
-  auto sent = chat->dispatch("room:1", caf::make_message(std::string{"tea is ready"}));
+  auto sent = chat->dispatch("room:1", caf::make_message(chat_line{"bob", "tea is ready"}));
   if (sent) fmt::print("sent to {} actors on {} nodes\n", sent->actors, sent->nodes);
   for (int i = 0; i < 6000 && heard < 2; ++i) std::this_thread::sleep_for(10ms);
 
@@ -53,3 +72,5 @@ int main() {
   ok = ok && sent && heard == 2;
   return chat->stop() && ok ? 0 : 1;
 }
+
+CAF_MAIN(caf::id_block::chat, caf::id_block::rollcall)

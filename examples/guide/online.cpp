@@ -7,14 +7,16 @@
 namespace {
 
 class online_status : public rollcall::tracker_handler {
+  // Set up your state here. It runs in each shard, and again after each restart.
+  rollcall::init_result init() override { return rollcall::init_result::ok(); }
   bool wants_first_and_last() const override { return true; }
 
   void handle_diff(const rollcall::diff& changes) override {
     for (const auto& room : changes) {
-      for (const auto& p : room.joins)
-        if (p.first) fmt::print("{} is online\n", p.key);
       for (const auto& p : room.leaves)
         if (p.last) fmt::print("{} is offline\n", p.key);
+      for (const auto& p : room.joins)
+        if (p.first) fmt::print("{} is online\n", p.key);
     }
   }
 };

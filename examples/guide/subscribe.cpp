@@ -25,8 +25,8 @@ public:
   void apply(const rollcall::diff& changes) {
     const std::lock_guard guard{mutex_};
     for (const auto& topic : changes) {
-      for (const auto& p : topic.joins) fmt::print("{}: {} joins\n", topic.topic, p.key);
       for (const auto& p : topic.leaves) fmt::print("{}: {} leaves\n", topic.topic, p.key);
+      for (const auto& p : topic.joins) fmt::print("{}: {} joins\n", topic.topic, p.key);
       joins_ += topic.joins.size();
     }
     changed_.notify_all();

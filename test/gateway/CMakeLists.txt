@@ -11,6 +11,16 @@ foreach(part IN LISTS parts)
       continue()
     endif()
   endif()
+  if(part STREQUAL "tour")
+    if(NOT ROLLCALL_BUILD_EXAMPLES)
+      continue()
+    endif()
+    add_executable(tour_node ../tour/node.cpp) # The test finds it beside the CLI.
+    target_include_directories(tour_node PRIVATE ${PROJECT_SOURCE_DIR})
+    target_link_libraries(tour_node PRIVATE rollcall::rollcall)
+    rollcall_target(tour_node)
+    rollcall_light(tour_node)
+  endif()
   add_test(NAME gateway_${part}
            COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/clients/run $<TARGET_FILE:${program}>
                    ${CMAKE_CURRENT_BINARY_DIR}/clients ${part}.test.mjs)

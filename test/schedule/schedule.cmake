@@ -8,7 +8,7 @@ set_tests_properties(
   # long searches and floods, benchmarks, and repetitions of a suite in another variant
   exhaustive simulation_scale simulation_scale_threads simulation_mesh_scale
   simulation_seeds simulation_new_seeds simulation_known_seeds_1 simulation_known_seeds_2
-  faults_loopback faults_upgrade hostile crowd net_portable
+  faults_loopback faults_upgrade hostile crowd net_portable gateway_tour
   # seeded bugs
   canaries canaries_fit exhaustive_canaries mesh_canaries gateway_sim_canaries
   # Chromium

@@ -65,7 +65,7 @@ TEST_CASE("replies wait within a bound, and later callers are told at once", "[r
 }
 
 TEST_CASE("each request gets one response, whatever the sizes and the pace", "[replies]") {
-  for (std::uint64_t seed = 1; seed <= sample_of(50); ++seed) {
+  for (std::uint64_t seed = 1; seed <= rollcall::sample_of(50); ++seed) {
     CAPTURE(seed);
     std::mt19937_64 random{seed};
     replying_link link;

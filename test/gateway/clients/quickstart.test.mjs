@@ -51,8 +51,13 @@ test("two tabs of the quickstart list each other, and a hidden tab reconnects", 
   stopShell()
   const http = `127.0.0.1:${ports[4000]}`
   await until(() => fetch(`http://${http}/health`).then(() => false, () => true), "the gateway is gone")
-  const next = await gateway("--http", http, "--origin", url)
+  const next = await gateway("--http", http, "--origin", url, "--max-listed", "10")
   t.after(() => next.stop())
   await member(next, "room:1", "Eve")
+  await shows(ada, "Online: Ada, Eve")
+
+  await next.ask("track_many", { as: "crowd", topic: "room:1", keys: [0, 20] })
+  await shows(ada, "Online: 22")
+  await next.ask("kill", { as: "crowd" })
   await shows(ada, "Online: Ada, Eve")
 })

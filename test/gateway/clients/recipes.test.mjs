@@ -1,10 +1,11 @@
 // The recipes of docs/gateway.md and docs/following.md, as they are printed there.
 import test from "node:test"
 import assert from "node:assert/strict"
-import { execSync } from "node:child_process"
+import { once } from "node:events"
+import { readFileSync } from "node:fs"
 import { EventSource } from "eventsource"
-import { connect, gateway, join, member, until } from "./harness.mjs"
-import { manualBlocks } from "./identity.mjs"
+import { connect, gateway, join, member, named, raw, token, until } from "./harness.mjs"
+import { file, manualBlocks } from "./identity.mjs"
 import { exitAfterTests } from "./network.mjs"
 import { languages, lastSeenReader } from "./readers.mjs"
 
@@ -16,12 +17,15 @@ async function started(t, ...args) {
   return x
 }
 
-test("a backend asks who is online with curl", async t => {
+test("a backend learns who is online in a large room, and who may enter it", async t => {
   const a = await started(t)
-  await member(a, "room:1", "ada")
-  const [command] = manualBlocks("Ask who is online", "gateway.md")
-  const { presences } = JSON.parse(execSync(command.replace("127.0.0.1:4000", a.http)))
-  assert.deepEqual(presences.map(x => x.key), ["ada"])
+  await a.ask("track_many", { as: "crowd", topic: "room:1", keys: [0, 2500] })
+  const code = ["Ask who is online", "Limit the size of a room"].map(x => manualBlocks(x, "gateway.md")[0]).join("")
+  const { whoIsOnline, mayEnter } = new Function(code.replace("127.0.0.1:4000", a.http) + "return { whoIsOnline, mayEnter }")()
+  assert.equal((await whoIsOnline("room:1")).size, 2500)
+  assert.ok(await mayEnter("room:1", "k999", 2500))
+  assert.ok(!await mayEnter("room:1", "ada", 2500))
+  assert.ok(await mayEnter("room:1", "ada", 2501))
 })
 
 test("others see who is typing, until that user pauses", async t => {
@@ -61,6 +65,42 @@ for (const language of languages)
     const [missing, lastSeen] = await saved(4)
     assert.ok(missing === "ada" && time <= lastSeen && lastSeen <= crashed, `ada was last seen at ${lastSeen}`)
   })
+
+for (const language of languages)
+  test(`the reader in ${language} orders its writes, and continues after its own restart`, async t => {
+    const a = await started(t), database = { online: [], known: 0 }
+    const tab = await member(a, "online", "ada")
+    const { rows, child } = lastSeenReader(t, language, a.url, "online", { database })
+    const leave = async x => {
+      x.close()
+      await until(async () => (await a.ask("list", { topic: "online" })).presences.length === 0, "the leave")
+    }
+    await until(() => rows.length === 1, "the state")
+    await leave(tab)
+    const reloaded = Date.now(), next = await member(a, "online", "ada")
+    await until(() => rows.length === 3, "the reload")
+    assert.deepEqual(rows[2], ["ada", null])
+
+    await until(() => database.known >= reloaded, "the checkpoint")
+    child.kill()
+    await once(child, "close")
+    const stopped = Date.now()
+    await leave(next)
+    const successor = lastSeenReader(t, language, a.url, "online", { database: { ...database, online: ["ada"] } })
+    const [, lastSeen] = await until(() => successor.rows[0], "the missed leave")
+    assert.ok(reloaded <= lastSeen && lastSeen <= stopped, `ada was last seen at ${lastSeen}`)
+  })
+
+test("with the rules for the topic online, only the backend gets its changes", async t => {
+  const secret = "s".repeat(32), rules = readFileSync(process.env.ROLLCALL_DOCS + "/following.md", "utf8").match(/(?<=^allow = ).*/gm)
+  const a = await started(t, "--jwt-secret-file", file(secret), ...rules.flatMap(x => ["--allow", x]))
+  const signed = claims => token({ ...claims, exp: Math.floor(Date.now() / 1000) + 3600 }, { secret })
+  const { rows } = lastSeenReader(t, "JavaScript", a.url, "online", { token: signed({ role: "backend" }) })
+  const pages = await Promise.all(["ada", "bob"].map(sub => raw(a, { path: "/socket/websocket?vsn=2.0.0&token=" + signed({ sub }) })))
+  for (const x of pages) x.say("1", "1", "online", "phx_join", {})
+  await until(() => rows.length === 2, "both users")
+  assert.doesNotMatch(JSON.stringify(["presence_state", "presence_diff"].map(x => named(pages[0], x))), /bob/)
+})
 
 test("no text of a user puts a line break into a stream", async t => {
   const a = await started(t)

@@ -2,6 +2,7 @@
 import test from "node:test"
 import assert from "node:assert/strict"
 import { spawn } from "node:child_process"
+import { readFileSync } from "node:fs"
 import { createServer } from "node:net"
 import { createInterface } from "node:readline"
 import { once } from "node:events"
@@ -40,6 +41,18 @@ test("a chat whose application stores and answers", async t => {
   assert.equal((await push(y.channel, "shout", {})).error.reason, "unknown_event")
   program.stdin.write("tea is ready\n")
   await until(() => heard.at(-1).from === "news", "the news")
+
+  // The page of the example's first comment shows each line once, also after a rejoin.
+  const source = readFileSync(process.env.ROLLCALL_DOCS + "/../examples/web_chat.cpp", "utf8")
+  const script = source.split("\n//\n")[1].replace(/^\/\//gm, ""), socket = connect(where), shown = []
+  t.after(() => socket.disconnect())
+  const say = new Function("socket", "show", script + "\nreturn say")(socket, lines => shown.push(lines.length))
+  await until(() => shown.length === 1, "the history")
+  socket.conn.close(3000)
+  await until(() => shown.length === 2, "the rejoin")
+  say("I am back")
+  await until(() => shown.length === 3, "the new line")
+  assert.deepEqual(shown, [20, 20, 21])
   program.stdin.end()
   assert.deepEqual(await within(ended, "the end"), [0, null])
 })
