@@ -14,7 +14,8 @@ caf::behavior device_session(caf::event_based_actor* self, const std::string& na
             if (text == "fail") return caf::make_error(caf::sec::invalid_argument);
             if (text == "pass on") return rollcall::make_error(errc::not_delivered);
             if (text == "large") return std::string(2'000'000, 'x');
-            if (text == "report") return std::string(100'000, 'x');
+            if (text == "reply to all")
+              for (auto& one : std::exchange(*unanswered, {})) one.deliver(std::string(500, 'x'));
             if (text != "hang") return name;
             unanswered->push_back(self->make_response_promise());
             return caf::delegated<std::string>{};
@@ -283,14 +284,19 @@ TEST_CASE_METHOD(two_hubs, "a session that claims late loses to a newer one", "[
 }
 
 TEST_CASE("a reply waits for its link, or its caller is told", "[keys]") {
-  const auto requests = GENERATE(20, 200); // The queue holds 20 replies.
+  const auto requests = GENERATE(10U, 100U); // The link takes 4 replies, and the queue 12.
   hub_node a{"a"};
-  hub_node b{"b", &a, {.max_dispatch_backlog = 512 * 1024}};
-  b.add("s", "k");
+  hub_node b{"b", &a, {.max_dispatch_backlog = 2048}};
+  const auto session = b.add("s", "k");
   std::vector<std::future<rollcall::expected<rollcall::ask_reply>>> replies;
   std::generate_n(std::back_inserter(replies), requests, [&] {
-    return a.hub.async(rollcall::ask_msg{"t", "k", text_message("report"), 3'600'000});
+    return a.hub.async(rollcall::ask_msg{"t", "k", text_message("hang"), 3'600'000});
   });
+  REQUIRE(eventually([&] { return a.log->count("s hang") == requests; }));
+  // The replies wait for the shard, and so reach the link together.
+  rollcall::compat::anon_send(b.hub.shard(0), rollcall::info_msg{});
+  CHECK(ask<std::string>(b.system.get(), session, std::string{"reply to all"}));
+  b.resume.set_value();
   int answered = 0;
   for (auto& future : replies) {
     REQUIRE(future.wait_for(patience) == std::future_status::ready);
@@ -299,7 +305,8 @@ TEST_CASE("a reply waits for its link, or its caller is told", "[keys]") {
     else
       CHECK(rollcall::render(reply.error()).find("max_dispatch_backlog") != std::string::npos);
   }
-  CHECK(answered >= 20);
+  CHECK(answered >= 10);
+  CHECK(answered < 100);
 }
 
 TEST_CASE("the first blocking ask of a scheduled actor is logged, and succeeds", "[keys]") {

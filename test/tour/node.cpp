@@ -81,7 +81,10 @@ public:
     if (op == "battery") report_battery(key, std::stoi(text));
     if (op == "work") static_cast<void>(lobby().track(worker_, "workers", key));
     if (op == "retire") checked(retire(lobby(), worker_));
-    if (op == "job") system_.spawn<job_client>(lobby(), key);
+    if (op == "job")
+      system_.spawn<job_client>(lobby(), key)->attach_functor([key](const caf::error& why) {
+        if (why) fmt::print("{} has failed: {}\n", key, render(why));
+      });
     if (op == "follow") follow(key);
     if (op == "kill") end(call<caf::actor>(key));
     if (op == "drain") {
