@@ -40,9 +40,14 @@ void add_presence_event(event_text& to, std::string_view name, const Presence& x
 void add_topic_events(event_text& to, const topic_diff& changes) {
   // The tracker reports an update as a leave and a join of the same key and actor.
   std::map<std::tuple<const std::string&, const pid&>, ref> replaced;
-  for (const auto& x : changes.leaves)
+  std::set<ref> gone;
+  for (const auto& x : changes.leaves) {
+    gone.insert(x.ref);
     if (x.reason == leave_reason::updated) replaced.try_emplace({x.key, x.who}, x.ref);
+  }
   for (const auto& x : changes.joins) {
+    // After the restart of its shard, a presence leaves and joins with one ref. It has not changed.
+    if (gone.erase(x.ref) != 0) continue;
     const auto former = replaced.extract({x.key, x.who});
     if (!former) {
       add_presence_event(to, "join", x);
@@ -51,11 +56,11 @@ void add_topic_events(event_text& to, const topic_diff& changes) {
     // A node that was cut off skips updates, so `prev_ref` may name one that it has never seen.
     presence updated = x;
     updated.prev_ref = former.mapped();
+    gone.erase(former.mapped());
     add_presence_event(to, "update", updated);
   }
   for (const auto& x : changes.leaves)
-    if (x.reason != leave_reason::updated || replaced.contains({x.key, x.who}))
-      add_presence_event(to, "leave", x);
+    if (gone.contains(x.ref)) add_presence_event(to, "leave", x);
 }
 
 } // namespace

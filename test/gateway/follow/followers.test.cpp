@@ -475,3 +475,12 @@ TEST_CASE("follow: under any schedule, each reader ends up with the tracker's ke
   }
   CHECK(resets > 40);
 }
+
+TEST_CASE("follow: a presence that leaves and joins with one ref makes no event") {
+  auto bob = followed("bob", 3);
+  bob.prev_ref = followed("bob", 2).ref;
+  const topic_diff restart{"room",
+                           {followed("ada", 1), bob},
+                           {{followed("ada", 1), leave_reason::moved}, followed("cy", 4)}};
+  CHECK(summarize(change_events({restart}, {}).parts.at(0)) == event_names{"join bob", "leave cy"});
+}
