@@ -2,6 +2,7 @@
 #pragma once
 
 #include "rollcall/errc.hpp"
+#include "rollcall/lease.hpp"
 #include "rollcall/meta.hpp"
 #include "rollcall/options.hpp"
 
@@ -33,6 +34,10 @@ inline bool matches_topic(std::string_view pattern, std::string_view topic) noex
 /// The browsers of a gateway have numbers from here on, and leases above them. CAF counts actors
 /// from 1 and would need years to reach this number, even with a million new actors a second.
 inline constexpr std::uint64_t first_browser_number = std::uint64_t{1} << 48;
+
+constexpr bool is_browser(std::uint64_t actor) noexcept {
+  return actor >= first_browser_number && !is_lease(actor);
+}
 
 /// `dispatch` neither sends to others nor counts them.
 constexpr bool takes_messages(std::uint64_t actor) noexcept { return actor < first_browser_number; }

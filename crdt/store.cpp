@@ -1,6 +1,7 @@
 #include "crdt/store.hpp"
 
 #include "base/indexed_map.hpp"
+#include "base/presence_rules.hpp"
 #include "crdt/merge.hpp"
 #include "crdt/slice.hpp"
 #include "crdt/view.hpp"
@@ -50,6 +51,7 @@ struct store::parts {
 
   // The own slice.
   limit limit_reached(const birth&, std::size_t more, std::size_t cost, std::size_t freed = 0) const;
+  bool keeps_seat(const birth&) const;
   bool track_at_once(birth, std::span<const std::string> keys, changes& out);
   birth numbered(birth) const;
   void joined(const birth&, handle, bool seen, changes& out);
@@ -82,11 +84,19 @@ limit store::parts::limit_reached(const birth& b, std::size_t more, std::size_t 
       return limit::max_presences_per_actor;
     // A takeover does not add to the topic.
     if (table->topic_size(b.topic) + more > limits.max_presences_per_topic
-        && !(more == 1 && showing.would_take_over(own, numbered(b))))
+        && !(more == 1 && (showing.would_take_over(own, numbered(b)) || keeps_seat(b))))
       return limit::max_presences_per_topic;
   }
   const bool fits = table->cost_of_slice(own.no) - freed + cost <= limits.max_bytes_per_replica;
   return fits ? limit::none : limit::max_bytes_per_replica;
+}
+
+/// A browser that returns to a full topic joins before its old presence leaves. All members may do
+/// so at once, and the tabs of other users cannot keep out a user who has only one.
+bool store::parts::keeps_seat(const birth& b) const {
+  const auto listed = is_browser(b.actor) ? table->count_of_key(b.topic, b.key) : 0;
+  return listed == 1
+         || (listed != 0 && table->topic_size(b.topic) / 2 < limits.max_presences_per_topic);
 }
 
 /// Returns the birth with the next clock as its dot.

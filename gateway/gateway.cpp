@@ -189,7 +189,7 @@ struct server::impl {
     asio::post(shared.blocking, [this] {
       asio::post(shared.io, [this, stage = shared.arrival.poll(shared.links->gateways())] {
         shared.on_start_progress(stage, shared.missing_keys().empty());
-        if (shared.gate.is_open()) return;
+        if (shared.gate.is_open() || !shared.tracker.running()) return;
         catching_up.expires_after(std::chrono::milliseconds{20});
         catching_up.async_wait([this](error_code error) {
           if (!error) catch_up();

@@ -238,7 +238,7 @@ void answer_ready(core& c, const api_request&, const respond& to) {
     if (!why.empty()) out.member("reason", why);
     return {why.empty() ? 200u : 503u, out.close('}').take()};
   };
-  if (c.check_retiring())
+  if (c.check_retiring() && c.tracker.running())
     return to(answer(c.closing ? "the gateway is stopping" : "the node is draining"));
   if (const auto why = c.missing_for_start(); !why.empty() || !c.options.unready)
     return to(answer(why));

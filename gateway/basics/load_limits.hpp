@@ -32,6 +32,8 @@ struct load_limits {
   std::size_t updates_in_flight = 256;
   /// With this many operations waiting for the tracker, joins are rejected.
   std::size_t tracker_operations = 65'536;
+  /// Events for the channels whose join waits for the tracker.
+  std::size_t held_events = 16 * mib;
 
   // -- events of the backend
   /// So little that sockets are written, and clients are read, in between.

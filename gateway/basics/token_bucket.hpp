@@ -10,13 +10,16 @@ namespace rollcall::gateway {
 
 class token_bucket {
 public:
-  explicit token_bucket(double rate) : rate_(rate), tokens_(std::max(rate, 1.0)) {}
+  /// `first_burst` may exceed the rate. The excess is granted only once.
+  explicit token_bucket(double rate, double first_burst = 1)
+      : rate_(rate), tokens_(std::max(rate, first_burst)) {}
 
   /// Takes one token. Returns false if there is none.
   bool take(instant now) {
     if (now > last_) {
+      const auto most = std::max({tokens_, rate_, 1.0});
       if (last_ != instant{}) tokens_ += rate_ * std::chrono::duration<double>(now - last_).count();
-      tokens_ = std::min(tokens_, std::max(rate_, 1.0));
+      tokens_ = std::min(tokens_, most);
       last_ = now;
     }
     if (tokens_ < 1.0) return false;

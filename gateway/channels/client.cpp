@@ -31,6 +31,7 @@ constexpr std::chrono::milliseconds token_check_interval{500};
 constexpr std::string_view join_limit = "--join-rate", event_limit = "--update-rate";
 constexpr std::string_view not_an_object = "the payload must be a JSON object";
 constexpr std::string_view removed_by_backend = "the backend has removed this user";
+constexpr std::string_view not_tracked = "the presence could not be tracked: join again";
 constexpr std::string_view key_form = "the key must be a string of 1 to 1024 bytes";
 
 void refuse(actions& out, const frame& to, std::string_view why, refused::what counted,
@@ -210,6 +211,7 @@ void client::handle(frame& f, instant now, actions& out) {
     return;
   }
   if (f.event == "phx_join") return join(f, now, out);
+  if (f.event == "phx_leave") std::erase(full_topics_, f.topic); // it may come back to listen
   const auto found = channels_.find(f.topic);
   if (found != channels_.end()) return handle(f, found, now, out);
   // the message crossed the end of the channel
@@ -225,6 +227,8 @@ void client::handle(frame& f, channel_map::iterator found, instant now, actions&
   f.join_ref = known.join_ref;
   if (f.event == "phx_leave") {
     leave(f, found, out);
+  } else if (f.event == "access_token" && known.state != phase::joining) {
+    take_token(f, known, now, out); // it must not be lost with a track that fails
   } else if (known.state != phase::joined) {
     if (early_bytes_ + f.bytes > most_early_bytes)
       return refuse(out, f, "not_joined", refused::what::payload,
@@ -233,8 +237,6 @@ void client::handle(frame& f, channel_map::iterator found, instant now, actions&
     known.early.push_back(std::move(f));
   } else if (known.speaks == dialect::realtime && f.event == "presence") {
     change_presence(f, known, now, out);
-  } else if (f.event == "access_token" && (setup_.check || known.speaks == dialect::realtime)) {
-    take_token(f, known, now, out);
   } else if (f.event == "update") {
     update(f, payload_as_meta(f), known, now, out);
   } else if (f.event == "presence_list") {
@@ -326,6 +328,12 @@ void client::join(frame& f, instant now, actions& out) {
     if (as.key.size() > sizes.max_key_bytes) return wrong("too_large", key_form);
     fresh.key = as.role == caller_role::service ? random_key_() : std::string{as.key};
   }
+  // A join that succeeds would show the room, and reset the back-off of realtime-js.
+  if (const auto full = std::ranges::find(full_topics_, f.topic); full != full_topics_.end()) {
+    if (fresh.realtime && setup_.is_full && setup_.is_full(f.topic, fresh.key))
+      return reply(out, f, false, reason("limit_reached", "the topic is full: join again later"));
+    full_topics_.erase(full);
+  }
   request what{f.topic, {}, {}, fresh.key, grant_.claims};
   if (setup_.asks_joins) {
     auto read = to_meta(parsed);
@@ -365,7 +373,7 @@ void client::admit(channel_map::iterator which, entry& fresh, instant now, actio
   x.listens = allows(topic, x, access_to::read);
   if (track) {
     x.key = std::move(fresh.key);
-    out.push_back(start_tracking{x.id, topic, x.key, std::move(fresh.data)});
+    out.push_back(start_tracking{x.id, topic, x.key, std::move(fresh.data), x.listens});
     return;
   }
   x.state = phase::joined;
@@ -461,16 +469,15 @@ void client::take_token(frame& f, const channel& x, instant now, actions& out) {
   const auto payload = f.parse_payload();
   const auto* given = payload.is_object() ? member(payload.get_object(), f.event) : nullptr;
   const auto token = given != nullptr && given->is_string() ? string_of(*given) : std::string{};
-  // A signature takes time. realtime-js sends the same token on each of its channels.
+  // realtime-js sends the same token on each of its channels.
   const bool repeated = pending_ && pending_->token == token;
-  if (!repeated && std::hash<std::string>{}(token) != token_ && !take(joins_, join_limit, f, now, out))
-    return;
   if (repeated && pending_->requests.size() >= limits_.max_channels)
     return reply(out, f, false, reason("unavailable", awaits_keys::text));
   if (!repeated) {
     drop_pending_token(out);
     pending_ = std::make_unique<pending_token>();
     pending_->token = token;
+    pending_->within_rate = !setup_.check || std::hash<std::string>{}(token) == token_;
   }
   if (x.speaks == dialect::realtime) pending_->may_switch = true;
   pending_->requests.push_back(reply_address(f.join_ref, f.ref, f.topic, f.event));
@@ -478,6 +485,12 @@ void client::take_token(frame& f, const channel& x, instant now, actions& out) {
 }
 
 void client::check_pending_token(instant now, actions& out) {
+  // A signature takes time. Over the rate the token waits, because no library would repeat it.
+  pending_->within_rate = pending_->within_rate || joins_.take(now);
+  if (!pending_->within_rate) {
+    pending_->next_check = joins_.next();
+    return;
+  }
   const auto [why, undecided] = pending_->token.empty()
                                     ? renewal{R"(the payload must be {"access_token": TOKEN})"}
                                     : renew(pending_->token, pending_->may_switch, out);
@@ -605,7 +618,8 @@ void client::change_presence(frame& f, channel& x, instant now, actions& out) {
   const auto* data = member(*payload, "payload");
   auto read = data == nullptr ? meta{} : to_meta(*data);
   if (!x.key.empty()) return update(f, std::move(read), x, now, out);
-  if (!take(joins_, join_limit, f, now, out)) return;
+  if (std::exchange(x.has_tracked, true) && !take(joins_, join_limit, f, now, out))
+    return fail(channels_.find(f.topic), "limit_reached", not_tracked, out);
   if (!require(wanted(access_to::track, f.topic, &x, x.later_key), f, out)) return;
   if (const auto* why = std::get_if<std::string>(&read))
     return refuse(out, f, "bad_meta", refused::what::payload, *why);
@@ -615,6 +629,19 @@ void client::change_presence(frame& f, channel& x, instant now, actions& out) {
   x.track_ref = f.ref;
   x.state = phase::tracking;
   out.push_back(start_tracking{x.id, f.topic, x.key, std::move(fresh)});
+}
+
+// realtime-js never repeats a track, but its page tracks again after each join.
+void client::on_track_rejected(channel_map::iterator which, const tracker_answer& why, instant now,
+                               actions& out) {
+  which->second.key.clear();
+  if (why.code == errc::too_large || why.code == errc::bad_key || why.code == errc::bad_topic)
+    return release_early(which, now, out);
+  if (why.code == errc::limit_reached) {
+    if (full_topics_.size() >= limits_.max_channels) full_topics_.erase(full_topics_.begin());
+    full_topics_.push_back(which->first);
+  }
+  fail(which, why.error, not_tracked, out);
 }
 
 void client::release_early(channel_map::iterator which, instant now, actions& out) {
@@ -641,8 +668,7 @@ actions client::tracked(channel_id id, const tracker_answer& answer, instant now
       out.push_back(send_text{encode_reply(x.join_ref, x.track_ref, topic, ok,
                                            ok ? R"({"ref":")" + answer.ref + "\"}"
                                               : reason(answer.error))});
-      if (!ok) x.key.clear();
-      release_early(it, now, out);
+      ok ? release_early(it, now, out) : on_track_rejected(it, answer, now, out);
       return out;
     }
     if (!answer.error.empty()) {

@@ -62,6 +62,7 @@ struct start_tracking {
   std::string topic;
   std::string key;
   rollcall::meta meta;
+  bool then_listens = false; ///< `start_listening` follows a success, and the events count from now
 };
 struct stop_tracking {
   std::string topic;
@@ -128,6 +129,8 @@ struct client_setup {
   const access_rules* rules = nullptr;
   /// Returns true if a join must be closed for good. Empty: none is.
   std::function<bool(const std::string& topic, const std::string& key)> is_removed{};
+  /// Returns true if the topic has no seat for the key. Empty: no topic is full.
+  std::function<bool(const std::string& topic, const std::string& key)> is_full{};
 };
 
 class client {
@@ -227,6 +230,7 @@ private:
     dialect speaks = dialect::phoenix;
     phase state = phase::joining;
     bool listens = false;
+    bool has_tracked = false; ///< realtime-js: its first track counts as part of its join
     bool default_key = false; ///< the client has not chosen the key
     bool anonymous = false;   ///< the key is random
     token_bucket events{1};   ///< the rate of its events and pages
@@ -242,10 +246,11 @@ private:
     channel_id channel = 0;
     std::uint64_t number = 0;
   };
-  /// A token whose key has not arrived. The previous token stays in force meanwhile.
+  /// A token that waits for the rate or for its key. The previous token stays in force meanwhile.
   struct pending_token {
     std::string token;
     bool may_switch = false;
+    bool within_rate = false;
     instant next_check;
     std::vector<frame> requests; ///< they wait for a reply, and have no payload
   };
@@ -280,6 +285,8 @@ private:
            actions&);
   void conclude(const std::string& topic, channel&, question&, actions&);
   void change_presence(frame&, channel&, instant now, actions&);
+  /// Ends the channel of a rejected track, unless a second attempt would fail as well.
+  void on_track_rejected(channel_map::iterator, const tracker_answer&, instant now, actions&);
   /// Takes the rights of a later token. Returns why it is refused.
   /// `may_switch`: the token may be of another user, whose channels then replace the present ones.
   renewal renew(const std::string& token, bool may_switch, actions&);
@@ -314,6 +321,7 @@ private:
   token_bucket joins_, updates_;
   channel_map channels_; // by topic
   std::deque<std::string> updating_; // topics whose update waits, in order; they may have ended
+  std::vector<std::string> full_topics_; // that have rejected a track of realtime-js, oldest first
   std::size_t early_bytes_ = 0;      // of all messages that wait for an answer to a join
   std::vector<deadline> deadlines_;  // of questions, in order; they may be answered
   std::uint64_t next_question_ = 1;

@@ -57,6 +57,14 @@ void engine::on_start_progress(start_stage stage, bool has_keys) {
     leases->retry_all();
   }
   gate.on_progress(stage, has_keys);
+  if (gate.is_cut_off()) sessions->close_all("the gateway cannot reach its peers");
+}
+
+void engine::check_tracker() {
+  if (stopping || env.presences().is_running()) return;
+  warn("the tracker has exited, so the gateway serves no more clients: stop the gateway, and start "
+       "a new one with a running tracker");
+  retire(false);
 }
 
 void engine::on_diff(const diff& changes) {
@@ -135,7 +143,7 @@ void engine::retire(bool draining) {
   for (auto* x : backend_queues()) x->flush();
   polls->stop();
   streams->stop(env.now());
-  sessions->stop();
+  sessions->close_all("the gateway is stopping");
   leases->hand_over(draining);
 }
 

@@ -38,6 +38,8 @@ struct engine : context {
   // -- from the environment
   /// Reports what a starting gateway has by now. Call it until the gate is open.
   void on_start_progress(start_stage, bool has_keys);
+  /// Retires if the tracker has exited. Call it once a second.
+  void check_tracker();
   void on_diff(const diff&);
   void on_message(peer_message);
   void on_link_lost(const std::string& node);

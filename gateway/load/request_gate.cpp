@@ -34,7 +34,9 @@ request_gate::verdict request_gate::decide(const waiter& x) const {
   using kind = gated_request::kind;
   using key_need = gated_request::key_need;
   const auto [what, proxied, keys] = x.request;
-  const bool has_alternative = proxied && (has_open_peer_ || stage_ == start_stage::misconfigured);
+  const bool has_alternative =
+      proxied && (has_open_peer_ || stage_ == start_stage::misconfigured || is_cut_off());
+  if (!context_.env.presences().is_running()) return verdict::reject;
   // The next fetch is seconds away, so waiting would not help.
   if (!has_keys_ && (keys == key_need::certain || (keys == key_need::possible && has_alternative)))
     return verdict::reject;
@@ -48,7 +50,7 @@ request_gate::verdict request_gate::decide(const waiter& x) const {
   const bool is_stalled =
       stage_ == start_stage::linked && now - std::max(linked_at_, x.since) >= stall_time;
   if (what == kind::write && (stage_ == start_stage::synced || is_stalled)) return verdict::admit;
-  if (context_.stopping) return verdict::reject;
+  if (context_.stopping || (what == kind::session && is_cut_off())) return verdict::reject;
   // nginx repeats no POST elsewhere.
   if (has_alternative && what != kind::write) return after(x.since + short_wait, verdict::reject);
   if (what == kind::session) return after(context_.started + stall_time, verdict::admit);

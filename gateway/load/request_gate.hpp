@@ -3,6 +3,7 @@
 // A gateway without the presences of its peers would show users as offline. If the proxy has a
 // better gateway, a client is sent there. Otherwise a session is admitted and gets its lists later,
 // because a client that is turned away backs off for seconds. All other requests wait.
+// A gateway that stays without peers keeps no sessions, and one without a tracker serves nothing.
 //
 // Missing keys matter only for a client that shows its token after it has connected. The
 // authenticator decides on all other tokens.
@@ -51,7 +52,13 @@ public:
 
   explicit request_gate(context& c) : context_(c), timer_(c.timers) {}
 
-  bool is_open() const noexcept { return stage_ == start_stage::complete && has_keys_; }
+  bool is_open() const noexcept {
+    return stage_ == start_stage::complete && has_keys_ && context_.env.presences().is_running();
+  }
+  /// Returns true if no presences are arriving after `long_wait`. Any other gateway is then better.
+  bool is_cut_off() const {
+    return stage_ <= start_stage::alone && context_.env.now() >= context_.started + long_wait;
+  }
   void on_progress(start_stage, bool has_keys);
 
   /// Calls `done` once, possibly before it returns. Each waiting request has its own connection, so

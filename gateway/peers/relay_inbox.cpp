@@ -39,7 +39,7 @@ bool relay_inbox::try_deliver(std::uint64_t number, relay_entry what, const std:
   switch (what) {
   case relay_entry::backend_event:
   case relay_entry::client_event:
-    if (local_.topics.listeners(subject) == 0) break;
+    if (!local_.topics.wants_events(subject)) break;
     last_listened_ = context_.env.now();
     if (what == relay_entry::backend_event) {
       if (!local_.load.admits_backend_event(subject, text.size(), number < last_urgent_))

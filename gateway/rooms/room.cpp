@@ -37,7 +37,7 @@ bool may_be_half_of_move(const topic_diff& x) {
   std::size_t updates = 0;
   for (const auto& p : x.joins) {
     if (!p.first && !p.prev_ref) return true;
-    updates += p.prev_ref ? 1 : 0;
+    updates += p.first ? 0 : 1;
   }
   return x.leaves.size() != updates;
 }
@@ -134,6 +134,18 @@ void room::send_event(const shared_text& frame, const recipient* except) {
     owes_notices_ = true;
     if (listeners_[i].missed_events++ == 0) who->left_behind(topic_);
   }
+}
+
+void room::send_held_events(recipient& who, const held_events::entry& owed) {
+  auto& x = listeners_[positions_.at(who.id())];
+  std::size_t sent = 0;
+  while (sent < owed.frames.size() && who.takes_event())
+    who.send({{}, owed.frames[sent++], false, opcode::text, this});
+  x.since = owed.since;
+  x.gap = owed.gap;
+  x.missed_events = owed.missed + owed.frames.size() - sent;
+  context_.count.broadcasts_dropped += x.missed_events;
+  report_missed_events(x);
 }
 
 void room::report_lost_event() {

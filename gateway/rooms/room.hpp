@@ -13,6 +13,7 @@
 #include "gateway/basics/context.hpp"
 #include "gateway/channels/client.hpp"
 #include "gateway/load/load_control.hpp"
+#include "gateway/rooms/held_events.hpp"
 #include "gateway/rooms/member_list.hpp"
 #include "gateway/rooms/recent_changes.hpp"
 #include "gateway/rooms/recipient.hpp"
@@ -26,8 +27,6 @@
 #include <vector>
 
 namespace rollcall::gateway {
-
-using shared_text = std::shared_ptr<const std::string>;
 
 class room : public std::enable_shared_from_this<room> {
 public:
@@ -49,6 +48,8 @@ public:
   // -- events
   /// Sends a whole frame to all listeners but `except`, which may be null.
   void send_event(const shared_text& frame, const recipient* except);
+  /// Requires that the client has just become a listener.
+  void send_held_events(recipient&, const held_events::entry&);
   /// Returns the usage of the clients of other gateways that send events to this topic.
   sender_usage& relayed_usage() noexcept { return relayed_usage_; }
   /// Tells all listeners soon that one event could not be delivered.

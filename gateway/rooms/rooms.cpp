@@ -29,7 +29,9 @@ void rooms::close_if_unused(const std::string& topic) {
 }
 
 void rooms::listen(recipient& who, const start_listening& how, bool repeat_state) {
-  open(how.topic).add_listener(who, how, repeat_state);
+  auto& x = open(how.topic);
+  x.add_listener(who, how, repeat_state);
+  if (const auto owed = held_.end(how.topic, who.id())) x.send_held_events(who, *owed);
 }
 
 bool rooms::unlisten(const recipient& who, const std::string& topic) {
@@ -82,33 +84,37 @@ bool rooms::admits_event(const std::string& topic, std::size_t bytes, sender_usa
 
 void rooms::send_relayed_event(const std::string& topic, std::string_view tail) {
   auto* x = find(topic);
-  if (x == nullptr) return;
-  if (admits(load_control::source::other_gateway, x->relayed_usage(), tail.size() * x->listeners()))
+  if (x == nullptr
+      || admits(load_control::source::other_gateway, x->relayed_usage(),
+                tail.size() * x->listeners()))
     send_event(topic, tail);
   else
-    x->report_lost_event();
+    report_lost_event(topic);
 }
 
 void rooms::send_event(const std::string& topic, std::string_view tail, const recipient* except) {
   auto* x = find(topic);
-  if (x == nullptr) return;
+  if (x == nullptr && !held_.wants(topic)) return;
   constexpr std::string_view head = "[null,null,";
   try {
     auto frame = std::make_shared<std::string>();
     frame->reserve(head.size() + tail.size());
     frame->append(head).append(tail);
-    x->send_event(std::move(frame), except);
+    held_.add(topic, frame);
+    if (x != nullptr) x->send_event(std::move(frame), except);
   } catch (const std::bad_alloc&) { // Some listeners may have the event, so it cannot be repeated.
     ++context_.count.broadcasts_dropped;
-    x->report_lost_event();
+    report_lost_event(topic);
   }
 }
 
 void rooms::report_lost_event(const std::string& topic) {
+  held_.add(topic, nullptr);
   if (auto* x = find(topic)) x->report_lost_event();
 }
 
 void rooms::report_gap(instant until) {
+  held_.report_gap(until);
   for (const auto& [topic, x] : rooms_) x->report_gap(until);
 }
 

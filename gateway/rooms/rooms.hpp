@@ -7,6 +7,7 @@
 #include "gateway/basics/context.hpp"
 #include "gateway/channels/client.hpp"
 #include "gateway/load/load_control.hpp"
+#include "gateway/rooms/held_events.hpp"
 #include "gateway/rooms/recipient.hpp"
 
 #include <memory>
@@ -36,6 +37,16 @@ public:
   std::size_t listeners(const std::string& topic) const;
 
   // -- events
+  /// Keeps the events of the topic for that client, until `listen` or `drop_held_events`.
+  void hold_events(const recipient& who, const std::string& topic) {
+    held_.begin(topic, who.id(), context_.env.now());
+  }
+  void drop_held_events(const recipient& who, const std::string& topic) {
+    held_.end(topic, who.id());
+  }
+  bool wants_events(const std::string& topic) const {
+    return listeners(topic) != 0 || held_.wants(topic);
+  }
   bool admits_event(const std::string& topic, std::size_t bytes, sender_usage&) override;
   /// Sends the event of a client of another gateway, or sheds it and tells the listeners.
   void send_relayed_event(const std::string& topic, std::string_view tail);
@@ -60,6 +71,7 @@ private:
 
   context& context_;
   load_control& load_;
+  held_events held_{context_.capacity.held_events};
   std::unordered_map<std::string, std::shared_ptr<room>> rooms_;
   std::unordered_map<std::string, std::size_t> holds_; ///< calls of `retain`, by topic
 };

@@ -211,6 +211,7 @@ private:
       return refuse(400, "bad_request", "the Host header must be HOST or HOST:PORT");
     }
     request_ = parser_->release();
+    arrived_at_ = core_.env.now();
     serve();
   }
 
@@ -392,7 +393,7 @@ private:
                                [self = shared_from_this()](std::optional<std::string> json) {
                                  self->answer_poll(json ? *std::move(json) : R"({"status":410})");
                                });
-    if (!long_polls::is_token(session)) return pass_gate(target, found);
+    if (!long_polls::is_token(session) || core_.gate.is_cut_off()) return pass_gate(target, found);
     stream_.tcp().expires_never();
     const auto poll =
         core_.polls->poll(session, [self = shared_from_this()](std::optional<std::string> json) {
@@ -491,8 +492,7 @@ private:
       // Behind a proxy, guests may have the address of the backend.
       const auto* kind = std::get<grant>(decided).guest ? "guest " : "address ";
       if (changes
-          && !core_.changes.take(user ? "user " + *user : kind + client_address(),
-                                 std::chrono::steady_clock::now())) {
+          && !core_.changes.take(user ? "user " + *user : kind + client_address(), arrived_at_)) {
         ++core_.count.refused_rate;
         return reply(error_reply(429, "limit_reached", "too many requests for --join-rate: wait a second"));
       }
@@ -626,6 +626,7 @@ private:
   beast::flat_buffer buffer_{64 * 1024};
   std::optional<http::request_parser<http::string_body>> parser_;
   http_request request_;
+  instant arrived_at_{}; ///< for the rate limit: requests that wait at the gate leave it together
   std::uint64_t idle_number_ = 0; ///< its key in `idle_requests`
   bool keep_ = false;
   bool unread_input_ = false; ///< the request was rejected before its end

@@ -42,6 +42,13 @@ client_setup session::with_checks(client_setup how, session_table& table) {
     return std::ranges::find(removed_from_, topic) == removed_from_.end()
            && table_.turns_away(topic, key, connected);
   };
+  how.is_full = [this](const std::string& topic, const std::string& key) {
+    const auto& tracker = context_.env.presences();
+    const auto all = tracker.list(topic);
+    const auto listed = all.lower_bound(key);
+    return all.size() >= tracker.max_topic_size()
+           && (listed == all.end() || (*listed).key() != key);
+  };
   return how;
 }
 
@@ -153,15 +160,14 @@ void session::fail_channel(const std::string& topic, std::string_view code,
 }
 
 void session::on(start_tracking& x) {
-  if (!leaving_.contains({x.topic, x.key}) && rejects_joins()) {
-    carry_out(client_.tracked(x.channel, {{}, "overloaded"}, context_.env.now()));
-    // realtime-js does not repeat a track, but tracks again after it has rejoined.
-    if (client_.has_channel(x.channel)) fail_channel(x.topic, "overloaded", tracker_behind_text);
-    return;
-  }
-  auto answer = [weak = weak_from_this(), id = x.channel](const tracker_answer& a) {
+  if (!leaving_.contains({x.topic, x.key}) && rejects_joins())
+    return carry_out(client_.tracked(x.channel, {{}, "overloaded"}, context_.env.now()));
+  if (x.then_listens) table_.topics_.hold_events(*this, x.topic);
+  auto answer = [weak = weak_from_this(), id = x.channel, topic = x.topic](const tracker_answer& a) {
     auto self = weak.lock();
     if (!self || self->to_ == nullptr) return;
+    if (!a.error.empty() && self->client_.has_channel(id))
+      self->table_.topics_.drop_held_events(*self, topic);
     self->to_->together([&] {
       self->carry_out(self->client_.tracked(id, a, self->context_.env.now()));
     });
@@ -196,6 +202,7 @@ void session::on(start_tracking& x) {
 }
 
 void session::on(stop_tracking& x) {
+  table_.topics_.drop_held_events(*this, x.topic);
   if (const auto waiting = table_.updates_.cancel(waiting_updates_, x.topic))
     carry_out(client_.replaced(*waiting));
   leaving_.emplace(std::move(x.topic), std::move(x.key));
@@ -275,9 +282,9 @@ void session::on(ask_application& x) {
 }
 
 void session::on(list_page& x) {
-  if (!context_.caught_up)
+  if (!context_.caught_up || !context_.env.presences().is_running())
     return send({encode_reply(x.join_ref, x.ref, x.topic, false,
-                              reason("unavailable", "the gateway is starting: try again")),
+                              reason("unavailable", "the gateway is not ready: try again")),
                  nullptr});
   if (!context_.options.fetch) return answer_page(x, nullptr);
   auto keys = page_keys(context_.env.presences().list(x.topic), x.after, x.limit);
@@ -366,6 +373,7 @@ void session::ended(std::string_view reason, millis min_grace) {
   const auto grace = std::max(context_.options.leave_grace, min_grace);
   const bool lingers = grace.count() != 0 && !context_.stopping;
   for (auto& x : client_.presences()) {
+    table_.topics_.drop_held_events(*this, x.first);
     if ((lingers || context_.stopping) && client_.is_anonymous(x.first))
       leaving_.insert(std::move(x));
     else if (lingers)

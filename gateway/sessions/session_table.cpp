@@ -1,5 +1,6 @@
 #include "gateway/sessions/session_table.hpp"
 
+#include "gateway/basics/new_joins.hpp"
 #include "gateway/sessions/session.hpp"
 
 #include <utility>
@@ -65,10 +66,10 @@ void session_table::on_diff(const diff& changes) {
   // A reloaded page may have landed on another gateway. A join on this node has replaced its
   // predecessor already.
   for (const auto& one : changes)
-    for (const auto& x : one.joins) {
-      if (x.prev_ref || x.who.replica.name == context_.env.presences().node_name()) continue;
-      if (const auto former = lingering_.replace({one.topic, x.key}))
-        replaced_.push_back({context_.env.now() + overlap, former, {one.topic, x.key}});
+    for (const auto* x : new_joins(one)) {
+      if (x->who.replica.name == context_.env.presences().node_name()) continue;
+      if (const auto former = lingering_.replace({one.topic, x->key}))
+        replaced_.push_back({context_.env.now() + overlap, former, {one.topic, x->key}});
     }
   if (!overlap_timer_.pending()) untrack_replaced();
 }
@@ -83,11 +84,11 @@ void session_table::untrack_replaced() {
   }
 }
 
-void session_table::stop() {
+void session_table::close_all(const std::string& why) {
   std::vector<std::shared_ptr<session>> all;
   all.reserve(all_.size());
   for (const auto& [id, x] : all_) all.push_back(x->shared_from_this());
-  for (const auto& x : all) x->close(1012, "the gateway is stopping");
+  for (const auto& x : all) x->close(1012, why);
   while (!grace_timers_.empty()) end_lingering(grace_timers_.begin()->first);
 }
 

@@ -58,7 +58,7 @@ public:
   /// Appends the keys that the clients use.
   void collect_users(std::vector<std::string>& keys) const;
   /// Asks all clients to reconnect.
-  void stop();
+  void close_all(const std::string& why);
 
 private:
   friend class session;

@@ -94,7 +94,10 @@ bool core::check_retiring() {
   // earlier would not take over its presence.
   constexpr std::chrono::milliseconds announcement_time{1200};
   if (stopping || drain_timer_.pending()) return true;
-  if (!tracker.draining()) return false;
+  if (!tracker.draining()) {
+    check_tracker();
+    return stopping;
+  }
   drain_timer_.set(now() + announcement_time, [this] { retire(true); });
   return true;
 }
@@ -106,6 +109,7 @@ std::chrono::seconds core::since_1970() const {
 std::string core::missing_keys() const { return provider ? provider->missing() : std::string{}; }
 
 std::string core::missing_for_start() const {
+  if (!tracker.running()) return "the tracker has exited";
   const auto keys = missing_keys();
   return keys.empty() ? arrival.missing() : keys;
 }

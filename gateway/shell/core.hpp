@@ -46,10 +46,10 @@ struct core final : private environment, engine {
   std::chrono::seconds since_1970() const;
   /// Returns why the gateway cannot verify its provider's tokens yet; empty if it can.
   std::string missing_keys() const;
-  /// Returns what the gate waits for: the keys or the presences. Empty if it has both.
+  /// Returns what the gate waits for: the tracker, the keys or the presences. Empty if it has all.
   std::string missing_for_start() const;
-  /// Returns true if the gateway stops or its tracker drains, so that it takes no new clients.
-  /// Once it has seen a drain, it moves its clients and leases to other gateways.
+  /// Returns true if the gateway stops, or its tracker drains or has exited. It then takes no new
+  /// clients, and moves its clients and leases to other gateways.
   bool check_retiring();
 
   // Connections are owned by the handlers of `io` and destroyed with it. Members that they

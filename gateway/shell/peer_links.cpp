@@ -39,6 +39,7 @@ public:
     options.name += ".gateways";
     options.pool_size = 1;
     options.journal_file.clear();
+    options.limits.max_presences_per_topic = limits{}.max_presences_per_topic; // it is for rooms
     const std::lock_guard guard(mutex_);
     auto found = entries_.find({&system, options.name});
     if (found == entries_.end()) {

@@ -2,6 +2,7 @@
 
 #include "base/text.hpp"
 #include "gateway/auth/json_web_key.hpp"
+#include "gateway/basics/new_joins.hpp"
 #include "gateway/basics/token_bucket.hpp"
 #include "gateway/sessions/session.hpp"
 #include "gateway/transport/poll_queue.hpp"
@@ -21,6 +22,10 @@ constexpr std::chrono::seconds abandoned_time{2}; // for a client that polls aga
 constexpr std::chrono::milliseconds farewell_time{1200};
 
 constexpr std::string_view stopped_polling = "the client stopped polling";
+
+/// A client that returns sends a join, a token and a track for each channel. After status 429 it
+/// would reconnect, and send them all again.
+double first_burst(const client_limits& x) { return 3 * static_cast<double>(x.max_channels); }
 
 std::string status(int code) { return R"({"status":)" + std::to_string(code) + "}"; }
 
@@ -62,7 +67,7 @@ public:
         timer_(e.timers),
         unread_(owner.slow_),
         pressure_(owner.backpressure_),
-        messages_(e.options.message_rate),
+        messages_(e.options.message_rate, first_burst(e.options.client)),
         session_(std::make_shared<session>(owner.clients_, *this, std::move(who))) {
     ++context_.count.long_polls;
   }
@@ -340,14 +345,13 @@ void long_polls::joined(const diff& changes) {
   if (abandoned_.empty()) return;
   std::vector<std::shared_ptr<long_poll_session>> replaced;
   for (const auto& one : changes)
-    for (const auto& x : one.joins) {
-      if (x.prev_ref) continue; // an update
+    for (const auto* x : new_joins(one)) {
       // As in `session_table::on_diff`, the first state of a peer replaces nothing.
-      if (!context_.caught_up && x.who.replica.name != context_.env.presences().node_name())
+      if (!context_.caught_up && x->who.replica.name != context_.env.presences().node_name())
         continue;
-      const auto [first, last] = abandoned_.equal_range({one.topic, x.key});
+      const auto [first, last] = abandoned_.equal_range({one.topic, x->key});
       for (auto i = first; i != last; ++i)
-        if (auto old = i->second.lock(); old && !old->may_own(x))
+        if (auto old = i->second.lock(); old && !old->may_own(*x))
           replaced.push_back(std::move(old));
     }
   for (const auto& x : replaced) x->end(stopped_polling, session_table::overlap);

@@ -1,5 +1,6 @@
 #include "sim/gateway/host.hpp"
 
+#include "base/presence_rules.hpp"
 #include "gateway/peers/lease_desk.hpp"
 #include "gateway/peers/relay.hpp"
 #include "gateway/rooms/rooms.hpp"
@@ -85,7 +86,10 @@ gateway::start_stage gateway_host::find_stage() {
 void gateway_host::catch_up() {
   from_shard([this, reached = find_stage()] {
     has_keys_ = stage_.now() >= keys_at_;
-    engine_->on_start_progress(reached, has_keys_);
+    if (!has_tracker()) return;
+    if (stage_.options.bug != canary::endless_start || stage_.now() < started_at_ + 1s
+        || reached != gateway::start_stage::alone)
+      engine_->on_start_progress(reached, has_keys_);
     if (!engine_->gate.is_open()) return stage_.after(20ms, in_gateway([this] { catch_up(); }));
     stage_.say(node_name_, "is ready");
     check_lists();
@@ -100,7 +104,10 @@ void gateway_host::enter(request_kind what, std::function<void(bool)> done) {
   engine_->gate.enter(request, [this, what, done = std::move(done)](bool admitted) {
     if (admitted && what == request_kind::session && stage_.now() < keys_at_)
       stage_.fail("G14: " + node_name_ + " has admitted a client without its keys");
+    if (admitted && !has_tracker())
+      stage_.fail("G18: " + node_name_ + " serves a request without a tracker");
     if (!admitted && what == request_kind::session && running_ && !draining_ && has_keys_
+        && has_tracker() && stage_.now() < started_at_ + max_time_alone
         && std::ranges::none_of(all(), &gateway::peer_gateway::open))
       stage_.fail("G16: " + node_name_ + " turns a client away, but knows no better gateway");
     done(admitted && running_);
@@ -124,6 +131,22 @@ void gateway_host::crash() {
   end(false);
 }
 
+// The node runs on, because it also stands for the tracker in which gateways list each other.
+void gateway_host::end_tracker() {
+  execute([this] {
+    stage_.say(node_name_, "loses its tracker");
+    tracker_exited_at_ = stage_.now();
+    subscriptions_.clear();
+    feed_.reset();
+    leases_.clear();
+    for (const auto& topic : room_names)
+      for (const auto& x : list(topic).to_vector())
+        if (x.who.replica.name == node_name_) recorded_.untrack_all(x.who.actor);
+    stage_.after(stage_.up_to(sweep_period.count()),
+                 in_gateway([this] { engine_->check_tracker(); }));
+  });
+}
+
 void gateway_host::stop_gracefully() {
   execute([this] {
     if (std::exchange(draining_, true)) return;
@@ -134,7 +157,6 @@ void gateway_host::stop_gracefully() {
                                     + (stage_.hosts.size() > 1 ? drain_time - max_node_lag : 0ms));
     stage_.after(200ms, in_gateway([this] {
                    if (stage_.options.bug == canary::no_handover) return end(true);
-                   stage_.drained.push_back(stage_.nodes.machine(node_).self());
                    for (const auto& user : stage_.users)
                      for (const auto& [id, x] : engine_->sessions->all())
                        if (x->uses(user)) sent_away_.insert(user);
@@ -162,6 +184,7 @@ void gateway_host::end(bool graceful) {
   stage_.nodes.listen(node_, nullptr);
   if (graceful) stage_.nodes.untrack(node_, gateway_topic, name_);
   stage_.nodes.stop(node_, graceful);
+  stage_.owners.stop(node_name_);
   stage_.exited.insert(name_);
   stage_.hosts[static_cast<std::size_t>(node_)] = nullptr;
   backlog_.clear();
@@ -280,11 +303,13 @@ void gateway_host::wake_at(gateway::instant when) {
 
 void gateway_host::begins(int, const replica_id&) {
   for (const auto& [topic, id] : subscriptions_) send_state(topic, id, {});
+  if (feed_) send_state_to_feed({});
 }
 
 void gateway_host::told(int, const diff& changes) {
   check_lists();
   for (const auto& one : changes) {
+    recorded_.note_exceptions(one);
     if (feed_ && feed_->topic == one.topic)
       from_shard([this, to = feed_, one] {
         if (to == feed_) to->on_diff({one});
@@ -303,9 +328,13 @@ void gateway_host::told(int, const diff& changes) {
 void gateway_host::follow(const std::string& topic,
                           const std::function<void(const std::vector<presence>&)>& on_state,
                           std::function<void(const diff&)> on_diff) {
-  feed_ = std::make_shared<feed>(feed{topic, std::move(on_diff)});
-  from_shard([this, to = feed_, on_state, all = list(topic).to_vector()] {
-    if (to == feed_) on_state(all);
+  feed_ = std::make_shared<feed>(feed{topic, on_state, std::move(on_diff)});
+  send_state_to_feed(list(topic).to_vector());
+}
+
+void gateway_host::send_state_to_feed(std::vector<presence> all) {
+  from_shard([this, to = feed_, all = std::move(all)] {
+    if (to == feed_) to->on_state(all);
   });
 }
 
@@ -334,15 +363,35 @@ void gateway_host::to_shard(task f) {
 void gateway_host::reply(const answer& to, errc code) {
   from_shard([this, to, code] {
     ignores_untracks_ = stage_.options.bug == canary::rejoin_ghost && code != errc::none;
-    to(answer_of(code));
+    // The gateway takes `too_large` for permanent.
+    const bool disguised = stage_.options.bug == canary::lost_track && code != errc::none;
+    to(answer_of(disguised ? errc::too_large : code));
     ignores_untracks_ = false;
   });
+}
+
+bool gateway_host::is_running() const noexcept {
+  return has_tracker() || stage_.options.bug == canary::unnoticed_exit;
+}
+
+std::size_t gateway_host::max_topic_size() const noexcept {
+  return stage_.nodes.options().limits.max_presences_per_topic;
+}
+
+errc gateway_host::refusal() const {
+  if (!has_tracker()) return errc::shutting_down;
+  return stage_.now() < full_until_ ? errc::limit_reached : errc::none;
+}
+
+gateway::member_id gateway_host::add_member() {
+  return (stage_.options.bug == canary::lost_seat ? 0 : first_browser_number)
+         + ++stage_.last_number;
 }
 
 void gateway_host::end_member(gateway::member_id who) {
   if (!running_) return;
   to_shard([this, who] {
-    if (!draining_) stage_.nodes.untrack_all(node_, who);
+    if (!draining_) recorded_.untrack_all(who);
   });
 }
 
@@ -354,30 +403,33 @@ bool gateway_host::is_room_full(const std::string& topic, const std::string& key
                         ? members.size() >= stage_.users.size()
                         : stage_.nodes.machine(node_).state().limit_for({0, topic, key, who, {}})
                               != crdt::limit::none;
-  for (const auto x : members)
-    if (full && x.key() == key && std::ranges::count(stage_.drained, x.replica()) != 0)
-      stage_.fail("G15: a full room rejects " + key + ", who is moving");
+  const bool listed = stage_.nodes.sees(node_, topic, key);
+  const auto seats = stage_.users.size();
+  if (full && listed && members.size() < 2 * seats)
+    stage_.fail("G15: a full room rejects " + key + ", who is still listed");
+  if (!full && members.size() >= (listed ? 3 * seats : seats))
+    stage_.fail("G15: a full room admits " + key);
   return full;
 }
 
 void gateway_host::track(gateway::member_id who, std::string topic, std::string key, meta data,
                          answer to) {
   to_shard([=, this] {
-    const bool full = is_full() || is_room_full(topic, key, who);
-    reply(to, full ? errc::limit_reached : stage_.nodes.track(node_, topic, key, who, &data));
+    if (refusal() != errc::none) return reply(to, refusal());
+    const bool full = is_room_full(topic, key, who);
+    reply(to, full ? errc::limit_reached : recorded_.track(topic, key, who, data));
   });
 }
 
 void gateway_host::update(gateway::member_id who, std::string topic, std::string key, meta data,
                           answer to) {
   to_shard([=, this] {
-    reply(to, is_full() ? errc::limit_reached : stage_.nodes.update(node_, topic, key, who, &data));
+    reply(to, refusal() != errc::none ? refusal() : recorded_.update(topic, key, who, data));
   });
 }
 
 void gateway_host::untrack(gateway::member_id who, std::string topic, std::string key) {
-  if (running_ && !ignores_untracks_)
-    to_shard([=, this] { stage_.nodes.untrack(node_, topic, key, who); });
+  if (running_ && !ignores_untracks_) to_shard([=, this] { recorded_.untrack(topic, key, who); });
 }
 
 void gateway_host::send_state(const std::string& topic, std::uint64_t id,
@@ -388,7 +440,7 @@ void gateway_host::send_state(const std::string& topic, std::uint64_t id,
 void gateway_host::subscribe(std::string topic, std::uint64_t id) {
   if (!running_) return;
   to_shard([=, this] {
-    if (!stage_.fault(.05)) {
+    if (has_tracker() && !stage_.fault(.05)) {
       subscriptions_[topic] = id;
       return send_state(topic, id, list(topic).to_vector());
     }
@@ -413,8 +465,8 @@ void gateway_host::track_lease(std::string topic, std::string key, meta data, mi
                                lease_answer to) {
   to_shard([=, this] {
     const lease which{0, first_lease_number + ++stage_.last_number, stage_.chance.next()};
-    const auto code = is_full() ? errc::limit_reached
-                                : stage_.nodes.track(node_, topic, key, which.number, &data);
+    const auto code =
+        refusal() != errc::none ? refusal() : recorded_.track(topic, key, which.number, data);
     if (code == errc::none) {
       leases_[which.number] = {{topic, key, {}, data, {}, {}}, ttl, stage_.now() + ttl};
       expire_lease(which.number);
@@ -429,7 +481,7 @@ void gateway_host::expire_lease(std::uint64_t number) {
   if (stage_.now() < found->second.ends)
     return stage_.nodes.at(found->second.ends,
                            in_gateway([this, number] { expire_lease(number); }));
-  stage_.nodes.untrack_all(node_, number);
+  recorded_.untrack_all(number);
   leases_.erase(found);
 }
 
@@ -458,13 +510,13 @@ void gateway_host::update_lease(const lease& which, meta data, answer to) {
     const auto found = leases_.find(which.number);
     if (found == leases_.end()) return reply(to, errc::no_such_lease);
     const auto& x = found->second.what;
-    reply(to, stage_.nodes.update(node_, x.topic, x.key, which.number, &data));
+    reply(to, recorded_.update(x.topic, x.key, which.number, data));
   });
 }
 
 void gateway_host::untrack_lease(const lease& which, answer to) {
   to_shard([=, this] {
-    if (leases_.erase(which.number) != 0) stage_.nodes.untrack_all(node_, which.number);
+    if (leases_.erase(which.number) != 0) recorded_.untrack_all(which.number);
     reply(to, errc::none);
   });
 }

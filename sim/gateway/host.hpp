@@ -4,6 +4,7 @@
 #include "cluster/gossip/readiness.hpp"
 #include "gateway/engine/engine.hpp"
 #include "sim/gateway/crowd.hpp"
+#include "sim/gateway/recorded_node.hpp"
 #include "sim/gateway/socket_loop.hpp"
 #include "sim/gateway/stage.hpp"
 
@@ -37,6 +38,8 @@ public:
   /// Passes a request from the proxy through the gate. Call it by `execute`.
   void enter(request_kind, std::function<void(bool admitted)>);
   void crash();
+  /// The tracker exits, and the process runs on.
+  void end_tracker();
   /// Drains, hands over and stops, as on SIGTERM.
   void stop_gracefully();
   void suspend(instant length);
@@ -73,6 +76,8 @@ public:
   instant heard_from() const {
     return stage_.hosts.size() > 1 ? std::max(stage_.now(), dialed_at_) : stage_.now();
   }
+  instant tracker_exited_at() const noexcept { return tracker_exited_at_; }
+  client_judge make_judge() const { return recorded_.make_judge(); }
   int node() const noexcept { return node_; }
   const std::string& name() const noexcept { return name_; }
   /// Requires that the gateway is running.
@@ -86,6 +91,7 @@ public:
 private:
   struct feed {
     std::string topic;
+    std::function<void(const std::vector<presence>&)> on_state;
     std::function<void(const diff&)> on_diff;
   };
   struct lease_entry {
@@ -98,7 +104,7 @@ private:
   void begins(int, const replica_id&) override;
   void told(int, const diff&) override;
   void changed(int, const cluster::replica_event&) override {}
-  void ends(int) override {}
+  void ends(int) override { recorded_.excuse_all(); }
 
   // -- environment
   gateway::instant now() const override;
@@ -116,9 +122,11 @@ private:
 
   // -- tracker_port
   const std::string& node_name() const override { return node_name_; }
+  bool is_running() const noexcept override;
+  std::size_t max_topic_size() const noexcept override;
   presence_list list(const std::string& topic) const override;
   std::size_t waiting_operations() const noexcept override { return operations_; }
-  gateway::member_id add_member() override { return ++stage_.last_number; }
+  gateway::member_id add_member() override;
   void end_member(gateway::member_id) override;
   void track(gateway::member_id, std::string topic, std::string key, meta, answer) override;
   void update(gateway::member_id, std::string topic, std::string key, meta, answer) override;
@@ -144,10 +152,13 @@ private:
   void from_shard(task f) { from_shard_.send(stage_, in_gateway(std::move(f))); }
   void reply(const answer&, errc);
   void send_state(const std::string& topic, std::uint64_t id, std::vector<presence>);
+  void send_state_to_feed(std::vector<presence>);
   void expire_lease(std::uint64_t number);
   gateway::start_stage find_stage();
   void catch_up();
-  bool is_full() const { return stage_.now() < full_until_; }
+  bool has_tracker() const noexcept { return stage_.now() < tracker_exited_at_; }
+  /// Returns the error with which the tracker rejects all tracks and updates now, if any.
+  errc refusal() const;
   /// Returns true if the limit of the topic rejects this track. Checks G15.
   bool is_room_full(const std::string& topic, const std::string& key, gateway::member_id) const;
   void drain_backlog();
@@ -157,6 +168,7 @@ private:
 
   stage& stage_;
   const int node_;
+  recorded_node recorded_{stage_, node_};
   const std::string node_name_, name_;
   /// Real gateways list each other in a second tracker, which never drains. Here they share the
   /// users' tracker, whose drained presences would pass these names on to a new process.
@@ -175,7 +187,8 @@ private:
   std::size_t operations_ = 0, backlog_bytes_ = 0;
   std::optional<instant> overloaded_until_;
   instant full_until_{0}, keys_at_{0}, synced_at_ = instant::max();
-  instant dialed_at_{0};
+  const instant started_at_ = stage_.now();
+  instant dialed_at_{0}, tracker_exited_at_ = instant::max();
   std::optional<cluster::readiness> seed_readiness_; ///< decides until then
   std::set<std::string> sent_away_;
   std::shared_ptr<feed> feed_;

@@ -35,10 +35,14 @@ void apply_diff(keys_by_ref& refs, const boost::json::value& diff) {
 }
 
 /// The defaults of phoenix.js and supabase-js.
+instant rejoin_delay(std::size_t failures) {
+  const std::vector delays{1s, 2s, 5s, 10s};
+  return delays[std::min(failures, delays.size() - 1)];
+}
+
 instant reconnect_delay(dialect client, std::size_t failures) {
-  const auto delays = client == dialect::realtime
-                          ? std::vector{1000, 2000, 5000, 10'000}
-                          : std::vector{10, 50, 100, 150, 200, 250, 500, 1000, 2000, 5000};
+  if (client == dialect::realtime) return rejoin_delay(failures);
+  const std::vector delays{10, 50, 100, 150, 200, 250, 500, 1000, 2000, 5000};
   return instant{delays[std::min(failures, delays.size() - 1)]};
 }
 
@@ -53,6 +57,7 @@ page::page(stage& s, std::string key, const gateway::gateway_options& options)
       signed_in_(s.chance.chance(.5)),
       // One response to a long poll may have all of `max_waiting_bytes`.
       slow_(s.chance.chance(.5) && (!polls_ || options.max_waiting_bytes <= slow_line_rate / 2)),
+      asks_joins_(options.joins != nullptr),
       grace_(options.leave_grace) {
   stage_.users.push_back(key_);
   connect();
@@ -63,6 +68,7 @@ page::page(stage& s, std::string key, const gateway::gateway_options& options)
 void page::connect() {
   if (stage_.now() < closed_until_) return stage_.nodes.at(closed_until_, [this] { connect(); });
   gateway::visitor who{gateway::grant::all()};
+  who.how.asks_joins = asks_joins_;
   if (signed_in_) who.rights.subject = key_;
   if (dialect_ == dialect::version_1) who.how.form = gateway::serializer::v1;
   const connection::callbacks to{
@@ -100,6 +106,7 @@ void page::on_closed(instant back_after) {
   for (auto& [topic, x] : channels_) {
     if (!moves) stage_.online.away(topic, key_, back_by);
     x.state = phase::errored;
+    x.rejoins = 0;
     // No server can correct diffs of an earlier channel that a client keeps across connections.
     if (dialect_ == dialect::version_1 || dialect_ == dialect::unfiltered) x.pending_diffs.clear();
   }
@@ -170,13 +177,13 @@ void page::join(const std::string& topic, channel& x) {
   x.join_ref = next_ref();
   x.track_ref.clear();
   x.wrong_since.clear();
+  x.judge = connection_->home()->make_judge();
   record(topic, R"("join_ref":)" + x.join_ref);
   const auto key = R"("key":")" + key_ + "\"";
-  push(topic, x, "phx_join",
-       dialect_ == dialect::realtime ? R"({"config":{"presence":{)" + key + "}}}"
-       : x.tracks                    ? "{" + key + "}"
-                                     : R"({"track":false})",
-       x.join_ref);
+  auto fields = x.tracks ? key : R"("track":false)";
+  if (dialect_ == dialect::realtime) fields = R"("config":{"presence":{)" + key + "}}";
+  if (asks_joins_) fields += R"(,"ticket":")" + ticket(x) + "\"";
+  push(topic, x, "phx_join", "{" + fields + "}", x.join_ref);
   stage_.after(10s, [this, topic, ref = x.join_ref] {
     const auto found = channels_.find(topic);
     if (found == channels_.end() || found->second.join_ref != ref
@@ -189,7 +196,7 @@ void page::join(const std::string& topic, channel& x) {
 
 void page::rejoin_later(const std::string& topic, channel& x) {
   x.state = phase::errored;
-  stage_.after(1s, [this, topic, ref = x.join_ref] {
+  stage_.after(rejoin_delay(x.rejoins++), [this, topic, ref = x.join_ref] {
     const auto found = channels_.find(topic);
     if (open_ && found != channels_.end() && found->second.join_ref == ref)
       join(topic, found->second);
@@ -209,18 +216,15 @@ void page::track(const std::string& topic, channel& x) {
   push_meta(topic, x, x.track_ref);
 }
 
-// realtime-js leaves it to the application to repeat a `track` that has failed.
+// realtime-js never repeats a `track`. A page tracks once after each join.
 void page::on_track_reply(channel& x, const gateway::frame& f) {
-  if (f.parse_payload().at("status") == "ok") {
-    x.track_ref.clear();
-    if (removed_refs_.contains(f.ref)) return;
-    return stage_.online.tracked(f.topic, key_, connection_->home()->name(),
-                                 connection_->home()->heard_from());
-  }
-  stage_.after(1s, [this, topic = f.topic, ref = f.ref] {
-    const auto found = channels_.find(topic);
-    if (found != channels_.end() && found->second.track_ref == ref) track(topic, found->second);
-  });
+  if (f.payload_text.find("--join-rate") != std::string::npos)
+    stage_.fail("G17: the join of " + key_ + " is within the rate, but its track is not");
+  if (f.parse_payload().at("status") != "ok") return;
+  x.track_ref.clear();
+  if (removed_refs_.contains(f.ref)) return;
+  stage_.online.tracked(f.topic, key_, connection_->home()->name(),
+                        connection_->home()->heard_from());
 }
 
 void page::update(const std::string& topic) {
@@ -282,6 +286,7 @@ void page::on_frame(const std::string& text) {
     // Diffs of an earlier channel spoil the first state of a client that cannot filter them.
     const bool reliable = filters || x.pending_diffs.empty();
     if (!outdated) on_presence(x, f);
+    if (!outdated && filters) judge(x, f);
     if (reliable && !x.count && x.synced_ref == x.join_ref)
       stage_.check_online(key_, f.topic, max_node_lag + max_list_lag, [&x](const std::string& key) {
         return std::ranges::any_of(x.refs, [&](const auto& one) { return one.second == key; });
@@ -316,7 +321,9 @@ void page::on_frame(const std::string& text) {
 void page::on_reply(const std::string& topic, channel& x, const gateway::frame& f) {
   if (f.parse_payload().at("status") != "ok") return rejoin_later(topic, x);
   x.state = phase::joined;
+  x.rejoins = 0;
   x.joined_at = stage_.now();
+  x.admitted_at = asks_joins_ ? stage_.admitted_at.at(ticket(x)) : x.joined_at;
   if (!x.tracks) return;
   if (dialect_ == dialect::realtime) return track(topic, x);
   if (removed_refs_.contains(f.ref)) return;
@@ -354,6 +361,23 @@ void page::record(const std::string& topic, const std::string& fields) const {
 
 // -- checks ----------------------------------------------------------------------------
 
+void page::judge(channel& x, const gateway::frame& f) {
+  if (!x.judge || x.count || x.synced_ref != x.join_ref) return;
+  if (f.event == "presence_diff") {
+    std::vector<told<std::string>> changes;
+    const auto diff = f.parse_payload();
+    for (const bool is_join : {false, true})
+      for (const auto& [ref, key] : refs_in(diff.at(is_join ? "joins" : "leaves")))
+        changes.push_back({ref, is_join});
+    x.judge->see(changes);
+  }
+  // The libraries apply joins first, so their list may differ from what the diff means.
+  std::vector<std::string> list;
+  list.reserve(x.refs.size());
+  for (const auto& [ref, key] : x.refs) list.push_back(ref);
+  x.judge->see_state(list);
+}
+
 void page::on_event(const channel& x, const gateway::frame& f) {
   const auto id = f.parse_payload().at("id").to_number<std::size_t>();
   const auto& event = stage_.events.at(id);
@@ -374,8 +398,9 @@ void page::on_event(const channel& x, const gateway::frame& f) {
 
 void page::check_event(std::size_t id, const channel& x) const {
   const auto& event = stage_.events[id];
-  if (event.at > x.joined_at && !received_.contains(id) && x.told_at < event.at)
-    stage_.fail("G5: " + key_ + " has lost event " + std::to_string(id) + ", and was not told");
+  if (event.at > x.admitted_at && !received_.contains(id) && x.told_at < event.at)
+    stage_.fail((event.at > x.joined_at ? "G5: " : "G18: ") + key_ + " has lost event "
+                + std::to_string(id) + ", and was not told");
 }
 
 void page::check_progress() {
@@ -392,9 +417,20 @@ void page::check_progress() {
   } else if (must_progress && waited > allowed_lag("phoenix")) {
     stage_.fail("G13: the heartbeat of " + key_ + " has got no reply");
   }
-  if (must_progress && connection_->home()->ready())
-    for (auto& [topic, x] : channels_)
-      if (x.state != phase::errored) check_lag(topic, x);
+  if (!must_progress) return;
+  for (auto& [topic, x] : channels_) {
+    if (x.state == phase::joined) check_served(topic, x);
+    if (x.state != phase::errored && connection_->home()->ready()) check_lag(topic, x);
+  }
+}
+
+void page::check_served(const std::string& topic, const channel& x) const {
+  // The close of a connection follows its waiting events.
+  const auto told_of = stage_.now() - max_list_lag - event_lag_;
+  if (!x.count && x.synced_ref != x.join_ref && told_of > x.joined_at + max_time_alone)
+    stage_.fail("G18: " + key_ + " stays in " + topic + " without a list");
+  if (told_of - sweep_period > connection_->home()->tracker_exited_at())
+    stage_.fail("G18: " + key_ + " stays in " + topic + " without a tracker");
 }
 
 instant page::allowed_lag(const std::string& topic) const {
@@ -423,6 +459,8 @@ void page::check_at_rest() const {
     if (!open_ || x.state != phase::joined) stage_.fail("G1: " + who + " has not joined");
     const auto& home = *connection_->home();
     const auto truth = refs_in(stage_.nodes.presences(home.node(), topic));
+    if (x.tracks && !stage_.nodes.sees(home.node(), topic, key_))
+      stage_.fail("G17: " + who + " has not got its presence back");
     if (!x.count && x.synced_ref != x.join_ref) stage_.fail("G3: " + who + " has got no state");
     if (x.count ? *x.count != truth.size() : x.refs != truth)
       stage_.fail("G1: " + who + " shows " + std::to_string(x.count.value_or(x.refs.size()))

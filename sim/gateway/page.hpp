@@ -52,9 +52,9 @@ public:
   bool is_present(const std::string& topic) const;
   /// Returns how many joins it has sent; nothing while one of them has no reply.
   std::optional<std::uint64_t> settled_joins() const;
-  /// Checks G13, and sends heartbeats. Call it several times a second.
+  /// Checks G13 and G18, and sends heartbeats. Call it several times a second.
   void check_progress();
-  /// Checks G1, G3, G5 and G8. Requires that everything is at rest.
+  /// Checks G1, G3, G5, G8 and G17. Requires that everything is at rest.
   void check_at_rest() const;
 
 private:
@@ -63,6 +63,7 @@ private:
     bool tracks = false;
     phase state = phase::errored;
     std::string join_ref;
+    std::size_t rejoins = 0;       ///< since it was last joined, on this connection
     std::shared_ptr<bool> removed; ///< see `watch_removal`
     // -- the class Presence
     std::string synced_ref;                  ///< the join whose state it has
@@ -72,8 +73,9 @@ private:
     bool after_state = false;         ///< the last frame was a state
     std::string track_ref;            ///< realtime-js: of its `track`, until that has succeeded
     std::map<std::string, instant> wrong_since; ///< where the list differs from that of the node
+    std::optional<client_judge> judge;          ///< of the present join
     // -- events
-    instant joined_at{0};
+    instant admitted_at{0}, joined_at{0};
     instant told_at{-1}; ///< when it was last told of missed events
   };
 
@@ -82,6 +84,7 @@ private:
   void on_frame(const std::string& text);
   void on_reply(const std::string& topic, channel&, const gateway::frame&);
   void on_presence(channel&, gateway::frame&);
+  static void judge(channel&, const gateway::frame&);
   void on_event(const channel&, const gateway::frame&);
   void join(const std::string& topic, channel&);
   void rejoin_later(const std::string& topic, channel&);
@@ -91,16 +94,21 @@ private:
   void track(const std::string& topic, channel&);
   void on_track_reply(channel&, const gateway::frame&);
   instant allowed_lag(const std::string& topic) const;
+  void check_served(const std::string& topic, const channel&) const;
   void check_lag(const std::string& topic, channel&);
   /// Checks that the event has arrived, or was not owed, or that the client was told.
   void check_event(std::size_t id, const channel&) const;
   void record(const std::string& topic, const std::string& fields) const;
+  /// Identifies a join for the application.
+  std::string ticket(const channel& x) const {
+    return key_ + "/" + x.join_ref.substr(1, x.join_ref.size() - 2);
+  }
   std::string next_ref() { return "\"" + std::to_string(++last_ref_) + "\""; }
 
   stage& stage_;
   const std::string key_;
   const dialect dialect_;
-  const bool polls_, signed_in_, slow_;
+  const bool polls_, signed_in_, slow_, asks_joins_;
   const instant grace_;
   instant heartbeat_at_{0};
   bool awaits_heartbeat_ = false;

@@ -68,6 +68,20 @@ public:
     if (level_ == severity::faults && r.chance(.5)) capacity_.relay_inbox = tiny_inbox;
     capacity_.updates_in_flight = r.pick<std::size_t>({1, 256});
     if (level_ == severity::faults && r.chance(.2)) capacity_.tracker_operations = 4;
+    at_limits_ = stage_.variant.chance(.2);
+    if (at_limits_) { // By default, too, the two limits are equal.
+      options_.client.max_channels = stage_.variant.pick<std::size_t>({2, 5});
+      options_.client.join_rate = static_cast<double>(options_.client.max_channels);
+    }
+    if (stage_.variant.chance(.3))
+      options_.joins = [this](const gateway::request& x, const gateway::answer& to) {
+        const std::string ticket{x.payload.view()["ticket"].as_string().value_or("")};
+        stage_.after(stage_.up_to(stage_.max_delay_ms), [this, ticket, to] {
+          stage_.admitted_at[ticket] = stage_.now();
+          to.pass();
+        });
+      };
+    if (capacity_.relay_log < 1000) capacity_.held_events = capacity_.relay_log;
     if (r.chance(.2))
       options_.fetch = [this](const std::vector<std::string>& keys, const auto& done) {
         gateway::profiles found;
@@ -96,7 +110,9 @@ public:
     stage_.faulty = level_ == severity::faults;
     for (int i = stage_.full_room ? small_room : 3 + stage_.chance.index(4); i != 0; --i)
       pages_.emplace_back(stage_, "p" + std::to_string(i), options_).mount(room_names[0]);
-    if (stage_.orderly) backend_.emplace(stage_, room_names[stage_.chance.chance(.8) ? 0 : 1]);
+    for (std::size_t i = 1; at_limits_ && i < options_.client.max_channels; ++i)
+      pages_[0].mount("realtime:extra" + std::to_string(i));
+    backend_.emplace(stage_, room_names[stage_.chance.chance(.8) ? 0 : 1]);
     request_lease();
     watch_pages();
     stage_.flooded = stage_.chance.chance(stage_.orderly ? .3 : .1);
@@ -134,10 +150,14 @@ private:
                                   [](const auto& x) { return x && x->logic().waits_for_peers(); });
   }
 
-  void start(int n) {
+  /// `cut_off`: for so long it reaches no peer, and a raised `alone_after` keeps it waiting.
+  void start(int n, instant cut_off = 0ms) {
     auto& slot = stage_.hosts[static_cast<std::size_t>(n)];
-    if (slot) return stage_.after(50ms, [this, n] { start(n); }); // it is still stopping
-    slot = all_hosts_.emplace_back(std::make_shared<gateway_host>(stage_, n, options_, capacity_));
+    if (slot) return stage_.after(50ms, [=, this] { start(n, cut_off); }); // it is still stopping
+    auto options = options_;
+    options.alone_after += cut_off;
+    slot = all_hosts_.emplace_back(std::make_shared<gateway_host>(stage_, n, options, capacity_));
+    if (cut_off != 0ms) slot->await_dial(cut_off);
     const bool lacks_keys = restarting_.contains(n) && stage_.chance.chance(.1);
     if (has_sole_seed_ && n == 0 && restarting_.contains(n))
       slot->await_dial(stage_.hosts.size() > 1 ? stage_.up_to(max_redial_ms)
@@ -396,10 +416,19 @@ private:
     const auto length = stage_.up_to(r.pick({500, 6000, 6000, 20'000}));
     const auto choice = r.below(15);
     faults_end_ = std::max(faults_end_, stage_.now() + length + 5s);
-    if (choice <= 1) {
+    if (stage_.variant.chance(.05)) {
+      restarting_.insert(n);
+      host->end_tracker();
+      stage_.after(length, [this, host, n] {
+        host->stop_gracefully();
+        start(n);
+      });
+    } else if (choice <= 1) {
       restarting_.insert(n);
       choice == 0 ? host->stop_gracefully() : host->crash();
-      stage_.after(length, [this, n] { start(n); });
+      const auto cut_off = stage_.variant.chance(.3) ? stage_.up_to(25'000) : 0ms;
+      faults_end_ += cut_off;
+      stage_.after(length, [=, this] { start(n, cut_off); });
     } else if (choice == 2) {
       stage_.stalled = true;
       if (!stage_.nodes.paused(n)) host->suspend(length);
@@ -410,7 +439,7 @@ private:
       host->resync();
     } else if (choice == 5) {
       stage_.say(world::name_of(n), "restarts its shard");
-      stage_.nodes.crash_shard(n, 0);
+      stage_.nodes.crash_shard(n, 0, stage_.variant.chance(.5));
     } else if (choice <= 7) {
       stage_.stalled = true;
       host->overload(std::min<instant>(length, 6s));
@@ -478,6 +507,7 @@ private:
   stage stage_;
   severity level_ = severity::calm;
   bool has_sole_seed_ = false; ///< the first node; otherwise all nodes are seeds
+  bool at_limits_ = false;     ///< the first page has as many channels as it may have
   gateway::gateway_options options_;
   gateway::load_limits capacity_;
   std::map<const gateway_host*, int> open_requests_;     ///< those of the backend

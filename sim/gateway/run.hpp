@@ -21,8 +21,15 @@
 //   G13 at any time, the list of a client that reads is at most `max_list_lag` behind, and its
 //       heartbeats are answered within that time
 //   G14 a starting gateway admits no page without its keys, and waits for no drain to expire
-//   G15 a full room admits a member who moves in a drain
-//   G16 a starting gateway with its keys turns a client away only if it knows a better gateway
+//   G15 a full room admits a user who is still listed, and no other; its presences stay bounded
+//   G16 a starting gateway with its keys turns a client away only if it knows a better gateway,
+//       or after `max_time_alone`
+//   G17 a client within the limits gets all its channels and presences back, although it repeats
+//       only what its library repeats
+//   G18 a joined channel gets its list, and each event since the application admitted it, or is
+//       told; a gateway without a tracker serves nothing
+//
+// The stream, and each channel of phoenix.js and realtime-js, also have a `history_judge`.
 //
 // G12 and G13 are checked in the runs without crashes, hangs and partitions. For WebSockets, G13 is
 // also checked during crashes and partitions, until something hangs or is overloaded. A join at a
@@ -55,6 +62,10 @@ enum class canary : std::uint8_t {
   unnamed_movers,    ///< a gateway that stops says that it had no users
   lone_seed,         ///< a node that is its own only seed does not wait for its peers
   limit_first,       ///< the limit of a topic is checked before the takeover
+  lost_seat,         ///< a full room treats a browser as any other actor
+  unnoticed_exit,    ///< a gateway does not notice that its tracker has exited
+  endless_start,     ///< a gateway that reaches no peer keeps its clients
+  lost_track,        ///< a channel stays joined after the tracker has rejected its track
 };
 
 struct canary_name {
@@ -78,6 +89,10 @@ inline constexpr canary_name all_canaries[] = {
     {canary::unnamed_movers, "unnamed_movers"},
     {canary::lone_seed, "lone_seed"},
     {canary::limit_first, "limit_first"},
+    {canary::lost_seat, "lost_seat"},
+    {canary::unnoticed_exit, "unnoticed_exit"},
+    {canary::endless_start, "endless_start"},
+    {canary::lost_track, "lost_track"},
 };
 
 struct run_options {

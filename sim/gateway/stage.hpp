@@ -4,12 +4,14 @@
 #include "gateway/basics/instant.hpp"
 #include "sim/gateway/online_users.hpp"
 #include "sim/gateway/run.hpp"
+#include "sim/history_judge.hpp"
 #include "sim/random.hpp"
 #include "sim/violation.hpp"
 #include "sim/world.hpp"
 
 #include <algorithm>
 #include <functional>
+#include <map>
 #include <memory>
 #include <ostream>
 #include <set>
@@ -20,6 +22,7 @@
 namespace rollcall::sim::gateways {
 
 class gateway_host;
+using client_judge = history_judge<std::string>;
 
 /// The time of the engines when a run begins. They treat the time zero as "never".
 constexpr gateway::instant engine_epoch = gateway::instant{} + std::chrono::hours{1};
@@ -32,6 +35,10 @@ constexpr instant max_node_lag{500};
 /// How far a client's list is behind at most (G13). A slow line carries the largest long-poll
 /// response of a run twice in this time.
 constexpr instant max_list_lag{4000};
+/// For how long a gateway that reaches no peer may keep its clients, as the manual says.
+constexpr instant max_time_alone{8000};
+/// The driver of a gateway looks at its tracker at these intervals.
+constexpr instant sweep_period{1000};
 
 struct published_event {
   std::string topic;
@@ -46,7 +53,7 @@ struct published_event {
 
 struct stage {
   stage(std::uint64_t seed, const settings& cluster, const run_options& how)
-      : options(how), nodes(seed, cluster), chance(seed, "gateways") {}
+      : options(how), nodes(seed, cluster), chance(seed, "gateways"), variant(seed, "variant") {}
 
   instant now() const noexcept { return nodes.now(); }
   instant up_to(std::int64_t ms) {
@@ -75,6 +82,7 @@ struct stage {
   const run_options options;
   world nodes;
   random chance;
+  random variant; ///< for the limits and handlers of a run, and the faults of its set-up
   std::vector<std::shared_ptr<gateway_host>> hosts; ///< by node; null while the node is stopped
   std::vector<published_event> events;              ///< by id
   links cuts;                                       ///< where messages of gateways are lost
@@ -83,10 +91,11 @@ struct stage {
   std::size_t kernel_buffer = 0;  ///< of each socket
   std::vector<std::string> users; ///< the keys of the pages
   online_users online;
-  std::vector<replica_id> drained; ///< the nodes whose clients have been asked to move
-  std::set<std::string> exited;    ///< the names of the gateways that have stopped or crashed
-  bool full_room = false;          ///< the first room has just one place for each page
-  bool orderly = true;             ///< in this run nothing crashes or hangs, and no message is lost
+  owner_log<std::string> owners;
+  std::map<std::string, instant> admitted_at; ///< by the application, for each `ticket` of a join
+  std::set<std::string> exited; ///< the names of the gateways that have stopped or crashed
+  bool full_room = false;       ///< the first room has just one place for each page
+  bool orderly = true;          ///< in this run nothing crashes or hangs, and no message is lost
   bool stalled = false; ///< a gateway, a client or the application has hung or been overloaded
   bool flooded = false; ///< the backend publishes more than a slow client can read
   bool faulty = false;  ///< messages are lost, delayed and repeated now

@@ -1,5 +1,5 @@
 // A backend that follows one topic through the real `followers`, as docs/following.md says, and
-// checks G12 after each event.
+// checks G12 and the rules for histories after each event.
 #pragma once
 
 #include "gateway/follow/followers.hpp"
@@ -33,6 +33,7 @@ private:
                  [this](bool admitted) { admitted && !home_->logic().stopping ? open() : cut(); });
   }
   void open() {
+    judge_ = home_->make_judge();
     id_ = streams().open({.topics = {topic_}, .backend = true}, *this, now(), stage_.now());
     home_->logic().watch_streams();
   }
@@ -65,7 +66,21 @@ private:
       cut();
     });
   }
+  void judge(const boost::json::object& x) {
+    const auto text = [&x](const char* name) {
+      return std::string{x.at(name).as_string().c_str()};
+    };
+    const auto what = text("event");
+    if (what == "reset") snapshot_.clear();
+    if (what == "present") snapshot_.push_back(text("ref"));
+    if (what == "synced") judge_.see_state(snapshot_);
+    if (what == "join" || what == "leave") judge_.see({{text("ref"), what == "join"}});
+    if (what == "update") judge_.see({{text("prev_ref"), false}, {text("ref"), true}});
+    if (what == "leave" && text("reason") == "updated")
+      stage_.fail("S23: the stream has an update of " + text("key") + " without its join");
+  }
   void on_event(const boost::json::object& x) {
+    judge(x);
     const auto& what = x.at("event");
     const std::string key = x.contains("key") ? x.at("key").as_string().c_str() : "";
     if (what == "reset") keys_.clear();
@@ -82,6 +97,8 @@ private:
   std::shared_ptr<gateway_host> home_;
   gateway::followers::id id_ = 0;
   std::multiset<std::string> keys_;
+  client_judge judge_{stage_.owners};
+  std::vector<std::string> snapshot_;
 };
 
 } // namespace rollcall::sim::gateways

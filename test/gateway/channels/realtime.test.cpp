@@ -64,11 +64,11 @@ TEST_CASE_METHOD(realtime_client, "realtime: a client is tracked when it asks fo
   REQUIRE(first<stop_tracking>(end) != nullptr);
   CHECK(first<stop_tracking>(end)->key == "ada");
   CHECK(first<stop_tracking>(say("presence", R"({"event":"untrack"})")) == nullptr);
-  // A refused track ends nothing.
+  // A track that can never succeed ends nothing.
   const auto again = say("presence", R"({"event":"track","payload":{}})");
-  CHECK(
-      first<stop_listening>(c.tracked(first<start_tracking>(again)->channel, {{}, "draining"}, now))
-      == nullptr);
+  const tracker_answer too_large{{}, "too_large", rollcall::errc::too_large};
+  CHECK(first<stop_listening>(c.tracked(first<start_tracking>(again)->channel, too_large, now))
+        == nullptr);
   CHECK(first<start_tracking>(say("presence", R"({"event":"track","payload":{}})")) != nullptr);
 }
 
@@ -121,4 +121,38 @@ TEST_CASE_METHOD(realtime_client,
 TEST_CASE_METHOD(realtime_client, "realtime: a join without config is that of another client",
                  "[gateway]") {
   CHECK(first<start_tracking>(say("phx_join", R"({"key":"ada"})")) != nullptr);
+}
+
+TEST_CASE_METHOD(realtime_client,
+                 "realtime: over the rate, only the newest token is checked, later", "[gateway]") {
+  for (int i = 0; i < 100; ++i) say("phx_join", R"({"config":{}})");
+  say("access_token", R"({"access_token":"eve"})");
+  say("access_token", R"({"access_token":"ada"})");
+  CHECK(checked.empty());
+  c.wake(c.wake_time().value_or(now));
+  CHECK(checked == "ada ");
+  CHECK(c.rights().subject == "ada");
+}
+
+TEST_CASE_METHOD(realtime_client, "realtime: a token is not lost behind a track that fails",
+                 "[gateway]") {
+  say("phx_join", R"({"config":{"presence":{"key":"ada"}}})");
+  const auto track = say("presence", R"({"event":"track"})");
+  say("access_token", R"({"access_token":"ada"})");
+  c.tracked(first<start_tracking>(track)->channel, {{}, "draining"}, now);
+  CHECK(c.channels() == 0);
+  CHECK(c.rights().subject == "ada");
+}
+
+TEST_CASE_METHOD(realtime_client, "realtime: a flood of tracks ends its channel", "[gateway]") {
+  say("phx_join", R"({"config":{}})");
+  int tracks = 0;
+  for (int i = 0; i < 200; ++i) {
+    const auto out = say("presence", R"({"event":"track"})");
+    if (const auto* x = first<start_tracking>(out))
+      c.tracked(x->channel, {std::to_string(++tracks), {}}, now);
+    say("presence", R"({"event":"untrack"})");
+  }
+  CHECK(tracks == 100);
+  CHECK(c.channels() == 0);
 }

@@ -473,11 +473,12 @@ test("with --leave-grace a reloaded page takes the place of the old one", async 
 })
 
 test("with --leave-grace a join that is refused leaves the old presence in place", async t => {
-  const a = await gateway("--leave-grace", "1h", "--max-presences-per-topic", "1")
+  const a = await gateway("--leave-grace", "1h", "--max-presences", "10")
   t.after(() => a.stop())
   const old = await raw(a)
   old.say("1", "1", "room", "phx_join", { key: "ada" })
   const { ref } = (await old.reply("1"))[4].response
+  for (let i = 1; i < 10; ++i) await a.ask("track", { as: "x", topic: "other", key: `${i}` })
   old.close()
   await old.closed
   const page = await raw(a)

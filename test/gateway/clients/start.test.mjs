@@ -3,7 +3,7 @@ import test from "node:test"
 import assert from "node:assert/strict"
 import { spawnSync } from "node:child_process"
 import { chmodSync, readFileSync } from "node:fs"
-import { Program, freePort, gateway, member, metric, named, raw, token, until } from "./harness.mjs"
+import { Program, connect, freePort, gateway, join, member, metric, named, raw, token, until, within } from "./harness.mjs"
 import { Provider, SigningKey, certificate, file } from "./identity.mjs"
 import { exitAfterTests } from "./network.mjs"
 
@@ -36,14 +36,16 @@ test("no route responds before the presences of the peers have arrived", async t
   n.child.kill("SIGSTOP")
   const a = await gateway(...trust, "--seed", n.ready.listen, "--alone-after", "10min")
   t.after(() => a.stop())
+  const socket = connect(a), tab = join(socket, "room", { track: false })
+  t.after(() => socket.disconnect())
+  const state = new Promise(resolve => tab.channel.on("presence_state", resolve))
   await checkAllRoutes(a, /seed|link/)
-  const tab = await raw(a, { headers: proxied })
-  tab.say("1", "1", "room", "phx_join", { track: false })
-  await tab.reply("1")
+  await until(() => tab.channel.state === "errored", "a client without a list is sent away")
+  await assert.rejects(raw(a, { headers: proxied }), { status: 503 })
   n.child.kill("SIGCONT")
   const first = await until(() => fetch(a.url + "/api/topics/room").then(x => x.ok && x.json()), "a list")
   assert.equal(first.count, 1)
-  assert.deepEqual(Object.keys((await tab.hear("presence_state"))[4]), ["ada"])
+  assert.deepEqual(Object.keys(await within(state, "the state")), ["ada"])
 })
 
 test("no route accepts the provider's tokens before its keys have arrived", async t => {
@@ -119,4 +121,19 @@ test("a request that waits for the start gets its response at SIGTERM", async t 
   await until(async () => await metric(a, "rollcall_gateway_requests_total") > ++scrapes, "the request has arrived")
   a.child.kill("SIGTERM")
   assert.equal((await response).status, 503)
+})
+
+test("writes that wait for the start count against the rate when they arrive", async t => {
+  const a = await gateway("--seed", `127.0.0.1:${await freePort()}`, "--alone-after", "10min", "--join-rate", "2")
+  t.after(() => a.stop())
+  const responses = []
+  let scrapes = 0
+  while (responses.length < 4) {
+    responses.push(fetch(a.url + "/api/topics/room/events", { method: "POST", body: '{"event":"news","payload":{}}' }))
+    await until(async () => await metric(a, "rollcall_gateway_requests_total") >= ++scrapes + responses.length, "the request has arrived")
+    await new Promise(resolve => setTimeout(resolve, 500))
+  }
+  const n = await Program.start(["--name", "n", "--listen", a.args[a.args.indexOf("--seed") + 1], "--seed", a.ready.listen], { command: "node" })
+  t.after(() => n.stop())
+  for (const { status } of await Promise.all(responses)) assert.notEqual(status, 429)
 })

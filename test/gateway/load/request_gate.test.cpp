@@ -87,6 +87,32 @@ TEST_CASE_METHOD(starting_gateway, "gate: a client that has connected early gets
   CHECK(ada.count("presence_state") == 1);
 }
 
+TEST_CASE_METHOD(starting_gateway, "gate: a gateway that reaches no peer sends its clients away") {
+  const auto stage = GENERATE(start_stage::alone, start_stage::linked);
+  const browser ada{a};
+  a.advance(7999ms);
+  a.logic->on_start_progress(stage, true);
+  CHECK_FALSE(ada.closed);
+  a.advance(1ms);
+  a.logic->on_start_progress(stage, true);
+  CHECK(ada.closed == (stage == start_stage::alone));
+  CHECK(ask(kind::session, false) == (ada.closed ? "503 after 0" : "ok after 0"));
+  CHECK(ask(kind::read, true) == (ada.closed ? "503 after 100" : "503 after 8000"));
+}
+
+TEST_CASE_METHOD(starting_gateway, "gate: nothing is served after the tracker has exited") {
+  a.logic->on_start_progress(start_stage::complete, true);
+  browser ada{a};
+  ada.join("room");
+  a.has_tracker = false;
+  ada.push("room", "presence_list");
+  CHECK(ada.count("unavailable") == 1);
+  for (const auto what : {kind::read, kind::session, kind::write})
+    CHECK(ask(what, false) == "503 after 0");
+  a.logic->check_tracker();
+  CHECK(ada.closed);
+}
+
 TEST_CASE_METHOD(starting_gateway, "gate: a write needs only the other gateways") {
   CHECK(ask(kind::write, true) == "503 after 8000");
   a.logic->on_start_progress(start_stage::linked, false);

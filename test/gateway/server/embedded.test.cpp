@@ -274,3 +274,29 @@ TEST_CASE_METHOD(host_program,
   server->stop();
   for (int n = 0; n < 200; ++n) REQUIRE(ada.hears({("\"n\":" + std::to_string(n) + ",").c_str()}));
 }
+
+TEST_CASE_METHOD(host_program, "embedded: a gateway whose tracker has exited sends everybody away",
+                 "[gateway]") {
+  const auto& where = start();
+  page ada(where, "");
+  ada.push("room", "phx_join", R"({"key":"ada"})");
+  REQUIRE(ada.hears({"presence_state", "ada"}));
+  caf::anon_send_exit(guests->as_actor(), caf::exit_reason::kill);
+  ada.end();
+  for (const auto* path : {"/ready", "/api/topics/room", "/socket/longpoll"}) {
+    const auto response = get(where, path);
+    CHECK(response.find(" 503 ") != std::string::npos);
+    CHECK(response.find("the tracker has exited") != std::string::npos);
+  }
+  server->stop();
+  CHECK(warnings.find("the tracker has exited") != std::string::npos);
+}
+
+TEST_CASE_METHOD(host_program, "embedded: the size of a room does not limit the number of gateways",
+                 "[gateway]") {
+  const rollcall::scoped_tracker booths{*rollcall::start_tracker(
+      system, {}, {.name = "booths", .limits = {.max_presences_per_topic = 1}})};
+  const auto first = web::server::start(system, *booths, {}, options);
+  const auto second = web::server::start(system, *booths, {}, options);
+  CHECK((first && second));
+}

@@ -1,0 +1,68 @@
+// What a client gets between its admission and the tracker's reply, and after a rejection.
+#include "test/catch.hpp"
+#include "test/gateway/engine_rig.hpp"
+
+namespace rig {
+
+TEST_CASE("session: events during a join follow its reply, and those over the limit are reported") {
+  host a{'a', {.held_events = 250}};
+  const auto start_join = [&](browser& who) {
+    who.push("room", "phx_join");
+    for (const auto& x : news("room", 5)) a.logic->events->send(x);
+    CHECK(who.frames.empty());
+  };
+  // However an earlier join ends, it gets no events and frees their memory.
+  auto eve = std::make_unique<browser>(a);
+  start_join(*eve);
+  SECTION("rejected") {}
+  SECTION("left") { eve->push("room", "phx_leave"); }
+  SECTION("closed") { eve = std::make_unique<browser>(a); }
+  a.answer_one(errc::limit_reached);
+
+  browser ada{a};
+  start_join(ada);
+  a.answer_one();
+  REQUIRE(ada.frames.size() == 4);
+  auto frame = ada.frames.begin();
+  for (const auto* text : {"phx_reply", R"("n":0)", R"("n":1)", R"("missed":3)"})
+    CHECK((frame++)->find(text) != std::string::npos);
+  CHECK(eve->count("news") == 0);
+}
+
+TEST_CASE("session: realtime-js stays out of a full room until it has a seat, or asks anew") {
+  host a;
+  a.seats = 0;
+  browser ada{a};
+  const auto joins = [&] {
+    ada.frames.clear();
+    ada.push("realtime:a", "phx_join", R"({"config":{}})");
+    return ada.count(R"("status":"ok")") == 1;
+  };
+  REQUIRE(joins());
+  ada.push("realtime:a", "presence", R"({"event":"track"})");
+  a.answer_one(errc::limit_reached);
+  CHECK(ada.count("phx_error") == 1);
+  CHECK_FALSE(joins());
+  SECTION("a seat") { a.seats = 1; }
+  SECTION("a new channel") { ada.push("realtime:a", "phx_leave"); }
+  CHECK(joins());
+}
+
+TEST_CASE("session: only a new presence replaces a lingering one, with or without a prev_ref") {
+  gateway_options options;
+  options.leave_grace = 1h;
+  host a{'a', {}, options};
+  browser{a}.join("room", "ada");
+  presence tab;
+  tab.key = "ada";
+  tab.who.replica.name = "b";
+  if (GENERATE(false, true)) tab.prev_ref = rollcall::ref{};
+  a.logic->sessions->on_diff({{"room", {tab}, {tab}}});
+  a.advance(1s);
+  CHECK(a.untracks == 0);
+  a.logic->sessions->on_diff({{"room", {tab}, {}}});
+  a.advance(1s);
+  CHECK(a.untracks == 1);
+}
+
+} // namespace rig
