@@ -223,13 +223,14 @@ private:
     const auto found = find_route(view(request_.method_string()), path);
     const auto kind = found.of_path != nullptr ? found.of_path->kind : route_kind::request;
     const bool monitors = found.of_path != nullptr && found.of_path->action == access_to::monitor;
+    const bool polls = kind == route_kind::long_poll;
     if (who_ == clients::operators && !monitors) {
       ++core_.count.refused_connections;
-      return refuse(503, "limit_reached", too_many_clients);
+      return polls ? refuse_poll(503, 500, "limit_reached", too_many_clients)
+                   : refuse(503, "limit_reached", too_many_clients);
     }
     keep_ = request_.keep_alive() && who_ == clients::all;
     origin_allowed_ = allowed_origin();
-    const bool polls = kind == route_kind::long_poll;
     const auto* file = page_file_at(path);
     // Browsers send an origin with a module script. Behind a proxy that ends TLS it is not the own one.
     if (!origin_allowed_ && file == nullptr) {

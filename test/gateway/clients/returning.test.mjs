@@ -2,7 +2,7 @@
 import test from "node:test"
 import assert from "node:assert/strict"
 import { RealtimeClient } from "@supabase/realtime-js"
-import { LongPoll, WebSocket, connect, gateway, join, member, named, patience, push, raw, until } from "./harness.mjs"
+import { LongPoll, WebSocket, connect, gateway, join, member, metric, named, patience, push, raw, until } from "./harness.mjs"
 import { exitAfterTests, linkedPair } from "./network.mjs"
 
 exitAfterTests()
@@ -60,6 +60,17 @@ for (const [name, page] of [["phoenix.js", phoenixPage(WebSocket)], ["phoenix.js
     assert.match(bob.errors[1], /limit_reached/)
     await b.ask("disconnect", { key: "ada" })
     await until(async () => (await presences(b, "room"))[0]?.key === "bob", "the free seat")
+  })
+
+  test(`${name} connects when a full gateway has room again`, async t => {
+    const a = await gateway("--max-connections", "5")
+    t.after(() => a.stop())
+    const others = []
+    while (others.length < 5) others.push(await raw(a))
+    open(t, a, "ada", ["room"])
+    await until(async () => await metric(a, "rollcall_gateway_refused_connections_total") > 0, "the rejection")
+    for (const x of others) x.close()
+    await until(async () => (await presences(a, "room")).length === 1, "the presence")
   })
 
   test(`${name} is tracked when a full tracker has room again`, async t => {
