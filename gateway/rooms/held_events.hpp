@@ -25,6 +25,7 @@ public:
   /// What one channel is owed.
   struct entry {
     instant since{};
+    std::uint32_t events_sent = 0; ///< to its client, by then
     std::vector<shared_text> frames{};
     std::uint64_t missed = 0; ///< events after those frames
     bool gap = false;         ///< it may have missed an unknown number of events
@@ -33,8 +34,8 @@ public:
   /// A frame counts against `max_bytes` once for each channel.
   explicit held_events(std::size_t max_bytes) : free_bytes_(max_bytes) {}
 
-  void begin(const std::string& topic, std::uint64_t client, instant now) {
-    topics_[topic].try_emplace(client, entry{now});
+  void begin(const std::string& topic, std::uint64_t client, entry x) {
+    topics_[topic].try_emplace(client, std::move(x));
   }
   /// Returns nothing if that channel was not waiting.
   std::optional<entry> end(const std::string& topic, std::uint64_t client) {

@@ -138,8 +138,10 @@ void room::send_event(const shared_text& frame, const recipient* except) {
 
 void room::send_held_events(recipient& who, const held_events::entry& owed) {
   auto& x = listeners_[positions_.at(who.id())];
+  // A backend's events keep their order across channels, so those that were overtaken are missed.
+  const bool in_order = who.events_sent() == owed.events_sent;
   std::size_t sent = 0;
-  while (sent < owed.frames.size() && who.takes_event())
+  while (in_order && sent < owed.frames.size() && who.takes_event())
     who.send({{}, owed.frames[sent++], false, opcode::text, this});
   x.since = owed.since;
   x.gap = owed.gap;

@@ -39,7 +39,7 @@ public:
   // -- events
   /// Keeps the events of the topic for that client, until `listen` or `drop_held_events`.
   void hold_events(const recipient& who, const std::string& topic) {
-    held_.begin(topic, who.id(), context_.env.now());
+    held_.begin(topic, who.id(), {context_.env.now(), who.events_sent()});
   }
   void drop_held_events(const recipient& who, const std::string& topic) {
     held_.end(topic, who.id());

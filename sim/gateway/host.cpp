@@ -87,7 +87,7 @@ void gateway_host::catch_up() {
   from_shard([this, reached = find_stage()] {
     has_keys_ = stage_.now() >= keys_at_;
     if (!has_tracker()) return;
-    if (stage_.options.bug != canary::endless_start || stage_.now() < started_at_ + 1s
+    if (stage_.options.bug != canary::endless_start || stage_.now() < started_at_ + max_time_alone
         || reached != gateway::start_stage::alone)
       engine_->on_start_progress(reached, has_keys_);
     if (!engine_->gate.is_open()) return stage_.after(20ms, in_gateway([this] { catch_up(); }));

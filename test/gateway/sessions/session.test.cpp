@@ -29,6 +29,17 @@ TEST_CASE("session: events during a join follow its reply, and those over the li
   CHECK(eve->count("news") == 0);
 }
 
+TEST_CASE("session: an event during a join does not follow a later one of another channel") {
+  host a;
+  browser ada{a};
+  ada.join("lobby");
+  ada.push("room", "phx_join");
+  for (const auto* topic : {"room", "lobby"}) a.logic->events->send(news(topic, 1).front());
+  a.answer_one();
+  CHECK(ada.count("news") == 1);
+  CHECK(ada.count(R"("missed":1)") == 1);
+}
+
 TEST_CASE("session: realtime-js stays out of a full room until it has a seat, or asks anew") {
   host a;
   a.seats = 0;
