@@ -25,6 +25,7 @@ bool shows_slice(const crdt::store& state, const replica_id& whose) {
 
 /// Rule "claim_seen": hidden and dropped claims count, too, since their node may come back.
 claims::new_claim claims::prepare(const op_claim& e) const {
+  if (e.since_us) return prepare_since(e, *e.since_us);
   const auto& table = ctx_.st.table();
   auto seen = ctx_.st.highest_dropped_rank();
   if (const auto rank = ctx_.st.highest_superseded_rank(); rank >= e.wall_us)
@@ -36,6 +37,25 @@ claims::new_claim claims::prepare(const op_claim& e) const {
     if (table.rank_of(h) != 0 && table.view(h).replica() == ctx_.st.self()) own = h;
   });
   return {std::min(std::max(e.wall_us, seen + 1), crdt::max_rank), own};
+}
+
+/// A hidden claim wins later, by its join.
+claims::new_claim claims::prepare_since(const op_claim& e, crdt::claim_rank rank) const {
+  const auto& table = ctx_.st.table();
+  new_claim result{rank, own_claim(e.topic, e.key)};
+  crdt::standing best{rank, ctx_.st.self().name, e.actor};
+  bool is_tracked = false;
+  table.each_of_key(e.topic, e.key, [&](crdt::handle h) {
+    const auto other = table.view(h);
+    const bool is_own = other.replica() == ctx_.st.self();
+    is_tracked = is_tracked || (is_own && other.actor() == e.actor);
+    const bool competes = is_own || (table.visible(h) && ctx_.st.holds(other.replica()));
+    if (!competes || table.standing_of(h) < best) return;
+    best = table.standing_of(h);
+    result.loses_to = h;
+  });
+  if (is_tracked) result.loses_to = 0; // The track fails with `already_tracked`.
+  return result;
 }
 
 crdt::handle claims::own_claim(std::string_view topic, std::string_view key) const {
@@ -123,7 +143,7 @@ void claims::decide(defeat x) {
   crdt::handle best = 0;
   table.each_of_key(x.what.topic, x.what.key, [&](crdt::handle h) {
     const auto& whose = table.view(h).replica();
-    if (!table.visible(h))
+    if (!table.reported(h))
       is_away = is_away || (whose == home && table.standing_of(h) == winner);
     else if (ctx_.st.holds(whose) && (best == 0 || table.standing_of(best) < table.standing_of(h)))
       best = h;
@@ -158,7 +178,8 @@ void claims::on(const say_bye&) {
       ctx_.out.replaced.push_back(std::move(*loser));
 }
 
-/// Also asks the peers that have confirmed, because they may have lost the winner since.
+/// A peer that has confirmed may lose its link to the winner. It then shows the winner for
+/// `link_grace`, so it is asked again well within that time.
 void claims::ask_peers() {
   const instant spacing{ctx_.peers.size() * 1000 / ctx_.opt.max_frames_per_second};
   next_round_ = ctx_.now + std::max(max_lag, spacing);
@@ -166,9 +187,12 @@ void claims::ask_peers() {
   for (const auto& [whose, defeats] : by_winner_)
     if (needed.size() < format::max_merged_clocks)
       needed.emplace_back(whose, defeats.rbegin()->first);
+  const instant valid_for = ctx_.opt.link_grace.value_or(ctx_.opt.effective_down_period()) / 2;
   for (auto& entry : ctx_.peers.in_order()) {
     auto& p = entry.second;
     if (!p.link.up || !confirms_claims(p) || ctx_.now < p.ask_shown_at) continue;
+    const auto is_shown = [&](const auto& x) { return shown_by(p, x.first) >= x.second; };
+    if (ctx_.now - p.shown_at < valid_for && std::ranges::all_of(needed, is_shown)) continue;
     auto request = sender_.heartbeat_to(p);
     request.shown_request = needed;
     ctx_.box.send(entry.first, request);
@@ -180,6 +204,7 @@ void claims::hear(peer& p, const frame& f) {
   if (!f.shown_response.empty() && p.ask_shown_at != instant{0}) {
     p.ask_shown_at = {};
     p.shown = f.shown_response;
+    p.shown_at = ctx_.now;
     ctx_.deadlines.set(due::claims, ctx_.now);
   }
   if (f.shown_request.empty() || !p.link.up) return;
@@ -188,7 +213,9 @@ void claims::hear(peer& p, const frame& f) {
     if (!ctx_.st.holds(whose)) continue;
     const auto& owner = ctx_.peers.find(whose.name)->second;
     // Without a link, that slice may be hidden before the loser's leave arrives.
-    const auto clock = owner.link.up ? lives_.visible_clock(owner) : 0;
+    // A copy that is catching up may have passed a winner that was updated.
+    const auto clock =
+        owner.link.up ? std::min(lives_.visible_clock(owner), owner.life->copy->whole_at) : 0;
     if (find_clock(response.shown_response, whose) == nullptr)
       response.shown_response.emplace_back(whose, clock);
   }
