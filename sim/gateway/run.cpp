@@ -167,6 +167,8 @@ private:
       if (other && !stage_.cuts.contains({other->node(), n}))
         other->execute([other, n] { other->logic().on_link_restored(world::name_of(n)); });
     restarting_.erase(n);
+    if (cut_off != 0ms) // Some of the pages land there.
+      for (auto& x : pages_) x.reconnect();
   }
 
   // -- what people do
