@@ -211,6 +211,7 @@ private:
       return refuse(400, "bad_request", "the Host header must be HOST or HOST:PORT");
     }
     request_ = parser_->release();
+    arrived_at_ = core_.env.now();
     serve();
   }
 
@@ -222,13 +223,14 @@ private:
     const auto found = find_route(view(request_.method_string()), path);
     const auto kind = found.of_path != nullptr ? found.of_path->kind : route_kind::request;
     const bool monitors = found.of_path != nullptr && found.of_path->action == access_to::monitor;
+    const bool polls = kind == route_kind::long_poll;
     if (who_ == clients::operators && !monitors) {
       ++core_.count.refused_connections;
-      return refuse(503, "limit_reached", too_many_clients);
+      return polls ? refuse_poll(503, 500, "limit_reached", too_many_clients)
+                   : refuse(503, "limit_reached", too_many_clients);
     }
     keep_ = request_.keep_alive() && who_ == clients::all;
     origin_allowed_ = allowed_origin();
-    const bool polls = kind == route_kind::long_poll;
     const auto* file = page_file_at(path);
     // Browsers send an origin with a module script. Behind a proxy that ends TLS it is not the own one.
     if (!origin_allowed_ && file == nullptr) {
@@ -392,7 +394,7 @@ private:
                                [self = shared_from_this()](std::optional<std::string> json) {
                                  self->answer_poll(json ? *std::move(json) : R"({"status":410})");
                                });
-    if (!long_polls::is_token(session)) return pass_gate(target, found);
+    if (!long_polls::is_token(session) || core_.gate.is_cut_off()) return pass_gate(target, found);
     stream_.tcp().expires_never();
     const auto poll =
         core_.polls->poll(session, [self = shared_from_this()](std::optional<std::string> json) {
@@ -491,8 +493,7 @@ private:
       // Behind a proxy, guests may have the address of the backend.
       const auto* kind = std::get<grant>(decided).guest ? "guest " : "address ";
       if (changes
-          && !core_.changes.take(user ? "user " + *user : kind + client_address(),
-                                 std::chrono::steady_clock::now())) {
+          && !core_.changes.take(user ? "user " + *user : kind + client_address(), arrived_at_)) {
         ++core_.count.refused_rate;
         return reply(error_reply(429, "limit_reached", "too many requests for --join-rate: wait a second"));
       }
@@ -626,6 +627,7 @@ private:
   beast::flat_buffer buffer_{64 * 1024};
   std::optional<http::request_parser<http::string_body>> parser_;
   http_request request_;
+  instant arrived_at_{}; ///< for the rate limit: requests that wait at the gate leave it together
   std::uint64_t idle_number_ = 0; ///< its key in `idle_requests`
   bool keep_ = false;
   bool unread_input_ = false; ///< the request was rejected before its end
