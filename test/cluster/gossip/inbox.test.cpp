@@ -204,7 +204,7 @@ TEST_CASE("inbox: a leave is reported with the next join of its key") {
   SECTION("with its reason, after an update") { x.update("ada"); }
   SECTION("after a message to its topic") {
     append_dispatch(message, "t", "bye");
-    expected = message + expected;
+    expected = message + "[-ada:ended][+ada]";
   }
   SECTION("before a message to another topic") {
     append_dispatch(message, "other", "hello");
