@@ -78,6 +78,9 @@ public:
   }
   instant tracker_exited_at() const noexcept { return tracker_exited_at_; }
   client_judge make_judge() const { return recorded_.make_judge(); }
+  /// Returns for how long after its start no peer dials it.
+  instant time_alone() const noexcept { return dialed_at_ - started_at_; }
+  instant dialed_at() const noexcept { return dialed_at_; }
   int node() const noexcept { return node_; }
   const std::string& name() const noexcept { return name_; }
   /// Requires that the gateway is running.

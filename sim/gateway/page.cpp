@@ -76,6 +76,7 @@ void page::connect() {
         stage_.say(key_, std::string{polls_ ? "polls " : "connects to "}
                              + world::name_of(connection_->home()->node()));
         open_ = true;
+        opened_at_ = stage_.now();
         reconnects_ = 0;
         // The manual promises that a removal holds until 15 s after the stop.
         if (stage_.now() > closed_at_ + 15s)
@@ -427,14 +428,20 @@ void page::check_progress() {
 void page::check_served(const std::string& topic, const channel& x) const {
   // The close of a connection follows its waiting events.
   const auto told_of = stage_.now() - max_list_lag - event_lag_;
-  if (!x.count && x.synced_ref != x.join_ref && told_of > x.joined_at + max_time_alone)
+  auto list_due = x.joined_at + max_time_alone;
+  if (connection_->home()->dialed_at() < list_due + sweep_period) list_due += max_wait_for_peer;
+  if (!x.count && x.synced_ref != x.join_ref && told_of > list_due)
     stage_.fail("G18: " + key_ + " stays in " + topic + " without a list");
   if (told_of - sweep_period > connection_->home()->tracker_exited_at())
     stage_.fail("G18: " + key_ + " stays in " + topic + " without a tracker");
 }
 
 instant page::allowed_lag(const std::string& topic) const {
-  const bool closes = closing_.contains(topic) || closing_.contains("phoenix");
+  const auto& home = *connection_->home();
+  const bool sent_away =
+      stage_.now() >= home.tracker_exited_at()
+      || (home.time_alone() + sweep_period > max_time_alone && opened_at_ < home.dialed_at());
+  const bool closes = sent_away || closing_.contains(topic) || closing_.contains("phoenix");
   return max_list_lag + (closes ? event_lag_ : 0ms);
 }
 

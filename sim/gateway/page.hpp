@@ -110,7 +110,7 @@ private:
   const dialect dialect_;
   const bool polls_, signed_in_, slow_, asks_joins_;
   const instant grace_;
-  instant heartbeat_at_{0};
+  instant opened_at_{0}, heartbeat_at_{0};
   bool awaits_heartbeat_ = false;
   instant event_lag_{0}; ///< the age of the last event when it arrived
   std::set<std::string> closing_;

@@ -37,6 +37,8 @@ constexpr instant max_node_lag{500};
 constexpr instant max_list_lag{4000};
 /// For how long a gateway that reaches no peer may keep its clients, as the manual says.
 constexpr instant max_time_alone{8000};
+/// For how long it then waits for a broken peer: for a link, and for a transfer without progress.
+constexpr instant max_wait_for_peer{10'000 + 20'000};
 /// The driver of a gateway looks at its tracker at these intervals.
 constexpr instant sweep_period{1000};
 
