@@ -54,17 +54,21 @@ std::string_view take_pem_line(std::string_view& text) noexcept {
 }
 
 /// Returns true if the line has binary data, such as DER or UTF-16, or that much base64 in a row.
-/// Paths and hexadecimal fingerprints lack base64's mix of capital and small letters.
+/// Paths and hexadecimal fingerprints lack base64's mix of capital and small letters. In a line
+/// with a label, a URL or the name of a digest, the base64 must begin as that of DER does.
 bool has_encoded_data(std::string_view line, std::size_t min_length) noexcept {
+  const bool is_labelled =
+      line.find(':') != line.npos || line.find("sha") != line.npos || line.find("SHA") != line.npos;
+  bool counts = false;
   constexpr char der_object_id = 6;
   std::size_t length = 0, capitals = 0, small = 0;
   return std::ranges::any_of(line, [&](unsigned char c) {
-    ++length;
+    if (length++ == 0) counts = !is_labelled || c == 'M';
     if (std::isupper(c)) ++capitals;
     if (std::islower(c)) ++small;
     if (!std::isalnum(c) && c != '+' && c != '/') length = capitals = small = 0;
     return c == '\0' || c == der_object_id
-           || (length >= min_length && capitals >= length / 4 && small >= length / 8);
+           || (counts && length >= min_length && capitals >= length / 4 && small >= length / 8);
   });
 }
 
@@ -114,7 +118,9 @@ std::optional<std::size_t> unread_pem_line(std::string_view x) noexcept {
       if (has_begin) break;
       if (line.starts_with(pem_end)) open_block.reset();
     } else if (line.starts_with('#') || line.starts_with(';') || line.starts_with("//")) {
-      if (has_begin) is_commented_out = line.find(pem_begin) == line.find_first_not_of("#;/ \t");
+      if (has_begin)
+        is_commented_out =
+            line.ends_with("-----") && line.find(pem_begin) == line.find_first_not_of("#;/ \t");
     } else if (begins) {
       if (!line.ends_with("-----") || has_end) return number;
       open_block = number;
@@ -130,7 +136,7 @@ std::optional<std::size_t> unread_pem_line(std::string_view x) noexcept {
 
 std::string damaged_pem_message(std::size_t line) {
   return "has a block that is cut off or damaged, at line " + std::to_string(line)
-         + ": copy it again, with nothing around its lines";
+         + ": copy it again, with nothing around its lines, or put # before a line of prose";
 }
 
 namespace {

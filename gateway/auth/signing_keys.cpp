@@ -282,6 +282,7 @@ std::string signing_keys::add_pem(std::string_view given) {
     } else {
       continue; // EC PARAMETERS
     }
+    if (!key && unread_pem_line(text)) break;
     if (!key) return damaged;
     if (auto why = add_key({}, std::move(key)); !why.empty()) return why;
   }

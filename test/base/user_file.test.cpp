@@ -69,6 +69,8 @@ TEST_CASE("user_file: encoded data outside a block is found, whatever surrounds 
   CHECK(unread_pem_line(first + begin + line(data.substr(0, 32)) + end) == 5U);
   CHECK(unread_pem_line(first + line(data.substr(8))) == 4U);
   CHECK(unread_pem_line(first + "# -----BEGIN starts a block\n" + begin + line(data)) == 6U);
+  CHECK(unread_pem_line(first + "list: " + line(data)) == 4U);
+  CHECK(unread_pem_line(first + "# -----BEGIN A----- starts a block\n" + line(data)) == 5U);
   CHECK_FALSE(unread_pem_line(first + "#" + begin + "#" + line(data) + "#" + end));
   CHECK_FALSE(unread_pem_line(first + "#-----BEGIN A-----\n" + data + "\n-----END A-----\n"));
 }
@@ -76,6 +78,9 @@ TEST_CASE("user_file: encoded data outside a block is found, whatever surrounds 
 TEST_CASE("user_file: what tools print between PEM blocks is prose") {
   const std::string prose =
       GENERATE("pin-sha256:47DEQpj8HBSa+/TImW+5JCeuQeRkm5NMpJWZG3hSuFU=",
+               "sha256//47DEQpj8HBSa+/TImW+5JCeuQeRkm5NMpJWZG3hSuFU=",
+               "SHA-384 OLBgp1GsljhM2TJ+sbHjaiH9txEUvgdDTAzHv2P24donTt6/529l+9Ua0vFImLlb",
+               "URI:http://example.org/CertEnroll/CORPSRVPKI01/CorpIssuingCAG2TLSRSA4096.crt",
                "SHA256 E3B0C44298FC1C149AFBF4C8996FB92427AE41E4649B934CA495991B7852B855",
                "URI:http://example.org/pki/Certificates/Production/ExampleRootAuthority2027.crl");
   CHECK_FALSE(unread_pem_line(prose + "\n-----BEGIN A-----\nAAAA\n-----END A-----\n" + prose));
