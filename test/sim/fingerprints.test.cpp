@@ -23,6 +23,6 @@ TEST_CASE("seeds give their recorded fingerprints", "[large]") {
     single.faults = {&kind};
     of_single_faults = of_single_faults * 31 + fingerprint(single, 4);
   }
-  CHECK(of_single_faults == 0x879fdf10893f90d2U);
-  CHECK(fingerprint(all, 60) == 0x7a4dfad7db18db4fU);
+  CHECK(of_single_faults == 0x97620c53e2785291U);
+  CHECK(fingerprint(all, 60) == 0xefcd68102ae7897eU);
 }

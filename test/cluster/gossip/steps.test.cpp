@@ -2,6 +2,7 @@
 // steps can be published together.
 #include "cluster/gossip/gossip.hpp"
 #include "cluster/wire/frame.hpp"
+#include "crdt/slice.hpp"
 #include "rollcall/meta.hpp"
 #include "test/catch.hpp"
 #include "test/cluster/gossip/others.hpp"
@@ -50,12 +51,24 @@ TEST_CASE("a frame that ends more than limits::batch presences is merged in piec
   crdt::part rest{{b, 1}, 0, 20, 10, {}, {}};
   rest.known.push_back(10);
   rest.adds.emplace_back(20, "t", "new", 2, meta);
+  // The leaves are held until the last piece, which may have the joins that replace them.
+  const auto holds = [&](const actions& did, std::size_t leaves) {
+    CHECK(did.reports.empty());
+    CHECK(g.state().copy_of(b)->pending.size() == leaves);
+    CHECK(g.holdings().merging == 1);
+    return did.more;
+  };
   const auto goes_on = [&](actions did, std::size_t changes, std::size_t count) {
     REQUIRE(did.reports.size() == 1);
     CHECK(did.reports[0].changes.size() == changes);
     CHECK(g.state().table().count("t") == count);
-    CHECK(g.holdings().merging == (did.more ? 1 : 0));
+    CHECK(g.holdings().merging == 0);
     return did.more;
+  };
+  const auto releases_in_pieces = [&](actions did) {
+    CHECK(goes_on(std::move(did), 4, 8));
+    CHECK(goes_on(g.step(proceed{}, 103ms), 3, 5));
+    CHECK_FALSE(goes_on(g.step(proceed{}, 103ms), 3, 2));
   };
 
   SECTION("in an answer: the next frame is pulled when all is merged") {
@@ -67,20 +80,20 @@ TEST_CASE("a frame that ends more than limits::batch presences is merged in piec
     push.clocks = {{b, 20}};
     push.deltas.clear();
     REQUIRE(pulls(g.step(frame_in{encode(push)}, 3ms)) == 1);
-    CHECK(goes_on(g.step(frame_in{encode(f)}, 4ms), 3, 7));
+    CHECK(holds(g.step(frame_in{encode(f)}, 4ms), 3));
     CHECK(g.state().prefix(b) == 10);
     SECTION("to its end") {
       auto did = g.step(proceed{}, 5ms);
       CHECK(pulls(did) == 0);
-      CHECK(goes_on(std::move(did), 3, 4));
+      CHECK(holds(did, 6));
       SECTION("a duplicate is ignored meanwhile") {
         CHECK(g.step(frame_in{encode(f)}, 6ms).reports.empty());
       }
       SECTION("a tick pulls nothing meanwhile") { CHECK(pulls(g.step(tick{}, 100ms)) == 0); }
-      CHECK(goes_on(g.step(proceed{}, 101ms), 3, 1));
+      CHECK(holds(g.step(proceed{}, 101ms), 9));
       did = g.step(proceed{}, 102ms);
       CHECK(pulls(did) == 1);
-      CHECK_FALSE(goes_on(std::move(did), 1, 2));
+      releases_in_pieces(std::move(did));
       CHECK(g.state().prefix(b) == 20);
     }
     SECTION("until a new life supersedes its owner") {
@@ -100,12 +113,12 @@ TEST_CASE("a frame that ends more than limits::batch presences is merged in piec
     f.deltas.push_back({b, rest});
     auto did = g.step(frame_in{encode(f)}, 4ms);
     CHECK(pulls(did) == 0); // the missing changes are in that frame
-    CHECK(goes_on(std::move(did), 3, 7));
-    CHECK(goes_on(g.step(proceed{}, 5ms), 3, 4));
-    CHECK(goes_on(g.step(proceed{}, 5ms), 3, 1));
+    CHECK(holds(did, 3));
+    CHECK(holds(g.step(proceed{}, 5ms), 6));
+    CHECK(holds(g.step(proceed{}, 5ms), 9));
     did = g.step(proceed{}, 6ms);
     CHECK(pulls(did) == 0);
-    CHECK_FALSE(goes_on(std::move(did), 1, 2));
+    releases_in_pieces(std::move(did));
     CHECK(g.state().prefix(b) == 20);
   }
 }
