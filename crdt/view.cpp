@@ -122,7 +122,7 @@ bool view::use_recorded_join(const slice& of, const birth& b, dot first_of_piece
   return false;
 }
 
-/// If a shard has restarted in its drain, only the later incarnation shows a ref that both have.
+/// If a shard has restarted in its drain, only one incarnation shows a ref that both have.
 bool view::yields_to_other_life(const slice& of, handle h, changes& out) {
   for (auto* other : leaving_) {
     if (other == &of || other->id.name != of.id.name) continue;
@@ -133,7 +133,12 @@ bool view::yields_to_other_life(const slice& of, handle h, changes& out) {
     other->has_taken = true;
     out.push_back({same, false, leave_reason::moved});
   }
-  return false;
+  bool is_shown = false; // We may have heard of neither the restart nor the drain.
+  if (const auto b = table_.as_birth(h); b.ref)
+    table_.each_of_key(b.topic, b.key, [&](handle x) {
+      is_shown = is_shown || (x != h && table_.visible(x) && table_.view(x).ref() == b.ref);
+    });
+  return is_shown;
 }
 
 void view::copy_takeovers(remote_slice& s, std::span<const birth> presences,

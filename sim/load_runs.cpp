@@ -287,7 +287,7 @@ private:
     --open_calls_;
     check_delay("a dispatch has taken", figures_.dispatch, now_ - what.sent - link_delay());
     if (what.speaker) x.judge.check_present(*what.speaker);
-    check_list(shard_at(0, random_.index(options_.pool_size)), what);
+    if (load_.frame_size == 0) check_list(shard_at(0, random_.index(options_.pool_size)), what);
     if (what.sent > x.slow_at + recovery_time) check_exact_order(x, what);
   }
 

@@ -98,6 +98,9 @@ void drains::linger_or_drop(const peer& p, bool final, leave_reason why) {
   if (const auto until = lease_of_ended(p, why); final && until && *until > ctx_.now) {
     if (lingering_.size() >= ctx_.opt.limits.max_replicas) evict_lingering();
     forget_lingering_of(id.name);
+    // Its successor may show the refs that a sweep has not reached yet.
+    if (why == leave_reason::superseded && p.life->copy->shown && p.life->copy->is_swept)
+      ctx_.st.show_only_new(id);
     ctx_.st.linger(id);
     lingering_.push_back({id, *until, why, p.life->lease.has_value()});
     ctx_.deadlines.set_no_later_than(due::lease, *until);
@@ -112,6 +115,9 @@ bool drains::awaits_successor(const ended_life& x) const {
   const auto i = ctx_.peers.find(x.id.name);
   if (x.is_drain || i == ctx_.peers.end() || !i->second.up()) return false;
   const auto& next = *i->second.life;
+  if (!next.sync_clock && next.announced_clock == 0
+      && next.copy->as_of == 0) // Its size is unknown.
+    return ctx_.now - next.first_frame < behind_after;
   return next.copy->whole_at == 0 && next.fresh.is_catching_up()
          && !next.fresh.is_catch_up_overdue();
 }

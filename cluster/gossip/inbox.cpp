@@ -26,7 +26,7 @@ void inbox::add(std::list<arrival> arrivals) {
 }
 
 void inbox::note_backlog(std::size_t diffs, instant wait, instant now) noexcept {
-  if (diffs > credit) unsplit_until_ = now + max_splitting;
+  if (wait > recovery) unsplit_until_ = now + recovery;
   if (diffs > credit || wait > max_lag) behind_until_ = now + recovery;
 }
 

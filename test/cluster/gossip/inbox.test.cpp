@@ -230,7 +230,7 @@ TEST_CASE("inbox: readers see a leave while its report waits for a message") {
 TEST_CASE("inbox: reloads between messages cost a slow observer a bounded number of diffs") {
   late_receiver x;
   SECTION("a handler") { x.handler = 10ms; }
-  SECTION("a subscriber") { x.input.note_backlog(credit + 1, 0ms, x.now); }
+  SECTION("a subscriber") { x.input.note_backlog(0, 1s, x.now); }
   std::string message;
   append_dispatch(message, "t", "bye");
   for (std::uint64_t actor = 1; actor <= 100; ++actor) {
