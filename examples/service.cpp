@@ -102,12 +102,14 @@ struct service : retrying_actor {
   void on_down(const caf::actor_addr& who, const caf::error& why) override {
     if (sessions.erase(who) != 0) return; // The tracker removes its presence, unless it drains.
     fmt::print(stderr, "rollcall has exited: {}\n", render(why));
+    if (code_of(why) == errc::name_in_use) return quit(why); // A restart would not help.
     if (node == who) node = nullptr;
     if (lobby == who) lobby = nullptr;
     retry(why);
   }
 
   void subscribe() {
+    if (!lobby) return;
     failures = 0;
     const subscribe_msg request{
         .what = selection::topic, .text = "room:1", .id = 1, .first_and_last = true};
@@ -120,6 +122,7 @@ struct service : retrying_actor {
 
   void drain(caf::timespan time) {
     is_draining = true;
+    if (!lobby) return quit(); // Between two restarts, there is nothing to drain.
     send_request(this, lobby, drain_msg{static_cast<std::uint64_t>(time / millis{1})})
         .then([this] { quit(); }, [this](const caf::error& why) { quit(why); });
   }

@@ -15,6 +15,11 @@ struct actor_reply {
   std::string_view bytes;
 };
 
+auto ask_deadline(const key_message& request) {
+  constexpr std::uint64_t max_ms = millis{std::chrono::hours{24}}.count();
+  return steady_now() + millis{std::min(request.detail, max_ms)};
+}
+
 const char* ask_failure_text(ask_status status) {
   switch (status) {
   case ask_status::no_actor:
@@ -98,8 +103,7 @@ void key_messenger::ask(const ask_msg& call, const reply_to<ask_reply>& reply) {
 
 std::optional<cluster::asks::destination>
 key_messenger::open(const key_message& request, bool is_from_peer, cluster::asks::callback done) {
-  constexpr std::uint64_t max_ms = millis{std::chrono::hours{24}}.count();
-  const auto deadline = steady_now() + millis{std::min(request.detail, max_ms)};
+  const auto deadline = ask_deadline(request);
   shard_.timers.set_no_later_than(timer::asks, deadline);
   const auto is_gone = [this](std::uint64_t actor) {
     return has_exited(shard_.memory.monitors.find(actor));
@@ -108,10 +112,14 @@ key_messenger::open(const key_message& request, bool is_from_peer, cluster::asks
 }
 
 void key_messenger::serve(const std::string& from, const key_message& request) {
-  const auto respond = [this, from, number = request.number](ask_status status,
-                                                             const std::any& reply) {
+  const auto respond = [this, from, number = request.number, deadline = ask_deadline(request)](
+                           ask_status status, const std::any& reply) {
     if (status == ask_status::timed_out) return; // The caller's deadline was earlier.
     key_message response{key_message::kind::response, number, static_cast<std::uint64_t>(status)};
+    std::string time_left;
+    cluster::writer{time_left}.varint(
+        static_cast<std::uint64_t>(std::max(deadline - steady_now(), millis{0}).count()));
+    response.key = time_left;
     if (reply.has_value()) response.content = std::any_cast<const actor_reply*>(reply)->bytes;
     responses_.emplace_back(from, encode(response));
   };

@@ -217,8 +217,21 @@ cluster_stats endpoint::stats() const {
 // -- the end -------------------------------------------------------------------------
 
 void endpoint::stop(caf::response_promise promise) {
+  constexpr auto reply_grace = 2s;
+  const bool is_first = stopping_.empty();
   stopping_.push_back(std::move(promise));
-  if (stopped_) return;
+  if (is_first) stop_deadline_ = now() + reply_grace;
+  stop_unless_replies_wait();
+  if (is_first && !stopped_)
+    send_after(reply_grace + 1ms, caf::actor{this}, caf::make_message(stop_endpoint{}));
+}
+
+/// Sending all replies at once could exceed `max_write_queue`, which would end the link.
+void endpoint::stop_unless_replies_wait() {
+  if (stopping_.empty() || stopped_) return;
+  const auto has_replies = [](const auto& x) { return !x.second.replies.empty(); };
+  if (now() < stop_deadline_ && std::any_of(remotes_.begin(), remotes_.end(), has_replies)) return;
+  for (auto& [channel, peer] : remotes_) send_replies(peer, instant::max()); // The rest expires.
   stopped_ = true;
   ++generation_;
   if (mesh_ != nullptr) step(mesh::leave{});
@@ -303,7 +316,7 @@ void endpoint::carry_out(mesh::action& x) {
             // The peer may have dropped what was sent before, and will not acknowledge it.
             if (const auto i = remotes_.find(a.channel); i != remotes_.end()) {
               i->second.backlog = {};
-              send_replies(i->second);
+              send_replies(i->second, now());
             }
             setup_.gate->linked(a.node, true);
             tell_shards(a.node, true);

@@ -84,6 +84,7 @@ private:
   // endpoint.cpp: start, end, control
   void begin(const endpoint_listens&);
   void stop(caf::response_promise);
+  void stop_unless_replies_wait();
   void finish();
   void on_down(const caf::actor_addr&, const caf::error&);
   void on_tick(const endpoint_tick&);
@@ -142,7 +143,7 @@ private:
 
   // messages to a topic
   dispatched dispatch(const send_dispatch&);
-  void send_replies(peer_handle&);
+  void send_replies(peer_handle&, instant time);
   void on_dispatch(channel_id, const opened_packet&);
   void on_dispatch_done(channel_id, std::string_view body);
 
@@ -194,6 +195,7 @@ private:
   std::vector<cluster_event> early_events_; ///< for the first observer, which comes a moment late
   std::optional<cluster_event> fatal_;
   std::vector<caf::response_promise> stopping_;
+  instant stop_deadline_{0}; ///< Until then, a stop waits for queued replies.
   bool stopped_ = false;
   traffic_watch traffic_;
   std::uint64_t generation_ = 0;   ///< of the newest tick

@@ -221,11 +221,11 @@ dispatched endpoint::dispatch(const send_dispatch& x) {
       if (has_room) taken.push_back(i);
       const bool waits =
           !has_room && reply_queue::is_reply(all[i])
-          && peer.replies.push({x.tracker, x.shard, {}, x.stamp}, all[i], x.max_backlog);
+          && peer.replies.push({x.tracker, x.shard, {}, x.stamp}, all[i], x.max_backlog, now());
       sent.push_back(has_room || waits);
     }
     if (taken.empty()) {
-      send_replies(peer);
+      send_replies(peer, now());
       continue;
     }
     const bool defers_ack = peer.knows_keys && peer.backlog.defer_ack(x.max_backlog);
@@ -236,13 +236,13 @@ dispatched endpoint::dispatch(const send_dispatch& x) {
     }
     peer.backlog.add_overhead(packed.overhead);
     for (const auto& packet : packed.packets) compat::send(this, peer.handle, packet);
-    send_replies(peer);
+    send_replies(peer, now());
   }
   return result;
 }
 
-void endpoint::send_replies(peer_handle& peer) {
-  while (const auto x = peer.replies.pop(peer.backlog)) {
+void endpoint::send_replies(peer_handle& peer, instant time) {
+  while (const auto x = peer.replies.pop(peer.backlog, time)) {
     const std::string_view payload = x->payload;
     auto packets =
         pack_dispatches({x->tracker, x->shard, {}, x->stamp}, {&payload, 1}, peer.reads_batches);
@@ -286,7 +286,8 @@ void endpoint::on_dispatch_done(channel_id channel, std::string_view body) {
   const auto i = remotes_.find(channel);
   if (!size || i == remotes_.end()) return;
   i->second.backlog.done(*size);
-  send_replies(i->second);
+  send_replies(i->second, now());
+  stop_unless_replies_wait();
 }
 
 // -- handles of remote actors -------------------------------------------------

@@ -12,6 +12,10 @@ std::size_t queued_bytes(const reply_queue::reply& x) noexcept {
   return sizeof x + x.tracker.size() + x.stamp.size() + x.payload.size();
 }
 
+std::string_view response_in(const reply_queue::reply& x) {
+  return std::string_view{x.payload}.substr(1); // The empty topic takes one byte.
+}
+
 } // namespace
 
 bool reply_queue::is_reply(const dispatch_view& x) noexcept {
@@ -21,35 +25,64 @@ bool reply_queue::is_reply(const dispatch_view& x) noexcept {
 
 bool reply_queue::must_wait(const dispatch_view& x, std::size_t max_backlog) const noexcept {
   constexpr std::size_t short_replies_per_backlog = 1024; // These hardly delay the long ones.
-  return !waiting_.empty() && x.payload.size() > max_backlog / short_replies_per_backlog
+  return !timely_.empty() && x.payload.size() > max_backlog / short_replies_per_backlog
          && is_reply(x);
 }
 
-bool reply_queue::push(const envelope& to, const dispatch_view& x, std::size_t max_backlog) {
-  reply next{std::string{to.tracker}, to.shard, std::string{to.stamp}, max_backlog,
-             std::string{x.payload}};
-  const bool fits = waiting_.empty() || bytes_ + queued_bytes(next) <= backlogs * max_backlog;
-  if (!fits) {
-    std::string batch;
-    append_dispatch(batch, {}, without_reply(x.content));
-    next.payload = split_dispatches(batch).front().payload;
-    next.max_backlog = std::numeric_limits<std::size_t>::max() / 2; // The peer's requests limit it.
+bool reply_queue::push(const envelope& to, const dispatch_view& x, std::size_t max_backlog,
+                       instant now) {
+  expire(now);
+  const millis time_left{
+      reader{decode_key_message(x.content).value_or(key_message{}).key}.varint()};
+  reply next{std::string{to.tracker}, to.shard,           std::string{to.stamp}, max_backlog,
+             std::string{x.payload},  now + time_left / 2};
+  if (bytes_ != 0 && bytes_ + queued_bytes(next) > backlogs * max_backlog) {
+    replace_with_error(std::move(next));
+    return false;
   }
   bytes_ += queued_bytes(next);
-  waiting_.insert(fits ? waiting_.end() : waiting_.begin(), std::move(next));
-  return fits;
+  timely_.emplace(now + time_left / 4, std::move(next));
+  return true;
 }
 
-std::optional<reply_queue::reply> reply_queue::pop(dispatch_backlog& backlog) {
-  if (waiting_.empty()) return std::nullopt;
-  // A quarter of the backlog is left for the messages that cannot wait.
-  if (!backlog.take(waiting_.front().payload.size(), waiting_.front().max_backlog / 4 * 3))
-    return std::nullopt;
+std::optional<reply_queue::reply> reply_queue::pop(dispatch_backlog& backlog, instant now) {
+  expire(now);
+  if (empty()) return std::nullopt;
+  reply next;
+  if (errors_.empty()) {
+    auto& waiting = timely_.empty() ? late_ : timely_;
+    const auto& first = waiting.begin()->second;
+    // A quarter of the backlog is left for the messages that cannot wait.
+    if (!backlog.take(first.payload.size(), first.max_backlog / 4 * 3)) return std::nullopt;
+    bytes_ -= queued_bytes(first);
+    next = std::move(waiting.extract(waiting.begin()).mapped());
+  } else {
+    next = std::move(errors_.front());
+    errors_.pop_front();
+    // The peer's requests limit the errors.
+    backlog.take(next.payload.size(), std::numeric_limits<std::size_t>::max() / 2);
+  }
   backlog.defer_ack(0);
-  auto next = std::move(waiting_.front());
-  waiting_.pop_front();
-  bytes_ -= queued_bytes(next);
   return next;
+}
+
+void reply_queue::expire(instant now) {
+  while (!timely_.empty() && timely_.begin()->first < now) {
+    auto entry = timely_.extract(timely_.begin());
+    entry.key() = entry.mapped().expiry;
+    late_.insert(std::move(entry));
+  }
+  while (!late_.empty() && late_.begin()->first < now) {
+    bytes_ -= queued_bytes(late_.begin()->second);
+    replace_with_error(std::move(late_.extract(late_.begin()).mapped()));
+  }
+}
+
+void reply_queue::replace_with_error(reply x) {
+  std::string batch;
+  append_dispatch(batch, {}, without_reply(response_in(x)));
+  x.payload = split_dispatches(batch).front().payload;
+  errors_.push_back(std::move(x));
 }
 
 } // namespace rollcall::cluster

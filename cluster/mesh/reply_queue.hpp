@@ -3,6 +3,10 @@
 // The sender of a dispatch or a request learns that it was not sent, and can repeat it. Nobody can
 // repeat a reply, so it waits. If the queue is full, too, a short error goes in its place at once.
 //
+// An overloaded link must not carry only replies whose callers have given up. A waiting reply joins
+// at most three quarters of a backlog, so it can afford to wait for a quarter of its caller's time.
+// After that it is late, and gets only room that no other reply needs. After half, it is dropped.
+//
 // Pure. Thread-safety: none.
 #pragma once
 
@@ -10,6 +14,7 @@
 #include "cluster/wire/dispatch.hpp"
 
 #include <deque>
+#include <map>
 #include <optional>
 #include <string>
 
@@ -27,19 +32,26 @@ public:
     std::string stamp;
     std::size_t max_backlog = 0;
     std::string payload;
+    instant expiry{0};
   };
 
   static bool is_reply(const dispatch_view&) noexcept;
   /// Returns true if the message must not pass the replies that wait, which would starve them.
   bool must_wait(const dispatch_view&, std::size_t max_backlog) const noexcept;
   /// Requires `is_reply`. Returns false if an error takes the reply's place.
-  bool push(const envelope& to, const dispatch_view&, std::size_t max_backlog);
+  bool push(const envelope& to, const dispatch_view&, std::size_t max_backlog, instant now);
   /// Returns the next reply that has room, and adds it to the backlog. Its packet must request an
   /// acknowledgement. Call it after `push` and after each acknowledgement.
-  std::optional<reply> pop(dispatch_backlog&);
+  std::optional<reply> pop(dispatch_backlog&, instant now);
+  bool empty() const noexcept { return timely_.empty() && late_.empty() && errors_.empty(); }
 
 private:
-  std::deque<reply> waiting_;
+  void expire(instant now);
+  void replace_with_error(reply);
+
+  std::multimap<instant, reply> timely_; ///< By the time at which they become late.
+  std::multimap<instant, reply> late_;   ///< By their expiry.
+  std::deque<reply> errors_;
   std::size_t bytes_ = 0;
 };
 

@@ -42,7 +42,7 @@ struct key_message {
   std::uint64_t number = 0; ///< A response repeats the number of its request.
   std::uint64_t detail = 0; ///< A request's timeout in milliseconds, or a response's `ask_status`.
   std::string_view topic{};
-  std::string_view key{};
+  std::string_view key{}; ///< In a response: the milliseconds left of the timeout, as a varint.
   std::string_view content{};
 };
 

@@ -1,6 +1,9 @@
 // Claims, requests to a key, and dispatches to a part of a topic. test/keys has whole processes.
 #include "test/actors/fixture.hpp"
 
+#include <caf/io/middleman.hpp>
+#include <caf/io/network/multiplexer.hpp>
+
 using namespace fixture;
 
 namespace {
@@ -77,6 +80,16 @@ struct two_hubs {
   hub_node a{"a"};
   hub_node b{"b", &a};
 };
+
+/// Returns once the session "s" has received all of them.
+auto hanging_asks(hub_node& caller, unsigned count) {
+  std::vector<std::future<rollcall::expected<rollcall::ask_reply>>> replies;
+  std::generate_n(std::back_inserter(replies), count, [&] {
+    return caller.hub.async(rollcall::ask_msg{"t", "k", text_message("hang"), 3'600'000});
+  });
+  REQUIRE(eventually([&] { return caller.log->count("s hang") == count; }));
+  return replies;
+}
 
 } // namespace
 
@@ -288,11 +301,7 @@ TEST_CASE("a reply waits for its link, or its caller is told", "[keys]") {
   hub_node a{"a"};
   hub_node b{"b", &a, {.max_dispatch_backlog = 2048}};
   const auto session = b.add("s", "k");
-  std::vector<std::future<rollcall::expected<rollcall::ask_reply>>> replies;
-  std::generate_n(std::back_inserter(replies), requests, [&] {
-    return a.hub.async(rollcall::ask_msg{"t", "k", text_message("hang"), 3'600'000});
-  });
-  REQUIRE(eventually([&] { return a.log->count("s hang") == requests; }));
+  auto replies = hanging_asks(a, requests);
   // The replies wait for the shard, and so reach the link together.
   rollcall::compat::anon_send(b.hub.shard(0), rollcall::info_msg{});
   CHECK(ask<std::string>(b.system.get(), session, std::string{"reply to all"}));
@@ -307,6 +316,28 @@ TEST_CASE("a reply waits for its link, or its caller is told", "[keys]") {
   }
   CHECK(answered >= 10);
   CHECK(answered < 100);
+}
+
+TEST_CASE("a node that stops sends its queued replies first", "[keys]") {
+  constexpr unsigned requests = 10;
+  hub_node a{"a"};
+  hub_node b{"b", &a, {.max_dispatch_backlog = 2048}};
+  const auto session = b.add("s", "k");
+  auto replies = hanging_asks(a, requests);
+  // While its network thread is held, `a` acknowledges nothing.
+  std::promise<void> resume;
+  a.system.get().middleman().backend().post([held = resume.get_future().share()] { held.wait(); });
+  CHECK(ask<std::string>(b.system.get(), session, std::string{"reply to all"}));
+  CHECK(b.hub.stats());
+  const auto start = std::chrono::steady_clock::now();
+  const auto stopped = std::async(std::launch::async, [&] { static_cast<void>(b.node.stop()); });
+  stopped.wait_for(200ms);
+  resume.set_value();
+  for (auto& future : replies) {
+    REQUIRE(future.wait_for(patience) == std::future_status::ready);
+    // A busy machine can use up the time for which a stop waits.
+    CHECK((future.get() || std::chrono::steady_clock::now() - start >= 2s));
+  }
 }
 
 TEST_CASE("the first blocking ask of a scheduled actor is logged, and succeeds", "[keys]") {

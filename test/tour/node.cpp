@@ -171,11 +171,13 @@ int main(int argc, char** argv) { // NOLINT(bugprone-exception-escape): that fai
   dup2(STDERR_FILENO, STDOUT_FILENO);
   std::setvbuf(stdout, nullptr, _IOLBF, BUFSIZ);
   const auto say = [out](const meta& x) { dprintf(out, "%s\n", x.view().to_json().c_str()); };
-  tour_node node{{.node_name = argv[4],
-                  .cluster_name = argv[5],
-                  .listen = argv[3],
-                  .advertise = argv[6],
-                  .seeds = {argv + 7, argv + argc}}};
+  cluster_options options{.node_name = argv[4],
+                          .cluster_name = argv[5],
+                          .listen = argv[3],
+                          .advertise = argv[6],
+                          .seeds = {argv + 7, argv + argc}};
+  options.passages = false; // Requests fail when a direct link replaces a relayed one.
+  tour_node node{options};
   say({{"event", "ready"}});
   for (std::string line; std::getline(std::cin, line);) {
     const auto command = meta::from_json(line);

@@ -52,7 +52,7 @@ class Cluster {
   async startGateway(name) {
     const { to, address } = this.proxies.get(name)
     const x = await Program.start(["--name", name, "--listen", `127.0.0.1:${to}`, "--advertise", address, "--link-grace", "15s",
-      "--drain-on-terminate", "1min", ...matchOptions, ...this.seeds.flatMap(seed => ["--seed", seed])])
+      "--passages=no", "--drain-on-terminate", "1min", ...matchOptions, ...this.seeds.flatMap(seed => ["--seed", seed])])
     this.gateways.set(name, x)
     await until(async () => (await fetch(x.url + "/ready")).ok, "a ready gateway")
   }
@@ -118,11 +118,8 @@ class Tour {
     for (const job of jobs) await this.ask(name, "job", job)
     for (const job of jobs) {
       const [result] = await until(() => x.output.match(`${job} (is done|has failed.*)\n`), job)
-      // After a fault, a direct link can replace a relayed one at any time. A busy machine can exceed the timeout.
-      assert.match(result, /is done|outcome_unknown.*(link .* was lost|no reply has arrived)/)
-      if (!result.includes("is done")) this.t.diagnostic(result)
+      assert.equal(result, job + " is done\n")
     }
-    assert.ok(jobs.some(job => x.output.includes(job + " is done")), "no job is done")
   }
 
   // Returns who is online according to an observer's announcements, which must alternate.
@@ -282,4 +279,30 @@ test("the service recovers from the exits of its parts in every order", async t 
       }
       await recovery()
     }
+})
+
+function startSkeleton(t, ...options) {
+  const child = spawn(bin + "/example_service", ["--rollcall.node-name=a", ...options]), x = { child, output: "", exit: once(child, "close") }
+  for (const stream of [child.stdout, child.stderr]) stream.on("data", text => { x.output += text })
+  t.after(() => child.kill("SIGKILL"))
+  return x
+}
+
+test("the skeleton exits cleanly on SIGTERM between two restarts", async t => {
+  const x = startSkeleton(t, "--rollcall.listen=" + (await way(t)).address)
+  // The node and the tracker fail at each attempt, because the port is in use.
+  await until(() => x.output.match(/has exited/g)?.length >= 2, "a failed start")
+  x.child.kill("SIGTERM")
+  const [code, signal] = await within(x.exit, "the exit")
+  assert.equal(signal, null)
+  // If the signal arrives during an attempt, the drain fails with that tracker.
+  if (code !== 0) assert.match(x.output, /^(cannot_listen|shutting_down|.*request_receiver_down)/m)
+})
+
+test("the skeleton gives up if its name is in use", async t => {
+  const first = startSkeleton(t)
+  const [, address] = await until(() => first.output.match(/listens at (.*)\n/), "the first node")
+  const twin = startSkeleton(t, `--rollcall.seeds=["${address}"]`)
+  assert.deepEqual(await within(twin.exit, "the exit"), [1, null])
+  assert.match(twin.output, /has exited: name_in_use/)
 })
