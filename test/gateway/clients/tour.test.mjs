@@ -304,5 +304,5 @@ test("the skeleton gives up if its name is in use", async t => {
   const [, address] = await until(() => first.output.match(/listens at (.*)\n/), "the first node")
   const twin = startSkeleton(t, `--rollcall.seeds=["${address}"]`)
   assert.deepEqual(await within(twin.exit, "the exit"), [1, null])
-  assert.match(twin.output, /has exited: name_in_use/)
+  assert.equal(twin.output.match(/has exited: name_in_use/g)?.length, 1, twin.output)
 })
