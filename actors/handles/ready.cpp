@@ -8,6 +8,7 @@
 #include "cluster/mesh/failure_times.hpp"
 #include "rollcall/detail/start_check.hpp"
 
+#include <algorithm>
 #include <chrono>
 #include <mutex>
 #include <thread>
@@ -43,11 +44,16 @@ std::function<actors::start_progress()> actors::make_start_check(tracker t, clus
     const auto& state = *access::state_of(node);
     auto& home = *access::pool_of(here);
     // An earlier result does not count: a program may start a check later in order to wait longer.
-    auto verdict = find_missing(rules, take_snapshot(here, state), state);
+    const auto snapshot = take_snapshot(here, state);
+    const auto is_self = [&](const cluster::peer_contact& x) {
+      return x.name.empty() && x.address == node.advertise();
+    };
+    auto verdict = find_missing(rules, snapshot, state);
     ready = verdict.ready();
     if (ready && home.node().get() == &state) home.set_ready(alone_after);
     return {std::move(verdict.missing), verdict.cause == cluster::obstacle::peers,
-            verdict.cause == cluster::obstacle::configuration};
+            verdict.cause == cluster::obstacle::configuration,
+            snapshot && std::ranges::all_of(snapshot->peers, is_self)};
   };
 }
 

@@ -219,6 +219,7 @@ std::vector<cluster_peer> membership::peers() const {
   return result;
 }
 
+/// A seed that is this node has its advertised address, however it was spelled.
 std::vector<peer_contact> membership::contacts() const {
   const auto is_unresolved = [this](const peer& x) {
     const auto* name = book_.name_of(x);
@@ -235,6 +236,7 @@ std::vector<peer_contact> membership::contacts() const {
     }
     auto& v = result.emplace_back(peer_contact{x.name, where ? to_string(*where) : x.told_address,
                                                x.contact, x.reason, now_ - x.heard_of});
+    if (x.name.empty() && book_.was_ours(*where)) v.address = options_.address;
     // An attempt that has lost a race shows that the peer runs.
     if (x.may_have_left && (x.next_place > x.races || is_unresolved(x)))
       v.state = contact_state::left;
@@ -250,7 +252,12 @@ std::vector<peer_contact> membership::contacts() const {
   for (const auto& [name, x] : book_.names) {
     if (!x.seed || is_numeric(name.host)) continue;
     const bool tried = x.answered || !x.reason.empty();
-    result.push_back({{}, to_string(name), tried ? contact_state::unreachable : contact_state::untried});
+    const bool is_ours =
+        !x.addresses.empty()
+        && std::ranges::all_of(x.addresses, [this](const address& a) { return book_.was_ours(a); });
+    result.push_back({{},
+                      is_ours ? options_.address : to_string(name),
+                      tried ? contact_state::unreachable : contact_state::untried});
   }
   return result;
 }

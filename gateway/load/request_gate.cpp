@@ -7,7 +7,8 @@ namespace rollcall::gateway {
 
 void request_gate::on_progress(start_stage stage, bool has_keys) {
   if (is_open() || (stage == stage_ && has_keys == has_keys_)) return;
-  if (stage_ <= start_stage::alone) linked_at_ = context_.env.now();
+  if (stage_ == start_stage::sole_seed) seeks_peers_since_ = context_.env.now();
+  if (stage_ < start_stage::linked) linked_at_ = context_.env.now();
   stage_ = stage;
   has_keys_ = has_keys;
   if (is_open()) context_.env.peers().announce_open();

@@ -3,7 +3,8 @@
 // A gateway without the presences of its peers would show users as offline. If the proxy has a
 // better gateway, a client is sent there. Otherwise a session is admitted and gets its lists later,
 // because a client that is turned away backs off for seconds. All other requests wait.
-// A gateway that stays without peers keeps no sessions, and one without a tracker serves nothing.
+// A gateway that cannot reach its peers keeps no sessions, and one without a tracker serves
+// nothing.
 //
 // Missing keys matter only for a client that shows its token after it has connected. The
 // authenticator decides on all other tokens.
@@ -22,6 +23,7 @@ namespace rollcall::gateway {
 enum class start_stage : std::uint8_t {
   misconfigured, ///< it cannot get the presences, so any other gateway is better
   alone,         ///< it may not know all of its peers
+  sole_seed,     ///< it has nobody to reach, but peers may still dial it
   linked,        ///< presences are arriving
   synced,   ///< all gateways know each other, but peers may list presences that they cannot send
   complete, ///< nothing is missing, or there are no peers
@@ -57,7 +59,7 @@ public:
   }
   /// Returns true if no presences are arriving after `long_wait`. Any other gateway is then better.
   bool is_cut_off() const {
-    return stage_ <= start_stage::alone && context_.env.now() >= context_.started + long_wait;
+    return stage_ <= start_stage::alone && context_.env.now() >= seeks_peers_since_ + long_wait;
   }
   void on_progress(start_stage, bool has_keys);
 
@@ -83,7 +85,8 @@ private:
   start_stage stage_ = start_stage::alone;
   bool has_keys_ = false;
   bool has_open_peer_ = false;
-  instant linked_at_{}; ///< when the stage `alone` ended
+  instant linked_at_{}; ///< when presences began to arrive
+  instant seeks_peers_since_ = context_.started;
   std::vector<waiter> waiting_;
   timer timer_;
 };

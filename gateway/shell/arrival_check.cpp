@@ -30,10 +30,11 @@ start_stage arrival_check::poll(const tracker& gateways) {
 }
 
 std::string arrival_check::advance(const tracker& gateways) {
-  auto [what, knows_peers, is_misconfigured] = readiness_();
+  auto [what, knows_peers, is_misconfigured, is_sole_seed] = readiness_();
   if (what.empty() && node_ != nullptr) what = node_->missing_peers();
   if (!what.empty()) {
     stage_ = knows_peers && hears_a_peer(tracker_) ? start_stage::linked : start_stage::alone;
+    if (is_sole_seed) stage_ = start_stage::sole_seed;
     if (is_misconfigured) stage_ = start_stage::misconfigured;
     return what;
   }

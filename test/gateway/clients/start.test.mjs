@@ -137,3 +137,12 @@ test("writes that wait for the start count against the rate when they arrive", a
   t.after(() => n.stop())
   for (const { status } of await Promise.all(responses)) assert.notEqual(status, 429)
 })
+
+test("a gateway that is its own only seed keeps its sessions", t => Promise.all(["127.0.0.1", "localhost"].map(async host => {
+  const port = await freePort()
+  const a = await gateway("--listen", `127.0.0.1:${port}`, "--seed", `${host}:${port}`, "--alone-after", "10s")
+  t.after(() => a.stop())
+  const tab = await raw(a)
+  tab.say("1", "1", "room", "phx_join", { key: "ada" })
+  assert.equal(await Promise.race([tab.hear("presence_state").then(() => "list"), tab.closed]), "list", host)
+})))

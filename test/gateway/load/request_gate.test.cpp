@@ -88,7 +88,7 @@ TEST_CASE_METHOD(starting_gateway, "gate: a client that has connected early gets
 }
 
 TEST_CASE_METHOD(starting_gateway, "gate: a gateway that reaches no peer sends its clients away") {
-  const auto stage = GENERATE(start_stage::alone, start_stage::linked);
+  const auto stage = GENERATE(start_stage::alone, start_stage::sole_seed, start_stage::linked);
   const browser ada{a};
   a.advance(7999ms);
   a.logic->on_start_progress(stage, true);
@@ -98,6 +98,16 @@ TEST_CASE_METHOD(starting_gateway, "gate: a gateway that reaches no peer sends i
   CHECK(ada.closed == (stage == start_stage::alone));
   CHECK(ask(kind::session, false) == (ada.closed ? "503 after 0" : "ok after 0"));
   CHECK(ask(kind::read, true) == (ada.closed ? "503 after 100" : "503 after 8000"));
+}
+
+TEST_CASE_METHOD(starting_gateway, "gate: a sole seed has time to reach a peer that comes late") {
+  const browser ada{a};
+  a.logic->on_start_progress(start_stage::sole_seed, true);
+  for (const bool is_cut_off : {false, true}) {
+    a.advance(8s);
+    a.logic->on_start_progress(start_stage::alone, true);
+    CHECK(ada.closed == is_cut_off);
+  }
 }
 
 TEST_CASE_METHOD(starting_gateway, "gate: nothing is served after the tracker has exited") {
