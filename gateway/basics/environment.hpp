@@ -38,7 +38,6 @@ public:
   virtual const std::string& node_name() const = 0;
   /// Returns false once the tracker has exited. Its lists are then empty.
   virtual bool is_running() const noexcept = 0;
-  virtual std::size_t max_topic_size() const noexcept = 0;
   virtual presence_list list(const std::string& topic) const = 0;
 
   /// Returns how many operations have yet to be sent to the tracker.

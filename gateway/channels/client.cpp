@@ -28,10 +28,11 @@ void reply(actions& out, const frame& to, bool ok, std::string_view response) {
 
 /// Each check costs a signature, and the keys take up to ten seconds.
 constexpr std::chrono::milliseconds token_check_interval{500};
+/// phoenix.js repeats a rejected join equally often.
+constexpr std::chrono::seconds max_track_backoff{10};
 constexpr std::string_view join_limit = "--join-rate", event_limit = "--update-rate";
 constexpr std::string_view not_an_object = "the payload must be a JSON object";
 constexpr std::string_view removed_by_backend = "the backend has removed this user";
-constexpr std::string_view not_tracked = "the presence could not be tracked: join again";
 constexpr std::string_view key_form = "the key must be a string of 1 to 1024 bytes";
 
 void refuse(actions& out, const frame& to, std::string_view why, refused::what counted,
@@ -123,7 +124,8 @@ client::client(const client_limits& limits, grant rights, std::function<std::str
       random_key_(std::move(random_key)),
       setup_(std::move(setup)),
       joins_(limits.join_rate),
-      updates_(limits.update_rate) {
+      updates_(limits.update_rate),
+      retry_rate_(limits.join_rate) {
   guest_key_ = guest_key_for(grant_);
 }
 
@@ -211,7 +213,6 @@ void client::handle(frame& f, instant now, actions& out) {
     return;
   }
   if (f.event == "phx_join") return join(f, now, out);
-  if (f.event == "phx_leave") std::erase(full_topics_, f.topic); // it may come back to listen
   const auto found = channels_.find(f.topic);
   if (found != channels_.end()) return handle(f, found, now, out);
   // the message crossed the end of the channel
@@ -228,7 +229,7 @@ void client::handle(frame& f, channel_map::iterator found, instant now, actions&
   if (f.event == "phx_leave") {
     leave(f, found, out);
   } else if (f.event == "access_token" && known.state != phase::joining) {
-    take_token(f, known, now, out); // it must not be lost with a track that fails
+    take_token(f, known, now, out); // it must not expire behind a track that waits
   } else if (known.state != phase::joined) {
     if (early_bytes_ + f.bytes > most_early_bytes)
       return refuse(out, f, "not_joined", refused::what::payload,
@@ -254,6 +255,7 @@ void client::drop(channel_map::iterator which, actions& out) {
   if (!x.key.empty()) out.push_back(stop_tracking{topic, x.key});
   for (const auto& f : x.early) early_bytes_ -= f.bytes;
   for (const auto& f : x.early) unmatched(out, f);
+  forget_track(topic, which->second);
   channels_.erase(which);
 }
 
@@ -327,12 +329,6 @@ void client::join(frame& f, instant now, actions& out) {
   if ((track || fresh.realtime) && fresh.default_key) {
     if (as.key.size() > sizes.max_key_bytes) return wrong("too_large", key_form);
     fresh.key = as.role == caller_role::service ? random_key_() : std::string{as.key};
-  }
-  // A join that succeeds would show the room, and reset the back-off of realtime-js.
-  if (const auto full = std::ranges::find(full_topics_, f.topic); full != full_topics_.end()) {
-    if (fresh.realtime && setup_.is_full && setup_.is_full(f.topic, fresh.key))
-      return reply(out, f, false, reason("limit_reached", "the topic is full: join again later"));
-    full_topics_.erase(full);
   }
   request what{f.topic, {}, {}, fresh.key, grant_.claims};
   if (setup_.asks_joins) {
@@ -607,6 +603,7 @@ void client::change_presence(frame& f, channel& x, instant now, actions& out) {
   const auto* payload = parsed.if_object();
   const auto* what = payload == nullptr ? nullptr : member(*payload, "event");
   if (what != nullptr && *what == "untrack") {
+    forget_track(f.topic, x);
     if (x.update) out.push_back(replaced_reply(x.join_ref, x.update->ref, f.topic));
     x.update.reset();
     if (!x.key.empty()) out.push_back(stop_tracking{f.topic, std::exchange(x.key, {})});
@@ -618,30 +615,68 @@ void client::change_presence(frame& f, channel& x, instant now, actions& out) {
   const auto* data = member(*payload, "payload");
   auto read = data == nullptr ? meta{} : to_meta(*data);
   if (!x.key.empty()) return update(f, std::move(read), x, now, out);
-  if (std::exchange(x.has_tracked, true) && !take(joins_, join_limit, f, now, out))
-    return fail(channels_.find(f.topic), "limit_reached", not_tracked, out);
+  forget_track(f.topic, x);
   if (!require(wanted(access_to::track, f.topic, &x, x.later_key), f, out)) return;
   if (const auto* why = std::get_if<std::string>(&read))
     return refuse(out, f, "bad_meta", refused::what::payload, *why);
-  auto fresh = vouched(std::get<meta>(std::move(read)));
+  auto fresh = vouched(std::get<meta>(read));
   if (!fresh.valid()) return refuse_meta(out, f, fresh);
+  x.track = std::make_unique<pending_track>(pending_track{std::get<meta>(std::move(read))});
+  if (std::exchange(x.has_tracked, true) && !take(joins_, join_limit, f, now, out))
+    return schedule_retry(f.topic, *x.track, now);
   x.key = x.later_key;
   x.track_ref = f.ref;
   x.state = phase::tracking;
   out.push_back(start_tracking{x.id, f.topic, x.key, std::move(fresh)});
 }
 
-// realtime-js never repeats a track, but its page tracks again after each join.
-void client::on_track_rejected(channel_map::iterator which, const tracker_answer& why, instant now,
-                               actions& out) {
-  which->second.key.clear();
-  if (why.code == errc::too_large || why.code == errc::bad_key || why.code == errc::bad_topic)
-    return release_early(which, now, out);
-  if (why.code == errc::limit_reached) {
-    if (full_topics_.size() >= limits_.max_channels) full_topics_.erase(full_topics_.begin());
-    full_topics_.push_back(which->first);
+void client::on_track_answer(channel_map::iterator which, const tracker_answer& answer, instant now,
+                             actions& out) {
+  auto& [topic, x] = *which;
+  x.state = phase::joined;
+  const bool ok = answer.error.empty();
+  if (!x.track_ref.empty())
+    out.push_back(
+        send_text{encode_reply(x.join_ref, x.track_ref, topic, ok,
+                               ok ? R"({"ref":")" + answer.ref + "\"}" : reason(answer.error))});
+  if (!ok) x.key.clear();
+  const bool is_permanent = answer.code == errc::too_large || answer.code == errc::bad_key
+                            || answer.code == errc::bad_topic;
+  if (ok || is_permanent)
+    forget_track(topic, x);
+  else
+    schedule_retry(topic, *x.track, now);
+  release_early(which, now, out);
+}
+
+void client::schedule_retry(const std::string& topic, pending_track& x, instant now) {
+  x.retry_at = now + x.backoff;
+  x.backoff = std::min(2 * x.backoff, max_track_backoff);
+  retries_.emplace(x.retry_at, topic);
+}
+
+void client::retry_tracks(instant now, actions& out) {
+  while (!retries_.empty() && retries_.begin()->first <= now) {
+    if (!retry_rate_.take(now)) {
+      retries_paused_until_ = retry_rate_.next();
+      return;
+    }
+    auto& [topic, x] = *channels_.find(retries_.begin()->second);
+    retries_.erase(retries_.begin());
+    auto data = vouched(x.track->data); // The token may have changed.
+    if (!data.valid() || !decide(grant_, wanted(access_to::track, topic, &x, x.later_key))) {
+      forget_track(topic, x);
+      continue;
+    }
+    x.key = x.later_key;
+    x.track_ref.clear();
+    x.state = phase::tracking;
+    out.push_back(start_tracking{x.id, topic, x.key, std::move(data)});
   }
-  fail(which, why.error, not_tracked, out);
+}
+
+void client::forget_track(const std::string& topic, channel& x) {
+  if (const auto old = std::exchange(x.track, nullptr)) retries_.erase({old->retry_at, topic});
 }
 
 void client::release_early(channel_map::iterator which, instant now, actions& out) {
@@ -663,12 +698,7 @@ actions client::tracked(channel_id id, const tracker_answer& answer, instant now
     auto& [topic, x] = *it;
     if (x.id != id) continue;
     if (x.state == phase::tracking) {
-      x.state = phase::joined;
-      const bool ok = answer.error.empty();
-      out.push_back(send_text{encode_reply(x.join_ref, x.track_ref, topic, ok,
-                                           ok ? R"({"ref":")" + answer.ref + "\"}"
-                                              : reason(answer.error))});
-      ok ? release_early(it, now, out) : on_track_rejected(it, answer, now, out);
+      on_track_answer(it, answer, now, out);
       return out;
     }
     if (!answer.error.empty()) {
@@ -722,12 +752,16 @@ std::optional<instant> client::wake_time() const {
   if (!deadlines_.empty() && (!when || deadlines_.front().until < *when))
     when = deadlines_.front().until;
   if (pending_ && (!when || pending_->next_check < *when)) when = pending_->next_check;
+  if (!retries_.empty())
+    when = std::min(when.value_or(instant::max()),
+                    std::max(retries_.begin()->first, retries_paused_until_));
   return when;
 }
 
 actions client::wake(instant now) {
   actions out;
   if (pending_ && pending_->next_check <= now) check_pending_token(now, out);
+  retry_tracks(now, out);
   const auto late = std::find_if(deadlines_.begin(), deadlines_.end(),
                                  [&](const deadline& x) { return x.until > now; });
   const std::vector<deadline> due(deadlines_.begin(), late);
@@ -913,6 +947,7 @@ actions client::ended() {
     if (x.listens && x.state != phase::joining) out.push_back(stop_listening{x.id, topic});
   channels_.clear();
   updating_.clear();
+  retries_.clear();
   pending_.reset();
   deadlines_.clear();
   return out;

@@ -26,6 +26,7 @@
 #include <map>
 #include <memory>
 #include <optional>
+#include <set>
 #include <string>
 #include <string_view>
 #include <utility>
@@ -129,8 +130,6 @@ struct client_setup {
   const access_rules* rules = nullptr;
   /// Returns true if a join must be closed for good. Empty: none is.
   std::function<bool(const std::string& topic, const std::string& key)> is_removed{};
-  /// Returns true if the topic has no seat for the key. Empty: no topic is full.
-  std::function<bool(const std::string& topic, const std::string& key)> is_full{};
 };
 
 class client {
@@ -212,6 +211,12 @@ private:
     std::string ref; ///< JSON text
     meta data;       ///< as the client sent it
   };
+  /// A track of realtime-js that has not succeeded yet. That library never repeats one.
+  struct pending_track {
+    meta data; ///< as the client sent it
+    std::chrono::seconds backoff{1};
+    instant retry_at{};
+  };
   enum class dialect : std::uint8_t { phoenix, realtime };
   enum class phase : std::uint8_t {
     joining,  ///< the decision or the track of the join is pending
@@ -221,7 +226,7 @@ private:
   struct channel {
     channel_id id = 0;
     std::string join_ref;
-    std::string track_ref;   ///< for the reply when the tracker has answered
+    std::string track_ref;   ///< for the reply when the tracker has answered; empty in a retry
     std::string key;         ///< of the presence; empty: not tracked
     std::string later_key;   ///< realtime-js: of the presence that an event begins
     std::string response;    ///< of the application to the join: JSON text
@@ -240,6 +245,7 @@ private:
     std::vector<question> questions;   ///< in order
     std::vector<frame> early;          ///< messages that wait for the answer to the join
     std::optional<delayed_update> update; ///< the newest one beyond the rate
+    std::unique_ptr<pending_track> track;
   };
   struct deadline {
     instant until;
@@ -285,8 +291,10 @@ private:
            actions&);
   void conclude(const std::string& topic, channel&, question&, actions&);
   void change_presence(frame&, channel&, instant now, actions&);
-  /// Ends the channel of a rejected track, unless a second attempt would fail as well.
-  void on_track_rejected(channel_map::iterator, const tracker_answer&, instant now, actions&);
+  void on_track_answer(channel_map::iterator, const tracker_answer&, instant now, actions&);
+  void schedule_retry(const std::string& topic, pending_track&, instant now);
+  void retry_tracks(instant now, actions&);
+  void forget_track(const std::string& topic, channel&);
   /// Takes the rights of a later token. Returns why it is refused.
   /// `may_switch`: the token may be of another user, whose channels then replace the present ones.
   renewal renew(const std::string& token, bool may_switch, actions&);
@@ -319,9 +327,11 @@ private:
   std::unique_ptr<pending_token> pending_;
   std::size_t token_ = 0; // hash of the last one that came in a message
   token_bucket joins_, updates_;
+  token_bucket retry_rate_; // separate, so that retries cannot keep the client from joining
   channel_map channels_; // by topic
   std::deque<std::string> updating_; // topics whose update waits, in order; they may have ended
-  std::vector<std::string> full_topics_; // that have rejected a track of realtime-js, oldest first
+  std::set<std::pair<instant, std::string>> retries_; // time and topic of each rejected track
+  instant retries_paused_until_{};
   std::size_t early_bytes_ = 0;      // of all messages that wait for an answer to a join
   std::vector<deadline> deadlines_;  // of questions, in order; they may be answered
   std::uint64_t next_question_ = 1;

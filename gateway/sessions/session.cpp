@@ -42,13 +42,6 @@ client_setup session::with_checks(client_setup how, session_table& table) {
     return std::ranges::find(removed_from_, topic) == removed_from_.end()
            && table_.turns_away(topic, key, connected);
   };
-  how.is_full = [this](const std::string& topic, const std::string& key) {
-    const auto& tracker = context_.env.presences();
-    const auto all = tracker.list(topic);
-    const auto listed = all.lower_bound(key);
-    return all.size() >= tracker.max_topic_size()
-           && (listed == all.end() || (*listed).key() != key);
-  };
   return how;
 }
 

@@ -298,10 +298,6 @@ std::size_t hub::waiting_operations() const noexcept { return shared_->commands.
 
 bool hub::is_running() const noexcept { return shared_->tracker.running(); }
 
-std::size_t hub::max_topic_size() const noexcept {
-  return shared_->tracker.options().limits.max_presences_per_topic;
-}
-
 presence_list hub::list(const std::string& topic) const { return shared_->tracker.list(topic); }
 
 void hub::push(command x) {

@@ -38,7 +38,6 @@ public:
 
   const std::string& node_name() const override { return node_name_; }
   bool is_running() const noexcept override;
-  std::size_t max_topic_size() const noexcept override;
   presence_list list(const std::string& topic) const override;
 
   std::size_t waiting_operations() const noexcept override;

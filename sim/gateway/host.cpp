@@ -374,10 +374,6 @@ bool gateway_host::is_running() const noexcept {
   return has_tracker() || stage_.options.bug == canary::unnoticed_exit;
 }
 
-std::size_t gateway_host::max_topic_size() const noexcept {
-  return stage_.nodes.options().limits.max_presences_per_topic;
-}
-
 errc gateway_host::refusal() const {
   if (!has_tracker()) return errc::shutting_down;
   return stage_.now() < full_until_ ? errc::limit_reached : errc::none;

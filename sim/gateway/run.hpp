@@ -65,7 +65,7 @@ enum class canary : std::uint8_t {
   lost_seat,         ///< a full room treats a browser as any other actor
   unnoticed_exit,    ///< a gateway does not notice that its tracker has exited
   endless_start,     ///< a gateway that reaches no peer keeps its clients
-  lost_track,        ///< a channel stays joined after the tracker has rejected its track
+  lost_track,        ///< a track that the tracker has rejected is not retried
 };
 
 struct canary_name {

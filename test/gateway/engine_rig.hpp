@@ -99,7 +99,6 @@ public:
   std::vector<meta> updates;     ///< all that have reached the tracker
   std::size_t untracks = 0, announcements = 0;
   bool has_tracker = true;
-  std::size_t seats = 1; ///< of each topic, all of which are empty
   /// The next `post`, or the next update, runs out of memory.
   bool post_fails = false, update_fails = false;
 
@@ -127,7 +126,6 @@ private:
 
   const std::string& node_name() const override { return node_; }
   bool is_running() const noexcept override { return has_tracker; }
-  std::size_t max_topic_size() const noexcept override { return seats; }
   presence_list list(const std::string&) const override { return {}; }
   std::size_t waiting_operations() const noexcept override { return unanswered.size(); }
   member_id add_member() override { return ++last_number_; }

@@ -13,6 +13,7 @@ struct realtime_client {
   client_limits limits;
   instant now = instant{} + 1h;
   std::string checked;
+  unsigned char permissions = 7;
   client_setup setup = [this] {
     client_setup x;
     x.check = [this](const std::string& token) -> admission {
@@ -20,7 +21,7 @@ struct realtime_client {
       if (token == "bad") return "it is bad";
       grant rights;
       rights.subject = token;
-      rights.topics = {{"realtime:room", 7}};
+      rights.topics = {{"realtime:room", permissions}};
       return rights;
     };
     return x;
@@ -64,11 +65,11 @@ TEST_CASE_METHOD(realtime_client, "realtime: a client is tracked when it asks fo
   REQUIRE(first<stop_tracking>(end) != nullptr);
   CHECK(first<stop_tracking>(end)->key == "ada");
   CHECK(first<stop_tracking>(say("presence", R"({"event":"untrack"})")) == nullptr);
-  // A track that can never succeed ends nothing.
+  // A refused track ends nothing.
   const auto again = say("presence", R"({"event":"track","payload":{}})");
-  const tracker_answer too_large{{}, "too_large", rollcall::errc::too_large};
-  CHECK(first<stop_listening>(c.tracked(first<start_tracking>(again)->channel, too_large, now))
-        == nullptr);
+  CHECK(
+      first<stop_listening>(c.tracked(first<start_tracking>(again)->channel, {{}, "draining"}, now))
+      == nullptr);
   CHECK(first<start_tracking>(say("presence", R"({"event":"track","payload":{}})")) != nullptr);
 }
 
@@ -134,17 +135,15 @@ TEST_CASE_METHOD(realtime_client,
   CHECK(c.rights().subject == "ada");
 }
 
-TEST_CASE_METHOD(realtime_client, "realtime: a token is not lost behind a track that fails",
-                 "[gateway]") {
+TEST_CASE_METHOD(realtime_client, "realtime: a token does not wait behind a track", "[gateway]") {
   say("phx_join", R"({"config":{"presence":{"key":"ada"}}})");
-  const auto track = say("presence", R"({"event":"track"})");
+  say("presence", R"({"event":"track"})");
   say("access_token", R"({"access_token":"ada"})");
-  c.tracked(first<start_tracking>(track)->channel, {{}, "draining"}, now);
-  CHECK(c.channels() == 0);
   CHECK(c.rights().subject == "ada");
 }
 
-TEST_CASE_METHOD(realtime_client, "realtime: a flood of tracks ends its channel", "[gateway]") {
+TEST_CASE_METHOD(realtime_client, "realtime: of a flood of tracks, the last one is retried",
+                 "[gateway]") {
   say("phx_join", R"({"config":{}})");
   int tracks = 0;
   for (int i = 0; i < 200; ++i) {
@@ -154,5 +153,22 @@ TEST_CASE_METHOD(realtime_client, "realtime: a flood of tracks ends its channel"
     say("presence", R"({"event":"untrack"})");
   }
   CHECK(tracks == 100);
-  CHECK(c.channels() == 0);
+  CHECK_FALSE(c.wake_time());
+  say("presence", R"({"event":"track","payload":{"n":1}})");
+  say("presence", R"({"event":"track","payload":{"n":2}})");
+  const auto retry = c.wake(c.wake_time().value_or(now));
+  REQUIRE(retry.size() == 1);
+  CHECK(std::get<start_tracking>(retry[0]).meta.to_json() == R"({"n":2})");
+}
+
+TEST_CASE_METHOD(realtime_client, "realtime: a retry needs the permission of the current token",
+                 "[gateway]") {
+  say("phx_join", R"({"config":{"presence":{"key":"ada"}}})");
+  const auto track = say("presence", R"({"event":"track"})");
+  c.tracked(first<start_tracking>(track)->channel, {{}, "limit_reached"}, now);
+  permissions = 1;
+  say("access_token", R"({"access_token":"ada"})");
+  CHECK(c.channels() == 1);
+  CHECK(c.wake(c.wake_time().value_or(now)).empty());
+  CHECK_FALSE(c.wake_time());
 }

@@ -17,7 +17,11 @@ const phoenixPage = transport => (at, key, rooms) => {
 function realtimePage(at, key, rooms) {
   const client = new RealtimeClient(`ws://${at.http}/socket`, { transport: WebSocket, params: { apikey: "any" }, timeout: patience })
   const channels = rooms.map(room => client.channel(room, { config: { presence: { key } } })), errors = []
-  for (const x of channels) x.subscribe((status, error) => status === "SUBSCRIBED" ? x.track({}) : errors.push(error?.message))
+  for (const x of channels)
+    x.subscribe(async status => {
+      const result = status === "SUBSCRIBED" ? await x.track({}) : status
+      if (result !== "ok") errors.push(result)
+    })
   return { channels, errors, close: () => client.disconnect() }
 }
 
@@ -56,8 +60,8 @@ for (const [name, page] of [["phoenix.js", phoenixPage(WebSocket)], ["phoenix.js
       refs.add(ref)
     }
     const bob = open(t, b, "bob", ["room"])
-    await until(() => bob.errors.length >= 2, "the library tries again")
-    assert.match(bob.errors[1], /limit_reached/)
+    await until(() => bob.errors.length > 0, "the rejection")
+    assert.equal(bob.errors[0], page === realtimePage ? "error" : "limit_reached")
     await b.ask("disconnect", { key: "ada" })
     await until(async () => (await presences(b, "room"))[0]?.key === "bob", "the free seat")
   })
@@ -83,6 +87,23 @@ for (const [name, page] of [["phoenix.js", phoenixPage(WebSocket)], ["phoenix.js
     await until(async () => (await presences(a, "room")).length === 1, "the presence")
   })
 }
+
+for (const limit of ["--max-presences", "--max-presences-per-topic"])
+  test(`realtime-js keeps its channel and its broadcasts at ${limit}`, async t => {
+    const a = await gateway(limit, "10"), topic = "realtime:room"
+    t.after(() => a.stop())
+    for (const key of numbers(10)) await a.ask("track", { as: "x", topic, key })
+    const ada = realtimePage(a, "ada", ["room"]), socket = connect(a), { channel } = join(socket, topic, { track: false })
+    t.after(() => { socket.disconnect(); return ada.close() })
+    let received = 0
+    ada.channels[0].on("broadcast", { event: "news" }, () => ++received)
+    await until(() => ada.errors.length > 0, "the rejection")
+    await push(channel, "broadcast", { type: "broadcast", event: "news", payload: {} })
+    await a.ask("untrack", { as: "x", topic, key: "0" })
+    await until(async () => (await presences(a, "room")).some(x => x.key === "ada"), "the presence")
+    assert.deepEqual(ada.errors, ["error"])
+    await until(() => received === 1, "the broadcast")
+  })
 
 test("the tabs of one member neither fill a room without bounds nor cost another member's seat", async t => {
   const a = await gateway("--max-presences-per-topic", "2")

@@ -238,10 +238,13 @@ TEST_CASE("load: joins are rejected while the tracker is far behind") {
   ada.push("room:9", "phx_join");
   CHECK(a.unanswered.size() == 3);
 
-  // realtime-js repeats a track only after it has rejoined.
+  // realtime-js never repeats a track, so the gateway does.
   ada.frames.clear();
   ada.push("realtime:a", "presence", R"({"event":"track"})");
-  CHECK(ada.count("phx_error") == 1);
+  CHECK(ada.count(R"("reason":"overloaded")") == 1);
+  a.answer_one();
+  a.advance(1s);
+  CHECK(a.unanswered.size() == 3);
 }
 
 TEST_CASE("load: messages that wait for a join or for a handler are limited") {

@@ -40,23 +40,32 @@ TEST_CASE("session: an event during a join does not follow a later one of anothe
   CHECK(ada.count(R"("missed":1)") == 1);
 }
 
-TEST_CASE("session: realtime-js stays out of a full room until it has a seat, or asks anew") {
+TEST_CASE("session: a rejected track of realtime-js is retried for as long as it is wanted") {
   host a;
-  a.seats = 0;
   browser ada{a};
-  const auto joins = [&] {
-    ada.frames.clear();
-    ada.push("realtime:a", "phx_join", R"({"config":{}})");
-    return ada.count(R"("status":"ok")") == 1;
-  };
-  REQUIRE(joins());
+  ada.push("realtime:a", "phx_join", R"({"config":{}})");
   ada.push("realtime:a", "presence", R"({"event":"track"})");
-  a.answer_one(errc::limit_reached);
-  CHECK(ada.count("phx_error") == 1);
-  CHECK_FALSE(joins());
-  SECTION("a seat") { a.seats = 1; }
-  SECTION("a new channel") { ada.push("realtime:a", "phx_leave"); }
-  CHECK(joins());
+  for (const auto delay : {1s, 2s, 4s, 8s, 10s, 10s}) {
+    a.answer_one(errc::limit_reached);
+    a.advance(delay - 1ms);
+    CHECK(a.unanswered.empty());
+    a.advance(1ms);
+    REQUIRE(a.unanswered.size() == 1);
+  }
+  CHECK(ada.count("phx_reply") == 2);
+  CHECK(ada.count("phx_error") == 0);
+  SECTION("success") { a.answer_one(); }
+  SECTION("a permanent error") { a.answer_one(errc::too_large); }
+  SECTION("an untrack during the retry") {
+    ada.push("realtime:a", "presence", R"({"event":"untrack"})");
+    a.answer_one(errc::limit_reached);
+  }
+  SECTION("a leave") {
+    a.answer_one(errc::limit_reached);
+    ada.push("realtime:a", "phx_leave");
+  }
+  a.advance(20s);
+  CHECK(a.unanswered.empty());
 }
 
 TEST_CASE("session: only a new presence replaces a lingering one, with or without a prev_ref") {
