@@ -90,7 +90,7 @@ private:
     bool is_closed = false;
     std::set<replica_id> met;
     bool passed_on_by_others = false; ///< It has read a peer's copy of a drained slice.
-    std::set<std::uint64_t> seen; ///< The sessions that it has ever listed.
+    std::set<std::uint64_t> seen;     ///< The sessions that it has ever listed.
   };
   struct node {
     std::string name;

@@ -66,7 +66,7 @@ private:
     instant since;
   };
 
-  std::optional<target> target_; ///< The clock that the prefix has to reach next.
+  std::optional<target> target_;   ///< The clock that the prefix has to reach next.
   std::optional<target> catch_up_; ///< The clock at which the copy was whole before it.
   /// The arrival time minus the stamp, for a frame that is not queued. It cancels the offset
   /// between the two clocks.

@@ -166,7 +166,8 @@ void receiver::on(const op_release_leaves& e) {
 
 /// The leaves that have been held since the returned time, or longer, are due.
 instant receiver::due_since(const crdt::remote_slice& copy) const {
-  if (!copy.holds_leaves(copy.is_whole())) return instant::max();
+  // A sweep that hides the copy reports its presences with the right reason.
+  if (!copy.holds_leaves(copy.is_whole()) && !copy.is_swept) return instant::max();
   const bool is_overdue =
       ctx_.st.holds(copy.id)
       && ctx_.peers.find(copy.id.name)->second.life->fresh.is_catch_up_overdue();

@@ -21,7 +21,7 @@ TEST_CASE("terms are the same after a round trip", "[phoenix]") {
   CHECK(again(atom("é")) == atom("é"));
   CHECK(again(list({integer(1), integer(300)})) == list({integer(1), integer(300)}));
   CHECK(again(list({integer(1), integer(2)})) == list({integer(1), integer(2)}));
-  const auto p = pid({"a@b", 7, 8, 9});
+  const auto p = phoenix::pid({"a@b", 7, 8, 9});
   CHECK(again(map({atom("k"), tuple({p, binary("x")})}))
         == map({atom("k"), tuple({p, binary("x")})}));
   CHECK(to_text(p) == "<a@b.7.8>");
@@ -94,7 +94,7 @@ TEST_CASE("metas are the same after a round trip, and unknown kinds of terms bec
   const meta back{meta_value{read_meta(x, printed)}};
   CHECK(back == m);
   CHECK(printed == 0);
-  const auto odd = map({atom("pid"), pid({"a@b", 7, 8, 9}), atom("tup"),
+  const auto odd = map({atom("pid"), phoenix::pid({"a@b", 7, 8, 9}), atom("tup"),
                         tuple({integer(1), integer(2)}), integer(5), atom("on")});
   const meta text{meta_value{read_meta(odd, printed)}};
   CHECK(printed == 3);

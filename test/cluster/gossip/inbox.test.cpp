@@ -1,6 +1,7 @@
 // The order in which a shard reports what has waited for it. sim/load_runs checks it under load.
 #include "cluster/gossip/inbox.hpp"
 
+#include "cluster/gossip/freshness.hpp"
 #include "cluster/wire/dispatch.hpp"
 #include "sim/load_runs.hpp"
 #include "test/catch.hpp"
