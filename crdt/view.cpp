@@ -59,11 +59,12 @@ view::former_presence view::former_self(const slice& joined, const birth& b) con
   if (!b.ref && !b.prev_ref) return found;
   for (const auto* slices : {&leaving_, &dropping_})
     for (auto* s : *slices) {
-      if (s == &joined || s->id.name != joined.id.name) continue;
+      const bool is_same_node = s->id.name == joined.id.name;
+      if (s == &joined || (!is_same_node && !b.ref)) continue;
       const auto h = table_.find(s->no, b);
       if (h == 0 || table_.rank_of(h) != b.rank || table_.find(joined.no, b) != 0) continue;
       if (table_.visible(h) && table_.view(h).ref() == b.ref) return {s, h};
-      if (found.what == 0 || table_.visible(h)) found = {s, h};
+      if (is_same_node && (found.what == 0 || table_.visible(h))) found = {s, h};
     }
   return found;
 }

@@ -23,6 +23,6 @@ TEST_CASE("seeds give their recorded fingerprints", "[large]") {
     single.faults = {&kind};
     of_single_faults = of_single_faults * 31 + fingerprint(single, 4);
   }
-  CHECK(of_single_faults == 0x97620c53e2785291U);
-  CHECK(fingerprint(all, 60) == 0xefcd68102ae7897eU);
+  CHECK(of_single_faults == 0xd77794205c6c790aU);
+  CHECK(fingerprint(all, 60) == 0x03bdf104d99f707fU);
 }

@@ -100,10 +100,11 @@ TEST_CASE(
   CHECK(skipped > 0);
 }
 
-TEST_CASE("a restart shows no ref twice, and takes nobody offline") {
+TEST_CASE("the end of an incarnation shows no ref twice, and takes nobody offline early") {
   rollcall::sim::mix all;
   for (const auto& kind : rollcall::sim::all_faults()) all.faults.push_back(&kind);
   // The new incarnation arrives as a peer's drained slice, during a sweep, and without its clock.
-  for (const std::uint64_t seed : {1'400'003'846U, 1'400'005'993U, 1'400'004'692U})
+  // In the last run, a drain ends while leaves are held.
+  for (const std::uint64_t seed : {1'400'003'846U, 1'400'005'993U, 1'400'004'692U, 1'400'027'551U})
     CHECK(rollcall::sim::run(seed, all).what == "");
 }
