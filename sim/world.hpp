@@ -230,6 +230,7 @@ private:
     std::shared_ptr<bottleneck> line; ///< null: its bandwidth is unlimited
     bool has_lied = false;            ///< in this life
     bool has_set_clock = false;
+    instant drain_ends = instant::max();
     std::vector<unsigned> told; ///< by peer: the life that the link leads to; 0: down
   };
   struct way { ///< a direction between two nodes

@@ -20,6 +20,8 @@ void world::begin_history(int n, int s) {
       || chosen.max_replicas < limits{}.max_replicas;
   const auto path_from = [=, this](const std::string& node) {
     const auto& from = *std::ranges::find(hosts_, node, &host::name);
+    // A node is down once its drain is over. A ninth restart in a row evicts the first incarnation.
+    if (now_ >= from.drain_ends || machine(n, s).stats().evicted != 0) return path::excused;
     // These links do not say which process they lead to, so without a grace period a shard that
     // restarts counts as down. So does a node whose incarnations come in the wrong order.
     const auto is_former = [&](const auto& one) { return one->over && one->id.name == node; };

@@ -22,6 +22,7 @@ void world::start(int n) {
   ++h.life;
   h.running = true;
   h.has_lied = false;
+  h.drain_ends = instant::max();
   h.paused = h.serving = false;
   h.slow_until = instant{-1};
   h.inbox.clear();
@@ -170,6 +171,7 @@ void world::drain(int n, instant lease) {
   if (!h.running || h.paused) return;
   say(h.name, "drains for " + std::to_string(lease.count()) + " ms");
   leases_end_ = std::max(leases_end_, now_ + lease);
+  h.drain_ends = std::min(h.drain_ends, now_ + lease);
   for (int s = 0; s < shards(); ++s)
     if (const auto code = step(n, s, op_drain{lease}).code; code != errc::none)
       throw violation("S2: a drain returned " + to_string(code) + ", at " + h.name);
