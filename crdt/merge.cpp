@@ -70,7 +70,8 @@ store::merged merger::merge(remote_slice& s, const delta& d, std::size_t most, c
     result.applied = merge(s, p, as_of, std::max<std::size_t>(most, 1), done, timing, out);
     result.more = result.applied && done < p.y;
   }
-  if (limit_ != limit::none && !s.pending.empty()) {
+  // A delta that was cut earlier could replace a pending presence by an older one.
+  if (limit_ != limit::none && !s.pending.empty() && as_of >= s.as_of) {
     release(s, s.pending.all(), out);
     return merge(s, d, most, done, out, timing);
   }

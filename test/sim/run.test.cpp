@@ -100,10 +100,11 @@ TEST_CASE(
   CHECK(skipped > 0);
 }
 
-TEST_CASE("the end of an incarnation shows no ref twice, and takes nobody offline early") {
+TEST_CASE("rare orders of frames give no wrong diff") {
   rollcall::sim::mix all;
   for (const auto& kind : rollcall::sim::all_faults()) all.faults.push_back(&kind);
   // The new incarnation arrives as a peer's drained slice, during a sweep, and without its clock.
-  for (const std::uint64_t seed : {1'400'003'846U, 1'400'005'993U, 1'400'004'692U})
+  // In the last run, an old delta reaches a full copy that holds a leave.
+  for (const std::uint64_t seed : {1'400'003'846U, 1'400'005'993U, 1'400'004'692U, 1'400'081'828U})
     CHECK(rollcall::sim::run(seed, all).what == "");
 }
