@@ -323,7 +323,10 @@ canary(pace cluster/gossip/responder.cpp
 
 canary(behind cluster/gossip/peer_lives.cpp
   [[  // Frames under way were lost with the previous link.]]
-  [[  if (p.life && canary(bug::behind)) p.life->fresh.close_gap();]])
+  [[  if (p.life && canary(bug::behind)) {
+    p.life->fresh.close_gap();
+    p.life->fresh.record_copy(0, false, ctx_.now);
+  }]])
 
 canary(backlog cluster/gossip/peer_lives.cpp
   [[(p.life->fresh.is_lagging() ||]]
@@ -437,9 +440,10 @@ canary(held_forever cluster/gossip/receiver.cpp
   [[return is_overdue ?]]
   [[return is_overdue && !canary(bug::held_forever) ?]])
 
+# This rule hides the bug unflushed_greeting whenever the new node pulls, so that bug turns it off too.
 canary(ready_whole cluster/gossip/lives.cpp
   [[fresh.is_catch_up_overdue() ?]]
-  [[fresh.is_catch_up_overdue() || canary(bug::ready_whole) ?]])
+  [[fresh.is_catch_up_overdue() || canary(bug::ready_whole) || canary(bug::unflushed_greeting) ?]])
 
 canary(successor cluster/gossip/drains.cpp
   [[if (x.is_drain ||]]
