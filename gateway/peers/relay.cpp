@@ -361,11 +361,14 @@ void relay::on_peers_changed() {
   }
   for (auto& [name, x] : peers_) {
     const auto found = listed.find(name);
-    const bool was_up = x.up;
+    const bool was_up = x.up, was_listed = x.listed;
     x.listed = found != listed.end();
     x.crashed = x.crashed || x.incarnation < newest[x.node];
     x.up = x.listed && found->second.up && !x.crashed;
-    if (was_up || x.up) x.last_seen = now;
+    // Its presence may arrive together with that of its successor. Its events are then lost.
+    const bool seen_too_late = x.crashed && !x.met && !was_listed && x.listed && found->second.up;
+    if (seen_too_late) x.expected = !x.stopped;
+    if (was_up || x.up || seen_too_late) x.last_seen = now;
     if (was_up && !x.up && x.linked) local_.gateway_gone(name, false);
     if (!x.up || was_up || x.stopped) continue;
     if (!std::exchange(x.met, true)) local_.new_gateway(name);

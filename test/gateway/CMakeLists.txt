@@ -47,6 +47,8 @@ if(TARGET rollcall_gateway_sim)
   add_test(NAME gateway_sim_same_salt COMMAND rollcall_sim gateway --seeds 1 --from 1251022585)
   # A client leaves one session on a ready gateway, and one on a gateway that has no link yet.
   add_test(NAME gateway_sim_two_reloads COMMAND rollcall_sim gateway --seeds 1 --from 1251085325)
+  # The presence of a crashed gateway arrives together with that of its successor.
+  add_test(NAME gateway_sim_seen_too_late COMMAND rollcall_sim gateway --seeds 1 --from 1300236598)
   add_test(NAME gateway_sim_canaries COMMAND rollcall_sim gateway --canaries --seeds 2000)
   add_test(NAME gateway_model
            COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/clients/run $<TARGET_FILE:rollcall_sim>
