@@ -12,7 +12,8 @@ struct load_limits {
   // -- bytes that wait for their socket's turn to be written; see `load_control`
   std::size_t min_backlog = 8 * mib;
   /// The limit grows with the sockets, because a write is efficient only if it carries much.
-  std::size_t backlog_per_socket = 16 * kib;
+  /// A quarter of this is what a member of a busy room has waiting, on average, in `write_pacer`.
+  std::size_t backlog_per_socket = 32 * kib;
   std::size_t max_backlog = 64 * mib;
   /// A sender that asks for fewer bytes per second than this is never shed.
   std::size_t negligible_usage = 32 * kib;

@@ -8,13 +8,16 @@ namespace rollcall::gateway {
 namespace {
 
 std::vector<presence> in_order_of_key(std::map<ref, presence>& from) {
+  std::vector<presence*> order;
+  order.reserve(from.size());
+  for (auto& [name, p] : from) order.push_back(&p);
+  // equal keys stay in order of ref, which is the order of the map
+  std::stable_sort(order.begin(), order.end(),
+                   [](const presence* a, const presence* b) { return a->key < b->key; });
   std::vector<presence> result;
   result.reserve(from.size());
-  for (auto& [name, p] : from) result.push_back(std::move(p));
+  for (auto* p : order) result.push_back(std::move(*p));
   from.clear();
-  // equal keys stay in order of ref, which is the order of the map
-  std::stable_sort(result.begin(), result.end(),
-                   [](const presence& a, const presence& b) { return a.key < b.key; });
   return result;
 }
 

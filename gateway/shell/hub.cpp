@@ -57,7 +57,9 @@ tracker_answer failed(const caf::error& why) {
 constexpr std::size_t max_open_requests = 256;
 
 /// Waking a shard costs more than an update. So above this rate of updates, the actor runs at these
-/// intervals, unless a large batch is ready. Listeners wait longer for their window anyway.
+/// intervals. Listeners wait longer for their window anyway. It does not wait while a large batch
+/// is ready or at the tracker, or the limit on updates in flight would become a limit on their
+/// rate.
 constexpr double batching_update_rate = 1000;
 constexpr std::chrono::milliseconds update_batch_interval{5};
 constexpr std::size_t full_update_batch = max_open_requests / 2;
@@ -92,7 +94,8 @@ struct hub::shared final : compat::own_executor, std::enable_shared_from_this<sh
 
   void run_when_due() {
     const auto due = last_run + update_batch_interval;
-    if (stopped || last_run >= batching_until || commands.size() >= full_update_batch
+    if (stopped || last_run >= batching_until
+        || commands.size() + open_requests >= full_update_batch
         || due <= std::chrono::steady_clock::now())
       return run();
     batch_due->expires_at(due);
@@ -134,6 +137,7 @@ struct hub::shared final : compat::own_executor, std::enable_shared_from_this<sh
   caf::resumable* waiting = nullptr;
 
   std::deque<command> commands;
+  std::size_t open_requests = 0;
   std::vector<std::function<void()>> results;
   std::optional<loop_timer> batch_due; ///< until `stopped`
   instant last_run{};
@@ -192,7 +196,7 @@ public:
       if (to) home_->deliver([to] { to({{}, to_string(errc::shutting_down), errc::shutting_down}); });
       return;
     }
-    ++open_requests_;
+    ++home_->open_requests;
     compat::request(this, shard, caf::infinite, std::move(x))
         .then(counted(std::move(ok), &Ok::operator()), [this, to = std::move(to)](caf::error& why) {
           if (to) home_->deliver([to, a = failed(why)] { to(a); });
@@ -220,11 +224,11 @@ private:
   }
   // In bursts, so that a shard is not woken for each command.
   void request_done() {
-    if (--open_requests_ <= max_open_requests / 2) run_commands();
+    if (--home_->open_requests <= max_open_requests / 2) run_commands();
   }
   void run_commands() {
     auto& all = home_->commands;
-    while (!home_->stopped && !all.empty() && open_requests_ < max_open_requests) {
+    while (!home_->stopped && !all.empty() && home_->open_requests < max_open_requests) {
       auto next = std::move(all.front());
       all.pop_front();
       next(this);
@@ -232,7 +236,6 @@ private:
   }
 
   const std::shared_ptr<hub::shared> home_;
-  std::size_t open_requests_ = 0;
   std::map<std::uint64_t, std::string> topics_; // by subscription
 };
 
