@@ -144,6 +144,8 @@ auto shard::handler_for(caf::result<Reply> (*)(Message)) {
       return make_error(errc::shutting_down); // `enqueue` routes these while the tracker exists.
     } else {
       const call_scope scope{*this, kind_of_call<Message>};
+      if constexpr (!detail::one_of<Message, update_msg, update_lease_msg>)
+        update_replies_.release(*this);
       if (detail::is_incomplete(call)) return make_error(errc::cannot_travel);
       if constexpr (std::is_same_v<Message, permdown_msg> || std::is_same_v<Message, stop_msg>) {
         // These stop the whole tracker. Its supervisor would restart a single shard.
@@ -185,6 +187,7 @@ shard::behavior_type shard::behavior_for(const compat::interface<Signatures...>&
       },
       [this](const call_msg& x) {
         const call_scope scope{*this, x.kind};
+        update_replies_.release(*this);
         if (x.run) x.run();
       },
       handler_for(static_cast<Signatures*>(nullptr))...,
