@@ -72,6 +72,18 @@ bool has_encoded_data(std::string_view line, std::size_t min_length) noexcept {
   });
 }
 
+bool is_pem_comment(std::string_view line) noexcept {
+  return line.starts_with('#') || line.starts_with(';') || line.starts_with("//");
+}
+
+/// Returns true if the next marker is the end of a block, and is commented out.
+bool has_commented_end(std::string_view text) noexcept {
+  for (text = text.substr(0, text.find(pem_begin)); !text.empty();)
+    if (const auto line = take_pem_line(text); line.find(pem_end) != line.npos)
+      return is_pem_comment(line);
+  return false;
+}
+
 std::string unescape_pem(std::string_view x) {
   if (x.find("-----\\n") == std::string_view::npos
       && x.find("-----\\r\\n") == std::string_view::npos)
@@ -117,10 +129,10 @@ std::optional<std::size_t> unread_pem_line(std::string_view x) noexcept {
     if (open_block) {
       if (has_begin) break;
       if (line.starts_with(pem_end)) open_block.reset();
-    } else if (line.starts_with('#') || line.starts_with(';') || line.starts_with("//")) {
+    } else if (is_pem_comment(line)) {
       if (has_begin)
-        is_commented_out =
-            line.ends_with("-----") && line.find(pem_begin) == line.find_first_not_of("#;/ \t");
+        is_commented_out = (line.ends_with("-----") || has_commented_end(x))
+                           && line.find(pem_begin) == line.find_first_not_of("#;/ \t");
     } else if (begins) {
       if (!line.ends_with("-----") || has_end) return number;
       open_block = number;

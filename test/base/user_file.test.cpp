@@ -72,6 +72,7 @@ TEST_CASE("user_file: encoded data outside a block is found, whatever surrounds 
   CHECK(unread_pem_line(first + "list: " + line(data)) == 4U);
   CHECK(unread_pem_line(first + "# -----BEGIN A----- starts a block\n" + line(data)) == 5U);
   CHECK_FALSE(unread_pem_line(first + "#" + begin + "#" + line(data) + "#" + end));
+  CHECK_FALSE(unread_pem_line(first + "# -----BEGIN A----- (old)\n" + data + "\n#" + end));
   CHECK_FALSE(unread_pem_line(first + "#-----BEGIN A-----\n" + data + "\n-----END A-----\n"));
 }
 
