@@ -554,8 +554,9 @@ client::renewal client::renew(const std::string& token, bool may_switch, actions
     const auto use = [&](const std::string& key) {
       return decide(grant_, wanted(access_to::use_key, at->first, &at->second, key));
     };
-    const bool keeps_key = x.waiting ? static_cast<bool>(use(x.waiting->key))
-                                     : use(x.key) && (x.default_key || use(x.later_key));
+    const bool keeps_key = x.waiting
+                               ? static_cast<bool>(use(x.waiting->key))
+                               : use(x.key) && ((x.default_key && !x.track) || use(x.later_key));
     if (other_user || (may_switch && !keeps_key)) {
       fail(at, "user_changed", "the token is for another user: join again", out);
       continue;

@@ -111,7 +111,15 @@ export class Channel {
       this.onsync([], []);
     } else if (event === "phx_close" || event === "phx_error") {
       this.onstatus(event, payload);
+      if (event === "phx_error") this.rejoinLater();
     }
+  }
+
+  rejoinLater() {
+    const { joinRef, socket } = this;
+    setTimeout(() => {
+      if (socket.channels.get(this.topic) === this && this.joinRef === joinRef) this.join();
+    }, longestWait * (1 + Math.random()) / 4);
   }
 
   // Joins before leaves: an update is both, of one key.

@@ -93,6 +93,16 @@ TEST_CASE_METHOD(realtime_client, "realtime: a guest who signs in is tracked und
   CHECK(first<start_tracking>(out)->key == "ada");
 }
 
+TEST_CASE_METHOD(realtime_client, "realtime: a guest's track is not retried under a user's key",
+                 "[gateway]") {
+  say("phx_join", R"({"config":{}})");
+  const auto track = say("presence", R"({"event":"track"})");
+  c.tracked(first<start_tracking>(track)->channel, {{}, "limit_reached"}, now);
+  say("access_token", R"({"access_token":"ada"})");
+  CHECK(c.channels() == 0);
+  CHECK_FALSE(c.wake_time());
+}
+
 TEST_CASE_METHOD(realtime_client, "realtime: nothing of the former user stays", "[gateway]") {
   for (const std::string next : {R"("bob")", R"("bad")", "null"}) {
     INFO(next);

@@ -53,6 +53,19 @@ test("a long-poll response that is lost on its way is sent again", async t => {
   assert.equal(await metric(a, "rollcall_gateway_polls_repeated_total"), 1)
 })
 
+test("the dashboard's channel joins again after its subscription was rejected", async t => {
+  const a = await gateway("--max-subscriptions", "1")
+  t.after(() => a.stop())
+  const source = await (await fetch(a.url + "/channel.js")).text()
+  const { Socket } = await import("data:text/javascript," + encodeURIComponent(source))
+  globalThis.WebSocket ??= WebSocket
+  const socket = new Socket(`ws://${a.http}/socket/websocket?vsn=2.0.0`)
+  socket.connect = () => {}
+  const [first, second] = ["first", "second"].map(topic => socket.channel(topic, { track: false }))
+  second.onstatus = status => status === "phx_error" && first.leave()
+  await until(() => second.people, "the second state")
+})
+
 test("a channel whose subscription is rejected gets an error, and recovers when there is room", async t => {
   const a = await gateway("--max-subscriptions", "1")
   t.after(() => a.stop())
