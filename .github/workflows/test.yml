@@ -11,7 +11,9 @@ on:
 jobs:
   debian-12:
     runs-on: ubuntu-latest
-    container: debian:bookworm
+    container:
+      image: debian:bookworm
+      options: --privileged # for the network namespaces of the suites
     timeout-minutes: 120
     steps:
       - run: apt-get update -qq && apt-get install -y -qq --no-install-recommends git ca-certificates
@@ -22,7 +24,9 @@ jobs:
       - run: .ci/run
   debian-13:
     runs-on: ubuntu-latest
-    container: debian:trixie
+    container:
+      image: debian:trixie
+      options: --privileged # for the network namespaces of the suites
     timeout-minutes: 120
     steps:
       - run: apt-get update -qq && apt-get install -y -qq --no-install-recommends git ca-certificates

@@ -13,18 +13,22 @@ import re
 import subprocess
 import sys
 import time
+from pathlib import Path
+
+sys.path.insert(0, str(Path(__file__).resolve().parents[1] / "process"))
+import nodes  # noqa: E402
 
 DEVICES = 900
 
 
-class Process:
+class Process(nodes.Process):
     def __init__(self, *command):
-        self.process = subprocess.Popen(command, stdin=subprocess.PIPE, stdout=subprocess.PIPE, text=True)
-        atexit.register(self.process.kill)
+        super().__init__(*command)
+        atexit.register(self.kill)
 
     def __call__(self, *words):
-        print(*words, file=self.process.stdin, flush=True)
-        return self.process.stdout.readline().strip()
+        self.send(*words)
+        return self.stdout.readline().strip()
 
 
 def wait_for(measure, wanted):
@@ -98,7 +102,7 @@ def beside_older_node(program):
     def ask_old(**command):
         line = old(json.dumps({"id": 1, **command}))
         while "event" in json.loads(line):
-            line = old.process.stdout.readline()
+            line = old.stdout.readline()
         return json.loads(line)
 
     for node in hub.nodes:
