@@ -74,6 +74,8 @@ if("pure" IN_LIST PARTS)
   old_tests(test_regression regression PURE rollcall_sim_lib)
   old_tests(test_json json PURE rollcall_json)
   old_tests(test_phoenix phoenix PURE rollcall_phoenix_protocol)
+  # In a group, it would also see rollcall::pid.
+  set_source_files_properties(${TREE}/test/phoenix/term.test.cpp PROPERTIES SKIP_UNITY_BUILD_INCLUSION ON)
   old_tests(test_conformance tools/replay PURE rollcall_replay_lib rapidcheck)
   old_tests(test_faults tools/faults PURE rollcall_faults_lib rollcall_relay)
   old_tests(test_gateway "gateway/(auth|basics|channels|engine|follow|load|peers|rooms|sessions|shell|transport)"
@@ -96,6 +98,9 @@ if("library" IN_LIST PARTS)
       add_subdirectory(${TREE}/test/${directory} ${directory})
     endif()
   endforeach()
+  if(TARGET test_schedules)
+    target_include_directories(test_schedules PRIVATE ${TREE}) # for its own helpers, not those of this tree
+  endif()
 endif()
 
 if("examples" IN_LIST PARTS)
