@@ -39,7 +39,7 @@ jobs:
     strategy:
       fail-fast: false
       matrix:
-        step: [tests, caf-extended, single-files, clang, pure-tsan, gateway-asan, properties, fuzzing, container,
+        step: [tests, single-files, clang, pure-tsan, gateway-asan, properties, fuzzing, container,
                oldest-cmake, newest-clang, newest-gcc, arm64, previous-tests, tsan, reference, packages]
     runs-on: ubuntu-latest
     container:
@@ -56,11 +56,4 @@ jobs:
           init-shell: none
       - run: git config --global --add safe.directory "$GITHUB_WORKSPACE"
       - run: script/bootstrap --all
-      - if: matrix.step == 'caf-extended' || matrix.step == 'newest-gcc'
-        run: |
-          git clone --depth 1 --branch 1.1.0 https://github.com/actor-framework/actor-framework /tmp/caf
-          cmake -S /tmp/caf -B /tmp/caf/build -G Ninja -DCMAKE_BUILD_TYPE=Release -DCMAKE_INSTALL_PREFIX=/opt/caf \
-            -DCMAKE_INSTALL_RPATH=/opt/caf/lib -DCAF_ENABLE_EXAMPLES=OFF -DCAF_ENABLE_TESTING=OFF
-          cmake --build /tmp/caf/build --target install
-          echo WITH_CAF=--caf=/opt/caf >>"$GITHUB_ENV"
-      - run: script/release-check $WITH_CAF ${{ matrix.step }} || { tail -n 200 build/release-check/*/*.log; exit 1; }
+      - run: script/release-check ${{ matrix.step }} || { tail -n 200 build/release-check/*/*.log; exit 1; }
