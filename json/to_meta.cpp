@@ -45,7 +45,7 @@ std::string convert(const json::value& from, meta_value& to) {
     meta_value::map map;
     map.reserve(from.get_object().size());
     for (const auto& item : from.get_object()) {
-      map.emplace_back(text_of(item.key()), meta_value{});
+      map.emplace_back().first = text_of(item.key());
       if (auto wrong = convert(item.value(), map.back().second); !wrong.empty()) return wrong;
     }
     to = std::move(map);
