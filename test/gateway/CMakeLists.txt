@@ -54,7 +54,7 @@ if(TARGET rollcall_gateway_sim)
            COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/clients/run $<TARGET_FILE:rollcall_sim>
                    ${CMAKE_CURRENT_BINARY_DIR}/clients model.test.mjs)
   set_tests_properties(gateway_sim gateway_sim_held_poll gateway_sim_own_poll gateway_sim_late_reply
-                       gateway_sim_lost_bye gateway_sim_same_salt gateway_sim_two_reloads
+                       gateway_sim_lost_bye gateway_sim_same_salt gateway_sim_two_reloads gateway_sim_seen_too_late
                        gateway_sim_canaries gateway_model
                        PROPERTIES LABELS gateway TIMEOUT 600 SKIP_REGULAR_EXPRESSION "SKIPPED: no Node.js")
 endif()
