@@ -99,13 +99,12 @@ TEST_CASE("a suspended node is down for the others, and up again when it resumes
   REQUIRE(eventually([&] { return a.list("lobby") == all && b.list("lobby") == all; }));
   a.suspend();
   CHECK(eventually([&] { return b.list("lobby") == keys{"bob"} && b.replica("a") == "down"; }));
+  b.events_until([](const auto& events) { return told(events, "replica_down", "a"); });
   b.track("bea", "lobby", "bea");
   a.resume();
   const keys more{"ada", "bea", "bob"};
   CHECK(eventually([&] { return a.list("lobby") == more && b.list("lobby") == more; }));
-  const auto events = b.events();
-  CHECK(told(events, "replica_down", "a"));
-  CHECK(told(events, "replica_up", "a"));
+  b.events_until([](const auto& events) { return told(events, "replica_up", "a"); });
 }
 
 TEST_CASE("a partition hides both sides from each other until it heals") {
