@@ -70,11 +70,13 @@ site::~site() {
 }
 
 void site::spawn_node() {
+  // The checks allow only for the link drops of the schedule, so a busy machine must cause none.
   node = system.spawn<node_impl>(cluster_options{.node_name = name,
                                                  .listen = fmt::format("127.0.0.1:{}", port),
                                                  .advertise = relay->address(),
                                                  .seeds = seeds,
-                                                 .passages = false});
+                                                 .passages = false,
+                                                 .timeouts = {.silence = patience}});
 }
 
 void site::spawn_tracker() {
