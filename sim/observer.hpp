@@ -76,6 +76,7 @@ private:
     bool was_held = false;
     bool is_own = false; // The name does not tell: it may be a drained life of an earlier process.
     bool has_lied = false; // It may have announced a clock that it never had.
+    bool may_hold_leaves = false; // in a catch-up, and in the batches that finish it
     const life* superseded_by = nullptr;
     bool gone = false; // permdown, perhaps by a lie, and not up since
     int node = -1;

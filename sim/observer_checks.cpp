@@ -98,13 +98,15 @@ void observer::check_slice(const cluster::gossip& machine, const life& l) {
     fail("S4: a slice is held, and no event reported " + rollcall::to_string(l.id), machine);
   if (copy->prefix > l.clock)
     fail("S6: sound: knows clocks that its owner has not reached", machine);
+  seen.may_hold_leaves |= is_catching_up(l); // This step may have ended the catch-up.
   check_known(machine, seen, *copy);
   if (copy->beyond.intervals() > opt_.limits.max_beyond) fail("S11: too many gaps", machine);
   for (auto* f : l.alive)
     if (copy->knows(f->dot) && copy->living.find(f->dot) == 0)
       fail("S6: sound: lost: " + to_string(*f), machine);
 
-  const bool leaves_may_wait = defers_ || has_more_ || is_catching_up(l);
+  seen.may_hold_leaves = is_catching_up(l) || (seen.may_hold_leaves && has_more_);
+  const bool leaves_may_wait = defers_ || seen.may_hold_leaves;
   std::size_t held = 0;
   static thread_local std::vector<identity_no> ids;
   ids.clear();

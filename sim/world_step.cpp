@@ -37,8 +37,9 @@ actions world::step(int n, int s, const event& ev, const letter* read, bool dama
   if (const auto* down = std::get_if<link_down>(&ev))
     x.eyes->link(number_of(down->node), false, now_);
   auto did = m.step(ev, now_ + offset(h));
-  if (did.deferred_leaves != 0 || std::holds_alternative<op_release_leaves>(ev))
-    x.eyes->defers(!std::holds_alternative<op_release_leaves>(ev));
+  const auto* input = std::get_if<frame_in>(&ev);
+  if (input != nullptr && input->defers_leaves && did.deferred_leaves != 0) x.eyes->defers(true);
+  if (std::holds_alternative<op_release_leaves>(ev)) x.eyes->defers(false);
 
   absorb(static_cast<std::uint64_t>(now_.count()) * 256 + static_cast<std::uint64_t>(n) * 16
          + ev.index());
