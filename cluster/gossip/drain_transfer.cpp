@@ -204,10 +204,12 @@ void drain_transfer::on_response(const frame& f) {
   open_->ask_at = ctx_.now;
 }
 
-/// Returns false if the piece does not fit, or if the drain has expired here meanwhile.
+/// Returns false if the piece does not fit or is outdated, or if the drain has expired here.
 bool drain_transfer::apply(const crdt::delta& piece, const drained_response& response) {
   if (ctx_.st.any_copy(piece.slice) == nullptr) {
-    if (open_->request.from != 0) return false;
+    if (open_->request.from != 0
+        || ctx_.known_drains.is_outdated(piece.slice, std::max(piece.as_of, response.end)))
+      return false;
     if (!drains_.adopt(piece.slice, response.left)) {
       lives_.keep_out(piece.slice, "max_replicas");
       return false;

@@ -47,7 +47,7 @@ struct lying_peer {
   lying_peer() { here.step(link_up{"liar"}, now); }
 
   /// Offers the slice, and responds to the request with a presence of `owner`, for a day.
-  void invent(const replica_id& slice, const replica_id& owner) {
+  void invent(const replica_id& slice, const replica_id& owner, crdt::clock_value as_of = 1) {
     auto lie = cluster::test::heartbeat(cluster::test::liar, 0);
     lie.clocks.emplace_back(here.self(), 0);
     lie.drained_offers = {{slice, 1}};
@@ -57,7 +57,7 @@ struct lying_peer {
       lie.drained_response = drained_response{request->number, 24h, 1};
       crdt::part piece{{lie.from, 1}, 0, 1, 0, {}, {}};
       piece.adds.emplace_back(1, "t", owner.name, 1, cluster::test::empty_meta);
-      lie.deltas = {{owner, piece, 1}};
+      lie.deltas = {{owner, piece, as_of}};
       here.step(frame_in{encode(lie), "liar"}, now);
     }
   }
@@ -124,6 +124,24 @@ TEST_CASE_METHOD(drained_cluster, "the transfer of drained presences survives lo
     REQUIRE(is_ready_within(0, 30s));
     CHECK(w.machine(0).state().count_leaving() == 3);
   }
+}
+
+TEST_CASE("a node that has missed a drain takes no copy that is older than its own was") {
+  const auto& drained = cluster::test::b;
+  const auto peer_clock = GENERATE(crdt::clock_value{1}, crdt::clock_value{3});
+  lying_peer x;
+  x.here.step(link_up{drained.name}, x.now);
+  auto last = cluster::test::heartbeat(drained, 3);
+  last.deltas = {{drained, crdt::part{{drained, 1}, 0, 3, 0, {}, {}}, 3}};
+  x.here.step(frame_in{encode(last), drained.name}, x.now);
+  REQUIRE(x.here.state().prefix(drained) == 3);
+  auto next = drained;
+  ++next.inc.start_us;
+  x.here.step(frame_in{cluster::test::heartbeat_of(next), drained.name}, x.now);
+  x.pass(15s);
+  REQUIRE(x.here.state().any_copy(drained) == nullptr);
+  x.invent(drained, drained, peer_clock);
+  CHECK(x.listed() == (peer_clock == 3 ? 1 : 0));
 }
 
 TEST_CASE("a node that starts in a deploy lists what its peers list") {
