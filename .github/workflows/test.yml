@@ -39,7 +39,7 @@ jobs:
     strategy:
       fail-fast: false
       matrix:
-        step: [tests, single-files, clang, pure-tsan, gateway-asan, properties, fuzzing, container,
+        step: [tests, single-files, clang, pure-tsan, gateway-asan, actor-canaries, properties, fuzzing, container,
                oldest-cmake, newest-clang, newest-gcc, arm64, previous-tests, tsan, reference, packages]
     runs-on: ubuntu-latest
     container:
