@@ -6,7 +6,6 @@
 #include "crdt/store.hpp"
 
 #include <algorithm>
-#include <deque>
 #include <map>
 
 namespace rollcall::cluster {
@@ -26,16 +25,6 @@ public:
   bool is_settled(const replica_id& id) const {
     const auto i = drains_.find(id);
     return i != drains_.end() && i->second.is_settled;
-  }
-
-  /// Records how far we have followed an incarnation. We may have missed that it was draining.
-  void note_end(const crdt::remote_slice& copy) {
-    if (ends_.size() == max_drains) ends_.pop_front();
-    ends_.emplace_back(copy.id, std::max(copy.as_of, copy.highest()));
-  }
-  /// Returns true if a copy at that clock may have presences whose leaves we have already reported.
-  bool is_outdated(const replica_id& id, crdt::clock_value clock) const {
-    return std::ranges::any_of(ends_, [&](auto& x) { return x.first == id && x.second > clock; });
   }
 
   /// Returns the slices that a starting peer should request.
@@ -76,7 +65,6 @@ private:
   }
 
   std::map<replica_id, entry> drains_;
-  std::deque<clock_list::value_type> ends_;
 };
 
 } // namespace rollcall::cluster

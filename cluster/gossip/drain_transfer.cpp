@@ -17,14 +17,14 @@ constexpr int max_unanswered = 4;
 } // namespace
 
 void drain_transfer::hear(peer& p, const frame& f) {
-  if (!first_frame_) first_frame_ = ctx_.now;
+  ctx_.starting_until = std::min(ctx_.starting_until, ctx_.now + starting_period);
   if (f.drained_request && p.link.up) respond(p, f);
   // A frame that does not name us is meant for an earlier incarnation.
   if (f.drained_response && find_clock(f.clocks, ctx_.st.self()) != nullptr) {
     p.drained_read = f.read_proof;
     on_response(f);
   }
-  if (ctx_.now - *first_frame_ >= starting_period) return;
+  if (ctx_.now >= ctx_.starting_until) return;
   for (const auto& [slice, prefix] : f.drained_offers)
     if (is_wanted(slice) && wanted_.size() < format::max_leaving)
       wanted_[slice].insert(f.from.name);
@@ -204,12 +204,10 @@ void drain_transfer::on_response(const frame& f) {
   open_->ask_at = ctx_.now;
 }
 
-/// Returns false if the piece does not fit or is outdated, or if the drain has expired here.
+/// Returns false if the piece does not fit, or if the drain has expired here meanwhile.
 bool drain_transfer::apply(const crdt::delta& piece, const drained_response& response) {
   if (ctx_.st.any_copy(piece.slice) == nullptr) {
-    if (open_->request.from != 0
-        || ctx_.known_drains.is_outdated(piece.slice, std::max(piece.as_of, response.end)))
-      return false;
+    if (open_->request.from != 0) return false;
     if (!drains_.adopt(piece.slice, response.left)) {
       lives_.keep_out(piece.slice, "max_replicas");
       return false;
@@ -217,7 +215,7 @@ bool drain_transfer::apply(const crdt::delta& piece, const drained_response& res
   }
   auto& changes = ctx_.report_of(piece.slice);
   if (find_owner(piece.slice) == nullptr) {
-    const auto merged = ctx_.st.merge_hidden(piece, changes);
+    const auto merged = ctx_.st.merge_hidden(ctx_.dropped.without_leaves(piece), changes);
     if (merged.exceeded != crdt::limit::none) {
       lives_.keep_out(piece.slice, option_name(merged.exceeded));
       return false;

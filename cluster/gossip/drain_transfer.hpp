@@ -66,7 +66,6 @@ private:
   puller& puller_;
   drains& drains_;
   peer_lives& lives_;
-  std::optional<instant> first_frame_;
   std::map<replica_id, std::set<std::string>> wanted_; ///< with the peers that have offered it
   std::optional<transfer> open_;                       ///< Its slice is in `wanted_`.
   std::uint64_t requests_ = 0;

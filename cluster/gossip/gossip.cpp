@@ -144,6 +144,7 @@ void gossip::impl::on(const tick& e) {
   lives_.check_freshness();
   lives_.forget_ended();
   ctx_.known_drains.forget_expired(ctx_.st, ctx_.now);
+  ctx_.dropped.forget_expired(ctx_.st, ctx_.now);
 }
 
 void gossip::impl::on(const timer_due& e) {

@@ -3,6 +3,7 @@
 
 #include "cluster/gossip/deadlines.hpp"
 #include "cluster/gossip/drain_table.hpp"
+#include "cluster/gossip/dropped_copies.hpp"
 #include "cluster/gossip/peer.hpp"
 
 #include <array>
@@ -57,6 +58,9 @@ public:
   peer_map peers;
   deadline_table deadlines;
   drain_table known_drains;
+  dropped_copies dropped;
+  /// It accepts offers of drained slices until then. Its first frame sets that time.
+  instant starting_until = instant::max();
 
   // of the step under way
   instant now{0};

@@ -47,7 +47,7 @@ struct lying_peer {
   lying_peer() { here.step(link_up{"liar"}, now); }
 
   /// Offers the slice, and responds to the request with a presence of `owner`, for a day.
-  void invent(const replica_id& slice, const replica_id& owner, crdt::clock_value as_of = 1) {
+  void invent(const replica_id& slice, const replica_id& owner) {
     auto lie = cluster::test::heartbeat(cluster::test::liar, 0);
     lie.clocks.emplace_back(here.self(), 0);
     lie.drained_offers = {{slice, 1}};
@@ -57,7 +57,7 @@ struct lying_peer {
       lie.drained_response = drained_response{request->number, 24h, 1};
       crdt::part piece{{lie.from, 1}, 0, 1, 0, {}, {}};
       piece.adds.emplace_back(1, "t", owner.name, 1, cluster::test::empty_meta);
-      lie.deltas = {{owner, piece, as_of}};
+      lie.deltas = {{owner, piece, 1}};
       here.step(frame_in{encode(lie), "liar"}, now);
     }
   }
@@ -126,22 +126,31 @@ TEST_CASE_METHOD(drained_cluster, "the transfer of drained presences survives lo
   }
 }
 
-TEST_CASE("a node that has missed a drain takes no copy that is older than its own was") {
-  const auto& drained = cluster::test::b;
-  const auto peer_clock = GENERATE(crdt::clock_value{1}, crdt::clock_value{3});
-  lying_peer x;
-  x.here.step(link_up{drained.name}, x.now);
-  auto last = cluster::test::heartbeat(drained, 3);
-  last.deltas = {{drained, crdt::part{{drained, 1}, 0, 3, 0, {}, {}}, 3}};
-  x.here.step(frame_in{encode(last), drained.name}, x.now);
-  REQUIRE(x.here.state().prefix(drained) == 3);
-  auto next = drained;
-  ++next.inc.start_us;
-  x.here.step(frame_in{cluster::test::heartbeat_of(next), drained.name}, x.now);
-  x.pass(15s);
-  REQUIRE(x.here.state().any_copy(drained) == nullptr);
-  x.invent(drained, drained, peer_clock);
-  CHECK(x.listed() == (peer_clock == 3 ? 1 : 0));
+TEST_CASE("a new node that has missed a drain gets its presences, except those that it saw leave") {
+  const bool peer_has_gap = GENERATE(false, true);
+  sim::world w{1, sim::settings::calm(3)};
+  w.start(0);
+  w.start(1);
+  w.track(0, "t", "ada", 1);
+  w.track(0, "t", "bob", 2);
+  w.run_until(100s);
+  w.start(2);
+  w.run_until(104s);
+  w.cut({{0, 1}, {1, 0}}); // n1 misses the leave.
+  w.untrack(0, "t", "ada", 1);
+  w.run_until(106s);
+  w.cut({{0, 2}}); // n2 misses the drain.
+  w.heal({{0, 1}});
+  if (peer_has_gap) w.track(0, "t", "eve", 3);
+  w.drain(0, 300s);
+  w.run_until(106'500ms);
+  w.stop(0, false);
+  w.run_until(106'600ms);
+  w.heal_all();
+  w.start(0);
+  CHECK_FALSE(w.run_until(160s, [&] { return w.sees(2, "t", "ada"); }));
+  CHECK(w.sees(1, "t", "ada"));
+  CHECK(w.sees(2, "t", "bob"));
 }
 
 TEST_CASE("a node that starts in a deploy lists what its peers list") {
