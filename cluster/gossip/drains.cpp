@@ -96,7 +96,7 @@ std::optional<instant> drains::lease_of_ended(const peer& p, leave_reason why) c
 void drains::linger_or_drop(const peer& p, bool final, leave_reason why) {
   const auto& id = p.life->id;
   if (ctx_.now < ctx_.starting_until && !ctx_.known_drains.is_settled(id))
-    ctx_.dropped.remember(*p.life->copy, ctx_.opt.limits, ctx_.now);
+    ctx_.dropped.remember(*p.life->copy, ctx_.st.table(), ctx_.opt.limits, ctx_.now);
   if (const auto until = lease_of_ended(p, why); final && until && *until > ctx_.now) {
     if (lingering_.size() >= ctx_.opt.limits.max_replicas) evict_lingering();
     forget_lingering_of(id.name);

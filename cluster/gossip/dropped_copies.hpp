@@ -13,23 +13,27 @@ namespace rollcall::cluster {
 class dropped_copies {
 public:
   /// Forgets the oldest copies if all of them together exceed the limits.
-  void remember(const crdt::remote_slice& copy, const limits& bounds, instant now) {
+  void remember(const crdt::remote_slice& copy, const crdt::presence_table& table,
+                const limits& bounds, instant now) {
     auto& last = copies_.emplace_back(entry{copy.id, now, copy.prefix, copy.beyond, {}});
-    copy.living.walk(0, ~crdt::dot{0}, [&](crdt::dot dot, crdt::handle /*presence*/) {
-      if (!copy.pending.contains(dot)) last.living.push_back(dot);
+    last.keys.reserve(copy.living.size());
+    copy.living.walk(0, ~crdt::dot{0}, [&](crdt::dot /*dot*/, crdt::handle presence) {
+      last.keys.push_back(crdt::hash_of_key(table.as_birth(presence)));
       return true;
     });
-    dots_ += last.living.size();
-    while (copies_.size() > bounds.max_replicas || dots_ > bounds.max_presences) forget_oldest();
+    std::ranges::sort(last.keys);
+    keys_ += last.keys.size();
+    while (copies_.size() > bounds.max_replicas || keys_ > bounds.max_presences) forget_oldest();
   }
 
-  /// Returns a piece of a snapshot without the presences that are known to have left.
+  /// Returns a piece of a snapshot without the keys that are known to have left. A key that has
+  /// only updated or reconnected stays, because the peer may lack its new presence.
   crdt::delta without_leaves(crdt::delta piece) const {
     for (const auto& copy : copies_)
       if (copy.id == piece.slice)
         std::erase_if(std::get<crdt::part>(piece.what).adds, [&](const crdt::birth& x) {
           return (x.dot <= copy.prefix || copy.beyond.contains(x.dot))
-                 && !std::ranges::binary_search(copy.living, x.dot);
+                 && !std::ranges::binary_search(copy.keys, crdt::hash_of_key(x));
         });
     return piece;
   }
@@ -46,16 +50,16 @@ private:
     instant since{0};
     crdt::clock_value prefix = 0;
     crdt::interval_set beyond;
-    std::vector<crdt::dot> living;
+    std::vector<std::uint64_t> keys; ///< The sorted hashes of the keys that were still present.
   };
 
   void forget_oldest() {
-    dots_ -= copies_.front().living.size();
+    keys_ -= copies_.front().keys.size();
     copies_.pop_front();
   }
 
   std::list<entry> copies_;
-  std::size_t dots_ = 0;
+  std::size_t keys_ = 0;
 };
 
 } // namespace rollcall::cluster

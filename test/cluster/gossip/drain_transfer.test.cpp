@@ -133,11 +133,16 @@ TEST_CASE("a new node that has missed a drain gets its presences, except those t
   w.start(1);
   w.track(0, "t", "ada", 1);
   w.track(0, "t", "bob", 2);
+  w.track(0, "t", "cat", 4);
+  w.track(0, "t", "dan", 5);
   w.run_until(100s);
   w.start(2);
   w.run_until(104s);
-  w.cut({{0, 1}, {1, 0}}); // n1 misses the leave.
+  w.cut({{0, 1}, {1, 0}}); // n1 misses a logout, an update and a reconnect.
   w.untrack(0, "t", "ada", 1);
+  w.update(0, "t", "cat", 4);
+  w.untrack(0, "t", "dan", 5);
+  w.track(0, "t", "dan", 6);
   w.run_until(106s);
   w.cut({{0, 2}}); // n2 misses the drain.
   w.heal({{0, 1}});
@@ -150,7 +155,7 @@ TEST_CASE("a new node that has missed a drain gets its presences, except those t
   w.start(0);
   CHECK_FALSE(w.run_until(160s, [&] { return w.sees(2, "t", "ada"); }));
   CHECK(w.sees(1, "t", "ada"));
-  CHECK(w.sees(2, "t", "bob"));
+  for (const auto* key : {"bob", "cat", "dan"}) CHECK(w.sees(2, "t", key));
 }
 
 TEST_CASE("a node that starts in a deploy lists what its peers list") {
