@@ -174,7 +174,7 @@ public:
     const auto& seen = app_.seen;
     auto result = seen.notes();
     result["cpu_ms"] = std::clock() / (CLOCKS_PER_SEC / 1000);
-    result["has_syncs"] = WORKLOAD_HAS_SYNC ? 1 : 0;
+    result["has_sync"] = WORKLOAD_HAS_SYNC ? 1 : 0;
     // A restart loses messages in earlier releases, which would count as their overload.
     result["has_restarts"] = ROLLCALL_VERSION_MAJOR > 0 || ROLLCALL_VERSION_MINOR >= 12 ? 1 : 0;
     result["misordered"] = seen.misordered;
