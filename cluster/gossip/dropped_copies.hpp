@@ -15,7 +15,8 @@ public:
   /// Forgets the oldest copies if all of them together exceed the limits.
   void remember(const crdt::remote_slice& copy, const crdt::presence_table& table,
                 const limits& bounds, instant now) {
-    auto& last = copies_.emplace_back(entry{copy.id, now, copy.prefix, copy.beyond, {}});
+    if (!copy.is_whole()) return; // A key that it lacks may never have left.
+    auto& last = copies_.emplace_back(entry{copy.id, now, copy.prefix, {}});
     last.keys.reserve(copy.living.size());
     copy.living.walk(0, ~crdt::dot{0}, [&](crdt::dot /*dot*/, crdt::handle presence) {
       last.keys.push_back(crdt::hash_of_key(table.as_birth(presence)));
@@ -32,7 +33,7 @@ public:
     for (const auto& copy : copies_)
       if (copy.id == piece.slice)
         std::erase_if(std::get<crdt::part>(piece.what).adds, [&](const crdt::birth& x) {
-          return (x.dot <= copy.prefix || copy.beyond.contains(x.dot))
+          return x.dot <= copy.prefix
                  && !std::ranges::binary_search(copy.keys, crdt::hash_of_key(x));
         });
     return piece;
@@ -49,7 +50,6 @@ private:
     replica_id id;
     instant since{0};
     crdt::clock_value prefix = 0;
-    crdt::interval_set beyond;
     std::vector<std::uint64_t> keys; ///< The sorted hashes of the keys that were still present.
   };
 

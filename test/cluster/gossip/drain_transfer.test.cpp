@@ -158,6 +158,33 @@ TEST_CASE("a new node that has missed a drain gets its presences, except those t
   for (const auto* key : {"bob", "cat", "dan"}) CHECK(w.sees(2, "t", key));
 }
 
+TEST_CASE("a new node that has missed a drain gets the keys that its incomplete copy lacked") {
+  sim::world w{1, sim::settings::calm(3)};
+  w.limit_bandwidth(2, 50'000);
+  w.start(0);
+  w.start(1);
+  w.track(0, "t", "ada", 2);
+  w.track_many(0, "t", 5000, 1);
+  w.run_until(100s);
+  w.cut({{0, 1}, {1, 0}}); // n1 misses an update, which is at the end of n2's snapshot.
+  w.update(0, "t", "ada", 2);
+  w.run_until(102s);
+  w.start(2);
+  REQUIRE(w.run_until(110s, [&] { return w.seen_of(2, 0) != 0; }));
+  w.cut({{0, 2}}); // n2 misses the rest of the snapshot, and the drain.
+  w.heal({{0, 1}});
+  w.drain(0, 300s);
+  w.run_until(w.now() + 500ms);
+  w.stop(0, false);
+  w.run_until(w.now() + 100ms);
+  REQUIRE_FALSE(w.sees(2, "t", "ada"));
+  w.heal_all();
+  w.start(0);
+  w.run_until(200s);
+  CHECK(w.sees(2, "t", "m1"));
+  CHECK(w.sees(2, "t", "ada"));
+}
+
 TEST_CASE("a node that starts in a deploy lists what its peers list") {
   for (std::uint64_t seed = 100; seed < 100 + sample_of(300); ++seed)
     CHECK_NOTHROW(sim::run_deploy(seed));
