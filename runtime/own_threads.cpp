@@ -1,7 +1,9 @@
 #include "runtime/own_threads.hpp"
 
 #include "base/platform.hpp"
+#include "rollcall/error.hpp"
 #include "runtime/exit_barrier.hpp"
+#include "runtime/simulator.hpp"
 #include "runtime/timer_queue.hpp"
 
 #include <caf/actor_clock.hpp>
@@ -176,8 +178,18 @@ void send_after(std::chrono::milliseconds delay, const caf::actor& receiver, caf
                          compat::make_element(nullptr, caf::make_message_id(), std::move(content)));
 }
 
+bool rejects_blocking_sender(const caf::mailbox_element& x) {
+  if (!x.mid.is_request() || simulator::current() == nullptr || !x.sender
+      || !x.sender->get()->getf(caf::abstract_actor::is_blocking_flag))
+    return false;
+  compat::reject(x, make_error(errc::would_deadlock,
+                               "a virtual cluster does not run while a scoped_actor waits: call "
+                               "the functions of a tracker, or send from an event-based actor"));
+  return true;
+}
+
 void own_threads::enter(bool awaited) {
-  if (deterministic_) return;
+  if (deterministic_ || simulator::of(system_) != nullptr) return;
   std::size_t missing = 0;
   {
     const std::lock_guard guard{mutex_};
@@ -199,7 +211,7 @@ void own_threads::enter(bool awaited) {
 }
 
 void own_threads::leave(bool awaited) {
-  if (deterministic_) return;
+  if (deterministic_ || simulator::of(system_) != nullptr) return;
   const std::lock_guard guard{mutex_};
   if (awaited) --awaited_;
   if (--actors_ != 0) return;
@@ -257,6 +269,7 @@ void own_threads::make_ready(caf::resumable* x) {
 
 void own_threads::execute(caf::resumable* x) {
   if (deterministic_) return execute_here(x);
+  if (auto* const simulation = simulator::of(system_)) return simulation->execute(system_, x);
   std::unique_lock lock{mutex_};
   if (threads_ == 0) {
     lock.unlock();

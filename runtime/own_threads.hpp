@@ -12,7 +12,8 @@
 // running actors, and so are our actors unless the program has to stop them (`placement::enter`).
 //
 // In a deterministic test fixture there are no such threads: the thread that sends a message to one
-// of our actors executes that actor at once.
+// of our actors executes that actor at once. A virtual cluster executes them itself
+// (simulator.hpp).
 #pragma once
 
 #include "rollcall/detail/caf_compat.hpp"
@@ -110,6 +111,9 @@ private:
 /// messages, and ignore old numbers.
 void send_after(std::chrono::milliseconds delay, const caf::actor& receiver, caf::message);
 
+/// In a virtual cluster, responds with an error to a request of a blocking actor, and returns true.
+bool rejects_blocking_sender(const caf::mailbox_element&);
+
 /// Chooses the executor of one actor.
 class placement {
 public:
@@ -146,6 +150,7 @@ public:
 
   using Base::enqueue;
   compat::enqueued enqueue(caf::mailbox_element_ptr x, compat::executor* caller) override {
+    if (rejects_blocking_sender(*x)) return compat::enqueued(false);
     return Base::enqueue(std::move(x), placement_.executor(caller));
   }
   void launch(compat::executor* caller, bool lazy, bool) override {

@@ -13,9 +13,23 @@ void call_progress::ends() {
   running_ = false;
 }
 
+bool call_progress::has_result() {
+  const std::lock_guard guard{mutex_};
+  return is_set_;
+}
+
 errc call_progress::wait(std::chrono::steady_clock::time_point deadline,
                          const std::function<errc()>& ended) {
   using namespace std::chrono_literals;
+  if (auto* const simulation = cluster::simulator::current()) {
+    auto why = errc::none;
+    const auto is_over = [&] {
+      if (!is_set_ && ended) why = ended();
+      return is_set_ || why != errc::none;
+    };
+    given_up_ = !simulation->wait_until(is_over, deadline);
+    return given_up_ ? errc::timed_out : why;
+  }
   std::unique_lock lock{mutex_};
   for (;;) {
     const auto now = std::chrono::steady_clock::now();

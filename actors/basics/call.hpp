@@ -12,6 +12,7 @@
 #include "rollcall/error.hpp"
 #include "rollcall/messages.hpp"
 #include "rollcall/options.hpp"
+#include "runtime/simulator.hpp"
 
 #include <algorithm>
 #include <chrono>
@@ -41,7 +42,7 @@ struct call_msg {
 /// Returns the time that is so far from now. A very long timeout must not overflow the clock.
 inline std::chrono::steady_clock::time_point deadline_after(millis timeout) {
   constexpr millis forever = std::chrono::hours{24 * 365 * 30};
-  return std::chrono::steady_clock::now() + std::clamp(timeout, millis{0}, forever);
+  return cluster::steady_time() + std::clamp(timeout, millis{0}, forever);
 }
 
 /// The part of a `call_result` that does not depend on the type of the result.
@@ -52,6 +53,7 @@ public:
   bool begins();
   /// The call has returned. The result may come later.
   void ends();
+  bool has_result();
 
 private:
   template <class T>

@@ -1,6 +1,7 @@
 #include "actors/basics/callback_gate.hpp"
 
 #include "runtime/own_threads.hpp"
+#include "runtime/simulator.hpp"
 #include "runtime/user_code.hpp"
 
 #include <condition_variable>
@@ -131,7 +132,7 @@ bool callback_gate::wait_idle(time_point until) {
   std::unique_lock lock{all.mutex};
   while (holder_ != nullptr || has_captures_to_destroy()) {
     if (is_held_up_by(me)) return true;
-    if (std::chrono::steady_clock::now() >= until) return false;
+    if (cluster::steady_time() >= until) return false;
     if (has_captures_to_destroy()) {
       destroy_captures(lock);
       break;

@@ -1,5 +1,6 @@
 #include "actors/basics/callbacks.hpp"
 
+#include "runtime/simulator.hpp"
 #include "runtime/user_code.hpp"
 
 #include <condition_variable>
@@ -50,6 +51,14 @@ struct callback_threads {
   [[nodiscard]] bool schedule(callback_queue& x) {
     if (x.scheduled_ || x.work_.empty()) return false;
     x.scheduled_ = true;
+    if (auto* const simulation = cluster::simulator::current()) {
+      simulation->post(0ms, [this, queue = x.shared_from_this()](bool is_cancelled) {
+        if (is_cancelled) queue->close();
+        std::unique_lock lock{mutex};
+        run(lock, *queue);
+      });
+      return false;
+    }
     ready.push_back(x.shared_from_this());
     if (ready.size() > idle) (void)grow();
     return true;
@@ -96,7 +105,7 @@ std::shared_ptr<callback_queue> callback_queue::make(std::shared_ptr<void> paylo
   std::shared_ptr<callback_queue> result{new callback_queue{std::move(payload)}};
   const std::lock_guard guard{all.mutex};
   ++all.queues; // the destructor decrements it
-  if (all.threads == 0 && !all.grow()) return nullptr;
+  if (all.threads == 0 && cluster::simulator::current() == nullptr && !all.grow()) return nullptr;
   return result;
 }
 

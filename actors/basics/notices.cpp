@@ -2,6 +2,7 @@
 
 #include "actors/basics/callbacks.hpp"
 #include "rollcall/detail/caf_system.hpp"
+#include "runtime/simulator.hpp"
 
 #include <chrono>
 #include <cstdint>
@@ -173,6 +174,15 @@ void notify(notice x, bool needs_action) {
   auto& all = notice_state::get();
   std::shared_ptr<callback_queue> queue; // may be the last reference: destroyed without the lock
   std::unique_lock lock{all.mutex};
+  if (auto* const simulation = cluster::simulator::current()) {
+    // The limits below are those of the process, so earlier runs would affect this one.
+    simulation->trace(to_string(x));
+    if (all.to->chosen && all.to->sink)
+      simulation->post(0ms, [x](bool is_cancelled) {
+        if (!is_cancelled) deliver(x);
+      });
+    return;
+  }
   if (!all.to->sink && !all.to->caf_log && !x.ends) return;
   if (!all.to->chosen && !x.ends && (!needs_action || x.level < notice_level::warning)) return;
   if (!all.news(x)) return;

@@ -2,6 +2,7 @@
 
 #include "actors/basics/callbacks.hpp"
 #include "actors/basics/notices.hpp"
+#include "runtime/simulator.hpp"
 #include "runtime/user_code.hpp"
 
 #include <algorithm>
@@ -79,9 +80,16 @@ bool async_calls::wait_for_all(std::chrono::steady_clock::time_point until) {
   std::unique_lock lock{mutex_};
   while (in_flight_ != 0) {
     if (queue_ && queue_->waits_for_this_thread()) return true;
-    const auto now = std::chrono::steady_clock::now();
+    const auto now = cluster::steady_time();
     if (now >= until) return false;
-    all_completed_.wait_until(lock, std::min(until, now + deadlock_check_interval));
+    const auto next_check = std::min(until, now + deadlock_check_interval);
+    if (auto* const simulation = cluster::simulator::current()) {
+      lock.unlock();
+      simulation->wait_until([this] { return in_flight_ == 0; }, next_check);
+      lock.lock();
+    } else {
+      all_completed_.wait_until(lock, next_check);
+    }
   }
   idle = std::exchange(queue_, nullptr);
   return true;

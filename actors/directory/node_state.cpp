@@ -3,6 +3,7 @@
 #include "actors/basics/notices.hpp"
 #include "actors/directory/pool.hpp"
 #include "cluster/caf/middleman.hpp"
+#include "runtime/simulator.hpp"
 
 #include <algorithm>
 #include <utility>
@@ -44,6 +45,7 @@ void push(const actors::node_state::observer& to, const cluster_event& x) {
 } // namespace
 
 void actors::node_state::tell(const cluster_event& x) {
+  if (auto* const simulation = cluster::simulator::current()) simulation->trace(to_string(x));
   const std::lock_guard guard{mutex};
   if (x.kind == cluster_event_kind::peer_up) up.insert_or_assign(x.node, x);
   if (x.kind == cluster_event_kind::peer_down) up.erase(x.node);

@@ -167,7 +167,10 @@ public:
   reader_actor reader();
 
   expected<void> observe(const caf::strong_actor_ptr&);
-  void emit(const tracker_event& x) { observers_.emit(x); }
+  void emit(const tracker_event& x) {
+    if (auto* const simulation = cluster::simulator::current()) simulation->trace(to_string(x));
+    observers_.emit(x);
+  }
   /// Ends the tracker: shards are not reachable any more, no callback begins, the name is
   /// free, and no actor is kept alive. After a `failure`, callbacks get the events so far.
   void close(const caf::error& failure = {});

@@ -11,7 +11,6 @@
 #include <functional>
 #include <memory>
 #include <string>
-#include <thread>
 #include <utility>
 #include <vector>
 
@@ -38,7 +37,7 @@ expected<Reply> ask_keeper(const std::shared_ptr<actors::node_state>& x, const F
   if (!x) return no_node();
   if (actors::handler_scope::inside(x->system)) return make_error(errc::would_deadlock);
   const auto until = actors::deadline_after(patience);
-  for (; std::chrono::steady_clock::now() < until; std::this_thread::sleep_for(5ms)) {
+  for (; cluster::steady_time() < until; cluster::sleep_for(5ms)) {
     const auto keeper = x->actor();
     if (!keeper) return node_stopped();
     if (const auto why = x->refusal(); why.code == errc::endpoint_failed)

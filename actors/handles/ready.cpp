@@ -10,7 +10,6 @@
 #include <algorithm>
 #include <chrono>
 #include <mutex>
-#include <thread>
 #include <utility>
 
 namespace rollcall {
@@ -77,7 +76,7 @@ void ready_check::heard(const cluster_event&) {}
 expected<void> wait_until_ready(const tracker& t, const cluster_node& n, millis most) {
   if (!t) return make_error(errc::no_such_tracker);
   ready_check check{t, n};
-  for (const auto start = actors::steady_now();; std::this_thread::sleep_for(millis{20})) {
+  for (const auto start = actors::steady_now();; cluster::sleep_for(millis{20})) {
     // Errors that do not pass are those of the tracker and the node themselves.
     if (auto counted = t.stats(); !counted) return std::move(counted.error());
     if (n)

@@ -15,7 +15,6 @@
 #include <atomic>
 #include <chrono>
 #include <iterator>
-#include <thread>
 #include <tuple>
 #include <utility>
 
@@ -190,9 +189,23 @@ expected<std::shared_ptr<call_result<Reply>>> begin_async(pool* where, reply_to<
       });
 }
 
+/// A wait for a future cannot run a virtual cluster, so the future must be ready when it is returned.
+caf::error finish_future(cluster::simulator& simulation, const pool& where, call_progress& call) {
+  if (handler_scope::inside(&where.system()))
+    return make_error(errc::would_deadlock, "in a virtual cluster, a handler gets no result "
+                                            "through a future: pass a callback to async");
+  if (simulation.wait_until([&] { return call.has_result(); }, deadline_after(millis::max())))
+    return {};
+  return make_error(errc::timed_out);
+}
+
 /// Fails the call if a handler has started it and then waits for its future.
 template <class Reply>
 void watch_handler(pool& where, const std::shared_ptr<call_result<Reply>>& result) {
+  if (auto* const simulation = cluster::simulator::current()) {
+    if (const auto why = finish_future(*simulation, where, *result)) result->fail(why);
+    return;
+  }
   if (!handler_scope::inside(&where.system()) || where.deterministic()) return;
   where.calls().watch_handler(handler_scope::token(), [open = std::weak_ptr{result}](caf::error why) {
     if (const auto waiting = open.lock()) waiting->set(std::move(why));
@@ -517,10 +530,10 @@ expected<void> end(const std::shared_ptr<pool>& where, stop_order::kind how, mil
   // Whatever the reply is, the tracker has ended when all shards have.
   (void)result->wait_until(until, [&] { return where->closed(); });
   while (where->closed() == errc::none) {
-    if (std::chrono::steady_clock::now() >= until)
+    if (cluster::steady_time() >= until)
       return make_error(errc::timed_out,
                         "a handler has not returned yet, so its shard still runs: call stop again");
-    std::this_thread::sleep_for(std::chrono::milliseconds{1});
+    cluster::sleep_for(std::chrono::milliseconds{1});
   }
   where->workers().close();
   if (!where->workers().wait_idle(until) || !where->calls().wait_for_all(until))
@@ -559,6 +572,7 @@ void insist(Stop stop, const std::string& node, const std::string& tracker) {
   for (;;) {
     const auto x = stop();
     if (x || code_of(x.error()) != errc::timed_out) return;
+    if (cluster::simulator::current() != nullptr) return; // The node is paused, or has crashed.
     actors::notify({notice_level::warning, "slow_end", errc::timed_out, node, tracker,
                     "the shutdown is taking long, so stop is being retried: " + text_of(x.error()), true});
   }

@@ -13,6 +13,9 @@ namespace rollcall::actors {
 
 caf::error check_can_start(caf::actor_system& system) {
   if (auto missing = check_types_are_registered()) return missing;
+  if (cluster::simulator::current() != cluster::simulator::of(system))
+    return make_error(errc::bad_option, "this thread runs a virtual cluster, which has no such "
+                                        "actor system: destroy that cluster first");
   if (cluster::postpone_system_end(system)) return {};
   return make_error(errc::shutting_down, "the actor system is shutting down");
 }
@@ -52,7 +55,7 @@ void actor_work::stop(const stop_order& order, reply_to<void> reply) {
 }
 
 void actor_work::step(lifecycle::event event) {
-  switch (life_.step(event, std::chrono::steady_clock::now())) {
+  switch (life_.step(event, cluster::steady_time())) {
   case lifecycle::action::none:
     return;
   case lifecycle::action::stop_children:

@@ -8,6 +8,7 @@
 #include "base/lost_nodes.hpp"
 #include "rollcall/caf_metrics.hpp"
 #include "rollcall/detail/caf_compat.hpp"
+#include "runtime/simulator.hpp"
 
 #include <fmt/format.h>
 
@@ -493,6 +494,15 @@ struct caf_metrics::impl {
   std::condition_variable changed;
   bool ending = false;
   std::thread thread;
+  std::shared_ptr<void> alive = std::make_shared<char>();
+
+  void run_in(cluster::simulator& simulation) {
+    simulation.post(period, [this, &simulation, self = std::weak_ptr{alive}](bool is_cancelled) {
+      if (is_cancelled || self.expired()) return;
+      run_in(simulation);
+      copy(of_node);
+    });
+  }
 
   void run() {
     std::unique_lock guard{mutex};
@@ -528,6 +538,10 @@ caf_metrics::caf_metrics(caf::actor_system& system, tracker t, cluster_node n,
   if constexpr (!ROLLCALL_CAF_0) {
     impl_ = std::make_unique<impl>(system, std::move(t), std::move(n), period);
     impl_->copy(impl_->of_node);
+    if (auto* const simulation = cluster::simulator::current()) {
+      impl_->run_in(*simulation);
+      return;
+    }
     try {
       impl_->thread = std::thread{[x = impl_.get()] { x->run(); }};
     } catch (const std::system_error&) {

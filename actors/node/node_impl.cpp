@@ -26,6 +26,8 @@ expected<cluster::endpoint_config> make_endpoint_config(caf::actor_system& syste
     return make_error(errc::bad_option,
                       "a node needs threads and sockets, which a deterministic test fixture does "
                       "not have: start the tracker without a node");
+  if (options.tls && cluster::simulator::current() != nullptr)
+    return make_error(errc::bad_option, "a virtual cluster has no TLS: set tls to false");
   cluster::endpoint_config config;
   static_cast<cluster_options&>(config) = std::move(options);
   config.inc = actors::next_incarnation();

@@ -230,7 +230,7 @@ void node_keeper::handle_endpoint_exit(const caf::actor_addr& actor, const caf::
     tell_observers(event);
   }
   if (node_->refusal()) return; // it was no longer part of the cluster
-  const auto now = std::chrono::steady_clock::now();
+  const auto now = cluster::steady_time();
   while (!restarts_.empty() && now - restarts_.front() > endpoint_restart_window)
     restarts_.pop_front();
   restarts_.push_back(now);
@@ -251,7 +251,7 @@ void node_keeper::restart_endpoint(std::chrono::steady_clock::time_point give_up
   config.listen = node_->listen; // the port that the peers know
   const auto wrong = open_endpoint(config);
   if (!wrong) return;
-  if (std::chrono::steady_clock::now() >= give_up_at) return give_up(wrong.message);
+  if (cluster::steady_time() >= give_up_at) return give_up(wrong.message);
   run_after(port_retry_interval, [this, give_up_at] { restart_endpoint(give_up_at); });
 }
 

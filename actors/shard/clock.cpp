@@ -1,6 +1,7 @@
 #include "actors/shard/clock.hpp"
 
 #include "runtime/own_threads.hpp"
+#include "runtime/simulator.hpp"
 
 #include <caf/actor_clock.hpp>
 
@@ -13,6 +14,7 @@ namespace rollcall::actors {
 namespace {
 
 std::uint64_t draw() {
+  if (auto* const simulation = cluster::simulator::current()) return simulation->random_bits();
   // std::random_device calls the system each time, which is fine since lives are rare. The
   // bits must differ between machines that start at the same moment.
   thread_local std::random_device source;
@@ -27,16 +29,17 @@ cluster::instant steady_now() noexcept {
   if (const auto* fixture = cluster::own_threads::fixture_clock())
     return duration_cast<cluster::instant>(fixture->now().time_since_epoch()
                                            + std::chrono::hours{1});
-  return duration_cast<cluster::instant>(std::chrono::steady_clock::now().time_since_epoch());
+  return duration_cast<cluster::instant>(cluster::steady_time().time_since_epoch());
 }
 
 std::chrono::microseconds steady_now_us() noexcept {
   using std::chrono::duration_cast;
   return duration_cast<std::chrono::microseconds>(
-      std::chrono::steady_clock::now().time_since_epoch());
+      cluster::steady_time().time_since_epoch());
 }
 
 std::uint64_t wall_now_us() noexcept {
+  if (auto* const simulation = cluster::simulator::current()) return simulation->wall_now_us();
   using std::chrono::duration_cast;
   const auto wall =
       duration_cast<std::chrono::microseconds>(std::chrono::system_clock::now().time_since_epoch())
@@ -46,8 +49,10 @@ std::uint64_t wall_now_us() noexcept {
 
 incarnation next_incarnation() {
   static std::mutex mutex;
-  static std::uint64_t last = 0;
+  static std::uint64_t last_of_process = 0;
   const std::lock_guard guard{mutex};
+  auto* const simulation = cluster::simulator::current();
+  auto& last = simulation != nullptr ? simulation->last_start_us() : last_of_process;
   const auto start = std::max(wall_now_us(), last + 1);
   last = start;
   return {start, draw()};

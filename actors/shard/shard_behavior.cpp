@@ -279,6 +279,7 @@ compat::enqueued shard::enqueue_as(work_kind kind, caf::mailbox_element_ptr elem
 /// requests, and many acknowledgements of subscribers share one message. The input of the peers
 /// has its own queue.
 compat::enqueued shard::enqueue(caf::mailbox_element_ptr element, compat::executor* context) {
+  if (cluster::rejects_blocking_sender(*element)) return compat::enqueued(false);
   if (const auto number = compat::response_number(*element)) {
     timer_msg message{task::take_acks};
     if (auto response = requests_.intercept(*element))

@@ -398,6 +398,12 @@ void shard::commit(std::span<unpublished_step> steps) {
   machine_->publish();
   is_mid_step_ = false;
   for (auto& [actions, known] : steps) dispatcher_->before_report(actions);
+  if (auto* const simulation = cluster::simulator::current())
+    for (const auto& [actions, known] : steps)
+      for (const auto& one : actions.reports) {
+        diffs_.build(table(), one.changes, known);
+        simulation->trace(pool_->name(), diffs_.last());
+      }
   report(steps);
   for (auto& [actions, known] : steps) carry_out(std::move(actions));
 }

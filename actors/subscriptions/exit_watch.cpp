@@ -1,5 +1,6 @@
 #include "actors/subscriptions/exit_watch.hpp"
 
+#include <cstdint>
 #include <map>
 #include <mutex>
 #include <utility>
@@ -9,9 +10,10 @@ namespace rollcall::actors {
 namespace {
 
 struct exit_watches {
-  using of_actor = std::map<const void*, exit_callback>; ///< The key is the watch.
+  using of_actor = std::map<std::uint64_t, exit_callback>; ///< The key is the watch's number.
 
   std::mutex mutex;
+  std::uint64_t last_number = 0;
   std::map<const caf::abstract_actor*, of_actor> by_actor;
 
   static exit_watches& get() {
@@ -43,13 +45,14 @@ private:
 
 struct single_watch {
   const caf::abstract_actor* actor = nullptr;
+  std::uint64_t number = 0;
 
   ~single_watch() {
     auto& all = exit_watches::get();
     exit_watches::of_actor::node_type removed; // It is destroyed without the lock.
     const std::lock_guard guard{all.mutex};
     if (const auto found = all.by_actor.find(actor); found != all.by_actor.end())
-      removed = found->second.extract(this);
+      removed = found->second.extract(number);
   }
 };
 
@@ -61,7 +64,8 @@ std::shared_ptr<void> watch_exit(const caf::strong_actor_ptr& who, exit_callback
   auto& all = exit_watches::get();
   std::unique_lock lock{all.mutex};
   const auto [entry, is_first] = all.by_actor.try_emplace(watch->actor);
-  entry->second.emplace(watch.get(), std::move(notify_exit));
+  watch->number = ++all.last_number;
+  entry->second.emplace(watch->number, std::move(notify_exit));
   lock.unlock();
   if (is_first) who->get()->attach(std::make_unique<shared_monitor>(watch->actor));
   return watch;

@@ -84,7 +84,7 @@ void ready_requests::check() {
   timer_is_set_ = !by_deadline_.empty();
   if (!timer_is_set_) return;
   owner_.run_after(ready_check_interval, [this] {
-    const auto now = std::chrono::steady_clock::now();
+    const auto now = cluster::steady_time();
     while (!by_deadline_.empty() && by_deadline_.begin()->first <= now)
       by_deadline_.extract(by_deadline_.begin()).mapped()(make_error(errc::timed_out, missing_));
     check();

@@ -151,7 +151,7 @@ void supervisor::ended(child& x) {
 }
 
 void supervisor::restart(std::size_t number, const caf::error& why) {
-  const auto time = std::chrono::steady_clock::now();
+  const auto time = cluster::steady_time();
   while (!restarts_.empty() && time - restarts_.front() > 1s) restarts_.pop_front();
   restarts_.push_back(time);
   if (restarts_.size() > pool_->size() * 2)

@@ -166,6 +166,7 @@ tracker_impl::~tracker_impl() = default;
 const char* tracker_impl::name() const { return "rollcall.tracker"; }
 
 compat::enqueued tracker_impl::enqueue(caf::mailbox_element_ptr element, compat::executor* caller) {
+  if (cluster::rejects_blocking_sender(*element)) return compat::enqueued(false);
   const auto route = find_route(*element);
   if (route == nullptr) return put_in_mailbox(std::move(element), caller);
   const auto deliver = [this, route](caf::mailbox_element_ptr next, compat::executor* from) {

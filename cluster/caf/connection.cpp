@@ -71,17 +71,18 @@ bool connection_state::has_spoken() const noexcept {
 void connection_state::closed() noexcept {
   const std::lock_guard lock{mutex_};
   fd_ = -1;
+  is_closed_ = true;
   closing_.notify_all();
 }
 
 bool connection_state::wait_until_closed(std::chrono::steady_clock::time_point end) {
   std::unique_lock lock{mutex_};
-  return closing_.wait_until(lock, end, [this] { return fd_ < 0; });
+  return closing_.wait_until(lock, end, [this] { return is_closed_; });
 }
 
 bool connection_state::is_closed() const noexcept {
   const std::lock_guard lock{mutex_};
-  return fd_ < 0;
+  return is_closed_;
 }
 
 void connection_state::cut() noexcept {

@@ -44,7 +44,8 @@ descriptor begin_to_connect(const address&);
 /// CAF's protocol yet; and a way to cut the connection.
 class connection_state {
 public:
-  explicit connection_state(int fd) noexcept : fd_(fd) {}
+  explicit connection_state(int fd) noexcept : fd_(fd), is_closed_(fd < 0) {}
+  virtual ~connection_state() = default;
 
   void spoke() noexcept; ///< the peer has sent a message of CAF's protocol
   bool has_spoken() const noexcept;
@@ -58,7 +59,7 @@ public:
   /// takes longer.
   bool wait_until_closed(std::chrono::steady_clock::time_point);
   /// Shuts down both directions. CAF then sees the connection as closed.
-  void cut() noexcept;
+  virtual void cut() noexcept;
 
   /// Sets the peer. Call it once, before any other thread sees the state. `node`: the name
   /// that it greeted with; with TLS, its certificate contains the name. `caf_node`: the id
@@ -81,15 +82,20 @@ public:
   bool dialed() const noexcept { return dialed_; }
   std::chrono::steady_clock::time_point since() const noexcept { return since_; }
   /// See `platform::is_path_dead`. False if the connection is closed.
-  std::optional<bool> path_is_dead(std::chrono::milliseconds timeout) const noexcept;
+  virtual std::optional<bool> path_is_dead(std::chrono::milliseconds timeout) const noexcept;
   /// Returns true if bytes of the peer wait in the socket.
   bool has_unread_bytes() const noexcept;
+
+protected:
+  /// For a connection without a socket.
+  explicit connection_state(std::chrono::steady_clock::time_point since) noexcept : since_(since) {}
 
 private:
   const std::chrono::steady_clock::time_point since_ = std::chrono::steady_clock::now();
   mutable std::mutex mutex_;
   std::condition_variable closing_;
-  int fd_;
+  int fd_ = -1;
+  bool is_closed_ = false;
   enum class ending : std::uint8_t { none, cut, failed } ending_ = ending::none;
   int error_ = 0; ///< if it has failed
   bool spoken_ = false;
@@ -98,6 +104,11 @@ private:
   std::shared_ptr<const tls_peer> certificate_;
   std::string via_;
   bool dialed_ = false;
+};
+
+/// Why a connection is not taken into use. It is empty if the connection is.
+struct connection_refusal : problem {
+  bool lost_race = false; ///< The only reason is that the peer has a better connection.
 };
 
 /// An admitted connection. The destructor closes the socket unless it was taken.

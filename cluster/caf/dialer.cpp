@@ -67,7 +67,7 @@ dialer::outcome handshake(int fd, const dial_how& how, int cancel_fd) {
       dialer::outcome result{by.take(), false, {}};
       if (how.take_in)
         if (auto why = how.take_in(result.connection->state))
-          return no(why.code, std::move(why.message));
+          return {nullptr, false, {why.code, why.message}, why.lost_race};
       return result;
     }
     case admission::state::failed:

@@ -38,7 +38,7 @@ struct dial_how {
   std::string ticket{};
   /// Called at the end of a dial, in its thread, which it may block for a second. A problem ends the
   /// dial.
-  std::function<rollcall::problem(const std::shared_ptr<connection_state>&)> take_in{};
+  std::function<connection_refusal(const std::shared_ptr<connection_state>&)> take_in{};
 };
 
 class dialer {
@@ -47,6 +47,7 @@ public:
     std::shared_ptr<tcp_connection> connection; ///< null: failed
     bool self = false;                          ///< failed: the peer is this node
     rollcall::problem why;                      ///< why it failed
+    bool lost_race = false;                     ///< see `connection_refusal`
   };
   using callback = std::function<void(outcome)>;
   struct found_name {

@@ -6,11 +6,11 @@
 #include "runtime/end_reason.hpp"
 #include "cluster/caf/middleman.hpp"
 #include "cluster/wire/packet.hpp"
+#include "runtime/simulator.hpp"
 
 #include <algorithm>
 #include <cassert>
 #include <chrono>
-#include <numeric>
 #include <optional>
 #include <set>
 #include <utility>
@@ -20,8 +20,6 @@ namespace rollcall::cluster {
 using namespace std::chrono_literals;
 
 namespace {
-
-constexpr std::size_t passage_dials = 16; ///< through go-betweens, at a time
 
 /// Says why there is no connection any more, for people.
 std::string why_lost(const connection_state* x, const caf::error& why) {
@@ -34,10 +32,6 @@ std::string why_lost(const connection_state* x, const caf::error& why) {
 endpoint::endpoint(caf::actor_config& cfg, endpoint_setup setup)
     : on_own_threads(cfg),
       setup_(std::move(setup)),
-      dialer_(std::make_unique<dialer>(
-          std::accumulate(setup_.mesh.slots.begin(), setup_.mesh.slots.end(), std::size_t{0}),
-          setup_.mesh.max_look_ups + std::max<std::size_t>(setup_.mesh.max_look_ups / 4, 1),
-          passage_dials)),
       down_handler_(
           [this](const caf::actor_addr& who, const caf::error& why) { on_down(who, why); }),
       refusals_(setup_.mesh.say_again) {}
@@ -45,7 +39,7 @@ endpoint::endpoint(caf::actor_config& cfg, endpoint_setup setup)
 const char* endpoint::name() const { return "rollcall.endpoint"; }
 
 instant endpoint::now() const {
-  return std::chrono::duration_cast<instant>(std::chrono::steady_clock::now().time_since_epoch());
+  return std::chrono::duration_cast<instant>(steady_time().time_since_epoch());
 }
 
 caf::behavior endpoint::make_behavior() {
@@ -116,7 +110,7 @@ void endpoint::on_tick(const endpoint_tick& x) {
   // the link ends.
   for (auto& [channel, remote] : remotes_)
     if (remote.connection != nullptr && remote.connection->is_closed())
-      if (auto other = setup_.gate->connection_of(to_string(remote.handle->node())))
+      if (auto other = setup_.network->connections().connection_of(to_string(remote.handle->node())))
         remote.connection = std::move(other);
   step(mesh::tick{});
   if (traffic_.look(stats_.bytes_in + stats_.bytes_out, now())) give_back_free_memory();
@@ -129,7 +123,7 @@ void endpoint::on_down(const caf::actor_addr& who, const caf::error& why) {
     auto& remote = remotes_.at(channel);
     // CAF 1.x deadlocks if a monitor is cancelled in its own handler.
     remote.watch = {};
-    const auto other = setup_.gate->connection_of(to_string(remote.handle->node()));
+    const auto other = setup_.network->connections().connection_of(to_string(remote.handle->node()));
     step(mesh::channel_lost{channel, why_lost(remote.connection.get(), why),
                             other != nullptr && other->via().empty()});
     forget(channel);
@@ -206,7 +200,7 @@ cluster_stats endpoint::stats() const {
   auto result = mesh_ == nullptr ? stats_ : mesh_->stats(stats_);
   result.dropped_unknown += setup_.guard->dropped;
   result.peers_behind = peers_behind().size();
-  const auto passed = setup_.gate->passing().counts();
+  const auto passed = setup_.network->relay_counts();
   result.passages = passed.open;
   result.passages_opened = passed.opened;
   result.passages_refused = passed.refused;
@@ -235,8 +229,7 @@ void endpoint::stop_unless_replies_wait() {
   stopped_ = true;
   ++generation_;
   if (mesh_ != nullptr) step(mesh::leave{});
-  dialer_->close();
-  setup_.gate->close();
+  setup_.network->close();
   dials_.clear();
   if (port_ == 0) {
     finish();
@@ -253,11 +246,9 @@ void endpoint::finish() {
 
 void endpoint::on_exit() {
   own_threads::of(system())->set_urgent(this, false);
-  dialer_->close();
-  setup_.gate->close();
+  setup_.network->close();
   // This object lives as long as any handle to it, so its descriptors are released here.
-  dialer_.reset();
-  setup_.gate.reset();
+  setup_.network.reset();
   dialed_.reset();
   // Break the reference cycles between us and our handlers.
   remotes_.clear();
@@ -318,7 +309,7 @@ void endpoint::carry_out(mesh::action& x) {
               i->second.backlog = {};
               send_replies(i->second, now());
             }
-            setup_.gate->linked(a.node, true);
+            setup_.network->connections().linked(a.node, true);
             tell_shards(a.node, true);
             tell({cluster_event_kind::peer_up,
                   std::move(a.node),
@@ -328,19 +319,14 @@ void endpoint::carry_out(mesh::action& x) {
                   std::move(a.release)});
           },
           [this](mesh::down& a) {
-            setup_.gate->linked(a.node, false);
-            // The byes of a node that leaves may still be in its passages. It closes them itself.
-            if (a.cause != mesh::link_end::peer_left) setup_.gate->passing().end_of(a.node);
-            if (a.stalled)
-              setup_.gate->cut_all(a.node, true);
-            else
-              setup_.gate->cut_dead(a.node, a.cause == mesh::link_end::silent);
+            setup_.network->connections().linked(a.node, false);
+            setup_.network->close_after(mesh::link_loss::of(a), a.node);
             tell_shards(a.node, false);
             tell({cluster_event_kind::peer_down, std::move(a.node), std::move(a.address),
                   is_graceful(a.cause) ? errc::shutting_down : errc::none, std::move(a.reason)});
           },
           [this](const mesh::open_passage& a) { open_passage(a); },
-          [this](const mesh::fetch_passage& a) { setup_.gate->fetch(a.where, a.ticket); },
+          [this](const mesh::fetch_passage& a) { setup_.network->accept_through_relay(a); },
           [this](mesh::refused& a) {
             if (!may_tell()) return;
             tell({cluster_event_kind::refused, std::move(a.node), std::move(a.address), a.code,
@@ -390,32 +376,30 @@ auto endpoint::deposit(Map dialed::*which, std::uint64_t id) {
   };
 }
 
-std::shared_ptr<dial_how> endpoint::dialing() const {
-  auto fresh = std::make_shared<dial_how>(setup_.dialing);
-  if (setup_.tls != nullptr) fresh->tls = setup_.tls->current(); // the files may have been reloaded
+dial_how endpoint::dialing() const {
+  auto fresh = setup_.dialing;
+  if (setup_.tls != nullptr) fresh.tls = setup_.tls->current(); // the files may have been reloaded
   return fresh;
 }
 
 void endpoint::dial(const mesh::dial& x) {
   dials_[x.id] = x;
   auto how = dialing();
-  how->ticket = x.ticket;
-  how->ours.via = x.via;
-  if (!x.ticket.empty()) how->connect_timeout = setup_.mesh.times.relay_connect;
-  how->take_in = [gate = setup_.gate](const std::shared_ptr<connection_state>& state) {
-    return gate->watch(state);
-  };
-  dialer_->ask(x.where, std::move(how), deposit(&dialed::answers, x.id));
+  how.ticket = x.ticket;
+  how.ours.via = x.via;
+  if (!x.ticket.empty()) how.connect_timeout = setup_.mesh.times.relay_connect;
+  setup_.network->dial(x.where, std::move(how), transport::dial_purpose::link,
+                       deposit(&dialed::answers, x.id));
 }
 
 void endpoint::open_passage(const mesh::open_passage& x) {
-  auto made = setup_.gate->passing().open(x.asker, x.node, x.where);
+  auto made = setup_.network->open_relay(x);
   const auto i = remotes_.find(x.to_asker);
   if (i == remotes_.end()) return;
   compat::send(this, i->second.handle,
                pack_passage(packet_kind::passage,
                             {x.number, x.node, std::move(made.ticket), made.problem.code,
-                             std::move(made.problem.message), 2000}));
+                             std::move(made.problem.message), mesh::ticket_limits::ask_again_ms}));
 }
 
 void endpoint::summon(const summon_node& x) {
@@ -426,11 +410,12 @@ void endpoint::summon(const summon_node& x) {
 }
 
 void endpoint::look_up(const mesh::look_up& x) {
-  dialer_->look_up(x.name, deposit(&dialed::names, x.id));
+  setup_.network->look_up(x.name, deposit(&dialed::names, x.id));
 }
 
 void endpoint::verify(const mesh::verify& x) {
-  dialer_->ask(x.where, dialing(), deposit(&dialed::verified, x.id));
+  setup_.network->dial(x.where, dialing(), transport::dial_purpose::ask_name,
+                       deposit(&dialed::verified, x.id));
 }
 
 /// Dials, look-ups and verifications are numbered separately and have a map each. Handles
@@ -471,7 +456,7 @@ void endpoint::on_probe(const dial_result& note) {
   }
   if (x.connection == nullptr) {
     dials_.erase(i);
-    step(mesh::dial_failed{note.dial, x.why.message, x.why.code, is_lost_race(x.why)});
+    step(mesh::dial_failed{note.dial, x.why.message, x.why.code, x.lost_race});
     return;
   }
   const auto state = x.connection->state;
@@ -480,7 +465,7 @@ void endpoint::on_probe(const dial_result& note) {
     return step(mesh::dial_done{note.dial, link});
   }
   compat::request(this, setup_.broker, setup_.mesh.times.handshake,
-                  connect_message(system(), *x.connection, i->second.where.port, setup_.guard))
+                  setup_.network->hand_over(*x.connection, i->second.where.port))
       .then(
           [this, dial = note.dial, state](
               const caf::node_id& node, const caf::strong_actor_ptr& who,
@@ -607,7 +592,7 @@ mesh::received endpoint::received(channel_id channel, const caf::strong_actor_pt
                                   const opened_packet& packet) {
   if (packet.kind != packet_kind::hello && packet.kind != packet_kind::welcome)
     return {channel, packet.kind, packet.body};
-  auto by = setup_.gate->connection_of(to_string(from->node()));
+  auto by = setup_.network->connections().connection_of(to_string(from->node()));
   auto via = by == nullptr ? std::string{} : by->via();
   remotes_.at(channel).connection = std::move(by);
   const auto greeting = decode_hello(packet.body).hello;
@@ -626,8 +611,8 @@ bool endpoint::may_say(const caf::strong_actor_ptr& from, const opened_packet& p
         {cluster_event_kind::refused, printable(name, 64), {}, errc::limit_reached, why});
   };
   if (allowed == mesh::packet_meter::verdict::cut) {
-    const auto name = setup_.gate->name_of(process);
-    setup_.gate->cut_all(name);
+    const auto name = setup_.network->connections().name_of(process);
+    setup_.network->close_after({.closes_all = true}, name);
     refuse(name, "it sends too many packets that are not frames, so its connections were closed");
   }
   if (allowed != mesh::packet_meter::verdict::ok) return false;
@@ -636,7 +621,7 @@ bool endpoint::may_say(const caf::strong_actor_ptr& from, const opened_packet& p
     return true;
   const auto x = decode_hello(packet.body);
   if (x.code != errc::none) return true; // the machine reports it
-  const auto name = setup_.gate->name_of(process);
+  const auto name = setup_.network->connections().name_of(process);
   if (x.hello.node == name) return true;
   // Without a name its connection has ended: a packet from before that is no fault.
   if (!name.empty()) refuse(name, "it has given two different node names on one connection");

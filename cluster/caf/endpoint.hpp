@@ -10,10 +10,8 @@
 // messages of cluster/caf/messages.hpp.
 #pragma once
 
-#include "cluster/caf/dialer.hpp"
-#include "cluster/caf/gate.hpp"
 #include "cluster/caf/messages.hpp"
-#include "cluster/caf/middleman.hpp"
+#include "cluster/caf/transport.hpp"
 #include "runtime/own_threads.hpp"
 #include "cluster/mesh/membership.hpp"
 #include "cluster/mesh/reply_queue.hpp"
@@ -36,7 +34,7 @@ struct endpoint_setup {
   mesh::options mesh; ///< `address` comes with endpoint_listens
   caf::actor broker;  ///< of the links (middleman.hpp); the endpoint ends it
   dial_how dialing;
-  std::shared_ptr<cluster::gate> gate;
+  std::shared_ptr<transport> network;
   std::shared_ptr<tls_source> tls;               ///< null: plain TCP
   std::shared_ptr<const connection_guard> guard; ///< complete before endpoint_listens
   std::vector<std::string> warnings;             ///< of the start, sent to each observer
@@ -97,7 +95,7 @@ private:
   // actions of the machine, and packets from the network
   void step(const mesh::event&);
   void carry_out(mesh::action&);
-  std::shared_ptr<dial_how> dialing() const;
+  dial_how dialing() const;
   void dial(const mesh::dial&);
   void look_up(const mesh::look_up&);
   void open_passage(const mesh::open_passage&);
@@ -150,7 +148,6 @@ private:
   endpoint_setup setup_;
   std::uint16_t port_ = 0;
   std::unique_ptr<mesh::membership> mesh_; ///< from endpoint_listens on
-  std::unique_ptr<dialer> dialer_;
   /// Results of dials, stored by the threads of the dialer, which then send a dial_result.
   struct dialed {
     std::mutex mutex;

@@ -30,7 +30,6 @@ namespace rollcall::cluster {
 
 namespace {
 
-constexpr const char* lost_race = "another connection to it already exists";
 constexpr const char* network_thread_blocked =
     "a link timed out although data of the peer had arrived, because CAF's network thread in this "
     "process is blocked or overloaded: check that no broker of the application blocks";
@@ -43,174 +42,6 @@ bool has_hung_up(int fd) {
 }
 
 } // namespace
-
-bool is_lost_race(const rollcall::problem& x) { return x.message == lost_race; }
-
-// -- open connections ---------------------------------------------------------
-//
-// The open connections, with limits for each node and each certificate.
-//
-// Thread-safety: any thread.
-
-class open_connections {
-public:
-  using list = std::vector<std::shared_ptr<connection_state>>;
-
-  open_connections(std::string own_name, const link_limits& limits,
-                   std::chrono::milliseconds silence_timeout)
-      : own_name_(std::move(own_name)),
-        silence_timeout_(std::max(silence_timeout, link_timeouts{}.silence)),
-        most_per_node_(limits.max_connections_per_node),
-        most_per_certificate_(limits.max_connections_per_certificate) {}
-
-  /// Adds a connection. Errors: limit_reached; unreachable if another node uses its CAF
-  /// node id, or if the peer has a better connection. Cuts those that the new one replaces, and
-  /// adds them to `replaced`: CAF may have the new one when they are closed.
-  rollcall::problem add(const std::shared_ptr<connection_state>&, list& replaced);
-
-  /// Sets whether that node has a link.
-  void linked(const std::string& node, bool);
-  bool is_linked(const std::string& node) const;
-  /// Returns the name that the process with this CAF node id greeted with; else empty.
-  std::string name_of(const std::string& caf_node) const;
-  std::shared_ptr<const connection_state> connection_of(const std::string& caf_node) const;
-
-  void cut_if(const std::function<bool(const connection_state&)>&);
-  std::set<std::string> nodes(); ///< those with an open connection
-
-private:
-  list standing();
-  bool replaces(const connection_state& x, const connection_state& old) const;
-  bool is_abandoned(const connection_state& old) const;
-
-  const std::string own_name_;
-  std::chrono::milliseconds silence_timeout_; ///< At least the default, as for TCP keepalive.
-  std::size_t most_per_node_;
-  std::size_t most_per_certificate_;
-  mutable std::mutex mutex_; ///< guards what follows
-  std::vector<std::weak_ptr<connection_state>> all_;
-  std::set<std::string> linked_;
-};
-
-/// Returns the open connections, and forgets closed ones.
-open_connections::list open_connections::standing() {
-  list result;
-  std::erase_if(all_, [&](const std::weak_ptr<connection_state>& x) {
-    auto state = x.lock();
-    if (state == nullptr || state->is_closed()) return true;
-    result.push_back(std::move(state));
-    return false;
-  });
-  return result;
-}
-
-/// Two connections to one node, of which at least one goes through a go-between.
-bool open_connections::replaces(const connection_state& x, const connection_state& old) const {
-  constexpr std::chrono::seconds young{2};
-  // We have a link again since we asked for a passage.
-  if (x.dialed() && !x.via().empty() && linked_.count(x.node()) != 0) return false;
-  // The peer has lost the old one, also if we have not noticed yet; or a direct one works again.
-  if (x.since() - old.since() >= young) return true;
-  // Both were dialed at one moment, possibly from both sides. Both sides keep the same one.
-  if (x.via().empty() != old.via().empty()) return x.via().empty();
-  return x.dialed() == old.dialed() || x.dialed() == (own_name_ < x.node());
-}
-
-/// Returns true if a direct connection carries nothing any more, for example because one end has a
-/// new address. CAF would keep it, and close its successor.
-bool open_connections::is_abandoned(const connection_state& old) const {
-  // An idle connection that works is probed after three fifths of the timeout. A connection that
-  // still has a link gets the time for one lost probe.
-  const auto fifths = linked_.contains(old.node()) ? 4 : 3;
-  return old.path_is_dead(silence_timeout_ * fifths / 5).value_or(false);
-}
-
-rollcall::problem open_connections::add(const std::shared_ptr<connection_state>& x,
-                                        list& replaced) {
-  const std::lock_guard lock{mutex_};
-  std::size_t of_node = 0;
-  std::size_t of_certificate = 0;
-  for (const auto& other : standing()) {
-    if (other->node() == x->node()) {
-      if (!x->via().empty() || !other->via().empty()) { // else CAF decides
-        if (!replaces(*x, *other)) return {errc::unreachable, lost_race};
-        replaced.push_back(other); // it makes room
-        continue;
-      }
-      if (other->caf_node() == x->caf_node() && is_abandoned(*other)) {
-        replaced.push_back(other);
-        continue;
-      }
-      ++of_node;
-    } else if (other->caf_node() == x->caf_node()) {
-      return {errc::unreachable, "it has the same CAF node ID as " + printable(other->node(), 64)
-                                     + ", which is connected: start one of them in another PID "
-                                       "namespace, or with an init process (docker run --init)"};
-    }
-    if (x->certificate() != nullptr && other->certificate() != nullptr
-        && other->certificate()->fingerprint() == x->certificate()->fingerprint())
-      ++of_certificate;
-  }
-  if (of_node >= most_per_node_)
-    return {errc::limit_reached, printable(x->node(), 64) + " has " + std::to_string(of_node)
-                                     + " connections to this node, which is the limit: raise "
-                                       "max_connections_per_node (--max-connections-per-node)"};
-  if (of_certificate >= most_per_certificate_)
-    return {errc::limit_reached,
-            std::to_string(of_certificate) + " connections use the certificate of "
-                + printable(x->node(), 64)
-                + ": give each node its own certificate, or raise max_connections_per_certificate "
-                  "(--max-connections-per-certificate)"};
-  all_.push_back(x);
-  for (const auto& old : replaced) old->cut();
-  return {};
-}
-
-void open_connections::linked(const std::string& node, bool up) {
-  const std::lock_guard lock{mutex_};
-  if (up)
-    linked_.insert(node);
-  else
-    linked_.erase(node);
-}
-
-bool open_connections::is_linked(const std::string& node) const {
-  const std::lock_guard lock{mutex_};
-  return linked_.count(node) != 0;
-}
-
-std::string open_connections::name_of(const std::string& caf_node) const {
-  const auto wanted = connection_state::one_spelling(caf_node);
-  const std::lock_guard lock{mutex_};
-  for (const auto& x : all_)
-    if (const auto state = x.lock(); state != nullptr && state->caf_node() == wanted)
-      return state->node();
-  return {};
-}
-
-std::shared_ptr<const connection_state>
-open_connections::connection_of(const std::string& caf_node) const {
-  const auto wanted = connection_state::one_spelling(caf_node);
-  const std::lock_guard lock{mutex_};
-  for (const auto& x : all_)
-    if (auto state = x.lock();
-        state != nullptr && !state->is_closed() && state->caf_node() == wanted)
-      return state;
-  return nullptr;
-}
-
-void open_connections::cut_if(const std::function<bool(const connection_state&)>& f) {
-  const std::lock_guard lock{mutex_};
-  for (const auto& x : standing())
-    if (f(*x)) x->cut();
-}
-
-std::set<std::string> open_connections::nodes() {
-  const std::lock_guard lock{mutex_};
-  std::set<std::string> names;
-  for (const auto& x : standing()) names.insert(x->node());
-  return names;
-}
 
 // -- the gate -----------------------------------------------------------------
 
@@ -265,11 +96,9 @@ struct gate::core {
     steady::time_point replaced_by;
     open_connections::list replaced;
   };
-  struct handed_over {
+  struct handed_over : mesh::link_deadline {
     std::shared_ptr<connection_state> state;
     std::string from; ///< empty: we dialed the connection
-    steady::time_point until;
-    bool spoken = false; ///< `until` includes link_timeout
   };
 
   explicit core(gate_setup x)
@@ -286,12 +115,7 @@ struct gate::core {
   std::mutex mutex; ///< guards what follows
   std::vector<std::shared_ptr<connection_state>> dialed;
   std::vector<std::pair<address, std::string>> to_fetch; ///< go-between, ticket
-  struct to_cut {
-    std::string node;
-    bool dead_only;
-    bool was_silent = false;
-  };
-  std::vector<to_cut> given_up;
+  std::vector<std::pair<mesh::link_loss, std::string>> given_up;
   bool closing = false;
   std::condition_variable listener_closed;
   std::mutex calling; ///< held while a callback runs; never taken before `mutex`
@@ -310,14 +134,6 @@ struct gate::core {
   bool open_for_all() {
     const std::lock_guard lock{mutex};
     return !closing;
-  }
-
-  void give_up(to_cut x) {
-    {
-      const std::lock_guard lock{mutex};
-      given_up.push_back(std::move(x));
-    }
-    rouse();
   }
 
   template <class F>
@@ -346,7 +162,7 @@ struct gate::core {
   void make_room();
   void drop_late(steady::time_point);
   bool is_finished(handed_over&) const;
-  rollcall::problem add(const std::shared_ptr<connection_state>&, open_connections::list& replaced);
+  connection_refusal add(const std::shared_ptr<connection_state>&, open_connections::list& replaced);
   void look_at_certificates(steady::time_point);
   void look_after_young(steady::time_point);
   void wait_for_peers_to_close();
@@ -507,7 +323,7 @@ void gate::core::admit(std::unique_ptr<tcp_connection> x, std::string from,
                        steady::time_point until) {
   open_connections::list replaced;
   if (auto why = add(x->state, replaced)) {
-    if (!is_lost_race(why)) refuse(from, std::move(why));
+    if (!why.lost_race) refuse(from, {why.code, why.message});
     return;
   }
   successors.push_back({std::move(x), std::move(from), until, steady::now() + replace_timeout,
@@ -523,7 +339,7 @@ void gate::core::admit_successors(steady::time_point now) {
       ++i;
       continue;
     }
-    handed_over_links.push_back({i->connection->state, i->from, i->until});
+    handed_over_links.push_back({{i->until}, i->connection->state, i->from});
     call([&] { setup.admitted(std::move(i->connection)); });
     i = successors.erase(i);
   }
@@ -531,12 +347,12 @@ void gate::core::admit_successors(steady::time_point now) {
 
 /// Takes a connection into the table. Its certificate was checked when the handshake began, and the
 /// list of revoked ones may have changed since then.
-rollcall::problem gate::core::add(const std::shared_ptr<connection_state>& x,
+connection_refusal gate::core::add(const std::shared_ptr<connection_state>& x,
                                   open_connections::list& replaced) {
   if (auto why = connections.add(x, replaced)) return why;
   if (x->certificate() == nullptr || !setup.tls->current()->revokes(*x->certificate())) return {};
   x->cut();
-  return {errc::bad_tls, "its certificate is revoked: issue a new certificate"};
+  return {{errc::bad_tls, "its certificate is revoked: issue a new certificate"}};
 }
 
 void gate::core::drop_late(steady::time_point now) {
@@ -554,14 +370,9 @@ void gate::core::look_after_young(steady::time_point now) {
   {
     const std::lock_guard lock{mutex};
     for (auto& x : std::exchange(dialed, {}))
-      handed_over_links.push_back({std::move(x), {}, now + setup.greeting_timeout});
-    for (const auto& g : std::exchange(given_up, {}))
-      connections.cut_if([&](const connection_state& x) {
-        if (g.was_silent && x.node() == g.node && x.has_unread_bytes()) is_not_reading = true;
-        // Less than the link's timeout, since the last acknowledgement may follow the last byte.
-        const auto timeout = setup.silence_timeout * 4 / 5;
-        return x.node() == g.node && (!g.dead_only || x.path_is_dead(timeout).value_or(g.was_silent));
-      });
+      handed_over_links.push_back({{now + setup.greeting_timeout}, std::move(x), {}});
+    for (const auto& [loss, node] : std::exchange(given_up, {}))
+      if (connections.cut_after(loss, node) && loss.was_silent) is_not_reading = true;
   }
   if (is_not_reading) call([&] { setup.warned(network_thread_blocked); });
   admit_successors(now);
@@ -571,7 +382,7 @@ void gate::core::look_after_young(steady::time_point now) {
     x.state->cut();
     if (!x.from.empty())
       refuse(x.from, {errc::unreachable,
-                      x.spoken ? "it connected, but did not establish a link within "
+                      x.is_extended ? "it connected, but did not establish a link within "
                                      + std::to_string(setup.link_timeout.count()) + " ms"
                                : "it connected, but sent nothing within "
                                      + std::to_string(setup.greeting_timeout.count()) + " ms"});
@@ -579,14 +390,11 @@ void gate::core::look_after_young(steady::time_point now) {
   });
 }
 
-/// Returns true if the connection has a link or is closed. Extends the time limit once when
-/// the peer sends its first message.
+/// Returns true if the connection has a link or is closed.
 bool gate::core::is_finished(handed_over& x) const {
-  if (x.state->is_closed()) return true;
-  if (!x.state->has_spoken()) return false;
-  if (connections.is_linked(x.state->node())) return true;
-  if (!std::exchange(x.spoken, true)) x.until += setup.link_timeout;
-  return false;
+  return x.state->is_closed()
+         || x.is_met(x.state->has_spoken(), connections.is_linked(x.state->node()),
+                     setup.link_timeout);
 }
 
 void gate::core::look_at_certificates(steady::time_point now) {
@@ -725,7 +533,7 @@ gate::opened gate::open(const std::string& host, std::uint16_t port) {
   return result;
 }
 
-rollcall::problem gate::watch(const std::shared_ptr<connection_state>& x) {
+connection_refusal gate::watch(const std::shared_ptr<connection_state>& x) {
   open_connections::list replaced;
   if (auto why = core_->add(x, replaced)) {
     x->cut();
@@ -751,22 +559,15 @@ void gate::fetch(address go_between, std::string ticket) {
 
 passages& gate::passing() noexcept { return core_->passing; }
 
-void gate::linked(const std::string& node, bool up) { core_->connections.linked(node, up); }
+open_connections& gate::connections() noexcept { return core_->connections; }
 
-std::string gate::name_of(const std::string& caf_node) const {
-  return core_->connections.name_of(caf_node);
-}
-
-std::shared_ptr<const connection_state> gate::connection_of(const std::string& caf_node) const {
-  return core_->connections.connection_of(caf_node);
-}
-
-void gate::cut_dead(std::string node, bool was_silent) {
-  core_->give_up({std::move(node), true, was_silent});
-}
-
-void gate::cut_all(std::string node, bool was_silent) {
-  core_->give_up({std::move(node), false, was_silent});
+void gate::close_after(mesh::link_loss loss, const std::string& node) {
+  if (loss.ends_relays) core_->passing.end_of(node);
+  {
+    const std::lock_guard lock{core_->mutex};
+    core_->given_up.emplace_back(loss, node);
+  }
+  core_->rouse();
 }
 
 void gate::close() {

@@ -24,6 +24,7 @@
 #pragma once
 
 #include "cluster/caf/connection.hpp"
+#include "cluster/caf/open_connections.hpp"
 #include "cluster/caf/passages.hpp"
 #include "cluster/caf/tls.hpp"
 
@@ -43,9 +44,6 @@ struct gate_refusal {
   std::string from; ///< numeric address without port
   rollcall::problem why;
 };
-
-/// Returns true if a connection was only turned down because the peer has a better one.
-bool is_lost_race(const rollcall::problem&);
 
 struct gate_setup {
   std::shared_ptr<tls_source> tls; ///< null: plain TCP
@@ -80,7 +78,7 @@ public:
   /// Registers a connection that we dialed, before CAF gets it. Blocks for up to a second while an
   /// older connection on another way is closed. Errors: limit_reached (`most_per_node`); unreachable if
   /// there is a better one already. The connection is then cut.
-  rollcall::problem watch(const std::shared_ptr<connection_state>&);
+  connection_refusal watch(const std::shared_ptr<connection_state>&);
   /// A peer reaches us only through the go-between at that address, which has this ticket for us.
   /// Connects to it, and then handles the connection as an accepted one. If that fails, the peer sees
   /// that nothing comes, and reports it.
@@ -89,20 +87,10 @@ public:
   /// Passages between two other nodes: see there.
   passages& passing() noexcept;
 
-  /// Sets whether that node has a link. Without one its connections are unfinished.
-  void linked(const std::string& node, bool);
-  /// Returns the name that the process with this CAF node id greeted with; else empty.
-  std::string name_of(const std::string& caf_node) const;
-  /// Returns the open connection of that process; null if there is none.
-  std::shared_ptr<const connection_state> connection_of(const std::string& caf_node) const;
-
-  /// Cuts the connections to that node that transport nothing any more. Otherwise CAF
-  /// would continue to use one of them, as long as TCP retransmits, even after we have
-  /// dialed again. `was_silent` decides on systems that do not report the state of a connection.
-  /// Warns if the node only seemed silent, because this process has not read its data.
-  void cut_dead(std::string node, bool was_silent);
-  /// Cuts all connections to that node, with the same warning.
-  void cut_all(std::string node, bool was_silent = false);
+  open_connections& connections() noexcept;
+  /// Closes what must not outlast the link to that node. Warns if the node only seemed silent,
+  /// because this process has not read its data.
+  void close_after(mesh::link_loss, const std::string& node);
 
   /// Stops listening. Waits for a running callback only; after it returns, no callback
   /// but `slow_end` runs, and the port is free.

@@ -2,6 +2,7 @@
 
 #include "base/platform.hpp"
 #include "cluster/caf/link_proxy.hpp"
+#include "cluster/caf/link_scribe.hpp"
 #include "cluster/wire/arrival_meter.hpp"
 #include "rollcall/detail/caf_system.hpp"
 #include "runtime/exit_barrier.hpp"
@@ -102,12 +103,13 @@ class link_broker : public io::basp_broker {
 public:
   link_broker(caf::actor_config& cfg, std::shared_ptr<network_executor> executor)
       : io::basp_broker(cfg),
-        executor_(executor->shared_from_this()),
+        executor_(executor ? executor->shared_from_this() : nullptr),
         keeps_executor_running_(std::move(executor)) {}
 
   using io::basp_broker::by_id;
   using io::basp_broker::enqueue;
   compat::enqueued enqueue(caf::mailbox_element_ptr element, compat::executor*) override {
+    if (!executor_) return io::basp_broker::enqueue(std::move(element), nullptr);
     // NOLINTNEXTLINE(bugprone-parent-virtual-call): the broker's own function ignores the executor
     return caf::scheduled_actor::enqueue(std::move(element), executor_.get());
   }
@@ -185,15 +187,170 @@ caf::strong_actor_ptr over_links(const caf::actor& broker, const caf::strong_act
   return of->proxies().get(remote->node(), remote->id());
 }
 
+// -- link_scribe.hpp ----------------------------------------------------------
+
+namespace {
+
+/// An invalid node id must not match any.
+std::string node_of(const connection_state& state, const basp_rules& rules) {
+  auto id = basp_node_bytes(state.caf_node(), rules.own_node);
+  return id.empty() ? std::string{"?"} : id;
+}
+
+} // namespace
+
+link_check::link_check(std::shared_ptr<connection_state> state,
+                       std::shared_ptr<const connection_guard> guard, basp_role role)
+    : basp_check(guard->rules, role, node_of(*state, *guard->rules)),
+      state_(std::move(state)),
+      guard_(std::move(guard)) {}
+
+bool link_check::filter(std::string_view bytes, std::string& out) {
+  const auto before = dropped();
+  const bool ok = take(bytes, out);
+  guard_->dropped += dropped() - before;
+  if (has_turned_away_actor() && !std::exchange(reported_full_, true) && guard_->cut)
+    guard_->cut(*state_, std::to_string(guard_->rules->max_remote_actors)
+                             + " of its actors have used this link and still run, so messages of "
+                               "further actors are dropped: let those actors quit, or raise "
+                               "max_remote_actors");
+  if (!ok) {
+    state_->cut();
+    if (guard_->cut) guard_->cut(*state_, why());
+    return false;
+  }
+  // A whole message has passed the check: the peer speaks CAF's protocol.
+  if (!spoken_ && !out.empty()) {
+    spoken_ = true;
+    state_->spoke();
+  }
+  return true;
+}
+
+#if ROLLCALL_CAF_0
+/// Connections that end together. If two nodes dial at once, each direction has its own.
+struct link_scribe::route {
+  std::vector<link_scribe*> connections;
+  bool is_broken = false;
+  bool has_carried_messages = false;
+};
+
+void link_scribe::note_previous_route() {
+  auto& broker = static_cast<link_broker&>(*parent());
+  const auto& table = broker.instance.tbl();
+  const auto current = table.lookup_direct(table.lookup_direct(hdl()));
+  if (!current || *current == hdl()) return;
+  auto found = broker.by_id(*current);
+  if (!found) { // It has just ended, and CAF has yet to update its table.
+    previous_ = std::make_shared<route>(route{{}, true});
+    return;
+  }
+  const auto& other = static_cast<link_scribe&>(*found);
+  // The peer closes an accepted connection again if it does not need it.
+  const bool in_use = !other.accepted_ || other.route_->has_carried_messages;
+  previous_ = in_use ? other.route_ : other.previous_;
+}
+
+void link_scribe::succeed_previous_route() {
+  auto& broker = static_cast<link_broker&>(*parent());
+  const auto previous = std::exchange(previous_, nullptr);
+  if (previous->has_carried_messages || previous->is_broken) {
+    for (auto* other : previous->connections) other->state_->cut();
+    broker.purge_state(broker.instance.tbl().lookup_direct(hdl()));
+  } else {
+    previous->connections.push_back(this);
+    route_ = previous;
+  }
+}
+#endif
+
+link_scribe::link_scribe(io::connection_handle handle, std::shared_ptr<connection_state> state,
+                         std::shared_ptr<const connection_guard> guard,
+                         [[maybe_unused]] basp_role role)
+    : io::scribe(handle), state_(std::move(state)), guard_(std::move(guard)) {
+#if ROLLCALL_CAF_0
+  accepted_ = role == basp_role::accepted;
+  route_ = std::make_shared<route>(route{{this}});
+#endif
+}
+
+link_scribe::~link_scribe() {
+#if ROLLCALL_CAF_0
+  std::erase(route_->connections, this);
+  // The other connection may still bring the peer's last messages, so the peer closes it.
+  for (auto* other : route_->connections) other->end_writing();
+  route_->is_broken = true;
+#endif
+}
+
+#if ROLLCALL_CAF_0
+/// CAF 0.17 moves from a lost connection to another one of that node, and keeps its proxies. The
+/// peer may have dropped its own, and messages are lost, but no monitor would fire here.
+bool link_scribe::consume(caf::execution_unit* context, const void* bytes, std::size_t n) {
+  const caf_use in_use;
+  if (lingers_ || !in_use) return true;
+  // A handshake has a header and a payload. A dialer that has no route to us repeats it.
+  constexpr unsigned handshake = 2;
+  const caf::intrusive_ptr<link_scribe> alive{this};
+  const bool result = io::scribe::consume(context, bytes, n);
+  if (consumed_ == (accepted_ ? 2 * handshake : handshake)) {
+    route_->has_carried_messages = true;
+  } else if (++consumed_ % handshake == 0 && accepted_ && !detached()) {
+    if (consumed_ == handshake)
+      note_previous_route();
+    else if (previous_)
+      succeed_previous_route();
+  }
+  return result;
+}
+#else
+/// CAF 1.x has one connection for each node. It ignores the handshake on a further one, as if two
+/// nodes dial each other at one moment, and then knows no sender for the messages there. It uses
+/// the sender of a message that it cannot read, without a check for null. So such a connection is
+/// closed, on both sides, and dialed again.
+bool link_scribe::consume(caf::scheduler* context, const void* bytes, std::size_t n) {
+  const caf_use in_use;
+  if (lingers_ || !in_use) return true;
+  constexpr unsigned handshake = 2; // its header and its payload
+  if (!routed_ && ++consumed_ > handshake) {
+    auto* broker = dynamic_cast<io::basp_broker*>(parent());
+    routed_ = broker != nullptr && broker->instance.tbl().lookup_direct(hdl());
+    if (!routed_) {
+      state_->cut();
+      return false;
+    }
+  }
+  return io::scribe::consume(context, bytes, n);
+}
+#endif
+
+void link_scribe::flush() {
+#if ROLLCALL_CAF_0
+  if (route_->is_broken) return wr_buf().clear();
+#endif
+  write();
+  // CAF itself has no limit for bytes that the peer does not read.
+  if (wr_buf().size() <= guard_->max_write_queue || full_) return;
+  full_ = true;
+  state_->cut();
+  if (guard_->cut)
+    guard_->cut(*state_, "it is not reading from its connection: more than "
+                             + std::to_string(guard_->max_write_queue)
+                             + " bytes are queued for it (max_write_queue, --max-write-queue)");
+}
+
+void link_scribe::graceful_shutdown() {
+  lingers_ = !detached() && parent()->getf(caf::abstract_actor::is_shutting_down_flag);
+  end_writing();
+  detach(nullptr, false);
+}
+
 // -- connections --------------------------------------------------------------
 
 namespace {
 
 namespace io = caf::io;
 namespace net = caf::io::network;
-
-/// The type of the buffers of CAF's scribes.
-using io_buffer = std::remove_reference_t<decltype(std::declval<io::scribe&>().wr_buf())>;
 
 using stream_handle = caf::intrusive_ptr<net::stream_manager>;
 
@@ -210,7 +367,7 @@ public:
       : tls_(std::move(tls)),
         state_(std::move(state)),
         guard_(std::move(guard)),
-        check_(guard_->rules, role, node_of(*state_, *guard_->rules)) {}
+        check_(state_, guard_, role) {}
   connection_policy(const connection_policy&) = delete;
   connection_policy& operator=(const connection_policy&) = delete;
 
@@ -236,24 +393,7 @@ public:
         return result;
       checked_.clear();
       at_ = 0;
-      const auto dropped = check_.dropped();
-      const bool ok = check_.take({scratch_.data(), n}, checked_);
-      guard_->dropped += check_.dropped() - dropped;
-      if (check_.has_turned_away_actor() && !std::exchange(reported_full_, true) && guard_->cut)
-        guard_->cut(*state_, std::to_string(guard_->rules->max_remote_actors)
-                                 + " of its actors have used this link and still run, so messages of "
-                                   "further actors are dropped: let those actors quit, or raise "
-                                   "max_remote_actors");
-      if (!ok) {
-        state_->cut();
-        if (guard_->cut) guard_->cut(*state_, check_.why());
-        return net::rw_state::failure;
-      }
-      // A whole message has passed the check: the peer speaks CAF's protocol.
-      if (!spoken_ && !checked_.empty()) {
-        spoken_ = true;
-        state_->spoke();
-      }
+      if (!check_.filter({scratch_.data(), n}, checked_)) return net::rw_state::failure;
     }
     return net::rw_state::success;
   }
@@ -278,12 +418,6 @@ private:
   static constexpr std::size_t chunk = 64 * 1024;
   /// Limit of consecutive reads without bytes for CAF, for fairness to other connections.
   static constexpr int most_in_vain = 64;
-
-  /// An invalid node id must not match any.
-  static std::string node_of(const connection_state& state, const basp_rules& rules) {
-    auto id = basp_node_bytes(state.caf_node(), rules.own_node);
-    return id.empty() ? std::string{"?"} : id;
-  }
 
   net::rw_state receive(std::size_t& moved, net::native_socket fd, void* to, std::size_t most) {
     errno = 0;
@@ -327,12 +461,10 @@ private:
   std::unique_ptr<tls_session> tls_;
   std::shared_ptr<connection_state> state_;
   std::shared_ptr<const connection_guard> guard_;
-  basp_check check_;
+  link_check check_;
   std::string scratch_;
   std::string checked_; ///< for CAF, from `at_` on
   std::size_t at_ = 0;
-  bool spoken_ = false;
-  bool reported_full_ = false;
   bool was_drained_ = false;
   arrival_meter arrivals_;
 };
@@ -344,98 +476,22 @@ void stop_reading(net::event_handler& handler) {
   if ((handler.eventbf() & POLLIN) == 0) handler.removed_from_loop(net::operation::read);
 }
 
-class connection_scribe : public io::scribe {
+class connection_scribe : public link_scribe {
 public:
   connection_scribe(net::default_multiplexer& where, tcp_connection& x,
                     const std::shared_ptr<const connection_guard>& guard, basp_role role)
-      : io::scribe(net::conn_hdl_from_socket(x.fd)),
-        state_(x.state),
-        guard_(guard),
-        stream_(where, std::exchange(x.fd, -1), std::move(x.tls), x.state, guard, role) {
-#if ROLLCALL_CAF_0
-    accepted_ = role == basp_role::accepted;
-    route_->connections.push_back(this);
-#endif
-  }
+      : link_scribe(net::conn_hdl_from_socket(x.fd), x.state, guard, role),
+        stream_(where, std::exchange(x.fd, -1), std::move(x.tls), x.state, guard, role) {}
 
-  ~connection_scribe() override {
-    state_->closed();
-#if ROLLCALL_CAF_0
-    std::erase(route_->connections, this);
-    // The other connection may still bring the peer's last messages, so the peer closes it.
-    for (auto* other : route_->connections) other->stream_.graceful_shutdown();
-    route_->is_broken = true;
-#endif
-  }
+  ~connection_scribe() override { state().closed(); }
 
   void configure_read(io::receive_policy::config how) override {
     stream_.configure_read(how);
     if (!std::exchange(started_, true)) stream_.start(this);
   }
-#if ROLLCALL_CAF_0
-  /// CAF 0.17 moves from a lost connection to another one of that node, and keeps its proxies. The
-  /// peer may have dropped its own, and messages are lost, but no monitor would fire here.
-  bool consume(caf::execution_unit* context, const void* bytes, std::size_t n) override {
-    const caf_use in_use;
-    if (lingers_ || !in_use) return true;
-    // A handshake has a header and a payload. A dialer that has no route to us repeats it.
-    constexpr unsigned handshake = 2;
-    const caf::intrusive_ptr<connection_scribe> alive{this};
-    const bool result = io::scribe::consume(context, bytes, n);
-    if (consumed_ == (accepted_ ? 2 * handshake : handshake)) {
-      route_->has_carried_messages = true;
-    } else if (++consumed_ % handshake == 0 && accepted_ && !detached()) {
-      auto& broker = static_cast<link_broker&>(*parent());
-      if (consumed_ == handshake)
-        note_previous_route(broker);
-      else if (previous_)
-        succeed_previous_route(broker);
-    }
-    return result;
-  }
-#else
-  /// CAF 1.x has one connection for each node. It ignores the handshake on a further one, as if two
-  /// nodes dial each other at one moment, and then knows no sender for the messages there. It uses
-  /// the sender of a message that it cannot read, without a check for null. So such a connection is
-  /// closed, on both sides, and dialed again.
-  bool consume(caf::scheduler* context, const void* bytes, std::size_t n) override {
-    const caf_use in_use;
-    if (lingers_ || !in_use) return true;
-    constexpr unsigned handshake = 2; // its header and its payload
-    if (!routed_ && ++consumed_ > handshake) {
-      auto* broker = dynamic_cast<io::basp_broker*>(parent());
-      routed_ = broker != nullptr && broker->instance.tbl().lookup_direct(hdl());
-      if (!routed_) {
-        state_->cut();
-        return false;
-      }
-    }
-    return io::scribe::consume(context, bytes, n);
-  }
-#endif
   void ack_writes(bool enable) override { stream_.ack_writes(enable); }
   io_buffer& wr_buf() override { return stream_.wr_buf(); }
   io_buffer& rd_buf() override { return stream_.rd_buf(); }
-  void flush() override {
-#if ROLLCALL_CAF_0
-    if (route_->is_broken) return stream_.wr_buf().clear();
-#endif
-    shrink_buffer();
-    stream_.flush(stream_handle{this});
-    // CAF itself has no limit for bytes that the peer does not read.
-    if (stream_.wr_buf().size() <= guard_->max_write_queue || full_) return;
-    full_ = true;
-    state_->cut();
-    if (guard_->cut)
-      guard_->cut(*state_, "it is not reading from its connection: more than "
-                               + std::to_string(guard_->max_write_queue)
-                               + " bytes are queued for it (max_write_queue, --max-write-queue)");
-  }
-  void graceful_shutdown() override {
-    lingers_ = !detached() && parent()->getf(caf::abstract_actor::is_shutting_down_flag);
-    stream_.graceful_shutdown();
-    detach(&stream_.backend(), false);
-  }
   std::string addr() const override {
     auto x = net::remote_addr_of_fd(stream_.fd());
     return x ? *x : std::string{};
@@ -446,44 +502,15 @@ public:
   }
   void add_to_loop() override { stream_.activate(this); }
   void remove_from_loop() override {
-    if (!lingers_) stop_reading(stream_);
+    if (!lingers()) stop_reading(stream_);
   }
 
 private:
-#if ROLLCALL_CAF_0
-  /// Connections that end together. If two nodes dial at once, each direction has its own.
-  struct route {
-    std::vector<connection_scribe*> connections;
-    bool is_broken = false;
-    bool has_carried_messages = false;
-  };
-
-  void note_previous_route(link_broker& broker) {
-    const auto& table = broker.instance.tbl();
-    const auto current = table.lookup_direct(table.lookup_direct(hdl()));
-    if (!current || *current == hdl()) return;
-    auto found = broker.by_id(*current);
-    if (!found) { // It has just ended, and CAF has yet to update its table.
-      previous_ = std::make_shared<route>(route{{}, true});
-      return;
-    }
-    const auto& other = static_cast<connection_scribe&>(*found);
-    // The peer closes an accepted connection again if it does not need it.
-    const bool in_use = !other.accepted_ || other.route_->has_carried_messages;
-    previous_ = in_use ? other.route_ : other.previous_;
+  void write() override {
+    shrink_buffer();
+    stream_.flush(stream_handle{this});
   }
-
-  void succeed_previous_route(link_broker& broker) {
-    const auto previous = std::exchange(previous_, nullptr);
-    if (previous->has_carried_messages || previous->is_broken) {
-      for (auto* other : previous->connections) other->state_->cut();
-      broker.purge_state(broker.instance.tbl().lookup_direct(hdl()));
-    } else {
-      previous->connections.push_back(this);
-      route_ = previous;
-    }
-  }
-#endif
+  void end_writing() override { stream_.graceful_shutdown(); }
 
   /// CAF has two write buffers, which it swaps at each write and never shrinks. After some
   /// small writes in a row a large buffer is replaced by a small one.
@@ -500,21 +527,7 @@ private:
   }
 
   bool started_ = false;
-  bool full_ = false;
-  /// The node stops, and discards input until the peer closes or the gate cuts the connection.
-  /// Closing a socket with unread input resets it, which may lose our last frames.
-  bool lingers_ = false;
-#if ROLLCALL_CAF_0
-  bool accepted_ = false;
-  std::shared_ptr<route> route_ = std::make_shared<route>();
-  std::shared_ptr<route> previous_; ///< that CAF used when this connection came
-#else
-  bool routed_ = false; ///< CAF knows the node of this connection
-#endif
-  unsigned consumed_ = 0;
   unsigned small_writes_ = 0; ///< in a row, with a large buffer
-  std::shared_ptr<connection_state> state_;
-  std::shared_ptr<const connection_guard> guard_;
   net::stream_impl<connection_policy> stream_;
 };
 

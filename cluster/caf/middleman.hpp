@@ -26,7 +26,8 @@ namespace rollcall::cluster {
 // the application's connections to the same processes do not affect each other: neither finds a
 // route, a handle or a server of the other. Handles of one remote actor are equal all the same.
 
-/// Starts a broker, which runs in CAF's network thread. End it with `end_links`.
+/// Starts a broker, which runs in CAF's network thread. End it with `end_links`. Without an
+/// executor, the backend of the middleman runs it.
 caf::actor start_links(caf::actor_system&, std::shared_ptr<network_executor>);
 
 /// Closes all connections of the broker after what waits for them has been written. All handles

@@ -41,17 +41,21 @@ void set_nodelay(int fd) {
 
 bool would_block() { return errno == EAGAIN || errno == EWOULDBLOCK || errno == EINTR; }
 
-} // namespace
+instant instant_of(moment x) { return duration_cast<instant>(x.time_since_epoch()); }
 
-/// Permission to be one end of a passage.
-struct passage_ticket {
-  std::string secret;
-  std::string asker;
-  std::string node;
-  address where;
-  std::uint64_t passage = 0; ///< of the asker, who is there already; 0: the ticket is the asker's
-  moment until;
-};
+/// Returns an empty string if the system has no random bytes.
+std::string new_secret() {
+  unsigned char secret[ticket_size];
+  const openssl_use in_use;
+  if (!in_use || RAND_bytes(secret, sizeof secret) != 1) return {};
+  return {reinterpret_cast<const char*>(secret), sizeof secret};
+}
+
+bool equal_in_constant_time(std::string_view a, std::string_view b) {
+  return a.size() == b.size() && CRYPTO_memcmp(a.data(), b.data(), a.size()) == 0;
+}
+
+} // namespace
 
 /// One of the two connections, and the bytes from there that the other end has not taken yet.
 struct passage_end {
@@ -87,10 +91,9 @@ struct passages::core {
   std::optional<platform::wakeup> wake; ///< wakes the thread; there before it starts
 
   mutable std::mutex mutex; ///< guards what follows
-  std::list<passage_ticket> tickets;
-  std::vector<std::pair<descriptor, passage_ticket>> arrived;
-  std::vector<std::string> gone;              ///< nodes whose passages end
-  std::map<std::string, std::size_t> open_of; ///< passages, by the node that asked
+  mesh::relay_tickets tickets{limits};
+  std::vector<std::pair<descriptor, mesh::relay_ticket>> arrived;
+  std::vector<std::string> gone; ///< nodes whose passages end
   std::thread thread;
   bool closing = false;
 
@@ -105,10 +108,9 @@ struct passages::core {
   void rouse() const {
     if (wake) wake->signal();
   }
-  std::string new_ticket(passage_ticket);
   void run();
   bool look_at_news(moment now);
-  void begin(descriptor, passage_ticket, moment now);
+  void begin(descriptor, mesh::relay_ticket, moment now);
   void connect_ends(passage_pair&, moment now);
   double& budget_of(const std::string& asker, moment now);
   void carry(passage_pair&, const short (&events)[2], moment now);
@@ -116,16 +118,6 @@ struct passages::core {
   static bool write_rest(passage_end& from, passage_end& to);
   void finish(moment now);
 };
-
-/// Requires the mutex. Returns an empty text if the system has no random bytes.
-std::string passages::core::new_ticket(passage_ticket x) {
-  unsigned char secret[ticket_size];
-  const openssl_use in_use;
-  if (!in_use || RAND_bytes(secret, sizeof secret) != 1) return {};
-  x.secret.assign(reinterpret_cast<const char*>(secret), sizeof secret);
-  tickets.push_back(std::move(x));
-  return tickets.back().secret;
-}
 
 passages::passages(passage_limits x, summon f) : core_(std::make_unique<core>(x, std::move(f))) {}
 
@@ -140,16 +132,6 @@ passages::opened passages::open(const std::string& asker, const std::string& nod
   const auto now = std::chrono::steady_clock::now();
   const std::lock_guard lock{x.mutex};
   if (x.closing) return no("the relay is shutting down");
-  std::erase_if(x.tickets, [&](const passage_ticket& t) { return t.until <= now; });
-  const auto waiting = static_cast<std::size_t>(
-      std::count_if(x.tickets.begin(), x.tickets.end(),
-                    [&](const passage_ticket& t) { return t.passage == 0 && t.asker == asker; }));
-  const auto known = x.open_of.find(asker);
-  if (waiting + (known == x.open_of.end() ? 0 : known->second) >= x.limits.most_per_node)
-    return no("the relay already carries " + std::to_string(x.limits.most_per_node)
-              + " links for this node, which is the limit for one node");
-  if (x.tickets.size() + x.open >= x.limits.most)
-    return no("the relay is at its limit of " + std::to_string(x.limits.most) + " links");
   if (!x.thread.joinable()) {
     if (!x.wake || !*x.wake) x.wake.emplace();
     if (!*x.wake) return no("the relay has no file descriptors left");
@@ -159,8 +141,10 @@ passages::opened passages::open(const std::string& asker, const std::string& nod
       return no("the relay cannot start a thread");
     }
   }
-  auto ticket = x.new_ticket({{}, asker, node, std::move(where), 0, now + x.limits.ticket_life});
+  auto ticket = new_secret();
   if (ticket.empty()) return no("the relay cannot generate random numbers");
+  if (auto full = x.tickets.issue({ticket, asker, node, std::move(where)}, instant_of(now)))
+    return no(std::move(full.message));
   return {std::move(ticket), {}};
 }
 
@@ -169,19 +153,12 @@ bool passages::enter(int socket, std::string_view ticket) {
   auto& x = *core_;
   const auto now = std::chrono::steady_clock::now();
   const std::lock_guard lock{x.mutex};
-  // All are compared, each in constant time: how long it takes tells nothing about any ticket.
-  auto found = x.tickets.end();
-  for (auto i = x.tickets.begin(); i != x.tickets.end(); ++i)
-    if (ticket.size() == ticket_size
-        && CRYPTO_memcmp(i->secret.data(), ticket.data(), ticket_size) == 0)
-      found = i;
-  if (found == x.tickets.end() || found->until <= now || x.closing) {
+  auto found = x.tickets.redeem(ticket, instant_of(now), equal_in_constant_time);
+  if (!found || x.closing) {
     ++x.refused;
     return false;
   }
-  if (found->passage == 0) ++x.open_of[found->asker];
   x.arrived.emplace_back(std::move(fd), std::move(*found));
-  x.tickets.erase(found);
   x.rouse();
   return true;
 }
@@ -190,8 +167,7 @@ void passages::end_of(const std::string& node) {
   auto& x = *core_;
   const std::lock_guard lock{x.mutex};
   if (!x.thread.joinable()) return;
-  std::erase_if(x.tickets,
-                [&](const passage_ticket& t) { return t.asker == node || t.node == node; });
+  x.tickets.revoke(node);
   x.gone.push_back(node);
   x.rouse();
 }
@@ -213,12 +189,12 @@ void passages::close() {
 
 // -- the thread ----------------------------------------------------------------------
 
-void passages::core::begin(descriptor fd, passage_ticket t, moment now) {
+void passages::core::begin(descriptor fd, mesh::relay_ticket t, moment now) {
   set_nodelay(fd.get());
   platform::enable_tcp_keepalive(fd.get(), limits.link_silence);
-  if (t.passage != 0) {
+  if (t.waiting != 0) {
     for (auto& x : all) {
-      if (x.number != t.passage || x.over) continue;
+      if (x.number != t.waiting || x.over) continue;
       x.ends[1].fd = std::move(fd);
       x.carries = true;
       ++opened;
@@ -240,12 +216,10 @@ void passages::core::begin(descriptor fd, passage_ticket t, moment now) {
     x.over = !x.connecting;
     return;
   }
-  std::string ticket;
-  {
+  auto ticket = new_secret();
+  if (!ticket.empty()) {
     const std::lock_guard lock{mutex};
-    t.passage = x.number;
-    t.until = x.until;
-    ticket = new_ticket(std::move(t));
+    tickets.issue_second(t, ticket, x.number, instant_of(x.until));
   }
   x.over = ticket.empty();
   if (!x.over) call_for(x.node, x.asker, std::move(ticket));
@@ -349,11 +323,7 @@ void passages::core::finish(moment now) {
     }
     --open;
     const std::lock_guard lock{mutex};
-    const auto count = open_of.find(i->asker);
-    if (--count->second == 0) {
-      open_of.erase(count);
-      budgets.erase(i->asker);
-    }
+    if (tickets.release(i->asker)) budgets.erase(i->asker);
     i = all.erase(i);
   }
 }
@@ -404,7 +374,6 @@ void passages::core::run() {
   open = 0;
   const std::lock_guard lock{mutex};
   arrived.clear();
-  tickets.clear();
 }
 
 } // namespace rollcall::cluster

@@ -16,6 +16,7 @@
 
 #include "cluster/mesh/address.hpp"
 #include "cluster/mesh/failure_times.hpp"
+#include "cluster/mesh/relay_tickets.hpp"
 #include "rollcall/options.hpp"
 
 #include <chrono>
@@ -28,12 +29,9 @@
 
 namespace rollcall::cluster {
 
-struct passage_limits {
-  std::size_t most = 256;         ///< passages and unused tickets
-  std::size_t most_per_node = 64; ///< those that one node has asked for
+struct passage_limits : mesh::ticket_limits {
   /// Of all passages that one node has asked for, both ways. The rest waits.
   std::size_t bytes_per_second = 64 * 1024 * 1024;
-  std::chrono::milliseconds ticket_life{5000};
   std::chrono::milliseconds connect_timeout =
       mesh::failure_times{}.relay_connect; ///< of the far end
   /// A passage without a byte for this time ends.

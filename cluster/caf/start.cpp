@@ -64,7 +64,8 @@ started_endpoint start_endpoint(caf::actor_system& system, const endpoint_config
         return fail(std::move(wrong));
     setup.mesh.seeds.push_back(std::move(seed.value));
   }
-  if (!has_network(system))
+  auto* const provider = find_transport_provider(system);
+  if (provider == nullptr && !has_network(system))
     return fail({errc::bad_option,
                  "the actor system has no middleman: prepare its config with rollcall::load"});
   std::shared_ptr<tls_source> tls;
@@ -82,9 +83,9 @@ started_endpoint start_endpoint(caf::actor_system& system, const endpoint_config
   mesh.times = mesh::failure_times{config.timeouts};
   const auto times = mesh.times;
   if (mesh.seed == 0) mesh.seed = config.inc.start_us ^ config.inc.salt;
-  const problem no_descriptors{errc::cannot_listen, "this process has no file descriptors left"};
   auto network = config.network ? config.network : network_executor::start(system);
-  if (!network) return fail(no_descriptors);
+  if (!network && provider == nullptr)
+    return fail({errc::cannot_listen, "this process has no file descriptors left"});
   setup.broker = start_links(system, std::move(network));
   result.broker = setup.broker;
   auto& how = setup.dialing;
@@ -98,7 +99,6 @@ started_endpoint start_endpoint(caf::actor_system& system, const endpoint_config
     setup.warnings.push_back(
         "plain TCP is allowed on non-loopback addresses: any host that can reach the port can read "
         "and change everything, and stop this node; set TLS certificate, key and CA instead");
-  auto queue = std::make_shared<connection_queue>();
   const auto weak = std::make_shared<caf::weak_actor_ptr>(); // set before the gate opens
   gate_setup entry;
   entry.tls = tls;
@@ -110,7 +110,6 @@ started_endpoint start_endpoint(caf::actor_system& system, const endpoint_config
   entry.passing.silence = times.relay_silence;
   entry.passing.link_silence = times.silence;
   entry.limits = config.limits;
-  entry.admitted = [queue](std::unique_ptr<tcp_connection> x) { queue->push(std::move(x)); };
   const auto refused = [weak](gate_refusal x) {
     if (const auto strong = weak->lock())
       compat::anon_send(caf::actor_cast<caf::actor>(strong),
@@ -133,8 +132,10 @@ started_endpoint start_endpoint(caf::actor_system& system, const endpoint_config
       compat::anon_send(caf::actor_cast<caf::actor>(strong),
                         summon_node{node, asker, std::move(ticket)});
   };
-  const auto listening = std::make_shared<gate>(std::move(entry));
-  setup.gate = listening;
+  const auto listening = provider != nullptr
+                             ? provider->make_transport(std::move(entry))
+                             : make_socket_transport(system, std::move(entry), mesh);
+  setup.network = listening;
   setup.tls = tls;
   const auto guard = std::make_shared<connection_guard>();
   guard->max_write_queue = config.limits.max_write_queue;
@@ -154,18 +155,13 @@ started_endpoint start_endpoint(caf::actor_system& system, const endpoint_config
   rules.max_message_bytes = config.limits.max_message_bytes;
   rules.max_remote_actors = config.limits.max_remote_actors;
   guard->rules = std::make_shared<const basp_rules>(std::move(rules));
-  gate::opened open;
-  if (!queue->ok())
-    open.problem = no_descriptors;
-  else
-    open = listening->open(listen.value.host, listen.value.port);
+  auto open = listening->listen(listen.value, result.broker, result.endpoint, guard);
   if (open.problem) {
     compat::anon_send(result.endpoint, stop_endpoint{});
     result.endpoint = nullptr;
     result.broker = nullptr;
     return fail(std::move(open.problem));
   }
-  publish(result.broker, std::move(queue), open.port, result.endpoint, guard);
   listen.value.port = open.port;
   if (config.advertise.empty()) advertise.value.port = open.port;
   result.tls = std::move(tls);

@@ -1,0 +1,125 @@
+#include "cluster/caf/open_connections.hpp"
+
+#include "cluster/wire/packet.hpp"
+
+namespace rollcall::cluster {
+
+/// Returns the open connections, and forgets closed ones.
+open_connections::list open_connections::standing() {
+  list result;
+  std::erase_if(all_, [&](const std::weak_ptr<connection_state>& x) {
+    auto state = x.lock();
+    if (state == nullptr || state->is_closed()) return true;
+    result.push_back(std::move(state));
+    return false;
+  });
+  return result;
+}
+
+mesh::winner open_connections::winner_of(const connection_state& newer,
+                                         const connection_state& older) const {
+  const auto facts = [](const connection_state& x) -> mesh::rival_connections::connection {
+    return {!x.via().empty(), x.dialed(), duration_cast<instant>(x.since().time_since_epoch())};
+  };
+  return mesh::pick_winner({facts(newer), facts(older), newer.caf_node() == older.caf_node(),
+                            linked_.contains(newer.node()), own_name_ < newer.node()},
+                           silence_timeout_,
+                           [&](millis timeout) { return older.path_is_dead(timeout); });
+}
+
+connection_refusal open_connections::add(const std::shared_ptr<connection_state>& x,
+                                         list& replaced) {
+  const std::lock_guard lock{mutex_};
+  std::size_t of_node = 0;
+  std::size_t of_certificate = 0;
+  for (const auto& other : standing()) {
+    if (other->node() == x->node()) {
+      const auto winner = winner_of(*x, *other);
+      if (winner == mesh::winner::older)
+        return {{errc::unreachable, "another connection to it already exists"}, true};
+      if (winner == mesh::winner::newer) {
+        replaced.push_back(other); // It makes room.
+        continue;
+      }
+      ++of_node;
+    } else if (other->caf_node() == x->caf_node()) {
+      return {{errc::unreachable, "it has the same CAF node ID as " + printable(other->node(), 64)
+                                      + ", which is connected: start one of them in another PID "
+                                        "namespace, or with an init process (docker run --init)"}};
+    }
+    if (x->certificate() != nullptr && other->certificate() != nullptr
+        && other->certificate()->fingerprint() == x->certificate()->fingerprint())
+      ++of_certificate;
+  }
+  if (of_node >= most_per_node_)
+    return {{errc::limit_reached, printable(x->node(), 64) + " has " + std::to_string(of_node)
+                                      + " connections to this node, which is the limit: raise "
+                                        "max_connections_per_node (--max-connections-per-node)"}};
+  if (of_certificate >= most_per_certificate_)
+    return {{errc::limit_reached,
+             std::to_string(of_certificate) + " connections use the certificate of "
+                 + printable(x->node(), 64)
+                 + ": give each node its own certificate, or raise max_connections_per_certificate "
+                   "(--max-connections-per-certificate)"}};
+  all_.push_back(x);
+  for (const auto& old : replaced) old->cut();
+  return {};
+}
+
+void open_connections::linked(const std::string& node, bool up) {
+  const std::lock_guard lock{mutex_};
+  if (up)
+    linked_.insert(node);
+  else
+    linked_.erase(node);
+}
+
+bool open_connections::is_linked(const std::string& node) const {
+  const std::lock_guard lock{mutex_};
+  return linked_.contains(node);
+}
+
+std::string open_connections::name_of(const std::string& caf_node) const {
+  const auto wanted = connection_state::one_spelling(caf_node);
+  const std::lock_guard lock{mutex_};
+  for (const auto& x : all_)
+    if (const auto state = x.lock(); state != nullptr && state->caf_node() == wanted)
+      return state->node();
+  return {};
+}
+
+std::shared_ptr<const connection_state>
+open_connections::connection_of(const std::string& caf_node) const {
+  const auto wanted = connection_state::one_spelling(caf_node);
+  const std::lock_guard lock{mutex_};
+  for (const auto& x : all_)
+    if (auto state = x.lock();
+        state != nullptr && !state->is_closed() && state->caf_node() == wanted)
+      return state;
+  return nullptr;
+}
+
+bool open_connections::cut_after(mesh::link_loss loss, const std::string& node) {
+  bool has_unread_bytes = false;
+  cut_if([&](const connection_state& x) {
+    if (x.node() != node) return false;
+    has_unread_bytes = has_unread_bytes || x.has_unread_bytes();
+    return loss.closes(silence_timeout_, [&](millis timeout) { return x.path_is_dead(timeout); });
+  });
+  return has_unread_bytes;
+}
+
+void open_connections::cut_if(const std::function<bool(const connection_state&)>& f) {
+  const std::lock_guard lock{mutex_};
+  for (const auto& x : standing())
+    if (f(*x)) x->cut();
+}
+
+std::set<std::string> open_connections::nodes() {
+  const std::lock_guard lock{mutex_};
+  std::set<std::string> names;
+  for (const auto& x : standing()) names.insert(x->node());
+  return names;
+}
+
+} // namespace rollcall::cluster

@@ -1,0 +1,65 @@
+// The seam through which a virtual cluster (rollcall/testing.hpp) replaces clocks, randomness and
+// threads. cluster/caf/transport.hpp is the seam for the network.
+//
+// Code that reads the time or waits must use the functions of this file, unless it only ever runs
+// with real sockets or in a thread of its own.
+#pragma once
+
+#include "rollcall/presence.hpp"
+
+#include <caf/fwd.hpp>
+
+#include <chrono>
+#include <cstdint>
+#include <functional>
+#include <string_view>
+
+namespace rollcall::cluster {
+
+/// While it exists, it is `current` in the thread that has created it.
+class simulator {
+public:
+  using time_point = std::chrono::steady_clock::time_point;
+  /// `is_cancelled`: the simulation is ending, so the task must not call the application.
+  using task = std::function<void(bool is_cancelled)>;
+
+  /// Returns null in production.
+  static simulator* current() noexcept;
+  /// Returns the current simulator if it runs that actor system, or else null.
+  static simulator* of(const caf::actor_system&) noexcept;
+
+  simulator(const simulator&) = delete;
+  simulator& operator=(const simulator&) = delete;
+
+  virtual time_point now() const noexcept = 0;
+  /// Returns the wall clock of the node whose code runs, in microseconds since 1970.
+  virtual std::uint64_t wall_now_us() const noexcept = 0;
+  /// Returns the start time of the latest incarnation in that node's process.
+  virtual std::uint64_t& last_start_us() noexcept = 0;
+  virtual std::uint64_t random_bits() noexcept = 0;
+
+  /// Takes the place of `own_threads`.
+  virtual void execute(caf::actor_system&, caf::resumable*) = 0;
+  /// Takes the place of a thread that may block or call the application.
+  virtual void post(std::chrono::milliseconds delay, task) = 0;
+  /// Takes the place of a wait. Returns false at the deadline, or after an hour.
+  virtual bool wait_until(const std::function<bool()>& condition, time_point deadline) = 0;
+
+  virtual void trace(std::string_view line) = 0;
+  virtual void trace(std::string_view tracker, const diff&) = 0;
+
+protected:
+  /// Requires that this thread has no simulator.
+  simulator() noexcept;
+  virtual ~simulator();
+
+private:
+  virtual bool runs(const caf::actor_system&) const noexcept = 0;
+};
+
+/// Returns the steady clock, or the virtual time.
+std::chrono::steady_clock::time_point steady_time() noexcept;
+/// Blocks this thread, or runs the simulation for that long.
+void sleep_for(std::chrono::milliseconds);
+
+} // namespace rollcall::cluster
