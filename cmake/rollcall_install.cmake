@@ -6,7 +6,7 @@ include(CMakePackageConfigHelpers)
 set(package_dir ${CMAKE_INSTALL_LIBDIR}/cmake/rollcall)
 set(kinds ${rollcall_kinds})
 list(TRANSFORM kinds PREPEND rollcall_)
-install(TARGETS ${kinds} EXPORT rollcall-targets
+install(TARGETS ${kinds} rollcall_testing EXPORT rollcall-targets
         ARCHIVE DESTINATION ${CMAKE_INSTALL_LIBDIR} COMPONENT development
         LIBRARY DESTINATION ${CMAKE_INSTALL_LIBDIR} COMPONENT runtime
                 NAMELINK_COMPONENT development)

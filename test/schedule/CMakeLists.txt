@@ -16,9 +16,9 @@ rollcall_programs(default_real_time_tests
   rollcall_demo rollcall_program rollcall_faults test_actors test_net test_process test_guarantees
   example_readme example_first_steps example_chat)
 rollcall_programs(default_tests
-  default_real_time_tests rollcall_sim test_crdt test_protocols
+  default_real_time_tests rollcall_sim test_crdt test_protocols test_virtual
   # cmake --install needs these, which are mostly links of the same objects.
-  rollcall_shared rollcall_simulation rollcall_gateway_component rollcall_replay)
+  rollcall_shared rollcall_testing rollcall_simulation rollcall_gateway_component rollcall_replay)
 
 if(PROJECT_IS_TOP_LEVEL AND CMAKE_GENERATOR STREQUAL "Ninja" AND TARGET rollcall_demo AND NOT ROLLCALL_SANITIZE)
   add_test(NAME default_suites COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/default-suites ${CMAKE_CTEST_COMMAND}

@@ -1,0 +1,15 @@
+# Random runs of real actors in a virtual cluster. main.cpp says how to run more of them.
+rollcall_sources(sources *.cpp)
+add_executable(test_virtual_runs ${sources})
+target_link_libraries(test_virtual_runs PRIVATE rollcall_virtual)
+rollcall_target(test_virtual_runs)
+rollcall_together(test_virtual_runs)
+rollcall_light(test_virtual_runs)
+
+if(ROLLCALL_SANITIZE)
+  add_test(NAME virtual_runs COMMAND test_virtual_runs 1 20)
+else()
+  add_test(NAME virtual_runs COMMAND test_virtual_runs 1 300)
+endif()
+add_test(NAME virtual_runs_repeat COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/repeat $<TARGET_FILE:test_virtual_runs>)
+set_tests_properties(virtual_runs virtual_runs_repeat PROPERTIES LABELS "compute;full" TIMEOUT 900)

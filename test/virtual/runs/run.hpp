@@ -1,0 +1,125 @@
+// One random run: two to four nodes with one tracker each, faults, and all workloads at once. Then
+// the faults are healed, and each workload checks the cluster at rest.
+//
+// To add a workload, add a file to this directory:
+//
+//     class my_load : public workload { ... };
+//     const bool has_my_load = add_workload<my_load>("my load");
+#pragma once
+
+#include "rollcall/rollcall.hpp"
+#include "rollcall/testing.hpp"
+#include "sim/history_judge.hpp"
+#include "sim/random.hpp"
+
+#include <deque>
+#include <functional>
+#include <map>
+#include <memory>
+#include <optional>
+#include <string>
+#include <vector>
+
+namespace runs {
+
+using namespace rollcall;
+using namespace std::chrono_literals;
+
+class run;
+
+/// One process of a node. A restart makes a new one, and the old one stays valid.
+struct process {
+  std::string name;
+  caf::actor_system& system;
+  cluster_node node;
+  tracker lobby;
+  bool is_paused = false;
+  bool is_draining = false;
+  bool has_ended = false;
+  int killed_actors = 0; ///< The number of its shards and endpoints that were killed.
+};
+
+/// It is destroyed before the cluster, so it may hold actor handles. Its actors may point to it,
+/// except in their destructors.
+class workload {
+public:
+  workload(run& its_run, sim::random random) : run_(its_run), random_(random) {}
+  virtual ~workload() = default;
+
+  /// Runs in the node's main.
+  virtual void started(process& /*home*/) {}
+  virtual void begins_to_drain(process& /*home*/) {}
+  /// The process is about to crash or stop.
+  virtual void ends(process& /*home*/) {}
+  /// Does one random thing on a process that runs and does not drain. It may block.
+  virtual void act(process& home) = 0;
+  /// All nodes run, and have been connected for a while.
+  virtual void check_at_rest() = 0;
+
+protected:
+  run& run_;
+  sim::random random_;
+};
+
+using workload_factory = std::function<std::unique_ptr<workload>(run&, sim::random)>;
+std::map<std::string, workload_factory>& all_workloads();
+
+template <class Workload>
+bool add_workload(const char* name) noexcept {
+  all_workloads()[name] = [](run& its_run, sim::random random) {
+    return std::make_unique<Workload>(its_run, random);
+  };
+  return true;
+}
+
+class run {
+public:
+  /// Each level includes the faults of those before it.
+  enum class faults : std::uint8_t { small_delays, network, processes, drains };
+
+  explicit run(std::uint64_t seed);
+  /// Returns the first failure, or an empty string.
+  std::string execute();
+
+  testing::cluster& net() { return *net_; }
+  /// Returns the processes that have not ended.
+  std::vector<process*> live();
+  /// Returns true if no link and no process fails in this run.
+  bool is_calm() const noexcept { return faults_ == faults::small_delays; }
+  /// Returns what a `history_judge` may assume in this run.
+  sim::path path() const noexcept;
+
+  /// Adds a line to the trace.
+  static void note(const std::string&);
+  /// These three record a failure, and throw nothing. Actors may call them.
+  void require(bool holds, std::string_view otherwise);
+  void judge(const std::string& observer, const std::function<void()>& may_throw_violation);
+  template <class T>
+  bool succeeds(const expected<T>& result) {
+    if (!result) require(false, "a call has failed: " + render(result.error()));
+    return static_cast<bool>(result);
+  }
+
+private:
+  void node_main(caf::actor_system&, cluster_options);
+  process& any_process();
+  void disturb();
+  void disturb_network(const process&, const process&);
+  void disturb_process(process&);
+  void kill_part_of(process&);
+  void end(process&, bool is_graceful);
+  void recover(process&);
+
+  const std::uint64_t seed_;
+  sim::random random_;
+  const faults faults_;
+  tracker_options options_;
+  bool uses_relays_;
+  std::string failure_;
+  std::unique_ptr<testing::cluster> net_;
+  std::deque<process> processes_;
+  std::map<std::string, process*> latest_;
+  std::vector<std::unique_ptr<workload>> workloads_;
+};
+
+} // namespace runs
