@@ -233,7 +233,8 @@ using extended_shard =
     compat::extended<shard_actor, caf::result<track_reply>(claim_msg),
                      caf::result<ask_reply>(ask_msg), caf::result<dispatch_reply>(dispatch_key_msg),
                      caf::result<dispatch_reply>(dispatch_except_msg),
-                     caf::result<track_reply>(claim_since_msg)>;
+                     caf::result<track_reply>(claim_since_msg), caf::result<ask_reply>(ask_any_msg),
+                     caf::result<ask_all_reply>(ask_all_msg)>;
 using shard_interface = compat::interface_of<extended_shard>;
 
 using inner_shard =

@@ -31,6 +31,7 @@ enum class timer : std::uint8_t {
   init_timeout, ///< Fires after the timeout that the handler's `init` has asked for.
   receive,      ///< Fires when the inbox has asked for it.
   asks,         ///< Fires when the next request to a key may time out.
+  unready_asks, ///< Fires when the next request that waits for readiness times out.
 };
 
 /// Work that is due once the messages that are in the mailbox now have been handled.
@@ -43,6 +44,7 @@ enum class task : std::uint8_t {
   push,        ///< Send the changes that a dispatch of another shard depends on.
   receive,     ///< Take what the peers have sent, and what has waited for another shard.
   probe,       ///< Tell the `load_shedder` that its oldest probe has passed the mailbox.
+  ask_again,   ///< Try the next key for each `ask_any` that was not delivered.
 };
 
 struct timer_fired {

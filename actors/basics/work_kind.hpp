@@ -34,7 +34,8 @@ using change_messages =
     message_set<update_msg, untrack_msg, track_msg, track_many_msg, track_lease_msg,
                 update_with_msg, update_pid_msg, update_lease_msg, untrack_pid_msg,
                 untrack_lease_msg, claim_msg, claim_since_msg>;
-using dispatch_messages = message_set<dispatch_msg, ask_msg, dispatch_key_msg, dispatch_except_msg>;
+using dispatch_messages = message_set<dispatch_msg, ask_msg, dispatch_key_msg, dispatch_except_msg,
+                                      ask_any_msg, ask_all_msg>;
 
 /// The kind of a call that has that message. Its reply cannot wait for a batch of tracks.
 template <class Message>

@@ -265,17 +265,44 @@ expected<std::size_t> tracker::do_track_many(const caf::actor_addr& who, std::st
   }
 }
 
-expected<ask_reply> tracker::do_ask(ask_msg request) const {
+namespace {
+
+/// Gives the request the handle's timeout, and waits for `extra` longer than that.
+template <class Message>
+expected<reply_of<Message>> ask_actors(const tracker& from, Message request, millis extra,
+                                       const std::string& name) {
   static std::atomic_flag has_warned;
-  if (refuses_to_ask(pool_.get()) == errc::none && compat::is_scheduled_actor()
+  if (refuses_to_ask(access::pool_of(from)) == errc::none && compat::is_scheduled_actor()
       && !has_warned.test_and_set())
-    notify({notice_level::warning, "warning", errc::would_deadlock, node_name(), name(),
-            "an actor has called the blocking ask, and holds a worker of CAF's scheduler that the "
-            "asked actor may need: send an ask_msg with send_request instead"});
-  request.timeout_ms = static_cast<std::uint64_t>(std::max(timeout_, millis{0}).count());
-  auto reply = ask<ask_reply>(std::move(request));
+    notify({notice_level::warning, "warning", errc::would_deadlock, from.node_name(), from.name(),
+            "an actor has called the blocking " + name
+                + ", and holds a worker of CAF's scheduler that the asked actor may need: send an "
+                + name + "_msg with send_request instead"});
+  const auto timeout = std::clamp(from.timeout(), millis{0}, millis::max() - extra);
+  request.timeout_ms = static_cast<std::uint64_t>(timeout.count());
+  auto reply = ask_by<reply_of<Message>>(
+      from.with_timeout(timeout + extra),
+      [&request](pool& to, const auto& result) { route_call(to, request, result); });
   if (reply || code_of(reply.error()) != errc::timed_out) return reply;
   return make_error(errc::outcome_unknown, "no reply has arrived in time");
+}
+
+/// At the timeout, the shard still has something to say: the replies so far, or that nobody was
+/// asked. A shard that takes longer than this counts as overloaded.
+constexpr millis wait_for_shard = 2 * load_shedder::max_wait;
+
+} // namespace
+
+expected<ask_reply> tracker::do_ask(ask_msg request) const {
+  return ask_actors(*this, std::move(request), millis{0}, "ask");
+}
+
+expected<ask_reply> tracker::do_ask_any(ask_any_msg request) const {
+  return ask_actors(*this, std::move(request), wait_for_shard, "ask_any");
+}
+
+expected<ask_all_reply> tracker::do_ask_all(ask_all_msg request) const {
+  return ask_actors(*this, std::move(request), wait_for_shard, "ask_all");
 }
 
 // -- leases -------------------------------------------------------------------------

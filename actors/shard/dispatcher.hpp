@@ -42,6 +42,7 @@ public:
   caf::error send_to(const topic_receivers&, std::string_view topic, std::string_view bytes,
                      const caf::message& content, const reply_to<dispatch_reply>& reply);
   expected<std::string> encode(const caf::message&) const;
+  caf::error check_topic(std::string_view) const;
   /// Counts and logs a rejected message.
   void report_rejected(const caf::error&);
   /// Passes the waiting messages to the endpoint. No later change may precede this call.
@@ -69,7 +70,6 @@ public:
 
 private:
   const topic_receivers& receivers_of(std::string_view topic);
-  caf::error check_topic(std::string_view) const;
   caf::error make_room(std::string_view topic, std::size_t content_bytes);
   void report_loss(const dispatch_batch::loss&);
   std::size_t deliver(const std::vector<std::uint64_t>& actors, const caf::message&) const;

@@ -32,6 +32,7 @@ public:
 
   void on(const response_arrived&);
   void link_lost(std::string_view node) { asks_.link_lost(node); }
+  std::size_t room() const noexcept { return asks_.room(); }
   /// Call it at `timer::asks`.
   void expire();
   /// Ends all open requests. Call it when the shard exits.

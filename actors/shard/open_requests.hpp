@@ -41,7 +41,11 @@ public:
   void send(const Handle& to, Message&& request, std::size_t bytes,
             std::function<void(const expected<Reply>&)> then) {
     const auto number = add(bytes, [then = std::move(then)](const caf::message& content) {
-      if (content.match_elements<Reply>()) return then(content.get_as<Reply>(0));
+      if constexpr (std::is_void_v<Reply>) {
+        if (content.empty()) return then({});
+      } else if (content.match_elements<Reply>()) {
+        return then(content.get_as<Reply>(0));
+      }
       then(error_in(content));
     });
     compat::numbered_request(self_, caf::actor_cast<caf::strong_actor_ptr>(to), number,

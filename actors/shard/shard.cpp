@@ -48,10 +48,11 @@ void shard::start(const std::function<void(init_result)>& started) {
     return quit();
   }
   const bool has_machine = memory_->machine.has_value();
+  restart_diff for_followers{memory_->subscriptions, published_table().get()};
   start_machine();
   report_failure(handler_.ask_first_and_last());
-  has_machine ? take_over_machine() : restore();
-  open();
+  has_machine ? take_over_machine(for_followers) : restore();
+  open(for_followers);
   timers_.set(timer::heartbeat, next_heartbeat_);
   if (const auto timeout = init.timeout())
     timers_.set(timer::init_timeout, steady_now() + *timeout);
@@ -122,6 +123,7 @@ void shard::heartbeat() {
   receive();
   memory_->recorder.set_wall_clock(wall_now_us(), steady_now());
   run(cluster::tick{wall_now_us()});
+  readiness_->retry();
   if (table().has_garbage()) timers_.post(task::free_memory);
   // The journal grows with each leave, which would hide what the leaves have freed.
   if (memory_watch_.look(memory_bytes() - memory_->recorder.memory_bytes()))

@@ -33,9 +33,11 @@
 #include "actors/shard/shard_drains.hpp"
 #include "actors/shard/shard_memory.hpp"
 #include "actors/shard/shard_sync.hpp"
+#include "actors/shard/topic_asker.hpp"
 #include "actors/shard/track_batch.hpp"
 #include "actors/shard/update_replies.hpp"
 #include "actors/subscriptions/long_copies.hpp"
+#include "actors/subscriptions/restart_diff.hpp"
 #include "actors/subscriptions/subscriber_feed.hpp"
 #include "base/free_memory.hpp"
 #include "cluster/gossip/diff_builder.hpp"
@@ -129,6 +131,8 @@ public:
   void handle(const dispatch_except_msg&, const reply_to<dispatch_reply>&);
   void handle(const dispatch_key_msg&, const reply_to<dispatch_reply>&);
   void handle(const ask_msg&, const reply_to<ask_reply>&);
+  void handle(const ask_any_msg&, const reply_to<ask_reply>&);
+  void handle(const ask_all_msg&, const reply_to<ask_all_reply>&);
   void handle(const sync_msg&, const reply_to<sync_reply>&);
   expected<void> handle(const await_turn_msg&) { return {}; }
   expected<std::string> handle(const await_drained_msg&);
@@ -177,10 +181,12 @@ private:
 
   // -- shard_steps.cpp
   void start_machine();
+  std::shared_ptr<crdt::presence_table> published_table() const;
   void restore();
-  void take_over_machine();
+  void take_over_machine(restart_diff&);
   void report_state();
-  void open();
+  void open(const restart_diff&);
+  void on_ready();
   void on(const timer_fired&);
   void on(task);
   void on(const response_arrived&);
@@ -208,6 +214,8 @@ private:
   target locate(const lease&) const;
   template <class Sender, class Message>
   void dispatch(std::optional<Sender>&, const Message&, const reply_to<dispatch_reply>&);
+  template <class Message>
+  void ask_topic(const Message&, const reply_to<reply_of<Message>>&);
   expected<ref> track(const cluster::op_track&, const meta&, bool is_claim = false,
                       std::optional<std::uint64_t> since_us = {});
   expected<lease_reply> track(const track_lease_msg&);
@@ -263,6 +271,8 @@ private:
   // The jobs besides tracking. These exist as long as the state machine.
   std::optional<dispatcher> dispatcher_;
   std::optional<key_messenger> keys_;
+  std::optional<readiness_watch> readiness_;
+  std::optional<topic_asker> topic_asks_;
   std::optional<resolver> resolver_;
   std::optional<shard_sync> syncs_;
 };

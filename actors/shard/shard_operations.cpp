@@ -1,4 +1,5 @@
 // The calls that `Phoenix.Tracker.Shard` does not have, and the checks that all calls share.
+#include "actors/basics/repeatable_request.hpp"
 #include "actors/shard/clock.hpp"
 #include "actors/shard/shard.hpp"
 #include "base/option_table.hpp"
@@ -41,7 +42,8 @@ bool shard::has_caller() {
 /// error is served, since it could not try again.
 caf::error shard::overload() {
   if (!has_caller() || !shedder_.shed()) return {};
-  return make_error(errc::limit_reached, load_shedder::advice);
+  return temporary_refusal(current_mailbox_element()->mid,
+                           make_error(errc::limit_reached, load_shedder::advice));
 }
 
 shard::target shard::locate(const caf::actor_addr& who, std::string_view topic,
@@ -86,7 +88,8 @@ caf::error shard::limit_error(std::string_view option) const {
 }
 
 caf::error shard::reject_track(caf::error why) {
-  ++counters_.tracks_refused[code_of(why)];
+  const auto code = code_of(why); // An overload has one counter, whatever its caller is told.
+  ++counters_.tracks_refused[code == errc::not_delivered ? errc::limit_reached : code];
   return why;
 }
 
@@ -381,6 +384,22 @@ void shard::handle(const resolve_msg& call, const reply_to<resolve_reply>& reply
   resolver_->resolve(call, reply);
 }
 
+template <class Message>
+void shard::ask_topic(const Message& call, const reply_to<reply_of<Message>>& reply) {
+  if (const auto e = why_closed(); e != errc::none) return reply(make_error(e));
+  if (const auto refusal = overload())
+    return reply(make_error(errc::not_delivered, text_of(refusal)));
+  topic_asks_->ask(call, steady_now() - shedder_.wait(), reply);
+}
+
+void shard::handle(const ask_any_msg& call, const reply_to<ask_reply>& reply) {
+  ask_topic(call, reply);
+}
+
+void shard::handle(const ask_all_msg& call, const reply_to<ask_all_reply>& reply) {
+  ask_topic(call, reply);
+}
+
 void shard::handle(const sync_msg& call, const reply_to<sync_reply>& reply) {
   if (const auto e = why_closed(); e != errc::none) return reply(make_error(e));
   syncs_->add(call, reply);
@@ -410,6 +429,7 @@ void shard::handle(const add_subscription& call, const reply_to<void>& reply) {
     return reply(make_error(e));
   if (memory_->subscriptions.size() >= limits.max_subscriptions)
     return reply(limit_error("max_subscriptions"));
+  if (claim->follower && readiness_->check()) feed_.set_ready();
   feed_.add({claim->key, who, request.what, request.text, request.first_and_last, {}, {}, claim});
   memory_->monitors.add(who);
   schedule_work();
@@ -418,7 +438,9 @@ void shard::handle(const add_subscription& call, const reply_to<void>& reply) {
 }
 
 expected<void> shard::handle(const settle_subscription& call) {
-  return feed_.settle(call.key) ? expected<void>{} : handle(remove_subscription{call.key});
+  if (!feed_.settle(call.key)) return handle(remove_subscription{call.key});
+  schedule_work();
+  return {};
 }
 
 expected<void> shard::handle(const remove_subscription& call) {

@@ -86,6 +86,8 @@ void shard::start_machine() {
   const auto run_event = [this](const cluster::event& event) { run(event); };
   dispatcher_.emplace(context, *machine_, run_event);
   keys_.emplace(context, *this, *machine_, *dispatcher_);
+  readiness_.emplace(context, [this] { on_ready(); });
+  topic_asks_.emplace(context, machine_->state(), *dispatcher_, *keys_, *readiness_);
   resolver_.emplace(context, machine_->state());
   syncs_.emplace(context, run_event);
   phase_ = phase::running;
@@ -97,12 +99,16 @@ void shard::start_machine() {
             "scheduler: raise the thread limit of the process"});
 }
 
+std::shared_ptr<crdt::presence_table> shard::published_table() const {
+  return pool_->read(
+      number_, [](const published_shard* old) { return old != nullptr ? old->table : nullptr; });
+}
+
 /// Fills a new state machine with the own presences that readers have seen last, if any.
 void shard::restore() {
   auto& monitors = memory_->monitors;
   auto& leases = memory_->leases;
-  const auto old_table = pool_->read(
-      number_, [](const published_shard* old) { return old != nullptr ? old->table : nullptr; });
+  const auto old_table = published_table();
   const auto previous = old_table ? own_presences(*old_table, memory_->publisher) : takeover{};
   for (const auto& x : previous.own) {
     const auto actor = x.actor();
@@ -114,7 +120,7 @@ void shard::restore() {
 }
 
 /// Continues with the previous actor's state machine. The new handler gets all that readers see.
-void shard::take_over_machine() {
+void shard::take_over_machine(restart_diff& for_followers) {
   endpoint_ = pool_->endpoint();
   std::vector<std::uint64_t> gone;
   machine_->state().find(machine_->self())->living.walk(0, crdt::no_clock, [&](auto, auto record) {
@@ -126,8 +132,13 @@ void shard::take_over_machine() {
     actions.reports.clear();
     commit(std::move(actions));
   };
-  commit_unreported(step(cluster::timer_due{})); // The last dispatch may lack its changes.
-  commit_unreported(step(cluster::op_actors_gone{gone}));
+  const auto run_unreported = [&](const cluster::event& event) {
+    auto actions = step(event);
+    for_followers.note_reasons(table(), actions);
+    commit_unreported(std::move(actions));
+  };
+  run_unreported(cluster::timer_due{}); // The last dispatch may lack its changes.
+  run_unreported(cluster::op_actors_gone{gone});
   commit_unreported(step(cluster::op_restart{next_incarnation()}, {story_cause::restart}));
   for (const auto& peer : machine_->replicas())
     if (peer.status == cluster::replica_status::up && peer.id != machine_->self())
@@ -163,7 +174,7 @@ void shard::report_state() {
 }
 
 /// Makes the shard reachable.
-void shard::open() {
+void shard::open(const restart_diff& for_followers) {
   auto& monitors = memory_->monitors;
   memory_->leases.keep_only(
       [this](std::uint64_t lease) { return table().count_of_actor(lease) != 0; });
@@ -176,10 +187,17 @@ void shard::open() {
   pool_->publish(number_, {inner_shard{this}, machine_->state().shared_table(), errc::none});
   if (const auto until = memory_->drain_until)
     run(cluster::op_drain{std::max(*until - steady_now(), cluster::instant{1})});
-  feed_.open(table());
+  feed_.open(table(), for_followers.finish(table(), machine_->self()));
+  if (memory_->subscriptions.has_followers() && readiness_->check()) feed_.set_ready();
   // The previous incarnation may have exited with such a call in its mailbox.
   for (const auto key : memory_->subscriptions.ids())
     static_cast<void>(handle(settle_subscription{key}));
+  schedule_work();
+}
+
+void shard::on_ready() {
+  feed_.set_ready();
+  topic_asks_->on_ready();
   schedule_work();
 }
 
@@ -216,6 +234,9 @@ void shard::on_exit() {
   if (syncs_) syncs_->fail_all(why);
   syncs_.reset();
   resolver_.reset();
+  if (topic_asks_) topic_asks_->close();
+  topic_asks_.reset();
+  readiness_.reset();
   keys_.reset();
   dispatcher_.reset();
 
@@ -244,6 +265,8 @@ void shard::on(const timer_fired& fired) {
     return receive();
   case timer::asks:
     return keys_->expire();
+  case timer::unready_asks:
+    return topic_asks_->expire();
   case timer::init_timeout:
     if (handler_.present()) report_failure(handler_.handle_info(info{}));
     return;
@@ -269,6 +292,8 @@ void shard::on(task which) {
     return receive();
   case task::probe:
     return shedder_.probe_returned();
+  case task::ask_again:
+    return topic_asks_->ask_again();
   case task::take_acks:
     return take_acks();
   }
@@ -285,8 +310,9 @@ void shard::take_acks() {
     feed_.resync(subscription);
     notify({notice_level::warning, "slow_subscriber", errc::limit_reached, pool_->node_name(),
             pool_->name(),
-            "a subscriber fell behind, and gets the state instead of the diffs that it missed: "
-            "make it faster, or raise subscriber_credit and subscriber_credit_bytes for bursts"});
+            "a subscriber fell behind, and gets the state or one combined diff instead of the "
+            "diffs that it missed: make it faster, or raise subscriber_credit and "
+            "subscriber_credit_bytes for bursts"});
     schedule_work();
   }
   const auto [diffs, wait] = feed_.take_backlog();

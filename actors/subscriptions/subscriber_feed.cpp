@@ -5,7 +5,6 @@
 
 #include <algorithm>
 #include <string_view>
-#include <type_traits>
 #include <utility>
 
 namespace rollcall::actors {
@@ -60,6 +59,12 @@ std::size_t size_of(const std::vector<presence_list>& lists) {
   return total;
 }
 
+void keep_if_follower(subscriber& who, const diff& missed) {
+  if (!who.is_follower()) return;
+  if (!who.missed) who.missed = std::make_unique<combined_diff>();
+  who.missed->add(missed);
+}
+
 } // namespace
 
 subscriber_feed::subscriber_feed(caf::local_actor& self, std::uint32_t shard, const limits& limits,
@@ -72,18 +77,35 @@ subscriber_feed::subscriber_feed(caf::local_actor& self, std::uint32_t shard, co
       copies_(copies),
       on_acks_(std::move(on_acks)) {}
 
-void subscriber_feed::open(const crdt::presence_table& table) {
+void subscriber_feed::open(const crdt::presence_table& table, diff since_restart) {
   table_ = &table;
   for (const auto id : subscriptions_.ids()) {
     auto& to = *subscriptions_.find(id);
     to.credit = {};
     to.later.clear();
     if (to.held) to.held->clear();
-    send_state(to);
+    if (!to.is_follower()) {
+      send_state(to);
+    } else if (to.follower != subscriber::first_diff::sent) {
+      to.follower = subscriber::first_diff::waiting;
+      to.missed = nullptr;
+    } else if (to.missed) {
+      send_missed(to);
+    }
   }
+  if (since_restart.empty()) return;
+  subscriptions_.route(std::make_shared<const diff>(std::move(since_restart)),
+                       [this](subscriber& to, const shared_diff& part) {
+                         if (to.follower == subscriber::first_diff::sent)
+                           send(to, 0, diff_msg{to.claim->id, shard_, part});
+                       });
 }
 
 bool subscriber_feed::add(subscriber fresh) {
+  if (fresh.claim->follower) {
+    fresh.follower = subscriber::first_diff::waiting;
+    return subscriptions_.add(std::move(fresh));
+  }
   const auto id = fresh.id;
   fresh.held.emplace();
   if (!subscriptions_.add(std::move(fresh))) return false;
@@ -103,6 +125,7 @@ bool subscriber_feed::settle(std::uint64_t subscription) {
         compat::numbered_request(self_, receiver, number, std::move(message));
     to->held.reset();
   }
+  if (may_start(*to)) start_follower(*to);
   return state != subscription_claim::status::cancelled;
 }
 
@@ -137,6 +160,7 @@ void subscriber_feed::send_diff(const shared_diff& all, millis now) {
 }
 
 void subscriber_feed::offer(subscriber& to, const shared_diff& changes, std::size_t bytes) {
+  if (to.follower == subscriber::first_diff::waiting) return;
   if (to.credit.messages() != 0) await_acks();
   switch (to.credit.offer(bytes, {limits_.subscriber_credit, limits_.subscriber_credit_bytes})) {
   case subscriber_credit::verdict::send:
@@ -145,10 +169,59 @@ void subscriber_feed::offer(subscriber& to, const shared_diff& changes, std::siz
   case subscriber_credit::verdict::keep:
     return to.later.push_back(changes);
   case subscriber_credit::verdict::give_up:
-    return free_elements(to.later);
+    for (const auto& earlier : to.later) keep_if_follower(to, *earlier);
+    free_elements(to.later);
+    [[fallthrough]];
   case subscriber_credit::verdict::skip:
-    return;
+    return keep_if_follower(to, *changes);
   }
+}
+
+// -- followers ------------------------------------------------------------------------
+
+void subscriber_feed::set_ready() {
+  if (std::exchange(is_ready_, true)) return;
+  std::map<std::pair<selection, std::string_view>, shared_diff> by_selector;
+  for (const auto id : subscriptions_.ids()) {
+    auto& to = *subscriptions_.find(id);
+    if (!may_start(to)) continue;
+    if (auto& shared = by_selector[{to.what, to.text}])
+      send_first_diff(to, shared);
+    else
+      shared = start_follower(to);
+  }
+}
+
+bool subscriber_feed::may_start(const subscriber& who) const {
+  return is_ready_ && who.follower == subscriber::first_diff::waiting
+         && who.claim->state == subscription_claim::status::confirmed;
+}
+
+/// Returns the first diff if it could be made directly from the table.
+shared_diff subscriber_feed::start_follower(subscriber& to) {
+  to.follower = subscriber::first_diff::copying;
+  const auto lists = lists_for(to, *table_);
+  note_unlisted(to, *table_);
+  if (size_of(lists) > limits_.batch || !to.unlisted.empty()) {
+    send_state(to);
+    return nullptr;
+  }
+  auto joins = std::make_shared<diff>();
+  for (const auto& list : lists)
+    for (const auto one : list) append_join(*joins, one.to_presence(), list.size());
+  send_first_diff(to, joins);
+  return joins;
+}
+
+void subscriber_feed::send_first_diff(subscriber& to, shared_diff joins) {
+  to.follower = subscriber::first_diff::sent;
+  send(to, 0, diff_msg{to.claim->id, shard_, std::move(joins)});
+}
+
+void subscriber_feed::send_missed(subscriber& to) {
+  to.credit.caught_up();
+  auto changes = std::make_shared<const diff>(std::exchange(to.missed, nullptr)->take());
+  if (!changes->empty()) send(to, 0, diff_msg{to.claim->id, shard_, std::move(changes)});
 }
 
 // -- states ---------------------------------------------------------------------------
@@ -157,7 +230,7 @@ void subscriber_feed::resync(std::uint64_t subscription) {
   auto* to = subscriptions_.find(subscription);
   if (to == nullptr) return;
   ++resyncs_;
-  send_state(*to);
+  to->is_follower() ? send_missed(*to) : send_state(*to);
 }
 
 void subscriber_feed::send_state(subscriber& to) {
@@ -180,7 +253,16 @@ void subscriber_feed::send_state(subscriber& to) {
   for (const auto& list : lists)
     for (const auto x : list) presences.push_back(x.to_presence());
   note_unlisted(to, *table_);
-  send(to, 0, state_msg{to.claim->id, shard_, with_unlisted(std::move(presences), to)});
+  send_presences(to, std::move(presences));
+}
+
+void subscriber_feed::send_presences(subscriber& to, std::vector<presence> listed) {
+  auto state = with_unlisted(std::move(listed), to);
+  if (!to.is_follower()) return send(to, 0, state_msg{to.claim->id, shard_, std::move(state)});
+  auto joins = std::make_shared<diff>();
+  const auto topic_size = to.what == selection::topic ? state.size() : 0;
+  for (auto& one : state) append_join(*joins, std::move(one), topic_size);
+  send_first_diff(to, std::move(joins));
 }
 
 std::vector<presence_list> subscriber_feed::begin_copy(subscriber& to) {
@@ -200,7 +282,7 @@ void subscriber_feed::finish_state(std::uint64_t subscription, std::vector<prese
   if (to == nullptr) return;
   const auto later = std::exchange(to->later, {});
   to->credit.copied();
-  send(*to, 0, state_msg{to->claim->id, shard_, with_unlisted(std::move(presences), *to)});
+  send_presences(*to, std::move(presences));
   for (const auto& changes : later) offer(*to, changes, memory_of(*changes));
 }
 
@@ -217,7 +299,7 @@ void subscriber_feed::send(subscriber& to, std::size_t bytes, Message message) {
     });
     prune_at_ = 2 * in_flight_.size() + 1024;
   }
-  if (std::is_same_v<Message, state_msg>) await_acks(); // No diff may ever come to take them.
+  if (bytes == 0) await_acks(); // No diff may ever come to take them.
   to.credit.sent(bytes);
   in_flight_.emplace(++sent_, in_flight{to.id, bytes, now_});
   if (to.held)

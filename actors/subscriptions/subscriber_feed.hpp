@@ -4,6 +4,9 @@
 // acknowledgement returns the credit. A subscriber without credit misses diffs, and gets the state
 // again when it has caught up. `subscriber_credit` makes these decisions.
 //
+// A follower never gets a state. Its first diff has all presences as joins, and the diffs that it
+// misses are combined into one.
+//
 // While each subscriber handles a diff before the next one, acknowledgements do not wake the shard.
 // The next diff takes them.
 //
@@ -44,7 +47,10 @@ public:
                   long_copies& copies, std::function<void()> on_acks);
 
   /// Starts to serve this table, and sends its state to the subscribers that exist already.
-  void open(const crdt::presence_table&);
+  /// Followers get `since_restart` instead.
+  void open(const crdt::presence_table&, diff since_restart = {});
+  /// Lets followers have their first diffs. Requires that all changes were sent as diffs.
+  void set_ready();
 
   /// Adds the subscriber, whose state and diffs are held back until `settle`. Returns false if its
   /// key is in use.
@@ -72,7 +78,8 @@ public:
   /// Returns the credit for all collected responses. The result lists the subscriptions that
   /// have missed diffs and are ready for `resync`.
   std::vector<std::uint64_t> take_acks(millis now);
-  /// Sends the state again. Requires that all changes of the table were sent as diffs.
+  /// Sends the state again, or what a follower has missed. Requires that all changes of the table
+  /// were sent as diffs.
   void resync(std::uint64_t subscription);
   std::uint64_t resyncs() const noexcept { return resyncs_; }
 
@@ -80,7 +87,7 @@ private:
   /// A message that its subscriber has not acknowledged yet.
   struct in_flight {
     std::uint64_t subscription;
-    std::size_t bytes; ///< Is 0 for a state.
+    std::size_t bytes; ///< Is 0 for a state, and for a diff in its place.
     millis sent;
   };
 
@@ -88,6 +95,11 @@ private:
   void await_acks();
   void offer(subscriber&, const shared_diff&, std::size_t bytes);
   void send_state(subscriber&);
+  void send_missed(subscriber&);
+  bool may_start(const subscriber&) const;
+  shared_diff start_follower(subscriber&);
+  void send_first_diff(subscriber&, shared_diff);
+  void send_presences(subscriber&, std::vector<presence>);
   std::vector<presence_list> begin_copy(subscriber&);
   void finish_state(std::uint64_t subscription, std::vector<presence>);
   template <class Message>
@@ -107,6 +119,7 @@ private:
   backlog backlog_;
   millis now_{0}; ///< The time of the latest diff.
   answer_box acks_;
+  bool is_ready_ = false;
   bool awaits_acks_ = false;
   std::vector<std::uint64_t> caught_up_; ///< The next result of `take_acks`.
 };

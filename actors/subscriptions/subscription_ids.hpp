@@ -47,6 +47,8 @@ struct subscription_claim {
   mutable std::mutex confirming{};
   /// Cancelled subscriptions of this subscriber and ID that may still send: their keys and shards.
   std::vector<std::pair<std::uint64_t, std::optional<std::size_t>>> predecessors{};
+  /// Is set if the subscriber gets only diffs. It keeps the result of `follow` active.
+  std::shared_ptr<void> follower{};
 };
 
 class subscription_ids : public std::enable_shared_from_this<subscription_ids> {

@@ -123,6 +123,10 @@ bool subscription_table::has_actor(std::uint64_t actor) const {
   return at != by_actor_.end() && at->first == actor;
 }
 
+bool subscription_table::has_followers() const {
+  return std::ranges::any_of(by_id_, [](const auto& one) { return one.second.is_follower(); });
+}
+
 bool subscription_table::wanted(std::string_view topic) const {
   if (!all_.empty() || by_topic_.find(topic) != by_topic_.end()) return true;
   bool found = false;

@@ -1,6 +1,7 @@
 // The subscribers of a shard: what each wants, and how far it may fall behind.
 #pragma once
 
+#include "actors/subscriptions/combined_diff.hpp"
 #include "actors/subscriptions/subscription_ids.hpp"
 #include "cluster/gossip/diff_builder.hpp"
 #include "crdt/store.hpp"
@@ -99,6 +100,13 @@ struct subscriber {
   std::optional<std::vector<std::pair<std::uint64_t, caf::message>>> held{};
   /// Its next state also has these, because their leaves will follow that state.
   std::vector<presence> unlisted{};
+
+  /// How far the first diff of a follower is. Other subscribers are `none`.
+  enum class first_diff : std::uint8_t { none, waiting, copying, sent };
+  first_diff follower = first_diff::none;
+  std::unique_ptr<combined_diff> missed{}; ///< Exists only while a follower is behind.
+
+  bool is_follower() const noexcept { return follower != first_diff::none; }
 };
 
 using shared_diff = std::shared_ptr<const diff>;
@@ -115,6 +123,8 @@ public:
   /// Returns the subscriptions of one actor.
   std::vector<std::uint64_t> ids_of(std::uint64_t actor) const;
   bool has_actor(std::uint64_t actor) const;
+  /// Complexity: O(size).
+  bool has_followers() const;
 
   bool wants_first_and_last() const noexcept { return counting_ != 0; }
   /// Returns true if a subscriber wants that topic.

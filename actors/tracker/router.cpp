@@ -1,5 +1,6 @@
 #include "actors/tracker/router.hpp"
 
+#include "actors/basics/repeatable_request.hpp"
 #include "actors/shard/clock.hpp"
 #include "actors/tracker/operations.hpp"
 #include "actors/tracker/reader.hpp"
@@ -127,9 +128,15 @@ void tracker_request::send(const renew_msg& request, const reply_to<renew_reply>
 
 // -- subscriptions --------------------------------------------------------------------
 
+void tracker_request::send(const subscribe_msg& request,
+                           const reply_to<subscribe_reply>& reply) const {
+  subscribe(request, nullptr, reply);
+}
+
 /// Each shard takes the subscription and holds back its messages. They are released after the
 /// reply, or dropped if any shard has rejected it.
-void tracker_request::send(subscribe_msg request, const reply_to<subscribe_reply>& reply) const {
+void tracker_request::subscribe(subscribe_msg request, std::shared_ptr<void> follower,
+                                const reply_to<subscribe_reply>& reply) const {
   if (!request.who) request.who = sender_;
   auto only = only_shard_;
   if (!only && request.what == selection::topic) only = pool_->shard_of(request.text);
@@ -137,6 +144,7 @@ void tracker_request::send(subscribe_msg request, const reply_to<subscribe_reply
   const caller subscriber{{}, request.who ? request.who->id() : 0};
   const auto claimed = pool_->subscriptions().claim(sender(), subscriber, request.id, only);
   if (!claimed) return reply(claimed.error());
+  (*claimed)->follower = std::move(follower);
   const auto& predecessors = (*claimed)->predecessors;
   const auto add = sum_of_replies<void>(
       predecessors.size() + 1, [*this, claim = *claimed, reply](const expected<void>& taken) {
@@ -261,7 +269,7 @@ void pass_to_shard(const pool& home, std::size_t number, caf::mailbox_element_pt
                   home.name(), text_of(to.error())});
         } else {
           compat::respond(caf::actor_cast<caf::strong_actor_ptr>(home.supervisor()), *held,
-                          caf::make_message(to.error()));
+                          caf::make_message(temporary_refusal(held->mid, to.error())));
         }
       });
 }

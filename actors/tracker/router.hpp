@@ -31,11 +31,14 @@ public:
   /// Follows the message's row in operations.hpp.
   template <class Reply, class Message>
   void route(const Message&, const reply_to<Reply>&) const;
+  /// `follower` is null for an ordinary subscriber: see `subscription_claim`.
+  void subscribe(subscribe_msg, std::shared_ptr<void> follower,
+                 const reply_to<subscribe_reply>&) const;
 
 private:
   void send(const sync_msg&, const reply_to<sync_reply>&) const;
   void send(const renew_msg&, const reply_to<renew_reply>&) const;
-  void send(subscribe_msg, const reply_to<subscribe_reply>&) const;
+  void send(const subscribe_msg&, const reply_to<subscribe_reply>&) const;
   void send(const unsubscribe_msg&, const reply_to<void>&) const;
   void send(const observe_msg&, const reply_to<void>&) const;
   void send(const ready_msg&, const reply_to<void>&) const;

@@ -34,7 +34,11 @@ supervisor::supervisor(tracker_impl& self, std::shared_ptr<pool> x)
 
 void supervisor::publish_handle() {
   // CAF runs the monitor that was attached first after all others.
-  if (pool_->node()) self_.attach_functor([home = pool_] { home->down().finish({}); });
+  self_.attach_functor(
+      [home = pool_, others = dependents_, me = self_.address()](const caf::error& why) {
+        others->notify_all({me, why});
+        home->down().finish(why);
+      });
   pool_->set_supervisor(tracker_actor{&self_}, *this);
 }
 
@@ -212,7 +216,10 @@ void supervisor::release() {
   for (const auto& x : children_) x.memory->input->close();
   pool_->close(order().how == stop_order::kind::failure ? order().reason : caf::error{});
   pool_->drop_handler();
-  for (const auto& x : children_) x.memory->monitors.clear();
+  for (const auto& x : children_) {
+    x.memory->monitors.clear();
+    x.memory->subscriptions = {};
+  }
   pool_->start()->finish(order().reason);
   step(lifecycle::event::released);
 }

@@ -7,6 +7,7 @@
 #include "actors/directory/pool.hpp"
 #include "actors/lifecycle/actor_work.hpp"
 #include "actors/shard/shard_memory.hpp"
+#include "actors/tracker/dependents.hpp"
 #include "actors/tracker/ready_requests.hpp"
 #include "rollcall/spawn.hpp"
 #include "rollcall/tracker_handler.hpp"
@@ -32,6 +33,8 @@ public:
   /// Starts the shards once the node has started. The pool's start gate gets the result.
   void start() override;
   void await_readiness(const ready_msg& x, const reply_to<void>& reply) { ready_.add(x, reply); }
+  /// Any thread may call it.
+  const std::shared_ptr<dependents>& its_dependents() const noexcept { return dependents_; }
 
 private:
   enum class state { absent, starting, running, ignored };
@@ -74,6 +77,7 @@ private:
   std::size_t next_ = 0; ///< the shard whose first start is awaited; then the pool size
   std::deque<std::chrono::steady_clock::time_point> restarts_;
   ready_requests ready_;
+  const std::shared_ptr<dependents> dependents_ = std::make_shared<dependents>(pool_);
 };
 
 } // namespace rollcall::actors

@@ -2,6 +2,7 @@
 // work of that actor.
 #include "actors/basics/access.hpp"
 #include "actors/basics/notices.hpp"
+#include "actors/basics/repeatable_request.hpp"
 #include "actors/node/node_keeper.hpp"
 #include "actors/shard/handler_host.hpp"
 #include "actors/tracker/reader.hpp"
@@ -190,7 +191,7 @@ compat::enqueued tracker_impl::enqueue(caf::mailbox_element_ptr element, compat:
     if (!failure)
       deliver(std::move(*held), nullptr);
     else if ((*held)->mid.is_request())
-      compat::reject(**held, failure);
+      compat::reject(**held, temporary_refusal((*held)->mid, failure));
     else if (const auto shards = shards_.lock(); shards && !start_->failure())
       notify({notice_level::warning, "message_lost", code_of(failure), shards->node_name(),
               shards->name(), text_of(failure)});

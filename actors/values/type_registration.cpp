@@ -15,7 +15,9 @@ namespace rollcall {
 
 namespace {
 
-static_assert(caf::id_block::rollcall_cluster::end <= caf::id_block::rollcall_values::begin
+static_assert(caf::id_block::rollcall_cluster::end <= caf::id_block::rollcall_detail_asks::begin
+                  && caf::id_block::rollcall_detail_asks::end
+                         <= caf::id_block::rollcall_values::begin
                   && caf::id_block::rollcall_values::end <= caf::id_block::rollcall_detail::begin,
               "the blocks of type ids must not overlap");
 static_assert(caf::id_block::rollcall::end <= ROLLCALL_FIRST_TYPE_ID + 128,
@@ -49,6 +51,7 @@ void init_types() {
   std::call_once(done, [] {
     compat::init_core_types<caf::io::middleman>();
     compat::init_types<caf::id_block::rollcall_cluster>();
+    compat::init_types<caf::id_block::rollcall_detail_asks>();
     compat::init_types<caf::id_block::rollcall_values>();
     compat::init_types<caf::id_block::rollcall_detail>();
     compat::init_types<message_type_ids>();
@@ -61,6 +64,7 @@ void init_types() {
 void detail::add_types(caf::actor_system_config& cfg) {
   if (compat::is_prepared<errc>(cfg)) return;
   compat::add_types<caf::id_block::rollcall_cluster>(cfg);
+  compat::add_types<caf::id_block::rollcall_detail_asks>(cfg);
   compat::add_types<caf::id_block::rollcall_values>(cfg);
   compat::add_types<caf::id_block::rollcall_detail>(cfg);
   compat::add_types<message_type_ids>(cfg);

@@ -57,6 +57,8 @@ public:
 
   std::optional<instant> wake_at() const;
   std::size_t size() const noexcept { return open_.size(); }
+  /// Returns how many more requests of own callers may be open.
+  std::size_t room() const noexcept { return max_open - (open_.size() - from_peers_); }
 
 private:
   struct entry {

@@ -29,6 +29,7 @@
 
 #include <cstdint>
 #include <functional>
+#include <map>
 #include <memory>
 #include <string>
 #include <utility>
@@ -330,6 +331,39 @@ struct ask_reply {
   }
 };
 
+// -- the keys of a topic -------------------------------------------------------------
+// Both requests wait until the tracker is ready (ready.hpp). That wait counts against the timeout.
+
+/// Sends a request to one key of the topic -> ask_reply. The keys take turns, and those of draining
+/// nodes are asked only if no other can be reached. It tries another key only after not_delivered,
+/// so at most one actor gets the request. Errors: as ask_msg.
+struct ask_any_msg {
+  std::string topic;
+  caf::message content;
+  std::uint64_t timeout_ms = 3000; ///< For all attempts together. At most a day counts.
+};
+
+/// Sends a request to each key of the topic, as ask_msg does -> ask_all_reply.
+/// Errors, after which nobody was asked: bad_topic, too_large, cannot_travel; not_delivered if the
+/// tracker is not ready, or if the keys exceed the limit on open requests.
+struct ask_all_msg {
+  std::string topic;
+  caf::message content;
+  std::uint64_t timeout_ms = 3000; ///< A key that takes longer has outcome_unknown.
+};
+struct ask_all_reply {
+  std::map<std::string, expected<ask_reply>> replies{}; ///< by key
+
+  /// Returns each key with its error, or with the result of `ask_reply::get`.
+  template <class T>
+  std::map<std::string, expected<T>> get() const {
+    std::map<std::string, expected<T>> result;
+    for (const auto& [key, reply] : replies)
+      result.emplace(key, reply ? reply->template get<T>() : expected<T>{reply.error()});
+    return result;
+  }
+};
+
 // -- sync ------------------------------------------------------------------------
 
 /// Waits until every linked peer lists what this tracker had acknowledged before, and this tracker
@@ -493,12 +527,13 @@ using extended_tracker_actor =
                      caf::result<track_reply>(claim_msg), caf::result<ask_reply>(ask_msg),
                      caf::result<dispatch_reply>(dispatch_key_msg),
                      caf::result<dispatch_reply>(dispatch_except_msg),
-                     caf::result<track_reply>(claim_since_msg)>;
+                     caf::result<track_reply>(claim_since_msg), caf::result<ask_reply>(ask_any_msg),
+                     caf::result<ask_all_reply>(ask_all_msg)>;
 using extended_reader_actor = compat::extended<reader_actor, caf::result<void>(ready_msg)>;
 using extended_node_actor = compat::extended<node_actor, caf::result<void>(observe_msg)>;
 
-/// Requires an actor of rollcall 0.10 or later, of 0.12 for the messages to keys, and of 0.13 for
-/// `claim_since_msg`.
+/// Requires an actor of rollcall 0.10 or later, of 0.12 for the messages to keys, of 0.13 for
+/// `claim_since_msg`, and of 0.14 for `ask_any_msg` and `ask_all_msg`.
 inline extended_tracker_actor extended(const tracker_actor& x) {
   return caf::actor_cast<extended_tracker_actor>(x);
 }
@@ -626,10 +661,16 @@ CAF_ADD_TYPE_ID(rollcall, (rollcall::dispatch_except_msg))
 
 CAF_END_TYPE_ID_BLOCK(rollcall)
 
-// A program may begin its own block where that one ends, so this message has a number below it.
+// A program may begin its own block where that one ends, so these messages have numbers below it.
 CAF_BEGIN_TYPE_ID_BLOCK(rollcall_detail, ROLLCALL_FIRST_TYPE_ID + 60)
 CAF_ADD_TYPE_ID(rollcall_detail, (rollcall::claim_since_msg))
 CAF_END_TYPE_ID_BLOCK(rollcall_detail)
+
+CAF_BEGIN_TYPE_ID_BLOCK(rollcall_detail_asks, ROLLCALL_FIRST_TYPE_ID + 45)
+CAF_ADD_TYPE_ID(rollcall_detail_asks, (rollcall::ask_any_msg))
+CAF_ADD_TYPE_ID(rollcall_detail_asks, (rollcall::ask_all_msg))
+CAF_ADD_TYPE_ID(rollcall_detail_asks, (rollcall::ask_all_reply))
+CAF_END_TYPE_ID_BLOCK(rollcall_detail_asks)
 
 #undef ROLLCALL_MESSAGE
 #undef ROLLCALL_FIELDS
@@ -725,6 +766,22 @@ auto inspect(Inspector& f, story_fields& x) {
       field("link_lost", entry.link_lost));
 }
 
+/// One entry of an ask_all_reply.
+struct key_result {
+  std::string key;
+  caf::message content;
+  caf::error error;
+};
+
+template <class Inspector>
+auto inspect(Inspector& f, key_result& x) {
+  return compat::fields(f, "rollcall::key_result", x, compat::field("key", x.key),
+                        compat::field("content", x.content), compat::field("error", x.error));
+}
+
+std::vector<key_result> entries_of(const ask_all_reply&);
+ask_all_reply reply_with(const std::vector<key_result>&);
+
 /// Adds rollcall's types and its error category to a config of CAF 0.17.
 void add_types(caf::actor_system_config&);
 
@@ -757,6 +814,26 @@ template <class Inspector>
 auto inspect(Inspector& f, ask_msg& x) {
   return detail::content_fields(f, "rollcall::ask_msg", x, compat::field("key", x.key),
                                 compat::field("timeout_ms", x.timeout_ms));
+}
+
+template <class Inspector>
+auto inspect(Inspector& f, ask_any_msg& x) {
+  return detail::content_fields(f, "rollcall::ask_any_msg", x,
+                                compat::field("timeout_ms", x.timeout_ms));
+}
+
+template <class Inspector>
+auto inspect(Inspector& f, ask_all_msg& x) {
+  return detail::content_fields(f, "rollcall::ask_all_msg", x,
+                                compat::field("timeout_ms", x.timeout_ms));
+}
+
+template <class Inspector>
+auto inspect(Inspector& f, ask_all_reply& x) {
+  auto entries = detail::entries_of(x);
+  auto loaded = [&] { x = detail::reply_with(entries); };
+  return compat::fields_and_then(f, "rollcall::ask_all_reply", x, loaded,
+                                 compat::field("replies", entries));
 }
 
 template <class Inspector>

@@ -1,4 +1,5 @@
-// All of the library `rollcall::rollcall` but type_ids.hpp, which some programs must not include.
+// All of the library `rollcall::rollcall` but service.hpp and type_ids.hpp, whose names and type IDs
+// a program may have already.
 // The optional components have headers of their own: gateway.hpp, prometheus.hpp, simulation.hpp.
 #pragma once
 

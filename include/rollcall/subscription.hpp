@@ -62,6 +62,7 @@ inline constexpr std::size_t most_callback_threads = 32;
 namespace actors {
 class callback_gate;
 class callback_queue;
+class following;
 struct access;
 } // namespace actors
 class roster;
@@ -86,6 +87,7 @@ public:
 
 private:
   friend struct actors::access;
+  friend class actors::following;
   friend class scoped_subscription;
   subscription(std::uint64_t id, const std::shared_ptr<actors::callback_queue>&);
 

@@ -263,6 +263,25 @@ public:
     return x->template get<Reply>();
   }
 
+  // -- the keys of a topic ---------------------------------------------------------
+  // As with `ask`, a scheduled actor must send the message instead. `timeout()` is its timeout.
+
+  /// Sends a request to one key of the topic, and waits for its reply: see ask_any_msg.
+  template <class Reply>
+  [[nodiscard]] expected<Reply> ask_any(std::string_view topic, const caf::message& request) const {
+    auto x = do_ask_any({std::string{topic}, request});
+    if (!x) return std::move(x.error());
+    return x->template get<Reply>();
+  }
+  /// Sends a request to each key, and returns the replies and errors by key: see ask_all_msg.
+  template <class Reply>
+  [[nodiscard]] expected<std::map<std::string, expected<Reply>>>
+  ask_all(std::string_view topic, const caf::message& request) const {
+    auto x = do_ask_all({std::string{topic}, request});
+    if (!x) return std::move(x.error());
+    return x->template get<Reply>();
+  }
+
   // -- without blocking ------------------------------------------------------------
   // For code outside of actors, including handlers. `Message`: any operation of messages.hpp.
   // `timeout()` does not apply.
@@ -381,6 +400,8 @@ private:
                                       std::vector<std::string>, const meta&) const;
   expected<std::uint64_t> do_subscribe(caf::strong_actor_ptr, selector) const;
   expected<ask_reply> do_ask(ask_msg) const;
+  expected<ask_reply> do_ask_any(ask_any_msg) const;
+  expected<ask_all_reply> do_ask_all(ask_all_msg) const;
   expected<void> do_observe(const caf::strong_actor_ptr&) const;
 
   std::shared_ptr<actors::pool> pool_;

@@ -24,6 +24,7 @@ foreach(variant unprivileged no_await await_all await_others)
   add_test(NAME spawn_program_end_${variant} COMMAND spawn_program_end ${variant})
 endforeach()
 rollcall_spawn_test(system_end)
+rollcall_spawn_test(own_names)
 rollcall_spawn_test(flat_memory)
 # What the threads cache would count as in use.
 set_tests_properties(spawn_flat_memory PROPERTIES SKIP_RETURN_CODE 77

@@ -1,4 +1,6 @@
 // CAF 1.x: a tracker in CAF's deterministic fixture behaves the same in every run.
+#include "fixture_service.hpp"
+
 #include <caf/test/caf_test_main.hpp>
 #include <caf/test/fixture/deterministic.hpp>
 #include <caf/test/test.hpp>
@@ -72,6 +74,22 @@ WITH_FIXTURE(fixture) {
     check_eq(lobby->count("room"), 1U);
     check_eq(lobby->stats()->presences, 1U);
     check(lobby->stop().has_value());
+  }
+
+  TEST("the names for services work in the fixture") {
+    const auto lobby = sys.spawn<rollcall::tracker_impl>(rollcall::tracker_options{});
+    std::string heard;
+    const auto ada = sys.spawn(service_member, lobby, &heard);
+    dispatch_messages();
+    check_eq(heard, "+ada any all ");
+    const auto signal = rollcall::wait_for_shutdown_signal(lobby);
+    check(rollcall::code_of(signal.error()) == rollcall::errc::would_deadlock);
+    SECTION("the actor exits with the tracker") {
+      inject_exit(lobby);
+      dispatch_messages();
+      check(terminated(ada));
+    }
+    SECTION("the fixture may end while both run") { sys.registry().put("ada", ada); }
   }
 
   TEST("what needs threads or would wait for the test is refused") {

@@ -1,4 +1,6 @@
 // CAF 0.17: a tracker under the scheduler for tests follows its clock, and needs no stop.
+#include "fixture_service.hpp"
+
 #include <caf/scheduler/test_coordinator.hpp>
 
 #include <cstdio>
@@ -37,6 +39,13 @@ std::string run_once() {
     scheduler.advance_time(1s);
     if (second == 9) log += " after 9 s ";
   }
+  const auto plain = system.spawn<rollcall::tracker_impl>(rollcall::tracker_options{.name = "team"});
+  std::string heard;
+  const auto member = system.spawn(service_member, plain, &heard);
+  scheduler.run();
+  if (heard != "+ada any all ") return heard;
+  const auto signal = rollcall::wait_for_shutdown_signal(plain);
+  if (rollcall::code_of(signal.error()) != rollcall::errc::would_deadlock) return "no refusal";
   return log;
 }
 

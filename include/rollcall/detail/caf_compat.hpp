@@ -37,6 +37,7 @@
 // (`cmake -DROLLCALL_FIRST_TYPE_ID=...`). rollcall uses 128 numbers from there:
 //
 //   from  0   messages of the endpoint        cluster/caf/messages.hpp
+//   from 45   ask_any and ask_all             messages.hpp
 //   from 48   values                          type_ids.hpp
 //        60   claim_since_msg                 messages.hpp
 //   from 61   handles (CAF 1.x)               messages.hpp
@@ -346,6 +347,20 @@ void delayed_anon_send(const caf::actor& to, std::chrono::duration<Rep, Period> 
 /// costs time in proportion to the number of pending ones.
 caf::disposable set_request_timeout(caf::local_actor&, caf::timespan, caf::message_id response);
 #endif
+
+/// Lets a request that is never sent time out. Unlike a delayed message, this timer needs no
+/// handler in the actor's behavior.
+template <class Self>
+void expect_timeout(Self& self, caf::message_id request, std::chrono::milliseconds delay,
+                    const caf::behavior& on_error) {
+#if ROLLCALL_CAF_0
+  self.request_response_timeout(caf::duration{delay}, request);
+  self.add_multiplexed_response_handler(request.response_id(), on_error);
+#else
+  self.add_multiplexed_response_handler(request.response_id(), on_error,
+                                        set_request_timeout(self, delay, request.response_id()));
+#endif
+}
 
 /// `timeout`: a duration, or caf::infinite. Continue with `.then(ok, failed)` in an actor,
 /// with `.receive(ok, failed)` in a scoped_actor.

@@ -1,0 +1,91 @@
+// Subscribes an actor as a follower. The shards send it their diffs directly (subscriber_feed.hpp),
+// since a dispatch would overtake a diff that passed through another actor.
+#include "actors/basics/callback_gate.hpp"
+#include "actors/service/presence_plan.hpp"
+#include "actors/service/tracker_exit.hpp"
+#include "actors/tracker/router.hpp"
+
+#include <utility>
+
+namespace rollcall {
+
+/// What the `subscription` of a follower names. The shards own it, through their claim.
+class actors::following final : public callback_gate,
+                                public std::enable_shared_from_this<following> {
+public:
+  following(std::shared_ptr<dependents> of_tracker, const caf::scheduled_actor& self)
+      : callback_gate(nullptr), dependents_(std::move(of_tracker)), who_(self.address()) {}
+
+  ~following() override {
+    if (is_open()) dependents_->remove(who_.id());
+  }
+
+  subscription handle() {
+    subscription result;
+    result.id_ = id_;
+    result.gate_ = weak_from_this();
+    return result;
+  }
+
+  void subscribe(const selector& topics) {
+    const auto home = dependents_->running_pool();
+    if (!home) return;
+    home->start()->wait([me = shared_from_this(), topics](const caf::error& /*failure*/) {
+      me->subscribe_now(topics);
+    });
+  }
+
+private:
+  void subscribe_now(const selector& topics) {
+    const auto home = dependents_->running_pool();
+    const auto actor = caf::actor_cast<caf::strong_actor_ptr>(who_);
+    if (!home || !actor || !is_open()) return;
+    tracker_request{home}.subscribe(
+        {actor, topics.what, topics.text, id_, true}, shared_from_this(),
+        [me = shared_from_this(), topics](const expected<subscribe_reply>& reply) {
+          if (!reply) return me->handle_failure(reply.error(), topics);
+          if (!me->is_open()) me->unsubscribe(); // `cancel` may have come before the claim.
+        });
+  }
+
+  void handle_failure(const caf::error& why, const selector& topics) {
+    const auto home = dependents_->running_pool();
+    const auto tracker = home ? caf::actor_cast<caf::actor>(home->supervisor()) : nullptr;
+    if (!tracker || !is_open()) return;
+    if (code_of(why) == errc::timed_out
+        || code_of(why) == errc::shutting_down) { // A shard crashed.
+      call_msg again{[me = shared_from_this(), topics] { me->subscribe_now(topics); }};
+      return cluster::send_after(presence_plan::first_pause, tracker,
+                                 caf::make_message(std::move(again)));
+    }
+    close();
+    send_exit_message(who_, {{}, why});
+  }
+
+  void unsubscribe() const {
+    if (const auto home = dependents_->running_pool())
+      tracker_request{home}.route<void>(unsubscribe_msg{id_},
+                                        [](const expected<void>& /*done*/) {});
+  }
+
+  void closed(bool captures_left) override {
+    callback_gate::closed(captures_left);
+    dependents_->remove(who_.id());
+    unsubscribe();
+  }
+
+  const std::shared_ptr<dependents> dependents_;
+  const caf::actor_addr who_;
+  const std::uint64_t id_ = next_subscription_key();
+};
+
+subscription follow(caf::scheduled_actor* self, const detail::any_tracker& lobby,
+                    const selector& topics) {
+  auto dependents = actors::add_dependent(lobby, self->address());
+  if (!dependents) return {};
+  const auto follower = std::make_shared<actors::following>(std::move(dependents), *self);
+  follower->subscribe(topics);
+  return follower->handle();
+}
+
+} // namespace rollcall

@@ -1,0 +1,29 @@
+#include "actors/service/tracker_exit.hpp"
+
+#include "actors/basics/access.hpp"
+#include "actors/tracker/supervisor.hpp"
+
+namespace rollcall::actors {
+
+void at_tracker_exit(const detail::any_tracker& lobby, const exit_callback& notify_exit) {
+  if (auto* const home = access::pool_of(lobby.value)) return home->down().wait(notify_exit);
+  auto* const actor = lobby.actor ? caf::actor_cast<caf::abstract_actor*>(lobby.actor) : nullptr;
+  if (dynamic_cast<tracker_impl*>(actor) == nullptr)
+    return notify_exit(find_tracker(lobby.actor).error());
+  actor->attach_functor([notify_exit](const caf::error& why) { notify_exit(why); });
+}
+
+std::shared_ptr<dependents> add_dependent(const detail::any_tracker& lobby,
+                                          const caf::actor_addr& who) {
+  if (lobby.value && lobby.actor) {
+    auto all = supervisor::of(*caf::actor_cast<caf::abstract_actor*>(lobby.actor)).its_dependents();
+    all->add(who);
+    return all;
+  }
+  at_tracker_exit(lobby, [who, source = lobby.actor.address()](const caf::error& why) {
+    send_exit_message(who, {source, why});
+  });
+  return nullptr;
+}
+
+} // namespace rollcall::actors

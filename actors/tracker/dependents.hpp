@@ -1,0 +1,54 @@
+// The actors that get an exit message when a tracker exits.
+//
+// A link of CAF would also stop the tracker when such an actor exits, and a monitor of CAF would
+// take memory for as long as the tracker runs.
+//
+// Thread-safety: any thread. No actor is kept alive.
+#pragma once
+
+#include "actors/directory/pool.hpp"
+#include "actors/tracker/retry_pacer.hpp"
+
+#include <cstdint>
+#include <map>
+#include <memory>
+#include <mutex>
+#include <optional>
+
+namespace rollcall::actors {
+
+/// Sends an exit message that ends an actor unless it handles the message.
+void send_exit_message(const caf::actor_addr& receiver, caf::exit_msg);
+
+class dependents : public std::enable_shared_from_this<dependents> {
+public:
+  explicit dependents(const std::shared_ptr<pool>& home) : pool_(home) {}
+
+  /// Returns null once the tracker is stopping.
+  std::shared_ptr<pool> running_pool() const;
+  retry_pacer& retries() noexcept { return retries_; }
+
+  /// The calls are counted. An actor gets one message, however often it was added.
+  void add(const caf::actor_addr&);
+  /// Undoes one `add`, unless the tracker is stopping.
+  void remove(caf::actor_id);
+  /// The same, when that actor exits.
+  void remove_at_exit(const caf::actor_addr&);
+  /// Also sends the message to those that are added later.
+  void notify_all(const caf::exit_msg&);
+
+private:
+  struct entry {
+    caf::actor_addr who;
+    std::uint32_t count = 0;
+    bool stays_until_exit = false;
+  };
+
+  const std::weak_ptr<pool> pool_;
+  retry_pacer retries_;
+  std::mutex mutex_;
+  std::map<caf::actor_id, entry> by_id_;
+  std::optional<caf::exit_msg> exit_;
+};
+
+} // namespace rollcall::actors

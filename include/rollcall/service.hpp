@@ -1,0 +1,89 @@
+// What every service needs: actors that stay listed, actors that follow a topic, and a shutdown.
+//
+//     caf::behavior session(caf::event_based_actor* self, tracker lobby, std::string user) {
+//       own_presence me{self, lobby};
+//       me.set("room:1", user);
+//       follow(self, lobby, on_topic("room:1"));
+//       return {[=](const std::string& status) { me.set("room:1", user, {{"status", status}}); },
+//               [](const diff_msg& diff) { ... }};
+//     }
+//
+// Both outlast an overload and the restart of a shard. When the tracker exits, the actor gets one
+// exit message with the tracker's reason, or with `shutting_down` after a stop or a kill. The
+// actor's own exit never stops the tracker, and neither of the two keeps the actor alive.
+//
+// `self` points to a typed or untyped event-based actor. `lobby` is a `tracker` or a
+// `tracker_actor` of the same actor system.
+//
+// rollcall.hpp does not include this header, because programs may have these names already.
+#pragma once
+
+#include "rollcall/rollcall.hpp"
+
+#include <concepts>
+#include <functional>
+#include <memory>
+#include <string>
+#include <utility>
+
+namespace rollcall {
+
+namespace detail {
+
+/// A parameter that takes either kind of handle.
+struct any_tracker {
+  any_tracker(tracker handle) : value(std::move(handle)), actor(value.as_actor()) {}
+  template <std::convertible_to<tracker_actor> Handle>
+  any_tracker(const Handle& handle) : actor(handle) {
+    if (auto found = find_tracker(actor)) value = std::move(*found);
+  }
+
+  // Either one may be empty once the tracker stops.
+  tracker value;
+  tracker_actor actor;
+};
+
+} // namespace detail
+
+/// One presence of an actor, which says how it wants to be listed. No function blocks.
+///
+/// Copies name the same presence. Destroying them does not untrack: the presence leaves when its
+/// actor exits. Thread-safety: only that actor may call the functions.
+class own_presence {
+public:
+  /// `on_error` runs in the actor if the latest call is rejected, as in a full topic or a drain.
+  /// The actor then stays listed as before. Without a callback, it gets an exit message.
+  own_presence(caf::scheduled_actor* self, const detail::any_tracker& lobby,
+               std::function<void(const caf::error&)> on_error = nullptr);
+
+  /// Joins, updates the meta, or moves: it joins the new topic or key, and then leaves the old one.
+  /// A join is sent at once. Of the updates that wait for the shard, only the latest one is sent.
+  /// A presence that is a claim stays one until it moves.
+  void set(std::string topic, std::string key, meta data = {}) const;
+  /// The same as a claim, whose time is that of the constructor: see `claim_since_msg`. The actor
+  /// must handle `replaced_msg`. If it is listed there by `set`, it leaves and joins again.
+  void claim(std::string topic, std::string key, meta data = {}) const;
+  /// Leaves, even during a drain. It is sent at once, so the actor may quit next.
+  void untrack() const;
+
+private:
+  class impl;
+  std::shared_ptr<impl> impl_;
+};
+
+/// Sends the actor a `diff_msg` for each change, with `first` and `last`, and never a `state_msg`.
+///
+/// The first diff of each shard comes when the tracker is ready. It has all presences as joins, and
+/// may be empty. If the actor falls behind, or a shard restarts, one diff has the difference.
+/// Diffs that were already sent still arrive after `cancel`; their `id` is that of the result.
+/// Errors, as an exit message: bad_topic, limit_reached, no_such_tracker.
+subscription follow(caf::scheduled_actor* self, const detail::any_tracker& lobby,
+                    const selector& topics);
+
+/// Blocks until the process gets SIGTERM or SIGINT. It handles these signals only while it waits,
+/// so a second one ends the process. A signal wakes all threads that wait.
+/// Errors: the tracker's exit reason, or shutting_down if it has none; would_deadlock in a handler
+/// or on virtual time.
+[[nodiscard]] expected<void> wait_for_shutdown_signal(const detail::any_tracker& lobby);
+
+} // namespace rollcall

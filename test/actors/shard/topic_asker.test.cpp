@@ -1,0 +1,90 @@
+// `ask_any` and `ask_all` on one node.
+#include "cluster/gossip/asks.hpp"
+#include "test/actors/service/puppet.hpp"
+
+using namespace fixture;
+
+namespace {
+
+struct worker_pool {
+  /// The worker replies with its key.
+  caf::actor hire(const std::string& key) {
+    auto actor = system.get().spawn([this, key] {
+      return caf::behavior{[this, key](const std::string& what) -> caf::result<std::string> {
+        asked.add(key);
+        if (what == "fail") return make_error(errc::not_delivered);
+        return key;
+      }};
+    });
+    system.adopt(actor);
+    REQUIRE(jobs.track(actor, "workers", key));
+    return actor;
+  }
+
+  notes asked;
+  test_system system;
+  rollcall::tracker jobs = system.started({.pool_size = 2});
+  caf::message job = caf::make_message("job");
+};
+
+} // namespace
+
+TEST_CASE_METHOD(worker_pool, "ask_any: keys take turns, however many presences they have") {
+  for (const auto* key : {"a", "b", "b", "b", "c"}) hire(key);
+  REQUIRE(jobs.track_lease("workers", "lease", {}, 1h));
+  for (int i = 0; i < 30; ++i) REQUIRE(jobs.ask_any<std::string>("workers", job));
+  for (const auto* key : {"a", "b", "c"}) CHECK(asked.count(key) == 10);
+}
+
+TEST_CASE_METHOD(worker_pool, "ask_any: it tries another key only if nobody has got the request") {
+  const std::vector workers{hire("a"), hire("b"), hire("c")};
+  CHECK(code(jobs.ask_any<void>("workers", caf::make_message("fail"))) == errc::outcome_unknown);
+  CHECK(asked.get().size() == 1);
+  REQUIRE(jobs.drain(10min)); // Workers that exit stay listed.
+  for (const auto& worker : workers) {
+    for (int i = 0; i < 3; ++i) CHECK(jobs.ask_any<std::string>("workers", job));
+    system.kill(worker);
+    static_cast<void>(fixture::exit_reason_of(worker));
+  }
+  CHECK(code(jobs.ask_any<std::string>("workers", job)) == errc::not_delivered);
+  CHECK(asked.get().size() == 10);
+}
+
+TEST_CASE_METHOD(worker_pool, "ask_any and ask_all tell an empty topic from an error") {
+  CHECK(code(jobs.ask_any<void>("workers", job)) == errc::not_delivered);
+  CHECK(jobs.ask_all<void>("workers", job).value().empty());
+  CHECK(code(jobs.ask_any<void>("", job)) == errc::bad_topic);
+  CHECK(code(jobs.ask_all<void>("workers", caf::make_message(std::string(2 << 20, 'x'))))
+        == errc::too_large);
+  REQUIRE(jobs.stop());
+  CHECK(code(jobs.ask_any<void>("workers", job)) == errc::shutting_down);
+}
+
+TEST_CASE_METHOD(worker_pool,
+                 "ask_all: each key has a reply or an error, also in another process") {
+  for (const auto* key : {"a", "b", "b"}) hire(key);
+  REQUIRE(jobs.track_lease("workers", "lease", {}, 1h));
+  const auto copy_of = [this]<class Message>(const Message& original) {
+    const auto bytes = rollcall::compat::message_bytes(system.get(), caf::make_message(original));
+    const auto copy = rollcall::compat::message_of_bytes(system.get(), bytes.value()).value();
+    return copy.template get_as<Message>(0);
+  };
+  const auto reply = jobs.async(copy_of(rollcall::ask_all_msg{"workers", job, 60'000})).get();
+  const auto all = copy_of(reply.value()).get<std::string>();
+  CHECK(all.size() == 3);
+  CHECK(all.at("a").value() == "a");
+  CHECK(all.at("b").value() == "b");
+  CHECK(code(all.at("lease")) == errc::not_delivered);
+  CHECK(asked.get().size() == 2);
+  CHECK(copy_of(rollcall::ask_any_msg{"workers", job, 7}).timeout_ms == 7);
+}
+
+TEST_CASE_METHOD(worker_pool,
+                 "ask_all: a topic over the limit is rejected before anybody is asked") {
+  std::vector<std::string> more(rollcall::cluster::asks::max_open);
+  for (std::size_t i = 0; i < more.size(); ++i) more[i] = std::to_string(i);
+  REQUIRE(jobs.track_many(hire("a"), "workers", more));
+  CHECK(code(jobs.ask_all<std::string>("workers", job)) == errc::not_delivered);
+  CHECK(jobs.ask_any<std::string>("workers", job));
+  CHECK(asked.get().size() == 1);
+}

@@ -1,0 +1,111 @@
+// `follow`, `ask_any` and `ask_all` across nodes.
+#include "rollcall/service.hpp"
+
+#include "rollcall/testing.hpp"
+#include "test/actors/fixture.hpp"
+
+namespace virtual_service {
+namespace {
+
+using namespace fixture;
+using namespace rollcall;
+
+/// Each of three nodes has a member of "team", which follows that topic and replies with its name.
+struct team {
+  void start(caf::actor_system& system, const cluster_options& options) {
+    const auto lobby = system.spawn<tracker_impl>(tracker_options{.name = "lobby", .pool_size = 2},
+                                                  system.spawn<node_impl>(options));
+    system.spawn([this, lobby, name = options.node_name](caf::event_based_actor* self) {
+      own_presence{self, lobby}.set("team", name);
+      follow(self, lobby, on_topic("team"));
+      auto& log = heard[name] = {};
+      return caf::behavior{[&log](const diff_msg& diff) { log += brief(*diff.changes) + ";"; },
+                           [&log, name, alive = caf::actor{self}](const std::string& text) {
+                             log += text + ";";
+                             return name;
+                           }};
+    });
+  }
+  team() { net.advance(5s); }
+
+  tracker on(std::string_view node) { return *find_tracker(net.system(node), "lobby"); }
+  /// Returns the workers of six jobs, sorted.
+  std::string six_jobs() {
+    std::string workers;
+    for (int i = 0; i < 6; ++i) workers += on("a").ask_any<std::string>("team", job).value();
+    std::ranges::sort(workers);
+    return workers;
+  }
+
+  std::map<std::string, std::string> heard;
+  testing::cluster net{1, 3, [this](auto& system, const auto& options) { start(system, options); }};
+  caf::message job = caf::make_message("job");
+};
+
+TEST_CASE_METHOD(team, "follow, ask_any and ask_all wait for readiness, within their timeout") {
+  net.stop("c");
+  for (const auto* peer : {"a", "b"}) net.delay("c", peer, 100ms);
+  net.start("c");
+  const auto start = net.now();
+  const auto early = on("c").with_timeout(50ms).ask_any<std::string>("team", job);
+  CHECK(code(early) == errc::not_delivered);
+  CHECK(text_of(early.error()).starts_with("the tracker is not ready"));
+  CHECK(net.now() - start == 50ms);
+  CHECK(heard["c"].empty());
+  CHECK(on("c").ask_all<std::string>("team", job).value().size() == 3);
+  CHECK(heard["c"] == "+a +b +c;job;");
+}
+
+TEST_CASE_METHOD(team, "a follower that waits for readiness outlasts the restart of its shard") {
+  net.stop("c");
+  for (const auto* peer : {"a", "b"}) net.delay("c", peer, 100ms);
+  net.start("c");
+  net.advance(50ms);
+  caf::anon_send_exit(on("c").shard_for("team"), caf::exit_reason::kill);
+  net.advance(10s);
+  CHECK(heard["c"] == "+a +b +c;");
+}
+
+TEST_CASE_METHOD(team, "ask_any avoids a node that drains, unless it can reach no other") {
+  CHECK(six_jobs() == "aabbcc");
+  REQUIRE(on("a").drain(1min));
+  CHECK(six_jobs() == "bbbccc");
+  REQUIRE(on("b").drain(1min));
+  CHECK(six_jobs() == "cccccc");
+  net.crash("c");
+  net.advance(100ms);
+  REQUIRE(on("a").count("team") == 3);
+  CHECK(six_jobs() == "aaabbb");
+}
+
+TEST_CASE_METHOD(team, "ask_all returns the replies that it has at its timeout") {
+  net.pause("c");
+  const auto start = net.now();
+  const auto all = on("a").with_timeout(1s).ask_all<std::string>("team", job).value();
+  CHECK(net.now() - start == 1s);
+  CHECK(all.at("b").value() == "b");
+  CHECK(code(all.at("c")) == errc::outcome_unknown);
+}
+
+TEST_CASE_METHOD(team, "a follower sees a visitor's join, message and leave in this order") {
+  for (auto& [node, log] : heard) log.clear();
+  net.system("a").spawn([lobby = on("a")](caf::event_based_actor* self) {
+    own_presence{self, lobby}.set("team", "ada");
+    send_request(self, lobby, dispatch_msg{"team", caf::make_message("hello")})
+        .then([](const dispatch_reply&) {});
+    self->quit();
+  });
+  net.advance(1s);
+  for (const auto& [node, log] : heard) CHECK(log == "+ada;hello;-ada;");
+}
+
+TEST_CASE_METHOD(team, "wait_for_shutdown_signal does not hang a virtual cluster") {
+  const auto lobby = on("a");
+  CHECK(code(wait_for_shutdown_signal(lobby)) == errc::would_deadlock);
+  REQUIRE(lobby.stop());
+  net.advance(1s);
+  CHECK(code(wait_for_shutdown_signal(lobby)) == errc::shutting_down);
+}
+
+} // namespace
+} // namespace virtual_service
