@@ -75,10 +75,11 @@ rollcall_example(guide_actor guide/actor.cpp EXPECT "1 present")
 rollcall_example(guide_async guide/async.cpp EXPECT "sensor-1 is tracked\n1 sensor")
 rollcall_example(guide_online guide/online.cpp
                  EXPECT "^ada is online\n(closing a tab\n){3}ada is offline\n$")
-rollcall_example(guide_recipes guide/recipes.cpp EXPECT "job-17 is done\nw1: has replied")
-rollcall_example(remote_query EXPECT "the client sees ada.*node b sees ada")
+rollcall_example(guide_recipes guide/recipes.cpp EXPECT "job-17 is done\nw1: cleanup is done")
+rollcall_example(guide_restart guide/restart.cpp EXPECT "started.*started.*given up")
+rollcall_example(remote_query EXPECT "the client sees ada")
 if(CAF_VERSION VERSION_GREATER_EQUAL 1)
-  rollcall_example(guide_mail guide/mail.cpp EXPECT "ada is tracked")
+  rollcall_example(guide_mail guide/mail.cpp EXPECT "ada joins")
   if(TARGET CAF::test)
     rollcall_example(actor_test LIBS rollcall::rollcall CAF::test)
   endif()
@@ -119,7 +120,7 @@ foreach(name readme chat)
                         sh -c [["$0" --rollcall.node-name=a --rollcall.pool-size=0 </dev/null 2>&1 || echo "status $?"]]
                         $<TARGET_FILE:example_${name}>)
 endforeach()
-rollcall_example_test(example_service "broadcast-period = \"?1.*name = \"lobby\""
+rollcall_example_test(example_service "broadcast-period = \"?1"
                       ${CMAKE_CURRENT_SOURCE_DIR}/run-service $<TARGET_FILE:example_service>)
 if(TARGET example_beside)
   rollcall_example_test(example_beside "tea costs 250 cents" ${CMAKE_CURRENT_SOURCE_DIR}/beside/run

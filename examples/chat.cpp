@@ -4,22 +4,16 @@
 
 #include <cstdlib>
 #include <iostream>
-#include <rollcall/rollcall.hpp>
+#include <rollcall/service.hpp>
 #include <string>
 
 using namespace rollcall;
 
 caf::behavior user(caf::event_based_actor* self, const tracker_actor& lobby,
                    const std::string& name) {
-  send_request(self, lobby,
-               subscribe_msg{.what = selection::topic, .text = "room:1", .first_and_last = true})
-      .then([](const subscribe_reply&) {});
-  send_request(self, lobby, track_msg{self->address(), "room:1", name})
-      .then([](const track_reply&) {});
+  own_presence{self, lobby}.set("room:1", name);
+  follow(self, lobby, on_topic("room:1"));
   return {
-      [](const state_msg& state) {
-        for (const auto& p : state.presences) fmt::print("* {} is here\n", p.key);
-      },
       [](const diff_msg& diff) {
         for (const auto& room : *diff.changes) {
           for (const auto& p : room.leaves)

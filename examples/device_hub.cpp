@@ -1,12 +1,11 @@
 // A device hub. Each connected device has one session, on any node. When a device reconnects, its
 // new session replaces the old one. A command finds the session by the device's ID.
 // Two actor systems stand for two hosts here.
-#include "retrying_actor.hpp"
-
+#include <caf/all.hpp>
 #include <fmt/format.h>
 
 #include <chrono>
-#include <rollcall/rollcall.hpp>
+#include <rollcall/service.hpp>
 #include <stdexcept>
 #include <string>
 #include <thread>
@@ -22,39 +21,18 @@ T checked(expected<T> result) {
   return std::move(*result);
 }
 
-/// A real session would own the connection to its device, and close it when it exits. It claims at
-/// each `tick_atom`, so it can run under the supervisor of service.cpp.
-struct device_session : retrying_actor {
-  device_session(caf::actor_config& cfg, std::string tracker, std::string key, std::string where)
-      : retrying_actor(cfg),
-        tracker_name(std::move(tracker)),
-        device(std::move(key)),
-        host(std::move(where)) {}
-
-  caf::behavior make_behavior() override {
-    return {
-        [this](caf::tick_atom) { claim(); },
-        [this](const std::string& command) { return command + " done on node " + host; },
-        [this](const replaced_msg& news) {
-          fmt::print("{} has moved to node {}\n", news.key, news.winner.replica.name);
-          quit();
-        },
-    };
-  }
-  void claim() {
-    const auto devices = find_tracker(system(), tracker_name);
-    if (!devices) return retry(devices.error());
-    send_request(this, *devices, claim_since_msg{address(), "devices", device, connected_at})
-        .then([this](const track_reply&) { failures = 0; },
-              [this](const caf::error& why) {
-                if (code_of(why) == errc::draining) return quit(); // The device tries another node.
-                if (code_of(why) != errc::already_tracked) retry(why);
-              });
-  }
-
-  const caf::timestamp connected_at = caf::make_timestamp();
-  std::string tracker_name, device, host;
-};
+/// A real session would own the connection to its device, and close it when it exits.
+caf::behavior device_session(caf::event_based_actor* self, const tracker& devices,
+                             const std::string& device) {
+  own_presence{self, devices}.claim("devices", device);
+  return {
+      [=](const std::string& command) { return command + " done on node " + devices.node_name(); },
+      [=](const replaced_msg& news) {
+        fmt::print("{} has moved to node {}\n", news.key, news.winner.replica.name);
+        self->quit();
+      },
+  };
+}
 
 /// Retries only while it is certain that the device has not got the command.
 std::string send_command(const tracker& devices, const std::string& device,
@@ -66,7 +44,7 @@ std::string send_command(const tracker& devices, const std::string& device,
       return render(reply.error());
     std::this_thread::sleep_for(100ms);
   }
-  return device + " is offline";
+  return devices.running() ? device + " is offline" : "the tracker has stopped";
 }
 
 class hub {
@@ -84,9 +62,7 @@ public:
 
   /// The session runs until it is replaced, or until the caller drops its handle.
   caf::actor connect(const std::string& device) {
-    auto actor = system_.spawn<device_session>(tracker_.name(), device, node_.name());
-    retrying_actor::tick(actor);
-    return actor;
+    return system_.spawn(device_session, tracker_, device);
   }
 
   std::string send(const std::string& device, const std::string& command) const {

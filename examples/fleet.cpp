@@ -17,28 +17,37 @@ namespace {
 
 constexpr const char* topic = "fleet:sensors";
 
-/// Receives the messages of devices.
+/// Receives the messages of devices. Its leases end with its tracker, so a new tracker needs a new one.
 class front_end {
 public:
   explicit front_end(rollcall::tracker t) : tracker_(std::move(t)) {}
 
-  void sign_of_life(const std::string& device, int battery) {
+  /// Pass an error on to the device, which then tries again, perhaps at another node.
+  caf::error sign_of_life(const std::string& device, int battery) {
     const rollcall::meta data{{"battery", battery}};
-    const auto known = leases_.find(device);
-    if (known != leases_.end() && tracker_.renew(known->second.lease)) {
-      auto& listed = known->second;
-      if (battery != listed.battery && tracker_.update(listed.lease, data)) listed.battery = battery;
-      return;
+    if (const auto known = leases_.find(device); known != leases_.end()) {
+      auto why = refresh(known->second, data);
+      if (rollcall::code_of(why) != rollcall::errc::no_such_lease) return why;
     }
-    // The device is new, or its lease has expired.
-    if (auto l = tracker_.track_lease(topic, device, data, 1s)) leases_[device] = {l->lease, battery};
+    const auto tracked = tracker_.track_lease(topic, device, data, 1s); // It is new, or has expired.
+    if (!tracked) return tracked.error();
+    leases_[device] = {tracked->lease, data};
+    return {};
   }
 
 private:
   struct sensor {
     rollcall::lease lease;
-    int battery = 0;
+    rollcall::meta data;
   };
+
+  caf::error refresh(sensor& listed, const rollcall::meta& data) {
+    if (const auto renewed = tracker_.renew(listed.lease); !renewed) return renewed.error();
+    if (data == listed.data) return {};
+    if (const auto updated = tracker_.update(listed.lease, data); !updated) return updated.error();
+    listed.data = data;
+    return {};
+  }
 
   rollcall::tracker tracker_;
   std::map<std::string, sensor> leases_;
@@ -69,9 +78,10 @@ int main() {
   front_end devices(*front);
   // The first two devices continue to send; the third one stops after a while.
   const auto tell = [&](int battery, bool third) {
-    devices.sign_of_life("sensor-1", battery);
-    devices.sign_of_life("sensor-2", 90);
-    if (third) devices.sign_of_life("sensor-3", 70);
+    auto why = devices.sign_of_life("sensor-1", battery);
+    if (!why) why = devices.sign_of_life("sensor-2", 90);
+    if (!why && third) why = devices.sign_of_life("sensor-3", 70);
+    if (why) fmt::print(stderr, "{}\n", rollcall::render(why));
   };
   const auto tell_until = [&](int battery, bool third, auto done) {
     for (int i = 0; i < 600 && !done(); ++i) {

@@ -8,15 +8,14 @@
 //
 // The grace keeps a player at the table during a reload. The program ends with its input, or fails
 // if its tracker exits.
-#include "retrying_actor.hpp"
-
+#include <caf/all.hpp>
 #include <fmt/format.h>
 
 #include <cstdio>
 #include <cstdlib>
 #include <iostream>
 #include <map>
-#include <rollcall/rollcall.hpp>
+#include <rollcall/service.hpp>
 #include <set>
 #include <string>
 #include <utility>
@@ -29,27 +28,21 @@ void print(const std::string& line) {
 }
 
 /// A table, where the game would be played. The end of the actor is its leave.
-caf::behavior table() {
+caf::behavior table(caf::event_based_actor* self, const rollcall::tracker& players,
+                    const std::string& name, const rollcall::meta& seats) {
+  rollcall::own_presence{self, players}.set("tables", name, seats);
   return {[](caf::unit_t) {}};
 }
 
-class referee : public retrying_actor {
+class referee : public caf::event_based_actor {
 public:
   referee(caf::actor_config& cfg, rollcall::tracker players)
-      : retrying_actor(cfg), players_(std::move(players)) {}
+      : event_based_actor(cfg), players_(std::move(players)) {}
 
   caf::behavior make_behavior() override {
-    monitored(players_.as_actor());
-    rollcall::send_request(
-        this, players_, rollcall::subscribe_msg{.what = rollcall::selection::topic, .text = "lobby"})
-        .then([](const rollcall::subscribe_reply&) {}, failed);
-    return {
-        [this](const rollcall::state_msg&) { seat(); },
-        [this](const rollcall::diff_msg&) { seat(); },
-    };
+    rollcall::follow(this, players_, rollcall::on_topic("lobby"));
+    return {[this](const rollcall::diff_msg&) { seat(); }};
   }
-
-  void on_down(const caf::actor_addr&, const caf::error& why) override { failed(why); }
 
   void on_exit() override {
     for (const auto& [name, x] : tables_) anon_send_exit(x.actor, caf::exit_reason::user_shutdown);
@@ -87,18 +80,9 @@ private:
 
   void open(std::string white, std::string black) {
     const auto name = fmt::format("table-{}", next_++);
-    auto actor = spawn(table);
-    rollcall::send_request(
-        this, players_,
-        rollcall::track_msg{actor.address(), "tables", name, {{"white", white}, {"black", black}}})
-        .then([](const rollcall::track_reply&) {}, failed);
+    auto actor = spawn(table, players_, name, rollcall::meta{{"white", white}, {"black", black}});
     print(fmt::format("{}: {} and {}", name, white, black));
     tables_.emplace(name, game{actor, std::move(white), std::move(black)});
-  }
-
-  static void failed(const caf::error& why) {
-    fmt::print(stderr, "{}\n", rollcall::render(why));
-    std::_Exit(EXIT_FAILURE); // The main thread waits for input.
   }
 
   rollcall::tracker players_;
@@ -126,6 +110,9 @@ int main(int argc, char** argv) {
   if (!players) return fail(players.error());
 
   auto actor = system.spawn<referee>(*players);
+  actor->attach_functor([](const caf::error& why) { // The main thread waits for input.
+    if (why != caf::exit_reason::user_shutdown) std::_Exit(fail(why));
+  });
   for (std::string line; std::getline(std::cin, line);) {
   }
   caf::anon_send_exit(actor, caf::exit_reason::user_shutdown);

@@ -3,24 +3,23 @@
 #include <caf/all.hpp>
 #include <fmt/format.h>
 
-#include <rollcall/rollcall.hpp>
+#include <rollcall/service.hpp>
 #include <string>
 #include <utility>
 
 struct session_state {
-  session_state(caf::event_based_actor* actor, rollcall::tracker_actor tracker, std::string user)
-      : self(actor), lobby(std::move(tracker)), name(std::move(user)) {}
+  session_state(caf::event_based_actor* actor, const rollcall::tracker_actor& lobby,
+                std::string user)
+      : self(actor), me(actor, lobby), name(std::move(user)) {}
 
   caf::behavior make_behavior() {
-    rollcall::send_request(
-        self, lobby, rollcall::track_msg{self->address(), "room:1", name, {{"status", "online"}}})
-        .then([this](const rollcall::track_reply&) { self->println("{} is tracked", name); },
-              [this](const caf::error& why) { self->quit(why); });
-    return {[this](const std::string& text) { self->println("{} reads {}", name, text); }};
+    me.set("room:1", name, {{"status", "online"}});
+    self->println("{} joins", name);
+    return {[this](const std::string& room) { me.set(room, name, {{"status", "online"}}); }};
   }
 
   caf::event_based_actor* self;
-  rollcall::tracker_actor lobby;
+  rollcall::own_presence me;
   std::string name;
 };
 

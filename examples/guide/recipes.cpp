@@ -1,46 +1,25 @@
 // Sends a job to one worker and then to all of them, and takes a worker out of service.
-#include "../retrying_actor.hpp"
-
+#include <caf/all.hpp>
 #include <fmt/format.h>
 
-#include <map>
-#include <rollcall/rollcall.hpp>
-#include <set>
+#include <rollcall/service.hpp>
 #include <string>
 
 using namespace rollcall;
 
-caf::behavior worker() {
+caf::behavior worker(caf::event_based_actor* self, const tracker& jobs, const std::string& name) {
+  own_presence{self, jobs}.set("workers", name);
   return {[](const std::string& job) { return job + " is done"; }};
 }
 
-/// Gets one job done. If that fails, the error is its exit reason.
-struct job_client : retrying_actor {
-  job_client(caf::actor_config& cfg, tracker workers, std::string what)
-      : retrying_actor(cfg), jobs(std::move(workers)), job(std::move(what)) {}
-
-  caf::behavior make_behavior() override {
-    send_request(this, jobs, ready_msg{}, caf::infinite).then([this] { submit(); });
-    return {[this](caf::tick_atom) { submit(); }};
-  }
-  void submit() {
-    const auto all = jobs.list("workers").to_vector();
-    if (all.empty()) return retry(make_error(errc::not_delivered, "there is no worker"));
-    const auto& chosen = all[(std::hash<std::string>{}(job) + failures) % all.size()];
-    send_request(this, jobs, ask_msg{"workers", chosen.key, caf::make_message(job)})
-        .then(
-            [this](const ask_reply& reply) {
-              if (const auto answer = reply.get<std::string>()) fmt::print("{}\n", *answer);
-              quit();
-            },
-            [this](const caf::error& why) {
-              code_of(why) == errc::not_delivered ? retry(why) : quit(why);
-            });
-  }
-
-  tracker jobs;
-  std::string job;
-};
+void submit(caf::event_based_actor* self, const tracker& jobs, const std::string& job) {
+  send_request(self, jobs, ask_any_msg{"workers", caf::make_message(job)})
+      .then(
+          [](const ask_reply& reply) {
+            if (const auto result = reply.get<std::string>()) fmt::print("{}\n", *result);
+          },
+          [job](const caf::error& why) { fmt::print("{} has failed: {}\n", job, render(why)); });
+}
 
 expected<sync_reply> retire(const tracker& jobs, const caf::actor& worker) {
   if (const auto done = jobs.untrack(worker); !done) return done.error();
@@ -48,25 +27,6 @@ expected<sync_reply> retire(const tracker& jobs, const caf::actor& worker) {
   self->send_exit(worker, caf::exit_reason::user_shutdown); // It follows the jobs in the mailbox.
   self->wait_for(worker);
   return jobs.sync();
-}
-
-using replies = std::map<std::string, expected<ask_reply>>;
-
-void ask_all(caf::event_based_actor* self, const tracker& members, const std::string& topic,
-             const caf::message& request, const std::function<void(const replies&)>& done) {
-  std::set<std::string> keys;
-  for (const auto p : members.list(topic)) keys.emplace(p.key());
-  if (keys.empty()) return done({});
-  const auto all = std::make_shared<replies>();
-  for (const auto& key : keys) {
-    const auto add = [all, key, done, count = keys.size()](expected<ask_reply> result) {
-      all->emplace(key, std::move(result));
-      if (all->size() == count) done(*all);
-    };
-    send_request(self, members, ask_msg{topic, key, request})
-        .then([add](const ask_reply& reply) { add(reply); },
-              [add](const caf::error& why) { add(why); });
-  }
 }
 
 int main() {
@@ -77,24 +37,20 @@ int main() {
   const tracker_options options{.name = "jobs", .pool_size = 4};
   const auto node_a = a.spawn<node_impl>(cluster_options{.node_name = "a"});
   const auto jobs_a = find_tracker(a.spawn<tracker_impl>(options, node_a));
-  const auto w1 = a.spawn(worker);
-  if (!jobs_a || !jobs_a->track(w1, "workers", "w1")) return 1;
+  if (!jobs_a) return 1;
+  const auto w1 = a.spawn(worker, *jobs_a, "w1");
+  while (jobs_a->count("workers") == 0) std::this_thread::yield();
 
   const auto seed = find_node(node_a)->listen();
   const auto node = b.spawn<node_impl>(cluster_options{.node_name = "b", .seeds = {seed}});
-  const auto jobs = b.spawn<tracker_impl>(options, node);
-  const auto jobs_b = find_tracker(jobs);
-  if (!jobs_b) return 1;
-  const auto client = b.spawn<job_client>(*jobs_b, "job-17");
+  const auto jobs = find_tracker(b.spawn<tracker_impl>(options, node));
+  if (!jobs) return 1;
+  b.spawn(submit, *jobs, "job-17");
   b.await_all_actors_done();
 
-  b.spawn([&](caf::event_based_actor* self) {
-    const auto print = [](const replies& all) {
-      for (const auto& [key, reply] : all)
-        fmt::print("{}: {}\n", key, reply ? "has replied" : render(reply.error()));
-    };
-    ask_all(self, *jobs_b, "workers", caf::make_message(std::string{"cleanup"}), print);
-  });
-  b.await_all_actors_done();
+  const auto all = jobs->ask_all<std::string>("workers", caf::make_message("cleanup"));
+  if (!all) return 1;
+  for (const auto& [key, reply] : *all)
+    fmt::print("{}: {}\n", key, reply ? *reply : render(reply.error()));
   return retire(*jobs_a, w1) ? 0 : 1;
 }

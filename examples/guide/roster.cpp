@@ -20,7 +20,9 @@ const std::map<std::string, std::string> names{{"ada", "Ada Lovelace"}, {"bob", 
 struct people : rollcall::roster_handler {
   /// Called with all keys at once, so one query is enough.
   rollcall::roster_entries fetch(const std::string&, rollcall::roster_entries all) override {
-    for (auto& [key, entry] : all) entry.extra = {{"name", names.at(key)}};
+    for (auto& [key, entry] : all)
+      if (const auto known = names.find(key); known != names.end()) // A guest has no name.
+        entry.extra = {{"name", known->second}};
     return all;
   }
 };
@@ -39,7 +41,8 @@ int main() {
   const auto device = []() -> caf::behavior { return {[](caf::unit_t) {}}; };
   auto phone = system.spawn(device), desk = system.spawn(device);
   bool ok = chat->track(phone, "room:1", "ada", {{"on", "phone"}})
-            && chat->track(desk, "room:1", "ada", {{"on", "desk"}});
+            && chat->track(desk, "room:1", "ada", {{"on", "desk"}})
+            && chat->track(desk, "room:1", "guest");
   for (const auto& [key, entry] : roster->list("room:1"))
     fmt::print("{} is {}, on {} devices\n", key, entry.extra, entry.metas.size());
 

@@ -1,5 +1,5 @@
-// One process of the tour (test/gateway/clients/tour.test.mjs). It runs the examples' own code
-// under the service skeleton, and takes commands as JSON Lines. What the examples print goes to
+// One process of the tour (test/gateway/clients/tour.test.mjs). It runs the examples' own code,
+// and takes commands as JSON Lines. What the examples print goes to
 // stderr.
 //
 //     tour_node node --listen ADDRESS NAME CLUSTER ADVERTISE SEED...
@@ -19,12 +19,14 @@
 #define main fleet_main
 #include "examples/fleet.cpp"
 #undef main
-#define main remote_query_main
-#include "examples/remote_query.cpp"
+#define main restart_main
+#include "examples/guide/restart.cpp"
 #pragma pop_macro("main")
 // NOLINTEND(bugprone-suspicious-include)
 
+#include <csignal>
 #include <iostream>
+#include <unistd.h>
 
 namespace {
 
@@ -37,131 +39,124 @@ std::string describe_tabs(const std::map<ref, presence>& presences) {
   return result;
 }
 
-/// Also hands out its view and its parts.
-struct open_service : service {
-  using service::service;
-  caf::behavior make_behavior() override {
-    const caf::message_handler parts{
-        [this](caf::get_atom) { return describe_tabs(view.presences); },
-        [this](const std::string& part) {
-          if (part == "node") return caf::actor_cast<caf::actor>(node);
-          if (part == "tracker") return caf::actor_cast<caf::actor>(lobby);
-          const auto found = find_tracker(lobby);
-          return found ? caf::actor_cast<caf::actor>(found->shard(0)) : nullptr;
-        }};
-    return parts.or_else(service::make_behavior());
-  }
+/// Keeps a copy of the room as the guide describes it.
+caf::behavior room_copy(caf::event_based_actor* self, const tracker& lobby) {
+  follow(self, lobby, on_prefix("room:"));
+  const auto copy = std::make_shared<std::map<ref, presence>>();
+  return {[copy](caf::get_atom) { return describe_tabs(*copy); },
+          [copy](const diff_msg& diff) {
+            for (const auto& room : *diff.changes) {
+              for (const auto& p : room.leaves) copy->erase(p.ref);
+              for (const auto& p : room.joins) copy->emplace(p.ref, p);
+            }
+          }};
+}
+
+/// All that begins and ends with one tracker.
+struct service_run {
+  node_actor node;
+  tracker lobby;
+  caf::actor board;
+  caf::actor copy;
+  front_end sensors{lobby};
+  caf::actor worker{};
+  std::map<std::string, caf::actor> tabs{};
+  std::vector<caf::actor> devices{};
 };
 
 class tour_node {
 public:
   explicit tour_node(const cluster_options& options)
-      : name_(options.node_name),
-        server_(system_.spawn<open_service>(options,
-                                            tracker_options{.name = "lobby", .link_grace = 15s})) {}
-  ~tour_node() {
-    for (const auto& one : {server_, follower_})
-      self_->send_exit(one, caf::exit_reason::user_shutdown);
+      : main_([this, options] { serve_and_drain(options); }) {
+    await_start();
   }
+  ~tour_node() { shut_down(); }
   tour_node(const tour_node&) = delete;
   tour_node& operator=(const tour_node&) = delete;
 
   std::string run(const std::string& op, const std::string& key, const std::string& text) {
-    if (op == "view") return call<std::string>(caf::get_atom_v);
-    if (op == "followed") return followed();
-    if (op == "command") return send_command(lobby(), key, text);
+    const auto lobby = run_->lobby;
+    if (op == "view") return view();
+    if (op == "command") return send_command(lobby, key, text);
     if (op == "ask_all") return ask_workers();
-    if (op == "count") return std::to_string(lobby().count(key));
+    if (op == "count") return std::to_string(lobby.count(key));
     if (op == "open") // The key is USER/TAB.
-      post(server_,
-           tabs_[key] = system_.spawn<session>("lobby", key.substr(0, key.find('/')), text));
-    if (op == "status") post(tabs_.at(key), text);
-    if (op == "close") end(tabs_.at(key));
-    if (op == "device") post(server_, system_.spawn<device_session>("lobby", key, name_));
-    if (op == "battery") report_battery(key, std::stoi(text));
-    if (op == "work") static_cast<void>(lobby().track(worker_, "workers", key));
-    if (op == "retire") checked(retire(lobby(), worker_));
-    if (op == "job")
-      system_.spawn<job_client>(lobby(), key)->attach_functor([key](const caf::error& why) {
-        if (why) fmt::print("{} has failed: {}\n", key, render(why));
-      });
-    if (op == "follow") follow(key);
-    if (op == "kill") end(call<caf::actor>(key));
-    if (op == "drain") {
-      post(server_, caf::close_atom_v, caf::timespan{10min});
-      self_->wait_for(server_);
-    }
+      run_->tabs[key] = system_.spawn(session, lobby, key.substr(0, key.find('/')));
+    if (op == "open" || op == "status") compat::anon_send(run_->tabs.at(key), text);
+    if (op == "close") end(run_->tabs.at(key));
+    if (op == "device") run_->devices.push_back(system_.spawn(device_session, lobby, key));
+    if (op == "battery") return render(run_->sensors.sign_of_life(key, std::stoi(text)));
+    if (op == "work" && !run_->worker) run_->worker = system_.spawn(worker, lobby, key);
+    if (op == "retire") checked(retire(lobby, run_->worker));
+    if (op == "job") system_.spawn(submit, lobby, key);
+    if (op == "kill") kill_part(key);
+    if (op == "drain") shut_down();
     return {};
   }
 
 private:
-  template <class Reply, class Request>
-  Reply call(const Request& request) {
-    Reply result;
-    send_request(self_, server_, request, 1min)
-        .receive([&](const Reply& x) { result = x; }, [](const caf::error&) { std::abort(); });
-    return result;
+  void serve_and_drain(const cluster_options& options) {
+    const auto started = [this](const node_actor& node, const tracker_actor& lobby) {
+      const std::lock_guard lock{mutex_};
+      started_.emplace(node, or_exit(find_tracker(lobby)).with_timeout(1min));
+      has_started_.notify_one();
+    };
+    const auto lobby =
+        or_exit(serve(system_, options, {.name = "lobby", .link_grace = 15s}, 1000, started));
+    or_exit(lobby.drain(10min));
+    or_exit(lobby.stop());
   }
-  tracker lobby() {
-    for (;; std::this_thread::sleep_for(10ms))
-      if (const auto found = find_tracker(system_, "lobby")) return found->with_timeout(1min);
+  void await_start() {
+    std::unique_lock lock{mutex_};
+    has_started_.wait(lock, [this] { return started_.has_value(); });
+    const auto [node, lobby] = *std::exchange(started_, std::nullopt);
+    fmt::print("the announcements begin\n");
+    run_ =
+        service_run{node, lobby, system_.spawn(announcer, lobby), system_.spawn(room_copy, lobby)};
   }
-  void end(const caf::actor& victim) {
+  void shut_down() {
+    if (!main_.joinable()) return;
+    kill(getpid(), SIGTERM);
+    main_.join();
+  }
+
+  template <class Handle>
+  void end(const Handle& victim) {
     if (!victim) return;
     self_->send_exit(victim, caf::exit_reason::kill);
     self_->wait_for(victim);
   }
-
-  void report_battery(const std::string& sensor, int level) {
-    if (!sensors_tracker_.running()) sensors_.emplace(sensors_tracker_ = lobby());
-    sensors_->sign_of_life(sensor, level);
+  void kill_part(const std::string& part) {
+    if (part == "shard") return end(run_->lobby.shard(0));
+    part == "node" ? end(run_->node) : end(run_->lobby.as_actor());
+    self_->wait_for(run_->board, run_->copy);
+    for (const auto& [id, tab] : run_->tabs) self_->wait_for(tab);
+    await_start();
   }
 
-  std::string ask_workers() {
-    const auto result = std::make_shared<std::promise<std::string>>();
-    auto future = result->get_future();
-    system_.spawn([result, jobs = lobby()](caf::event_based_actor* self) {
-      ask_all(self, jobs, "workers", caf::make_message(std::string{}), [=](const replies& all) {
-        std::string keys;
-        for (const auto& [key, reply] : all)
-          if (reply) keys += key;
-        result->set_value(keys);
-      });
-    });
-    return future.get();
+  std::string view() {
+    std::string result;
+    send_request(self_, run_->copy, caf::get_atom_v, 1min)
+        .receive([&](const std::string& x) { result = x; },
+                 [](const caf::error&) { std::abort(); });
+    return result;
+  }
+  std::string ask_workers() const {
+    std::string keys;
+    for (const auto& [key, reply] :
+         checked(run_->lobby.ask_all<std::string>("workers", caf::make_message(""))))
+      if (reply) keys += key;
+    return keys;
   }
 
-  void follow(const std::string& peer) {
-    const auto on_state = [this](std::uint32_t, const std::vector<presence>& all) {
-      const std::lock_guard lock{mutex_};
-      followed_.clear();
-      for (const auto& p : all) followed_.emplace(p.ref, p);
-    };
-    const auto on_diff = [this](std::uint32_t, const diff& changes) {
-      const std::lock_guard lock{mutex_};
-      for (const auto& p : changes.at(0).leaves) followed_.erase(p.ref);
-      for (const auto& p : changes.at(0).joins) followed_.emplace(p.ref, p);
-    };
-    const auto node = caf::actor_cast<node_actor>(call<caf::actor>(std::string{"node"}));
-    follower_ = system_.spawn<follower>(node, peer, subscription_callbacks{on_state, on_diff});
-  }
-  std::string followed() {
-    const std::lock_guard lock{mutex_};
-    return describe_tabs(followed_);
-  }
-
-  std::mutex mutex_;
-  std::map<ref, presence> followed_;
   config config_;
   caf::actor_system system_{config_};
   caf::scoped_actor self_{system_};
-  std::string name_;
-  caf::actor server_;
-  caf::actor worker_ = system_.spawn(worker);
-  caf::actor follower_;
-  std::map<std::string, caf::actor> tabs_;
-  tracker sensors_tracker_;
-  std::optional<front_end> sensors_;
+  std::optional<service_run> run_;
+  std::mutex mutex_;
+  std::condition_variable has_started_;
+  std::optional<std::pair<node_actor, tracker>> started_;
+  std::thread main_;
 };
 
 } // namespace

@@ -138,10 +138,9 @@ class Tour {
     const users = sorted(new Set([...this.tabs.keys()].map(id => id.split("/")[0])))
     for (const [name, x] of this.cluster.services) {
       await becomes(`the copy of ${name}`, () => this.ask(name, "view"), tabs)
-      const news = () => [...x.output.matchAll(/^(\w+) is o(n|ff)line$/gm)].map(([, key, end]) => [key, end === "n"])
+      const news = () => [...x.output.split("the announcements begin").at(-1).matchAll(/^(\w+) is o(n|ff)line$/gm)].map(([, key, end]) => [key, end === "n"])
       await becomes(`the announcements of ${name}`, () => this.announced(x, news()), users)
     }
-    await becomes("the subscriber at a reader", () => this.ask("a", "followed"), tabs)
     for (const x of this.readers)
       await becomes(`last seen in ${x.name}`, () => this.announced(x, x.rows.map(([key, time]) => [key, time === null])), users)
     for (const { element } of this.tabs.values())
@@ -187,7 +186,6 @@ test("each recipe does its job through the ordinary events of a cluster", async 
   await tour.event("the start", async () => {
     await Promise.all([cluster.startService("a"), cluster.startService("b"), cluster.startGateway("web1")])
     tour.serveFrom("web1")
-    await ask("a", "follow", "b")
     for (let i = 0; i < 10; ++i) {
       await tour.open(`user${i}/1`, "ab"[i % 2])
       await tour.connectDevice(`pump${i}`, "ab"[i % 2])
@@ -226,7 +224,6 @@ test("each recipe does its job through the ordinary events of a cluster", async 
       await old.stop()
       assert.deepEqual(await old.exit, [0, null], old.log)
       await cluster.startService(name)
-      if (name === "a") await ask("a", "follow", "b")
       await tour.reconnect(name, next)
     })
   for (const [name, next] of [["web1", "web2"], ["web2", "web1"]])
@@ -248,18 +245,23 @@ test("each recipe does its job through the ordinary events of a cluster", async 
     tour.tabs.delete("stranded/1")
     await tour.reconnect("a", "b")
     await cluster.startService("a")
-    await ask("a", "follow", "b")
   }, ["stranded", "ada", "bob", ...tour.usersOf("a")])
   await tour.event("the restart of a shard", async () => {
     await ask("b", "kill", "shard")
     await tour.updateAll()
   })
-  await tour.event("the restart of a tracker", () => ask("b", "kill", "tracker").then(() => tour.updateAll()), tour.usersOf("b"))
-  await tour.event("old sessions that claim again after their devices have moved", () => cluster.withoutLinks(async () => {
-    for (const device of tour.devices.keys()) await tour.connectDevice(device, "c")
+  await tour.event("the restart of a tracker", async () => {
+    const b = cluster.services.get("b"), before = b.output.length
     await ask("b", "kill", "tracker")
+    await until(() => b.output.includes("the announcements begin", before), "the new announcer")
+    Object.assign(b, { online: new Set(), read: 0 })
+    await tour.reconnect("b", "b")
+  }, tour.usersOf("b"))
+  await tour.event("old claims that a shard restores after their devices have moved", () => cluster.withoutLinks(async () => {
+    for (const device of tour.devices.keys()) await tour.connectDevice(device, "c")
+    await ask("b", "kill", "shard")
     await becomes("the old claims", () => ask("b", "count", "devices"), `${tour.devices.size}`)
-  }), ["ada", "bob", ...tour.usersOf("b")]) // The new tracker starts without links.
+  }))
 })
 
 test("the service recovers from the exits of its parts in every order", async t => {
@@ -275,6 +277,7 @@ test("the service recovers from the exits of its parts in every order", async t 
     for (const oneAtATime of [true, false]) {
       for (const letter of order) {
         await cluster.ask("a", "kill", { n: "node", s: "shard", t: "tracker" }[letter])
+        if (letter !== "s") await cluster.ask("a", "open", "ada/1", "here") // Her session has exited, so she reconnects.
         if (oneAtATime) await recovery()
       }
       await recovery()
@@ -288,15 +291,10 @@ function startSkeleton(t, ...options) {
   return x
 }
 
-test("the skeleton exits cleanly on SIGTERM between two restarts", async t => {
+test("the skeleton exits with the reason if its port is in use", async t => {
   const x = startSkeleton(t, "--rollcall.listen=" + (await way(t)).address)
-  // The node and the tracker fail at each attempt, because the port is in use.
-  await until(() => x.output.match(/has exited/g)?.length >= 2, "a failed start")
-  x.child.kill("SIGTERM")
-  const [code, signal] = await within(x.exit, "the exit")
-  assert.equal(signal, null)
-  // If the signal arrives during an attempt, the drain fails with that tracker.
-  if (code !== 0) assert.match(x.output, /^(cannot_listen|shutting_down|.*request_receiver_down)/m)
+  assert.deepEqual(await within(x.exit, "the exit"), [1, null])
+  assert.match(x.output, /^cannot_listen/m)
 })
 
 test("the skeleton gives up if its name is in use", async t => {
@@ -304,5 +302,5 @@ test("the skeleton gives up if its name is in use", async t => {
   const [, address] = await until(() => first.output.match(/listens at (.*)\n/), "the first node")
   const twin = startSkeleton(t, `--rollcall.seeds=["${address}"]`)
   assert.deepEqual(await within(twin.exit, "the exit"), [1, null])
-  assert.equal(twin.output.match(/has exited: name_in_use/g)?.length, 1, twin.output)
+  assert.match(twin.output, /name_in_use/)
 })
