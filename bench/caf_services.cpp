@@ -110,6 +110,6 @@ void service(benchmark::State& state, service_costs (*measure)(std::size_t, bool
     state.counters[name] = median(both[false]) / median(both[true]);
 }
 BENCHMARK_CAPTURE(service, sessions, start_sessions)->Arg(100'000)->Iterations(5);
-BENCHMARK_CAPTURE(service, followers, fill_room)->Arg(2000)->Iterations(5);
+BENCHMARK_CAPTURE(service, followers, fill_room)->Arg(2000)->Iterations(3);
 
 } // namespace

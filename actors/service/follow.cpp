@@ -52,14 +52,16 @@ private:
     const auto home = dependents_->running_pool();
     const auto tracker = home ? caf::actor_cast<caf::actor>(home->supervisor()) : nullptr;
     if (!tracker || !is_open()) return;
-    if (code_of(why) == errc::timed_out
-        || code_of(why) == errc::shutting_down) { // A shard crashed.
+    bool is_restarting = code_of(why) == errc::timed_out || code_of(why) == errc::shutting_down;
+    for (std::size_t i = 0; i < home->size(); ++i)
+      if (home->holds_requests(i)) is_restarting = true; // It may hold too many already.
+    if (is_restarting) {
       call_msg again{[me = shared_from_this(), topics] { me->subscribe_now(topics); }};
       return cluster::send_after(presence_plan::first_pause, tracker,
                                  caf::make_message(std::move(again)));
     }
     close();
-    send_exit_message(who_, {{}, why});
+    end_rejected(*home, who_, why);
   }
 
   void unsubscribe() const {

@@ -1,5 +1,6 @@
 // Carries out a `presence_plan` inside the user's actor. Replies and timers arrive as responses, so
 // the actor needs no handler for them, and a typed one needs no signature.
+#include "actors/basics/access.hpp"
 #include "actors/basics/repeatable_request.hpp"
 #include "actors/service/presence_plan.hpp"
 #include "actors/service/tracker_exit.hpp"
@@ -92,7 +93,7 @@ private:
     carry_out(std::move(todo));
     if (!has_failed) return;
     if (on_error_) return on_error_(why);
-    actors::send_exit_message(who_, {{}, why});
+    actors::end_rejected(*actors::access::pool_of(tracker_), who_, why);
   }
 
   void resume_after(millis pause) {

@@ -8,6 +8,7 @@ namespace rollcall::actors {
 /// The request waits neither for an earlier one, nor for the end of a pause.
 void presence_plan::place::begin(operation what) {
   next = what;
+  if (what == operation::leave) listed_as_claim.reset();
   in_flight = 0;
   is_due = true;
   is_paused = false;
@@ -21,11 +22,15 @@ presence_plan::actions presence_plan::set(listing wanted) {
     places_.push_back({std::move(wanted)});
     return send_due({});
   }
-  if (&*known == goal() && known->wanted.is_claim) wanted.is_claim = true;
+  known->inherits_claim = &*known == goal() && known->wanted.is_claim && !wanted.is_claim;
+  if (known->inherits_claim) wanted.is_claim = true;
   auto& here = *std::rotate(known, known + 1, places_.end());
   const bool changes_kind = here.wanted.is_claim != wanted.is_claim;
   if (changes_kind) here.may_have_other_kind = true;
-  if (changes_kind || here.next == operation::leave) here.begin(operation::join);
+  if (changes_kind || here.next == operation::leave) {
+    here.may_be_listed = true;
+    here.begin(operation::join);
+  }
   here.wanted = std::move(wanted);
   here.is_due = true;
   return send_due({});
@@ -43,7 +48,7 @@ presence_plan::actions presence_plan::finish(std::uint64_t number, outcome resul
   here->in_flight = 0;
   actions todo;
   if (result == outcome::try_again) {
-    here->is_due = here->is_paused = true;
+    here->is_due = here->is_paused = here->may_be_listed = true;
     if (!std::exchange(is_pausing_, true))
       todo.pause = std::exchange(pause_, std::min(2 * pause_, longest_pause));
   } else if (here->next == operation::leave) {
@@ -51,16 +56,31 @@ presence_plan::actions presence_plan::finish(std::uint64_t number, outcome resul
   } else if (result == outcome::done) {
     here->next = operation::update;
     here->may_have_other_kind = false;
+    here->listed_as_claim = here->wanted.is_claim;
     pause_ = first_pause;
-  } else if (result != outcome::rejected) {
-    const bool is_listed = result == outcome::already_listed && !here->may_have_other_kind;
-    here->begin(is_listed ? operation::update : operation::join);
-  } else if (!here->is_due) { // Otherwise a later meta has its turn.
+  } else if (result == outcome::already_listed) {
+    here->leaves_first = here->may_have_other_kind;
+    here->begin(here->leaves_first ? operation::join : operation::update);
+  } else if (result == outcome::not_listed) {
+    here->listed_as_claim.reset();
+    if (!here->inherits_claim) here->begin(operation::join); // Only `claim` renews a lost claim.
+  } else if (!here->is_due) {                                // Otherwise a later meta has its turn.
     todo.report_error = &*here == goal();
-    // An earlier attempt may have joined.
-    if (here->next == operation::join) here->begin(operation::leave);
+    if (here->next == operation::join) give_up_join(here);
   }
   return send_due(std::move(todo));
+}
+
+void presence_plan::give_up_join(std::vector<place>::iterator here) {
+  if (here->listed_as_claim) {
+    here->wanted.is_claim = *here->listed_as_claim;
+    here->may_have_other_kind = false;
+    here->next = operation::update;
+  } else if (here->may_be_listed) {
+    here->begin(operation::leave);
+  } else {
+    places_.erase(here);
+  }
 }
 
 presence_plan::actions presence_plan::resume() {
@@ -90,8 +110,10 @@ presence_plan::actions presence_plan::send_due(actions todo) {
   for (auto& one : places_) {
     if (!one.is_due || one.is_paused || one.in_flight != 0) continue;
     if (one.next != operation::leave && &one != wanted) continue; // The actor has moved on.
-    if (one.next == operation::join && one.may_have_other_kind)
+    if (std::exchange(one.leaves_first, false) && one.next == operation::join) {
+      one.listed_as_claim.reset();
       todo.requests.push_back({++requests_, operation::leave, one.wanted});
+    }
     one.in_flight = ++requests_;
     one.is_due = false;
     todo.requests.push_back({one.in_flight, one.next, one.wanted});

@@ -66,11 +66,16 @@ private:
     bool is_paused = false;
     /// The actor may be listed here by a claim instead of a track, or the reverse.
     bool may_have_other_kind = false;
+    bool leaves_first = false;             ///< A join has found that listing.
+    bool may_be_listed = false;            ///< An earlier request may have joined.
+    bool inherits_claim = false;           ///< The latest call has only set the meta of a claim.
+    std::optional<bool> listed_as_claim{}; ///< Is set while the actor is known to be listed here.
 
     void begin(operation);
   };
 
   const place* goal() const;
+  void give_up_join(std::vector<place>::iterator);
   void leave_old_places();
   actions send_due(actions);
 

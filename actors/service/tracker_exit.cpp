@@ -1,6 +1,7 @@
 #include "actors/service/tracker_exit.hpp"
 
 #include "actors/basics/access.hpp"
+#include "actors/basics/notices.hpp"
 #include "actors/tracker/supervisor.hpp"
 
 namespace rollcall::actors {
@@ -24,6 +25,14 @@ std::shared_ptr<dependents> add_dependent(const detail::any_tracker& lobby,
     send_exit_message(who, {source, why});
   });
   return nullptr;
+}
+
+void end_rejected(const pool& home, const caf::actor_addr& who, const caf::error& why) {
+  if (code_of(why) != errc::draining) // That is part of each deploy.
+    notify({notice_level::warning, "warning", code_of(why), home.node_name(), home.name(),
+            "an actor gets an exit message, because its own_presence or follow was rejected: "
+                + text_of(why)});
+  send_exit_message(who, {{}, why});
 }
 
 } // namespace rollcall::actors

@@ -99,7 +99,8 @@ void topic_asker::ask_again() {
 }
 
 void topic_asker::ask_next_key(const std::shared_ptr<any_request>& request) {
-  if (auto refusal = check_limits(1, request->deadline)) return request->reply(std::move(refusal));
+  if (auto refusal = check_limits(undelivered_.size() + 1, request->deadline))
+    return request->reply(std::move(refusal));
   auto key = rotation_.next(state_, request->attempt.topic, request->tried);
   if (!key)
     return request->reply(
@@ -110,6 +111,10 @@ void topic_asker::ask_next_key(const std::shared_ptr<any_request>& request) {
   request->attempt.key = std::move(*key);
   request->attempt.timeout_ms = ms_until(request->deadline);
   keys_.ask(request->attempt, [this, request](expected<ask_reply> result) {
+    if (!result && code_of(result.error()) == errc::outcome_unknown)
+      return request->reply(make_error(errc::outcome_unknown, "the key " + request->attempt.key
+                                                                  + " was asked, but "
+                                                                  + text_of(result.error())));
     if (result || code_of(result.error()) != errc::not_delivered)
       return request->reply(std::move(result));
     request->tried.insert(request->attempt.key);

@@ -12,6 +12,11 @@ topic_diff& last_topic(diff& changes, const std::string& topic) {
   return changes.back();
 }
 
+/// Returns true if the next join of that actor continues the presence that has left.
+bool is_same_session(const leave& left) {
+  return left.reason == leave_reason::updated || left.reason == leave_reason::node_down;
+}
+
 } // namespace
 
 // -- consecutive diffs ----------------------------------------------------------------
@@ -51,9 +56,7 @@ void combined_diff::key_change::add(const leave& one) {
     actors.erase(one.who);
   } else {
     joined.reset();
-    // After these two, the join was the same session, whose end the follower has yet to learn.
-    if (left->reason == leave_reason::updated || left->reason == leave_reason::node_down)
-      left->reason = one.reason;
+    if (is_same_session(*left)) left->reason = one.reason;
   }
 }
 
@@ -71,7 +74,7 @@ void combined_diff::key_change::move_to(topic_diff& result) {
   std::vector<join> joins;
   for (auto& [who, change] : actors) {
     auto& [left, joined] = change;
-    if (left && joined && joined->prev_ref) joined->prev_ref = left->ref;
+    if (left && joined && joined->prev_ref && is_same_session(*left)) joined->prev_ref = left->ref;
     if (left) leaves.push_back(std::move(*left));
     if (joined) joins.push_back(std::move(*joined));
   }

@@ -70,7 +70,7 @@ void ready_requests::add(const ready_msg& request, const reply_to<void>& reply) 
         make_error(errc::limit_reached,
                    std::to_string(max_waiting)
                        + " requests are waiting for readiness: let one actor ask for all"));
-  if (!rules_) rules_.emplace(steady_now(), detail::default_alone_after);
+  if (!rules_) rules_.emplace(steady_now(), std::max(alone_at_ - steady_now(), millis{0}));
   const auto timeout = std::min(request.timeout_ms, std::uint64_t{millis::max().count()});
   by_deadline_.emplace(deadline_after(millis{static_cast<millis::rep>(timeout)}), reply);
   if (!timer_is_set_) check();

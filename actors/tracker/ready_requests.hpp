@@ -5,6 +5,7 @@
 
 #include "actors/directory/pool.hpp"
 #include "actors/lifecycle/actor_work.hpp"
+#include "actors/shard/clock.hpp"
 #include "cluster/gossip/readiness.hpp"
 
 #include <map>
@@ -42,6 +43,8 @@ private:
   const actor_work& owner_;
   caf::local_actor& self_;
   std::weak_ptr<pool> pool_;
+  /// The seeds have had their time since the start, however late the first request comes.
+  const cluster::instant alone_at_ = steady_now() + detail::default_alone_after;
   std::optional<cluster::readiness> rules_; ///< Exists from the first request on.
   std::string missing_ = "the shards have not replied yet";
   bool timer_is_set_ = false;

@@ -16,7 +16,8 @@ void submit(caf::event_based_actor* self, const tracker& jobs, const std::string
   send_request(self, jobs, ask_any_msg{"workers", caf::make_message(job)})
       .then(
           [](const ask_reply& reply) {
-            if (const auto result = reply.get<std::string>()) fmt::print("{}\n", *result);
+            const auto result = reply.get<std::string>();
+            fmt::print("{}\n", result ? *result : render(result.error()));
           },
           [job](const caf::error& why) { fmt::print("{} has failed: {}\n", job, render(why)); });
 }

@@ -9,6 +9,7 @@
 
 #include "rollcall/tracker.hpp"
 
+#include <algorithm>
 #include <chrono>
 #include <type_traits>
 #include <utility>
@@ -29,6 +30,28 @@ auto send_request(Self&& self, const Receiver& receiver, Message message,
   } else {
     return compat::request(self, receiver, timeout, std::move(message));
   }
+}
+
+namespace detail {
+
+/// At the message's own timeout the tracker still replies, so the request must last longer.
+inline millis request_timeout_for(std::uint64_t timeout_ms) {
+  constexpr std::uint64_t max_ms = millis{std::chrono::hours{24}}.count();
+  return millis{std::min(timeout_ms, max_ms)} + std::chrono::seconds{5};
+}
+
+} // namespace detail
+
+/// For these two messages, the default timeout follows their `timeout_ms`.
+template <class Self, class Receiver>
+auto send_request(Self&& self, const Receiver& receiver, const ask_any_msg& message) {
+  return rollcall::send_request(self, receiver, message,
+                                detail::request_timeout_for(message.timeout_ms));
+}
+template <class Self, class Receiver>
+auto send_request(Self&& self, const Receiver& receiver, const ask_all_msg& message) {
+  return rollcall::send_request(self, receiver, message,
+                                detail::request_timeout_for(message.timeout_ms));
 }
 
 } // namespace rollcall

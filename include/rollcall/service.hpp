@@ -8,7 +8,7 @@
 //               [](const diff_msg& diff) { ... }};
 //     }
 //
-// Both outlast an overload and the restart of a shard. When the tracker exits, the actor gets one
+// Both outlast an overload and the restart of a shard. When the tracker exits, the actor gets an
 // exit message with the tracker's reason, or with `shutting_down` after a stop or a kill. The
 // actor's own exit never stops the tracker, and neither of the two keeps the actor alive.
 //
@@ -58,7 +58,8 @@ public:
 
   /// Joins, updates the meta, or moves: it joins the new topic or key, and then leaves the old one.
   /// A join is sent at once. Of the updates that wait for the shard, only the latest one is sent.
-  /// A presence that is a claim stays one until it moves.
+  /// A presence that is a claim stays one until it moves. Once it has lost, only `claim` joins
+  /// again.
   void set(std::string topic, std::string key, meta data = {}) const;
   /// The same as a claim, whose time is that of the constructor: see `claim_since_msg`. The actor
   /// must handle `replaced_msg`. If it is listed there by `set`, it leaves and joins again.

@@ -73,8 +73,8 @@ TEST_CASE("counters travel in the form that releases up to 0.3 read") {
 TEST_CASE("rollcall.hpp includes each header of the library") {
   const std::filesystem::path folder{ROLLCALL_SOURCE_DIR "/include/rollcall"};
   std::set<std::string> reached{"rollcall.hpp"},
-      of_others{"flow.hpp", "gateway.hpp", "gateway_options.hpp", "prometheus.hpp", "service.hpp",
-                "testing.hpp", "type_ids.hpp"};
+      of_others{"flow.hpp",    "gateway.hpp", "gateway_options.hpp", "prometheus.hpp",
+                "service.hpp", "testing.hpp", "type_ids.hpp"};
   const std::function<void(const std::string&)> follow = [&](const std::string& name) {
     std::ifstream file{folder / name};
     const std::string before = "#include \"rollcall/";

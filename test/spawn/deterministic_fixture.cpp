@@ -89,7 +89,7 @@ WITH_FIXTURE(fixture) {
       dispatch_messages();
       check(terminated(ada));
     }
-    SECTION("the fixture may end while both run") { sys.registry().put("ada", ada); }
+    SECTION("the fixture may end while both run") { caf::anon_mail("unread").send(ada); }
   }
 
   TEST("what needs threads or would wait for the test is refused") {

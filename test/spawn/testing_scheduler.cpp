@@ -39,7 +39,8 @@ std::string run_once() {
     scheduler.advance_time(1s);
     if (second == 9) log += " after 9 s ";
   }
-  const auto plain = system.spawn<rollcall::tracker_impl>(rollcall::tracker_options{.name = "team"});
+  const auto plain =
+      system.spawn<rollcall::tracker_impl>(rollcall::tracker_options{.name = "team"});
   std::string heard;
   const auto member = system.spawn(service_member, plain, &heard);
   scheduler.run();

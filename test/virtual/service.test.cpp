@@ -87,6 +87,28 @@ TEST_CASE_METHOD(team, "ask_all returns the replies that it has at its timeout")
   CHECK(code(all.at("c")) == errc::outcome_unknown);
 }
 
+TEST_CASE_METHOD(team, "send_request waits for as long as an ask_all_msg says") {
+  net.pause("c");
+  std::size_t keys = 0;
+  net.system("a").spawn([&, lobby = on("a")](caf::event_based_actor* self) {
+    send_request(self, lobby, ask_all_msg{"team", job, 5500}).then([&](const ask_all_reply& all) {
+      keys = all.replies.size();
+    });
+  });
+  CHECK(net.run_until([&] { return keys == 3; }));
+}
+
+TEST_CASE("a first request does not wait again for seeds that have long been silent") {
+  testing::cluster net{1, 2, [](caf::actor_system& system, const cluster_options& options) {
+                         system.spawn<tracker_impl>(tracker_options{.name = "lobby"},
+                                                    system.spawn<node_impl>(options));
+                       }};
+  net.crash("b");
+  net.advance(12s);
+  const auto lobby = find_tracker(net.system("a"), "lobby")->with_timeout(1s);
+  CHECK(lobby.ask_all<void>("team", caf::make_message("job")));
+}
+
 TEST_CASE_METHOD(team, "a follower sees a visitor's join, message and leave in this order") {
   for (auto& [node, log] : heard) log.clear();
   net.system("a").spawn([lobby = on("a")](caf::event_based_actor* self) {

@@ -96,6 +96,26 @@ TEST_CASE_METHOD(session_world, "own_presence: a claim has the time of the const
   CHECK(ada.next() == "replaced");
   CHECK(lobby.count("a") == 1);
   CHECK(number_in("a") == 2);
+
+  REQUIRE(lobby.untrack(newer.actor));
+  CHECK(watcher.next() == "-ada:untracked!");
+  ada.run([&] { me->set("a", "ada", {{"n", 3}}); }); // A lost claim does not return by an update.
+  for (int round_trips = 0; round_trips < 2; ++round_trips) {
+    REQUIRE(lobby.stats());
+    ada.run([] {});
+  }
+  CHECK(lobby.count("a") == 0);
+  ada.run([&] { me->claim("a", "ada"); });
+  CHECK(watcher.next() == "+ada!");
+}
+
+TEST_CASE_METHOD(session_world, "own_presence: a rejected claim keeps the plain presence") {
+  ada.run([&] { me->set("a", "ada"); });
+  REQUIRE(lobby.drain(10min));
+  ada.run([&] { me->claim("a", "ada"); });
+  CHECK(ada.next() == "exit draining");
+  REQUIRE(lobby.stats());
+  CHECK(number_in("a") == 0);
 }
 
 TEST_CASE_METHOD(session_world, "own_presence: what a crash of the shard has lost is sent again") {
