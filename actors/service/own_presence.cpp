@@ -22,7 +22,7 @@ public:
         dependents_(actors::add_dependent(lobby, who_)),
         on_error_(std::move(on_error)) {}
 
-  ~impl() {
+  ~impl() { // NOLINT(bugprone-exception-escape): only std::bad_alloc
     if (!dependents_) return;
     plan_.empty() ? dependents_->remove(who_.id()) : dependents_->remove_at_exit(who_);
   }

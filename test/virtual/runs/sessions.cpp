@@ -62,7 +62,7 @@ private:
     auto& all = sessions_[&home];
     if (all.empty() || random_.chance(0.2)) all.push_back({home.system.spawn(serve, home.lobby)});
     const auto chosen = all.begin() + random_.index(all.size());
-    const auto before = *chosen;
+    const session before{nullptr, chosen->key, chosen->number};
     const bool exits = random_.chance(0.1);
     const auto number = chosen->number = exits || random_.chance(0.15) ? 0 : ++last_number_;
     chosen->key = fmt::format("user{}", random_.below(3));
