@@ -62,7 +62,7 @@ public:
   virtual void untrack_lease(const lease&, answer) = 0;
 };
 
-/// A message from one gateway to another. `what` decides the meaning of the other fields.
+/// A message from one gateway to another. gateway/peers/messages.hpp encodes and decodes it.
 struct peer_message {
   std::string from;
   std::string what;

@@ -74,8 +74,11 @@ void engine::on_diff(const diff& changes) {
 }
 
 void engine::on_message(peer_message x) {
-  if (others->on_message(x) || leases->on_message(x) || removals.on_message(x)) return;
-  polls->forwarder().heard(std::move(x));
+  const auto from = x.from;
+  auto m = msg::decode(std::move(x));
+  if (!m || others->on_message(from, *m) || leases->on_message(from, *m) || removals.on_message(*m))
+    return;
+  polls->forwarder().on_message(from, *std::move(m));
 }
 
 void engine::on_link_lost(const std::string& node) {

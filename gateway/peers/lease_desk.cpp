@@ -9,7 +9,6 @@
 #include "json/writer.hpp"
 
 #include <algorithm>
-#include <charconv>
 #include <tuple>
 #include <utility>
 #include <variant>
@@ -353,8 +352,7 @@ void lease_desk::begin_round(std::uint64_t id) {
                        error_reply(413, "too_large", "the request body is too large: send less"));
     if (found->second.undecided.size() > 1) ++context_.count.leases_passed_on;
     for (const auto& name : found->second.undecided)
-      if (name != context_.name)
-        context_.env.peers().send(name, {context_.name, "lease", round, {}, out.text()});
+      if (name != context_.name) msg::send(context_, name, msg::lease_request{round, out.text()});
   };
   if (const auto known = records_.find(x.what.name);
       known != records_.end() && !known->second.local)
@@ -397,20 +395,20 @@ void lease_desk::retry_all() {
   }
 }
 
-bool lease_desk::on_message(const peer_message& m) {
-  if (m.what == "lease_reply") {
-    http_reply reply{0, m.text};
-    std::from_chars(m.token.data(), m.token.data() + m.token.size(), reply.status);
-    const bool found = reply.status >= 200 && reply.status < 600;
-    on_result(m.id, m.from, found ? std::optional{std::move(reply)} : std::nullopt);
-    return true;
-  }
-  if (m.what == "lease_claim") {
-    on_claim(m);
-    return true;
-  }
-  if (m.what != "lease") return false;
-  const peer_fields in{m.text};
+bool lease_desk::on_message(const std::string& from, const msg::any& m) {
+  if (const auto* reply = std::get_if<msg::lease_reply>(&m))
+    on_result(reply->round, from, reply->response);
+  else if (const auto* claimed = std::get_if<msg::lease_claim>(&m))
+    on_claim(from, *claimed);
+  else if (const auto* asked = std::get_if<msg::lease_request>(&m))
+    on_request(from, *asked);
+  else
+    return false;
+  return true;
+}
+
+void lease_desk::on_request(const std::string& from, const msg::lease_request& m) {
+  const peer_fields in{m.json};
   request r{
       peer_fields::text(in["lease"]), in["remove"] == true, peer_fields::text(in["body"]), {}};
   if (in["sub"].is_string()) r.rights.subject = peer_fields::text(in["sub"]);
@@ -421,11 +419,9 @@ bool lease_desk::on_message(const peer_message& m) {
   };
   read_trackable("track", r.rights.topics);
   read_trackable("track_literal", r.rights.literal_topics);
-  serve(r, [this, from = m.from, round = m.id](std::optional<http_reply> x) {
-    context_.env.peers().send(from, {context_.name, "lease_reply", round,
-                                     x ? std::to_string(x->status) : "absent", x ? x->body : ""});
+  serve(r, [this, from, round = m.round](std::optional<http_reply> x) {
+    msg::send(context_, from, msg::lease_reply{round, std::move(x)});
   });
-  return true;
 }
 
 // -- handover ----------------------------------------------------------------------------
@@ -486,19 +482,16 @@ void lease_desk::check_handovers() {
 
 void lease_desk::claim(const std::string& name, std::uint64_t generation) {
   for (const auto& other : others_.reachable())
-    context_.env.peers().send(other,
-                              {context_.name, "lease_claim", 0, std::to_string(generation), name});
+    msg::send(context_, other, msg::lease_claim{name, generation});
 }
 
-void lease_desk::on_claim(const peer_message& m) {
-  const auto found = records_.find(m.text);
+void lease_desk::on_claim(const std::string& from, const msg::lease_claim& m) {
+  const auto found = records_.find(m.name);
   if (found == records_.end()) return;
   const auto& x = found->second;
-  std::uint64_t theirs = 0;
-  std::from_chars(m.token.data(), m.token.data() + m.token.size(), theirs);
-  if (!x.local || std::tie(theirs, m.from) < std::tie(x.generation, context_.name)) return;
+  if (!x.local || std::tie(m.generation, from) < std::tie(x.generation, context_.name)) return;
   untrack(*x.local);
-  forget(m.text);
+  forget(m.name);
 }
 
 void lease_desk::hand_over(bool draining) {

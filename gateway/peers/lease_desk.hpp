@@ -9,11 +9,6 @@
 // From then on, each handover raises the lease's generation, and its holder claims it at each
 // renewal. A copy of a lower generation then ends.
 //
-//     what          id                  token                     text
-//     lease         number of a round                             the request, as JSON
-//     lease_reply   the same number     the status, or "absent"   the body of the response
-//     lease_claim                       the generation            the name of the lease
-//
 // Thread-safety: the gateway's thread only.
 #pragma once
 
@@ -61,7 +56,7 @@ public:
   /// Takes a lease that another gateway has handed over.
   void adopt(std::string_view description);
   /// Returns false if the message is not about leases.
-  bool on_message(const peer_message&);
+  bool on_message(const std::string& from, const msg::any&);
   /// Begins a new round for each request that has no response yet.
   void retry_all();
 
@@ -123,7 +118,8 @@ private:
   bool pass_on(const std::string& name, handover);
   void check_handovers();
   void claim(const std::string& name, std::uint64_t generation);
-  void on_claim(const peer_message&);
+  void on_claim(const std::string& from, const msg::lease_claim&);
+  void on_request(const std::string& from, const msg::lease_request&);
   void on_adopted(const std::string& name, const handover&, const lease&, const tracker_answer&);
   /// Forgets a lease that no gateway can keep, and logs that soon.
   void lose(const std::string& name);

@@ -3,37 +3,17 @@
 #include "base/hash.hpp"
 
 #include <algorithm>
-#include <charconv>
 #include <cstdint>
 
 namespace rollcall::gateway {
 
 namespace {
 
-constexpr std::size_t mover_digits = 8;
 constexpr std::size_t bytes_around_movers = 1024; // an upper bound
 
 /// A collision only takes one more user for a mover.
 std::uint32_t mover_hash(const std::string& key) {
   return static_cast<std::uint32_t>(stable_hash(key, 0));
-}
-
-std::uint32_t leading_number(std::string_view text, int base = 10) {
-  std::uint32_t x = 0;
-  std::from_chars(text.data(), text.data() + text.size(), x, base);
-  return x;
-}
-
-std::vector<std::uint32_t> read_mover_hashes(std::string_view text) {
-  std::vector<std::uint32_t> hashes;
-  for (; text.size() >= mover_digits; text.remove_prefix(mover_digits))
-    hashes.push_back(leading_number(text.substr(0, mover_digits), 16));
-  std::ranges::sort(hashes);
-  return hashes;
-}
-
-std::string removal_text(const std::string& topic, const std::string& key) {
-  return std::to_string(key.size()) + " " + key + topic;
 }
 
 } // namespace
@@ -63,9 +43,7 @@ void recent_removals::finish(const std::string& topic, const std::string& key) {
 
 void recent_removals::announce_finished(const std::string& topic, const std::string& key) {
   finish(topic, key);
-  for (const auto& x : context_.env.peers().all())
-    if (x.up && x.confirms)
-      send(x.name, "finished", context_.env.now() + notice_time, removal_text(topic, key));
+  send_to_all(msg::finished{{topic, key}});
 }
 
 bool recent_removals::keeps_out(const std::string& topic, const std::string& key,
@@ -131,9 +109,11 @@ void recent_removals::on_gateway_gone(const std::string& name, bool said_bye) {
 }
 
 void recent_removals::on_new_gateway(const std::string& name) {
-  for (const auto& [gateway, x] : moving_) send(name, "moving", x.until, describe(gateway, x));
+  for (const auto& [gateway, x] : moving_)
+    if (time_until(x.until).count() > 0) msg::send(context_, name, describe(gateway, x));
   for (const auto& [who, x] : entries_)
-    send(name, "removed", x.holds_until, removal_text(who.second, who.first));
+    if (const auto left = time_until(x.holds_until); left.count() > 0)
+      msg::send(context_, name, msg::removed{{who.second, who.first}, left});
 }
 
 void recent_removals::on_departure(const std::string& key) {
@@ -160,50 +140,38 @@ void recent_removals::announce_stop(const std::vector<std::string>& keys) {
   auto& own = moving_[context_.name];
   own = {context_.env.now() + moving_time, std::move(hashes)};
   if (departures_.size() > max_departures) own.hashes.reset();
-  const auto text = describe(context_.name, own);
+  send_to_all(describe(context_.name, own));
+}
+
+msg::moving recent_removals::describe(const std::string& gateway, const movers& x) const {
+  msg::moving out{gateway, time_until(x.until)};
+  if (x.hashes
+      && x.hashes->size() * msg::moving::bytes_per_user + bytes_around_movers
+             <= context_.env.peers().max_bytes())
+    out.users = x.hashes;
+  return out;
+}
+
+millis recent_removals::time_until(instant x) const {
+  return std::chrono::floor<millis>(x - context_.env.now());
+}
+
+void recent_removals::send_to_all(const msg::any& m) {
   for (const auto& x : context_.env.peers().all())
-    if (x.up && x.confirms) send(x.name, "moving", own.until, text);
+    if (x.up && x.confirms) msg::send(context_, x.name, m);
 }
 
-std::string recent_removals::describe(const std::string& gateway, const movers& x) const {
-  if (!x.hashes
-      || x.hashes->size() * mover_digits + bytes_around_movers > context_.env.peers().max_bytes())
-    return gateway;
-  auto text = gateway + " ";
-  for (const auto hash : *x.hashes)
-    for (auto digit = mover_digits; digit-- != 0;)
-      text += "0123456789abcdef"[(hash >> (4 * digit)) & 15];
-  return text;
-}
-
-void recent_removals::send(const std::string& gateway, const char* what, instant until,
-                           std::string text) {
-  const auto left = std::chrono::floor<millis>(until - context_.env.now()).count();
-  // Earlier releases would take any other id than 0 for that of a forwarded long poll.
-  if (left > 0)
-    context_.env.peers().send(gateway,
-                              {context_.name, what, 0, std::to_string(left), std::move(text)});
-}
-
-bool recent_removals::on_message(const peer_message& m) {
-  if (m.what != "moving" && m.what != "removed" && m.what != "finished") return false;
-  const auto now = context_.env.now();
-  const auto until = now + std::min(millis{leading_number(m.token)}, moving_time);
-  const auto space = m.text.find(' ');
-  const auto names = m.text.substr(space + 1);
-  if (m.what == "moving") {
-    movers news{until};
-    if (space != std::string::npos) news.hashes = read_mover_hashes(names);
-    expect(m.text.substr(0, space), std::move(news), true);
-    return true;
+bool recent_removals::on_message(const msg::any& m) {
+  const auto after = [this](millis x) { return context_.env.now() + std::min(x, moving_time); };
+  if (const auto* news = std::get_if<msg::moving>(&m)) {
+    expect(news->gateway, {after(news->time_left), news->users}, true);
+  } else if (const auto* done = std::get_if<msg::finished>(&m)) {
+    finish(done->what.topic, done->what.key);
+  } else if (const auto* held = std::get_if<msg::removed>(&m)) {
+    if (auto* x = remember(held->what.topic, held->what.key)) hold(*x, after(held->time_left));
+  } else {
+    return false;
   }
-  const auto key_size = leading_number(m.text);
-  if (key_size == 0 || key_size > names.size()) return true;
-  const auto topic = names.substr(key_size), key = names.substr(0, key_size);
-  if (m.what == "finished")
-    finish(topic, key);
-  else if (auto* x = remember(topic, key))
-    hold(*x, until);
   return true;
 }
 

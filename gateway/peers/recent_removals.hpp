@@ -5,19 +5,14 @@
 // applies to new connections. A gateway that stops names its users. If it has not, because it has
 // crashed or is of an earlier release, anyone may be moving.
 //
-//     what      token                  text
-//     moving    milliseconds from now  the gateway; if its users are known, a space, and for each
-//                                      of them a hash of the key in 8 hexadecimal digits
-//     removed   milliseconds from now  the length of the key, a space, the key, the topic
-//     finished  (ignored)              the same; all gateways have confirmed that removal
-//
-// A gateway sends `moving` when it stops, and the first two to each gateway that it discovers.
-// Earlier releases ignore what they do not know. An empty topic stands for all topics.
+// A gateway sends `msg::moving` when it stops. It sends that and `msg::removed` to each gateway
+// that it discovers. An empty topic stands for all topics.
 //
 // Thread-safety: the gateway's thread only.
 #pragma once
 
 #include "gateway/basics/context.hpp"
+#include "gateway/peers/messages.hpp"
 
 #include <cstdint>
 #include <deque>
@@ -69,7 +64,7 @@ public:
   /// Tells the other gateways that these users of this one are about to come.
   void announce_stop(const std::vector<std::string>& keys);
   /// Returns false if the message is not for this class.
-  bool on_message(const peer_message&);
+  bool on_message(const msg::any&);
 
 private:
   struct entry {
@@ -92,9 +87,10 @@ private:
   /// A gateway that stops gracefully still confirms removals after its clients have left.
   void expect(const std::string& gateway, movers, bool is_graceful);
   void finish(const std::string& topic, const std::string& key);
-  std::string describe(const std::string& gateway, const movers&) const;
+  msg::moving describe(const std::string& gateway, const movers&) const;
   void hold(entry_map::value_type&, instant until);
-  void send(const std::string& gateway, const char* what, instant until, std::string text = {});
+  millis time_until(instant) const;
+  void send_to_all(const msg::any&);
   void forget_old_departures();
   void schedule_sweep();
 

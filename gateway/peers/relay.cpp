@@ -1,7 +1,6 @@
 #include "gateway/peers/relay.hpp"
 
 #include <algorithm>
-#include <charconv>
 #include <utility>
 
 namespace rollcall::gateway {
@@ -21,24 +20,6 @@ constexpr millis batch_interval{10}, batch_interval_without_listeners{100};
 /// How long a receiver remembers its position in the log of a peer that is gone. Far longer than
 /// that peer repeats anything.
 constexpr std::chrono::minutes peer_memory{10};
-
-/// Reads a number and the space after it.
-bool take_number(std::string_view& from, std::uint64_t& x) {
-  const auto* end = from.data() + from.size();
-  const auto [rest, error] = std::from_chars(from.data(), end, x);
-  if (error != std::errc{} || rest == end || *rest != ' ') return false;
-  from.remove_prefix(static_cast<std::size_t>(rest - from.data()) + 1);
-  return true;
-}
-
-/// Reads a length, a space, and that many bytes.
-bool take_sized(std::string_view& from, std::string_view& x) {
-  std::uint64_t size = 0;
-  if (!take_number(from, size) || size > from.size()) return false;
-  x = from.substr(0, size);
-  from.remove_prefix(size);
-  return true;
-}
 
 } // namespace
 
@@ -114,11 +95,7 @@ void relay::publish(relay_entry what, std::string_view subject, std::string_view
     ++last_;
     return;
   }
-  std::string bytes;
-  bytes.reserve(subject.size() + text.size() + 16);
-  bytes += static_cast<char>(what);
-  for (const auto part : {subject, text})
-    bytes.append(std::to_string(part.size())).append(" ").append(part);
+  auto bytes = msg::encode_entry({static_cast<char>(what), subject, text});
   const auto size = bytes.size();
   log_.push_back({std::move(bytes), end_offset_, end_backend_offset_, last_published_});
   ++last_;
@@ -175,40 +152,35 @@ void relay::send_pending(const std::string& name, peer& x) {
   }
 }
 
-// The token has the oldest number that the peer can still get, and the age in milliseconds of the
-// entry before it. A batch may be empty: it then only tells the peer what it has missed.
 void relay::send_batch(const std::string& name, peer& x) {
   const auto now = context_.env.now();
   const auto limit = std::min(max_batch_bytes, context_.env.peers().max_bytes() / 2);
-  const auto age = std::chrono::duration_cast<millis>(now - x.skipped_at).count();
-  peer_message out{context_.name, "events", std::max(x.sent + 1, x.oldest_needed()),
-                   std::to_string(x.oldest_needed()) + " " + std::to_string(age) + " "};
-  auto next = out.id;
+  msg::events out{std::max(x.sent + 1, x.oldest_needed()), x.oldest_needed(),
+                  std::chrono::duration_cast<millis>(now - x.skipped_at)};
+  auto next = out.first;
   for (; next <= last_; ++next) {
     const auto& bytes = log_[next - log_begin()].bytes;
-    if (!out.text.empty() && out.text.size() + bytes.size() > limit) break;
-    out.text += bytes;
+    if (!out.entries.empty() && out.entries.size() + bytes.size() > limit) break;
+    out.entries += bytes;
   }
   if (x.sent <= x.acknowledged) x.resend_at = now + x.resend_delay;
   x.sent = next - 1;
   const auto interval = x.listens ? batch_interval : batch_interval_without_listeners;
   x.batches_until =
       std::min(std::max(x.batches_until, now) + interval, now + (batch_burst + 1) * interval);
-  context_.env.peers().send(name, std::move(out));
+  msg::send(context_, name, std::move(out));
   schedule_tick();
 }
 
-void relay::on_ack(peer& x, const peer_message& ack) {
-  if (ack.id <= x.acknowledged || ack.id > last_) return;
-  x.acknowledged = ack.id;
+void relay::on_ack(const std::string& from, peer& x, const msg::ack& ack) {
+  if (ack.delivered <= x.acknowledged || ack.delivered > last_) return;
+  x.acknowledged = ack.delivered;
   x.acknowledged_at = context_.env.now();
-  if (const bool listens = ack.token != relay_inbox::no_listeners;
-      std::exchange(x.listens, listens) != listens)
-    x.batches_until = {};
+  if (std::exchange(x.listens, ack.listens) != ack.listens) x.batches_until = {};
   x.sent = std::max(x.sent, x.acknowledged);
   x.resend_delay = first_resend_delay;
   x.resend_at = context_.env.now() + x.resend_delay;
-  send_pending(ack.from, x);
+  send_pending(from, x);
   trim_log();
   notify_waiters();
 }
@@ -283,22 +255,25 @@ bool relay::has_unconfirmed() const {
 
 void relay::say_bye() {
   for (const auto& [name, x] : peers_)
-    if (x.up) context_.env.peers().send(name, {context_.name, "bye", last_});
+    if (x.up) msg::send(context_, name, msg::bye{last_});
 }
 
 // -- receiving -------------------------------------------------------------------------
 
-bool relay::on_message(const peer_message& m) {
-  if (m.what != "events" && m.what != "ack" && m.what != "bye") return false;
-  auto& x = peers_[m.from];
+bool relay::on_message(const std::string& from, const msg::any& m) {
+  const auto* events = std::get_if<msg::events>(&m);
+  const auto* ack = std::get_if<msg::ack>(&m);
+  const auto* bye = std::get_if<msg::bye>(&m);
+  if (events == nullptr && ack == nullptr && bye == nullptr) return false;
+  auto& x = peers_[from];
   x.last_seen = context_.env.now();
-  if (m.what == "events") {
-    on_events(x, m);
-  } else if (m.what == "ack") {
-    on_ack(x, m);
+  if (events != nullptr) {
+    on_events(from, x, *events);
+  } else if (ack != nullptr) {
+    on_ack(from, x, *ack);
   } else {
-    if ((x.inbox ? x.inbox->received() : 0) < m.id) local_.topics.report_gap(x.last_seen);
-    local_.gateway_gone(m.from, true);
+    if ((x.inbox ? x.inbox->received() : 0) < bye->last) local_.topics.report_gap(x.last_seen);
+    local_.gateway_gone(from, true);
     x.stopped = true;
     x.active = x.expected = false;
     trim_log();
@@ -309,26 +284,21 @@ bool relay::on_message(const peer_message& m) {
   return true;
 }
 
-void relay::on_events(peer& x, const peer_message& m) {
+void relay::on_events(const std::string& from, peer& x, const msg::events& m) {
   x.expected = !x.stopped;
-  std::string_view token = m.token, rest = m.text;
-  std::uint64_t oldest = 0, age = 0;
-  if (!take_number(token, oldest) || !take_number(token, age)) return;
-  if (!x.inbox) x.inbox = std::make_shared<relay_inbox>(context_, local_, m.from);
+  if (!x.inbox) x.inbox = std::make_shared<relay_inbox>(context_, local_, from);
   auto& inbox = *x.inbox;
-  if (oldest > inbox.received() + 1) {
-    // The age is capped, so that any number gives a valid time.
-    constexpr std::uint64_t max_age = std::uint64_t{1} << 40;
-    local_.topics.report_gap(x.last_seen - millis{std::min(age, max_age)});
-    inbox.skip_to(oldest);
+  if (m.oldest > inbox.received() + 1) {
+    local_.topics.report_gap(x.last_seen - m.age);
+    inbox.skip_to(m.oldest);
   }
   // After a lost message, later ones are ignored until the sender repeats it.
-  for (auto n = m.id; n <= inbox.received() + 1 && !rest.empty(); ++n) {
-    const auto what = static_cast<relay_entry>(rest.front());
-    rest.remove_prefix(1);
-    std::string_view subject, text;
-    if (!take_sized(rest, subject) || !take_sized(rest, text)) break;
-    if (n > inbox.received() && !inbox.take(what, std::string{subject}, text)) break;
+  std::string_view rest = m.entries;
+  for (auto n = m.first; n <= inbox.received() + 1; ++n) {
+    const auto next = msg::take_entry(rest);
+    if (!next) break;
+    const auto what = static_cast<relay_entry>(next->kind);
+    if (n > inbox.received() && !inbox.take(what, std::string{next->subject}, next->text)) break;
   }
   inbox.acknowledge();
 }

@@ -5,11 +5,6 @@
 // gateway, even one without listeners, because a client that has just joined there must not miss
 // it. That costs little, because a steady stream of events travels in batches.
 //
-//     what     id                     token                          text
-//     events   number of the first    OLDEST AGE: see `send_batch`   entries
-//     ack      last number delivered  see `relay_inbox`
-//     bye      last number published
-//
 // The log is bounded in bytes, and it is kept for an unreachable peer only for `peer_timeout`. A
 // receiver that finds a gap, or loses a peer without `bye`, tells its listeners.
 //
@@ -17,6 +12,7 @@
 #pragma once
 
 #include "gateway/basics/context.hpp"
+#include "gateway/peers/messages.hpp"
 #include "gateway/peers/relay_inbox.hpp"
 
 #include <algorithm>
@@ -79,7 +75,7 @@ public:
   bool has_unconfirmed() const;
 
   /// Returns false if the message is not for the relay.
-  bool on_message(const peer_message&);
+  bool on_message(const std::string& from, const msg::any&);
   /// An event, or with an empty topic a disconnect, from a gateway that sends it only once.
   void on_unconfirmed(const std::string& topic, const std::string& tail);
   void on_peers_changed();
@@ -130,8 +126,8 @@ private:
   void schedule_flush();
   void send_pending(const std::string& name, peer&);
   void send_batch(const std::string& name, peer&);
-  void on_events(peer&, const peer_message&);
-  void on_ack(peer&, const peer_message&);
+  void on_events(const std::string& from, peer&, const msg::events&);
+  void on_ack(const std::string& from, peer&, const msg::ack&);
   /// Returns the earliest time for a batch of events that is not full.
   static instant next_batch(const peer&) noexcept;
   void flush();

@@ -1,5 +1,7 @@
 #include "gateway/peers/relay_inbox.hpp"
 
+#include "gateway/peers/messages.hpp"
+
 #include <chrono>
 
 namespace rollcall::gateway {
@@ -69,8 +71,7 @@ bool relay_inbox::try_deliver(std::uint64_t number, relay_entry what, const std:
 void relay_inbox::acknowledge() {
   const auto delivered = waiting_.empty() ? received_ : waiting_.front().number - 1;
   const bool listened = context_.env.now() - last_listened_ < std::chrono::seconds{1};
-  context_.env.peers().send(
-      sender_, {context_.name, "ack", delivered, std::string{listened ? "" : no_listeners}});
+  msg::send(context_, sender_, msg::ack{delivered, listened});
 }
 
 } // namespace rollcall::gateway

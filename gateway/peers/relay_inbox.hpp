@@ -46,9 +46,6 @@ struct relay_targets {
 
 class relay_inbox : public std::enable_shared_from_this<relay_inbox> {
 public:
-  /// The token of an `ack` from a gateway that has had no listener for any recent event.
-  static constexpr std::string_view no_listeners = "no_listeners";
-
   relay_inbox(context& c, const relay_targets& local, std::string sender)
       : context_(c), local_(local), sender_(std::move(sender)) {}
 

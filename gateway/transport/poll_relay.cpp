@@ -32,17 +32,18 @@ std::optional<peer_gateway> poll_relay::find(const std::string& gateway) const {
   return context_.env.peers().find(gateway);
 }
 
-void poll_relay::send(const std::string& gateway, std::string what, number id,
-                      const std::string& token, std::string text) {
-  context_.env.peers().send(gateway, {context_.name, std::move(what), id, token, std::move(text)});
+void poll_relay::send(const std::string& gateway, number id, wish what) {
+  msg::send(context_, gateway, msg::poll_control{id, what});
 }
 
-void poll_relay::heard(peer_message given) {
-  message x{std::move(given)};
-  if (x.what == "part" || x.what == "end" || x.what == "gone")
-    answered(x);
-  else
-    serve(x);
+void poll_relay::on_message(const std::string& from, msg::any m) {
+  if (const auto* x = std::get_if<msg::poll_response>(&m)) return on_response(from, *x);
+  if (const auto* x = std::get_if<msg::poll_gone>(&m)) return on_gone(from, x->id);
+  if (const auto* x = std::get_if<msg::poll_control>(&m)) return on_control(from, *x);
+  if (auto* x = std::get_if<msg::poll_request>(&m)) {
+    message asked{std::move(*x), from};
+    serve(asked);
+  }
 }
 
 void poll_relay::link_lost(const std::string& node) {
@@ -61,14 +62,13 @@ void poll_relay::link_lost(const std::string& node) {
 void poll_relay::link_back(const std::string& node) {
   unlinked_.erase(node);
   for (auto& [id, x] : asked_)
-    if (x.node == node) ask_now(id, x);
+    if (x.node == node) ask_now(x);
   for (auto& x : std::exchange(early_, {})) serve(x);
 }
 
 // -- requests of ours --------------------------------------------------------------------
 
-poll_relay::number poll_relay::ask(const std::string& gateway, std::string what,
-                                   const std::string& token, std::string_view text, answer to) {
+poll_relay::number poll_relay::ask(const std::string& gateway, msg::poll_request what, answer to) {
   const auto now = context_.env.now();
   question x;
   x.gateway = gateway;
@@ -76,25 +76,23 @@ poll_relay::number poll_relay::ask(const std::string& gateway, std::string what,
     to(std::nullopt);
     return 0;
   }
-  x.token = token;
   x.what = std::move(what);
-  x.body = text;
   x.to = std::move(to);
   x.until = now + context_.options.poll_window + patience;
   ++context_.count.polls_passed_on;
-  const auto id = ++last_;
-  ask_now(id, asked_.emplace(id, std::move(x)).first->second);
+  const auto id = x.what.id = ++last_;
+  ask_now(asked_.emplace(id, std::move(x)).first->second);
   watch();
   return id;
 }
 
-void poll_relay::ask_now(number id, question& x) {
+void poll_relay::ask_now(question& x) {
   const auto there = find(x.gateway);
   if (!there) return;
   x.node = there->node;
   if (unlinked_.count(x.node) != 0) return;
   x.text.clear();
-  send(x.gateway, x.what, id, x.token, x.body);
+  msg::send(context_, x.gateway, x.what);
 }
 
 bool poll_relay::lost(const question& x, instant now) const {
@@ -113,68 +111,79 @@ bool poll_relay::lost(const question& x, instant now) const {
 
 poll_relay::number poll_relay::poll(const std::string& gateway, const std::string& token,
                                     answer to) {
-  return ask(gateway, "poll", token, {}, std::move(to));
+  return ask(gateway, {0, token}, std::move(to));
 }
 
 void poll_relay::post(const std::string& gateway, const std::string& token, std::string_view body,
                       answer to) {
   if (body.size() + bytes_around_a_body > context_.env.peers().max_bytes())
     return to(R"({"status":413})");
-  ask(gateway, "post", token, body, std::move(to));
+  ask(gateway, {0, token, std::string{body}}, std::move(to));
 }
 
 void poll_relay::abandoned(number poll) {
   const auto found = asked_.find(poll);
   if (found == asked_.end()) return;
-  send(found->second.gateway, "left", poll, {}, {});
+  send(found->second.gateway, poll, wish::cancel);
   asked_.erase(found);
 }
 
 void poll_relay::hurry() {
   for (const auto& [id, x] : asked_)
-    if (x.what == "poll") send(x.gateway, "hurry", id, {}, {});
+    if (!x.what.body) send(x.gateway, id, wish::hurry);
 }
 
-void poll_relay::answered(message& x) {
+void poll_relay::on_response(const std::string& from, const msg::poll_response& x) {
   const auto found = asked_.find(x.id);
-  if (found == asked_.end() || found->second.gateway != x.from) return;
+  if (found == asked_.end() || found->second.gateway != from) return;
   auto& q = found->second;
-  // The token of an answer is the place of its text, so that none is taken twice.
-  if (!x.token.empty() && x.token != std::to_string(q.text.size())) return;
+  if (x.offset && *x.offset != q.text.size()) return;
   q.text += x.text;
-  if (x.what != "gone") send(x.from, "next", x.id, {}, {});
-  if (x.what == "part") {
+  send(from, x.id, wish::next_part);
+  if (!x.is_last) {
     q.until = context_.env.now() + patience;
     return;
   }
   auto done = std::move(q);
   asked_.erase(found);
-  if (x.what == "gone")
-    done.to(std::nullopt);
-  else
-    done.to(std::move(done.text));
+  done.to(std::move(done.text));
+}
+
+void poll_relay::on_gone(const std::string& from, number id) {
+  const auto found = asked_.find(id);
+  if (found != asked_.end() && found->second.gateway == from)
+    asked_.extract(found).mapped().to(std::nullopt);
 }
 
 // -- requests of other gateways ------------------------------------------------------------
 
+// A copy that is still waiting would be carried out a second time, after its visit is forgotten.
+void poll_relay::forget_early(const visitor& who) {
+  std::erase_if(early_,
+                [&](const message& x) { return x.id == who.second && x.from == who.first; });
+}
+
+void poll_relay::on_control(const std::string& from, const msg::poll_control& x) {
+  if (x.what == wish::cancel) forget_early({from, x.id});
+  const auto known = visits_.find({from, x.id});
+  if (known == visits_.end()) return;
+  const auto& v = known->second;
+  if (x.what == wish::cancel) return leave(known);
+  if (v.answer.empty()) return polls_.hurry(v.token, v.poll);
+  if (x.what == wish::hurry) return; // it is under way
+  if (v.sent != v.answer.size()) return send_part(known);
+  visits_.erase(known);
+}
+
 void poll_relay::serve(message& x) {
   const visitor who{x.from, x.id};
-  const auto known = visits_.find(who);
-  const bool asks = x.what == "poll" || x.what == "post";
-  // A copy that is still waiting would be carried out a second time, after this one is forgotten.
-  if (asks || x.what == "left")
-    std::erase_if(early_, [&](const message& y) { return y.id == x.id && y.from == x.from; });
-  if (known != visits_.end()) {
+  forget_early(who);
+  if (const auto known = visits_.find(who); known != visits_.end()) {
     auto& v = known->second;
-    if (x.what == "left") return leave(known);
     if (v.answer.empty()) return polls_.hurry(v.token, v.poll);
-    if (asks) v.sent = 0;          // again, since the answer was lost with a link
-    if (x.what == "hurry") return; // it is under way
-    if (v.sent != v.answer.size()) return send_part(known);
-    visits_.erase(known);
-    return;
+    v.sent = 0; // again, since the answer was lost with a link
+    return send_part(known);
   }
-  if (!asks) return;
   auto from = find(x.from);
   const auto now = context_.env.now();
   if (!from || unlinked_.count(from->node) != 0) { // it has just started, or its link is just back
@@ -183,21 +192,21 @@ void poll_relay::serve(message& x) {
     return watch();
   }
   // Each session has one poll, so only POSTs that are never confirmed can fill the table.
-  if (x.what == "post" && visits_.size() >= context_.options.max_connections + most_unconfirmed) {
+  if (x.body && visits_.size() >= context_.options.max_connections + most_unconfirmed) {
     context_.report_overload("other gateways have not confirmed its responses to forwarded "
                              "long-poll requests, so it rejects further POSTs: check the links "
                              "between the gateways' nodes");
-    return send(x.from, "end", x.id, {}, R"({"status":500})");
+    return msg::send(context_, x.from, msg::poll_response{x.id, {}, R"({"status":500})"});
   }
   auto& v = visits_[who];
   v.node = std::move(from->node);
   v.token = x.token;
   v.until = now + context_.options.poll_window + 2 * patience;
-  if (x.what == "post" && from->repeats) v.until += unconfirmed_post_time;
+  if (x.body && from->repeats) v.until += unconfirmed_post_time;
   watch();
   const auto to = [this, who](std::optional<std::string> json) { reply(who, std::move(json)); };
   if (!polls_.is_here(x.token)) return to(std::nullopt);
-  if (x.what == "post") return polls_.post(x.token, x.text, to);
+  if (x.body) return polls_.post(x.token, *x.body, to);
   const auto poll = polls_.poll(x.token, to, v.node);
   if (const auto waits = visits_.find(who); waits != visits_.end()) waits->second.poll = poll;
 }
@@ -210,17 +219,18 @@ void poll_relay::reply(const visitor& who, std::optional<std::string> json) {
     return send_part(found);
   }
   visits_.erase(found);
-  send(who.first, "gone", who.second, {}, {});
+  msg::send(context_, who.first, msg::poll_gone{who.second});
 }
 
 void poll_relay::send_part(visits::iterator x) {
   const auto& [gateway, id] = x->first;
   auto& v = x->second;
   auto part = v.answer.substr(v.sent, std::min(part_bytes, context_.env.peers().max_bytes() / 2));
-  const auto place = std::to_string(v.sent);
+  const auto offset = v.sent;
   v.sent += part.size();
   v.until = std::max(v.until, context_.env.now() + 2 * patience);
-  send(gateway, v.sent == v.answer.size() ? "end" : "part", id, place, std::move(part));
+  msg::send(context_, gateway,
+            msg::poll_response{id, offset, std::move(part), v.sent == v.answer.size()});
 }
 
 /// Nobody waits for the answer any more.
@@ -250,10 +260,10 @@ void poll_relay::sweep() {
   std::vector<answer> late, gone;
   for (auto next = asked_.begin(); next != asked_.end();) {
     const auto at = next++;
-    if (at->second.node.empty()) ask_now(at->first, at->second);
+    if (at->second.node.empty()) ask_now(at->second);
     const bool without_home = lost(at->second, now);
     if (!without_home && now < at->second.until) continue;
-    send(at->second.gateway, "left", at->first, {}, {});
+    send(at->second.gateway, at->first, wish::cancel);
     (without_home ? gone : late).push_back(std::move(at->second.to));
     asked_.erase(at);
   }

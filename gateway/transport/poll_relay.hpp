@@ -15,6 +15,7 @@
 #pragma once
 
 #include "gateway/basics/context.hpp"
+#include "gateway/peers/messages.hpp"
 
 #include <cstddef>
 #include <cstdint>
@@ -51,17 +52,20 @@ public:
   bool waits() const noexcept { return !asked_.empty(); }
 
   // -- from the cluster
-  void heard(peer_message);
+  void on_message(const std::string& from, msg::any);
   void link_lost(const std::string& node);
   void link_back(const std::string& node);
 
 private:
-  struct message : peer_message {
+  using wish = msg::poll_control::wish;
+  struct message : msg::poll_request {
+    std::string from;
     instant until{}; ///< while it waits for the presence of its sender
   };
   /// A request of ours.
   struct question {
-    std::string gateway, token, what, body;
+    std::string gateway;
+    msg::poll_request what;
     std::string node{}; ///< of that gateway; empty: not known yet
     answer to;
     std::string text; ///< the parts so far
@@ -79,16 +83,17 @@ private:
   using visits = std::map<visitor, visit>;
 
   std::optional<peer_gateway> find(const std::string& gateway) const;
-  number ask(const std::string& gateway, std::string what, const std::string& token,
-             std::string_view text, answer);
+  number ask(const std::string& gateway, msg::poll_request, answer);
   /// Sends the question, if its gateway can be reached now.
-  void ask_now(number, question&);
+  void ask_now(question&);
   /// Returns true if nothing comes back from there.
   bool lost(const question&, instant now) const;
-  void send(const std::string& gateway, std::string what, number, const std::string& token,
-            std::string text);
+  void send(const std::string& gateway, number, wish);
 
-  void answered(message&);
+  void on_response(const std::string& from, const msg::poll_response&);
+  void on_gone(const std::string& from, number);
+  void on_control(const std::string& from, const msg::poll_control&);
+  void forget_early(const visitor&);
   void serve(message&);
   void reply(const visitor&, std::optional<std::string> json);
   void send_part(visits::iterator);

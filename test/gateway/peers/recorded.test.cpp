@@ -13,14 +13,20 @@
 namespace rig {
 
 struct recorded_pair {
+  static std::string line_of(const peer_message& x) {
+    return x.what + "|" + std::to_string(x.id) + "|" + x.token + "|" + std::to_string(x.text.size())
+           + "|" + x.text.substr(0, 300) + "|";
+  }
+
   /// Delivers and records messages until both gateways are quiet.
   void exchange() {
     do {
       for (auto [from, to] : {std::pair{&a, &b}, std::pair{&b, &a}}) {
         from->settle();
-        for (const auto& x : from->sent)
-          lines.insert(x.what + "|" + std::to_string(x.id) + "|" + x.token + "|"
-                       + std::to_string(x.text.size()) + "|" + x.text.substr(0, 300) + "|");
+        for (const auto& x : from->sent) {
+          lines.insert(line_of(x));
+          CHECK(line_of(msg::encode(x.from, msg::decode(x).value_or(msg::bye{}))) == line_of(x));
+        }
         from->deliver_to(*to);
       }
     } while (!a.sent.empty());

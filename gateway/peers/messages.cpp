@@ -1,0 +1,192 @@
+#include "gateway/peers/messages.hpp"
+
+#include <algorithm>
+#include <charconv>
+#include <utility>
+
+namespace rollcall::gateway::msg {
+
+namespace {
+
+constexpr const char* no_listeners = "no_listeners";
+constexpr const char* poll_wishes[] = {"left", "hurry", "next"};
+
+/// Reads a number and the space after it.
+bool take_number(std::string_view& from, std::uint64_t& x) {
+  const auto* end = from.data() + from.size();
+  const auto [rest, error] = std::from_chars(from.data(), end, x);
+  if (error != std::errc{} || rest == end || *rest != ' ') return false;
+  from.remove_prefix(static_cast<std::size_t>(rest - from.data()) + 1);
+  return true;
+}
+
+/// Reads a length, a space, and that many bytes.
+bool take_sized(std::string_view& from, std::string_view& x) {
+  std::uint64_t size = 0;
+  if (!take_number(from, size) || size > from.size()) return false;
+  x = from.substr(0, size);
+  from.remove_prefix(size);
+  return true;
+}
+
+void append_sized(std::string& to, std::string_view x) {
+  to.append(std::to_string(x.size())).append(" ").append(x);
+}
+
+/// Returns 0 if the text does not begin with a number.
+template <class Number = std::uint64_t>
+Number leading_number(std::string_view text, int base = 10) {
+  Number x = 0;
+  std::from_chars(text.data(), text.data() + text.size(), x, base);
+  return x;
+}
+
+/// The duration is capped, so that any number gives a valid time.
+millis to_duration(std::uint64_t ms) { return millis{std::min(ms, std::uint64_t{1} << 40)}; }
+
+std::string removal_text(const removal& x) {
+  std::string text;
+  append_sized(text, x.key);
+  return text + x.topic;
+}
+
+std::optional<removal> read_removal(std::string_view text) {
+  std::string_view key;
+  if (!take_sized(text, key) || key.empty()) return std::nullopt;
+  return removal{std::string{text}, std::string{key}};
+}
+
+/// A new kind must have the id 0. Releases up to 0.13.0 would take any other id for that of a
+/// forwarded long poll.
+struct encoder {
+  const std::string& from;
+
+  peer_message operator()(events& x) const {
+    return {from, "events", x.first,
+            std::to_string(x.oldest) + " " + std::to_string(x.age.count()) + " ",
+            std::move(x.entries)};
+  }
+  peer_message operator()(const ack& x) const {
+    return {from, "ack", x.delivered, x.listens ? "" : no_listeners};
+  }
+  peer_message operator()(const bye& x) const { return {from, "bye", x.last}; }
+  peer_message operator()(lease_request& x) const {
+    return {from, "lease", x.round, {}, std::move(x.json)};
+  }
+  peer_message operator()(const lease_reply& x) const {
+    if (!x.response) return {from, "lease_reply", x.round, "absent"};
+    return {from, "lease_reply", x.round, std::to_string(x.response->status), x.response->body};
+  }
+  peer_message operator()(const lease_claim& x) const {
+    return {from, "lease_claim", 0, std::to_string(x.generation), x.name};
+  }
+  peer_message operator()(const moving& x) const {
+    peer_message out{from, "moving", 0, std::to_string(x.time_left.count()), x.gateway};
+    if (!x.users) return out;
+    out.text += ' ';
+    for (const auto hash : *x.users)
+      for (auto digit = moving::bytes_per_user; digit-- != 0;)
+        out.text += "0123456789abcdef"[(hash >> (4 * digit)) & 15];
+    return out;
+  }
+  peer_message operator()(const removed& x) const {
+    return {from, "removed", 0, std::to_string(x.time_left.count()), removal_text(x.what)};
+  }
+  peer_message operator()(const finished& x) const {
+    return {from, "finished", 0, "2000", removal_text(x.what)}; // Receivers ignore the token.
+  }
+  peer_message operator()(poll_request& x) const {
+    if (!x.body) return {from, "poll", x.id, std::move(x.token)};
+    return {from, "post", x.id, std::move(x.token), std::move(*x.body)};
+  }
+  peer_message operator()(const poll_control& x) const {
+    return {from, poll_wishes[static_cast<std::size_t>(x.what)], x.id};
+  }
+  peer_message operator()(poll_response& x) const {
+    return {from, x.is_last ? "end" : "part", x.id, x.offset ? std::to_string(*x.offset) : "",
+            std::move(x.text)};
+  }
+  peer_message operator()(const poll_gone& x) const { return {from, "gone", x.id}; }
+};
+
+std::optional<any> decode_for_relay(peer_message& m) {
+  if (m.what == "ack") return ack{m.id, m.token != no_listeners};
+  if (m.what == "bye") return bye{m.id};
+  std::string_view token = m.token;
+  std::uint64_t oldest = 0, age = 0;
+  if (m.what != "events" || !take_number(token, oldest) || !take_number(token, age))
+    return std::nullopt;
+  return events{m.id, oldest, to_duration(age), std::move(m.text)};
+}
+
+std::optional<any> decode_for_polls(peer_message& m) {
+  if (m.what == "poll") return poll_request{m.id, std::move(m.token)};
+  if (m.what == "post") return poll_request{m.id, std::move(m.token), std::move(m.text)};
+  if (m.what == "gone") return poll_gone{m.id};
+  for (std::size_t i = 0; i < std::size(poll_wishes); ++i)
+    if (m.what == poll_wishes[i]) return poll_control{m.id, static_cast<poll_control::wish>(i)};
+  if (m.what != "part" && m.what != "end") return std::nullopt;
+  poll_response x{m.id, std::nullopt, std::move(m.text), m.what == "end"};
+  if (!m.token.empty()) x.offset = leading_number(m.token);
+  return x;
+}
+
+std::optional<any> decode_for_leases(peer_message& m) {
+  if (m.what == "lease") return lease_request{m.id, std::move(m.text)};
+  if (m.what == "lease_claim") return lease_claim{std::move(m.text), leading_number(m.token)};
+  if (m.what != "lease_reply") return std::nullopt;
+  const auto status = leading_number<unsigned>(m.token);
+  if (status < 200 || status >= 600) return lease_reply{m.id, std::nullopt};
+  return lease_reply{m.id, http_reply{status, std::move(m.text)}};
+}
+
+moving read_moving(std::string_view text, millis time_left) {
+  const auto space = text.find(' ');
+  moving x{std::string{text.substr(0, space)}, time_left};
+  if (space == text.npos) return x;
+  auto& users = x.users.emplace();
+  for (text.remove_prefix(space + 1); text.size() >= moving::bytes_per_user;
+       text.remove_prefix(moving::bytes_per_user))
+    users.push_back(leading_number<std::uint32_t>(text.substr(0, moving::bytes_per_user), 16));
+  std::ranges::sort(users);
+  return x;
+}
+
+std::optional<any> decode_for_removals(peer_message& m) {
+  const auto time = to_duration(leading_number(m.token));
+  if (m.what == "moving") return read_moving(m.text, time);
+  const auto what = read_removal(m.text);
+  if (what && m.what == "removed") return removed{*what, time};
+  if (what && m.what == "finished") return finished{*what};
+  return std::nullopt;
+}
+
+} // namespace
+
+peer_message encode(const std::string& from, any x) { return std::visit(encoder{from}, x); }
+
+std::optional<any> decode(peer_message m) {
+  for (const auto read :
+       {decode_for_relay, decode_for_polls, decode_for_leases, decode_for_removals})
+    if (auto x = read(m)) return x;
+  return std::nullopt;
+}
+
+std::string encode_entry(const entry& x) {
+  std::string bytes;
+  bytes.reserve(x.subject.size() + x.text.size() + 16);
+  bytes += x.kind;
+  append_sized(bytes, x.subject);
+  append_sized(bytes, x.text);
+  return bytes;
+}
+
+std::optional<entry> take_entry(std::string_view& entries) {
+  if (entries.empty()) return std::nullopt;
+  entry x{entries.front()};
+  entries.remove_prefix(1);
+  if (!take_sized(entries, x.subject) || !take_sized(entries, x.text)) return std::nullopt;
+  return x;
+}
+
+} // namespace rollcall::gateway::msg
