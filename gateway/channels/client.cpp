@@ -5,6 +5,7 @@
 #include "gateway/auth/rules.hpp"
 #include "gateway/auth/sender.hpp"
 #include "gateway/basics/json_parts.hpp"
+#include "gateway/channels/replies.hpp"
 #include "json/to_meta.hpp"
 #include "rollcall/options.hpp"
 
@@ -19,50 +20,14 @@ namespace json = boost::json;
 namespace {
 
 constexpr std::size_t most_keys_of_a_page = 1000;
-constexpr std::size_t most_questions = 64; // that wait for the application, in one channel
 constexpr std::size_t most_early_bytes = 256 * 1024; // of messages before the answer to a join
 
-void reply(actions& out, const frame& to, bool ok, std::string_view response) {
-  out.push_back(send_text{encode_reply(to.join_ref, to.ref, to.topic, ok, response)});
-}
-
-/// Each check costs a signature, and the keys take up to ten seconds.
-constexpr std::chrono::milliseconds token_check_interval{500};
-/// phoenix.js repeats a rejected join equally often.
-constexpr std::chrono::seconds max_track_backoff{10};
 constexpr std::string_view join_limit = "--join-rate", event_limit = "--update-rate";
-constexpr std::string_view not_an_object = "the payload must be a JSON object";
 constexpr std::string_view removed_by_backend = "the backend has removed this user";
-constexpr std::string_view key_form = "the key must be a string of 1 to 1024 bytes";
-
-void refuse(actions& out, const frame& to, std::string_view why, refused::what counted,
-            std::string_view message) {
-  out.push_back(
-      refused{counted, std::string{counted == refused::what::unauthorized ? message : ""}});
-  reply(out, to, false, reason(why, message));
-}
-
-void refuse_meta(actions& out, const frame& to, const meta& invalid) {
-  refuse(out, to, to_string(invalid.why()), refused::what::payload, describe(invalid.why()));
-}
-
-/// Returns a frame without a payload, to which a reply can be sent later.
-frame reply_address(std::string join_ref, std::string ref, std::string topic, std::string event) {
-  frame to;
-  to.join_ref = std::move(join_ref);
-  to.ref = std::move(ref);
-  to.topic = std::move(topic);
-  to.event = std::move(event);
-  return to;
-}
 
 void refuse_frame(actions& out, const bad_frame& x, std::string_view code) {
   out.push_back(refused{refused::what::frame, x.why});
   out.push_back(send_text{encode_reply(x.join_ref, x.ref, x.topic, false, reason(code, x.why))});
-}
-
-send_text replaced_reply(std::string_view join_ref, std::string_view ref, std::string_view topic) {
-  return {encode_reply(join_ref, ref, topic, true, R"({"replaced":true})")};
 }
 
 void unmatched(actions& out, const frame& f) {
@@ -124,8 +89,7 @@ client::client(const client_limits& limits, grant rights, std::function<std::str
       random_key_(std::move(random_key)),
       setup_(std::move(setup)),
       joins_(limits.join_rate),
-      updates_(limits.update_rate),
-      retry_rate_(limits.join_rate) {
+      updates_(limits.update_rate) {
   guest_key_ = guest_key_for(grant_);
 }
 
@@ -229,7 +193,8 @@ void client::handle(frame& f, channel_map::iterator found, instant now, actions&
   if (f.event == "phx_leave") {
     leave(f, found, out);
   } else if (f.event == "access_token" && known.state != phase::joining) {
-    take_token(f, known, now, out); // it must not expire behind a track that waits
+    // It must not expire behind a track that waits.
+    tokens_.on_message(f, known.speaks == dialect::realtime, now, out);
   } else if (known.state != phase::joined) {
     if (early_bytes_ + f.bytes > most_early_bytes)
       return refuse(out, f, "not_joined", refused::what::payload,
@@ -255,7 +220,8 @@ void client::drop(channel_map::iterator which, actions& out) {
   if (!x.key.empty()) out.push_back(stop_tracking{topic, x.key});
   for (const auto& f : x.early) early_bytes_ -= f.bytes;
   for (const auto& f : x.early) unmatched(out, f);
-  forget_track(topic, which->second);
+  tracks_.forget(topic);
+  events_.forget(topic);
   channels_.erase(which);
 }
 
@@ -267,97 +233,65 @@ void client::join(frame& f, instant now, actions& out) {
     out.push_back(send_text{text});
   }
   if (!take(joins_, join_limit, f, now, out)) return;
+  using part = join_request::part;
   const limits sizes;
   const auto wrong = [&](std::string_view why, std::string_view message) {
     refuse(out, f, why, refused::what::payload, message);
   };
-  if (f.topic.empty()) return wrong("bad_topic", "the topic must not be empty");
-  if (f.topic.size() > sizes.max_topic_bytes)
-    return refuse(out, f, "too_large", refused::what::payload, "a topic must have at most 1024 bytes");
-  const auto parsed = f.parse_payload();
-  const auto* payload = parsed.if_object();
-  if (payload == nullptr) return wrong("bad_payload", not_an_object);
+  auto fresh = read_join(f, setup_.asks_joins);
+  if (fresh.wrong == part::frame) return wrong(fresh.error, fresh.message);
   if (channels_.size() >= limits_.max_channels)
     return refuse(out, f, "limit_reached", refused::what::channels,
                   "too many channels for --max-channels: leave another one first");
-
-  entry fresh;
-  bool track = true;
-  if (const auto* x = member(*payload, "track")) {
-    if (!x->is_bool()) return wrong("bad_payload", "track must be true or false");
-    track = x->get_bool();
-  }
-  fresh.realtime = read_realtime_join(f.topic, *payload);
-  if (fresh.realtime) {
-    track = false;
-    if (const auto& why = fresh.realtime->wrong; !why.empty())
-      return refuse(out, f, "bad_payload", refused::what::payload, why);
-    if (const auto& token = fresh.realtime->access_token; !token.empty()) {
-      const auto before = token_;
-      const auto [why, undecided] = renew(token, true, out);
-      if (undecided) return reply(out, f, false, reason("unavailable", why)); // it joins again
-      if (!why.empty()) return refuse(out, f, "unauthorized", refused::what::unauthorized, why);
-      if (token_ != before) drop_pending_token(out);
-    }
-    if (fresh.realtime->replay)
-      return refuse(out, f, "unsupported", refused::what::payload, nothing_is_stored);
-    if (fresh.realtime->is_private && setup_.options != nullptr)
-      if (const auto why = why_not_private(*setup_.options, *setup_.rules, f.topic); !why.empty())
-        return refuse(out, f, "unauthorized", refused::what::unauthorized, why);
-    fresh.key = fresh.realtime->key;
-  }
-  const auto needed = track ? access_to::track : access_to::read;
+  if (fresh.wrong == part::settings) return wrong(fresh.error, fresh.message);
+  if (fresh.realtime && !accepts(f, *fresh.realtime, out)) return;
+  const auto needed = fresh.tracks ? access_to::track : access_to::read;
   if (!setup_.asks_joins && !require(wanted(needed, f.topic, nullptr), f, out)) return;
-  if (track) {
-    if (const auto* x = member(*payload, "key"); x != nullptr && !x->is_null()) {
-      if (!x->is_string() || x->get_string().empty()) return wrong("bad_key", key_form);
-      fresh.key = string_of(*x);
-    }
-    if (const auto* x = member(*payload, "meta"); x != nullptr && !x->is_null()) {
-      auto read = to_meta(*x);
-      if (const auto* why = std::get_if<std::string>(&read))
-        return refuse(out, f, "bad_meta", refused::what::payload, *why);
-      fresh.data = std::get<meta>(std::move(read));
-    }
-    fresh.data = vouched(std::move(fresh.data));
-    if (!fresh.data.valid()) return refuse_meta(out, f, fresh.data);
-  }
-  fresh.default_key = fresh.key.empty();
+  if (fresh.wrong == part::presence) return wrong(fresh.error, fresh.message);
+  if (fresh.tracks) fresh.data = vouched(std::move(fresh.data));
+  if (!fresh.data.valid()) return refuse_meta(out, f, fresh.data);
+  const bool default_key = fresh.key.empty();
   if (fresh.key.size() > sizes.max_key_bytes) return wrong("too_large", key_form);
   const auto as = require(wanted(access_to::use_key, f.topic, nullptr, fresh.key), f, out);
   if (!as) return;
-  if ((track || fresh.realtime) && fresh.default_key) {
+  if ((fresh.tracks || fresh.realtime) && default_key) {
     if (as.key.size() > sizes.max_key_bytes) return wrong("too_large", key_form);
     fresh.key = as.role == caller_role::service ? random_key_() : std::string{as.key};
   }
-  request what{f.topic, {}, {}, fresh.key, grant_.claims};
-  if (setup_.asks_joins) {
-    auto read = to_meta(parsed);
-    if (const auto* why = std::get_if<std::string>(&read))
-      return refuse(out, f, "bad_payload", refused::what::payload, *why);
-    what.payload = std::get<meta>(std::move(read));
-    if (!what.payload.valid()) return refuse_meta(out, f, what.payload);
-  }
+  if (fresh.wrong == part::payload) return wrong(fresh.error, fresh.message);
+  request what{f.topic, {}, fresh.payload, fresh.key, grant_.claims};
   channel x;
   x.id = next_id_++;
   x.join_ref = f.join_ref;
   x.track_ref = f.ref;
   x.events = token_bucket{limits_.update_rate};
-  x.default_key = fresh.default_key;
-  x.anonymous = fresh.default_key && as.role != caller_role::user;
+  x.default_key = default_key;
+  x.anonymous = default_key && as.role != caller_role::user;
   const auto at = channels_.emplace(f.topic, std::move(x)).first;
   if (setup_.is_removed && setup_.is_removed(f.topic, grant_.subject.value_or(fresh.key)))
     return close_for_good(at, out);
   if (!setup_.asks_joins) return admit(at, fresh, now, out);
-  at->second.waiting = std::make_unique<entry>(std::move(fresh));
+  at->second.waiting = std::make_unique<join_request>(std::move(fresh));
   ask(f.topic, at->second, 0, std::move(what), now, out);
+}
+
+bool client::accepts(const frame& f, const realtime_join& x, actions& out) {
+  if (!x.access_token.empty() && !tokens_.on_join(f, x.access_token, out)) return false;
+  if (x.replay) {
+    refuse(out, f, "unsupported", refused::what::payload, nothing_is_stored);
+    return false;
+  }
+  if (!x.is_private || setup_.options == nullptr) return true;
+  const auto why = why_not_private(*setup_.options, *setup_.rules, f.topic);
+  if (!why.empty()) refuse(out, f, "unauthorized", refused::what::unauthorized, why);
+  return why.empty();
 }
 
 bool client::allows(const std::string& topic, const channel& x, access_to what) const noexcept {
   return static_cast<bool>(decide(grant_, wanted(what, topic, &x)));
 }
 
-void client::admit(channel_map::iterator which, entry& fresh, instant now, actions& out) {
+void client::admit(channel_map::iterator which, join_request& fresh, instant now, actions& out) {
   const auto& topic = which->first;
   auto& x = which->second;
   const bool track = !fresh.realtime && !fresh.key.empty();
@@ -408,12 +342,7 @@ actions client::answered(channel_id id, std::uint64_t number, const answer::outc
   const auto& topic = at->first;
   auto& x = at->second;
   if (number != 0) {
-    for (auto& one : x.questions)
-      if (one.number == number && !one.answered) one.answered = how;
-    while (!x.questions.empty() && x.questions.front().answered) {
-      conclude(topic, x, x.questions.front(), out);
-      x.questions.erase(x.questions.begin());
-    }
+    for (auto& one : events_.answered(topic, number, how)) conclude(topic, x, one, out);
     return out;
   }
   const auto fresh = std::exchange(x.waiting, nullptr);
@@ -440,7 +369,7 @@ actions client::answered(channel_id id, std::uint64_t number, const answer::outc
   return out;
 }
 
-void client::conclude(const std::string& topic, channel& x, question& q, actions& out) {
+void client::conclude(const std::string& topic, channel& x, pending_events::event& q, actions& out) {
   using kind = answer::outcome::kind;
   auto& how = *q.answered;
   std::string response = "{}";
@@ -461,82 +390,27 @@ void client::conclude(const std::string& topic, channel& x, question& q, actions
 
 // -- tokens
 
-void client::take_token(frame& f, const channel& x, instant now, actions& out) {
-  const auto payload = f.parse_payload();
-  const auto* given = payload.is_object() ? member(payload.get_object(), f.event) : nullptr;
-  const auto token = given != nullptr && given->is_string() ? string_of(*given) : std::string{};
-  // realtime-js sends the same token on each of its channels.
-  const bool repeated = pending_ && pending_->token == token;
-  if (repeated && pending_->requests.size() >= limits_.max_channels)
-    return reply(out, f, false, reason("unavailable", awaits_keys::text));
-  if (!repeated) {
-    drop_pending_token(out);
-    pending_ = std::make_unique<pending_token>();
-    pending_->token = token;
-    pending_->within_rate = !setup_.check || std::hash<std::string>{}(token) == token_;
-  }
-  if (x.speaks == dialect::realtime) pending_->may_switch = true;
-  pending_->requests.push_back(reply_address(f.join_ref, f.ref, f.topic, f.event));
-  if (!repeated) check_pending_token(now, out);
-}
-
-void client::check_pending_token(instant now, actions& out) {
-  // A signature takes time. Over the rate the token waits, because no library would repeat it.
-  pending_->within_rate = pending_->within_rate || joins_.take(now);
-  if (!pending_->within_rate) {
-    pending_->next_check = joins_.next();
-    return;
-  }
-  const auto [why, undecided] = pending_->token.empty()
-                                    ? renewal{R"(the payload must be {"access_token": TOKEN})"}
-                                    : renew(pending_->token, pending_->may_switch, out);
-  pending_->next_check = now + token_check_interval;
-  if (undecided) return;
-  const auto decided = std::exchange(pending_, nullptr);
-  for (const auto& f : decided->requests) {
-    if (why.empty())
-      reply(out, f, true, "{}");
-    else
-      refuse(out, f, "unauthorized", refused::what::unauthorized, why);
-  }
-  // realtime-js ignores that reply. Its former user must not stay signed in.
-  if (!why.empty() && decided->may_switch && setup_.check) sign_out(why, out);
-}
-
-void client::drop_pending_token(actions& out) {
-  if (const auto dropped = std::exchange(pending_, nullptr))
-    for (const auto& f : dropped->requests) out.push_back(replaced_reply(f.join_ref, f.ref, f.topic));
-}
-
 void client::sign_out(std::string_view why, actions& out) {
   grant none;
   none.expires = grant_.expires;
   grant_ = std::move(none);
   guest_key_.clear();
-  token_ = 0;
   while (!channels_.empty()) fail(channels_.begin(), "unauthorized", why, out);
 }
 
-client::renewal client::renew(const std::string& token, bool may_switch, actions& out) {
-  const auto hash = std::hash<std::string>{}(token);
-  if (!setup_.check || hash == token_) return {};
-  auto checked = setup_.check(token);
-  if (auto* why = std::get_if<std::string>(&checked)) return {std::move(*why)};
-  if (std::holds_alternative<awaits_keys>(checked)) return {std::string{awaits_keys::text}, true};
-  auto& fresh = std::get<grant>(checked);
+std::string client::take_grant(grant fresh, bool may_switch, actions& out) {
   auto guest_key = guest_key_for(fresh);
   if (!may_switch)
     for (const auto& [topic, x] : channels_) {
       auto same_key = wanted(access_to::use_key, topic, &x, x.key.empty() ? x.later_key : x.key);
       same_key.guest_key = guest_key;
       if (!decide(fresh, same_key))
-        return {"the token is for a different key than the one this connection uses: connect again"};
+        return "the token is for a different key than the one this connection uses: connect again";
     }
   const bool other_user =
       may_switch && !grant_.guest && grant_.subject && grant_.subject != fresh.subject;
   grant_ = std::move(fresh);
   guest_key_ = std::move(guest_key);
-  token_ = hash;
   out.push_back(renewed{});
   for (auto next = channels_.begin(); next != channels_.end();) {
     const auto at = next++;
@@ -556,7 +430,7 @@ client::renewal client::renew(const std::string& token, bool may_switch, actions
     };
     const bool keeps_key = x.waiting
                                ? static_cast<bool>(use(x.waiting->key))
-                               : use(x.key) && ((x.default_key && !x.track) || use(x.later_key));
+                               : use(x.key) && ((x.default_key && !tracks_.contains(topic)) || use(x.later_key));
     if (other_user || (may_switch && !keeps_key)) {
       fail(at, "user_changed", "the token is for another user: join again", out);
       continue;
@@ -600,31 +474,27 @@ bool client::is_anonymous(const std::string& topic) const {
 }
 
 void client::change_presence(frame& f, channel& x, instant now, actions& out) {
-  const auto parsed = f.parse_payload();
-  const auto* payload = parsed.if_object();
-  const auto* what = payload == nullptr ? nullptr : member(*payload, "event");
-  if (what != nullptr && *what == "untrack") {
-    forget_track(f.topic, x);
+  auto [what, read] = read_realtime_presence(f.parse_payload());
+  if (what == realtime_presence::kind::untrack) {
+    tracks_.forget(f.topic);
     if (x.update) out.push_back(replaced_reply(x.join_ref, x.update->ref, f.topic));
     x.update.reset();
     if (!x.key.empty()) out.push_back(stop_tracking{f.topic, std::exchange(x.key, {})});
     return reply(out, f, true, "{}");
   }
-  if (what == nullptr || *what != "track")
+  if (what == realtime_presence::kind::malformed)
     return refuse(out, f, "bad_payload", refused::what::payload,
                   R"(the payload must be {"event":"track","payload":META} or {"event":"untrack"})");
-  const auto* data = member(*payload, "payload");
-  auto read = data == nullptr ? meta{} : to_meta(*data);
   if (!x.key.empty()) return update(f, std::move(read), x, now, out);
-  forget_track(f.topic, x);
+  tracks_.forget(f.topic);
   if (!require(wanted(access_to::track, f.topic, &x, x.later_key), f, out)) return;
   if (const auto* why = std::get_if<std::string>(&read))
     return refuse(out, f, "bad_meta", refused::what::payload, *why);
   auto fresh = vouched(std::get<meta>(read));
   if (!fresh.valid()) return refuse_meta(out, f, fresh);
-  x.track = std::make_unique<pending_track>(pending_track{std::get<meta>(std::move(read))});
+  tracks_.add(f.topic, std::get<meta>(std::move(read)));
   if (std::exchange(x.has_tracked, true) && !take(joins_, join_limit, f, now, out))
-    return schedule_retry(f.topic, *x.track, now);
+    return tracks_.retry_later(f.topic, now);
   x.key = x.later_key;
   x.track_ref = f.ref;
   x.state = phase::tracking;
@@ -644,29 +514,18 @@ void client::on_track_answer(channel_map::iterator which, const tracker_answer& 
   const bool is_permanent = answer.code == errc::too_large || answer.code == errc::bad_key
                             || answer.code == errc::bad_topic;
   if (ok || is_permanent)
-    forget_track(topic, x);
+    tracks_.forget(topic);
   else
-    schedule_retry(topic, *x.track, now);
+    tracks_.retry_later(topic, now);
   release_early(which, now, out);
 }
 
-void client::schedule_retry(const std::string& topic, pending_track& x, instant now) {
-  x.retry_at = now + x.backoff;
-  x.backoff = std::min(2 * x.backoff, max_track_backoff);
-  retries_.emplace(x.retry_at, topic);
-}
-
 void client::retry_tracks(instant now, actions& out) {
-  while (!retries_.empty() && retries_.begin()->first <= now) {
-    if (!retry_rate_.take(now)) {
-      retries_paused_until_ = retry_rate_.next();
-      return;
-    }
-    auto& [topic, x] = *channels_.find(retries_.begin()->second);
-    retries_.erase(retries_.begin());
-    auto data = vouched(x.track->data); // The token may have changed.
+  while (const auto due = tracks_.take_due(now)) {
+    auto& [topic, x] = *channels_.find(*due);
+    auto data = vouched(tracks_.meta_of(topic)); // The token may have changed.
     if (!data.valid() || !decide(grant_, wanted(access_to::track, topic, &x, x.later_key))) {
-      forget_track(topic, x);
+      tracks_.forget(topic);
       continue;
     }
     x.key = x.later_key;
@@ -674,10 +533,6 @@ void client::retry_tracks(instant now, actions& out) {
     x.state = phase::tracking;
     out.push_back(start_tracking{x.id, topic, x.key, std::move(data)});
   }
-}
-
-void client::forget_track(const std::string& topic, channel& x) {
-  if (const auto old = std::exchange(x.track, nullptr)) retries_.erase({old->retry_at, topic});
 }
 
 void client::release_early(channel_map::iterator which, instant now, actions& out) {
@@ -748,20 +603,15 @@ void client::update(frame& f, std::variant<meta, std::string> read, channel& x, 
 }
 
 std::optional<instant> client::wake_time() const {
-  std::optional<instant> when;
-  if (!updating_.empty()) when = updates_.next();
-  if (!deadlines_.empty() && (!when || deadlines_.front().until < *when))
-    when = deadlines_.front().until;
-  if (pending_ && (!when || pending_->next_check < *when)) when = pending_->next_check;
-  if (!retries_.empty())
-    when = std::min(when.value_or(instant::max()),
-                    std::max(retries_.begin()->first, retries_paused_until_));
-  return when;
+  auto when = std::min(tokens_.wake_time(), tracks_.wake_time());
+  if (!updating_.empty()) when = std::min(when, updates_.next());
+  if (!deadlines_.empty()) when = std::min(when, deadlines_.front().until);
+  return when == instant::max() ? std::nullopt : std::optional{when};
 }
 
 actions client::wake(instant now) {
   actions out;
-  if (pending_ && pending_->next_check <= now) check_pending_token(now, out);
+  tokens_.wake(now, out);
   retry_tracks(now, out);
   const auto late = std::find_if(deadlines_.begin(), deadlines_.end(),
                                  [&](const deadline& x) { return x.until > now; });
@@ -848,7 +698,7 @@ void client::say(frame& f, channel& x, instant now, actions& out) {
     send_event(f.topic, x, as, std::move(tail), out);
     return reply(out, f, true, "{}");
   }
-  if (x.questions.size() >= most_questions)
+  if (events_.is_full(f.topic))
     return refuse(out, f, "limit_reached", refused::what::rate,
                   "too many events are waiting for a reply");
   auto read = payload_as_meta(f);
@@ -857,7 +707,7 @@ void client::say(frame& f, channel& x, instant now, actions& out) {
   if (const auto& payload = std::get<meta>(read); !payload.valid())
     return refuse_meta(out, f, payload);
   const auto number = next_question_++;
-  x.questions.push_back({number, std::move(f.ref), std::move(tail), std::nullopt});
+  events_.add(f.topic, {number, std::move(f.ref), std::move(tail)});
   ask(f.topic, x, number,
       {{}, std::move(f.event), std::get<meta>(std::move(read)),
        x.key.empty() ? x.later_key : x.key, grant_.claims},
@@ -948,8 +798,8 @@ actions client::ended() {
     if (x.listens && x.state != phase::joining) out.push_back(stop_listening{x.id, topic});
   channels_.clear();
   updating_.clear();
-  retries_.clear();
-  pending_.reset();
+  tracks_.clear();
+  tokens_.clear();
   deadlines_.clear();
   return out;
 }

@@ -11,8 +11,14 @@
 #include "gateway/auth/authorizer.hpp"
 #include "gateway/basics/token_bucket.hpp"
 #include "gateway/basics/tracker_answer.hpp"
+#include "gateway/channels/actions.hpp"
+#include "gateway/channels/client_setup.hpp"
 #include "gateway/channels/frame.hpp"
+#include "gateway/channels/join_request.hpp"
+#include "gateway/channels/pending_events.hpp"
+#include "gateway/channels/pending_tracks.hpp"
 #include "gateway/channels/realtime.hpp"
+#include "gateway/channels/token_renewal.hpp"
 #include "gateway/load/event_gate.hpp"
 #include "rollcall/errc.hpp"
 #include "rollcall/gateway_options.hpp"
@@ -26,7 +32,6 @@
 #include <map>
 #include <memory>
 #include <optional>
-#include <set>
 #include <string>
 #include <string_view>
 #include <utility>
@@ -35,107 +40,12 @@
 
 namespace rollcall::gateway {
 
-class access_rules;
-
-// -- actions -----------------------------------------------------------------
-/// Identifies one join of one client. Never reused.
-using channel_id = std::uint64_t;
-
-struct send_text {
-  std::string text;
-  bool urgent = false; ///< the client ends the connection if it gets this too late
-};
-/// The listener gets the state, then diffs.
-struct start_listening {
-  channel_id channel = 0;
-  std::string topic;
-  std::string join_ref;  ///< JSON text
-  bool realtime = false; ///< the client speaks the dialect of realtime-js
-  bool presences = true; ///< false: events only, until the channel tracks
-};
-struct stop_listening {
-  channel_id channel = 0;
-  std::string topic;
-};
-/// Reply by `client::tracked`.
-struct start_tracking {
-  channel_id channel = 0;
-  std::string topic;
-  std::string key;
-  rollcall::meta meta;
-  bool then_listens = false; ///< `start_listening` follows a success, and the events count from now
-};
-struct stop_tracking {
-  std::string topic;
-  std::string key;
-};
-/// Reply by `client::updated`.
-struct update_meta {
-  channel_id channel = 0;
-  std::string topic;
-  std::string key;
-  rollcall::meta meta;
-  std::string ref; ///< JSON text
-};
-/// To all others of the topic.
-struct broadcast {
-  channel_id channel = 0;
-  std::string topic;
-  std::string tail;       ///< `encode_tail`
-  bool to_sender = false; ///< to the client itself, too
-};
-/// Reply by `send_text` of an `encode_reply`.
-struct list_page {
-  std::string topic;
-  std::string join_ref, ref; ///< JSON text
-  std::string after;
-  std::size_t limit = 0;
-};
-/// The connection ends because of `why`. `code`: see RFC 6455.
-struct close_connection {
-  std::uint16_t code = 1000;
-  std::string why;
-};
-/// The client has shown another token: its rights have another end.
-struct renewed {};
-/// The application decides. Reply by `client::answered`.
-struct ask_application {
-  channel_id channel = 0;
-  std::uint64_t number = 0; ///< 0: the join of the channel
-  request what;
-};
-/// For the counters, and for the operator.
-struct refused {
-  enum class what : unsigned char { unauthorized, rate, channels, payload, frame } why;
-  std::string text{}; ///< what the client was told, if a setting or a token may be wrong
-};
-
-using action =
-    std::variant<send_text, start_listening, stop_listening, start_tracking, stop_tracking,
-                 update_meta, broadcast, list_page, close_connection, renewed,
-                 ask_application, refused>;
-using actions = std::vector<action>;
-
-/// What differs between clients beside their rights.
-struct client_setup {
-  serializer form = serializer::v2;
-  /// Returns the rights of a token that comes later, or why it is refused. Empty: tokens change
-  /// nothing.
-  std::function<admission(const std::string& token)> check{};
-  bool asks_joins = false, asks_events = false; ///< the application decides
-  std::chrono::milliseconds answer_timeout{10'000};
-  event_gate* gate = nullptr; ///< null: every event is admitted
-  /// For senders, claims in metas and private channels. Both or none; they outlive the client.
-  const gateway_options* options = nullptr;
-  const access_rules* rules = nullptr;
-  /// Returns true if a join must be closed for good. Empty: none is.
-  std::function<bool(const std::string& topic, const std::string& key)> is_removed{};
-};
-
-class client {
+class client final : private token_renewal::holder {
 public:
   /// `random_key` makes the key of clients that give none.
   client(const client_limits&, grant, std::function<std::string()> random_key, client_setup = {});
+  client(const client&) = delete;
+  client& operator=(const client&) = delete;
 
   actions receive(std::string_view text, instant now);
   actions receive_binary(std::string_view bytes, instant now);
@@ -193,29 +103,9 @@ public:
   bool is_anonymous(const std::string& topic) const;
 
 private:
-  /// A join that was read, until it is decided.
-  struct entry {
-    std::string key; ///< of the presence; empty: it only listens
-    rollcall::meta data;
-    std::optional<realtime_join> realtime; ///< its presence begins later
-    bool default_key = false;              ///< the client has not chosen the key
-  };
-  /// An event that the application answers.
-  struct question {
-    std::uint64_t number = 0;
-    std::string ref;  ///< JSON text
-    std::string tail; ///< for the others
-    std::optional<answer::outcome> answered;
-  };
   struct delayed_update {
     std::string ref; ///< JSON text
     meta data;       ///< as the client sent it
-  };
-  /// A track of realtime-js that has not succeeded yet. That library never repeats one.
-  struct pending_track {
-    meta data; ///< as the client sent it
-    std::chrono::seconds backoff{1};
-    instant retry_at{};
   };
   enum class dialect : std::uint8_t { phoenix, realtime };
   enum class phase : std::uint8_t {
@@ -241,28 +131,14 @@ private:
     token_bucket events{1};   ///< the rate of its events and pages
     sender_usage usage;
     bool to_sender = false;            ///< its events come back
-    std::unique_ptr<entry> waiting;    ///< for the decision of the application
-    std::vector<question> questions;   ///< in order
+    std::unique_ptr<join_request> waiting; ///< for the decision of the application
     std::vector<frame> early;          ///< messages that wait for the answer to the join
     std::optional<delayed_update> update; ///< the newest one beyond the rate
-    std::unique_ptr<pending_track> track;
   };
   struct deadline {
     instant until;
     channel_id channel = 0;
     std::uint64_t number = 0;
-  };
-  /// A token that waits for the rate or for its key. The previous token stays in force meanwhile.
-  struct pending_token {
-    std::string token;
-    bool may_switch = false;
-    bool within_rate = false;
-    instant next_check;
-    std::vector<frame> requests; ///< they wait for a reply, and have no payload
-  };
-  struct renewal {
-    std::string why{}; ///< empty: the token is in force
-    bool undecided = false;
   };
   using channel_map = std::map<std::string, channel, std::less<>>;
 
@@ -272,7 +148,9 @@ private:
   void handle(frame&, instant now, actions&);
   void handle(frame&, channel_map::iterator, instant now, actions&);
   void join(frame&, instant now, actions&);
-  void admit(channel_map::iterator, entry&, instant now, actions&);
+  /// Returns false, and replies, if the token or the settings in a join of realtime-js are rejected.
+  bool accepts(const frame&, const realtime_join&, actions&);
+  void admit(channel_map::iterator, join_request&, instant now, actions&);
   /// Returns the question for the authorizer. The channel is null before it exists.
   access_request wanted(access_to, std::string_view topic, const channel*,
                         std::string_view key = {}) const noexcept;
@@ -289,21 +167,12 @@ private:
   bool allows(const std::string& topic, const channel&, access_to) const noexcept;
   void ask(const std::string& topic, const channel&, std::uint64_t number, request, instant now,
            actions&);
-  void conclude(const std::string& topic, channel&, question&, actions&);
+  void conclude(const std::string& topic, channel&, pending_events::event&, actions&);
   void change_presence(frame&, channel&, instant now, actions&);
   void on_track_answer(channel_map::iterator, const tracker_answer&, instant now, actions&);
-  void schedule_retry(const std::string& topic, pending_track&, instant now);
   void retry_tracks(instant now, actions&);
-  void forget_track(const std::string& topic, channel&);
-  /// Takes the rights of a later token. Returns why it is refused.
-  /// `may_switch`: the token may be of another user, whose channels then replace the present ones.
-  renewal renew(const std::string& token, bool may_switch, actions&);
-  void take_token(frame&, const channel&, instant now, actions&);
-  void check_pending_token(instant now, actions&);
-  /// A newer token has come, so the pending one must never take effect.
-  void drop_pending_token(actions&);
-  /// Ends all channels and drops all rights, because the user has signed out.
-  void sign_out(std::string_view why, actions&);
+  std::string take_grant(grant, bool may_switch, actions&) override;
+  void sign_out(std::string_view why, actions&) override;
   void fail(channel_map::iterator, std::string_view code, std::string_view message, actions&);
   /// Ends the channel, so that the client does not rejoin. The last action sends `phx_close`.
   void close_for_good(channel_map::iterator, actions&);
@@ -324,14 +193,12 @@ private:
   std::function<std::string()> random_key_;
   const client_setup setup_;
   std::string guest_key_;
-  std::unique_ptr<pending_token> pending_;
-  std::size_t token_ = 0; // hash of the last one that came in a message
   token_bucket joins_, updates_;
-  token_bucket retry_rate_; // separate, so that retries cannot keep the client from joining
+  token_renewal tokens_{*this, setup_, joins_, limits_.max_channels};
+  pending_tracks tracks_{limits_.join_rate};
+  pending_events events_;
   channel_map channels_; // by topic
   std::deque<std::string> updating_; // topics whose update waits, in order; they may have ended
-  std::set<std::pair<instant, std::string>> retries_; // time and topic of each rejected track
-  instant retries_paused_until_{};
   std::size_t early_bytes_ = 0;      // of all messages that wait for an answer to a join
   std::vector<deadline> deadlines_;  // of questions, in order; they may be answered
   std::uint64_t next_question_ = 1;

@@ -1,6 +1,7 @@
 #include "gateway/channels/realtime.hpp"
 
 #include "gateway/channels/frame.hpp"
+#include "json/to_meta.hpp"
 #include "json/writer.hpp"
 
 #include <boost/json/serialize.hpp>
@@ -66,6 +67,14 @@ std::optional<realtime_join> read_realtime_join(std::string_view topic, const js
   x.tables = !tables.empty();
   x.response = R"({"postgres_changes":)" + json::serialize(tables) + "}";
   return x;
+}
+
+realtime_presence read_realtime_presence(const json::value& payload) {
+  const auto* what = member(&payload, "event");
+  if (what != nullptr && *what == "untrack") return {realtime_presence::kind::untrack};
+  if (what == nullptr || *what != "track") return {};
+  const auto* data = member(&payload, "payload");
+  return {realtime_presence::kind::track, data == nullptr ? meta{} : to_meta(*data)};
 }
 
 bool asks_for(const json::value& x, std::string_view setting) {

@@ -10,6 +10,8 @@
 // Pure.
 #pragma once
 
+#include "rollcall/meta.hpp"
+
 #include <boost/json/object.hpp>
 #include <boost/json/value.hpp>
 
@@ -17,6 +19,7 @@
 #include <optional>
 #include <string>
 #include <string_view>
+#include <variant>
 
 namespace rollcall::gateway {
 
@@ -34,6 +37,13 @@ struct realtime_join {
 
 /// Returns nothing if this is a join of another client.
 std::optional<realtime_join> read_realtime_join(std::string_view topic, const boost::json::object&);
+
+/// The message `presence`.
+struct realtime_presence {
+  enum class kind : std::uint8_t { malformed, track, untrack } what = kind::malformed;
+  std::variant<meta, std::string> data{}; ///< of a track, or what is wrong with it
+};
+realtime_presence read_realtime_presence(const boost::json::value& payload);
 
 /// Returns true if an object has this setting, such as "persist", and it is neither false nor null.
 bool asks_for(const boost::json::value&, std::string_view setting);

@@ -1,0 +1,90 @@
+// What the state machine of a client (client.hpp) asks its session to do.
+#pragma once
+
+#include "rollcall/gateway_options.hpp"
+
+#include <cstdint>
+#include <string>
+#include <variant>
+#include <vector>
+
+namespace rollcall::gateway {
+
+/// Identifies one join of one client. Never reused.
+using channel_id = std::uint64_t;
+
+struct send_text {
+  std::string text;
+  bool urgent = false; ///< the client ends the connection if it gets this too late
+};
+/// The listener gets the state, then diffs.
+struct start_listening {
+  channel_id channel = 0;
+  std::string topic;
+  std::string join_ref;  ///< JSON text
+  bool realtime = false; ///< the client speaks the dialect of realtime-js
+  bool presences = true; ///< false: events only, until the channel tracks
+};
+struct stop_listening {
+  channel_id channel = 0;
+  std::string topic;
+};
+/// Reply by `client::tracked`.
+struct start_tracking {
+  channel_id channel = 0;
+  std::string topic;
+  std::string key;
+  rollcall::meta meta;
+  bool then_listens = false; ///< `start_listening` follows a success, and the events count from now
+};
+struct stop_tracking {
+  std::string topic;
+  std::string key;
+};
+/// Reply by `client::updated`.
+struct update_meta {
+  channel_id channel = 0;
+  std::string topic;
+  std::string key;
+  rollcall::meta meta;
+  std::string ref; ///< JSON text
+};
+/// To all others of the topic.
+struct broadcast {
+  channel_id channel = 0;
+  std::string topic;
+  std::string tail;       ///< `encode_tail`
+  bool to_sender = false; ///< to the client itself, too
+};
+/// Reply by `send_text` of an `encode_reply`.
+struct list_page {
+  std::string topic;
+  std::string join_ref, ref; ///< JSON text
+  std::string after;
+  std::size_t limit = 0;
+};
+/// The connection ends because of `why`. `code`: see RFC 6455.
+struct close_connection {
+  std::uint16_t code = 1000;
+  std::string why;
+};
+/// The client has shown another token: its rights have another end.
+struct renewed {};
+/// The application decides. Reply by `client::answered`.
+struct ask_application {
+  channel_id channel = 0;
+  std::uint64_t number = 0; ///< 0: the join of the channel
+  request what;
+};
+/// For the counters, and for the operator.
+struct refused {
+  enum class what : unsigned char { unauthorized, rate, channels, payload, frame } why;
+  std::string text{}; ///< what the client was told, if a setting or a token may be wrong
+};
+
+using action = std::variant<send_text, start_listening, stop_listening, start_tracking,
+                            stop_tracking, update_meta, broadcast, list_page, close_connection,
+                            renewed, ask_application, refused>;
+using actions = std::vector<action>;
+
+} // namespace rollcall::gateway
