@@ -78,7 +78,9 @@ gateway::start_stage gateway_host::find_stage() {
     return all().empty() ? start_stage::alone : start_stage::linked;
   if (stage_.nodes.has_drained(node_)) return start_stage::complete;
   synced_at_ = std::min(synced_at_, stage_.now());
-  if (stage_.orderly && stage_.now() - synced_at_ > drain_time / 2)
+  if (stage_.orderly
+      && stage_.now() - synced_at_
+             > drain_time / 2 + (stage_.has_stalls ? link_stall::max_length : 0ms))
     stage_.fail("G14: " + node_name_ + " waits for a drain to expire");
   return start_stage::synced;
 }
@@ -99,7 +101,7 @@ void gateway_host::catch_up() {
 void gateway_host::enter(request_kind what, std::function<void(bool)> done) {
   if (stage_.options.bug == canary::ungated_reads && what == request_kind::read) return done(true);
   // Pages have the provider's tokens, and the backend has a local secret.
-  gateway::gated_request request{what, true};
+  gateway::gated_request request{what, !stage_.has_stalls || stage_.chance.chance(.5)};
   if (what == request_kind::session) request.keys = gateway::gated_request::key_need::certain;
   engine_->gate.enter(request, [this, what, done = std::move(done)](bool admitted) {
     if (admitted && what == request_kind::session && stage_.now() < keys_at_)
@@ -546,6 +548,8 @@ void gateway_host::send(const std::string& gateway, gateway::peer_message x) {
   if (!find(gateway) || stage_.fault(.02)) return;
   for (const auto& other : stage_.hosts) {
     if (!other || other->name_ != gateway) continue;
+    if (stage_.stall.joins(node_, other->node_) && stage_.now() >= stage_.stall.begins)
+      to_nodes_[other->node_].stall_until(stage_.stall.ends);
     to_nodes_[other->node_].send(stage_, [&s = stage_, way = link{node_, other->node_},
                                           deliver = other->in_gateway([to = other.get(), x] {
                                             to->engine_->on_message(x);

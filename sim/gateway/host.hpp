@@ -3,6 +3,7 @@
 
 #include "cluster/gossip/readiness.hpp"
 #include "gateway/engine/engine.hpp"
+#include "sim/gateway/application_model.hpp"
 #include "sim/gateway/crowd.hpp"
 #include "sim/gateway/recorded_node.hpp"
 #include "sim/gateway/socket_loop.hpp"
@@ -116,9 +117,11 @@ private:
   void post(task) override;
   std::function<void(task)> remote_post() override;
   void wake_at(gateway::instant) override;
-  std::optional<std::string> call_application(const task& f) override {
+  std::optional<std::string> call_application(const task& f) override try {
     f();
     return std::nullopt;
+  } catch (const application_error&) {
+    return "the database is away";
   }
   gateway::tracker_port& presences() override { return *this; }
   gateway::peer_port& peers() override { return *this; }

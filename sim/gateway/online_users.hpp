@@ -1,7 +1,7 @@
 // Who must be shown as online (G12), judged only by what the users themselves have done and heard.
 #pragma once
 
-#include "sim/settings.hpp"
+#include "sim/gateway/link_stall.hpp"
 
 #include <algorithm>
 #include <map>
@@ -11,11 +11,15 @@ namespace rollcall::sim::gateways {
 
 class online_users {
 public:
-  /// The user has been told that it is tracked on that gateway.
+  /// The user has been told that it is tracked on that gateway, which runs on `node`.
   void tracked(const std::string& topic, const std::string& key, const std::string& gateway,
-               instant now) {
+               int node, const link_stall& stall, instant now) {
     auto& x = all_[topic][key];
-    if (now >= x.until) x.since = std::max(x.since, now);
+    // A return is in time if the former gateway hears of it in time, or after a drain all nodes.
+    const auto heard = stall.heard_from(node, now);
+    const bool is_delayed = stall.joins(x.node, node) || drains_.contains(x.gateway);
+    if ((is_delayed ? heard : now) >= x.until) x.since = std::max(x.since, heard);
+    x.node = node;
     const auto drain = drains_.find(gateway);
     x.until = drain == drains_.end() ? instant::max() : drain->second;
     x.gateway = gateway;
@@ -50,6 +54,7 @@ private:
   struct stay {
     instant since{0}, until{0};
     std::string gateway;
+    int node = -1;
   };
   std::map<std::string, std::map<std::string, stay>> all_; ///< by topic and key
   std::map<std::string, instant> drains_;                  ///< by gateway

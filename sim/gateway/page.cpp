@@ -58,6 +58,8 @@ page::page(stage& s, std::string key, const gateway::gateway_options& options)
       // One response to a long poll may have all of `max_waiting_bytes`.
       slow_(s.chance.chance(.5) && (!polls_ || options.max_waiting_bytes <= slow_line_rate / 2)),
       asks_joins_(options.joins != nullptr),
+      asks_events_(options.events != nullptr),
+      has_profiles_(options.fetch != nullptr),
       grace_(options.leave_grace) {
   stage_.users.push_back(key_);
   connect();
@@ -69,6 +71,7 @@ void page::connect() {
   if (stage_.now() < closed_until_) return stage_.nodes.at(closed_until_, [this] { connect(); });
   gateway::visitor who{gateway::grant::all()};
   who.how.asks_joins = asks_joins_;
+  who.how.asks_events = asks_events_;
   if (signed_in_) who.rights.subject = key_;
   if (dialect_ == dialect::version_1) who.how.form = gateway::serializer::v1;
   const connection::callbacks to{
@@ -224,8 +227,8 @@ void page::on_track_reply(channel& x, const gateway::frame& f) {
   if (f.parse_payload().at("status") != "ok") return;
   x.track_ref.clear();
   if (removed_refs_.contains(f.ref)) return;
-  stage_.online.tracked(f.topic, key_, connection_->home()->name(),
-                        connection_->home()->heard_from());
+  stage_.online.tracked(f.topic, key_, connection_->home()->name(), connection_->home()->node(),
+                        stage_.stall, connection_->home()->heard_from());
 }
 
 void page::update(const std::string& topic) {
@@ -240,7 +243,7 @@ void page::send_event(const std::string& topic) {
   const auto id = stage_.events.size();
   sent_events_[ref] = id;
   push(topic, found->second, "news", R"({"id":)" + std::to_string(id) + "}", ref);
-  stage_.events.push_back({topic, nullptr, publisher_, stage_.now(), key_});
+  stage_.events.push_back({topic, nullptr, publisher_, stage_.now(), key_, connection_->home()});
 }
 
 std::optional<std::uint64_t> page::settled_joins() const {
@@ -289,9 +292,11 @@ void page::on_frame(const std::string& text) {
     if (!outdated) on_presence(x, f);
     if (!outdated && filters) judge(x, f);
     if (reliable && !x.count && x.synced_ref == x.join_ref)
-      stage_.check_online(key_, f.topic, max_node_lag + max_list_lag, [&x](const std::string& key) {
-        return std::ranges::any_of(x.refs, [&](const auto& one) { return one.second == key; });
-      });
+      stage_.check_online(key_, f.topic, max_node_lag + max_list_lag + forwarding_lag(),
+                          [&x](const std::string& key) {
+                            return std::ranges::any_of(
+                                x.refs, [&](const auto& one) { return one.second == key; });
+                          });
     if (stage_.options.recording == nullptr) return;
     std::string refs;
     for (const auto& [ref, key] : x.refs) refs += (refs.empty() ? "\"" : ",\"") + ref + "\"";
@@ -328,11 +333,21 @@ void page::on_reply(const std::string& topic, channel& x, const gateway::frame& 
   if (!x.tracks) return;
   if (dialect_ == dialect::realtime) return track(topic, x);
   if (removed_refs_.contains(f.ref)) return;
-  stage_.online.tracked(topic, key_, connection_->home()->name(),
-                        connection_->home()->heard_from());
+  stage_.online.tracked(topic, key_, connection_->home()->name(), connection_->home()->node(),
+                        stage_.stall, connection_->home()->heard_from());
+}
+
+// The libraries keep the first meta that they get for a ref.
+void page::note_profiles(channel& x, const gateway::frame& f) {
+  const auto payload = f.parse_payload();
+  for (const auto& key : (f.event == "presence_diff" ? payload.at("joins") : payload).as_object())
+    for (const auto& one : key.value().at("metas").as_array())
+      if (const std::string ref = one.at("phx_ref").as_string().c_str(); !x.refs.contains(ref))
+        x.has_profile[ref] = one.as_object().contains("name");
 }
 
 void page::on_presence(channel& x, gateway::frame& f) {
+  if (has_profiles_ && f.event != "presence_count") note_profiles(x, f);
   if (f.event == "presence_count") {
     x.count = f.parse_payload().at("count").to_number<std::size_t>();
   } else if (f.event == "presence_diff") {
@@ -436,13 +451,17 @@ void page::check_served(const std::string& topic, const channel& x) const {
     stage_.fail("G18: " + key_ + " stays in " + topic + " without a tracker");
 }
 
+instant page::forwarding_lag() const {
+  return polls_ && stage_.has_stalls ? link_stall::max_length : 0ms;
+}
+
 instant page::allowed_lag(const std::string& topic) const {
   const auto& home = *connection_->home();
   const bool sent_away =
       stage_.now() >= home.tracker_exited_at()
       || (home.time_alone() + sweep_period > max_time_alone && opened_at_ < home.dialed_at());
   const bool closes = sent_away || closing_.contains(topic) || closing_.contains("phoenix");
-  return max_list_lag + (closes ? event_lag_ : 0ms);
+  return max_list_lag + (closes ? event_lag_ : 0ms) + forwarding_lag();
 }
 
 void page::check_lag(const std::string& topic, channel& x) {
@@ -473,6 +492,9 @@ void page::check_at_rest() const {
       stage_.fail("G1: " + who + " shows " + std::to_string(x.count.value_or(x.refs.size()))
                   + " presences that differ from the " + std::to_string(truth.size())
                   + " real ones");
+    for (const auto& [ref, has_profile] : x.has_profile)
+      if (!has_profile && !x.count && x.refs.contains(ref))
+        stage_.fail("G19: " + who + " lacks the profile of " + x.refs.at(ref));
     // A gateway cannot know of events that a gateway has published while it was not to be seen, if
     // that gateway never comes back.
     for (std::size_t id = 0; id < stage_.events.size(); ++id) {

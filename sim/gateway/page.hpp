@@ -68,6 +68,7 @@ private:
     // -- the class Presence
     std::string synced_ref;                  ///< the join whose state it has
     std::map<std::string, std::string> refs; ///< with their keys
+    std::map<std::string, bool> has_profile; ///< by ref
     std::vector<boost::json::value> pending_diffs;
     std::optional<std::size_t> count; ///< set while the topic is too large to list
     bool after_state = false;         ///< the last frame was a state
@@ -83,6 +84,7 @@ private:
   void on_closed(instant back_after);
   void on_frame(const std::string& text);
   void on_reply(const std::string& topic, channel&, const gateway::frame&);
+  static void note_profiles(channel&, const gateway::frame&);
   void on_presence(channel&, gateway::frame&);
   static void judge(channel&, const gateway::frame&);
   void on_event(const channel&, const gateway::frame&);
@@ -93,6 +95,8 @@ private:
   void push_meta(const std::string& topic, const channel&, const std::string& ref = {});
   void track(const std::string& topic, channel&);
   void on_track_reply(channel&, const gateway::frame&);
+  /// A long poll may be forwarded over the link that stalls.
+  instant forwarding_lag() const;
   instant allowed_lag(const std::string& topic) const;
   void check_served(const std::string& topic, const channel&) const;
   void check_lag(const std::string& topic, channel&);
@@ -108,7 +112,7 @@ private:
   stage& stage_;
   const std::string key_;
   const dialect dialect_;
-  const bool polls_, signed_in_, slow_, asks_joins_;
+  const bool polls_, signed_in_, slow_, asks_joins_, asks_events_, has_profiles_;
   const instant grace_;
   instant opened_at_{0}, heartbeat_at_{0};
   bool awaits_heartbeat_ = false;

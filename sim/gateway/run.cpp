@@ -29,6 +29,8 @@ constexpr int max_redial_ms = 1700;
 /// How much goes wrong in a run.
 enum class severity : std::uint8_t { calm, restarts, faults };
 
+bool draws_stalls(std::uint64_t seed) { return random{seed, "stalls"}.chance(.25); }
+
 settings cluster_for(std::uint64_t seed) {
   random r{seed, "cluster"};
   auto x = settings::calm(r.pick({1, 2, 2, 3, 3}));
@@ -38,6 +40,10 @@ settings cluster_for(std::uint64_t seed) {
   x.options.down_period = r.pick({3000ms, 5000ms});
   x.weather.delay = r.pick({5ms, 40ms});
   if (x.nodes > 1 && r.chance(.1)) x.options.limits.max_presences_per_topic = small_room;
+  if (draws_stalls(seed)) {
+    x.nodes = std::max(x.nodes, r.pick({2, 3, 3}));
+    x.options.down_period = 5000ms + link_stall::max_length;
+  }
   return x;
 }
 
@@ -48,7 +54,8 @@ public:
     level_ = r.pick({severity::calm, severity::restarts, severity::restarts, severity::faults,
                      severity::faults});
     stage_.full_room = stage_.nodes.options().limits.max_presences_per_topic == small_room;
-    if (stage_.full_room) level_ = severity::restarts;
+    stage_.has_stalls = draws_stalls(seed);
+    if (stage_.full_room || stage_.has_stalls) level_ = severity::restarts;
     has_sole_seed_ = level_ == severity::restarts && r.chance(.4);
     stage_.calm = level_ == severity::calm;
     stage_.orderly = level_ != severity::faults;
@@ -58,6 +65,7 @@ public:
     options_.max_waiting_bytes = r.pick<std::size_t>({300, 2000, 1'000'000});
     options_.max_listed = r.pick<std::size_t>({3, 10'000, 10'000, 10'000});
     options_.leave_grace = r.pick({0ms, 0ms, 2000ms});
+    if (stage_.has_stalls && r.chance(.7)) options_.leave_grace = 4000ms;
     options_.window.least = r.pick({25ms, 25ms, 300ms});
     options_.client.update_rate = r.pick({2.0, 50.0});
     capacity_.relay_log = r.pick<std::size_t>({200, 1'000'000});
@@ -73,23 +81,11 @@ public:
       options_.client.max_channels = stage_.variant.pick<std::size_t>({2, 5});
       options_.client.join_rate = static_cast<double>(options_.client.max_channels);
     }
-    if (stage_.variant.chance(.3))
-      options_.joins = [this](const gateway::request& x, const gateway::answer& to) {
-        const std::string ticket{x.payload.view()["ticket"].as_string().value_or("")};
-        stage_.after(stage_.up_to(stage_.max_delay_ms), [this, ticket, to] {
-          stage_.admitted_at[ticket] = stage_.now();
-          to.pass();
-        });
-      };
+    if (stage_.variant.chance(.3)) options_.joins = model_of_joins(stage_);
+    if (random application{seed, "application"}; application.chance(.3))
+      options_.events = model_of_events(stage_, application.pick({10, 300, 4000}));
     if (capacity_.relay_log < 1000) capacity_.held_events = capacity_.relay_log;
-    if (r.chance(.2))
-      options_.fetch = [this](const std::vector<std::string>& keys, const auto& done) {
-        gateway::profiles found;
-        for (const auto& key : keys) found[key] = {{"name", key}};
-        const bool hangs = stage_.fault(.2);
-        if (hangs) stage_.stalled = true;
-        stage_.after(stage_.up_to(hangs ? 3000 : 50), [found, done] { done(found); });
-      };
+    if (r.chance(.2)) options_.fetch = model_of_fetch(stage_);
   }
   // Sessions must end while their gateways exist, and those while the cluster does.
   ~scenario() { // NOLINT(bugprone-exception-escape): std::bad_alloc only
@@ -119,7 +115,13 @@ public:
     flood(stage_.chance.pick<std::size_t>({800, 1600}));
     for (int bursts = 2 + stage_.chance.index(5); bursts != 0; --bursts) {
       if (level_ == severity::faults) inject_fault();
-      if (level_ == severity::restarts) operate();
+      if (stage_.has_stalls && stage_.chance.chance(.6)) {
+        const int n = stage_.chance.index(stage_.hosts.size());
+        stall_link(n, max_node_lag + stage_.up_to(stage_.chance.pick({0, 500, 3000})));
+        nodes.run_until(stage_.now() + max_node_lag);
+      }
+      if (level_ == severity::restarts && (!stage_.has_stalls || stage_.chance.chance(.5)))
+        operate();
       const auto gap = stage_.chance.pick({5, 30, 300});
       for (int i = stage_.chance.index(25); i != 0; --i) {
         act();
@@ -162,6 +164,7 @@ private:
     if (has_sole_seed_ && n == 0 && restarting_.contains(n))
       slot->await_dial(stage_.hosts.size() > 1 ? stage_.up_to(max_redial_ms)
                                                : options_.alone_after);
+    if (stage_.has_stalls && restarting_.contains(n)) stall_link(n, 0ms);
     slot->start(lacks_keys ? stage_.up_to(4000) : 0ms);
     for (const auto& other : stage_.hosts)
       if (other && !stage_.cuts.contains({other->node(), n}))
@@ -267,10 +270,12 @@ private:
       stage_.say(world::name_of(at->node()), "disconnects " + key);
       for (const auto& topic : room_names) stage_.online.removed(topic, key, end_of_removal());
       std::vector<std::pair<std::shared_ptr<gateway_host>, std::uint64_t>> targets;
+      auto unseen = targets; // on gateways that this one has not met
       for (const auto& host : stage_.hosts) {
-        if (!host || !at->has_seen(*host, instant::max())) continue;
+        if (!host) continue;
         for (const auto& [id, x] : host->logic().sessions->all())
-          if (x->uses(key)) targets.emplace_back(host, id);
+          if (x->uses(key))
+            (at->has_seen(*host, instant::max()) ? targets : unseen).emplace_back(host, id);
       }
       const auto confirmed = who.watch_removal({});
       at->logic().disconnect_key(key, [=, this](const std::vector<std::string>& silent) {
@@ -282,6 +287,12 @@ private:
           if (std::count(silent.begin(), silent.end(), world::name_of(host->node())) == 0
               && host->running() && host->logic().sessions->all().contains(id))
             stage_.fail("G6: " + key + " is still connected after a confirmed disconnect");
+        if (!stage_.orderly || !silent.empty()) return;
+        stage_.after(instant{max_redial_ms} + link_stall::max_length + max_node_lag, [=, this] {
+          for (const auto& [host, id] : unseen)
+            if (host->running() && host->logic().sessions->all().contains(id))
+              stage_.fail("G6: a confirmed disconnect of " + key + " has missed a gateway");
+        });
       });
     });
   }
@@ -328,12 +339,12 @@ private:
     const auto at = pick_gateway(stage_);
     if (!at) return;
     send_request(at, request_kind::write, [this, at, name = lease_, number = ++lease_requests_] {
-      const auto done = [this, name, number](const gateway::http_reply& x) {
+      const auto done = [this, name, number, node = at->node()](const gateway::http_reply& x) {
         stage_.say(device_key, std::to_string(x.status) + " " + x.body);
         if (x.status == 201 && number == lease_requests_)
           lease_ = boost::json::parse(x.body).at("lease").as_string().c_str();
         if (x.status == 201 && stage_.hosts.size() > 1)
-          stage_.online.tracked(room_names[1], device_key, {}, stage_.now());
+          stage_.online.tracked(room_names[1], device_key, {}, node, stage_.stall, stage_.now());
         if (x.status != 404 || name != lease_) return;
         if (level_ != severity::faults && stage_.hosts.size() > 1)
           stage_.fail("G7: a lease was lost, though it was renewed in time");
@@ -409,6 +420,27 @@ private:
   }
 
   // -- faults
+
+  /// Stalls a link of that node, while pages reload and the backend disconnects one.
+  void stall_link(int a, instant delay) {
+    if (stage_.now() < stage_.stall.ends + max_list_lag) return;
+    const int b = (a + 1 + stage_.chance.index(stage_.hosts.size() - 1)) % stage_.nodes.size();
+    const auto begins = stage_.now() + delay;
+    const auto length = link_stall::max_length - stage_.up_to(stage_.chance.pick({300, 2200}));
+    stage_.stall = {a, b, begins - max_node_lag, begins, begins + length};
+    faults_end_ = std::max(faults_end_, stage_.stall.ends + 5s);
+    stage_.nodes.at(begins, [=, this] {
+      stage_.say(world::name_of(a), "has a stalled link to " + world::name_of(b) + " for "
+                                        + std::to_string(length.count()) + " ms");
+      stage_.nodes.clog({{a, b}, {b, a}}, length);
+      for (auto& x : pages_)
+        if (stage_.chance.chance(.4))
+          stage_.after(stage_.up_to(length.count()), [&x] { x.reconnect(); });
+      stage_.after(stage_.up_to(length.count()), [this] {
+        if (pages_.back().signed_in()) disconnect(pages_.back());
+      });
+    });
+  }
 
   void inject_fault() {
     auto& r = stage_.chance;

@@ -28,12 +28,15 @@
 //       only what its library repeats
 //   G18 a joined channel gets its list, and each event since the application admitted it, or is
 //       told; a gateway without a tracker serves nothing
+//   G19 at rest, each presence in a list has its profile
 //
 // The stream, and each channel of phoenix.js and realtime-js, also have a `history_judge`.
 //
 // G12 and G13 are checked in the runs without crashes, hangs and partitions. For WebSockets, G13 is
 // also checked during crashes and partitions, until something hangs or is overloaded. A join at a
 // restarted seed counts for G12 from when its peers have dialed it.
+// In some of these runs, one link at a time stalls. A join at one of its ends then counts from the
+// end of the stall, but a user who was online must stay so.
 #pragma once
 
 #include <cstdint>

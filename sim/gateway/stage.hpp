@@ -2,6 +2,7 @@
 #pragma once
 
 #include "gateway/basics/instant.hpp"
+#include "sim/gateway/link_stall.hpp"
 #include "sim/gateway/online_users.hpp"
 #include "sim/gateway/run.hpp"
 #include "sim/history_judge.hpp"
@@ -47,9 +48,10 @@ struct published_event {
   std::shared_ptr<gateway_host> origin; ///< null for an event of a client
   std::uint64_t publisher = 0;          ///< events with the same number are ordered
   instant at{0};
-  /// For an event of a client: its key, and its gateway once the client has been told `ok`.
+  /// For an event of a client: its key, its gateway, and that gateway again once the client has
+  /// been told `ok` or the application has stored the event.
   std::string sender{};
-  std::shared_ptr<gateway_host> accepted_by{};
+  std::shared_ptr<gateway_host> sent_to{}, accepted_by{};
   bool rejected = false; ///< the client has been told that it was not sent
 };
 
@@ -92,6 +94,8 @@ struct stage {
   std::int64_t max_delay_ms = 1;
   std::size_t kernel_buffer = 0;  ///< of each socket
   std::vector<std::string> users; ///< the keys of the pages
+  bool has_stalls = false;        ///< in this run, one link at a time stalls
+  link_stall stall;               ///< the latest one
   online_users online;
   owner_log<std::string> owners;
   std::map<std::string, instant> admitted_at; ///< by the application, for each `ticket` of a join

@@ -28,6 +28,11 @@ foreach(part IN LISTS parts)
                        SKIP_REGULAR_EXPRESSION "SKIPPED: no Node.js;SKIPPED: no Chromium;SKIPPED: no nginx;SKIPPED: no older program")
 endforeach()
 
+add_executable(gateway_application application.cpp) # The tests find it beside the CLI.
+target_link_libraries(gateway_application PRIVATE rollcall::gateway)
+rollcall_target(gateway_application)
+rollcall_light(gateway_application)
+
 # This test case ends its process, so it is hidden from the suite.
 add_test(NAME gateway_exit COMMAND test_gateway_sockets "[exit]")
 set_tests_properties(gateway_exit PROPERTIES LABELS gateway TIMEOUT 300)

@@ -4,6 +4,7 @@ import test from "node:test"
 import assert from "node:assert/strict"
 import { isDeepStrictEqual } from "node:util"
 import { Model, randomCase, ruleText, topics } from "./access_model.mjs"
+import { application } from "./application.mjs"
 import { Program, raw, token, until, within } from "./harness.mjs"
 import { file } from "./identity.mjs"
 import { exitAfterTests } from "./network.mjs"
@@ -11,8 +12,8 @@ import { exitAfterTests } from "./network.mjs"
 exitAfterTests()
 
 const secret = "a secret of thirty-two bytes, or more"
-const root = { jwt: token({ topics: { "*": ["read", "track", "broadcast", "disconnect", "backend"] } }, { secret }) }
-const wantedKeys = [undefined, "ada"], events = ["said", "news", "System"]
+const root = { jwt: token({ root: true, topics: { "*": ["read", "track", "broadcast", "disconnect", "backend"] } }, { secret }) }
+const wantedKeys = [undefined, "ada"], events = ["said", "rude", "news", "System"]
 const kindOfKey = key => /^guest:/.test(key) ? "guest" : /^[0-9a-f]{16}$/.test(key) ? "random" : key
 let lastId = 0
 
@@ -21,8 +22,10 @@ async function http(url, { jwt, origin }, method, path, body) {
   const response = await fetch(`${url}/${path}`, { method, headers, body: JSON.stringify(body) })
   assert.ok(response.status < 429, `${method} ${path}: ${response.status}`)
   if (response.headers.get("content-type").startsWith("application/json")) return { ok: response.ok, ...await response.json() }
-  await response.body.cancel()
-  return { ok: response.ok }
+  let text = ""
+  for await (const part of response.body.pipeThrough(new TextDecoderStream()))
+    if ((text += part).includes("event: synced")) break
+  return { ok: response.ok, shown: topics.filter(x => text.includes(`"topic":"${x}"`)) }
 }
 
 // A connection is { send, close }, where `send` returns whether the reply is "ok". Null: it was rejected.
@@ -83,8 +86,8 @@ class Audience {
 
 // The attempts of one caller by one way.
 class Trial {
-  constructor(round, name, caller) {
-    Object.assign(this, round, { name, caller, model: new Model(round.rules, caller) })
+  constructor(round, name, caller, byHttp) {
+    Object.assign(this, round, { name, caller, model: new Model(round.rules, caller, round.closed, byHttp) })
   }
   check(what, actual, expected) {
     this.count[expected ? "allowed" : "denied"]++
@@ -131,8 +134,11 @@ class Trial {
 
   // A client that had all permissions keeps none of them when it shows another token.
   async renewed(connection) {
-    assert.ok(await connection.send("start", "phx_join", { track: false }))
+    for (const topic of ["start", ...topics]) assert.ok(await connection.send(topic, "phx_join", { track: false }))
     const accepted = await connection.send("start", "access_token", { access_token: this.caller.jwt })
+    await connection.send("barrier", "phx_join", { track: false }) // The handler answers in order.
+    for (const topic of accepted ? topics : [])
+      this.check(`stay in ${topic}`, await connection.send(topic, "presence_list", {}), this.model.may("read", topic))
     await this.phoenix(accepted ? connection : null)
   }
 
@@ -163,9 +169,12 @@ class Trial {
     this.check("read totals", cluster.ok, model.grants.length > 0)
     this.check("read peers", cluster.peers?.length > 0, model.may("read", "*"))
     this.check("health", (await http(url, this.caller, "GET", "health")).ok, !this.caller.origin)
-    this.check("read several topics", (await get("presences?topic=" + topics.join("&topic="))).ok, readable.length === topics.length)
-    for (const prefix of ["", "realtime:room:", topics[0]])
-      this.check(`follow ${prefix}*`, (await get("changes?prefix=" + prefix)).ok, model.may("read", prefix + "*"))
+    const several = await get("presences?topic=" + topics.join("&topic="))
+    this.check("read several topics", several.ok && Object.keys(several.presences), topics.every(x => model.giving("read", x).length > 0) && readable)
+    for (const prefix of ["", "realtime:room:", topics[0]]) {
+      const { ok, shown } = await get("changes?prefix=" + prefix)
+      this.check(`follow ${prefix}*`, ok && shown, model.may("read", prefix + "*") && readable.filter(x => x.startsWith(prefix)))
+    }
     for (const topic of topics)
       for (const path of ["topics/", "presences?topic=", "changes?topic="])
         this.check(path + topic, (await get(path + topic)).ok, model.may("read", topic))
@@ -206,10 +215,14 @@ class Trial {
   }
 }
 
-async function startRound(t, rules) {
+async function startRound(t, rules, closed) {
   const args = ["--jwt-secret-file", file(secret), "--event-sender", "--backend-event", "news", "--meta-claim", "role",
     "--join-rate", "100000", "--update-rate", "100000", ...rules.flatMap(x => ["--allow", ruleText(x)])]
-  const a = await Program.start(["--name", "a", ...args]), b = await Program.start(["--name", "b", "--seed", a.ready.listen, ...args])
+  const start = more => !closed ? Program.start([...more, ...args]) : application([...more, ...args], {
+    joins: ({ topic, claims, byHttp }) => !claims.root && closed[claims.role] === topic ? "closed" : byHttp ? "ok" : "pass",
+    events: ({ event, payload }) => [event, payload.event].includes("rude") ? "rude" : "pass",
+  })
+  const a = await start(["--name", "a"]), b = await start(["--name", "b", "--seed", a.ready.listen])
   t.after(() => Promise.all([a.kill(), b.kill()]))
   const audience = new Audience()
   for (const where of [a, b]) await audience.listen(where)
@@ -222,17 +235,18 @@ async function startRound(t, rules) {
     await http(a.url, root, "POST", `api/topics/${topic}/presences`, { key: "resident", meta: { id }, ttl: "1h" })
     await until(() => audience.has(id), "the resident")
   }
-  return { a, b, rules, audience, faults: [], count: { allowed: 0, denied: 0 } }
+  return { a, b, rules, closed, audience, faults: [], count: { allowed: 0, denied: 0 } }
 }
 
 const [first, last = first] = (process.env.ACCESS_SEEDS ?? "1-3").split("-").map(Number)
-for (let seed = first; seed <= last; seed++)
-  test(`callers may do what the model says (ACCESS_SEEDS=${seed})`, async t => {
-    const { rules, callers } = randomCase(seed), round = await startRound(t, rules), { a, b, audience } = round
+for (let seed = first; seed <= last; seed++) for (const handlers of [false, true])
+  test(`callers may do what the model says${handlers ? ", with handlers" : ""} (ACCESS_SEEDS=${seed})`, async t => {
+    const { rules, callers, closed } = randomCase(seed)
+    const round = await startRound(t, rules, handlers ? closed : undefined), { a, b, audience } = round
     const removals = []
     await Promise.all(Object.entries(callers).flatMap(([name, caller]) => {
       caller.jwt = caller.claims && token(caller.claims, { secret: caller.invalid ? "another secret" : secret })
-      const by = way => new Trial(round, `${name} ${JSON.stringify(caller.claims)}, by ${way}`, caller)
+      const by = way => new Trial(round, `${name} ${JSON.stringify(caller.claims)}, by ${way}`, caller, way.startsWith("HTTP"))
       const socket = (vsn, jwt = caller.jwt ?? "") => webSocket(a, `/socket/websocket?vsn=${vsn}&token=${jwt}`, caller)
       const urls = Object.entries({ "HTTP": a.url, "HTTP through the other gateway": b.url + "/realtime/v1" })
       removals.push(...urls.map(([way, url]) => () => by(way).removals(url)))

@@ -2,6 +2,7 @@
 //
 // A rule is { permissions, topic, condition?: [claim, value?], guests? }. A caller is { claims? },
 // or has `invalid` or `origin`.
+// `closed` has, by role, the topic that the handler `joins` refuses. It is missing without handlers.
 
 export const topics = ["realtime:lobby", "realtime:room:1", "realtime:user:ada"]
 
@@ -19,7 +20,7 @@ function applies({ topic, condition, guests }, claims) {
 }
 
 export class Model {
-  constructor(rules, { claims, invalid, origin }) {
+  constructor(rules, { claims, invalid, origin }, closed, byHttp) {
     this.admitted = !invalid && !origin && (claims !== undefined || rules.some(x => x.guests))
     this.claims = claims ?? {}
     this.sub = this.claims.sub
@@ -28,9 +29,11 @@ export class Model {
       ...rules.filter(x => applies(x, this.claims)).map(x => ({ ...x, topic: x.topic.replace("{sub}", this.sub) })),
     ]
     this.backend = this.may("backend", "*")
+    this.asked = closed !== undefined && !(byHttp && this.backend)
+    this.refused = this.asked ? closed[this.claims.role] : null
   }
   giving(permission, topic) { return this.grants.filter(x => x.permissions.includes(permission) && covers(x.topic, topic)) }
-  may(permission, topic) { return this.giving(permission, topic).length > 0 }
+  may(permission, topic) { return topic !== this.refused && this.giving(permission, topic).length > 0 }
   // Whether it has the permission in its own name, and not only as a guest.
   owns(permission, topic) {
     return this.giving(permission, topic).some(x => this.sub || this.backend || x.inToken || (this.may("disconnect", "*") && !x.guests))
@@ -46,7 +49,8 @@ export class Model {
     const key = this.key("broadcast", topic, undefined, byHttp)
     if (key === null) return null
     if (byHttp && this.backend) return { backend: true }
-    if (event !== "said") return null // reserved for the backend, or for the gateway
+    if (event === "news" || event === "System") return null // reserved for the backend, or for the gateway
+    if (event === "rude" && this.asked) return null // The handler `events` refuses it.
     return key === "guest" ? { key, guest: true } : { key: this.sub ?? channelKey }
   }
   role(byHttp) { return byHttp && this.backend ? "forged" : this.claims.role }
@@ -83,5 +87,6 @@ export function randomCase(seed) {
       "a token with topics and without sub": claims({ topics: own() }),
       "the backend": claims(pick([{ role: "service" }, { role: "service", sub: "job" }, { topics: { "*": ["backend", ...some(all)] } }])),
     },
+    closed: Object.fromEntries(["member", "staff", "service", undefined].map(role => [role, pick(topics)])),
   }
 }

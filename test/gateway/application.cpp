@@ -1,0 +1,136 @@
+// An embedded gateway whose handlers ask the test that has started it (clients/application.mjs).
+// It takes a few options and operations of `rollcall gateway`, so that the same harness drives it.
+#include <caf/all.hpp>
+
+#include <iostream>
+#include <map>
+#include <mutex>
+#include <rollcall/gateway.hpp>
+#include <rollcall/rollcall.hpp>
+#include <stdexcept>
+#include <thread>
+
+namespace {
+
+using rollcall::meta;
+using rollcall::meta_view;
+namespace web = rollcall::gateway;
+
+std::string text(meta_view x) { return std::string{x.as_string().value_or("")}; }
+
+class test_link {
+public:
+  void print(const meta& x) {
+    const std::lock_guard guard{mutex_};
+    std::cout << x.to_json() << '\n' << std::flush;
+  }
+  /// Thread-safety: the gateway's thread only.
+  void call(const char* handler, const meta& request, std::function<void(meta_view)> then) {
+    {
+      const std::lock_guard guard{mutex_};
+      calls_[++last_call_] = std::move(then);
+    }
+    print({{"handler", handler}, {"call", last_call_}, {"request", request.to_value()}});
+  }
+  void on_result(meta_view x) {
+    const std::lock_guard guard{mutex_};
+    calls_.extract(x["call"].as_int().value_or(0)).mapped()(x["result"]);
+  }
+
+private:
+  std::mutex mutex_;
+  std::map<std::int64_t, std::function<void(meta_view)>> calls_;
+  std::int64_t last_call_ = 0;
+};
+
+web::gateway_options::handler asking(test_link& test, const char* handler) {
+  return [&test, handler](const web::request& x, const web::answer& to) {
+    const meta request{{"topic", x.topic},
+                       {"event", x.event},
+                       {"payload", x.payload.to_value()},
+                       {"key", x.key},
+                       {"claims", x.claims.to_value()},
+                       {"byHttp", to.by_http()},
+                       {"mayBroadcast", to.allows(web::right::broadcast)}};
+    test.call(handler, request, [to](meta_view result) {
+      if (text(result) == "pass") return to.pass();
+      if (text(result) == "ok") return to.ok();
+      if (!text(result).empty()) to.refuse(text(result));
+    });
+  };
+}
+
+void add_handler(const std::string& name, test_link& test, web::gateway_options& o) {
+  if (name == "joins") o.joins = asking(test, "joins");
+  if (name == "events") o.events = asking(test, "events");
+  if (name == "departed")
+    o.departed = [&test](std::uint64_t, std::string_view why) {
+      test.call("departed", {{"why", why}}, [](meta_view) {});
+    };
+  if (name == "authorize")
+    o.authorize = [](const web::credentials& who) -> web::decision {
+      if (who.parameters.contains("throw")) throw std::runtime_error{who.parameters.at("throw")};
+      return web::grant::all();
+    };
+  if (name == "fetch")
+    o.fetch = [&test](const std::vector<std::string>& keys, const auto& done) {
+      const std::vector<rollcall::meta_value> list(keys.begin(), keys.end());
+      test.call("fetch", {{"keys", list}}, [done](meta_view names) {
+        web::profiles found;
+        for (const auto [key, value] : names) found[std::string{key}] = {{"name", text(value)}};
+        if (!found.empty()) done(found);
+      });
+    };
+}
+
+} // namespace
+
+int main(int argc, char** argv) { // NOLINT(bugprone-exception-escape): the test then fails
+  test_link test;
+  rollcall::cluster_options cluster;
+  web::gateway_options o;
+  o.warned = [](const std::string& what) { std::cerr << what + "\n"; };
+  for (int i = 2; i + 1 < argc; ++i) {
+    const std::string flag = argv[i], value = argv[i + 1];
+    if (flag == "--name") cluster.node_name = value;
+    if (flag == "--listen") cluster.listen = value;
+    if (flag == "--seed") cluster.seeds.push_back(value);
+    if (flag == "--http") o.http = value;
+    if (flag == "--jwt-secret-file") o.jwt_secret_file = value;
+    if (flag == "--allow") o.allow.push_back(value);
+    if (flag == "--event-sender") o.event_sender = true;
+    if (flag == "--backend-event") o.backend_events.push_back(value);
+    if (flag == "--meta-claim") o.meta_claims.push_back(value);
+    if (flag == "--join-rate") o.client.join_rate = std::stod(value);
+    if (flag == "--update-rate") o.client.update_rate = std::stod(value);
+    if (flag == "--max-listed") o.max_listed = std::stoul(value);
+    if (flag == "--handler") add_handler(value, test, o);
+  }
+  rollcall::config cfg;
+  caf::actor_system system{cfg};
+  const rollcall::scoped_node node{
+      *rollcall::find_node(system.spawn<rollcall::node_impl>(cluster))};
+  const rollcall::scoped_tracker users{
+      *rollcall::start_tracker(system, {}, {.name = "users"}, *node)};
+  const auto started = web::server::start(system, *users, *node, o);
+  if (!started) throw std::runtime_error{rollcall::render(started.error())};
+  auto& server = **started;
+  test.print({{"event", "ready"}, {"http", server.address()}, {"listen", cluster.listen}});
+  std::vector<std::jthread> operations; // They may wait for the results of handlers.
+  for (std::string line; std::getline(std::cin, line);) {
+    const auto input = meta::from_json(line);
+    if (input.view()["call"].as_int()) {
+      test.on_result(input.view());
+      continue;
+    }
+    operations.emplace_back([&server, &test, input] {
+      const auto x = input.view();
+      caf::error why;
+      if (text(x["op"]) == "stop") server.stop();
+      if (text(x["op"]) == "disconnect") why = server.disconnect(text(x["key"]));
+      if (text(x["op"]) == "broadcast")
+        why = server.broadcast(text(x["topic"]), text(x["event"]), meta{x["payload"].to_value()});
+      test.print({{"id", x["id"].to_value()}, {"ok", !why}});
+    });
+  }
+}
