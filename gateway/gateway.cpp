@@ -343,7 +343,7 @@ struct server::impl {
       pause.cancel();
       sweeper.cancel();
       shared.retire(shared.tracker.draining());
-      wait_for_others(std::chrono::steady_clock::now());
+      wait_for_answers(std::chrono::steady_clock::now() + shared.options.answer_timeout);
     });
     if (is_own_thread()) return; // in a handler
     const std::lock_guard one_at_a_time{ending};
@@ -365,6 +365,14 @@ struct server::impl {
 
   bool is_own_thread() { return shared.io.get_executor().running_in_this_thread(); }
 
+  /// The application may be storing events, which the other gateways must still get.
+  void wait_for_answers(instant deadline) {
+    const auto now = std::chrono::steady_clock::now();
+    if (!shared.handlers.has_open_events() || now >= deadline) return wait_for_others(now);
+    sweeper.expires_after(std::chrono::milliseconds{5});
+    sweeper.async_wait([this, deadline](error_code) { wait_for_answers(deadline); });
+  }
+
   /// Ends the loop when clients, tracker and other gateways have the last messages.
   void wait_for_others(instant began) {
     const auto waited = std::chrono::steady_clock::now() - began;
@@ -376,6 +384,7 @@ struct server::impl {
     const bool clients = !shared.sockets.empty() || shared.polls->forwarder().waits()
                          || shared.requests.size() > dispensable;
     const bool cluster = shared.waits_for_peers() || shared.actors->waiting_operations() != 0
+                         || shared.handlers.has_open_events()
                          || !std::ranges::all_of(shared.backend_queues(), &backend_queue::empty);
     if (!(clients && waited < goodbye) && !(cluster && waited < handover_time))
       return shared.io.stop();

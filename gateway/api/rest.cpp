@@ -21,7 +21,6 @@ namespace {
 
 constexpr std::size_t most_of_a_page = 10'000;
 constexpr std::size_t page_by_default = 1000;
-constexpr std::size_t most_topics_of_a_call = 100;
 
 /// Writes whole keys, at least one, up to about `limit` presences and most_page_bytes of `out`.
 /// Returns the last key if more follow.
@@ -100,33 +99,42 @@ void each_readable(const tracker& t, const grant& rights, std::string_view prefi
   }
 }
 
-http_reply topics(const tracker& t, const grant& rights, const std::string& prefix,
-                  const std::string& after, std::size_t limit) {
-  std::string out = R"({"topics":{)", next;
-  std::size_t count = 0;
+struct topic_row {
+  std::size_t presences, keys;
+  std::string topic;
+  auto operator<=>(const topic_row&) const = default;
+};
+struct topic_listing {
+  std::vector<topic_row> rows;
+  std::string next{};    ///< of a page; empty for the last one
+  std::size_t total = 0; ///< the topics among which these are the fullest
+};
+
+topic_listing find_topics(const tracker& t, const grant& rights, const std::string& prefix,
+                          const std::string& after, std::size_t limit) {
+  topic_listing found;
   each_readable(t, rights, prefix, after, [&](std::string_view topic, std::size_t presences) {
-    if (count++ == limit) return false;
-    if (count != 1) out += ',';
-    append_json_string(out, topic);
-    out.append(":").append(std::to_string(presences));
-    next = topic;
-    return true;
+    if (found.rows.size() == limit)
+      found.next = found.rows.back().topic;
+    else
+      found.rows.push_back({presences, 0, std::string{topic}});
+    return found.next.empty();
   });
-  if (count <= limit) return {200, out + R"(},"next":null})"};
-  out += R"(},"next":)";
-  append_json_string(out, next);
-  return {200, out + "}"};
+  return found;
 }
 
-/// Takes time in proportion to the number of topics. `people`: presences of the first one.
-std::string fullest(const tracker& t, const grant& rights, const std::string& prefix,
-                    std::size_t limit, std::size_t people) {
-  struct row {
-    std::size_t presences, keys;
-    std::string topic;
-    auto operator<=>(const row&) const = default;
-  };
-  std::vector<row> rows; // a heap: the one to replace is on top
+std::string topics_json(const topic_listing& found) {
+  json_writer out;
+  out.open('{').key("topics").open('{');
+  for (const auto& x : found.rows) out.member(x.topic, x.presences);
+  out.close('}').key("next");
+  return (found.next.empty() ? out.raw("null") : out.value(found.next)).close('}').take();
+}
+
+/// Takes time in proportion to the number of topics.
+topic_listing find_fullest(const tracker& t, const grant& rights, const std::string& prefix,
+                           std::size_t limit) {
+  std::vector<topic_row> rows; // a heap: the one to replace is on top
   std::size_t count = 0;
   each_readable(t, rights, prefix, {}, [&](std::string_view topic, std::size_t presences) {
     ++count;
@@ -141,7 +149,13 @@ std::string fullest(const tracker& t, const grant& rights, const std::string& pr
   std::sort_heap(rows.begin(), rows.end(), std::greater{});
   for (auto& x : rows) x.keys = t.count_keys(x.topic);
   std::stable_sort(rows.begin(), rows.end(),
-                   [](const row& a, const row& b) { return a.keys > b.keys; });
+                   [](const topic_row& a, const topic_row& b) { return a.keys > b.keys; });
+  return {std::move(rows), {}, count};
+}
+
+/// `people`: presences of the first topic.
+std::string fullest_json(const tracker& t, const topic_listing& found, std::size_t people) {
+  const auto& rows = found.rows;
   json_writer out;
   out.open('{').key("fullest").open('[');
   for (const auto& x : rows)
@@ -150,9 +164,32 @@ std::string fullest(const tracker& t, const grant& rights, const std::string& pr
         .member("keys", x.keys)
         .member("presences", x.presences)
         .close('}');
-  out.close(']').member("topics", count);
+  out.close(']').member("topics", found.total);
   if (people != 0 && !rows.empty()) append_topic(out.key("first"), t, rows[0].topic, {}, {}, people);
   return out.close('}').take();
+}
+
+/// Responds with the topics that `joins` does not refuse. `find` and `write` run in the thread for
+/// calls that block.
+void list_admitted(core& c, const grant& rights, const respond& to,
+                   const std::function<topic_listing()>& find,
+                   const std::function<std::string(const topic_listing&)>& write) {
+  if (!c.access.asks_joins(rights))
+    return respond_later(c, to, [find, write] { return http_reply{200, write(find())}; });
+  const auto found = std::make_shared<topic_listing>();
+  const auto decided = [&c, to, write, found](const http_access::verdicts& all) {
+    if (all.failure) return to(*all.failure);
+    std::erase_if(found->rows, [&](const topic_row& x) { return all.refused.contains(x.topic); });
+    respond_later(c, to, [write, found] { return http_reply{200, write(*found)}; });
+  };
+  boost::asio::post(c.blocking, [&c, rights, find, found, decided] {
+    *found = find();
+    boost::asio::post(c.io, [&c, rights, found, decided] {
+      std::vector<std::string> names(found->rows.size());
+      std::ranges::transform(found->rows, names.begin(), &topic_row::topic);
+      c.access.check_topics(rights, std::move(names), {}, decided);
+    });
+  });
 }
 
 } // namespace
@@ -169,24 +206,27 @@ void respond_later(core& c, respond to, std::function<http_reply()> compute) {
 void all_topics(core& c, const api_request& r, const respond& to) {
   const auto limit = limit_of(r.target);
   if (!limit) return to(bad_limit());
-  respond_later(c, to,
-                [t = c.tracker, rights = r.rights, prefix = r.target.parameter("prefix"),
-                 after = r.target.parameter("after"),
-                 limit = *limit] { return topics(t, rights, prefix, after, limit); });
+  const auto find = [t = c.tracker, rights = r.rights, prefix = r.target.parameter("prefix"),
+                     after = r.target.parameter("after"),
+                     limit = *limit] { return find_topics(t, rights, prefix, after, limit); };
+  list_admitted(c, r.rights, to, find, topics_json);
 }
 
 void fullest_topics(core& c, const api_request& r, const respond& to) {
   const auto limit = limit_of(r.target), people = limit_of(r.target, "people", 0);
   if (!limit || !people) return to(bad_limit(limit ? "people" : "limit"));
-  respond_later(c, to,
-                [t = c.tracker, rights = r.rights, prefix = r.target.parameter("prefix"),
-                 limit = *limit, people = *people, &kept = c.kept]() -> http_reply {
-                  const auto find = [&] { return fullest(t, rights, prefix, limit, people); };
-                  if (!rights.everything) return {200, find()};
-                  return {200, kept.get("fullest " + std::to_string(limit) + " "
-                                            + std::to_string(people) + " " + prefix,
-                                        find)};
-                });
+  const auto prefix = r.target.parameter("prefix");
+  const auto find = [t = c.tracker, rights = r.rights, prefix, limit = *limit] {
+    return find_fullest(t, rights, prefix, limit);
+  };
+  const auto write = [t = c.tracker, people = *people](const topic_listing& x) {
+    return fullest_json(t, x, people);
+  };
+  if (!r.rights.everything) return list_admitted(c, r.rights, to, find, write);
+  const auto name = "fullest " + std::to_string(*limit) + " " + std::to_string(*people) + " " + prefix;
+  respond_later(c, to, [name, find, write, &kept = c.kept] {
+    return http_reply{200, kept.get(name, [&] { return write(find()); })};
+  });
 }
 
 void one_topic(core& c, const api_request& r, const respond& to) {
@@ -216,6 +256,7 @@ void presences_of_topics(core& c, const api_request& r, const respond& to) {
   cut.open('[');
   std::size_t left = most_of_a_page;
   for (const auto& topic : wanted) {
+    if (r.refused.contains(topic)) continue;
     const auto all = c.tracker.list(topic);
     out.key(topic);
     if ((left == 0 || out.text().size() >= most_page_bytes) && !all.empty()) {

@@ -8,6 +8,7 @@
 #include "gateway/shell/core.hpp"
 
 #include <functional>
+#include <set>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -19,7 +20,10 @@ struct api_request {
   const std::vector<std::string>& parameters; ///< the variable segments of the path
   std::string_view body;
   const grant& rights;
+  std::set<std::string> refused{}; ///< the topics that the response must leave out
 };
+
+inline constexpr std::size_t most_topics_of_a_call = 100;
 
 struct named_topic {
   std::string text;

@@ -33,10 +33,10 @@ http_reply accepted_reply(const std::string& warning = {}) {
 /// The events of a request, and the response for the time when they are published.
 struct publication {
   publication(http_reply error) : reply(std::move(error)) {} // NOLINT(*-explicit-*)
-  publication(std::vector<backend_event> x, const std::string& warning)
+  publication(std::vector<posted_event> x, const std::string& warning)
       : events(std::move(x)), reply(accepted_reply(warning)) {}
 
-  std::vector<backend_event> events;
+  std::vector<posted_event> events;
   http_reply reply;
 };
 
@@ -45,7 +45,14 @@ void publish(core& c, const grant& rights, publication x, const respond& to) {
   const bool is_user = decide(rights, {access_to::broadcast}).role == caller_role::user;
   auto& queue = is_user ? *c.user_events : *c.http_events;
   if (queue.rejects()) return to(error_reply(429, "overloaded", backend_queue::full_text));
-  queue.publish(std::move(x.events), [to, reply = std::move(x.reply)] { to(reply); });
+  if (x.events.size() > pending_events::max_per_topic && c.access.asks_events(rights))
+    return to(error_reply(413, "too_large", "a batch must have at most 64 messages"));
+  const auto decided = [&queue, to, reply = std::move(x.reply)](std::vector<backend_event> passed,
+                                                                std::optional<http_reply> error) {
+    if (passed.empty()) return to(std::move(error).value_or(reply));
+    queue.publish(std::move(passed), [to, reply] { to(reply); });
+  };
+  c.access.check_events(rights, std::move(x.events), decided);
 }
 
 /// Returns a confirmation that responds, with the nodes that have not confirmed.
@@ -70,7 +77,7 @@ std::string text_of(const json::object& from, json::string_view name) {
              : std::string{};
 }
 
-using event_or_error = std::variant<backend_event, http_reply>;
+using event_or_error = std::variant<posted_event, http_reply>;
 
 /// Reads an event with the sender of the request, who may be a user and not the backend.
 event_or_error read_posted(core& c, const api_request& r, const std::string& topic,
@@ -85,7 +92,14 @@ event_or_error read_posted(core& c, const api_request& r, const std::string& top
       return why->unauthorized ? error_reply(403, "unauthorized", why->message)
                                : error_reply(400, "bad_frame", why->message);
   }
-  return std::get<backend_event>(std::move(x));
+  posted_event result{std::get<backend_event>(std::move(x))};
+  if (!c.access.asks_events(r.rights)) return result;
+  auto read = payload_as_meta(payload);
+  if (const auto* why = std::get_if<std::string>(&read)) return error_reply(400, "bad_frame", *why);
+  result.name = event;
+  result.payload = std::get<meta>(std::move(read));
+  if (result.payload.valid()) return result;
+  return bad_event({result.payload.why(), std::string{describe(result.payload.why())}});
 }
 
 struct realtime_message {
@@ -119,7 +133,7 @@ publication read_publication(core& c, const api_request& r, const std::string& t
       read_posted(c, r, topic, text_of(*body, "event"), payload.empty() ? "{}" : payload);
   if (const auto* error = std::get_if<http_reply>(&x)) return *error;
   static constexpr std::string_view known[] = {"event", "payload"};
-  return {{std::get<backend_event>(x)}, ignored_member(*body, known)};
+  return {{std::get<posted_event>(x)}, ignored_member(*body, known)};
 }
 
 /// Returns null if the body is missing or has another form.
@@ -139,7 +153,7 @@ publication read_realtime_batch(core& c, const api_request& r) {
   std::vector<std::string_view> texts;
   each_part(member_text(r.body, "\"messages\""),
             [&](std::string_view one) { texts.push_back(one); });
-  std::vector<backend_event> events;
+  std::vector<posted_event> events;
   const auto& messages = *list;
   if (texts.size() < messages.size())
     return error_reply(400, "bad_json", R"(the field name "messages" must not contain escapes)");
@@ -151,13 +165,17 @@ publication read_realtime_batch(core& c, const api_request& r) {
                             member_text(texts[i], "\"payload\""), asks_for(messages[i], "private"),
                             asks_for(messages[i], "persist")});
     if (const auto* error = std::get_if<http_reply>(&x)) return *error;
-    events.push_back(std::get<backend_event>(std::move(x)));
+    events.push_back(std::get<posted_event>(std::move(x)));
   }
   return {std::move(events), {}};
 }
 
 publication read_realtime_single(core& c, const api_request& r, const std::string& name,
                                  const std::string& event) {
+  // The body becomes a part of a larger text, so it must be one value by itself.
+  const auto body = read_json(r.body.empty() ? "{}" : r.body, max_frame_depth);
+  if (const auto* why = std::get_if<std::string>(&body))
+    return error_reply(400, "bad_frame", "the payload is not JSON: " + *why);
   const auto is_on = [&](std::string_view parameter) {
     const auto value = r.target.parameter(parameter);
     return !value.empty() && value != "false";
@@ -165,14 +183,15 @@ publication read_realtime_single(core& c, const api_request& r, const std::strin
   const auto x = read_realtime(
       c, r, {name, event, r.body, is_on("private"), is_on("persist") || is_on("persist[ttl]")});
   if (const auto* error = std::get_if<http_reply>(&x)) return *error;
-  return {{std::get<backend_event>(x)}, {}};
+  return {{std::get<posted_event>(x)}, {}};
 }
 
 } // namespace
 
 std::vector<named_topic> topics_in_batch(const api_request& r) {
   // This spares the backend a second parse of its body.
-  if (decide(r.rights, {access_to::broadcast, "realtime:", {}, true})) return {{"realtime:", true}};
+  if (is_backend(r.rights) && decide(r.rights, {access_to::broadcast, "realtime:", {}, true}))
+    return {{"realtime:", true}};
   std::vector<named_topic> all;
   const auto read = read_json(r.body, max_frame_depth);
   if (const auto* messages = batch_messages(std::get_if<json::value>(&read)))

@@ -4,6 +4,7 @@
 #include "gateway/auth/missing_permission.hpp"
 #include "gateway/follow/request.hpp"
 #include "gateway/peers/lease_desk.hpp"
+#include "json/read.hpp"
 
 #include <algorithm>
 #include <optional>
@@ -17,7 +18,16 @@ void create_lease(core& c, const api_request& r, const respond& to) {
   c.leases->create(r.parameters[0], r.body, r.rights, to);
 }
 void renew_http_lease(core& c, const api_request& r, const respond& to) {
-  c.leases->change(r.parameters[0], false, r.body, r.rights, to);
+  const auto renew = [&c, name = r.parameters[0], body = r.body, rights = r.rights,
+                      to](const http_access::verdicts& x) {
+    if (const auto rejection = x.rejection()) return to(*rejection);
+    c.leases->change(name, false, body, rights, to);
+  };
+  if (!c.access.asks_joins(r.rights)) return renew({});
+  c.leases->locate(r.parameters[0], r.body, r.rights, to,
+                   [&c, rights = r.rights, renew](const auto& topic, const auto& key) {
+                     c.access.check_topics(rights, {topic}, key, renew);
+                   });
 }
 void delete_lease(core& c, const api_request& r, const respond& to) {
   c.leases->change(r.parameters[0], true, r.body, r.rights, to);
@@ -101,6 +111,15 @@ std::vector<named_topic> topics_of_route(const route& x, const api_request& r) {
   return {{"", true}};
 }
 
+/// Returns the key that a request for a new lease names, if any.
+std::string key_in_body(std::string_view body) {
+  const auto read = read_json(body, max_frame_depth);
+  const auto* all = std::get_if<boost::json::value>(&read);
+  const auto* key =
+      all != nullptr && all->is_object() ? all->get_object().if_contains("key") : nullptr;
+  return key != nullptr && key->is_string() ? std::string{key->get_string().subview()} : "";
+}
+
 } // namespace
 
 route_match find_route(std::string_view method, std::vector<std::string> path) {
@@ -137,6 +156,32 @@ std::optional<http_reply> check_route(const route& x, const api_request& r) {
             r.rights, {x.action, topic, key != nullptr ? *key : std::string_view{}, is_prefix}))
       return denied;
   return std::nullopt;
+}
+
+void admit_route(core& c, const route& x, const api_request& r,
+                 const std::function<void(const api_request&)>& serve, const respond& reject) {
+  const bool enters = x.action == access_to::read || x.action == access_to::track
+                      || x.action == access_to::broadcast;
+  if (!enters || !c.access.asks_joins(r.rights)) return serve(r);
+  std::set<std::string> topics;
+  for (auto& [topic, is_prefix] : topics_of_route(x, r))
+    if (!is_prefix && !topic.empty()) topics.insert(std::move(topic));
+  if (topics.size() > most_topics_of_a_call)
+    return reject(error_reply(400, "bad_request", "the request must name at most 100 topics"));
+  const bool needs_all = x.action != access_to::read || topics.size() == 1;
+  const auto decided = [&c, target = r.target, parameters = r.parameters, body = r.body,
+                        rights = r.rights, needs_all, serve,
+                        reject](const http_access::verdicts& all) {
+    if (const auto rejection = needs_all ? all.rejection() : all.failure) {
+      ++c.count.refused_unauthorized;
+      return reject(*rejection);
+    }
+    api_request admitted{target, parameters, body, rights};
+    for (const auto& [topic, why] : all.refused) admitted.refused.insert(topic);
+    serve(admitted);
+  };
+  c.access.check_topics(r.rights, {topics.begin(), topics.end()},
+                        x.action == access_to::track ? key_in_body(r.body) : "", decided);
 }
 
 } // namespace rollcall::gateway

@@ -45,7 +45,7 @@ admission authenticator::ask_application(credentials who, const grant& of_token)
   who.claims = of_token.claims;
   decision decided;
   if (!guard_([&] { decided = options_.authorize(who); }))
-    return "the application could not decide";
+    return awaits_keys{"the application could not decide: try again"};
   auto* rights = std::get_if<grant>(&decided);
   if (rights == nullptr) return std::get<std::string>(std::move(decided));
   if (!rights->expires) rights->expires = of_token.expires;
@@ -65,13 +65,17 @@ admission authenticator::authenticate(const credentials& who, std::chrono::secon
   return result;
 }
 
-admission authenticator::authenticate_socket(const credentials& who,
-                                             std::chrono::seconds now) const {
+admission authenticator::authenticate_socket(const credentials& who, std::chrono::seconds now,
+                                             bool* lacks_token) const {
   auto result = authenticate(who, now);
-  // A handler of joins can admit whom it gets, so it must get nobody without a valid token.
-  if (!std::holds_alternative<std::string>(result) || options_.authorize || options_.joins
-      || !who.parameters.contains("apikey"))
+  if (!std::holds_alternative<std::string>(result) || !who.parameters.contains("apikey"))
     return result;
+  // A refusal by `authorize` is final.
+  if (options_.authorize
+      && (!verifies_tokens(options_)
+          || std::holds_alternative<grant>(check_token(who, now, nullptr))))
+    return result;
+  if (lacks_token != nullptr) *lacks_token = true;
   grant none;
   none.expires = now + time_to_show_a_token;
   return none;

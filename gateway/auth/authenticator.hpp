@@ -26,8 +26,9 @@ public:
   admission authenticate(const credentials&, std::chrono::seconds since_1970,
                          std::vector<rule_effect>* effects = nullptr) const;
   /// The same for a WebSocket. realtime-js may show its token only in a join, so it is admitted
-  /// without any permission, for a short time.
-  admission authenticate_socket(const credentials&, std::chrono::seconds since_1970) const;
+  /// without any permission, for a short time. `lacks_token`, if given, is then set.
+  admission authenticate_socket(const credentials&, std::chrono::seconds since_1970,
+                                bool* lacks_token = nullptr) const;
 
   /// Returns true if every client has all permissions.
   bool admits_everybody() const noexcept;

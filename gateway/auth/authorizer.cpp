@@ -139,6 +139,16 @@ access_decision decide(const grant& rights, const access_request& x) noexcept {
   return result;
 }
 
+unsigned usable_permissions(const grant& rights, access_request x) noexcept {
+  unsigned bits = 0;
+  for (const auto what :
+       {access_to::read, access_to::track, access_to::broadcast, access_to::disconnect}) {
+    x.what = what;
+    if (decide(rights, x)) bits = bits | permission_for(what);
+  }
+  return bits;
+}
+
 std::string denial_text(const grant& rights, const access_request& x, denial why) {
   switch (why) {
   case denial::none:

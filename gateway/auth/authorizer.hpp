@@ -71,6 +71,9 @@ struct access_decision {
 
 access_decision decide(const grant&, const access_request&) noexcept;
 
+/// Returns a bit for each permission that `decide` lets the caller use in the topic of the request.
+unsigned usable_permissions(const grant&, access_request) noexcept;
+
 /// Returns what the caller is told. Following its advice grants that request, and nothing else.
 std::string denial_text(const grant&, const access_request&, denial);
 

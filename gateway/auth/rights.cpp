@@ -9,6 +9,7 @@
 #include <boost/json/serialize.hpp>
 
 #include <cmath>
+#include <algorithm>
 
 namespace rollcall::gateway {
 
@@ -25,6 +26,25 @@ std::optional<right> right_named(std::string_view name) noexcept {
 }
 
 bool is_backend(const grant& rights) noexcept { return rights.allows({}, right::backend); }
+
+bool have_same_claims(const grant& a, const grant& b) {
+  const auto lasting = [](const grant& x) {
+    // Those of JWT and OpenID Connect, then those of Supabase, Keycloak, Clerk and Entra ID.
+    static constexpr std::string_view times_and_ids[] = {
+        "exp", "nbf", "iat", "jti", "auth_time", "nonce", "sid", "at_hash", "c_hash",
+        "session_id", "session_state", "fva", "uti", "aio", "rh"};
+    std::string text;
+    for (const auto [name, value] : x.claims.view()) {
+      if (std::ranges::count(times_and_ids, name) != 0) continue;
+      append_json_string(text, name);
+      append_json(text, value);
+    }
+    return text;
+  };
+  // `authorize` may give another user or other permissions without any claims.
+  return a.subject == b.subject && a.everything == b.everything && a.topics == b.topics
+         && a.literal_topics == b.literal_topics && lasting(a) == lasting(b);
+}
 
 bool verifies_tokens(const gateway_options& o) noexcept {
   return !o.jwt_secret_file.empty() || !o.jwt_key_file.empty() || !o.jwt_key_url.empty();

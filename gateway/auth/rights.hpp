@@ -30,17 +30,21 @@ std::string permission_names(unsigned bits);
 /// A token without a subject gets those from rules, beside the ones of its claim `topics`.
 constexpr unsigned as_guest(unsigned bits) noexcept { return bits << 8U; }
 
-/// A token may be valid, but the key that would verify it has not arrived.
+/// A token may be valid, but the key that would verify it has not arrived. With another `why`,
+/// something else keeps the gateway from deciding.
 struct awaits_keys {
   static constexpr std::string_view text =
       "the token is signed by a key that the gateway does not know yet: try again in a few seconds, "
       "and check --jwt-key-url if this persists";
+  std::string_view why = text;
 };
 /// The grant of a client, or why it is rejected, or that the gateway cannot tell yet.
 using admission = std::variant<grant, std::string, awaits_keys>;
 
 /// Returns true if an HTTP request with this grant speaks as the application.
 bool is_backend(const grant&) noexcept;
+/// Returns true if two tokens differ only in times and IDs, as they do after a plain renewal.
+bool have_same_claims(const grant&, const grant&);
 /// Returns true if the options name a secret or public keys, so that tokens are verified.
 bool verifies_tokens(const gateway_options&) noexcept;
 

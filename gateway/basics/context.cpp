@@ -2,6 +2,7 @@
 
 #include "base/hash.hpp"
 
+#include <algorithm>
 #include <new>
 #include <utility>
 
@@ -51,14 +52,24 @@ void context::report_overload(const char* what) {
     warn(std::string{"the gateway is overloaded: "} + what);
 }
 
-void context::warn(const std::string& text) const {
+void context::warn(std::string text) const {
+  std::ranges::replace_if(
+      text, [](unsigned char c) { return c < ' ' || c == 0x7f; }, ' ');
   // If this handler throws, there is nobody left to tell.
   if (options.warned) env.call_application([&] { options.warned(text); });
 }
 
-void context::warn_once(const std::string& text) {
+void context::warn_once(const std::string& text, const std::string& source) {
   constexpr std::size_t max_texts = 64; // clients can provoke exceptions
-  if (logged_once_.size() < max_texts && logged_once_.insert(text).second) warn(text);
+  auto& logged = logged_once_[source];
+  if (logged.texts.contains(text)) return;
+  if (logged.texts.size() == max_texts) {
+    if (env.now() < logged.last + std::chrono::minutes{1}) return;
+    logged.texts.erase(logged.texts.begin());
+  }
+  logged.texts.insert(text);
+  logged.last = env.now();
+  warn(text);
 }
 
 void context::report_exception(const std::exception& x) noexcept try {
@@ -78,7 +89,7 @@ bool context::call_handler(const char* handler, const std::function<void()>& cal
   if (!thrown) return true;
   const auto text =
       std::string{"`"} + handler + "` of the application threw an exception: " + *thrown;
-  warn_once(text);
+  warn_once(text, handler);
   return false;
 }
 

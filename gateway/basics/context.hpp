@@ -36,8 +36,11 @@ struct context {
   void report_overload(const char* what);
   /// Counts an exception that has reached the event loop, and logs each text once.
   void report_exception(const std::exception&) noexcept;
-  void warn(const std::string& text) const;
-  void warn_once(const std::string& text);
+  /// Replaces control characters, because a text may quote a client.
+  void warn(std::string text) const;
+  /// Logs a text unless it was logged before. After many texts of one `source`, it logs one a
+  /// minute.
+  void warn_once(const std::string& text, const std::string& source = {});
   /// Calls a handler of the application. Returns false if it has thrown, and logs that once.
   bool call_handler(const char* handler, const std::function<void()>& call);
   /// Tells the application why presences of a member are about to leave.
@@ -54,10 +57,15 @@ struct context {
   bool caught_up = false; ///< the presences of the other nodes have arrived
 
 private:
+  struct logged_texts {
+    std::set<std::string> texts;
+    instant last{};
+  };
+
   std::map<std::string, std::set<std::string>, std::less<>> refusals_; ///< logged today, by code
   instant refusals_expire_{};
-  std::set<std::string> logged_once_;
-  std::map<std::string_view, instant> overloads_; ///< when each text last applied
+  std::map<std::string, logged_texts> logged_once_; ///< by source
+  std::map<std::string_view, instant> overloads_;   ///< when each text last applied
 };
 
 } // namespace rollcall::gateway

@@ -36,6 +36,10 @@ struct load_limits {
   /// Events for the channels whose join waits for the tracker.
   std::size_t held_events = 16 * mib;
 
+  // -- the application
+  /// Joins and events that wait for a handler. Further ones are rejected.
+  std::size_t open_requests = 65'536;
+
   // -- events of the backend
   /// So little that sockets are written, and clients are read, in between.
   std::size_t backend_per_turn = 16 * kib;

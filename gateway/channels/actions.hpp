@@ -13,6 +13,16 @@ namespace rollcall::gateway {
 /// Identifies one join of one client. Never reused.
 using channel_id = std::uint64_t;
 
+/// Reasons for `gateway_options::departed`.
+namespace departure {
+inline constexpr const char* left = "the client left the channel";
+inline constexpr const char* removed = "removed by the application";
+inline constexpr const char* disconnected = "disconnected by the application";
+inline constexpr const char* lost_permission = "the client's new token lacks the permission";
+inline constexpr const char* other_user = "the client's new token is invalid, or for another user";
+inline constexpr const char* failed = "the gateway closed the channel after an error";
+} // namespace departure
+
 struct send_text {
   std::string text;
   bool urgent = false; ///< the client ends the connection if it gets this too late
@@ -40,6 +50,7 @@ struct start_tracking {
 struct stop_tracking {
   std::string topic;
   std::string key;
+  const char* why = departure::left;
 };
 /// Reply by `client::updated`.
 struct update_meta {
@@ -75,7 +86,13 @@ struct ask_application {
   channel_id channel = 0;
   std::uint64_t number = 0; ///< 0: the join of the channel
   request what;
+  unsigned permissions = 0; ///< see `answer::allows`
 };
+/// Returns true if a refusal only says that the application has not decided.
+inline bool is_undecided(const answer::outcome& x) {
+  return x.reason == "timed_out" || x.reason == "no_answer" || x.reason == "internal"
+         || x.reason == "overloaded";
+}
 /// For the counters, and for the operator.
 struct refused {
   enum class what : unsigned char { unauthorized, rate, channels, payload, frame } why;

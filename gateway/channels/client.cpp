@@ -6,7 +6,6 @@
 #include "gateway/auth/sender.hpp"
 #include "gateway/basics/json_parts.hpp"
 #include "gateway/channels/replies.hpp"
-#include "json/to_meta.hpp"
 #include "rollcall/options.hpp"
 
 #include <algorithm>
@@ -23,7 +22,6 @@ constexpr std::size_t most_keys_of_a_page = 1000;
 constexpr std::size_t most_early_bytes = 256 * 1024; // of messages before the answer to a join
 
 constexpr std::string_view join_limit = "--join-rate", event_limit = "--update-rate";
-constexpr std::string_view removed_by_backend = "the backend has removed this user";
 
 void refuse_frame(actions& out, const bad_frame& x, std::string_view code) {
   out.push_back(refused{refused::what::frame, x.why});
@@ -64,12 +62,6 @@ std::string without(std::span<const std::string_view> own, meta_view answer) {
   return out + "}";
 }
 
-/// Returns the payload as a meta, or what is wrong with it.
-std::variant<meta, std::string> payload_as_meta(const frame& f) {
-  if (auto data = meta::from_json(f.payload_text); data.valid()) return data;
-  return to_meta(f.parse_payload()); // it words its errors as those of a join
-}
-
 /// Returns true if a broadcast of realtime-js asks to be stored.
 bool asks_to_persist(const frame& f) {
   const auto has = [&f](std::string_view x) { return f.payload_text.find(x) != std::string::npos; };
@@ -101,6 +93,14 @@ std::string client::guest_key_for(const grant& rights) const {
 access_request client::wanted(access_to what, std::string_view topic, const channel* in,
                               std::string_view key) const noexcept {
   return {what, topic, key, false, way_in::socket, guest_key_, in != nullptr && in->admitted};
+}
+
+access_request client::wanted(const join_request& x, std::string_view topic,
+                              const channel* in) const noexcept {
+  const auto to_track = wanted(access_to::track, topic, in);
+  // realtime-js tracks after its join. If it wants no presences, that may be all that it does.
+  if (x.tracks || (x.realtime && !x.realtime->presences && decide(grant_, to_track))) return to_track;
+  return wanted(access_to::read, topic, in);
 }
 
 access_decision client::require(const access_request& x, const frame& f, actions& out) const {
@@ -204,7 +204,7 @@ void client::handle(frame& f, channel_map::iterator found, instant now, actions&
   } else if (known.speaks == dialect::realtime && f.event == "presence") {
     change_presence(f, known, now, out);
   } else if (f.event == "update") {
-    update(f, payload_as_meta(f), known, now, out);
+    update(f, payload_as_meta(f.payload_text), known, now, out);
   } else if (f.event == "presence_list") {
     list(f, known, now, out);
   } else if (is_gateway_event(f.topic, f.event, false)) {
@@ -214,14 +214,13 @@ void client::handle(frame& f, channel_map::iterator found, instant now, actions&
   }
 }
 
-void client::drop(channel_map::iterator which, actions& out) {
+void client::drop(channel_map::iterator which, actions& out, const char* why) {
   const auto& [topic, x] = *which;
   if (x.listens && x.state != phase::joining) out.push_back(stop_listening{x.id, topic});
-  if (!x.key.empty()) out.push_back(stop_tracking{topic, x.key});
+  if (!x.key.empty()) out.push_back(stop_tracking{topic, x.key, why});
   for (const auto& f : x.early) early_bytes_ -= f.bytes;
   for (const auto& f : x.early) unmatched(out, f);
   tracks_.forget(topic);
-  events_.forget(topic);
   channels_.erase(which);
 }
 
@@ -245,8 +244,9 @@ void client::join(frame& f, instant now, actions& out) {
                   "too many channels for --max-channels: leave another one first");
   if (fresh.wrong == part::settings) return wrong(fresh.error, fresh.message);
   if (fresh.realtime && !accepts(f, *fresh.realtime, out)) return;
-  const auto needed = fresh.tracks ? access_to::track : access_to::read;
-  if (!setup_.asks_joins && !require(wanted(needed, f.topic, nullptr), f, out)) return;
+  // `joins` can admit whom it gets, so it must get nobody without a valid token.
+  if ((!setup_.asks_joins || lacks_token_) && !require(wanted(fresh, f.topic, nullptr), f, out))
+    return;
   if (fresh.wrong == part::presence) return wrong(fresh.error, fresh.message);
   if (fresh.tracks) fresh.data = vouched(std::move(fresh.data));
   if (!fresh.data.valid()) return refuse_meta(out, f, fresh.data);
@@ -259,8 +259,8 @@ void client::join(frame& f, instant now, actions& out) {
     fresh.key = as.role == caller_role::service ? random_key_() : std::string{as.key};
   }
   if (fresh.wrong == part::payload) return wrong(fresh.error, fresh.message);
-  request what{f.topic, {}, fresh.payload, fresh.key, grant_.claims};
   channel x;
+  x.join_payload = fresh.payload;
   x.id = next_id_++;
   x.join_ref = f.join_ref;
   x.track_ref = f.ref;
@@ -269,10 +269,10 @@ void client::join(frame& f, instant now, actions& out) {
   x.anonymous = default_key && as.role != caller_role::user;
   const auto at = channels_.emplace(f.topic, std::move(x)).first;
   if (setup_.is_removed && setup_.is_removed(f.topic, grant_.subject.value_or(fresh.key)))
-    return close_for_good(at, out);
+    return close_for_good(at, departure::removed, out);
   if (!setup_.asks_joins) return admit(at, fresh, now, out);
   at->second.waiting = std::make_unique<join_request>(std::move(fresh));
-  ask(f.topic, at->second, 0, std::move(what), now, out);
+  ask_joins(f.topic, at->second, out);
 }
 
 bool client::accepts(const frame& f, const realtime_join& x, actions& out) {
@@ -294,14 +294,13 @@ bool client::allows(const std::string& topic, const channel& x, access_to what) 
 void client::admit(channel_map::iterator which, join_request& fresh, instant now, actions& out) {
   const auto& topic = which->first;
   auto& x = which->second;
-  const bool track = !fresh.realtime && !fresh.key.empty();
   // The token may have changed while the application decided.
   const auto to = reply_address(x.join_ref, x.track_ref, topic, "phx_join");
-  if (!require(wanted(track ? access_to::track : access_to::read, topic, &x), to, out)
+  if (!require(wanted(fresh, topic, &x), to, out)
       || !require(wanted(access_to::use_key, topic, &x, fresh.key), to, out))
     return drop(which, out);
   x.listens = allows(topic, x, access_to::read);
-  if (track) {
+  if (fresh.tracks) {
     x.key = std::move(fresh.key);
     out.push_back(start_tracking{x.id, topic, x.key, std::move(fresh.data), x.listens});
     return;
@@ -316,8 +315,9 @@ void client::admit(channel_map::iterator which, join_request& fresh, instant now
   }
   response = with_members(std::move(response), std::exchange(x.response, {}));
   out.push_back(send_text{encode_reply(x.join_ref, x.track_ref, topic, true, response)});
-  out.push_back(start_listening{x.id, topic, x.join_ref, fresh.realtime.has_value(),
-                                !fresh.realtime || fresh.realtime->presences});
+  if (x.listens)
+    out.push_back(start_listening{x.id, topic, x.join_ref, fresh.realtime.has_value(),
+                                  !fresh.realtime || fresh.realtime->presences});
   if (fresh.realtime && fresh.realtime->tables)
     out.push_back(send_text{encode_push("null", "null", topic, "system", no_tables(topic))});
   release_early(which, now, out);
@@ -325,35 +325,68 @@ void client::admit(channel_map::iterator which, join_request& fresh, instant now
 
 // -- questions to the application
 
-void client::ask(const std::string& topic, const channel& x, std::uint64_t number, request what,
-                 instant now, actions& out) {
-  what.topic = topic;
-  deadlines_.push_back({now + setup_.answer_timeout, x.id, number});
-  out.push_back(ask_application{x.id, number, std::move(what)});
+void client::ask(const std::string& topic, const channel& x, std::uint64_t number, std::string event,
+                 meta payload, actions& out) const {
+  const auto& key = x.waiting ? x.waiting->key : x.key.empty() ? x.later_key : x.key;
+  const auto where = wanted(access_to::read, topic, number == 0 ? nullptr : &x);
+  out.push_back(ask_application{x.id, number,
+                                {topic, std::move(event), std::move(payload), key, grant_.claims},
+                                usable_permissions(grant_, where)});
+}
+
+void client::ask_joins(const std::string& topic, channel& x, actions& out) const {
+  x.asked = x.asked == review::none ? review::current : review::outdated;
+  if (x.asked == review::current) ask(topic, x, 0, {}, x.join_payload, out);
 }
 
 actions client::answered(channel_id id, std::uint64_t number, const answer::outcome& how,
                          instant now) {
-  using kind = answer::outcome::kind;
+  if (number != 0) return events_.answered(number, how);
   actions out;
   const auto at = std::find_if(channels_.begin(), channels_.end(),
                                [&](const auto& one) { return one.second.id == id; });
-  if (at == channels_.end()) return out; // the client left meanwhile
-  const auto& topic = at->first;
-  auto& x = at->second;
-  if (number != 0) {
-    for (auto& one : events_.answered(topic, number, how)) conclude(topic, x, one, out);
-    return out;
+  if (at == channels_.end() || at->second.asked == review::none) return out;
+  auto& [topic, x] = *at;
+  const bool outdated = std::exchange(x.asked, review::none) == review::outdated;
+  if (!x.waiting && !on_later_verdict(at, how, outdated, out)) return out;
+  if (outdated)
+    ask_joins(topic, x, out);
+  else if (x.waiting)
+    on_first_verdict(at, how, now, out);
+  return out;
+}
+
+// An outdated refusal counts, too. Otherwise a client could stay by changing its token all the time.
+bool client::on_later_verdict(channel_map::iterator at, const answer::outcome& how, bool outdated,
+                              actions& out) {
+  using kind = answer::outcome::kind;
+  auto& [topic, x] = *at;
+  if (how.what == kind::refused) {
+    out.push_back(refused{refused::what::unauthorized});
+    if (outdated || is_undecided(how))
+      fail(at, how.reason, how.message, departure::failed, out);
+    else
+      close_for_good(at, departure::lost_permission, out);
+    return false;
   }
+  x.admitted = how.what == kind::ok && !is_reserved_topic(topic);
+  x.sender.clear();
+  if (!check_permissions(at, out)) return false;
+  if (!outdated) listen_if_allowed(topic, x, out);
+  return true;
+}
+
+void client::on_first_verdict(channel_map::iterator at, const answer::outcome& how, instant now,
+                              actions& out) {
+  using kind = answer::outcome::kind;
+  auto& [topic, x] = *at;
   const auto fresh = std::exchange(x.waiting, nullptr);
-  if (!fresh) return out; // answered before
   if (how.what == kind::refused || !how.response.valid()) {
     const auto why = how.what == kind::refused ? reason(how.reason, how.message)
                                                : reason(to_string(how.response.why()));
     out.push_back(refused{refused::what::unauthorized});
     out.push_back(send_text{encode_reply(x.join_ref, x.track_ref, topic, false, why)});
-    drop(at, out);
-    return out;
+    return drop(at, out);
   }
   if (how.what == kind::ok) {
     x.admitted = !is_reserved_topic(topic);
@@ -366,26 +399,6 @@ actions client::answered(channel_id id, std::uint64_t number, const answer::outc
     x.response = without(own, how.response.view());
   }
   admit(at, *fresh, now, out);
-  return out;
-}
-
-void client::conclude(const std::string& topic, channel& x, pending_events::event& q, actions& out) {
-  using kind = answer::outcome::kind;
-  auto& how = *q.answered;
-  std::string response = "{}";
-  if (how.what == kind::passed) {
-    if (const auto as = decide(grant_, wanted(access_to::broadcast, topic, &x)))
-      send_event(topic, x, as, std::move(q.tail), out);
-    else
-      how = {kind::refused, {}, "unauthorized", {}};
-  } else if (!how.response.valid()) {
-    how = {kind::refused, {}, to_string(how.response.why()), "the answer cannot be sent"};
-  } else {
-    response = how.response.to_json();
-  }
-  const bool ok = how.what != kind::refused;
-  out.push_back(send_text{encode_reply(x.join_ref, q.ref, topic, ok,
-                                       ok ? response : reason(how.reason, how.message))});
 }
 
 // -- tokens
@@ -395,7 +408,9 @@ void client::sign_out(std::string_view why, actions& out) {
   none.expires = grant_.expires;
   grant_ = std::move(none);
   guest_key_.clear();
-  while (!channels_.empty()) fail(channels_.begin(), "unauthorized", why, out);
+  lacks_token_ = true;
+  while (!channels_.empty())
+    fail(channels_.begin(), "unauthorized", why, departure::other_user, out);
 }
 
 std::string client::take_grant(grant fresh, bool may_switch, actions& out) {
@@ -409,22 +424,16 @@ std::string client::take_grant(grant fresh, bool may_switch, actions& out) {
     }
   const bool other_user =
       may_switch && !grant_.guest && grant_.subject && grant_.subject != fresh.subject;
+  const bool asks_again = setup_.asks_joins && !have_same_claims(grant_, fresh);
   grant_ = std::move(fresh);
+  lacks_token_ = false;
   guest_key_ = std::move(guest_key);
   out.push_back(renewed{});
   for (auto next = channels_.begin(); next != channels_.end();) {
     const auto at = next++;
     auto& [topic, x] = *at;
     x.sender.clear();
-    const bool by_token = !x.admitted && !x.waiting;
-    if (by_token
-        && ((x.listens && !allows(topic, x, access_to::read))
-            || (!x.key.empty() && !allows(topic, x, access_to::track)))) {
-      const auto text = close_text(topic, x.join_ref);
-      drop(at, out);
-      out.push_back(send_text{text});
-      continue;
-    }
+    if (!setup_.asks_joins && !check_permissions(at, out)) continue;
     const auto use = [&](const std::string& key) {
       return decide(grant_, wanted(access_to::use_key, at->first, &at->second, key));
     };
@@ -432,26 +441,42 @@ std::string client::take_grant(grant fresh, bool may_switch, actions& out) {
                                ? static_cast<bool>(use(x.waiting->key))
                                : use(x.key) && ((x.default_key && !tracks_.contains(topic)) || use(x.later_key));
     if (other_user || (may_switch && !keeps_key)) {
-      fail(at, "user_changed", "the token is for another user: join again", out);
+      fail(at, "user_changed", "the token is for another user: join again", departure::other_user,
+           out);
       continue;
     }
     if (const auto as = use(x.later_key); !as) { // a guest who is not tracked signs in
       x.later_key = as.key;
       x.anonymous = as.role == caller_role::guest;
     }
-    if (by_token && !x.listens && allows(topic, x, access_to::read)) {
-      x.listens = true;
-      if (x.state != phase::joining) out.push_back(start_listening{x.id, topic, x.join_ref});
-    }
+    if (asks_again) ask_joins(topic, x, out);
+    if (!setup_.asks_joins) listen_if_allowed(topic, x, out);
   }
   return {};
 }
 
+bool client::check_permissions(channel_map::iterator at, actions& out) {
+  const auto& [topic, x] = *at;
+  const bool needs_track = !x.key.empty() || !x.listens;
+  if ((!x.listens || allows(topic, x, access_to::read))
+      && (!needs_track || allows(topic, x, access_to::track)))
+    return true;
+  close_for_good(at, departure::lost_permission, out);
+  return false;
+}
+
+void client::listen_if_allowed(const std::string& topic, channel& x, actions& out) const {
+  if (x.listens || !allows(topic, x, access_to::read)) return;
+  x.listens = true;
+  if (x.state != phase::joining)
+    out.push_back(start_listening{x.id, topic, x.join_ref, x.speaks == dialect::realtime});
+}
+
 void client::fail(channel_map::iterator which, std::string_view code, std::string_view message,
-                  actions& out) {
+                  const char* why, actions& out) {
   const auto& join_ref = which->second.join_ref;
   auto text = encode_push(join_ref, join_ref, which->first, "phx_error", reason(code, message));
-  drop(which, out);
+  drop(which, out, why);
   out.push_back(send_text{std::move(text)});
 }
 
@@ -459,7 +484,7 @@ actions client::fail_channel(const std::string& topic, std::string_view code,
                              std::string_view message) {
   actions out;
   if (const auto found = channels_.find(topic); found != channels_.end())
-    fail(found, code, message, out);
+    fail(found, code, message, departure::failed, out);
   return out;
 }
 
@@ -605,7 +630,6 @@ void client::update(frame& f, std::variant<meta, std::string> read, channel& x, 
 std::optional<instant> client::wake_time() const {
   auto when = std::min(tokens_.wake_time(), tracks_.wake_time());
   if (!updating_.empty()) when = std::min(when, updates_.next());
-  if (!deadlines_.empty()) when = std::min(when, deadlines_.front().until);
   return when == instant::max() ? std::nullopt : std::optional{when};
 }
 
@@ -613,16 +637,6 @@ actions client::wake(instant now) {
   actions out;
   tokens_.wake(now, out);
   retry_tracks(now, out);
-  const auto late = std::find_if(deadlines_.begin(), deadlines_.end(),
-                                 [&](const deadline& x) { return x.until > now; });
-  const std::vector<deadline> due(deadlines_.begin(), late);
-  deadlines_.erase(deadlines_.begin(), late);
-  for (const auto& x : due)
-    for (auto& one : answered(x.channel, x.number,
-                              {answer::outcome::kind::refused, {}, "timed_out",
-                               "the application has not answered in time"},
-                              now))
-      out.push_back(std::move(one));
   while (!updating_.empty()) {
     const auto found = channels_.find(updating_.front());
     const bool waits = found != channels_.end() && found->second.update;
@@ -673,19 +687,20 @@ bool client::may_send(const frame& f, const channel& x, actions& out) const {
   return false;
 }
 
-void client::send_event(const std::string& topic, channel& x, const access_decision& as,
-                        std::string tail, actions& out) const {
+broadcast client::make_event(const std::string& topic, channel& x, const access_decision& as,
+                             std::string tail) const {
   if (setup_.options != nullptr && setup_.options->event_sender) {
     if (x.sender.empty()) x.sender = sender_json(as, x.key.empty() ? x.later_key : x.key);
     add_sender(tail, x.sender);
   }
-  out.push_back(broadcast{x.id, topic, std::move(tail), x.to_sender || limits_.echo_events});
+  return {x.id, topic, std::move(tail), x.to_sender || limits_.echo_events};
 }
 
 void client::say(frame& f, channel& x, instant now, actions& out) {
   if (!take(x.events, event_limit, f, now, out)) return;
-  access_decision as; // `conclude` asks if the application passes the event on
-  if (!setup_.asks_events) as = require(wanted(access_to::broadcast, f.topic, &x), f, out);
+  // The application may handle an event that the client could not send to the others.
+  const auto to_send = wanted(access_to::broadcast, f.topic, &x);
+  const auto as = setup_.asks_events ? decide(grant_, to_send) : require(to_send, f, out);
   if (!setup_.asks_events && !as) return;
   if (!trim(f.payload_text).starts_with('{'))
     return refuse(out, f, "bad_payload", refused::what::payload, not_an_object);
@@ -695,23 +710,22 @@ void client::say(frame& f, channel& x, instant now, actions& out) {
                  R"({"reason":"overloaded","message":"the event was not sent: send fewer"})");
   auto tail = encode_tail(f.topic, f.event, f.payload_text);
   if (!setup_.asks_events) {
-    send_event(f.topic, x, as, std::move(tail), out);
+    out.push_back(make_event(f.topic, x, as, std::move(tail)));
     return reply(out, f, true, "{}");
   }
   if (events_.is_full(f.topic))
     return refuse(out, f, "limit_reached", refused::what::rate,
                   "too many events are waiting for a reply");
-  auto read = payload_as_meta(f);
+  auto read = payload_as_meta(f.payload_text);
   if (const auto* why = std::get_if<std::string>(&read))
     return refuse(out, f, "bad_payload", refused::what::payload, *why);
   if (const auto& payload = std::get<meta>(read); !payload.valid())
     return refuse_meta(out, f, payload);
   const auto number = next_question_++;
-  events_.add(f.topic, {number, std::move(f.ref), std::move(tail)});
-  ask(f.topic, x, number,
-      {{}, std::move(f.event), std::get<meta>(std::move(read)),
-       x.key.empty() ? x.later_key : x.key, grant_.claims},
-      now, out);
+  std::optional<broadcast> if_passed;
+  if (as) if_passed = make_event(f.topic, x, as, std::move(tail));
+  events_.add(f.topic, {number, x.join_ref, std::move(f.ref), std::move(if_passed)});
+  ask(f.topic, x, number, std::move(f.event), std::get<meta>(std::move(read)), out);
 }
 
 void client::list(frame& f, channel& x, instant now, actions& out) {
@@ -767,14 +781,14 @@ void client::collect_keys(std::vector<std::string>& keys) const {
   }
 }
 
-void client::close_for_good(channel_map::iterator which, actions& out) {
+void client::close_for_good(channel_map::iterator which, const char* why, actions& out) {
   const auto& [topic, x] = *which;
   // Without a reply, the join times out, and phoenix.js repeats it in spite of `phx_close`.
   if (x.state == phase::joining)
     out.push_back(send_text{encode_reply(x.join_ref, x.track_ref, topic, false,
-                                         reason("unauthorized", removed_by_backend))});
+                                         reason("unauthorized", why))});
   auto text = close_text(topic, x.join_ref);
-  drop(which, out);
+  drop(which, out, why);
   out.push_back(send_text{std::move(text)});
 }
 
@@ -782,13 +796,13 @@ actions client::close_channel(const std::string& topic, std::string_view key) {
   actions out;
   const auto found = channels_.find(topic);
   if (found == channels_.end() || !uses(found->second, key)) return out;
-  close_for_good(found, out);
+  close_for_good(found, departure::removed, out);
   return out;
 }
 
 actions client::close_channels() {
   actions out;
-  while (!channels_.empty()) close_for_good(channels_.begin(), out);
+  while (!channels_.empty()) close_for_good(channels_.begin(), departure::disconnected, out);
   return out;
 }
 
@@ -800,7 +814,6 @@ actions client::ended() {
   updating_.clear();
   tracks_.clear();
   tokens_.clear();
-  deadlines_.clear();
   return out;
 }
 

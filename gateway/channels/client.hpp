@@ -79,6 +79,8 @@ public:
   /// The connection has ended: stops what was started. Presences are not untracked, since
   /// their actor ends.
   actions ended();
+  /// Hands over the events that still wait for the application.
+  pending_events take_pending_events() { return std::exchange(events_, {}); }
 
   /// Returns when to call `wake`; nothing if nothing waits.
   std::optional<instant> wake_time() const;
@@ -113,6 +115,8 @@ private:
     joined,
     tracking, ///< joined, and the track of an event is pending
   };
+  /// Whether `joins` is deciding on a channel, and if so, with the claims that are in force.
+  enum class review : std::uint8_t { none, current, outdated };
   struct channel {
     channel_id id = 0;
     std::string join_ref;
@@ -121,9 +125,11 @@ private:
     std::string later_key;   ///< realtime-js: of the presence that an event begins
     std::string response;    ///< of the application to the join: JSON text
     std::string sender;      ///< of its events: JSON text; empty until the first one
+    meta join_payload;       ///< for `joins`
     bool admitted = false;   ///< by the application, with all rights
     dialect speaks = dialect::phoenix;
     phase state = phase::joining;
+    review asked = review::none;
     bool listens = false;
     bool has_tracked = false; ///< realtime-js: its first track counts as part of its join
     bool default_key = false; ///< the client has not chosen the key
@@ -134,11 +140,6 @@ private:
     std::unique_ptr<join_request> waiting; ///< for the decision of the application
     std::vector<frame> early;          ///< messages that wait for the answer to the join
     std::optional<delayed_update> update; ///< the newest one beyond the rate
-  };
-  struct deadline {
-    instant until;
-    channel_id channel = 0;
-    std::uint64_t number = 0;
   };
   using channel_map = std::map<std::string, channel, std::less<>>;
 
@@ -158,24 +159,34 @@ private:
   access_decision require(const access_request&, const frame&, actions&) const;
   /// Returns the key that this connection has as a guest with that grant; empty if it needs none.
   std::string guest_key_for(const grant&) const;
-  void send_event(const std::string& topic, channel&, const access_decision&, std::string tail,
-                  actions&) const;
+  broadcast make_event(const std::string& topic, channel&, const access_decision&,
+                       std::string tail) const;
+  /// Returns what a join needs.
+  access_request wanted(const join_request&, std::string_view topic, const channel*) const noexcept;
   /// Returns a meta of the client with the claims of `meta_claims`.
   meta vouched(meta) const;
   /// Returns false, and replies, if the options do not let a client send this event.
   bool may_send(const frame&, const channel&, actions&) const;
   bool allows(const std::string& topic, const channel&, access_to) const noexcept;
-  void ask(const std::string& topic, const channel&, std::uint64_t number, request, instant now,
-           actions&);
-  void conclude(const std::string& topic, channel&, pending_events::event&, actions&);
+  void ask(const std::string& topic, const channel&, std::uint64_t number, std::string event,
+           meta payload, actions&) const;
+  /// Asks `joins`, now or after its pending answer.
+  void ask_joins(const std::string& topic, channel&, actions&) const;
+  void on_first_verdict(channel_map::iterator, const answer::outcome&, instant now, actions&);
+  /// Returns false if the channel has ended.
+  bool on_later_verdict(channel_map::iterator, const answer::outcome&, bool outdated, actions&);
+  /// Closes the channel if it lacks a permission that it uses. Returns false then.
+  bool check_permissions(channel_map::iterator, actions&);
+  void listen_if_allowed(const std::string& topic, channel&, actions&) const;
   void change_presence(frame&, channel&, instant now, actions&);
   void on_track_answer(channel_map::iterator, const tracker_answer&, instant now, actions&);
   void retry_tracks(instant now, actions&);
   std::string take_grant(grant, bool may_switch, actions&) override;
   void sign_out(std::string_view why, actions&) override;
-  void fail(channel_map::iterator, std::string_view code, std::string_view message, actions&);
+  void fail(channel_map::iterator, std::string_view code, std::string_view message,
+            const char* why, actions&);
   /// Ends the channel, so that the client does not rejoin. The last action sends `phx_close`.
-  void close_for_good(channel_map::iterator, actions&);
+  void close_for_good(channel_map::iterator, const char* why, actions&);
   bool uses(const channel&, std::string_view key) const;
   void leave(frame&, channel_map::iterator, actions&);
   /// `read`: the new meta, or what is wrong with it.
@@ -184,7 +195,7 @@ private:
   void release_early(channel_map::iterator, instant now, actions&);
   void list(frame&, channel&, instant now, actions&);
   /// Ends the channel without a message to the client.
-  void drop(channel_map::iterator, actions&);
+  void drop(channel_map::iterator, actions&, const char* why = departure::left);
   /// `limit`: the option that sets the rate.
   static bool take(token_bucket&, std::string_view limit, const frame&, instant now, actions&);
 
@@ -193,6 +204,7 @@ private:
   std::function<std::string()> random_key_;
   const client_setup setup_;
   std::string guest_key_;
+  bool lacks_token_ = setup_.lacks_token;
   token_bucket joins_, updates_;
   token_renewal tokens_{*this, setup_, joins_, limits_.max_channels};
   pending_tracks tracks_{limits_.join_rate};
@@ -200,7 +212,6 @@ private:
   channel_map channels_; // by topic
   std::deque<std::string> updating_; // topics whose update waits, in order; they may have ended
   std::size_t early_bytes_ = 0;      // of all messages that wait for an answer to a join
-  std::vector<deadline> deadlines_;  // of questions, in order; they may be answered
   std::uint64_t next_question_ = 1;
   channel_id next_id_ = 1;
 };

@@ -19,13 +19,13 @@ struct client_setup {
   /// nothing.
   std::function<admission(const std::string& token)> check{};
   bool asks_joins = false, asks_events = false; ///< the application decides
-  std::chrono::milliseconds answer_timeout{10'000};
-  event_gate* gate = nullptr; ///< null: every event is admitted
+  event_gate* gate = nullptr;                   ///< null: every event is admitted
   /// For senders, claims in metas and private channels. Both or none; they outlive the client.
   const gateway_options* options = nullptr;
   const access_rules* rules = nullptr;
   /// Returns true if a join must be closed for good. Empty: none is.
   std::function<bool(const std::string& topic, const std::string& key)> is_removed{};
+  bool lacks_token = false; ///< the client may join nothing until it has shown a valid token
 };
 
 } // namespace rollcall::gateway

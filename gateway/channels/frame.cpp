@@ -5,6 +5,7 @@
 #include "gateway/channels/plain_frame.hpp"
 #include "gateway/channels/realtime.hpp"
 #include "json/read.hpp"
+#include "json/to_meta.hpp"
 
 #include <boost/json/serialize.hpp>
 
@@ -235,6 +236,13 @@ std::string reason(std::string_view code, std::string_view message) {
   out += R"("message":)";
   append_json_string(out, message);
   return out + "}";
+}
+
+std::variant<meta, std::string> payload_as_meta(std::string_view text) {
+  if (auto data = meta::from_json(text); data.valid()) return data;
+  auto read = read_json(text, max_frame_depth); // to word the errors as those of a join
+  if (auto* why = std::get_if<std::string>(&read)) return std::move(*why);
+  return to_meta(std::get<boost::json::value>(read));
 }
 
 } // namespace rollcall::gateway

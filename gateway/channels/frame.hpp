@@ -7,6 +7,8 @@
 // Pure. A reference is stored as the JSON text that the client sent, and returned unchanged.
 #pragma once
 
+#include "rollcall/meta.hpp"
+
 #include <boost/json/value.hpp>
 
 #include <cstddef>
@@ -36,6 +38,9 @@ struct frame {
   /// Parses the payload. Events and updates do without this, since it costs more than they do.
   boost::json::value parse_payload() const;
 };
+
+/// Returns a payload as a meta, or what is wrong with it.
+std::variant<meta, std::string> payload_as_meta(std::string_view text);
 
 /// What is wrong, and whom to tell: as much of the frame as could be read.
 struct bad_frame {

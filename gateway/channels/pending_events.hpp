@@ -1,5 +1,7 @@
 // The events of a client that wait for the application. Those of one topic are concluded in order.
 //
+// An event has all that it needs to be delivered, so it outlasts its channel and its connection.
+//
 // Pure.
 #pragma once
 
@@ -18,31 +20,22 @@ public:
 
   struct event {
     std::uint64_t number = 0;
-    std::string ref;  ///< JSON text
-    std::string tail; ///< for the listeners
+    std::string join_ref, ref;          ///< JSON text
+    std::optional<broadcast> if_passed; ///< nothing: the client lacks the permission
     std::optional<answer::outcome> answered{};
   };
 
-  bool is_full(const std::string& topic) const {
-    const auto found = topics_.find(topic);
-    return found != topics_.end() && found->second.size() >= max_per_topic;
-  }
-  void add(const std::string& topic, event x) { topics_[topic].push_back(std::move(x)); }
-  void forget(const std::string& topic) { topics_.erase(topic); }
-  /// Records an answer. Returns the events that no longer wait.
-  std::vector<event> answered(const std::string& topic, std::uint64_t number,
-                              const answer::outcome& how) {
-    auto& all = topics_[topic];
-    for (auto& x : all)
-      if (x.number == number && !x.answered) x.answered = how;
-    std::vector<event> done;
-    for (; !all.empty() && all.front().answered; all.erase(all.begin()))
-      done.push_back(std::move(all.front()));
-    return done;
-  }
+  bool empty() const noexcept { return topics_.empty(); }
+  bool is_full(const std::string& topic) const;
+  void add(const std::string& topic, event);
+  /// Returns the broadcasts and replies of the events that no longer wait.
+  actions answered(std::uint64_t number, const answer::outcome&);
 
 private:
-  std::map<std::string, std::vector<event>> topics_;
+  using topic_map = std::map<std::string, std::vector<event>>;
+
+  topic_map topics_;
+  std::map<std::uint64_t, topic_map::iterator> unanswered_; ///< by number
 };
 
 } // namespace rollcall::gateway

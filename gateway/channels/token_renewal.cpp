@@ -85,7 +85,7 @@ token_renewal::result token_renewal::renew(const std::string& token, bool may_sw
   if (!setup_.check || hash == token_) return {};
   auto checked = setup_.check(token);
   if (auto* why = std::get_if<std::string>(&checked)) return {std::move(*why)};
-  if (std::holds_alternative<awaits_keys>(checked)) return {std::string{awaits_keys::text}, true};
+  if (const auto* x = std::get_if<awaits_keys>(&checked)) return {std::string{x->why}, true};
   auto why = owner_.take_grant(std::get<grant>(std::move(checked)), may_switch, out);
   if (why.empty()) token_ = hash;
   return {std::move(why)};

@@ -26,7 +26,8 @@ engine::engine(gateway_options o, environment& outside, std::string gateway_name
       http_events(std::make_unique<backend_queue>(*this, load, *events)),
       user_events(std::make_unique<backend_queue>(*this, load, *events)),
       leases(std::make_unique<lease_desk>(*this, *others, removals)),
-      sessions(std::make_unique<session_table>(*this, load, slow, *topics, *events, removals)),
+      sessions(
+          std::make_unique<session_table>(*this, load, slow, *topics, *events, handlers, removals)),
       polls(std::make_unique<long_polls>(*this, *sessions, slow, load.full_polls(), *others)),
       streams(
           std::make_unique<followers>(follow_limits::of(options), count,
@@ -155,6 +156,7 @@ bool engine::waits_for_peers() const {
 }
 
 void engine::say_bye() {
+  handlers.abandon();
   leases->abandon();
   others->say_bye();
 }

@@ -7,6 +7,7 @@
 #pragma once
 
 #include "gateway/basics/context.hpp"
+#include "gateway/events/http_access.hpp"
 #include "gateway/load/load_control.hpp"
 #include "gateway/load/request_gate.hpp"
 #include "gateway/load/slow_clients.hpp"
@@ -20,7 +21,6 @@
 namespace rollcall::gateway {
 
 class backend_queue;
-class broadcaster;
 class followers;
 class lease_desk;
 class long_polls;
@@ -82,6 +82,8 @@ struct engine : context {
   std::unique_ptr<rooms> topics;
   std::unique_ptr<relay> others;
   std::unique_ptr<broadcaster> events;
+  application handlers{*this, *events};
+  http_access access{*this, handlers, *events};
   /// Calls of the application do not wait behind large HTTP requests, and requests of the backend
   /// do not wait behind those of users.
   std::unique_ptr<backend_queue> application_events, http_events, user_events;

@@ -31,6 +31,12 @@ public:
     topics_.send_event(topic, tail, except);
     others_.send_event(relay_entry::client_event, topic, tail);
   }
+  /// Tells all listeners that they have missed an event.
+  void report_loss(const std::string& topic) {
+    ++count_.broadcasts_dropped;
+    topics_.report_lost_event(topic);
+    others_.send_loss(topic);
+  }
 
 private:
   counters& count_;

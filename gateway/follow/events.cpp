@@ -83,6 +83,30 @@ event_text change_events(const diff& changes, event_time time,
   return result;
 }
 
+std::vector<topic_events> state_events_by_topic(const std::vector<presence>& all, event_time time,
+                                                const std::set<std::string>& excluded) {
+  std::vector<topic_events> result;
+  for (const auto& x : all) {
+    if (excluded.contains(x.topic)) continue;
+    if (result.empty() || result.back().topic != x.topic)
+      result.push_back({x.topic, {{}, 0, 0, time}});
+    add_presence_event(result.back().text, "present", x);
+    ++result.back().growth;
+  }
+  return result;
+}
+
+std::vector<topic_events> change_events_by_topic(const diff& changes, event_time time,
+                                                 const std::set<std::string>& excluded) {
+  std::vector<topic_events> result;
+  for (const auto& x : changes) {
+    if (excluded.contains(x.topic)) continue;
+    result.push_back({x.topic, {{}, 0, 0, time}, std::ssize(x.joins) - std::ssize(x.leaves)});
+    add_topic_events(result.back().text, x);
+  }
+  return result;
+}
+
 std::string reset_event(std::string_view reason, event_time time) {
   return event_lines("reset",
                      begin_event_data("reset", time).member("reason", reason).close('}').text());

@@ -44,6 +44,17 @@ event_text state_events(const std::vector<presence>&, event_time,
 /// that moves to another node is never absent.
 event_text change_events(const diff&, event_time, const std::set<std::string>& excluded = {});
 
+/// The events of one topic, for a reader who may not get all topics.
+struct topic_events {
+  std::string topic;
+  event_text text;
+  std::ptrdiff_t growth = 0; ///< of the number of its presences
+};
+std::vector<topic_events> state_events_by_topic(const std::vector<presence>&, event_time,
+                                                const std::set<std::string>& excluded);
+std::vector<topic_events> change_events_by_topic(const diff&, event_time,
+                                                 const std::set<std::string>& excluded);
+
 /// Announces a state, which replaces everything that the reader knows.
 std::string reset_event(std::string_view reason, event_time);
 /// Says that the state is complete.

@@ -261,6 +261,12 @@ void followers::on_refused(id number, errc why, instant now) {
   give_turns(now);
 }
 
+void followers::on_failure(id number, std::string_view error, std::string_view message,
+                           instant now) {
+  if (auto* x = find(number)) end_stream(*x, error, message, now);
+  give_turns(now);
+}
+
 // -- writing -----------------------------------------------------------------------------
 
 void followers::write(follower& x, std::string text, instant now) {

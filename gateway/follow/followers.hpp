@@ -101,6 +101,7 @@ public:
   /// The subscription has skipped changes.
   void on_gap(id, instant now);
   void on_refused(id, errc, instant now);
+  void on_failure(id, std::string_view error, std::string_view message, instant now);
   void on_written(id, instant now);
   /// The connection is gone, and so is its subscription.
   void on_closed(id, instant now);

@@ -28,6 +28,8 @@ constexpr millis handover_check_interval{20};
 constexpr std::chrono::seconds search_timeout{7};
 /// The numbers of two searches differ by this, which is more than a search has rounds.
 constexpr std::uint64_t rounds_per_search = 1024;
+/// The status of the response to `locate`, which no client gets.
+constexpr unsigned lease_located = 300;
 
 constexpr std::string_view lease_will_be_lost =
     "the gateway is stopping, and no other gateway has taken over the lease: renew it every "
@@ -262,6 +264,11 @@ void lease_desk::serve(const request& r, const local_result& done) {
     }
     if (auto denied = missing_permission(r.rights, {access_to::track, x.topic, x.key}))
       return done(*denied);
+    if (r.only_locate) {
+      json_writer out;
+      out.open('{').member("topic", x.topic).member("key", x.key).close('}');
+      return done(http_reply{lease_located, out.take()});
+    }
     auto read = read_lease_fields(r.body);
     if (auto* wrong = std::get_if<http_reply>(&read)) return done(*wrong);
     auto& wanted = std::get<lease_fields>(read);
@@ -301,23 +308,32 @@ void lease_desk::renew(const request& r, const lease& which, std::optional<milli
 
 void lease_desk::change(const std::string& name, bool remove, std::string_view body,
                         const grant& rights, respond to) {
-  if (!parse_lease(name)) return to(no_such_lease());
-  if (remove) body = {};
-  const auto read = read_lease_fields(body);
+  begin_search({name, remove, std::string{remove ? "" : body}, rights}, std::move(to));
+}
+
+void lease_desk::locate(const std::string& name, std::string_view body, const grant& rights,
+                        respond to,
+                        std::function<void(const std::string&, const std::string&)> found) {
+  begin_search({name, false, std::string{body}, rights, true},
+               [to = std::move(to), found = std::move(found)](const http_reply& x) {
+                 if (x.status != lease_located) return to(x);
+                 const peer_fields in{x.body};
+                 found(peer_fields::text(in["topic"]), peer_fields::text(in["key"]));
+               });
+}
+
+void lease_desk::begin_search(request r, respond to) {
+  if (!parse_lease(r.name)) return to(no_such_lease());
+  const auto read = read_lease_fields(r.body);
   if (const auto* wrong = std::get_if<http_reply>(&read)) return to(*wrong);
   // The gateway that has the lease does not get the token, so the claims are added here.
-  std::string text{body};
   if (const auto& given = std::get<lease_fields>(read).data)
-    if (const auto data = lease_meta(*given, context_.options, rights); data != *given) {
+    if (const auto data = lease_meta(*given, context_.options, r.rights); data != *given) {
       if (!data.valid()) return to(tracker_error({{}, to_string(data.why()), data.why()}));
-      text = with_lease_meta(body, data);
+      r.body = with_lease_meta(r.body, data);
     }
   const auto id = last_search_ += rounds_per_search;
-  searches_[id] = {{name, remove, std::move(text), rights},
-                   std::move(to),
-                   context_.env.now() + search_timeout,
-                   id,
-                   {}};
+  searches_[id] = {std::move(r), std::move(to), context_.env.now() + search_timeout, id, {}};
   begin_round(id);
 }
 
@@ -336,6 +352,7 @@ void lease_desk::begin_round(std::uint64_t id) {
     const auto& r = found->second.what;
     json_writer out;
     out.open('{').member("lease", r.name).member("remove", r.remove).member("body", r.body);
+    if (r.only_locate) out.member("locate", true);
     if (r.rights.subject) out.member("sub", *r.rights.subject);
     const auto write_trackable = [&](const auto& topics) {
       for (const auto& [topic, bits] : topics)
@@ -411,6 +428,7 @@ void lease_desk::on_request(const std::string& from, const msg::lease_request& m
   const peer_fields in{m.json};
   request r{
       peer_fields::text(in["lease"]), in["remove"] == true, peer_fields::text(in["body"]), {}};
+  r.only_locate = in["locate"] == true;
   if (in["sub"].is_string()) r.rights.subject = peer_fields::text(in["sub"]);
   const auto read_trackable = [&](const char* field, auto& topics) {
     if (const auto* all = in[field].if_array())

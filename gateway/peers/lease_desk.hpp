@@ -39,6 +39,10 @@ public:
   void create(const std::string& topic, std::string_view body, const grant&, const respond&);
   /// `PUT /api/leases/{name}`, or with `remove` its `DELETE`.
   void change(const std::string& name, bool remove, std::string_view body, const grant&, respond);
+  /// Finds a lease that the caller may renew, and passes its topic and key to `found`. Otherwise it
+  /// responds as `change` does. A gateway of release 0.13.0 or earlier renews the lease instead.
+  void locate(const std::string& name, std::string_view body, const grant&, respond,
+              std::function<void(const std::string& topic, const std::string& key)> found);
 
   /// Ends the leases that this user has made: in one topic, or without a topic in all of them.
   void end_leases_of(const std::string& key, const std::string& topic = {});
@@ -93,6 +97,7 @@ private:
     bool remove = false;
     std::string body;
     grant rights;
+    bool only_locate = false;
   };
   /// A request of a client of this gateway.
   struct search {
@@ -124,6 +129,7 @@ private:
   /// Forgets a lease that no gateway can keep, and logs that soon.
   void lose(const std::string& name);
   void report_losses();
+  void begin_search(request, respond);
   void begin_round(std::uint64_t id);
   void on_result(std::uint64_t round, const std::string& gateway, std::optional<http_reply>);
 

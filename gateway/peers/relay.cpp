@@ -45,7 +45,7 @@ bool relay::takes_backend_events() const {
 void relay::send_event(relay_entry what, const std::string& topic, const std::string& tail) {
   if (!fits(topic, tail, context_.env.peers().max_bytes())) {
     ++context_.count.broadcasts_dropped;
-    return publish(relay_entry::lost_event, topic, {});
+    return send_loss(topic);
   }
   if (has_old_peers_) context_.env.peers().send_unconfirmed(topic, tail);
   publish(what, topic, tail);

@@ -49,6 +49,7 @@ public:
   bool takes_backend_events() const;
   /// `tail`: see `encode_tail`.
   void send_event(relay_entry, const std::string& topic, const std::string& tail);
+  void send_loss(const std::string& topic) { publish(relay_entry::lost_event, topic, {}); }
   /// `done` may be called before this function returns.
   void send_disconnect(const std::string& key, confirmation done);
   /// Gateways that do not acknowledge cannot remove, so `done` gets their nodes, too.

@@ -46,7 +46,9 @@ public:
     core_.streams->on_closed(id_, now());
   }
 
-  void start(follow_request request) {
+  void start(follow_request request, const grant& rights) {
+    if (request.topics.is_prefix && core_.access.asks_joins(rights))
+      reader_ = std::make_unique<grant>(rights);
     stream_.without_timeouts(); // `followers::tick` looks for readers that are stuck
     backend_ = request.backend;
     id_ = core_.streams->open(std::move(request), *this, now(), core_.env.wall_time());
@@ -60,14 +62,17 @@ public:
   std::size_t subscribe(const followed_topics& topics) override {
     auto* all = core_.streams.get();
     feed_.emplace(
-        core_, topics, backend_,
+        core_, topics, backend_, reader_.get(),
         presence_feed::receivers{
             [all, id = id_](std::uint32_t shard, event_text events) {
               all->on_state(id, shard, std::move(events), now());
             },
             [all, id = id_](event_text events) { all->on_changes(id, std::move(events), now()); },
             [all, id = id_] { all->on_gap(id, now()); },
-            [all, id = id_](errc why) { all->on_refused(id, why, now()); }});
+            [all, id = id_](errc why) { all->on_refused(id, why, now()); },
+            [all, id = id_](std::string_view error, std::string_view message) {
+              all->on_failure(id, error, message, now());
+            }});
     return topics.is_prefix ? core_.tracker.pool_size() : 1;
   }
 
@@ -102,7 +107,8 @@ private:
   net_stream stream_;
   const bool chunked_;
   bool backend_ = false;
-  std::string output_; ///< what is being written; before the first write, the header
+  std::unique_ptr<grant> reader_; ///< null unless `joins` decides on each topic of the stream
+  std::string output_;            ///< what is being written; before the first write, the header
   std::array<char, 64> input_{};
   followers::id id_ = 0;
   std::optional<presence_feed> feed_;
@@ -111,8 +117,8 @@ private:
 } // namespace
 
 void serve_event_stream(core& c, net_stream stream, const beast::http::response_header<>& header,
-                        follow_request request) {
-  std::make_shared<event_stream>(c, std::move(stream), header)->start(std::move(request));
+                        follow_request request, const grant& rights) {
+  std::make_shared<event_stream>(c, std::move(stream), header)->start(std::move(request), rights);
 }
 
 } // namespace rollcall::gateway

@@ -12,6 +12,7 @@ namespace rollcall::gateway {
 
 /// Sends the header, to which it adds the fields of a stream, and then events until either side
 /// ends the connection. Keeps itself alive. Requires what `followers::open` requires.
-void serve_event_stream(core&, net_stream, const beast::http::response_header<>&, follow_request);
+void serve_event_stream(core&, net_stream, const beast::http::response_header<>&, follow_request,
+                        const grant&);
 
 } // namespace rollcall::gateway

@@ -67,7 +67,7 @@ protocols read_protocols(std::string_view header) {
 }
 
 std::string bad_version(const std::string& given) {
-  return "vsn \"" + given + "\" is not supported: use 2.0.0 or 1.0.0";
+  return "vsn \"" + given.substr(0, 32) + "\" is not supported: use 2.0.0 or 1.0.0";
 }
 
 constexpr std::string_view stopping = "the gateway is stopping: connect again";
@@ -342,11 +342,11 @@ private:
     return std::string(trim(header.substr(end), " \t"));
   }
 
-  /// Returns true, and logs it, if the gateway cannot tell yet whether the token is valid.
-  bool is_undecided(const admission& x) {
-    if (!std::holds_alternative<awaits_keys>(x)) return false;
-    core_.report_refusal("unavailable", std::string{awaits_keys::text});
-    return true;
+  /// Returns null unless the gateway cannot tell yet whether the token is valid, which it logs.
+  const awaits_keys* undecided(const admission& x) {
+    const auto* result = std::get_if<awaits_keys>(&x);
+    if (result != nullptr) core_.report_refusal("unavailable", std::string{result->why});
+    return result;
   }
 
   // -- WebSocket
@@ -371,16 +371,16 @@ private:
     auto offered = read_protocols(view(request_[http::field::sec_websocket_protocol]));
     auto token = offered.token.empty() ? bearer() : std::move(offered.token);
     auto who = show(target, std::move(token));
-    auto decided = core_.callers.authenticate_socket(who, core_.since_1970());
-    if (is_undecided(decided)) return refuse(503, "unavailable", awaits_keys::text);
+    auto setup = core_.setup_for(who, *form);
+    auto decided = core_.callers.authenticate_socket(who, core_.since_1970(), &setup.lacks_token);
+    if (const auto* x = undecided(decided)) return refuse(503, "unavailable", x->why);
     if (auto* why = std::get_if<std::string>(&decided)) {
       ++core_.count.refused_unauthorized;
       core_.report_refusal("unauthorized", *why);
       return refuse(403, "unauthorized", *why);
     }
     serve_web_socket(core_, std::move(stream_), std::move(request_),
-                     {std::get<grant>(std::move(decided)), core_.setup_for(std::move(who), *form)},
-                     offered.phoenix);
+                     {std::get<grant>(std::move(decided)), std::move(setup)}, offered.phoenix);
   }
 
   // -- long poll
@@ -439,7 +439,7 @@ private:
       token = read_protocols(view(request_[http::field::sec_websocket_protocol])).token;
     auto who = show(target, std::move(token));
     auto decided = core_.callers.authenticate(who, core_.since_1970());
-    if (is_undecided(decided)) return refuse_poll(503, 500, "unavailable", awaits_keys::text);
+    if (const auto* x = undecided(decided)) return refuse_poll(503, 500, "unavailable", x->why);
     if (const auto* why = std::get_if<std::string>(&decided)) {
       ++core_.count.refused_unauthorized;
       core_.report_refusal("unauthorized", *why);
@@ -481,7 +481,7 @@ private:
       auto token = bearer();
       if (token.empty()) token = std::string(view(request_["apikey"])); // of realtime-js
       decided = core_.callers.authenticate(show(target, std::move(token)), core_.since_1970());
-      if (is_undecided(decided)) return reply(error_reply(503, "unavailable", awaits_keys::text));
+      if (const auto* x = undecided(decided)) return reply(error_reply(503, "unavailable", x->why));
       if (auto* why = std::get_if<std::string>(&decided)) {
         ++core_.count.refused_unauthorized;
         core_.report_refusal("unauthorized", *why);
@@ -503,14 +503,21 @@ private:
       ++core_.count.refused_unauthorized;
       return reply(*std::move(denied));
     }
-    if (streams) return follow(target, asked.rights);
     core_.answering.insert(shared_from_this());
-    found.of_path->handler(core_, asked, [&c = core_, weak = weak_from_this()](http_reply x) {
+    const respond to = [&c = core_, weak = weak_from_this()](http_reply x) {
       const auto self = weak.lock();
       if (!self) return;
       c.answering.erase(self);
       self->reply(std::move(x));
-    });
+    };
+    const auto admitted = [weak = weak_from_this(), row = found.of_path, to](const api_request& x) {
+      const auto self = weak.lock();
+      if (!self) return;
+      if (row->kind != route_kind::stream) return row->handler(self->core_, x, to);
+      self->core_.answering.erase(self);
+      self->follow(x.target, x.rights);
+    };
+    admit_route(core_, *found.of_path, asked, admitted, to);
   }
 
   void follow(const url& target, const grant& rights) {
@@ -524,7 +531,7 @@ private:
     http::response<http::string_body> header{http::status::ok, request_.version()};
     keep_ = false;
     set_common(header);
-    serve_event_stream(core_, std::move(stream_), header.base(), std::move(wanted));
+    serve_event_stream(core_, std::move(stream_), header.base(), std::move(wanted), rights);
   }
 
   void preflight() {

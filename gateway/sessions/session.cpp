@@ -1,7 +1,6 @@
 #include "gateway/sessions/session.hpp"
 
 #include "base/text.hpp"
-#include "gateway/events/backend.hpp"
 #include "gateway/rooms/fetch.hpp"
 #include "gateway/rooms/presence_json.hpp"
 #include "gateway/rooms/rooms.hpp"
@@ -9,6 +8,7 @@
 #include <algorithm>
 #include <chrono>
 #include <ratio>
+#include <set>
 #include <utility>
 #include <variant>
 
@@ -97,9 +97,12 @@ std::string session::too_large() const {
 
 void session::carry_out(actions all) {
   for (auto& x : all) {
-    if (to_ == nullptr) return;
-    std::visit([this](auto& one) { on(one); }, x);
+    // An event outlasts its connection.
+    if (to_ != nullptr || std::holds_alternative<broadcast>(x)
+        || std::holds_alternative<ask_application>(x))
+      std::visit([this](auto& one) { on(one); }, x);
   }
+  if (to_ == nullptr) return;
   context_.count.channels += client_.channels() - channels_;
   channels_ = client_.channels();
   arm();
@@ -198,18 +201,19 @@ void session::on(stop_tracking& x) {
   table_.topics_.drop_held_events(*this, x.topic);
   if (const auto waiting = table_.updates_.cancel(waiting_updates_, x.topic))
     carry_out(client_.replaced(*waiting));
-  leaving_.emplace(std::move(x.topic), std::move(x.key));
+  leaving_[{std::move(x.topic), std::move(x.key)}] = x.why;
   if (leave_.pending()) return;
-  leave_.set(std::chrono::ceil<delay_end>(context_.env.now() + leave_delay), [this] {
-    if (!leaving_.empty()) context_.report_departure(member_, "the client left the channel");
-    untrack_leaving();
-  });
+  leave_.set(std::chrono::ceil<delay_end>(context_.env.now() + leave_delay),
+             [this] { untrack_leaving(); });
 }
 
 void session::untrack_leaving() {
   leave_.cancel();
-  for (const auto& [topic, key] : std::exchange(leaving_, {}))
-    context_.env.presences().untrack(member_, topic, key);
+  std::set<std::string_view> reported;
+  for (const auto& [where, why] : std::exchange(leaving_, {})) {
+    if (reported.insert(why).second) context_.report_departure(member_, why);
+    context_.env.presences().untrack(member_, where.first, where.second);
+  }
 }
 
 void session::on(update_meta& x) {
@@ -243,35 +247,8 @@ void session::on(broadcast& x) {
   table_.events_.send_client_event(x.topic, x.tail, x.to_sender ? nullptr : this);
 }
 
-void session::on(ask_application& x) {
-  // The application may destroy the answer in any thread, but sessions end in this one.
-  auto conclude = [post = context_.env.remote_post(), weak = weak_from_this(), id = x.channel,
-                   number = x.number](answer::outcome how) {
-    post([weak, id, number, how = std::move(how)] {
-      auto self = weak.lock();
-      if (self && self->to_ != nullptr)
-        self->carry_out(
-            self->client_.answered(id, number, how, self->context_.env.now()));
-    });
-  };
-  auto tell = [post = context_.env.remote_post(), &c = context_, &events = table_.events_,
-               topic = x.what.topic](std::string event, meta payload) {
-    post([&c, &events, topic, event = std::move(event), payload = std::move(payload)] {
-      const auto read = payload.valid()
-                            ? read_event(c.options, topic, event, payload.to_json(),
-                                         c.env.peers().max_bytes())
-                            : problem{payload.why(), "its payload cannot be sent"};
-      if (const auto* wrong = std::get_if<problem>(&read))
-        c.warn("the event \"" + event + "\": " + wrong->message);
-      else // The gateway has admitted the request that causes it, so it does not wait.
-        events.send_client_event(topic, std::get<backend_event>(read).tail, nullptr);
-    });
-  };
-  const answer to(std::move(conclude), std::move(tell));
-  const auto& o = context_.options;
-  const bool joins = x.number == 0;
-  if (!context_.call_handler(joins ? "joins" : "events", [&] { (joins ? o.joins : o.events)(x.what, to); }))
-    to.refuse("internal");
+void session::answered(channel_id channel, std::uint64_t number, const answer::outcome& how) {
+  carry_out(client_.answered(channel, number, how, context_.env.now()));
 }
 
 void session::on(list_page& x) {
@@ -335,7 +312,7 @@ void session::close(std::uint16_t code, const std::string& why) {
 void session::disconnect() {
   if (to_ != nullptr) to_->flush_events(); // one of them may say why
   carry_out(client_.close_channels());
-  close(1000, "disconnected by the application");
+  close(1000, departure::disconnected);
 }
 
 void session::remove(const std::string& topic, const std::string& key) {
@@ -352,7 +329,6 @@ void session::remove(const std::string& topic, const std::string& key) {
   table_.topics_.keep_events(*to_, topic);
   carry_out(std::move(all));
   send(notice);
-  if (!leaving_.empty()) context_.report_departure(member_, "removed by the application");
   untrack_leaving();
 }
 
@@ -365,10 +341,13 @@ void session::ended(std::string_view reason, millis min_grace) {
   std::vector<lingering_members::place> kept;
   const auto grace = std::max(context_.options.leave_grace, min_grace);
   const bool lingers = grace.count() != 0 && !context_.stopping;
-  for (auto& x : client_.presences()) {
+  untrack_leaving();
+  auto places = client_.presences();
+  if (!places.empty()) context_.report_departure(member_, reason);
+  for (auto& x : places) {
     table_.topics_.drop_held_events(*this, x.first);
     if ((lingers || context_.stopping) && client_.is_anonymous(x.first))
-      leaving_.insert(std::move(x));
+      context_.env.presences().untrack(member_, x.first, x.second);
     else if (lingers)
       kept.push_back(std::move(x));
   }
@@ -380,9 +359,9 @@ void session::ended(std::string_view reason, millis min_grace) {
   expiry_.cancel();
   table_.all_.erase(id_);
   table_.updates_.cancel_all(waiting_updates_);
+  if (auto waiting = client_.take_pending_events(); !waiting.empty())
+    table_.last_events_.emplace(id_, std::move(waiting));
   if (member_ == 0) return;
-  context_.report_departure(member_, reason);
-  untrack_leaving();
   if (kept.empty())
     context_.env.presences().end_member(member_);
   else

@@ -9,8 +9,8 @@
 #include "gateway/rooms/recipient.hpp"
 #include "gateway/sessions/session_table.hpp"
 
+#include <map>
 #include <memory>
-#include <set>
 #include <string>
 #include <string_view>
 #include <utility>
@@ -54,6 +54,8 @@ public:
   /// Passes an update on to the tracker. Requires that `update_queue` has let it start.
   void start_update(update_meta&&);
 
+  void answered(channel_id, std::uint64_t number, const answer::outcome&);
+
   /// The client has taken some of its queue.
   void drained();
 
@@ -76,7 +78,7 @@ private:
   void answer_page(const list_page&, const profiles*);
   void on(close_connection&);
   void on(const renewed&) { begin(); }
-  void on(ask_application&);
+  void on(const ask_application& x) { table_.ask(id_, x); }
   void on(const refused&);
   member_id member();
 
@@ -91,7 +93,7 @@ private:
   timer expiry_;
   timer wake_; ///< runs if what waits in the client is due
   // Presences whose channel has ended: if the client joins again at once, they are updated.
-  std::set<lingering_members::place> leaving_;
+  std::map<lingering_members::place, const char*> leaving_; // with the reasons
   timer leave_;
   /// Topics that the client has left lately, after it was sent diffs: when it left, oldest first.
   std::vector<std::pair<instant, std::string>> recently_left_;

@@ -35,6 +35,28 @@ bool session_table::remove(const std::string& topic, const std::string& key) {
   return !users.empty();
 }
 
+void session_table::ask(std::uint64_t id, const ask_application& x) {
+  const auto which = x.number == 0 ? application::handler::joins : application::handler::events;
+  handlers_.ask(which, x.what, x.permissions, way_in::socket,
+                [this, id, channel = x.channel, number = x.number](const answer::outcome& how) {
+                  if (const auto found = all_.find(id); found != all_.end())
+                    found->second->shared_from_this()->answered(channel, number, how);
+                  else
+                    conclude_last_event(id, number, how);
+                });
+}
+
+void session_table::conclude_last_event(std::uint64_t id, std::uint64_t number,
+                                        const answer::outcome& how) {
+  const auto found = last_events_.find(id);
+  if (found == last_events_.end()) return;
+  const auto concluded = found->second.answered(number, how);
+  if (found->second.empty()) last_events_.erase(found);
+  for (const auto& one : concluded)
+    if (const auto* x = std::get_if<broadcast>(&one))
+      events_.send_client_event(x->topic, x->tail, nullptr);
+}
+
 bool session_table::turns_away(const std::string& topic, const std::string& key,
                                instant connected) {
   if (!removals_.keeps_out(topic, key, connected)) return false;
@@ -47,7 +69,7 @@ bool session_table::turns_away(const std::string& topic, const std::string& key,
   const auto successor = tracker.add_member();
   tracker.track(successor, topic, key, (*listed).to_presence().meta,
                 [this, &tracker, successor, topic, key](const tracker_answer&) {
-                  context_.report_departure(successor, "removed by the application");
+                  context_.report_departure(successor, departure::removed);
                   tracker.untrack(successor, topic, key);
                   tracker.end_member(successor);
                 });

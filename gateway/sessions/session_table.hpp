@@ -6,7 +6,7 @@
 
 #include "gateway/basics/context.hpp"
 #include "gateway/channels/version_1.hpp"
-#include "gateway/events/broadcaster.hpp"
+#include "gateway/events/application.hpp"
 #include "gateway/load/deferred_step.hpp"
 #include "gateway/load/slow_clients.hpp"
 #include "gateway/peers/recent_removals.hpp"
@@ -34,12 +34,13 @@ public:
   static constexpr millis overlap{250};
 
   session_table(context& c, load_control& load, const slow_clients& slow, rooms& topics,
-                broadcaster& events, recent_removals& removals)
+                broadcaster& events, application& handlers, recent_removals& removals)
       : context_(c),
         load_(load),
         slow_(slow),
         topics_(topics),
         events_(events),
+        handlers_(handlers),
         removals_(removals),
         updates_(c.capacity.updates_in_flight) {}
 
@@ -69,6 +70,8 @@ private:
   };
 
   std::vector<std::shared_ptr<session>> users_of(const std::string& key) const;
+  void ask(std::uint64_t session_id, const ask_application&);
+  void conclude_last_event(std::uint64_t session_id, std::uint64_t number, const answer::outcome&);
   /// Returns true if a recent removal holds for this join. It then ends the presence that the
   /// client has left on its former gateway.
   bool turns_away(const std::string& topic, const std::string& key, instant connected);
@@ -88,9 +91,12 @@ private:
   const slow_clients& slow_;
   rooms& topics_;
   broadcaster& events_;
+  application& handlers_;
   recent_removals& removals_;
   std::uint64_t last_id_ = 0;
   std::unordered_map<std::uint64_t, session*> all_;
+  /// The events of closed sessions that still wait for the application, by the id of the session.
+  std::map<std::uint64_t, pending_events> last_events_;
   version_1_copies version_1_;
   update_queue updates_;
   deferred_step later_updates_{load_, [this] { return start_next_updates(), false; }};

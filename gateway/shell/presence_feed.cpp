@@ -1,6 +1,7 @@
 #include "gateway/shell/presence_feed.hpp"
 
 #include "gateway/follow/followers.hpp"
+#include "gateway/follow/topic_filter.hpp"
 
 #include <boost/asio/post.hpp>
 
@@ -38,6 +39,11 @@ struct presence_feed::channel : std::enable_shared_from_this<channel> {
   }
 
   void send_state(std::uint32_t shard, const std::vector<presence>& all) {
+    if (access != nullptr)
+      return send_filtered(state_events_by_topic(all, wall_time(), excluded),
+                           [this, shard](event_text x) {
+                             if (open) receive.state(shard, std::move(x));
+                           });
     deliver([shard, events = state_events(all, wall_time(), excluded)](channel& self) mutable {
       self.receive.state(shard, std::move(events));
     });
@@ -46,6 +52,7 @@ struct presence_feed::channel : std::enable_shared_from_this<channel> {
   void send_changes(const diff& changes) {
     if (waiting_bytes > limits.max_change_bytes || all_waiting_bytes > limits.max_total_bytes)
       return send_gap();
+    if (access != nullptr) return send_filtered_changes(changes);
     auto events = change_events(changes, wall_time(), excluded);
     waiting_bytes += events.bytes;
     all_waiting_bytes += events.bytes;
@@ -54,6 +61,45 @@ struct presence_feed::channel : std::enable_shared_from_this<channel> {
       self.all_waiting_bytes -= events.bytes;
       self.receive.changes(std::move(events));
     });
+  }
+
+  void send_filtered_changes(const diff& changes) {
+    auto all = change_events_by_topic(changes, wall_time(), excluded);
+    std::size_t bytes = 0;
+    for (const auto& x : all) bytes += x.text.bytes;
+    waiting_bytes += bytes;
+    all_waiting_bytes += bytes;
+    send_filtered(std::move(all), [this, bytes](event_text x) {
+      waiting_bytes -= bytes;
+      all_waiting_bytes -= bytes;
+      if (open) receive.changes(std::move(x));
+    });
+  }
+
+  void send_filtered(std::vector<topic_events> all, topic_filter::receiver to) {
+    deliver([all = std::move(all), time = wall_time(), to = std::move(to)](channel& self) mutable {
+      if (self.filter.add(std::move(all), time, std::move(to))) return self.ask_and_release();
+      self.receive.failed("limit_reached", "the prefix has too many topics: follow a longer one");
+    });
+  }
+
+  /// Runs in the gateway's thread.
+  void ask_and_release() {
+    filter.release();
+    if (!open || !asked.empty()) return;
+    asked = filter.take_questions();
+    if (asked.empty()) return;
+    access->check_topics(reader, asked, {},
+                         [weak = weak_from_this()](const http_access::verdicts& x) {
+                           const auto self = weak.lock();
+                           if (!self || !self->open) return;
+                           if (x.failure)
+                             return self->receive.failed(
+                                 "unavailable", "the application could not decide: connect again");
+                           for (const auto& topic : std::exchange(self->asked, {}))
+                             self->filter.decide(topic, !x.refused.contains(topic));
+                           self->ask_and_release();
+                         });
   }
 
   void send_gap() {
@@ -76,6 +122,10 @@ struct presence_feed::channel : std::enable_shared_from_this<channel> {
   const follow_limits limits;
   const receivers receive;
   const std::set<std::string> excluded;
+  http_access* access = nullptr; ///< null: the reader gets all topics
+  grant reader;
+  topic_filter filter;
+  std::vector<std::string> asked; ///< the topics on which the application is deciding
   std::atomic<bool> open{true};
   std::atomic<std::size_t> waiting_bytes{0};
   static inline std::atomic<std::size_t> backend_bytes{0},
@@ -85,11 +135,15 @@ struct presence_feed::channel : std::enable_shared_from_this<channel> {
 };
 
 presence_feed::presence_feed(core& c, const followed_topics& topics, bool backend,
-                             receivers receive)
+                             const grant* reader, receivers receive)
     : core_(c),
       channel_(std::make_shared<channel>(c.bell, c.streams->limits(), std::move(receive), backend,
                                          topics.excluded)),
       subscription_(std::make_shared<scoped_subscription>()) {
+  if (reader != nullptr) {
+    channel_->access = &c.access;
+    channel_->reader = *reader;
+  }
   selector wanted{topics.is_prefix ? selection::prefix : selection::topic, topics.text, true};
   boost::asio::post(c.blocking, [source = c.tracker, wanted = std::move(wanted), to = channel_,
                                  subscription = subscription_] {

@@ -24,11 +24,13 @@ public:
     std::function<void(event_text)> changes;
     std::function<void()> gap; ///< changes were skipped, and no more follow
     std::function<void(errc)> refused;
+    std::function<void(std::string_view error, std::string_view message)> failed;
   };
 
   /// Changes that wait for the gateway's thread have the same limits as those that wait for a
-  /// reader. Beyond them there is a gap.
-  presence_feed(core&, const followed_topics&, bool backend, receivers);
+  /// reader. Beyond them there is a gap. If a `reader` is given, `joins` decides which topics it
+  /// gets.
+  presence_feed(core&, const followed_topics&, bool backend, const grant* reader, receivers);
   ~presence_feed(); // NOLINT(bugprone-exception-escape): std::bad_alloc only
   presence_feed(const presence_feed&) = delete;
   presence_feed& operator=(const presence_feed&) = delete;

@@ -76,7 +76,8 @@ public:
   std::string metrics() const;
   /// Closes the port and asks the clients to reconnect. Returns when all connections and threads
   /// have ended. In a handler it returns at once, and another thread has to call it, too. Stop the
-  /// gateway before the tracker.
+  /// gateway before the tracker. It first waits for the open answers of `events`, at most for
+  /// `answer_timeout`, so whatever gives them must still run.
   void stop();
 
 private:

@@ -91,7 +91,8 @@ using decision = std::variant<grant, std::string>;
 
 // -- what clients ask for ----------------------------------------------------------
 
-/// A client wants to join a topic, or sends an event in it.
+/// A client wants to join a topic, or sends an event in it. An HTTP request that reads, tracks or
+/// sends counts as a join with an empty payload, unless it comes from the backend.
 struct request {
   std::string topic;
   std::string event;      ///< empty for a join
@@ -115,9 +116,22 @@ public:
 
   answer(std::function<void(outcome)> to, sender tell)
       : state_(std::make_shared<state>(std::move(to))), tell_(std::move(tell)) {}
+  /// `rights` has a bit for each right that `allows` reports.
+  answer(std::function<void(outcome)> to, sender tell, unsigned rights, bool http)
+      : state_(std::make_shared<state>(std::move(to))),
+        tell_(std::move(tell)),
+        rights_(rights),
+        by_http_(http) {}
+
+  /// Returns true if the client has that right in the topic of the request, so that `pass` would
+  /// allow its use. For an event on a socket, this includes the rights from an `ok` to the join.
+  bool allows(right what) const noexcept { return (rights_ & static_cast<unsigned>(what)) != 0; }
+  /// Returns true for a request of the HTTP API, and false for WebSockets and long polls.
+  bool by_http() const noexcept { return by_http_; }
 
   /// A join: the client is let in, with all rights in this topic. An event: it was carried out, and
-  /// goes to nobody else. The client gets the response.
+  /// goes to nobody else. The client gets the response. By HTTP it gets neither rights nor
+  /// response.
   void ok(rollcall::meta response = {}) const {
     state_->give({outcome::kind::ok, std::move(response), {}, {}});
   }
@@ -126,7 +140,8 @@ public:
     state_->give({outcome::kind::refused, {}, std::move(reason), std::move(message)});
   }
   /// Sends an event to all in the topic of the request, on all gateways, as `server::broadcast`
-  /// does. Any number of times, before and after the answer.
+  /// does. Any number of times, before and after the answer. A gateway that stops waits only for
+  /// the answer, so broadcast first.
   void broadcast(std::string event, rollcall::meta payload) const {
     tell_(std::move(event), std::move(payload));
   }
@@ -148,6 +163,8 @@ private:
   };
   std::shared_ptr<state> state_;
   sender tell_;
+  unsigned rights_ = right::read | right::track | right::broadcast;
+  bool by_http_ = false;
 };
 
 /// What browsers get of a key beside its own metas, such as a name and an avatar.
@@ -212,7 +229,7 @@ struct gateway_options {
   std::function<std::string()> more_metrics{};
 
   using handler = std::function<void(const request&, const answer&)>;
-  handler joins;  ///< decides who may join what
+  handler joins;  ///< decides who may join what; it is asked again if the claims change
   handler events; ///< gets the events of clients; they go to the others only by `answer::pass`
   millis answer_timeout{10'000}; ///< after that the request is refused
 

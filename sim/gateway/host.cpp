@@ -170,6 +170,7 @@ void gateway_host::stop_gracefully() {
 
 void gateway_host::finish_stop(instant deadline) {
   stage_.after(5ms + stage_.up_to(100), in_gateway([this, deadline] {
+                 if (engine_->handlers.has_open_events()) return finish_stop(stage_.now() + 3s);
                  const bool waits =
                      engine_->waits_for_peers() || operations_ != 0
                      || (engine_->polls->forwarder().waits() && stage_.now() < deadline - 2500ms);

@@ -16,7 +16,7 @@ struct application_client {
   instant now = instant{} + 1h;
   grant rights;
   client c{limits, rights, [] { return std::string{"random"}; },
-           client_setup{serializer::v2, {}, true, true, 10s}};
+           client_setup{serializer::v2, {}, true, true}};
 
   actions say(const std::string& event, const std::string& payload = "{}",
               const std::string& topic = "t") {
@@ -76,24 +76,6 @@ TEST_CASE_METHOD(application_client,
   CHECK(std::get<broadcast>(out.at(0)).tail == R"("t","buy",{"n":1}])");
   CHECK(replies(out) == "2:ok 3:sold_out 4:ok ");
   CHECK(c.answered(id, asked[0], {kind::ok, {}, {}, {}}, now).empty()); // the first one counts
-}
-
-TEST_CASE_METHOD(application_client, "application: without an answer the client is told so in time",
-                 "[gateway]") {
-  join();
-  now += 1s;
-  say("buy");
-  now += 5s;
-  const auto second = std::get<ask_application>(say("buy").at(0)).number;
-  CHECK(c.answered(id, second, {kind::ok, {}, {}, {}}, now).empty());
-  REQUIRE(c.wake_time());
-  now = *c.wake_time(); // that of the join, which was answered
-  CHECK(c.wake(now).empty());
-  now = *c.wake_time();
-  CHECK(replies(c.wake(now)) == "2:timed_out 3:ok ");
-  now += 10s;
-  CHECK(c.wake(now).empty());
-  CHECK_FALSE(c.wake_time());
 }
 
 TEST_CASE_METHOD(application_client, "application: a refused join leaves no channel", "[gateway]") {

@@ -1,0 +1,52 @@
+// Asks the handlers `joins` and `events`. WebSockets, long polls and HTTP all come here.
+//
+// Each request gets one outcome within `answer_timeout`. The application may have stored an event
+// whose answer comes later than that, so the listeners are then told that they have missed one.
+//
+// Thread-safety: the gateway's thread only.
+#pragma once
+
+#include "gateway/auth/authorizer.hpp"
+#include "gateway/events/broadcaster.hpp"
+
+#include <cstdint>
+#include <functional>
+#include <map>
+#include <string>
+
+namespace rollcall::gateway {
+
+class application {
+public:
+  enum class handler : std::uint8_t { joins, events };
+  using receiver = std::function<void(const answer::outcome&)>;
+
+  application(context& c, broadcaster& events) : context_(c), events_(events) {}
+
+  /// Calls the receiver once, later. Requires that the options have that handler.
+  void ask(handler, const request&, unsigned permissions, way_in, receiver);
+  bool has_open_events() const noexcept { return open_events_ != 0; }
+  /// Reports the open events as lost, because the gateway exits now.
+  void abandon();
+
+private:
+  struct open_request {
+    instant deadline;
+    std::string event_topic; ///< empty for a join
+    receiver done;
+  };
+
+  /// Returns false if the request has had its outcome.
+  bool finish(std::uint64_t number, const answer::outcome&);
+  void expire();
+  void broadcast(const std::string& topic, const std::string& event, const meta& payload);
+
+  context& context_;
+  broadcaster& events_;
+  std::map<std::uint64_t, open_request> open_; ///< by number, and so by deadline
+  std::uint64_t last_number_ = 0;
+  std::size_t open_events_ = 0;
+  timer timer_{context_.timers};
+};
+
+} // namespace rollcall::gateway

@@ -1,0 +1,93 @@
+#include "gateway/events/http_access.hpp"
+
+#include <utility>
+
+namespace rollcall::gateway {
+
+namespace {
+
+http_reply reply_to_refusal(const answer::outcome& x) {
+  if (is_undecided(x))
+    return error_reply(503, x.reason, "the application could not decide: try again");
+  return error_reply(403, x.reason,
+                     x.message.empty() ? "the application rejects this request" : x.message);
+}
+
+} // namespace
+
+struct http_access::topic_check {
+  grant rights;
+  std::vector<std::string> topics;
+  std::string key;
+  verdict_receiver done;
+  std::size_t asked = 0, open = 0;
+  verdicts result{};
+};
+
+struct http_access::event_check {
+  grant rights;
+  std::vector<posted_event> events;
+  event_receiver done;
+  std::size_t next = 0;
+  std::vector<backend_event> passed{};
+};
+
+void http_access::ask(application::handler which, const grant& rights, request what,
+                      application::receiver done) {
+  what.key = rights.subject.value_or(what.key);
+  what.claims = rights.claims;
+  handlers_.ask(which, what, usable_permissions(rights, {.topic = what.topic}), way_in::http,
+                std::move(done));
+}
+
+void http_access::check_topics(const grant& rights, std::vector<std::string> topics,
+                               const std::string& key, verdict_receiver done) {
+  if (!asks_joins(rights)) return done({});
+  advance(
+      std::make_shared<topic_check>(topic_check{rights, std::move(topics), key, std::move(done)}));
+}
+
+void http_access::advance(const std::shared_ptr<topic_check>& x) {
+  for (; x->asked < x->topics.size() && x->open < max_open_per_request && !x->result.failure;
+       ++x->open) {
+    const auto& topic = x->topics[x->asked++];
+    ask(application::handler::joins, x->rights, {topic, {}, {}, x->key, {}},
+        [this, x, &topic](const answer::outcome& how) {
+          if (is_undecided(how))
+            x->result.failure = reply_to_refusal(how);
+          else if (how.what == answer::outcome::kind::refused)
+            x->result.refused.emplace(topic, reply_to_refusal(how));
+          --x->open;
+          advance(x);
+        });
+  }
+  if (x->open == 0) x->done(x->result);
+}
+
+void http_access::check_events(const grant& rights, std::vector<posted_event> events,
+                               event_receiver done) {
+  if (asks_events(rights))
+    return advance(
+        std::make_shared<event_check>(event_check{rights, std::move(events), std::move(done)}));
+  std::vector<backend_event> all;
+  all.reserve(events.size());
+  for (auto& x : events) all.push_back(std::move(x.encoded));
+  done(std::move(all), std::nullopt);
+}
+
+void http_access::advance(const std::shared_ptr<event_check>& x) {
+  if (x->next == x->events.size()) return x->done(std::move(x->passed), std::nullopt);
+  auto& event = x->events[x->next++];
+  ask(application::handler::events, x->rights,
+      {event.encoded.topic, event.name, event.payload, {}, {}},
+      [this, x, &event](const answer::outcome& how) {
+        if (how.what == answer::outcome::kind::passed)
+          x->passed.push_back(std::move(event.encoded));
+        if (how.what != answer::outcome::kind::refused) return advance(x);
+        // A batch is sent whole or not at all, but the application may have stored a part of it.
+        for (const auto& stored : x->passed) events_.report_loss(stored.topic);
+        x->done({}, reply_to_refusal(how));
+      });
+}
+
+} // namespace rollcall::gateway

@@ -1,0 +1,69 @@
+// Puts HTTP requests before the application's handlers, after the authorizer has allowed them. A
+// handler can only take permissions away here. The backend is not asked.
+//
+// Thread-safety: the gateway's thread only.
+#pragma once
+
+#include "gateway/basics/http_reply.hpp"
+#include "gateway/events/application.hpp"
+
+#include <map>
+#include <memory>
+#include <optional>
+#include <vector>
+
+namespace rollcall::gateway {
+
+/// An event of an HTTP request, with its parts for the handler.
+struct posted_event {
+  backend_event encoded;
+  std::string name{};
+  meta payload{};
+};
+
+class http_access {
+public:
+  /// One request must not take all of the application's time.
+  static constexpr std::size_t max_open_per_request = 64;
+
+  struct verdicts {
+    std::map<std::string, http_reply> refused; ///< by topic
+    std::optional<http_reply> failure;         ///< the application has not decided on some topic
+
+    /// Returns the response to a request that needs all of its topics, unless it has them.
+    std::optional<http_reply> rejection() const {
+      return refused.empty() ? failure : refused.begin()->second;
+    }
+  };
+  using verdict_receiver = std::function<void(const verdicts&)>;
+  /// Gets the events to publish, or the response that rejects all of them.
+  using event_receiver = std::function<void(std::vector<backend_event>, std::optional<http_reply>)>;
+
+  http_access(context& c, application& handlers, broadcaster& events)
+      : context_(c), handlers_(handlers), events_(events) {}
+
+  bool asks_joins(const grant& x) const { return context_.options.joins && !is_backend(x); }
+  bool asks_events(const grant& x) const { return context_.options.events && !is_backend(x); }
+
+  // If nothing has to be asked, these call their receiver before they return.
+
+  /// `key` counts if the token names no user.
+  void check_topics(const grant&, std::vector<std::string> topics, const std::string& key,
+                    verdict_receiver);
+  /// Asks for one event after the other, until one is refused.
+  void check_events(const grant&, std::vector<posted_event>, event_receiver);
+
+private:
+  struct topic_check;
+  struct event_check;
+
+  void advance(const std::shared_ptr<topic_check>&);
+  void advance(const std::shared_ptr<event_check>&);
+  void ask(application::handler, const grant&, request, application::receiver);
+
+  context& context_;
+  application& handlers_;
+  broadcaster& events_;
+};
+
+} // namespace rollcall::gateway
