@@ -21,7 +21,7 @@ public:
   /// Sends the event now. `backend_queue` waits for room first.
   void send(const backend_event& x) {
     ++count_.broadcasts;
-    topics_.send_event(x.topic, x.tail);
+    topics_.send_backend_event(x.topic, x.tail);
     others_.send_event(relay_entry::backend_event, x.topic, x.tail);
   }
   /// Sends the event of a client to all listeners but `except`, which may be null.

@@ -46,7 +46,7 @@ bool relay_inbox::try_deliver(std::uint64_t number, relay_entry what, const std:
     if (what == relay_entry::backend_event) {
       if (!local_.load.admits_backend_event(subject, text.size(), number < last_urgent_))
         return false;
-      local_.topics.send_event(subject, text);
+      local_.topics.send_backend_event(subject, text);
     } else {
       if (!local_.load.is_shedding() && !local_.load.may_read()) return false;
       local_.topics.send_relayed_event(subject, text);

@@ -6,16 +6,16 @@
 #include "gateway/basics/context.hpp"
 
 #include <functional>
-#include <optional>
 #include <string>
 #include <vector>
 
 namespace rollcall::gateway {
 
-/// Calls `then` once, later: with the profiles, or with none if they do not come within
-/// `fetch_timeout`. In that case `late` gets them when they come, or nothing if the application has
-/// thrown or stays silent for a minute. Requires that the options have `fetch`.
-void fetch(context&, const std::vector<std::string>& keys, std::function<void(profiles)> then,
-           std::function<void(std::optional<profiles>)> late = nullptr);
+/// Calls `then` once, later: with the profiles, or with null if the handler throws or they do not
+/// come within `fetch_timeout`. In that case `late` gets them whenever they come; it may be
+/// destroyed in any thread. Requires that the options have `fetch`.
+void fetch(context&, const std::vector<std::string>& keys,
+           std::function<void(const profiles*)> then,
+           std::function<void(const profiles&)> late = nullptr);
 
 } // namespace rollcall::gateway

@@ -22,12 +22,17 @@ using shared_text = std::shared_ptr<const std::string>;
 
 class held_events {
 public:
+  struct event {
+    shared_text frame;
+    /// Numbers the events of backends. It is 0 for those of clients, which have no order across
+    /// channels.
+    std::uint64_t order = 0;
+  };
   /// What one channel is owed.
   struct entry {
     instant since{};
-    std::uint32_t events_sent = 0; ///< to its client, by then
-    std::vector<shared_text> frames{};
-    std::uint64_t missed = 0; ///< events after those frames
+    std::vector<event> events{};
+    std::uint64_t missed = 0; ///< events after those
     bool gap = false;         ///< it may have missed an unknown number of events
   };
 
@@ -44,13 +49,13 @@ public:
     auto x = found->second.extract(client);
     if (found->second.empty()) topics_.erase(found);
     if (!x) return std::nullopt;
-    for (const auto& frame : x.mapped().frames) free_bytes_ += frame->size();
+    for (const auto& one : x.mapped().events) free_bytes_ += one.frame->size();
     return std::move(x.mapped());
   }
   bool wants(const std::string& topic) const { return topics_.contains(topic); }
 
   /// A null frame stands for an event that was lost.
-  void add(const std::string& topic, const shared_text& frame) {
+  void add(const std::string& topic, const shared_text& frame, std::uint64_t order = 0) {
     const auto found = topics_.find(topic);
     if (found == topics_.end()) return;
     for (auto& [client, x] : found->second) {
@@ -58,7 +63,7 @@ public:
         ++x.missed;
         continue;
       }
-      x.frames.push_back(frame);
+      x.events.push_back({frame, order});
       free_bytes_ -= frame->size();
     }
   }

@@ -20,7 +20,6 @@ bool recipient::takes_state() const noexcept {
 
 void recipient::send(const outgoing& x) {
   if (to_ == nullptr) return;
-  if (x.event_of != nullptr) ++events_sent_;
   const auto pass_on = [this](const outgoing& frame) {
     ++context_.count.messages_out;
     context_.count.bytes_out += frame.size();

@@ -25,7 +25,11 @@ public:
 
   std::uint64_t id() const noexcept { return id_; }
   serializer form() const noexcept { return form_; }
-  std::uint32_t events_sent() const noexcept { return events_sent_; } ///< It wraps around.
+  /// `order`: see `held_events::event`.
+  void note_event(std::uint64_t order) noexcept {
+    if (order != 0) last_order_ = order;
+  }
+  bool is_past(std::uint64_t order) const noexcept { return order != 0 && order < last_order_; }
 
   // Events count against no limit of presences, and a large state against none but that of states.
   bool takes_event() const noexcept;
@@ -53,7 +57,7 @@ protected:
   context& context_;
   transport* to_;         ///< null after the connection has ended
   const serializer form_; ///< beside `to_`, since each message to a client needs both
-  std::uint32_t events_sent_ = 0;
+  std::uint64_t last_order_ = 0;
   const std::uint64_t id_;
   std::set<std::string> left_behind_;
 

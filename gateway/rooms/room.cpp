@@ -22,10 +22,6 @@ std::uint64_t next_subscription() {
 }
 
 constexpr std::size_t max_changes_in_count = 100;
-/// The pause before an application that failed is asked for all profiles again.
-constexpr std::chrono::seconds profile_retry_delay{10};
-/// A state is much larger than a diff, and the application may be late every time.
-constexpr int windows_between_late_profiles = 20;
 /// A notice costs as much as an event, so one notice reports all losses of this time.
 constexpr millis lost_event_delay{200};
 /// A diff with no more than this many changes, counted for each listener, never waits.
@@ -50,9 +46,11 @@ room::room(context& e, load_control& load, std::string topic)
     : context_(e),
       load_(load),
       topic_(std::move(topic)),
-      profiles_(e.options.fetch ? std::make_unique<room_profiles>(e.timers) : nullptr),
       flush_timer_(e.timers),
-      lost_timer_(e.timers) {}
+      lost_timer_(e.timers) {
+  if (e.options.fetch)
+    profiles_ = std::make_shared<room_profiles>(e, members_, [this] { schedule(); });
+}
 
 // -- listeners -------------------------------------------------------------------------
 
@@ -118,7 +116,7 @@ void room::prefetch_after(std::size_t position) const noexcept {
 
 // -- events ----------------------------------------------------------------------------
 
-void room::send_event(const shared_text& frame, const recipient* except) {
+void room::send_event(const shared_text& frame, std::uint64_t order, const recipient* except) {
   const outgoing event{{}, frame, false, opcode::text, this};
   if (std::exchange(owes_notices_, false))
     for (auto& x : listeners_) report_missed_events(x);
@@ -127,6 +125,7 @@ void room::send_event(const shared_text& frame, const recipient* except) {
     auto* const who = sessions_[i];
     if (who == except) continue;
     if (who->takes_event()) {
+      who->note_event(order);
       who->send(event);
       continue;
     }
@@ -138,15 +137,21 @@ void room::send_event(const shared_text& frame, const recipient* except) {
 
 void room::send_held_events(recipient& who, const held_events::entry& owed) {
   auto& x = listeners_[positions_.at(who.id())];
-  // A backend's events keep their order across channels, so those that were overtaken are missed.
-  const bool in_order = who.events_sent() == owed.events_sent;
-  std::size_t sent = 0;
-  while (in_order && sent < owed.frames.size() && who.takes_event())
-    who.send({{}, owed.frames[sent++], false, opcode::text, this});
   x.since = owed.since;
+  for (const auto& [frame, order] : owed.events) {
+    // A backend's events keep their order across channels, so those that were overtaken are missed.
+    if (who.is_past(order) || !who.takes_event()) {
+      ++x.missed_events;
+      ++context_.count.broadcasts_dropped;
+      continue;
+    }
+    report_missed_events(x);
+    who.note_event(order);
+    who.send({{}, frame, false, opcode::text, this});
+  }
   x.gap = owed.gap;
-  x.missed_events = owed.missed + owed.frames.size() - sent;
-  context_.count.broadcasts_dropped += x.missed_events;
+  x.missed_events += owed.missed;
+  context_.count.broadcasts_dropped += owed.missed;
   report_missed_events(x);
 }
 
@@ -197,19 +202,25 @@ void room::on_state(std::vector<presence> all) {
   has_state_ = true;
   count_ = all.size();
   pending_.clear();
+  ++states_;
   has_members_ = !is_large();
-  members_.assign(has_members_ ? std::move(all) : std::vector<presence>{});
-  if (profiles_) {
-    profiles_->held.reset();
-    profiles_->complete = false;
-    std::erase_if(profiles_->known, [&](const auto& x) { return !members_.has_key(x.first); });
-  }
+  replace_members(has_members_ ? std::move(all) : std::vector<presence>{});
   recent_.clear();
   if (has_members_) {
     summary_ = {};
     resend_state_to_all();
   }
   schedule();
+}
+
+void room::replace_members(std::vector<presence> all) {
+  if (former_.entries().empty() && !members_.entries().empty()) {
+    for (auto& x : listeners_)
+      x.has_former = x.realtime && !x.wants_state && x.last_flush == recent_.newest();
+    if (std::ranges::any_of(listeners_, &listener::has_former)) std::swap(former_, members_);
+  }
+  if (profiles_) profiles_->reset(all);
+  members_.assign(std::move(all));
 }
 
 void room::on_diff(const topic_diff& x) {
@@ -264,13 +275,13 @@ void room::flush_when_possible() {
 
 void room::flush() {
   flush_due_ = false;
-  if (!has_state_ || (profiles_ && profiles_->fetching)) return; // the response schedules a flush
-  if (is_large()) return send_count();
+  if (!has_state_ || fetching_) return; // the response schedules a flush
+  if (is_large()) return flush_count();
   if (!has_members_) { // only a new subscription gives a state that fits the diffs after it
     unsubscribe();
     return subscribe();
   }
-  if (!profiles_ || !fetch_profiles()) send_changes(pending_.take());
+  profiles_ ? send_with_profiles(pending_.take()) : send_changes(pending_.take());
 }
 
 void room::resend_state_to_all() noexcept {
@@ -288,20 +299,41 @@ bool room::leave_behind(listener& x, bool for_a_state) {
 }
 
 shared_text room::encode_diff(const gatherer::changes& x) const {
-  const auto* known = profiles_ ? &profiles_->known : nullptr;
+  const auto* known = profiles_ ? &profiles_->known() : nullptr;
   return share(encode_tail(topic_, "presence_diff", diff_json(x.joins, x.leaves, known)));
 }
 
-void room::send_changes(const gatherer::changes& changes) {
+// Supabase's clients for Kotlin and Swift read a state as joins only. So that dialect gets each
+// leave in a diff, even where a state would be smaller, or follows anyway.
+void room::send_former_leaves() {
+  if (former_.entries().empty()) return;
+  gatherer::changes gone;
+  for (const auto& [id, x] : former_.entries())
+    if (!members_.has_key(id.first))
+      gone.leaves.push_back({{}, id.first, {}, x.meta, id.second, x.prev_ref});
+  former_.clear();
+  const auto diff = encode_diff(gone);
+  for (auto& x : listeners_) {
+    if (!std::exchange(x.has_former, false) || gone.leaves.empty()) continue;
+    x.got_diff = true;
+    x.who->send({x.head, diff, true});
+  }
+}
+
+void room::send_changes(gatherer::changes changes) {
+  if (profiles_) profiles_->show(changes);
   last_flush_ = context_.env.now();
   summary_ = {};
   const auto changed = changes.joins.size() + changes.leaves.size();
   const auto max_changes = 2 * count_ + 64; // beyond this the state is smaller
-  const bool state_for_all = changed > max_changes;
+  const auto needs_state = [&](const listener& x) {
+    return x.wants_state || (changed > max_changes && !x.realtime);
+  };
   const auto previous = recent_.newest();
   // Listeners that need only these changes go first, so that they do not wait for a long state.
   std::vector<listener*> others;
   outgoing diff;
+  diff.is_state = changed > max_changes; // so large a diff must not crowd out events
   bool some_are_behind = false;
   for (std::size_t i = 0; i < listeners_.size(); ++i) {
     prefetch_after(i);
@@ -309,7 +341,7 @@ void room::send_changes(const gatherer::changes& changes) {
     if (!x.wants_presences) continue;
     if (x.behind) {
       some_are_behind = true;
-    } else if (x.wants_state || state_for_all || x.last_flush != previous) {
+    } else if (needs_state(x) || x.last_flush != previous) {
       some_are_behind =
           some_are_behind || (!x.wants_state && x.last_flush != previous) || !x.who->takes_state();
       others.push_back(&x);
@@ -331,11 +363,10 @@ void room::send_changes(const gatherer::changes& changes) {
   }
   members_.apply(changes);
   if (changed != 0) recent_.add(changes, some_are_behind, max_changes);
+  send_former_leaves();
   encoded_states states;
-  for (auto* x : others) catch_up(*x, x->wants_state || state_for_all, states);
-  if (!profiles_) return;
-  for (const auto& x : changes.leaves)
-    if (!members_.has_key(x.key)) profiles_->known.erase(x.key);
+  for (auto* x : others) catch_up(*x, needs_state(*x), states);
+  if (profiles_) profiles_->forget_leaves(changes);
 }
 
 void room::catch_up(listener& x, bool needs_state, encoded_states& states) {
@@ -363,7 +394,7 @@ void room::send_state(const listener& x, encoded_states& states) {
   auto& state = is_whole ? states.whole : states.without_ids;
   if (!state) {
     ++context_.count.states_encoded;
-    const auto* known = profiles_ ? &profiles_->known : nullptr;
+    const auto* known = profiles_ ? &profiles_->known() : nullptr;
     state = share(
         encode_tail(topic_, "presence_state", state_json(members_, known, is_whole ? "" : "ids")));
   }
@@ -371,25 +402,39 @@ void room::send_state(const listener& x, encoded_states& states) {
   if (!is_whole) x.who->send({x.head, encode_diff(later), true});
 }
 
-void room::send_count() {
-  last_flush_ = context_.env.now();
-  const bool first = !summary_.count;
-  const bool changed = summary_.joined + summary_.left != 0 || summary_.count != count_;
+void room::flush_count() {
   has_members_ = false;
-  members_.clear();
-  if (profiles_) profiles_->known.clear();
+  replace_members({});
   if (pending_.size() > max_changes_in_count) {
     pending_.clear();
     summary_.truncated = true;
   }
   const auto changes = pending_.take();
+  const auto news = std::exchange(summary_, {0, 0, false, count_});
+  if (!profiles_ || changes.joins.empty()) return send_count(news, count_, changes, nullptr);
+  std::vector<std::string> keys;
+  for (const auto& x : changes.joins)
+    if (keys.empty() || keys.back() != x.key) keys.push_back(x.key);
+  fetch(context_, keys,
+        [weak = weak_from_this(), news, count = count_, changes](const profiles* found) {
+          if (const auto self = weak.lock())
+            self->after_fetch(!self->has_members_,
+                              [&] { self->send_count(news, count, changes, found); });
+        });
+  fetching_ = true;
+}
+
+void room::send_count(const summary& news, std::size_t count, const gatherer::changes& changes,
+                      const profiles* known) {
+  last_flush_ = context_.env.now();
+  const bool first = !news.count;
+  const bool changed = news.joined + news.left != 0 || news.count != count;
   json_writer out;
-  out.open('{').member("listed", false).member("count", count_);
-  out.member("joined", summary_.joined).member("left", summary_.left);
-  out.member("more", summary_.truncated);
-  out.raw_member("changes", diff_json(changes.joins, changes.leaves)).close('}');
+  out.open('{').member("listed", false).member("count", count);
+  out.member("joined", news.joined).member("left", news.left);
+  out.member("more", news.truncated);
+  out.raw_member("changes", diff_json(changes.joins, changes.leaves, known)).close('}');
   const auto tail = share(encode_tail(topic_, "presence_count", out.text()));
-  summary_ = {0, 0, false, count_};
   recent_.clear();
   for (auto& x : listeners_) {
     if (!x.wants_presences) continue;
@@ -407,60 +452,20 @@ void room::send_count() {
 
 // -- profiles --------------------------------------------------------------------------
 
-bool room::fetch_profiles() {
-  auto& state = *profiles_;
-  std::vector<std::string> keys;
-  pending_.each_join([&](const presence& x) {
-    if (!x.prev_ref || !members_.has_key(x.key)) keys.push_back(x.key);
+void room::send_with_profiles(gatherer::changes changes) {
+  const auto keys = profiles_->keys_for(changes);
+  if (keys.empty()) return send_changes(std::move(changes));
+  const auto held = std::make_shared<gatherer::changes>(std::move(changes));
+  profiles_->request(keys, [this, held, states = states_] {
+    after_fetch(states == states_, [&] { send_changes(std::move(*held)); });
   });
-  if (!state.complete && context_.env.now() >= state.retry_at) {
-    state.complete = true;
-    for (const auto& [id, x] : members_.entries())
-      if (!state.known.contains(id.first)) keys.push_back(id.first);
-  }
-  if (keys.empty()) return false;
-  std::sort(keys.begin(), keys.end());
-  keys.erase(std::unique(keys.begin(), keys.end()), keys.end());
-  state.fetching = true;
-  state.held = pending_.take();
-  const auto in_time = [weak = weak_from_this()](const profiles& found) {
-    if (const auto self = weak.lock()) self->on_profiles(found);
-  };
-  const auto late = [weak = weak_from_this()](std::optional<profiles> found) {
-    if (const auto self = weak.lock()) self->on_late_profiles(std::move(found));
-  };
-  fetch(context_, keys, in_time, late);
-  return true;
+  fetching_ = true;
 }
 
-void room::on_profiles(const profiles& found) {
-  auto& state = *profiles_;
-  state.fetching = false;
-  for (const auto& [key, data] : found)
-    if (data.valid()) state.known[key] = data;
-  // Without held changes, a new state has arrived, whose members need profiles first.
-  const auto held = std::exchange(state.held, std::nullopt);
-  if (held) send_changes(*held);
-  if (!held || !pending_.empty()) schedule(context_.options.window.settle);
-}
-
-void room::on_late_profiles(std::optional<profiles> found) {
-  auto& state = *profiles_;
-  const auto now = context_.env.now();
-  if (!found) { // a later flush asks again
-    state.complete = false;
-    state.retry_at = now + profile_retry_delay;
-  }
-  if (!found || found->empty() || !has_members_) return;
-  for (auto& [key, data] : *found)
-    if (data.valid() && members_.has_key(key)) state.known[key] = std::move(data);
-  if (state.late_timer.pending()) return;
-  const instant earliest = state.late_shown_at + windows_between_late_profiles * window();
-  state.late_timer.set(std::max(now, earliest), [this] {
-    profiles_->late_shown_at = context_.env.now();
-    resend_state_to_all();
-    schedule(context_.options.window.settle);
-  });
+void room::after_fetch(bool is_current, const std::function<void()>& send) {
+  fetching_ = false;
+  if (is_current) send();
+  if (!is_current || !has_members_ || !pending_.empty()) schedule(context_.options.window.settle);
 }
 
 } // namespace rollcall::gateway

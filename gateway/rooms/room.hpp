@@ -47,7 +47,8 @@ public:
 
   // -- events
   /// Sends a whole frame to all listeners but `except`, which may be null.
-  void send_event(const shared_text& frame, const recipient* except);
+  /// `order`: see `held_events::event`.
+  void send_event(const shared_text& frame, std::uint64_t order, const recipient* except);
   /// Requires that the client has just become a listener.
   void send_held_events(recipient&, const held_events::entry&);
   /// Returns the usage of the clients of other gateways that send events to this topic.
@@ -78,6 +79,7 @@ private:
     bool wants_presences = true;
     bool wants_state = true;
     bool repeat_state = false;
+    bool has_former = false; ///< its list is `former_`
     bool got_diff = false;
     bool behind = false;   ///< it gets no presences until it has read on
     bool has_turn = false; ///< see `on_drained`
@@ -97,11 +99,12 @@ private:
   /// Calls `flush`, now or when the sockets have caught up.
   void flush_when_possible();
   void flush();
-  /// Returns true if the pending changes now wait for the application's profiles.
-  bool fetch_profiles();
-  void on_profiles(const profiles&);
-  void on_late_profiles(std::optional<profiles>);
-  void send_changes(const gatherer::changes&);
+  void send_with_profiles(gatherer::changes);
+  /// Ends the wait for profiles, and calls `send` unless a new state has arrived meanwhile.
+  void after_fetch(bool is_current, const std::function<void()>& send);
+  void send_changes(gatherer::changes);
+  void replace_members(std::vector<presence>);
+  void send_former_leaves();
   /// Each is encoded on first use.
   struct encoded_states {
     shared_text whole, without_ids;
@@ -109,7 +112,8 @@ private:
   /// Sends the state, or the sum of the missed changes.
   void catch_up(listener&, bool needs_state, encoded_states&);
   void send_state(const listener&, encoded_states&);
-  void send_count();
+  void flush_count();
+  void send_count(const summary&, std::size_t count, const gatherer::changes&, const profiles*);
   /// Returns true if the client cannot take more now, and marks the listener.
   bool leave_behind(listener&, bool for_a_state);
   void report_missed_events(listener&);
@@ -127,7 +131,10 @@ private:
   gatherer pending_;         ///< changes since then
   recent_changes recent_;
   summary summary_;
-  std::unique_ptr<room_profiles> profiles_; ///< null without a `fetch` handler
+  std::shared_ptr<room_profiles> profiles_; ///< null without a `fetch` handler
+  bool fetching_ = false;                   ///< a flush waits for profiles
+  std::uint64_t states_ = 0;                ///< calls of `on_state`
+  member_list former_; ///< what some listeners had when `members_` was replaced
   std::vector<listener> listeners_;
   std::unordered_map<std::uint64_t, std::size_t> positions_; ///< there, by the id of the session
   /// The sessions of `listeners_` again. Events go through this, which saves a cache miss for each.

@@ -92,7 +92,8 @@ void rooms::send_relayed_event(const std::string& topic, std::string_view tail) 
     report_lost_event(topic);
 }
 
-void rooms::send_event(const std::string& topic, std::string_view tail, const recipient* except) {
+void rooms::deliver(const std::string& topic, std::string_view tail, std::uint64_t order,
+                    const recipient* except) {
   auto* x = find(topic);
   if (x == nullptr && !held_.wants(topic)) return;
   constexpr std::string_view head = "[null,null,";
@@ -100,8 +101,8 @@ void rooms::send_event(const std::string& topic, std::string_view tail, const re
     auto frame = std::make_shared<std::string>();
     frame->reserve(head.size() + tail.size());
     frame->append(head).append(tail);
-    held_.add(topic, frame);
-    if (x != nullptr) x->send_event(std::move(frame), except);
+    held_.add(topic, frame, order);
+    if (x != nullptr) x->send_event(std::move(frame), order, except);
   } catch (const std::bad_alloc&) { // Some listeners may have the event, so it cannot be repeated.
     ++context_.count.broadcasts_dropped;
     report_lost_event(topic);

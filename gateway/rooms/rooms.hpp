@@ -39,7 +39,7 @@ public:
   // -- events
   /// Keeps the events of the topic for that client, until `listen` or `drop_held_events`.
   void hold_events(const recipient& who, const std::string& topic) {
-    held_.begin(topic, who.id(), {context_.env.now(), who.events_sent()});
+    held_.begin(topic, who.id(), {context_.env.now()});
   }
   void drop_held_events(const recipient& who, const std::string& topic) {
     held_.end(topic, who.id());
@@ -52,7 +52,12 @@ public:
   void send_relayed_event(const std::string& topic, std::string_view tail);
   /// Sends an event to all local listeners but `except`. `tail`: see `encode_tail`.
   void send_event(const std::string& topic, std::string_view tail,
-                  const recipient* except = nullptr);
+                  const recipient* except = nullptr) {
+    deliver(topic, tail, 0, except);
+  }
+  void send_backend_event(const std::string& topic, std::string_view tail) {
+    deliver(topic, tail, ++backend_events_, nullptr);
+  }
   void report_lost_event(const std::string& topic);
   void report_gap(instant until);
 
@@ -66,11 +71,14 @@ public:
 private:
   room* find(const std::string& topic) const;
   bool admits(load_control::source, sender_usage&, std::size_t cost);
+  void deliver(const std::string& topic, std::string_view tail, std::uint64_t order,
+               const recipient* except);
   room& open(const std::string& topic);
   void close_if_unused(const std::string& topic);
 
   context& context_;
   load_control& load_;
+  std::uint64_t backend_events_ = 0;
   held_events held_{context_.capacity.held_events};
   std::unordered_map<std::string, std::shared_ptr<room>> rooms_;
   std::unordered_map<std::string, std::size_t> holds_; ///< calls of `retain`, by topic

@@ -259,8 +259,8 @@ void session::on(list_page& x) {
   if (!context_.options.fetch) return answer_page(x, nullptr);
   auto keys = page_keys(context_.env.presences().list(x.topic), x.after, x.limit);
   if (keys.empty()) return answer_page(x, nullptr);
-  fetch(context_, keys, [weak = weak_from_this(), x](const profiles& found) {
-    if (auto self = weak.lock()) self->answer_page(x, &found);
+  fetch(context_, keys, [weak = weak_from_this(), x](const profiles* found) {
+    if (auto self = weak.lock()) self->answer_page(x, found);
   });
 }
 

@@ -234,7 +234,9 @@ struct gateway_options {
   millis answer_timeout{10'000}; ///< after that the request is refused
 
   /// Gets keys that browsers are about to see, many at once, and calls `done` with what to add to
-  /// each of their metas. Browsers wait for it, at most for `fetch_timeout`.
+  /// each of their metas. Browsers wait for it, at most for `fetch_timeout`, and get a later
+  /// result as an update. It also gets the keys of updates, and those for which it has not
+  /// answered.
   std::function<void(const std::vector<std::string>& keys, std::function<void(profiles)> done)>
       fetch;
   millis fetch_timeout{1000};

@@ -1,5 +1,7 @@
 #include "sim/gateway/page.hpp"
 
+#include "gateway/rooms/room_profiles.hpp"
+
 #include <boost/json/parse.hpp>
 
 #include <algorithm>
@@ -26,6 +28,18 @@ keys_by_ref refs_in(const boost::json::value& presences) {
 keys_by_ref refs_in(const presence_list& presences) {
   keys_by_ref refs;
   for (const auto x : presences) refs.emplace(to_string(x.ref()), x.key());
+  return refs;
+}
+
+/// Returns the refs as the tracker has them, without the variants for profiles.
+keys_by_ref plain(const keys_by_ref& shown) {
+  keys_by_ref refs;
+  for (const auto& [ref, key] : shown) {
+    const auto clock_at = ref.rfind('-') + 1;
+    const auto clock =
+        std::stoull(ref.substr(clock_at)) % (1ULL << gateway::room_profiles::variant_shift);
+    refs.emplace(ref.substr(0, clock_at) + std::to_string(clock), key);
+  }
   return refs;
 }
 
@@ -377,20 +391,22 @@ void page::record(const std::string& topic, const std::string& fields) const {
 
 // -- checks ----------------------------------------------------------------------------
 
-void page::judge(channel& x, const gateway::frame& f) {
+void page::judge(channel& x, const gateway::frame& f) const {
   if (!x.judge || x.count || x.synced_ref != x.join_ref) return;
   if (f.event == "presence_diff") {
     std::vector<told<std::string>> changes;
     const auto diff = f.parse_payload();
+    const auto joins = plain(refs_in(diff.at("joins"))), leaves = plain(refs_in(diff.at("leaves")));
     for (const bool is_join : {false, true})
-      for (const auto& [ref, key] : refs_in(diff.at(is_join ? "joins" : "leaves")))
-        changes.push_back({ref, is_join});
+      for (const auto& [ref, key] : is_join ? joins : leaves)
+        if (!has_profiles_ || !(is_join ? leaves : joins).contains(ref))
+          changes.push_back({ref, is_join});
     x.judge->see(changes);
   }
   // The libraries apply joins first, so their list may differ from what the diff means.
   std::vector<std::string> list;
   list.reserve(x.refs.size());
-  for (const auto& [ref, key] : x.refs) list.push_back(ref);
+  for (const auto& [ref, key] : plain(x.refs)) list.push_back(ref);
   x.judge->see_state(list);
 }
 
@@ -468,7 +484,8 @@ void page::check_lag(const std::string& topic, channel& x) {
   const auto truth = refs_in(stage_.nodes.presences(connection_->home()->node(), topic));
   keys_by_ref wrong;
   if (!x.count)
-    std::ranges::set_symmetric_difference(truth, x.refs, std::inserter(wrong, wrong.end()));
+    std::ranges::set_symmetric_difference(truth, has_profiles_ ? plain(x.refs) : x.refs,
+                                          std::inserter(wrong, wrong.end()));
   else if (*x.count != truth.size())
     wrong[std::to_string(*x.count) + " for " + std::to_string(truth.size())] = "the count";
   std::erase_if(x.wrong_since, [&](const auto& one) { return !wrong.contains(one.first); });

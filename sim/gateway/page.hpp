@@ -86,7 +86,7 @@ private:
   void on_reply(const std::string& topic, channel&, const gateway::frame&);
   static void note_profiles(channel&, const gateway::frame&);
   void on_presence(channel&, gateway::frame&);
-  static void judge(channel&, const gateway::frame&);
+  void judge(channel&, const gateway::frame&) const;
   void on_event(const channel&, const gateway::frame&);
   void join(const std::string& topic, channel&);
   void rejoin_later(const std::string& topic, channel&);
