@@ -21,6 +21,7 @@
 #include "gateway/shell/publisher_credit.hpp"
 #include "gateway/transport/long_poll.hpp"
 #include "rollcall/detail/caf_system.hpp"
+#include "rollcall/detail/handler_check.hpp"
 
 #include <boost/asio/ip/tcp.hpp>
 #include <boost/asio/write.hpp>
@@ -71,8 +72,9 @@ std::size_t allow_many_files() {
 } // namespace
 
 struct server::impl {
-  impl(gateway_options o, rollcall::tracker t, cluster_node n)
-      : shared(std::move(o), std::move(t), std::move(n)),
+  impl(const caf::actor_system& home, gateway_options o, rollcall::tracker t, cluster_node n)
+      : system(home),
+        shared(std::move(o), std::move(t), std::move(n)),
         acceptor(shared.io),
         pause(shared.io),
         sweeper(shared.io),
@@ -80,6 +82,7 @@ struct server::impl {
         token_files({shared.options.jwt_secret_file, shared.options.jwt_key_file}),
         https_files({shared.options.http_cert, shared.options.http_key}) {}
 
+  const caf::actor_system& system;
   core shared;
   tcp_acceptor acceptor;
   loop_timer pause, sweeper, catching_up;
@@ -187,8 +190,9 @@ struct server::impl {
   /// Tells the engine what has arrived, until it has the other nodes' presences and the keys.
   void catch_up() {
     asio::post(shared.blocking, [this] {
-      asio::post(shared.io, [this, stage = shared.arrival.poll(shared.links->gateways())] {
-        shared.on_start_progress(stage, shared.missing_keys().empty());
+      const auto stage = shared.arrival.poll(shared.links->gateways());
+      asio::post(shared.io, [this, stage, nodes = shared.arrival.nodes()] {
+        shared.on_start_progress(stage, shared.missing_keys().empty(), nodes);
         if (shared.gate.is_open() || !shared.tracker.running()) return;
         catching_up.expires_after(std::chrono::milliseconds{20});
         catching_up.async_wait([this](error_code error) {
@@ -365,6 +369,20 @@ struct server::impl {
 
   bool is_own_thread() { return shared.io.get_executor().running_in_this_thread(); }
 
+  /// Removes a key from a topic, or with an empty topic disconnects it.
+  void expel(const std::string& topic, const std::string& key) {
+    const auto concluded = std::make_shared<std::promise<void>>();
+    const auto result = concluded->get_future();
+    const auto begin = [&c = shared, topic, key, concluded] {
+      const auto done = [concluded](const std::vector<std::string>&) { concluded->set_value(); };
+      topic.empty() ? c.disconnect_key(key, done) : c.remove_key(topic, key, done);
+    };
+    shared.bell->post([&c = shared, begin] { c.application_events->after_accepted(begin); });
+    // The wait is bounded, because the gateway may stop, or a handler may wait for this thread.
+    if (!is_own_thread() && !actors::runs_a_handler(system))
+      result.wait_for(backend_queue::max_wait + relay::confirmation_timeout);
+  }
+
   /// The application may be storing events, which the other gateways must still get.
   void wait_for_answers(instant deadline) {
     const auto now = std::chrono::steady_clock::now();
@@ -447,8 +465,7 @@ caf::error server::broadcast_json(const std::string& topic, const std::string& e
 caf::error server::disconnect(const std::string& key) {
   if (key.empty() || key.size() > limits{}.max_key_bytes) return make_error(errc::bad_key);
   if (impl_->stop_called) return stopped_error();
-  auto& c = impl_->shared;
-  c.bell->post([&c, key] { c.application_events->after_accepted([&c, key] { c.disconnect_key(key); }); });
+  impl_->expel({}, key);
   return {};
 }
 
@@ -456,11 +473,8 @@ caf::error server::remove(const std::string& topic, const std::string& key) {
   if (topic.empty() || topic.size() > limits{}.max_topic_bytes) return make_error(errc::bad_topic);
   if (key.empty() || key.size() > limits{}.max_key_bytes) return make_error(errc::bad_key);
   if (impl_->stop_called) return stopped_error();
-  auto& c = impl_->shared;
-  const bool is_pattern = looks_like_pattern(c.tracker, topic);
-  c.bell->post([&c, topic, key] {
-    c.application_events->after_accepted([&c, topic, key] { c.remove_key(topic, key); });
-  });
+  const bool is_pattern = looks_like_pattern(impl_->shared.tracker, topic);
+  impl_->expel(topic, key);
   if (is_pattern) return make_error(errc::bad_topic, removal_by_pattern);
   return {};
 }
@@ -496,7 +510,7 @@ expected<std::unique_ptr<server>> server::start(caf::actor_system& system, track
   options.max_connections = std::min(options.max_connections, allow_many_files());
   auto files = impl::read_files(options);
   if (!files) return std::move(files.error());
-  auto x = std::make_unique<impl>(std::move(options), t, std::move(node));
+  auto x = std::make_unique<impl>(system, std::move(options), t, std::move(node));
   auto& c = x->shared;
   x->use(std::move(*files));
   for (const auto& rule : c.options.allow) x->tell(rule_warning(rule));

@@ -79,6 +79,7 @@ struct peer_gateway {
   bool confirms = true; ///< it acknowledges events and serves leases for other gateways
   rollcall::incarnation incarnation{}; ///< of its node; it grows when the node restarts
   bool open = true;                    ///< false while it starts, and may reject clients
+  bool answers_shows = true;           ///< it says which presences it shows
 };
 
 /// The other gateways. Messages to one gateway arrive in order, but any of them may be lost.

@@ -262,6 +262,7 @@ void client::join(frame& f, instant now, actions& out) {
   channel x;
   x.join_payload = fresh.payload;
   x.id = next_id_++;
+  x.joined_at = now;
   x.join_ref = f.join_ref;
   x.track_ref = f.ref;
   x.events = token_bucket{limits_.update_rate};
@@ -792,10 +793,11 @@ void client::close_for_good(channel_map::iterator which, const char* why, action
   out.push_back(send_text{std::move(text)});
 }
 
-actions client::close_channel(const std::string& topic, std::string_view key) {
+actions client::close_channel(const std::string& topic, std::string_view key, instant before) {
   actions out;
   const auto found = channels_.find(topic);
-  if (found == channels_.end() || !uses(found->second, key)) return out;
+  if (found == channels_.end() || found->second.joined_at > before || !uses(found->second, key))
+    return out;
   close_for_good(found, departure::removed, out);
   return out;
 }

@@ -72,8 +72,9 @@ public:
   /// Ends all channels, so that the client does not join them again.
   actions close_channels();
   /// Ends the channel of that topic for good, if the client uses that key in it. The last action
-  /// then sends `phx_close`.
-  actions close_channel(const std::string& topic, std::string_view key);
+  /// then sends `phx_close`. A channel that was joined after `before` stays.
+  actions close_channel(const std::string& topic, std::string_view key,
+                        instant before = instant::max());
   /// Ends a channel with `phx_error`, so that the client joins it again.
   actions fail_channel(const std::string& topic, std::string_view code, std::string_view message);
   /// The connection has ended: stops what was started. Presences are not untracked, since
@@ -119,6 +120,7 @@ private:
   enum class review : std::uint8_t { none, current, outdated };
   struct channel {
     channel_id id = 0;
+    instant joined_at{};
     std::string join_ref;
     std::string track_ref;   ///< for the reply when the tracker has answered; empty in a retry
     std::string key;         ///< of the presence; empty: not tracked

@@ -15,7 +15,8 @@ namespace rollcall::gateway {
 engine::engine(gateway_options o, environment& outside, std::string gateway_name, instant now,
                const load_limits& sizes)
     : context(std::move(o), outside, std::move(gateway_name), now, sizes),
-      removals(*this, [this](const auto& topic, const auto& key) { return expel(topic, key); }),
+      removals(*this, [this](const auto& topic, const auto& key,
+                             instant before) { return expel(topic, key, before); }),
       slow(capacity, options.max_waiting_bytes),
       load(
           capacity, [this] { return sessions->updates().size(); }, env, timers),
@@ -25,9 +26,9 @@ engine::engine(gateway_options o, environment& outside, std::string gateway_name
       application_events(std::make_unique<backend_queue>(*this, load, *events)),
       http_events(std::make_unique<backend_queue>(*this, load, *events)),
       user_events(std::make_unique<backend_queue>(*this, load, *events)),
-      leases(std::make_unique<lease_desk>(*this, *others, removals)),
-      sessions(
-          std::make_unique<session_table>(*this, load, slow, *topics, *events, handlers, removals)),
+      leases(std::make_unique<lease_desk>(*this, *others, removals, successors)),
+      sessions(std::make_unique<session_table>(*this, load, slow, *topics, *events, handlers,
+                                               removals, successors)),
       polls(std::make_unique<long_polls>(*this, *sessions, slow, load.full_polls(), *others)),
       streams(
           std::make_unique<followers>(follow_limits::of(options), count,
@@ -50,9 +51,10 @@ relay_targets engine::targets_of_relay() {
           }};
 }
 
-void engine::on_start_progress(start_stage stage, bool has_keys) {
+void engine::on_start_progress(start_stage stage, bool has_keys, std::vector<std::string> nodes) {
   // The tracker's own notification may still be on its way.
   if (stage >= start_stage::synced && !caught_up) others->on_peers_changed();
+  others->on_start_progress(stage, std::move(nodes));
   if (stage == start_stage::complete && !std::exchange(caught_up, true)) {
     topics->flush_all();
     leases->retry_all();
@@ -77,7 +79,8 @@ void engine::on_diff(const diff& changes) {
 void engine::on_message(peer_message x) {
   const auto from = x.from;
   auto m = msg::decode(std::move(x));
-  if (!m || others->on_message(from, *m) || leases->on_message(from, *m) || removals.on_message(*m))
+  if (!m || others->on_message(from, *m) || leases->on_message(from, *m) || removals.on_message(*m)
+      || successors.on_message(from, *m))
     return;
   polls->forwarder().on_message(from, *std::move(m));
 }
@@ -98,10 +101,12 @@ void engine::remove_here(const std::string& topic, const std::string& key) {
   removals.add(topic, key);
 }
 
-bool engine::expel(const std::string& topic, const std::string& key) {
-  topic.empty() ? streams->disconnect(key, env.now()) : streams->remove(topic, key, env.now());
-  const bool had_session = topic.empty() ? sessions->disconnect(key) : sessions->remove(topic, key);
-  leases->end_leases_of(key, topic);
+bool engine::expel(const std::string& topic, const std::string& key, instant before) {
+  topic.empty() ? streams->disconnect(key, env.now(), before)
+                : streams->remove(topic, key, env.now(), before);
+  const bool had_session =
+      topic.empty() ? sessions->disconnect(key, before) : sessions->remove(topic, key, before);
+  leases->end_leases_of(key, topic, before);
   return had_session;
 }
 
@@ -116,7 +121,7 @@ relay::confirmation engine::finishing_removal(const std::string& topic, const st
                                               relay::confirmation done) {
   return [this, topic, key, done = std::move(done)](const std::vector<std::string>& nodes) {
     const char* what = topic.empty() ? "disconnect" : "removal";
-    if (nodes.empty()) removals.announce_finished(topic, key);
+    removals.conclude(topic, key, nodes.empty());
     if (!nodes.empty()) ++count.disconnects_unconfirmed;
     for (const auto& node : nodes)
       warn("the gateway of node " + node + " has not confirmed a " + what
@@ -126,13 +131,13 @@ relay::confirmation engine::finishing_removal(const std::string& topic, const st
 }
 
 void engine::disconnect_key(const std::string& key, relay::confirmation done) {
-  disconnect_here(key);
+  removals.begin({}, key);
   others->send_disconnect(key, finishing_removal({}, key, std::move(done)));
 }
 
 void engine::remove_key(const std::string& topic, const std::string& key,
                         relay::confirmation done) {
-  remove_here(topic, key);
+  removals.begin(topic, key);
   others->send_removal(topic, key, finishing_removal(topic, key, std::move(done)));
 }
 

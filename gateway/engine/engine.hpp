@@ -13,6 +13,7 @@
 #include "gateway/load/slow_clients.hpp"
 #include "gateway/peers/recent_removals.hpp"
 #include "gateway/peers/relay.hpp"
+#include "gateway/peers/successor_watch.hpp"
 
 #include <array>
 #include <memory>
@@ -37,7 +38,8 @@ struct engine : context {
 
   // -- from the environment
   /// Reports what a starting gateway has by now. Call it until the gate is open.
-  void on_start_progress(start_stage, bool has_keys);
+  /// `nodes`: the peers and seeds that its node knows of.
+  void on_start_progress(start_stage, bool has_keys, std::vector<std::string> nodes = {});
   /// Retires if the tracker has exited. Call it once a second.
   void check_tracker();
   void on_diff(const diff&);
@@ -81,6 +83,7 @@ struct engine : context {
   load_control load;
   std::unique_ptr<rooms> topics;
   std::unique_ptr<relay> others;
+  successor_watch successors{*this, *others};
   std::unique_ptr<broadcaster> events;
   application handlers{*this, *events};
   http_access access{*this, handlers, *events};
@@ -94,9 +97,9 @@ struct engine : context {
 
 private:
   relay_targets targets_of_relay();
-  /// Ends what the key has in the topic. An empty topic stands for all, and for its connections.
-  /// Returns true if the key had a session.
-  bool expel(const std::string& topic, const std::string& key);
+  /// Ends what the key began in the topic by that time. An empty topic stands for all, and for its
+  /// connections. Returns true if the key had a session.
+  bool expel(const std::string& topic, const std::string& key, instant before);
   /// Returns a confirmation that logs the nodes which have not confirmed, and then calls `done`.
   relay::confirmation finishing_removal(const std::string& topic, const std::string& key,
                                         relay::confirmation done);

@@ -63,6 +63,7 @@ followers::id followers::open(follow_request request, stream_port& port, instant
   auto& peers = request.backend ? backend_ : users_;
   auto& user = peers.users[follower_user(request)];
   auto& x = all_.emplace(number, follower{number, std::move(request), &port, &user}).first->second;
+  x.opened_at = now;
   ++user.streams;
   ++peers.used.streams;
   count_.streams = all_.size();
@@ -79,19 +80,20 @@ void followers::on_closed(id number, instant now) {
   give_turns(now);
 }
 
-void followers::disconnect(const std::string& subject, instant now) {
+void followers::disconnect(const std::string& subject, instant now, instant before) {
   for (auto& [number, x] : all_) {
-    if (x.request.subject != subject || !x.farewell.empty()) continue;
+    if (x.request.subject != subject || x.opened_at > before || !x.farewell.empty()) continue;
     ++count_.disconnected;
     end_stream(x, disconnected_error, "the backend has disconnected this user", now);
   }
   give_turns(now);
 }
 
-void followers::remove(const std::string& topic, const std::string& subject, instant now) {
+void followers::remove(const std::string& topic, const std::string& subject, instant now,
+                       instant before) {
   for (auto& [number, x] : all_) {
-    if (x.request.subject != subject || x.request.backend || !x.request.topics.includes(topic)
-        || !x.farewell.empty())
+    if (x.request.subject != subject || x.opened_at > before || x.request.backend
+        || !x.request.topics.includes(topic) || !x.farewell.empty())
       continue;
     if (!x.request.topics.exclude(topic)) {
       end_stream(x, disconnected_error, "the backend has removed this user from " + topic, now);

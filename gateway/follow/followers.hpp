@@ -109,11 +109,12 @@ public:
   // -- From the gateway.
   /// Checks the timeouts. Call it once a second. Complexity: linear in the number of followers.
   void tick(instant now, std::chrono::milliseconds wall_time);
-  /// Ends the streams whose token has this subject.
-  void disconnect(const std::string& subject, instant now);
+  /// Ends the streams whose token has this subject, unless they began after `before`.
+  void disconnect(const std::string& subject, instant now, instant before = instant::max());
   /// Ends that user's streams of the topic. A stream of a prefix gets its state again, without the
   /// topic. Those of the backend stay, because a moderator of one topic may name any key.
-  void remove(const std::string& topic, const std::string& subject, instant now);
+  void remove(const std::string& topic, const std::string& subject, instant now,
+              instant before = instant::max());
   /// Appends the subject of each stream.
   void collect_users(std::vector<std::string>& keys) const;
   /// Ends all streams.
@@ -143,7 +144,7 @@ private:
     bool owes_id = true;                      ///< the reader lacks `followed_topics::event_id`
     bool writing = false;
     instant wrote_at{};
-    instant queued_at{}, subscribed_at{};
+    instant opened_at{}, queued_at{}, subscribed_at{};
   };
 
   event_time wall_time_at(instant x) const {

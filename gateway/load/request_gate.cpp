@@ -47,7 +47,7 @@ request_gate::verdict request_gate::decide(const waiter& x) const {
   const auto after = [now](instant deadline, verdict then) {
     return now < deadline ? verdict::wait : then;
   };
-  // A single peer that hangs must not keep the backend out.
+  // A single peer that hangs must not keep the backend out. The relay keeps the write for it.
   const bool is_stalled =
       stage_ == start_stage::linked && now - std::max(linked_at_, x.since) >= stall_time;
   if (what == kind::write && (stage_ == start_stage::synced || is_stalled)) return verdict::admit;

@@ -23,7 +23,7 @@ namespace rollcall::gateway {
 enum class start_stage : std::uint8_t {
   misconfigured, ///< it cannot get the presences, so any other gateway is better
   alone,         ///< it may not know all of its peers
-  sole_seed,     ///< it has nobody to reach, but peers may still dial it
+  sole_seed,     ///< no other seed is running, but peers may still dial it
   linked,        ///< presences are arriving
   synced,   ///< all gateways know each other, but peers may list presences that they cannot send
   complete, ///< nothing is missing, or there are no peers

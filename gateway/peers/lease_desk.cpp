@@ -159,7 +159,9 @@ private:
 // -- leases of this gateway --------------------------------------------------------------
 
 lease_desk::record& lease_desk::remember(const std::string& name, millis time_left) {
-  auto& x = records_.try_emplace(name, context_.timers).first->second;
+  const auto [at, is_new] = records_.try_emplace(name, context_.timers);
+  auto& x = at->second;
+  if (is_new) x.created = context_.env.now();
   x.expiry.set(context_.env.now() + time_left, [this, name] { forget(name); });
   return x;
 }
@@ -181,12 +183,12 @@ std::vector<std::string> lease_desk::leases_of(const std::string& key) const {
   return names;
 }
 
-void lease_desk::end_leases_of(const std::string& key, const std::string& topic) {
+void lease_desk::end_leases_of(const std::string& key, const std::string& topic, instant before) {
   for (auto [x, last] = creations_.equal_range(key); x != last; ++x)
     if (topic.empty() || x->second.topic == topic) x->second.cancelled = true;
   for (const auto& name : leases_of(key)) {
     const auto& x = records_.at(name);
-    if (!topic.empty() && x.topic != topic) continue;
+    if (x.created > before || (!topic.empty() && x.topic != topic)) continue;
     if (x.local) untrack(*x.local);
     if (const auto moving = handovers_.find(name);
         moving != handovers_.end() && moving->second.untrack)
@@ -488,14 +490,22 @@ void lease_desk::check_handovers() {
     const auto way = std::move(handovers_.extract(at).mapped());
     // For a while this gateway does not deny having the lease, because a search may have asked the
     // heir before the lease arrived there.
-    if (outcome == relay::delivery::done)
-      remember(name, 4 * round_time);
-    else if (pass_on(name, way))
-      continue;
-    else
+    if (outcome == relay::delivery::done) {
+      const auto& x = remember(name, 4 * round_time);
+      if (way.untrack) untrack_after_successor(x, *way.untrack);
+    } else if (!pass_on(name, way)) {
       lose(name);
-    if (way.untrack) untrack(*way.untrack);
+      if (way.untrack) untrack(*way.untrack);
+    }
   }
+}
+
+void lease_desk::untrack_after_successor(const record& x, const lease& which) {
+  successors_.await({x.topic, x.key}, [this, which] {
+    --overlapping_;
+    untrack(which);
+  });
+  ++overlapping_;
 }
 
 void lease_desk::claim(const std::string& name, std::uint64_t generation) {

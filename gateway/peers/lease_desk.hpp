@@ -16,6 +16,7 @@
 #include "gateway/basics/http_reply.hpp"
 #include "gateway/peers/recent_removals.hpp"
 #include "gateway/peers/relay.hpp"
+#include "gateway/peers/successor_watch.hpp"
 
 #include <cstdint>
 #include <functional>
@@ -32,8 +33,13 @@ namespace rollcall::gateway {
 
 class lease_desk {
 public:
-  lease_desk(context& e, relay& others, const recent_removals& removals)
-      : context_(e), others_(others), removals_(removals), retry_timer_(e.timers) {}
+  lease_desk(context& e, relay& others, const recent_removals& removals,
+             successor_watch& successors)
+      : context_(e),
+        others_(others),
+        removals_(removals),
+        successors_(successors),
+        retry_timer_(e.timers) {}
 
   /// `POST /api/topics/{topic}/presences`
   void create(const std::string& topic, std::string_view body, const grant&, const respond&);
@@ -44,8 +50,9 @@ public:
   void locate(const std::string& name, std::string_view body, const grant&, respond,
               std::function<void(const std::string& topic, const std::string& key)> found);
 
-  /// Ends the leases that this user has made: in one topic, or without a topic in all of them.
-  void end_leases_of(const std::string& key, const std::string& topic = {});
+  /// Ends the leases that this user had made by then: in one topic, or without a topic in all of
+  /// them.
+  void end_leases_of(const std::string& key, const std::string& topic, instant before);
   /// Appends the keys of the users who have made leases.
   void collect_users(std::vector<std::string>& keys) const {
     for (const auto& [key, name] : user_leases_) keys.push_back(key);
@@ -54,7 +61,7 @@ public:
   /// Passes all leases to another gateway. Unless the tracker drains, they are then removed here.
   void hand_over(bool draining);
   /// Returns true while another gateway has yet to confirm a lease.
-  bool is_handing_over() const noexcept { return !handovers_.empty(); }
+  bool is_handing_over() const noexcept { return !handovers_.empty() || overlapping_ != 0; }
   /// Logs the leases that are lost because the gateway stops now.
   void abandon();
   /// Takes a lease that another gateway has handed over.
@@ -72,6 +79,7 @@ private:
     std::string topic, key;
     rollcall::meta meta;
     millis ttl{0};
+    instant created{};    ///< or adopted
     bool adopted = false; ///< the tracker knows only the rest of its ttl
     bool passed_on = false;
     bool of_user = false;               ///< the user whose key it has made it, and not the backend
@@ -122,6 +130,7 @@ private:
   /// is none.
   bool pass_on(const std::string& name, handover);
   void check_handovers();
+  void untrack_after_successor(const record&, const lease&);
   void claim(const std::string& name, std::uint64_t generation);
   void on_claim(const std::string& from, const msg::lease_claim&);
   void on_request(const std::string& from, const msg::lease_request&);
@@ -136,6 +145,7 @@ private:
   context& context_;
   relay& others_;
   const recent_removals& removals_;
+  successor_watch& successors_;
   std::map<std::string, record> records_;    ///< by the name that the client has
   std::map<std::uint64_t, search> searches_; ///< by their numbers
   std::uint64_t last_search_ = 0;
@@ -143,6 +153,7 @@ private:
   creation_map creations_;
   std::map<std::string, handover> handovers_; ///< by name
   std::size_t lost_ = 0;                      ///< not logged yet
+  std::size_t overlapping_ = 0; ///< leases that stay here until all gateways show their successors
   bool draining_ = false;
   timer retry_timer_, handover_timer_{context_.timers}, loss_timer_{context_.timers};
 };

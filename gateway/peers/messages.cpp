@@ -95,6 +95,23 @@ struct encoder {
   peer_message operator()(const finished& x) const {
     return {from, "finished", 0, "2000", removal_text(x.what)}; // Receivers ignore the token.
   }
+  peer_message operator()(const past_removal& x) const {
+    return {from, "past_removal", 0, std::to_string(x.age.count()), removal_text(x.what)};
+  }
+  peer_message operator()(const shows_query& x) const {
+    peer_message out{from, "shows", 0, x.node};
+    for (const auto& [number, one] : x.numbered) {
+      for (const auto n : {number, one.since.inc.start_us, one.since.inc.salt, one.since.clock})
+        out.text += std::to_string(n) + " ";
+      for (const auto* text : {&one.topic, &one.key, &one.node}) append_sized(out.text, *text);
+    }
+    return out;
+  }
+  peer_message operator()(const shows_reply& x) const {
+    peer_message out{from, "shown"};
+    for (const auto n : x.shown) out.text += std::to_string(n) + " ";
+    return out;
+  }
   peer_message operator()(poll_request& x) const {
     if (!x.body) return {from, "poll", x.id, std::move(x.token)};
     return {from, "post", x.id, std::move(x.token), std::move(*x.body)};
@@ -158,7 +175,27 @@ std::optional<any> decode_for_removals(peer_message& m) {
   const auto what = read_removal(m.text);
   if (what && m.what == "removed") return removed{*what, time};
   if (what && m.what == "finished") return finished{*what};
+  if (what && m.what == "past_removal") return past_removal{*what, time};
   return std::nullopt;
+}
+
+std::optional<any> decode_for_successors(peer_message& m) {
+  std::string_view rest = m.text, topic, key, node;
+  std::uint64_t number = 0;
+  if (m.what == "shown") {
+    shows_reply x;
+    while (take_number(rest, number)) x.shown.push_back(number);
+    return x;
+  }
+  if (m.what != "shows") return std::nullopt;
+  shows_query x{std::move(m.token)};
+  ref since;
+  while (take_number(rest, number) && take_number(rest, since.inc.start_us)
+         && take_number(rest, since.inc.salt) && take_number(rest, since.clock)
+         && take_sized(rest, topic) && take_sized(rest, key) && take_sized(rest, node))
+    x.numbered.emplace_back(
+        number, successor{std::string{topic}, std::string{key}, std::string{node}, since});
+  return x;
 }
 
 } // namespace
@@ -166,8 +203,8 @@ std::optional<any> decode_for_removals(peer_message& m) {
 peer_message encode(const std::string& from, any x) { return std::visit(encoder{from}, x); }
 
 std::optional<any> decode(peer_message m) {
-  for (const auto read :
-       {decode_for_relay, decode_for_polls, decode_for_leases, decode_for_removals})
+  for (const auto read : {decode_for_relay, decode_for_polls, decode_for_leases,
+                          decode_for_removals, decode_for_successors})
     if (auto x = read(m)) return x;
   return std::nullopt;
 }

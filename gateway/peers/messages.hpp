@@ -70,6 +70,26 @@ struct removed {
 struct finished {
   removal what;
 };
+/// A removal that the receiver may not have got. It applies to what had begun by then.
+struct past_removal {
+  removal what;
+  millis age{0};
+};
+
+// -- successor_watch.hpp
+
+struct successor {
+  std::string topic, key;
+  std::string node{}; ///< empty: any other than that of the gateway which asks
+  ref since{};        ///< this presence, or a later one of that node
+};
+struct shows_query {
+  std::string node; ///< of the sender
+  std::vector<std::pair<std::uint64_t, successor>> numbered{};
+};
+struct shows_reply {
+  std::vector<std::uint64_t> shown;
+};
 
 // -- poll_relay.hpp
 
@@ -97,7 +117,8 @@ struct poll_gone {
 };
 
 using any = std::variant<events, ack, bye, lease_request, lease_reply, lease_claim, moving, removed,
-                         finished, poll_request, poll_control, poll_response, poll_gone>;
+                         finished, past_removal, shows_query, shows_reply, poll_request,
+                         poll_control, poll_response, poll_gone>;
 
 peer_message encode(const std::string& from, any);
 /// Returns nothing if the message is malformed, or of an unknown kind.

@@ -29,11 +29,29 @@ instant recent_removals::moving_until(const std::string& key) const {
   return until;
 }
 
+recent_removals::entry* recent_removals::carry_out(const std::string& topic,
+                                                   const std::string& key) {
+  const bool had_session = remove_(topic, key, instant::max());
+  if (history_.size() == max_entries) history_.pop_front();
+  history_.emplace_back(context_.env.now(), msg::removal{topic, key});
+  auto* found = remember(topic, key);
+  if (found == nullptr) return nullptr;
+  auto& x = found->second;
+  x.removed_at = context_.env.now();
+  x.holds_until = std::max(x.holds_until, moving_until(key));
+  x.had_session = x.had_session || had_session;
+  ++x.unfinished;
+  return &x;
+}
+
 void recent_removals::add(const std::string& topic, const std::string& key) {
-  const bool had_session = remove_(topic, key);
-  if (auto* x = remember(topic, key))
-    x->second = {context_.env.now(), std::max(x->second.holds_until, moving_until(key)),
-                 had_session || x->second.had_session, x->second.unfinished + 1};
+  carry_out(topic, key);
+  for (const auto& x : context_.env.peers().all())
+    if (x.up && !x.open) msg::send(context_, x.name, msg::past_removal{{topic, key}});
+}
+
+void recent_removals::begin(const std::string& topic, const std::string& key) {
+  if (auto* x = carry_out(topic, key)) ++x->awaited;
 }
 
 void recent_removals::finish(const std::string& topic, const std::string& key) {
@@ -41,7 +59,19 @@ void recent_removals::finish(const std::string& topic, const std::string& key) {
   if (found != entries_.end() && found->second.unfinished > 0) --found->second.unfinished;
 }
 
-void recent_removals::announce_finished(const std::string& topic, const std::string& key) {
+void recent_removals::announce_hold(const entry_map::value_type& x) {
+  if (const auto left = time_until(x.second.holds_until); left.count() > 0)
+    send_to_all(msg::removed{{x.first.second, x.first.first}, left});
+}
+
+void recent_removals::conclude(const std::string& topic, const std::string& key,
+                               bool is_confirmed) {
+  if (const auto x = entries_.find({key, topic}); x != entries_.end() && x->second.awaited > 0) {
+    --x->second.awaited;
+    // A gateway that stops has named its users before it has confirmed this removal.
+    announce_hold(*x);
+  }
+  if (!is_confirmed) return;
   finish(topic, key);
   send_to_all(msg::finished{{topic, key}});
 }
@@ -78,9 +108,12 @@ void recent_removals::schedule_sweep() {
   if (sweep_timer_.pending()) return;
   sweep_timer_.set(context_.env.now() + notice_time, [this] {
     std::erase_if(entries_, [now = context_.env.now()](const auto& x) {
-      return now >= std::max(x.second.removed_at + notice_time, x.second.holds_until);
+      return x.second.awaited == 0
+             && now >= std::max(x.second.removed_at + notice_time, x.second.holds_until);
     });
-    if (!entries_.empty()) schedule_sweep();
+    while (!history_.empty() && history_.front().first + meeting_time <= context_.env.now())
+      history_.pop_front();
+    if (!entries_.empty() || !history_.empty()) schedule_sweep();
   });
 }
 
@@ -90,16 +123,24 @@ void recent_removals::expect(const std::string& gateway, movers news, bool is_gr
   auto& known = moving_[gateway];
   if (known.hashes) return; // The gateway has said all there is to know.
   known = {std::max(known.until, news.until), std::move(news.hashes)};
-  for (auto& x : entries_)
-    if (now < x.second.removed_at + notice_time && known.includes(x.first.first)
-        && (is_graceful || x.second.unfinished > 0))
-      hold(x, known.until);
+  hold_for(known, is_graceful);
+}
+
+void recent_removals::hold_for(const movers& users, bool is_graceful) {
+  const auto now = context_.env.now();
+  for (auto& x : entries_) {
+    const bool is_recent =
+        now < x.second.removed_at + notice_time && (is_graceful || x.second.unfinished > 0);
+    if (!(is_recent || x.second.awaited > 0) || !users.includes(x.first.first)) continue;
+    hold(x, users.until);
+    if (users.hashes) announce_hold(x);
+  }
 }
 
 void recent_removals::hold(entry_map::value_type& x, instant until) {
   const auto before = std::exchange(x.second.holds_until, std::max(x.second.holds_until, until));
   // The client may have been faster than the news.
-  if (before <= context_.env.now()) remove_(x.first.second, x.first.first);
+  if (before <= context_.env.now()) remove_(x.first.second, x.first.first, instant::max());
 }
 
 // -- other gateways ----------------------------------------------------------------------
@@ -114,6 +155,8 @@ void recent_removals::on_new_gateway(const std::string& name) {
   for (const auto& [who, x] : entries_)
     if (const auto left = time_until(x.holds_until); left.count() > 0)
       msg::send(context_, name, msg::removed{{who.second, who.first}, left});
+  for (const auto& [at, what] : history_)
+    msg::send(context_, name, msg::past_removal{what, -time_until(at)});
 }
 
 void recent_removals::on_departure(const std::string& key) {
@@ -141,6 +184,7 @@ void recent_removals::announce_stop(const std::vector<std::string>& keys) {
   own = {context_.env.now() + moving_time, std::move(hashes)};
   if (departures_.size() > max_departures) own.hashes.reset();
   send_to_all(describe(context_.name, own));
+  hold_for(own, true);
 }
 
 msg::moving recent_removals::describe(const std::string& gateway, const movers& x) const {
@@ -169,6 +213,9 @@ bool recent_removals::on_message(const msg::any& m) {
     finish(done->what.topic, done->what.key);
   } else if (const auto* held = std::get_if<msg::removed>(&m)) {
     if (auto* x = remember(held->what.topic, held->what.key)) hold(*x, after(held->time_left));
+  } else if (const auto* past = std::get_if<msg::past_removal>(&m)) {
+    if (const auto at = context_.env.now() - past->age; at >= context_.started)
+      remove_(past->what.topic, past->what.key, at);
   } else {
     return false;
   }

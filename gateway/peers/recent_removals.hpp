@@ -8,6 +8,10 @@
 // A gateway sends `msg::moving` when it stops. It sends that and `msg::removed` to each gateway
 // that it discovers. An empty topic stands for all topics.
 //
+// One link may be slow, so a gateway that learns that a removal hits a moving user tells all
+// others. A starting gateway may have clients before the origin of a removal knows it, so it gets
+// `msg::past_removal`: at once from those that know it, and from the others when they meet it.
+//
 // Thread-safety: the gateway's thread only.
 #pragma once
 
@@ -32,6 +36,8 @@ public:
   static constexpr millis moving_time{15'000};
   /// A removal may have missed a gateway whose stop is noticed within this time.
   static constexpr millis notice_time{2000};
+  /// A starting gateway waits this long for a broken peer: for a link, and then for its state.
+  static constexpr millis meeting_time{30'000};
   /// A connection of this age has sent all its automatic joins.
   static constexpr millis rejoin_time{5000};
   /// A thousand removals per second, in at most 32 MiB.
@@ -40,16 +46,20 @@ public:
   static constexpr std::size_t max_departures = 65'536;
   static constexpr std::string_view denial = "the backend has just removed this user";
 
-  using remover = std::function<bool(const std::string& topic, const std::string& key)>;
+  using remover =
+      std::function<bool(const std::string& topic, const std::string& key, instant before)>;
 
-  /// `remove` ends what the key has on this gateway, and returns true if it had a session.
+  /// `remove` ends what the key began on this gateway by that time, and returns true if it had a
+  /// session.
   recent_removals(context& c, remover remove)
       : context_(c), remove_(std::move(remove)), sweep_timer_(c.timers) {}
 
   /// Carries out a removal on this gateway, and remembers it.
   void add(const std::string& topic, const std::string& key);
-  /// All gateways have confirmed a removal that began here, so no later crash has missed it.
-  void announce_finished(const std::string& topic, const std::string& key);
+  /// The same for a removal that begins here. Call `conclude` for it later.
+  void begin(const std::string& topic, const std::string& key);
+  /// If all gateways have confirmed the removal, no later crash has missed it.
+  void conclude(const std::string& topic, const std::string& key, bool is_confirmed);
   /// Returns true if a connection that began at `connected` must not use the key in the topic.
   bool keeps_out(const std::string& topic, const std::string& key, instant connected) const;
   /// Returns the topics that a new connection of this key is kept out of.
@@ -71,6 +81,7 @@ private:
     instant removed_at{}, holds_until{};
     bool had_session = false; ///< on this gateway
     unsigned unfinished = 0;  ///< the removals that some gateway may have missed
+    unsigned awaited = 0;     ///< those that began here, and still wait for confirmations
   };
   /// The users of a gateway that is gone.
   struct movers {
@@ -83,6 +94,10 @@ private:
 
   /// Returns null, and logs that if it matters, if the table is full.
   entry_map::value_type* remember(const std::string& topic, const std::string& key);
+  entry* carry_out(const std::string& topic, const std::string& key);
+  /// Makes the removals hold that these users may have missed.
+  void hold_for(const movers&, bool is_graceful);
+  void announce_hold(const entry_map::value_type&);
   instant moving_until(const std::string& key) const;
   /// A gateway that stops gracefully still confirms removals after its clients have left.
   void expect(const std::string& gateway, movers, bool is_graceful);
@@ -99,6 +114,7 @@ private:
   entry_map entries_;
   std::map<std::string, movers> moving_;                     ///< by gateway
   std::deque<std::pair<instant, std::uint32_t>> departures_; ///< with the hashes, oldest first
+  std::deque<std::pair<instant, msg::removal>> history_;     ///< of `meeting_time`, oldest first
   timer sweep_timer_;
 };
 

@@ -91,7 +91,7 @@ void relay::confirm_last(confirmation done) {
 
 void relay::publish(relay_entry what, std::string_view subject, std::string_view text) {
   last_published_ = context_.env.now();
-  if (peers_.empty() && log_.empty()) {
+  if (peers_.empty() && log_.empty() && !is_starting()) {
     ++last_;
     return;
   }
@@ -107,7 +107,7 @@ void relay::publish(relay_entry what, std::string_view subject, std::string_view
   while (end_offset_ - log_.front().offset > context_.capacity.relay_log && log_.size() > 1) {
     for (auto& [name, x] : peers_)
       if (x.active) skip_to(x, log_begin() + 1);
-    log_.pop_front();
+    drop_oldest();
   }
   schedule_flush();
 }
@@ -213,14 +213,21 @@ void relay::trim_log() {
   auto needed = last_ + 1;
   for (const auto& [name, x] : peers_)
     if (x.active) needed = std::min(needed, x.oldest_needed());
-  while (log_begin() < needed) log_.pop_front();
+  const auto kept_since = is_starting() ? context_.env.now() - peer_timeout : instant::max();
+  while (log_begin() < needed && log_.front().published < kept_since) drop_oldest();
+}
+
+void relay::drop_oldest() {
+  last_dropped_ = log_.front().published;
+  log_.pop_front();
 }
 
 void relay::notify_waiters() {
   const auto now = context_.env.now();
   while (!waiters_.empty()) {
     const auto n = waiters_.front().entry;
-    std::vector<std::string> unconfirmed;
+    if (expects_gateways() && now < waiters_.front().deadline) return;
+    auto unconfirmed = unmet_nodes();
     for (const auto& [name, x] : peers_) {
       // A peer is unlisted for a moment when the tracker of gateways restarts here.
       if (!(x.listed || x.active) || x.stopped || x.crashed
@@ -242,12 +249,18 @@ std::vector<std::string> relay::reachable() const {
   return linked.empty() ? unlinked : linked;
 }
 
+bool relay::is_linked(const std::string& gateway) const {
+  const auto found = peers_.find(gateway);
+  return found != peers_.end() && found->second.active && found->second.up && found->second.linked;
+}
+
 bool relay::has_exited(const std::string& gateway) const {
   const auto found = peers_.find(gateway);
   return found != peers_.end() && (found->second.stopped || found->second.crashed);
 }
 
 bool relay::has_unconfirmed() const {
+  if (!log_.empty() && expects_gateways()) return true;
   return std::any_of(peers_.begin(), peers_.end(), [&](const auto& x) {
     return x.second.active && x.second.up && x.second.oldest_needed() <= last_;
   });
@@ -312,6 +325,21 @@ void relay::on_unconfirmed(const std::string& topic, const std::string& tail) {
 
 // -- peers -----------------------------------------------------------------------------
 
+void relay::on_start_progress(start_stage stage, std::vector<std::string> nodes) {
+  if (!is_starting()) return;
+  stage_ = stage;
+  start_nodes_ = is_starting() ? std::move(nodes) : std::vector<std::string>{};
+  trim_log();
+  notify_waiters();
+}
+
+std::vector<std::string> relay::unmet_nodes() const {
+  auto nodes = start_nodes_;
+  for (const auto& [name, x] : peers_)
+    if (x.active) std::erase(nodes, x.node);
+  return nodes;
+}
+
 void relay::on_peers_changed() {
   const auto now = context_.env.now();
   std::map<std::string, peer_gateway> listed;
@@ -344,8 +372,8 @@ void relay::on_peers_changed() {
     if (!std::exchange(x.met, true)) local_.new_gateway(name);
     x.expected = true;
     if (!std::exchange(x.active, true)) {
-      x.first = last_ + 1;
-      x.skipped_at = last_published_;
+      x.first = is_starting() ? log_begin() : last_ + 1;
+      x.skipped_at = is_starting() ? last_dropped_ : last_published_;
     }
     x.sent = x.acknowledged;
     x.resend_delay = first_resend_delay;

@@ -5,6 +5,9 @@
 // gateway, even one without listeners, because a client that has just joined there must not miss
 // it. That costs little, because a steady stream of events travels in batches.
 //
+// A starting gateway also keeps its log for the gateways that it has yet to meet, and its
+// confirmations wait for them.
+//
 // The log is bounded in bytes, and it is kept for an unreachable peer only for `peer_timeout`. A
 // receiver that finds a gap, or loses a peer without `bye`, tells its listeners.
 //
@@ -12,6 +15,7 @@
 #pragma once
 
 #include "gateway/basics/context.hpp"
+#include "gateway/load/request_gate.hpp"
 #include "gateway/peers/messages.hpp"
 #include "gateway/peers/relay_inbox.hpp"
 
@@ -70,6 +74,7 @@ public:
   /// Returns the names of the gateways that get what is published now. Those whose link is down
   /// count only if there is no other.
   std::vector<std::string> reachable() const;
+  bool is_linked(const std::string& gateway) const;
   /// Returns true if the gateway has said bye, or its node has restarted without it.
   bool has_exited(const std::string& gateway) const;
   /// Returns true while a reachable peer has not acknowledged everything.
@@ -79,6 +84,8 @@ public:
   bool on_message(const std::string& from, const msg::any&);
   /// An event, or with an empty topic a disconnect, from a gateway that sends it only once.
   void on_unconfirmed(const std::string& topic, const std::string& tail);
+  /// `nodes`: the peers and seeds that the starting node knows of.
+  void on_start_progress(start_stage, std::vector<std::string> nodes);
   void on_peers_changed();
   void on_link_lost(const std::string& node);
   /// Sends again what the gateways of that node have not acknowledged.
@@ -134,6 +141,11 @@ private:
   void flush();
   /// Makes the peer skip all entries before `first`.
   void skip_to(peer&, number first);
+  bool is_starting() const noexcept { return stage_ < start_stage::synced; }
+  /// Returns the nodes on which a starting gateway may still find another one.
+  std::vector<std::string> unmet_nodes() const;
+  bool expects_gateways() const { return stage_ < start_stage::linked || !unmet_nodes().empty(); }
+  void drop_oldest();
   void trim_log();
   void notify_waiters();
   void schedule_tick();
@@ -148,8 +160,11 @@ private:
   number last_urgent_ = 0; ///< the last entry that is not an event, and so waits for no batch
   std::uint64_t end_offset_ = 0, end_backend_offset_ = 0;
   instant last_published_{};
-  std::map<std::string, peer> peers_; ///< by name
-  bool has_old_peers_ = false;        ///< some gateways do not acknowledge
+  instant last_dropped_{}; ///< when the entry before the log was published
+  start_stage stage_ = start_stage::alone;
+  std::vector<std::string> start_nodes_; ///< empty after the start
+  std::map<std::string, peer> peers_;    ///< by name
+  bool has_old_peers_ = false;           ///< some gateways do not acknowledge
   std::deque<waiter> waiters_;
   bool flush_due_ = false;
   timer tick_timer_, batch_timer_;

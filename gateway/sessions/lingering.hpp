@@ -43,6 +43,12 @@ public:
   void keep(const place& x, member_id who) {
     if (members_.contains(who)) places_.emplace(x, who);
   }
+  /// Takes the presences of a member that nothing has replaced.
+  std::vector<place> take_unreplaced(member_id who) {
+    auto all = members_.at(who);
+    std::erase_if(all, [&](const place& x) { return places_.erase({x, who}) == 0; });
+    return all;
+  }
   /// Forgets the member, and returns the places with which it was added.
   std::vector<place> remove(member_id who) {
     auto member = members_.extract(who);

@@ -37,10 +37,9 @@ constexpr const char* updates_replaced_text =
 
 client_setup session::with_checks(client_setup how, session_table& table) {
   how.gate = &table.topics_;
-  how.is_removed = [this, connected = table.context_.env.now()](const std::string& topic,
-                                                                const std::string& key) {
+  how.is_removed = [this](const std::string& topic, const std::string& key) {
     return std::ranges::find(removed_from_, topic) == removed_from_.end()
-           && table_.turns_away(topic, key, connected);
+           && table_.turns_away(topic, key, connected_at_);
   };
   return how;
 }
@@ -315,8 +314,8 @@ void session::disconnect() {
   close(1000, departure::disconnected);
 }
 
-void session::remove(const std::string& topic, const std::string& key) {
-  auto all = client_.close_channel(topic, key);
+void session::remove(const std::string& topic, const std::string& key, instant before) {
+  auto all = client_.close_channel(topic, key, before);
   if (all.empty()) return;
   ++context_.count.removed;
   if (removed_from_.size() >= context_.options.client.max_channels)

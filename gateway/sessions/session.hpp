@@ -49,7 +49,8 @@ public:
   /// leave at once.
   void disconnect();
   /// Ends the channel of that topic for good, if the client uses that key in it.
-  void remove(const std::string& topic, const std::string& key);
+  void remove(const std::string& topic, const std::string& key, instant before);
+  instant connected_at() const noexcept { return connected_at_; }
 
   /// Passes an update on to the tracker. Requires that `update_queue` has let it start.
   void start_update(update_meta&&);
@@ -83,6 +84,7 @@ private:
   member_id member();
 
   session_table& table_;
+  const instant connected_at_ = context_.env.now();
   /// The topics of the last removals. The client has been told, so its next join there is deliberate.
   std::vector<std::string> removed_from_;
   client client_;

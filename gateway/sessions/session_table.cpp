@@ -18,19 +18,20 @@ void session_table::collect_users(std::vector<std::string>& keys) const {
   for (const auto& [id, x] : all_) x->collect_keys(keys);
 }
 
-bool session_table::disconnect(const std::string& key) {
-  const auto users = users_of(key);
+bool session_table::disconnect(const std::string& key, instant before) {
+  auto users = users_of(key);
+  std::erase_if(users, [before](const auto& x) { return x->connected_at() > before; });
   for (const auto& x : users) {
     ++context_.count.disconnected;
     x->disconnect();
   }
-  for (const auto& topic : lingering_.topics_of(key)) end_grace(topic, key);
+  end_grace({}, key);
   return !users.empty();
 }
 
-bool session_table::remove(const std::string& topic, const std::string& key) {
+bool session_table::remove(const std::string& topic, const std::string& key, instant before) {
   const auto users = users_of(key);
-  for (const auto& x : users) x->remove(topic, key);
+  for (const auto& x : users) x->remove(topic, key, before);
   end_grace(topic, key);
   return !users.empty();
 }
@@ -77,8 +78,15 @@ bool session_table::turns_away(const std::string& topic, const std::string& key,
 }
 
 void session_table::end_grace(const std::string& topic, const std::string& key) {
-  while (const auto former = lingering_.replace({topic, key}))
-    context_.env.presences().untrack(former, topic, key);
+  auto& tracker = context_.env.presences();
+  for (const auto& one : topic.empty() ? lingering_.topics_of(key) : std::set{topic})
+    while (const auto former = lingering_.replace({one, key})) tracker.untrack(former, one, key);
+  for (auto i = replaced_.lower_bound({key, topic, 0}); i != replaced_.end();
+       i = replaced_.erase(i)) {
+    const auto& [its_key, its_topic, who] = *i;
+    if (its_key != key || (!topic.empty() && its_topic != topic)) break;
+    tracker.untrack(who, its_topic, key);
+  }
 }
 
 void session_table::on_diff(const diff& changes) {
@@ -91,19 +99,26 @@ void session_table::on_diff(const diff& changes) {
     for (const auto* x : new_joins(one)) {
       if (x->who.replica.name == context_.env.presences().node_name()) continue;
       if (const auto former = lingering_.replace({one.topic, x->key}))
-        replaced_.push_back({context_.env.now() + overlap, former, {one.topic, x->key}});
+        untrack_after_successor(former, {one.topic, x->key, x->who.replica.name, x->ref});
     }
-  if (!overlap_timer_.pending()) untrack_replaced();
 }
 
-void session_table::untrack_replaced() {
-  for (; !replaced_.empty(); replaced_.pop_front()) {
-    const auto& x = replaced_.front();
-    if (x.until > context_.env.now())
-      return overlap_timer_.set(x.until, [this] { untrack_replaced(); });
-    if (grace_timers_.contains(x.who))
-      context_.env.presences().untrack(x.who, x.where.first, x.where.second);
-  }
+void session_table::untrack_after_successor(member_id who, const msg::successor& x) {
+  replaced_.emplace(x.key, x.topic, who);
+  successors_.await(x, [this, who, topic = x.topic, key = x.key] {
+    const bool is_tracked = replaced_.erase({key, topic, who}) != 0;
+    const auto grace = graces_.find(who);
+    if (grace == graces_.end()) return;
+    if (is_tracked) context_.env.presences().untrack(who, topic, key);
+    if (--grace->second.replaced == 0 && !grace->second.end.pending()) end_lingering(who);
+  });
+  ++graces_.at(who).replaced;
+}
+
+void session_table::on_grace_over(member_id who) {
+  if (graces_.at(who).replaced == 0) return end_lingering(who);
+  for (const auto& [topic, key] : lingering_.take_unreplaced(who))
+    context_.env.presences().untrack(who, topic, key);
 }
 
 void session_table::close_all(const std::string& why) {
@@ -111,11 +126,11 @@ void session_table::close_all(const std::string& why) {
   all.reserve(all_.size());
   for (const auto& [id, x] : all_) all.push_back(x->shared_from_this());
   for (const auto& x : all) x->close(1012, why);
-  while (!grace_timers_.empty()) end_lingering(grace_timers_.begin()->first);
+  while (!graces_.empty()) end_lingering(graces_.begin()->first);
 }
 
 void session_table::end_lingering(member_id who) {
-  grace_timers_.erase(who);
+  graces_.erase(who);
   for (const auto& [topic, key] : lingering_.remove(who)) topics_.release(topic);
   context_.env.presences().end_member(who);
 }
@@ -123,8 +138,8 @@ void session_table::end_lingering(member_id who) {
 void session_table::linger(member_id who, const std::vector<lingering_members::place>& places,
                            millis grace) {
   lingering_.add(who, places);
-  grace_timers_.try_emplace(who, context_.timers)
-      .first->second.set(context_.env.now() + grace, [this, who] { end_lingering(who); });
+  graces_.try_emplace(who, context_.timers)
+      .first->second.end.set(context_.env.now() + grace, [this, who] { on_grace_over(who); });
 }
 
 void session_table::start_waiting_updates() {

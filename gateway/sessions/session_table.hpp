@@ -10,15 +10,17 @@
 #include "gateway/load/deferred_step.hpp"
 #include "gateway/load/slow_clients.hpp"
 #include "gateway/peers/recent_removals.hpp"
+#include "gateway/peers/successor_watch.hpp"
 #include "gateway/rooms/rooms.hpp"
 #include "gateway/sessions/lingering.hpp"
 #include "gateway/sessions/update_queue.hpp"
 
 #include <cstdint>
-#include <deque>
 #include <map>
 #include <memory>
+#include <set>
 #include <string>
+#include <tuple>
 #include <unordered_map>
 #include <vector>
 
@@ -28,13 +30,9 @@ class session;
 
 class session_table {
 public:
-  /// How long a presence outlasts the join that replaces it on another node. Otherwise the leave
-  /// could reach a third node before that join. It is longer than a one-way trip between
-  /// continents.
-  static constexpr millis overlap{250};
-
   session_table(context& c, load_control& load, const slow_clients& slow, rooms& topics,
-                broadcaster& events, application& handlers, recent_removals& removals)
+                broadcaster& events, application& handlers, recent_removals& removals,
+                successor_watch& successors)
       : context_(c),
         load_(load),
         slow_(slow),
@@ -42,6 +40,7 @@ public:
         events_(events),
         handlers_(handlers),
         removals_(removals),
+        successors_(successors),
         updates_(c.capacity.updates_in_flight) {}
 
   /// Returns the sessions by their ids.
@@ -52,10 +51,11 @@ public:
   void on_diff(const diff&);
   /// Ends the connections of all clients that use the key, with their presences. Returns true if
   /// there were any.
-  bool disconnect(const std::string& key);
+  /// Those that began after `before` stay.
+  bool disconnect(const std::string& key, instant before);
   /// Ends the channels of one topic in which clients use the key, with their presences.
   /// Returns true if any client used the key.
-  bool remove(const std::string& topic, const std::string& key);
+  bool remove(const std::string& topic, const std::string& key, instant before);
   /// Appends the keys that the clients use.
   void collect_users(std::vector<std::string>& keys) const;
   /// Asks all clients to reconnect.
@@ -63,10 +63,10 @@ public:
 
 private:
   friend class session;
-  struct replaced_presence {
-    instant until;
-    member_id who = 0;
-    lingering_members::place where;
+  struct grace_period {
+    explicit grace_period(timer_queue& timers) : end(timers) {}
+    timer end;
+    std::size_t replaced = 0; ///< presences that wait until all gateways show their successors
   };
 
   std::vector<std::shared_ptr<session>> users_of(const std::string& key) const;
@@ -79,8 +79,9 @@ private:
   /// retained in `topics_`.
   void linger(member_id, const std::vector<lingering_members::place>&, millis grace);
   void end_lingering(member_id);
-  void untrack_replaced();
-  /// Removes the presences that closed connections have left there.
+  void on_grace_over(member_id);
+  void untrack_after_successor(member_id, const msg::successor&);
+  /// Removes the presences that closed connections have left there. An empty topic stands for all.
   void end_grace(const std::string& topic, const std::string& key);
   /// Passes waiting updates of clients on to the tracker, now or when the load allows it.
   void start_waiting_updates();
@@ -93,6 +94,7 @@ private:
   broadcaster& events_;
   application& handlers_;
   recent_removals& removals_;
+  successor_watch& successors_;
   std::uint64_t last_id_ = 0;
   std::unordered_map<std::uint64_t, session*> all_;
   /// The events of closed sessions that still wait for the application, by the id of the session.
@@ -101,9 +103,8 @@ private:
   update_queue updates_;
   deferred_step later_updates_{load_, [this] { return start_next_updates(), false; }};
   lingering_members lingering_;
-  std::map<member_id, timer> grace_timers_;
-  std::deque<replaced_presence> replaced_; ///< during their `overlap`, oldest first
-  timer overlap_timer_{context_.timers};
+  std::map<member_id, grace_period> graces_;
+  std::set<std::tuple<std::string, std::string, member_id>> replaced_; ///< by key, then topic
 };
 
 } // namespace rollcall::gateway

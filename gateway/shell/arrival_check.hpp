@@ -1,6 +1,6 @@
 // Finds out how much a starting gateway knows of its cluster. `request_gate` acts on the result.
 //
-// Thread-safety: `missing` in any thread, `poll` in one thread at a time.
+// Thread-safety: `missing` in any thread, the rest in one thread at a time.
 #pragma once
 
 #include "gateway/load/request_gate.hpp"
@@ -9,6 +9,7 @@
 
 #include <mutex>
 #include <string>
+#include <vector>
 
 namespace rollcall::gateway {
 
@@ -17,11 +18,14 @@ public:
   /// Requires options that outlive this object.
   arrival_check(const tracker& t, const cluster_node& node, const gateway_options& options)
       : tracker_(t),
+        cluster_(node),
         readiness_(actors::make_start_check(t, node, options.alone_after)),
         node_(options.unready.target<node_readiness>()) {}
 
   /// Asks the trackers, which blocks for a moment. `gateways`: the tracker of `peer_links`.
   start_stage poll(const tracker& gateways);
+  /// Returns the names of the peers at the last `poll`, or the addresses of seeds that have none.
+  std::vector<std::string> nodes() const;
   /// Returns what was missing at the last `poll`.
   std::string missing() const;
 
@@ -30,6 +34,8 @@ private:
   std::string advance(const tracker& gateways);
 
   const tracker tracker_;
+  const cluster_node cluster_;
+  std::vector<cluster_peer> peers_;
   std::function<actors::start_progress()> readiness_;
   const node_readiness* node_; ///< null outside the CLI
   start_stage stage_ = start_stage::alone;

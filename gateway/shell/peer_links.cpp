@@ -17,7 +17,8 @@ namespace {
 constexpr const char* meeting_topic = "gateways";
 constexpr const char* starting_topic = "starting";
 /// Fields of a gateway's meta; see `peer_gateway`. Gateways of earlier releases lack them.
-constexpr const char *repeats_field = "repeats", *confirms_field = "confirms";
+constexpr const char *repeats_field = "repeats", *confirms_field = "confirms",
+                     *shows_field = "shows";
 /// The sender of an event that is meant only for gateways that do not acknowledge. The others have
 /// it from the relay.
 constexpr const char* unconfirmed_sender = "for-older-gateways";
@@ -125,7 +126,8 @@ expected<std::unique_ptr<peer_links>> peer_links::start(caf::actor_system& syste
     return std::move(ref.error());
   if (auto ref = gateways->track(x->receiver_, starting_topic, e.name); !ref)
     return std::move(ref.error());
-  if (auto ref = gateways->track(x->receiver_, meeting_topic, e.name, {{confirms_field, true}});
+  if (auto ref = gateways->track(x->receiver_, meeting_topic, e.name,
+                                 {{confirms_field, true}, {shows_field, true}});
       !ref)
     return std::move(ref.error());
   const auto changed = [inbox](std::uint32_t, const auto&) {
@@ -167,7 +169,8 @@ std::vector<peer_gateway> peer_links::all() const {
     if (x.key() != name_)
       result.push_back({std::string{x.key()}, x.replica().name, visible.contains(x.ref()), true,
                         static_cast<bool>(x.meta()[confirms_field]), x.replica().inc,
-                        gateways_.get_by_key(starting_topic, x.key()).empty()});
+                        gateways_.get_by_key(starting_topic, x.key()).empty(),
+                        static_cast<bool>(x.meta()[shows_field])});
   return result;
 }
 

@@ -354,7 +354,8 @@ void long_polls::joined(const diff& changes) {
         if (auto old = i->second.lock(); old && !old->may_own(*x))
           replaced.push_back(std::move(old));
     }
-  for (const auto& x : replaced) x->end(stopped_polling, session_table::overlap);
+  // Their presences linger, so that `session_table::on_diff` finds them.
+  for (const auto& x : replaced) x->end(stopped_polling, successor_watch::min_wait);
 }
 
 void long_polls::forget(std::string_view token) { sessions_.erase(session_of(token)); }

@@ -85,13 +85,20 @@ gateway::start_stage gateway_host::find_stage() {
   return start_stage::synced;
 }
 
+std::vector<std::string> gateway_host::other_nodes() const {
+  std::vector<std::string> names;
+  for (int n = 0; n < stage_.nodes.size(); ++n)
+    if (n != node_) names.push_back(world::name_of(n));
+  return names;
+}
+
 void gateway_host::catch_up() {
   from_shard([this, reached = find_stage()] {
     has_keys_ = stage_.now() >= keys_at_;
     if (!has_tracker()) return;
     if (stage_.options.bug != canary::endless_start || stage_.now() < started_at_ + max_time_alone
         || reached != gateway::start_stage::alone)
-      engine_->on_start_progress(reached, has_keys_);
+      engine_->on_start_progress(reached, has_keys_, other_nodes());
     if (!engine_->gate.is_open()) return stage_.after(20ms, in_gateway([this] { catch_up(); }));
     stage_.say(node_name_, "is ready");
     check_lists();

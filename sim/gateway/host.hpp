@@ -160,6 +160,7 @@ private:
   void send_state_to_feed(std::vector<presence>);
   void expire_lease(std::uint64_t number);
   gateway::start_stage find_stage();
+  std::vector<std::string> other_nodes() const;
   void catch_up();
   bool has_tracker() const noexcept { return stage_.now() < tracker_exited_at_; }
   /// Returns the error with which the tracker rejects all tracks and updates now, if any.

@@ -1,0 +1,109 @@
+#include "gateway/peers/successor_watch.hpp"
+
+#include <algorithm>
+#include <utility>
+
+namespace rollcall::gateway {
+
+namespace {
+
+/// Two rounds fit into `min_wait`.
+constexpr millis successor_round{100};
+/// Questions must not pile up in a link that stalls.
+constexpr millis successor_repeat{1000};
+constexpr std::size_t bytes_around_successor = 100; // an upper bound
+
+} // namespace
+
+void successor_watch::await(msg::successor what, std::function<void()> done) {
+  const auto now = context_.env.now();
+  if (!round_timer_.pending()) {
+    gateways_ = gateways_to_ask();
+    unanswered_.clear();
+    round_timer_.set(now, [this] { run_round(); });
+  }
+  const auto number = ++last_number_;
+  auto& x = waits_.try_emplace(number, context_.timers).first->second;
+  x.was_shown = !what.node.empty();
+  x.what = std::move(what);
+  x.done = std::move(done);
+  x.since = now;
+  x.alarm.set(now + min_wait, [this, number] { review(number); });
+}
+
+bool successor_watch::shows(const msg::successor& x, const std::string& asking_node) const {
+  const auto all = context_.env.presences().list(x.topic);
+  for (auto i = all.lower_bound(x.key); i != all.end() && (*i).key() == x.key; ++i) {
+    const auto one = *i;
+    if (x.node.empty() ? one.replica().name != asking_node
+                       : one.replica().name == x.node && one.ref() >= x.since)
+      return true;
+  }
+  return false;
+}
+
+std::set<std::string> successor_watch::gateways_to_ask() const {
+  std::set<std::string> names;
+  for (const auto& x : context_.env.peers().all())
+    if (x.answers_shows && x.node != context_.env.presences().node_name()
+        && others_.is_linked(x.name))
+      names.insert(x.name);
+  return names;
+}
+
+void successor_watch::run_round() {
+  if (waits_.empty()) return;
+  const auto now = context_.env.now();
+  round_timer_.set(now + successor_round, [this] { run_round(); });
+  gateways_ = gateways_to_ask();
+  std::erase_if(unanswered_, [now](const auto& x) { return now - x.second >= successor_repeat; });
+  for (const auto& gateway : gateways_)
+    if (!unanswered_.contains(gateway)) ask(gateway);
+}
+
+void successor_watch::ask(const std::string& gateway) {
+  const msg::shows_query empty{context_.env.presences().node_name()};
+  auto query = empty;
+  std::size_t bytes = 0;
+  const auto send = [&] {
+    unanswered_[gateway] = context_.env.now();
+    msg::send(context_, gateway, std::exchange(query, empty));
+    bytes = 0;
+  };
+  for (const auto& [number, x] : waits_) {
+    if (x.confirmed.contains(gateway)) continue;
+    query.numbered.emplace_back(number, x.what);
+    bytes += x.what.topic.size() + x.what.key.size() + x.what.node.size() + bytes_around_successor;
+    if (bytes > context_.env.peers().max_bytes() / 4) send();
+  }
+  if (bytes != 0) send();
+}
+
+void successor_watch::review(std::uint64_t number) {
+  auto& x = waits_.at(number);
+  const auto now = context_.env.now();
+  const bool is_shown = shows(x.what, context_.env.presences().node_name());
+  const bool has_left = std::exchange(x.was_shown, is_shown) && !is_shown;
+  if (has_left || now >= x.since + max_wait || std::ranges::includes(x.confirmed, gateways_))
+    return waits_.extract(number).mapped().done();
+  x.alarm.set(now + successor_round, [this, number] { review(number); });
+}
+
+bool successor_watch::on_message(const std::string& from, const msg::any& m) {
+  if (const auto* query = std::get_if<msg::shows_query>(&m)) {
+    msg::shows_reply reply;
+    for (const auto& [number, x] : query->numbered)
+      if (shows(x, query->node)) reply.shown.push_back(number);
+    msg::send(context_, from, std::move(reply));
+    return true;
+  }
+  const auto* reply = std::get_if<msg::shows_reply>(&m);
+  if (reply == nullptr) return false;
+  unanswered_.erase(from);
+  for (const auto number : reply->shown)
+    if (const auto found = waits_.find(number); found != waits_.end())
+      found->second.confirmed.insert(from);
+  return true;
+}
+
+} // namespace rollcall::gateway

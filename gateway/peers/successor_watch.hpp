@@ -1,0 +1,61 @@
+// Says when a presence may leave that another node has replaced: once the linked gateways show its
+// successor. If it left earlier, a gateway whose link to that node is slow would see the user go
+// offline.
+//
+// Thread-safety: the gateway's thread only.
+#pragma once
+
+#include "gateway/peers/relay.hpp"
+
+#include <functional>
+#include <map>
+#include <set>
+#include <string>
+#include <vector>
+
+namespace rollcall::gateway {
+
+class successor_watch {
+public:
+  /// Nodes without a gateway, and gateways up to release 0.13.0, cannot be asked. They get this
+  /// time, which is longer than a one-way trip between continents.
+  static constexpr millis min_wait{250};
+  /// As long as a claim waits for a peer that hangs.
+  static constexpr millis max_wait{10'000};
+
+  successor_watch(context& c, const relay& others) : context_(c), others_(others) {}
+
+  /// Calls `done` once, later. A successor whose node is named must have been shown here. The wait
+  /// also ends if the successor leaves again.
+  void await(msg::successor, std::function<void()> done);
+  /// Returns false if the message is not for this class.
+  bool on_message(const std::string& from, const msg::any&);
+
+private:
+  struct wait {
+    explicit wait(timer_queue& timers) : alarm(timers) {}
+
+    msg::successor what;
+    std::function<void()> done;
+    instant since{};
+    bool was_shown = false;          ///< here
+    std::set<std::string> confirmed; ///< the gateways that show it
+    timer alarm;
+  };
+
+  bool shows(const msg::successor&, const std::string& asking_node) const;
+  std::set<std::string> gateways_to_ask() const;
+  void ask(const std::string& gateway);
+  void run_round();
+  void review(std::uint64_t number);
+
+  context& context_;
+  const relay& others_;
+  std::map<std::uint64_t, wait> waits_; ///< by number; each stands for a presence of this gateway
+  std::uint64_t last_number_ = 0;
+  std::set<std::string> gateways_;            ///< those to ask, as of the last round
+  std::map<std::string, instant> unanswered_; ///< when a gateway was asked that has not replied
+  timer round_timer_{context_.timers};
+};
+
+} // namespace rollcall::gateway
