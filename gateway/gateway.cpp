@@ -379,7 +379,7 @@ struct server::impl {
     };
     shared.bell->post([&c = shared, begin] { c.application_events->after_accepted(begin); });
     // The wait is bounded, because the gateway may stop, or a handler may wait for this thread.
-    if (!is_own_thread() && !actors::runs_a_handler(system))
+    if (!is_own_thread() && !detail::runs_a_handler(system))
       result.wait_for(backend_queue::max_wait + relay::confirmation_timeout);
   }
 

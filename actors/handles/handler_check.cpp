@@ -3,10 +3,10 @@
 #include "actors/shard/handler_host.hpp"
 #include "rollcall/detail/caf_system.hpp"
 
-namespace rollcall::actors {
+namespace rollcall::detail {
 
 bool runs_a_handler(const caf::actor_system& system) {
-  return handler_scope::inside(&system) || compat::is_scheduled_actor();
+  return actors::handler_scope::inside(&system) || compat::is_scheduled_actor();
 }
 
-} // namespace rollcall::actors
+} // namespace rollcall::detail

@@ -369,7 +369,6 @@ void relay::on_peers_changed() {
     if (was_up || x.up || seen_too_late) x.last_seen = now;
     if (was_up && !x.up && x.linked) local_.gateway_gone(name, false);
     if (!x.up || was_up || x.stopped) continue;
-    if (!std::exchange(x.met, true)) local_.new_gateway(name);
     x.expected = true;
     if (!std::exchange(x.active, true)) {
       x.first = is_starting() ? log_begin() : last_ + 1;
@@ -378,6 +377,8 @@ void relay::on_peers_changed() {
     x.sent = x.acknowledged;
     x.resend_delay = first_resend_delay;
     send_pending(name, x);
+    // After the log, so that no removal overtakes the events before it.
+    if (!std::exchange(x.met, true)) local_.new_gateway(name);
   }
   notify_waiters();
   local_.resume_backend();

@@ -171,6 +171,7 @@ public:
       x->at->execute([x] { x->at->logic().polls->abandoned(x->token, x->number); });
   }
   void stall(instant length) override { stalled_until_ = stage_.now() + length; }
+  instant held_until() const override { return held_until_; }
 
 private:
   static constexpr int max_attempts = 3;
@@ -210,6 +211,8 @@ private:
   /// What `http_connection` does with the request.
   void serve(const std::shared_ptr<exchange>& x) {
     auto& polls = *x->at->logic().polls;
+    if (home_ && x->at != home_ && stage_.now() < x->at->dialed_at())
+      held_until_ = x->at->dialed_at();
     const auto respond = [weak = weak_from_this(), held = std::weak_ptr{x}](std::string json) {
       const auto self = weak.lock();
       if (const auto y = held.lock(); self && y) self->on_response(y, std::move(json));
@@ -273,7 +276,7 @@ private:
   std::uint64_t polls_ = 0;
   std::shared_ptr<exchange> held_poll_, held_post_;
   std::weak_ptr<exchange> waiting_poll_;
-  instant stalled_until_{0}, handled_at_{0};
+  instant stalled_until_{0}, handled_at_{0}, held_until_{0};
 };
 
 } // namespace

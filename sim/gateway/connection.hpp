@@ -34,6 +34,8 @@ public:
   virtual void slow_down() = 0;
   /// The gateway that has the session. Requires that the connection was opened.
   virtual const std::shared_ptr<gateway_host>& home() const = 0;
+  /// Returns until when a request has had to wait at a starting gateway that no peer had dialed.
+  virtual instant held_until() const { return instant{0}; }
 };
 
 /// Returns a running gateway, as a balancer picks it; null if there is none.

@@ -446,7 +446,7 @@ void page::check_progress() {
     channel none;
     none.join_ref = "null";
     push("phoenix", none, "heartbeat", "{}");
-  } else if (must_progress && waited > allowed_lag("phoenix")) {
+  } else if (must_progress && lag_since(heartbeat_at_) > allowed_lag("phoenix")) {
     stage_.fail("G13: the heartbeat of " + key_ + " has got no reply");
   }
   if (!must_progress) return;
@@ -465,6 +465,10 @@ void page::check_served(const std::string& topic, const channel& x) const {
     stage_.fail("G18: " + key_ + " stays in " + topic + " without a list");
   if (told_of - sweep_period > connection_->home()->tracker_exited_at())
     stage_.fail("G18: " + key_ + " stays in " + topic + " without a tracker");
+}
+
+instant page::lag_since(instant x) const {
+  return stage_.now() - std::max(x, connection_->held_until());
 }
 
 instant page::forwarding_lag() const {
@@ -491,7 +495,7 @@ void page::check_lag(const std::string& topic, channel& x) {
   std::erase_if(x.wrong_since, [&](const auto& one) { return !wrong.contains(one.first); });
   const auto limit = allowed_lag(topic);
   for (const auto& [ref, key] : wrong)
-    if (stage_.now() - x.wrong_since.try_emplace(ref, stage_.now()).first->second > limit)
+    if (lag_since(x.wrong_since.try_emplace(ref, stage_.now()).first->second) > limit)
       stage_.fail(("G13: the list of " + key_).append(" stays wrong about ").append(key));
 }
 

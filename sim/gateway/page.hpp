@@ -97,6 +97,8 @@ private:
   void on_track_reply(channel&, const gateway::frame&);
   /// A long poll may be forwarded over the link that stalls.
   instant forwarding_lag() const;
+  /// The wait of a long poll at a starting gateway does not count, since the manual names it.
+  instant lag_since(instant) const;
   instant allowed_lag(const std::string& topic) const;
   void check_served(const std::string& topic, const channel&) const;
   void check_lag(const std::string& topic, channel&);

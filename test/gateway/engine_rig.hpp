@@ -98,6 +98,7 @@ public:
   std::deque<answer> unanswered; ///< tracks and updates
   std::vector<meta> updates;     ///< all that have reached the tracker
   std::size_t untracks = 0, announcements = 0;
+  std::uint64_t last_subscription = 0;
   bool has_tracker = true;
   /// The next `post`, or the next update, runs out of memory.
   bool post_fails = false, update_fails = false;
@@ -140,6 +141,7 @@ private:
   }
   void untrack(member_id, std::string, std::string) override { ++untracks; }
   void subscribe(std::string topic, std::uint64_t id) override {
+    last_subscription = id;
     post([this, topic, id] { logic->topics->on_state(topic, id, {}); });
   }
   void unsubscribe(std::string, std::uint64_t) override {}

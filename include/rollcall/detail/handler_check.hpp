@@ -3,9 +3,9 @@
 
 #include <caf/fwd.hpp>
 
-namespace rollcall::actors {
+namespace rollcall::detail {
 
 /// Returns true if this thread runs a scheduled actor, or a handler of a tracker of that system.
 bool runs_a_handler(const caf::actor_system&);
 
-} // namespace rollcall::actors
+} // namespace rollcall::detail

@@ -130,6 +130,7 @@ test("people see each other's avatars, typing, cursors and messages, and hear fr
   app.gateway = await Program.start(app.gateway.args)
   await app.followed()
   await sees(ada, "#status", "1 online")
+  await hears(ada, "You may have missed some messages.")
   const carol = await enter("Carol\u2028C")
   await hears(ada, "Carol\u2028C is online")
 

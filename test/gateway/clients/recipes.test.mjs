@@ -4,7 +4,8 @@ import assert from "node:assert/strict"
 import { once } from "node:events"
 import { readFileSync } from "node:fs"
 import { EventSource } from "eventsource"
-import { connect, gateway, join, member, named, raw, token, until } from "./harness.mjs"
+import { RealtimeClient } from "@supabase/realtime-js"
+import { WebSocket, connect, gateway, join, member, named, raw, token, until } from "./harness.mjs"
 import { file, manualBlocks } from "./identity.mjs"
 import { exitAfterTests } from "./network.mjs"
 import { languages, lastSeenReader } from "./readers.mjs"
@@ -100,6 +101,14 @@ test("with the rules for the topic online, only the backend gets its changes", a
   for (const x of pages) x.say("1", "1", "online", "phx_join", {})
   await until(() => rows.length === 2, "both users")
   assert.doesNotMatch(JSON.stringify(["presence_state", "presence_diff"].map(x => named(pages[0], x))), /bob/)
+
+  const client = new RealtimeClient(`ws://${a.http}/socket`, { transport: WebSocket, params: { apikey: signed({ sub: "cy" }) } })
+  t.after(() => client.disconnect())
+  const channel = client.channel("online").subscribe()
+  await until(() => channel.state === "joined", "the join of realtime-js")
+  for (const n of [1, 2]) assert.equal(await channel.track({ n }), "ok")
+  const listed = await fetch(`${a.url}/api/topics/realtime:online?token=${signed({ role: "backend" })}`)
+  assert.deepEqual([(await listed.json()).count, channel.presenceState()], [1, {}])
 })
 
 test("no text of a user puts a line break into a stream", async t => {

@@ -146,3 +146,25 @@ test("a gateway that is its own only seed keeps its sessions", t => Promise.all(
   tab.say("1", "1", "room", "phx_join", { key: "ada" })
   assert.equal(await Promise.race([tab.hear("presence_state").then(() => "list"), tab.closed]), "list", host)
 })))
+
+test("the only running gateway keeps its sessions", t => Promise.all(["127.0.0.1", "localhost"].map(async host => {
+  const a = await gateway("--seed", `${host}:${await freePort()}`, "--alone-after", "10s")
+  t.after(() => a.stop())
+  const tab = await raw(a)
+  tab.say("1", "1", "room", "phx_join", { key: "ada" })
+  assert.equal(await Promise.race([tab.hear("presence_state").then(() => "list"), tab.closed]), "list", host)
+})))
+
+test("commands right after the start reach the other gateways", async t => {
+  const a = await gateway(), ada = await member(a, "room", "ada")
+  t.after(() => a.kill())
+  a.child.kill("SIGSTOP")
+  const job = await Program.start(["--name", "job", "--seed", a.ready.listen, "--alone-after", "10min"])
+  await job.ask("broadcast", { topic: "room", event: "news" })
+  const disconnected = job.ask("disconnect", { key: "ada" })
+  a.child.kill("SIGCONT")
+  await disconnected
+  await job.kill()
+  await ada.hear("phx_close")
+  assert.deepEqual(["news", "phx_missed"].map(x => named(ada, x).length), [1, 0])
+})

@@ -1,0 +1,183 @@
+// The handlers of an embedded gateway, judged by what phoenix.js and realtime-js show.
+import test from "node:test"
+import assert from "node:assert/strict"
+import { RealtimeClient } from "@supabase/realtime-js"
+import { EventSource } from "eventsource"
+import { application } from "./application.mjs"
+import { WebSocket, connect, join, member, metas, named, patience, push, raw, token, until } from "./harness.mjs"
+import { file } from "./identity.mjs"
+import { exitAfterTests } from "./network.mjs"
+
+exitAfterTests()
+
+const secret = "a secret of thirty-two bytes, or more"
+const withTokens = ["--jwt-secret-file", file(secret), "--allow", "read on *", "--allow", "track, broadcast on * if role"]
+const jwt = (sub, role, more) => token({ sub, role, ...more }, { secret })
+const staffOnly = ({ topic, claims }) => topic.includes("staff") && claims.role !== "staff" ? "staff_only" : "pass"
+
+async function embedded(t, handlers, args = [], name = "a") {
+  const x = await application(["--name", name, ...args], handlers)
+  t.after(() => x.kill())
+  return x
+}
+async function tab(t, where, topic, params, authToken) {
+  const socket = connect(where, { authToken })
+  t.after(() => socket.disconnect())
+  const x = join(socket, topic, params)
+  assert.ok((await x.reply).ok)
+  return { ...x, socket }
+}
+function supabase(t, where, accessToken) {
+  const client = new RealtimeClient(`ws://${where.http}/realtime/v1`, {
+    transport: WebSocket, params: { apikey: "sb_publishable_x" }, timeout: patience, accessToken: async () => accessToken,
+  })
+  t.after(() => client.disconnect())
+  return client.setAuth().then(() => client)
+}
+const http = (where, bearer, path, body) => fetch(`${where.url}/api/${path}`,
+  { method: body ? "POST" : "GET", body, headers: { authorization: `Bearer ${bearer}` } })
+// Returns a promise with a method that resolves it.
+function latch() {
+  let open
+  return Object.assign(new Promise(resolve => { open = resolve }), { open })
+}
+
+test("the fallback of realtime-js to HTTP passes joins and events", async t => {
+  const a = await embedded(t, { joins: staffOnly, events: () => "pass" }, withTokens), heard = []
+  const ada = await tab(t, a, "realtime:staff", {}, jwt("ada", "staff"))
+  ada.channel.on("broadcast", x => heard.push(x.event))
+  for (const [key, role, result] of [["bob", "member", "error"], ["cy", "staff", "ok"]]) {
+    const client = await supabase(t, a, jwt(key, role))
+    assert.equal(await client.channel("staff").send({ type: "broadcast", event: key, payload: {} }), result)
+  }
+  await until(() => heard.length > 0, "the event")
+  assert.deepEqual(heard, ["cy"])
+  assert.deepEqual(a.calls.events.map(x => [x.key, x.event, x.payload.event, x.byHttp]), [["cy", "broadcast", "cy", true]])
+})
+
+test("a batch with a refused event is not sent, and the listeners hear of the part that was stored", async t => {
+  const a = await embedded(t, { events: x => x.payload.event }, withTokens), heard = []
+  const ada = await tab(t, a, "realtime:1", {}, jwt("ada", "staff"))
+  for (const name of ["broadcast", "phx_missed"]) ada.channel.on(name, x => heard.push(x.event ?? x.missed))
+  const send = (...events) => http(a, jwt("bob", "member"), "broadcast", JSON.stringify({ messages: events.map(event => ({ topic: "1", event })) }))
+  assert.equal((await send("ok", "pass")).status, 202)
+  assert.equal((await (await send("pass", "muted", "pass")).json()).error, "muted")
+  await until(() => heard.length === 2, "the notice")
+  assert.deepEqual(heard, ["pass", 1])
+})
+
+test("a stream asks joins for each topic that appears, and ends if there is no answer", async t => {
+  const a = await embedded(t, { joins: x => x.byHttp && x.topic === "room:broken" ? undefined : staffOnly(x) }, withTokens), seen = []
+  const stream = new EventSource(`${a.url}/api/changes?prefix=room:&token=${jwt("bob")}`)
+  t.after(() => stream.close())
+  for (const name of ["synced", "join", "end"])
+    stream.addEventListener(name, ({ data }) => seen.push(JSON.parse(data).topic ?? JSON.parse(data).error ?? name))
+  await until(() => seen.length === 1, "the snapshot")
+  for (const topic of ["room:staff", "room:1"]) await tab(t, a, topic, {}, jwt("ada", "staff"))
+  await until(() => seen.includes("room:1"), "the join")
+  await tab(t, a, "room:broken", {}, jwt("ada", "staff"))
+  await until(() => seen.length >= 3, "the end")
+  assert.deepEqual(seen.slice(0, 3), ["synced", "room:1", "unavailable"])
+  for (const path of ["topics", "topics/room:broken"]) assert.equal((await http(a, jwt("bob"), path)).status, 503)
+})
+
+test("joins is asked again if a new token has other claims", async t => {
+  const a = await embedded(t, { joins: staffOnly, departed() {} }, withTokens)
+  const { channel } = await tab(t, a, "staff", { ticket: 7 }, jwt("ada", "staff"))
+  const renew = (role, more) => push(channel, "access_token", { access_token: jwt("ada", role, more) })
+  await renew("staff", { iat: 1, jti: "next" })
+  await renew("staff", { name: "Ada" })
+  await tab(t, a, "barrier", { track: false }, jwt("bob"))
+  assert.deepEqual(a.calls.joins.slice(0, -1).map(x => [x.key, x.payload.ticket, x.claims.name]), [["ada", 7, undefined], ["ada", 7, "Ada"]])
+  assert.ok((await push(channel, "update", {})).ok)
+  await renew("member")
+  await until(() => channel.state === "closed" && a.calls.departed.length > 0, "the end of the channel")
+  await a.ask("stop")
+  assert.deepEqual(a.calls.departed, [{ why: "the client's new token lacks the permission" }])
+})
+
+for (const more of [{}, { authorize() {} }])
+  test(`a publishable key connects, and joins gets nobody without a token${more.authorize ? ", with authorize" : ""}`, async t => {
+    const a = await embedded(t, { joins: () => "ok", ...more }, withTokens.slice(0, 2))
+    const eve = await raw(a, { path: "/realtime/v1/websocket?vsn=2.0.0&apikey=sb_publishable_x" })
+    const steps = [["phx_join", {}], ["phx_join", { config: {}, access_token: jwt("eve") }], ["access_token", { access_token: "a.b.c" }], ["phx_join", {}]]
+    for (const [i, step] of steps.entries()) {
+      eve.say(null, `${i}`, "realtime:1", ...step)
+      assert.equal((await eve.reply(`${i}`))[4].status, i === 1 ? "ok" : "error")
+    }
+    const channel = (await supabase(t, a, jwt("ada"))).channel("1").subscribe()
+    await until(() => channel.state === "joined", "the join")
+    assert.deepEqual(a.calls.joins.map(x => x.claims.sub), ["eve", "ada"])
+  })
+
+test("events learns whether its client may broadcast", async t => {
+  const a = await embedded(t, { events: () => "ok" }, withTokens)
+  for (const role of [undefined, "member"]) await push((await tab(t, a, "room", { track: false }, jwt("ada", role))).channel, "say", {})
+  assert.deepEqual(a.calls.events.map(x => [x.mayBroadcast, x.byHttp]), [[false, false], [true, false]])
+})
+
+test("an exception of authorize is temporary, and texts of clients stay in their place", async t => {
+  const a = await embedded(t, { authorize() {} })
+  assert.equal((await http(a, "any", "topics?throw=away")).status, 503)
+  assert.equal((await http(a, "any", "broadcast/1/events/e", '{},"x":1')).status, 400)
+  await fetch(a.url + "/socket/longpoll?vsn=3%0Asecond")
+  await until(() => a.log.includes("second"), "the warning")
+  assert.doesNotMatch(a.log, /^second/m)
+})
+
+for (const how of ["its sender leaves", "its sender closes", "the gateway stops"])
+  test(`an event that waits for the application is heard although ${how}`, async t => {
+    const stored = latch(), b = await embedded(t, {}, [], "b")
+    const a = await embedded(t, { events: () => stored }, ["--seed", b.ready.listen])
+    const bob = await member(b, "room", "bob"), ada = await member(a, "room", "ada")
+    for (const n of [1, 2]) ada.say("1", "e" + n, "room", "said", { n })
+    await until(() => a.calls.events.length === 2 && JSON.stringify(bob.frames).includes("ada"), "the handler")
+    if (how.endsWith("leaves")) ada.say("1", "2", "room", "phx_leave", {})
+    if (how.endsWith("closes")) ada.close()
+    const stopped = how.endsWith("stops") && a.ask("stop")
+    await until(() => named(bob, "presence_diff").some(x => x.leaves.ada), "her leave")
+    stored.open("pass")
+    await until(() => named(bob, "said").length === 2, "the events")
+    assert.deepEqual(named(bob, "said"), [{ n: 1 }, { n: 2 }])
+    await stopped
+  })
+
+for (const how of ["late", "only when it is asked again"])
+  test(`open pages get a profile that comes ${how}, and a new one after a rejoin`, async t => {
+    const recovered = latch(), names = { ada: "Ada" }
+    const a = await embedded(t, {
+      async fetch({ keys }) {
+        if (keys.includes("bob") && how === "late") await recovered
+        if (keys.every(x => names[x])) return names
+      },
+    })
+    const ada = await tab(t, a, "realtime:1", { key: "ada" })
+    const other = (await supabase(t, a, "any")).channel("1").on("presence", { event: "sync" }, () => {}).subscribe()
+    const show = (...wanted) => until(() => [metas(ada.presence, "bob"), other.presenceState().bob ?? []]
+      .every(all => all.map(x => x.name ?? "nameless").join() === wanted.join()), wanted.join())
+    const bob = await tab(t, a, "realtime:1", { key: "bob" })
+    await show("nameless")
+    names.bob = "Bob"
+    recovered.open()
+    await show("Bob")
+    assert.equal(metas(ada.presence, "bob")[0].phx_ref, (await bob.reply).ok.ref)
+    names.bob = "Robert"
+    bob.channel.leave()
+    join(bob.socket, "realtime:1", { key: "bob" })
+    await show("Robert")
+    names.bob = "Rob"
+    const second = await tab(t, a, "realtime:1", { key: "bob" })
+    await show("Rob", "Rob")
+    for (const x of [bob, second]) x.socket.disconnect()
+    await show()
+  })
+
+test("the joins in a count have their profiles", async t => {
+  const a = await embedded(t, { fetch: ({ keys }) => Object.fromEntries(keys.map(x => [x, "known"])) }, ["--max-listed", "1"])
+  const ada = await member(a, "room", "ada")
+  let guests = 0
+  await until(async () => {
+    await tab(t, a, "room", { key: "guest" + ++guests })
+    return JSON.stringify(named(ada, "presence_count")).includes('"name":"known"')
+  }, "a profile")
+})
