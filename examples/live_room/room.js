@@ -116,7 +116,8 @@ async function enter() {
   channel.on("cursor", showCursor)
   channel.on("message", ({ text, phx_sender: { key } }) => addLine("message", text, people.get(key)?.name ?? key))
   channel.on("notice", ({ text }) => addLine("notice", text)) // only the backend can send this event
-  channel.on("phx_missed", () => addLine("notice", "You may have missed some messages."))
+  const missed = () => addLine("notice", "You may have missed some messages.")
+  channel.on("phx_missed", missed)
   // A token lasts for an hour, and the gateway closes the connection when it expires.
   const renewal = setInterval(async () => {
     session = await logIn().catch(() => session)
@@ -131,7 +132,10 @@ async function enter() {
     $("status").textContent = "You were removed from this room."
   })
   channel.join()
-    .receive("ok", ({ key }) => { myKey = key })
+    .receive("ok", ({ key }) => {
+      if (myKey) missed() // Nobody keeps the messages for a page that reconnects, as in a deploy.
+      myKey = key
+    })
     .receive("error", why => { $("status").textContent = why.message ?? why.reason })
   shareTyping(channel)
   shareCursor(channel)
