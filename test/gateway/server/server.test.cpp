@@ -65,7 +65,7 @@ TEST_CASE("server: names that come late are shown all the same", "[gateway]") {
   ada.push("room", "phx_join", R"({"key":"ada"})");
   CHECK(ada.hears({"presence_state", R"("ada")"}));
   asked.get_future().get()();
-  CHECK(ada.hears({"presence_state", "ada.png"}));
+  CHECK(ada.hears({"presence_diff", "ada.png"}));
   bob.push("room", "phx_join", R"({"track":false})");
   CHECK(bob.hears({"presence_state", "ada.png"}));
 }
@@ -89,12 +89,12 @@ TEST_CASE("server: names that come late each time do not cost a state each time"
     const std::lock_guard guard(mutex);
     for (const auto& answer : std::exchange(asked, {})) answer();
   }
-  CHECK(ada.hears({"k0.png", "k5.png"}));
+  for (const auto* avatar : {"k0.png", "k5.png"}) CHECK(ada.hears({avatar}));
   const auto counters = p.web->metrics();
   const std::string name = "\nrollcall_gateway_states_encoded_total ";
   const auto at = counters.find(name);
   REQUIRE(at != std::string::npos);
-  CHECK(std::stoi(counters.substr(at + name.size())) < 6); // the first one, and two with names
+  CHECK(std::stoi(counters.substr(at + name.size())) == 1);
   caf::anon_send_exit(guest, caf::exit_reason::user_shutdown);
 }
 
