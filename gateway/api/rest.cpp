@@ -180,6 +180,7 @@ void list_admitted(core& c, const grant& rights, const respond& to,
   const auto decided = [&c, to, write, found](const http_access::verdicts& all) {
     if (all.failure) return to(*all.failure);
     std::erase_if(found->rows, [&](const topic_row& x) { return all.refused.contains(x.topic); });
+    found->total -= std::min(found->total, all.refused.size());
     respond_later(c, to, [write, found] { return http_reply{200, write(*found)}; });
   };
   boost::asio::post(c.blocking, [&c, rights, find, found, decided] {

@@ -434,7 +434,7 @@ std::string client::take_grant(grant fresh, bool may_switch, actions& out) {
     const auto at = next++;
     auto& [topic, x] = *at;
     x.sender.clear();
-    if (!setup_.asks_joins && !check_permissions(at, out)) continue;
+    if (!x.waiting && !check_permissions(at, out)) continue;
     const auto use = [&](const std::string& key) {
       return decide(grant_, wanted(access_to::use_key, at->first, &at->second, key));
     };
@@ -784,10 +784,12 @@ void client::collect_keys(std::vector<std::string>& keys) const {
 
 void client::close_for_good(channel_map::iterator which, const char* why, actions& out) {
   const auto& [topic, x] = *which;
+  const auto* message =
+      std::string_view{why} == departure::lost_permission ? why : "the backend has removed this user";
   // Without a reply, the join times out, and phoenix.js repeats it in spite of `phx_close`.
   if (x.state == phase::joining)
     out.push_back(send_text{encode_reply(x.join_ref, x.track_ref, topic, false,
-                                         reason("unauthorized", why))});
+                                         reason("unauthorized", message))});
   auto text = close_text(topic, x.join_ref);
   drop(which, out, why);
   out.push_back(send_text{std::move(text)});

@@ -106,6 +106,7 @@ bool engine::expel(const std::string& topic, const std::string& key, instant bef
                 : streams->remove(topic, key, env.now(), before);
   const bool had_session =
       topic.empty() ? sessions->disconnect(key, before) : sessions->remove(topic, key, before);
+  access.expel(topic, key, before);
   leases->end_leases_of(key, topic, before);
   return had_session;
 }

@@ -1,5 +1,8 @@
 #include "gateway/events/http_access.hpp"
 
+#include "gateway/peers/recent_removals.hpp"
+
+#include <algorithm>
 #include <utility>
 
 namespace rollcall::gateway {
@@ -20,6 +23,7 @@ struct http_access::topic_check {
   std::vector<std::string> topics;
   std::string key;
   verdict_receiver done;
+  instant began;
   std::size_t asked = 0, open = 0;
   verdicts result{};
 };
@@ -43,8 +47,28 @@ void http_access::ask(application::handler which, const grant& rights, request w
 void http_access::check_topics(const grant& rights, std::vector<std::string> topics,
                                const std::string& key, verdict_receiver done) {
   if (!asks_joins(rights)) return done({});
-  advance(
-      std::make_shared<topic_check>(topic_check{rights, std::move(topics), key, std::move(done)}));
+  auto& of_user = waiting_[rights.subject.value_or("")];
+  if (of_user.size() >= max_requests_per_user)
+    return done({{},
+                 error_reply(429, "limit_reached",
+                             "too many of your requests wait for the application: try again")});
+  const auto x = std::make_shared<topic_check>(
+      topic_check{rights, std::move(topics), key, std::move(done), context_.env.now()});
+  of_user.insert(x);
+  advance(x);
+}
+
+void http_access::expel(const std::string& topic, const std::string& subject, instant before) {
+  const auto found = waiting_.find(subject);
+  if (found == waiting_.end()) return;
+  const auto rejection = error_reply(403, "unauthorized", recent_removals::denial);
+  for (const auto& x : found->second) {
+    if (x->began > before) continue;
+    if (topic.empty())
+      x->result.failure = rejection;
+    else if (std::ranges::count(x->topics, topic) != 0)
+      x->result.refused.emplace(topic, rejection);
+  }
 }
 
 void http_access::advance(const std::shared_ptr<topic_check>& x) {
@@ -61,7 +85,11 @@ void http_access::advance(const std::shared_ptr<topic_check>& x) {
           advance(x);
         });
   }
-  if (x->open == 0) x->done(x->result);
+  if (x->open != 0) return;
+  const auto of_user = waiting_.find(x->rights.subject.value_or(""));
+  of_user->second.erase(x);
+  if (of_user->second.empty()) waiting_.erase(of_user);
+  x->done(x->result);
 }
 
 void http_access::check_events(const grant& rights, std::vector<posted_event> events,

@@ -10,6 +10,7 @@
 #include <map>
 #include <memory>
 #include <optional>
+#include <set>
 #include <vector>
 
 namespace rollcall::gateway {
@@ -25,6 +26,8 @@ class http_access {
 public:
   /// One request must not take all of the application's time.
   static constexpr std::size_t max_open_per_request = 64;
+  /// Twice the streams of a user. Callers without a subject count as one user.
+  static constexpr std::size_t max_requests_per_user = 256;
 
   struct verdicts {
     std::map<std::string, http_reply> refused; ///< by topic
@@ -53,6 +56,10 @@ public:
   /// Asks for one event after the other, until one is refused.
   void check_events(const grant&, std::vector<posted_event>, event_receiver);
 
+  /// Refuses the topic, or without one everything, to the requests of that user that had begun by
+  /// then. The application may have decided on them before the removal.
+  void expel(const std::string& topic, const std::string& subject, instant before);
+
 private:
   struct topic_check;
   struct event_check;
@@ -64,6 +71,7 @@ private:
   context& context_;
   application& handlers_;
   broadcaster& events_;
+  std::map<std::string, std::set<std::shared_ptr<topic_check>>> waiting_; ///< by subject
 };
 
 } // namespace rollcall::gateway

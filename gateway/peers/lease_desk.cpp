@@ -185,7 +185,8 @@ std::vector<std::string> lease_desk::leases_of(const std::string& key) const {
 
 void lease_desk::end_leases_of(const std::string& key, const std::string& topic, instant before) {
   for (auto [x, last] = creations_.equal_range(key); x != last; ++x)
-    if (topic.empty() || x->second.topic == topic) x->second.cancelled = true;
+    if (x->second.began <= before && (topic.empty() || x->second.topic == topic))
+      x->second.cancelled = true;
   for (const auto& name : leases_of(key)) {
     const auto& x = records_.at(name);
     if (x.created > before || (!topic.empty() && x.topic != topic)) continue;
@@ -216,7 +217,8 @@ void lease_desk::create(const std::string& topic, std::string_view body, const g
                           "a user may have at most " + std::to_string(share)
                               + " leases on a gateway (--max-channels): delete one first"));
   }
-  const auto pending = of_user ? creations_.emplace(key, creation{topic}) : creations_.end();
+  const auto pending =
+      of_user ? creations_.emplace(key, creation{topic, context_.env.now()}) : creations_.end();
   context_.env.presences().track_lease(
       topic, key, data, *x.ttl,
       [this, to, topic, key, data, of_user, pending, ttl = *x.ttl,

@@ -97,6 +97,7 @@ private:
   /// A lease of a user for which the tracker has not replied yet.
   struct creation {
     std::string topic;
+    instant began;
     bool cancelled = false;
   };
   using creation_map = std::multimap<std::string, creation>; ///< by key

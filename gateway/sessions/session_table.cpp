@@ -25,14 +25,14 @@ bool session_table::disconnect(const std::string& key, instant before) {
     ++context_.count.disconnected;
     x->disconnect();
   }
-  end_grace({}, key);
+  if (before == instant::max()) end_grace({}, key); // A grace may be newer than a past removal.
   return !users.empty();
 }
 
 bool session_table::remove(const std::string& topic, const std::string& key, instant before) {
   const auto users = users_of(key);
   for (const auto& x : users) x->remove(topic, key, before);
-  end_grace(topic, key);
+  if (before == instant::max()) end_grace(topic, key);
   return !users.empty();
 }
 

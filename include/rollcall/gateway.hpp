@@ -53,7 +53,8 @@ public:
   /// presences leave at once, and they join no topic again by themselves. A token stays valid:
   /// who must stay away needs `authorize` or `joins`, too. Returns when all gateways have confirmed
   /// it, or after at most 8 s; in a handler or a scheduled actor it returns at once. A gateway that
-  /// does not confirm it is reported to `warned`. Errors: bad_key, shutting_down.
+  /// does not confirm it is reported to `warned`. Hold no lock that a handler takes.
+  /// Errors: bad_key, shutting_down.
   caf::error disconnect(const std::string& key);
   /// The same for one topic: closes the channels in which clients use this key, and leaves their
   /// connections and other channels open. Errors: bad_topic (also for a pattern such as "room:*"),

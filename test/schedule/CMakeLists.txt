@@ -13,7 +13,8 @@ endfunction()
 # Without options, script/test builds only these programs. It compiles the second group while the
 # real-time suites run. A test that needs another program must have the label full or extended.
 rollcall_programs(default_real_time_tests
-  rollcall_demo rollcall_program rollcall_faults test_actors test_net test_process test_guarantees
+  rollcall_demo rollcall_program gateway_application rollcall_faults
+  test_actors test_net test_process test_guarantees
   example_readme example_first_steps example_chat)
 rollcall_programs(default_tests
   default_real_time_tests rollcall_sim test_crdt test_protocols test_virtual

@@ -96,6 +96,18 @@ test("joins is asked again if a new token has other claims", async t => {
   assert.deepEqual(a.calls.departed, [{ why: "the client's new token lacks the permission" }])
 })
 
+test("a disconnect and a lost permission take effect while joins decides", async t => {
+  const decided = latch(), a = await embedded(t, { joins: x => x.key === "ada" && x.claims.role ? "pass" : decided }, withTokens)
+  const { channel } = await tab(t, a, "room", {}, jwt("ada", "member"))
+  channel.push("access_token", { access_token: jwt("ada") })
+  await until(() => channel.state === "closed", "the end of the channel")
+  const bob = jwt("bob", "member"), requests = [http(a, bob, "changes?topic=room"), http(a, bob, "topics/room/presences", '{"ttl":"1h"}')]
+  await until(() => a.calls.joins.filter(x => x.byHttp).length === 2, "both requests")
+  await a.ask("disconnect", { key: "bob" })
+  decided.open("pass")
+  assert.deepEqual((await Promise.all(requests)).map(x => x.status), [403, 403])
+})
+
 for (const more of [{}, { authorize() {} }])
   test(`a publishable key connects, and joins gets nobody without a token${more.authorize ? ", with authorize" : ""}`, async t => {
     const a = await embedded(t, { joins: () => "ok", ...more }, withTokens.slice(0, 2))
