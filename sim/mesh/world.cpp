@@ -10,8 +10,6 @@ namespace {
 constexpr millis no_answer{2000}; // duration of a dial to an address that drops packets
 constexpr millis no_word{5000};   // and to one that accepts connections and sends nothing
 constexpr millis syn_retry{1000}; // the kernel repeats the first packet of a connection
-constexpr millis ticket_lasts{5000};
-constexpr std::uint64_t no_room_for_ms = 2000; // ask again after this time
 
 template <class... Fs>
 struct overloaded : Fs... {
@@ -97,7 +95,7 @@ void world::carry_out(life& x, const actions& todo) {
                      x.via.erase(a.node);
                      x.lost_at[a.node] = now;
                      x.downs.push_back(a.reason);
-                     if (a.cause != link_end::peer_left) close_passages(x, a.node);
+                     close_after(x, a);
                    },
                    [&](const open_passage& a) { open(x, a); },
                    [&](const fetch_passage& a) { fetch(x, a); },
@@ -269,23 +267,49 @@ void world::connected(life& x, const dial& a) {
   auto* target = answering(x, place);
   if (target == nullptr) return end_dial(x, a.id, nullptr, "it has gone");
   if (!a.ticket.empty()) return pass(x, a.id, *target, a.ticket);
-  auto* c = between(x, *target);
-  if (c != nullptr && c->via != nullptr) c = nullptr; // `connect` closes it
-  if (c != nullptr && c->severed_at) {
-    // The driver keeps a connection that has a link until its kernel has missed acknowledgements.
-    if (target->links.contains(x.config.node)
-        && now - *c->severed_at < target->config.times.silence * 4 / 5)
-      return end_dial(x, a.id, nullptr, "it keeps the old connection");
-    c = nullptr;
+  admit(x, a.id, *target, nullptr);
+}
+
+winner world::winner_at(const life& end, const life& dialer, const life* via,
+                        const connection& old) const {
+  const auto& peer = old.ends[old.ends[0] == &end ? 1 : 0]->config.node;
+  return pick_winner({.newer = {via != nullptr, &end == &dialer, now},
+                      .older = {old.via != nullptr, &end == old.ends[0], old.since},
+                      .has_link = end.links.contains(peer),
+                      .has_smaller_name = end.config.node < peer},
+                     end.config.times.silence, [&](millis timeout) {
+                       return old.severed_at && now - *old.severed_at >= timeout;
+                     });
+}
+
+/// The handshake of a dial is complete.
+void world::admit(life& x, std::uint64_t id, life& target, life* via) {
+  if (auto* old = between(x, target)) {
+    const auto at_target = winner_at(target, x, via, *old);
+    if (at_target == winner::older || winner_at(x, x, via, *old) == winner::older)
+      return deliver(x, [this, &x, id] {
+        step(x, dial_failed{id, "it has a better connection", errc::unreachable, true});
+      });
+    if (at_target == winner::undecided) // CAF keeps the older one.
+      return end_dial(x, id, old->severed_at ? nullptr : old, "it keeps the old connection");
   }
-  if (c == nullptr) {
-    c = &connect(x, *target, nullptr);
-    if (dialing_.count({target, x.place}) != 0 && random_.up_to(99) < collision_percent) {
-      c->hole = true;
-      later(millis{1000}, [this, c] { close(*c); });
-    }
+  auto* c = &connect(x, target, via);
+  if (via == nullptr && dialing_.count({&target, x.place}) != 0
+      && random_.up_to(99) < collision_percent) {
+    c->hole = true;
+    later(millis{1000}, [this, c] { close(*c); });
   }
-  end_dial(x, a.id, c, {});
+  end_dial(x, id, c, {});
+}
+
+void world::close_after(life& x, const down& a) {
+  const auto loss = link_loss::of(a);
+  if (loss.ends_relays) close_passages(x, a.node);
+  for (auto& c : connections_)
+    for (std::size_t end : {0u, 1u})
+      if (c.ends[end] == &x && c.ids[end] == a.channel
+          && loss.closes(x.config.times.silence, [&](millis) { return c.stalled; }))
+        close(c);
 }
 
 /// Makes a connection. One that exists between the two is closed before: `from` hears of that at
@@ -306,6 +330,7 @@ world::connection& world::connect(life& from, life& to, life* via) {
   c.ids[0] = ++last_channel_;
   c.ids[1] = ++last_channel_;
   c.via = via;
+  c.since = now;
   stall_if_narrow(c);
   return c;
 }
@@ -386,7 +411,6 @@ void world::give_up(life& x, channel_id channel) {
     for (std::size_t end : {0u, 1u})
       if (c.ends[end] == &x && c.ids[end] == channel) {
         c.ids[end] = ++last_channel_;
-        c.given_up[end] = true;
         if (c.stalled) close(c);
       }
 }
@@ -395,23 +419,24 @@ void world::give_up(life& x, channel_id channel) {
 //
 // What the shells do for a link that a third node passes on, as membership.hpp describes it.
 
-std::string world::new_ticket(ticket x) {
-  auto name = std::to_string(++last_ticket_);
-  name.resize(ticket_size, '.');
-  x.until = now + ticket_lasts;
-  tickets_.emplace(name, std::move(x));
-  return name;
+std::string world::new_secret(const ticket_holder& x) {
+  auto secret = std::to_string(++last_ticket_);
+  secret.resize(ticket_size, '.');
+  holders_.emplace(secret, x);
+  return secret;
 }
 
-std::optional<world::ticket> world::use_ticket(const std::string& name, const life& holder,
-                                               const life& at) {
-  auto used = tickets_.extract(name);
-  if (used.empty() || used.mapped().until < now) return {};
-  if (used.mapped().holder != &holder || used.mapped().go_between != &at) {
+std::optional<relay_ticket> world::use_ticket(const std::string& secret, const life& holder,
+                                              life& at) {
+  if (holders_.contains(secret) && holders_.at(secret).go_between->place != at.place)
+    broken = "a ticket of another relay is used at " + at.config.node;
+  auto used = at.tickets.redeem(secret, now);
+  if (!used) return {};
+  if (used->waiting == 0) at.tickets.release(used->asker); // `full_percent` stands for a busy relay.
+  if (holders_.at(secret).holder != &holder)
     broken = "a ticket is used by " + holder.config.node + " at " + at.config.node;
-    return {};
-  }
-  return std::move(used.mapped());
+  holders_.erase(secret);
+  return used;
 }
 
 void world::open(life& c, const open_passage& a) {
@@ -425,12 +450,13 @@ void world::open(life& c, const open_passage& a) {
     for (std::size_t end : {0u, 1u})
       if (x.ends[end] == &c && x.ids[end] == a.to_asker) asker = x.ends[1 - end];
   if (asker == nullptr) return;
-  if (random_.up_to(99) < full_percent) {
+  const auto secret = new_secret({&c, asker});
+  if (random_.up_to(99) < full_percent || c.tickets.issue({secret, a.asker, a.node, a.where}, now)) {
     answer.code = errc::limit_reached;
     answer.message = "no room";
-    answer.again_ms = no_room_for_ms;
+    answer.again_ms = ticket_limits::ask_again_ms;
   } else {
-    answer.ticket = new_ticket({&c, asker, a.node, a.where, {}});
+    answer.ticket = secret;
   }
   packet(c, a.to_asker, pack_passage(packet_kind::passage, answer));
 }
@@ -447,17 +473,18 @@ void world::pass(life& asker, std::uint64_t id, life& c, const std::string& name
           [this, &asker, id, &c, far] { shake_hands_through(asker, id, c, far); });
     return;
   }
-  const auto link = c.links.find(x->far);
+  const auto link = c.links.find(x->node);
   if (link == c.links.end()) return end_dial(asker, id, nullptr, "the far end has gone");
-  ticket second{&c, nullptr, asker.config.node, {}, {}, &asker, id};
+  ticket_holder second{&c, nullptr, &asker};
   for (auto& one : connections_)
     for (std::size_t end : {0u, 1u})
       if (one.ends[end] == &c && one.ids[end] == link->second) second.holder = one.ends[1 - end];
-  const auto come = new_ticket(second);
+  const auto come = new_secret(second);
+  c.tickets.issue_second(*x, come, id, now + passage_patience);
   packet(c, link->second,
          pack_passage(packet_kind::come, {0, asker.config.node, come, errc::none, {}}));
   later(passage_patience, [this, &asker, id, come] {
-    if (tickets_.erase(come) != 0) end_dial(asker, id, nullptr, "the far end did not come");
+    if (holders_.erase(come) != 0) end_dial(asker, id, nullptr, "the far end did not come");
   });
 }
 
@@ -467,9 +494,10 @@ void world::fetch(life& x, const fetch_passage& a) {
   const auto greeting = sites.message(x.place, place_of(a.where));
   later(connect + greeting + millis{1 + random_.up_to(30)}, [this, &x, a] {
     auto* c = answering(x, place_of(a.where));
-    if (!x.alive || c == nullptr || c->paused) return;
+    if (!x.alive || c == nullptr || c->paused || !holders_.contains(a.ticket)) return;
+    auto& asker = *holders_.at(a.ticket).waits;
     if (const auto used = use_ticket(a.ticket, x, *c))
-      shake_hands_through(*used->waits, used->dial, *c, &x);
+      shake_hands_through(asker, used->waiting, *c, &x);
   });
 }
 
@@ -487,13 +515,12 @@ void world::join(life& asker, std::uint64_t id, life& c, life* far) {
   const auto ends_here = [&](const life& x) { return x.alive && !walled(x, c) && !walled(c, x); };
   if (far == nullptr || far == &asker || !c.alive || !ends_here(*far) || !ends_here(asker))
     return end_dial(asker, id, nullptr, "the go-between does not reach it");
-  auto* old = between(asker, *far);
-  if (old != nullptr && !old->given_up[0] && !old->given_up[1]) return end_dial(asker, id, old, {});
-  end_dial(asker, id, &connect(asker, *far, &c), {});
+  admit(asker, id, *far, &c);
 }
 
 /// A link of the go-between has ended, and with it all that it passes on for that node.
-void world::close_passages(const life& c, const std::string& end) {
+void world::close_passages(life& c, const std::string& end) {
+  c.tickets.revoke(end);
   for (auto& x : connections_)
     if (x.via == &c && (x.ends[0]->config.node == end || x.ends[1]->config.node == end)) close(x);
 }

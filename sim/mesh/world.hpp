@@ -3,7 +3,9 @@
 // random numbers are from a seed.
 #pragma once
 
+#include "cluster/mesh/connection_rules.hpp"
 #include "cluster/mesh/membership.hpp"
+#include "cluster/mesh/relay_tickets.hpp"
 #include "cluster/wire/preamble.hpp"
 #include "sim/mesh/distance.hpp"
 
@@ -48,6 +50,7 @@ struct life {
   std::size_t look_ups = 0;
   millis ticks_at{0}; ///< the next tick
   std::size_t ticks = 0;
+  relay_tickets tickets;
 };
 
 /// Returns true if a refusal has that code, and a message that contains the text.
@@ -139,7 +142,7 @@ private:
     life* ends[2];
     channel_id ids[2];
     life* via = nullptr;               ///< the node that passes it on; null: it is direct
-    bool given_up[2] = {false, false}; ///< by the machine at that end
+    millis since{0};
     bool open = true;
     bool dead_end[2] = {false, false}; ///< its end was notified of the loss
     bool hole = false;                 ///< accepts everything and delivers nothing
@@ -148,16 +151,11 @@ private:
     millis last_arrival[2] = {millis{0}, millis{0}};
     millis last_at_via[2] = {millis{0}, millis{0}};
   };
-  /// Lets its holder connect, through `go_between`, to `far`.
-  struct ticket {
+  /// Who has got a ticket, and from whom.
+  struct ticket_holder {
     life* go_between;
     life* holder;
-    std::string far;
-    address where; ///< of the far end; empty: it must come
-    millis until;
-    /// The dial of the asker that waits for the far end to come.
-    life* waits = nullptr;
-    std::uint64_t dial = 0;
+    life* waits = nullptr; ///< The asker, if the ticket is the far end's.
   };
   struct timed {
     millis at;
@@ -175,6 +173,9 @@ private:
   void resolve(life&, const look_up&);
   void look_at(life&, const verify&);
   void connected(life&, const dial&);
+  winner winner_at(const life& end, const life& dialer, const life* via, const connection& old) const;
+  void admit(life& dialer, std::uint64_t dial, life& target, life* via);
+  void close_after(life&, const down&);
   connection& connect(life& from, life& to, life* via);
   void end_dial(life&, std::uint64_t dial, connection*, const std::string& why);
   void packet(life& from, channel_id, std::string bytes);
@@ -185,12 +186,12 @@ private:
   // passages
   void open(life& go_between, const open_passage&);
   void fetch(life&, const fetch_passage&);
-  std::string new_ticket(ticket);
-  std::optional<ticket> use_ticket(const std::string&, const life& holder, const life& at);
+  std::string new_secret(const ticket_holder&);
+  std::optional<relay_ticket> use_ticket(const std::string&, const life& holder, life& at);
   void pass(life& asker, std::uint64_t dial, life& go_between, const std::string& ticket);
   void shake_hands_through(life& asker, std::uint64_t dial, life& go_between, life* far);
   void join(life& asker, std::uint64_t dial, life& go_between, life* far);
-  void close_passages(const life& go_between, const std::string& end);
+  void close_passages(life& go_between, const std::string& end);
   bool walled(const life& from, const life& to) const {
     return walls_.count({from.place, to.place}) != 0;
   }
@@ -214,7 +215,7 @@ private:
   std::uint64_t order_ = 0;
   std::uint64_t last_inc_ = 0;
   channel_id last_channel_ = 0;
-  std::map<std::string, ticket> tickets_;
+  std::map<std::string, ticket_holder> holders_;
   std::uint64_t last_ticket_ = 0;
 };
 
