@@ -1,7 +1,8 @@
 // Guarantees to users: the order of the effects of an operation, calls that are refused inside
 // handlers, the size of diffs, and an orderly stop.
 #include "crdt/table/presence_table.hpp"
-#include "test/actors/fabric.hpp"
+#include "test/actors/socket_nodes.hpp"
+#include "test/actors/virtual_nodes.hpp"
 
 #include <atomic>
 
@@ -79,7 +80,7 @@ TEST_CASE("publishing a change never copies the topic") {
 // -- handlers -------------------------------------------------------------------------
 
 TEST_CASE("every blocking call is refused inside every function of a handler") {
-  fabric net;
+  socket_nodes net;
   notes heard;
   test_system system;
   auto ada = system.idle();
@@ -150,13 +151,13 @@ TEST_CASE("no presence of another node is lost if the handler throws") {
                                                    throw 7; // not even a std::exception
                                                  }})};
   auto &a = net.a, &b = net.b;
-  auto ada = net.sa.idle();
+  auto ada = net.idle("a");
   REQUIRE(a.track_many(ada, "room", many(50)));
-  CHECK(eventually([&] { return b.count("room") == 50; }));
+  CHECK(net.run_until([&] { return b.count("room") == 50; }));
   REQUIRE(a.untrack(ada, "room", "k1000"));
-  CHECK(eventually([&] { return b.count("room") == 49; }));
+  CHECK(net.run_until([&] { return b.count("room") == 49; }));
   CHECK(a.list("room").to_vector() == b.list("room").to_vector());
-  CHECK(eventually([&] { return b.stats()->handler_failures == thrown; }));
+  CHECK(net.run_until([&] { return b.stats()->handler_failures == thrown; }));
   CHECK(thrown >= 3);
   CHECK(b.stats()->restarts == 0);
 }
@@ -169,18 +170,18 @@ TEST_CASE("the changes in one frame are one handle_diff, over all topics") {
                   diffs.push_back(d);
                 }})};
   auto &a = net.a, &b = net.b;
-  CHECK(eventually([&] { return b.replicas()->size() == 2 && a.replicas()->size() == 2; }));
-  net.cut();
-  auto ada = net.sa.idle();
+  CHECK(net.run_until([&] { return b.replicas()->size() == 2 && a.replicas()->size() == 2; }));
+  net.block("a", "b");
+  auto ada = net.idle("a");
   REQUIRE(a.track_many(ada, "x", {"2", "1"}));
   REQUIRE(a.track(ada, "z", "1"));
   REQUIRE(a.track(ada, "y", "1"));
   // All frames with these changes are lost, so b pulls them, and gets them in one answer.
   const auto said = a.stats()->frames_out[1];
-  REQUIRE(eventually([&] { return a.stats()->frames_out[1] >= said + 3; }));
-  net.cut(false);
-  CHECK(eventually([&] { return b.topics().size() == 3; }));
-  CHECK(eventually([&] { return b.count("x") == 2 && b.count("y") == 1 && b.count("z") == 1; }));
+  REQUIRE(net.run_until([&] { return a.stats()->frames_out[1] >= said + 3; }));
+  net.block("a", "b", false);
+  CHECK(net.run_until([&] { return b.topics().size() == 3; }));
+  CHECK(net.run_until([&] { return b.count("x") == 2 && b.count("y") == 1 && b.count("z") == 1; }));
   REQUIRE(b.stats()); // answered after the handler, which readers do not wait for
   const std::lock_guard guard{mutex};
   CHECK(diffs.size() == 1);
@@ -222,15 +223,15 @@ TEST_CASE(
                   if (here.tracker->count("room") != folded.size()) ++wrong;
                 }})};
   auto &a = net.a, &b = net.b;
-  auto ada = net.sa.idle();
+  auto ada = net.idle("a");
   REQUIRE(a.track_many(ada, "room", many(300)));
-  CHECK(eventually([&] { return b.count("room") == 300; }));
-  net.cut();
-  CHECK(eventually([&] { return b.count("room") == 0; }));
-  net.cut(false);
-  CHECK(eventually([&] { return b.count("room") == 300; }));
+  CHECK(net.run_until([&] { return b.count("room") == 300; }));
+  net.block("a", "b");
+  CHECK(net.run_until([&] { return b.count("room") == 0; }));
+  net.block("a", "b", false);
+  CHECK(net.run_until([&] { return b.count("room") == 300; }));
   REQUIRE(a.graceful_permdown());
-  CHECK(eventually([&] { return b.count("room") == 0 && b.dirty_list("room").empty(); }));
+  CHECK(net.run_until([&] { return b.count("room") == 0 && b.dirty_list("room").empty(); }));
   REQUIRE(b.stop()); // from here, this thread may read `folded`
   CHECK(wrong == 0);
   CHECK(folded.empty());
@@ -247,11 +248,11 @@ TEST_CASE("an orderly stop first sends the changes that were not flushed yet") {
   options.permdown_on_shutdown = false; // a bye would end the presence at once
   two_nodes net{options};
   auto &a = net.a, &b = net.b;
-  CHECK(eventually([&] { return a.replicas()->size() == 2 && b.replicas()->size() == 2; }));
+  CHECK(net.run_until([&] { return a.replicas()->size() == 2 && b.replicas()->size() == 2; }));
   // The first tick comes within a quarter of the period and finds nothing.
-  auto ada = net.sa.idle();
+  auto ada = net.idle("a");
   REQUIRE(a.track(ada, "room", "ada"));
   REQUIRE(a.stop());
-  CHECK(eventually([&] { return b.count("room") == 1; }));
+  CHECK(net.run_until([&] { return b.count("room") == 1; }));
   CHECK(b.replicas()->size() == 2); // a sent no bye
 }

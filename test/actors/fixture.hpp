@@ -31,6 +31,25 @@ constexpr auto patience = std::chrono::seconds{60};
 
 using polling::eventually;
 
+/// Options with short periods: a silent node is down within 0.2 s.
+inline rollcall::tracker_options quick(std::size_t pool_size = 1) {
+  rollcall::tracker_options x;
+  x.name = "lobby";
+  x.pool_size = pool_size;
+  x.broadcast_period = 50ms;
+  x.max_silent_periods = 2;
+  x.flush_interval = 5ms;
+  x.permdown_period = 120s;
+  return x;
+}
+
+/// The same with a long `down_period`, so that no node is called down on a busy machine.
+inline rollcall::tracker_options patient(std::size_t pool_size = 1) {
+  auto x = quick(pool_size);
+  x.down_period = 60s;
+  return x;
+}
+
 /// An actor system. Stops its trackers before it ends.
 class test_system {
 public:

@@ -1,5 +1,5 @@
 #include "actors/basics/call.hpp"
-#include "test/actors/fabric.hpp"
+#include "test/actors/virtual_nodes.hpp"
 
 #include <chrono>
 
@@ -178,18 +178,18 @@ TEST_CASE("a restarted shard has its leases again: they can be renewed, and they
 TEST_CASE("a lease and its end are seen on other nodes") {
   two_nodes net;
   auto &a = net.a, &b = net.b;
-  auto actor = net.sa.idle();
+  auto actor = net.idle("a");
   REQUIRE(a.track(actor, "room", "ada"));
   const auto l = a.track_lease("room", "sensor", {}, 1min);
   REQUIRE(l);
-  CHECK(eventually([&] { return b.count("room") == 2; }));
+  CHECK(net.run_until([&] { return b.count("room") == 2; }));
   const auto seen = b.get_by_key("room", "sensor").to_vector();
   REQUIRE(seen.size() == 1);
   CHECK(seen[0].who.actor == l->lease.number);
   // Only a, which tracked the lease, can renew it.
   CHECK(code(b.renew(l->lease)) == errc::no_such_lease);
   REQUIRE(a.renew(l->lease, 100ms));
-  CHECK(eventually([&] { return keys(b.list("room")) == "ada"; }));
+  CHECK(net.run_until([&] { return keys(b.list("room")) == "ada"; }));
 }
 
 TEST_CASE("a lease that ends while its node drains stays shown, and cannot be renewed") {
@@ -201,13 +201,13 @@ TEST_CASE("a lease that ends while its node drains stays shown, and cannot be re
   REQUIRE(kept);
   REQUIRE(short_one);
   REQUIRE(moved);
-  CHECK(eventually([&] { return b.count("room") == 3; }));
+  CHECK(net.run_until([&] { return b.count("room") == 3; }));
   REQUIRE(a.drain(50s));
   CHECK(code(a.track_lease("room", "new", {}, 1min)) == errc::draining);
   // Leases can be renewed during the drain, also for a shorter time.
   REQUIRE(a.renew(kept->lease));
-  auto here = net.sb.idle();
-  CHECK(eventually([&] { // b knows of the drain when a join takes over the presence
+  auto here = net.idle("b");
+  CHECK(net.run_until([&] { // b knows of the drain when a join takes over the presence
     const auto joined = b.track(here, "room", "moved");
     if (b.count("room") == 3) return true;
     (void)b.untrack(here);
@@ -215,7 +215,7 @@ TEST_CASE("a lease that ends while its node drains stays shown, and cannot be re
   }));
   REQUIRE(a.renew(short_one->lease, 100ms));
   REQUIRE(a.renew(moved->lease, 100ms));
-  CHECK(eventually([&] { return code(a.find(short_one->lease)) == errc::no_such_lease; }));
+  CHECK(net.run_until([&] { return code(a.find(short_one->lease)) == errc::no_such_lease; }));
   CHECK(code(a.renew(short_one->lease)) == errc::no_such_lease);
   CHECK(keys(b.list("room")) == "kept moved short");
   CHECK(keys(a.list("room")) == "kept moved short");

@@ -1,6 +1,6 @@
 // A shard that crashes is restarted: it has a new incarnation and its old presences.
 #include "actors/basics/call.hpp"
-#include "test/actors/fabric.hpp"
+#include "test/actors/socket_nodes.hpp"
 
 #include <algorithm>
 #include <atomic>
@@ -273,7 +273,7 @@ TEST_CASE("the restart of a shard is one diff for its peers, and its presences s
   std::atomic<int> vanished{0};
   auto options = patient();
   if (GENERATE(false, true)) options.link_grace.reset();
-  two_nodes net{options, scripted_handler({.diff = [&](auto&, auto& d) { heard.add(brief(d)); }})};
+  two_socket_nodes net{options, scripted_handler({.diff = [&](auto&, auto& d) { heard.add(brief(d)); }})};
   auto &a = net.a, &b = net.b;
   auto ada = net.sa.idle();
   REQUIRE(a.track_many(ada, "room", {"x", "y"}, {{"n", 1}}));

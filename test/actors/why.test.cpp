@@ -1,7 +1,7 @@
 // The journal behind `why`, the file that it can be written to, and the marks `first` and `last` in
 // diffs.
 #include "actors/directory/journal.hpp"
-#include "test/actors/fabric.hpp"
+#include "test/actors/virtual_nodes.hpp"
 
 #include <algorithm>
 #include <cstdio>
@@ -156,15 +156,15 @@ TEST_CASE("why returns the history of a local key: joined, updated, ended") {
 TEST_CASE("why reports that a node was silent, and that it was heard again") {
   two_nodes net{quick()};
   auto &a = net.a, &b = net.b;
-  auto ada = net.sa.idle();
+  auto ada = net.idle("a");
   REQUIRE(a.track(ada, "room", "ada"));
-  CHECK(eventually([&] { return b.count("room") == 1; }));
-  net.cut();
-  CHECK(eventually([&] { return b.count("room") == 0; }));
-  net.cut(false);
-  CHECK(eventually([&] { return b.count("room") == 1; }));
-  net.sa.kill(ada);
-  CHECK(eventually([&] { return b.count("room") == 0; }));
+  CHECK(net.run_until([&] { return b.count("room") == 1; }));
+  net.block("a", "b");
+  CHECK(net.run_until([&] { return b.count("room") == 0; }));
+  net.block("a", "b", false);
+  CHECK(net.run_until([&] { return b.count("room") == 1; }));
+  caf::anon_send_exit(ada, caf::exit_reason::kill);
+  CHECK(net.run_until([&] { return b.count("room") == 0; }));
   const auto story = b.why("room", "ada");
   REQUIRE(story);
   REQUIRE(story->size() >= 4); // a slow machine may call it down once more
@@ -185,11 +185,11 @@ TEST_CASE("why reports that a node was silent, and that it was heard again") {
 TEST_CASE("why names the replica whose presence was taken over") {
   two_nodes net;
   auto &a = net.a, &b = net.b;
-  auto there = net.sa.idle(), at_b = net.sb.idle();
+  auto there = net.idle("a"), at_b = net.idle("b");
   REQUIRE(a.track(there, "room", "ada"));
-  CHECK(eventually([&] { return b.count("room") == 1; }));
+  CHECK(net.run_until([&] { return b.count("room") == 1; }));
   REQUIRE(a.drain(50s));
-  CHECK(eventually([&] { // b knows of the drain when a join takes over the presence
+  CHECK(net.run_until([&] { // b knows of the drain when a join takes over the presence
     (void)b.track(at_b, "room", "ada");
     if (b.count("room") == 1) return true;
     (void)b.untrack(at_b);

@@ -1,5 +1,5 @@
 // The scenarios of upstream's tests of shard replication, on three simulated nodes.
-// ../upstream_actors runs the same scenarios on real nodes.
+// ../upstream_actors runs the same scenarios with real actors.
 #include "crdt/store.hpp"
 #include "test/catch.hpp"
 #include "sim/world.hpp"

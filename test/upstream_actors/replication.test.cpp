@@ -1,9 +1,119 @@
-// The tests of shard replication in phoenix_pubsub ("upstream"), on up to three nodes that are
-// linked by CAF's middleman on loopback. ../upstream runs the same tests in the simulation.
-#include "test/upstream_actors/nodes.hpp"
+// The tests of shard replication in phoenix_pubsub ("upstream"), on a virtual cluster of real actors.
+// ../upstream runs the same tests in the simulation of the protocol.
+#include "test/actors/virtual_nodes.hpp"
 
-using namespace upstream;
+#include <atomic>
+
+using namespace fixture;
 using rollcall::meta_view;
+
+namespace upstream {
+namespace {
+
+constexpr auto heartbeat = 1, pull = 2, state = 3; // rows of tracker_stats
+
+using names = std::vector<std::string>;
+
+names of(const rollcall::presence_list& all) {
+  names result;
+  for (auto x : all) result.emplace_back(x.key());
+  return result;
+}
+
+/// A silent node is down after one second and permdown after three.
+rollcall::tracker_options hasty() {
+  auto x = patient();
+  x.down_period = 1s;
+  x.permdown_period = 3s;
+  return x;
+}
+
+/// The reports of a node: events as "replica_up b", diffs as "+key" and "-key"; and at each event
+/// the presences of topic t, shown and held: "ada bob / ada bob eve".
+struct told {
+  notes events, diffs, views;
+};
+
+/// Starts the tracker of one node, and reads it.
+class node {
+public:
+  node(virtual_nodes& net, const std::string& name, const rollcall::tracker_options& options)
+      : net_(net), name_(name), cluster_(net.node(name)) {
+    const script record{.diff = [to = told_](auto&, auto& d) { to->diffs.add(brief(d)); },
+                        .event =
+                            [to = told_](auto& here, const rollcall::tracker_event& e) {
+                              const auto what = rollcall::to_string(e.kind) + " " + e.replica.name;
+                              to->views.add(what + ": " + keys(here.tracker->list("t")) + " / "
+                                            + keys(here.tracker->dirty_list("t")));
+                              to->events.add(what);
+                            }};
+    tracker_ = net.started(name, options, scripted_handler(record));
+  }
+
+  const rollcall::tracker& tracker() const { return tracker_; }
+  const rollcall::cluster_node& cluster() const { return cluster_; }
+  const told& heard() const { return *told_; }
+  caf::actor idle() { return net_.idle(name_); }
+  void track(const std::string& key) { REQUIRE(tracker_.track(idle(), "t", key)); }
+
+  names list(const std::string& topic = "t") const { return of(tracker_.list(topic)); }
+  names dirty_list(const std::string& topic = "t") const { return of(tracker_.dirty_list(topic)); }
+  bool lists(const names& want, const std::string& topic = "t") const {
+    return net_.run_until([&] { return list(topic) == want; });
+  }
+
+  std::optional<rollcall::replica_state> held(const std::string& other) const {
+    const auto all = tracker_.replicas();
+    if (all)
+      for (auto& x : *all)
+        if (x.id.name == other) return x;
+    return std::nullopt;
+  }
+  bool holds(const std::string& other, bool up) const {
+    return net_.run_until([&] {
+      const auto x = held(other);
+      return x && x->up == up;
+    });
+  }
+  bool holds(const std::string& other, const rollcall::replica_id& life) const {
+    return net_.run_until([&] {
+      const auto x = held(other);
+      return x && x->up && x->id == life;
+    });
+  }
+  bool holds_after(const std::string& other, const rollcall::replica_id& life) const {
+    return net_.run_until([&] {
+      const auto x = held(other);
+      return x && x->up && x->id.inc > life.inc;
+    });
+  }
+  bool forgets(const std::string& other) const {
+    return net_.run_until([&] { return !held(other); });
+  }
+  std::uint64_t in(int kind) const { return tracker_.stats()->frames_in.at(std::size_t(kind)); }
+  std::uint64_t out(int kind) const { return tracker_.stats()->frames_out.at(std::size_t(kind)); }
+  std::uint64_t pulls() const { return tracker_.stats()->pulls; }
+  /// Waits for this number of further heartbeats.
+  bool hears_heartbeats(std::uint64_t n) const {
+    const auto before = in(heartbeat);
+    return net_.run_until([&] { return in(heartbeat) >= before + n; });
+  }
+
+private:
+  virtual_nodes& net_;
+  std::string name_;
+  std::shared_ptr<told> told_ = std::make_shared<told>();
+  rollcall::cluster_node cluster_;
+  rollcall::tracker tracker_;
+};
+
+/// Three nodes that see each other.
+struct three : virtual_nodes {
+  upstream::node a{*this, "a", patient()}, b{*this, "b", patient()}, c{*this, "c", patient()};
+  three() { advance(1s); }
+};
+
+} // namespace
 
 TEST_CASE("replication: heartbeats") {
   three x;
@@ -11,13 +121,13 @@ TEST_CASE("replication: heartbeats") {
 }
 
 TEST_CASE("replication: gossip from an unseen node brings it up and is pulled") {
-  node a{"a", steady()};
+  virtual_nodes net;
+  node a{net, "a", patient()};
   CHECK(a.list().empty());
   REQUIRE(a.cluster().block("b", rollcall::block_direction::in));
-  node b{"b", steady(), {a.address()}};
+  node b{net, "b", patient()};
   REQUIRE(b.cluster().block("a", rollcall::block_direction::out)); // no frame is left on its way
   b.track("node1");
-  REQUIRE(a.linked("b"));
   REQUIRE(b.holds("a", true)); // b hears a; a does not hear b
   CHECK_FALSE(a.held("b"));
   CHECK(a.list().empty());
@@ -25,11 +135,11 @@ TEST_CASE("replication: gossip from an unseen node brings it up and is pulled") 
   REQUIRE(a.cluster().unblock("b"));
   REQUIRE(b.cluster().unblock("a"));
   CHECK(a.lists({"node1"}));
-  CHECK(eventually([&] { return a.heard().events.count("replica_up b") == 1; }));
+  CHECK(net.run_until([&] { return a.heard().events.count("replica_up b") == 1; }));
   CHECK(a.pulls() >= 1);
   CHECK(b.in(pull) >= 1);
   CHECK(b.out(state) >= 1);
-  CHECK(eventually([&] { return b.in(heartbeat) > greeted; }));
+  CHECK(net.run_until([&] { return b.in(heartbeat) > greeted; }));
 }
 
 TEST_CASE("replication: requests collapse to the dominant peer") {
@@ -47,7 +157,7 @@ TEST_CASE("replication: requests collapse to the dominant peer") {
   // Unlike upstream, only the owner answers for its slice. One pull to each is enough.
   REQUIRE(x.a.cluster().unblock("b"));
   REQUIRE(x.b.cluster().unblock("a"));
-  CHECK(eventually([&] { return x.a.list().size() >= 2; }));
+  CHECK(x.run_until([&] { return x.a.list().size() >= 2; }));
   CHECK(x.b.in(pull) >= 1);
   REQUIRE(x.a.cluster().unblock("c"));
   CHECK(x.a.lists({"node1", "node1.2", "node2"}));
@@ -57,31 +167,34 @@ TEST_CASE("replication: requests collapse to the dominant peer") {
 }
 
 TEST_CASE("replication: old presences are gone when their node comes back") {
-  node a{"a", hasty()};
-  auto b = std::make_unique<node>("b", hasty(), names{a.address()});
-  node c{"c", hasty(), {a.address()}};
+  virtual_nodes net;
+  node a{net, "a", hasty()};
+  auto b = std::make_unique<node>(net, "b", hasty());
+  node c{net, "c", hasty()};
   a.track("a");
   b->track("b-old");
   c.track("c");
   const names all{"a", "b-old", "c"};
   for (auto* x : {&a, b.get(), &c}) REQUIRE(x->lists(all));
   const auto life = a.held("b")->id;
-  b->crash();
+  net.crash("b");
   CHECK(a.forgets("b"));
-  CHECK(eventually([&] { return a.heard().events.count("replica_permdown b") >= 1; }));
-  b = std::make_unique<node>("b", hasty(), names{a.address()});
+  CHECK(net.run_until([&] { return a.heard().events.count("replica_permdown b") >= 1; }));
+  net.start("b");
+  b = std::make_unique<node>(net, "b", hasty());
   b->track("b-new");
   for (auto* x : {&a, b.get(), &c}) {
     CHECK(x->lists({"a", "b-new", "c"}));
-    CHECK(eventually([&] { return x->dirty_list() == names{"a", "b-new", "c"}; }));
+    CHECK(net.run_until([&] { return x->dirty_list() == names{"a", "b-new", "c"}; }));
     if (x != b.get()) CHECK(x->holds_after("b", life));
   }
 }
 
 TEST_CASE("replication: temporary downs, a new life, and a permanent down") {
-  node a{"a", hasty()};
-  auto b = std::make_unique<node>("b", hasty(), names{a.address()});
-  node c{"c", hasty(), {a.address()}};
+  virtual_nodes net;
+  node a{net, "a", hasty()};
+  auto b = std::make_unique<node>(net, "b", hasty());
+  node c{net, "c", hasty()};
   b->track("b");
   c.track("c");
   REQUIRE(a.lists({"b", "c"}));
@@ -89,29 +202,30 @@ TEST_CASE("replication: temporary downs, a new life, and a permanent down") {
 
   // A netsplit that ends before the permdown_period is over.
   REQUIRE(a.cluster().block("b"));
-  CHECK(eventually([&] { return a.heard().events.count("replica_down b") >= 1; }));
+  CHECK(net.run_until([&] { return a.heard().events.count("replica_down b") >= 1; }));
   REQUIRE(a.cluster().unblock("b"));
   CHECK(a.lists({"b", "c"}));
   CHECK(a.holds("b", life));
 
-  // The shard of b is suspended, and resumes.
+  // The process of b is suspended, and resumes.
   const auto before = a.heard().events.count("replica_down b");
-  b->suspend();
-  CHECK(eventually([&] { return a.heard().events.count("replica_down b") > before; }));
-  b->resume();
+  net.pause("b");
+  CHECK(net.run_until([&] { return a.heard().events.count("replica_down b") > before; }));
+  net.resume("b");
   CHECK(a.lists({"b", "c"}));
   CHECK(a.holds("b", life));
 
   // A crash, and a new life.
-  b->crash();
+  net.crash("b");
   CHECK(a.lists({"c"}));
-  b = std::make_unique<node>("b", hasty(), names{a.address()});
+  net.start("b");
+  b = std::make_unique<node>(net, "b", hasty());
   b->track("b-back");
   CHECK(a.lists({"b-back", "c"}));
   CHECK(a.holds_after("b", life));
 
   // Another crash, without a new life: b is down, then permdown.
-  b->crash();
+  net.crash("b");
   CHECK(a.lists({"c"}));
   CHECK(a.forgets("b"));
   CHECK(a.dirty_list() == names{"c"});
@@ -119,7 +233,8 @@ TEST_CASE("replication: temporary downs, a new life, and a permanent down") {
 }
 
 TEST_CASE("replication: joins and leaves are seen on their own node and on others") {
-  node a{"a", steady()};
+  virtual_nodes net;
+  node a{net, "a", patient()};
   CHECK(a.list().empty());
   REQUIRE(a.tracker().track(a.idle(), "t", "me", {{"name", "me"}}));
   CHECK(a.heard().diffs.get() == names{"+me"});
@@ -128,7 +243,7 @@ TEST_CASE("replication: joins and leaves are seen on their own node and on other
   CHECK(a.list() == names{"me", "me2"});
   CHECK(a.tracker().replicas()->size() == 1);
 
-  node b{"b", steady(), {a.address()}};
+  node b{net, "b", patient()};
   auto remote = b.idle();
   REQUIRE(b.tracker().track(remote, "t", "node1", {{"name", "s1"}}));
   CHECK(a.lists({"me", "me2", "node1"}));
@@ -136,30 +251,31 @@ TEST_CASE("replication: joins and leaves are seen on their own node and on other
   CHECK((*a.tracker().get_by_key("t", "node1").begin()).meta()["name"].as_string() == "s1");
   CHECK(a.holds("b", true));
 
-  a.kill(second);
+  caf::anon_send_exit(second, caf::exit_reason::kill);
   CHECK(a.lists({"me", "node1"}));
   CHECK(b.lists({"me", "node1"}));
-  b.kill(remote);
+  caf::anon_send_exit(remote, caf::exit_reason::kill);
   CHECK(a.lists({"me"}));
-  CHECK(eventually([&] {
+  CHECK(net.run_until([&] {
     return a.heard().diffs.get() == names{"+me", "+me2", "+node1", "-me2", "-node1"};
   }));
 }
 
 TEST_CASE("replication: dirty_list shows presences of a down node until permdown") {
-  node a{"a", hasty()};
-  node b{"b", hasty(), {a.address()}};
+  virtual_nodes net;
+  node a{net, "a", hasty()};
+  node b{net, "b", hasty()};
   a.track("local1");
   b.track("node1");
   REQUIRE(a.lists({"local1", "node1"}));
-  CHECK(eventually([&] { return a.dirty_list() == names{"local1", "node1"}; }));
-  b.crash();
+  CHECK(net.run_until([&] { return a.dirty_list() == names{"local1", "node1"}; }));
+  net.crash("b");
   CHECK(a.lists({"local1"}));
   // The handler records both lists at the event: a later read could come after the permdown.
-  CHECK(eventually(
+  CHECK(net.run_until(
       [&] { return a.heard().views.count("replica_down b: local1 / local1 node1") >= 1; }));
-  CHECK(eventually([&] { return a.dirty_list() == names{"local1"}; }));
-  CHECK(eventually(
+  CHECK(net.run_until([&] { return a.dirty_list() == names{"local1"}; }));
+  CHECK(net.run_until(
       [&] { return a.heard().views.count("replica_permdown b: local1 / local1") >= 1; }));
   CHECK(a.forgets("b"));
 }
@@ -253,7 +369,7 @@ TEST_CASE("replication: an update is a leave and a join that names the old ref")
   REQUIRE(second);
   CHECK(second->prev_ref == *first);
   for (auto* d : {&home, &abroad}) {
-    REQUIRE(eventually([&] { return !d->get().empty(); }));
+    REQUIRE(x.run_until([&] { return !d->get().empty(); }));
     check_update(d->get(), {{"name", "u1"}}, {{"name", "u1-updated"}}, *first, second->ref);
   }
 }
@@ -274,7 +390,7 @@ TEST_CASE("replication: an update by a function of the old meta") {
   });
   REQUIRE(second);
   for (auto* d : {&home, &abroad}) {
-    REQUIRE(eventually([&] { return !d->get().empty(); }));
+    REQUIRE(x.run_until([&] { return !d->get().empty(); }));
     check_update(d->get(), before, after, *first, second->ref);
   }
 }
@@ -315,23 +431,24 @@ TEST_CASE("replication: a graceful permdown removes a node at once") {
   REQUIRE(x.b.tracker().graceful_permdown());
   for (auto* n : {&x.a, &x.c}) {
     CHECK(n->lists({}));
-    CHECK(eventually([&] { return n->dirty_list().empty(); }));
+    CHECK(x.run_until([&] { return n->dirty_list().empty(); }));
     CHECK(n->forgets("b"));
-    CHECK(eventually([&] { return n->heard().events.count("replica_permdown b") == 1; }));
+    CHECK(x.run_until([&] { return n->heard().events.count("replica_permdown b") == 1; }));
   }
   CHECK_FALSE(x.b.tracker().running());
 }
 
 TEST_CASE("replication: in a rolling update a new node does not pull again and again") {
-  auto options = steady(); // a silent node is down only after a minute
-  node a{"a", options};
-  auto b = std::make_unique<node>("b", options, names{a.address()});
+  auto options = patient(); // a silent node is down only after a minute
+  virtual_nodes net;
+  node a{net, "a", options};
+  auto b = std::make_unique<node>(net, "b", options);
   a.track("primary");
   b->track("replaced");
   REQUIRE(a.lists({"primary", "replaced"}));
   REQUIRE(b->lists({"primary", "replaced"}));
-  b->crash();
-  node c{"c", options, {a.address()}}; // it has never heard of b
+  net.crash("b");
+  node c{net, "c", options}; // it has never heard of b
   // For a, b is still up. c never heard b, so it may not hold the slice of b, and must not pull it
   // forever.
   CHECK(c.lists({"primary"}));
@@ -391,3 +508,5 @@ TEST_CASE("replication: an exception of handle_info is reported, and the shard c
   CHECK(ask<rollcall::count_reply>(system.get(), *one, rollcall::count_msg{"t"})->count == 1);
   CHECK(tell(system.get(), *one, rollcall::stop_msg{}) == errc::none);
 }
+
+} // namespace upstream

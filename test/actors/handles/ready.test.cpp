@@ -2,8 +2,9 @@
 #include "rollcall/ready.hpp"
 
 #include "actors/basics/access.hpp"
+#include "actors/shard/clock.hpp"
 #include "cluster/caf/messages.hpp"
-#include "test/actors/fixture.hpp"
+#include "test/actors/virtual_nodes.hpp"
 #include "test/cluster/gossip/others.hpp"
 
 using namespace fixture;
@@ -11,25 +12,12 @@ using namespace fixture;
 namespace {
 
 /// A node a with a tracker, and a linked node b without one: the test speaks for it.
-struct linked_pair {
-  test_system one, two;
-  rollcall::scoped_node a = start(one, {.node_name = "a"});
-  rollcall::scoped_node b = start(two, {.node_name = "b", .seeds = {a->listen()}});
+struct linked_pair : virtual_nodes {
+  rollcall::cluster_node a = node("a"), b = node("b");
   rollcall::tracker lobby;
 
-  explicit linked_pair(rollcall::handler_factory handler = {})
-      : lobby(one.started({.name = "lobby", .pool_size = 2}, std::move(handler), *a)) {
-    REQUIRE(eventually([&] {
-      const auto peers = a->peers();
-      return peers && !peers->empty() && peers->front().state == rollcall::peer_state::up;
-    }));
-  }
-
-  static rollcall::scoped_node start(test_system& x, const rollcall::cluster_options& options) {
-    auto node = rollcall::start_cluster(x.get(), options);
-    if (!node) FAIL(rollcall::render(node.error()));
-    return rollcall::scoped_node{*node};
-  }
+  explicit linked_pair(const rollcall::handler_factory& handler = {})
+      : lobby(started("a", {.name = "lobby", .pool_size = 2}, handler)) {}
 
   void b_sends(const rollcall::cluster::frame& x) const {
     rollcall::compat::anon_send(
@@ -38,10 +26,10 @@ struct linked_pair {
   }
 
   /// What is missing once a has heard b: nothing, or something about a clock.
-  std::string missing_at_last() const {
-    rollcall::ready_check check{lobby, *a};
+  std::string missing_at_last() {
+    rollcall::ready_check check{lobby, a};
     std::string missing;
-    REQUIRE(eventually([&] {
+    REQUIRE(run_until([&] {
       missing = check.missing();
       return missing.empty() || missing.find("clock") != std::string::npos;
     }));
@@ -52,8 +40,8 @@ struct linked_pair {
 } // namespace
 
 TEST_CASE("a node whose clock is so far behind that it refuses all others is not ready") {
-  const linked_pair x;
-  const auto now = std::chrono::system_clock::now().time_since_epoch();
+  linked_pair x;
+  const auto now = std::chrono::microseconds{rollcall::actors::wall_now_us()};
   const auto in_three_days = std::chrono::duration_cast<std::chrono::microseconds>(now + 72h);
   x.b_sends(rollcall::cluster::test::heartbeat(
       {"b", {static_cast<std::uint64_t>(in_three_days.count()), 1}}, 0));
@@ -61,7 +49,7 @@ TEST_CASE("a node whose clock is so far behind that it refuses all others is not
 }
 
 TEST_CASE("a node whose clock is so far ahead that all others refuse it is not ready") {
-  const linked_pair x;
+  linked_pair x;
   auto refusal = rollcall::cluster::test::heartbeat(rollcall::cluster::test::b, 0);
   x.b_sends(refusal); // as any node greets a new link
   refusal.clock_ahead = true;
@@ -70,10 +58,10 @@ TEST_CASE("a node whose clock is so far ahead that all others refuse it is not r
 }
 
 TEST_CASE("a node becomes ready though a shard of its tracker takes no part") {
-  const linked_pair x{scripted_handler({.init = [](const rollcall::handler_context& c) {
+  linked_pair x{scripted_handler({.init = [](const rollcall::handler_context& c) {
     return c.shard == 1 ? rollcall::init_result::ignore() : rollcall::init_result::ok();
   }})};
-  CHECK(rollcall::wait_until_ready(x.lobby, *x.a, rollcall::millis{patience}));
+  CHECK(rollcall::wait_until_ready(x.lobby, x.a, rollcall::millis{patience}));
 }
 
 TEST_CASE("a node that its only seed refuses is not ready, and says why") {
@@ -124,40 +112,38 @@ TEST_CASE("wait_until_ready returns the error of a node that has left its cluste
 }
 
 TEST_CASE("a node that shares no tracker with its peers is not ready, and says why") {
-  test_system one, two;
-  const auto a = linked_pair::start(one, {.node_name = "a"});
-  const auto lobby = one.started({.name = "lobby"}, {}, *a);
-  const auto b = linked_pair::start(two, {.node_name = "b", .seeds = {a->listen()}});
-  const auto typo = two.started({.name = "loby"}, {}, *b);
-  rollcall::ready_check check{typo, *b, rollcall::millis{patience}};
-  CHECK(eventually(
+  virtual_nodes net;
+  const auto lobby = net.started("a", {.name = "lobby"});
+  const auto b = net.node("b");
+  const auto typo = net.started("b", {.name = "loby"});
+  rollcall::ready_check check{typo, b, rollcall::millis{patience}};
+  CHECK(net.run_until(
       [&] { return check.missing().find("it runs loby, and a runs lobby") != std::string::npos; }));
 }
 
 TEST_CASE("a ready node has every presence that its peer had acknowledged") {
-  test_system one, two;
-  const auto a = linked_pair::start(one, {.node_name = "a"});
-  const auto b = linked_pair::start(two, {.node_name = "b", .seeds = {a->listen()}});
+  virtual_nodes net;
+  const auto b = net.node("b");
   // Changes after the first one wait for the flush, and each frame carries only a few presences.
   rollcall::tracker_options options{.name = "lobby", .flush_interval = 1min};
   options.limits.max_frame_presences = 8;
-  const auto on_a = one.started(options, {}, *a);
+  const auto on_a = net.started("a", options);
   for (int i = 0; i < 500; ++i) REQUIRE(on_a.track_lease("room", std::to_string(i), {}, 1h));
-  const auto on_b = two.started(options, {}, *b);
-  REQUIRE(rollcall::wait_until_ready(on_b, *b, rollcall::millis{patience}));
+  const auto on_b = net.started("b", options);
+  REQUIRE(rollcall::wait_until_ready(on_b, b, rollcall::millis{patience}));
   CHECK(on_b.list("room").size() == 500);
 }
 
 TEST_CASE("a shard that gets no response to its pulls makes its node say that it is behind") {
-  const linked_pair x;
+  linked_pair x;
   x.b_sends(rollcall::cluster::test::heartbeat(rollcall::cluster::test::b, 5));
-  CHECK(eventually([&] { return x.a->stats()->peers_behind == 1; }));
+  CHECK(x.run_until([&] { return x.a.stats()->peers_behind == 1; }));
 }
 
 TEST_CASE("a shard learns that its link is receiving, and does not take that for a new link") {
-  const linked_pair x;
+  linked_pair x;
   x.b_sends(rollcall::cluster::test::heartbeat(rollcall::cluster::test::b, 0));
-  CHECK(eventually([&] {
+  CHECK(x.run_until([&] {
     rollcall::compat::anon_send(caf::actor_cast<caf::actor>(x.lobby.shard(0)),
                                 rollcall::cluster::link_changed{"b", true, {}, true});
     return rollcall::actors::replicas_of(x.lobby, 0)->back().receiving;
@@ -165,10 +151,10 @@ TEST_CASE("a shard learns that its link is receiving, and does not take that for
 }
 
 TEST_CASE("ready_msg keeps the result of an earlier wait, and wait_until_ready looks again") {
-  const linked_pair x;
-  REQUIRE(rollcall::wait_until_ready(x.lobby, *x.a, rollcall::millis{patience}));
+  linked_pair x;
+  REQUIRE(rollcall::wait_until_ready(x.lobby, x.a, rollcall::millis{patience}));
   x.b_sends(rollcall::cluster::test::heartbeat(rollcall::cluster::test::b, 5)); // never delivered
   CHECK(x.lobby.async(rollcall::ready_msg{0}).get());
-  CHECK(eventually([&] { return !rollcall::wait_until_ready(x.lobby, *x.a, 0ms); }));
+  CHECK(x.run_until([&] { return !rollcall::wait_until_ready(x.lobby, x.a, 0ms); }));
   CHECK(x.lobby.async(rollcall::ready_msg{0}).get());
 }

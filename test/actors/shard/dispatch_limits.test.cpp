@@ -3,7 +3,7 @@
 #include "actors/shard/open_requests.hpp"
 #include "actors/shard/peer_input.hpp"
 #include "rollcall/detail/caf_system.hpp"
-#include "test/actors/fabric.hpp"
+#include "test/actors/socket_nodes.hpp"
 
 #include <atomic>
 #include <future>
@@ -72,13 +72,14 @@ TEST_CASE("a shard refuses dispatch and resolve while too much waits for its end
   std::atomic<std::size_t> remote{0};
   auto options = patient();
   options.limits.max_dispatch_bytes = 2 * 1024 * 1024;
-  two_nodes net{options};
+  options.limits.max_dispatch_backlog = 2 * rollcall::actors::open_requests::max_bytes;
+  two_socket_nodes net{options};
   REQUIRE(net.a.track(spawn_text_counter(net.sa, local), "room", "ada"));
   REQUIRE(net.b.track(spawn_text_counter(net.sb, remote), "room", "bob"));
   REQUIRE(eventually([&] { return net.a.count("room") == 2; }));
   const auto bob = net.a.get_by_key("room", "bob").to_vector().at(0).who;
 
-  auto paused = net.frames.pause();
+  auto paused = net.links.pause();
   constexpr std::size_t accepted = rollcall::actors::open_requests::max_bytes >> 20;
   const rollcall::dispatch_msg large{"room", caf::make_message(std::string(1 << 20, 'x'))};
   std::vector<std::future<rollcall::expected<rollcall::dispatch_reply>>> replies(accepted);

@@ -1,5 +1,6 @@
 // `dispatch` sends a message to all actors in a topic.
-#include "test/actors/fabric.hpp"
+#include "test/actors/socket_nodes.hpp"
+#include "test/actors/virtual_nodes.hpp"
 
 #include <atomic>
 #include <map>
@@ -22,7 +23,7 @@ caf::message text(std::string x) { return caf::make_message(std::move(x)); }
 } // namespace
 
 TEST_CASE("a dispatch reaches every actor of the topic once, on every node, in order") {
-  fabric net;
+  socket_nodes net;
   notes heard; // outlives the actors
   test_system sa, sb, sc;
   auto a = sa.started(patient(), {}, net.join(sa, "a"));
@@ -58,14 +59,13 @@ TEST_CASE("a dispatch reaches every actor of the topic once, on every node, in o
 }
 
 TEST_CASE("a dispatch does not count a node that it cannot reach") {
-  notes heard;
   two_nodes net;
   auto &a = net.a, &b = net.b;
-  REQUIRE(a.track(reader(net.sa, heard, "ada"), "room", "ada"));
-  REQUIRE(b.track(reader(net.sb, heard, "bob"), "room", "bob"));
-  CHECK(eventually([&] { return a.count("room") == 2; }));
-  net.cut();
-  const auto sent = a.dispatch("room", text("x"));
+  REQUIRE(a.track(net.idle("a"), "room", "ada"));
+  REQUIRE(b.track(net.idle("b"), "room", "bob"));
+  CHECK(net.run_until([&] { return a.count("room") == 2; }));
+  net.block("a", "b");
+  const auto sent = a.dispatch("room", caf::make_message(1));
   REQUIRE(sent);
   CHECK(sent->nodes == 1);
   CHECK(sent->actors == 1);
@@ -76,7 +76,7 @@ TEST_CASE("a program says that it got a dispatched message of a type that it doe
   notes told, heard;
   rollcall::send_notices_to([&](const rollcall::notice& x) { told.add(x.what + " " + x.node); });
   {
-    two_nodes net;
+    two_socket_nodes net;
     REQUIRE(net.b.track(reader(net.sb, heard, "bob"), "room", "bob"));
     // All types of this process are known to both, so these are bytes of none.
     const auto shard = caf::actor_cast<caf::actor>(net.b.shard_for("room"));
@@ -119,14 +119,13 @@ TEST_CASE(
 }
 
 TEST_CASE("in a cluster, dispatch refuses a message with the handle of an actor") {
-  fabric net;
-  test_system s;
-  auto t = s.started(patient(), {}, net.join(s, "a"));
-  const auto ada = s.idle();
+  virtual_nodes net;
+  auto t = net.started("a", patient());
+  const auto ada = net.idle("a");
   CHECK(code(t.dispatch("room", caf::make_message(ada))) == errc::cannot_travel);
   CHECK(code(t.dispatch("room", caf::make_message(std::string{"from"}, ada, ada)))
         == errc::cannot_travel);
-  CHECK(t.dispatch("room", caf::make_message(s.get().node()))); // no handle
+  CHECK(t.dispatch("room", caf::make_message(net.system("a").node()))); // no handle
   CHECK(t.dispatch_local("room", caf::make_message(ada)));
 }
 
@@ -176,7 +175,7 @@ TEST_CASE("dispatches to a slow actor wait for it, in order, and delay no other 
 }
 
 TEST_CASE("dispatches that wait for the endpoint travel together, each to its own receivers") {
-  fabric net;
+  socket_nodes net;
   notes at_b, at_c;
   test_system sa, sb, sc;
   const auto a = sa.started({.broadcast_period = 10min, .permdown_period = 24h}, {}, net.join(sa, "a"));
@@ -207,7 +206,7 @@ TEST_CASE("dispatches that wait for the endpoint travel together, each to its ow
 
 TEST_CASE("a later leave does not overtake dispatches that wait for the endpoint") {
   notes heard;
-  two_nodes net;
+  two_socket_nodes net;
   const auto bob = net.sb.get().spawn([&heard]() -> caf::behavior {
     return {[&heard](const std::string& line) { heard.add(line); },
             [&heard](const rollcall::diff_msg& x) { heard.add(brief(*x.changes)); },
@@ -219,7 +218,7 @@ TEST_CASE("a later leave does not overtake dispatches that wait for the endpoint
   REQUIRE(net.b.track(bob, "chat", "bob"));
   REQUIRE(eventually([&] { return net.a.count("chat") == 1 && net.b.count("room") == 1; }));
   REQUIRE(net.b.subscribe_actor(bob, rollcall::on_topic("room")));
-  auto paused = net.frames.pause();
+  auto paused = net.links.pause();
   for (const auto* line : {"good", "bye"})
     rollcall::compat::anon_send(net.a.as_actor(), rollcall::dispatch_msg{"chat", text(line)});
   REQUIRE(net.a.untrack(ada, "room", "ada"));
@@ -239,7 +238,7 @@ TEST_CASE("a slow handler gets the frames that wait as one diff, also with dispa
                     .info = [resume = go.get_future().share()](const auto&, const auto&) { resume.wait(); }};
   auto options = patient();
   options.flush_interval = 1ms;
-  two_nodes net{options, scripted_handler(slow)};
+  two_socket_nodes net{options, scripted_handler(slow)};
   REQUIRE(net.b.track(reader(net.sb, heard, "bob"), "chat", "bob"));
   REQUIRE(eventually([&] { return net.a.count("chat") == 1; }));
   const auto ada = net.sa.idle();
@@ -268,7 +267,7 @@ TEST_CASE("a busy receiver that keeps up delivers a dispatch between its sender'
     std::this_thread::sleep_for(20ms);
   };
   slow.info = [resume = go.get_future().share()](const auto&, const auto&) { resume.wait(); };
-  two_nodes net{{.broadcast_period = 10min, .permdown_period = 24h}, scripted_handler(slow)};
+  two_socket_nodes net{{.broadcast_period = 10min, .permdown_period = 24h}, scripted_handler(slow)};
   const auto bob = reader(net.sb, heard, "bob");
   listener = bob.address();
   REQUIRE(net.b.track(bob, "chat", "bob"));

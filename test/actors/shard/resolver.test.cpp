@@ -1,5 +1,5 @@
 // `resolve` returns the handles of tracked actors.
-#include "test/actors/fabric.hpp"
+#include "test/actors/virtual_nodes.hpp"
 
 #include <map>
 
@@ -8,12 +8,12 @@ using namespace fixture;
 TEST_CASE("one message resolves many actors, but only with the correct node and incarnation") {
   two_nodes net;
   auto &a = net.a, &b = net.b;
-  const auto ada = net.sa.idle(), eve = net.sa.idle(), bob = net.sb.idle();
+  const auto ada = net.idle("a"), eve = net.idle("a"), bob = net.idle("b");
   REQUIRE(a.track(ada, "room", "ada"));
   REQUIRE(a.track(eve, "room", "eve"));
   REQUIRE(b.track(bob, "room", "bob"));
   REQUIRE(a.track_lease("room", "lease", {}, 1min));
-  CHECK(eventually([&] { return a.count("room") == 4; }));
+  CHECK(net.run_until([&] { return a.count("room") == 4; }));
   std::map<std::string, rollcall::pid> who;
   for (const auto p : a.list("room")) who[std::string{p.key()}] = p.who();
   // The id of an actor on a, combined with the replica of b.
@@ -21,8 +21,9 @@ TEST_CASE("one message resolves many actors, but only with the correct node and 
   mistaken.actor = ada.id();
   auto old_life = who["ada"];
   --old_life.replica.inc.start_us;
-  const auto reply = ask<rollcall::resolve_reply>(
-      net.sa.get(), a.as_actor(),
+  net.crash("b");
+  const auto reply = net.ask<rollcall::resolve_reply>(
+      "a", a.as_actor(),
       rollcall::resolve_msg{{who["eve"], mistaken, old_life, who["lease"], who["ada"]}});
   REQUIRE(reply);
   REQUIRE(reply->actors.size() == 5);
@@ -32,8 +33,7 @@ TEST_CASE("one message resolves many actors, but only with the correct node and 
   CHECK(reply->actors[2].code == errc::nopresence);
   CHECK(reply->actors[3].code == errc::nopresence);
   CHECK(reply->actors[4].handle == handle(ada));
-  CHECK(code(ask<rollcall::resolve_reply>(
-            net.sa.get(), a.as_actor(),
-            rollcall::resolve_msg{std::vector<rollcall::pid>(5000, who["ada"])}))
+  CHECK(code(net.ask<rollcall::resolve_reply>(
+            "a", a.as_actor(), rollcall::resolve_msg{std::vector<rollcall::pid>(5000, who["ada"])}))
         == errc::limit_reached);
 }

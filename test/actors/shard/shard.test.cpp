@@ -1,48 +1,35 @@
 // A shard as a whole: exit messages, the order of exits, memory, and exceptions of any type.
-#include "test/actors/fabric.hpp"
+#include "test/actors/virtual_nodes.hpp"
 
 #include <atomic>
 
 using namespace fixture;
 
-namespace {
-
-caf::error exit_reason_of(caf::actor_system& system, const rollcall::shard_actor& shard) {
-  caf::scoped_actor self{system};
-  self->monitor(shard);
-  caf::error reason;
-  self->receive([&](const caf::down_msg& down) { reason = down.reason; });
-  return reason;
-}
-
-} // namespace
-
 TEST_CASE("an exit message or a link stops a single shard gracefully") {
   const bool by_link = GENERATE(false, true);
-  fabric net;
-  test_system here, there;
+  virtual_nodes net;
   auto options = patient();
   options.down_period = 2 * patience; // Only a bye can remove the presence in time.
   options.permdown_period = 4 * patience;
-  const auto peer = there.started(options, {}, net.join(there, "b"));
-  const auto shard = rollcall::spawn_shard(here.get(), {{}, options}, 0, net.join(here, "a"));
+  const auto peer = net.started("b", options, {});
+  const auto shard = rollcall::spawn_shard(net.system("a"), {{}, options}, 0, net.node("a"));
   REQUIRE(shard);
-  here.adopt(caf::actor_cast<caf::actor>(*shard));
-  const rollcall::track_msg track{here.idle().address(), "room", "ada", {}};
+  const rollcall::track_msg track{net.idle("a").address(), "room", "ada", {}};
   caf::anon_send_exit(*shard, caf::exit_reason::normal); // It survives this, as any actor does.
-  REQUIRE(ask<rollcall::track_reply>(here.get(), *shard, track));
-  REQUIRE(eventually([&] { return peer.count("room") == 1; }));
+  REQUIRE(net.ask<rollcall::track_reply>("a", *shard, track));
+  REQUIRE(net.run_until([&] { return peer.count("room") == 1; }));
 
   if (by_link)
-    here.get().spawn([&shard](caf::event_based_actor* self) {
+    net.system("a").spawn([&shard](caf::event_based_actor* self) {
       self->link_to(*shard);
       self->quit(caf::exit_reason::user_shutdown);
     });
   else
     caf::anon_send_exit(*shard, caf::exit_reason::user_shutdown);
-  CHECK(rollcall::compat::is_caf_error(exit_reason_of(here.get(), *shard),
+  net.advance(1s);
+  CHECK(rollcall::compat::is_caf_error(fixture::exit_reason_of(*shard),
                                        caf::exit_reason::user_shutdown));
-  CHECK(eventually([&] { return peer.count("room") == 0; }));
+  CHECK(net.run_until([&] { return peer.count("room") == 0; }));
 }
 
 TEST_CASE("an exit message to a shard of a tracker restarts that shard") {
@@ -119,50 +106,48 @@ TEST_CASE("a burst of dispatches to another node is answered and delivered in or
   constexpr std::int32_t count = 2000;
   std::atomic<std::int32_t> next{0}, answered{0};
   two_nodes net;
-  const auto reader = net.sb.get().spawn([&next]() -> caf::behavior {
+  const auto reader = net.system("b").spawn([&next]() -> caf::behavior {
     return {[&next](std::int32_t number) { next += number == next ? 1 : 0; }};
   });
-  net.sb.adopt(reader);
   REQUIRE(net.b.track(reader, "room", "bob"));
-  REQUIRE(eventually([&] { return net.a.count("room") == 1; }));
-  net.sa.adopt(
-      net.sa.get().spawn([&answered, shard = net.a.shard(0)](caf::event_based_actor* self) {
-        for (std::int32_t i = 0; i < count; ++i)
-          rollcall::compat::request(self, shard, caf::infinite,
-                                    rollcall::dispatch_msg{"room", caf::make_message(i)})
-              .then([&answered](const rollcall::dispatch_reply& reply) {
-                answered += reply.nodes == 1 && reply.actors == 1 ? 1 : 0;
-              });
-      }));
-  CHECK(eventually([&] { return next == count && answered == count; }));
+  REQUIRE(net.run_until([&] { return net.a.count("room") == 1; }));
+  net.system("a").spawn([&answered, shard = net.a.shard(0)](caf::event_based_actor* self) {
+    for (std::int32_t i = 0; i < count; ++i)
+      rollcall::compat::request(self, shard, caf::infinite,
+                                rollcall::dispatch_msg{"room", caf::make_message(i)})
+          .then([&answered](const rollcall::dispatch_reply& reply) {
+            answered += reply.nodes == 1 && reply.actors == 1 ? 1 : 0;
+          });
+  });
+  CHECK(net.run_until([&] { return next == count && answered == count; }));
 }
 
 TEST_CASE("a dispatch beside many leases follows every change of its receivers") {
   two_nodes net{quick()};
   for (int i = 0; i < 100; ++i) REQUIRE(net.a.track_lease("room", std::to_string(i), {}, 1h));
   const auto reaches = [&](std::uint64_t actors) {
-    return eventually([&] {
+    return net.run_until([&] {
       const auto reply = net.a.dispatch("room", caf::make_message(std::int32_t{1}));
       return reply && reply->actors == actors;
     });
   };
   CHECK(reaches(0));
-  const auto ada = net.sa.idle(), bob = net.sb.idle();
+  const auto ada = net.idle("a"), bob = net.idle("b");
   REQUIRE(net.a.track(ada, "room", "ada"));
   REQUIRE(net.a.update(ada, "room", "ada", {{"n", 1}}));
   REQUIRE(net.b.track(bob, "room", "bob"));
   CHECK(reaches(2));
-  net.cut();
-  CHECK(eventually([&] { return net.a.count("room") == 101; }));
-  net.cut(false);
+  net.block("a", "b");
+  CHECK(net.run_until([&] { return net.a.count("room") == 101; }));
+  net.block("a", "b", false);
   CHECK(reaches(2));
   caf::anon_send_exit(net.b.shard(0), caf::exit_reason::kill); // Bob gets a new pid.
-  CHECK(eventually([&] {
+  CHECK(net.run_until([&] {
     const auto stats = net.b.stats();
     return stats && stats->restarts == 1;
   }));
   CHECK(reaches(2));
-  net.sb.kill(bob);
+  caf::anon_send_exit(bob, caf::exit_reason::kill);
   CHECK(reaches(1));
   REQUIRE(net.a.untrack(ada));
   CHECK(reaches(0));

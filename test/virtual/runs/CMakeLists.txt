@@ -4,7 +4,6 @@ add_executable(test_virtual_runs ${sources})
 target_link_libraries(test_virtual_runs PRIVATE rollcall_virtual)
 rollcall_target(test_virtual_runs)
 rollcall_together(test_virtual_runs)
-rollcall_light(test_virtual_runs)
 
 if(ROLLCALL_SANITIZE)
   add_test(NAME virtual_runs COMMAND test_virtual_runs 1 20)

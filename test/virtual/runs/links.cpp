@@ -14,6 +14,9 @@ public:
         run_.require(up.insert(event.node).second, "a second peer_up of " + event.node);
       if (event.kind == cluster_event_kind::peer_down)
         run_.require(up.erase(event.node) == 1, "a peer_down without a link to " + event.node);
+      // Dials that cross at the start may cost a link.
+      if (event.kind == cluster_event_kind::peer_down && run_.is_calm())
+        run_.require(run_.net().now() < 5s, "a healthy link has ended: " + event.text);
       run_.require(event.kind != cluster_event_kind::fatal, "a node has failed: " + event.text);
     }));
   }

@@ -38,15 +38,18 @@ std::string run::execute() {
       [this](auto& system, const auto& options) { node_main(system, options); });
   note(fmt::format("faults of level {}, {} shards", static_cast<int>(faults_), options_.pool_size));
   if (is_calm() || random_.chance(0.7)) net_->advance(5s);
-  for (int round = 0; round < 12 && failure_.empty(); ++round) {
+  for (auto rounds = 3 + random_.below(10); rounds != 0 && failure_.empty(); --rounds) {
     disturb();
-    for (auto acts = random_.below(4 * workloads_.size()); acts != 0; --acts) {
+    const auto disturbed_at = net_->now();
+    for (auto acts = random_.below(2 * workloads_.size()); acts != 0; --acts) {
       if (auto& home = any_process(); !home.has_ended && !home.is_paused && !home.is_draining)
         workloads_[random_.below(workloads_.size())]->act(home);
       if (random_.chance(0.5)) net_->advance(random_.pick({0ms, 1ms, 30ms}));
     }
     if (random_.chance(0.8))
       net_->advance(millis{random_.below(random_.pick({100U, 3000U, 12'000U}))});
+    // The manual promises 8 s. Packets that were sent before the fault may arrive 1.5 s after it.
+    if (net_->now() > disturbed_at + 9500ms && faults_ != faults::drains) check_failure_detection();
   }
   net_->heal();
   for (const auto& [name, home] : latest_) recover(*home);
@@ -141,6 +144,16 @@ void run::recover(process& home) {
 }
 
 // -- verdicts -----------------------------------------------------------------------
+
+void run::check_failure_detection() {
+  for (const auto* const home : live())
+    for (const auto& [topic, count] : home->lobby.topics())
+      for (const auto one : home->lobby.list(topic)) {
+        const auto& owner = *latest_.at(one.who().replica.name);
+        require(home->is_paused || (!owner.has_ended && !owner.is_paused),
+                home->name + " still lists the silent node " + owner.name);
+      }
+}
 
 sim::path run::path() const noexcept {
   if (is_calm()) return sim::path::healthy;

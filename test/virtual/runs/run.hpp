@@ -109,6 +109,7 @@ private:
   void kill_part_of(process&);
   void end(process&, bool is_graceful);
   void recover(process&);
+  void check_failure_detection();
 
   const std::uint64_t seed_;
   sim::random random_;
