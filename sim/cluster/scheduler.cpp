@@ -111,7 +111,10 @@ void scheduler::execute(caf::actor_system& system, caf::resumable* resumable) {
 }
 
 void scheduler::enqueue(process& home, caf::resumable* resumable, bool is_application) {
-  auto* const actor = dynamic_cast<caf::scheduled_actor*>(resumable);
+  const auto kind = resumable->subtype();
+  auto* const actor = kind == caf::resumable::scheduled_actor || kind == caf::resumable::io_actor
+                          ? static_cast<caf::scheduled_actor*>(resumable)
+                          : nullptr;
   if (actor != nullptr && !actor->getf(caf::abstract_actor::is_initialized_flag))
     home.actors[actor->id()] = {actor->address(), is_application};
   enqueue({&home, is_application, resumable, actor});

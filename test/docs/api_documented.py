@@ -12,8 +12,8 @@ import sys
 from collections.abc import Iterator
 from pathlib import Path
 
-# Headers whose functions other pages describe: the options, the gateway.
-ELSEWHERE = {"gateway_options.hpp"}
+# Headers whose functions other pages describe: the options, the gateway, the virtual cluster.
+ELSEWHERE = {"gateway_options.hpp", "testing.hpp"}
 ENUMS = ["leave_reason", "tracker_event_kind", "cluster_event_kind", "peer_state", "story_event"]
 # What the language, CAF or fmt call, and helpers that only the library has a use for.
 NOT_FOR_USERS = {

@@ -1,7 +1,7 @@
 # A project of a user, which finds rollcall by find_package.
 cmake_minimum_required(VERSION 3.22)
 project(consumer LANGUAGES CXX)
-find_package(rollcall 0.1 REQUIRED COMPONENTS simulation)
+find_package(rollcall 0.1 REQUIRED COMPONENTS simulation testing)
 enable_testing()
 
 # rollcall's headers must compile without the warnings that users may enable, also if they are not
@@ -17,6 +17,13 @@ add_test(NAME lobby COMMAND lobby)
 add_executable(simulation ${SIMULATION})
 target_link_libraries(simulation PRIVATE rollcall::simulation)
 add_test(NAME simulation COMMAND simulation)
+
+add_executable(partition_test partition_test.cpp)
+target_link_libraries(partition_test PRIVATE rollcall::testing)
+add_test(NAME partition_test COMMAND partition_test)
+# Other programs get none of the virtual cluster's code.
+add_test(NAME without_testing COMMAND sh -c [[! "$0" -C "$1" | grep -E 'rollcall::(testing|cluster::simulated)::']]
+                                      ${CMAKE_NM} $<TARGET_FILE:lobby>)
 
 # The program must be linked with the requested kind of library, static or shared.
 find_program(LDD ldd REQUIRED)

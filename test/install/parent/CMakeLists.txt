@@ -11,6 +11,8 @@ add_library(guests guests.cpp)
 target_link_libraries(guests PUBLIC rollcall::rollcall)
 add_executable(program program.cpp)
 target_link_libraries(program PRIVATE guests)
+add_executable(partition_test ../consumer/partition_test.cpp)
+target_link_libraries(partition_test PRIVATE rollcall::testing)
 
 file(WRITE ${PROJECT_BINARY_DIR}/parent-config.cmake
      "include(CMakeFindDependencyMacro)\nfind_dependency(rollcall)\n"
