@@ -39,7 +39,7 @@ endpoint::endpoint(caf::actor_config& cfg, endpoint_setup setup)
 const char* endpoint::name() const { return "rollcall.endpoint"; }
 
 instant endpoint::now() const {
-  return std::chrono::duration_cast<instant>(steady_time().time_since_epoch());
+  return std::chrono::duration_cast<instant>(cluster::steady_time().time_since_epoch());
 }
 
 caf::behavior endpoint::make_behavior() {
