@@ -12,6 +12,7 @@
 #include <chrono>
 #include <cstdint>
 #include <functional>
+#include <string>
 #include <string_view>
 
 namespace rollcall::cluster {
@@ -22,6 +23,9 @@ public:
   using time_point = std::chrono::steady_clock::time_point;
   /// `is_cancelled`: the simulation is ending, so the task must not call the application.
   using task = std::function<void(bool is_cancelled)>;
+
+  /// A blocking call gives up after this time, whatever its timeout is.
+  static constexpr std::chrono::hours longest_wait{1};
 
   /// Returns null in production.
   static simulator* current() noexcept;
@@ -42,8 +46,14 @@ public:
   virtual void execute(caf::actor_system&, caf::resumable*) = 0;
   /// Takes the place of a thread that may block or call the application.
   virtual void post(std::chrono::milliseconds delay, task) = 0;
-  /// Takes the place of a wait. Returns false at the deadline, or after an hour.
+  /// Takes the place of a wait. Returns false at the deadline, or after `longest_wait`.
   virtual bool wait_until(const std::function<bool()>& condition, time_point deadline) = 0;
+  /// Returns the number of jobs on the stack. Each of them stands for a thread.
+  virtual std::size_t depth() const noexcept = 0;
+  /// Returns false if the process of that system is paused or has ended.
+  virtual bool is_running(const caf::actor_system&) const = 0;
+  /// Ends the run with that error. Nothing runs any more.
+  virtual void fail(const std::string& why) = 0;
 
   virtual void trace(std::string_view line) = 0;
   virtual void trace(std::string_view tracker, const diff&) = 0;

@@ -42,6 +42,8 @@ struct call_msg {
 /// Returns the time that is so far from now. A very long timeout must not overflow the clock.
 inline std::chrono::steady_clock::time_point deadline_after(millis timeout) {
   constexpr millis forever = std::chrono::hours{24 * 365 * 30};
+  if (cluster::simulator::current() != nullptr)
+    timeout = std::min<millis>(timeout, cluster::simulator::longest_wait);
   return cluster::steady_time() + std::clamp(timeout, millis{0}, forever);
 }
 

@@ -5,6 +5,7 @@
 #include "runtime/user_code.hpp"
 
 #include <condition_variable>
+#include <map>
 #include <utility>
 
 namespace rollcall::actors {
@@ -30,6 +31,10 @@ struct callback_gate::thread_state {
 };
 
 callback_gate::thread_state& callback_gate::this_thread() {
+  if (const auto* const simulation = cluster::simulator::current()) {
+    thread_local std::map<std::size_t, thread_state> by_depth;
+    if (simulation->depth() != 0) return by_depth[simulation->depth()];
+  }
   thread_local thread_state state;
   return state;
 }
@@ -136,6 +141,13 @@ bool callback_gate::wait_idle(time_point until) {
     if (has_captures_to_destroy()) {
       destroy_captures(lock);
       break;
+    }
+    if (auto* const simulation = cluster::simulator::current()) {
+      // The callback is further down this stack, so it cannot return first.
+      if (until == time_point::max())
+        simulation->fail("a subscription was cancelled while its callback was in a blocking call: "
+                         "cancel it in the test itself, or use async in the callback");
+      return false;
     }
     me.waits_for = this;
     if (until == time_point::max())

@@ -75,6 +75,8 @@ void ready_check::heard(const cluster_event&) {}
 
 expected<void> wait_until_ready(const tracker& t, const cluster_node& n, millis most) {
   if (!t) return make_error(errc::no_such_tracker);
+  if (cluster::simulator::current() != nullptr)
+    most = std::min<millis>(most, cluster::simulator::longest_wait);
   ready_check check{t, n};
   for (const auto start = actors::steady_now();; cluster::sleep_for(millis{20})) {
     // Errors that do not pass are those of the tracker and the node themselves.

@@ -194,6 +194,9 @@ caf::error finish_future(cluster::simulator& simulation, const pool& where, call
   if (handler_scope::inside(&where.system()))
     return make_error(errc::would_deadlock, "in a virtual cluster, a handler gets no result "
                                             "through a future: pass a callback to async");
+  if (!simulation.is_running(where.system()))
+    return make_error(errc::would_deadlock, "in a virtual cluster, a future needs a node that "
+                                            "runs: pass a callback to async");
   if (simulation.wait_until([&] { return call.has_result(); }, deadline_after(millis::max())))
     return {};
   return make_error(errc::timed_out);

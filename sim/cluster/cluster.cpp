@@ -68,8 +68,8 @@ struct cluster::impl {
   }
 
   void require_test_code() const {
-    require(!loop->is_inside_job(), "actors and callbacks cannot advance time or cause faults: do "
-                                    "that in the test itself");
+    require(loop->depth() == 0, "actors and callbacks cannot advance time or cause faults: do "
+                                "that in the test itself");
   }
 
   void begin_fault(const std::string& text) const {

@@ -198,6 +198,7 @@ void scheduler::fire_timer(time_point due) {
 
 /// Returns false, with the time at `limit`, if nothing is left to do until then.
 bool scheduler::step(time_point limit) {
+  if (now_ > limit) return false; // A job has blocked beyond it, and the next one may do the same.
   if (++steps_at_this_time_ > max_steps_at_one_time)
     fail("the actors have handled " + std::to_string(max_steps_at_one_time)
          + " messages without becoming idle, so time cannot pass: add a delay to their loop");
@@ -228,7 +229,7 @@ void scheduler::advance_to(time_point limit) {
 
 bool scheduler::wait_until(const std::function<bool()>& condition, time_point deadline) {
   if (depth_ == 0) steps_at_this_time_ = 0;
-  deadline = std::min(deadline, now_ + 1h);
+  deadline = std::min(deadline, now_ + longest_wait);
   while (!condition())
     if (!step(deadline)) return false;
   return true;

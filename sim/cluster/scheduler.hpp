@@ -48,10 +48,7 @@ public:
   /// Runs jobs until none is left, but no timers.
   void run_ready();
   time_point next_timer() const;
-  bool is_inside_job() const noexcept { return depth_ != 0; }
 
-  /// After the first failure, nothing runs any more.
-  void fail(const std::string& why);
   void throw_failure() const;
   /// Aborts in another thread, which has no caller that an error could reach.
   void require_own_thread() const noexcept;
@@ -66,6 +63,11 @@ public:
   void execute(caf::actor_system&, caf::resumable*) override;
   void post(millis delay, task) override;
   bool wait_until(const std::function<bool()>& condition, time_point deadline) override;
+  std::size_t depth() const noexcept override { return depth_; }
+  bool is_running(const caf::actor_system& system) const override {
+    return runs(system) && by_system_.at(&system)->state == process::phase::running;
+  }
+  void fail(const std::string& why) override;
   void trace(std::string_view line) override;
   void trace(std::string_view tracker, const diff&) override;
 

@@ -41,7 +41,7 @@ void tcp_socket::watch(std::function<void()> handler) {
 
 void tcp_socket::notify() {
   if (!handler_ || std::exchange(is_notified_, true)) return;
-  owner_.loop.run_in(owner_, [self = shared_from_this()] {
+  owner_.loop.run_in(owner_, [self = share()] {
     self->is_notified_ = false;
     if (const auto handler = self->handler_) handler(); // It may replace itself.
   });
@@ -94,8 +94,7 @@ void tcp_socket::send(std::string bytes) {
   const auto arrives = owner_.loop.now() + network_.latency(owner_.machine, remote_);
   unacknowledged_bytes_ += bytes.size();
   unacknowledged_.push_back({std::move(bytes), arrives});
-  if (unacknowledged_.size() == 1)
-    owner_.loop.at(arrives, [self = shared_from_this()] { self->transmit(); });
+  if (unacknowledged_.size() == 1) owner_.loop.at(arrives, [self = share()] { self->transmit(); });
 }
 
 /// Invariant: one call of this function is scheduled while segments are unacknowledged.
@@ -104,7 +103,7 @@ void tcp_socket::transmit() {
   for (; !unacknowledged_.empty() && !has_failed_; unacknowledged_.pop_front()) {
     const auto& first = unacknowledged_.front();
     if (first.arrives > now)
-      return owner_.loop.at(first.arrives, [self = shared_from_this()] { self->transmit(); });
+      return owner_.loop.at(first.arrives, [self = share()] { self->transmit(); });
     if (network_.between(owner_.machine, remote_).is_cut) return retransmit_later();
     deliver(first);
     if (network_.between(remote_, owner_.machine).is_cut) return retransmit_later();
@@ -132,7 +131,7 @@ void tcp_socket::deliver(const segment& first) {
 void tcp_socket::retransmit_later() {
   if (losses_ == max_retransmissions) return fail(ETIMEDOUT);
   const auto wait = std::min(first_retransmission * (1 << losses_++), probe_interval_);
-  owner_.loop.at(owner_.loop.now() + wait, [self = shared_from_this()] { self->transmit(); });
+  owner_.loop.at(owner_.loop.now() + wait, [self = share()] { self->transmit(); });
 }
 
 void tcp_socket::enable_keepalive(millis timeout) {
@@ -154,7 +153,7 @@ void tcp_socket::probe(unsigned unanswered) {
     unanswered = 0;
   }
   owner_.loop.at(now < last_heard_ + idle ? last_heard_ + idle : now + probe_interval_,
-                 [self = shared_from_this(), unanswered] { self->probe(unanswered); });
+                 [self = share(), unanswered] { self->probe(unanswered); });
 }
 
 bool tcp_socket::is_path_dead(millis timeout) const noexcept {

@@ -54,6 +54,8 @@ private:
     time_point arrives;
   };
 
+  /// Unlike `shared_from_this`, it cannot throw, so destructors may close a socket.
+  std::shared_ptr<tcp_socket> share() noexcept { return weak_from_this().lock(); }
   void send(std::string bytes);
   void transmit();
   void retransmit_later();

@@ -116,7 +116,7 @@ TEST_CASE("a restarted shard has its presences again, and its peers see them in 
 
 TEST_CASE("a late observer gets one event for each replica that is already up") {
   notes events; // outlives the trackers
-  virtual_nodes net;
+  virtual_nodes net{GENERATE(range(1U, 21U))};
   auto a = net.started("a", patient());
   auto b = net.started("b", patient());
   auto c = net.started("c", patient());
@@ -176,16 +176,16 @@ TEST_CASE("a restarted shard starts only after the old one has cleaned up") {
 }
 
 TEST_CASE("ten thousand presences all arrive") {
-  two_nodes net;
+  two_socket_nodes net;
   auto &a = net.a, &b = net.b;
-  auto ada = net.idle("a");
+  auto ada = net.sa.idle();
   std::vector<std::string> keys;
   for (int i = 0; i < 10'000; ++i) keys.push_back("k" + std::to_string(i));
   REQUIRE(a.track_many(ada, "room", keys, {{"status", "here"}}));
-  CHECK(net.run_until([&] { return b.count("room") == 10'000; }));
+  CHECK(eventually([&] { return b.count("room") == 10'000; }));
   CHECK(a.list("room").to_vector() == b.list("room").to_vector());
   REQUIRE(a.untrack(ada));
-  CHECK(net.run_until([&] { return b.count("room") == 0; }));
+  CHECK(eventually([&] { return b.count("room") == 0; }));
   const auto stats = b.stats();
   CHECK(stats->joins >= 10'000);
   CHECK(stats->leaves >= 10'000);

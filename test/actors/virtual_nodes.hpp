@@ -12,7 +12,8 @@ namespace fixture {
 /// The processes of "a", "b" and "c". Each joins the cluster with its first `node` or `started`.
 class virtual_nodes : public rollcall::testing::cluster {
 public:
-  virtual_nodes() : cluster(1, 3, [](auto& /*system*/, const auto& /*options*/) {}) {}
+  explicit virtual_nodes(std::uint64_t seed = 1)
+      : cluster(seed, 3, [](auto& /*system*/, const auto& /*options*/) {}) {}
 
   rollcall::cluster_node node(std::string_view name) {
     auto& sys = system(name);

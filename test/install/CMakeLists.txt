@@ -35,6 +35,10 @@ elseif(NOT CLANG)
   message(STATUS "no clang++ in ${compilers}: the installed library is not tested with clang")
 endif()
 
+# The projects above build this example. The target gives script/lint its flags.
+add_executable(partition_test EXCLUDE_FROM_ALL consumer/partition_test.cpp)
+target_link_libraries(partition_test PRIVATE rollcall::testing)
+
 # A gateway in a program of the user's.
 function(rollcall_gateway_consumer kind shared)
   set(test installed_gateway_${kind})

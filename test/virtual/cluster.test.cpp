@@ -132,6 +132,33 @@ TEST_CASE("thousands of actors make blocking calls at once") {
   CHECK(net.run_until([&] { return synced == 2000; }));
 }
 
+TEST_CASE("advance returns although actors block for longer than their period") {
+  lobbies net{2};
+  net.delay("a", "b", 800ms);
+  for (int actors = GENERATE(1, 2, 3); actors != 0; --actors)
+    net.system("a").spawn([lobby = net.on("a")](caf::event_based_actor* self) {
+      compat::send(self, caf::actor{self}, 0);
+      return caf::behavior{[self, lobby](std::int32_t tick) {
+        compat::delayed_send(self, caf::actor{self}, 1s, tick + 1);
+        static_cast<void>(lobby.sync());
+      }};
+    });
+  net.advance(10s);
+  CHECK(net.now() < 40s);
+}
+
+TEST_CASE("an actor that would wait for a blocked callback fails the test") {
+  lobbies net{2};
+  subscription blocked;
+  const auto on_diff = [&](std::uint32_t, const diff&) {
+    net.system("a").spawn([&](caf::event_based_actor*) { blocked.cancel(); });
+    static_cast<void>(net.on("a").sync());
+  };
+  blocked = *net.on("a").subscribe(on_all(), {.diff = on_diff});
+  REQUIRE(net.on("b").track_lease("room", "ada", {}, 1h));
+  CHECK(refuses([&] { net.advance(1s); }, "in a blocking call"));
+}
+
 TEST_CASE("leases, callbacks, rosters, flows and futures run on virtual time, in this thread") {
   lobbies net{2};
   std::multiset<std::string> told;
@@ -186,7 +213,8 @@ TEST_CASE("calls to a paused or crashed node time out") {
   net.resume("a");
   CHECK(lobby.stats());
   net.crash("a");
-  CHECK(code(lobby.async(stats_msg{}).get()) == errc::timed_out);
+  CHECK(code(lobby.async(stats_msg{}).get()) == errc::would_deadlock);
+  CHECK(code(lobby.with_timeout(millis::max()).stop()) == errc::timed_out);
 }
 
 TEST_CASE("the end of a cluster releases its actors, and calls no handler of theirs") {

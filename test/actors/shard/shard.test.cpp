@@ -1,4 +1,5 @@
 // A shard as a whole: exit messages, the order of exits, memory, and exceptions of any type.
+#include "test/actors/socket_nodes.hpp"
 #include "test/actors/virtual_nodes.hpp"
 
 #include <atomic>
@@ -105,21 +106,23 @@ TEST_CASE("an idle tracker soon frees a large list that was released") {
 TEST_CASE("a burst of dispatches to another node is answered and delivered in order") {
   constexpr std::int32_t count = 2000;
   std::atomic<std::int32_t> next{0}, answered{0};
-  two_nodes net;
-  const auto reader = net.system("b").spawn([&next]() -> caf::behavior {
+  two_socket_nodes net;
+  const auto reader = net.sb.get().spawn([&next]() -> caf::behavior {
     return {[&next](std::int32_t number) { next += number == next ? 1 : 0; }};
   });
+  net.sb.adopt(reader);
   REQUIRE(net.b.track(reader, "room", "bob"));
-  REQUIRE(net.run_until([&] { return net.a.count("room") == 1; }));
-  net.system("a").spawn([&answered, shard = net.a.shard(0)](caf::event_based_actor* self) {
-    for (std::int32_t i = 0; i < count; ++i)
-      rollcall::compat::request(self, shard, caf::infinite,
-                                rollcall::dispatch_msg{"room", caf::make_message(i)})
-          .then([&answered](const rollcall::dispatch_reply& reply) {
-            answered += reply.nodes == 1 && reply.actors == 1 ? 1 : 0;
-          });
-  });
-  CHECK(net.run_until([&] { return next == count && answered == count; }));
+  REQUIRE(eventually([&] { return net.a.count("room") == 1; }));
+  net.sa.adopt(
+      net.sa.get().spawn([&answered, shard = net.a.shard(0)](caf::event_based_actor* self) {
+        for (std::int32_t i = 0; i < count; ++i)
+          rollcall::compat::request(self, shard, caf::infinite,
+                                    rollcall::dispatch_msg{"room", caf::make_message(i)})
+              .then([&answered](const rollcall::dispatch_reply& reply) {
+                answered += reply.nodes == 1 && reply.actors == 1 ? 1 : 0;
+              });
+      }));
+  CHECK(eventually([&] { return next == count && answered == count; }));
 }
 
 TEST_CASE("a dispatch beside many leases follows every change of its receivers") {

@@ -37,7 +37,10 @@ public:
     for (const auto& topic : changes) {
       for (const auto& one : topic.leaves) {
         left[one.ref] = number_in(one.meta.view());
-        all.push_back({left[one.ref], false, one.reason, one.last});
+        const bool is_down = one.reason == leave_reason::superseded
+                             && run_.may_be_down_in_restart(one.who.replica.name);
+        all.push_back(
+            {left[one.ref], false, is_down ? leave_reason::node_down : one.reason, one.last});
       }
       for (const auto& one : topic.joins)
         all.push_back({number_in(one.meta.view()),

@@ -85,7 +85,7 @@ void run::disturb() {
     disturb_process(one);
   } else if (random_.chance(0.15)) {
     net_->pause(one.name);
-    one.is_paused = true;
+    one.is_paused = has_lost_links_ = true;
   } else {
     disturb_network(one, other);
   }
@@ -93,7 +93,9 @@ void run::disturb() {
 
 void run::disturb_network(const process& one, const process& other) {
   if (&one == &other) return net_->heal();
-  switch (random_.below(5)) {
+  const auto fault = random_.below(5);
+  has_lost_links_ = has_lost_links_ || fault <= 2;
+  switch (fault) {
   case 0:
     return net_->cut(one.name, other.name);
   case 1:
