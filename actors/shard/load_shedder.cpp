@@ -37,6 +37,7 @@ load_shedder::verdict load_shedder::count_departure(work_kind kind, cluster::ins
     next_probe_ = now + probe_interval;
     if (probes_.empty()) { // A backlog begins.
       is_overloaded_ = false;
+      allowed_wait_ = samples_of_overload * max_wait;
       samples_ = 0;
       served_ = spent_us_ = {};
       next_sample_ = now;
@@ -45,10 +46,16 @@ load_shedder::verdict load_shedder::count_departure(work_kind kind, cluster::ins
     result.send_probe = true;
   }
   wait_ = probes_.empty() ? cluster::instant{0} : now - probes_.front().sent;
+  // The last of several bursts may have arrived already. So until the backlog grows again, calls
+  // may wait as long as they could while the overload was being detected.
+  if (!is_overloaded_)
+    allowed_wait_ = std::max(allowed_wait_, wait_);
+  else if (allowed_wait_ > max_wait && work_of(backlog()) > work_of(last_sample_))
+    allowed_wait_ = max_wait;
   if (probes_.empty() || now < next_sample_) return result;
 
   next_sample_ = now + max_wait;
-  const auto sample = backlog();
+  const auto sample = last_sample_ = backlog();
   const auto work = work_of(sample);
   // An overload may come in waves, so a backlog that shrinks has recovered only at a new low.
   const bool is_lowest = samples_ == 0 || work <= work_of(burst_);
@@ -74,7 +81,7 @@ void load_shedder::count_time(work_kind kind, std::chrono::microseconds time) no
 }
 
 bool load_shedder::shed() noexcept {
-  is_rejecting_ = is_overloaded_ && wait_ > max_wait && time_for_rejections_.count() >= 0;
+  is_rejecting_ = is_overloaded_ && wait_ > allowed_wait_ && time_for_rejections_.count() >= 0;
   return is_rejecting_;
 }
 

@@ -24,7 +24,7 @@ namespace rollcall::actors {
 
 class load_shedder {
 public:
-  /// The longest wait in an overloaded shard. An overload begins at twice this wait.
+  /// The longest wait in a lasting overload. An overload begins at twice this wait.
   static constexpr cluster::instant max_wait{1000};
   static constexpr const char* advice =
       "a shard is behind and rejects calls, because they arrive faster than it can serve them: "
@@ -63,7 +63,9 @@ private:
   std::deque<probe> probes_;     ///< Those in the mailbox, oldest first.
   cluster::instant next_probe_{0};
   cluster::instant wait_{0}; ///< That of the current message.
+  cluster::instant allowed_wait_ = max_wait; ///< An overloaded shard rejects what waits longer.
   cluster::instant next_sample_{0};
+  counts last_sample_{};
   counts burst_{}; ///< The smallest backlog since a burst would have arrived in full.
   counts peak_{};  ///< The largest backlog since the smallest one.
   int samples_ = 0;

@@ -108,6 +108,18 @@ TEST_CASE("a shard bounds the wait if an overload comes in waves, and serves wav
   CHECK((shard.rejected > 0) == (calls_per_second > 200));
 }
 
+TEST_CASE("a shard rejects at most a fifth of four close bursts") {
+  loaded_mailbox shard;
+  const auto calls = GENERATE(450, 500);
+  for (int burst = 0; burst < 4; ++burst) {
+    shard.run(100ms, 10 * calls);
+    shard.run(1350ms, 0);
+  }
+  shard.run(4s, GENERATE(0, 20));
+  CHECK(shard.messages.size() < 100);
+  CHECK(shard.rejected <= 4 * calls / 5);
+}
+
 TEST_CASE("a shard serves a burst, although small waves follow it") {
   loaded_mailbox shard;
   shard.send(3000);
