@@ -1,7 +1,9 @@
 #include "rollcall/roster.hpp"
 
+#include "actors/basics/access.hpp"
 #include "actors/basics/callback_gate.hpp"
 #include "actors/basics/notices.hpp"
+#include "actors/directory/pool.hpp"
 #include "actors/subscriptions/roster_reads.hpp"
 #include "actors/subscriptions/roster_subscribers.hpp"
 #include "actors/subscriptions/roster_table.hpp"
@@ -13,6 +15,8 @@
 namespace rollcall {
 
 namespace {
+
+using locked_topic = actors::roster_reads::locked_topic;
 
 bool selected(const selector& what, std::string_view topic) {
   switch (what.what) {
@@ -59,17 +63,31 @@ struct roster::impl {
   std::shared_ptr<actors::roster_subscribers> subscribers =
       std::make_shared<actors::roster_subscribers>();
   subscription feed; // set before `start` returns, and not used by the callbacks
-  std::mutex mutex;  // for the next two; only the reporter changes the first one
-  actors::roster_table reported;
+  actors::roster_table reported; // only the reporter changes it, with the lock of the topic
   actors::roster_reads reads;
+  std::mutex mutex; // for `claim`
+  std::weak_ptr<actors::subscription_claim> claim;
+
+  std::uint64_t resyncs_of(std::size_t shard) {
+    const std::lock_guard guard{mutex};
+    const auto found = claim.lock();
+    return found ? found->resyncs.of(shard) : 0;
+  }
 
   /// Reads the tracker, which may be ahead of the diffs. Without a key, it reads the whole topic.
   roster_entries read(const std::string& topic, const std::optional<std::string>& key) {
-    std::unique_lock lock{mutex, std::defer_lock};
-    if (subscribers->has_topic(topic)) lock.lock();
-    const auto all = key ? tracker.get_by_key(topic, *key) : tracker.list(topic);
-    const bool is_recorded = !lock || reads.record(topic, key, all, reported.presences_of(topic));
-    lock = {};
+    const auto list = [&] { return key ? tracker.get_by_key(topic, *key) : tracker.list(topic); };
+    if (!subscribers->has_topic(topic)) return fetch(topic, group(list()));
+    const auto shard = tracker.shard_of(topic);
+    std::optional<locked_topic> lock{std::in_place, reads, topic};
+    presence_list all;
+    std::uint64_t resyncs = 0;
+    do {
+      resyncs = resyncs_of(shard);
+      all = list();
+    } while (resyncs != resyncs_of(shard));
+    const bool is_recorded = lock->record(key, all, reported.presences_of(topic), resyncs);
+    lock.reset();
     if (!is_recorded)
       actors::notify({notice_level::warning, "slow_subscriber", errc::limit_reached,
                       tracker.node_name(), tracker.name(),
@@ -102,9 +120,10 @@ public:
   explicit reporter(std::shared_ptr<impl> x) : roster_(std::move(x)) {}
   ~reporter() {
     roster_->subscribers->cancel_all();
-    const std::lock_guard guard{roster_->mutex};
-    roster_->reported = {};
-    roster_->reads = {};
+    for (const auto& topic : roster_->reported.topics()) {
+      const locked_topic lock{roster_->reads, topic};
+      roster_->reported.erase(topic);
+    }
   }
   reporter(const reporter&) = delete;
   reporter& operator=(const reporter&) = delete;
@@ -113,15 +132,18 @@ public:
   void report_state(std::uint32_t shard, const std::vector<presence>& all) {
     const auto& source = roster_->tracker;
     const auto covers = [&](const std::string& topic) { return source.shard_of(topic) == shard; };
-    const auto changes = roster_->reported.diff_to(all, covers);
-    std::unique_lock lock{roster_->mutex};
-    for (const auto& one : changes) roster_->reads.forget(one);
-    auto undone =
-        roster_->reads.take_undone(covers, [&](auto& topic) { return source.list(topic); });
-    lock.unlock();
-    for (const auto& one : changes) report(one, std::exchange(undone[one.topic], {}));
-    for (const auto& [topic, one] : undone)
-      if (!one.topic.empty()) tell_subscribers(fetch(one));
+    const auto resync = roster_->resyncs_of(shard);
+    std::map<std::string, topic_diff> changes;
+    for (auto& one : roster_->reported.diff_to(all, covers)) std::swap(changes[one.topic], one);
+    std::map<std::string, topic_diff> undone;
+    for (const auto& topic : roster_->reads.topics()) {
+      if (!covers(topic)) continue;
+      changes[topic].topic = topic;
+      locked_topic lock{roster_->reads, topic};
+      lock.forget(changes[topic]);
+      undone[topic] = lock.take_undone(resync, source.list(topic));
+    }
+    for (const auto& [topic, one] : changes) report(one, undone[topic]);
   }
 
   void report(const diff& changes) {
@@ -145,24 +167,33 @@ private:
     }
   }
 
-  /// Only the subscribers get the changes in `undone`, since the handler has not seen their cause.
-  void report(const topic_diff& x, topic_diff undone = {}) {
-    std::unique_lock lock{roster_->mutex};
-    roster_->reported.apply(x);
-    roster_->reads.forget(x);
-    lock.unlock();
-    const auto changes = fetch(x);
+  static bool is_empty(const topic_diff& x) { return x.joins.empty() && x.leaves.empty(); }
+
+  /// Adds both halves of each change that was undone. A diff's leaves precede its joins, so a visit
+  /// needs two diffs, and an absence needs one.
+  void tell_subscribers(topic_diff x, const topic_diff& undone) const {
+    if (!undone.joins.empty()) tell_subscribers(fetch({x.topic, undone.joins, {}}));
     const auto add = [](auto& to, const auto& more) {
-      to.insert(to.end(), more.begin(), more.end());
+      for (const presence& one : more) to.push_back(one);
       std::ranges::sort(to, {}, &presence::ref);
     };
-    if (undone.topic.empty()) {
-      tell_subscribers(changes);
-    } else {
-      add(undone.joins, x.joins);
-      add(undone.leaves, x.leaves);
-      tell_subscribers(fetch(undone));
+    add(x.leaves, undone.joins);
+    add(x.leaves, undone.leaves);
+    add(x.joins, undone.leaves);
+    tell_subscribers(fetch(x));
+  }
+
+  /// Only the subscribers get the changes in `undone`, since the handler has the whole topic.
+  void report(const topic_diff& x, const topic_diff& undone = {}) {
+    {
+      locked_topic lock{roster_->reads, x.topic};
+      roster_->reported.apply(x);
+      lock.forget(x);
     }
+    if (!is_empty(undone)) tell_subscribers(x, undone);
+    if (is_empty(x)) return;
+    const auto changes = fetch(x);
+    if (is_empty(undone)) tell_subscribers(changes);
     if (stopped()) return;
     const auto& now = roster_->reported.presences_of(x.topic);
     const auto handle = [&] { roster_->handler->handle_metas(x.topic, changes, now); };
@@ -189,6 +220,9 @@ expected<roster> roster::start(rollcall::tracker t, std::shared_ptr<roster_handl
        .diff = [to](std::uint32_t, const diff& changes) { to->report(changes); }});
   if (!feed) return feed.error();
   x.feed = *feed;
+  const auto claims = actors::access::pool_of(x.tracker)->subscriptions().find({}, feed->id());
+  const std::lock_guard guard{x.mutex};
+  if (claims && !claims->empty()) x.claim = claims->front();
   return result;
 }
 

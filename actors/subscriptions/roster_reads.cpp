@@ -4,60 +4,76 @@
 
 namespace rollcall::actors {
 
-namespace {
-
-std::vector<ref> sorted_refs(const presence_list& list) {
-  std::vector<ref> refs;
-  for (const auto x : list) refs.push_back(x.ref());
-  std::ranges::sort(refs);
-  return refs;
+roster_reads::locked_topic::locked_topic(roster_reads& owner, const std::string& topic)
+    : owner_(owner) {
+  std::unique_lock lock{owner_.mutex_};
+  topic_ = owner_.topics_.try_emplace(topic).first;
+  ++topic_->second.users;
+  lock.unlock();
+  topic_->second.mutex.lock();
 }
 
-} // namespace
+roster_reads::locked_topic::~locked_topic() {
+  auto& state = topic_->second;
+  state.mutex.unlock();
+  const std::lock_guard guard{owner_.mutex_};
+  if (--state.users == 0 && state.changes.empty()) owner_.topics_.erase(topic_);
+}
 
-bool roster_reads::record(const std::string& topic, const std::optional<std::string>& key,
-                          const presence_list& list, const roster_metas& reported) {
-  if (topics_.contains(topic) && topics_[topic].size() >= max_changes) return false;
-  const auto listed = sorted_refs(list);
-  std::vector<ref> known;
+bool roster_reads::locked_topic::record(const std::optional<std::string>& key,
+                                        const presence_list& list, const roster_metas& reported,
+                                        std::uint64_t resyncs) {
+  auto& changes = topic_->second.changes;
+  if (changes.size() >= max_changes) return false;
+  auto listed = list.begin();
+  const auto position = [&] { return std::pair{(*listed).key(), (*listed).ref()}; };
+  const auto note_join = [&] {
+    changes[(*listed).ref()] = {(*listed).to_presence(), true, resyncs};
+  };
+  std::vector<const roster_meta*> by_ref;
   auto [from, to] = key ? reported.equal_range(*key) : std::pair{reported.begin(), reported.end()};
-  for (; from != to; ++from)
-    for (const auto& x : from->second)
-      if (std::ranges::binary_search(listed, x.ref))
-        known.push_back(x.ref);
+  for (; from != to; ++from) {
+    by_ref.clear();
+    for (const auto& x : from->second) by_ref.push_back(&x);
+    std::ranges::sort(by_ref, {}, &roster_meta::ref);
+    for (const auto* x : by_ref) {
+      const std::pair<std::string_view, ref> known{from->first, x->ref};
+      for (; listed != list.end() && position() < known; ++listed) note_join();
+      if (listed != list.end() && position() == known)
+        ++listed;
       else
-        topics_[topic][x.ref] = {{topic, from->first, x.who, x.meta, x.ref, x.prev_ref}, false};
-  if (known.size() == listed.size()) return true;
-  std::ranges::sort(known);
-  for (const auto x : list)
-    if (!std::ranges::binary_search(known, x.ref()))
-      topics_[topic][x.ref()] = {x.to_presence(), true};
+        changes[x->ref] = {
+            {topic_->first, from->first, x->who, x->meta, x->ref, x->prev_ref}, false, resyncs};
+    }
+  }
+  for (; listed != list.end(); ++listed) note_join();
   return true;
 }
 
-void roster_reads::forget(const topic_diff& changes) {
-  const auto found = topics_.find(changes.topic);
-  if (found == topics_.end()) return;
-  for (const auto& x : changes.leaves) found->second.erase(x.ref);
-  for (const auto& x : changes.joins) found->second.erase(x.ref);
-  if (found->second.empty()) topics_.erase(found);
+void roster_reads::locked_topic::forget(const topic_diff& reported) {
+  for (const auto& x : reported.leaves) topic_->second.changes.erase(x.ref);
+  for (const auto& x : reported.joins) topic_->second.changes.erase(x.ref);
 }
 
-std::map<std::string, topic_diff>
-roster_reads::take_undone(const std::function<bool(const std::string&)>& covers,
-                          const std::function<presence_list(const std::string&)>& list) {
-  std::map<std::string, topic_diff> result;
-  for (const auto& [topic, changes] : topics_) {
-    if (!covers(topic)) continue;
-    const auto listed = sorted_refs(list(topic));
-    for (const auto& [id, x] : changes) {
-      if (std::ranges::binary_search(listed, id) == x.is_join) continue; // Its diff will come.
-      auto& undone = result[topic];
-      undone.topic = topic;
-      x.is_join ? undone.leaves.push_back(x.what) : undone.joins.push_back(x.what);
-    }
+topic_diff roster_reads::locked_topic::take_undone(std::uint64_t resync, const presence_list& now) {
+  std::vector<ref> listed;
+  for (const auto x : now) listed.push_back(x.ref());
+  std::ranges::sort(listed);
+  topic_diff undone{topic_->first, {}, {}};
+  for (const auto& [id, x] : topic_->second.changes) {
+    const bool has_diff =
+        x.resyncs >= resync || std::ranges::binary_search(listed, id) == x.is_join;
+    if (!has_diff) x.is_join ? undone.joins.push_back(x.what) : undone.leaves.push_back(x.what);
   }
-  for (const auto& [topic, undone] : result) forget(undone);
+  forget(undone);
+  return undone;
+}
+
+std::vector<std::string> roster_reads::topics() {
+  const std::lock_guard guard{mutex_};
+  std::vector<std::string> result;
+  result.reserve(topics_.size());
+  for (const auto& [topic, state] : topics_) result.push_back(topic);
   return result;
 }
 

@@ -1,37 +1,62 @@
 // The changes that a roster's lists have shown before its diffs.
 //
 // A roster that falls behind skips the changes that undid each other. A view that has listed the
-// topic between two such changes must still get the second one.
+// topic between two such changes must still get the second one. A subscriber that only applies
+// diffs then needs the first one, too.
 //
-// Pure. Thread-safety: none.
+// Thread-safety: any thread. Each topic has its own lock.
 #pragma once
 
 #include "rollcall/roster.hpp"
 
+#include <mutex>
+
 namespace rollcall::actors {
 
 class roster_reads {
+  struct change {
+    presence what;
+    bool is_join = false;
+    std::uint64_t resyncs = 0; ///< The number of states that the shard had sent again before.
+  };
+  struct topic_state {
+    std::mutex mutex;
+    std::map<ref, change> changes;
+    std::size_t users = 0; ///< It requires `mutex_`.
+  };
+  using topic_map = std::map<std::string, topic_state>;
+
 public:
   /// Only a roster that has stalled gets near this number of changes in one topic.
   static constexpr std::size_t max_changes = 1'000'000;
 
-  /// Notes how a list of the topic, or of one key, differs from what was reported. Returns false at
-  /// the limit. Complexity: O(n log n) for the presences of that topic or key.
-  bool record(const std::string& topic, const std::optional<std::string>& key, const presence_list&,
-              const roster_metas& reported);
-  /// Call it for each diff that is reported.
-  void forget(const topic_diff&);
-  /// Returns, by topic, the opposite of each recorded change that the tracker no longer shows.
-  std::map<std::string, topic_diff>
-  take_undone(const std::function<bool(const std::string& topic)>& covers,
-              const std::function<presence_list(const std::string& topic)>& list);
+  class locked_topic {
+  public:
+    locked_topic(roster_reads&, const std::string& topic);
+    ~locked_topic();
+    locked_topic(const locked_topic&) = delete;
+    locked_topic& operator=(const locked_topic&) = delete;
+
+    /// Notes how a list of the topic, or of one key, differs from what was reported. Returns false
+    /// at the limit. Complexity: linear in the keys of both.
+    bool record(const std::optional<std::string>& key, const presence_list&,
+                const roster_metas& reported, std::uint64_t resyncs);
+    /// Call it for each diff that is reported.
+    void forget(const topic_diff&);
+    /// Returns the changes that were listed before that resync, and that `now` no longer shows.
+    topic_diff take_undone(std::uint64_t resync, const presence_list& now);
+
+  private:
+    roster_reads& owner_;
+    topic_map::iterator topic_;
+  };
+
+  /// Returns the topics that have changes, or are being read.
+  std::vector<std::string> topics();
 
 private:
-  struct change {
-    presence what;
-    bool is_join = false;
-  };
-  std::map<std::string, std::map<ref, change>> topics_;
+  std::mutex mutex_;
+  topic_map topics_;
 };
 
 } // namespace rollcall::actors

@@ -9,7 +9,9 @@
 namespace rollcall::actors {
 
 void roster_table::apply(const topic_diff& changes) {
+  std::unique_lock lock{mutex_};
   auto& keys = topics_[changes.topic];
+  lock.unlock();
   for (const auto& p : changes.leaves) {
     const auto key = keys.find(p.key);
     if (key == keys.end()) continue;
@@ -19,11 +21,25 @@ void roster_table::apply(const topic_diff& changes) {
     keys.erase(key);
   }
   for (const auto& p : changes.joins) add(keys[p.key], p);
-  if (keys.empty()) topics_.erase(changes.topic);
+  if (keys.empty()) erase(changes.topic);
+}
+
+std::vector<std::string> roster_table::topics() const {
+  std::vector<std::string> result;
+  result.reserve(topics_.size());
+  for (const auto& [topic, keys] : topics_) result.push_back(topic);
+  return result;
+}
+
+void roster_table::erase(const std::string& topic) {
+  for (const auto& [key, all] : presences_of(topic)) indexes_.erase(&all);
+  const std::lock_guard guard{mutex_};
+  topics_.erase(topic);
 }
 
 const roster_metas& roster_table::presences_of(const std::string& topic) const {
   static const auto& none = *new roster_metas; // a roster may still run while the process exits
+  const std::lock_guard guard{mutex_};
   const auto found = topics_.find(topic);
   return found == topics_.end() ? none : found->second;
 }

@@ -248,6 +248,7 @@ void subscriber_feed::send_state(subscriber& to) {
                        });
   }
   to.credit.caught_up();
+  if (!to.held) to.claim->resyncs.add(shard_);
   std::vector<presence> presences;
   presences.reserve(total);
   for (const auto& list : lists)
@@ -270,6 +271,7 @@ std::vector<presence_list> subscriber_feed::begin_copy(subscriber& to) {
   note_unlisted(to, *table_);
   const auto total = size_of(lists);
   to.credit.caught_up();
+  if (!to.held) to.claim->resyncs.add(shard_);
   to.credit.copying({std::max(total, limits_.subscriber_credit),
                      std::max(total * sizeof(presence), limits_.subscriber_credit_bytes)});
   return lists;

@@ -32,6 +32,25 @@ struct caller {
   caf::actor_id actor = 0; ///< Is 0 for a function call or an anonymous message.
 };
 
+/// Counts the states after the first that each shard has taken for a subscription. A thread can
+/// tell from it whether its own read of the tracker precedes such a state.
+class resync_counts {
+public:
+  void add(std::size_t shard) {
+    const std::lock_guard guard{mutex_};
+    counts_.resize(std::max(counts_.size(), shard + 1));
+    ++counts_[shard];
+  }
+  std::uint64_t of(std::size_t shard) const {
+    const std::lock_guard guard{mutex_};
+    return shard < counts_.size() ? counts_[shard] : 0;
+  }
+
+private:
+  mutable std::mutex mutex_;
+  std::vector<std::uint64_t> counts_;
+};
+
 /// The ID stays in use until the claim is cancelled or destroyed. The shards share it.
 struct subscription_claim {
   enum class status : std::uint8_t { pending, confirmed, cancelled };
@@ -49,6 +68,7 @@ struct subscription_claim {
   std::vector<std::pair<std::uint64_t, std::optional<std::size_t>>> predecessors{};
   /// Is set if the subscriber gets only diffs. It keeps the result of `follow` active.
   std::shared_ptr<void> follower{};
+  mutable resync_counts resyncs{};
 };
 
 class subscription_ids : public std::enable_shared_from_this<subscription_ids> {

@@ -16,6 +16,7 @@
 // they happened: `fetch` may wait for a database, and delays only the roster. A roster
 // that falls behind (limits::subscriber_credit) gets the state again and compares it with
 // what it has reported: no change is lost, and changes that undid each other are skipped.
+// If `list` or `get_by_key` has shown the first of two such changes, subscribers get both.
 //
 // Memory: a roster keeps one copy of the presences of its topics.
 //

@@ -17,6 +17,7 @@ TEST_CASE("a view that lists a roster ends right, although the roster has skippe
   };
   std::mutex mutex;
   std::set<rollcall::ref> view;
+  std::atomic<std::size_t> counted{0};
   test_system system;
   const auto lobby = system.started({.pool_size = 1, .limits = {.subscriber_credit = 2}});
   const auto handler = std::make_shared<stalls>();
@@ -30,6 +31,9 @@ TEST_CASE("a view that lists a roster ends right, although the roster has skippe
     for (const auto& [key, entry] : changes.leaves) view.erase(entry.metas.at(0).ref);
     for (const auto& [key, entry] : changes.joins) view.insert(entry.metas.at(0).ref);
   };
+  people->subscribe("room", [&](const rollcall::roster_diff& changes) {
+    counted += changes.joins.size() - changes.leaves.size();
+  });
   people->subscribe("room", apply);
   apply({"room", people->list("room"), {}});
   CHECK(view.size() == 1);
@@ -44,6 +48,7 @@ TEST_CASE("a view that lists a roster ends right, although the roster has skippe
     const std::lock_guard guard{mutex};
     return view == right;
   }));
+  CHECK(counted == right.size());
   CHECK(handler->leaves == 0);
 }
 

@@ -34,6 +34,13 @@ public:
     }
   }
 
+  /// The observer is so slow that the rules of a catch-up apply to it.
+  void add_slow(const std::string& observer) {
+    const auto lock = lock_records();
+    judges_.try_emplace(observer, owners,
+                        [](const std::string& /*node*/) { return sim::path::catching_up; });
+  }
+
   void see(const std::string& observer, const std::vector<presence>& state) {
     std::vector<meta_number> all;
     all.reserve(state.size());
@@ -90,22 +97,26 @@ private:
   std::shared_ptr<court> court_;
 };
 
+std::vector<sim::told<meta_number>> told_by(const roster_diff& changes) {
+  std::vector<sim::told<meta_number>> all;
+  for (const auto* side : {&changes.leaves, &changes.joins})
+    for (const auto& [key, entry] : *side)
+      for (const auto& x : entry.metas)
+        all.push_back({number_in(x.meta.view()), side == &changes.joins});
+  return all;
+}
+
 class judged_roster : public roster_handler {
 public:
   explicit judged_roster(std::shared_ptr<court> judges) : court_(std::move(judges)) {}
 
   void handle_metas(const std::string& /*topic*/, const roster_diff& changes,
                     const roster_metas& now) override {
-    std::vector<sim::told<meta_number>> all;
-    for (const auto* side : {&changes.leaves, &changes.joins})
-      for (const auto& [key, entry] : *side)
-        for (const auto& x : entry.metas)
-          all.push_back({number_in(x.meta.view()), side == &changes.joins});
     std::set<meta_number> listed;
     for (const auto& [key, metas] : now)
       for (const auto& x : metas) listed.insert(number_in(x.meta.view()));
     court_->with("a roster", [&](court::judge& one) {
-      one.see(all);
+      one.see(told_by(changes));
       require(one.listed() == listed, "the presences of a roster are the sum of its diffs");
     });
   }
@@ -154,6 +165,7 @@ public:
 
   void run() {
     watch();
+    const auto reader = watch_listed_roster();
     for (int step = 1; step <= 240; ++step) {
       const auto home = random_.below(sites_.size());
       step % 80 == 0 ? disturb() : act(home);
@@ -216,6 +228,22 @@ private:
         const auto reply = one.sync(patience);
         return reply && reply->synced.size() == sites_.size() - 1;
       });
+  }
+
+  /// A subscriber applies every diff, and the returned thread keeps listing its topic.
+  std::jthread watch_listed_roster() {
+    static constexpr auto name = "the subscriber of a roster that is listed";
+    const auto users = roster::start(people_[0], nullptr, on_topic("users"));
+    succeeds(users);
+    court_->add_slow(name);
+    const bool stalls = people_[0].options().limits.subscriber_credit == 2;
+    users->subscribe("users", [judges = court_, stalls](const roster_diff& changes) {
+      judges->with(name, [&](court::judge& one) { one.see(told_by(changes)); });
+      if (stalls) std::this_thread::sleep_for(10ms);
+    });
+    return std::jthread{[users = *users](const std::stop_token& stop) {
+      for (; !stop.stop_requested(); std::this_thread::sleep_for(1ms)) users.list("users");
+    }};
   }
 
   void act(std::size_t home) {
