@@ -53,17 +53,33 @@ std::string_view take_pem_line(std::string_view& text) noexcept {
   return line.substr(std::min(line.find_first_not_of(" \t"), line.size()));
 }
 
+/// Returns true if the base64 begins as a key, a certificate or a list does: with a sequence whose
+/// first element is a sequence, an integer or an object identifier.
+bool begins_as_der(std::string_view base64) noexcept {
+  constexpr std::string_view digits =
+      "ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789+/";
+  std::uint64_t bits = 0;
+  for (const char c : base64.substr(0, 8)) bits = bits << 6 | (digits.find(c) & 63);
+  const auto byte = [bits](std::uint64_t i) { return bits >> (40 - 8 * i) & 0xff; };
+  if (byte(0) != 0x30 || byte(1) > 0x83) return false;
+  const auto first = byte(byte(1) < 0x80 ? 2 : 2 + byte(1) - 0x80);
+  return first == 0x30 || first == 2 || first == 6;
+}
+
 /// Returns true if the line has binary data, such as DER or UTF-16, or that much base64 in a row.
 /// Paths and hexadecimal fingerprints lack base64's mix of capital and small letters. In a line
-/// with a label, a URL or the name of a digest, the base64 must begin as that of DER does.
+/// with a label, a URL, an SSH key or the name of a digest, the base64 must begin as that of DER does.
 bool has_encoded_data(std::string_view line, std::size_t min_length) noexcept {
+  const auto labels = {":", "sha", "SHA", "ssh-", "kid ", "kid="};
   const bool is_labelled =
-      line.find(':') != line.npos || line.find("sha") != line.npos || line.find("SHA") != line.npos;
+      std::ranges::any_of(labels, [line](const char* x) { return line.find(x) != line.npos; });
+  auto rest = line;
   bool counts = false;
   constexpr char der_object_id = 6;
   std::size_t length = 0, capitals = 0, small = 0;
   return std::ranges::any_of(line, [&](unsigned char c) {
-    if (length++ == 0) counts = !is_labelled || c == 'M';
+    if (length++ == 0) counts = !is_labelled || begins_as_der(rest);
+    rest.remove_prefix(1);
     if (std::isupper(c)) ++capitals;
     if (std::islower(c)) ++small;
     if (!std::isalnum(c) && c != '+' && c != '/') length = capitals = small = 0;

@@ -69,6 +69,8 @@ TEST_CASE("user_file: encoded data outside a block is found, whatever surrounds 
   CHECK(unread_pem_line(first + begin + line(data.substr(0, 32)) + end) == 5U);
   CHECK(unread_pem_line(first + line(data.substr(8))) == 4U);
   CHECK(unread_pem_line(first + "# -----BEGIN starts a block\n" + begin + line(data)) == 6U);
+  for (const std::string start : {"MFkwEwYH", "MC4CAQAw", "MIIBIjAN", "MIMBAAAw"})
+    CHECK(unread_pem_line(first + "key: " + line(start + data)) == 4U);
   CHECK(unread_pem_line(first + "list: " + line(data)) == 4U);
   CHECK(unread_pem_line(first + "# -----BEGIN A----- starts a block\n" + line(data)) == 5U);
   CHECK_FALSE(unread_pem_line(first + "#" + begin + "#" + line(data) + "#" + end));
@@ -79,6 +81,9 @@ TEST_CASE("user_file: encoded data outside a block is found, whatever surrounds 
 TEST_CASE("user_file: what tools print between PEM blocks is prose") {
   const std::string prose =
       GENERATE("pin-sha256:47DEQpj8HBSa+/TImW+5JCeuQeRkm5NMpJWZG3hSuFU=",
+               "kid: MjhDRjk3RkM5NEQxNTRGNkFEQjc4QkVCNUQ3MEI3OUM5QzFBRDY4Mg",
+               "kid=MDhDRjk3RkM5NEQxNTRGNkFEQjc4QkVCNUQ3MEI3OUM5QzFBRDY4Mg",
+               "ssh-ed25519 AAAAC3NzaC1lZDI1NTE5AAAAIOLBgp1GsljhM2TJ+sbHjaiH9txEUvgdDTAzHv2P24do ada",
                "sha256//47DEQpj8HBSa+/TImW+5JCeuQeRkm5NMpJWZG3hSuFU=",
                "SHA-384 OLBgp1GsljhM2TJ+sbHjaiH9txEUvgdDTAzHv2P24donTt6/529l+9Ua0vFImLlb",
                "URI:http://example.org/CertEnroll/CORPSRVPKI01/CorpIssuingCAG2TLSRSA4096.crt",
