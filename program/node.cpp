@@ -65,8 +65,8 @@ const char* serve(session& s, const interrupt& stop, bool no_input) {
     if (!input.read(stop, [&](std::string_view bytes) { lines.feed(bytes, take); })) break;
   if (!s.over() && !stop.asked()) lines.finish(take);
   if (s.over()) return "quit";
-  if (!stop.asked()) return "end of input";
-  return stop.terminated() ? "SIGTERM" : "a signal arrived, or stdout was closed";
+  if (stop.terminated()) return "SIGTERM";
+  return stop.asked() ? "a signal arrived, or stdout was closed" : "end of input";
 }
 
 /// The reason why the node had to end. Thread-safety: any thread; the first reason is kept.
@@ -175,7 +175,8 @@ int run_node(const node_options& o, const std::string& program, const companion&
   const int lines = take_stdout();
   if (lines < 0)
     return say({exit_bad_arguments, program + ": no file descriptor is left for stdout"});
-  interrupt stop; // before any other thread
+  // Before any other thread.
+  interrupt stop{o.stop_delay.value_or(o.health.empty() ? millis{0} : usual_stop_delay)};
   fatal_reason fatal;
   std::atomic<int> code{exit_ok};
   line_output* output = nullptr;
@@ -273,13 +274,13 @@ int run_node(const node_options& o, const std::string& program, const companion&
           *tracker, *node, actors, out, [&] { return stop.asked(); }, beside.count,
           beside.operations);
       if (o.test_ops) s.allow_damage();
+      // Load balancers see it first, and clients are served until they have.
+      stop.on_terminate([&] { state->retire(); });
       why_ended = serve(s, stop, o.no_input);
       out.stop_waiting();
-      // Load balancers see it first, and clients are served until they have.
+      stop.on_terminate(nullptr);
       state->retire();
-      if (stop.terminated())
-        std::this_thread::sleep_for(
-            o.stop_delay.value_or(o.health.empty() ? millis{0} : usual_stop_delay));
+      if (stop.terminated()) std::this_thread::sleep_until(stop.stops_at()); // if the input has ended
       // Drain before connections end, so that presences of their actors stay until the lease ends.
       const bool drains = 
           stop.terminated() && o.drain_on_terminate.value_or(millis{0}) > millis{0};

@@ -118,9 +118,8 @@ constexpr const char* no_openssl =
     "OpenSSL is not available: the process is exiting, or OpenSSL failed to initialize";
 
 /// Translates the TLS alert of the peer to a text about our certificate.
-std::string refused_ours(const char* text) {
-  return std::string{"the peer rejected the certificate of this node ("} + text
-         + "): check that both nodes trust the same CA and that their clocks are correct";
+std::string refused_ours(const char* text, const char* advice) {
+  return std::string{"the peer rejected the certificate of this node ("} + text + "): " + advice;
 }
 
 std::string describe(unsigned long code) {
@@ -139,14 +138,17 @@ std::string describe(unsigned long code) {
     return "the peer does not speak TLS: give all nodes the same TLS options";
   case SSL_R_UNEXPECTED_EOF_WHILE_READING:
     return "the peer closed the connection";
-  case SSL_R_TLSV1_ALERT_UNKNOWN_CA:
   case SSL_R_SSLV3_ALERT_CERTIFICATE_EXPIRED:
+    return refused_ours(text, "renew it; if it is still valid, the peer's log says what has expired");
   case SSL_R_SSLV3_ALERT_CERTIFICATE_REVOKED:
+    return refused_ours(text, "issue a new certificate");
+  case SSL_R_TLSV1_ALERT_UNKNOWN_CA:
   case SSL_R_SSLV3_ALERT_CERTIFICATE_UNKNOWN:
   case SSL_R_SSLV3_ALERT_UNSUPPORTED_CERTIFICATE:
   case SSL_R_SSLV3_ALERT_BAD_CERTIFICATE:
   case SSL_R_TLSV13_ALERT_CERTIFICATE_REQUIRED:
-    return refused_ours(text);
+    return refused_ours(text,
+                        "check that both nodes trust the same CA and that their clocks are correct");
   default:
     return printable(text, 128);
   }

@@ -61,7 +61,7 @@ std::optional<std::chrono::milliseconds> arguments::maybe_time(std::string_view 
   const auto given = maybe_text(name);
   if (!given) return std::nullopt;
   if (auto time = parse_duration(*given)) return time;
-  wrong(name, "a duration such as 1500ms, 10s or 20min, at most one year");
+  wrong(name, "a duration such as 1500ms, 10s or 20min: a whole number of ms, s, min or h, up to 8784h");
   return std::nullopt;
 }
 

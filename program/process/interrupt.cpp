@@ -31,8 +31,10 @@ bool is_ignored(int signal) noexcept {
 
 } // namespace
 
-interrupt::interrupt()
-    : asked_fd_(::eventfd(0, EFD_CLOEXEC | EFD_NONBLOCK)), stop_fd_(::eventfd(0, EFD_CLOEXEC)) {
+interrupt::interrupt(std::chrono::milliseconds stop_delay)
+    : stop_delay_(stop_delay),
+      asked_fd_(::eventfd(0, EFD_CLOEXEC | EFD_NONBLOCK)),
+      stop_fd_(::eventfd(0, EFD_CLOEXEC)) {
   in_terminal_ = has_terminal() && !is_ignored(SIGHUP); // nohup ignores it
   sigset_t signals;
   ::sigemptyset(&signals);
@@ -61,6 +63,12 @@ void interrupt::on_signal(std::function<void()> f) {
   on_signal_ = std::move(f);
 }
 
+void interrupt::on_terminate(std::function<void()> f) {
+  std::lock_guard guard(mutex_);
+  on_terminate_ = std::move(f);
+  if (on_terminate_ && terminated_) on_terminate_();
+}
+
 void interrupt::on_hangup(std::function<void()> f) {
   std::lock_guard guard(mutex_);
   on_hangup_ = std::move(f);
@@ -76,8 +84,17 @@ bool interrupt::terminal_was_closed(int code, int sender) const {
 void interrupt::run() {
   pollfd ready[] = {{signal_fd_, POLLIN, 0}, {stop_fd_, POLLIN, 0}};
   bool had_one = false;
+  bool is_pending = false;
   while (true) {
-    if (::poll(ready, 2, -1) < 0) continue;
+    const auto left =
+        std::chrono::ceil<std::chrono::milliseconds>(stops_at_ - std::chrono::steady_clock::now());
+    if (is_pending && left.count() <= 0) {
+      is_pending = false;
+      std::lock_guard guard(mutex_);
+      if (on_signal_) on_signal_();
+      ask();
+    }
+    if (::poll(ready, 2, is_pending ? static_cast<int>(left.count()) : -1) <= 0) continue;
     if (ready[1].revents) return;
     signalfd_siginfo info{};
     if (::read(signal_fd_, &info, sizeof info) != static_cast<ssize_t>(sizeof info)) continue;
@@ -94,13 +111,12 @@ void interrupt::run() {
       }
     }
     if (had_one) ::_exit(128 + static_cast<int>(info.ssi_signo));
-    had_one = true;
-    if (info.ssi_signo == SIGTERM) terminated_ = true;
-    {
-      std::lock_guard guard(mutex_);
-      if (on_signal_) on_signal_();
-    }
-    ask();
+    had_one = is_pending = true;
+    if (info.ssi_signo != SIGTERM) continue;
+    std::lock_guard guard(mutex_);
+    stops_at_ = std::chrono::steady_clock::now() + stop_delay_;
+    terminated_ = true;
+    if (on_terminate_) on_terminate_();
   }
 }
 

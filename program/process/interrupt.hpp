@@ -9,6 +9,7 @@
 #pragma once
 
 #include <atomic>
+#include <chrono>
 #include <functional>
 #include <mutex>
 #include <thread>
@@ -17,7 +18,8 @@ namespace rollcall::tool {
 
 class interrupt {
 public:
-  interrupt();
+  /// SIGTERM requests the end only after `stop_delay`.
+  explicit interrupt(std::chrono::milliseconds stop_delay = {});
   ~interrupt();
   interrupt(const interrupt&) = delete;
   interrupt& operator=(const interrupt&) = delete;
@@ -25,13 +27,17 @@ public:
   /// Readable after the end was requested.
   int fd() const noexcept { return asked_fd_; }
   bool asked() const noexcept { return asked_; }
-  /// The end was requested by SIGTERM, as in a deploy.
+  /// SIGTERM has arrived, as in a deploy.
   bool terminated() const noexcept { return terminated_; }
+  /// Returns when the delay after SIGTERM is over. Requires `terminated`.
+  std::chrono::steady_clock::time_point stops_at() const noexcept { return stops_at_; }
   /// Requests the end. Thread-safety: any thread. Idempotent.
   void ask() noexcept;
   /// Sets a function that is called in the thread of the signals, before `fd` becomes readable.
   /// After this returns, the previous function is not running.
   void on_signal(std::function<void()> f);
+  /// The same for the arrival of SIGTERM. It is called at once if that signal has arrived before.
+  void on_terminate(std::function<void()> f);
   /// Sets the function that reads the files again, in the same thread. It is called at once if it
   /// was asked for before.
   void on_hangup(std::function<void()> f);
@@ -40,12 +46,15 @@ private:
   void run();
   bool terminal_was_closed(int code, int sender) const;
 
+  const std::chrono::milliseconds stop_delay_;
+  std::chrono::steady_clock::time_point stops_at_;
   std::atomic<bool> asked_ = false, terminated_ = false;
   int asked_fd_ = -1, signal_fd_ = -1, stop_fd_ = -1;
   bool in_terminal_ = false;
   std::mutex mutex_;
   bool hangup_waits_ = false; ///< it came before `on_hangup`
   std::function<void()> on_signal_;
+  std::function<void()> on_terminate_;
   std::function<void()> on_hangup_;
   std::thread thread_;
 };

@@ -1,5 +1,7 @@
 #include "program/settings/options.hpp"
 
+#include "base/text.hpp"
+
 #include <fmt/format.h>
 
 #include <unistd.h>
@@ -83,6 +85,10 @@ std::string finish(const option_reader& all, node_options& o) {
   else if (!o.reachable.empty() && o.reachable != "handed-out")
     return all.wrong("reachable", "use none, handed-out or all");
   if (auto wrong = read_passphrase(o.passphrase_file, o.tls)) return wrong.message;
+  if (const auto down = o.tracker.effective_down_period();
+      validate_permdown_period(o.tracker.permdown_period, down))
+    return "--permdown-period must be longer than the down period of " + format_duration(down)
+           + ": raise it, or set a shorter --down-period";
   if (auto wrong = validate(o.tracker)) return wrong.message;
   if (o.cluster.node_name.empty()) o.cluster.node_name = default_name();
   o.cluster.tls = o.tls.any();

@@ -48,7 +48,7 @@ TEST_CASE("invalid arguments are refused before anything starts") {
   CHECK(mentions(refused({"--broadcast-period", "1s", "--down-period", "1500ms"}),
                  "down_period must be at least twice as large as the broadcast_period"));
   CHECK(mentions(refused({"--down-period=30s", "--permdown-period=30s"}),
-                 "permdown_period must be at least larger than the down_period"));
+                 "--permdown-period must be longer than the down period of"));
   CHECK(mentions(refused({"--down-period", "soon"}), "soon"));
   CHECK(mentions(refused({"--listen", "nonsense"}), "HOST:PORT"));
   CHECK(mentions(refused({"--seed", "127.0.0.1:x"}), "HOST:PORT"));

@@ -2,6 +2,8 @@
 #include "test/catch.hpp"
 #include "test/process/harness.hpp"
 
+#include <csignal>
+
 using namespace rollcall::test;
 using namespace std::chrono_literals;
 
@@ -74,4 +76,23 @@ TEST_CASE("an invalid ttl is refused") {
   CHECK(text(a.ask(R"({"op":"renew"})"), "error") == "bad_command");
   CHECK(text(a.ask(R"({"op":"renew","leases":[1]})"), "error") == "bad_command");
   CHECK(text(a.ask(R"({"op":"renew","lease":"x","ttl":"0s"})"), "error") == "bad_lease");
+}
+
+TEST_CASE("a node serves its commands during the stop delay", "[process]") {
+  node a({.more = {"--stop-delay", "1h"}});
+  a.process().send_signal(SIGTERM);
+  std::size_t tracked = 0;
+  CHECK(always(
+      [&] {
+        a.track("ada", "t", std::to_string(++tracked));
+        return a.count("t") == tracked;
+      },
+      milliseconds{500}));
+  a.kill();
+}
+
+TEST_CASE("a duration in days is rejected with the units that exist", "[process]") {
+  node a({});
+  const auto reply = a.ask(R"({"op":"track","lease":"l","topic":"t","key":"k","ttl":"31d"})");
+  CHECK(mentions(text(reply, "message"), "ms, s, min or h"));
 }

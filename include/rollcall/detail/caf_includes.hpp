@@ -3,6 +3,15 @@
 #pragma once
 #pragma GCC system_header
 
+#include <caf/type_id.hpp>
+
+#include <type_traits>
+
+// That branch calls itself 1.1.0, but has the API of the next major version.
+static_assert(!std::is_enum_v<caf::type_id_t>,
+              "rollcall needs CAF 0.17.6 or 1.1, and found CAF's development branch: use a release "
+              "of CAF, such as 1.1.0");
+
 #include <caf/actor.hpp>
 #include <caf/actor_addr.hpp>
 #include <caf/actor_cast.hpp>

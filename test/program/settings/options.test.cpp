@@ -85,11 +85,11 @@ TEST_CASE("switches need no value and may have one") {
   CHECK_FALSE(good({"--insecure=no"}).cluster.insecure_plain_tcp);
 }
 
-TEST_CASE("invalid periods are refused with the messages of Phoenix") {
+TEST_CASE("invalid periods are refused with the rule that they break") {
   CHECK(mentions(bad({"--broadcast-period", "1s", "--down-period", "1999ms"}),
                  "down_period must be at least twice as large as the broadcast_period"));
   CHECK(mentions(bad({"--down-period", "10s", "--permdown-period", "10s"}),
-                 "permdown_period must be at least larger than the down_period"));
+                 "--permdown-period must be longer than the down period of"));
 }
 
 TEST_CASE("an unknown option or an invalid value is refused in one line that names it") {
