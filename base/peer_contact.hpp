@@ -33,6 +33,9 @@ struct peer_contact {
   std::vector<std::string> missing_trackers{};
   /// True while all linked peers are starting, too, and nodes that stayed up may still dial them.
   bool may_lack_members = false;
+  /// True if the last attempt has reached a node, and has failed all the same. A node cannot always
+  /// say why it closes a connection.
+  bool has_responded = false;
 };
 
 } // namespace rollcall::cluster

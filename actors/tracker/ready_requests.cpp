@@ -56,6 +56,8 @@ cluster::readiness_verdict find_missing(cluster::readiness& rules,
                                         const node_state& node) {
   if (!snapshot) return {render(snapshot.error())};
   auto verdict = rules.evaluate(*snapshot, steady_now());
+  if (verdict.needs_warning && !node.has_warned_of_exclusion.test_and_set())
+    node.warn(verdict.missing);
   for (const auto& peer : verdict.skipped)
     node.warn("this node is ready without the presences of " + peer.name + ": " + peer.reason);
   return verdict;

@@ -15,6 +15,10 @@ bool lists_tracker(const std::vector<std::string>& names, const std::string& tra
   return std::find(names.begin(), names.end(), tracker) != names.end();
 }
 
+std::string describe_refusal(const peer_contact& peer) {
+  return "the seed " + peer.address + " refuses this node: " + peer.reason;
+}
+
 /// The verdict names the first thing that is missing.
 void keep_waiting(readiness_verdict& verdict, std::string why) {
   if (verdict.missing.empty()) verdict.missing = std::move(why);
@@ -29,6 +33,7 @@ readiness::transfer_map readiness::sum_transfers(const node_snapshot& node) {
       auto& sum = result[replica.id.name];
       // A synced shard keeps merging new changes, which is no progress of the transfer.
       if (!replica.synced) sum.clock_sum += replica.clock;
+      if (replica.synced || replica.hears_us.value_or(false)) sum.has_acknowledged = true;
       if (replica.status != replica_status::up) continue;
       ++sum.shards_heard;
       if (replica.synced) ++sum.shards_synced;
@@ -45,7 +50,7 @@ std::string readiness::find_misconfiguration(const node_snapshot& node,
   if (std::none_of(node.peers.begin(), node.peers.end(), is_linked_contact)) {
     for (const auto& peer : node.peers)
       if (peer.state == contact_state::rejected)
-        return "the seed " + peer.address + " refuses this node: " + peer.reason;
+        return describe_refusal(peer);
     return {};
   }
   bool rejected = false;
@@ -75,6 +80,33 @@ std::string readiness::find_misconfiguration(const node_snapshot& node,
            + stranger->name + " runs " + stranger->trackers.front()
            + "; use the same tracker name on all nodes";
   return {};
+}
+
+/// Finds the refusals that look like a delay at first. Call it when no timeout is left.
+readiness_verdict readiness::find_exclusion(const node_snapshot& node,
+                                            const transfer_map& transfers) {
+  bool is_ignored = false;
+  for (const auto& peer : node.peers) {
+    if (!is_linked_contact(peer)) continue;
+    const auto& sum = transfers.at(peer.name);
+    const bool runs_tracker = sum.shards_heard > 0 || lists_tracker(peer.trackers, node.tracker);
+    if (sum.has_acknowledged || !runs_tracker || node.shards.empty()) return {};
+    if (sum.shards_heard > 0) is_ignored = true; // A peer whose shards are silent is down.
+  }
+  if (is_ignored && node.rejects_incarnations)
+    return {"the other nodes ignore this node, because the start time of its previous run is more "
+            "than a day ahead of its clock: correct the clocks",
+            {},
+            obstacle::configuration};
+  if (is_ignored)
+    return {"the other nodes ignore the tracker " + node.tracker
+                + " of this node: raise their max_replicas (--max-replicas) if they log no_room",
+            {},
+            obstacle::configuration,
+            true};
+  const auto refuser = std::ranges::find_if(node.peers, &peer_contact::has_responded);
+  if (refuser == node.peers.end()) return {};
+  return {describe_refusal(*refuser), {}, obstacle::configuration};
 }
 
 const readiness::progress& readiness::record_progress(const peer_contact& peer, const transfer& sum,
@@ -111,7 +143,9 @@ void readiness::evaluate_peer(const node_snapshot& node, const peer_contact& pee
   if (sum.shards_heard == 0 && lists_tracker(peer.missing_trackers, node.tracker)) return;
   const bool runs_tracker = sum.shards_heard > 0 || lists_tracker(peer.trackers, node.tracker);
   const auto unconfirmed = " has not said whether it runs the tracker " + node.tracker;
-  if (stalled_for < stall_timeout)
+  if (stalled_for < stall_timeout && sum.shards_heard > 0 && !sum.has_acknowledged)
+    keep_waiting(verdict, peer.name + " has not accepted this node yet");
+  else if (stalled_for < stall_timeout)
     keep_waiting(verdict, runs_tracker ? "the presences of " + peer.name + " are still arriving"
                                        : peer.name + unconfirmed);
   else if (runs_tracker)
@@ -145,7 +179,10 @@ readiness_verdict readiness::evaluate(const node_snapshot& node, instant now) {
     }
   }
   std::erase_if(progress_, [&](const auto& entry) { return !names.contains(entry.first); });
-  if (!verdict.ready()) verdict.skipped.clear();
+  if (!verdict.ready())
+    verdict.skipped.clear();
+  else if (auto exclusion = find_exclusion(node, transfers); !exclusion.ready())
+    return exclusion;
   return verdict;
 }
 

@@ -5,7 +5,8 @@
 //
 // The verdict follows from what the state machines know: which peers exist, and whether each shard
 // has reached the clock that a peer announced in its first reply. Timeouts only bound the wait for
-// a peer that makes no progress, and the verdict names each peer that timed out.
+// a peer that makes no progress, and the verdict names each peer that timed out. No timeout makes
+// a node ready while all the peers that it reaches reject or ignore it.
 //
 // Pure. Thread-safety: none.
 #pragma once
@@ -46,6 +47,7 @@ struct readiness_verdict {
   std::string missing;                 ///< What the node is waiting for; empty if it is ready.
   std::vector<skipped_peer> skipped{}; ///< The peers that a ready node has stopped waiting for.
   obstacle cause = obstacle::discovery;
+  bool needs_warning = false; ///< No event has reported this cause.
 
   bool ready() const noexcept { return missing.empty(); }
 };
@@ -73,6 +75,7 @@ private:
     bool receiving = false;
     bool accepts_us = false;
     bool rejects_us = false;
+    bool has_acknowledged = false;
   };
   using transfer_map = std::map<std::string, transfer>;
 
@@ -84,6 +87,7 @@ private:
 
   static transfer_map sum_transfers(const node_snapshot&);
   static std::string find_misconfiguration(const node_snapshot&, const transfer_map&);
+  static readiness_verdict find_exclusion(const node_snapshot&, const transfer_map&);
   const progress& record_progress(const peer_contact&, const transfer&, instant now);
   void evaluate_peer(const node_snapshot&, const peer_contact&, const transfer&, instant now,
                      readiness_verdict&);

@@ -279,7 +279,7 @@ void membership::on_dial_failed(const dial_failed& e) {
   if (!by.via.empty())
     relay_failed(*x, by.via, e.code, printable(e.reason), e.may_be_race);
   else if (x->link == 0 || !x->via.empty())
-    failed(*x, e.code, printable(e.reason), e.may_be_race);
+    failed(*x, e.code, printable(e.reason), e.may_be_race, e.has_responded);
 }
 
 void membership::on_dial_self(const dial_self& e) {
@@ -294,13 +294,25 @@ void membership::forget_own_address(const attempt& x) {
   if (!x.via.empty()) return; // the address is that of the go-between
   if (!x.explores.empty()) return;
   const bool is_advertised = to_string(x.where) == options_.address;
-  const auto until = now_ + (is_advertised ? jittered(ours_again) : balancer_pause());
+  // A load balancer may lead to this node in between. The refusal of the others then counts until
+  // they have been absent for as long as a seed may be.
+  bool is_refused = false;
+  if (auto* seed = book_.find(x.dialed); seed != nullptr && seed->has_responded && !is_advertised) {
+    seed->is_ours_since = seed->is_ours_since.value_or(now_);
+    is_refused = links_.empty() && now_ - *seed->is_ours_since < failure_times::alone_after;
+  }
+  const auto until = now_
+                     + (is_advertised ? jittered(ours_again)
+                        : is_refused  ? options_.tick_period
+                                      : balancer_pause());
   book_.place_is_ours(x.where, until);
   auto* left = book_.find(x.dialed);
   if (left == nullptr || !left->idle()) return;
   if (left->name.empty()) {
     left->dial_at = until;
+    if (is_refused) return;
     left->contact = contact_state::unreachable;
+    left->has_responded = false;
     left->reason = "it is this node's own address";
     return;
   }
@@ -316,7 +328,7 @@ void membership::give_up(const greeting& x, errc code, const std::string& reason
   if (!x.by.via.empty())
     relay_failed(*p, x.by.via, code, reason, may_be_race);
   else if (p->link == 0)
-    failed(*p, code, reason, may_be_race);
+    failed(*p, code, reason, may_be_race, /*has_responded=*/true);
 }
 
 void membership::relay_failed(peer& x, const std::string& via, errc code, const std::string& reason,
@@ -328,7 +340,8 @@ void membership::relay_failed(peer& x, const std::string& via, errc code, const 
 }
 
 /// Handles a failed attempt: reports it, and sets the time of the next one.
-void membership::failed(peer& x, errc code, const std::string& reason, bool may_be_race) {
+void membership::failed(peer& x, errc code, const std::string& reason, bool may_be_race,
+                        bool has_responded) {
   // Failures of class hearsay are reported once; later `peers` shows them.
   const bool tell =
       !(may_be_race && excuse_race(x)) && (!x.name.empty() || !has_linked_sibling(x))
@@ -339,6 +352,8 @@ void membership::failed(peer& x, errc code, const std::string& reason, bool may_
     x.contact = contact_state::rejected;
   else if (x.contact != contact_state::left)
     x.contact = contact_state::unreachable;
+  x.has_responded = has_responded || may_be_race || x.contact == contact_state::rejected;
+  x.is_ours_since.reset();
   if (tell) {
     const auto where = book_.target(x, now_);
     notice(&x, x.name, where ? to_string(*where) : x.told_address, code, reason);

@@ -228,7 +228,8 @@ std::vector<peer_contact> membership::contacts() const {
   };
   std::vector<peer_contact> result;
   for (const auto& [key, x] : book_.all()) {
-    const auto where = book_.target(x, now_);
+    auto where = book_.target(x, now_);
+    if (!where && x.has_responded && !x.places.empty()) where = x.places.front().where;
     if (x.name.empty() && !where) {
       // This node is a seed. If it has restarted, its peers are about to dial it.
       result.push_back({{}, options_.address, contact_state::unreachable, "it is this node"});
@@ -236,10 +237,11 @@ std::vector<peer_contact> membership::contacts() const {
     }
     auto& v = result.emplace_back(peer_contact{x.name, where ? to_string(*where) : x.told_address,
                                                x.contact, x.reason, now_ - x.heard_of});
-    if (x.name.empty() && book_.was_ours(*where)) v.address = options_.address;
+    if (x.name.empty() && book_.was_ours(*where) && !x.has_responded) v.address = options_.address;
     // An attempt that has lost a race shows that the peer runs.
     if (x.may_have_left && (x.next_place > x.races || is_unresolved(x)))
       v.state = contact_state::left;
+    v.has_responded = x.link == 0 && x.has_responded;
     if (x.link == 0) continue;
     v.may_lack_members = now_ < members_known_at_;
     const auto& theirs = links_.at(x.link).trackers;
@@ -615,6 +617,7 @@ void membership::take_down(channel_id channel, link_end cause, const std::string
   x.heard_of = now_;
   x.contact = cause == link_end::peer_left ? contact_state::left : contact_state::unreachable;
   x.why = errc::unreachable;
+  x.has_responded = cause == link_end::rejected;
   const bool was_direct = std::exchange(x.via, {}).empty();
   if (was_direct) x.next_place = 0; // the place where it was reached
   x.faults.clear();

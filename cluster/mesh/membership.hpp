@@ -171,7 +171,8 @@ private:
   void on_dial_self(const dial_self&);
   void give_up(const greeting&, errc, const std::string& reason, bool may_be_race = false);
   void forget_own_address(const attempt&);
-  void failed(peer&, errc, const std::string& reason, bool may_be_race = false);
+  void failed(peer&, errc, const std::string& reason, bool may_be_race = false,
+              bool has_responded = false);
   void relay_failed(peer&, const std::string& via, errc, const std::string& reason,
                     bool may_be_race);
   void retry_later(peer&, millis head_start);

@@ -126,6 +126,8 @@ struct peer {
   std::string named_by;       ///< The peer that has last listed it, while it has no link.
   bool may_have_left = false; ///< That peer has shut down, so nobody would tell us.
   contact_state contact = contact_state::untried; ///< while it has no link
+  bool has_responded = false; ///< See `peer_contact`.
+  std::optional<instant> is_ours_since; ///< Since then, each attempt has led to this node.
   std::string reason;  ///< why it is not up, or has no direct link
   errc why = errc::unreachable; ///< of the last failed attempt
   unsigned races = 0; ///< Attempts since the last link that may have lost a race, and were not reported.

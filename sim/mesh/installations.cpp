@@ -61,6 +61,7 @@ public:
         for (auto* x : some) restart({x});
     }
     if (kind_ <= seed_kind::host_name && a_seed_runs() && world_.pick(2) == 0) add_nodes();
+    if (a_seed_runs() && world_.pick(2) == 0) add_refused_node();
   }
 
 private:
@@ -71,6 +72,16 @@ private:
   static constexpr std::uint16_t port = 4369;
   static constexpr millis poll_interval{20};
 
+  enum class refusal_kind : std::uint8_t {
+    certificate, ///< TLS fails with an alert.
+    release,     ///< The preambles do not fit.
+    plain_tcp,
+    caf_node_id,
+    closed, ///< A limit on connections, or a certificate's name. The dialer is told nothing.
+    cluster_name,
+    max_replicas, ///< The link comes up, and the shards ignore the node.
+  };
+
   struct host {
     std::string name;
     std::size_t place = 0;
@@ -79,6 +90,8 @@ private:
     life* process = nullptr;
     std::optional<readiness> starting; ///< Exists until the node is ready.
     std::vector<const life*> required; ///< The nodes whose presences it must have by then.
+    std::optional<refusal_kind> refusal;
+    std::set<std::string> refusers;
   };
 
   millis up_to(millis most) {
@@ -115,6 +128,7 @@ private:
     x.process = &world_.start(x.name, x.place, {}, [&](options& config) {
       config.seeds = x.own_seeds.empty() ? seeds_ : x.own_seeds;
       config.passages = true;
+      if (x.refusal == refusal_kind::cluster_name) config.cluster = "another";
       config.address = to_string(address_of(x));
     });
     x.starting.emplace(world_.now, failure_times::alone_after);
@@ -135,7 +149,7 @@ private:
       auto& replica = node.shards[0].emplace_back();
       replica.id.name = name;
       replica.status = replica_status::up;
-      replica.synced = true;
+      replica.synced = !x.refusers.contains(name);
     }
     if (!x.starting->evaluate(node, world_.now).ready()) return;
     say(x, "is ready");
@@ -230,6 +244,52 @@ private:
     pass(200ms + up_to(40s));
     for (auto* x : old) start(*x, stayed);
     settle();
+  }
+
+  static std::optional<dial_failed> failure_of(refusal_kind kind) {
+    switch (kind) {
+    case refusal_kind::certificate:
+      return dial_failed{0, "the certificate is revoked", errc::bad_tls};
+    case refusal_kind::release:
+      return dial_failed{0, "it has another CAF", errc::version_mismatch, false, true};
+    case refusal_kind::plain_tcp:
+      return dial_failed{0, "it speaks TLS", errc::bad_frame, false, true};
+    case refusal_kind::caf_node_id:
+      return dial_failed{0, "CAF confuses the nodes", errc::unreachable, false, true};
+    case refusal_kind::closed:
+      return dial_failed{0, "it has closed the connection", errc::unreachable, true};
+    default:
+      return std::nullopt;
+    }
+  }
+
+  /// All nodes refuse a new one. Then its seeds accept it, or all nodes are gone.
+  void add_refused_node() {
+    const auto others = running();
+    const auto kind = static_cast<refusal_kind>(
+        world_.pick(static_cast<std::uint64_t>(refusal_kind::max_replicas) + 1));
+    auto& x = hosts_.emplace_back();
+    x.place = ++last_place_;
+    x.name = static_cast<char>('a' + world_.pick(26)) + std::to_string(x.place);
+    x.refusal = kind;
+    for (const auto* other : others) x.refusers.insert(other->name);
+    world_.names[x.name] = [&x](const life&) { return std::vector{x.place}; };
+    world_.refusal = [&x, kind](const life& from, const life& to) {
+      const bool applies = (&from == x.process && x.refusers.contains(to.config.node))
+                           || (&to == x.process && x.refusers.contains(from.config.node));
+      return applies ? failure_of(kind) : std::nullopt;
+    };
+    start(x, {});
+    pass(6s + up_to(30s));
+    if (!x.starting) fail("early: " + x.name + " is ready, although all nodes refuse it");
+    const bool is_accepted = kind != refusal_kind::cluster_name && world_.pick(2) == 0;
+    for (auto* other : others)
+      if (!is_accepted)
+        stop(*other, false);
+      else if (other->is_seed)
+        x.refusers.erase(other->name);
+    for (const auto end = world_.now + 60s; x.starting; pass(poll_interval))
+      if (world_.now > end) fail("slow: " + x.name + " is not ready after its refusals have ended");
   }
 
   void retire_seed() {

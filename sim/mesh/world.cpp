@@ -267,6 +267,10 @@ void world::connected(life& x, const dial& a) {
   auto* target = answering(x, place);
   if (target == nullptr) return end_dial(x, a.id, nullptr, "it has gone");
   if (!a.ticket.empty()) return pass(x, a.id, *target, a.ticket);
+  if (auto failure = refusal ? refusal(x, *target) : std::nullopt) {
+    failure->dial = a.id;
+    return deliver(x, [this, &x, what = *failure] { step(x, what); });
+  }
   admit(x, a.id, *target, nullptr);
 }
 

@@ -90,6 +90,8 @@ public:
   std::set<std::size_t> mute, black;
   /// Places whose nodes can connect to others, but not others to them.
   std::set<std::size_t> closed;
+  /// Returns how a direct connection fails whose other end refuses it, if it does.
+  std::function<std::optional<dial_failed>(const life& from, const life& to)> refusal;
   /// Chance in percent that a wall accepts a connection and closes it, which fails as bad TLS.
   unsigned closing_percent = 0;
   /// Chance in percent that a go-between has no room for another passage.

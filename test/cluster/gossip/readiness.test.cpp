@@ -106,3 +106,24 @@ TEST_CASE_METHOD(joining_node, "readiness: a peer that never confirms its tracke
   REQUIRE(verdict.skipped.size() == 1);
   CHECK(verdict.skipped.front().reason == "it has not said whether it runs the tracker lobby");
 }
+
+TEST_CASE_METHOD(joining_node, "readiness: a node is not ready while all its peers ignore it") {
+  copy_of_b().hears_us.reset();
+  CHECK(at(0s).missing == "b has not accepted this node yet");
+  CHECK(at(1h).missing.find("max_replicas") != std::string::npos);
+  CHECK(at(1h).needs_warning);
+  node.rejects_incarnations = true;
+  CHECK(at(1h).missing.find("correct the clocks") != std::string::npos);
+  node.peers.push_back({"c", "10.0.0.3:4001", contact_state::linked, {}, 0s, {"lobby"}});
+  node.shards.front().push_back({{"c", {1, 1}}, replica_status::up, 0, true, true, true});
+  CHECK(at(1h).ready());
+}
+
+TEST_CASE_METHOD(joining_node, "readiness: a seed that responds and closes is not absent") {
+  node.peers = {{"", "10.0.0.3:4001", contact_state::unreachable, "it has closed"}};
+  node.peers.front().has_responded = true;
+  CHECK(at(1s).cause == obstacle::discovery);
+  CHECK(at(1h).missing == "the seed 10.0.0.3:4001 refuses this node: it has closed");
+  node.peers.front().has_responded = false;
+  CHECK(at(1h).ready());
+}
