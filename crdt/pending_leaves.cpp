@@ -20,9 +20,27 @@ void pending_leaves::add(dot d, const leave& x) {
   if (x.why != leave_reason::updated) by_key_[x.key].push_back(d);
 }
 
+void pending_leaves::hold(const held_leave& x) {
+  // The owner is back, so the time limit applies again.
+  for (auto i = held_.rbegin(); i != held_.rend() && i->since > x.since; ++i) i->since = x.since;
+  held_.push_back(x);
+  has_new_held_ = true;
+}
+
 void pending_leaves::defer(dot d) {
   deferred_.emplace(at(d).after, d);
   listed_.push_back(d);
+}
+
+void pending_leaves::keep_updated() {
+  if (!std::exchange(has_new_held_, false) || held_.empty()) return;
+  const auto prefix = held_after();
+  held_.remove_if([this](const held_leave& x) { return !contains(x.what); });
+  for (auto& x : held_) {
+    x.prefix = prefix; // The first one must stand for all.
+    if (at(x.what).why == leave_reason::updated) x.since = cluster::instant::max();
+  }
+  held_.sort([](const held_leave& a, const held_leave& b) { return a.since < b.since; });
 }
 
 pending_leaves::leave pending_leaves::erase(dot d) {

@@ -40,8 +40,10 @@ public:
 
   /// Call `hold`, `defer` or `erase` next.
   void add(dot, const leave&);
-  void hold(const held_leave& x) { held_.push_back(x); }
+  void hold(const held_leave&);
   void defer(dot);
+  /// Takes the time limit from the held leaves of updates. Complexity: O(n) after a `hold`.
+  void keep_updated();
   /// Returns the leave as it is reported without a successor. Other dots count as untracked.
   leave erase(dot);
 
@@ -69,6 +71,7 @@ private:
   std::unordered_map<std::uint64_t, std::vector<dot>> by_key_; ///< The last dot of each is pending.
   std::list<held_leave> held_;                                 ///< Its first dot is pending.
   std::vector<dot> listed_;
+  bool has_new_held_ = false; ///< That is, since `keep_updated`.
 };
 
 } // namespace rollcall::crdt

@@ -361,6 +361,8 @@ void store::release_held(const replica_id& id, cluster::instant up_to, bool defe
   p_->merging.release_held(*p_->any_copy(id), up_to, defers, out);
 }
 
+void store::keep_updated(const replica_id& id) { p_->any_copy(id)->pending.keep_updated(); }
+
 void store::release_deferred(const replica_id& id, clock_value before, const presence_filter& stays,
                              changes& out) {
   p_->merging.release_deferred(*p_->any_copy(id), before, stays, out);

@@ -150,6 +150,8 @@ public:
   /// Carries out, or defers, a batch of the leaves that have been held since `up_to` or longer.
   /// This function and the next one require a copy that is held or lingering.
   void release_held(const replica_id&, cluster::instant up_to, bool defers, changes& out);
+  /// The held leaves of updates in that copy are due only at `instant::max()`.
+  void keep_updated(const replica_id&);
   /// Carries out the deferred leaves that may have a clock of at most `before`, except those that
   /// `stays` selects. Without that filter, it also unlists the presences of the other leaves.
   void release_deferred(const replica_id&, clock_value before, const presence_filter& stays,

@@ -161,6 +161,8 @@ void shard::receive() {
   if (const auto next = memory_->inbox.serve({steady_now, take, publish, deliver}))
     timers_.set_no_later_than(timer::receive, *next);
   keys_->send_responses();
+  note_lag(memory_->inbox.time_of_splitting(steady_now()),
+           "users who leave and return have delayed the messages of their topics");
 }
 
 void shard::on(const actor_exited& exit) {

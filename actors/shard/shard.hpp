@@ -193,7 +193,7 @@ private:
   void attach_to_endpoint();
   void take_acks();
   void begin(work_kind, cluster::instant now);
-  void note_lag(cluster::instant wait);
+  void note_lag(cluster::instant wait, const char* what = "calls, changes or messages have waited");
 
   void run(const cluster::event&, step_origin = {});
   cluster::actions step(const cluster::event&, step_origin = {});

@@ -24,6 +24,9 @@ tracker_event explain(const cluster::replica_event& event, const pool& home, std
     result.text = "limits." + std::string{event.limit}
                   + " is reached, so some or all presences of this replica are missing here: "
                     "raise the limit";
+  } else if (event.is_earlier_run) {
+    result.text = "a peer ignores this node, because the start time of its previous run is more "
+                  "than a day ahead of this node's clock: correct the clocks";
   } else if (event.what == tracker_event_kind::clock_ahead) {
     result.text = event.whose.name == home.node_name()
                       ? "a peer rejects this node, whose start time is more than a day ahead of "
@@ -346,14 +349,14 @@ void shard::settle() {
   run(cluster::op_actors_gone{actors});
 }
 
-void shard::note_lag(cluster::instant wait) {
+void shard::note_lag(cluster::instant wait, const char* what) {
   if (wait <= load_shedder::max_wait || steady_now() - lag_logged_at_ < load_shedder::max_wait)
     return;
   if (pool_->deterministic()) return; // A test may advance the time while messages wait.
   lag_logged_at_ = steady_now();
   notify(
       {notice_level::warning, "behind", errc::timed_out, pool_->node_name(), pool_->name(),
-       "calls, changes or messages have waited for over a second: if this lasts, send fewer, make "
+       std::string{what} + " for over a second: if this lasts, send fewer, make "
        "the tracker's handler and subscribers faster, or give the node more CPU time"});
 }
 

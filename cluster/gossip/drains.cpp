@@ -117,7 +117,7 @@ bool drains::awaits_successor(const ended_life& x) const {
   const auto i = ctx_.peers.find(x.id.name);
   if (x.is_drain || i == ctx_.peers.end() || !i->second.up()) return false;
   const auto& next = *i->second.life;
-  if (!next.sync_clock && next.announced_clock == 0
+  if (!next.sync_clock && !next.is_unannounced && next.announced_clock == 0
       && next.copy->as_of == 0) // Its size is unknown.
     return ctx_.now - next.first_frame < behind_after;
   return next.copy->whole_at == 0 && next.fresh.is_catching_up()

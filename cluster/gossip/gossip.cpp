@@ -71,7 +71,7 @@ struct gossip::impl {
   puller puller_{ctx_, sender_};
   drains drains_{ctx_, sender_};
   peer_lives lives_;
-  receiver receiver_{ctx_, sender_, puller_, lives_};
+  receiver receiver_{ctx_, sender_, puller_, drains_, lives_};
   claims claims_{ctx_, sender_, lives_};
   local_presences local_{ctx_, sender_, drains_, lives_, claims_};
   own_life own_life_{ctx_, sender_, drains_, lives_};
@@ -95,10 +95,10 @@ void gossip::impl::finish() {
     for (auto& c : r.changes) ++(c.join ? ctx_.stats.joins : ctx_.stats.leaves);
   ctx_.out.frames = ctx_.box.take();
   if (closed) return; // by this step
-  ctx_.out.wake_at = ctx_.deadlines.wake_at();
   ctx_.out.more = local_.open_untracks() != 0 || receiver_.is_merging() || ctx_.st.sweeping()
                   || local_.has_drained_presences() || claims_.has_losers()
                   || receiver_.has_due_leaves();
+  ctx_.out.wake_at = ctx_.deadlines.wake_at();
 }
 
 void gossip::impl::finish_syncs() {

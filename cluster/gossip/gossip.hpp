@@ -172,6 +172,7 @@ struct replica_event {
   tracker_event_kind what;
   replica_id whose; ///< of `reborn`: the new life of ourselves; of `name_conflict`: the other
   std::string_view limit = {}; ///< of `no_room`: its name in `limits`
+  bool is_earlier_run = false; ///< of `clock_ahead`: a peer remembers that incarnation of this node
 };
 
 /// One frame for one or more nodes.

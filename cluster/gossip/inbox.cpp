@@ -120,6 +120,8 @@ bool inbox::add_to_batch(const driver& shard, frame_batch& batch, arrival& x, in
   if (order_.holds(x.from))
     how.has_message = [this, &x](std::string_view topic) { return order_.holds(x.from, topic); };
   if (batch.add(take(shard, x, std::move(how)))) return true;
+  if (began >= splits_end_) splits_began_ = began;
+  splits_end_ = shard.now() + recovery;
   if (const auto now = shard.now(); now - began < max_splitting && now >= unsplit_until_) {
     commit(shard, batch, began);
     // Shards that take turns could also fall ever further behind.

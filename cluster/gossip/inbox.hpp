@@ -57,6 +57,10 @@ public:
   /// Call it after `add`, when a shard that a message waits for has made progress, and at the
   /// time that it returns.
   std::optional<instant> serve(const driver&);
+  /// Returns for how long batches have been split, without the time to recover in between.
+  instant time_of_splitting(instant now) const noexcept {
+    return now < splits_end_ ? splits_end_ - recovery - splits_began_ : instant{0};
+  }
 
 private:
   /// Time in which the shard chose to collect is no lag.
@@ -78,6 +82,8 @@ private:
   instant behind_until_ = instant::min();
   instant window_ends_ = instant::min();
   instant unsplit_until_ = instant::min(); ///< A subscriber cannot take further diffs.
+  instant splits_began_{0};
+  instant splits_end_ = instant::min();
   std::optional<instant> release_at_;
   bool is_urgent_ = false;
   std::set<std::string> split_links_; ///< The rest of their batch waits for their messages.

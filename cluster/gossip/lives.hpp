@@ -43,6 +43,8 @@ struct peer_life {
   /// the deadline.
   crdt::clock_value catch_up_clock = 0;
   instant catch_up_deadline{0};
+  /// It has only responded to a pull for its predecessor, which says nothing about its own slice.
+  bool is_unannounced = false;
 
   /// Returns true if we show all that it had when it first acknowledged us.
   bool is_synced() const noexcept;

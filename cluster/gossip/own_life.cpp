@@ -16,12 +16,12 @@ void own_life::check_name_conflict(const frame& f, std::uint64_t wall_us) {
       above = &who;
   if (!above) return;
   constexpr auto top = std::numeric_limits<std::uint64_t>::max();
-  // No peer may drive us so far ahead that others refuse us, or that we do not believe it after a
-  // restart.
-  const auto most = wall_us == 0 ? top : wall_us + max_ahead_us - 2 * hour_us;
-  const bool believable = above->inc.start_us <= most;
-  ctx_.stats.lives_refused += !believable;
-  if (believable && above->inc.start_us < top && lives_.ended_lives().may_be_reborn(ctx_.now)) {
+  // No peer may drive us so far ahead that others refuse us.
+  const auto most = wall_us == 0 ? top : wall_us + max_ahead_us;
+  if (above->inc.start_us >= most) {
+    ++ctx_.stats.lives_refused;
+    report_clock({tracker_event_kind::clock_ahead, *above, {}, true});
+  } else if (lives_.ended_lives().may_be_reborn(ctx_.now)) {
     be_reborn(above->inc, most);
   } else if (!conflict_told_ || ctx_.now - *conflict_told_ >= ctx_.opt.broadcast_period) {
     // Two living nodes of one name would rise above each other for ever. Keep the
@@ -34,9 +34,9 @@ void own_life::check_name_conflict(const frame& f, std::uint64_t wall_us) {
 void own_life::be_reborn(const incarnation& above, std::uint64_t most_start_us) {
   // The last rebirth that need not wait leaps ahead: delayed frames may name one former
   // life of ours after the other, each higher than the one before, and a peer that
-  // remembers the highest would ignore us.
+  // remembers the highest would ignore us. It leaves two hours for the clocks to differ.
   const bool leaps =
-      lives_.ended_lives().was_last_rebirth() && most_start_us - above.start_us >= hour_us;
+      lives_.ended_lives().was_last_rebirth() && most_start_us - above.start_us >= 3 * hour_us;
   const auto leap = leaps ? hour_us : 1;
   begin({above.start_us + leap, ctx_.st.self().inc.salt});
   ++ctx_.stats.rebirths;
@@ -67,9 +67,13 @@ void own_life::begin(const incarnation& next) {
 }
 
 void own_life::hear_of_our_clock() {
+  report_clock({tracker_event_kind::clock_ahead, ctx_.st.self()});
+}
+
+void own_life::report_clock(const replica_event& what) {
   if (ahead_told_ && ctx_.now - *ahead_told_ < ctx_.opt.permdown_period) return;
   ahead_told_ = ctx_.now;
-  ctx_.note(tracker_event_kind::clock_ahead, ctx_.st.self());
+  ctx_.out.events.push_back(what);
 }
 
 } // namespace rollcall::cluster

@@ -21,6 +21,7 @@ public:
 
 private:
   void be_reborn(const incarnation& above, std::uint64_t most_start_us);
+  void report_clock(const replica_event&);
   void begin(const incarnation&);
 
   shard_context& ctx_;

@@ -57,6 +57,7 @@ struct peer_sync {
   std::optional<instant> answered_at; ///< The last response, unless we have pulled since.
   /// It may lack changes up to this clock without asking for them. 0 once it has acknowledged them.
   crdt::clock_value doubtful = 0;
+  crdt::clock_value acknowledged = 0;
 };
 
 /// The state that ends with an incarnation of the peer, by the part that maintains it.
@@ -123,7 +124,7 @@ struct peer : incarnation_state {
     flow.clear();
     reply.reset();
     drain_heard = false;
-    sync.doubtful = 0;
+    sync.doubtful = sync.acknowledged = 0;
   }
 };
 

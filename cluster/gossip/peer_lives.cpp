@@ -214,6 +214,7 @@ bool peer_lives::come_up(peer& p, const frame& f) {
     p.life.emplace();
     p.life->id = f.from;
     p.life->first_frame = ctx_.now;
+    p.life->is_unannounced = f.kind == frame_kind::state && f.deltas.empty();
     p.life->copy = ctx_.st.copy_of(f.from);
   } else {
     p.life->up = true;

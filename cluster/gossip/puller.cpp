@@ -9,7 +9,7 @@ namespace rollcall::cluster {
 bool puller::lacks(const peer& p) const {
   if (!p.up()) return false;
   const auto& copy = *p.life->copy;
-  return p.life->announced_clock > copy.prefix || !copy.beyond.empty();
+  return p.life->announced_clock > copy.prefix || !copy.beyond.empty() || p.life->is_unannounced;
 }
 
 bool puller::is_catching_up(const peer& p) const {
@@ -32,7 +32,7 @@ void puller::count_gap(peer& p) {
 }
 
 void puller::hear_clock(peer& p, crdt::clock_value clock) {
-  if (clock <= p.life->announced_clock) return;
+  if (!std::exchange(p.life->is_unannounced, false) && clock <= p.life->announced_clock) return;
   p.life->announced_clock = clock;
   count_gap(p);
 }

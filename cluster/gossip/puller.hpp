@@ -13,6 +13,7 @@ public:
 
   void hear_clock(peer&, crdt::clock_value); ///< of its own slice, from itself
   bool lacks(const peer&) const;             ///< we lack something that the peer announced
+  bool is_catching_up(const peer&) const;    ///< that, or our copy is not whole
   void count_gap(peer&);                     ///< what `lacks` returns may have changed
   bool has_gaps() const noexcept { return gaps_ != 0; }
 
@@ -23,7 +24,6 @@ public:
   void ask(peer&, std::optional<answer_position>);
 
 private:
-  bool is_catching_up(const peer&) const;
   std::size_t count_gaps() const;
 
   shard_context& ctx_;

@@ -59,7 +59,9 @@ void receiver::merged(peer& p, const frame& f, const merge_position& at) {
   // gap now, which only a later frame would show. Not after an answer that brought
   // nothing: a peer that cannot help would be asked for ever.
   const bool worth = p.pull.finish();
-  if (worth && puller_.lacks(p)) puller_.pull(p);
+  if (p.life->is_unannounced) puller_.hear_clock(p, p.life->copy->as_of);
+  // The peer announces those changes only at its next flush, and leaves are held until they come.
+  if (worth && puller_.is_catching_up(p)) puller_.pull(p);
 }
 
 /// Merges as much as a step may. Returns true if the whole frame is merged.
@@ -164,6 +166,12 @@ void receiver::on(const op_release_leaves& e) {
   });
 }
 
+/// Returns true if the copy is shown for a drain, although its owner has exited or is down.
+bool receiver::is_orphaned(const crdt::remote_slice& copy) const {
+  return !(ctx_.st.holds(copy.id) && ctx_.peers.find(copy.id.name)->second.up())
+         && drains_.end_of_drain(copy.id);
+}
+
 /// The leaves that have been held since the returned time, or longer, are due.
 instant receiver::due_since(const crdt::remote_slice& copy) const {
   // A sweep that hides the copy reports its presences with the right reason.
@@ -171,7 +179,7 @@ instant receiver::due_since(const crdt::remote_slice& copy) const {
   const bool is_overdue =
       ctx_.st.holds(copy.id)
       && ctx_.peers.find(copy.id.name)->second.life->fresh.is_catch_up_overdue();
-  return is_overdue ? ctx_.now - behind_after : instant::min();
+  return is_overdue || is_orphaned(copy) ? ctx_.now - behind_after : instant::min();
 }
 
 bool receiver::has_due_leaves() {
@@ -180,6 +188,9 @@ bool receiver::has_due_leaves() {
     const auto* copy = ctx_.st.any_copy(whose);
     const auto* first = copy != nullptr ? copy->pending.first_held() : nullptr;
     result = result || (first != nullptr && first->since <= due_since(*copy));
+    if (first != nullptr && first->since != instant::max() && first->since + behind_after > ctx_.now
+        && is_orphaned(*copy))
+      ctx_.deadlines.set_no_later_than(due::lease, first->since + behind_after);
     return first == nullptr;
   });
   return result;
@@ -190,6 +201,7 @@ void receiver::release_due_leaves() {
   for (const auto& whose : holding_) {
     const auto& copy = *ctx_.st.any_copy(whose);
     auto& leaves = ctx_.report_of(whose);
+    if (is_orphaned(copy)) ctx_.st.keep_updated(whose); // These users are known to have stayed.
     ctx_.st.release_held(whose, due_since(copy), deferring_.contains(whose), leaves);
     ctx_.st.release_deferred(whose, 0, {}, leaves);
     ctx_.touch(whose.name);

@@ -13,8 +13,8 @@ namespace rollcall::cluster {
 
 class receiver {
 public:
-  receiver(shard_context& ctx, sender& sending, puller& pulling, peer_lives& peers)
-      : ctx_(ctx), sender_(sending), puller_(pulling), lives_(peers) {}
+  receiver(shard_context& ctx, sender& sending, puller& pulling, drains& draining, peer_lives& peers)
+      : ctx_(ctx), sender_(sending), puller_(pulling), drains_(draining), lives_(peers) {}
 
   void on_heartbeat(peer&, const frame&, const frame_in&);
   void on_state(peer&, const frame&, const frame_in&);
@@ -31,11 +31,13 @@ private:
   void merged(peer&, const frame&, const merge_position&); ///< the whole frame
   void audit(peer&, const frame&);                         ///< its sum with that of our copy
   void measure_lag(peer&, const frame&);
+  bool is_orphaned(const crdt::remote_slice&) const;
   instant due_since(const crdt::remote_slice&) const;
 
   shard_context& ctx_;
   sender& sender_;
   puller& puller_;
+  drains& drains_;
   peer_lives& lives_;
   std::deque<std::string> merging_; ///< peers that have a frame set aside
   std::set<replica_id> deferring_;  ///< copies whose leaves wait for `op_release_leaves`

@@ -154,6 +154,9 @@ void syncer::sync_by_pull(peer& p) {
   if (p.link.open_pulls != 0 && sync.answered_at) {
     if (ctx_.now - *sync.answered_at < ctx_.opt.effective_down_period()) return;
     p.link.open_pulls = 0;
+    // Their responses may only be late, and then the next one proves nothing.
+    if (sync.acknowledged < sender_.flushed())
+      sync.doubtful = std::max(sync.doubtful, sender_.flushed());
   }
   const bool is_void = p.link.open_pulls != 0 || sync.doubtful != 0;
   sync.round = sync_round{{syncs_.last_number(), sender_.flushed()}, ctx_.now, true, is_void};
@@ -164,6 +167,7 @@ void syncer::sync_by_pull(peer& p) {
 void syncer::hear_sync_by_pull(peer& p, const frame& f, const crdt::clock_value* ours) {
   auto& sync = p.sync;
   if (ours != nullptr && *ours >= sync.doubtful) sync.doubtful = 0;
+  if (ours != nullptr) sync.acknowledged = *ours;
   // Until the peer has named us, it may be responding to our previous incarnation.
   if (f.kind == frame_kind::state && sync.support == sync_support::by_pull) {
     if (p.link.open_pulls != 0) --p.link.open_pulls;

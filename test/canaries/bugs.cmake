@@ -208,8 +208,8 @@ canary(recheck cluster/gossip/puller.cpp
   [[if (gaps_ > 0 && !canary(bug::recheck))]])
 
 canary(recheck cluster/gossip/receiver.cpp
-  [[if (worth && puller_.lacks(p)) puller_.pull(p);]]
-  [[if (worth && puller_.lacks(p) && !canary(bug::recheck)) puller_.pull(p);]])
+  [[if (worth && puller_.is_catching_up(p)) puller_.pull(p);]]
+  [[if (worth && puller_.is_catching_up(p) && !canary(bug::recheck)) puller_.pull(p);]])
 
 canary(probe cluster/gossip/peer_lives.cpp
   [[if (p.up() && ctx_.now > alive_.fine_until(*p.life)) puller_.pull(p);]]
@@ -253,9 +253,9 @@ canary(future_lives cluster/gossip/peer_lives.cpp
     return false;]])
 
 canary(future_lives cluster/gossip/own_life.cpp
-  [[const auto most = wall_us == 0 ? top : wall_us + max_ahead_us - 2 * hour_us;]]
+  [[const auto most = wall_us == 0 ? top : wall_us + max_ahead_us;]]
   [[const auto most =
-      wall_us == 0 || canary(bug::future_lives) ? top : wall_us + max_ahead_us - 2 * hour_us;]])
+      wall_us == 0 || canary(bug::future_lives) ? top : wall_us + max_ahead_us;]])
 
 canary(bump cluster/gossip/peer_lives.cpp
 [[
@@ -437,8 +437,8 @@ canary(held_last crdt/merge_leaves.cpp
   [[return !key->second && !canary(bug::held_last);]])
 
 canary(held_forever cluster/gossip/receiver.cpp
-  [[return is_overdue ?]]
-  [[return is_overdue && !canary(bug::held_forever) ?]])
+  [[return is_overdue ||]]
+  [[return (is_overdue && !canary(bug::held_forever)) ||]])
 
 # This rule hides the bug unflushed_greeting whenever the new node pulls, so that bug turns it off too.
 canary(ready_whole cluster/gossip/lives.cpp

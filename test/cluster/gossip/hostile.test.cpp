@@ -183,8 +183,24 @@ TEST_CASE("a false clock cannot make a node begin a life that others would refus
   f.clocks.emplace_back(replica_id{"a", {wall + 24 * hour_us, 1}}, 0);
   const auto did = s.g.step(frame_in{encode(f), "liar", wall}, 3ms);
   CHECK_FALSE(has(did, tracker_event_kind::reborn));
-  CHECK(has(did, tracker_event_kind::name_conflict));
+  CHECK(has(did, tracker_event_kind::clock_ahead));
+  CHECK_FALSE(has(did, tracker_event_kind::name_conflict));
   CHECK(s.g.self().inc == incarnation{1, 1});
+}
+
+TEST_CASE("a restart with a corrected clock recovers from any start time that was accepted") {
+  world w{1, settings::calm(2)};
+  const auto ahead = GENERATE(1, 22, 23, 24) * static_cast<std::int64_t>(hour_us) - 1'000'000;
+  w.step_wall_clock(1, ahead);
+  w.start_all();
+  w.track(1, "t", "before");
+  REQUIRE(w.run_until(5s, [&] { return w.sees(0, "t", "before"); }));
+  w.stop(1, GENERATE(false, true));
+  w.run_until(6s);
+  w.step_wall_clock(1, -ahead);
+  w.start(1);
+  w.track(1, "t", "after");
+  CHECK(w.run_until(7s, [&] { return w.sees(0, "t", "after") && w.is_ready(1); }));
 }
 
 TEST_CASE("a peer that pulls and does not read is sent a bounded number of bytes") {

@@ -272,3 +272,17 @@ TEST_CASE("inbox: a copy that never becomes whole is reported, and releases its 
   CHECK(x.here.peers_behind() == std::vector<std::string>{"b"});
   CHECK(x.here.state().table().count() == 0);
 }
+
+TEST_CASE("inbox: it tells for how long its batches have been split") {
+  late_receiver x;
+  std::string message;
+  append_dispatch(message, GENERATE("t", "another topic"), "bye");
+  for (std::uint64_t actor = 1; actor <= 41; ++actor) {
+    x.say(message);
+    x.send(op_untrack{{"t", "ada", actor}});
+    x.send(op_track{"t", "ada", actor + 1, empty_meta});
+    x.take(50ms);
+  }
+  CHECK(x.input.time_of_splitting(x.now) == (split_dispatches(message)[0].topic == "t" ? 2s : 0s));
+  CHECK(x.input.time_of_splitting(x.now + inbox::recovery) == 0s);
+}
