@@ -262,6 +262,7 @@ admission::state admission::read_theirs() {
         // The gate has stopped waiting for a ticket and has sent our preamble, so it cannot relay.
         if (!dialed_ && looks_like_ticket(in_) != ticket_sign::no)
           return fail(errc::unreachable, "its relay ticket arrived too late: it will try again");
+        has_responded_ = head.is_tls;
         // So that the peer can report the reason on its side.
         static_cast<void>(send_ours());
         return fail(head.problem.code, std::move(head.problem.message));
@@ -269,6 +270,7 @@ admission::state admission::read_theirs() {
       if (in_.size() == preamble_head_size) expected_ = preamble_head_size + head.body;
     }
   }
+  has_responded_ = true;
   const auto x = decode_preamble(std::string_view{in_}.substr(preamble_head_size));
   if (x.code != errc::none)
     return fail(errc::bad_frame, "its preamble cannot be read: check that it is a rollcall node");

@@ -137,6 +137,8 @@ public:
   bool self() const noexcept { return self_; }         ///< if `failed`: the peer is this node
   /// If `failed`: the connection ended, and neither side had rejected the other.
   bool is_abandoned() const noexcept { return abandoned_; }
+  /// Returns true if the other end has sent a preamble, or has asked for TLS.
+  bool has_responded() const noexcept { return has_responded_; }
   /// Returns what the admission waits for, for the text of a timeout.
   std::string waiting_for() const;
   std::unique_ptr<tcp_connection> take() noexcept { return std::move(connection_); }
@@ -165,6 +167,7 @@ private:
   problem why_;
   bool self_ = false;
   bool abandoned_ = false;
+  bool has_responded_ = false;
 };
 
 } // namespace rollcall::cluster

@@ -67,12 +67,12 @@ dialer::outcome handshake(int fd, const dial_how& how, int cancel_fd) {
       dialer::outcome result{by.take(), false, {}};
       if (how.take_in)
         if (auto why = how.take_in(result.connection->state))
-          return {nullptr, false, {why.code, why.message}, why.lost_race};
+          return {nullptr, false, {why.code, why.message}, why.lost_race, true};
       return result;
     }
     case admission::state::failed:
       if (by.self()) return {nullptr, true, {}};
-      return {nullptr, false, by.why()};
+      return {nullptr, false, by.why(), false, by.has_responded()};
     case admission::state::pending:
       break;
     }

@@ -48,6 +48,7 @@ public:
     bool self = false;                          ///< failed: the peer is this node
     rollcall::problem why;                      ///< why it failed
     bool lost_race = false;                     ///< see `connection_refusal`
+    bool has_responded = false;                 ///< failed, although a node runs there
   };
   using callback = std::function<void(outcome)>;
   struct found_name {

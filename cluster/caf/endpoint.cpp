@@ -104,7 +104,8 @@ void endpoint::begin(const endpoint_listens& x) {
 }
 
 void endpoint::on_tick(const endpoint_tick& x) {
-  if (x.generation != generation_ || stopped_) return;
+  if (x.generation != generation_) return;
+  if (stopped_) return finish_once_closed();
   armed_ = instant::max();
   // Two nodes that dial each other have two connections, and CAF closes one. The other one knows why
   // the link ends.
@@ -235,8 +236,21 @@ void endpoint::stop_unless_replies_wait() {
     finish();
     return;
   }
-  compat::request(this, setup_.broker, 1s, unpublish_message(address(), port_))
-      .then([this] { finish(); }, [this](caf::error&) { finish(); });
+  constexpr auto close_timeout = 1s;
+  stop_deadline_ = now() + close_timeout;
+  const auto close_links = [this] {
+    end_links(setup_.broker);
+    finish_once_closed();
+  };
+  compat::request(this, setup_.broker, close_timeout, unpublish_message(address(), port_))
+      .then(close_links, [close_links](caf::error&) { close_links(); });
+}
+
+/// A peer closes its connection when it has read our last bytes. A process that exits earlier loses
+/// what CAF has not written, and resets a connection that has unread input.
+void endpoint::finish_once_closed() {
+  if (now() >= stop_deadline_ || setup_.network->connections().nodes().empty()) return finish();
+  send_after(1ms, caf::actor{this}, caf::make_message(endpoint_tick{++generation_}));
 }
 
 void endpoint::finish() {
@@ -456,7 +470,7 @@ void endpoint::on_probe(const dial_result& note) {
   }
   if (x.connection == nullptr) {
     dials_.erase(i);
-    step(mesh::dial_failed{note.dial, x.why.message, x.why.code, x.lost_race});
+    step(mesh::dial_failed{note.dial, x.why.message, x.why.code, x.lost_race, x.has_responded});
     return;
   }
   const auto state = x.connection->state;
@@ -474,10 +488,17 @@ void endpoint::on_probe(const dial_result& note) {
             const auto why = why_lost(state.get(), e);
             state->cut();
             if (dials_.erase(dial) != 0 && !stopped_)
-              step(mesh::dial_failed{
-                  dial, "it is a rollcall node, but CAF could not connect to it (" + why + ")",
-                  errc::unreachable, true});
+              step(mesh::dial_failed{dial, describe_late_failure(why), errc::unreachable, true});
           });
+}
+
+/// A peer that rejects a connection after the preambles has no way to say why.
+std::string endpoint::describe_late_failure(const std::string& why) const {
+  const auto text = "it is a rollcall node, but CAF could not connect to it (" + why + "): ";
+  if (setup_.tls == nullptr) return text + "read the log of that node";
+  const bool has_name = setup_.tls->current()->own().has_name(setup_.mesh.node);
+  return text + "read its log, and check its --max-connections-per-certificate"
+         + (has_name ? "" : " and --tls-any-name, since this node's name is not in its certificate");
 }
 
 void endpoint::on_connected(std::uint64_t dial, const std::shared_ptr<const connection_state>& by,

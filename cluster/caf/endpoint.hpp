@@ -83,6 +83,7 @@ private:
   void begin(const endpoint_listens&);
   void stop(caf::response_promise);
   void stop_unless_replies_wait();
+  void finish_once_closed();
   void finish();
   void on_down(const caf::actor_addr&, const caf::error&);
   void on_tick(const endpoint_tick&);
@@ -102,6 +103,7 @@ private:
   void summon(const summon_node&);
   void verify(const mesh::verify&);
   void on_probe(const dial_result&);
+  std::string describe_late_failure(const std::string& why) const;
   void on_connected(std::uint64_t dial, const std::shared_ptr<const connection_state>&,
                     const caf::node_id&, const caf::strong_actor_ptr&);
   void on_gate_refused(const cluster_event&);
@@ -192,7 +194,7 @@ private:
   std::vector<cluster_event> early_events_; ///< for the first observer, which comes a moment late
   std::optional<cluster_event> fatal_;
   std::vector<caf::response_promise> stopping_;
-  instant stop_deadline_{0}; ///< Until then, a stop waits for queued replies.
+  instant stop_deadline_{0}; ///< Until then, a stop waits for queued replies, or for its peers.
   bool stopped_ = false;
   traffic_watch traffic_;
   std::uint64_t generation_ = 0;   ///< of the newest tick

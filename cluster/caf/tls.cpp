@@ -363,6 +363,13 @@ tls_session::result tls_session::outcome(int returned) {
   disconnected_ = verified == X509_V_OK
                   && (code == 0 || ERR_GET_LIB(code) == ERR_LIB_SYS
                       || ERR_GET_REASON(code) == SSL_R_UNEXPECTED_EOF_WHILE_READING);
+  // OpenSSL closes in silence if the first bytes are not TLS, as a proxy without a backend does.
+  // The alert "protocol_version" tells a node without TLS that it is being rejected.
+  if (ERR_GET_LIB(code) == ERR_LIB_SSL && ERR_GET_REASON(code) == SSL_R_WRONG_VERSION_NUMBER
+      && BIO_number_written(SSL_get_wbio(ssl_)) == 0) {
+    constexpr unsigned char alert[] = {21, 3, 3, 0, 2, 2, 70};
+    BIO_write(SSL_get_wbio(ssl_), alert, sizeof alert);
+  }
   if (verified == X509_V_ERR_CERT_REVOKED)
     why_ = "its certificate is revoked: issue a new certificate";
   else if (verified != X509_V_OK)

@@ -52,6 +52,7 @@ preamble_head read_preamble_head(std::string_view bytes) {
   if (bytes.substr(0, magic.size()) != magic.substr(0, bytes.size())) {
     // A TLS record: a handshake begins with 22, 3, an alert with 21, 3.
     const bool tls = (bytes[0] == 22 || bytes[0] == 21) && (bytes.size() < 2 || bytes[1] == 3);
+    result.is_tls = tls;
     result.problem = {errc::bad_frame,
                       tls ? "it speaks TLS and this node does not: give both the same TLS options"
                           : "it does not answer like a rollcall node: check the address"};

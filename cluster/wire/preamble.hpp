@@ -42,6 +42,7 @@ std::string encode(const preamble&);
 struct preamble_head {
   rollcall::problem problem; ///< bad_frame: not a node of rollcall; version_mismatch
   std::size_t body = 0;      ///< bytes that follow
+  bool is_tls = false;
 };
 /// Reads the head. `bytes`: the first bytes of a connection, at least one. Problems are
 /// detected as early as possible. Without a problem, `body` is valid if there are 12 bytes.

@@ -86,7 +86,8 @@ public:
   /// Closes the links and the port, and stops dialing. After it has succeeded, no
   /// callback of an observer runs or begins (called inside a callback: none begins after
   /// that one). Idempotent. It stops spawned trackers: stop the others first. The actor system
-  /// cannot end before a node of `start_cluster` has been stopped.
+  /// cannot end before a node of `start_cluster` has been stopped. It waits up to a second until
+  /// the peers have read the last bytes, so the process may exit right afterwards.
   [[nodiscard]] expected<void> stop() const;
 
 private:

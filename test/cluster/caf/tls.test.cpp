@@ -1,6 +1,7 @@
 // TLS: the files with which a node starts, and the connections that it accepts.
 #include "cluster/caf/tls.hpp"
 
+#include "cluster/gossip/readiness.hpp"
 #include "cluster/wire/preamble.hpp"
 #include "test/catch.hpp"
 #include "test/cluster/caf/certs.hpp"
@@ -165,6 +166,7 @@ TEST_CASE("nodes with certificates of one CA are linked, and large frames arrive
     for (const auto& f : x->seen().copy().frames) CHECK((f.bytes == large));
   b.crash();
   CHECK(a.wait_links({"c"}));
+  CHECK(b.wait_refusal(errc::bad_tls, "revoked): issue a new certificate"));
 }
 
 TEST_CASE("a node whose certificate lacks its name does not start, unless any_name is set") {
@@ -279,4 +281,36 @@ TEST_CASE("a node that an intermediate CA revokes loses its link, and gets no ot
   const auto before = refusals(a.seen().copy());
   slow.send(encode(preamble{compat::caf_release(), "x", "b", {1, 1}}));
   CHECK(a.seen().wait([&](const record::state& x) { return refusals(x) > before; }));
+}
+
+TEST_CASE("a node is not ready while its seed closes its connections for a reason of TLS") {
+  certs made;
+  auto shared = made.make("a");
+  shared.any_name = true;
+  const std::string cause =
+      GENERATE("it speaks TLS", "name is not in its certificate", "max-connections-per-certificate");
+  const bool is_full = cause.starts_with("max");
+  node a{"a", {}, [&](endpoint_config& c) {
+           c.identity = shared;
+           c.identity.any_name = is_full;
+           c.limits.max_connections_per_certificate = 2;
+         }};
+  std::optional<node> b, c;
+  if (is_full) {
+    b.emplace("b", std::vector{a.address()}, with(shared));
+    c.emplace("c", std::vector{a.address()}, with(shared));
+    REQUIRE(a.wait_links({"b", "c"}));
+  }
+  const bool is_plain = cause == "it speaks TLS";
+  node late{"late", {a.address()}, is_plain ? node::edit{} : with(shared)};
+  REQUIRE(late.wait_refusal(is_plain ? errc::bad_frame : errc::unreachable, cause));
+  const auto verdict = readiness{0s, 5s}.evaluate({"t", late.peers().contacts, {}}, 1h);
+  CHECK(mentions(verdict.missing, cause));
+}
+
+TEST_CASE("a node starts alone behind a proxy that has no backend") {
+  const closing_listener proxy;
+  node a{"a", {proxy.address()}};
+  REQUIRE(a.wait_refusal(errc::unreachable, "closes them at once"));
+  CHECK(readiness{0s, 5s}.evaluate({"t", a.peers().contacts, {}}, 5s).ready());
 }
