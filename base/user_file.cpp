@@ -68,7 +68,8 @@ bool begins_as_der(std::string_view base64) noexcept {
 
 /// Returns true if the line has binary data, such as DER or UTF-16, or that much base64 in a row.
 /// Paths and hexadecimal fingerprints lack base64's mix of capital and small letters. In a line
-/// with a label, a URL, an SSH key or the name of a digest, the base64 must begin as that of DER does.
+/// with a label, a URL, an SSH key or the name of a digest, the base64 must begin as that of DER
+/// does.
 bool has_encoded_data(std::string_view line, std::size_t min_length) noexcept {
   const auto labels = {":", "sha", "SHA", "ssh-", "kid ", "kid="};
   const bool is_labelled =

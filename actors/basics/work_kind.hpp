@@ -36,6 +36,8 @@ using change_messages =
                 untrack_lease_msg, claim_msg, claim_since_msg>;
 using dispatch_messages = message_set<dispatch_msg, ask_msg, dispatch_key_msg, dispatch_except_msg,
                                       ask_any_msg, ask_all_msg>;
+/// Their timeouts include the wait in the mailbox.
+using ask_messages = message_set<ask_msg, ask_any_msg, ask_all_msg>;
 
 /// The kind of a call that has that message. Its reply cannot wait for a batch of tracks.
 template <class Message>

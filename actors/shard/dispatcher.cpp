@@ -191,7 +191,7 @@ void dispatcher::deliver(const cluster::dispatch_order::released& released,
       const cluster::wake_batch together{shard_.self};
       for (std::size_t sent = 0; next != messages.end() && sent < deliveries_per_wake; ++next)
         if (next->topic.empty()) {
-          to_key(held.from, next->content);
+          to_key(held, next->content);
         } else {
           const auto& actors = receivers_of(next->topic).local;
           sent += actors.size();

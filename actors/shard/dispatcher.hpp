@@ -54,7 +54,8 @@ public:
   // -- the receiver
 
   /// Takes the messages to the empty topic (cluster/wire/key_message.hpp).
-  using key_receiver = std::function<void(const std::string& from, std::string_view bytes)>;
+  using key_receiver =
+      std::function<void(const cluster::stamped_message& packet, std::string_view bytes)>;
   void deliver(const cluster::dispatch_order::released&, const key_receiver&);
   void deliver_bytes(const std::vector<std::uint64_t>& actors, std::string_view);
 

@@ -81,12 +81,15 @@ key_messenger::key_messenger(shard_services context, caf::local_actor& self,
 
 // -- requests -------------------------------------------------------------------------
 
-void key_messenger::ask(const ask_msg& call, const reply_to<ask_reply>& reply) {
+void key_messenger::ask(const ask_msg& call, const reply_to<ask_reply>& reply,
+                        cluster::instant arrived) {
   const auto code = check_names(shard_.tracker.options().limits, call.topic, call.key);
   if (code != errc::none) return reply(make_error(code));
   const auto bytes = dispatcher_.encode(call.content);
   if (!bytes) return reply(bytes.error());
-  key_message request{key_message::kind::request, 0, call.timeout_ms, call.topic, call.key, *bytes};
+  const auto timeout = cluster::timeout_after_wait(call.timeout_ms, steady_now() - arrived);
+  if (!timeout) return reply(ask_result(ask_status::timed_out, {}));
+  key_message request{key_message::kind::request, 0, *timeout, call.topic, call.key, *bytes};
   const auto to = open(request, false, [reply](ask_status status, const std::any& content) {
     reply(ask_result(status, content));
   });
@@ -201,8 +204,9 @@ caf::error key_messenger::send(const dispatch_key_msg& call,
 
 // -- the input of other nodes -----------------------------------------------------------
 
-void key_messenger::receive(const std::string& from, std::string_view bytes) {
-  const auto message = cluster::decode_key_message(bytes);
+void key_messenger::receive(const std::string& from, std::string_view bytes,
+                            cluster::instant arrived) {
+  auto message = cluster::decode_key_message(bytes);
   if (!message) {
     ++shard_.memory.input->dropped;
     return;
@@ -210,7 +214,12 @@ void key_messenger::receive(const std::string& from, std::string_view bytes) {
   if (message->what == key_message::kind::dispatch)
     return dispatcher_.deliver_bytes(receivers_of(message->topic, message->key).local,
                                      message->content);
-  if (message->what == key_message::kind::request) return serve(from, *message);
+  if (message->what == key_message::kind::request) {
+    const auto timeout = cluster::timeout_after_wait(message->detail, steady_now() - arrived);
+    if (!timeout) return; // The caller's deadline was earlier.
+    message->detail = *timeout;
+    return serve(from, *message);
+  }
   const auto status = static_cast<ask_status>(
       std::min(message->detail, static_cast<std::uint64_t>(ask_status::reply_dropped)));
   if (status != ask_status::answered) return asks_.finish(message->number, from, status);

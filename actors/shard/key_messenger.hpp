@@ -6,6 +6,7 @@
 // Thread-safety: none.
 #pragma once
 
+#include "actors/shard/clock.hpp"
 #include "actors/shard/dispatcher.hpp"
 #include "cluster/gossip/asks.hpp"
 #include "cluster/wire/key_message.hpp"
@@ -21,12 +22,13 @@ public:
   /// Returns true if the shard's numbered request went to an actor that was asked.
   static bool is_ask(std::uint64_t number) noexcept { return (number & ask_bit) != 0; }
 
-  void ask(const ask_msg&, const reply_to<ask_reply>&);
+  /// The timeout counts from `arrived`.
+  void ask(const ask_msg&, const reply_to<ask_reply>&, cluster::instant arrived = steady_now());
   /// Returns the error if the message is rejected. Otherwise `reply` is called, now or later.
   caf::error send(const dispatch_key_msg&, const reply_to<dispatch_reply>& reply);
 
   /// Takes a key message of another node. Call `send_responses` after the last one.
-  void receive(const std::string& from, std::string_view bytes);
+  void receive(const std::string& from, std::string_view bytes, cluster::instant arrived);
   /// Sending pushes changes, which must not happen while the inbox is being served.
   void send_responses();
 

@@ -62,7 +62,7 @@ private:
   counts served_{}, spent_us_{}; ///< Both count from the start of the backlog.
   std::deque<probe> probes_;     ///< Those in the mailbox, oldest first.
   cluster::instant next_probe_{0};
-  cluster::instant wait_{0}; ///< That of the current message.
+  cluster::instant wait_{0};                 ///< That of the current message.
   cluster::instant allowed_wait_ = max_wait; ///< An overloaded shard rejects what waits longer.
   cluster::instant next_sample_{0};
   counts last_sample_{};

@@ -156,7 +156,9 @@ void shard::receive() {
     take_acks();
   };
   const auto deliver = [this](const auto& messages) {
-    dispatcher_->deliver(messages, [this](auto& from, auto bytes) { keys_->receive(from, bytes); });
+    dispatcher_->deliver(messages, [this](const auto& packet, auto bytes) {
+      keys_->receive(packet.from, bytes, packet.arrived);
+    });
   };
   if (const auto next = memory_->inbox.serve({steady_now, take, publish, deliver}))
     timers_.set_no_later_than(timer::receive, *next);

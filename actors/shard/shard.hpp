@@ -23,6 +23,7 @@
 #include "actors/basics/notices.hpp"
 #include "actors/basics/shard_timers.hpp"
 #include "actors/directory/pool.hpp"
+#include "actors/shard/arrival_times.hpp"
 #include "actors/shard/change_recorder.hpp"
 #include "actors/shard/dispatcher.hpp"
 #include "actors/shard/handler_host.hpp"
@@ -133,6 +134,8 @@ public:
   void handle(const ask_msg&, const reply_to<ask_reply>&);
   void handle(const ask_any_msg&, const reply_to<ask_reply>&);
   void handle(const ask_all_msg&, const reply_to<ask_all_reply>&);
+  /// Call it before an ask is handled.
+  void begin_ask(cluster::instant arrived);
   void handle(const sync_msg&, const reply_to<sync_reply>&);
   expected<void> handle(const await_turn_msg&) { return {}; }
   expected<std::string> handle(const await_drained_msg&);
@@ -258,6 +261,8 @@ private:
   open_requests requests_;
   const std::shared_ptr<peer_input> input_ = memory_->input;
   load_shedder shedder_;
+  arrival_times ask_times_;
+  cluster::instant ask_arrived_{0}; ///< That of the ask that is being handled.
   shard_timers timers_;
   cluster::instant next_heartbeat_{0};
   cluster::instant lag_logged_at_{0};

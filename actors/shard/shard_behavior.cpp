@@ -146,6 +146,8 @@ auto shard::handler_for(caf::result<Reply> (*)(Message)) {
       const call_scope scope{*this, kind_of_call<Message>};
       if constexpr (!detail::one_of<Message, update_msg, update_lease_msg>)
         update_replies_.release(*this);
+      if constexpr (ask_messages::has<Message>)
+        begin_ask(ask_times_.take(*current_mailbox_element()));
       if (detail::is_incomplete(call)) return make_error(errc::cannot_travel);
       if constexpr (std::is_same_v<Message, permdown_msg> || std::is_same_v<Message, stop_msg>) {
         // These stop the whole tracker. Its supervisor would restart a single shard.
@@ -297,6 +299,9 @@ compat::enqueued shard::enqueue(caf::mailbox_element_ptr element, compat::execut
       timers_.post_by(*which, [&] { enqueue_as(kind, std::move(element), context); });
       return compat::enqueued(true);
     }
+  if (kind == work_kind::dispatch && !content.match_elements<dispatch_msg>()
+      && ask_messages::matches(content) && !getf(is_terminated_flag))
+    ask_times_.add(*element);
   if (kind != work_kind::query) {
     // The frequent messages need none of the following checks.
   } else if (pass_to(*input_, *element)) {

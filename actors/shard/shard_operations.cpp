@@ -372,11 +372,16 @@ void shard::handle(const dispatch_key_msg& call, const reply_to<dispatch_reply>&
   dispatch(keys_, call, reply);
 }
 
+void shard::begin_ask(cluster::instant arrived) {
+  // Only rollcall's own actors can read the clock of a test fixture.
+  ask_arrived_ = pool_->deterministic() ? steady_now() : arrived;
+}
+
 void shard::handle(const ask_msg& call, const reply_to<ask_reply>& reply) {
   if (const auto e = why_closed(); e != errc::none) return reply(make_error(e));
   if (const auto refusal = overload())
     return reply(make_error(errc::not_delivered, text_of(refusal)));
-  keys_->ask(call, reply);
+  keys_->ask(call, reply, ask_arrived_);
 }
 
 void shard::handle(const resolve_msg& call, const reply_to<resolve_reply>& reply) {
@@ -389,7 +394,7 @@ void shard::ask_topic(const Message& call, const reply_to<reply_of<Message>>& re
   if (const auto e = why_closed(); e != errc::none) return reply(make_error(e));
   if (const auto refusal = overload())
     return reply(make_error(errc::not_delivered, text_of(refusal)));
-  topic_asks_->ask(call, steady_now() - shedder_.wait(), reply);
+  topic_asks_->ask(call, ask_arrived_, reply);
 }
 
 void shard::handle(const ask_any_msg& call, const reply_to<ask_reply>& reply) {

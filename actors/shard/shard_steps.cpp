@@ -354,10 +354,10 @@ void shard::note_lag(cluster::instant wait, const char* what) {
     return;
   if (pool_->deterministic()) return; // A test may advance the time while messages wait.
   lag_logged_at_ = steady_now();
-  notify(
-      {notice_level::warning, "behind", errc::timed_out, pool_->node_name(), pool_->name(),
-       std::string{what} + " for over a second: if this lasts, send fewer, make "
-       "the tracker's handler and subscribers faster, or give the node more CPU time"});
+  notify({notice_level::warning, "behind", errc::timed_out, pool_->node_name(), pool_->name(),
+          std::string{what}
+              + " for over a second: if this lasts, send fewer, make "
+                "the tracker's handler and subscribers faster, or give the node more CPU time"});
 }
 
 /// Makes sure that a message will come for the leases and the copies that wait.

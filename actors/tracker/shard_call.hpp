@@ -25,11 +25,13 @@ struct shard_call {
 /// `timed_out`: as after a timeout, the caller cannot know whether the operation took place.
 template <class Reply, class Message>
 shard_call make_shard_call(Message&& operation, const std::shared_ptr<call_result<Reply>>& result) {
-  return {[message = std::forward<Message>(operation),
+  constexpr bool is_ask = ask_messages::has<std::remove_cvref_t<Message>>;
+  return {[message = std::forward<Message>(operation), sent = is_ask ? steady_now() : millis{0},
            reply = ticket<Reply>{result, errc::timed_out}](const expected<shard*>& receiver) {
             if (!receiver) return reply.result().fail(receiver.error());
             if (!reply.result().begins()) return;
             auto& self = **receiver;
+            if (is_ask) self.begin_ask(sent);
             if constexpr (requires { self.handle(message); }) {
               auto done = self.handle(message);
               self.settle(); // readers see a track before its reply

@@ -20,6 +20,15 @@ constexpr bool is_undelivered(ask_status x) noexcept {
   return x >= ask_status::no_actor && x <= ask_status::unknown_type;
 }
 
+/// Returns what is left of a timeout, or nothing if it has passed during that wait. A request with
+/// a timeout of 0 expects no reply, and is always delivered.
+constexpr std::optional<std::uint64_t> timeout_after_wait(std::uint64_t timeout_ms, instant wait) {
+  const auto waited = static_cast<std::uint64_t>(std::max(wait, instant{0}).count());
+  if (timeout_ms == 0) return 0;
+  if (waited > timeout_ms) return std::nullopt;
+  return std::max<std::uint64_t>(timeout_ms - waited, 1);
+}
+
 class asks {
 public:
   /// The limit on open requests of own callers, and that on those of peers. Each takes about 500

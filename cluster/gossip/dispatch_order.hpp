@@ -60,6 +60,7 @@ struct stamped_message {
   std::string stamp{};      ///< Is empty if the sender runs a release before 0.10.0.
   std::uint64_t number = 0; ///< `hold` numbers the messages of all nodes.
   std::string from{};       ///< `hold` sets it, too.
+  instant arrived{0};       ///< When it has reached this node.
 };
 
 /// The messages that one shard sends and receives. Thread-safety: none.

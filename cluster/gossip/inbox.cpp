@@ -17,6 +17,10 @@ bool fits_a_batch(const arrival& x) {
   return x.what == arrival::kind::messages || is_frame(x, frame_kind::heartbeat);
 }
 
+stamped_message take_messages(arrival& x) {
+  return {{}, std::move(x.bytes), std::move(x.stamp), 0, {}, x.at};
+}
+
 } // namespace
 
 void inbox::add(std::list<arrival> arrivals) {
@@ -75,7 +79,7 @@ void inbox::take_in_order(const driver& shard) {
       continue;
     }
     if (is_message) {
-      order_.hold(next->from, {{}, std::move(next->bytes), std::move(next->stamp)}, now);
+      order_.hold(next->from, take_messages(*next), now);
     } else {
       const bool waits = order_.holds(next->from); // Its message waits for a gap to close.
       shard.commit(take(shard, *next, {.defers_leaves = waits, .joins_early = waits}));
@@ -101,7 +105,7 @@ void inbox::take_together(const driver& shard) {
       continue;
     }
     if (next->what == arrival::kind::messages) {
-      order_.hold(next->from, {{}, std::move(next->bytes), std::move(next->stamp)}, shard.now());
+      order_.hold(next->from, take_messages(*next), shard.now());
     } else if (!add_to_batch(shard, batch, *next, began)) {
       split_links_.insert(next->from);
       paused.insert(next++->from);

@@ -49,8 +49,7 @@ std::string readiness::find_misconfiguration(const node_snapshot& node,
                                              const transfer_map& transfers) {
   if (std::none_of(node.peers.begin(), node.peers.end(), is_linked_contact)) {
     for (const auto& peer : node.peers)
-      if (peer.state == contact_state::rejected)
-        return describe_refusal(peer);
+      if (peer.state == contact_state::rejected) return describe_refusal(peer);
     return {};
   }
   bool rejected = false;

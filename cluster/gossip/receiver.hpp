@@ -13,7 +13,8 @@ namespace rollcall::cluster {
 
 class receiver {
 public:
-  receiver(shard_context& ctx, sender& sending, puller& pulling, drains& draining, peer_lives& peers)
+  receiver(shard_context& ctx, sender& sending, puller& pulling, drains& draining,
+           peer_lives& peers)
       : ctx_(ctx), sender_(sending), puller_(pulling), drains_(draining), lives_(peers) {}
 
   void on_heartbeat(peer&, const frame&, const frame_in&);

@@ -27,7 +27,7 @@ struct dial_failed {
   std::uint64_t dial;
   std::string reason;
   errc code = errc::unreachable;
-  bool may_be_race = false; ///< It may just have lost against another connection to that peer.
+  bool may_be_race = false;   ///< It may just have lost against another connection to that peer.
   bool has_responded = false; ///< A node runs at that address. A race implies this.
 };
 /// That address is our own.

@@ -318,6 +318,24 @@ TEST_CASE("a reply waits for its link, or its caller is told", "[keys]") {
   CHECK(answered < 100);
 }
 
+TEST_CASE_METHOD(two_hubs, "an ask is dropped if its timeout passes in a stalled shard", "[keys]") {
+  a.add("s", "k");
+  auto& stalled = GENERATE(true, false) ? a : b;
+  auto& caller = GENERATE(true, false) ? stalled : b;
+  rollcall::compat::anon_send(stalled.hub.shard(0), rollcall::info_msg{});
+  REQUIRE(eventually([&] { return !stalled.hub.with_timeout(20ms).stats(); }));
+  const rollcall::ask_msg late{"t", "k", text_message("late"), 200};
+  const bool is_call = GENERATE(true, false);
+  if (is_call)
+    static_cast<void>(caller.hub.async(late, [](const auto& /*reply*/) {}));
+  else
+    rollcall::compat::anon_send(rollcall::extended(caller.hub.as_actor()), late);
+  std::this_thread::sleep_for(&caller == &stalled ? 300ms : 3000ms); // Its time must pass.
+  stalled.resume.set_value();
+  CHECK(caller.ask("k") == "s");
+  CHECK(a.log->get() == std::vector<std::string>{"s hello"});
+}
+
 TEST_CASE("a node that stops sends its queued replies first", "[keys]") {
   constexpr unsigned requests = 10;
   hub_node a{"a"};

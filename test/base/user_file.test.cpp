@@ -79,15 +79,15 @@ TEST_CASE("user_file: encoded data outside a block is found, whatever surrounds 
 }
 
 TEST_CASE("user_file: what tools print between PEM blocks is prose") {
-  const std::string prose =
-      GENERATE("pin-sha256:47DEQpj8HBSa+/TImW+5JCeuQeRkm5NMpJWZG3hSuFU=",
-               "kid: MjhDRjk3RkM5NEQxNTRGNkFEQjc4QkVCNUQ3MEI3OUM5QzFBRDY4Mg",
-               "kid=MDhDRjk3RkM5NEQxNTRGNkFEQjc4QkVCNUQ3MEI3OUM5QzFBRDY4Mg",
-               "ssh-ed25519 AAAAC3NzaC1lZDI1NTE5AAAAIOLBgp1GsljhM2TJ+sbHjaiH9txEUvgdDTAzHv2P24do ada",
-               "sha256//47DEQpj8HBSa+/TImW+5JCeuQeRkm5NMpJWZG3hSuFU=",
-               "SHA-384 OLBgp1GsljhM2TJ+sbHjaiH9txEUvgdDTAzHv2P24donTt6/529l+9Ua0vFImLlb",
-               "URI:http://example.org/CertEnroll/CORPSRVPKI01/CorpIssuingCAG2TLSRSA4096.crt",
-               "SHA256 E3B0C44298FC1C149AFBF4C8996FB92427AE41E4649B934CA495991B7852B855",
-               "URI:http://example.org/pki/Certificates/Production/ExampleRootAuthority2027.crl");
+  const std::string prose = GENERATE(
+      "pin-sha256:47DEQpj8HBSa+/TImW+5JCeuQeRkm5NMpJWZG3hSuFU=",
+      "kid: MjhDRjk3RkM5NEQxNTRGNkFEQjc4QkVCNUQ3MEI3OUM5QzFBRDY4Mg",
+      "kid=MDhDRjk3RkM5NEQxNTRGNkFEQjc4QkVCNUQ3MEI3OUM5QzFBRDY4Mg",
+      "ssh-ed25519 AAAAC3NzaC1lZDI1NTE5AAAAIOLBgp1GsljhM2TJ+sbHjaiH9txEUvgdDTAzHv2P24do ada",
+      "sha256//47DEQpj8HBSa+/TImW+5JCeuQeRkm5NMpJWZG3hSuFU=",
+      "SHA-384 OLBgp1GsljhM2TJ+sbHjaiH9txEUvgdDTAzHv2P24donTt6/529l+9Ua0vFImLlb",
+      "URI:http://example.org/CertEnroll/CORPSRVPKI01/CorpIssuingCAG2TLSRSA4096.crt",
+      "SHA256 E3B0C44298FC1C149AFBF4C8996FB92427AE41E4649B934CA495991B7852B855",
+      "URI:http://example.org/pki/Certificates/Production/ExampleRootAuthority2027.crl");
   CHECK_FALSE(unread_pem_line(prose + "\n-----BEGIN A-----\nAAAA\n-----END A-----\n" + prose));
 }

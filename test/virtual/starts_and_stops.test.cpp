@@ -9,14 +9,22 @@ namespace starts_and_stops {
 using namespace fixture;
 using namespace rollcall;
 
-struct nodes : testing::cluster {
+struct node_addresses {
+  std::map<std::string, caf::actor_id, std::less<>> ids;
+};
+
+struct nodes : node_addresses, testing::cluster {
   explicit nodes(std::size_t count, const limits& chosen = {})
-      : cluster{1, count, [chosen](caf::actor_system& sys, const cluster_options& options) {
+      : cluster{1, count, [this, chosen](caf::actor_system& sys, const cluster_options& options) {
+                  const auto actor = sys.spawn<node_impl>(options);
+                  sys.registry().put(ids[options.node_name] = actor.id(), actor);
                   sys.spawn<tracker_impl>(tracker_options{.name = "lobby", .limits = chosen},
-                                          sys.spawn<node_impl>(options));
+                                          actor);
                 }} {}
   tracker on(std::string_view name) { return *find_tracker(system(name), "lobby"); }
-  cluster_node node(std::string_view name) { return *find_node(system(name)); }
+  cluster_node node(std::string_view name) {
+    return *find_node(system(name).registry().get<node_actor>(ids.find(name)->second));
+  }
   std::string missing(std::string_view name, millis limit) {
     const auto ready = wait_until_ready(on(name), node(name), limit);
     return ready ? "" : text_of(ready.error());
