@@ -1,12 +1,15 @@
 #include "actors/shard/load_shedder.hpp"
 
 #include <algorithm>
+#include <utility>
 
 namespace rollcall::actors {
 
 namespace {
 
 constexpr auto probe_interval = load_shedder::max_wait / 10;
+/// The probes cannot measure less work than this, so less does not count as growth.
+constexpr double resolution_us = std::chrono::microseconds{probe_interval}.count();
 /// The backlog must grow for three seconds. Clients that all reconnect at once take less.
 constexpr int samples_of_overload = 4;
 
@@ -31,8 +34,9 @@ double load_shedder::work_of(const counts& messages) const noexcept {
 load_shedder::verdict load_shedder::count_departure(work_kind kind, cluster::instant now) {
   ++departed_[index(kind)];
   ++served_[index(kind)];
-  is_rejecting_ = false;
   verdict result;
+  result.log_overload = std::exchange(is_rejecting_, false) && now >= next_log_;
+  if (result.log_overload) next_log_ = now + max_wait;
   if (now >= next_probe_ && std::ranges::max(backlog()) > 1) {
     next_probe_ = now + probe_interval;
     if (probes_.empty()) { // A backlog begins.
@@ -50,13 +54,14 @@ load_shedder::verdict load_shedder::count_departure(work_kind kind, cluster::ins
   // may wait as long as they could while the overload was being detected.
   if (!is_overloaded_)
     allowed_wait_ = std::max(allowed_wait_, wait_);
-  else if (allowed_wait_ > max_wait && work_of(backlog()) > work_of(last_sample_))
+  else if (allowed_wait_ > max_wait && work_of(backlog()) > work_of(trough_) + resolution_us)
     allowed_wait_ = max_wait;
   if (probes_.empty() || now < next_sample_) return result;
 
   next_sample_ = now + max_wait;
-  const auto sample = last_sample_ = backlog();
+  const auto sample = backlog();
   const auto work = work_of(sample);
+  if (!is_overloaded_ || work < work_of(trough_)) trough_ = sample;
   // An overload may come in waves, so a backlog that shrinks has recovered only at a new low.
   const bool is_lowest = samples_ == 0 || work <= work_of(burst_);
   const bool is_highest = work > work_of(peak_);
@@ -69,7 +74,6 @@ load_shedder::verdict load_shedder::count_departure(work_kind kind, cluster::ins
   const bool exceeds_burst = work > work_of(burst_) * (1 + 1.0 / samples_of_overload);
   if (is_highest && peaks_ >= samples_of_overload && exceeds_burst && wait_ > 2 * max_wait)
     is_overloaded_ = true;
-  result.log_overload = is_overloaded_;
   return result;
 }
 

@@ -111,11 +111,15 @@ TEST_CASE("a shard bounds the wait if an overload comes in waves, and serves wav
 TEST_CASE("a shard rejects at most a fifth of four close bursts") {
   loaded_mailbox shard;
   const auto calls = GENERATE(450, 500);
+  const auto others = GENERATE(0, 3);
   for (int burst = 0; burst < 4; ++burst) {
     shard.run(100ms, 10 * calls);
-    shard.run(1350ms, 0);
+    for (int step = 0; step < 27; ++step) {
+      shard.run(50ms, 0);
+      if (burst == 3) shard.send(others);
+    }
   }
-  shard.run(4s, GENERATE(0, 20));
+  shard.run(4s, 0);
   CHECK(shard.messages.size() < 100);
   CHECK(shard.rejected <= 4 * calls / 5);
 }
