@@ -260,6 +260,7 @@ const tracker_stats& gossip::stats() const noexcept { return impl_->ctx_.stats; 
 std::vector<replica_info> gossip::replicas() const {
   std::vector<replica_info> all;
   all.push_back({impl_->ctx_.st.self(), replica_status::up, impl_->ctx_.st.clock()});
+  all.back().is_outdated = impl_->own_life_.is_outdated();
   const auto& drained = impl_->drain_transfer_;
   for (auto& [name, p] : impl_->ctx_.peers) {
     if (!p.life) continue;

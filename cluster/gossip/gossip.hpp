@@ -245,6 +245,7 @@ struct replica_info {
   std::optional<bool> hears_us = std::nullopt;
   bool synced = false;    ///< we have merged all that it had when it first acknowledged us
   bool receiving = false; ///< its link has recently been in the middle of a message
+  bool is_outdated = false; ///< of ourselves: a peer remembers a run that we cannot outbid
 };
 
 class gossip {

@@ -18,7 +18,8 @@ void own_life::check_name_conflict(const frame& f, std::uint64_t wall_us) {
   constexpr auto top = std::numeric_limits<std::uint64_t>::max();
   // No peer may drive us so far ahead that others refuse us.
   const auto most = wall_us == 0 ? top : wall_us + max_ahead_us;
-  if (above->inc.start_us >= most) {
+  is_outdated_ = above->inc.start_us >= most;
+  if (is_outdated_) {
     ++ctx_.stats.lives_refused;
     report_clock({tracker_event_kind::clock_ahead, *above, {}, true});
   } else if (lives_.ended_lives().may_be_reborn(ctx_.now)) {

@@ -16,6 +16,7 @@ public:
       : ctx_(ctx), sender_(sending), drains_(draining), lives_(peers) {}
 
   void check_name_conflict(const frame&, std::uint64_t wall_us);
+  bool is_outdated() const noexcept { return is_outdated_; }
   void hear_of_our_clock();
   void on(const op_restart&);
 
@@ -29,6 +30,7 @@ private:
   drains& drains_;
   peer_lives& lives_;
   std::optional<instant> conflict_told_, ahead_told_;
+  bool is_outdated_ = false;
 };
 
 } // namespace rollcall::cluster

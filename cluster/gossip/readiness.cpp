@@ -85,14 +85,17 @@ std::string readiness::find_misconfiguration(const node_snapshot& node,
 readiness_verdict readiness::find_exclusion(const node_snapshot& node,
                                             const transfer_map& transfers) {
   bool is_ignored = false;
+  bool has_bystander = false;
   for (const auto& peer : node.peers) {
     if (!is_linked_contact(peer)) continue;
     const auto& sum = transfers.at(peer.name);
     const bool runs_tracker = sum.shards_heard > 0 || lists_tracker(peer.trackers, node.tracker);
-    if (sum.has_acknowledged || !runs_tracker || node.shards.empty()) return {};
+    if (sum.has_acknowledged || node.shards.empty()) return {};
+    if (!runs_tracker) has_bystander = true;
     if (sum.shards_heard > 0) is_ignored = true; // A peer whose shards are silent is down.
   }
-  if (is_ignored && node.rejects_incarnations)
+  const auto is_outdated = [](const auto& shard) { return !shard.empty() && shard[0].is_outdated; };
+  if (is_ignored && std::ranges::any_of(node.shards, is_outdated))
     return {"the other nodes ignore this node, because the start time of its previous run is more "
             "than a day ahead of its clock: correct the clocks",
             {},
@@ -104,7 +107,7 @@ readiness_verdict readiness::find_exclusion(const node_snapshot& node,
             obstacle::configuration,
             true};
   const auto refuser = std::ranges::find_if(node.peers, &peer_contact::has_responded);
-  if (refuser == node.peers.end()) return {};
+  if (has_bystander || refuser == node.peers.end()) return {};
   return {describe_refusal(*refuser), {}, obstacle::configuration};
 }
 

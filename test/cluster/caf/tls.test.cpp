@@ -166,7 +166,6 @@ TEST_CASE("nodes with certificates of one CA are linked, and large frames arrive
     for (const auto& f : x->seen().copy().frames) CHECK((f.bytes == large));
   b.crash();
   CHECK(a.wait_links({"c"}));
-  CHECK(b.wait_refusal(errc::bad_tls, "revoked): issue a new certificate"));
 }
 
 TEST_CASE("a node whose certificate lacks its name does not start, unless any_name is set") {
@@ -272,6 +271,7 @@ TEST_CASE("a node that an intermediate CA revokes loses its link, and gets no ot
   made.write("crl", made.revoke("root", {}) + made.revoke("cluster", {"b"}));
   CHECK(a.wait_refusal(errc::bad_tls, "its certificate is revoked, so its link was closed"));
   CHECK(a.wait_links({"c"}));
+  CHECK(b.wait_refusal(errc::bad_tls, "revoked): issue a new certificate"));
   b.stop();
   const auto refusals = [](const record::state& x) {
     return std::count_if(x.events.begin(), x.events.end(), [](const cluster_event& e) {

@@ -112,7 +112,12 @@ TEST_CASE_METHOD(joining_node, "readiness: a node is not ready while all its pee
   CHECK(at(0s).missing == "b has not accepted this node yet");
   CHECK(at(1h).missing.find("max_replicas") != std::string::npos);
   CHECK(at(1h).needs_warning);
-  node.rejects_incarnations = true;
+  node.peers.push_back({"tool", "10.0.0.9:4001", contact_state::linked});
+  node.peers.back().missing_trackers = {"lobby"};
+  node.rejects_incarnations = true; // Neither concerns b.
+  CHECK(at(1h).missing.find("max_replicas") != std::string::npos);
+  auto& replicas = node.shards.front();
+  replicas.insert(replicas.begin(), {{"a", {1, 1}}, replica_status::up, 0})->is_outdated = true;
   CHECK(at(1h).missing.find("correct the clocks") != std::string::npos);
   node.peers.push_back({"c", "10.0.0.3:4001", contact_state::linked, {}, 0s, {"lobby"}});
   node.shards.front().push_back({{"c", {1, 1}}, replica_status::up, 0, true, true, true});
