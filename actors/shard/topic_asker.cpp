@@ -13,8 +13,9 @@ cluster::instant topic_ask_deadline(cluster::instant sent, std::uint64_t timeout
   return sent + millis{std::min(timeout_ms, max_ms)};
 }
 
+/// A timeout of 0 would never pass.
 std::uint64_t ms_until(cluster::instant deadline) {
-  return static_cast<std::uint64_t>(std::max(deadline - steady_now(), millis{0}).count());
+  return static_cast<std::uint64_t>(std::max(deadline - steady_now(), millis{1}).count());
 }
 
 } // namespace
