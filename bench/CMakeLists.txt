@@ -9,7 +9,7 @@ add_executable(rollcall_bench ${sources})
 target_link_libraries(rollcall_bench PRIVATE rollcall_gossip benchmark::benchmark)
 if(ROLLCALL_WITH_CAF)
   target_link_libraries(rollcall_bench PRIVATE rollcall_actors)
-  target_sources(rollcall_bench PRIVATE ${PROJECT_SOURCE_DIR}/program/commands/lease_names.cpp) # pure, and measured
+  target_sources(rollcall_bench PRIVATE ${PROJECT_SOURCE_DIR}/apps/program/commands/lease_names.cpp) # pure, and measured
 endif()
 rollcall_target(rollcall_bench)
 rollcall_together(rollcall_bench)

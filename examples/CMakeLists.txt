@@ -27,7 +27,7 @@ endfunction()
 
 # rollcall_example_test(<test> <regular expression or ""> <command>...)
 function(rollcall_example_test test expect)
-  add_test(NAME ${test} COMMAND ${PROJECT_SOURCE_DIR}/test/docs/expect "${expect}" ${ARGN})
+  add_test(NAME ${test} COMMAND ${PROJECT_SOURCE_DIR}/test/tree/docs/expect "${expect}" ${ARGN})
   set_tests_properties(${test} PROPERTIES LABELS examples TIMEOUT 300)
 endfunction()
 
@@ -55,7 +55,7 @@ string(REPLACE "<!-- test: program -->\n```cpp\n" "" text "${text}")
 string(FIND "${text}" "\n```" end)
 string(SUBSTRING "${text}" 0 ${end} text)
 file(CONFIGURE OUTPUT ${readme} CONTENT "${text}\n" @ONLY)
-rollcall_example(readme ${readme} NO_TEST) # test/docs replays the pages that run these three
+rollcall_example(readme ${readme} NO_TEST) # test/tree/docs replays the pages that run these three
 rollcall_example(first_steps NO_TEST)
 rollcall_example(chat NO_TEST)
 
@@ -99,7 +99,7 @@ if(TARGET CAF::net) # CAF 1.x
   endif()
 endif()
 if(TARGET rollcall_gateway_component)
-  rollcall_example(web_chat NO_TEST LIBS rollcall::gateway) # test/gateway/clients
+  rollcall_example(web_chat NO_TEST LIBS rollcall::gateway) # test/apps/gateway/clients
 endif()
 rollcall_example(config NO_TEST)
 rollcall_example(match NO_TEST)

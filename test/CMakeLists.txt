@@ -22,7 +22,7 @@ target_include_directories(rollcall_test_main INTERFACE ${PROJECT_SOURCE_DIR})
 target_compile_definitions(rollcall_test_main INTERFACE CATCH_CONFIG_FAST_COMPILE
                            ROLLCALL_SOURCE_DIR="${PROJECT_SOURCE_DIR}")
 
-add_library(rollcall_relay STATIC EXCLUDE_FROM_ALL process/relay.cpp ../tools/faults/proxy.cpp
+add_library(rollcall_relay STATIC EXCLUDE_FROM_ALL system/process/relay.cpp ../tools/faults/proxy.cpp
                                                    ../tools/faults/socket_owner.cpp)
 target_include_directories(rollcall_relay PUBLIC ${PROJECT_SOURCE_DIR})
 target_link_libraries(rollcall_relay PUBLIC Threads::Threads)
@@ -100,7 +100,7 @@ function(rollcall_portable_test area)
   set_tests_properties(${area}_portable PROPERTIES TIMEOUT 600)
 endfunction()
 
-add_subdirectory(layers)
+add_subdirectory(tree/layers)
 rollcall_test(base PURE SHORT LIBS rollcall_base rapidcheck)
 if(ROLLCALL_SANITIZE STREQUAL "thread")
   # Unoptimized, the destructor of the deepest meta needs more than this sanitizer's 65,536 frames.
@@ -122,8 +122,8 @@ rollcall_together(test_protocols GROUPS gossip /gossip/)
 rollcall_unoptimized(test_protocols)
 add_test(NAME protocols COMMAND test_protocols --order decl "~[large]~[.]")
 set_tests_properties(protocols PROPERTIES LABELS compute ENVIRONMENT "RC_PARAMS=seed=1;ROLLCALL_TEST_PERCENT=1")
-rollcall_test(upstream PURE SHORT LIBS rollcall_sim_lib)
-rollcall_test(regression PURE SHORT LIBS rollcall_sim_lib)
+rollcall_test(upstream PURE SHORT FOLDERS compat/upstream LIBS rollcall_sim_lib)
+rollcall_test(regression PURE SHORT FOLDERS system/regression LIBS rollcall_sim_lib)
 if(TARGET rollcall_sim AND NOT ROLLCALL_SANITIZE)
   # 200 nodes for ten virtual minutes; 1000 by hand: rollcall_sim --scale 1000
   # One thread leaves the other core to other tests. A small cluster tests the default of two.
@@ -150,16 +150,16 @@ if(TARGET rollcall_canaries AND TARGET rollcall_sim)
   set_tests_properties(canaries PROPERTIES LABELS canaries TIMEOUT 600 PROCESSORS 2)
 endif()
 if(TARGET rollcall_phoenix_protocol)
-  rollcall_test(phoenix PURE LARGE LIBS rollcall_phoenix_protocol)
+  rollcall_test(phoenix PURE LARGE FOLDERS apps/phoenix LIBS rollcall_phoenix_protocol)
 endif()
 if(TARGET rollcall_json)
-  rollcall_test(json PURE SHORT LIBS rollcall_json)
+  rollcall_test(json PURE SHORT FOLDERS apps/json LIBS rollcall_json)
 endif()
-add_subdirectory(exhaustive)
-add_subdirectory(fuzz)
+add_subdirectory(system/exhaustive)
+add_subdirectory(system/fuzz)
 if(TARGET rollcall_replay)
   rollcall_test(conformance SHORT FOLDERS tools/replay LIBS rollcall_replay_lib rapidcheck)
-  add_subdirectory(conformance)
+  add_subdirectory(compat/conformance)
 endif()
 if(TARGET rollcall_faults_lib)
   rollcall_test(faults PURE SHORT FOLDERS tools/faults LIBS rollcall_faults_lib rollcall_relay)
@@ -167,24 +167,24 @@ endif()
 if(ROLLCALL_WITH_CAF)
   rollcall_test(actors ACTORS FOLDERS actors actors/* LIBS rollcall_virtual)
   add_subdirectory(actors/schedules)
-  rollcall_test(virtual ACTORS LIBS rollcall_virtual)
+  rollcall_test(virtual ACTORS FOLDERS system/virtual LIBS rollcall_virtual)
   set_tests_properties(virtual PROPERTIES LABELS compute)
-  add_subdirectory(virtual/runs)
-  add_subdirectory(virtual/story)
+  add_subdirectory(system/virtual/runs)
+  add_subdirectory(system/virtual/story)
   rollcall_test(net ACTORS FOLDERS cluster/caf LIBS rollcall_actors rollcall_relay OpenSSL::SSL OpenSSL::Crypto)
-  target_sources(test_net PRIVATE hostile/member.cpp)
+  target_sources(test_net PRIVATE system/hostile/member.cpp)
   rollcall_portable_test(net)
-  rollcall_test(upstream_actors ACTORS LIBS rollcall_virtual)
-  rollcall_test(beside SHORT LIBS rollcall_relay)
-  add_subdirectory(beside)
-  add_subdirectory(spawn)
-  add_subdirectory(keys)
+  rollcall_test(upstream_actors ACTORS FOLDERS compat/upstream_actors LIBS rollcall_virtual)
+  rollcall_test(beside SHORT FOLDERS system/beside LIBS rollcall_relay)
+  add_subdirectory(system/beside)
+  add_subdirectory(system/spawn)
+  add_subdirectory(system/keys)
   if(TARGET rollcall_program)
-    add_subdirectory(process)
-    rollcall_test(process ACTORS FOLDERS process program/*
+    add_subdirectory(system/process)
+    rollcall_test(process ACTORS FOLDERS system/process apps/program/*
                   LIBS rollcall_process_harness rollcall_mesh OpenSSL::SSL OpenSSL::Crypto)
-    target_sources(test_process PRIVATE hostile/member.cpp)
-    rollcall_test(guarantees ACTORS LIBS rollcall_process_harness rollcall_actors)
+    target_sources(test_process PRIVATE system/hostile/member.cpp)
+    rollcall_test(guarantees ACTORS FOLDERS system/guarantees LIBS rollcall_process_harness rollcall_actors)
     add_test(NAME sync_mixed CONFIGURATIONS all
              COMMAND sh -c [=[test -n "$OLDER_ROLLCALL" || exit 77
                               exec "$0" "[older]"]=] $<TARGET_FILE:test_process>)
@@ -200,31 +200,31 @@ if(ROLLCALL_WITH_CAF)
       set_tests_properties(process_slow_dns PROPERTIES TIMEOUT 200 SKIP_REGULAR_EXPRESSION
                            "SKIPPED: no network namespace;unshare failed;unshare: ")
     endif()
-    add_subdirectory(upgrade)
+    add_subdirectory(compat/upgrade)
     if(NOT ROLLCALL_SANITIZE)
-      add_subdirectory(hostile)
+      add_subdirectory(system/hostile)
     endif()
   endif()
   if(TARGET rollcall_phoenix)
-    rollcall_test(phoenix_node ACTORS FOLDERS phoenix/node LIBS rollcall_phoenix)
+    rollcall_test(phoenix_node ACTORS FOLDERS apps/phoenix/node LIBS rollcall_phoenix)
   endif()
   if(TARGET rollcall_phoenix AND TARGET rollcall_program AND NOT ROLLCALL_SANITIZE)
     # A real Erlang node with the real pg.
-    add_test(NAME phoenix_live COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/phoenix/live/run
+    add_test(NAME phoenix_live COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/apps/phoenix/live/run
                                        $<TARGET_FILE:rollcall_program>)
     set_tests_properties(phoenix_live PROPERTIES TIMEOUT 180
                          SKIP_REGULAR_EXPRESSION "SKIPPED: no Erlang")
-    add_test(NAME phoenix_scenarios COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/phoenix/live/scenarios
+    add_test(NAME phoenix_scenarios COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/apps/phoenix/live/scenarios
                                             $<TARGET_FILE:rollcall_program>)
     set_tests_properties(phoenix_scenarios PROPERTIES TIMEOUT 1200
                          SKIP_REGULAR_EXPRESSION "SKIPPED: no Erlang")
   endif()
   if(TARGET rollcall_gateway)
     rollcall_test(gateway PURE SHORT LIBS rollcall_gateway_protocol
-                  FOLDERS gateway/auth gateway/basics gateway/channels gateway/engine gateway/follow
-                          gateway/load gateway/peers gateway/rooms gateway/sessions gateway/shell
-                          gateway/transport)
-    rollcall_test(gateway_sockets ACTORS FOLDERS gateway/server LIBS rollcall_gateway OpenSSL::SSL)
+                  FOLDERS apps/gateway/auth apps/gateway/basics apps/gateway/channels apps/gateway/engine
+                          apps/gateway/follow apps/gateway/load apps/gateway/peers apps/gateway/rooms
+                          apps/gateway/sessions apps/gateway/shell apps/gateway/transport)
+    rollcall_test(gateway_sockets ACTORS FOLDERS apps/gateway/server LIBS rollcall_gateway OpenSSL::SSL)
     if(ROLLCALL_SANITIZE STREQUAL "thread")
       # Without this, each word that memmove copies out of CAF's uninstrumented mailboxes is a suppressed
       # report, and a test that sends megabytes takes many minutes.
@@ -232,19 +232,19 @@ if(ROLLCALL_WITH_CAF)
                            TSAN_OPTIONS=string_append::ignore_interceptors_accesses=1)
     endif()
     if(NOT ROLLCALL_SANITIZE)
-      add_subdirectory(gateway)
+      add_subdirectory(apps/gateway)
     endif()
   endif()
   if(PROJECT_IS_TOP_LEVEL AND NOT ROLLCALL_SANITIZE)
-    add_subdirectory(guest)
-    add_subdirectory(install)
+    add_subdirectory(system/guest)
+    add_subdirectory(compat/install)
     add_subdirectory(released)
-    add_subdirectory(docs)
+    add_subdirectory(tree/docs)
   endif()
 endif()
 
 # Faults in clusters of real processes, about two minutes in all. The runs end after a
-# fixed time, so a busy machine runs fewer cycles. docs/testing.md describes longer runs.
+# fixed time, so a busy machine runs fewer cycles. tree/docs/testing.md describes longer runs.
 # A failure prints the command that replays it. Each run loads the machine, so one runs at a time.
 function(rollcall_fault_run name)
   add_test(NAME ${name} COMMAND rollcall_faults ${ARGN})

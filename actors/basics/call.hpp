@@ -12,7 +12,7 @@
 #include "rollcall/error.hpp"
 #include "rollcall/messages.hpp"
 #include "rollcall/options.hpp"
-#include "runtime/simulator.hpp"
+#include "cluster/runtime/simulator.hpp"
 
 #include <algorithm>
 #include <chrono>

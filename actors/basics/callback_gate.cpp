@@ -1,8 +1,8 @@
 #include "actors/basics/callback_gate.hpp"
 
-#include "runtime/own_threads.hpp"
-#include "runtime/simulator.hpp"
-#include "runtime/user_code.hpp"
+#include "cluster/runtime/own_threads.hpp"
+#include "cluster/runtime/simulator.hpp"
+#include "cluster/runtime/user_code.hpp"
 
 #include <condition_variable>
 #include <map>

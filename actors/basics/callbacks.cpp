@@ -1,7 +1,7 @@
 #include "actors/basics/callbacks.hpp"
 
-#include "runtime/simulator.hpp"
-#include "runtime/user_code.hpp"
+#include "cluster/runtime/simulator.hpp"
+#include "cluster/runtime/user_code.hpp"
 
 #include <condition_variable>
 #include <deque>

@@ -2,7 +2,7 @@
 
 #include "actors/basics/callbacks.hpp"
 #include "rollcall/detail/caf_system.hpp"
-#include "runtime/simulator.hpp"
+#include "cluster/runtime/simulator.hpp"
 
 #include <chrono>
 #include <cstdint>

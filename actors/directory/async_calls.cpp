@@ -2,8 +2,8 @@
 
 #include "actors/basics/callbacks.hpp"
 #include "actors/basics/notices.hpp"
-#include "runtime/simulator.hpp"
-#include "runtime/user_code.hpp"
+#include "cluster/runtime/simulator.hpp"
+#include "cluster/runtime/user_code.hpp"
 
 #include <algorithm>
 #include <system_error>

@@ -3,7 +3,7 @@
 #include "actors/basics/notices.hpp"
 #include "actors/directory/pool.hpp"
 #include "cluster/caf/middleman.hpp"
-#include "runtime/simulator.hpp"
+#include "cluster/runtime/simulator.hpp"
 
 #include <algorithm>
 #include <utility>

@@ -7,7 +7,7 @@
 #include "actors/subscriptions/roster_reads.hpp"
 #include "actors/subscriptions/roster_subscribers.hpp"
 #include "actors/subscriptions/roster_table.hpp"
-#include "runtime/user_code.hpp"
+#include "cluster/runtime/user_code.hpp"
 
 #include <mutex>
 #include <utility>

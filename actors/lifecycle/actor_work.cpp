@@ -2,8 +2,8 @@
 
 #include "actors/basics/notices.hpp"
 #include "actors/values/type_registration.hpp"
-#include "runtime/own_threads.hpp"
-#include "runtime/system_end.hpp"
+#include "cluster/runtime/own_threads.hpp"
+#include "cluster/runtime/system_end.hpp"
 
 #include <caf/actor_registry.hpp>
 

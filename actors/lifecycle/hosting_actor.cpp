@@ -4,8 +4,8 @@
 #include "actors/lifecycle/actor_work.hpp"
 #include "rollcall/detail/caf_system.hpp"
 #include "rollcall/spawn.hpp"
-#include "runtime/own_threads.hpp"
-#include "runtime/system_end.hpp"
+#include "cluster/runtime/own_threads.hpp"
+#include "cluster/runtime/system_end.hpp"
 
 #include <utility>
 

@@ -8,7 +8,7 @@
 #include "base/lost_nodes.hpp"
 #include "rollcall/caf_metrics.hpp"
 #include "rollcall/detail/caf_compat.hpp"
-#include "runtime/simulator.hpp"
+#include "cluster/runtime/simulator.hpp"
 
 #include <fmt/format.h>
 

@@ -4,9 +4,9 @@
 #include "actors/directory/pool.hpp"
 #include "actors/shard/shard.hpp"
 #include "cluster/caf/write_queue.hpp"
-#include "runtime/end_reason.hpp"
-#include "runtime/own_threads.hpp"
-#include "runtime/user_code.hpp"
+#include "cluster/runtime/end_reason.hpp"
+#include "cluster/runtime/own_threads.hpp"
+#include "cluster/runtime/user_code.hpp"
 
 namespace rollcall::actors {
 

@@ -2,7 +2,7 @@
 #include "actors/service/tracker_exit.hpp"
 #include "actors/shard/handler_host.hpp"
 #include "base/platform.hpp"
-#include "runtime/simulator.hpp"
+#include "cluster/runtime/simulator.hpp"
 
 #include <array>
 #include <atomic>

@@ -1,7 +1,7 @@
 #include "actors/shard/clock.hpp"
 
-#include "runtime/own_threads.hpp"
-#include "runtime/simulator.hpp"
+#include "cluster/runtime/own_threads.hpp"
+#include "cluster/runtime/simulator.hpp"
 
 #include <caf/actor_clock.hpp>
 

@@ -4,7 +4,7 @@
 #include "actors/shard/clock.hpp"
 #include "base/encoding.hpp"
 #include "rollcall/detail/caf_system.hpp"
-#include "runtime/wake_batch.hpp"
+#include "cluster/runtime/wake_batch.hpp"
 
 #include <algorithm>
 #include <memory>

@@ -2,7 +2,7 @@
 
 #include "actors/basics/access.hpp"
 #include "actors/directory/pool.hpp"
-#include "runtime/user_code.hpp"
+#include "cluster/runtime/user_code.hpp"
 
 #include <utility>
 

@@ -1,7 +1,7 @@
 // Runs the handler of a user, and detects calls inside it that would block.
 #pragma once
 
-#include "runtime/own_threads.hpp"
+#include "cluster/runtime/own_threads.hpp"
 #include "rollcall/tracker.hpp"
 #include "rollcall/tracker_handler.hpp"
 

@@ -43,7 +43,7 @@
 #include "base/free_memory.hpp"
 #include "cluster/gossip/diff_builder.hpp"
 #include "cluster/gossip/gossip.hpp"
-#include "runtime/own_threads.hpp"
+#include "cluster/runtime/own_threads.hpp"
 
 #include <cstddef>
 #include <cstdint>

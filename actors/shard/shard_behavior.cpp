@@ -2,7 +2,7 @@
 // routes messages.
 #include "actors/shard/clock.hpp"
 #include "actors/shard/shard.hpp"
-#include "runtime/user_code.hpp"
+#include "cluster/runtime/user_code.hpp"
 
 #include <algorithm>
 #include <bit>

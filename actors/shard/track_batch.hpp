@@ -9,7 +9,7 @@
 
 #include "cluster/gossip/gossip.hpp"
 #include "rollcall/messages.hpp"
-#include "runtime/wake_batch.hpp"
+#include "cluster/runtime/wake_batch.hpp"
 
 #include <cstddef>
 #include <span>

@@ -1,6 +1,6 @@
 // The replies to updates that are committed, and that wait for those of the next updates.
 //
-// Waking a caller costs more than its update (runtime/wake_batch.hpp).
+// Waking a caller costs more than its update (cluster/runtime/wake_batch.hpp).
 //
 // Thread-safety: none.
 #pragma once

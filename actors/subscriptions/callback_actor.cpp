@@ -3,7 +3,7 @@
 #include "actors/basics/notices.hpp"
 #include "actors/subscriptions/callback_workers.hpp"
 #include "actors/subscriptions/subscription_ids.hpp"
-#include "runtime/own_threads.hpp"
+#include "cluster/runtime/own_threads.hpp"
 
 namespace rollcall::actors {
 

@@ -1,7 +1,7 @@
 #include "actors/subscriptions/subscriber_feed.hpp"
 
 #include "base/free_memory.hpp"
-#include "runtime/wake_batch.hpp"
+#include "cluster/runtime/wake_batch.hpp"
 
 #include <algorithm>
 #include <string_view>

@@ -8,7 +8,7 @@
 #pragma once
 
 #include "actors/directory/pool.hpp"
-#include "runtime/own_threads.hpp"
+#include "cluster/runtime/own_threads.hpp"
 
 #include <cstddef>
 #include <cstdint>

@@ -2,7 +2,7 @@
 
 #include "actors/directory/node_state.hpp"
 #include "actors/tracker/router.hpp"
-#include "runtime/end_reason.hpp"
+#include "cluster/runtime/end_reason.hpp"
 
 #include <algorithm>
 #include <utility>

@@ -11,7 +11,7 @@
 #include "actors/values/type_registration.hpp"
 #include "rollcall/detail/caf_system.hpp"
 #include "rollcall/spawn.hpp"
-#include "runtime/system_end.hpp"
+#include "cluster/runtime/system_end.hpp"
 
 #include <chrono>
 #include <cstdio>

@@ -5,7 +5,7 @@
 #include "cluster/wire/bytes.hpp"
 #include "rollcall/detail/caf_system.hpp"
 #include "rollcall/messages.hpp"
-#include "runtime/exit_barrier.hpp"
+#include "cluster/runtime/exit_barrier.hpp"
 
 #include <exception>
 #include <initializer_list>

@@ -4,7 +4,7 @@ find_package(Boost 1.74 REQUIRED COMPONENTS program_options)
 find_package(OpenSSL REQUIRED)
 find_package(Threads REQUIRED)
 rollcall_sources(sources *.cpp)
-add_executable(rollcall_fanout_bench ${sources} ${PROJECT_SOURCE_DIR}/program/process/child_process.cpp)
+add_executable(rollcall_fanout_bench ${sources} ${PROJECT_SOURCE_DIR}/apps/program/process/child_process.cpp)
 target_include_directories(rollcall_fanout_bench PRIVATE ${PROJECT_SOURCE_DIR})
 target_compile_features(rollcall_fanout_bench PRIVATE cxx_std_20)
 target_link_libraries(rollcall_fanout_bench PRIVATE Boost::program_options fmt::fmt OpenSSL::SSL

@@ -3,10 +3,10 @@
 #include "cluster/caf/endpoint.hpp"
 
 #include "base/free_memory.hpp"
-#include "runtime/end_reason.hpp"
+#include "cluster/runtime/end_reason.hpp"
 #include "cluster/caf/middleman.hpp"
 #include "cluster/wire/packet.hpp"
-#include "runtime/simulator.hpp"
+#include "cluster/runtime/simulator.hpp"
 
 #include <algorithm>
 #include <cassert>

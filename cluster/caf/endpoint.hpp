@@ -12,7 +12,7 @@
 
 #include "cluster/caf/messages.hpp"
 #include "cluster/caf/transport.hpp"
-#include "runtime/own_threads.hpp"
+#include "cluster/runtime/own_threads.hpp"
 #include "cluster/mesh/membership.hpp"
 #include "cluster/mesh/reply_queue.hpp"
 #include "cluster/mesh/traffic.hpp"

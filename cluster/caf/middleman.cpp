@@ -5,7 +5,7 @@
 #include "cluster/caf/link_scribe.hpp"
 #include "cluster/wire/arrival_meter.hpp"
 #include "rollcall/detail/caf_system.hpp"
-#include "runtime/exit_barrier.hpp"
+#include "cluster/runtime/exit_barrier.hpp"
 
 #include <caf/actor_system_config.hpp>
 #include <caf/binary_serializer.hpp>

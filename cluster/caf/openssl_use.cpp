@@ -1,6 +1,6 @@
 #include "cluster/caf/openssl_use.hpp"
 
-#include "runtime/exit_barrier.hpp"
+#include "cluster/runtime/exit_barrier.hpp"
 
 #include <atomic>
 #include <chrono>

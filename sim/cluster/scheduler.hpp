@@ -4,7 +4,7 @@
 // A blocking call runs the scheduler from inside the job that made it.
 #pragma once
 
-#include "runtime/simulator.hpp"
+#include "cluster/runtime/simulator.hpp"
 #include "sim/cluster/process.hpp"
 #include "sim/cluster/trace_log.hpp"
 #include "sim/random.hpp"

@@ -1,6 +1,6 @@
 // Simulates gateways and their clients on a simulated cluster, on virtual time, from one seed.
 //
-// The gateways are real engines (gateway/engine) on real gossip machines (sim/world.hpp). The
+// The gateways are real engines (apps/gateway/engine) on real gossip machines (sim/world.hpp). The
 // kernel, the balancer, the actors of the tracker and the clients are models. A run checks:
 //
 //   G1  at rest, each client's list is what its gateway's node has

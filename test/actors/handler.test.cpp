@@ -1,5 +1,5 @@
 #include "actors/basics/callbacks.hpp"
-#include "runtime/own_threads.hpp"
+#include "cluster/runtime/own_threads.hpp"
 #include "test/actors/fixture.hpp"
 
 #include <atomic>

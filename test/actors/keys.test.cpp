@@ -1,4 +1,4 @@
-// Claims, requests to a key, and dispatches to a part of a topic. test/keys has whole processes.
+// Claims, requests to a key, and dispatches to a part of a topic. test/system/keys has whole processes.
 #include "test/actors/fixture.hpp"
 
 #include <caf/io/middleman.hpp>

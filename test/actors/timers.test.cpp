@@ -1,5 +1,5 @@
 // rollcall's timers, and the timeouts of `send_request`.
-#include "runtime/timer_queue.hpp"
+#include "cluster/runtime/timer_queue.hpp"
 #include "test/actors/fixture.hpp"
 
 #include <future>

@@ -10,7 +10,7 @@
 using rollcall::phash2;
 using rollcall::phash2_default_range;
 
-// test/conformance checks all recorded hashes. These few are here so that the tests of this layer
+// test/compat/conformance checks all recorded hashes. These few are here so that the tests of this layer
 // fail, too, if the hash is wrong.
 TEST_CASE("a topic hashes as erlang:phash2 hashes the binary") {
   const std::string k6(6, 'k');

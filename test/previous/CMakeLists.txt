@@ -9,8 +9,9 @@ find_package(Boost REQUIRED COMPONENTS json program_options)
 find_package(rapidcheck QUIET)
 include(${BUILD}/internals.cmake)
 include_directories(SYSTEM ${INSTALLED}/include) # so that no file sees two copies of a public header
+include_directories(${TREE})
 enable_testing()
-set_property(DIRECTORY PROPERTY TEST_INCLUDE_FILES ${CMAKE_CURRENT_SOURCE_DIR}/../schedule/isolate.cmake)
+set_property(DIRECTORY PROPERTY TEST_INCLUDE_FILES ${CMAKE_CURRENT_SOURCE_DIR}/../tree/schedule/isolate.cmake)
 set(CMAKE_EXPORT_COMPILE_COMMANDS ON)
 
 # The release's own CMake files define most tests. They expect these variables and targets.
@@ -98,9 +99,6 @@ if("library" IN_LIST PARTS)
       add_subdirectory(${TREE}/test/${directory} ${directory})
     endif()
   endforeach()
-  if(TARGET test_schedules)
-    target_include_directories(test_schedules PRIVATE ${TREE}) # for its own helpers, not those of this tree
-  endif()
 endif()
 
 if("examples" IN_LIST PARTS)

@@ -33,7 +33,7 @@ if(CMAKE_CXX_COMPILER_ID STREQUAL "GNU")
   # The program of 0.5.0 begins with another header, which must compile by itself.
   string(APPEND commands "if(NOT PROJECT_NAME STREQUAL users_of_0_5_0)\n"
                          "  add_compile_options(\"--include=${header}\")\nendif()\n")
-  if(ROLLCALL_GOLD) # test/install links with the default linker
+  if(ROLLCALL_GOLD) # test/compat/install links with the default linker
     string(APPEND commands "add_link_options(-fuse-ld=gold)\n")
   endif()
 endif()

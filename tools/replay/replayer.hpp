@@ -1,5 +1,5 @@
 // Replays a recorded run on real stores, and compares it with the recording by the rules in
-// test/conformance/README.md.
+// test/compat/conformance/README.md.
 #pragma once
 
 #include "tools/replay/trace.hpp"

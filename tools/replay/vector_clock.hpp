@@ -12,7 +12,7 @@
 //     auto heard = append_clock({}, {"n2", theirs});
 //
 // The functions return the same values as those of Phoenix.Tracker.Clock, including special cases
-// and the order of lists; test/conformance replays recorded ones. Oddities are documented below.
+// and the order of lists; test/compat/conformance replays recorded ones. Oddities are documented below.
 //
 // Values and pure functions.
 #pragma once

@@ -9,7 +9,7 @@
 #include "test/cluster/caf/node.hpp"
 #include "test/cluster/caf/raw.hpp"
 #include "test/eventually.hpp"
-#include "test/process/relay.hpp"
+#include "test/system/process/relay.hpp"
 
 #include <poll.h>
 #include <sys/resource.h>

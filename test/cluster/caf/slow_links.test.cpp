@@ -3,7 +3,7 @@
 #include "test/cluster/caf/certs.hpp"
 #include "test/cluster/caf/node.hpp"
 #include "test/open_descriptors.hpp"
-#include "test/process/relay.hpp"
+#include "test/system/process/relay.hpp"
 
 using namespace rollcall;
 using namespace rollcall::cluster;

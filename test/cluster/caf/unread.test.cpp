@@ -2,7 +2,7 @@
 #include "cluster/wire/packet.hpp"
 #include "test/catch.hpp"
 #include "test/cluster/caf/node.hpp"
-#include "test/hostile/member.hpp"
+#include "test/system/hostile/member.hpp"
 
 using namespace rollcall;
 using namespace rollcall::cluster;

@@ -1,7 +1,7 @@
 // The audit finds a wrong copy of a slice and repairs it, and leaves correct copies alone.
 // Also: when changes are flushed, and how many clocks an idle heartbeat contains.
 #include "rollcall/meta.hpp"
-#include "test/regression/pair.hpp"
+#include "test/system/regression/pair.hpp"
 
 #include <algorithm>
 

@@ -3,7 +3,7 @@
 #include "cluster/wire/frame.hpp"
 #include "test/catch.hpp"
 #include "test/cluster/gossip/others.hpp"
-#include "test/regression/pair.hpp"
+#include "test/system/regression/pair.hpp"
 #include "test/sample.hpp"
 #include "sim/random.hpp"
 #include "sim/world.hpp"

@@ -2,7 +2,7 @@
 #include "cluster/gossip/gossip.hpp"
 #include "test/catch.hpp"
 #include "test/cluster/gossip/others.hpp"
-#include "test/regression/pair.hpp"
+#include "test/system/regression/pair.hpp"
 
 #include <bit>
 #include <numeric>

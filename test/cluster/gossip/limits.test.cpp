@@ -62,7 +62,7 @@ TEST_CASE("a flush larger than the send window is pulled instead") {
   CHECK(w.run_until(w.now() + 300ms, [&] { return w.agreed(); })); // at once, not at the tick
 }
 
-// Only 3000, since the simulation checks each one against all before it. test/process sends
+// Only 3000, since the simulation checks each one against all before it. test/system/process sends
 // ten thousand through real processes.
 TEST_CASE("thousands of joins at once arrive, in frames of bounded size") {
   world w{1, settings::calm(3)};

@@ -33,7 +33,7 @@
 
 #include "rollcall/meta.hpp"
 #include "test/cluster/wire/text.hpp"
-#include "test/regression/pair.hpp"
+#include "test/system/regression/pair.hpp"
 
 #include <sstream>
 #include <stdexcept>

@@ -1,5 +1,5 @@
 // The random runs of name_storms.hpp and cut_storms.hpp find each bug that can be built into the
-// mesh (test/canaries), with the expected violation. The same runs pass without the bug.
+// mesh (test/tree/canaries), with the expected violation. The same runs pass without the bug.
 #include "tools/sim/canary.hpp"
 #include "test/catch.hpp"
 #include "sim/mesh/cut_storms.hpp"

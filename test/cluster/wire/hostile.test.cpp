@@ -5,7 +5,7 @@
 #include "cluster/wire/frame.hpp"
 #include "cluster/wire/packing.hpp"
 #include "test/catch.hpp"
-#include "test/fuzz/footprint.hpp"
+#include "test/system/fuzz/footprint.hpp"
 
 using namespace rollcall;
 using namespace rollcall::cluster;

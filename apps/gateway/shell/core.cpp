@@ -1,0 +1,142 @@
+#include "gateway/shell/core.hpp"
+
+#include "gateway/auth/tokens.hpp"
+#include "gateway/events/backend_queue.hpp"
+#include "gateway/peers/lease_desk.hpp"
+#include "gateway/shell/cluster_report.hpp"
+#include "gateway/shell/hub.hpp"
+#include "gateway/shell/key_fetcher.hpp"
+#include "gateway/shell/peer_links.hpp"
+#include "gateway/transport/long_poll.hpp"
+#include "cluster/runtime/user_code.hpp"
+
+#include <chrono>
+#include <random>
+#include <utility>
+
+namespace rollcall::gateway {
+
+namespace {
+
+std::string random_digits(std::size_t digits) {
+  constexpr char hex[] = "0123456789abcdef";
+  static thread_local std::random_device source; // getrandom(2) on Linux
+  std::string out;
+  while (out.size() < digits) {
+    auto bits = source();
+    for (int i = 0; i < 8 && out.size() < digits; ++i, bits >>= 4) out += hex[bits & 15];
+  }
+  return out;
+}
+
+} // namespace
+
+core::core(gateway_options o, rollcall::tracker t, cluster_node c)
+    : engine(std::move(o), *this, make_gateway_name(t.node_name(), random_digits(16)),
+             std::chrono::steady_clock::now()),
+      tracker(std::move(t)),
+      cluster(std::move(c)),
+      proxies(options.trusted_proxies),
+      changes(options.client.join_rate),
+      callers(options, [this](const task& x) { return call_handler("authorize", x); }) {
+  callers.warn = [this](const std::string& text) { warn_once(text); };
+}
+
+core::~core() {
+  bell->close();
+  stopping = true;
+  alarm_due_ = instant::min(); // `wake_at` does nothing any more
+  // Waiting requests own connections, which must end before `io`.
+  polls.reset();
+  leases.reset();
+}
+
+std::chrono::milliseconds core::wall_time() const {
+  return std::chrono::duration_cast<std::chrono::milliseconds>(
+      std::chrono::system_clock::now().time_since_epoch());
+}
+
+std::string core::random_hex(std::size_t digits) { return random_digits(digits); }
+
+void core::post(task x) { boost::asio::post(io, std::move(x)); }
+
+std::function<void(environment::task)> core::remote_post() {
+  return [to = bell](task x) { to->post(std::move(x)); };
+}
+
+void core::wake_at(instant when) {
+  if (when >= alarm_due_) return;
+  alarm_due_ = when;
+  alarm_.expires_at(when);
+  alarm_.async_wait([this](boost::system::error_code error) {
+    if (error) return;
+    alarm_due_ = instant::max();
+    const auto set_again = [this] {
+      if (const auto next = timers.next_due()) wake_at(*next);
+    };
+    try {
+      timers.run(now());
+    } catch (...) { // out of memory: the other timers must still run
+      set_again();
+      throw;
+    }
+    set_again();
+  });
+}
+
+std::optional<std::string> core::call_application(const task& x) { return call_user_code(x); }
+
+tracker_port& core::presences() { return *actors; }
+peer_port& core::peers() { return *links; }
+
+bool core::check_retiring() {
+  // `tracker::drain` takes up to a second to tell the other nodes. A client that arrived there
+  // earlier would not take over its presence.
+  constexpr std::chrono::milliseconds announcement_time{1200};
+  if (stopping || drain_timer_.pending()) return true;
+  if (!tracker.draining()) {
+    check_tracker();
+    return stopping;
+  }
+  drain_timer_.set(now() + announcement_time, [this] { retire(true); });
+  return true;
+}
+
+std::chrono::seconds core::since_1970() const {
+  return std::chrono::duration_cast<std::chrono::seconds>(wall_time());
+}
+
+std::string core::missing_keys() const { return provider ? provider->missing() : std::string{}; }
+
+std::string core::missing_for_start() const {
+  if (!tracker.running()) return "the tracker has exited";
+  const auto keys = missing_keys();
+  return keys.empty() ? arrival.missing() : keys;
+}
+
+client_setup core::setup_for(credentials who, serializer form) {
+  client_setup x;
+  x.form = form;
+  x.asks_joins = options.joins != nullptr;
+  x.asks_events = options.events != nullptr;
+  x.options = &options;
+  x.rules = &callers.rules();
+  if (options.authorize)
+    x.check = [this, who = std::move(who)](const std::string& token) {
+      auto again = who;
+      again.token = token;
+      return callers.authenticate(again, since_1970());
+    };
+  else if (const auto api_key = who.parameters.find("apikey");
+           callers.rules().guest() && api_key != who.parameters.end())
+    x.check = [this, key = api_key->second](const std::string& token) {
+      return callers.authenticate({token, {}, {}, {{"apikey", key}}, {}}, since_1970());
+    };
+  else if (callers.verifier)
+    x.check = [this](const std::string& token) {
+      return callers.authenticate({token, {}, {}, {}, {}}, since_1970());
+    };
+  return x;
+}
+
+} // namespace rollcall::gateway

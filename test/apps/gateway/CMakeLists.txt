@@ -1,0 +1,67 @@
+# Real clients against real gateways: npm's phoenix under Node.js, and Chromium.
+find_program(NODE node)
+file(GLOB parts CONFIGURE_DEPENDS RELATIVE ${CMAKE_CURRENT_SOURCE_DIR}/clients clients/*.test.mjs)
+list(TRANSFORM parts REPLACE "\\.test\\.mjs$" "")
+list(REMOVE_ITEM parts model) # it runs another program: see below
+foreach(part IN LISTS parts)
+  set(program rollcall_program)
+  if(part STREQUAL "web_chat")
+    set(program example_web_chat)
+    if(NOT ROLLCALL_BUILD_EXAMPLES)
+      continue()
+    endif()
+  endif()
+  if(part STREQUAL "tour")
+    if(NOT ROLLCALL_BUILD_EXAMPLES)
+      continue()
+    endif()
+    add_executable(tour_node ../../system/tour/node.cpp) # The test finds it beside the CLI.
+    target_include_directories(tour_node PRIVATE ${PROJECT_SOURCE_DIR})
+    target_link_libraries(tour_node PRIVATE rollcall::rollcall)
+    rollcall_target(tour_node)
+    rollcall_light(tour_node)
+  endif()
+  add_test(NAME gateway_${part}
+           COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/clients/run $<TARGET_FILE:${program}>
+                   ${CMAKE_CURRENT_BINARY_DIR}/clients ${part}.test.mjs)
+  set_tests_properties(gateway_${part} PROPERTIES LABELS gateway TIMEOUT 600
+                       SKIP_REGULAR_EXPRESSION "SKIPPED: no Node.js;SKIPPED: no Chromium;SKIPPED: no nginx;SKIPPED: no older program")
+endforeach()
+
+add_executable(gateway_application application.cpp) # The tests find it beside the CLI.
+target_link_libraries(gateway_application PRIVATE rollcall::gateway)
+rollcall_target(gateway_application)
+rollcall_light(gateway_application)
+
+# This test case ends its process, so it is hidden from the suite.
+add_test(NAME gateway_exit COMMAND test_gateway_sockets "[exit]")
+set_tests_properties(gateway_exit PROPERTIES LABELS gateway TIMEOUT 300)
+
+# The simulation of gateways (sim/gateway), and the comparison of its clients with the real packages.
+if(TARGET rollcall_gateway_sim)
+  add_test(NAME gateway_sim COMMAND rollcall_sim gateway --seeds 1000)
+  # A restarted seed holds a long poll until its peers have dialed it.
+  add_test(NAME gateway_sim_held_poll COMMAND rollcall_sim gateway --seeds 1 --from 940071173)
+  # It does not wait for them if the poll's session was one of its predecessor.
+  add_test(NAME gateway_sim_own_poll COMMAND rollcall_sim gateway --seeds 1 --from 1231040276)
+  # A slow client gets the reply to its join after the backend has removed it.
+  add_test(NAME gateway_sim_late_reply COMMAND rollcall_sim gateway --seeds 1 --from 1231028609)
+  # A gateway that has exited is not among the drained presences that its successor gets from a peer.
+  add_test(NAME gateway_sim_lost_bye COMMAND rollcall_sim gateway --seeds 1 --from 1231092043)
+  # Two nodes start at the same time and draw the same salt.
+  add_test(NAME gateway_sim_same_salt COMMAND rollcall_sim gateway --seeds 1 --from 1251022585)
+  # A client leaves one session on a ready gateway, and one on a gateway that has no link yet.
+  add_test(NAME gateway_sim_two_reloads COMMAND rollcall_sim gateway --seeds 1 --from 1251085325)
+  # The presence of a crashed gateway arrives together with that of its successor.
+  add_test(NAME gateway_sim_seen_too_late COMMAND rollcall_sim gateway --seeds 1 --from 1300236598)
+  # A slow long poll waits at a starting gateway, which stops during the response.
+  add_test(NAME gateway_sim_slow_held_poll COMMAND rollcall_sim gateway --seeds 1 --from 1400087778)
+  add_test(NAME gateway_sim_canaries COMMAND rollcall_sim gateway --canaries --seeds 2000)
+  add_test(NAME gateway_model
+           COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/clients/run $<TARGET_FILE:rollcall_sim>
+                   ${CMAKE_CURRENT_BINARY_DIR}/clients model.test.mjs)
+  set_tests_properties(gateway_sim gateway_sim_held_poll gateway_sim_own_poll gateway_sim_late_reply
+                       gateway_sim_lost_bye gateway_sim_same_salt gateway_sim_two_reloads gateway_sim_seen_too_late
+                       gateway_sim_slow_held_poll gateway_sim_canaries gateway_model
+                       PROPERTIES LABELS gateway TIMEOUT 600 SKIP_REGULAR_EXPRESSION "SKIPPED: no Node.js")
+endif()

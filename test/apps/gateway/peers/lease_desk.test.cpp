@@ -1,0 +1,144 @@
+// The leases of users, and handovers that fail. sim/gateway checks those that succeed.
+#include "gateway/peers/lease_desk.hpp"
+
+#include "test/catch.hpp"
+#include "test/apps/gateway/engine_rig.hpp"
+
+#include <boost/json/parse.hpp>
+
+namespace rig {
+
+struct lease_clients {
+  void create(host& at, const std::string& user, const std::string& topic, bool backend = false) {
+    grant rights;
+    rights.subject = user;
+    rights.topics = {{"*", right::read | right::track}};
+    at.logic->leases->create(topic, R"({"ttl":"1h","key":")" + user + "\"}",
+                             backend ? grant::all() : rights,
+                             [this](const http_reply& x) { statuses.push_back(x.status); });
+  }
+  /// Lets the tracker answer, and returns the statuses since the last call.
+  std::vector<unsigned> finish(host& at) {
+    while (!at.unanswered.empty()) at.answer_one();
+    return std::exchange(statuses, {});
+  }
+
+  std::vector<unsigned> statuses;
+};
+
+TEST_CASE("leases: a user has a share, and the backend can end the leases that a user has made") {
+  gateway_options options;
+  options.client.max_channels = 2;
+  host a{'a', {}, options};
+  lease_clients x;
+  for (const auto* topic : {"one", "two", "three"}) x.create(a, "eve", topic);
+  CHECK(x.finish(a) == std::vector<unsigned>{429, 201, 201});
+  x.create(a, "eve", "three");
+  x.create(a, "bob", "one");
+  x.create(a, "eve", "one", true);
+  CHECK(x.finish(a) == std::vector<unsigned>{429, 201, 201});
+
+  a.logic->remove_here("one", "eve");
+  CHECK(a.untracks == 1);
+  x.create(a, "eve", "three");
+  a.logic->disconnect_here("eve");
+  CHECK(x.finish(a) == std::vector<unsigned>{403});
+  CHECK(a.untracks == 3);
+}
+
+TEST_CASE("leases: a lease keeps its user in a handover, and its loss is logged") {
+  host a{'a'}, b{'b'};
+  a.meet(b);
+  b.meet(a);
+  lease_clients x;
+  x.create(a, "eve", "room");
+  x.finish(a);
+  a.logic->retire(true);
+  CHECK(a.logic->waits_for_peers());
+  const auto logs_loss = [](host& at) {
+    at.advance(1s);
+    return at.warnings.size() == 1 && at.warnings[0].starts_with("no gateway has taken over 1 ");
+  };
+  SECTION("its user is removed while it travels") {
+    b.logic->disconnect_here("eve");
+    a.deliver_to(b);
+    b.answer_one();
+    CHECK(b.untracks == 1);
+  }
+  SECTION("the heir keeps it") {
+    a.deliver_to(b);
+    b.answer_one();
+    b.deliver_to(a);
+    a.logic->say_bye();
+    CHECK(!logs_loss(a));
+    CHECK(!a.logic->waits_for_peers());
+    b.logic->disconnect_here("eve");
+    CHECK(b.untracks == 1);
+  }
+  SECTION("the tracker of the heir is full") {
+    a.deliver_to(b);
+    b.answer_one(errc::limit_reached);
+    CHECK(logs_loss(b));
+  }
+  SECTION("the heir stops first") {
+    b.logic->say_bye();
+    b.deliver_to(a);
+    a.advance(1s);
+    CHECK(logs_loss(a));
+  }
+  SECTION("the heir hangs") {
+    a.logic->say_bye();
+    CHECK(logs_loss(a));
+  }
+}
+
+TEST_CASE("leases: a handover that events push out of the log makes no second lease") {
+  load_limits capacity;
+  capacity.relay_log = 200;
+  host a{'a', capacity}, b{'b'}, c{GENERATE('c', 'd', 'e', 'f', '0', '1')};
+  a.meet(b);
+  b.meet(c);
+  lease_clients x;
+  x.create(a, "eve", "room");
+  x.finish(a);
+  a.logic->retire(true);
+  a.deliver_to(b);
+  b.answer_one(GENERATE(errc::none, errc::limit_reached));
+  for (const auto& event : news("room", 3)) a.logic->events->send(event);
+  a.meet(c);
+  a.advance(100ms);
+  REQUIRE(a.logic->leases->is_handing_over());
+  for (const auto& message : a.sent) c.logic->on_message(message);
+  a.deliver_to(b);
+  CHECK(b.unanswered.empty());
+  CHECK(c.unanswered.empty());
+}
+
+TEST_CASE("leases: of two heirs, only the later one keeps the lease") {
+  host a{'a'}, suspended{'c'}, heir{'b'};
+  a.meet(suspended);
+  heir.meet(suspended);
+  std::string name;
+  a.logic->leases->create("room", R"({"ttl":"1h","key":"eve"})", grant::all(),
+                          [&](const http_reply& x) {
+                            name = boost::json::parse(x.body).at("lease").as_string().c_str();
+                          });
+  a.answer_one();
+  a.logic->retire(true);
+  a.deliver_to(suspended); // Its acknowledgment never arrives.
+  a.meet(heir);
+  a.logic->on_message({suspended.logic->name, "bye"});
+  a.advance(100ms);
+  a.advance(100ms);
+  a.deliver_to(heir);
+  for (auto* x : {&suspended, &heir}) {
+    REQUIRE(x->unanswered.size() == 1);
+    x->answer_one();
+  }
+  heir.logic->leases->change(name, false, {}, grant::all(), [](const http_reply&) {});
+  heir.deliver_to(suspended);
+  CHECK(suspended.untracks == 1);
+  CHECK(heir.untracks == 0);
+}
+
+} // namespace rig

@@ -1,0 +1,88 @@
+// One link between gateways delivers late. sim/gateway draws such stalls at random.
+#include "gateway/peers/lease_desk.hpp"
+#include "test/catch.hpp"
+#include "test/apps/gateway/engine_rig.hpp"
+
+namespace rig {
+
+TEST_CASE(
+    "stalls: a starting gateway confirms a disconnect only for the gateways that it has met") {
+  host a{'a', {}, {}, start_stage::alone}, b{'b'};
+  a.logic->on_start_progress(start_stage::linked, true, {"b"});
+  browser ada{b};
+  ada.join("room", "ada");
+  std::vector<std::string> unconfirmed{"no result"};
+  a.logic->events->send(news("room", 1).front());
+  a.logic->disconnect_key("ada", [&](const auto& nodes) { unconfirmed = nodes; });
+  const bool is_in_time = GENERATE(true, false);
+  for (auto* x : {&a, &b}) x->advance(is_in_time ? 2s : 5s);
+  CHECK(unconfirmed == std::vector<std::string>{is_in_time ? "no result" : "b"});
+  CHECK(a.logic->waits_for_peers());
+  a.meet(b);
+  a.deliver_to(b);
+  b.deliver_to(a);
+  CHECK(unconfirmed.empty() == is_in_time);
+  CHECK(ada.closed);
+  CHECK(ada.count("news") == 1);
+}
+
+TEST_CASE("stalls: a removal reaches a gateway that is met later, and spares later joins") {
+  host a{'a'}, b{'b'};
+  browser before{b};
+  before.join("room", "ada");
+  SECTION("a disconnect") { a.logic->disconnect_key("ada"); }
+  SECTION("a removal") { a.logic->remove_key("room", "ada"); }
+  b.advance(2s);
+  browser after{b};
+  after.join("room", "ada");
+  a.advance(3s);
+  a.meet(b);
+  a.deliver_to(b);
+  CHECK(before.count("phx_close") == 1);
+  CHECK(after.count("phx_close") == 0);
+}
+
+TEST_CASE("stalls: a disconnect holds on a gateway that hears of a drain late") {
+  host origin{'a'}, draining{'b'}, next{'c'};
+  origin.meet(draining);
+  draining.meet(origin);
+  browser{draining}.join("room", "ada");
+  draining.logic->retire(true);
+  origin.logic->disconnect_key("ada");
+  next.logic->disconnect_here("ada");
+  origin.advance(GENERATE(0ms, 2500ms));
+  origin.deliver_to(draining);
+  draining.deliver_to(origin);
+  origin.deliver_to(next);
+  for (auto* at : {&origin, &next}) {
+    browser tab{*at};
+    tab.push("room", "phx_join", R"({"key":"ada"})");
+    CHECK(tab.count("phx_close") == 1);
+  }
+}
+
+TEST_CASE("stalls: a lease stays in a stop until the other gateways show its successor") {
+  host a{'a'}, b{'b'};
+  a.meet(b);
+  a.logic->leases->create("room", R"({"ttl":"1h"})", grant::all(), [](const http_reply&) {});
+  a.answer_one();
+  a.logic->retire(false);
+  for (int i = 0; i < 20; ++i) { // The tracker of b lists nothing.
+    a.deliver_to(b);
+    b.deliver_to(a);
+    a.advance(100ms);
+  }
+  CHECK(a.untracks == 0);
+  CHECK(a.logic->waits_for_peers());
+  SECTION("it is shown") { a.logic->on_message(msg::encode(b.logic->name, msg::shows_reply{{1}})); }
+  SECTION("the link is lost") { a.logic->on_link_lost("b"); }
+  SECTION("an earlier release cannot say it") {
+    a.list_peers({{.name = b.logic->name, .node = "b", .answers_shows = false}});
+  }
+  SECTION("the peer hangs") { a.advance(8s); }
+  for (int i = 0; i < 2; ++i) a.advance(100ms);
+  CHECK(a.untracks == 1);
+  CHECK_FALSE(a.logic->waits_for_peers());
+}
+
+} // namespace rig

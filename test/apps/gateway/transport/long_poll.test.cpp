@@ -1,0 +1,58 @@
+// Long-poll sessions whose client has dropped its poll.
+#include "gateway/transport/long_poll.hpp"
+
+#include "test/catch.hpp"
+#include "test/apps/gateway/engine_rig.hpp"
+
+#include <boost/json/parse.hpp>
+
+namespace rig {
+
+TEST_CASE("long poll: an abandoned session gives way to a successor, but not to its own join") {
+  const bool was_updated = GENERATE(false, true);
+  host a;
+  auto& polls = *a.logic->polls;
+  std::string token;
+  polls.begin({grant::all()}, [&](const std::string& json) {
+    token = boost::json::parse(json).at("token").as_string().c_str();
+  });
+  const auto ignore = [](const std::optional<std::string>&) {};
+  const auto poll = polls.poll(token, ignore);
+  polls.post(token, encode_push("1", "1", "room", "phx_join", R"({"key":"ada"})"), ignore);
+  a.answer_one();
+  polls.abandoned(token, poll);
+  const auto sessions_after_join_on = [&](const std::string& node, bool also_leaves = false) {
+    presence joined;
+    joined.key = "ada";
+    joined.who.replica.name = node;
+    if (was_updated) joined.prev_ref = rollcall::ref{};
+    polls.joined({{"room", {joined}, std::vector<leave>(also_leaves ? 1 : 0, joined)}});
+    a.settle();
+    return a.logic->sessions->all().size();
+  };
+  CHECK(sessions_after_join_on("a") == 1);
+  CHECK(sessions_after_join_on("b", true) == 1);
+  CHECK(sessions_after_join_on("b") == 0);
+}
+
+TEST_CASE("long poll: a client may restore all its channels at once, but only once") {
+  gateway_options options;
+  options.message_rate = 2;
+  options.client.max_channels = 5;
+  host a{'a', {}, options};
+  std::string token;
+  a.logic->polls->begin({grant::all()}, [&](const std::string& json) {
+    token = boost::json::parse(json).at("token").as_string().c_str();
+  });
+  for (const int allowed : {15, 2}) {
+    int accepted = 0;
+    for (int i = 0; i < 20; ++i)
+      a.logic->polls->post(
+          token, encode_push("1", "1", "phoenix", "heartbeat", "{}"),
+          [&](const auto& json) { accepted += json == R"({"status":200})" ? 1 : 0; });
+    CHECK(accepted == allowed);
+    a.advance(5s);
+  }
+}
+
+} // namespace rig

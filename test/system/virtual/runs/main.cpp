@@ -1,0 +1,25 @@
+// test_virtual_runs FIRST COUNT [--trace]: runs that many seeds, and prints those that fail.
+#include "test/system/virtual/runs/run.hpp"
+
+#include <cstdlib>
+
+int main(int argc, char** argv) {
+  const bool prints_traces = argc == 4 && std::string_view{argv[3]} == "--trace";
+  if (argc != 3 && !prints_traces) {
+    fmt::print(stderr, "usage: {} FIRST COUNT [--trace]\n", argv[0]);
+    return 2;
+  }
+  const auto first = std::strtoull(argv[1], nullptr, 10);
+  const auto count = std::strtoull(argv[2], nullptr, 10);
+  unsigned failed = 0;
+  for (auto seed = first; seed != first + count; ++seed) {
+    runs::run one{seed};
+    const auto failure = one.execute();
+    if (prints_traces) fmt::print("{}", one.net().trace());
+    if (failure.empty()) continue;
+    fmt::print(stderr, "{}; replay: {} {} 1 --trace\n", failure, argv[0], seed);
+    ++failed;
+  }
+  fmt::print(stderr, "{} of {} seeds failed\n", failed, count);
+  return failed == 0 ? 0 : 1;
+}

@@ -1,0 +1,181 @@
+#include "test/system/virtual/runs/run.hpp"
+
+#include "actors/basics/access.hpp"
+#include "actors/directory/node_state.hpp"
+#include "cluster/runtime/simulator.hpp"
+
+namespace runs {
+
+std::map<std::string, workload_factory>& all_workloads() {
+  static std::map<std::string, workload_factory> all;
+  return all;
+}
+
+run::run(std::uint64_t seed)
+    : seed_(seed),
+      random_(seed, "faults"),
+      faults_(static_cast<faults>(random_.below(4))),
+      options_{.name = "lobby", .pool_size = 1 + random_.below(3)},
+      uses_relays_(random_.chance(0.8)) {
+  if (!is_calm() && random_.chance(0.3)) options_.limits.max_frame_presences = 2;
+  if (!is_calm() && random_.chance(0.3)) options_.limits.subscriber_credit = 2;
+  for (const auto& [name, make] : all_workloads()) workloads_.push_back(make(*this, {seed, name}));
+}
+
+void run::node_main(caf::actor_system& system, cluster_options options) {
+  options.passages = uses_relays_;
+  const auto node = system.spawn<node_impl>(options);
+  const auto lobby = system.spawn<tracker_impl>(options_, node);
+  auto& home = processes_.emplace_back(
+      process{options.node_name, system, *find_node(node), *find_tracker(lobby)});
+  latest_[home.name] = &home;
+  for (const auto& one : workloads_) one->started(home);
+}
+
+std::string run::execute() {
+  net_ = std::make_unique<testing::cluster>(
+      seed_, random_.pick({2U, 3U, 3U, 3U, 4U}),
+      [this](auto& system, const auto& options) { node_main(system, options); });
+  note(fmt::format("faults of level {}, {} shards", static_cast<int>(faults_), options_.pool_size));
+  if (is_calm() || random_.chance(0.7)) net_->advance(5s);
+  for (auto rounds = 3 + random_.below(10); rounds != 0 && failure_.empty(); --rounds) {
+    disturb();
+    const auto disturbed_at = net_->now();
+    for (auto acts = random_.below(2 * workloads_.size()); acts != 0; --acts) {
+      if (auto& home = any_process(); !home.has_ended && !home.is_paused && !home.is_draining)
+        workloads_[random_.below(workloads_.size())]->act(home);
+      if (random_.chance(0.5)) net_->advance(random_.pick({0ms, 1ms, 30ms}));
+    }
+    if (random_.chance(0.8))
+      net_->advance(millis{random_.below(random_.pick({100U, 3000U, 12'000U}))});
+    // The manual promises 8 s. Packets that were sent before the fault may arrive 1.5 s after it.
+    if (net_->now() > disturbed_at + 9500ms && faults_ != faults::drains) check_failure_detection();
+  }
+  net_->heal();
+  for (const auto& [name, home] : latest_) recover(*home);
+  // A link may wait 30 s before it tries a failing path again, and a claim 20 s for its peers.
+  net_->advance(is_calm() ? 5s : 55s);
+  for (const auto& one : workloads_)
+    if (failure_.empty()) one->check_at_rest();
+  return failure_;
+}
+
+std::vector<process*> run::live() {
+  std::vector<process*> result;
+  for (const auto& [name, home] : latest_)
+    if (!home->has_ended) result.push_back(home);
+  return result;
+}
+
+process& run::any_process() {
+  return *std::next(latest_.begin(), random_.index(latest_.size()))->second;
+}
+
+// -- faults -------------------------------------------------------------------------
+
+void run::disturb() {
+  auto& one = any_process();
+  const auto& other = any_process();
+  if (random_.chance(0.1)) net_->skew(one.name, millis{random_.index(20'000) - 10'000});
+  if (is_calm()) {
+    if (&one != &other) net_->delay(one.name, other.name, millis{random_.below(20)});
+  } else if (one.has_ended || one.is_paused || one.is_draining) {
+    recover(one);
+  } else if (faults_ >= faults::processes && random_.chance(0.5)) {
+    disturb_process(one);
+  } else if (random_.chance(0.15)) {
+    net_->pause(one.name);
+    one.is_paused = has_lost_links_ = true;
+  } else {
+    disturb_network(one, other);
+  }
+}
+
+void run::disturb_network(const process& one, const process& other) {
+  if (&one == &other) return net_->heal();
+  const auto fault = random_.below(5);
+  has_lost_links_ = has_lost_links_ || fault <= 2;
+  switch (fault) {
+  case 0:
+    return net_->cut(one.name, other.name);
+  case 1:
+    return net_->cut_one_way(one.name, other.name);
+  case 2:
+    return net_->isolate(one.name);
+  case 3:
+    return net_->delay(one.name, other.name, millis{random_.below(400)});
+  default:
+    return net_->heal(one.name, other.name);
+  }
+}
+
+void run::disturb_process(process& home) {
+  if (faults_ == faults::drains && random_.chance(0.5)) {
+    note("drain " + home.name);
+    home.is_draining = true;
+    for (const auto& one : workloads_) one->begins_to_drain(home);
+    succeeds(home.lobby.async(drain_msg{1000 + random_.below(15'000)}, nullptr));
+  } else if (random_.chance(0.4)) {
+    kill_part_of(home);
+  } else {
+    end(home, random_.chance(0.4));
+    if (random_.chance(0.4)) net_->start(home.name);
+  }
+}
+
+void run::kill_part_of(process& home) {
+  if (++home.killed_actors > 2) return; // A third one may be too many restarts.
+  const bool is_shard = random_.chance(0.7);
+  note((is_shard ? "kill a shard of " : "kill the endpoint of ") + home.name);
+  caf::anon_send_exit(
+      is_shard ? caf::actor_cast<caf::actor>(home.lobby.shard(random_.below(options_.pool_size)))
+               : actors::access::state_of(home.node)->endpoint,
+      caf::exit_reason::kill);
+}
+
+void run::end(process& home, bool is_graceful) {
+  for (const auto& one : workloads_) one->ends(home);
+  home.has_ended = true;
+  is_graceful ? net_->stop(home.name) : net_->crash(home.name);
+}
+
+void run::recover(process& home) {
+  if (std::exchange(home.is_paused, false)) return net_->resume(home.name);
+  if (home.is_draining && !home.has_ended) end(home, /*is_graceful=*/true);
+  if (home.has_ended) net_->start(home.name);
+}
+
+// -- verdicts -----------------------------------------------------------------------
+
+void run::check_failure_detection() {
+  for (const auto* const home : live())
+    for (const auto& [topic, count] : home->lobby.topics())
+      for (const auto one : home->lobby.list(topic)) {
+        const auto& owner = *latest_.at(one.who().replica.name);
+        require(home->is_paused || (!owner.has_ended && !owner.is_paused),
+                home->name + " still lists the silent node " + owner.name);
+      }
+}
+
+sim::path run::path() const noexcept {
+  if (is_calm()) return sim::path::healthy;
+  return faults_ == faults::drains ? sim::path::reordering : sim::path::catching_up;
+}
+
+void run::note(const std::string& text) { cluster::simulator::current()->trace("# " + text); }
+
+void run::require(bool holds, std::string_view otherwise) {
+  if (holds || !failure_.empty()) return;
+  failure_ = otherwise;
+  note("FAILED: " + failure_);
+}
+
+void run::judge(const std::string& observer, const std::function<void()>& may_throw_violation) {
+  try {
+    may_throw_violation();
+  } catch (const sim::violation& broken) {
+    require(false, observer + ": " + broken.what());
+  }
+}
+
+} // namespace runs

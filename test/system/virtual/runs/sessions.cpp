@@ -1,0 +1,127 @@
+// Sessions use `own_presence`, also while their shard crashes. Followers start at any time, stall
+// now and then, and are judged.
+#include "actors/basics/call.hpp"
+#include "rollcall/service.hpp"
+#include "test/system/virtual/runs/observer.hpp"
+
+namespace runs {
+namespace {
+
+class sessions : public workload {
+public:
+  using workload::workload;
+
+  void started(process& home) override { add_follower(home); }
+  void begins_to_drain(process& home) override { owners_.drain(home.name); }
+  void ends(process& home) override {
+    owners_.stop(home.name);
+    for (const auto& one : sessions_[&home]) last_leaves_[one.key][home.name] = last_number_;
+  }
+
+  void act(process& home) override {
+    if (random_.chance(0.1)) add_follower(home);
+    if (!run_.is_calm())
+      for (const auto& [where, follower] : followers_)
+        if (!where->has_ended && random_.chance(0.3))
+          compat::anon_send(follower, caf::timespan{millis{1 + random_.below(4000)}});
+    for (auto count = 1 + random_.below(4); count != 0; --count) change(home);
+  }
+
+  void check_at_rest() override {
+    for (auto& one : observers_) one.check_at_rest(topic);
+  }
+
+private:
+  static constexpr const char* topic = "sessions";
+
+  struct session {
+    caf::actor actor;
+    std::string key{};
+    meta_number number = 0; ///< Is 0 while it is not listed.
+  };
+
+  static caf::behavior serve(caf::event_based_actor* self, const tracker& lobby) {
+    const own_presence me{self, lobby};
+    return {[me](const std::string& key, meta_number number) {
+      number == 0 ? me.untrack() : me.set(topic, key, {{"n", number}});
+    }};
+  }
+
+  /// A combined diff omits a session that has taken a key over and has left. The contract lets the
+  /// key go offline then, but the judge has not seen that takeover. So a leave gets a reason that
+  /// the judge excuses if its key has since left another node.
+  diff with_omitted_takeovers(diff changes) {
+    for (auto& room : changes)
+      for (auto& one : room.leaves)
+        for (const auto& [node, when] : last_leaves_[one.key])
+          if (one.reason != leave_reason::moved && one.reason != leave_reason::updated
+              && node != one.who.replica.name && when >= number_in(one.meta.view()))
+            one.reason = leave_reason::node_left;
+    return changes;
+  }
+
+  void add_follower(process& home) {
+    auto& judged = observers_.emplace_back(run_, owners_, home, "a follower");
+    const auto watch = [this, &judged, &home](caf::event_based_actor* self) -> caf::behavior {
+      follow(self, home.lobby, on_prefix(topic));
+      const bool may_fall_behind =
+          home.lobby.options().limits.subscriber_credit < limits{}.subscriber_credit;
+      return {[this, &judged, may_fall_behind](const diff_msg& diff) {
+                judged.see(may_fall_behind ? with_omitted_takeovers(*diff.changes) : *diff.changes);
+              },
+              [self](caf::timespan stall) { // It cannot reply to itself while it waits.
+                send_request(self, caf::actor{self}, true, stall)
+                    .await([] {}, [](const caf::error& /*timeout*/) {});
+              },
+              [](bool) {}};
+    };
+    followers_.emplace_back(&home, home.system.spawn(watch));
+  }
+
+  void change(process& home) {
+    auto& all = sessions_[&home];
+    if (all.empty() || random_.chance(0.2)) all.push_back({home.system.spawn(serve, home.lobby)});
+    const auto chosen = all.begin() + random_.index(all.size());
+    const session before{nullptr, chosen->key, chosen->number};
+    const bool exits = random_.chance(0.1);
+    const auto number = chosen->number = exits || random_.chance(0.15) ? 0 : ++last_number_;
+    chosen->key = fmt::format("user{}", random_.below(3));
+    if (before.number != 0 && number != 0 && before.key == chosen->key) {
+      owners_.update(before.number, number);
+    } else {
+      if (number != 0) owners_.join(number, home.name, topic, chosen->key);
+      if (before.number != 0) last_leaves_[before.key][home.name] = last_number_;
+      if (before.number != 0)
+        owners_.leave(before.number, exits ? leave_reason::ended : leave_reason::untracked);
+    }
+    if (!run_.is_calm() && random_.chance(0.05) && ++home.killed_actors <= 2) {
+      run::note("crash a shard of " + home.name);
+      actors::post(caf::actor_cast<caf::actor>(home.lobby.shard_for(topic)),
+                   [] { throw std::runtime_error("crash"); });
+    }
+    if (exits) {
+      caf::anon_send_exit(chosen->actor, caf::exit_reason::user_shutdown);
+      all.erase(chosen);
+    } else {
+      compat::anon_send(chosen->actor, caf::make_message(chosen->key, number));
+    }
+    const auto has_changed = [&] {
+      std::set<meta_number> listed;
+      for (const auto one : home.lobby.list(topic)) listed.insert(number_in(one.meta()));
+      return !listed.contains(before.number) && (number == 0 || listed.contains(number));
+    };
+    run_.require(run_.net().run_until(has_changed, 1s), "a call of own_presence has had no effect");
+  }
+
+  owner_log owners_;
+  std::deque<observer> observers_;
+  std::vector<std::pair<const process*, caf::actor>> followers_;
+  std::map<const process*, std::vector<session>> sessions_;
+  std::map<std::string, std::map<std::string, meta_number>> last_leaves_; ///< By key and node.
+  meta_number last_number_ = 0;
+};
+
+const bool has_sessions = add_workload<sessions>("sessions");
+
+} // namespace
+} // namespace runs

@@ -1,0 +1,59 @@
+# What script/test builds, and how it orders the tests. This directory must be added last.
+
+# rollcall_programs(<name> <target>...): a target that builds those of the targets that this build has.
+function(rollcall_programs name)
+  add_custom_target(${name})
+  foreach(target IN LISTS ARGN)
+    if(TARGET ${target})
+      add_dependencies(${name} ${target})
+    endif()
+  endforeach()
+endfunction()
+
+# Without options, script/test builds only these programs. It compiles the second group while the
+# real-time suites run. A test that needs another program must have the label full or extended.
+rollcall_programs(default_real_time_tests
+  rollcall_demo rollcall_program gateway_application rollcall_faults
+  test_actors test_net test_process test_guarantees
+  example_readme example_first_steps example_chat)
+rollcall_programs(default_tests
+  default_real_time_tests rollcall_sim test_crdt test_protocols test_virtual
+  # cmake --install needs these, which are mostly links of the same objects.
+  rollcall_shared rollcall_testing rollcall_simulation rollcall_gateway_component rollcall_replay)
+
+if(PROJECT_IS_TOP_LEVEL AND CMAKE_GENERATOR STREQUAL "Ninja" AND TARGET rollcall_demo AND NOT ROLLCALL_SANITIZE)
+  add_test(NAME default_suites COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/default-suites ${CMAKE_CTEST_COMMAND}
+                                       ${CMAKE_MAKE_PROGRAM} ${PROJECT_BINARY_DIR})
+  add_test(NAME demo_build COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/demo-build ${CMAKE_COMMAND} ${CMAKE_MAKE_PROGRAM}
+                                   ${CMAKE_CXX_COMPILER})
+  set_tests_properties(demo_build PROPERTIES LABELS "install;full")
+  rollcall_tests_find_caf()
+endif()
+
+if(PROJECT_IS_TOP_LEVEL)
+  set_property(DIRECTORY ${PROJECT_SOURCE_DIR} PROPERTY TEST_INCLUDE_FILES ${CMAKE_CURRENT_SOURCE_DIR}/isolate.cmake)
+  add_test(NAME own_network COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/own-network "" "a;[b")
+  set_tests_properties(own_network PROPERTIES SKIP_RETURN_CODE 77)
+  include(../../previous/export.cmake)
+endif()
+
+# All tests in these directories, and in those below them, get the label full.
+string(CONCAT full_directories "^(bench|examples|test/(actors/schedules|released|compat/(conformance|install|upgrade)"
+                               "|system/(fuzz|guest|hostile|keys|spawn)))(/|$)")
+set(full_tests)
+set(directories ${PROJECT_SOURCE_DIR})
+while(directories)
+  list(POP_FRONT directories directory)
+  get_directory_property(below DIRECTORY ${directory} SUBDIRECTORIES)
+  list(APPEND directories ${below})
+  cmake_path(RELATIVE_PATH directory BASE_DIRECTORY ${PROJECT_SOURCE_DIR} OUTPUT_VARIABLE name)
+  if(name MATCHES "${full_directories}")
+    get_directory_property(tests DIRECTORY ${directory} TESTS)
+    list(APPEND full_tests ${tests})
+  endif()
+endwhile()
+file(CONFIGURE OUTPUT full_tests.cmake CONTENT "set(full_tests ${full_tests})\n")
+
+# CMake cannot set properties of tests in other directories, but CTest can.
+set_property(DIRECTORY PROPERTY TEST_INCLUDE_FILES ${CMAKE_CURRENT_BINARY_DIR}/full_tests.cmake
+                                                   ${CMAKE_CURRENT_SOURCE_DIR}/schedule.cmake)
