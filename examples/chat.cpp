@@ -1,4 +1,4 @@
-// A chat room across processes. docs/tutorial.md shows how to run it.
+// A chat room across processes. docs/cpp/tutorial.md shows how to run it.
 #include <caf/all.hpp>
 #include <fmt/format.h>
 

@@ -1,4 +1,4 @@
-// Tracks two actors in one process and lists them. This is the first step of docs/tutorial.md.
+// Tracks two actors in one process and lists them. This is the first step of docs/cpp/tutorial.md.
 #include <caf/all.hpp>
 #include <fmt/format.h>
 

@@ -1,4 +1,4 @@
-// Judges what one observer is told over time, by the rules of docs/concepts.md, "What a diff
+// Judges what one observer is told over time, by the rules of docs/guarantees.md, "What a diff
 // guarantees". It knows only what the owners did, and reads no state of the product.
 //
 //     owner_log<ref> owners;                 // the harness records each operation here

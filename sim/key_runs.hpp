@@ -1,8 +1,8 @@
 // Runs in which sessions claim a few keys, and callers send requests to them.
 //
 // A seed draws the nodes, the skew of their wall clocks, the delay of each link, and the faults:
-// partitions, lost links, restarts of shards, crashes and drains. docs/simulation.md lists the
-// invariants, S25 to S28.
+// partitions, lost links, restarts of shards, crashes and drains. docs/internals/simulation.md
+// lists the invariants, S25 to S28.
 #pragma once
 
 #include <cstdint>

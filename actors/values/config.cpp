@@ -247,7 +247,7 @@ private:
                 "rollcall." + x.substr(0, 64) + " is not an option of rollcall: "
                     + (meant.empty() ? "correct the name or remove it"
                                      : "did you mean " + std::string{meant} + "?")
-                    + " (docs/options.md lists them)"};
+                    + " (docs/reference/options.md lists them)"};
       return;
     }
   }

@@ -1,4 +1,4 @@
-// Decides when a shard takes what its peers have sent. docs/design.md has the reasons.
+// Decides when a shard takes what its peers have sent. docs/internals/design.md has the reasons.
 //
 // A shard that keeps up takes frames and messages one by one, in their order. A shard that is
 // behind takes all that waits once per flush window. It reports the changes of each peer, delivers

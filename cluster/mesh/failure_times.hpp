@@ -1,7 +1,7 @@
 // All times by which a node decides that a link or a connection attempt has failed.
 //
-// Users set the four members of `link_timeouts`; the rest is derived here. docs/design.md has the
-// same table with the default values.
+// Users set the four members of `link_timeouts`; the rest is derived here.
+// docs/internals/design.md has the same table with the default values.
 #pragma once
 
 #include "rollcall/cluster_limits.hpp"

@@ -36,7 +36,7 @@ struct options {
   dial_slots slots{16, 8, 32, 8}; ///< fresh, lost, seeds, hearsay
   std::size_t max_look_ups = 16;  ///< at a time; a quarter as many more for hearsay
   /// True: a younger life with links gives way to an older one that a peer vouches for. Set
-  /// it to false where unrelated clusters may meet by chance: see docs/operation.md.
+  /// it to false where unrelated clusters may meet by chance: see docs/operating/cluster.md.
   bool islands_merge = true;
   /// Uses relays, and acts as one.
   bool passages = false;

@@ -33,7 +33,7 @@ struct link_limits {
 };
 
 /// The timeouts of links. The defaults suit one data center or region. Use the same values on all
-/// nodes. docs/design.md lists the times that are derived from them.
+/// nodes. docs/internals/design.md lists the times that are derived from them.
 struct link_timeouts {
   /// A link is closed after this long without a received byte. Must be at least twice `keepalive`.
   millis silence{5000};

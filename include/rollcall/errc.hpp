@@ -15,7 +15,7 @@
 namespace rollcall {
 
 /// The codes of rollcall's error category. `to_string` returns the name of the
-/// enumerator, `describe` says what to do. docs/errors.md has the same table.
+/// enumerator, `describe` says what to do. docs/reference/errors.md has the same table.
 enum class errc : std::uint8_t {
   none = 0,
   // -- tracking

@@ -1,5 +1,5 @@
 // A gateway, which connects browsers to a tracker of this process: Phoenix Channels and HTTP, as
-// docs/gateway.md describes them. An optional component:
+// docs/web/browsers.md describes them. An optional component:
 //
 //     find_package(rollcall REQUIRED COMPONENTS gateway)
 //     target_link_libraries(program PRIVATE rollcall::gateway)

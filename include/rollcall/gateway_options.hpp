@@ -245,7 +245,7 @@ struct gateway_options {
   /// `actor` is their `pid::actor`.
   std::function<void(std::uint64_t actor, std::string_view reason)> departed{};
 
-  // docs/authentication.md describes the following options.
+  // docs/web/authentication.md describes the following options.
   std::string jwt_key_url{};              ///< an https URL of a JSON Web Key Set
   std::string jwt_ca_file{};              ///< the CAs (PEM) for that URL; empty: the system's
   std::vector<std::string> jwt_issuers{}; ///< a token's `iss` must be one of them; empty: any

@@ -5,7 +5,7 @@
 //     all.insert(all.end(), links.begin(), links.end());
 //     answer(rollcall::to_text(all));                  // GET /metrics
 //
-// For prometheus-cpp see rollcall/prometheus.hpp. docs/monitoring.md explains each metric
+// For prometheus-cpp see rollcall/prometheus.hpp. docs/reference/metrics.md explains each metric
 // and what to do when it changes.
 //
 // Thread-safety: any thread, but not inside a handler. Both functions block until the

@@ -29,8 +29,8 @@ enum class notice_level : std::uint8_t { info, warning, error };
 
 struct notice {
   notice_level level = notice_level::warning;
-  /// The kind, such as `refused`, `handler_failed` or `overloaded`. docs/monitoring.md lists all
-  /// kinds under "Notices".
+  /// The kind, such as `refused`, `handler_failed` or `overloaded`. docs/operating/monitoring.md
+  /// lists all kinds under "Notices".
   std::string what;
   errc code = errc::none;
   std::string node;    ///< this node

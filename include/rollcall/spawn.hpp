@@ -17,7 +17,7 @@
 // actors that `await_all_actors_done()` waits for.
 //
 // When a monitor fires, even after `kill`, the actor's name, port, shards and callbacks have been
-// released, so a supervisor can spawn it again at once. See "Supervision" in docs/guide.md.
+// released, so a supervisor can spawn it again at once. See "Supervision" in docs/cpp/service.md.
 //
 // In CAF's deterministic test fixture, a tracker uses no thread and follows the fixture's clock.
 #pragma once

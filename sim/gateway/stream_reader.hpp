@@ -1,4 +1,4 @@
-// A backend that follows one topic through the real `followers`, as docs/following.md says, and
+// A backend that follows one topic through the real `followers`, as docs/web/backends.md says, and
 // checks G12 and the rules for histories after each event.
 #pragma once
 

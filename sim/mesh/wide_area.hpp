@@ -23,7 +23,7 @@ struct site_settings {
   millis link_grace{3000};
 };
 
-/// Returns the settings that docs/operation.md recommends for distant sites.
+/// Returns the settings that docs/operating/cluster.md recommends for distant sites.
 site_settings settings_for_distant_sites();
 
 /// Two sites are 300 ms of round trip apart, and 5 % of the packets between them are lost. One node

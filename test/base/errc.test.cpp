@@ -58,8 +58,8 @@ TEST_CASE("errc: every code is described by one sentence of its own that says wh
   }
 }
 
-TEST_CASE("errc: docs/errors.md has the same table") {
-  auto docs = read("docs/errors.md");
+TEST_CASE("errc: docs/reference/errors.md has the same table") {
+  auto docs = read("docs/reference/errors.md");
   std::string want;
   auto names = enumerators();
   for (std::size_t i = 0; i < names.size(); ++i)

@@ -4,7 +4,7 @@
 // in; rollcall_sim, test_exhaustive_canaries and test_mesh_canaries link the result (the library
 // rollcall_canaries), and enable one bug at a time. The sources of the product have no switches.
 //
-// docs/canaries.md describes each bug and the check that catches it.
+// docs/internals/seeded-bugs.md describes each bug and the check that catches it.
 #pragma once
 
 #include <cstdint>

@@ -54,7 +54,7 @@ enum class foreign_topics : bool { reject, ignore };
 foreign_topics foreign_topics_of(const gateway_options&) noexcept;
 
 /// Reads the claims `sub`, `exp`, `nbf` and `topics`, and keeps all for handlers. `claims`: the payload of the token, as JSON
-/// text. Returns what is wrong if a claim has another form than docs/authentication.md describes.
+/// text. Returns what is wrong if a claim is not as docs/web/authentication.md describes it.
 std::variant<grant, std::string> read_claims(std::string_view claims,
                                              foreign_topics = foreign_topics::reject);
 

@@ -1,5 +1,5 @@
 // The simulation of rollcall, for tests of applications: whole clusters in one thread, on virtual
-// time, from a seed. See docs/simulation.md.
+// time, from a seed. See docs/internals/simulation.md.
 //
 // Link rollcall::simulation. For tests only: names may change between minor versions.
 #pragma once

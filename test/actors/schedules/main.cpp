@@ -1,4 +1,4 @@
-// Checks the contract of the actors (docs/guide.md, "Supervision") with random schedules.
+// Checks the contract of the actors (docs/cpp/service.md, "Supervision") with random schedules.
 //
 //     test_schedules FIRST_SEED COUNT
 //

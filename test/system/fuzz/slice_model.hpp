@@ -1,5 +1,5 @@
-// A simple model of a copy of a slice, as docs/protocol.md describes it: a list of known intervals,
-// and a map of living presences. Shares no code with crdt/.
+// A simple model of a copy of a slice, as docs/internals/protocol.md describes it: a list of
+// known intervals, and a map of living presences. Shares no code with crdt/.
 #pragma once
 
 #include "crdt/delta.hpp"

@@ -1,5 +1,5 @@
 # The bugs that are built into one copy of the sources, to show that the tests find them
-# (docs/canaries.md).
+# (docs/internals/seeded-bugs.md).
 #
 #   canary(<bug> <file> <text of the file> <the same with the bug in it, behind its switch>)
 #

@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""Checks that docs/api.md names everything that the public headers offer, and nothing else.
+"""Checks that docs/reference/api.md names everything that the public headers offer, and nothing else.
 
     api_documented.py ROOT
 
@@ -75,7 +75,7 @@ def offered(headers: list[Path]) -> Iterator[tuple[str, str]]:
 
 def main() -> int:
     root = Path(sys.argv[1])
-    page = (root / "docs/api.md").read_text(encoding="utf-8")
+    page = (root / "docs/reference/api.md").read_text(encoding="utf-8")
     spans = " ".join(re.findall(r"`([^`\n]+)`", page))
     named = set(re.findall(r"\w+\.hpp", spans)) | set(re.findall(r"\w+", spans))
     wanted = sorted(set(offered(sorted((root / "include/rollcall").glob("*.hpp")))))
@@ -90,8 +90,8 @@ def main() -> int:
     samples = {"track_msg", "count_keys", "update", "start_cluster", "node_down", "peer_up"}
     faults += [f"this test did not find {name} in the headers" for name in samples - names]
     for fault in faults:
-        print(f"docs/api.md: {fault}", file=sys.stderr)
-    print(f"docs/api.md: {len(names)} names, {len(faults)} faults")
+        print(f"docs/reference/api.md: {fault}", file=sys.stderr)
+    print(f"docs/reference/api.md: {len(names)} names, {len(faults)} faults")
     return 1 if faults else 0
 
 

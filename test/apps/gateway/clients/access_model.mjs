@@ -1,4 +1,4 @@
-// Who may do what, as SECURITY.md and docs/authentication.md say it, and random cases for that.
+// Who may do what, as SECURITY.md and docs/web/authentication.md say it, and random cases for that.
 //
 // A rule is { permissions, topic, condition?: [claim, value?], guests? }. A caller is { claims? },
 // or has `invalid` or `origin`.

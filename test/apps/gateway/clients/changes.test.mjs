@@ -66,7 +66,7 @@ const brief = ({ event, topic, key, first, last, reason }) => [event, topic, key
 
 // Runs the command that the manual shows, for another address.
 function documentedCurl(t, url, more = "") {
-  const page = readFileSync(process.env.ROLLCALL_DOCS + "/following.md", "utf8")
+  const page = readFileSync(process.env.ROLLCALL_DOCS + "/web/backends.md", "utf8")
   const command = page.match(/```sh\n(curl .*)\n/)[1].replace("http://127.0.0.1:4000", url)
   const child = spawn("sh", ["-c", `exec ${command} ${more}`], { stdio: ["ignore", "pipe", "ignore"] })
   t.after(() => child.kill())

@@ -1,4 +1,4 @@
-// The rolling restart of docs/upgrades.md: three gateways behind the manual's nginx, with TLS and tokens.
+// The rolling restart of docs/operating/deploying.md: three gateways behind the manual's nginx, with TLS and tokens.
 import test from "node:test"
 import assert from "node:assert/strict"
 import { setTimeout as sleep } from "node:timers/promises"
@@ -125,7 +125,7 @@ test("a rolling upgrade shows nobody as offline, and loses no lease", { skip: !o
 
 // Runs the quickstart's script, and then a recipe. Only its socket differs. Returns the page's objects.
 function manualPage(proxy, key, authToken, recipe = "") {
-  const script = manualBlocks("Quickstart", "gateway.md")[0].match(/phoenix\.mjs"\n([^]*)<\/script>/)[1]
+  const script = manualBlocks("Quickstart", "web/browsers.md")[0].match(/phoenix\.mjs"\n([^]*)<\/script>/)[1]
   class ProxiedSocket extends Socket {
     constructor(_, options) { super(`wss://${proxy.http}/socket`, { ...options, transport: PageSocket, authToken }) }
   }
@@ -142,7 +142,7 @@ for (const seedCount of [1, 3])
     const all = await cluster(t, { seedCount, args: [...provider.options, "--alone-after", "1min", "--max-presences-per-topic", `${roomSize}`] })
     const proxy = await documentedProxy(t, "nginx", all, tls)
     const open = (key, recipe) => manualPage(proxy, key, signer.token({ sub: key }), recipe)
-    const pages = users.map(key => open(key, manualBlocks("Set a status", "gateway.md")[0]))
+    const pages = users.map(key => open(key, manualBlocks("Set a status", "web/browsers.md")[0]))
     t.after(() => pages.forEach(x => x.socket.disconnect()))
     const notBusy = metasOf => users.filter(key => !metasOf(key)?.length || metasOf(key).some(x => x.status !== "busy"))
     const check = (viewer, metasOf) => wrong.push(...notBusy(metasOf).map(key => `${viewer} has ${key} as ${JSON.stringify(metasOf(key))}`))

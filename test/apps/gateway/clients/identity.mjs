@@ -19,7 +19,7 @@ export function file(text) {
 }
 
 // Returns the fenced blocks under a heading of a page in docs/.
-export function manualBlocks(heading, name = "authentication.md") {
+export function manualBlocks(heading, name = "web/authentication.md") {
   const page = readFileSync(`${process.env.ROLLCALL_DOCS}/${name}`, "utf8")
   const section = page.split(/^#{2,} /m).find(x => x.startsWith(heading + "\n"))
   return [...section.matchAll(/^```\w+\n([^]*?)^```/gm)].map(x => x[1])

@@ -83,7 +83,7 @@ test("the manual's loop brings a device back after a restart of a lone gateway, 
   let a = await gateway(...args), running = true
   t.after(() => { running = false; return a.stop() })
   const faster = (resume, ms) => setTimeout(() => running && resume(), ms / 100)
-  const [loop] = manualBlocks("Leases", "gateway-protocol.md")
+  const [loop] = manualBlocks("Leases", "reference/gateway-protocol.md")
   const stayPresent = new Function("setTimeout", "console", loop + "return stayPresent")(faster, { error() {} })
   const deleted = "/api/leases/" + (await ask(a, "POST", "/api/topics/devices/presences", { ttl: "10min" })).lease
   assert.equal((await ask(a, "DELETE", deleted)).status, 200)

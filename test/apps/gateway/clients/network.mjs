@@ -101,11 +101,11 @@ const fetchTrusting = ca => (url, { method, headers, body, signal } = {}) => new
     x => resolve(new Response(Readable.toWeb(x), { status: x.statusCode, headers: x.headers }))).on("error", reject).end(body)
 })
 
-// Runs a proxy with the configuration that docs/behind-a-proxy.md shows, with these gateways. It uses
+// Runs a proxy with the configuration that docs/operating/proxies.md shows, with these gateways. It uses
 // TLS only if nginx gets a certificate, `tls`. Returns the address of the gateways behind it.
 export async function documentedProxy(t, name, gateways, tls) {
   const port = await freePort(), folder = mkdtempSync(tmpdir() + "/rollcall-"), file = folder + "/settings"
-  const page = readFileSync(process.env.ROLLCALL_DOCS + "/behind-a-proxy.md", "utf8")
+  const page = readFileSync(process.env.ROLLCALL_DOCS + "/operating/proxies.md", "utf8")
   const shown = page.match(new RegExp("```" + name + "\n([^]*?)```"))[1]
     .replace(/^.*127\.0\.0\.1:4010.*\n/gm, "")
     .replace(/^.*127\.0\.0\.1:4000.*\n/gm, line => gateways.map((x, i) => line.replace("127.0.0.1:4000", x.http).replace("web1", "web" + i)).join(""))

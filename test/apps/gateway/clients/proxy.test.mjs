@@ -1,4 +1,4 @@
-// Behind nginx, with the configuration that docs/behind-a-proxy.md shows: only its addresses and
+// Behind nginx, with the configuration that docs/operating/proxies.md shows: only its addresses and
 // files are replaced.
 import test from "node:test"
 import assert from "node:assert/strict"
@@ -28,7 +28,7 @@ writeFileSync(secret, "0123456789abcdef0123456789abcdef")
 
 // Starts nginx before the gateway `a`, and before `b`, if there is one.
 async function proxy(t, port, a, b) {
-  const page = readFileSync(process.env.ROLLCALL_DOCS + "/behind-a-proxy.md", "utf8")
+  const page = readFileSync(process.env.ROLLCALL_DOCS + "/operating/proxies.md", "utf8")
   let shown = page.match(/```nginx\n([^]*?)```/)[1]
   const replace = (from, to) => {
     assert.ok(shown.includes(from), `the page has ${from}`)

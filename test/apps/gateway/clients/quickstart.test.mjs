@@ -1,4 +1,4 @@
-// The quickstart of docs/gateway.md, in a real browser. Only its ports are replaced.
+// The quickstart of docs/web/browsers.md, in a real browser. Only its ports are replaced.
 import test from "node:test"
 import assert from "node:assert/strict"
 import { spawn } from "node:child_process"
@@ -18,7 +18,7 @@ if (!executablePath) {
 test("two tabs of the quickstart list each other, and a hidden tab reconnects", async t => {
   const folder = mkdtempSync(tmpdir() + "/rollcall-"), ports = { 4000: await freePort(), 8080: await freePort() }
   t.after(() => rmSync(folder, { recursive: true }))
-  const [html, script] = manualBlocks("Quickstart", "gateway.md").map(x => x.replace(/4000|8080/g, port => ports[port]))
+  const [html, script] = manualBlocks("Quickstart", "web/browsers.md").map(x => x.replace(/4000|8080/g, port => ports[port]))
   writeFileSync(folder + "/index.html", html)
   const [install, ...commands] = script.split("\n")
   assert.equal(install, "npm install phoenix@" + JSON.parse(readFileSync("package.json")).dependencies.phoenix)

@@ -1,4 +1,4 @@
-// The recipes of docs/gateway.md and docs/following.md, as they are printed there.
+// The recipes of docs/web/browsers.md and docs/web/backends.md, as they are printed there.
 import test from "node:test"
 import assert from "node:assert/strict"
 import { once } from "node:events"
@@ -21,7 +21,7 @@ async function started(t, ...args) {
 test("a backend learns who is online in a large room, and who may enter it", async t => {
   const a = await started(t)
   await a.ask("track_many", { as: "crowd", topic: "room:1", keys: [0, 2500] })
-  const code = ["Ask who is online", "Limit the size of a room"].map(x => manualBlocks(x, "gateway.md")[0]).join("")
+  const code = ["Ask who is online", "Limit the size of a room"].map(x => manualBlocks(x, "web/browsers.md")[0]).join("")
   const { whoIsOnline, mayEnter } = new Function(code.replace("127.0.0.1:4000", a.http) + "return { whoIsOnline, mayEnter }")()
   assert.equal((await whoIsOnline("room:1")).size, 2500)
   assert.ok(await mayEnter("room:1", "k999", 2500))
@@ -32,7 +32,7 @@ test("a backend learns who is online in a large room, and who may enter it", asy
 test("others see who is typing, until that user pauses", async t => {
   const a = await started(t)
   const recipe = new Function("input", "channel", "presence", "show", "meta",
-    manualBlocks("Set a status", "gateway.md")[0] + manualBlocks("Show who is typing", "gateway.md")[0])
+    manualBlocks("Set a status", "web/browsers.md")[0] + manualBlocks("Show who is typing", "web/browsers.md")[0])
   const [ada, bob] = ["ada", "bob"].map(key => {
     const socket = connect(a), page = { input: new EventTarget(), ...join(socket, "room:1", { key }) }
     t.after(() => socket.disconnect())
@@ -93,7 +93,7 @@ for (const language of languages)
   })
 
 test("with the rules for the topic online, only the backend gets its changes", async t => {
-  const secret = "s".repeat(32), rules = readFileSync(process.env.ROLLCALL_DOCS + "/following.md", "utf8").match(/(?<=^allow = ).*/gm)
+  const secret = "s".repeat(32), rules = readFileSync(process.env.ROLLCALL_DOCS + "/web/backends.md", "utf8").match(/(?<=^allow = ).*/gm)
   const a = await started(t, "--jwt-secret-file", file(secret), ...rules.flatMap(x => ["--allow", x]))
   const signed = claims => token({ ...claims, exp: Math.floor(Date.now() / 1000) + 3600 }, { secret })
   const { rows } = lastSeenReader(t, "JavaScript", a.url, "online", { token: signed({ role: "backend" }) })

@@ -16,7 +16,7 @@ import { languages, lastSeenReader } from "./readers.mjs"
 exitAfterTests()
 
 const bin = dirname(process.env.ROLLCALL)
-const printed = heading => manualBlocks(heading, "gateway.md")[0]
+const printed = heading => manualBlocks(heading, "web/browsers.md")[0]
 const sorted = all => [...all].sort().join()
 const matchOptions = readFileSync(process.env.ROLLCALL_DOCS + "/../examples/match.cpp", "utf8").match(/--leave-grace \w+/)?.[0].split(" ") ?? []
 

@@ -1,4 +1,4 @@
-// The example of docs/virtual-cluster.md.
+// The example of docs/cpp/virtual-cluster.md.
 #include <iostream>
 #include <rollcall/rollcall.hpp>
 #include <rollcall/testing.hpp>

@@ -1,4 +1,4 @@
-// Devices claim their keys on any node, and are asked from any node. It checks docs/keys.md.
+// Devices claim their keys on any node, and are asked from any node. It checks docs/cpp/keys.md.
 #include "test/system/virtual/runs/run.hpp"
 
 namespace runs {

@@ -1,5 +1,5 @@
 // Shows that a virtual cluster is true to production: its observers are told what those of real
-// processes are told. The virtual times must be those of "Failures" in docs/concepts.md.
+// processes are told. The virtual times must be those of "Failures" in docs/guarantees.md.
 //
 //     test_story virtual SEEDS
 //     test_story sockets
