@@ -13,18 +13,20 @@ constexpr instant drained_retry{20};
 constexpr instant max_join_wait{3000};
 /// A peer that leaves so many requests without a response must offer the slice again.
 constexpr int max_unanswered = 4;
+/// A peer that hangs delays `op_await_drained` by twice this time.
+constexpr instant drain_round_timeout{3000};
 
 } // namespace
 
 void drain_transfer::hear(peer& p, const frame& f) {
-  ctx_.starting_until = std::min(ctx_.starting_until, ctx_.now + starting_period);
+  table_.note_frame();
   if (f.drained_request && p.link.up) respond(p, f);
   // A frame that does not name us is meant for an earlier incarnation.
   if (f.drained_response && find_clock(f.clocks, ctx_.st.self()) != nullptr) {
     p.drained_read = f.read_proof;
     on_response(f);
   }
-  if (ctx_.now >= ctx_.starting_until) return;
+  if (!table_.is_starting()) return;
   for (const auto& [slice, prefix] : f.drained_offers)
     if (is_wanted(slice) && wanted_.size() < format::max_leaving)
       wanted_[slice].insert(f.from.name);
@@ -77,15 +79,15 @@ void drain_transfer::respond(peer& p, const frame& f) {
       response.left = *until - ctx_.now;
   }
   if (response.left > instant{0} && has_merged(request.merged)) {
-    const auto& table = ctx_.st.table();
+    const auto& presences = ctx_.st.table();
     auto piece =
-        crdt::cut_part(*copy, table, request.from, response.end, 0,
+        crdt::cut_part(*copy, presences, request.from, response.end, 0,
                        {std::min(ctx_.cutting.max_frame_presences, format::max_births), max_bytes});
     std::erase_if(piece.adds, [&](const auto& x) { return copy->pending.contains(x.dot); });
     has_more = piece.y < response.end;
     piece.answer = {ctx_.st.self(), response.end};
     for (const auto& presence : piece.adds)
-      if (table.taken(copy->living.find(presence.dot))) response.moved.push_back(presence.dot);
+      if (presences.taken(copy->living.find(presence.dot))) response.moved.push_back(presence.dot);
     response.merged = merged_clocks(false);
     reply.deltas.push_back({copy->id, std::move(piece), std::max(copy->as_of, copy->highest())});
   } else {
@@ -121,8 +123,7 @@ bool drain_transfer::is_arriving(const replica_id& slice) const {
 
 /// A peer has no say in a slice that we have, unless its owner has announced a drain.
 bool drain_transfer::is_wanted(const replica_id& slice) const {
-  if (drains_.is_draining() || slice == ctx_.st.self() || ctx_.known_drains.is_settled(slice))
-    return false;
+  if (drains_.is_draining() || slice == ctx_.st.self() || table_.is_settled(slice)) return false;
   return ctx_.st.any_copy(slice) == nullptr || drains_.end_of_drain(slice);
 }
 
@@ -195,7 +196,7 @@ void drain_transfer::on_response(const frame& f) {
   const bool fits = piece != nullptr && delta.slice == request.slice && piece->a == 0
                     && piece->x == request.from && piece->y > piece->x;
   if (!fits || !apply(delta, response) || piece->y >= response.end) {
-    ctx_.known_drains.settle(request.slice, ctx_.now);
+    table_.settle(request.slice);
     wanted_.erase(request.slice);
     return end_transfer();
   }
@@ -215,7 +216,7 @@ bool drain_transfer::apply(const crdt::delta& piece, const drained_response& res
   }
   auto& changes = ctx_.report_of(piece.slice);
   if (find_owner(piece.slice) == nullptr) {
-    const auto merged = ctx_.st.merge_hidden(ctx_.dropped.without_leaves(piece), changes);
+    const auto merged = ctx_.st.merge_hidden(table_.without_leaves(piece), changes);
     if (merged.exceeded != crdt::limit::none) {
       lives_.keep_out(piece.slice, option_name(merged.exceeded));
       return false;
@@ -239,6 +240,54 @@ void drain_transfer::end_transfer() {
   open_.reset();
   ctx_.st.record_joins(false);
   ctx_.deadlines.clear(due::drained);
+}
+
+// -- the wait for presences that no peer passes on ------------------------------
+
+void drain_transfer::on(const op_await_drained&) {
+  if (check_) return;
+  check_ = drain_check{ctx_.now + ctx_.opt.permdown_period}; // No drain lasts longer.
+  begin_drain_round();
+}
+
+void drain_transfer::retry() {
+  if (check_ && !check_->is_done() && check_->sync == 0) begin_drain_round();
+}
+
+void drain_transfer::begin_drain_round() {
+  std::vector<std::string> names;
+  for (auto& [name, p] : ctx_.peers.in_order())
+    if (p.link.up && p.up() && p.sync.support != sync_support::by_pull) names.push_back(name);
+  check_->is_clean = true;
+  check_->sync = syncer_.open_sync(names, drain_round_timeout);
+}
+
+void drain_transfer::compare_leaving(const frame& f) {
+  if (!check_ || check_->sync == 0) return;
+  for (const auto& [whose, clock] : f.leaving) {
+    if (whose == ctx_.st.self() || table_.is_settled(whose) || ctx_.st.shown_prefix(whose) >= clock)
+      continue;
+    check_->is_clean = false;
+    check_->missing = f.from.name + " still lists presences that " + whose.name
+                      + " has left behind, and they have not moved or expired yet";
+  }
+}
+
+void drain_transfer::end_drain_round() {
+  check_->sync = 0;
+  if (!check_->is_clean && ctx_.now < check_->deadline) {
+    check_->clean_rounds = 0;
+    if (!ctx_.deadlines.at(due::sync)) ctx_.deadlines.set(due::sync, ctx_.now + sync_retry);
+    return;
+  }
+  ++check_->clean_rounds;
+  if (!check_->is_done()) begin_drain_round();
+}
+
+std::string drain_transfer::missing() const {
+  if (check_ && check_->is_done()) return {};
+  if (check_ && !check_->missing.empty()) return check_->missing;
+  return "the peers have not said yet whether they list presences of a drained node";
 }
 
 } // namespace rollcall::cluster

@@ -7,9 +7,16 @@
 //   - The request names the joins that we had merged, and the peer responds once it has them, too.
 //   - The response names the joins that the peer had merged. They take over nothing here.
 //   - All other joins take over here. The store records those that arrive before the piece.
+//
+// A peer of a release before 0.11.0 does not pass on drained presences, and no peer passes on
+// those of a crashed node during `link_grace`. A node that starts waits until they have moved or
+// expired.
+//
+// It also waits if it has the slice, but with takeovers: all presences look new to a node that
+// starts, so an old one may have hidden a presence that the peers still show.
 #pragma once
 
-#include "cluster/gossip/peer_lives.hpp"
+#include "cluster/gossip/syncer.hpp"
 
 #include <map>
 #include <optional>
@@ -18,12 +25,34 @@
 
 namespace rollcall::cluster {
 
+/// The state of `op_await_drained`.
+struct drain_check {
+  /// The first round shows that the presences have moved. The second one fetches the presences that
+  /// have replaced them, which may belong to a peer that responded earlier in the first round.
+  static constexpr int rounds_needed = 2;
+
+  instant deadline{0};
+  std::uint64_t sync = 0; ///< The number of the round in flight, or 0.
+  int clean_rounds = 0;   ///< Consecutive rounds in which nothing was missing.
+  bool is_clean = true;   ///< Nothing was missing in the round in flight so far.
+  std::string missing{};  ///< The text for people.
+
+  bool is_done() const noexcept { return clean_rounds >= rounds_needed; }
+};
+
 class drain_transfer {
 public:
   drain_transfer(shard_context& ctx, sender& sending, puller& pulling, drains& draining,
-                 peer_lives& peers)
-      : ctx_(ctx), sender_(sending), puller_(pulling), drains_(draining), lives_(peers) {}
+                 peer_lives& peers, syncer& syncing)
+      : ctx_(ctx),
+        sender_(sending),
+        puller_(pulling),
+        drains_(draining),
+        lives_(peers),
+        syncer_(syncing) {}
 
+  drain_table& table() noexcept { return table_; }
+  void on_tick() { table_.forget_expired(); }
   /// Call it for each frame of a peer that is up.
   void hear(peer&, const frame&);
   /// Sends the request that is due, if any.
@@ -35,6 +64,16 @@ public:
   bool waits_for(const peer_life&) const;
   /// Returns true if a piece has just arrived. That is progress for all peers that we wait for.
   bool is_receiving() const noexcept { return ctx_.now < receiving_until_; }
+
+  // -- the wait for presences that no peer passes on
+  void on(const op_await_drained&);
+  /// Starts the next round if one is needed.
+  void retry();
+  /// Call it for each response to a sync.
+  void compare_leaving(const frame&);
+  bool is_round(std::uint64_t sync) const noexcept { return check_ && check_->sync == sync; }
+  void end_drain_round();
+  std::string missing() const;
 
 private:
   struct transfer {
@@ -60,12 +99,16 @@ private:
   bool apply(const crdt::delta&, const drained_response&);
   void drop_source();
   void end_transfer();
+  void begin_drain_round();
 
   shard_context& ctx_;
   sender& sender_;
   puller& puller_;
   drains& drains_;
   peer_lives& lives_;
+  syncer& syncer_;
+  drain_table table_{ctx_};
+  std::optional<drain_check> check_;
   std::map<replica_id, std::set<std::string>> wanted_; ///< with the peers that have offered it
   std::optional<transfer> open_;                       ///< Its slice is in `wanted_`.
   std::uint64_t requests_ = 0;

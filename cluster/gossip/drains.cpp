@@ -62,8 +62,7 @@ void drains::hear_drain_fields(peer& p, const frame& f) {
 /// end is remembered.
 void drains::hear_of_drain(peer_life& life, instant left) {
   const auto until = ctx_.now + std::min<instant>(left, ctx_.opt.permdown_period);
-  if (!life.lease && life.is_synced()) ctx_.known_drains.settle(life.id, ctx_.now);
-  if (!life.lease) ctx_.known_drains.note_unsettled(life.id, ctx_.now);
+  if (!life.lease) known_drains_.note_drain(life);
   life.lease = life.lease ? std::min(*life.lease, until) : until;
   if (life.lease_over) return;
   ctx_.st.set_leaving(life.id, true);
@@ -95,8 +94,7 @@ std::optional<instant> drains::lease_of_ended(const peer& p, leave_reason why) c
 
 void drains::linger_or_drop(const peer& p, bool final, leave_reason why) {
   const auto& id = p.life->id;
-  if (ctx_.now < ctx_.starting_until && !ctx_.known_drains.is_settled(id))
-    ctx_.dropped.remember(*p.life->copy, ctx_.st.table(), ctx_.opt.limits, ctx_.now);
+  known_drains_.note_dropped(*p.life->copy);
   if (const auto until = lease_of_ended(p, why); final && until && *until > ctx_.now) {
     if (lingering_.size() >= ctx_.opt.limits.max_replicas) evict_lingering();
     forget_lingering_of(id.name);

@@ -11,7 +11,8 @@ namespace rollcall::cluster {
 
 class drains {
 public:
-  drains(shard_context& ctx, sender& sending) : ctx_(ctx), sender_(sending) {}
+  drains(shard_context& ctx, sender& sending, drain_table& known)
+      : ctx_(ctx), sender_(sending), known_drains_(known) {}
 
   void on(const op_drain&);
   bool is_draining() const noexcept { return drain_.has_value(); }
@@ -49,6 +50,7 @@ private:
 
   shard_context& ctx_;
   sender& sender_;
+  drain_table& known_drains_;
   std::optional<instant> drain_;           ///< while we drain: the end of our lease
   std::optional<instant> drain_wait_ends_; ///< with `drain_`: the drain is answered by then
   bool drained_ = false;                   ///< our lease is over

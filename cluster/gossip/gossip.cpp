@@ -2,7 +2,6 @@
 #include "cluster/gossip/gossip.hpp"
 
 #include "cluster/gossip/drain_transfer.hpp"
-#include "cluster/gossip/drained_wait.hpp"
 #include "cluster/gossip/local_presences.hpp"
 #include "cluster/gossip/own_life.hpp"
 #include "cluster/gossip/receiver.hpp"
@@ -42,7 +41,7 @@ struct gossip::impl {
   void on(const op_drain& e) { drains_.on(e); }
   void on(const op_sync& e) { syncer_.on(e); }
   void on(const op_push& e) { sender_.on(e); }
-  void on(const op_await_drained& e) { drained_wait_.on(e); }
+  void on(const op_await_drained& e) { drain_transfer_.on(e); }
   void on(const op_release_leaves& e) { receiver_.on(e); }
   void on(const op_restart& e) {
     own_life_.on(e);
@@ -64,20 +63,19 @@ struct gossip::impl {
   void finish();
   void finish_syncs();
 
-  // A part uses only parts above it.
+  // A part uses only parts above it, except that `drain_transfer` is built first to lend its table.
   shard_context ctx_;
-  sender sender_{ctx_};
+  drain_transfer drain_transfer_{ctx_, sender_, puller_, drains_, lives_, syncer_};
+  sender sender_{ctx_, drain_transfer_.table()};
   responder responder_{ctx_};
   puller puller_{ctx_, sender_};
-  drains drains_{ctx_, sender_};
+  drains drains_{ctx_, sender_, drain_transfer_.table()};
   peer_lives lives_;
   receiver receiver_{ctx_, sender_, puller_, drains_, lives_};
   claims claims_{ctx_, sender_, lives_};
   local_presences local_{ctx_, sender_, drains_, lives_, claims_};
   own_life own_life_{ctx_, sender_, drains_, lives_};
   syncer syncer_{ctx_, sender_, puller_, lives_};
-  drain_transfer drain_transfer_{ctx_, sender_, puller_, drains_, lives_};
-  drained_wait drained_wait_{ctx_, syncer_};
   bool closed = false; ///< said bye
 };
 
@@ -104,11 +102,11 @@ void gossip::impl::finish() {
 void gossip::impl::finish_syncs() {
   syncer_.report_progress();
   if (!ctx_.deadlines.at(due::sync)) return;
-  if (syncer_.retry_if_due()) drained_wait_.retry();
+  if (syncer_.retry_if_due()) drain_transfer_.retry();
   for (auto results = syncer_.take_results(); !results.empty(); results = syncer_.take_results())
     for (auto& result : results)
-      if (drained_wait_.is_round(result.number))
-        drained_wait_.end_drain_round();
+      if (drain_transfer_.is_round(result.number))
+        drain_transfer_.end_drain_round();
       else
         ctx_.out.synced.push_back(std::move(result));
 }
@@ -143,8 +141,7 @@ void gossip::impl::on(const tick& e) {
   drains_.check_leases();
   lives_.check_freshness();
   lives_.forget_ended();
-  ctx_.known_drains.forget_expired(ctx_.st, ctx_.now);
-  ctx_.dropped.forget_expired(ctx_.st, ctx_.now);
+  drain_transfer_.on_tick();
 }
 
 void gossip::impl::on(const timer_due& e) {
@@ -183,7 +180,7 @@ void gossip::impl::on(const frame_in& e) {
   if (f.clock_ahead || ours != nullptr) p->hears_us = !f.clock_ahead;
   if (f.clock_ahead) own_life_.hear_of_our_clock();
   sender_.hear_ack(*p, f, ours);
-  if (syncer_.hear_sync(*p, f, ours)) drained_wait_.compare_leaving(f);
+  if (syncer_.hear_sync(*p, f, ours)) drain_transfer_.compare_leaving(f);
   if (auto clock = find_clock(f.clocks, f.from)) {
     puller_.hear_clock(*p, *clock);
     // A frame that names us was sent after we started.
@@ -250,7 +247,7 @@ actions gossip::step(const event& ev, instant now) {
 void gossip::publish() { impl_->ctx_.st.publish(); }
 bool gossip::draining() const noexcept { return impl_->drains_.is_draining(); }
 bool gossip::drain_waits() const { return !impl_->closed && impl_->drains_.drain_waits(); }
-std::string gossip::missing_drained() const { return impl_->drained_wait_.missing(); }
+std::string gossip::missing_drained() const { return impl_->drain_transfer_.missing(); }
 bool gossip::has_unsent_changes() const noexcept { return impl_->sender_.has_unsent(); }
 void gossip::take_back(actions x) noexcept { impl_->ctx_.take_back(x); }
 const replica_id& gossip::self() const noexcept { return impl_->ctx_.st.self(); }

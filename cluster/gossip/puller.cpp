@@ -70,7 +70,7 @@ void puller::ask(peer& p, std::optional<answer_position> at) {
   f.at = std::move(at);
   f.read_proof = p.pull.read();
   f.answers_syncs = true;
-  f.drained_offers = ctx_.drained_offers(p);
+  f.drained_offers = sender_.drained_offers(p);
   ctx_.box.send(p.life->id.name, f);
 }
 

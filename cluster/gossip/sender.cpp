@@ -246,7 +246,7 @@ frame sender::heartbeat_to(const peer& p) const {
   if (p.up()) f.clocks.emplace_back(p.life->id, p.life->copy->prefix);
   f.answers_syncs = true;
   f.drain_heard = p.up() && p.life->lease;
-  f.drained_offers = ctx_.drained_offers(p);
+  f.drained_offers = drained_offers(p);
   return f;
 }
 

@@ -4,7 +4,7 @@
 // otherwise once per flush window. A dispatch or a sync *pushes* them before the window ends.
 #pragma once
 
-#include "cluster/gossip/shard_context.hpp"
+#include "cluster/gossip/drain_table.hpp"
 
 #include <cstdint>
 #include <optional>
@@ -14,7 +14,7 @@ namespace rollcall::cluster {
 
 class sender {
 public:
-  explicit sender(shard_context& ctx) : ctx_(ctx) {}
+  sender(shard_context& ctx, const drain_table& known) : ctx_(ctx), known_drains_(known) {}
 
   /// Call it for the changes of each operation.
   void note_changes();
@@ -37,6 +37,8 @@ public:
 
   frame heartbeat() const;               ///< the own clock and sum
   frame heartbeat_to(const peer&) const; ///< and what is acknowledged to it
+  /// Each frame that names the peer must have these offers, since it may make the peer ready.
+  clock_list drained_offers(const peer& p) const { return known_drains_.offers(p); }
   clock_list::value_type own_clock() const;
   crdt::clock_value flushed() const noexcept { return flushed_; }
   bool has_unsent() const noexcept { return ctx_.st.clock() != flushed_; }
@@ -58,6 +60,7 @@ private:
   std::optional<instant> drain_left() const;
 
   shard_context& ctx_;
+  const drain_table& known_drains_;
   crdt::clock_value flushed_ = 0; ///< the open delta is (flushed_, st.clock()]
   std::uint64_t flushed_sum_ = 0; ///< of the own slice at that clock
   /// The wall clock when the first change of the open delta was made; 0: unknown.

@@ -2,8 +2,6 @@
 #pragma once
 
 #include "cluster/gossip/deadlines.hpp"
-#include "cluster/gossip/drain_table.hpp"
-#include "cluster/gossip/dropped_copies.hpp"
 #include "cluster/gossip/peer.hpp"
 
 #include <array>
@@ -39,11 +37,6 @@ public:
   }
   void touch(std::string_view name);
   void sweep_piece();
-  /// Each frame that names the peer must have these offers, since it may make the peer ready.
-  clock_list drained_offers(const peer& p) const {
-    const bool is_starting = p.up() && now - p.life->first_frame < starting_period;
-    return is_starting ? known_drains.offers(st, now) : clock_list{};
-  }
   void take_back(actions&) noexcept;
   crdt::answer_id next_answer_id() { return {st.self(), ++answers_}; }
   void hear_wall_clock(std::uint64_t us); ///< at `now`; 0: unknown
@@ -57,10 +50,6 @@ public:
   outbox box{stats};
   peer_map peers;
   deadline_table deadlines;
-  drain_table known_drains;
-  dropped_copies dropped;
-  /// It accepts offers of drained slices until then. Its first frame sets that time.
-  instant starting_until = instant::max();
 
   // of the step under way
   instant now{0};
