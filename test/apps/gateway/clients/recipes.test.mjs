@@ -5,6 +5,7 @@ import { once } from "node:events"
 import { readFileSync } from "node:fs"
 import { EventSource } from "eventsource"
 import { RealtimeClient } from "@supabase/realtime-js"
+import { createClient } from "@supabase/supabase-js"
 import { WebSocket, connect, gateway, join, member, named, raw, token, until } from "./harness.mjs"
 import { file, manualBlocks } from "./identity.mjs"
 import { exitAfterTests } from "./network.mjs"
@@ -109,6 +110,20 @@ test("with the rules for the topic online, only the backend gets its changes", a
   for (const n of [1, 2]) assert.equal(await channel.track({ n }), "ok")
   const listed = await fetch(`${a.url}/api/topics/realtime:online?token=${signed({ role: "backend" })}`)
   assert.deepEqual([(await listed.json()).count, channel.presenceState()], [1, {}])
+})
+
+test("supabase-js joins with the token of another client's session", async t => {
+  const secret = "s".repeat(32)
+  const a = await started(t, "--jwt-secret-file", file(secret), "--allow", "read, track on realtime:*")
+  const session = { access_token: token({ sub: "ada", exp: Math.floor(Date.now() / 1000) + 3600 }, { secret }) }
+  const project = { auth: { getSession: async () => ({ data: { session } }) } }
+  const createInNode = (url, key, options) => createClient(url, key, { ...options, realtime: { transport: WebSocket } })
+  const code = manualBlocks("supabase-js", "web/browsers.md")[0].replace("127.0.0.1:4000", a.http)
+  const recipe = new Function(`return async (createClient, supabase, show) => { ${code} return gateway }`)()
+  let online
+  const client = await recipe(createInNode, project, keys => { online = keys.join() })
+  t.after(() => client.realtime.disconnect())
+  await until(() => online === "ada", "ada is listed")
 })
 
 test("no text of a user puts a line break into a stream", async t => {
