@@ -1,13 +1,9 @@
 // The messages that a shard receives from itself, and the bookkeeping that keeps them few.
 //
-// CAF cannot cancel a delayed message on every version. So each message of a timer carries its
-// deadline, and is ignored if the timer has another one by then. A timer that returns to an earlier
-// deadline reuses the message that is still in flight.
-//
 // Pure: no actor, no clock. Thread-safety: none, except for `post_by`.
 #pragma once
 
-#include "base/instant.hpp"
+#include "cluster/gossip/timer_table.hpp"
 #include "rollcall/messages.hpp"
 
 #include <array>
@@ -15,9 +11,7 @@
 #include <cstdint>
 #include <functional>
 #include <limits>
-#include <map>
 #include <optional>
-#include <set>
 #include <utility>
 #include <variant>
 
@@ -76,12 +70,17 @@ public:
   explicit shard_timers(sender send) : send_(std::move(send)) {}
 
   /// Sets the timer, in place of its previous deadline. Without a deadline it cancels the timer.
-  void set(timer, std::optional<cluster::instant> deadline);
+  void set(timer which, std::optional<cluster::instant> deadline) {
+    if (!deadline) return cancel(which);
+    if (table_.set(which, *deadline)) send_(deadline, {timer_fired{which, *deadline}});
+  }
   /// Sets the timer unless it already has an earlier deadline.
-  void set_no_later_than(timer, cluster::instant deadline);
-  void cancel(timer which) { pending_.erase(which); }
+  void set_no_later_than(timer which, cluster::instant deadline) {
+    if (table_.set_no_later_than(which, deadline)) send_(deadline, {timer_fired{which, deadline}});
+  }
+  void cancel(timer which) { table_.cancel(which); }
   /// Returns true if the message belongs to the timer's current deadline, which it then clears.
-  bool accept(const timer_fired&);
+  bool accept(const timer_fired& fired) { return table_.accept(fired.which, fired.deadline); }
 
   /// Sends the task unless it is in the mailbox already. Under load, each task takes a whole batch,
   /// during which the next one is posted. So duplicates would pile up in front of the calls.
@@ -101,8 +100,7 @@ public:
 
 private:
   sender send_;
-  std::map<timer, cluster::instant> pending_;
-  std::set<std::pair<timer, cluster::instant>> in_flight_;
+  cluster::timer_table<timer> table_;
   std::array<std::atomic<std::int64_t>, std::numeric_limits<std::uint8_t>::max() + 1> queued_{};
 };
 

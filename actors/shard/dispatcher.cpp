@@ -12,11 +12,9 @@
 
 namespace rollcall::actors {
 
-dispatcher::dispatcher(shard_services context, const cluster::gossip& machine,
-                       std::function<void(const cluster::event&)> run)
+dispatcher::dispatcher(shard_services context)
     : shard_(context),
-      machine_(machine),
-      run_(std::move(run)),
+      machine_(context.memory.driver.machine()),
       caf_node_(compat::bytes_of(shard_.tracker.system(), shard_.tracker.system().node())) {}
 
 /// The result is valid until the next call. Consecutive messages often have the same topic.
@@ -98,7 +96,7 @@ caf::error dispatcher::make_room(std::string_view topic, std::size_t content_byt
   constexpr std::size_t max_bytes_per_shard = 3 * crdt::max_varint_bytes;
   const auto limit = shard_.tracker.options().limits.max_dispatch_bytes + free_stamp_bytes;
   if (content_bytes + shard_.tracker.size() * max_bytes_per_shard <= limit) return {};
-  const auto size = content_bytes + shard_.memory.inbox.order().depart({}).stamp.size();
+  const auto size = content_bytes + shard_.memory.driver.input().order().depart({}).stamp.size();
   if (size <= limit) return {};
   return make_error(errc::too_large,
                     "the message has " + std::to_string(size)
@@ -118,16 +116,11 @@ void dispatcher::flush() {
   };
   if (!shard_.endpoint) return complete(cluster::dispatched{});
 
-  auto departure = shard_.memory.inbox.order().depart(batch->nodes());
-  for (const auto other : departure.must_push)
-    if (other == shard_.number)
-      push_changes();
-    else
-      shard_.post_to(other, task::push);
-  const auto bytes = batch->memory_bytes() + departure.stamp.size();
+  auto stamp = shard_.memory.driver.stamp_for(batch->nodes());
+  const auto bytes = batch->memory_bytes() + stamp.size();
   cluster::send_dispatch request{shard_.tracker.name(), shard_.number,
                                  shard_.tracker.options().limits.max_dispatch_backlog,
-                                 std::move(departure.stamp)};
+                                 std::move(stamp)};
   batch->fill_in(request);
   awaits_endpoint_ = true;
   shard_.requests.send<cluster::dispatched>(shard_.endpoint, std::move(request), bytes, complete);
@@ -137,11 +130,6 @@ void dispatcher::flush() {
 void dispatcher::endpoint_changed() {
   awaits_endpoint_ = false;
   flush();
-}
-
-void dispatcher::push_changes() {
-  const auto nodes = shard_.tracker.progress(shard_.number).take_push_requests();
-  run_(cluster::op_push{nodes});
 }
 
 void dispatcher::report_rejected(const caf::error& why) {
@@ -231,19 +219,12 @@ std::size_t dispatcher::deliver(const std::vector<std::uint64_t>& actors,
 
 // -- each step of the state machine -----------------------------------------------------
 
-void dispatcher::before_report(const cluster::actions& step) {
+void dispatcher::update_receivers(const cluster::actions& step) {
   last_topic_.reset();
   for (const auto& report : step.reports)
     receivers_.update(machine_.state().table(), report.changes);
   for (const auto& event : step.events)
     if (event.what == tracker_event_kind::reborn) receivers_.clear();
-  shard_.tracker.progress(shard_.number).update(machine_, {});
-}
-
-void dispatcher::after_report(const cluster::actions& step) {
-  if (step.visible.empty()) return;
-  for (const auto waiter : shard_.tracker.progress(shard_.number).update(machine_, step.visible))
-    shard_.post_to(waiter, task::receive);
 }
 
 void dispatcher::warn(const char* what, errc code, std::string text, bool needs_action) const {

@@ -29,9 +29,7 @@ namespace rollcall::actors {
 
 class dispatcher {
 public:
-  /// `run` passes an event to the shard's state machine, and commits the step.
-  dispatcher(shard_services, const cluster::gossip&,
-             std::function<void(const cluster::event&)> run);
+  explicit dispatcher(shard_services);
 
   // -- the sender
 
@@ -48,8 +46,6 @@ public:
   /// Passes the waiting messages to the endpoint. No later change may precede this call.
   void flush();
   void endpoint_changed();
-  /// Sends the changes that the stamps of messages name (`task::push`).
-  void push_changes();
 
   // -- the receiver
 
@@ -61,10 +57,7 @@ public:
 
   // -- each step of the state machine
 
-  /// Call it before the handler learns of the step. A dispatch of the handler then waits for it.
-  void before_report(const cluster::actions&);
-  /// Call it after the subscribers were sent the step. Messages that waited for it then follow.
-  void after_report(const cluster::actions&);
+  void update_receivers(const cluster::actions&);
 
   std::uint64_t unsent() const noexcept { return unsent_; }
   std::size_t memory_bytes() const noexcept { return receivers_.memory_bytes(); }
@@ -78,7 +71,6 @@ private:
 
   shard_services shard_;
   const cluster::gossip& machine_;
-  std::function<void(const cluster::event&)> run_;
   std::string caf_node_; ///< The bytes that each handle of a local actor contains.
   receiver_index receivers_;
   std::optional<std::string> last_topic_; ///< Is set while `last_receivers_` is up to date.

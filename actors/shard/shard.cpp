@@ -47,7 +47,7 @@ void shard::start(const std::function<void(init_result)>& started) {
     started(std::move(init));
     return quit();
   }
-  const bool has_machine = memory_->machine.has_value();
+  const bool has_machine = memory_->driver.has_machine();
   restart_diff for_followers{memory_->subscriptions, published_table().get()};
   start_machine();
   report_failure(handler_.ask_first_and_last());
@@ -119,10 +119,8 @@ void shard::handle(const get_by_key_msg& call, const reply_to<presences_reply>& 
 // -- handle_info ----------------------------------------------------------------------
 
 void shard::heartbeat() {
-  memory_->inbox.hurry(); // A peer whose frames wait is not silent.
-  receive();
   memory_->recorder.set_wall_clock(wall_now_us(), steady_now());
-  run(cluster::tick{wall_now_us()});
+  memory_->driver.heartbeat();
   readiness_->retry();
   if (table().has_garbage()) timers_.post(task::free_memory);
   // The journal grows with each leave, which would hide what the leaves have freed.
@@ -135,36 +133,10 @@ void shard::heartbeat() {
   timers_.set(timer::heartbeat, next_heartbeat_);
 }
 
-void shard::receive() {
-  if (phase_ != phase::running) return;
+std::list<cluster::arrival> shard::take_arrivals() {
   auto arrivals = input_->take();
   if (!arrivals.empty()) note_lag(steady_now() - arrivals.front().at);
-  memory_->inbox.add(std::move(arrivals));
-  const auto take = [this](cluster::event event) {
-    step_origin origin{story_cause::heartbeat};
-    if (auto* frame = std::get_if<cluster::frame_in>(&event)) {
-      frame->wall_us = wall_now_us();
-      origin = memory_->recorder.note_frame(frame->link, frame->bytes, steady_now());
-    } else if (const auto* lost = std::get_if<cluster::link_down>(&event)) {
-      memory_->recorder.note_link_lost(std::string{lost->node});
-      keys_->link_lost(lost->node);
-    }
-    return step(event, origin);
-  };
-  const auto publish = [this](cluster::actions actions) {
-    commit(std::move(actions));
-    take_acks();
-  };
-  const auto deliver = [this](const auto& messages) {
-    dispatcher_->deliver(messages, [this](const auto& packet, auto bytes) {
-      keys_->receive(packet.from, bytes, packet.arrived);
-    });
-  };
-  if (const auto next = memory_->inbox.serve({steady_now, take, publish, deliver}))
-    timers_.set_no_later_than(timer::receive, *next);
-  keys_->send_responses();
-  note_lag(memory_->inbox.time_of_splitting(steady_now()),
-           "users who leave and return have delayed the messages of their topics");
+  return arrivals;
 }
 
 void shard::on(const actor_exited& exit) {
@@ -241,12 +213,7 @@ void shard::stop(bool bye) { shut_down(bye, {}); }
 
 void shard::shut_down(bool bye, caf::error reason) {
   if (phase_ == phase::stopping) return;
-  memory_->inbox.hurry();
-  receive();
-  if (bye)
-    run(cluster::say_bye{});
-  else
-    run(cluster::timer_due{}); // This sends the changes that wait for the next flush.
+  memory_->driver.shut_down(bye);
   phase_ = phase::stopping;
   pool_->publish(number_, {});
   quit(std::move(reason));

@@ -5,7 +5,7 @@
 //   init                            start
 //   handle_call                     handle(track_msg), ...
 //   handle_info(:heartbeat)         heartbeat
-//   handle_info({:pub, ...})        receive
+//   handle_info({:pub, ...})        take_arrivals
 //   handle_info({:EXIT, ...})       on(actor_exited)
 //   report_diff                     report
 //   terminate                       stop
@@ -13,8 +13,8 @@
 // shard_operations.cpp has the calls that Phoenix lacks.
 // shard_behavior.cpp connects all of them to CAF's mailbox.
 //
-// The shard decides nothing about the protocol. It passes each event to the state machine
-// (`cluster::gossip`), and `commit` carries out the resulting actions.
+// The shard decides nothing about the protocol. It passes each event to the driver of the state
+// machine (`cluster::shard_driver`), and carries out the resulting actions.
 //
 // Thread-safety: none. The shard handles one message at a time.
 #pragma once
@@ -177,13 +177,15 @@ private:
   template <class Message>
   expected<track_reply> track_actor(const Message&, std::optional<std::uint64_t> since_us = {});
   void heartbeat();
-  void receive();
+  std::list<cluster::arrival> take_arrivals();
   void report(std::span<const unpublished_step>);
   void on(const actor_exited&);
   void shut_down(bool bye, caf::error reason);
 
   // -- shard_steps.cpp
   void start_machine();
+  cluster::shard_driver::host as_host();
+  void send_wake_up(std::uint32_t to, cluster::wake_up);
   std::shared_ptr<crdt::presence_table> published_table() const;
   void restore();
   void take_over_machine(restart_diff&);
@@ -201,8 +203,9 @@ private:
   void run(const cluster::event&, step_origin = {});
   cluster::actions step(const cluster::event&, step_origin = {});
   void commit(cluster::actions, const meta* known = nullptr);
-  void commit(std::span<unpublished_step>);
-  void carry_out(cluster::actions&&);
+  step_origin note_input(const cluster::event&);
+  void on_published(std::span<const unpublished_step>);
+  void carry_out(cluster::actions&);
   void emit(const tracker_event&);
   void report_failure(const handler_host::failure&);
   void release_if_unused(std::uint64_t actor);
@@ -245,10 +248,9 @@ private:
   phase phase_ = phase::starting;
 
   // Its state.
-  std::optional<cluster::gossip> machine_; ///< Exists from `start` to `on_exit`.
-  std::shared_ptr<shard_memory> memory_;   ///< Monitors, leases and subscriptions.
+  std::shared_ptr<shard_memory> memory_;     ///< The driver, monitors, leases and subscriptions.
+  const cluster::gossip* machine_ = nullptr; ///< Is set from `start` to `on_exit`.
   tracker_stats counters_;                 ///< What the shard itself counts in this incarnation.
-  bool is_mid_step_ = false;               ///< An exception now leaves the state machine broken.
 
   // Work that waits.
   track_batch batch_;

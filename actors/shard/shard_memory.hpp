@@ -8,6 +8,7 @@
 #include "actors/shard/peer_input.hpp"
 #include "actors/subscriptions/subscription_table.hpp"
 #include "base/instant.hpp"
+#include "cluster/gossip/shard_driver.hpp"
 #include "crdt/table/presence_table.hpp"
 #include "rollcall/stats.hpp"
 
@@ -21,18 +22,16 @@ namespace rollcall::actors {
 struct shard_memory {
   shard_memory(const pool& home, std::uint32_t number)
       : input(std::make_shared<peer_input>(home.node_name(), home.name())),
-        inbox({number, home.size(),
+        driver(number, home.options(),
                [&home](std::uint32_t other) -> cluster::shard_progress& {
                  return home.progress(other);
-               }},
-              home.options()),
+               }),
         recorder(home.options().limits, home.journal()) {}
 
-  /// Is set during a restart, unless the shard has died within a step. Then the own presences are
-  /// taken from the last published table (`own_presences`), and the peers send theirs again.
-  std::optional<cluster::gossip> machine;
   const std::shared_ptr<peer_input> input;
-  cluster::inbox inbox;
+  /// Keeps its state machine, unless the shard has died within a step. Then the own presences are
+  /// taken from the last published table (`own_presences`), and the peers send theirs again.
+  cluster::shard_driver driver;
   change_recorder recorder;
   actor_monitors monitors; ///< Local actors that have presences or subscriptions.
   lease_table leases;

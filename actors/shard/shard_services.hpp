@@ -10,12 +10,6 @@
 namespace rollcall::actors {
 
 struct shard_services {
-  /// Does nothing while the other shard is not running.
-  void post_to(std::uint32_t other, task which) const {
-    auto why = errc::none;
-    if (const auto to = tracker.handle(other, why)) compat::anon_send(to, timer_msg{which});
-  }
-
   caf::local_actor& self;
   pool& tracker;
   std::uint32_t number;

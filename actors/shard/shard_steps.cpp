@@ -79,20 +79,19 @@ void shard::start_machine() {
   const auto now = steady_now();
   const auto spread = static_cast<std::uint64_t>(options().broadcast_period.count()) / 4;
   next_heartbeat_ = now + millis{random_below(spread)};
-  machine_ = std::exchange(memory_->machine, std::nullopt);
-  if (!machine_) {
-    machine_.emplace(replica_id{pool_->node_name(), next_incarnation()}, options(), now,
-                     next_heartbeat_, wall_now_us());
-    pool_->progress(number_).restart();
-  }
+  auto& driver = memory_->driver;
+  if (!driver.has_machine())
+    driver.set_machine(
+        {{pool_->node_name(), next_incarnation()}, options(), now, next_heartbeat_, wall_now_us()});
+  machine_ = &driver.machine();
+  driver.start(as_host());
   const shard_services context{*this, *pool_, number_, *memory_, requests_, timers_, endpoint_};
-  const auto run_event = [this](const cluster::event& event) { run(event); };
-  dispatcher_.emplace(context, *machine_, run_event);
+  dispatcher_.emplace(context);
   keys_.emplace(context, *this, *machine_, *dispatcher_);
   readiness_.emplace(context, [this] { on_ready(); });
   topic_asks_.emplace(context, machine_->state(), *dispatcher_, *keys_, *readiness_);
   resolver_.emplace(context, machine_->state());
-  syncs_.emplace(context, run_event);
+  syncs_.emplace(context, [this](const cluster::event& event) { run(event); });
   phase_ = phase::running;
   memory_->recorder.set_wall_clock(wall_now_us(), now);
   if (cluster::own_threads::of(pool_->system())->lacks_threads())
@@ -209,12 +208,13 @@ void shard::on_exit() {
   phase_ = phase::exited;
   const bool is_final = pool_->ended() != errc::none || pool_->only_shard();
   if (machine_) {
+    memory_->driver.stop();
     keys_->close();
     dispatcher_->flush();
     memory_->before.dispatches_unsent += dispatcher_->unsent();
-    if (is_mid_step_) memory_->before += machine_->stats();
-    if (!is_mid_step_ && !is_final) memory_->machine = std::move(machine_);
-    machine_.reset();
+    if (memory_->driver.is_broken()) memory_->before += machine_->stats();
+    if (memory_->driver.is_broken() || is_final) memory_->driver.drop_machine();
+    machine_ = nullptr;
     memory_->before = without_gauges(stats());
   }
   if (is_final) {
@@ -252,20 +252,32 @@ void shard::on_exit() {
 
 // -- timers and deferred work ----------- -----------------------------------------------
 
+void shard::send_wake_up(std::uint32_t to, cluster::wake_up due) {
+  using kind = cluster::wake_up::kind;
+  if (due.at)
+    return send_to_self(
+        due.at, {timer_fired{due.what == kind::flush ? timer::flush : timer::receive, *due.at}});
+  if (due.what == kind::proceed) return timers_.post(task::proceed);
+  auto why = errc::none;
+  if (const auto other = pool_->handle(to, why))
+    compat::anon_send(other, timer_msg{due.what == kind::push ? task::push : task::receive});
+}
+
 void shard::on(const timer_fired& fired) {
-  if (!timers_.accept(fired)) return;
+  const bool is_for_driver = fired.which == timer::flush || fired.which == timer::receive;
+  if (!is_for_driver && !timers_.accept(fired)) return;
   switch (fired.which) {
   case timer::heartbeat:
     return heartbeat();
   case timer::flush:
-    return run(cluster::timer_due{});
+    return memory_->driver.on({cluster::wake_up::kind::flush, fired.deadline});
   case timer::leases:
     if (const auto expired = memory_->leases.take_due(steady_now(), options().limits.batch);
         !expired.empty())
       run(cluster::op_actors_gone{expired});
     return schedule_work(); // The timer is due at once if more leases have expired.
   case timer::receive:
-    return receive();
+    return memory_->driver.on({cluster::wake_up::kind::receive, fired.deadline});
   case timer::asks:
     return keys_->expire();
   case timer::unready_asks:
@@ -281,18 +293,18 @@ void shard::on(task which) {
   case task::settle:
     return; // `begin` has done it.
   case task::proceed:
-    return run(cluster::proceed{});
+    return memory_->driver.on({cluster::wake_up::kind::proceed});
   case task::copy:
     copies_.step(options().limits.batch);
     return schedule_work();
   case task::free_memory:
-    machine_->publish(); // Each call frees a bounded amount.
+    memory_->driver.free_memory();
     if (table().has_garbage()) timers_.post(task::free_memory);
     return;
   case task::push:
-    return dispatcher_->push_changes();
+    return memory_->driver.on({cluster::wake_up::kind::push});
   case task::receive:
-    return receive();
+    return memory_->driver.on({cluster::wake_up::kind::receive});
   case task::probe:
     return shedder_.probe_returned();
   case task::ask_again:
@@ -319,7 +331,7 @@ void shard::take_acks() {
     schedule_work();
   }
   const auto [diffs, wait] = feed_.take_backlog();
-  memory_->inbox.note_backlog(diffs, wait, now);
+  memory_->driver.note_backlog(diffs, wait, now);
   note_lag(wait);
 }
 
@@ -343,7 +355,8 @@ void shard::settle() {
   if (phase_ != phase::running) return;
   dispatcher_->flush();
   if (!batch_.empty())
-    batch_.release(*this, [this](std::span<unpublished_step> steps) { commit(steps); });
+    batch_.release(*this,
+                   [this](std::span<unpublished_step> steps) { memory_->driver.commit(steps); });
   if (exited_.empty()) return;
   const auto actors = std::exchange(exited_, {});
   run(cluster::op_actors_gone{actors});
@@ -371,8 +384,7 @@ void shard::schedule_work() {
 void shard::endpoint_changed() {
   if (phase_ != phase::running) return;
   endpoint_ = nullptr;
-  memory_->inbox.hurry();
-  receive(); // The state machine must know the links that have ended.
+  memory_->driver.receive_all(); // The state machine must know the links that have ended.
   attach_to_endpoint();
   dispatcher_->endpoint_changed();
   syncs_->endpoint_changed();
@@ -397,6 +409,44 @@ void shard::attach_to_endpoint() {
 
 // -- steps of the state machine -----------------------------------------------------
 
+cluster::shard_driver::host shard::as_host() {
+  const auto deliver = [this](const auto& messages) {
+    dispatcher_->deliver(messages, [this](const auto& packet, auto bytes) {
+      keys_->receive(packet.from, bytes, packet.arrived);
+    });
+  };
+  const auto on_inbox_served = [this] {
+    keys_->send_responses();
+    note_lag(memory_->driver.input().time_of_splitting(steady_now()),
+             "users who leave and return have delayed the messages of their topics");
+  };
+  return {.now = steady_now,
+          .wall_us = wall_now_us,
+          .take_arrivals = [this] { return take_arrivals(); },
+          .step = [this](const cluster::event& event) { return step(event, note_input(event)); },
+          .report = [this](auto steps) { on_published(steps); },
+          .carry_out = [this](cluster::actions& actions) { carry_out(actions); },
+          .deliver = deliver,
+          .wake = [this](std::uint32_t to, cluster::wake_up due) { send_wake_up(to, due); },
+          .on_input_reported = [this] { take_acks(); },
+          .on_inbox_served = on_inbox_served};
+}
+
+/// Tells the other parts of an event of the driver. Returns its cause for the journal.
+step_origin shard::note_input(const cluster::event& event) {
+  if (const auto* frame = std::get_if<cluster::frame_in>(&event))
+    return memory_->recorder.note_frame(frame->link, frame->bytes, steady_now());
+  const auto* lost = std::get_if<cluster::link_down>(&event);
+  if (lost != nullptr) {
+    memory_->recorder.note_link_lost(std::string{lost->node});
+    keys_->link_lost(lost->node);
+  }
+  const bool is_from_peer = lost != nullptr || std::holds_alternative<cluster::link_up>(event)
+                            || std::holds_alternative<cluster::link_receiving>(event)
+                            || std::holds_alternative<cluster::op_release_leaves>(event);
+  return {is_from_peer ? story_cause::heartbeat : story_cause::operation};
+}
+
 /// Passes an event to the state machine and commits the step. Does nothing unless the shard runs.
 void shard::run(const cluster::event& event, step_origin origin) {
   if (phase_ == phase::running) commit(step(event, origin));
@@ -405,28 +455,18 @@ void shard::run(const cluster::event& event, step_origin origin) {
 /// The caller must commit the step. Tracks, or frames, may share one commit.
 cluster::actions shard::step(const cluster::event& event, step_origin origin) {
   const auto now = steady_now();
-  is_mid_step_ = true;
-  auto actions = machine_->step_unpublished(event, now);
-  is_mid_step_ = false;
+  auto actions = memory_->driver.step(event, now);
   memory_->recorder.record(actions, machine_->state(), origin, now);
-  actions.reports = reports_by_node(std::move(actions.reports));
   return actions;
 }
 
 void shard::commit(cluster::actions actions, const meta* known) {
   assert(batch_.empty());
-  unpublished_step only{std::move(actions), known};
-  commit({&only, 1});
+  memory_->driver.commit(std::move(actions), known);
 }
 
-/// Every change takes this path, in the order that the API promises: readers see it, the handler
-/// gets it, the subscribers get it, and only then does the caller get its reply. No other step
-/// takes place in between, since a handler can only send messages. So the reports stay valid.
-void shard::commit(std::span<unpublished_step> steps) {
-  is_mid_step_ = true;
-  machine_->publish();
-  is_mid_step_ = false;
-  for (auto& [actions, known] : steps) dispatcher_->before_report(actions);
+void shard::on_published(std::span<const unpublished_step> steps) {
+  for (const auto& [actions, known] : steps) dispatcher_->update_receivers(actions);
   if (auto* const simulation = cluster::simulator::current())
     for (const auto& [actions, known] : steps)
       for (const auto& one : actions.reports) {
@@ -434,11 +474,10 @@ void shard::commit(std::span<unpublished_step> steps) {
         simulation->trace(pool_->name(), diffs_.last());
       }
   report(steps);
-  for (auto& [actions, known] : steps) carry_out(std::move(actions));
 }
 
-/// Carries out what a step asks for besides its reports: frames, events, replies and timers.
-void shard::carry_out(cluster::actions&& actions) {
+/// Carries out what a step asks for besides its reports: frames, events and replies.
+void shard::carry_out(cluster::actions& actions) {
   if (endpoint_)
     for (auto& frame : actions.frames)
       compat::anon_send(endpoint_, cluster::send_frame{std::move(frame.to), pool_->name(), number_,
@@ -450,7 +489,6 @@ void shard::carry_out(cluster::actions&& actions) {
     if (event.what == tracker_event_kind::reborn) pool_->set_life(number_, machine_->self());
     emit(explain(event, *pool_, number_));
   }
-  dispatcher_->after_report(actions);
   syncs_->after_report(actions);
   for (auto& [topic, key, actor, winner] : actions.replaced)
     if (const auto loser = memory_->monitors.find(actor))
@@ -463,9 +501,6 @@ void shard::carry_out(cluster::actions&& actions) {
   }
   if (!drain_replies_.empty() && !machine_->drain_waits())
     for (auto& reply : std::exchange(drain_replies_, {})) reply({});
-  timers_.set(timer::flush, actions.wake_at);
-  if (actions.more) timers_.post(task::proceed);
-  machine_->take_back(std::move(actions));
 }
 
 /// Removes the lease or the monitor of an actor that has no presence and no subscription left.

@@ -7,9 +7,9 @@
 // Thread-safety: none.
 #pragma once
 
-#include "cluster/gossip/gossip.hpp"
-#include "rollcall/messages.hpp"
+#include "cluster/gossip/shard_driver.hpp"
 #include "cluster/runtime/wake_batch.hpp"
+#include "rollcall/messages.hpp"
 
 #include <cstddef>
 #include <span>
@@ -18,11 +18,7 @@
 
 namespace rollcall::actors {
 
-/// A step of the state machine that is still to be published.
-struct unpublished_step {
-  cluster::actions actions;
-  const meta* known = nullptr; ///< The operation's meta, which a diff shares instead of copying.
-};
+using cluster::unpublished_step;
 
 class track_batch {
 public:

@@ -98,7 +98,7 @@ void supervisor::started(std::size_t number, const caf::actor_addr& who, const i
   case init_result::kind::ignore:
     it.state = state::ignored;
     it.memory->input->close();
-    it.memory->machine.reset();
+    it.memory->driver.drop_machine();
     pool_->publish(number, {{}, nullptr, errc::ignored});
     break;
   case init_result::kind::stop:
