@@ -59,7 +59,9 @@ void world::step(life& x, const event& e) {
                  [](const auto&) {},
              },
              e);
-  carry_out(x, x.machine->step(e, now));
+  const auto todo = x.machine->step(e, now);
+  if (observer != nullptr) observer(*x.machine, todo);
+  carry_out(x, todo);
   check(x);
   if (x.machine->ended() || x.machine->next_tick() >= x.ticks_at) return;
   x.ticks_at = x.machine->next_tick();

@@ -69,6 +69,8 @@ public:
   unsigned collision_percent = 25;
   /// If set, each connection, passage and link is told there.
   std::ostream* story = nullptr;
+  /// If set, it is called after each step of any machine in this thread.
+  static inline thread_local void (*observer)(const membership&, const actions&) = nullptr;
   /// The first violated invariant; empty if there is none.
   std::string broken;
 
