@@ -1,5 +1,4 @@
-// What `membership` lends to its parts for the duration of one call: its links and peers, and the
-// means to act.
+// What `membership` lends to its parts: its links and peers, and the means to act.
 #pragma once
 
 #include "base/instant.hpp"
@@ -7,7 +6,6 @@
 #include "cluster/mesh/liveness.hpp"
 #include "cluster/mesh/options.hpp"
 #include "cluster/mesh/peers.hpp"
-#include "cluster/mesh/tracker_check.hpp"
 #include "cluster/mesh/traffic.hpp"
 #include "cluster/wire/hello.hpp"
 #include "rollcall/cluster_state.hpp"
@@ -23,27 +21,13 @@ namespace rollcall::cluster::mesh {
 /// Limits the lists of members that are sent over one link.
 using member_list_limit = rate_limit<4, 4>;
 
+/// What several parts need to know of a link.
 struct link {
   peer_key peer = 0;
   address reached; ///< Where the peer has accepted our connection; empty if it never has.
-  /// When to warn of the failing path, unless the peer has reported a pause by then.
-  instant blame_path_at = instant::max();
-
-  // -- peer exchange
-  std::vector<hello::tracker> trackers;    ///< The trackers that the peer runs.
-  bool tell_trackers = false;              ///< The next update must list our trackers.
-  std::vector<hello::member> tell_members; ///< The newcomers that the next update lists.
-  std::vector<hello::member> tell_departed;
-  instant listed_at{0};           ///< When we last sent members, of whom some may have left since.
-  bool lists_all_members = false; ///< The peer knew the whole cluster when the link came up.
-  member_list_limit answers;
-  tracker_check their_trackers; ///< It starts anew whenever our own trackers change.
-
-  // -- the check of the peer's advertised address
-  instant verify_at = instant::max(); ///< When the next check starts.
-  std::uint64_t verify = 0;           ///< The ID of the running check, or 0.
-  address verified;                   ///< The address that the running check dials.
-  unsigned verify_failed = 0;         ///< The number of checks in a row that have failed.
+  std::vector<hello::tracker> trackers; ///< The trackers that the peer runs.
+  std::uint64_t verify = 0;   ///< The ID of the running check of its advertised address, or 0.
+  unsigned verify_failed = 0; ///< The number of checks in a row that have failed.
 };
 using link_table = std::map<channel_id, link>;
 
@@ -63,7 +47,7 @@ struct dial_table {
 
 struct step_context {
   const options& config;
-  instant now;
+  const instant& now;
   const std::vector<hello::tracker>& trackers;
   const link_table& links;
   const link_liveness& liveness;
@@ -74,10 +58,22 @@ struct step_context {
   action_list& out;
 
   /// Requires a link on the channel.
-  const peer& peer_on(channel_id channel) const { return peers.all().at(links.at(channel).peer); }
+  peer& peer_on(channel_id channel) const { return peers.all().at(links.at(channel).peer); }
+  bool has_link(const address& where) const {
+    const auto* x = peers.is_ours(where, now) ? nullptr : peers.at(where);
+    return x != nullptr && x->link != 0;
+  }
+  /// Returns this node's hello, without members.
+  hello own_hello() const;
+  /// Returns how long a lost peer is remembered: as long as any tracker remembers its replica.
+  millis forget_after() const {
+    auto result = trackers.empty() ? config.forget_after : millis{0};
+    for (const auto& x : trackers) result = std::max(result, x.permdown_period);
+    return result;
+  }
+  millis jittered(millis most) const {
+    return most - millis{random.up_to(static_cast<std::uint64_t>((most / 4).count()))};
+  }
 };
-
-/// Returns this node's hello, without members.
-hello make_hello(const options&, const std::vector<hello::tracker>&, std::size_t links);
 
 } // namespace rollcall::cluster::mesh

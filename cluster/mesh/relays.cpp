@@ -177,7 +177,7 @@ void relay_finder::ask_one(const step_context& ctx, channel_id channel, link_sta
 /// Returns an update that asks for the members in the digest buckets of these peers.
 std::string relay_finder::make_question(const step_context& ctx,
                                         const std::vector<const peer*>& missing) {
-  auto question = make_hello(ctx.config, ctx.trackers, ctx.links.size());
+  auto question = ctx.own_hello();
   auto& asks = question.asks.emplace();
   asks.of = max_hello_buckets;
   for (const auto* target : missing) {

@@ -1,6 +1,4 @@
-// Warnings about configurations that work, but probably not as intended. Each is reported
-// once, on the nodes that it concerns, and shown with the peer.
-#include "cluster/mesh/membership.hpp"
+#include "cluster/mesh/warnings.hpp"
 
 #include <algorithm>
 #include <utility>
@@ -26,13 +24,68 @@ std::string text_of(const hello::tracker& t) {
 
 } // namespace
 
-/// Shows the fault with the peer until it is corrected.
-void membership::warn(peer& about, fault what, std::string message) {
-  about.faults[what] = message;
-  if (out_.is_news("fault " + message, {}, now_)) emit(warning{std::move(message)});
+/// Makes a refusal with `name_in_use`. `has_links`: whether the life that holds the name,
+/// `incumbent`, has links, as far as the refusing node knows.
+refusal name_in_use(std::string_view name, incarnation incumbent, bool has_links) {
+  return {errc::name_in_use,
+          "another living node has the name " + printable(name, 64) + ": choose another", incumbent,
+          false, has_links};
 }
 
-std::string membership::describe_failing_path(const peer& x) const {
+refusal config_checker::check(const hello& x) const {
+  const auto who = printable(x.node, 64);
+  if (common_version(x) == 0)
+    return {errc::version_mismatch,
+            "the protocol of " + who + " is version " + std::to_string(x.version_min) + " to "
+                + std::to_string(x.version) + ", that of " + ctx_.config.node + " is "
+                + std::to_string(wire_version_min) + " to " + std::to_string(wire_version)
+                + ": upgrade the older one"};
+  if (x.cluster != ctx_.config.cluster)
+    return {errc::cluster_mismatch,
+            who + " belongs to cluster \"" + printable(x.cluster, 64) + "\", " + ctx_.config.node
+                + " to \"" + printable(ctx_.config.cluster, 64)
+                + "\": give both the same cluster name, or remove the address from the seeds"};
+  if (x.node == ctx_.config.node) {
+    if (x.inc == ctx_.config.inc)
+      return {errc::none, "it is this node itself", ctx_.config.inc, true};
+    return name_in_use(x.node, ctx_.config.inc, !ctx_.links.empty());
+  }
+  for (const auto& theirs : x.trackers)
+    for (const auto& ours : ctx_.trackers)
+      if (theirs.name == ours.name && theirs.pool_size != ours.pool_size)
+        return {errc::pool_mismatch, "tracker " + printable(ours.name, 64) + " has pool size "
+                                         + std::to_string(theirs.pool_size) + " on " + who + " and "
+                                         + std::to_string(ours.pool_size) + " on "
+                                         + ctx_.config.node
+                                         + ": use the same pool size on all nodes"};
+  return {};
+}
+
+void config_checker::link_up(channel_id channel, const peer& x, bool verifies) {
+  auto& timers = timers_[channel];
+  if (x.path.is_failing()) timers.blame_path_at = ctx_.now + ctx_.config.times.pause_report;
+  if (verifies) timers.verify_at = ctx_.now + verify_after;
+}
+
+void config_checker::link_down(channel_id channel, peer& x, bool has_path_failed) {
+  if (has_path_failed && timers_.at(channel).blame_path_at != instant::max()) blame_path(x);
+  timers_.erase(channel);
+}
+
+instant config_checker::next_due() const {
+  auto first = instant::max();
+  for (const auto& [channel, x] : timers_) first = std::min({first, x.verify_at, x.blame_path_at});
+  return first;
+}
+
+/// Shows the fault with the peer until it is corrected.
+void config_checker::warn(peer& about, fault what, std::string message) {
+  about.faults[what] = message;
+  if (ctx_.out.is_news("fault " + message, {}, ctx_.now))
+    ctx_.out.emit(warning{std::move(message)});
+}
+
+std::string describe_failing_path(const options& config, const peer& x) {
   return "the direct link to " + printable(x.name, 64) + " keeps failing soon after it connects"
          + (x.path.saw_silence()
                 ? ", most likely because the network drops large packets: check the MTU of tunnels "
@@ -40,81 +93,82 @@ std::string membership::describe_failing_path(const peer& x) const {
                   "congested"
                 : ", because its connections are closed: read the log of that node, and check "
                   "firewalls and proxies between the two nodes")
-         + (options_.passages ? "; a third node relays the link if it can" : "");
+         + (config.passages ? "; a third node relays the link if it can" : "");
 }
 
 /// A crash or a pause of the peer ends a link just as a bad path does. So the warning waits until
 /// the same process has reconnected, and has had the time to report a pause.
-void membership::blame_paths() {
-  for (auto& [channel, x] : links_) {
-    if (x.blame_path_at > now_) continue;
+void config_checker::blame_paths() {
+  for (auto& [channel, x] : timers_) {
+    if (x.blame_path_at > ctx_.now) continue;
     x.blame_path_at = instant::max();
-    blame_path(book_.all().at(x.peer));
+    blame_path(ctx_.peer_on(channel));
   }
 }
 
-void membership::blame_path(peer& x) {
+void config_checker::blame_path(peer& x) {
   x.path.blame();
-  if (x.path.is_blamed() && out_.is_news("path " + x.name, {}, now_))
-    emit(warning{describe_failing_path(x)});
+  if (x.path.is_blamed() && ctx_.out.is_news("path " + x.name, {}, ctx_.now))
+    ctx_.out.emit(warning{describe_failing_path(ctx_.config, x)});
 }
 
-void membership::report_pause(channel_id channel) {
-  emit(send{channel, pack(packet_kind::complaint,
-                          printable(options_.node, 64) + std::string{paused_marker})});
+void config_checker::report_pause(channel_id channel) {
+  ctx_.out.emit(send{channel, pack(packet_kind::complaint,
+                                   printable(ctx_.config.node, 64) + std::string{paused_marker})});
 }
 
 /// False while one of the nodes has not started a tracker yet.
-bool membership::shares_no_tracker(const std::vector<hello::tracker>& theirs) const {
-  return !theirs.empty() && theirs.size() < max_hello_trackers && !trackers_.empty()
-         && std::find_first_of(theirs.begin(), theirs.end(), trackers_.begin(), trackers_.end(),
+bool shares_no_tracker(const std::vector<hello::tracker>& ours,
+                       const std::vector<hello::tracker>& theirs) {
+  return !theirs.empty() && theirs.size() < max_hello_trackers && !ours.empty()
+         && std::find_first_of(theirs.begin(), theirs.end(), ours.begin(), ours.end(),
                                [](const auto& a, const auto& b) { return a.name == b.name; })
                 == theirs.end();
 }
 
 /// Two nodes without a tracker of the same name do not see each other's presences.
-void membership::compare_trackers(peer& p, const std::vector<hello::tracker>& theirs) {
+void config_checker::compare_trackers(peer& p, const std::vector<hello::tracker>& theirs) {
   p.faults.erase(fault::periods);
   for (const auto& x : theirs)
-    for (const auto& ours : trackers_) {
+    for (const auto& ours : ctx_.trackers) {
       if (x.name != ours.name) continue;
       if (text_of(x) != text_of(ours))
         warn(p, fault::periods,
              "tracker " + printable(ours.name, 64) + " has other periods on "
-                 + printable(p.name, 64) + " (" + text_of(x) + ") than on " + options_.node + " ("
-                 + text_of(ours) + "): set the same periods on all nodes");
+                 + printable(p.name, 64) + " (" + text_of(x) + ") than on " + ctx_.config.node
+                 + " (" + text_of(ours) + "): set the same periods on all nodes");
     }
-  if (!shares_no_tracker(theirs))
+  if (!shares_no_tracker(ctx_.trackers, theirs))
     p.faults.erase(fault::tracker_names);
   else
     warn(p, fault::tracker_names,
          printable(p.name, 64) + " runs tracker " + printable(theirs.front().name, 64) + ", "
-             + options_.node + " runs " + printable(trackers_.front().name, 64)
+             + ctx_.config.node + " runs " + printable(ctx_.trackers.front().name, 64)
              + ", and none has the same name, so neither sees the other's presences; use the same "
                "tracker name on all nodes");
 }
 
 /// If two nodes advertise one address, other nodes reach one or the other by chance.
-void membership::compare_address(peer& p, const std::string& theirs) {
-  if (theirs.empty() || theirs != options_.address)
+void config_checker::compare_address(peer& p, const std::string& theirs) {
+  if (theirs.empty() || theirs != ctx_.config.address)
     p.faults.erase(fault::same_address);
   else
     warn(p, fault::same_address,
-         printable(p.name, 64) + " and " + options_.node + " both advertise " + printable(theirs)
+         printable(p.name, 64) + " and " + ctx_.config.node + " both advertise " + printable(theirs)
              + ": give each node its own address to advertise");
 }
 
 /// The same for nodes that we know from others only: we cannot connect to them, since they
 /// advertise our own address.
-void membership::compare_members(const hello& x) {
-  if (options_.address.empty()) return;
+void config_checker::compare_members(const hello& x) {
+  if (ctx_.config.address.empty()) return;
   for (const auto& m : x.members) {
-    if (m.name == options_.node || m.name.empty()) continue;
-    auto* p = book_.find(m.name);
-    if (m.address == options_.address) {
-      if (p == nullptr && !book_.full()) p = book_.add(m.name, now_);
+    if (m.name == ctx_.config.node || m.name.empty()) continue;
+    auto* p = ctx_.peers.find(m.name);
+    if (m.address == ctx_.config.address) {
+      if (p == nullptr && !ctx_.peers.full()) p = ctx_.peers.add(m.name, ctx_.now);
       if (p == nullptr || p->link != 0) continue;
-      p->heard_of = now_;
+      p->heard_of = ctx_.now;
       p->told_address = m.address;
       p->contact = contact_state::unreachable;
       p->reason = "it advertises our own address";
@@ -127,79 +181,80 @@ void membership::compare_members(const hello& x) {
 
 /// While a link is up its node is not dialed. Without this check, a wrong advertised
 /// address would be noticed only after the link is lost.
-void membership::start_verifying() {
-  for (auto& [channel, x] : links_) {
-    if (x.verify_at > now_ || x.verify != 0) continue;
-    const auto told = parse_address(book_.find(x.peer)->told_address);
+void config_checker::start_verifying() {
+  for (auto& [channel, x] : timers_) {
+    if (x.verify_at > ctx_.now || links_.at(channel).verify != 0) continue;
+    const auto told = parse_address(ctx_.peer_on(channel).told_address);
     x.verify_at = instant::max();
     if (told.problem) continue;
     auto where = told.value;
     if (!is_numeric(where.host)) {
-      const auto& entry = book_.names[where];
+      const auto& entry = ctx_.peers.names[where];
       if (entry.addresses.empty()) {
-        if (entry.asked == 0 && entry.ask_at <= now_) ask(where, true);
+        if (entry.asked == 0 && entry.ask_at <= ctx_.now) planner_.ask(where, true);
         if (entry.reason.empty())
-          x.verify_at = now_ + verify_after; // the look-up is in progress
+          x.verify_at = ctx_.now + verify_after; // the look-up is in progress
         else
-          not_there(channel, x, entry.reason);
+          not_there(channel, entry.reason);
         continue;
       }
       where = entry.addresses.front();
     }
-    if (free_slots()[static_cast<std::size_t>(dial_class::hearsay)] == 0) {
-      x.verify_at = now_ + verify_after;
+    if (planner_.free_slots()[static_cast<std::size_t>(dial_class::hearsay)] == 0) {
+      x.verify_at = ctx_.now + verify_after;
       continue;
     }
-    x.verify = ++dials_.last_id;
+    links_.at(channel).verify = ++ctx_.dials.last_id;
     x.verified = where;
-    emit(verify{x.verify, where});
+    ctx_.out.emit(verify{ctx_.dials.last_id, where});
   }
 }
 
-void membership::on_verified(const verified& e) {
+void config_checker::on_verified(const verified& e) {
   for (auto& [channel, x] : links_) {
     if (x.verify != e.verify || e.verify == 0) continue;
     x.verify = 0;
-    auto& found = *book_.find(x.peer);
+    auto& found = ctx_.peer_on(channel);
     if (e.node == found.name) {
-      x.reached = x.verified;
+      x.reached = timers_.at(channel).verified;
       x.verify_failed = 0;
       if (found.faults.erase(fault::not_there) != 0)
-        emit(send{channel, pack(packet_kind::complaint, printable(options_.node, 64)
+        ctx_.out.emit(send{channel, pack(packet_kind::complaint, printable(ctx_.config.node, 64)
                                                             + std::string{found_again}
                                                             + found.told_address)});
-      relays_.on_address_verified(context(), channel);
+      relays_.on_address_verified(ctx_, channel);
       return;
     }
-    not_there(channel, x,
-              e.node.empty() ? printable(e.reason) : "that address belongs to " + printable(e.node, 64));
+    not_there(channel, e.node.empty() ? printable(e.reason)
+                                      : "that address belongs to " + printable(e.node, 64));
     return;
   }
 }
 
 /// Once the fault is reported, it is seen whether the address works later.
-void membership::not_there(channel_id channel, link& x, const std::string& why) {
+void config_checker::not_there(channel_id channel, const std::string& why) {
+  auto& x = links_.at(channel);
   ++x.verify_failed;
-  x.verify_at = now_ + (1u << std::min(x.verify_failed, most_doublings)) * verify_after;
+  timers_.at(channel).verify_at =
+      ctx_.now + (1u << std::min(x.verify_failed, most_doublings)) * verify_after;
   if (x.verify_failed != verify_times) return;
-  auto& p = *book_.find(x.peer);
+  auto& p = ctx_.peer_on(channel);
   warn(p, fault::not_there,
-       printable(p.name, 64) + " advertises " + p.told_address + ", where " + options_.node
+       printable(p.name, 64) + " advertises " + p.told_address + ", where " + ctx_.config.node
            + " does not find it (" + why + "): advertise an address that other nodes can dial");
-  emit(send{channel, pack(packet_kind::complaint,
-                          printable(options_.node, 64) + " does not find this node at "
-                              + p.told_address + ", which it advertises (" + why
-                              + "): advertise an address that other nodes can dial")});
+  ctx_.out.emit(send{channel, pack(packet_kind::complaint,
+                                   printable(ctx_.config.node, 64) + " does not find this node at "
+                                       + p.told_address + ", which it advertises (" + why
+                                       + "): advertise an address that other nodes can dial")});
 }
 
 /// A peer reports a problem with our configuration.
-void membership::on_complaint(channel_id channel, std::string_view text) {
-  const auto name = std::string{node_of(channel)};
+void config_checker::on_complaint(channel_id channel, std::string_view text) {
   auto message = printable(text);
-  auto& sender = *book_.find(name);
+  auto& sender = ctx_.peer_on(channel);
   if (message.ends_with(paused_marker)) {
     sender.path.excuse_failure();
-    if (!sender.path.is_failing()) sender.no_dial_before = now_;
+    if (!sender.path.is_failing()) sender.no_dial_before = ctx_.now;
     return;
   }
   auto& faults = sender.faults;
@@ -209,7 +264,8 @@ void membership::on_complaint(channel_id channel, std::string_view text) {
   }
   faults[fault::ours] = message;
   // Limited by peer, not by text: a peer may send many different texts.
-  if (out_.is_news("complaint of " + name, {}, now_)) emit(warning{std::move(message)});
+  if (ctx_.out.is_news("complaint of " + sender.name, {}, ctx_.now))
+    ctx_.out.emit(warning{std::move(message)});
 }
 
 } // namespace rollcall::cluster::mesh

@@ -55,10 +55,10 @@ std::string pack(packet_kind, std::string_view body = {});
 /// The reason why there is no link.
 struct refusal {
   errc code = errc::none;
-  std::string message;    ///< what is wrong and what to do; at most 512 bytes, printable
-  incarnation incumbent;  ///< of name_in_use: the life that has the name
-  bool self = false;      ///< the node has connected to itself
-  bool has_links = false; ///< of name_in_use: the life that has the name has links
+  std::string message;     ///< what is wrong and what to do; at most 512 bytes, printable
+  incarnation incumbent{}; ///< of name_in_use: the life that has the name
+  bool self = false;       ///< the node has connected to itself
+  bool has_links = false;  ///< of name_in_use: the life that has the name has links
 };
 std::string pack_refusal(const refusal&);
 /// Returns nullopt for malformed bytes. A reason of a later version becomes errc::unreachable,

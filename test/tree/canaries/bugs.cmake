@@ -481,19 +481,19 @@ canary(first_address cluster/mesh/dials.cpp
 
 canary(asked_once cluster/mesh/dials.cpp
 [[
-  x.ask_at = now_ + (known ? most - millis{jitter} : std::min(x.wait.next(random_), most));
+  x.ask_at = ctx_.now + (known ? usual : std::min(x.wait.next(ctx_.random), most));
 ]] [[
-  x.ask_at = now_ + (known ? most - millis{jitter} : std::min(x.wait.next(random_), most));
+  x.ask_at = ctx_.now + (known ? usual : std::min(x.wait.next(ctx_.random), most));
   if (known && canary(bug::asked_once)) x.ask_at = instant::max();
 ]])
 
 canary(self_dropped cluster/mesh/dials.cpp
 [[
-  book_.place_is_ours(x.where, until);
+  ctx_.peers.place_is_ours(x.where, until);
 ]] [[
-  book_.place_is_ours(x.where, until);
+  ctx_.peers.place_is_ours(x.where, until);
   if (canary(bug::self_dropped))
-    for (auto& [name, entry] : book_.names)
+    for (auto& [name, entry] : ctx_.peers.names)
       if (entry.addresses == std::vector{x.where}) entry.ask_at = instant::max();
 ]])
 
