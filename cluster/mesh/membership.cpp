@@ -427,7 +427,8 @@ void membership::impl::establish(channel_id channel, const hello& x, bool welcom
     emit(send{channel, pack(packet_kind::welcome,
                             encode(discovery_.with_discovery(exchange_.welcome_for(x))))});
   emit(up{p->name, p->told_address, channel, p->release, p->via});
-  if (std::exchange(p->lost_in_our_pause, false) && is_same_process) checker_.report_pause(channel);
+  if (std::exchange(p->lost_in_our_pause, false) && is_same_process)
+    emit(send{channel, pack_pause(options_.node)});
   // A welcome counts the link that it makes.
   const bool first = !x.has_links() || (welcome && x.links == 1 && x.members.empty());
   if (news || first) exchange_.tell_others(*p);

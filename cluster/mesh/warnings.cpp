@@ -10,11 +10,6 @@ namespace {
 constexpr millis verify_after{1000};
 constexpr unsigned verify_times = 3; ///< in vain, before it is reported
 constexpr unsigned most_doublings = 8; ///< of the time between two checks
-/// Part of the complaint that takes back the one before. Earlier releases log it.
-constexpr std::string_view found_again = " finds this node again at ";
-/// The end of the complaint by which a node takes the blame for a lost link. Releases before 0.10
-/// log it. It is part of the protocol.
-constexpr std::string_view paused_marker = " lost its previous link because its process was paused";
 
 std::string text_of(const hello::tracker& t) {
   return "broadcast " + std::to_string(t.broadcast_period.count()) + " ms, down "
@@ -110,11 +105,6 @@ void config_checker::blame_path(peer& x) {
   x.path.blame();
   if (x.path.is_blamed() && ctx_.out.is_news("path " + x.name, {}, ctx_.now))
     ctx_.out.emit(warning{describe_failing_path(ctx_.config, x)});
-}
-
-void config_checker::report_pause(channel_id channel) {
-  ctx_.out.emit(send{channel, pack(packet_kind::complaint,
-                                   printable(ctx_.config.node, 64) + std::string{paused_marker})});
 }
 
 /// False while one of the nodes has not started a tracker yet.
@@ -219,9 +209,7 @@ void config_checker::on_verified(const verified& e) {
       x.reached = timers_.at(channel).verified;
       x.verify_failed = 0;
       if (found.faults.erase(fault::not_there) != 0)
-        ctx_.out.emit(send{channel, pack(packet_kind::complaint, printable(ctx_.config.node, 64)
-                                                            + std::string{found_again}
-                                                            + found.told_address)});
+        ctx_.out.emit(send{channel, pack_retraction(ctx_.config.node, found.told_address)});
       relays_.on_address_verified(ctx_, channel);
       return;
     }
@@ -250,15 +238,15 @@ void config_checker::not_there(channel_id channel, const std::string& why) {
 
 /// A peer reports a problem with our configuration.
 void config_checker::on_complaint(channel_id channel, std::string_view text) {
-  auto message = printable(text);
+  auto [kind, message] = read_complaint(text);
   auto& sender = ctx_.peer_on(channel);
-  if (message.ends_with(paused_marker)) {
+  if (kind == complaint_kind::pause) {
     sender.path.excuse_failure();
     if (!sender.path.is_failing()) sender.no_dial_before = ctx_.now;
     return;
   }
   auto& faults = sender.faults;
-  if (message.find(found_again) != std::string::npos) {
+  if (kind == complaint_kind::retraction) {
     faults.erase(fault::ours);
     return;
   }

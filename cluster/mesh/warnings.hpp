@@ -26,7 +26,6 @@ public:
   void compare_address(peer&, const std::string& theirs);
   void compare_members(const hello&);
   void blame_paths();
-  void report_pause(channel_id);
   void verify_soon(channel_id channel) { timers_.at(channel).verify_at = ctx_.now; }
   void start_verifying();
   void on_verified(const verified&);

@@ -216,6 +216,27 @@ std::optional<passage_note> read_passage(std::string_view body) {
   return result;
 }
 
+/// Part of the complaint that takes back the one before. Earlier releases log it.
+constexpr std::string_view found_again = " finds this node again at ";
+/// The end of the complaint by which a node takes the blame for a lost link. Releases before 0.10
+/// log it. It is part of the protocol.
+constexpr std::string_view paused_marker = " lost its previous link because its process was paused";
+
+std::string pack_retraction(std::string_view sender, std::string_view found_at) {
+  return pack(packet_kind::complaint, printable(sender, 64).append(found_again).append(found_at));
+}
+
+std::string pack_pause(std::string_view sender) {
+  return pack(packet_kind::complaint, printable(sender, 64).append(paused_marker));
+}
+
+std::pair<complaint_kind, std::string> read_complaint(std::string_view body) {
+  const auto text = printable(body);
+  if (text.ends_with(paused_marker)) return {complaint_kind::pause, text};
+  if (text.find(found_again) != std::string::npos) return {complaint_kind::retraction, text};
+  return {complaint_kind::fault, text};
+}
+
 std::string printable(std::string_view text, std::size_t most) {
   std::string result{text.substr(0, most)};
   std::replace_if(

@@ -92,6 +92,12 @@ struct passage_note {
 std::string pack_passage(packet_kind, const passage_note&);
 std::optional<passage_note> read_passage(std::string_view body);
 
+/// On the wire, only the English text of a complaint tells these kinds apart.
+enum class complaint_kind : std::uint8_t { fault, retraction, pause };
+std::string pack_retraction(std::string_view sender, std::string_view found_at);
+std::string pack_pause(std::string_view sender);
+std::pair<complaint_kind, std::string> read_complaint(std::string_view body); ///< printable text
+
 /// Makes text of peers safe for logs: printable ASCII, at most `most` bytes.
 std::string printable(std::string_view text, std::size_t most = 512);
 
