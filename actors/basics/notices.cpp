@@ -1,13 +1,13 @@
 #include "actors/basics/notices.hpp"
 
 #include "actors/basics/callbacks.hpp"
+#include "base/log_throttle.hpp"
 #include "rollcall/detail/caf_system.hpp"
 #include "cluster/runtime/simulator.hpp"
 
 #include <chrono>
 #include <cstdint>
 #include <cstdio>
-#include <map>
 #include <memory>
 #include <mutex>
 #include <utility>
@@ -18,6 +18,7 @@ namespace rollcall {
 namespace {
 
 using namespace std::chrono_literals;
+using cluster::log_throttle;
 using clock = std::chrono::steady_clock;
 
 constexpr std::size_t most_waiting = 1024;
@@ -64,7 +65,8 @@ struct notice_state {
   std::shared_ptr<const target> to = std::make_shared<const target>(unasked());
   std::weak_ptr<actors::callback_queue> queue; ///< exists while notices wait in it
   std::vector<std::weak_ptr<actors::callback_gate>> replaced; ///< sinks that may still run
-  std::map<std::string, clock::time_point> told;
+  log_throttle told{say_again, log_throttle::no_quota, most_remembered};
+  log_throttle told_once{cluster::instant::max(), log_throttle::no_quota, most_remembered};
   std::uint64_t lost = 0;
 
   static notice_state& get() {
@@ -74,16 +76,8 @@ struct notice_state {
 
   /// Requires the mutex. Returns false if an equal notice was sent lately.
   bool news(const notice& x) {
-    const auto now = clock::now();
-    if (told.size() >= most_remembered)
-      std::erase_if(told, [&](const auto& y) { return now - y.second >= say_again; });
-    if (told.size() >= most_remembered) told.clear();
     const auto key = x.what + '\n' + x.node + '\n' + x.tracker + '\n' + x.text;
-    const auto [at, fresh] = told.try_emplace(key, now);
-    const bool once = !to->chosen && !x.ends;
-    if (!fresh && (once || now - at->second < say_again)) return false;
-    at->second = now;
-    return true;
+    return (to->chosen || x.ends ? told : told_once).news(key, clock::now());
   }
 };
 
@@ -117,7 +111,7 @@ void replace(target next) {
     std::erase_if(all.replaced, [](const auto& x) { return x.expired(); });
     all.replaced.push_back(old->gate);
     replaced = all.replaced;
-    all.told.clear();
+    all.told.forget();
   }
   for (const auto& x : replaced)
     if (const auto gate = x.lock()) gate->cancel();

@@ -87,7 +87,7 @@ struct server::impl {
   tcp_acceptor acceptor;
   loop_timer pause, sweeper, catching_up;
   https tls;
-  cluster::daily_texts warned;
+  cluster::log_throttle warned{std::chrono::hours{24}};
   std::chrono::steady_clock::time_point warn_at{};
   file_watch token_files, https_files;
   std::mutex reading_files; ///< guards those two, and keeps what was read in order

@@ -33,8 +33,7 @@ endpoint::endpoint(caf::actor_config& cfg, endpoint_setup setup)
     : on_own_threads(cfg),
       setup_(std::move(setup)),
       down_handler_(
-          [this](const caf::actor_addr& who, const caf::error& why) { on_down(who, why); }),
-      refusals_(setup_.mesh.say_again) {}
+          [this](const caf::actor_addr& who, const caf::error& why) { on_down(who, why); }) {}
 
 const char* endpoint::name() const { return "rollcall.endpoint"; }
 
@@ -290,8 +289,6 @@ template <class... Fs>
 overloaded(Fs...) -> overloaded<Fs...>;
 
 constexpr std::size_t most_early = 64;
-constexpr unsigned most_refusals_told = 30; // in `say_again`
-constexpr unsigned most_told = 256;         // by the mesh, in the same time
 
 } // namespace
 
@@ -342,12 +339,12 @@ void endpoint::carry_out(mesh::action& x) {
           [this](const mesh::open_passage& a) { open_passage(a); },
           [this](const mesh::fetch_passage& a) { setup_.network->accept_through_relay(a); },
           [this](mesh::refused& a) {
-            if (!may_tell()) return;
+            if (!mesh_log_.allows(now())) return;
             tell({cluster_event_kind::refused, std::move(a.node), std::move(a.address), a.code,
                   std::move(a.message)});
           },
           [this](mesh::warning& a) {
-            if (!may_tell()) return;
+            if (!mesh_log_.allows(now())) return;
             tell({cluster_event_kind::warning, {}, {}, errc::none, std::move(a.message)});
           },
           [this](mesh::resolved& a) {
@@ -521,14 +518,7 @@ void endpoint::on_gate_refused(const cluster_event& x) {
     ++stats_.handshakes_refused;
     ++stats_.refused[x.code];
   }
-  if (now() - refusals_since_ >= setup_.mesh.say_again) {
-    refusals_since_ = now();
-    refusals_told_ = 0;
-  }
-  if (stopped_ || refusals_told_ >= most_refusals_told
-      || !refusals_.news(x.address + " " + x.text, {}, now()))
-    return;
-  ++refusals_told_;
+  if (stopped_ || !gate_log_.news(x.address + " " + x.text, {}, now())) return;
   // A relayed connection comes from the address of the relay, which is not at fault.
   auto report = x;
   if (mesh_ != nullptr)
@@ -647,15 +637,6 @@ bool endpoint::may_say(const caf::strong_actor_ptr& from, const opened_packet& p
   // Without a name its connection has ended: a packet from before that is no fault.
   if (!name.empty()) refuse(name, "it has given two different node names on one connection");
   return false;
-}
-
-/// Limits the reports that peers can cause with ever new texts.
-bool endpoint::may_tell() {
-  if (now() - told_since_ >= setup_.mesh.say_again) {
-    told_since_ = now();
-    told_ = 0;
-  }
-  return ++told_ <= most_told;
 }
 
 } // namespace rollcall::cluster

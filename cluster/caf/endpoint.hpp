@@ -109,7 +109,6 @@ private:
   void on_gate_refused(const cluster_event&);
   void on_bytes(std::string&);
   bool may_say(const caf::strong_actor_ptr& from, const opened_packet&);
-  bool may_tell();
   void on_packet(const caf::strong_actor_ptr& who, std::string& bytes);
   mesh::received received(channel_id, const caf::strong_actor_ptr& from, const opened_packet&);
   channel_id channel_of(const caf::strong_actor_ptr&);
@@ -175,8 +174,8 @@ private:
   };
   std::uint64_t last_resolve_ = 0;
   std::map<std::uint64_t, open_resolve> resolves_;
-  instant resolves_quiet_until_{0}; ///< no warning about rejected resolves before this time
-  instant drops_quiet_until_{0};    ///< nor about dispatches without a shard
+  log_throttle resolves_log_{setup_.mesh.say_again, 1}; ///< warnings about rejected resolves
+  log_throttle drops_log_{setup_.mesh.say_again, 1};    ///< and about dispatches without a shard
   std::map<std::uint64_t, mesh::dial> dials_;
   /// Messages received before our own address was known: bounded, handled then.
   std::vector<std::pair<caf::strong_actor_ptr, std::string>> early_;
@@ -185,11 +184,8 @@ private:
   std::map<std::string, blocked, std::less<>> blocked_;
 
   mesh::packet_meter meter_;
-  instant told_since_{0}; ///< refusals and warnings of the mesh, see `may_tell`
-  unsigned told_ = 0;
-  mesh::notice_limiter refusals_; ///< of refusals at the gate
-  instant refusals_since_{0};
-  unsigned refusals_told_ = 0;
+  log_throttle mesh_log_{setup_.mesh.say_again, 256}; ///< Peers can cause ever new texts.
+  log_throttle gate_log_{setup_.mesh.say_again, 30};  ///< So can any host that reaches the port.
   std::vector<caf::actor> observers_;
   std::vector<cluster_event> early_events_; ///< for the first observer, which comes a moment late
   std::optional<cluster_event> fatal_;

@@ -79,7 +79,7 @@ void endpoint::on_shard_behind(const shard_behind& x) {
   const auto reported = peers_behind();
   entry->behind = x.peers;
   for (const auto& node : x.peers)
-    if (!reported.contains(node) && may_tell())
+    if (!reported.contains(node) && mesh_log_.allows(now()))
       tell({cluster_event_kind::warning, node, {}, errc::timed_out, describe_behind(node)});
 }
 
@@ -271,8 +271,7 @@ void endpoint::on_dispatch(channel_id channel, const opened_packet& packet) {
     return compat::send(this, *shard,
                         dispatches_received{std::move(messages->batch), messages->count,
                                             std::move(from), std::string{to.stamp}});
-  if (find_shard(to.tracker, to.shard) != nullptr || now() < drops_quiet_until_) return;
-  drops_quiet_until_ = now() + setup_.mesh.say_again;
+  if (find_shard(to.tracker, to.shard) != nullptr || !drops_log_.allows(now())) return;
   tell({cluster_event_kind::warning,
         std::move(from),
         {},
@@ -358,8 +357,7 @@ endpoint::on_resolve(const std::string& tracker, std::uint64_t actor, const inca
     return *x.open_resolves >= setup_.max_open_resolves;
   };
   if (std::any_of(entries->second.begin(), entries->second.end(), is_full)) {
-    if (now() >= resolves_quiet_until_) {
-      resolves_quiet_until_ = now() + setup_.mesh.say_again;
+    if (resolves_log_.allows(now()))
       tell({cluster_event_kind::warning,
             {},
             {},
@@ -367,7 +365,6 @@ endpoint::on_resolve(const std::string& tracker, std::uint64_t actor, const inca
             "other nodes send resolve requests faster than the tracker " + printable(tracker, 64)
                 + " can answer them, so their calls fail: resolve fewer actors at once, and check "
                   "that no handler of the tracker blocks"});
-    }
     return make_error(errc::limit_reached);
   }
   struct search {

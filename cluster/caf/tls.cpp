@@ -62,11 +62,6 @@ std::string tls_lifetime::warning(time now) const {
   return what + " expires on " + date(ends) + ": renew it; the new file is loaded automatically";
 }
 
-bool daily_texts::news(const std::string& text, tls_lifetime::time now) {
-  std::erase_if(told_, [&](const auto& x) { return now - x.second >= std::chrono::hours{24}; });
-  return told_.emplace(text, now).second;
-}
-
 namespace {
 
 // -- a BIO over a socket -------------------------------------------------------------

@@ -15,6 +15,7 @@
 #pragma once
 
 #include "base/file_watch.hpp"
+#include "base/log_throttle.hpp"
 #include "rollcall/cluster_limits.hpp"
 
 #include <atomic>
@@ -22,7 +23,6 @@
 #include <cstddef>
 #include <cstdint>
 #include <functional>
-#include <map>
 #include <memory>
 #include <mutex>
 #include <set>
@@ -53,15 +53,6 @@ struct tls_lifetime {
   /// Returns a warning if it is invalid or ends soon: in 30 days, or in the last third of a shorter
   /// life. Else returns an empty text.
   std::string warning(time now) const;
-};
-
-/// Lets each text pass once a day.
-class daily_texts {
-public:
-  bool news(const std::string& text, tls_lifetime::time now);
-
-private:
-  std::map<std::string, tls_lifetime::time> told_;
 };
 
 // -- certificates, contexts, sessions -----------------------------------------
@@ -217,7 +208,7 @@ private:
   const std::string node_;
   rollcall::problem problem_;
   std::function<void()> changed_;
-  daily_texts warned_;
+  log_throttle warned_{std::chrono::hours{24}, log_throttle::no_quota, 4096}; ///< fits any CA bundle
   std::atomic<std::uint64_t> renewals_{0};
   std::atomic<bool> reload_failed_{false};
   std::mutex reading_;       ///< guards `files_`; never taken after `mutex_`

@@ -203,7 +203,7 @@ public:
   }
 
 private:
-  notice_limiter recent_;
+  log_throttle recent_;
   actions actions_;
 };
 

@@ -37,23 +37,6 @@ constexpr std::size_t most_own_addresses = 256;
 
 } // namespace
 
-bool notice_limiter::news(const std::string& subject, const std::string& message, instant now) {
-  const auto i = seen_.find(subject);
-  if (i != seen_.end()) {
-    if (i->second.message == message && now - i->second.at < again_) return false;
-    i->second = {message, now};
-    return true;
-  }
-  if (seen_.size() >= most) {
-    auto oldest = std::min_element(seen_.begin(), seen_.end(), [](const auto& a, const auto& b) {
-      return a.second.at < b.second.at;
-    });
-    seen_.erase(oldest);
-  }
-  seen_.emplace(subject, entry{message, now});
-  return true;
-}
-
 bool peer::is_seed() const noexcept {
   return std::any_of(places.begin(), places.end(), [](const place& x) { return x.seed; });
 }

@@ -4,7 +4,7 @@
 // Pure. Thread-safety: none; one call at a time.
 #pragma once
 
-#include "base/instant.hpp"
+#include "base/log_throttle.hpp"
 #include "base/peer_contact.hpp"
 #include "cluster/mesh/address.hpp"
 #include "cluster/mesh/backoff.hpp"
@@ -59,23 +59,7 @@ std::vector<cluster::address> in_dialing_order(std::vector<cluster::address>);
 
 using channel_id = std::uint64_t; ///< 0: none
 using peer_key = std::uint64_t;   ///< 0: none
-
-/// Limits repeated messages. `news` returns false if the same message about the same subject
-/// was accepted within the time `again`. Remembers a bounded number of subjects.
-class notice_limiter {
-public:
-  explicit notice_limiter(millis again) : again_(again) {}
-  bool news(const std::string& subject, const std::string& message, instant now);
-
-private:
-  static constexpr std::size_t most = 256;
-  struct entry {
-    std::string message;
-    instant at;
-  };
-  millis again_;
-  std::map<std::string, entry> seen_;
-};
+using notice_limiter = log_throttle;
 
 /// Why a peer is dialed. Each class has slots of its own, so that any number of dead addresses
 /// cannot delay a peer that was just lost.

@@ -36,13 +36,8 @@ context::context(gateway_options o, environment& outside, std::string gateway_na
 
 void context::report_refusal(std::string_view code, const std::string& why) {
   constexpr std::size_t max_texts = 8;
-  const auto now = env.now();
-  if (now >= refusals_expire_) {
-    refusals_.clear();
-    refusals_expire_ = now + std::chrono::hours{24};
-  }
-  auto& logged = refusals_[std::string{code}];
-  if (logged.size() < max_texts && logged.insert(why).second) warn("a client was refused: " + why);
+  const auto logged = refusals_.try_emplace(std::string{code}, std::chrono::hours{24}, max_texts);
+  if (logged.first->second.news(why, env.now())) warn("a client was refused: " + why);
 }
 
 void context::report_overload(const char* what) {

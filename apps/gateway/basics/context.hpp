@@ -4,6 +4,7 @@
 // Thread-safety: the gateway's thread only.
 #pragma once
 
+#include "base/log_throttle.hpp"
 #include "gateway/basics/counters.hpp"
 #include "gateway/basics/environment.hpp"
 #include "gateway/basics/load_limits.hpp"
@@ -62,10 +63,9 @@ private:
     instant last{};
   };
 
-  std::map<std::string, std::set<std::string>, std::less<>> refusals_; ///< logged today, by code
-  instant refusals_expire_{};
-  std::map<std::string, logged_texts> logged_once_; ///< by source
-  std::map<std::string_view, instant> overloads_;   ///< when each text last applied
+  std::map<std::string, cluster::log_throttle> refusals_; ///< by code
+  std::map<std::string, logged_texts> logged_once_;       ///< by source
+  std::map<std::string_view, instant> overloads_;         ///< when each text last applied
 };
 
 } // namespace rollcall::gateway

@@ -1,6 +1,7 @@
 #include "program/output/log.hpp"
 
 #include "base/text.hpp"
+#include "base/log_throttle.hpp"
 #include "json/writer.hpp"
 #include "program/output/line_output.hpp"
 #include "program/output/systemd.hpp"
@@ -13,7 +14,6 @@
 #include <chrono>
 #include <climits>
 #include <ctime>
-#include <map>
 #include <memory>
 #include <mutex>
 #include <poll.h>
@@ -163,21 +163,12 @@ void log_end(const std::string& why) {
 }
 
 void log_seldom(log_level level, std::string_view event, log_fields fields) {
-  using steady = std::chrono::steady_clock;
   static std::mutex mutex;
-  static std::map<std::string, steady::time_point> last; // bounded
-  constexpr std::size_t most = 1024;
+  static cluster::log_throttle recent{std::chrono::minutes{1}, cluster::log_throttle::no_quota, 1024};
   if (!logs(level)) return;
   std::string key{event};
   for (const auto& [name, value] : fields) key.append(1, '\0').append(value);
-  {
-    const auto now = steady::now();
-    const std::lock_guard guard{mutex};
-    if (last.size() >= most) last.clear();
-    const auto [entry, is_new] = last.try_emplace(key, now);
-    if (!is_new && now - entry->second < std::chrono::minutes{1}) return;
-    entry->second = now;
-  }
+  if (const std::lock_guard guard{mutex}; !recent.news(key, std::chrono::steady_clock::now())) return;
   log_line(level, event, fields);
 }
 

@@ -28,15 +28,12 @@ std::string bridge_metrics(const std::string& node, const phoenix::phoenix_count
 
 void rejection_log::write(std::string_view topic, std::string_view key, std::string_view why) {
   // A million presences can be rejected at once, and their names may be the reason.
-  constexpr std::size_t lines_per_minute = 100, name_bytes = 256;
+  constexpr std::size_t name_bytes = 256;
   topic = topic.substr(0, name_bytes);
   key = key.substr(0, name_bytes);
   const std::lock_guard guard{mutex_};
-  if (const auto now = std::chrono::steady_clock::now(); now >= end_of_minute_) {
-    end_of_minute_ = now + std::chrono::minutes{1};
-    logged_.clear();
-  }
-  if (logged_.size() == lines_per_minute || !logged_.emplace(topic, key).second) return;
+  const auto presence = std::string{topic} + '\0' + std::string{key};
+  if (!logged_.news(presence, std::chrono::steady_clock::now())) return;
   log_line(log_level::warning, "presence_rejected", {{"topic", topic}, {"key", key}, {"why", why}});
 }
 

@@ -1,14 +1,13 @@
 // What an operator sees of a bridge: its metrics, and the presences that it rejects.
 #pragma once
 
+#include "base/log_throttle.hpp"
 #include "phoenix/counters.hpp"
 
 #include <chrono>
 #include <mutex>
-#include <set>
 #include <string>
 #include <string_view>
-#include <utility>
 
 namespace rollcall::tool {
 
@@ -22,8 +21,7 @@ public:
 
 private:
   std::mutex mutex_;
-  std::chrono::steady_clock::time_point end_of_minute_{};
-  std::set<std::pair<std::string, std::string>> logged_; ///< Topics and keys of this minute.
+  cluster::log_throttle logged_{std::chrono::minutes{1}, 100};
 };
 
 } // namespace rollcall::tool

@@ -315,6 +315,14 @@ TEST_CASE("the limiter of repeated messages remembers 256 subjects, and forgets 
   CHECK(told(1, "absent"));
 }
 
+TEST_CASE("a log throttle has a quota for each period, which repeated messages do not use up") {
+  log_throttle x{60s, 2};
+  std::string passed;
+  for (const auto now : {5s, 64s, 65s})
+    for (const auto* text : {"a", "a", "b", "c"}) passed += x.news(text, {}, now) ? text : "-";
+  CHECK(passed == "a-b-----a-b-");
+}
+
 // The holder's entry was used after it had been forgotten.
 TEST_CASE("a contest ends well if its holder answered and then left") {
   m a;
