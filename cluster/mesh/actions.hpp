@@ -191,15 +191,15 @@ public:
   void emit(action x) { actions_.push_back(std::move(x)); }
   actions take() noexcept { return std::exchange(actions_, {}); }
 
-  /// Returns false if the same message about the same subject was reported recently.
-  bool is_news(const std::string& subject, const std::string& message, instant now) {
-    return recent_.news(subject, message, now);
+  /// Emits the report, unless the same message about the same subject was reported recently.
+  void report(const std::string& subject, action x, instant now, const std::string& message = {}) {
+    if (recent_.news(subject, message, now)) emit(std::move(x));
   }
   /// `about` may be null. If it is set, a peer with two addresses is reported once.
-  void report_refusal(const peer* about, refused x, instant now) {
+  void report_refusal(const peer* about, const refused& x, instant now) {
     const auto subject =
         about != nullptr ? "#" + std::to_string(about->key) : x.node + " " + x.address;
-    if (is_news(subject, x.message, now)) emit(std::move(x));
+    report(subject, x, now, x.message);
   }
 
 private:

@@ -63,6 +63,12 @@ struct step_context {
     const auto* x = peers.is_ours(where, now) ? nullptr : peers.at(where);
     return x != nullptr && x->link != 0;
   }
+  bool has_link(const name_entry& name) const {
+    return std::ranges::any_of(name.addresses, [this](const address& x) { return has_link(x); });
+  }
+  void report(const refused& x, const peer* about = nullptr) const {
+    out.report_refusal(about, x, now);
+  }
   /// Returns this node's hello, without members.
   hello own_hello() const;
   /// Returns how long a lost peer is remembered: as long as any tracker remembers its replica.

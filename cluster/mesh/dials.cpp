@@ -133,9 +133,7 @@ void dial_planner::expire() {
     x.reason = "the name " + printable(name.host, 128) + " was not resolved within "
                + std::to_string(ctx_.config.lookup_timeout.count())
                + " ms: check the name server";
-    if (x.seed)
-      ctx_.out.report_refusal(nullptr, {{}, to_string(name), errc::unreachable, x.reason},
-                              ctx_.now);
+    if (x.seed) ctx_.report({{}, to_string(name), errc::unreachable, x.reason});
   }
 }
 
@@ -151,9 +149,7 @@ void dial_planner::on_looked_up(const looked_up& e) {
   if (found.empty()) {
     x.reason = printable(e.reason);
     x.ask_at = ctx_.now + x.wait.next(ctx_.random);
-    if (x.seed)
-      ctx_.out.report_refusal(nullptr, {{}, to_string(name), errc::unreachable, x.reason},
-                              ctx_.now);
+    if (x.seed) ctx_.report({{}, to_string(name), errc::unreachable, x.reason});
     // Known addresses outlast a failed lookup, unless both the node and its name are gone.
     const auto is_vacated = [&](const address& a) { return ctx_.peers.is_vacated(a); };
     if (e.no_such_name && std::erase_if(x.addresses, is_vacated) > 0) {
@@ -189,8 +185,7 @@ void dial_planner::seed_answered(const address& name, name_entry& x, bool change
       at += ctx_.config.stagger;
     }
   }
-  const bool known = std::any_of(x.addresses.begin(), x.addresses.end(),
-                                 [&](const address& a) { return ctx_.has_link(a); });
+  const bool known = ctx_.has_link(x);
   const auto most = ctx_.config.look_up_again;
   const auto usual = ctx_.jittered(most);
   x.ask_at = ctx_.now + (known ? usual : std::min(x.wait.next(ctx_.random), most));
@@ -262,14 +257,16 @@ void dial_planner::on_reached(const attempt& by, peer& found) {
   if (by.via.empty()) ctx_.peers.place_belongs(by.where, found, peer_book::proof::reached);
 }
 
-void dial_planner::on_dial_failed(const attempt& by, const dial_failed& e) {
-  ++ctx_.stats.dials_failed;
+void dial_planner::on_failure(const attempt& by, const dial_failed& e, bool in_handshake) {
   auto* x = ctx_.peers.find(by.dialed);
   if (x == nullptr) return;
-  if (!by.via.empty())
-    relay_failed(*x, by.via, e.code, printable(e.reason), e.may_be_race);
-  else if (x->link == 0 || !x->via.empty())
-    failed(*x, e.code, printable(e.reason), e.may_be_race, e.has_responded);
+  const auto reason = in_handshake ? e.reason : printable(e.reason);
+  if (!by.via.empty() && (x->link != 0 || (e.may_be_race && excuse_race(*x))))
+    relays_.on_attempt_superseded(ctx_, *x);
+  else if (!by.via.empty())
+    relays_.on_attempt_failed(ctx_, *x, by.via, e.code, reason);
+  else if (x->link == 0 || (!in_handshake && !x->via.empty()))
+    failed(*x, e.code, reason, e.may_be_race, e.has_responded);
 }
 
 void dial_planner::forget_own_address(const attempt& x, millis balancer_pause) {
@@ -284,10 +281,8 @@ void dial_planner::forget_own_address(const attempt& x, millis balancer_pause) {
     seed->is_ours_since = seed->is_ours_since.value_or(ctx_.now);
     is_refused = ctx_.links.empty() && ctx_.now - *seed->is_ours_since < failure_times::alone_after;
   }
-  const auto until = ctx_.now
-                     + (is_advertised ? ctx_.jittered(ours_again)
-                        : is_refused  ? ctx_.config.tick_period
-                                      : ctx_.jittered(balancer_pause));
+  const auto longest = is_advertised ? ours_again : balancer_pause;
+  const auto until = ctx_.now + (is_refused ? ctx_.config.tick_period : ctx_.jittered(longest));
   ctx_.peers.place_is_ours(x.where, until);
   auto* left = ctx_.peers.find(x.dialed);
   if (left == nullptr || !left->idle()) return;
@@ -301,24 +296,6 @@ void dial_planner::forget_own_address(const attempt& x, millis balancer_pause) {
   }
   // The peer that was said to be there is elsewhere, and may still connect to us.
   failed(*left, errc::unreachable, to_string(x.where) + " is our own address");
-}
-
-void dial_planner::give_up(const attempt& by, errc code, const std::string& reason,
-                           bool may_be_race) {
-  auto* p = ctx_.peers.find(by.dialed);
-  if (p == nullptr) return;
-  if (!by.via.empty())
-    relay_failed(*p, by.via, code, reason, may_be_race);
-  else if (p->link == 0)
-    failed(*p, code, reason, may_be_race, /*has_responded=*/true);
-}
-
-void dial_planner::relay_failed(peer& x, const std::string& via, errc code,
-                                const std::string& reason, bool may_be_race) {
-  if (x.link != 0 || (may_be_race && excuse_race(x)))
-    relays_.on_attempt_superseded(ctx_, x);
-  else
-    relays_.on_attempt_failed(ctx_, x, via, code, reason);
 }
 
 /// Handles a failed attempt: reports it, and sets the time of the next one.
@@ -338,8 +315,7 @@ void dial_planner::failed(peer& x, errc code, const std::string& reason, bool ma
   x.is_ours_since.reset();
   if (tell) {
     const auto where = ctx_.peers.target(x, ctx_.now);
-    ctx_.out.report_refusal(&x, {x.name, where ? to_string(*where) : x.told_address, code, reason},
-                            ctx_.now);
+    ctx_.report({x.name, where ? to_string(*where) : x.told_address, code, reason}, &x);
   }
   ++x.next_place;
   retry_later(x, ctx_.config.second_dialer);
@@ -385,8 +361,7 @@ bool dial_planner::has_linked_sibling(const peer& x) const {
   if (ctx_.links.empty()) return false; // Without a link, dials fail at the highest rate.
   return std::any_of(ctx_.peers.names.begin(), ctx_.peers.names.end(), [&](const auto& entry) {
     return is_at_seed(x, entry.second) // before `has_link`, which walks over all peers
-           && std::ranges::any_of(entry.second.addresses,
-                                  [&](auto& a) { return ctx_.has_link(a); });
+           && ctx_.has_link(entry.second);
   });
 }
 

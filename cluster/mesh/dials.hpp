@@ -23,9 +23,7 @@ public:
   dial_slots free_slots() const;
   std::optional<attempt> end_dial(std::uint64_t id); ///< Returns the dial if it was running.
   void on_reached(const attempt&, peer& found);
-  void on_dial_failed(const attempt&, const dial_failed&);
-  /// The dial has succeeded, but the handshake has failed.
-  void give_up(const attempt&, errc, const std::string& reason, bool may_be_race);
+  void on_failure(const attempt&, const dial_failed&, bool in_handshake);
   void forget_own_address(const attempt&, millis balancer_pause);
   void failed(peer&, errc, const std::string& reason, bool may_be_race = false,
               bool has_responded = false);
@@ -35,8 +33,6 @@ private:
   void seed_answered(const address& name, name_entry&, bool changed);
   void mark_seeds();
   bool has_linked_sibling(const peer&) const;
-  void relay_failed(peer&, const std::string& via, errc, const std::string& reason,
-                    bool may_be_race);
 
   const step_context& ctx_;
   relay_finder& relays_;

@@ -311,7 +311,8 @@ void membership::impl::on(const dial_failed& e) {
   const auto by = planner_.end_dial(e.dial);
   if (!by) return;
   discovery_.note_failure(*by, e.code);
-  planner_.on_dial_failed(*by, e);
+  ++stats_.dials_failed;
+  planner_.on_failure(*by, e, /*in_handshake=*/false);
 }
 
 void membership::impl::on(const dial_self& e) {
@@ -336,7 +337,7 @@ bool membership::impl::fail_greeting(channel_id channel, const refusal& why, boo
     planner_.forget_own_address(*by, discovery_.balancer_pause());
   } else {
     discovery_.note_failure(*by, why.code);
-    planner_.give_up(*by, why.code, why.message, may_be_race);
+    planner_.on_failure(*by, {0, why.message, why.code, may_be_race, true}, /*in_handshake=*/true);
   }
   return true;
 }
@@ -592,8 +593,7 @@ void membership::impl::refuse(channel_id channel, const hello& x, const refusal&
   if (!why.self) ++stats_.refused[why.code];
   emit(send{channel, pack_refusal(why)});
   if (fail_greeting(channel, why)) return;
-  if (!why.self)
-    out_.report_refusal(nullptr, {x.node, printable(x.address), why.code, why.message}, now_);
+  if (!why.self) ctx_.report({x.node, printable(x.address), why.code, why.message});
   if (links_.count(channel) != 0)
     take_down(channel, link_end::rejected, "refused: " + why.message);
   else
@@ -606,7 +606,7 @@ void membership::impl::on_refusal(channel_id channel, refusal x) {
   if (x.self) return;
   if (!greeted) {
     const auto& p = ctx_.peer_on(channel);
-    out_.report_refusal(nullptr, {p.name, p.told_address, x.code, x.message}, now_);
+    ctx_.report({p.name, p.told_address, x.code, x.message});
     take_down(channel, link_end::rejected, "it refused us: " + x.message);
   }
   if (x.code == errc::name_in_use) on_name_refused(x);
@@ -621,10 +621,7 @@ void membership::impl::on_name_refused(const refusal& why) {
 }
 
 void membership::impl::lose_name(const refusal& why) {
-  if (options_.wait_for_name) {
-    if (out_.is_news("name", why.message, now_)) emit(name_lost{why.message});
-    return;
-  }
+  if (options_.wait_for_name) return out_.report("name", name_lost{why.message}, now_, why.message);
   emit(name_lost{why.message});
   on(leave{});
   emit(fatal{why.code, why.message});

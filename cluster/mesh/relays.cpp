@@ -303,8 +303,7 @@ void relay_finder::use_ticket(const step_context& ctx, peer& target) {
 void relay_finder::on_attempt_failed(const step_context& ctx, peer& target, const std::string& via,
                                      errc code, const std::string& reason) {
   use_ticket(ctx, target);
-  ctx.out.report_refusal(nullptr, {target.name, "through " + printable(via, 64), code, reason},
-                         ctx.now);
+  ctx.report({target.name, "through " + printable(via, 64), code, reason});
 }
 
 // -- the relay ----------------------------------------------------------------

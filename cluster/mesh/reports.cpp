@@ -52,9 +52,7 @@ std::vector<cluster_peer> report_peers(const step_context& ctx) {
   }
   for (const auto& [name, x] : ctx.peers.names) {
     if (!x.seed || is_numeric(name.host)) continue;
-    const auto known = std::count_if(x.addresses.begin(), x.addresses.end(),
-                                     [&](const address& a) { return ctx.has_link(a); });
-    if (known > 0) continue; // its addresses without a link are listed above
+    if (ctx.has_link(x)) continue; // its addresses without a link are listed above
     // All nodes may share one list of seeds. Our own name in it is no problem once we have a link.
     if (!ctx.links.empty() && is_only_ours(ctx, x)) continue;
     const auto state = x.asked != 0 && !x.late ? peer_state::looking_up : peer_state::waiting;

@@ -74,10 +74,9 @@ instant config_checker::next_due() const {
 }
 
 /// Shows the fault with the peer until it is corrected.
-void config_checker::warn(peer& about, fault what, std::string message) {
+void config_checker::warn(peer& about, fault what, const std::string& message) {
   about.faults[what] = message;
-  if (ctx_.out.is_news("fault " + message, {}, ctx_.now))
-    ctx_.out.emit(warning{std::move(message)});
+  ctx_.out.report("fault " + message, warning{message}, ctx_.now);
 }
 
 std::string describe_failing_path(const options& config, const peer& x) {
@@ -103,8 +102,8 @@ void config_checker::blame_paths() {
 
 void config_checker::blame_path(peer& x) {
   x.path.blame();
-  if (x.path.is_blamed() && ctx_.out.is_news("path " + x.name, {}, ctx_.now))
-    ctx_.out.emit(warning{describe_failing_path(ctx_.config, x)});
+  if (x.path.is_blamed())
+    ctx_.out.report("path " + x.name, warning{describe_failing_path(ctx_.config, x)}, ctx_.now);
 }
 
 /// False while one of the nodes has not started a tracker yet.
@@ -243,17 +242,13 @@ void config_checker::on_complaint(channel_id channel, std::string_view text) {
   if (kind == complaint_kind::pause) {
     sender.path.excuse_failure();
     if (!sender.path.is_failing()) sender.no_dial_before = ctx_.now;
-    return;
+  } else if (kind == complaint_kind::retraction) {
+    sender.faults.erase(fault::ours);
+  } else {
+    sender.faults[fault::ours] = message;
+    // Limited by peer, not by text: a peer may send many different texts.
+    ctx_.out.report("complaint of " + sender.name, warning{message}, ctx_.now);
   }
-  auto& faults = sender.faults;
-  if (kind == complaint_kind::retraction) {
-    faults.erase(fault::ours);
-    return;
-  }
-  faults[fault::ours] = message;
-  // Limited by peer, not by text: a peer may send many different texts.
-  if (ctx_.out.is_news("complaint of " + sender.name, {}, ctx_.now))
-    ctx_.out.emit(warning{std::move(message)});
 }
 
 } // namespace rollcall::cluster::mesh

@@ -39,7 +39,7 @@ private:
     address verified;                   ///< The address that the running check dials.
   };
 
-  void warn(peer&, fault, std::string message);
+  void warn(peer&, fault, const std::string& message);
   void blame_path(peer&);
   void not_there(channel_id, const std::string& why);
 
