@@ -36,6 +36,7 @@ struct peer_contact {
   /// True if the last attempt has reached a node, and has failed all the same. A node cannot always
   /// say why it closes a connection.
   bool has_responded = false;
+  bool is_port_closed = false; ///< The host refused the last dial, so no node runs there.
 };
 
 } // namespace rollcall::cluster

@@ -129,6 +129,7 @@ dialer::outcome dial(const address& where, const dial_how& how, int cancel_fd) {
                + (error == ETIMEDOUT
                       ? "no answer within " + std::to_string(how.connect_timeout.count()) + " ms"
                       : text_of(error)));
+    result.is_port_closed = error == ECONNREFUSED;
     if (error == ECANCELED || error == ETIMEDOUT) return result;
   }
   return result;

@@ -49,6 +49,7 @@ public:
     rollcall::problem why;                      ///< why it failed
     bool lost_race = false;                     ///< see `connection_refusal`
     bool has_responded = false;                 ///< failed, although a node runs there
+    bool is_port_closed = false;                ///< failed, because the host refused it
   };
   using callback = std::function<void(outcome)>;
   struct found_name {

@@ -467,7 +467,8 @@ void endpoint::on_probe(const dial_result& note) {
   }
   if (x.connection == nullptr) {
     dials_.erase(i);
-    step(mesh::dial_failed{note.dial, x.why.message, x.why.code, x.lost_race, x.has_responded});
+    step(mesh::dial_failed{note.dial, x.why.message, x.why.code, x.lost_race, x.has_responded,
+                           x.is_port_closed});
     return;
   }
   const auto state = x.connection->state;

@@ -29,6 +29,7 @@ struct dial_failed {
   errc code = errc::unreachable;
   bool may_be_race = false;   ///< It may just have lost against another connection to that peer.
   bool has_responded = false; ///< A node runs at that address. A race implies this.
+  bool is_port_closed = false;
 };
 /// That address is our own.
 struct dial_self {

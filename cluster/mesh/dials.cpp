@@ -266,7 +266,7 @@ void dial_planner::on_failure(const attempt& by, const dial_failed& e, bool in_h
   else if (!by.via.empty())
     relays_.on_attempt_failed(ctx_, *x, by.via, e.code, reason);
   else if (x->link == 0 || (!in_handshake && !x->via.empty()))
-    failed(*x, e.code, reason, e.may_be_race, e.has_responded);
+    failed(*x, e.code, reason, e.may_be_race, e.has_responded, e.is_port_closed);
 }
 
 void dial_planner::forget_own_address(const attempt& x, millis balancer_pause) {
@@ -290,7 +290,7 @@ void dial_planner::forget_own_address(const attempt& x, millis balancer_pause) {
     left->dial_at = until;
     if (is_refused) return;
     left->contact = contact_state::unreachable;
-    left->has_responded = false;
+    left->has_responded = left->is_port_closed = false;
     left->reason = "it is this node's own address";
     return;
   }
@@ -300,7 +300,7 @@ void dial_planner::forget_own_address(const attempt& x, millis balancer_pause) {
 
 /// Handles a failed attempt: reports it, and sets the time of the next one.
 void dial_planner::failed(peer& x, errc code, const std::string& reason, bool may_be_race,
-                          bool has_responded) {
+                          bool has_responded, bool is_port_closed) {
   // Failures of class hearsay are reported once; later `peers` shows them.
   const bool tell =
       !(may_be_race && excuse_race(x)) && (!x.name.empty() || !has_linked_sibling(x))
@@ -312,6 +312,7 @@ void dial_planner::failed(peer& x, errc code, const std::string& reason, bool ma
   else if (x.contact != contact_state::left)
     x.contact = contact_state::unreachable;
   x.has_responded = has_responded || may_be_race || x.contact == contact_state::rejected;
+  x.is_port_closed = is_port_closed;
   x.is_ours_since.reset();
   if (tell) {
     const auto where = ctx_.peers.target(x, ctx_.now);

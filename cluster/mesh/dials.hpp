@@ -26,7 +26,7 @@ public:
   void on_failure(const attempt&, const dial_failed&, bool in_handshake);
   void forget_own_address(const attempt&, millis balancer_pause);
   void failed(peer&, errc, const std::string& reason, bool may_be_race = false,
-              bool has_responded = false);
+              bool has_responded = false, bool is_port_closed = false);
   void retry_later(peer&, millis head_start);
 
 private:

@@ -500,6 +500,7 @@ void membership::impl::take_down(channel_id channel, link_end cause, const std::
   x.contact = cause == link_end::peer_left ? contact_state::left : contact_state::unreachable;
   x.why = errc::unreachable;
   x.has_responded = cause == link_end::rejected;
+  x.is_port_closed = false;
   const bool was_direct = std::exchange(x.via, {}).empty();
   if (was_direct) x.next_place = 0; // the place where it was reached
   x.faults.clear();

@@ -111,6 +111,7 @@ struct peer {
   bool may_have_left = false; ///< That peer has shut down, so nobody would tell us.
   contact_state contact = contact_state::untried; ///< while it has no link
   bool has_responded = false; ///< See `peer_contact`.
+  bool is_port_closed = false; ///< See `peer_contact`.
   std::optional<instant> is_ours_since; ///< Since then, each attempt has led to this node.
   std::string reason;  ///< why it is not up, or has no direct link
   errc why = errc::unreachable; ///< of the last failed attempt

@@ -89,6 +89,7 @@ std::vector<peer_contact> report_contacts(const step_context& ctx, const peer_ex
     if (x.may_have_left && (x.next_place > x.races || is_unresolved(x)))
       v.state = contact_state::left;
     v.has_responded = x.link == 0 && x.has_responded;
+    v.is_port_closed = x.link == 0 && x.is_port_closed;
     if (x.link == 0) continue;
     v.may_lack_members = !knows_members;
     const auto& theirs = ctx.links.at(x.link).trackers;

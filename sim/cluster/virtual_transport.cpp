@@ -55,10 +55,10 @@ public:
     const auto connected = [self = shared_from_this(), how, purpose, done](const socket_ptr& socket,
                                                                            int error) {
       if (!socket)
-        return done(
-            {nullptr,
-             false,
-             {errc::unreachable, "cannot connect: " + std::generic_category().message(error)}});
+        return done({.connection = nullptr,
+                     .why = {errc::unreachable,
+                             "cannot connect: " + std::generic_category().message(error)},
+                     .is_port_closed = error == ECONNREFUSED});
       socket->write((how.ticket.empty() ? "" : greet_with(how.ticket)) + encode(how.ours));
       self->begin_handshake(socket, {done, purpose, how.ours.via});
     };

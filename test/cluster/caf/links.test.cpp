@@ -270,3 +270,13 @@ TEST_CASE("a shard that attaches late hears of the links that are up, and its en
   }
   CHECK(b.stats().dropped_no_shard > 0);
 }
+
+TEST_CASE("a contact says that the port of a stopped seed is closed") {
+  node a{"a", {}};
+  node b{"b", {a.address()}};
+  REQUIRE(b.wait_links({"a"}));
+  CHECK_FALSE(b.peers().contacts.at(0).is_port_closed);
+  a.stop();
+  REQUIRE(b.wait_refusal(errc::unreachable, std::generic_category().message(ECONNREFUSED)));
+  CHECK(b.peers().contacts.at(0).is_port_closed);
+}
