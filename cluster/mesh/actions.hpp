@@ -197,14 +197,18 @@ public:
     if (recent_.news(subject, message, now)) emit(std::move(x));
   }
   /// `about` may be null. If it is set, a peer with two addresses is reported once.
-  void report_refusal(const peer* about, const refused& x, instant now) {
+  void report_refusal(const peer* about, const refused& x, instant now, bool once) {
     const auto subject =
         about != nullptr ? "#" + std::to_string(about->key) : x.node + " " + x.address;
-    report(subject, x, now, x.message);
+    if (!once) reported_once_.forget(subject + '\n');
+    if (!recent_.news(subject, x.message, now)) return;
+    if (!once || reported_once_.news(subject + '\n' + x.message, {}, now)) emit(x);
   }
+  void forget_refusals() { reported_once_.forget(); }
 
 private:
   log_throttle recent_;
+  log_throttle reported_once_{instant::max()};
   actions actions_;
 };
 

@@ -66,8 +66,11 @@ struct step_context {
   bool has_link(const name_entry& name) const {
     return std::ranges::any_of(name.addresses, [this](const address& x) { return has_link(x); });
   }
+  /// A node without links reports each cause of a rejection once, since its readiness check goes on
+  /// naming it. Other failures repeat after `say_again`.
   void report(const refused& x, const peer* about = nullptr) const {
-    out.report_refusal(about, x, now);
+    const bool is_rejection = about != nullptr ? about->has_responded : x.code != errc::unreachable;
+    out.report_refusal(about, x, now, is_rejection && links.empty());
   }
   /// Returns this node's hello, without members.
   hello own_hello() const;

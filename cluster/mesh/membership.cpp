@@ -393,6 +393,7 @@ void membership::impl::establish(channel_id channel, const hello& x, bool welcom
   if (dialed) planner_.on_reached(*dialed, *p);
   exchange_.link_up(channel, x, welcome);
   names_.link_up(x.node);
+  out_.forget_refusals();
   assert(p->link == 0);
   p->link = channel;
   const bool is_same_process = std::exchange(p->inc, x.inc) == x.inc;

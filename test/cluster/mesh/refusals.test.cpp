@@ -89,6 +89,23 @@ TEST_CASE("a node of another cluster is refused on both sides, and dialed again"
   CHECK(b.refusals.size() <= 3);
 }
 
+TEST_CASE("a node that all peers reject reports each cause once until the peer has been away") {
+  world w{13};
+  auto& a = w.start("a", 0, {});
+  auto& b = w.start("b", 1, {0});
+  const auto code = GENERATE(errc::bad_tls, errc::unreachable);
+  w.refusal = [&](auto&, auto&) { // as behind a load balancer
+    return dial_failed{0, w.pick(2) == 0 ? "one cause" : "another cause", code, false, true};
+  };
+  w.run(10min);
+  CHECK(b.refusals.size() == 2);
+  w.kill(a);
+  w.run(10s);
+  w.start("a", 0, {});
+  w.run(10min);
+  CHECK(std::ranges::count(b.refusals, "one cause", &refused::message) == 2);
+}
+
 TEST_CASE("a node with another pool size is refused, also if its tracker starts later") {
   for (bool later : {false, true}) {
     world w{14};
