@@ -69,7 +69,6 @@ struct actors::node_state : std::enable_shared_from_this<actors::node_state> {
   void tell(const cluster_event&);
   /// Sends a `warning` event to the observers and the log.
   void warn(std::string text) const;
-  mutable std::atomic_flag has_warned_of_exclusion; ///< All readiness checks share one warning.
   /// Returns what a new observer gets first. Requires the mutex.
   std::vector<cluster_event> take_first_events();
   bool is_told_again(const cluster_event&) const;

@@ -44,7 +44,7 @@ std::function<actors::start_progress()> actors::make_start_check(tracker t, clus
     const auto is_self = [&](const cluster::peer_contact& x) {
       return x.name.empty() && x.address == node.advertise();
     };
-    auto verdict = find_missing(rules, snapshot, state);
+    auto verdict = find_missing(rules, home, snapshot, state);
     ready = verdict.ready();
     if (ready && home.node().get() == &state) home.set_ready(alone_after);
     return {std::move(verdict.missing), verdict.cause == cluster::obstacle::peers,

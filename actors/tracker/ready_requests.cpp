@@ -51,12 +51,12 @@ void collect_snapshot(const std::shared_ptr<pool>& home, const node_state& node,
   });
 }
 
-cluster::readiness_verdict find_missing(cluster::readiness& rules,
+cluster::readiness_verdict find_missing(cluster::readiness& rules, pool& home,
                                         const expected<cluster::node_snapshot>& snapshot,
                                         const node_state& node) {
   if (!snapshot) return {render(snapshot.error())};
   auto verdict = rules.evaluate(*snapshot, steady_now());
-  if (verdict.needs_warning && !node.has_warned_of_exclusion.test_and_set())
+  if (verdict.needs_warning && !home.has_warned_of_exclusion.test_and_set())
     node.warn(verdict.missing);
   for (const auto& peer : verdict.skipped)
     node.warn("this node is ready without the presences of " + peer.name + ": " + peer.reason);
@@ -104,7 +104,7 @@ void ready_requests::take_snapshot(const expected<cluster::node_snapshot>& snaps
   if (home->is_ready(detail::default_alone_after)) return answer_all({});
   const auto& node = *home->node();
   if (const auto why = node.refusal()) return answer_all(make_error(why.code, why.message));
-  missing_ = find_missing(*rules_, snapshot, node).missing;
+  missing_ = find_missing(*rules_, *home, snapshot, node).missing;
   if (!missing_.empty()) return;
   home->set_ready(detail::default_alone_after);
   answer_all({});

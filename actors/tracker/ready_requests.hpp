@@ -21,7 +21,7 @@ void collect_snapshot(const std::shared_ptr<pool>&, const node_state&,
                       const reply_to<cluster::node_snapshot>&);
 
 /// Returns what is missing, and warns the node's observers of each peer that a ready node lacks.
-cluster::readiness_verdict find_missing(cluster::readiness&,
+cluster::readiness_verdict find_missing(cluster::readiness&, pool&,
                                         const expected<cluster::node_snapshot>&, const node_state&);
 
 class ready_requests {
