@@ -6,6 +6,7 @@
 
 #include <chrono>
 #include <string>
+#include <openssl/ssl.h>
 #include <sys/socket.h>
 #include <unistd.h>
 
@@ -279,4 +280,28 @@ TEST_CASE("certificates that end soon, or have ended, are reported") {
   CHECK(says(soon[0], "\"" + files.certificate + "\" expires on "));
   CHECK(says(soon[1], "has expired on"));
   CHECK(says(loaded.context->warnings(now + hours{24 * 301})[0], "has expired on"));
+}
+
+// A node does not start with an expired certificate, so the peer's clock is moved instead.
+TEST_CASE("a node whose certificate has expired is told to renew it") {
+  certs made;
+  const auto files = made.make("a", {.to_days = 1});
+  const auto loaded = tls_context::load(files);
+  const auto context = pki::own(SSL_CTX_new(TLS_client_method()), SSL_CTX_free, "make a context");
+  REQUIRE(SSL_CTX_load_verify_locations(context.get(), files.ca.c_str(), nullptr) == 1);
+  SSL_CTX_set_verify(context.get(), SSL_VERIFY_PEER, nullptr);
+  const auto later = tls_lifetime::now() + std::chrono::days{2};
+  X509_VERIFY_PARAM_set_time(SSL_CTX_get0_param(context.get()), later.time_since_epoch().count());
+  int fds[2];
+  REQUIRE(::socketpair(AF_UNIX, SOCK_STREAM | SOCK_NONBLOCK | SOCK_CLOEXEC, 0, fds) == 0);
+  {
+    const auto other = pki::own(SSL_new(context.get()), SSL_free, "make a session");
+    SSL_set_fd(other.get(), fds[1]);
+    tls_session own{*loaded.context, fds[0], tls_role::server};
+    for (int i = 0; i < 100 && own.handshake() != tls_session::result::failed; ++i)
+      SSL_connect(other.get());
+    CHECK(says(own.why(), "certificate expired): renew it"));
+  }
+  ::close(fds[0]);
+  ::close(fds[1]);
 }
