@@ -109,13 +109,13 @@ void dial_planner::start_look_ups() {
       ++under_way[hearsay ? 1 : 0];
     }
     if (wanted != dial_class::seed) continue;
-    std::vector<std::pair<instant, const address*>> seeds; // longest wait first
+    std::vector<std::pair<instant, address>> seeds; // longest wait first
     for (const auto& [name, x] : ctx_.peers.names)
-      if (x.seed && x.asked == 0 && x.ask_at <= ctx_.now) seeds.emplace_back(x.ask_at, &name);
+      if (x.seed && x.asked == 0 && x.ask_at <= ctx_.now) seeds.emplace_back(x.ask_at, name);
     std::sort(seeds.begin(), seeds.end());
     for (const auto& [at, name] : seeds) {
       if (!free(false)) break;
-      ask(address{*name}, false);
+      ask(name, false);
       ++under_way[0];
     }
   }
