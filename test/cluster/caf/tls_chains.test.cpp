@@ -5,8 +5,8 @@
 #include "test/cluster/caf/certs.hpp"
 
 #include <chrono>
-#include <string>
 #include <openssl/ssl.h>
+#include <string>
 #include <sys/socket.h>
 #include <unistd.h>
 
