@@ -30,7 +30,7 @@ bool drains::drain_waits() const {
   if (!drain_ || ctx_.now >= *drain_wait_ends_) return false;
   return std::any_of(ctx_.peers.begin(), ctx_.peers.end(), [](const auto& x) {
     const auto& p = x.second;
-    return p.link.up && p.up() && !p.drain_heard;
+    return (p.link.up || p.link.deadline) && p.up() && !p.drain_heard; // A lost link may return.
   });
 }
 
@@ -140,7 +140,11 @@ void drains::check_leases() {
   }
   std::erase_if(lingering_, [&](const ended_life& x) {
     if (!over(awaits_successor(x) ? std::max(x.until, ctx_.now + max_lag) : x.until)) return false;
-    ctx_.st.drop(x.id, x.why);
+    // A successor that went down before its first state may have tracked them all again.
+    const auto next = ctx_.peers.find(x.id.name);
+    const bool is_unknown = !x.is_drain && next != ctx_.peers.end() && next->second.life
+                            && !next->second.up() && next->second.life->copy->whole_at == 0;
+    ctx_.st.drop(x.id, is_unknown ? leave_reason::node_down : x.why);
     return ctx_.sweep_now = true;
   });
 }
