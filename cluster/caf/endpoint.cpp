@@ -211,7 +211,6 @@ cluster_stats endpoint::stats() const {
 // -- the end -------------------------------------------------------------------------
 
 void endpoint::stop(caf::response_promise promise) {
-  constexpr auto reply_grace = 2s;
   const bool is_first = stopping_.empty();
   stopping_.push_back(std::move(promise));
   if (is_first) stop_deadline_ = now() + reply_grace;
@@ -223,6 +222,8 @@ void endpoint::stop(caf::response_promise promise) {
 /// Sending all replies at once could exceed `max_write_queue`, which would end the link.
 void endpoint::stop_unless_replies_wait() {
   if (stopping_.empty() || stopped_) return;
+  for (mesh::action ping : byes_.request_confirmations()) carry_out(ping);
+  if (now() < stop_deadline_ && byes_.is_waiting(now())) return;
   const auto has_replies = [](const auto& x) { return !x.second.replies.empty(); };
   if (now() < stop_deadline_ && std::any_of(remotes_.begin(), remotes_.end(), has_replies)) return;
   for (auto& [channel, peer] : remotes_) send_replies(peer, instant::max()); // The rest expires.
@@ -321,6 +322,7 @@ void endpoint::carry_out(mesh::action& x) {
               send_replies(i->second, now());
             }
             setup_.network->connections().linked(a.node, true);
+            for (mesh::action packet : byes_.on(a, now())) carry_out(packet);
             tell_shards(a.node, true);
             tell({cluster_event_kind::peer_up,
                   std::move(a.node),
@@ -332,6 +334,7 @@ void endpoint::carry_out(mesh::action& x) {
           [this](mesh::down& a) {
             setup_.network->connections().linked(a.node, false);
             setup_.network->close_after(mesh::link_loss::of(a), a.node);
+            byes_.on(a, now());
             tell_shards(a.node, false);
             tell({cluster_event_kind::peer_down, std::move(a.node), std::move(a.address),
                   is_graceful(a.cause) ? errc::shutting_down : errc::none, std::move(a.reason)});
@@ -589,7 +592,7 @@ void endpoint::on_packet(const caf::strong_actor_ptr& who, std::string& bytes) {
     else if (packet.kind == packet_kind::dispatch_done)
       on_dispatch_done(i->second, packet.body);
     else
-      step(received(i->second, from, packet));
+      on_mesh_packet(received(i->second, from, packet));
     return;
   }
   // From an unknown channel only a hello is accepted: the machine keeps the channel, or
@@ -598,6 +601,13 @@ void endpoint::on_packet(const caf::strong_actor_ptr& who, std::string& bytes) {
     step(received(channel_of(from), from, packet));
   else
     ++stats_.dropped_unknown;
+}
+
+void endpoint::on_mesh_packet(const mesh::received& packet) {
+  if (packet.kind == packet_kind::pong)
+    byes_.on_pong(mesh_->node_of(packet.channel), read_number(packet.body).value_or(0));
+  step(packet);
+  stop_unless_replies_wait();
 }
 
 mesh::received endpoint::received(channel_id channel, const caf::strong_actor_ptr& from,

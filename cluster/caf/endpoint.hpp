@@ -16,6 +16,7 @@
 #include "cluster/mesh/membership.hpp"
 #include "cluster/mesh/reply_queue.hpp"
 #include "cluster/mesh/traffic.hpp"
+#include "cluster/mesh/unconfirmed_byes.hpp"
 
 #include <map>
 #include <memory>
@@ -110,6 +111,7 @@ private:
   void on_bytes(std::string&);
   bool may_say(const caf::strong_actor_ptr& from, const opened_packet&);
   void on_packet(const caf::strong_actor_ptr& who, std::string& bytes);
+  void on_mesh_packet(const mesh::received&);
   mesh::received received(channel_id, const caf::strong_actor_ptr& from, const opened_packet&);
   channel_id channel_of(const caf::strong_actor_ptr&);
   void forget(channel_id);
@@ -189,6 +191,9 @@ private:
   std::vector<caf::actor> observers_;
   std::vector<cluster_event> early_events_; ///< for the first observer, which comes a moment late
   std::optional<cluster_event> fatal_;
+  /// A stop waits this long for queued replies and unconfirmed byes.
+  static constexpr millis reply_grace{2000};
+  mesh::unconfirmed_byes byes_{reply_grace};
   std::vector<caf::response_promise> stopping_;
   instant stop_deadline_{0}; ///< Until then, a stop waits for queued replies, or for its peers.
   bool stopped_ = false;

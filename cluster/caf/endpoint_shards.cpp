@@ -1,6 +1,7 @@
 // The endpoint and the shards of its node.
 #include "cluster/caf/endpoint.hpp"
 #include "cluster/wire/dispatch.hpp"
+#include "cluster/wire/frame.hpp"
 #include "cluster/wire/packet.hpp"
 
 #include <algorithm>
@@ -121,6 +122,10 @@ const caf::actor* endpoint::receiver_of(const envelope& x, std::string_view from
 
 void endpoint::send_out(const send_frame& x) {
   if (x.bytes == nullptr) return;
+  const auto packet = [&x] {
+    return pack(packet_kind::frame, encode(envelope{x.tracker, x.shard, *x.bytes}));
+  };
+  if (byes_.has_peers() && peek_kind(*x.bytes) == frame_kind::bye) byes_.add(packet());
   caf::message packed;
   for (const auto& to : x.to) {
     const auto i = remotes_.find(mesh_ == nullptr ? 0 : mesh_->link_to(to));
@@ -133,9 +138,7 @@ void endpoint::send_out(const send_frame& x) {
       ++stats_.dropped_blocked;
       continue;
     }
-    if (packed.empty())
-      packed = caf::make_message(
-          pack(packet_kind::frame, encode(envelope{x.tracker, x.shard, *x.bytes})));
+    if (packed.empty()) packed = caf::make_message(packet());
     ++stats_.frames_out;
     stats_.bytes_out += x.bytes->size();
     compat::send(this, i->second.handle, packed);

@@ -107,6 +107,7 @@ void play(stage& on) {
   on.command('c', "bob");
   expect(on, "a relay", told_to("abc", {"+bob@c first"}), 0s, at_once);
 
+  on.heal();
   on.command('c', fmt::format("drain {}", 2 * on.link_grace.count()));
   on.stop('c');
   on.command('a', "bob");

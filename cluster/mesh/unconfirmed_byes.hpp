@@ -1,0 +1,58 @@
+// Keeps the `bye` frames of this node's shards for the peers that have a relayed link.
+//
+// Either end may replace such a link with a direct one at any time, which loses what is in flight.
+// A shard that runs repairs that loss, but one that has exited cannot. So its last frame is sent
+// again on the next link, until the response to a later ping confirms it.
+//
+// Pure. Thread-safety: none.
+#pragma once
+
+#include "base/instant.hpp"
+#include "cluster/mesh/actions.hpp"
+
+#include <cstdint>
+#include <map>
+#include <string>
+#include <string_view>
+#include <vector>
+
+namespace rollcall::cluster::mesh {
+
+class unconfirmed_byes {
+public:
+  /// A peer is forgotten if its link is not back within `patience`.
+  explicit unconfirmed_byes(millis patience) : patience_(patience) {}
+
+  bool has_peers() const noexcept { return !peers_.empty(); }
+  /// Takes the packet of a `bye` that is being sent.
+  void add(const std::string& packet);
+
+  /// Returns the packets to send first on the new link.
+  std::vector<send> on(const up&, instant now);
+  void on(const down&, instant now);
+
+  /// Returns the pings that are not in flight yet. Pings have a rate limit, so call it only when
+  /// the node stops.
+  std::vector<send> request_confirmations();
+  void on_pong(std::string_view node, std::uint64_t nonce);
+  bool is_waiting(instant now) const;
+
+private:
+  struct receiver {
+    channel_id link = 0;
+    bool is_relayed = true;
+    instant forget_at = instant::max();
+    std::uint64_t confirmed = 0; ///< It needs no packet up to this number.
+    std::uint64_t pinged = 0;    ///< The number in the latest ping on this link.
+  };
+
+  void forget_lost_peers(instant now);
+
+  millis patience_;
+  std::map<std::string, receiver, std::less<>> peers_;
+  std::map<std::uint64_t, std::string> packets_; ///< By number.
+  /// The numbers serve as nonces, and must differ from the small ones of other pings.
+  std::uint64_t last_number_ = std::uint64_t{1} << 62;
+};
+
+} // namespace rollcall::cluster::mesh
