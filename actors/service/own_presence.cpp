@@ -5,6 +5,7 @@
 #include "actors/service/presence_plan.hpp"
 #include "actors/service/tracker_exit.hpp"
 #include "actors/shard/clock.hpp"
+#include "base/presence_rules.hpp"
 
 #include <utility>
 
@@ -29,8 +30,18 @@ public:
   impl(const impl&) = delete;
   impl& operator=(const impl&) = delete;
 
-  void set(plan::listing wanted) { carry_out(plan_.set(std::move(wanted))); }
-  void untrack() { carry_out(plan_.untrack()); }
+  void set(plan::listing wanted) {
+    ++calls_;
+    // A meta that the shard would reject must not replace one that waits.
+    if (tracker_.running())
+      if (const auto code = check_meta(tracker_.options().limits, wanted.data); code != errc::none)
+        return reject_later(make_error(code, wanted.data.why_text()));
+    carry_out(plan_.set(std::move(wanted)));
+  }
+  void untrack() {
+    ++calls_;
+    carry_out(plan_.untrack());
+  }
 
 private:
   /// Requires a tracker that runs.
@@ -71,9 +82,7 @@ private:
     const auto receiver = caf::actor_cast<caf::actor>(tracker_.actor_for(request));
     if (!receiver) return;
     auto sender = caf::actor_cast<caf::strong_actor_ptr>(who_);
-    if (!sender || self_->getf(caf::abstract_actor::is_shutting_down_flag)
-        || self_->getf(caf::abstract_actor::is_terminated_flag))
-      return compat::anon_send(receiver, std::move(request));
+    if (!sender || is_exiting()) return compat::anon_send(receiver, std::move(request));
     const auto id = actors::new_repeatable_id(*self_);
     const auto done = [me = shared_from_this(), number](const caf::error& why) {
       me->finish(number, why);
@@ -91,7 +100,27 @@ private:
     auto todo = plan_.finish(number, outcome_of(why));
     const bool has_failed = todo.report_error;
     carry_out(std::move(todo));
-    if (!has_failed) return;
+    if (has_failed) report(why);
+  }
+
+  bool is_exiting() const {
+    return self_->getf(caf::abstract_actor::is_shutting_down_flag)
+           || self_->getf(caf::abstract_actor::is_terminated_flag);
+  }
+
+  /// The error arrives as a response, like those of the shard.
+  void reject_later(caf::error why) {
+    const auto actor = caf::actor_cast<caf::actor>(who_);
+    if (!actor || is_exiting()) return;
+    const auto id = self_->new_request_id(caf::message_priority::normal).response_id();
+    self_->add_multiplexed_response_handler(
+        id, {[me = shared_from_this(), call = calls_](const caf::error& error) {
+          if (call == me->calls_ && me->tracker_.running()) me->report(error);
+        }});
+    actor->enqueue(compat::make_element(nullptr, id, std::move(why)), nullptr);
+  }
+
+  void report(const caf::error& why) const {
     if (on_error_) return on_error_(why);
     actors::end_rejected(*actors::access::pool_of(tracker_), who_, why);
   }
@@ -113,6 +142,7 @@ private:
   const std::function<void(const caf::error&)> on_error_;
   const caf::timestamp since_{std::chrono::microseconds{actors::wall_now_us()}};
   plan plan_;
+  std::uint64_t calls_ = 0;
 };
 
 own_presence::own_presence(caf::scheduled_actor* self, const detail::any_tracker& lobby,

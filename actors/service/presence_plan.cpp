@@ -25,6 +25,8 @@ presence_plan::actions presence_plan::set(listing wanted) {
   known->inherits_claim = &*known == goal() && known->wanted.is_claim && !wanted.is_claim;
   if (known->inherits_claim) wanted.is_claim = true;
   auto& here = *std::rotate(known, known + 1, places_.end());
+  here.superseded.reset();
+  if (here.is_due && here.next == operation::update) here.superseded = std::move(here.wanted.data);
   const bool changes_kind = here.wanted.is_claim != wanted.is_claim;
   if (changes_kind) here.may_have_other_kind = true;
   if (changes_kind || here.next == operation::leave) {
@@ -66,6 +68,10 @@ presence_plan::actions presence_plan::finish(std::uint64_t number, outcome resul
     if (!here->inherits_claim) here->begin(operation::join); // Only `claim` renews a lost claim.
   } else if (!here->is_due) {                                // Otherwise a later meta has its turn.
     todo.report_error = &*here == goal();
+    if (auto earlier = std::exchange(here->superseded, {}); earlier && here->listed_as_claim) {
+      here->wanted.data = std::move(*earlier);
+      here->is_due = true;
+    }
     if (here->next == operation::join) give_up_join(here);
   }
   return send_due(std::move(todo));

@@ -70,6 +70,8 @@ private:
     bool may_be_listed = false;            ///< An earlier request may have joined.
     bool inherits_claim = false;           ///< The latest call has only set the meta of a claim.
     std::optional<bool> listed_as_claim{}; ///< Is set while the actor is known to be listed here.
+    /// The unsent meta that `wanted` has replaced. It has its turn if `wanted` is rejected.
+    std::optional<meta> superseded{};
 
     void begin(operation);
   };
