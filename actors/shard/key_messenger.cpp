@@ -15,11 +15,6 @@ struct actor_reply {
   std::string_view bytes;
 };
 
-auto ask_deadline(const key_message& request) {
-  constexpr std::uint64_t max_ms = millis{std::chrono::hours{24}}.count();
-  return steady_now() + millis{std::min(request.detail, max_ms)};
-}
-
 const char* ask_failure_text(ask_status status) {
   switch (status) {
   case ask_status::no_actor:
@@ -71,6 +66,11 @@ expected<ask_reply> ask_result(ask_status status, const std::any& reply) {
 
 } // namespace
 
+cluster::instant ask_deadline(cluster::instant start, std::uint64_t timeout_ms) {
+  constexpr std::uint64_t max_ms = millis{std::chrono::hours{24}}.count();
+  return start + millis{std::min(timeout_ms, max_ms)};
+}
+
 key_messenger::key_messenger(shard_services context, caf::local_actor& self,
                              const cluster::gossip& machine, dispatcher& sending)
     : shard_(context),
@@ -89,12 +89,28 @@ void key_messenger::ask(const ask_msg& call, const reply_to<ask_reply>& reply,
   if (!bytes) return reply(bytes.error());
   const auto timeout = cluster::timeout_after_wait(call.timeout_ms, steady_now() - arrived);
   if (!timeout) return reply(ask_result(ask_status::timed_out, {}));
-  key_message request{key_message::kind::request, 0, *timeout, call.topic, call.key, *bytes};
-  const auto to = open(request, false, [reply](ask_status status, const std::any& content) {
+  start(call, *bytes, *timeout, [reply](ask_status status, const std::any& content) {
     reply(ask_result(status, content));
   });
-  if (!to) return;
-  if (to->node.empty()) return deliver(*to, call.content);
+}
+
+std::string key_messenger::ask_encoded(const ask_msg& call, std::string_view bytes,
+                                       std::uint64_t timeout_ms, outcome done) {
+  return start(call, bytes, timeout_ms,
+               [done = std::move(done)](ask_status status, const std::any& content) {
+                 done(ask_result(status, content), status);
+               });
+}
+
+std::string key_messenger::start(const ask_msg& call, std::string_view bytes,
+                                 std::uint64_t timeout_ms, cluster::asks::callback done) {
+  key_message request{key_message::kind::request, 0, timeout_ms, call.topic, call.key, bytes};
+  auto to = open(request, false, std::move(done));
+  if (!to) return {};
+  if (to->node.empty()) {
+    deliver(*to, call.content);
+    return {};
+  }
   request.number = to->number;
   const auto check_sent = [this, to = *to](const expected<dispatch_reply>& sent) {
     if (!sent || sent->nodes == 0) asks_.finish(to.number, to.node, ask_status::unsent);
@@ -102,11 +118,12 @@ void key_messenger::ask(const ask_msg& call, const reply_to<ask_reply>& reply,
   if (auto refusal =
           dispatcher_.send_to({{}, {{to->node, 1}}}, {}, encode(request), {}, check_sent))
     check_sent(std::move(refusal));
+  return std::move(to->node);
 }
 
 std::optional<cluster::asks::destination>
 key_messenger::open(const key_message& request, bool is_from_peer, cluster::asks::callback done) {
-  const auto deadline = ask_deadline(request);
+  const auto deadline = ask_deadline(steady_now(), request.detail);
   shard_.timers.set_no_later_than(timer::asks, deadline);
   const auto is_gone = [this](std::uint64_t actor) {
     return has_exited(shard_.memory.monitors.find(actor));
@@ -115,7 +132,8 @@ key_messenger::open(const key_message& request, bool is_from_peer, cluster::asks
 }
 
 void key_messenger::serve(const std::string& from, const key_message& request) {
-  const auto respond = [this, from, number = request.number, deadline = ask_deadline(request)](
+  const auto respond = [this, from, number = request.number,
+                        deadline = ask_deadline(steady_now(), request.detail)](
                            ask_status status, const std::any& reply) {
     if (status == ask_status::timed_out) return; // The caller's deadline was earlier.
     key_message response{key_message::kind::response, number, static_cast<std::uint64_t>(status)};

@@ -15,6 +15,9 @@
 
 namespace rollcall::actors {
 
+/// A timeout counts as at most a day, so that the sum cannot overflow.
+cluster::instant ask_deadline(cluster::instant start, std::uint64_t timeout_ms);
+
 class key_messenger {
 public:
   key_messenger(shard_services, caf::local_actor& self, const cluster::gossip&, dispatcher&);
@@ -24,6 +27,11 @@ public:
 
   /// The timeout counts from `arrived`.
   void ask(const ask_msg&, const reply_to<ask_reply>&, cluster::instant arrived = steady_now());
+  using outcome = std::function<void(expected<ask_reply>, cluster::ask_status)>;
+  /// The same for a request whose content is encoded already. Returns the name of the peer that it
+  /// goes to, or an empty string.
+  std::string ask_encoded(const ask_msg&, std::string_view bytes, std::uint64_t timeout_ms,
+                          outcome);
   /// Returns the error if the message is rejected. Otherwise `reply` is called, now or later.
   caf::error send(const dispatch_key_msg&, const reply_to<dispatch_reply>& reply);
 
@@ -46,6 +54,8 @@ private:
 
   std::optional<cluster::asks::destination> open(const cluster::key_message&, bool is_from_peer,
                                                  cluster::asks::callback);
+  std::string start(const ask_msg&, std::string_view bytes, std::uint64_t timeout_ms,
+                    cluster::asks::callback);
   void serve(const std::string& from, const cluster::key_message&);
   void deliver(const cluster::asks::destination&, const caf::message&);
   topic_receivers receivers_of(std::string_view topic, std::string_view key) const;

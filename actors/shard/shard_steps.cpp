@@ -89,7 +89,7 @@ void shard::start_machine() {
   dispatcher_.emplace(context);
   keys_.emplace(context, *this, *machine_, *dispatcher_);
   readiness_.emplace(context, [this] { on_ready(); });
-  topic_asks_.emplace(context, machine_->state(), *dispatcher_, *keys_, *readiness_);
+  topic_asks_.emplace(context, *machine_, *dispatcher_, *keys_, *readiness_);
   resolver_.emplace(context, machine_->state());
   syncs_.emplace(context, [this](const cluster::event& event) { run(event); });
   phase_ = phase::running;
@@ -467,6 +467,7 @@ void shard::commit(cluster::actions actions, const meta* known) {
 
 void shard::on_published(std::span<const unpublished_step> steps) {
   for (const auto& [actions, known] : steps) dispatcher_->update_receivers(actions);
+  for (const auto& [actions, known] : steps) topic_asks_->before_report(actions);
   if (auto* const simulation = cluster::simulator::current())
     for (const auto& [actions, known] : steps)
       for (const auto& one : actions.reports) {

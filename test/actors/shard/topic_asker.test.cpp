@@ -88,3 +88,20 @@ TEST_CASE_METHOD(worker_pool,
   CHECK(jobs.ask_any<std::string>("workers", job));
   CHECK(asked.get().size() == 1);
 }
+
+TEST_CASE("ask_all: other messages get a turn between its batches") {
+  notes heard;
+  test_system system;
+  const auto jobs = system.started({.limits = {.batch = 4}});
+  const auto worker = system.get().spawn(
+      [&heard] { return caf::behavior{[&heard](const std::string& what) { heard.add(what); }}; });
+  system.adopt(worker);
+  for (int i = 0; i < 20; ++i) REQUIRE(jobs.track(worker, "workers", std::to_string(i)));
+  REQUIRE(jobs.ask_any<void>("workers", caf::make_message("ready")));
+  auto busy = stall(jobs.shard(0));
+  auto all = jobs.async(rollcall::ask_all_msg{"workers", caf::make_message("job"), 60'000});
+  static_cast<void>(jobs.async(rollcall::dispatch_msg{"workers", caf::make_message("other")}));
+  busy = nullptr;
+  CHECK(all.get().value().replies.size() == 20);
+  CHECK(heard.get().at(5) == "other");
+}

@@ -37,6 +37,17 @@ struct team {
     return workers;
   }
 
+  /// Tracks one worker under many keys of "pool".
+  void hire(const std::string& node, std::size_t count) {
+    std::vector<std::string> names(count);
+    for (std::size_t i = 0; i < count; ++i) names[i] = node + std::to_string(i);
+    const auto worker = net.system(node).spawn([node](caf::event_based_actor* self) {
+      return caf::behavior{[node, alive = caf::actor{self}](const std::string&) { return node; }};
+    });
+    REQUIRE(on(node).track_many(worker, "pool", names));
+    net.advance(1s);
+  }
+
   std::map<std::string, std::string> heard;
   testing::cluster net{1, 3, [this](auto& system, const auto& options) { start(system, options); }};
   caf::message job = caf::make_message("job");
@@ -76,6 +87,77 @@ TEST_CASE_METHOD(team, "ask_any avoids a node that drains, unless it can reach n
   net.advance(100ms);
   REQUIRE(on("a").count("team") == 3);
   CHECK(six_jobs() == "aaabbb");
+}
+
+TEST_CASE_METHOD(team, "ask_any tries one key of a node whose link is full") {
+  hire("a", 1);
+  hire("c", 100);
+  net.pause("c");
+  const auto large = caf::make_message(std::string(1'000'000, 'x'));
+  for (int i = 0; i < 16; ++i) REQUIRE(on("a").dispatch("pool", large));
+  for (int i = 0; i < 3; ++i) CHECK(on("a").ask_any<std::string>("pool", large).value() == "a");
+  CHECK(on("a").stats()->dispatches_unsent <= 3);
+}
+
+TEST_CASE_METHOD(team, "ask_any follows the joins and leaves of its topic") {
+  CHECK(six_jobs() == "aabbcc");
+  net.isolate("c");
+  net.advance(10s);
+  CHECK(six_jobs() == "aaabbb");
+  net.heal();
+  net.stop("b");
+  net.advance(10s);
+  CHECK(six_jobs() == "aaaccc");
+  net.start("b");
+  caf::anon_send_exit(on("c").shard_for("team"), caf::exit_reason::kill);
+  net.advance(10s);
+  CHECK(six_jobs() == "aabbcc");
+}
+
+TEST_CASE_METHOD(team, "ask_all sends a node more than its backlog, also if another one hangs") {
+  hire("b", 40);
+  hire("c", 40);
+  net.pause("b");
+  const auto large = caf::make_message(std::string(500'000, 'x'));
+  const auto all = on("a").with_timeout(1s).ask_all<std::string>("pool", large).value();
+  CHECK(all.size() == 80);
+  CHECK(std::ranges::count_if(all, [](const auto& one) { return !!one.second; }) == 40);
+  CHECK(code(all.at("b0")) == errc::outcome_unknown);
+  CHECK(code(all.at("b9")) == errc::not_delivered);
+}
+
+TEST_CASE_METHOD(team, "ask_all ends with its shard, also for the keys that wait") {
+  hire("b", 20);
+  net.pause("b");
+  ask_all_reply all;
+  REQUIRE(on("a").async(ask_all_msg{"pool", caf::make_message(std::string(1'000'000, 'x'))},
+                        [&](const expected<ask_all_reply>& reply) { all = *reply; }));
+  net.advance(100ms);
+  caf::anon_send_exit(on("a").shard_for("pool"), caf::exit_reason::kill);
+  net.advance(100ms);
+  CHECK(code(all.replies.at("b0")) == errc::outcome_unknown);
+  CHECK(code(all.replies.at("b9")) == errc::not_delivered);
+}
+
+TEST_CASE_METHOD(team, "own_presence lists a waiting meta if the later calls are rejected") {
+  const bool drains = GENERATE(false, true);
+  std::vector<errc> errors;
+  const auto ada = net.system("a").spawn([&](caf::event_based_actor* self) -> caf::behavior {
+    const own_presence me{self, on("a"), [&](const auto& why) { errors.push_back(code_of(why)); }};
+    me.set("room", "ada");
+    return {[me, drains](std::int32_t last) {
+      for (int n = 1; n <= last; ++n) me.set("room", "ada", {{"n", n}});
+      if (drains) return me.claim("room", "ada");
+      for (const char filler : {'x', 'y'})
+        me.set("room", "ada", {{"n", std::string(100'000, filler)}});
+    }};
+  });
+  net.advance(1s);
+  if (drains) REQUIRE(on("a").drain(1min));
+  compat::anon_send(ada, 3);
+  net.advance(1s);
+  CHECK(on("b").list("room").to_vector().at(0).meta.view()["n"].as_int() == 3);
+  CHECK(errors == std::vector{drains ? errc::draining : errc::too_large});
 }
 
 TEST_CASE_METHOD(team, "ask_all returns the replies that it has at its timeout") {
