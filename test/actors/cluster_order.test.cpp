@@ -1,9 +1,10 @@
-// Dispatches that do not overtake tracks, and syncs, between nodes on loopback.
+// Dispatches that do not overtake tracks, and syncs, between nodes. Cases about threads use
+// loopback.
 #include "actors/basics/access.hpp"
 #include "actors/directory/node_state.hpp"
 #include "actors/shard/shard_drains.hpp"
 #include "base/platform.hpp"
-#include "test/actors/fixture.hpp"
+#include "test/actors/virtual_nodes.hpp"
 
 #include <caf/io/middleman.hpp>
 #include <caf/io/network/multiplexer.hpp>
@@ -64,6 +65,14 @@ struct unflushed_node {
   test_system system;
   rollcall::cluster_node node;
   rollcall::tracker lobby;
+};
+
+struct unflushed_nodes : virtual_nodes {
+  rollcall::tracker lobby(std::string_view name) {
+    auto result = started(name, unflushed_node::never_flush());
+    REQUIRE(rollcall::wait_until_ready(result, node(name), patience));
+    return result;
+  }
 };
 
 } // namespace
@@ -196,22 +205,6 @@ TEST_CASE("the endpoint gets the next free thread, however many shards wait for 
   CHECK(answered);
 }
 
-TEST_CASE("after a sync, both nodes list what either had acknowledged") {
-  unflushed_node a{"a"};
-  CHECK(a.sync().synced.empty());
-  unflushed_node b{"b", &a};
-  const auto ada = a.system.idle();
-  const auto bob = b.system.idle();
-  for (std::size_t i = 1; i <= 40; ++i) {
-    const auto topic = "room:" + std::to_string(i);
-    REQUIRE(a.lobby.track(ada, topic, "ada"));
-    REQUIRE(b.lobby.track(bob, topic, "bob"));
-    REQUIRE(a.sync().synced == node_names{"b"});
-    CHECK(a.lobby.count_presences() == 2 * i);
-    CHECK(b.lobby.count_presences() == 2 * i);
-  }
-}
-
 TEST_CASE("a sync names a peer of which one shard does not respond") {
   std::promise<void> go;
   const unflushed_node a{"a"};
@@ -223,54 +216,6 @@ TEST_CASE("a sync names a peer of which one shard does not respond") {
   CHECK(reply->timed_out == node_names{"b"});
   CHECK(reply->synced.empty());
   CHECK(a.sync(rollcall::millis::max()).synced == node_names{"b"});
-}
-
-TEST_CASE("a sync waits for exactly the peers that run the tracker") {
-  unflushed_node a{"a"};
-  const auto first = a.system.started({.name = "games"}, {}, a.node);
-  REQUIRE(first.track(a.system.idle(), "chess", "ada"));
-  unflushed_node b{"b", &a};
-  const auto alone = first.sync(patience);
-  REQUIRE(alone);
-  CHECK((alone->synced.empty() && alone->timed_out.empty()));
-  // This tracker has not heard from its peer yet.
-  const auto second = b.system.started({.name = "games"}, {}, b.node);
-  REQUIRE(second.sync(patience));
-  CHECK(second.count("chess") == 1);
-}
-
-TEST_CASE("an open sync fails when its tracker stops") {
-  const unflushed_node a{"a"};
-  const unflushed_node b{"b", &a};
-  REQUIRE(b.node.block("a"));
-  auto reply = std::async(std::launch::async, [&] { return a.lobby.sync(patience); });
-  CHECK(a.sync(100ms).timed_out == node_names{"b"});
-  CHECK(a.lobby.stop());
-  CHECK(code(reply.get()) == errc::shutting_down);
-}
-
-TEST_CASE("a new node lists the drained presences of its peers until they have moved") {
-  using rollcall::actors::missing_drained;
-  unflushed_node a{"a"};
-  {
-    unflushed_node old{"b", &a};
-    REQUIRE(old.lobby.track(old.system.idle(), "room", "ada"));
-    REQUIRE(old.lobby.drain(1h));
-    REQUIRE(old.sync().synced.size() == 1);
-    REQUIRE(old.lobby.graceful_permdown());
-  }
-  // The actors of that node are gone, so no message is lost.
-  REQUIRE(eventually([&] { return a.lobby.replicas()->size() == a.lobby.pool_size(); }));
-  REQUIRE(eventually(
-      [&] { return a.lobby.dispatch("room", caf::make_message(std::string{"hi"}))->nodes == 0; }));
-  CHECK(a.lobby.stats()->dispatches_unsent == 0);
-  const unflushed_node b{"b", &a};
-  CHECK(eventually([&] { return missing_drained(b.lobby).empty(); }));
-  CHECK(keys(b.lobby.list("room")) == "ada");
-  REQUIRE(a.lobby.track(a.system.idle(), "room", "ada"));
-  REQUIRE(a.sync().synced.size() == 1);
-  CHECK(b.lobby.list("room").to_vector().at(0).who.replica.name == "a");
-  CHECK(b.lobby.count("room") == 1);
 }
 
 TEST_CASE("a shard's restart hides no presence of a peer, and loses no message") {
@@ -306,19 +251,6 @@ TEST_CASE("a shard's restart hides no presence of a peer, and loses no message")
   CHECK(list.get().value().presences.size() == 2);
   CHECK(eventually([&] { return log.count("service 2") == 4 && states.count("2") == 2; }));
   CHECK(diffs.count("+one") == 4);
-}
-
-TEST_CASE("an observer that comes after a shard's restart learns of the peers of all shards") {
-  notes events;
-  unflushed_node a{"a"};
-  unflushed_node b{"b", &a};
-  const auto shard = caf::actor_cast<caf::actor>(b.lobby.shard_for("room"));
-  caf::anon_send_exit(shard, caf::exit_reason::kill);
-  static_cast<void>(exit_reason_of(shard));
-  REQUIRE(b.lobby.async(rollcall::list_msg{"room"}).get());
-  REQUIRE(b.lobby.observe(
-      [&](const rollcall::tracker_event& event) { events.add(rollcall::to_string(event.kind)); }));
-  CHECK(eventually([&] { return events.count("replica_up") == 4; }));
 }
 
 TEST_CASE("handlers that block all their threads do not stall the node's links") {
@@ -372,4 +304,88 @@ TEST_CASE("a subscriber that starts while a leave waits for a message gets its p
   CHECK(eventually([&] { return seen.count("+last") == 1; }));
   CHECK(known == 1);
   feed->cancel();
+}
+
+TEST_CASE_METHOD(unflushed_nodes, "after a sync, both nodes list what either had acknowledged") {
+  const auto a = lobby("a");
+  CHECK(a.sync().value().synced.empty());
+  const auto b = lobby("b");
+  const auto ada = idle("a");
+  const auto bob = idle("b");
+  for (std::size_t i = 1; i <= 40; ++i) {
+    const auto topic = "room:" + std::to_string(i);
+    REQUIRE(a.track(ada, topic, "ada"));
+    REQUIRE(b.track(bob, topic, "bob"));
+    REQUIRE(a.sync().value().synced == node_names{"b"});
+    CHECK(a.count_presences() == 2 * i);
+    CHECK(b.count_presences() == 2 * i);
+  }
+}
+
+TEST_CASE_METHOD(unflushed_nodes, "a sync waits for exactly the peers that run the tracker") {
+  const auto a = lobby("a");
+  const auto first = started("a", {.name = "games"});
+  REQUIRE(first.track(idle("a"), "chess", "ada"));
+  const auto b = lobby("b");
+  const auto alone = first.sync(patience);
+  REQUIRE(alone);
+  CHECK((alone->synced.empty() && alone->timed_out.empty()));
+  // This tracker has not heard from its peer yet.
+  const auto second = started("b", {.name = "games"});
+  REQUIRE(second.sync(patience));
+  CHECK(second.count("chess") == 1);
+}
+
+TEST_CASE_METHOD(unflushed_nodes, "an open sync fails when its tracker stops") {
+  const auto a = lobby("a");
+  const auto b = lobby("b");
+  REQUIRE(node("b").block("a"));
+  auto result = errc::none;
+  REQUIRE(a.async(rollcall::sync_msg{60'000}, [&](const auto& reply) { result = code(reply); }));
+  CHECK(a.sync(100ms).value().timed_out == node_names{"b"});
+  CHECK(a.stop());
+  advance(0s);
+  CHECK(result == errc::shutting_down);
+}
+
+TEST_CASE_METHOD(unflushed_nodes,
+                 "a new node lists the drained presences of its peers until they have moved") {
+  using rollcall::actors::missing_drained;
+  const auto a = lobby("a");
+  {
+    const auto old = lobby("b");
+    REQUIRE(old.track(idle("b"), "room", "ada"));
+    REQUIRE(old.drain(1h));
+    REQUIRE(old.sync().value().synced.size() == 1);
+    REQUIRE(old.graceful_permdown());
+    stop("b");
+    start("b");
+  }
+  // The actors of that node are gone, so no message is lost.
+  REQUIRE(run_until([&] { return a.replicas()->size() == a.pool_size(); }));
+  REQUIRE(run_until(
+      [&] { return a.dispatch("room", caf::make_message(std::string{"hi"}))->nodes == 0; }));
+  CHECK(a.stats()->dispatches_unsent == 0);
+  const auto b = lobby("b");
+  CHECK(run_until([&] { return missing_drained(b).empty(); }));
+  CHECK(keys(b.list("room")) == "ada");
+  REQUIRE(a.track(idle("a"), "room", "ada"));
+  REQUIRE(a.sync().value().synced.size() == 1);
+  CHECK(b.list("room").to_vector().at(0).who.replica.name == "a");
+  CHECK(b.count("room") == 1);
+}
+
+TEST_CASE_METHOD(
+    unflushed_nodes,
+    "an observer that comes after a shard's restart learns of the peers of all shards") {
+  notes events;
+  const auto a = lobby("a");
+  const auto b = lobby("b");
+  const auto shard = caf::actor_cast<caf::actor>(b.shard_for("room"));
+  caf::anon_send_exit(shard, caf::exit_reason::kill);
+  advance(0s);
+  REQUIRE(b.async(rollcall::list_msg{"room"}).get());
+  REQUIRE(b.observe(
+      [&](const rollcall::tracker_event& event) { events.add(rollcall::to_string(event.kind)); }));
+  CHECK(run_until([&] { return events.count("replica_up") == 4; }));
 }

@@ -1,7 +1,7 @@
 // The end of nodes: by `stop`, by a killed endpoint, with their scope, and without any handle left.
 #include "actors/basics/access.hpp"
 #include "actors/directory/node_state.hpp"
-#include "test/actors/fixture.hpp"
+#include "test/actors/virtual_nodes.hpp"
 
 #include <atomic>
 #include <future>
@@ -74,53 +74,6 @@ TEST_CASE("when a node's stop has returned, no observer of it runs or begins") {
   REQUIRE(b.stop());
   std::this_thread::sleep_for(50ms);
   CHECK_FALSE(late);
-}
-
-TEST_CASE(
-    "an observer of a node can cancel itself, and stays active if its subscription is dropped") {
-  std::atomic<int> heard{0}, kept{0};
-  bare_system one, two;
-  auto a = started_node(one.system, {.node_name = "a"});
-  std::promise<rollcall::subscription> mine;
-  auto known = mine.get_future().share();
-  auto s = a.observe([&, known](const cluster_event&) {
-    ++heard;
-    auto x = known.get();
-    x.cancel();
-  });
-  REQUIRE(s);
-  mine.set_value(*s);
-  REQUIRE(a.observe([&](const cluster_event&) { ++kept; })); // the value is dropped
-  auto b = started_node(two.system, {.node_name = "b", .seeds = {a.listen()}});
-  REQUIRE(eventually([&] { return kept >= 1 && heard >= 1; }));
-  REQUIRE(b.stop());
-  REQUIRE(eventually([&] { return kept >= 2; }));
-  CHECK(heard == 1);
-  REQUIRE(a.stop());
-}
-
-TEST_CASE("the first observer of a node gets the events that happened before it was added") {
-  bare_system x;
-  std::string nobody;
-  {
-    bare_system gone;
-    auto a = started_node(gone.system, {.node_name = "a"});
-    nobody = a.listen();
-    REQUIRE(a.stop());
-  }
-  auto b = started_node(x.system, {.node_name = "b", .seeds = {nobody}});
-  REQUIRE(eventually([&] { return b.stats()->dials_failed > 0; }));
-  std::this_thread::sleep_for(50ms); // the event was raised
-  std::atomic<int> first{0}, second{0};
-  const auto counts = [&](std::atomic<int>& to) {
-    return [&](const cluster_event& e) { to += e.address == nobody; };
-  };
-  REQUIRE(b.observe(counts(first)));
-  CHECK(eventually([&] { return first == 1; }));
-  REQUIRE(b.observe(counts(second)));
-  std::this_thread::sleep_for(50ms);
-  CHECK(second == 0); // earlier events are reported once
-  REQUIRE(b.stop());
 }
 
 TEST_CASE("a second node in one actor system is refused, until the first has stopped") {
@@ -245,19 +198,6 @@ TEST_CASE("a node whose endpoint is killed again and again ends with an error") 
   CHECK(a.stop());
 }
 
-TEST_CASE("peers and start_tracker return name_in_use on a node whose name is taken") {
-  notice_notes told;
-  bare_system one, two;
-  auto a = started_node(one.system, {.node_name = "a"});
-  auto b = started_node(two.system, {.node_name = "a", .seeds = {a.listen()}});
-  CHECK(eventually([&] { return code(b.peers()) == errc::name_in_use; }));
-  CHECK(code(rollcall::start_tracker(two.system, {}, {}, b)) == errc::name_in_use);
-  CHECK(eventually([&] { return told.count("name_in_use a/") == 1; }));
-  CHECK(a.peers());
-  REQUIRE(a.stop());
-  REQUIRE(b.stop());
-}
-
 TEST_CASE("scoped values end trackers and nodes, in any order, also after an exception") {
   for (const bool tracker_first : {true, false}) {
     try {
@@ -303,4 +243,51 @@ TEST_CASE("an actor system waits for a started tracker until it is stopped") {
     });
   }
   CHECK(kept_running.get());
+}
+
+TEST_CASE_METHOD(
+    virtual_nodes,
+    "an observer of a node can cancel itself, and stays active if its subscription is dropped") {
+  int heard = 0;
+  int kept = 0;
+  rollcall::subscription mine;
+  mine = node("a").observe([&](const cluster_event&) {
+    ++heard;
+    mine.cancel();
+  }).value();
+  REQUIRE(node("a").observe([&](const cluster_event& e) {
+    kept += e.kind == cluster_event_kind::peer_up || e.kind == cluster_event_kind::peer_down;
+  }));
+  const auto b = node("b");
+  REQUIRE(run_until([&] { return kept >= 1; }));
+  REQUIRE(b.stop());
+  REQUIRE(run_until([&] { return kept >= 2; }));
+  CHECK(heard == 1);
+}
+
+TEST_CASE_METHOD(virtual_nodes,
+                 "the first observer of a node gets the events that happened before it was added") {
+  const std::string nobody = "127.0.0.1:4001";
+  const auto b = started_node(system("b"), {.node_name = "b", .seeds = {nobody}});
+  advance(10s);
+  for (const int wanted : {1, 0}) {
+    int told = 0;
+    const auto feed = b.observe([&](const cluster_event& e) { told += e.address == nobody; });
+    advance(0s);
+    feed.value().cancel();
+    CHECK(told == wanted);
+  }
+}
+
+TEST_CASE_METHOD(virtual_nodes,
+                 "peers and start_tracker return name_in_use on a node whose name is taken") {
+  const notice_notes told;
+  const auto a = node("a");
+  advance(1s);
+  const auto b = started_node(system("b"), {.node_name = "a", .seeds = {a.listen()}});
+  CHECK(run_until([&] { return code(b.peers()) == errc::name_in_use; }));
+  CHECK(code(rollcall::start_tracker(system("b"), {}, {}, b)) == errc::name_in_use);
+  CHECK(run_until([&] { return told.count("name_in_use a/") == 1; }));
+  CHECK(a.peers());
+  CHECK(b.stop());
 }

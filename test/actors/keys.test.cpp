@@ -1,5 +1,6 @@
-// Claims, requests to a key, and dispatches to a part of a topic. test/system/keys has whole processes.
-#include "test/actors/fixture.hpp"
+// Claims, requests to a key, and dispatches to a part of a topic. test/system/keys has whole
+// processes.
+#include "test/actors/virtual_nodes.hpp"
 
 #include <caf/io/middleman.hpp>
 #include <caf/io/network/multiplexer.hpp>
@@ -31,25 +32,12 @@ caf::behavior device_session(caf::event_based_actor* self, const std::string& na
 
 caf::message text_message(std::string text) { return caf::make_message(std::move(text)); }
 
-struct hub_node {
-  explicit hub_node(const std::string& name, const hub_node* seed = nullptr,
-                    const rollcall::limits& limits = {}) {
-    rollcall::cluster_options settings{.node_name = name};
-    settings.limits.max_remote_actors = 16;
-    settings.timeouts.silence = patience;
-    if (seed != nullptr) settings.seeds = {seed->node.listen()};
-    if (seed != nullptr) log = seed->log;
-    node = *rollcall::start_cluster(system.get(), settings);
-    hub = system.started({.name = "hub", .limits = limits}, blocks_on_info(resume), node);
-    REQUIRE(rollcall::wait_until_ready(hub, node, patience));
-  }
-  ~hub_node() { static_cast<void>(node.stop()); }
+/// What a test does with a node, on real or on virtual time.
+struct hub_handle {
+  virtual ~hub_handle() = default;
+  virtual caf::actor spawn(const std::string& name) = 0;
+  virtual bool wait_until(const std::function<bool()>& condition) const = 0;
 
-  caf::actor spawn(const std::string& name) {
-    auto session = system.get().spawn(device_session, name, log);
-    system.adopt(session);
-    return session;
-  }
   caf::actor add(const std::string& name, const std::string& key, bool is_claim = true) {
     auto session = spawn(name);
     REQUIRE((is_claim ? hub.claim(session, "t", key) : hub.track(session, "t", key)));
@@ -61,19 +49,73 @@ struct hub_node {
     return reply ? *reply : to_string(code(reply));
   }
   bool hears(const std::string& line) const {
-    return eventually([&] { return log->count(line) == 1; });
+    return wait_until([&] { return log->count(line) == 1; });
   }
   void restart_shard() const {
     const auto old = hub.shard(0);
     caf::anon_send_exit(old, caf::exit_reason::kill);
-    REQUIRE(eventually([&] { return hub.shard(0) && hub.shard(0) != old; }));
+    REQUIRE(wait_until([&] { return hub.shard(0) && hub.shard(0) != old; }));
   }
 
   std::shared_ptr<notes> log = std::make_shared<notes>();
-  test_system system;
-  std::promise<void> resume;
   rollcall::cluster_node node;
   rollcall::tracker hub;
+};
+
+struct hub_node final : hub_handle {
+  explicit hub_node(const std::string& name, const hub_node* seed = nullptr,
+                    const rollcall::limits& limits = {}) {
+    rollcall::cluster_options settings{.node_name = name};
+    settings.timeouts.silence = patience;
+    if (seed != nullptr) settings.seeds = {seed->node.listen()};
+    if (seed != nullptr) log = seed->log;
+    node = *rollcall::start_cluster(system.get(), settings);
+    hub = system.started({.name = "hub", .limits = limits}, blocks_on_info(resume), node);
+    REQUIRE(rollcall::wait_until_ready(hub, node, patience));
+  }
+  ~hub_node() override { static_cast<void>(node.stop()); }
+
+  caf::actor spawn(const std::string& name) override {
+    auto session = system.get().spawn(device_session, name, log);
+    system.adopt(session);
+    return session;
+  }
+  bool wait_until(const std::function<bool()>& condition) const override {
+    return eventually(condition);
+  }
+
+  test_system system;
+  std::promise<void> resume;
+};
+
+struct virtual_hub final : hub_handle {
+  virtual_hub(virtual_nodes& its_net, const std::string& name) : net(its_net) {
+    auto settings = *rollcall::read_cluster_options(net.system(name).config());
+    settings.limits.max_remote_actors = 16;
+    node = *rollcall::start_cluster(net.system(name), settings);
+    hub = *rollcall::start_tracker(net.system(name), {}, {.name = "hub"}, node);
+    net.advance(2s);
+  }
+  caf::actor spawn(const std::string& name) override {
+    return sessions.emplace_back(net.system(node.name()).spawn(device_session, name, log));
+  }
+  bool wait_until(const std::function<bool()>& condition) const override {
+    return net.run_until(condition);
+  }
+
+  virtual_nodes& net;
+  std::vector<caf::actor> sessions;
+};
+
+struct virtual_hubs : virtual_nodes {
+  virtual_hubs() { b.log = a.log; }
+  void kill(const caf::actor& session) {
+    caf::anon_send_exit(session, caf::exit_reason::kill);
+    advance(100ms);
+  }
+
+  virtual_hub a{*this, "a"};
+  virtual_hub b{*this, "b"};
 };
 
 struct two_hubs {
@@ -92,25 +134,6 @@ auto hanging_asks(hub_node& caller, unsigned count) {
 }
 
 } // namespace
-
-TEST_CASE_METHOD(two_hubs, "a claim replaces the earlier claim, and no plain presence", "[keys]") {
-  auto& second = GENERATE(true, false) ? a : b;
-  a.add("plain", "k", false);
-  const auto old = a.add("old", "k");
-  CHECK(code(a.hub.claim(old, "t", "k")) == errc::already_tracked);
-  REQUIRE(a.hub.update(old, "t", "k", {{"n", 1}}));
-  a.restart_shard();
-  CHECK(a.ask("k") == "old");
-  const auto winner = second.add("new", "k");
-  CHECK(a.hears("old lost t/k to " + second.node.name() + "#" + std::to_string(winner.id())));
-  CHECK(a.hub.count("t") == 2);
-  CHECK(a.hub.stats()->monitored + b.hub.stats()->monitored == 2);
-  CHECK(a.ask("k") == "new");
-  CHECK(b.ask("k") == "new");
-  CHECK(ask<std::string>(a.system.get(), old, std::string{"still there?"}));
-  REQUIRE(second.hub.untrack(winner));
-  CHECK(second.ask("k") == "plain");
-}
 
 TEST_CASE("claims and asks work with many shards and without a node", "[keys]") {
   const auto log = std::make_shared<notes>();
@@ -145,45 +168,6 @@ TEST_CASE("claims of one key in one batch give a subscriber consistent diffs", "
   CHECK(a.ask("k") == "three");
 }
 
-TEST_CASE_METHOD(two_hubs, "the error of an ask says whether a retry is safe", "[keys]") {
-  auto& owner = GENERATE(true, false) ? a : b;
-  REQUIRE(owner.hub.track_lease("t", "lease", {}, 1h));
-  const auto session = owner.add("s", "k");
-  CHECK(a.hub.ask<void>("t", "k", caf::make_message(caf::ok_atom_v)));
-  CHECK(a.ask("absent") == "not_delivered");
-  CHECK(a.ask("lease") == "not_delivered");
-  CHECK(a.ask("") == "bad_key");
-  CHECK(a.ask("k", std::string(2'000'000, 'x')) == "too_large");
-  CHECK(code(a.hub.ask<void>("t", "k", caf::make_message(a.spawn("x")))) == errc::cannot_travel);
-  CHECK(a.log->get().empty());
-
-  CHECK(a.ask("k", "pass on") == "outcome_unknown");
-  CHECK(a.ask("k", "large") == "outcome_unknown");
-  CHECK(a.hub.ask<void>("t", "k", text_message("fail")).error() == caf::sec::invalid_argument);
-  CHECK(a.hub.ask<int>("t", "k", text_message("hi")).error() == caf::sec::unexpected_response);
-  CHECK(code(a.hub.async(rollcall::ask_msg{"t", "k", text_message("hang"), 20}).get())
-        == errc::outcome_unknown);
-  CHECK(code(a.hub.with_timeout(20ms).ask<void>("t", "k", text_message("hang")))
-        == errc::outcome_unknown);
-
-  REQUIRE(owner.hub.drain(10min)); // The presence outlives its actor.
-  owner.system.kill(session);
-  CHECK(exit_reason_of(session));
-  CHECK(a.ask("k") == "not_delivered");
-}
-
-TEST_CASE_METHOD(two_hubs, "an open ask ends with its shard or its link", "[keys]") {
-  b.add("s", "k");
-  auto reply = a.hub.async(rollcall::ask_msg{"t", "k", text_message("hang"), 3'600'000});
-  REQUIRE(a.hears("s hang"));
-  SECTION("the caller's shard") { a.restart_shard(); }
-  SECTION("the actor's shard") { b.restart_shard(); }
-  SECTION("the link") { REQUIRE(b.node.stop()); }
-  REQUIRE(reply.wait_for(patience) == std::future_status::ready);
-  CHECK(code(reply.get()) == errc::outcome_unknown);
-  CHECK(a.log->count("s hang") == 1);
-}
-
 TEST_CASE_METHOD(two_hubs, "asks and all kinds of dispatches keep their order", "[keys]") {
   b.add("s", "k");
   const auto sender = a.add("sender", "other");
@@ -199,80 +183,6 @@ TEST_CASE_METHOD(two_hubs, "asks and all kinds of dispatches keep their order", 
   }
   REQUIRE(a.hears(sent.back()));
   CHECK(a.log->get() == sent);
-}
-
-TEST_CASE_METHOD(two_hubs, "a dispatch goes to one key, or to all but one actor", "[keys]") {
-  const auto sender = a.add("a1", "ada", false);
-  b.add("a2", "ada", false);
-  a.add("b1", "bob", false);
-  b.add("b2", "bob", false);
-  CHECK(a.hub.dispatch_key("t", "ada", text_message("key"))->actors == 2);
-  CHECK(a.hub.dispatch_key("t", "eve", text_message("key"))->actors == 0);
-  CHECK(code(a.hub.dispatch_key("t", "", text_message("key"))) == errc::bad_key);
-  CHECK(a.hub.dispatch_except(sender, "t", text_message("others"))->actors == 3);
-  CHECK(code(a.hub.dispatch_except(caf::actor{}, "t", text_message("others"))) == errc::null_actor);
-  REQUIRE(a.hub.dispatch("t", text_message("all")));
-  for (const auto* line : {"a1 key", "a2 key", "a2 others", "b1 others", "b2 others", "a1 all",
-                           "a2 all", "b1 all", "b2 all"})
-    CHECK(a.hears(line));
-  CHECK(a.log->get().size() == 9);
-}
-
-TEST_CASE_METHOD(two_hubs, "asks keep no actor alive, and need no remote actors", "[keys]") {
-  std::vector<caf::actor> sessions;
-  for (int i = 0; i < 40; ++i) {
-    sessions.push_back(b.system.get().spawn(device_session, "s", b.log));
-    REQUIRE(b.hub.claim(sessions.back(), "t", std::to_string(i)));
-  }
-  REQUIRE(b.hub.sync(patience));
-  for (int i = 0; i < 40; ++i) CHECK(a.ask(std::to_string(i)) == "s");
-  sessions.clear();
-  CHECK(eventually([&] { return a.hub.count("t") == 0; }));
-}
-
-TEST_CASE_METHOD(two_hubs, "resolve fails with limit_reached at max_remote_actors", "[keys]") {
-  for (int i = 0; i < 20; ++i) b.add("s", std::to_string(i));
-  caf::error failure;
-  for (const auto presence : a.hub.list("t"))
-    if (const auto handle = a.hub.resolve(presence.who()); !handle) failure = handle.error();
-  CHECK(code_of(failure) == errc::limit_reached);
-  CHECK(rollcall::render(failure).find("max_remote_actors") != std::string::npos);
-  CHECK(a.ask("9") == "s");
-}
-
-TEST_CASE_METHOD(two_hubs, "the error for a resolved actor's exit blames no address", "[keys]") {
-  const auto session = b.add("s", "k");
-  const auto handle =
-      caf::actor_cast<caf::actor>(*a.hub.resolve(a.hub.list("t").to_vector()[0].who));
-  b.system.kill(session);
-  CHECK(exit_reason_of(handle));
-  const auto text =
-      rollcall::render(ask<std::string>(a.system.get(), handle, std::string{}).error());
-  CHECK(text.find("the actor has exited") != std::string::npos);
-  CHECK(text.find("address") == std::string::npos);
-}
-
-TEST_CASE_METHOD(two_hubs, "a claim of an actor that has exited replaces nobody", "[keys]") {
-  a.add("owner", "k");
-  const auto late = a.spawn("late");
-  a.system.kill(late);
-  REQUIRE(exit_reason_of(late));
-  REQUIRE(a.hub.claim(late, "t", "k"));
-  CHECK(a.ask("k") == "owner");
-}
-
-TEST_CASE_METHOD(two_hubs, "a drain changes neither the owner nor who can be asked", "[keys]") {
-  a.add("owner", "k");
-  a.add("first", "worker", false);
-  const auto second = a.add("second", "worker", false);
-  REQUIRE(a.hub.drain(10min));
-  a.system.kill(second);
-  REQUIRE(exit_reason_of(second));
-  b.add("plain", "k", false);
-  for (const auto* node : {&a, &b}) {
-    CHECK(node->ask("k") == "owner");
-    CHECK(node->ask("worker") == "first");
-  }
 }
 
 TEST_CASE_METHOD(two_hubs, "a session that claims late loses to a newer one", "[keys]") {
@@ -373,4 +283,137 @@ TEST_CASE("the first blocking ask of a scheduled actor is logged, and succeeds",
   b.system.get().spawn([&] { a.log->add("scheduled " + b.ask("k")); });
   REQUIRE(a.hears("scheduled s"));
   CHECK(eventually([&] { return warned.get() == std::vector<std::string>{"b"}; }));
+}
+
+// -- on virtual time ------------------------------------------------------------------
+
+TEST_CASE_METHOD(virtual_hubs, "a claim replaces the earlier claim, and no plain presence",
+                 "[keys]") {
+  auto& second = GENERATE(true, false) ? a : b;
+  a.add("plain", "k", false);
+  const auto old = a.add("old", "k");
+  CHECK(code(a.hub.claim(old, "t", "k")) == errc::already_tracked);
+  REQUIRE(a.hub.update(old, "t", "k", {{"n", 1}}));
+  a.restart_shard();
+  CHECK(a.ask("k") == "old");
+  const auto winner = second.add("new", "k");
+  CHECK(a.hears("old lost t/k to " + second.node.name() + "#" + std::to_string(winner.id())));
+  CHECK(a.hub.count("t") == 2);
+  CHECK(a.hub.stats()->monitored + b.hub.stats()->monitored == 2);
+  CHECK(a.ask("k") == "new");
+  CHECK(b.ask("k") == "new");
+  CHECK(ask<std::string>("a", old, std::string{"still there?"}));
+  REQUIRE(second.hub.untrack(winner));
+  CHECK(second.ask("k") == "plain");
+}
+
+TEST_CASE_METHOD(virtual_hubs, "the error of an ask says whether a retry is safe", "[keys]") {
+  auto& owner = GENERATE(true, false) ? a : b;
+  REQUIRE(owner.hub.track_lease("t", "lease", {}, 1h));
+  const auto session = owner.add("s", "k");
+  CHECK(a.hub.ask<void>("t", "k", caf::make_message(caf::ok_atom_v)));
+  CHECK(a.ask("absent") == "not_delivered");
+  CHECK(a.ask("lease") == "not_delivered");
+  CHECK(a.ask("") == "bad_key");
+  CHECK(a.ask("k", std::string(2'000'000, 'x')) == "too_large");
+  CHECK(code(a.hub.ask<void>("t", "k", caf::make_message(a.spawn("x")))) == errc::cannot_travel);
+  CHECK(a.log->get().empty());
+
+  CHECK(a.ask("k", "pass on") == "outcome_unknown");
+  CHECK(a.ask("k", "large") == "outcome_unknown");
+  CHECK(a.hub.ask<void>("t", "k", text_message("fail")).error() == caf::sec::invalid_argument);
+  CHECK(a.hub.ask<int>("t", "k", text_message("hi")).error() == caf::sec::unexpected_response);
+  CHECK(code(a.hub.async(rollcall::ask_msg{"t", "k", text_message("hang"), 20}).get())
+        == errc::outcome_unknown);
+  CHECK(code(a.hub.with_timeout(20ms).ask<void>("t", "k", text_message("hang")))
+        == errc::outcome_unknown);
+
+  REQUIRE(owner.hub.drain(10min)); // The presence outlives its actor.
+  kill(session);
+  CHECK(a.ask("k") == "not_delivered");
+}
+
+TEST_CASE_METHOD(virtual_hubs, "an open ask ends with its shard or its link", "[keys]") {
+  b.add("s", "k");
+  auto result = errc::none;
+  REQUIRE(a.hub.async(rollcall::ask_msg{"t", "k", text_message("hang"), 3'600'000},
+                      [&](const auto& reply) { result = code(reply); }));
+  REQUIRE(a.hears("s hang"));
+  SECTION("the caller's shard") { a.restart_shard(); }
+  SECTION("the actor's shard") { b.restart_shard(); }
+  SECTION("the link") { REQUIRE(b.node.stop()); }
+  advance(100ms);
+  CHECK(result == errc::outcome_unknown);
+  CHECK(a.log->count("s hang") == 1);
+}
+
+TEST_CASE_METHOD(virtual_hubs, "a dispatch goes to one key, or to all but one actor", "[keys]") {
+  const auto sender = a.add("a1", "ada", false);
+  b.add("a2", "ada", false);
+  a.add("b1", "bob", false);
+  b.add("b2", "bob", false);
+  CHECK(a.hub.dispatch_key("t", "ada", text_message("key"))->actors == 2);
+  CHECK(a.hub.dispatch_key("t", "eve", text_message("key"))->actors == 0);
+  CHECK(code(a.hub.dispatch_key("t", "", text_message("key"))) == errc::bad_key);
+  CHECK(a.hub.dispatch_except(sender, "t", text_message("others"))->actors == 3);
+  CHECK(code(a.hub.dispatch_except(caf::actor{}, "t", text_message("others"))) == errc::null_actor);
+  REQUIRE(a.hub.dispatch("t", text_message("all")));
+  for (const auto* line : {"a1 key", "a2 key", "a2 others", "b1 others", "b2 others", "a1 all",
+                           "a2 all", "b1 all", "b2 all"})
+    CHECK(a.hears(line));
+  CHECK(a.log->get().size() == 9);
+}
+
+TEST_CASE_METHOD(virtual_hubs, "asks keep no actor alive, and need no remote actors", "[keys]") {
+  std::vector<caf::actor> sessions;
+  for (int i = 0; i < 40; ++i) {
+    sessions.push_back(system("b").spawn(device_session, "s", b.log));
+    REQUIRE(b.hub.claim(sessions.back(), "t", std::to_string(i)));
+  }
+  REQUIRE(b.hub.sync(patience));
+  for (int i = 0; i < 40; ++i) CHECK(a.ask(std::to_string(i)) == "s");
+  sessions.clear();
+  CHECK(run_until([&] { return a.hub.count("t") == 0; }));
+}
+
+TEST_CASE_METHOD(virtual_hubs, "resolve fails with limit_reached at max_remote_actors", "[keys]") {
+  for (int i = 0; i < 20; ++i) b.add("s", std::to_string(i));
+  caf::error failure;
+  for (const auto presence : a.hub.list("t"))
+    if (const auto handle = a.hub.resolve(presence.who()); !handle) failure = handle.error();
+  CHECK(code_of(failure) == errc::limit_reached);
+  CHECK(rollcall::render(failure).find("max_remote_actors") != std::string::npos);
+  CHECK(a.ask("9") == "s");
+}
+
+TEST_CASE_METHOD(virtual_hubs, "the error for a resolved actor's exit blames no address",
+                 "[keys]") {
+  const auto session = b.add("s", "k");
+  const auto handle =
+      caf::actor_cast<caf::actor>(*a.hub.resolve(a.hub.list("t").to_vector()[0].who));
+  kill(session);
+  const auto text = rollcall::render(ask<std::string>("a", handle, std::string{}).error());
+  CHECK(text.find("the actor has exited") != std::string::npos);
+  CHECK(text.find("address") == std::string::npos);
+}
+
+TEST_CASE_METHOD(virtual_hubs, "a claim of an actor that has exited replaces nobody", "[keys]") {
+  a.add("owner", "k");
+  const auto late = a.spawn("late");
+  kill(late);
+  REQUIRE(a.hub.claim(late, "t", "k"));
+  CHECK(a.ask("k") == "owner");
+}
+
+TEST_CASE_METHOD(virtual_hubs, "a drain changes neither the owner nor who can be asked", "[keys]") {
+  a.add("owner", "k");
+  a.add("first", "worker", false);
+  const auto second = a.add("second", "worker", false);
+  REQUIRE(a.hub.drain(10min));
+  kill(second);
+  b.add("plain", "k", false);
+  for (const auto* node : {&a, &b}) {
+    CHECK(node->ask("k") == "owner");
+    CHECK(node->ask("worker") == "first");
+  }
 }
