@@ -25,14 +25,16 @@ run::run(std::uint64_t seed)
 void run::node_main(caf::actor_system& system, cluster_options options) {
   options.passages = uses_relays_;
   const auto node = system.spawn<node_impl>(options);
-  const auto lobby = system.spawn<tracker_impl>(options_, node);
+  const auto history = std::make_shared<full_history>();
+  const auto lobby = system.spawn<tracker_impl>(
+      is_calm() ? handler_factory{} : make_handler<history_recorder>(history), options_, node);
   auto& home = processes_.emplace_back(
-      process{options.node_name, system, *find_node(node), *find_tracker(lobby)});
+      process{options.node_name, system, *find_node(node), *find_tracker(lobby), history});
   latest_[home.name] = &home;
   for (const auto& one : workloads_) one->started(home);
 }
 
-std::string run::execute() {
+std::string run::execute() try {
   net_ = std::make_unique<testing::cluster>(
       seed_, random_.pick({2U, 3U, 3U, 3U, 4U}),
       [this](auto& system, const auto& options) { node_main(system, options); });
@@ -58,6 +60,8 @@ std::string run::execute() {
   for (const auto& one : workloads_)
     if (failure_.empty()) one->check_at_rest();
   return failure_;
+} catch (const std::exception& thrown) {
+  return failure_.empty() ? std::string{"an exception: "} + thrown.what() : failure_;
 }
 
 std::vector<process*> run::live() {
@@ -85,7 +89,7 @@ void run::disturb() {
     disturb_process(one);
   } else if (random_.chance(0.15)) {
     net_->pause(one.name);
-    one.is_paused = has_lost_links_ = true;
+    one.is_paused = true;
   } else {
     disturb_network(one, other);
   }
@@ -93,9 +97,7 @@ void run::disturb() {
 
 void run::disturb_network(const process& one, const process& other) {
   if (&one == &other) return net_->heal();
-  const auto fault = random_.below(5);
-  has_lost_links_ = has_lost_links_ || fault <= 2;
-  switch (fault) {
+  switch (random_.below(5)) {
   case 0:
     return net_->cut(one.name, other.name);
   case 1:

@@ -11,6 +11,7 @@
 #include "rollcall/testing.hpp"
 #include "sim/history_judge.hpp"
 #include "sim/random.hpp"
+#include "test/system/virtual/runs/full_history.hpp"
 
 #include <deque>
 #include <functional>
@@ -33,6 +34,7 @@ struct process {
   caf::actor_system& system;
   cluster_node node;
   tracker lobby;
+  std::shared_ptr<full_history> history; ///< Is empty in a calm run, which has no handler.
   bool is_paused = false;
   bool is_draining = false;
   bool has_ended = false;
@@ -89,12 +91,6 @@ public:
   /// Returns what a `history_judge` may assume in this run.
   sim::path path() const noexcept;
 
-  /// Returns true if that node may have gone down before a restarted shard had sent its state. Its
-  /// presences then leave as `superseded`, instead of `node_down`.
-  bool may_be_down_in_restart(const std::string& node) const {
-    return has_lost_links_ && latest_.at(node)->killed_actors != 0;
-  }
-
   /// Adds a line to the trace.
   static void note(const std::string&);
   /// These three record a failure, and throw nothing. Actors may call them.
@@ -122,7 +118,6 @@ private:
   const faults faults_;
   tracker_options options_;
   bool uses_relays_;
-  bool has_lost_links_ = false;
   std::string failure_;
   std::unique_ptr<testing::cluster> net_;
   std::deque<process> processes_;

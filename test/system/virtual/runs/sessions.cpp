@@ -13,10 +13,7 @@ public:
 
   void started(process& home) override { add_follower(home); }
   void begins_to_drain(process& home) override { owners_.drain(home.name); }
-  void ends(process& home) override {
-    owners_.stop(home.name);
-    for (const auto& one : sessions_[&home]) last_leaves_[one.key][home.name] = last_number_;
-  }
+  void ends(process& home) override { owners_.stop(home.name); }
 
   void act(process& home) override {
     if (random_.chance(0.1)) add_follower(home);
@@ -28,7 +25,7 @@ public:
   }
 
   void check_at_rest() override {
-    for (auto& one : observers_) one.check_at_rest(topic);
+    for (auto& one : observers_) one.check_at_rest();
   }
 
 private:
@@ -47,28 +44,11 @@ private:
     }};
   }
 
-  /// A combined diff omits a session that has taken a key over and has left. The contract lets the
-  /// key go offline then, but the judge has not seen that takeover. So a leave gets a reason that
-  /// the judge excuses if its key has since left another node.
-  diff with_omitted_takeovers(diff changes) {
-    for (auto& room : changes)
-      for (auto& one : room.leaves)
-        for (const auto& [node, when] : last_leaves_[one.key])
-          if (one.reason != leave_reason::moved && one.reason != leave_reason::updated
-              && node != one.who.replica.name && when >= number_in(one.meta.view()))
-            one.reason = leave_reason::node_left;
-    return changes;
-  }
-
   void add_follower(process& home) {
-    auto& judged = observers_.emplace_back(run_, owners_, home, "a follower");
-    const auto watch = [this, &judged, &home](caf::event_based_actor* self) -> caf::behavior {
+    auto& judged = observers_.emplace_back(run_, owners_, home, topic, "a follower");
+    const auto watch = [&judged, &home](caf::event_based_actor* self) -> caf::behavior {
       follow(self, home.lobby, on_prefix(topic));
-      const bool may_fall_behind =
-          home.lobby.options().limits.subscriber_credit < limits{}.subscriber_credit;
-      return {[this, &judged, may_fall_behind](const diff_msg& diff) {
-                judged.see(may_fall_behind ? with_omitted_takeovers(*diff.changes) : *diff.changes);
-              },
+      return {[&judged](const diff_msg& diff) { judged.see_as_follower(*diff.changes); },
               [self](caf::timespan stall) { // It cannot reply to itself while it waits.
                 send_request(self, caf::actor{self}, true, stall)
                     .await([] {}, [](const caf::error& /*timeout*/) {});
@@ -90,7 +70,6 @@ private:
       owners_.update(before.number, number);
     } else {
       if (number != 0) owners_.join(number, home.name, topic, chosen->key);
-      if (before.number != 0) last_leaves_[before.key][home.name] = last_number_;
       if (before.number != 0)
         owners_.leave(before.number, exits ? leave_reason::ended : leave_reason::untracked);
     }
@@ -117,7 +96,6 @@ private:
   std::deque<observer> observers_;
   std::vector<std::pair<const process*, caf::actor>> followers_;
   std::map<const process*, std::vector<session>> sessions_;
-  std::map<std::string, std::map<std::string, meta_number>> last_leaves_; ///< By key and node.
   meta_number last_number_ = 0;
 };
 

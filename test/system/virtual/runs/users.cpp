@@ -9,7 +9,7 @@ public:
   using workload::workload;
 
   void started(process& home) override {
-    auto& judged = observers_.emplace_back(run_, owners_, home, "a callback");
+    auto& judged = observers_.emplace_back(run_, owners_, home, "users", "a callback");
     const auto see = [&judged](std::uint32_t /*shard*/, const auto& what) { judged.see(what); };
     run_.succeeds(home.lobby.subscribe({selection::topic, "users", true}, {see, see}));
   }
@@ -26,7 +26,7 @@ public:
   }
 
   void check_at_rest() override {
-    for (auto& one : observers_) one.check_at_rest("users");
+    for (auto& one : observers_) one.check_at_rest();
     const auto& lobby = run_.live().front()->lobby;
     for (const auto one : lobby.list("users")) {
       const auto handle = lobby.resolve(one.who());

@@ -10,7 +10,7 @@ public:
   using workload::workload;
 
   void started(process& home) override {
-    auto& judged = observers_.emplace_back(run_, owners_, home, "a subscriber");
+    auto& judged = observers_.emplace_back(run_, owners_, home, "room", "a subscriber");
     const auto listen = [this, &judged, &heard = heard_[&home]](caf::event_based_actor* self) {
       return caf::behavior{
           [&judged, alive = caf::actor{self}](const state_msg& x) { judged.see(x.presences); },
@@ -63,7 +63,7 @@ public:
     for (const auto* const home : run_.live())
       for (const auto visitor : must_arrive_)
         run_.require(heard_[home][visitor] == lines, "a dispatch on a healthy link was lost");
-    for (auto& one : observers_) one.check_at_rest("room");
+    for (auto& one : observers_) one.check_at_rest();
   }
 
 private:
