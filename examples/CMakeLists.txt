@@ -85,7 +85,7 @@ if(CAF_VERSION VERSION_GREATER_EQUAL 1)
   endif()
 endif()
 
-rollcall_example(fleet EXPECT "all: sensor-1 .*sensor-3 is silent: sensor-1 \\(15 %\\) sensor-2 \\(90 %\\)\nand back: sensor-1 \\(100 %\\).*sensor-3")
+rollcall_example(fleet EXPECT "all: sensor-1 .*sensor-3 is silent: sensor-1 \\(15 %\\) sensor-2 \\(90 %\\)\nand back: sensor-1 \\(100 %\\).*sensor-3.*after a stop: shutting_down")
 if(TARGET rollcall_simulation)
   rollcall_example(handler_test LIBS rollcall::rollcall rollcall::simulation)
 endif()

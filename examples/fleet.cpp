@@ -96,5 +96,7 @@ int main() {
   show("sensor-3 is silent", *office);
   ok = ok && tell_until(100, true, [&] { return office->count(topic) == 3; });
   show("and back", *office);
+  ok = ok && front->stop();
+  fmt::print("after a stop: {}\n", to_string(rollcall::code_of(devices.sign_of_life("sensor-2", 90))));
   return ok ? 0 : 1;
 }
