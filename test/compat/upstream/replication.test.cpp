@@ -1,5 +1,5 @@
-// The scenarios of upstream's tests of shard replication, on three simulated nodes.
-// ../upstream_actors runs the same scenarios with real actors.
+// Upstream's scenarios of heartbeats, pulls and restarts, on three simulated nodes.
+// ../upstream_actors runs all scenarios of shard replication with real actors.
 #include "crdt/store.hpp"
 #include "test/catch.hpp"
 #include "sim/world.hpp"
@@ -67,8 +67,6 @@ sim::links from(int n, int to) { return {{n, to}}; }
 
 constexpr auto down_period = 31s; // with some reserve
 constexpr auto permdown = 125s;
-
-std::string bytes(const meta& x) { return std::string{x.bytes()}; }
 
 } // namespace
 
@@ -205,160 +203,6 @@ TEST_CASE("replication, simulated: temporary downs, a new life, and a permanent 
   CHECK_FALSE(held(w, 0, 1));
   CHECK(w.machine(0).replicas().size() == 2);
   CHECK(is(w, 0, 2, replica_status::up));
-}
-
-TEST_CASE("replication, simulated: joins and leaves are seen on their own node and on others") {
-  world w{1, three()};
-  w.start(0);
-  CHECK(list(w, 0).empty());
-  w.track(0, "t", "me", 1);
-  CHECK(list(w, 0) == keys{"me"});
-  w.track(0, "t", "me2", 2);
-  CHECK(list(w, 0) == keys{"me", "me2"});
-  CHECK(w.machine(0).replicas().size() == 1);
-  w.start(1);
-  w.track(1, "t", "node1", 3);
-  w.run_until(5s);
-  CHECK(is(w, 0, 1, replica_status::up));
-  for (int n : {0, 1}) CHECK(list(w, n) == keys{"me", "me2", "node1"});
-  w.untrack_all(0, 2); // its actor ends
-  CHECK(list(w, 0) == keys{"me", "node1"});
-  w.run_until(6s);
-  CHECK(list(w, 1) == list(w, 0));
-  w.untrack_all(1, 3);
-  w.run_until(7s);
-  for (int n : {0, 1}) CHECK(list(w, n) == keys{"me"});
-}
-
-TEST_CASE("replication, simulated: dirty_list shows presences of a down node until permdown") {
-  world w{1, three()};
-  begin(w);
-  w.track(0, "t", "local1");
-  w.track(1, "t", "node1");
-  w.run_until(25s);
-  CHECK(list(w, 0) == keys{"local1", "node1"});
-  CHECK(dirty_list(w, 0) == list(w, 0));
-  w.stop(1, false);
-  w.run_until(25s + down_period + 10s);
-  CHECK(is(w, 0, 1, replica_status::down));
-  CHECK(list(w, 0) == keys{"local1"});
-  CHECK(dirty_list(w, 0) == keys{"local1", "node1"});
-  w.run_until(25s + permdown);
-  CHECK(dirty_list(w, 0) == keys{"local1"});
-}
-
-TEST_CASE("replication, simulated: untrack of nothing") {
-  world w{1, three()};
-  begin(w);
-  CHECK(w.untrack(0, "t", "foo") == errc::none);
-  CHECK(w.machine(0).state().clock() == 0);
-}
-
-TEST_CASE("replication, simulated: untrack of a topic") {
-  world w{1, three()};
-  begin(w);
-  w.track(0, "t", "user1");
-  w.track(0, "another", "user2");
-  CHECK(w.untrack(0, "t", "user1") == errc::none);
-  w.run_until(25s);
-  for (int n = 0; n < 3; ++n) {
-    CHECK(list(w, n).empty());
-    CHECK(list(w, n, "another") == keys{"user2"});
-  }
-  CHECK(table(w, 0).count_of_actor(1) == 1);
-  CHECK(w.untrack(0, "another", "user2") == errc::none);
-  CHECK(table(w, 0).count_of_actor(1) == 0); // no reason to monitor the actor any more
-  w.run_until(30s);
-  for (int n = 0; n < 3; ++n) CHECK(list(w, n, "another").empty());
-}
-
-TEST_CASE("replication, simulated: untrack of all topics") {
-  world w{1, three()};
-  begin(w);
-  w.track(0, "t", "user1");
-  w.track(0, "another", "user2");
-  w.track(0, "t", "other", 2);
-  w.run_until(25s);
-  for (int n = 0; n < 3; ++n) CHECK(list(w, n) == keys{"other", "user1"});
-  w.untrack_all(0, 1);
-  CHECK(table(w, 0).count_of_actor(1) == 0);
-  w.run_until(30s);
-  for (int n = 0; n < 3; ++n) {
-    CHECK(list(w, n) == keys{"other"});
-    CHECK(list(w, n, "another").empty());
-  }
-}
-
-TEST_CASE("replication, simulated: an update is a leave and a join that names the old ref") {
-  world w{1, three()};
-  begin(w);
-  const auto old_meta = bytes({{"name", "u1"}}), new_meta = bytes({{"name", "u1-updated"}});
-  const auto first = w.give(0, op_track{"t", "u1", 1, old_meta}).ref;
-  w.run_until(25s);
-  const auto did = w.give(0, op_update{"t", "u1", 1, new_meta});
-  CHECK(did.prev_ref == first);
-  REQUIRE(did.reports.size() == 1);
-  REQUIRE(did.reports[0].changes.size() == 2);
-  const auto left = table(w, 0).view(did.reports[0].changes[0].what).to_presence();
-  const auto joined = table(w, 0).view(did.reports[0].changes[1].what).to_presence();
-  CHECK_FALSE(did.reports[0].changes[0].join);
-  CHECK(did.reports[0].changes[1].join);
-  CHECK(left.ref == first);
-  CHECK(left.meta == meta{{"name", "u1"}});
-  CHECK(joined.prev_ref == first);
-  CHECK(joined.meta == meta{{"name", "u1-updated"}});
-  w.run_until(30s);
-  for (int n = 0; n < 3; ++n) CHECK(table(w, n).list("t").to_vector() == std::vector{joined});
-}
-
-TEST_CASE("replication, simulated: an update by a function of the old meta") {
-  world w{1, three()};
-  begin(w);
-  const auto first =
-      w.give(0, op_track{"t", "u1", 1, bytes({{"browser", "Chrome"}, {"status", "online"}})}).ref;
-  w.run_until(25s);
-  // Like the shell, which calls the function with the old meta in the shard.
-  const auto members = table(w, 0).get_by_key("t", "u1");
-  const auto old = (*members.begin()).meta();
-  const meta next{{"browser", std::string{old["browser"].as_string().value()}}, {"status", "away"}};
-  const auto did = w.give(0, op_update{"t", "u1", 1, next.bytes()});
-  CHECK(did.prev_ref == first);
-  w.run_until(30s);
-  for (int n = 0; n < 3; ++n) {
-    const auto all = table(w, n).list("t").to_vector();
-    REQUIRE(all.size() == 1);
-    CHECK(all[0].meta == meta{{"browser", "Chrome"}, {"status", "away"}});
-    CHECK(all[0].prev_ref == first);
-  }
-}
-
-TEST_CASE("replication, simulated: an update of nothing is nopresence") {
-  world w{1, three()};
-  begin(w);
-  CHECK(w.update(0, "t", "u1") == errc::nopresence);
-  w.track(1, "t", "u1");
-  w.run_until(25s);
-  CHECK(w.sees(0, "t", "u1"));
-  CHECK(w.update(0, "t", "u1") == errc::nopresence); // it belongs to another node
-  CHECK(w.machine(0).state().clock() == 0);
-}
-
-TEST_CASE("replication, simulated: an existing presence cannot be tracked again") {
-  world w{1, three()};
-  begin(w);
-  CHECK(w.track(0, "t", "u1") == errc::none);
-  CHECK(w.track(0, "t", "u1") == errc::already_tracked);
-  CHECK(w.track(0, "another", "u1") == errc::none);
-  CHECK(w.track(0, "t", "anotherkey") == errc::none);
-  CHECK(w.track(0, "t", "u1", 2) == errc::none); // another actor
-  CHECK(w.track(1, "t", "u1") == errc::none);    // on another node
-  w.run_until(25s);
-  for (int n = 0; n < 3; ++n) CHECK(list(w, n) == keys{"anotherkey", "u1", "u1", "u1"});
-  CHECK(w.untrack(0, "t", "u1") == errc::none);
-  CHECK(w.untrack(0, "another", "u1") == errc::none);
-  CHECK(w.untrack(0, "t", "anotherkey") == errc::none);
-  w.run_until(30s);
-  for (int n = 0; n < 3; ++n) CHECK(list(w, n) == keys{"u1", "u1"});
 }
 
 TEST_CASE("replication, simulated: a graceful permdown removes a node at once") {
