@@ -1,5 +1,6 @@
 // `rollcall_sim gateway`: the command line of the gateway simulation.
 #include "sim/gateway/run.hpp"
+#include "sim/seed_search.hpp"
 
 #include <algorithm>
 #include <charconv>
@@ -46,16 +47,17 @@ bool read_gateway_option(std::string_view name, std::string_view value, gateway_
 }
 
 int hunt_gateway_canaries(const gateway_arguments& a) {
+  const auto hunt = [&](std::uint64_t i) {
+    for (auto seed = a.from; seed - a.from < a.seeds; ++seed)
+      if (const auto what = run(seed, {all_canaries[i].what}); !what.empty())
+        return "seed " + std::to_string(seed) + ": " + what;
+    return std::string{};
+  };
   int exit_code = 0;
-  for (const auto& x : all_canaries) {
-    std::string what;
-    auto seed = a.from;
-    while (seed - a.from < a.seeds && (what = run(seed, {x.what})).empty()) ++seed;
+  search_seeds(std::size(all_canaries), default_threads, hunt, [&](auto i, const auto& what) {
     if (what.empty()) exit_code = 1;
-    std::cout << x.name << ": "
-              << (what.empty() ? "not caught" : "seed " + std::to_string(seed) + ": " + what)
-              << "\n";
-  }
+    std::cout << all_canaries[i].name << ": " << (what.empty() ? "not caught" : what) << "\n";
+  });
   return exit_code;
 }
 
@@ -77,14 +79,17 @@ int run_command(int argc, char** argv) {
     }
   }
   if (a.canaries) return hunt_gateway_canaries(a);
+  const auto run_one = [&](std::uint64_t i) {
+    if (a.how.recording != nullptr) std::cout << R"({"seed":)" << a.from + i << "}\n";
+    return run(a.from + i, a.how);
+  };
+  const bool prints = a.how.recording != nullptr || a.how.story != nullptr;
   std::uint64_t failed = 0;
-  for (auto seed = a.from; seed - a.from < a.seeds; ++seed) {
-    if (a.how.recording != nullptr) std::cout << R"({"seed":)" << seed << "}\n";
-    const auto what = run(seed, a.how);
-    if (what.empty()) continue;
+  search_seeds(a.seeds, prints ? 1 : default_threads, run_one, [&](auto i, const auto& what) {
+    if (what.empty()) return;
     ++failed;
-    std::cout << "rollcall_sim gateway --seed " << seed << " fails: " << what << std::endl;
-  }
+    std::cout << "rollcall_sim gateway --seed " << a.from + i << " fails: " << what << std::endl;
+  });
   if (a.how.recording == nullptr)
     std::cout << a.seeds - failed << " passed, " << failed << " failed\n";
   return failed == 0 ? 0 : 1;

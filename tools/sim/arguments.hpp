@@ -2,6 +2,7 @@
 #pragma once
 
 #include "sim/run.hpp"
+#include "sim/seed_search.hpp"
 #include "sim/stories.hpp"
 #include "tools/sim/canary_table.hpp"
 
@@ -18,7 +19,7 @@ struct arguments {
   std::vector<std::uint64_t> only; ///< --seed, any number of times; in place of --seeds
   bool verbose = false;
   bool shrink = false; ///< shrink the first failing run
-  unsigned threads = 2;
+  unsigned threads = default_threads;
   bool starts = false;                ///< installations that start and restart
   bool cuts = false;                  ///< partial partitions of the mesh, not whole clusters
   bool lines = false;                 ///< nodes that join over slow lines

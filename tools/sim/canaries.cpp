@@ -1,10 +1,10 @@
 #include "tools/sim/canaries.hpp"
 
+#include "sim/seed_search.hpp"
+
 #include <algorithm>
-#include <atomic>
 #include <cstdio>
 #include <functional>
-#include <mutex>
 #include <set>
 #include <string>
 #include <thread>
@@ -14,6 +14,15 @@ namespace rollcall::sim {
 
 with_canary::with_canary(const canary_row* c) noexcept { canary_alive = c ? c->what : bug::none; }
 with_canary::~with_canary() { canary_alive = bug::none; }
+
+std::string violation_of(const std::function<void()>& run) {
+  try {
+    run();
+  } catch (const violation& v) {
+    return v.what();
+  }
+  return {};
+}
 
 namespace {
 
@@ -28,15 +37,6 @@ struct finding {
   bool caught() const { return !invariant_of(text()).empty(); }
 };
 
-std::string how_it_ends(const story& s) {
-  try {
-    s.tell(nullptr);
-  } catch (const violation& v) {
-    return v.what();
-  }
-  return {};
-}
-
 finding hunt(const canary_row& c, const arguments& a, const std::set<std::string>& bad) {
   const with_canary in{&c};
   finding f;
@@ -44,7 +44,7 @@ finding hunt(const canary_row& c, const arguments& a, const std::set<std::string
   m.wall_time = c.wall_time;
   if (auto* s = find_story(c.name)) {
     f.has_story = true;
-    f.by_story = how_it_ends(*s);
+    f.by_story = violation_of([&] { s->tell(nullptr); });
   }
   // If its story has caught the bug, seeds only show whether random runs find it easily too.
   const auto seeds = f.caught() ? most_seeds / 10 : most_seeds;
@@ -59,31 +59,15 @@ finding hunt(const canary_row& c, const arguments& a, const std::set<std::string
   return f;
 }
 
-/// Calls f(0) ... f(n - 1), on one thread per core.
-void in_parallel(std::size_t n, const std::function<void(std::size_t)>& f) {
-  std::atomic<std::size_t> next{0};
-  auto work = [&] {
-    for (auto i = next++; i < n; i = next++) f(i);
-  };
-  std::vector<std::thread> others;
-  for (auto i = std::thread::hardware_concurrency(); i > 1; --i) others.emplace_back(work);
-  work();
-  for (auto& t : others) t.join();
-}
-
 /// Runs the first n seeds and all stories without a bug. Returns those that fail.
 std::set<std::string> failing_without(std::size_t n, const arguments& a) {
   std::set<std::string> bad;
-  std::mutex lock;
-  auto note = [&](std::string which) {
-    const std::lock_guard hold{lock};
-    bad.insert(std::move(which));
-  };
-  in_parallel(n, [&](std::size_t i) {
-    if (!run(a.from + i, a.mix).passed()) note("seed " + std::to_string(a.from + i));
+  const auto passes = [&](std::uint64_t i) { return run(a.from + i, a.mix).passed(); };
+  search_seeds(n, std::thread::hardware_concurrency(), passes, [&](std::uint64_t i, bool passed) {
+    if (!passed) bad.insert("seed " + std::to_string(a.from + i));
   });
   for (auto& s : all_stories())
-    if (!how_it_ends(s).empty()) note("story " + std::string{s.name});
+    if (!violation_of([&] { s.tell(nullptr); }).empty()) bad.insert("story " + std::string{s.name});
   return bad;
 }
 
@@ -93,13 +77,13 @@ int show_canaries(const arguments& a) {
   const auto all = all_canaries();
   std::fprintf(stderr, "%zu seeds without any bug\n", static_cast<std::size_t>(most_seeds));
   const auto bad = failing_without(most_seeds, a);
-  std::vector<finding> found(all.size());
-  std::mutex lock;
-  std::size_t done = 0;
-  in_parallel(all.size(), [&](std::size_t i) {
-    found[i] = hunt(all[i], a, bad);
-    const std::lock_guard hold{lock};
-    std::fprintf(stderr, "%zu of %zu: %s\n", ++done, all.size(), std::string{all[i].name}.c_str());
+  std::vector<finding> found;
+  const auto bug_at = [&](std::uint64_t i) { return all[static_cast<std::size_t>(i)]; };
+  const auto try_bug = [&](std::uint64_t i) { return hunt(bug_at(i), a, bad); };
+  search_seeds(all.size(), std::thread::hardware_concurrency(), try_bug, [&](auto i, auto& f) {
+    found.push_back(f);
+    std::fprintf(stderr, "%zu of %zu: %s\n", found.size(), all.size(),
+                 std::string{bug_at(i).name}.c_str());
   });
   std::printf("| bug | seeds | story | caught by | what is wrong | first seen as |\n"
               "|---|---|---|---|---|---|\n");

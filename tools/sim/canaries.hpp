@@ -14,6 +14,9 @@ public:
   with_canary& operator=(const with_canary&) = delete;
 };
 
+/// Returns the text of the violation that `run` throws, or an empty string.
+std::string violation_of(const std::function<void()>& run);
+
 /// For each bug, runs seeds until a check fails, and its story; the same must pass without the bug.
 /// Prints a row for each. Returns the exit code.
 int show_canaries(const arguments&);

@@ -4,15 +4,11 @@
 #include "sim/shrink.hpp"
 #include "tools/sim/arguments.hpp"
 #include "tools/sim/canaries.hpp"
-#include "tools/sim/cuts.hpp"
-#include "tools/sim/keys.hpp"
-#include "tools/sim/lines.hpp"
-#include "tools/sim/loads.hpp"
 #include "tools/sim/mesh_scale.hpp"
+#include "tools/sim/modes.hpp"
 #include "tools/sim/scale.hpp"
 
 #include <algorithm>
-#include <atomic>
 #include <chrono>
 #include <cstdint>
 #include <cstdio>
@@ -21,7 +17,6 @@
 #include <iostream>
 #include <optional>
 #include <string>
-#include <thread>
 #include <unistd.h>
 #include <vector>
 
@@ -54,24 +49,6 @@ void note(std::uint64_t seed, const outcome& was, const arguments& a, tally& sum
   if (!sum.first_failed) sum.first_failed = seed;
 }
 
-/// Runs the seeds from ... from + out.size() - 1 on several threads. Results are stored by seed, so
-/// they do not depend on the order of completion.
-void block(const arguments& a, std::uint64_t from, std::vector<outcome>& out) {
-  std::atomic<std::size_t> next{0};
-  auto work = [&] {
-    const with_canary in{a.canary};
-    for (auto i = next++; i < out.size(); i = next++) {
-      out[i] = run(seed_at(a, from + i), a.mix, a.verbose ? &std::cout : nullptr);
-      out[i].contents.clear();
-    }
-  };
-  const auto threads = a.verbose ? 1 : std::min<std::size_t>(a.threads, out.size());
-  std::vector<std::thread> others;
-  for (std::size_t i = 1; i < threads; ++i) others.emplace_back(work);
-  work();
-  for (auto& t : others) t.join();
-}
-
 void show_short(std::uint64_t seed, const arguments& a) {
   const with_canary in{a.canary};
   std::fprintf(stderr, "shrinking seed %llu\n", ull(seed));
@@ -91,12 +68,7 @@ bool median_holds(const tally& sum) {
 }
 
 int tell(const story& s, const arguments& a) {
-  std::string what;
-  try {
-    s.tell(a.verbose ? &std::cout : nullptr);
-  } catch (const violation& v) {
-    what = v.what();
-  }
+  const auto what = violation_of([&] { s.tell(a.verbose ? &std::cout : nullptr); });
   const auto name = std::string{s.name};
   std::cout.flush();
   if (what.empty())
@@ -113,17 +85,17 @@ int simulate(const arguments& a) {
     std::printf("seeds %llu to %llu%s\n", ull(a.from), ull(a.from + all - 1), a.mix_text.c_str());
   const auto cpu = std::clock();
   auto told = clock_type::now();
-  std::vector<outcome> out;
-  for (std::uint64_t i = 0; i < all; i += out.size()) {
-    out.assign(static_cast<std::size_t>(std::min<std::uint64_t>(64, all - i)), {});
-    block(a, i, out);
-    for (std::size_t k = 0; k < out.size(); ++k) note(seed_at(a, i + k), out[k], a, sum);
+  const auto run_seed = [&](std::uint64_t seed, std::ostream* out) {
+    return run(seed, a.mix, out);
+  };
+  for_each_seed(a, run_seed, [&](std::uint64_t seed, const outcome& was) {
+    note(seed, was, a, sum);
     if (const auto t = clock_type::now(); t - told > std::chrono::seconds{5}) {
       told = t;
-      std::fprintf(stderr, "%llu of %llu seeds, %llu failed\n", ull(i + out.size()), ull(all),
-                   ull(sum.failed));
+      std::fprintf(stderr, "%llu of %llu seeds, %llu failed\n", ull(sum.passed + sum.failed),
+                   ull(all), ull(sum.failed));
     }
-  }
+  });
   if (a.only.empty() && !sum.periods.empty()) {
     const auto took = static_cast<double>(std::clock() - cpu) * 1000 / CLOCKS_PER_SEC;
     std::sort(sum.periods.begin(), sum.periods.end());

@@ -1,0 +1,29 @@
+// The modes of rollcall_sim that have runs of their own. Each function returns the exit code.
+#pragma once
+
+#include "sim/seed_search.hpp"
+#include "tools/sim/canaries.hpp"
+
+#include <iostream>
+
+namespace rollcall::sim {
+
+/// Calls `run(seed, story)` with the chosen bug, and then `report(seed, result)`.
+template <class Run, class Report>
+void for_each_seed(const arguments& a, Run run, Report report) {
+  const auto run_one = [&](std::uint64_t i) {
+    const with_canary seeded_bug{a.canary};
+    return run(seed_at(a, i), a.verbose ? &std::cout : nullptr);
+  };
+  search_seeds(count_of(a), a.verbose ? 1 : a.threads, run_one, [&](auto i, const auto& result) {
+    report(seed_at(a, i), result);
+    std::cout.flush();
+  });
+}
+
+int run_cuts(const arguments&);  ///< sim/mesh/cut_storms.hpp, or installations.hpp for --starts
+int run_keys(const arguments&);  ///< sim/key_runs.hpp
+int run_lines(const arguments&); ///< sim/line_runs.hpp
+int run_loads(const arguments&); ///< sim/load_runs.hpp
+
+} // namespace rollcall::sim
