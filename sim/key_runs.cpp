@@ -1,7 +1,7 @@
 #include "sim/key_runs.hpp"
 
 #include "cluster/gossip/asks.hpp"
-#include "cluster/gossip/inbox.hpp"
+#include "cluster/gossip/shard_driver.hpp"
 #include "cluster/wire/key_message.hpp"
 #include "sim/random.hpp"
 #include "sim/shard_diffs.hpp"
@@ -69,24 +69,22 @@ private:
   static constexpr instant ask_timeout = 2s;
 
   struct process {
-    process(const replica_id& id, const tracker_options& options, instant now,
-            const owner_log<ref>& owners)
-        : machine(id, options, now, now + options.broadcast_period),
-          input({0, 1, [this](std::uint32_t) -> shard_progress& { return progress; }}, options),
+    process(incarnation its_life, const tracker_options& options, const owner_log<ref>& owners)
+        : life(its_life),
+          driver(0, options, [this](std::uint32_t) -> shard_progress& { return progress; }),
           judge(owners, [this](const std::string& from) {
             if (exceptions.excuses(from)) return path::excused;
             return passed_on_by_others ? path::reordering : path::catching_up;
           }) {}
 
-    gossip machine;
-    incarnation life = machine.self().inc;
+    incarnation life;
     shard_progress progress;
-    inbox input;
+    shard_driver driver;
+    std::list<arrival> arrivals;
     announced_exceptions exceptions;
     history_judge<ref> judge;
     users people;
     std::unique_ptr<asks> requests;
-    std::optional<instant> wake_at;
     bool is_closed = false;
     std::set<replica_id> met;
     bool passed_on_by_others = false; ///< It has read a peer's copy of a drained slice.
@@ -97,6 +95,8 @@ private:
     instant skew{0};
     int side = 0; ///< Only nodes on the same side can connect.
     std::shared_ptr<process> runs;
+
+    const gossip& machine() const { return runs->driver.machine(); }
   };
   struct link {
     instant delay;
@@ -164,17 +164,18 @@ private:
 
   void start(node& x) {
     tell(x, "starts");
-    x.runs = std::make_shared<process>(replica_id{x.name, {wall_us(x), std::stoul(x.name)}},
-                                       options_, now_, owners_);
-    x.runs->progress.restart();
-    x.runs->requests = std::make_unique<asks>(x.runs->machine, random_.next());
+    const incarnation life{wall_us(x), std::stoul(x.name)};
+    x.runs = std::make_shared<process>(life, options_, owners_);
+    x.runs->driver.set_machine({{x.name, life}, options_, now_, now_ + options_.broadcast_period});
+    x.runs->driver.start(host_of(x));
+    x.runs->requests = std::make_unique<asks>(x.machine(), random_.next());
     tick_later(x);
     redial(x);
   }
 
   void tick_later(node& x) {
     after(options_.broadcast_period, x.runs, [this, &x] {
-      step(x, tick{wall_us(x)});
+      x.runs->driver.heartbeat();
       tick_later(x);
     });
   }
@@ -235,16 +236,15 @@ private:
   void restart_shard(node& x) {
     tell(x, "restarts its shard");
     x.runs->requests->close();
-    x.runs->requests = std::make_unique<asks>(x.runs->machine, random_.next());
-    step(x, op_restart{{wall_us(x), std::stoul(x.name)}});
+    x.runs->requests = std::make_unique<asks>(x.machine(), random_.next());
+    x.runs->driver.run(op_restart{{wall_us(x), std::stoul(x.name)}});
   }
 
   /// Two of a node's users also have tabs on other nodes.
   void use(node& x) {
     if (!x.runs || x.runs->is_closed) return;
     const auto number = random_.below(8);
-    x.runs->people.act({owners_, x.runs->machine,
-                        [&](const event& input) { return decide(x, input); },
+    x.runs->people.act({owners_, x.machine(), [&](const event& input) { return decide(x, input); },
                         [&](const actions& did) { commit(x, did); }},
                        random_, "users", (number < 2 ? "" : x.name + ".") + std::to_string(number));
   }
@@ -264,12 +264,12 @@ private:
       return restart_shard(x);
     case 3:
       tell(x, "drains");
-      step(x, op_drain{6s});
+      x.runs->driver.run(op_drain{6s});
       if (!x.runs->is_closed) owners_.drain(x.name);
       if (has_users_ && random_.chance(0.3))
         after(up_to(5s), x.runs, [this, &x] { restart_shard(x); });
       return after(up_to(5s), x.runs, [this, &x] {
-        step(x, say_bye{});
+        x.runs->driver.shut_down(true);
         x.runs->is_closed = true;
         end_sessions(x, true);
         after(100ms, x.runs, [this, &x] { stop(x); });
@@ -279,7 +279,7 @@ private:
     }
   }
 
-  // -- the driver of a shard
+  // -- the host of a shard
 
   bool transmit(node& from, node& to, arrival::kind what, const std::string& bytes,
                 const std::string& stamp = {}) {
@@ -291,62 +291,61 @@ private:
     return true;
   }
 
-  void receive(node& x, std::list<arrival> arrivals) {
-    const auto take = [&](const event& input) {
-      if (const auto* lost = std::get_if<link_down>(&input))
-        x.runs->requests->link_lost(lost->node);
-      if (const auto* next = std::get_if<frame_in>(&input); next != nullptr && !drained_.empty())
-        x.runs->passed_on_by_others |=
-            decode(next->bytes, options_.limits).frame.drained_response.has_value();
-      return decide(x, input);
-    };
+  static void receive(node& x, std::list<arrival> arrivals) {
+    x.runs->arrivals = std::move(arrivals);
+    x.runs->driver.on({wake_up::kind::receive});
+  }
+
+  shard_driver::host host_of(node& x) {
     const auto deliver = [&](const dispatch_order::released& all) {
       for (const auto& one : all.messages)
         serve(x, named(one.from), decode_key_message(one.content).value());
     };
-    x.runs->input.add(std::move(arrivals));
-    if (const auto next = x.runs->input.serve(
-            {[&] { return now_; }, take, [&](const actions& did) { commit(x, did); }, deliver}))
-      after(*next - now_, x.runs, [this, &x] { receive(x, {}); });
+    const auto wake = [&](std::uint32_t /*shard*/, wake_up due) {
+      after(due.at.value_or(now_) - now_, x.runs, [&x, due] { x.runs->driver.on(due); });
+    };
+    return {.now = [&] { return now_; },
+            .wall_us = [&] { return wall_us(x); },
+            .take_arrivals = [&] { return std::exchange(x.runs->arrivals, {}); },
+            .step = [&](const event& input) { return decide(x, input); },
+            .report = [&](auto steps) { check_step(x, steps.front().actions); },
+            .carry_out = [&](const actions& did) { send_frames(x, did); },
+            .deliver = deliver,
+            .wake = wake};
   }
 
   actions decide(const node& x, const event& input) const {
-    auto did = x.runs->machine.step_unpublished(input, now_);
-    did.reports = actors::reports_by_node(std::move(did.reports));
-    return did;
+    if (const auto* lost = std::get_if<link_down>(&input)) x.runs->requests->link_lost(lost->node);
+    if (const auto* next = std::get_if<frame_in>(&input); next != nullptr && !drained_.empty())
+      x.runs->passed_on_by_others |=
+          decode(next->bytes, options_.limits).frame.drained_response.has_value();
+    return x.runs->driver.step(input, now_);
   }
 
-  void step(node& x, const event& input) { commit(x, decide(x, input)); }
+  static void commit(node& x, actions did) { x.runs->driver.commit(std::move(did)); }
 
-  void commit(node& x, const actions& did) {
-    x.runs->machine.publish();
+  void check_step(node& x, const actions& did) {
     for (const auto& loser : did.replaced) check_replacement(x, loser);
     for (const auto& one : did.reports)
       for (const auto& change : one.changes) check_change(x, change);
-    if (x.runs->machine.draining()) drained_.insert(x.runs->machine.self());
+    if (x.machine().draining()) drained_.insert(x.machine().self());
     for (const auto& one : did.events) {
       if (one.what == tracker_event_kind::replica_up) x.runs->met.insert(one.whose);
       if (one.what == tracker_event_kind::replica_permdown) x.runs->met.erase(one.whose);
     }
-    x.runs->exceptions.hear(x.runs->machine, did);
-    show_diffs(x.runs->machine, did.reports, x.runs->judge);
+    x.runs->exceptions.hear(x.machine(), did);
+    show_diffs(x.machine(), did.reports, x.runs->judge);
+  }
+
+  void send_frames(node& x, const actions& did) {
     for (const auto& frame : did.frames)
       for (const auto& to : frame.to) transmit(x, named(to), arrival::kind::frame, *frame.bytes);
-    if (!x.runs->progress.update(x.runs->machine, did.visible).empty())
-      after(0ms, x.runs, [this, &x] { receive(x, {}); });
-    if (did.more) after(0ms, x.runs, [this, &x] { step(x, proceed{}); });
-    if (std::exchange(x.runs->wake_at, did.wake_at) != did.wake_at && did.wake_at)
-      after(*did.wake_at - now_, x.runs, [this, &x] {
-        if (x.runs->wake_at.value_or(instant::max()) > now_) return;
-        x.runs->wake_at.reset();
-        step(x, timer_due{});
-      });
   }
 
   // -- claims
 
   static presence_list listed(const node& x, std::string_view key) {
-    return x.runs->machine.state().table().get_by_key(topic, key);
+    return x.machine().state().table().get_by_key(topic, key);
   }
   crdt::standing standing_of(std::uint64_t actor) const {
     return {sessions_[actor].rank, sessions_[actor].home->name, actor};
@@ -354,14 +353,14 @@ private:
 
   /// One key also has plain presences.
   void join(node& x, const std::string& key) {
-    if (!x.runs || x.runs->machine.draining()) return;
+    if (!x.runs || x.machine().draining()) return;
     const op_track what{topic, key, sessions_.size(), meta_.bytes()};
     auto& added = sessions_.emplace_back(session{&x, key});
     if (key == "0" && random_.chance(0.2)) return commit_join(x, decide(x, what));
     if (has_session_times_ && random_.chance(0.7)) return claim_late(x, what);
-    const auto did = x.runs->machine.step_unpublished(op_claim{what, wall_us(x)}, now_);
+    const auto did = decide(x, op_claim{what, wall_us(x)});
     require(did.code == errc::none, "S25: a claim was rejected");
-    const auto& table = x.runs->machine.state().table();
+    const auto& table = x.machine().state().table();
     added.rank = table.rank_of(table.first_of_actor(what.actor));
     tell(x, "claims key ", key, " for session ", what.actor, " with rank ", added.rank);
     for (const auto actor : x.runs->seen)
@@ -412,7 +411,7 @@ private:
     loser.is_live = false;
     if (loser.current != ref{}) owners_.leave(loser.current);
     loser.replaced_by = what.winner.actor;
-    for (const auto& peer : x.runs->machine.replicas())
+    for (const auto& peer : x.machine().replicas())
       if (peer.status == replica_status::up) loser.witnesses.insert(peer.id.name);
   }
 
@@ -424,7 +423,7 @@ private:
   }
 
   void check_change(node& x, const crdt::change& change) {
-    const auto& table = x.runs->machine.state().table();
+    const auto& table = x.machine().state().table();
     const auto actor = table.view(change.what).actor();
     const auto presence = table.view(change.what);
     tell(x, "sees session ", actor, " of key ", presence.key(), " on ", presence.replica().name,
@@ -455,17 +454,15 @@ private:
   // -- requests
 
   bool send(node& from, node& to, const key_message& what) {
-    const auto departure = from.runs->input.order().depart({&to.name, 1});
-    const auto nodes = from.runs->progress.take_push_requests();
-    step(from, op_push{nodes});
-    return transmit(from, to, arrival::kind::messages, encode(what), departure.stamp);
+    const auto stamp = from.runs->driver.stamp_for({&to.name, 1});
+    return transmit(from, to, arrival::kind::messages, encode(what), stamp);
   }
 
   /// A node cannot tell whether a draining node that it has not met is still running.
   bool has_exited_in_drain(const node& x, const replica_id& id) {
     const auto& runs = named(id.name).runs;
     return drained_.contains(id)
-           && (!runs || runs->is_closed || runs->machine.self() != id
+           && (!runs || runs->is_closed || runs->driver.machine().self() != id
                || (id.name != x.name && !x.runs->met.contains(id)));
   }
 

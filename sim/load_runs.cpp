@@ -1,6 +1,6 @@
 #include "sim/load_runs.hpp"
 
-#include "cluster/gossip/inbox.hpp"
+#include "cluster/gossip/shard_driver.hpp"
 #include "cluster/wire/dispatch.hpp"
 #include "crdt/slice.hpp"
 #include "sim/random.hpp"
@@ -45,7 +45,7 @@ micros report_time(const steady_load& load) {
   return load.handler + load.subscribers * fanout_cost;
 }
 
-/// Drives the state machines as the shard actors do.
+/// Gives each shard a mailbox, and each piece of its work a duration.
 class timed_cluster {
 public:
   timed_cluster(const steady_load& load, tracker_options options)
@@ -104,23 +104,17 @@ private:
   using task = std::function<void()>;
 
   struct shard {
-    shard(int its_node, int its_number, gossip its_machine, inbox its_input, owner_log<ref>& log)
-        : node(its_node),
-          number(its_number),
-          machine(std::move(its_machine)),
-          input(std::move(its_input)),
-          owners(log) {}
+    shard(int its_node, int its_number, shard_driver its_driver, owner_log<ref>& log)
+        : node(its_node), number(its_number), driver(std::move(its_driver)), owners(log) {}
 
     std::string name() const { return std::to_string(node); }
 
     int node;
     int number;
-    gossip machine;
-    inbox input;
-    shard_progress progress;
+    shard_driver driver;
+    const gossip& machine = driver.machine();
     std::list<arrival> arrivals;
     bool will_receive = false;
-    std::optional<instant> receive_at;
     std::deque<std::pair<micros, task>> mailbox; ///< Its first message is being handled.
     owner_log<ref>& owners;                      ///< The shards of one number share it.
     history_judge<ref> judge{owners};            ///< Only those of node 0 see diffs.
@@ -128,8 +122,6 @@ private:
     std::map<std::string, std::deque<micros>> untaken; ///< When frames have arrived, by sender.
     std::multiset<micros> undelivered;                 ///< The same for messages.
     micros slow_at = -recovery_time;
-    std::optional<instant> wake_at;
-    std::set<instant> timers;   ///< As in `shard_timers`, a deadline has one message.
     std::size_t unanswered = 0; ///< The diffs in the mailbox of the slowest subscriber.
     micros answered_at{0};      ///< When it will have handled them.
     std::deque<std::pair<ref, micros>> unseen; ///< Changes that node 0 lacks.
@@ -246,13 +238,13 @@ private:
   /// S24: a shard that restarts keeps all presences.
   void restart(shard& x) {
     const auto before = x.machine.state().table().count();
-    step(x, op_restart{{static_cast<std::uint64_t>(now_.count()), x.machine.self().inc.salt}});
+    x.driver.run(op_restart{{static_cast<std::uint64_t>(now_.count()), x.machine.self().inc.salt}});
     if (x.machine.state().table().count() != before)
       throw violation("S24: a restart has lost presences");
   }
 
-  void change(shard& x, const actions& did) {
-    commit(x, did);
+  void change(shard& x, actions did) {
+    x.driver.commit(std::move(did));
     ++open_calls_;
     ++figures_.changes;
     x.unseen.emplace_back(latest_ref(x), now_);
@@ -263,18 +255,10 @@ private:
   void dispatch_as(shard& x, std::optional<ref> speaker) {
     ++open_calls_;
     auto& to = shard_at(0, x.number);
-    const auto departure = x.input.order().depart({&to.machine.self().name, 1});
-    for (const auto number : departure.must_push) {
-      auto& other = shard_at(x.node, static_cast<int>(number));
-      const task push = [this, &other] {
-        const auto nodes = other.progress.take_push_requests();
-        step(other, op_push{nodes});
-      };
-      &other == &x ? push() : post(other, now_, push);
-    }
+    const auto stamp = x.driver.stamp_for({&to.machine.self().name, 1});
     std::string batch;
     append_dispatch(batch, "lobby", std::to_string(messages_.size()));
-    transmit(to, {arrival::kind::messages, {}, x.name(), batch, departure.stamp});
+    transmit(to, {arrival::kind::messages, {}, x.name(), batch, stamp});
     const auto presences = x.machine.state().find(x.machine.self())->living.size();
     auto& sent = messages_.emplace_back(message{now_, x.name(), {}, presences, speaker});
     for (const auto& log : owners_) sent.moments.push_back(log.now());
@@ -319,35 +303,36 @@ private:
 
   void sync(shard& x) {
     ++open_calls_;
-    step(x, op_sync{1min});
+    x.driver.run(op_sync{1min});
   }
 
-  // -- the driver of a shard
+  // -- the host of a shard
 
   void start(int node, int number) {
     const auto first_tick = options_.broadcast_period;
     const auto lookup = [this, node](std::uint32_t other) -> shard_progress& {
-      return shard_at(node, static_cast<int>(other)).progress;
+      return progress_[{node, other}];
     };
     const incarnation life{1, static_cast<std::uint64_t>(node)};
-    auto& x = shards_.emplace_back(
-        node, number, gossip{{std::to_string(node), life}, options_, 0ms, first_tick},
-        inbox{{static_cast<std::uint32_t>(number), options_.pool_size, lookup}, options_},
-        owners_[static_cast<std::size_t>(number)]);
-    x.progress.restart();
+    shard_driver driver{static_cast<std::uint32_t>(number), options_, lookup};
+    driver.set_machine({{std::to_string(node), life}, options_, 0ms, first_tick});
+    auto& x = shards_.emplace_back(node, number, std::move(driver),
+                                   owners_[static_cast<std::size_t>(number)]);
+    x.driver.start(host_of(x));
     if (load_.frame_size != 0) // A flush of several frames is a short catch-up.
       x.judge =
           history_judge<ref>{x.owners, [](const auto& /*from*/) { return path::catching_up; }};
     post(x, 0us, [this, &x] {
-      for (int other = 0; other < load_.nodes; ++other) step(x, link_up{std::to_string(other)});
-      if (x.node != 0) commit(x, track(x, x.name(), 1));
+      for (int other = 0; other < load_.nodes; ++other)
+        x.driver.run(link_up{std::to_string(other)});
+      if (x.node != 0) x.driver.commit(track(x, x.name(), 1));
     });
     tick_at(x, first_tick);
   }
 
   void tick_at(shard& x, micros when) {
     post(x, when, [this, &x, when] {
-      step(x, tick{});
+      x.driver.heartbeat();
       tick_at(x, when + options_.broadcast_period);
     });
   }
@@ -360,39 +345,42 @@ private:
         to.undelivered.insert(now_);
       else
         to.untaken[what.from].push_back(now_);
-      wake(to);
+      post_receive(to);
     });
   }
 
-  void wake(shard& x) {
+  void post_receive(shard& x) {
     if (std::exchange(x.will_receive, true)) return;
-    post(x, now_, [this, &x] {
+    post(x, now_, [&x] {
       x.will_receive = false;
-      receive(x);
+      x.driver.on({wake_up::kind::receive});
     });
   }
 
-  void receive(shard& x) {
-    now_ += frame_cost * static_cast<int>(x.arrivals.size());
-    x.input.add(std::exchange(x.arrivals, {}));
-    const auto next = x.input.serve({
-        .now = [&] { return clock(); },
-        .step = [&](const event& input) { return take(x, input); },
-        .commit = [&](const actions& did) { commit(x, did); },
-        .deliver =
-            [&](const dispatch_order::released& all) {
-              for (const auto& one : all.messages)
-                deliver(x, messages_[std::stoul(
-                               std::string{split_dispatches(one.content).at(0).content})]);
-            },
-    });
-    if (!next || (x.receive_at && x.receive_at <= next)) return;
-    x.receive_at = next;
-    post(x, std::max<micros>(now_, *next), [this, &x, next] {
-      if (x.receive_at != next) return;
-      x.receive_at.reset();
-      receive(x);
-    });
+  shard_driver::host host_of(shard& x) {
+    const auto take_arrivals = [&] {
+      now_ += frame_cost * static_cast<int>(x.arrivals.size());
+      return std::exchange(x.arrivals, {});
+    };
+    const auto deliver_all = [&](const dispatch_order::released& all) {
+      for (const auto& one : all.messages)
+        deliver(x, messages_[std::stoul(std::string{split_dispatches(one.content).at(0).content})]);
+    };
+    const auto wake = [&](std::uint32_t number, wake_up due) {
+      auto& to = shard_at(x.node, static_cast<int>(number));
+      if (due.what == wake_up::kind::receive && !due.at)
+        events_.emplace(now_, [this, &to] { post_receive(to); });
+      else
+        post(to, std::max<micros>(now_, due.at.value_or(0ms)), [&to, due] { to.driver.on(due); });
+    };
+    return {.now = [&] { return clock(); },
+            .wall_us = [] { return std::uint64_t{0}; },
+            .take_arrivals = take_arrivals,
+            .step = [&](const event& input) { return take(x, input); },
+            .report = [&](auto steps) { report(x, steps.front().actions); },
+            .carry_out = [&](const actions& did) { carry_out(x, did); },
+            .deliver = deliver_all,
+            .wake = wake};
   }
 
   actions take(shard& x, const event& input) const {
@@ -403,16 +391,9 @@ private:
     return did;
   }
 
-  actions decide(shard& x, const event& input) const {
-    auto did = x.machine.step_unpublished(input, clock());
-    did.reports = actors::reports_by_node(std::move(did.reports));
-    return did;
-  }
+  actions decide(shard& x, const event& input) const { return x.driver.step(input, clock()); }
 
-  void step(shard& x, const event& input) { commit(x, decide(x, input)); }
-
-  void commit(shard& x, const actions& did) {
-    x.machine.publish();
+  void report(shard& x, const actions& did) {
     if (x.node == 0) show_diffs(x.machine, did.reports, x.judge);
     now_ += step_cost;
     for (const auto& one : did.reports) {
@@ -421,34 +402,21 @@ private:
     }
     if (x.node == 0)
       for (const auto& progress : did.visible) measure_age(x, progress.node);
+  }
+
+  void carry_out(shard& x, const actions& did) {
     for (const auto& frame : did.frames)
       for (const auto& name : frame.to) {
         ++figures_.frames;
         transmit(shard_at(std::stoi(name), x.number),
                  {arrival::kind::frame, {}, x.name(), *frame.bytes});
       }
-    for (const auto waiter : x.progress.update(x.machine, did.visible))
-      events_.emplace(now_,
-                      [this, &x, waiter] { wake(shard_at(x.node, static_cast<int>(waiter))); });
     if (did.sync != 0) x.syncs.emplace(did.sync, now_);
     for (const auto& result : did.synced) {
       --open_calls_;
       check_delay("a sync has taken", figures_.sync,
                   now_ - x.syncs.at(result.number) - sync_travel());
     }
-    set_timers(x, did);
-  }
-
-  void set_timers(shard& x, const actions& did) {
-    if (did.more) post(x, now_, [this, &x] { step(x, proceed{}); });
-    x.wake_at = did.wake_at;
-    if (!did.wake_at || !x.timers.insert(*did.wake_at).second) return;
-    post(x, std::max<micros>(now_, *did.wake_at), [this, &x, deadline = *did.wake_at] {
-      x.timers.erase(deadline);
-      if (x.wake_at != deadline) return;
-      x.wake_at.reset();
-      step(x, timer_due{});
-    });
   }
 
   void deliver_diff(shard& x) {
@@ -459,9 +427,9 @@ private:
     check_length("subscriber", ++x.unanswered);
     if (x.unanswered > prompt_mailbox || x.answered_at - now_ > prompt_delay)
       x.slow_at = x.answered_at;
-    x.input.note_backlog(x.unanswered, {}, clock());
+    x.driver.note_backlog(x.unanswered, {}, clock());
     events_.emplace(x.answered_at, [this, &x, sent = clock()] {
-      if (--x.unanswered != 0) x.input.note_backlog(0, clock() - sent, clock());
+      if (--x.unanswered != 0) x.driver.note_backlog(0, clock() - sent, clock());
     });
   }
 
@@ -483,6 +451,7 @@ private:
   tracker_options options_;
   random random_;
   std::deque<owner_log<ref>> owners_;
+  std::map<std::pair<int, std::uint32_t>, shard_progress> progress_;
   std::deque<shard> shards_;
   std::multimap<micros, task> events_;
   std::vector<message> messages_;
