@@ -134,6 +134,8 @@ bool observer::saw(const cluster::gossip& machine, const cluster::actions& did,
                    std::uint64_t merges, instant now) {
   if (!did.reports.empty() || !did.own_changes.empty()) at(*truth_.find(machine.self())).is_own = true;
   has_more_ = did.more;
+  // The deferred leaves of a dropped copy are reported by its sweep.
+  defers_ = has_deferred_ || (defers_ && machine.state().sweeping());
   changed(did.events, machine, now);
   reborn_ =
       std::exchange(self_, machine.self().inc).value_or(machine.self().inc) != machine.self().inc;
@@ -145,12 +147,6 @@ bool observer::saw(const cluster::gossip& machine, const cluster::actions& did,
     folded(r, machine, now);
   }
   ended_.clear();
-  static const fact_list none;
-  for (auto topic : topics_) {
-    const auto i = by_topic_.find(topic);
-    check_topic(machine, topic, i == by_topic_.end() ? none : i->second);
-  }
-  topics_.clear();
 
   if (read_ && merges > may_apply_)
     fail("S7: a part was applied over a gap, or out of order", machine);
@@ -165,6 +161,15 @@ bool observer::saw(const cluster::gossip& machine, const cluster::actions& did,
   touched_.clear();
   check_bounds(machine);
   return !did.reports.empty();
+}
+
+void observer::check_changed_topics(const cluster::gossip& machine) {
+  static const fact_list none;
+  for (auto topic : topics_) {
+    const auto i = by_topic_.find(topic);
+    check_topic(machine, topic, i == by_topic_.end() ? none : i->second);
+  }
+  topics_.clear();
 }
 
 /// If the limits leave no place for a life, its frame counts as lost, and so does a drain that it

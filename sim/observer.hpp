@@ -45,8 +45,8 @@ public:
     hears(l, now);
     at(l).has_lied = true;
   }
-  /// The machine is about to defer leaves, or to release all of them.
-  void defers(bool on) noexcept { defers_ = on; }
+  /// Sets whether the machine has deferred leaves.
+  void defers(bool on) noexcept { has_deferred_ = on; }
   /// Returns true if the frames so far reflect later changes than those up to the copy's prefix, or
   /// if the replica is back and its changes are missing.
   bool is_catching_up(const life&);
@@ -54,6 +54,8 @@ public:
   void ticks(instant now);
   /// Checks the result of a step. Returns true if it reported anything. `merges`: of this step.
   bool saw(const cluster::gossip&, const cluster::actions&, std::uint64_t merges, instant now);
+  /// Call it when the steps so far are published. Compares their reports with the reads.
+  void check_changed_topics(const cluster::gossip&);
   /// After a tick: checks that no replica is shown or kept hidden for too long.
   void check_silence(const cluster::gossip&, instant now) const;
   void check_all(const cluster::gossip&);
@@ -129,7 +131,8 @@ private:
   bool reborn_ = false;       ///< in this step: its joins are of presences that it already had
 
   // of the current step
-  bool defers_ = false;
+  bool has_deferred_ = false;
+  bool defers_ = false; ///< Readers may see leaves that are still to be reported.
   bool has_more_ = false;
   const letter* read_ = nullptr;
   std::uint64_t may_apply_ = 0;

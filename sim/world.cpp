@@ -1,4 +1,4 @@
-// The event loop of the simulated cluster, and the inboxes of its processes.
+// The event loop of the simulated cluster, and the mailboxes of its processes.
 #include "sim/world.hpp"
 
 #include "sim/promises.hpp"
@@ -38,7 +38,8 @@ bool world::next(instant t) {
   // A frame and the rest of its millisecond count as one event. So a script sees changes together
   // that were made together, whether a shard has batched them or not. Work that the receiver
   // splits into steps stays split.
-  while (receiver && !receiver->proceed_set && !queue_.empty() && queue_.next_at() <= now_) {
+  while (receiver && !(receiver->driver && receiver->driver->will_proceed()) && !queue_.empty()
+         && queue_.next_at() <= now_) {
     e = queue_.pop();
     happen(e);
   }
@@ -73,7 +74,7 @@ void world::happen(happening& e) {
   }
 }
 
-/// Delivers an event to a process. A suspended or slow process keeps it in its inbox.
+/// Delivers an event to a process. A suspended or slow process keeps it in its mailbox.
 void world::arrive(happening& e) {
   auto& h = host_at(e.node);
   if (!h.running) return;
@@ -83,33 +84,35 @@ void world::arrive(happening& e) {
     if (now_ < w.clogged_until) return w.stuck.push_back(std::move(e));
   }
   if (!h.paused && !slow(h)) return take(e);
-  h.inbox.push_back(std::move(e));
+  // A suspended process reads its sockets when it wakes. If it is also slow, only its shards hang.
+  if (!h.paused || now_ <= h.slow_until) e.queued_at = now_;
+  h.mailbox.push_back(std::move(e));
   if (!h.paused && !std::exchange(h.serving, true)) {
     happening next;
     next.what = happening::type::serve;
-    next.node = h.inbox.back().node;
+    next.node = h.mailbox.back().node;
     next.life = h.life;
     queue_.push(now_ + instant{r_.index(static_cast<std::size_t>(h.cost.count()) + 1)},
                 std::move(next));
   }
 }
 
-bool world::slow(const host& h) const { return now_ < h.slow_until || !h.inbox.empty(); }
+bool world::slow(const host& h) const { return now_ < h.slow_until || !h.mailbox.empty(); }
 
-/// A slow process handles one event at a time, and the whole inbox once it is no longer slow.
+/// A slow process handles one event at a time, and the whole mailbox once it is no longer slow.
 void world::serve(int n) {
   auto& h = host_at(n);
   h.serving = false;
   if (h.paused || !h.running) return;
   const auto life = h.life;
   do {
-    if (h.inbox.empty()) return;
-    const auto e = std::move(h.inbox.front());
-    h.inbox.pop_front();
+    if (h.mailbox.empty()) return;
+    const auto e = std::move(h.mailbox.front());
+    h.mailbox.pop_front();
     take(e);
     if (h.life != life || h.paused) return;
   } while (now_ >= h.slow_until);
-  if (h.inbox.empty()) return;
+  if (h.mailbox.empty()) return;
   h.serving = true;
   happening again;
   again.what = happening::type::serve;
@@ -119,59 +122,48 @@ void world::serve(int n) {
               std::move(again));
 }
 
-void world::after_frame(const happening& e) {
-  auto& s = shard_at(e.node, e.shard);
-  if (!e.damaged && !e.sent->lie && !e.sent->newer && e.sent->announces)
-    s.lateness->announced(*s.machine, e.sent->sender->id, *e.sent->announces);
-  check_readiness(e.node);
+void world::receive(int n, int s, cluster::arrival next) {
+  next.at += offset(host_at(n));
+  shard_at(n, s).arrivals.push_back(std::move(next));
+  shard_at(n, s).driver->on({cluster::wake_up::kind::receive});
+}
+
+void world::change_link(int n, int s, int peer, cluster::arrival::kind what) {
+  receive(n, s, {what, now_, host_at(peer).name});
 }
 
 /// Lets a process handle an event.
 void world::take(const happening& e) {
+  using kind = cluster::arrival::kind;
   auto& h = host_at(e.node);
   if (!h.running) return;
   auto& s = shard_at(e.node, e.shard);
   if (e.timer() && s.life_no != e.life) return;
   switch (e.what) {
   case happening::type::frame:
-    if (story_) tell(e);
-    if (!e.damaged && !e.sent->lie) s.eyes->reads(*s.machine, *e.sent, e.from, now_);
-    if (e.sent->lie && e.sent->sender) s.eyes->hears_lie(*e.sent->sender, now_);
-    step(e.node, e.shard,
-         cluster::frame_in{e.damaged ? *e.damaged : *e.sent->bytes, host_at(e.from).name,
-                           wall_clock(h), slow(h) && !settings_.older},
-         e.damaged || e.sent->lie ? nullptr : e.sent.get(), e.damaged != nullptr);
-    return after_frame(e);
+    s.unread.push_back(e);
+    receive(e.node, e.shard,
+            {kind::frame, e.queued_at.value_or(now_), host_at(e.from).name,
+             e.damaged ? *e.damaged : *e.sent->bytes});
+    return check_readiness(e.node);
   case happening::type::link_receiving:
-    for (int i = 0; i < shards(); ++i) {
-      if (const auto* sender = shard_at(e.from, i).own) shard_at(e.node, i).eyes->hears(*sender, now_);
-      step(e.node, i, cluster::link_receiving{host_at(e.from).name});
-    }
+    for (int i = 0; i < shards(); ++i) change_link(e.node, i, e.from, kind::link_receiving);
     return;
   case happening::type::link_up:
-    for (int i = 0; i < shards(); ++i) step(e.node, i, cluster::link_up{host_at(e.from).name});
+    for (int i = 0; i < shards(); ++i) change_link(e.node, i, e.from, kind::link_up);
     return;
   case happening::type::link_down:
-    for (int i = 0; i < shards(); ++i) step(e.node, i, cluster::link_down{host_at(e.from).name});
+    for (int i = 0; i < shards(); ++i) change_link(e.node, i, e.from, kind::link_down);
     return;
   case happening::type::tick:
     s.eyes->ticks(now_);
-    step(e.node, e.shard, cluster::tick{wall_clock(host_at(e.node))});
+    s.driver->heartbeat();
     s.eyes->check_silence(*s.machine, now_);
     s.lateness->check(*s.machine, options().broadcast_period);
     check_readiness(e.node);
     return set_tick(e.node, e.shard, now_ + options().broadcast_period);
-  case happening::type::flush:
-    if (s.flush_set != e.due) return;
-    s.flush_set.reset();
-    step(e.node, e.shard, cluster::timer_due{});
-    return;
   case happening::type::task:
     return e.call();
-  case happening::type::proceed:
-    s.proceed_set = false;
-    step(e.node, e.shard, cluster::proceed{});
-    return;
   default:
     return;
   }

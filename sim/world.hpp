@@ -1,4 +1,4 @@
-// Simulates a cluster of real gossip machines in one thread, on virtual time, from one seed.
+// Simulates a cluster of real shard drivers in one thread, on virtual time, from one seed.
 //
 //     sim::world w{7, sim::settings::calm(3)};
 //     w.start_all();
@@ -13,7 +13,7 @@
 // (`digest`).
 #pragma once
 
-#include "cluster/gossip/gossip.hpp"
+#include "cluster/gossip/shard_driver.hpp"
 #include "sim/letter.hpp"
 #include "sim/listener.hpp"
 #include "sim/observer.hpp"
@@ -170,21 +170,19 @@ private:
       wake,
       serve,
       relink,
-      // for a process: messages in its inbox
+      // for a process: messages in its mailbox
       frame,
       link_up,
       link_down,
       link_receiving,
       tick,
-      flush,
-      proceed,
       task,
     };
     type what = type::call;
     bool script = false;
     int node = 0, shard = 0, from = 0;
     unsigned life = 0; ///< of the process, or for timers of the shard; for frames 0 is any life
-    instant due{0};    ///< of a flush, in the time of the machine
+    std::optional<instant> queued_at; ///< when a slow process has received it
     std::shared_ptr<const letter> sent;
     std::shared_ptr<const std::string> damaged; ///< its damaged bytes
     std::function<void()> call;
@@ -203,7 +201,11 @@ private:
   struct order_state;
   struct history_state;
   struct shard {
-    std::unique_ptr<cluster::gossip> machine;
+    cluster::shard_progress progress;
+    std::unique_ptr<cluster::shard_driver> driver;
+    const cluster::gossip* machine = nullptr; ///< that of the driver
+    std::list<cluster::arrival> arrivals;
+    std::list<happening> unread; ///< the frames in the driver's inbox
     std::unique_ptr<observer> eyes;
     std::shared_ptr<behind_watch> lateness;
     std::shared_ptr<order_state> order;
@@ -211,9 +213,7 @@ private:
     life* own = nullptr;
     std::map<identity_no, acknowledged> acked; ///< acknowledged presences
     unsigned life_no = 0;                      ///< timers of former lives are ignored
-    std::optional<instant> flush_set;
     std::optional<instant> drain_asked; ///< until its drain is answered
-    bool proceed_set = false;
     unsigned steps = 0;
   };
   static constexpr std::int64_t wall_at_start_us = 10'000'000'000;
@@ -223,7 +223,7 @@ private:
     unsigned life = 0; ///< events of former lives are ignored
     std::int64_t wall_us = wall_at_start_us;
     instant slow_until{-1}, cost{0};
-    std::deque<happening> inbox;
+    std::deque<happening> mailbox;
     std::vector<shard> shards;
     listener* hears = nullptr;
     std::shared_ptr<ready_watch> readiness;
@@ -260,7 +260,8 @@ private:
   void arrive(happening&);
   void take(const happening&);
   void serve(int n);
-  void after_frame(const happening&);
+  void receive(int n, int s, cluster::arrival);
+  void change_link(int n, int s, int peer, cluster::arrival::kind);
   bool slow(const host&) const;
 
   // world_nodes.cpp
@@ -274,9 +275,12 @@ private:
   std::uint64_t wall_clock(const host&) const;
 
   // world_step.cpp
-  cluster::actions step(int n, int s, const cluster::event&, const letter* read = nullptr,
-                        bool damaged = false);
-  void follow_up(int n, int s, const cluster::actions&);
+  cluster::shard_driver::host host_of(int n, int s);
+  cluster::actions step(int n, int s, const cluster::event&);
+  cluster::actions read_frame(int n, int s, const cluster::frame_in&);
+  cluster::actions decide(int n, int s, const cluster::event&, const letter* read = nullptr,
+                          bool damaged = false);
+  void check_published(int n, int s, const cluster::actions&);
   void check_drain(int n, int s);
   enum class op { track, update, untrack };
   errc operate(int n, std::string_view topic, std::string_view key, std::uint64_t actor, op,
@@ -293,7 +297,7 @@ private:
                    bool allows_late_leaves = false);
   void follow_order(int n, int s, const cluster::actions&);
   void post(int n, int s, instant when, std::function<void()> task);
-  void release_dispatches(int n, int s);
+  void deliver(int n, int s, const cluster::dispatch_order::released&);
   void record_sync(int n, int s, std::uint64_t number);
   void check_sync(int n, int s, const cluster::sync_result&);
   void check_nothing_waits(int n, int s) const;
@@ -302,7 +306,7 @@ private:
   void begin_history(int n, int s);
   void record_leave(int s, const rollcall::ref&);
   void record_operation(int n, int s, const cluster::event&, const cluster::actions&);
-  void judge_history(int n, int s, const cluster::event&, const cluster::actions&);
+  void judge_history(int n, int s, const cluster::actions&);
 
   // world_state.cpp
   void check_own(int n, int s) const;

@@ -55,12 +55,11 @@ void world::record_operation(int n, int s, const event& input, const actions& di
     owners.update(*did.prev_ref, *did.ref);
 }
 
-void world::judge_history(int n, int s, const event& input, const actions& did) {
-  record_operation(n, s, input, did);
+void world::judge_history(int n, int s, const actions& did) {
   auto& [exceptions, rules] = *shard_at(n, s).judged;
   exceptions.hear(machine(n, s), did);
   try {
-    show_diffs(machine(n, s), actors::reports_by_node(did.reports), rules);
+    show_diffs(machine(n, s), did.reports, rules);
   } catch (const violation& broken) {
     fail(broken.what(), machine(n, s));
   }

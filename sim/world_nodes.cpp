@@ -25,7 +25,7 @@ void world::start(int n) {
   h.drain_ends = instant::max();
   h.paused = h.serving = false;
   h.slow_until = instant{-1};
-  h.inbox.clear();
+  h.mailbox.clear();
   std::fill(h.told.begin(), h.told.end(), 0u);
   for (auto& s : h.shards) s.acked.clear();
   views_changed_ = true;
@@ -36,7 +36,7 @@ void world::start(int n) {
     for (int other = 0; other < size(); ++other)
       if (other != n) {
         h.told[static_cast<std::size_t>(other)] = 1;
-        for (int s = 0; s < shards(); ++s) step(n, s, link_up{host_at(other).name});
+        for (int s = 0; s < shards(); ++s) change_link(n, s, other, arrival::kind::link_up);
       }
   } else {
     relink_all();
@@ -55,14 +55,18 @@ void world::begin(int n, int s, std::uint64_t start_us) {
   const auto quarter = static_cast<std::uint64_t>(options().broadcast_period.count() / 4);
   const auto first_tick = now_ + instant{static_cast<std::int64_t>(r_.below(quarter))};
   ++x.life_no;
-  x.machine = std::make_unique<gossip>(id, options(), now_ + offset(h), first_tick + offset(h),
-                                       wall_clock(h));
+  const auto progress = [&h](std::uint32_t other) -> shard_progress& {
+    return h.shards[other].progress;
+  };
+  if (!x.driver)
+    x.driver = std::make_unique<shard_driver>(static_cast<std::uint32_t>(s), options(), progress);
+  x.driver->set_machine({id, options(), now_ + offset(h), first_tick + offset(h), wall_clock(h)});
+  x.driver->start(host_of(n, s));
+  x.machine = &x.driver->machine();
   x.eyes = std::make_unique<observer>(truth_at(s), options(), now_);
   x.lateness = std::make_shared<behind_watch>();
   begin_order(n, s);
   begin_history(n, s);
-  x.flush_set.reset();
-  x.proceed_set = false;
   if (h.hears != nullptr) h.hears->begins(s, id);
   if (story_)
     say(h.name, (shards() > 1 ? "shard " + std::to_string(s) + " starts as " : "starts as ")
@@ -74,7 +78,7 @@ void world::end(int n, int s) {
   auto& x = shard_at(n, s);
   if (auto* hears = host_at(n).hears) hears->ends(s);
   x.own->over = true;
-  x.machine.reset();
+  x.machine = nullptr;
   x.eyes.reset();
   ++x.life_no;
 }
@@ -92,13 +96,19 @@ void world::stop(int n, bool bye) {
   auto& h = host_at(n);
   if (!h.running) return;
   say(h.name, bye ? "stops with bye" : "crashes");
+  if (bye && !h.paused)
+    for (auto& x : h.shards) x.driver->shut_down(true);
   for (int s = 0; s < shards(); ++s) {
-    if (bye && !h.paused) step(n, s, say_bye{});
+    auto& x = shard_at(n, s);
     end(n, s);
     truth_at(s).owners.stop(h.name);
+    // The inbox outlasts a crash of its shard, but not the process.
+    x.driver.reset();
+    x.unread.clear();
+    x.order.reset();
   }
   h.running = h.paused = h.serving = false;
-  h.inbox.clear();
+  h.mailbox.clear();
   ++h.life;
   views_changed_ = true;
   if (settings_.links == link_mode::signalled) relink_all();
@@ -125,7 +135,9 @@ void world::crash_shard(int n, int s, bool within_step) {
       throw violation("S2: a restored shard changed " + who.key + ", at " + h.name);
   }
   for (int other = 0; other < size(); ++other)
-    if (h.told[static_cast<std::size_t>(other)] != 0) step(n, s, link_up{host_at(other).name});
+    if (h.told[static_cast<std::size_t>(other)] != 0)
+      change_link(n, s, other, arrival::kind::link_up);
+  x.driver->receive_all();
   views_changed_ = true;
   check_own(n, s);
 }
@@ -151,11 +163,14 @@ void world::wake(int n) {
   // After the suspension either the timers or the received messages may come first.
   auto timer = [](const happening& e) { return e.timer(); };
   if (r_.below(2) == 0)
-    std::stable_partition(h.inbox.begin(), h.inbox.end(), timer);
+    std::stable_partition(h.mailbox.begin(), h.mailbox.end(), timer);
   else
-    std::stable_partition(h.inbox.begin(), h.inbox.end(), std::not_fn(timer));
+    std::stable_partition(h.mailbox.begin(), h.mailbox.end(), std::not_fn(timer));
   if (h.serving) return; // it is slow, and its next event is scheduled
   serve(n);
+  // A real shard takes its whole backlog at once, so no part of it waits for the next window.
+  for (auto& x : h.shards)
+    if (x.driver) x.driver->receive_all();
 }
 
 void world::slow_down(int n, instant length, instant cost) {

@@ -1,5 +1,5 @@
 // Dispatches and syncs, and the checks of what they promise (S18 and S19).
-#include "cluster/gossip/dispatch_order.hpp"
+#include "cluster/wire/dispatch.hpp"
 #include "sim/world.hpp"
 
 #include <algorithm>
@@ -21,32 +21,16 @@ struct world::order_state {
     instant arrived;
   };
 
-  explicit order_state(dispatch_order messages) : order(std::move(messages)) {}
-
-  shard_progress progress;
-  dispatch_order order;
-  std::map<std::string, message> held; ///< The key is the message's topic, which is unique.
+  std::map<std::string, message> held; ///< The key is the message's content, which is unique.
   std::set<std::string> overdue;
-  std::optional<instant> wake_at;
   std::map<std::uint64_t, std::map<int, side>> syncs; ///< by number, then by node
   std::uint64_t downs = 0;                            ///< How often it has hidden a peer.
 };
 
 void world::begin_order(int n, int s) {
   auto& state = shard_at(n, s).order;
-  // As in a tracker, a shard's progress survives its restart, and with it the shards that wait.
-  const auto lookup = [this, n](std::uint32_t other) -> shard_progress& {
-    return shard_at(n, static_cast<int>(other)).order->progress;
-  };
-  dispatch_order fresh{static_cast<std::uint32_t>(s), options().pool_size, lookup};
-  if (!state) state = std::make_shared<order_state>(fresh);
-  state->order = std::move(fresh);
-  state->held.clear();
-  state->overdue.clear();
-  state->wake_at.reset();
+  if (!state) state = std::make_shared<order_state>();
   state->syncs.clear();
-  state->progress.restart();
-  state->progress.update(machine(n, s), {});
 }
 
 world::history world::history_of(int n, int s) const {
@@ -84,19 +68,11 @@ void world::follow_order(int n, int s, const actions& did) {
   auto& state = *shard_at(n, s).order;
   for (const auto& event : did.events)
     if (event.what == tracker_event_kind::replica_down) ++state.downs;
-  for (const auto waiter : state.progress.update(machine(n, s), did.visible))
-    post(n, static_cast<int>(waiter), now_,
-         [=, this] { release_dispatches(n, static_cast<int>(waiter)); });
-  // A slow node defers leaves. Here any event may come before they are released.
-  if (did.deferred_leaves != 0)
-    post(n, s, now_ + instant{r_.index(20)}, [=, this] {
-      step(n, s, op_release_leaves{[](const replica_id&) { return crdt::no_clock; }});
-    });
   if (did.sync != 0) record_sync(n, s, did.sync);
   for (const auto& result : did.synced) check_sync(n, s, result);
 }
 
-/// Passes a task through the inbox of the shard's present incarnation.
+/// Passes a task through the mailbox of the shard's present incarnation.
 void world::post(int n, int s, instant when, std::function<void()> task) {
   happening event;
   event.what = happening::type::task;
@@ -116,33 +92,26 @@ void world::dispatch(int n, std::string_view topic, int to) {
   if (host_at(n).told[static_cast<std::size_t>(to)] == 0 || way_at(n, to).blocked) return;
   say(name_of(n), "dispatches to " + name_of(to));
   const int s = shard_of(topic);
-  const auto departure = shard_at(n, s).order->order.depart({&host_at(to).name, 1});
-  for (const auto number : departure.must_push)
-    post(n, static_cast<int>(number), now_, [this, n, other = static_cast<int>(number)] {
-      const auto nodes = shard_at(n, other).order->progress.take_push_requests();
-      step(n, other, op_push{nodes});
-    });
   std::vector<history> had(options().pool_size);
   for (int other = 0; other < shards(); ++other)
     had[static_cast<std::size_t>(other)] = history_of(n, other);
-  const auto id = std::to_string(++count_.dispatched);
+  std::string content;
+  append_dispatch(content, topic, std::to_string(++count_.dispatched));
   const instant delay{1 + r_.index(static_cast<std::size_t>(weather.delay.count()))};
+  const auto stamp = shard_at(n, s).driver->stamp_for({&host_at(to).name, 1});
   post(to, s, now_ + delay, [=, this] {
-    auto& state = *shard_at(to, s).order;
-    state.held.emplace(id, order_state::message{n, had, now_});
-    state.order.hold(name_of(n), {id, {}, departure.stamp}, now_);
-    release_dispatches(to, s);
+    shard_at(to, s).order->held.emplace(content, order_state::message{n, had, now_});
+    receive(to, s, {arrival::kind::messages, now_, name_of(n), content, stamp});
   });
 }
 
 /// S18: the node that delivers a message shows what the sender had acknowledged, unless it has
 /// reported that those changes are overdue.
-void world::release_dispatches(int n, int s) {
+void world::deliver(int n, int s, const dispatch_order::released& released) {
   auto& state = *shard_at(n, s).order;
-  const auto released = state.order.release(now_);
   for (const auto& delivered : released.messages) {
-    const auto message = state.held.at(delivered.topic);
-    state.held.erase(delivered.topic);
+    const auto message = state.held.at(delivered.content);
+    state.held.erase(delivered.content);
     const auto sender = name_of(message.from);
     say(name_of(n), "delivers a message of " + sender);
     ++count_.delivered;
@@ -154,8 +123,6 @@ void world::release_dispatches(int n, int s) {
       check_shows("S18: a message has overtaken", n, other, message.from,
                   message.had[static_cast<std::size_t>(other)], true);
   }
-  if (std::exchange(state.wake_at, released.wake_at) != released.wake_at && released.wake_at)
-    post(n, s, *released.wake_at, [=, this] { release_dispatches(n, s); });
 }
 
 // -- sync ---------------------------------------------------------------------
@@ -210,6 +177,7 @@ void world::check_sync(int n, int s, const sync_result& result) {
 void world::check_nothing_waits(int n, int s) const {
   const auto& state = *shard_at(n, s).order;
   if (!state.held.empty()) fail("S18: a message is never delivered", machine(n, s));
+  if (!shard_at(n, s).unread.empty()) fail("S1: a frame stays in the inbox", machine(n, s));
   if (!state.syncs.empty()) fail("S19: a sync never completes", machine(n, s));
 }
 

@@ -23,7 +23,57 @@ int number_of(std::string_view name) {
 
 } // namespace
 
-actions world::step(int n, int s, const event& ev, const letter* read, bool damaged) {
+shard_driver::host world::host_of(int n, int s) {
+  const auto take_step = [=, this](const event& ev) {
+    const auto* input = std::get_if<frame_in>(&ev);
+    return input != nullptr ? read_frame(n, s, *input) : decide(n, s, ev);
+  };
+  const auto carry_out = [=, this](const actions& did) {
+    ship(n, s, did.frames);
+    follow_order(n, s, did);
+  };
+  const auto send_wake_up = [=, this](std::uint32_t number, wake_up due) {
+    const auto to = static_cast<int>(number);
+    auto when = due.at ? std::max(now_, *due.at - offset(host_at(n))) : now_;
+    if (due.what == wake_up::kind::proceed) when += instant{r_.index(3)};
+    post(n, to, when, [=, this] { shard_at(n, to).driver->on(due); });
+  };
+  return {.now = [=, this] { return now_ + offset(host_at(n)); },
+          .wall_us = [=, this] { return wall_clock(host_at(n)); },
+          .take_arrivals = [=, this] { return std::exchange(shard_at(n, s).arrivals, {}); },
+          .step = take_step,
+          .report = [=, this](auto steps) { check_published(n, s, steps.front().actions); },
+          .carry_out = carry_out,
+          .deliver = [=, this](const auto& released) { deliver(n, s, released); },
+          .wake = send_wake_up};
+}
+
+actions world::step(int n, int s, const event& ev) {
+  auto did = decide(n, s, ev);
+  shard_at(n, s).driver->commit(actions{did});
+  return did;
+}
+
+actions world::read_frame(int n, int s, const frame_in& input) {
+  auto& x = shard_at(n, s);
+  const auto e = std::ranges::find(x.unread, number_of(input.link), &happening::from);
+  if (e == x.unread.end() || input.bytes != (e->damaged ? *e->damaged : *e->sent->bytes))
+    fail("S22: the inbox has reordered the frames of a link", *x.machine);
+  if (story_) tell(*e);
+  const auto* read = e->damaged || e->sent->lie ? nullptr : e->sent.get();
+  if (read) x.eyes->reads(*x.machine, *read, e->from, now_);
+  if (e->sent->lie && e->sent->sender) x.eyes->hears_lie(*e->sent->sender, now_);
+  const frame_in undeferred{input.bytes, input.link, input.wall_us};
+  auto did = decide(n, s, settings_.older ? undeferred : input, read, e->damaged != nullptr);
+  if (did.is_postponed) return did;
+  if (read && !read->newer && read->announces)
+    x.lateness->announced(*x.machine, read->sender->id, *read->announces);
+  x.unread.erase(e);
+  return did;
+}
+
+/// Takes a step, and checks all that does not depend on publishing it.
+actions world::decide(int n, int s, const event& ev, const letter* read, bool damaged) {
   auto& h = host_at(n);
   auto& x = shard_at(n, s);
   auto& m = *x.machine;
@@ -36,10 +86,11 @@ actions world::step(int n, int s, const event& ev, const letter* read, bool dama
   if (const auto* up = std::get_if<link_up>(&ev)) x.eyes->link(number_of(up->node), true, now_);
   if (const auto* down = std::get_if<link_down>(&ev))
     x.eyes->link(number_of(down->node), false, now_);
-  auto did = m.step(ev, now_ + offset(h));
-  const auto* input = std::get_if<frame_in>(&ev);
-  if (input != nullptr && input->defers_leaves && did.deferred_leaves != 0) x.eyes->defers(true);
-  if (std::holds_alternative<op_release_leaves>(ev)) x.eyes->defers(false);
+  if (const auto* busy = std::get_if<link_receiving>(&ev))
+    if (const auto* sender = shard_at(number_of(busy->node), s).own) x.eyes->hears(*sender, now_);
+  auto did = x.driver->step(ev, now_ + offset(h));
+  if (did.deferred_leaves != 0 || std::holds_alternative<op_release_leaves>(ev))
+    x.eyes->defers(did.deferred_leaves != 0);
 
   absorb(static_cast<std::uint64_t>(now_.count()) * 256 + static_cast<std::uint64_t>(n) * 16
          + ev.index());
@@ -86,16 +137,20 @@ actions world::step(int n, int s, const event& ev, const letter* read, bool dama
   if (m.state().clock() != x.own->clock)
     throw violation("S5: the own clock is " + std::to_string(m.state().clock()) + ", not "
                     + std::to_string(x.own->clock) + ", at " + h.name);
-  if (++x.steps % 64 == 0) x.eyes->check_all(m);
   x.lateness->forget_dropped(did);
-  if (x.judged) judge_history(n, s, ev, did);
-  if (h.hears != nullptr) tell_listener(n, s, did);
+  if (x.judged) record_operation(n, s, ev, did);
   if (std::holds_alternative<op_drain>(ev) && !drained) x.drain_asked = now_;
   if (std::holds_alternative<say_bye>(ev)) x.drain_asked.reset(); // it ends without waiting
   if (x.drain_asked && !m.drain_waits()) check_drain(n, s);
-  follow_up(n, s, did);
-  follow_order(n, s, did);
   return did;
+}
+
+void world::check_published(int n, int s, const actions& did) {
+  auto& x = shard_at(n, s);
+  x.eyes->check_changed_topics(*x.machine);
+  if (++x.steps % 64 == 0) x.eyes->check_all(*x.machine);
+  if (x.judged) judge_history(n, s, did);
+  if (host_at(n).hears != nullptr) tell_listener(n, s, did);
 }
 
 actions world::give(int n, const event& ev, int s) { return step(n, s, ev); }
@@ -115,28 +170,6 @@ void world::check_drain(int n, int s) {
       throw violation("S15: a drain was acknowledged at " + host_at(n).name + ", but " + r.id.name
                       + " has not heard of it");
   }
-}
-
-void world::follow_up(int n, int s, const actions& did) {
-  auto& x = shard_at(n, s);
-  auto timer = [&](happening::type what, instant t, instant due) {
-    happening e;
-    e.what = what;
-    e.node = n;
-    e.shard = s;
-    e.life = x.life_no;
-    e.due = due;
-    queue_.push(t, std::move(e));
-  };
-  if (did.wake_at != x.flush_set) {
-    x.flush_set = did.wake_at;
-    if (did.wake_at)
-      timer(happening::type::flush, std::max(now_, *did.wake_at - offset(host_at(n))),
-            *did.wake_at);
-  }
-  if (did.more && !std::exchange(x.proceed_set, true))
-    timer(happening::type::proceed, now_ + instant{r_.index(3)}, {});
-  ship(n, s, did.frames);
 }
 
 // -- operations ---------------------------------------------------------------
@@ -267,7 +300,7 @@ void world::untrack_all(int n, std::uint64_t actor) {
 void world::tell_listener(int n, int s, const actions& did) const {
   auto& to = *host_at(n).hears;
   actors::diff_builder diffs;
-  for (const auto& x : actors::reports_by_node(did.reports))
+  for (const auto& x : did.reports)
     to.told(s, diffs.build(machine(n, s).state().table(), x.changes, nullptr));
   for (const auto& x : did.events) to.changed(s, x);
 }

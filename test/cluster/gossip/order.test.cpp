@@ -179,3 +179,22 @@ TEST_CASE("a new node does not wait for a drain whose presences it has") {
   w.pass(4ms);
   CHECK(w.has_drained(0));
 }
+
+TEST_CASE("sync: a very late response of an older peer does not confirm a later pull") {
+  auto settings = sim::settings::calm(2);
+  settings.older = true;
+  settings.weather.delay = 3s;
+  settings.options.down_period = 3s;
+  settings.options.max_silent_periods = 0;
+  settings.options.limits.max_frame_presences = 1;
+  settings.options.limits.max_outstanding_bytes = 2000;
+  for (std::uint64_t seed = 1; seed <= 100; ++seed) {
+    CAPTURE(seed);
+    sim::world w{seed, settings};
+    w.start_all();
+    w.at(1366ms, [&] { w.track(1, "t", "first"); });
+    w.at(7784ms, [&] { w.track_many(1, "t", 39, 1); });
+    w.at(7785ms, [&] { w.sync(1, 10s); });
+    CHECK_NOTHROW(w.run_until(20s));
+  }
+}
