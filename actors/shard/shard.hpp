@@ -41,6 +41,7 @@
 #include "actors/subscriptions/restart_diff.hpp"
 #include "actors/subscriptions/subscriber_feed.hpp"
 #include "base/free_memory.hpp"
+#include "base/log_throttle.hpp"
 #include "cluster/gossip/diff_builder.hpp"
 #include "cluster/gossip/gossip.hpp"
 #include "cluster/runtime/own_threads.hpp"
@@ -267,7 +268,7 @@ private:
   cluster::instant ask_arrived_{0}; ///< That of the ask that is being handled.
   shard_timers timers_;
   cluster::instant next_heartbeat_{0};
-  cluster::instant lag_logged_at_{0};
+  cluster::log_throttle lag_log_{load_shedder::max_wait, 1};
   memory_watch memory_watch_;
 
   // Those who learn of each change.

@@ -363,10 +363,9 @@ void shard::settle() {
 }
 
 void shard::note_lag(cluster::instant wait, const char* what) {
-  if (wait <= load_shedder::max_wait || steady_now() - lag_logged_at_ < load_shedder::max_wait)
-    return;
+  if (wait <= load_shedder::max_wait) return;
   if (pool_->deterministic()) return; // A test may advance the time while messages wait.
-  lag_logged_at_ = steady_now();
+  if (!lag_log_.allows(steady_now())) return;
   notify({notice_level::warning, "behind", errc::timed_out, pool_->node_name(), pool_->name(),
           std::string{what}
               + " for over a second: if this lasts, send fewer, make "
