@@ -1,7 +1,6 @@
 #include "actors/shard/load_shedder.hpp"
 
 #include <algorithm>
-#include <utility>
 
 namespace rollcall::actors {
 
@@ -34,9 +33,8 @@ double load_shedder::work_of(const counts& messages) const noexcept {
 load_shedder::verdict load_shedder::count_departure(work_kind kind, cluster::instant now) {
   ++departed_[index(kind)];
   ++served_[index(kind)];
+  is_rejecting_ = false;
   verdict result;
-  result.log_overload = std::exchange(is_rejecting_, false) && now >= next_log_;
-  if (result.log_overload) next_log_ = now + max_wait;
   if (now >= next_probe_ && std::ranges::max(backlog()) > 1) {
     next_probe_ = now + probe_interval;
     if (probes_.empty()) { // A backlog begins.
@@ -74,6 +72,7 @@ load_shedder::verdict load_shedder::count_departure(work_kind kind, cluster::ins
   const bool exceeds_burst = work > work_of(burst_) * (1 + 1.0 / samples_of_overload);
   if (is_highest && peaks_ >= samples_of_overload && exceeds_burst && wait_ > 2 * max_wait)
     is_overloaded_ = true;
+  result.log_overload = is_overloaded_;
   return result;
 }
 

@@ -65,7 +65,6 @@ private:
   cluster::instant wait_{0};                 ///< That of the current message.
   cluster::instant allowed_wait_ = max_wait; ///< An overloaded shard rejects what waits longer.
   cluster::instant next_sample_{0};
-  cluster::instant next_log_{0};
   counts trough_{}; ///< The smallest backlog since the overload began.
   counts burst_{};  ///< The smallest backlog since a burst would have arrived in full.
   counts peak_{};   ///< The largest backlog since the smallest one.

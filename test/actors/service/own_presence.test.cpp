@@ -180,6 +180,7 @@ TEST_CASE("own_presence: it keeps no actor alive, and works with a typed one, as
 
 TEST_CASE("own_presence: sessions outlast an overload") {
   std::atomic<bool> is_slow{true};
+  std::atomic<bool> has_rejected{false};
   notice_kinds logged;
   test_system system;
   const auto lobby = system.started({}, scripted_handler({.diff = [&](const auto&, const auto&) {
@@ -192,7 +193,12 @@ TEST_CASE("own_presence: sessions outlast an overload") {
         own_presence{self, lobby}.set("room", std::to_string(n));
         return caf::behavior{[](int) {}};
       }));
-    return logged.count("overloaded") != 0;
+    // The shard logs an overload before it rejects, and these replies wait behind the sessions.
+    if (logged.count("overloaded") != 0)
+      static_cast<void>(lobby.async(rollcall::stats_msg{}, [&](const auto& reply) {
+        if (reply && reply->stats.tracks_refused[errc::limit_reached] > 0) has_rejected = true;
+      }));
+    return has_rejected.load();
   }));
   is_slow = false;
   CHECK(eventually([&] { return lobby.count("room") == sessions; }));

@@ -31,10 +31,12 @@ struct loaded_mailbox {
   void handle_next() {
     const auto kind = messages.front();
     messages.pop_front();
-    if (shedder.count_departure(kind, now).send_probe) send(1, work_kind::bookkeeping);
+    const auto verdict = shedder.count_departure(kind, now);
+    has_logged = has_logged || verdict.log_overload;
+    if (verdict.send_probe) send(1, work_kind::bookkeeping);
     if (kind == work_kind::bookkeeping) return shedder.probe_returned();
     const bool is_query = kind == work_kind::query;
-    const bool is_rejected = !is_query && shedder.shed();
+    const bool is_rejected = !is_query && takes_replies && shedder.shed();
     if (!is_query) ++(is_rejected ? rejected : served);
     if (is_rejected && has_costly_retries) {
       if (before_retry) send(1, *before_retry);
@@ -52,6 +54,8 @@ struct loaded_mailbox {
   std::optional<work_kind> after_track; ///< The next call of each caller.
   std::optional<work_kind> before_retry;
   bool has_costly_retries = false; ///< Every call takes 5 ms, and rejected callers retry at once.
+  bool takes_replies = true;
+  bool has_logged = false;
   int queries_per_ms = 0;
   rollcall::millis now{1};
   rollcall::millis busy_until{0};
@@ -70,6 +74,13 @@ TEST_CASE("a shard rejects nothing of a burst or after a pause, while its other 
   shard.run(150s, 150);
   CHECK(shard.rejected == 0);
   CHECK(shard.messages.size() < 2);
+}
+
+TEST_CASE("an overload is logged even if no caller takes a reply") {
+  loaded_mailbox shard;
+  shard.takes_replies = false;
+  shard.run(10s, 600);
+  CHECK(shard.has_logged);
 }
 
 TEST_CASE("a shard serves a single burst, whatever trickles in behind it") {
