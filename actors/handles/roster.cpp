@@ -124,6 +124,7 @@ public:
       const locked_topic lock{roster_->reads, topic};
       roster_->reported.erase(topic);
     }
+    roster_->reads.clear();
   }
   reporter(const reporter&) = delete;
   reporter& operator=(const reporter&) = delete;

@@ -77,4 +77,8 @@ std::vector<std::string> roster_reads::topics() {
   return result;
 }
 
+void roster_reads::clear() {
+  for (const auto& topic : topics()) locked_topic{*this, topic}.topic_->second.changes.clear();
+}
+
 } // namespace rollcall::actors

@@ -47,12 +47,15 @@ public:
     topic_diff take_undone(std::uint64_t resync, const presence_list& now);
 
   private:
+    friend class roster_reads;
+
     roster_reads& owner_;
     topic_map::iterator topic_;
   };
 
   /// Returns the topics that have changes, or are being read.
   std::vector<std::string> topics();
+  void clear();
 
 private:
   std::mutex mutex_;
