@@ -193,6 +193,16 @@ bool drains::adopt(const replica_id& id, instant left) {
   return true;
 }
 
+incarnation drains::latest_adopted(std::string_view name) const {
+  incarnation latest;
+  for (const auto& x : lingering_) {
+    if (!x.is_adopted || x.id.name != name) continue;
+    // A peer may invent a start time, and a running node must be able to outbid it.
+    if (x.id.inc.start_us < ctx_.wall_ms() * 1000 + max_ahead_us) latest = std::max(latest, x.id.inc);
+  }
+  return latest;
+}
+
 bool drains::return_to_owner(const frame& f) {
   const auto adopted = std::find_if(lingering_.begin(), lingering_.end(),
                                     [&](const auto& x) { return x.is_adopted && x.id == f.from; });

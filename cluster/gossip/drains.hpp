@@ -32,6 +32,8 @@ public:
   std::optional<instant> end_of_drain(const replica_id&) const;
   /// Opens a lingering copy for presences that a peer passes on. Returns false if there is no room.
   bool adopt(const replica_id&, instant left);
+  /// Returns zero if no copy of that node is adopted.
+  incarnation latest_adopted(std::string_view name) const;
   /// Returns true if the sender's slice was adopted, and is an ordinary copy from now on.
   bool return_to_owner(const frame&);
 

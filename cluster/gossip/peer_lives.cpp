@@ -80,7 +80,9 @@ peer_lives::admission peer_lives::admit(const frame& f, bool by_link) {
   auto i = ctx_.peers.find(name);
   const auto over = ended_.ended(name);
   const auto* life = i != ctx_.peers.end() && i->second.life ? &*i->second.life : nullptr;
-  const auto known = std::max(over.value_or(incarnation{}), life ? life->id.inc : incarnation{});
+  // Late frames of an earlier incarnation would show the refs of an adopted copy a second time.
+  const auto known = std::max({over.value_or(incarnation{}), life ? life->id.inc : incarnation{},
+                               drains_.latest_adopted(name)});
   if (inc < known || (over && inc == *over)) { // rule "ended"
     if (inc < known && f.kind != frame_kind::bye && i != ctx_.peers.end())
       correct(i->second, f, known);

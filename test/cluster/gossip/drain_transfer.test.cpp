@@ -222,6 +222,15 @@ TEST_CASE_METHOD(lying_peer, "invented drained presences are limited", "[hostile
   CHECK(listed() == 0);
 }
 
+TEST_CASE_METHOD(lying_peer, "an adopted copy ends the earlier incarnations of its owner") {
+  const bool is_credible = GENERATE(true, false);
+  invent({"owner", {is_credible ? 5 : std::uint64_t{1} << 60U, 5}});
+  REQUIRE(listed() == 1);
+  const replica_id earlier{"owner", {4, 5}};
+  here.step(frame_in{cluster::test::heartbeat_of(earlier)}, now);
+  CHECK(here.state().holds(earlier) == !is_credible);
+}
+
 TEST_CASE("a join during the transfer replaces one tab, however the tabs are cut into pieces") {
   const auto& drained = cluster::test::b;
   const auto& no_meta = cluster::test::empty_meta;
