@@ -104,6 +104,13 @@ set_tests_properties(headers_need_cxx20 PROPERTIES
                      PASS_REGULAR_EXPRESSION "rollcall needs C[+][+]20: compile with"
                      FAIL_REGULAR_EXPRESSION "error:.*type_identity")
 
+# CAF's development branch differs from its releases in this type.
+file(CONFIGURE OUTPUT development/caf/type_id.hpp CONTENT "namespace caf { enum class type_id_t {}; }\n")
+add_test(NAME headers_need_caf_release
+         COMMAND ${CMAKE_CXX_COMPILER} -std=c++20 -fsyntax-only -Wfatal-errors -Idevelopment
+                 -I${PROJECT_SOURCE_DIR}/include -x c++ ${PROJECT_SOURCE_DIR}/include/rollcall/detail/caf_includes.hpp)
+set_tests_properties(headers_need_caf_release PROPERTIES PASS_REGULAR_EXPRESSION "found CAF's development branch")
+
 add_test(NAME compile_time CONFIGURATIONS all
          COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/compile-time ${prefix}/${CMAKE_INSTALL_INCLUDEDIR}
                  ${CMAKE_CXX_COMPILER})
@@ -181,6 +188,6 @@ set_tests_properties(parent_is_used PROPERTIES FIXTURES_REQUIRED parent LABELS i
 
 rollcall_tests_find_caf()
 if(NOT CAF_HEADERS IN_LIST CMAKE_CXX_IMPLICIT_INCLUDE_DIRECTORIES) # these call the compiler directly
-  set_property(TEST headers headers_need_cxx20 compile_time APPEND PROPERTY ENVIRONMENT_MODIFICATION
-               CPLUS_INCLUDE_PATH=path_list_append:${CAF_HEADERS})
+  set_property(TEST headers headers_need_cxx20 headers_need_caf_release compile_time
+               APPEND PROPERTY ENVIRONMENT_MODIFICATION CPLUS_INCLUDE_PATH=path_list_append:${CAF_HEADERS})
 endif()
