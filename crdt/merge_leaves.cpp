@@ -35,7 +35,7 @@ void merger::apply_in_time(remote_slice& s, clock_value after, const leave_timin
     // Rules "held_update" and "held_last".
     if (timing.holds_since && (is_update || table_.taken(h) || is_last(d, h)))
       s.pending.hold({d, s.prefix, *timing.holds_since});
-    else if (timing.defers)
+    else if (timing.is_deferred(h))
       s.pending.defer(d);
     else
       due.push_back(d);
@@ -49,7 +49,8 @@ void merger::apply_in_time(remote_slice& s, clock_value after, const leave_timin
 merger::presences merger::set_leaves_aside(remote_slice& s, clock_value after,
                                            const leave_timing& timing) {
   const bool holds = timing.holds_since.has_value();
-  if (gone_.empty() || (!holds && !timing.defers)) return {};
+  const auto may_wait = [&](const auto& x) { return holds || timing.is_deferred(x.second); };
+  if (std::ranges::none_of(gone_, may_wait)) return {};
   why_.resize(gone_.size(), leave_reason::untracked);
   std::vector<handle> replaced;
   for (const auto* b : born_)
@@ -63,7 +64,8 @@ merger::presences merger::set_leaves_aside(remote_slice& s, clock_value after,
     const auto [d, h] = all[i];
     const bool has_join =
         holds ? std::ranges::binary_search(replaced, h) : reasons[i] == leave_reason::updated;
-    if (!has_join && !s.doubted(d) && (table_.visible(h) || (holds && table_.taken(h)))) {
+    if (!has_join && may_wait(all[i]) && !s.doubted(d)
+        && (table_.visible(h) || (holds && table_.taken(h)))) {
       waiting.push_back(i);
     } else {
       gone_.push_back(all[i]);

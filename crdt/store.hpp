@@ -57,14 +57,18 @@ struct change {
 };
 using changes = std::vector<change>;
 
+using topic_filter = std::function<bool(std::string_view)>;
+using presence_filter = std::function<bool(handle)>;
+
 /// Says which leaves of a delta may wait (pending_leaves.hpp). None waits if its room is needed.
 struct leave_timing {
   std::optional<cluster::instant> holds_since{}; ///< The time now; without it, no leave is held.
   bool defers = false;
   bool joins_early = false; ///< A join does not release the leaves of its key.
+  presence_filter only{};   ///< If it is set, no other leave is deferred.
+
+  bool is_deferred(handle h) const { return defers && (!only || only(h)); }
 };
-using topic_filter = std::function<bool(std::string_view)>;
-using presence_filter = std::function<bool(handle)>;
 
 /// Cursor of an answer to a pull, which is cut piece by piece so that no step is
 /// long. See store::begin_answer.

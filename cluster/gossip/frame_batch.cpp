@@ -46,8 +46,11 @@ void frame_batch::add(const report& next) {
       sum_.reports[join.mapped().first].changes[join.mapped().second] = {};
       if (change.why == leave_reason::ended) exited_.insert(identity_of(change.what));
     } else {
-      places_.try_emplace(change.what, index, changes.size());
+      // A presence that its owner has removed does not change again.
+      if (change.join || change.why >= leave_reason::node_left)
+        places_.try_emplace(change.what, index, changes.size());
       changes.push_back(change);
+      if (change.join) unindexed_joins_.push_back(change.what);
     }
   changes_ += next.changes.size();
 }
@@ -57,17 +60,14 @@ frame_batch::identity frame_batch::identity_of(crdt::handle h) const {
   return {sum_.table->slice_of(h), x.topic(), x.key(), x.actor()};
 }
 
-crdt::presence_filter frame_batch::has_join_of_key() const {
-  const auto key_of = [table = sum_.table](crdt::handle h) {
-    return crdt::hash_of_key(table->as_birth(h));
-  };
-  std::vector<std::uint64_t> keys;
-  for (const auto& one : sum_.reports)
-    for (const auto& change : one.changes)
-      if (change.join) keys.push_back(key_of(change.what));
-  std::ranges::sort(keys);
-  return [key_of, keys = std::move(keys)](crdt::handle h) {
-    return std::ranges::binary_search(keys, key_of(h));
+crdt::presence_filter frame_batch::has_join_of_key() {
+  return [this](crdt::handle leave) {
+    const auto key_of = [this](crdt::handle h) {
+      return crdt::hash_of_key(sum_.table->as_birth(h));
+    };
+    for (const auto join : unindexed_joins_) joined_keys_.insert(key_of(join));
+    unindexed_joins_.clear();
+    return !joined_keys_.empty() && joined_keys_.contains(key_of(leave));
   };
 }
 

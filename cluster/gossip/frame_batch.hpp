@@ -8,6 +8,7 @@
 #include <map>
 #include <set>
 #include <unordered_map>
+#include <unordered_set>
 
 namespace rollcall::cluster {
 
@@ -20,7 +21,7 @@ public:
   /// Returns false if the step has postponed its frame.
   bool add(actions);
   /// Selects the presences whose key joins in this batch. Their leaves must follow all its reports.
-  crdt::presence_filter has_join_of_key() const;
+  crdt::presence_filter has_join_of_key();
   /// Empties the batch.
   actions take();
 
@@ -34,6 +35,8 @@ private:
   std::size_t changes_ = 0;
   std::map<std::string, std::size_t> by_node_;
   std::unordered_map<crdt::handle, std::pair<std::size_t, std::size_t>> places_;
+  std::vector<crdt::handle> unindexed_joins_; ///< A batch without leaves never needs their keys.
+  std::unordered_set<std::uint64_t> joined_keys_;
   std::set<identity> exited_; ///< Their last join and their leave have cancelled each other.
 };
 

@@ -93,6 +93,7 @@ void gossip::impl::finish() {
     for (auto& c : r.changes) ++(c.join ? ctx_.stats.joins : ctx_.stats.leaves);
   ctx_.out.frames = ctx_.box.take();
   if (closed) return; // by this step
+  receiver_.finish_step();
   ctx_.out.more = local_.open_untracks() != 0 || receiver_.is_merging() || ctx_.st.sweeping()
                   || local_.has_drained_presences() || claims_.has_losers()
                   || receiver_.has_due_leaves();
@@ -179,6 +180,7 @@ void gossip::impl::on(const frame_in& e) {
   const auto* ours = find_clock(f.clocks, ctx_.st.self());
   if (f.clock_ahead || ours != nullptr) p->hears_us = !f.clock_ahead;
   if (f.clock_ahead) own_life_.hear_of_our_clock();
+  if (ours != nullptr) own_life_.hear_ack();
   sender_.hear_ack(*p, f, ours);
   if (syncer_.hear_sync(*p, f, ours)) drain_transfer_.compare_leaving(f);
   if (auto clock = find_clock(f.clocks, f.from)) {

@@ -122,6 +122,7 @@ struct frame_in {
   /// report a leave in one of them at once (`actions::is_postponed`).
   crdt::topic_filter has_message{};
   bool joins_early = false; ///< Its joins do not release the deferred leaves of their keys.
+  crdt::presence_filter only_leaves{}; ///< If it is set, `defers_leaves` applies only to these.
 };
 /// Carries out the deferred leaves of each replica that have preceded the given clock. Readers
 /// then no longer see the presences of the other ones.

@@ -123,6 +123,8 @@ bool inbox::add_to_batch(const driver& shard, frame_batch& batch, arrival& x, in
   frame_in how{.defers_leaves = true};
   if (order_.holds(x.from))
     how.has_message = [this, &x](std::string_view topic) { return order_.holds(x.from, topic); };
+  else
+    how.only_leaves = batch.has_join_of_key();
   if (batch.add(take(shard, x, std::move(how)))) return true;
   if (began >= splits_end_) splits_began_ = began;
   splits_end_ = shard.now() + recovery;

@@ -16,6 +16,7 @@ public:
       : ctx_(ctx), sender_(sending), drains_(draining), lives_(peers) {}
 
   void check_name_conflict(const frame&, std::uint64_t wall_us);
+  void hear_ack() noexcept { is_outdated_ = false; }
   bool is_outdated() const noexcept { return is_outdated_; }
   void hear_of_our_clock();
   void on(const op_restart&);

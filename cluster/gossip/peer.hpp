@@ -23,6 +23,7 @@ struct merge_position {
   bool seen = false;          ///< by readers: a presence joined or left
   bool defers_leaves = false;
   bool joins_early = false;
+  crdt::presence_filter only_leaves{};
 };
 
 /// A frame that ends very many presences, and is merged in pieces.

@@ -19,11 +19,16 @@ std::uint64_t max_merge_steps(std::size_t bytes) {
   return 65'536 + 4 * std::uint64_t{bytes} * static_cast<std::uint64_t>(std::bit_width(bytes));
 }
 
+merge_position start_of(const frame_in& e) {
+  return {
+      .defers_leaves = e.defers_leaves, .joins_early = e.joins_early, .only_leaves = e.only_leaves};
+}
+
 } // namespace
 
 void receiver::on_heartbeat(peer& p, const frame& f, const frame_in& e) {
   const auto bytes = e.bytes;
-  merge_position at{.defers_leaves = e.defers_leaves, .joins_early = e.joins_early};
+  auto at = start_of(e);
   const bool whole = merge_some(p, f, bytes.size(), at);
   for (auto& d : f.deltas)
     if (auto r = std::get_if<crdt::range>(&d.what); r && d.slice == f.from)
@@ -41,7 +46,7 @@ void receiver::on_state(peer& p, const frame& f, const frame_in& e) {
   p.pull.read(f.read_proof);
   if (p.pending) p.pull.discarded();
   if (p.pending) return; // the next frame is asked for when that one is merged
-  merge_position at{.defers_leaves = e.defers_leaves, .joins_early = e.joins_early};
+  auto at = start_of(e);
   merge_some(p, f, bytes.size(), at) ? merged(p, f, at) : keep_pending(p, bytes, at);
 }
 
@@ -77,8 +82,8 @@ bool receiver::merge_some(peer& p, const frame& f, std::size_t bytes, merge_posi
     const auto& copy = *p.life->copy;
     const auto pending = copy.pending.size();
     const auto deferred = copy.pending.deferred().size();
-    const auto did =
-        ctx_.st.merge(d, budget, at.done, changes, {ctx_.now, at.defers_leaves, at.joins_early});
+    const auto did = ctx_.st.merge(d, budget, at.done, changes,
+                                   {ctx_.now, at.defers_leaves, at.joins_early, at.only_leaves});
     if (copy.pending.first_held() != nullptr) {
       ctx_.st.release_held(d.slice, due_since(copy), at.defers_leaves, changes);
       holding_.insert(d.slice);
@@ -130,6 +135,7 @@ void receiver::keep_pending(peer& p, std::string_view bytes, const merge_positio
   if (p.pending) return;
   p.pending = std::make_unique<pending_merge>(pending_merge{std::string{bytes}, {}, at});
   p.pending->at.defers_leaves = false;
+  p.pending->at.only_leaves = nullptr;
   p.pending->what = decode(p.pending->bytes, ctx_.opt.limits).frame;
   const auto& name = p.life->id.name; // may be in the list since a life before it
   if (std::find(merging_.begin(), merging_.end(), name) == merging_.end()) merging_.push_back(name);
@@ -188,12 +194,20 @@ bool receiver::has_due_leaves() {
     const auto* copy = ctx_.st.any_copy(whose);
     const auto* first = copy != nullptr ? copy->pending.first_held() : nullptr;
     result = result || (first != nullptr && first->since <= due_since(*copy));
-    if (first != nullptr && first->since != instant::max() && first->since + behind_after > ctx_.now
-        && is_orphaned(*copy))
-      ctx_.deadlines.set_no_later_than(due::lease, first->since + behind_after);
     return first == nullptr;
   });
   return result;
+}
+
+/// No frame of an orphaned copy will come, so its held leaves need a timer.
+void receiver::finish_step() {
+  for (const auto& whose : holding_) {
+    const auto* copy = ctx_.st.any_copy(whose);
+    const auto* first = copy != nullptr ? copy->pending.first_held() : nullptr;
+    if (first != nullptr && first->since != instant::max() && first->since + behind_after > ctx_.now
+        && is_orphaned(*copy))
+      ctx_.deadlines.set_no_later_than(due::lease, first->since + behind_after);
+  }
 }
 
 /// Requires `has_due_leaves`.

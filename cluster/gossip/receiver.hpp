@@ -25,6 +25,7 @@ public:
   /// Returns true if some held leaves need not wait any longer.
   bool has_due_leaves();
   void release_due_leaves();
+  void finish_step();
 
 private:
   bool merge_some(peer&, const frame&, std::size_t bytes, merge_position&);

@@ -53,6 +53,7 @@ struct late_receiver {
     std::string text;
     const auto commit = [&](const actions& did) {
       here.publish();
+      deferred += did.deferred_leaves;
       shards[0].update(here, did.visible);
       for (const auto& one : did.reports) {
         text += "[";
@@ -78,6 +79,7 @@ struct late_receiver {
   inbox input;
   instant now{0};
   instant handler{0};
+  std::size_t deferred = 0;
 };
 
 } // namespace
@@ -194,7 +196,15 @@ TEST_CASE("inbox: without a message, joins and leaves share one diff") {
   late_receiver x;
   x.untrack("ada");
   x.track("bob");
+  CHECK(x.take() == "[-ada:untracked+bob]");
+}
+
+TEST_CASE("inbox: a leave that waits for nothing is not deferred") {
+  late_receiver x;
+  x.track("bob");
+  x.untrack("ada");
   CHECK(x.take() == "[+bob-ada:untracked]");
+  CHECK(x.deferred == 0);
 }
 
 TEST_CASE("inbox: a leave is reported with the next join of its key") {
