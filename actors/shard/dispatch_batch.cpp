@@ -3,6 +3,7 @@
 #include "actors/shard/open_requests.hpp"
 #include "cluster/wire/dispatch.hpp"
 
+#include <algorithm>
 #include <utility>
 
 namespace rollcall::actors {
@@ -32,6 +33,13 @@ void dispatch_batch::add(std::string_view topic, std::string_view content,
     to.actors.push_back(count);
   }
   callers_.push_back({local, std::move(reply)});
+}
+
+dispatch_batch dispatch_batch::take() {
+  auto full = std::exchange(*this, {});
+  messages_.reserve(std::min(full.messages_.size(), max_bytes));
+  callers_.reserve(full.callers_.size());
+  return full;
 }
 
 void dispatch_batch::fill_in(cluster::send_dispatch& request) {

@@ -32,6 +32,8 @@ public:
   void add(std::string_view topic, std::string_view content,
            const std::map<std::string, std::size_t>& actors, dispatch_reply local,
            reply_to<dispatch_reply>);
+  /// Empties this batch, and makes room for as many messages as it had.
+  dispatch_batch take();
   /// Moves the messages into the request, and adds their routes.
   void fill_in(cluster::send_dispatch&);
 

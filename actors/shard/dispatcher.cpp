@@ -37,9 +37,7 @@ caf::error dispatcher::check_topic(std::string_view topic) const {
 caf::error dispatcher::send(const dispatch_msg& call, const reply_to<dispatch_reply>& reply) {
   if (auto refusal = check_topic(call.topic)) return refusal;
   if (call.local) return send_to({receivers_of(call.topic).local, {}}, {}, {}, call.content, reply);
-  const auto bytes = encode(call.content);
-  if (!bytes) return bytes.error();
-  return send_to(receivers_of(call.topic), call.topic, *bytes, call.content, reply);
+  return encode_and_send(receivers_of(call.topic), call.topic, call.content, reply);
 }
 
 caf::error dispatcher::send(const dispatch_except_msg& call,
@@ -47,11 +45,18 @@ caf::error dispatcher::send(const dispatch_except_msg& call,
   if (auto refusal = check_topic(call.topic)) return refusal;
   if (const auto e = check_local(shard_.tracker.system(), call.who); e != errc::none)
     return make_error(e);
-  const auto bytes = encode(call.content);
-  if (!bytes) return bytes.error();
   auto others = receivers_of(call.topic);
   std::erase(others.local, call.who.id());
-  return send_to(others, call.topic, *bytes, call.content, reply);
+  return encode_and_send(others, call.topic, call.content, reply);
+}
+
+caf::error dispatcher::encode_and_send(const topic_receivers& receivers, std::string_view topic,
+                                       const caf::message& content,
+                                       const reply_to<dispatch_reply>& reply) {
+  return codec_.encode(content, [&](std::optional<std::string_view> bytes) {
+    if (auto refusal = check_content(bytes)) return refusal;
+    return send_to(receivers, topic, *bytes, content, reply);
+  });
 }
 
 caf::error dispatcher::send_to(const topic_receivers& receivers, std::string_view topic,
@@ -72,15 +77,19 @@ caf::error dispatcher::send_to(const topic_receivers& receivers, std::string_vie
 }
 
 expected<std::string> dispatcher::encode(const caf::message& content) const {
-  auto& system = shard_.tracker.system();
-  auto bytes = compat::message_bytes(system, content);
+  auto bytes = compat::message_bytes(shard_.tracker.system(), content);
+  if (auto refusal = check_content(bytes)) return refusal;
+  return std::move(*bytes);
+}
+
+caf::error dispatcher::check_content(std::optional<std::string_view> bytes) const {
   if (!bytes) return make_error(errc::cannot_travel);
   // The search spares nearly all messages the full check, which copies them.
   if (shard_.endpoint && bytes->find(caf_node_) != std::string::npos
-      && compat::has_actor_handle(system, *bytes))
+      && compat::has_actor_handle(shard_.tracker.system(), std::string{*bytes}))
     return make_error(errc::cannot_travel);
   const auto limit = shard_.tracker.options().limits.max_dispatch_bytes;
-  if (bytes->size() <= limit) return std::move(*bytes);
+  if (bytes->size() <= limit) return {};
   return make_error(errc::too_large, "the message has " + std::to_string(bytes->size())
                                          + " bytes, and max_dispatch_bytes is "
                                          + std::to_string(limit)
@@ -106,7 +115,7 @@ caf::error dispatcher::make_room(std::string_view topic, std::size_t content_byt
 
 void dispatcher::flush() {
   if (batch_.empty()) return;
-  const auto batch = std::make_shared<dispatch_batch>(std::exchange(batch_, {}));
+  const auto batch = std::make_shared<dispatch_batch>(batch_.take());
   const auto complete = [this, batch](const expected<cluster::dispatched>& result) {
     awaits_endpoint_ = false;
     flush();
@@ -177,41 +186,60 @@ void dispatcher::deliver(const cluster::dispatch_order::released& released,
     shard_.memory.input->count_delivered(messages.size(), held.content.size() + held.stamp.size());
     for (auto next = messages.begin(); next != messages.end();) {
       const cluster::wake_batch together{shard_.self};
-      for (std::size_t sent = 0; next != messages.end() && sent < deliveries_per_wake; ++next)
-        if (next->topic.empty()) {
+      std::string_view topic;
+      std::vector<caf::strong_actor_ptr> actors; // Those of `topic`.
+      for (std::size_t sent = 0; next != messages.end() && sent < deliveries_per_wake; ++next) {
+        const bool is_new_topic = std::exchange(topic, next->topic) != next->topic;
+        if (topic.empty()) {
           to_key(held, next->content);
-        } else {
-          const auto& actors = receivers_of(next->topic).local;
-          sent += actors.size();
-          deliver_bytes(actors, next->content);
+          continue;
         }
+        if (is_new_topic) find_actors(receivers_of(topic).local, actors);
+        sent += actors.size();
+        if (const auto content = actors.empty() ? std::nullopt : decode(next->content))
+          for (const auto& to : actors) enqueue(to, *content);
+      }
     }
   }
 }
 
 void dispatcher::deliver_bytes(const std::vector<std::uint64_t>& actors, std::string_view bytes) {
   if (actors.empty()) return;
-  if (const auto content = compat::message_of_bytes(shard_.tracker.system(), bytes)) {
-    deliver(actors, *content);
-    return;
-  }
+  if (const auto content = decode(bytes)) deliver(actors, *content);
+}
+
+std::optional<caf::message> dispatcher::decode(std::string_view bytes) {
+  if (auto content = codec_.decode(bytes)) return content;
   ++shard_.memory.input->dropped;
   // The text names no topic, so that all such messages share one log line.
   warn("message_lost", errc::none,
        "a message that another node has dispatched was dropped, because this program does "
        "not know its type: register the same type with CAF in all programs");
+  return std::nullopt;
+}
+
+void dispatcher::find_actors(const std::vector<std::uint64_t>& ids,
+                             std::vector<caf::strong_actor_ptr>& found) const {
+  found.clear();
+  for (const auto id : ids)
+    if (auto actor = shard_.memory.monitors.find(id)) found.push_back(std::move(actor));
+}
+
+/// Without a sender, the result of the receiver's handler is discarded.
+void dispatcher::enqueue(const caf::strong_actor_ptr& to, const caf::message& content) const {
+  to->get()->enqueue(compat::make_element(nullptr, caf::make_message_id(), content),
+                     shard_.self.context());
 }
 
 /// Returns the number of actors that were sent the message.
 std::size_t dispatcher::deliver(const std::vector<std::uint64_t>& actors,
                                 const caf::message& content) const {
+  if (actors.empty()) return 0;
   const cluster::wake_batch together{shard_.self};
   std::size_t count = 0;
   for (const auto actor : actors)
     if (const auto to = shard_.memory.monitors.find(actor)) {
-      // Without a sender, the result of the receiver's handler is discarded.
-      to->get()->enqueue(compat::make_element(nullptr, caf::make_message_id(), content),
-                         shard_.self.context());
+      enqueue(to, content);
       ++count;
     }
   return count;

@@ -14,6 +14,7 @@
 #include "actors/shard/dispatch_batch.hpp"
 #include "actors/shard/receiver_index.hpp"
 #include "actors/shard/shard_services.hpp"
+#include "actors/values/message_codec.hpp"
 #include "cluster/gossip/dispatch_order.hpp"
 #include "cluster/wire/dispatch.hpp"
 
@@ -64,14 +65,21 @@ public:
 
 private:
   const topic_receivers& receivers_of(std::string_view topic);
+  caf::error encode_and_send(const topic_receivers&, std::string_view topic, const caf::message&,
+                             const reply_to<dispatch_reply>&);
+  caf::error check_content(std::optional<std::string_view> bytes) const;
   caf::error make_room(std::string_view topic, std::size_t content_bytes);
   void report_loss(const dispatch_batch::loss&);
   std::size_t deliver(const std::vector<std::uint64_t>& actors, const caf::message&) const;
+  std::optional<caf::message> decode(std::string_view);
+  void find_actors(const std::vector<std::uint64_t>&, std::vector<caf::strong_actor_ptr>&) const;
+  void enqueue(const caf::strong_actor_ptr&, const caf::message&) const;
   void warn(const char* what, errc, std::string text, bool needs_action = true) const;
 
   shard_services shard_;
   const cluster::gossip& machine_;
   std::string caf_node_; ///< The bytes that each handle of a local actor contains.
+  message_codec codec_{shard_.tracker.system()};
   receiver_index receivers_;
   std::optional<std::string> last_topic_; ///< Is set while `last_receivers_` is up to date.
   topic_receivers last_receivers_;

@@ -30,8 +30,10 @@ void append_dispatch(std::string& batch, std::string_view topic, std::string_vie
 
 std::vector<dispatch_view> split_dispatches(std::string_view batch) {
   std::vector<dispatch_view> messages;
-  if (!for_each_dispatch(batch, [&](const dispatch_view& one) { messages.push_back(one); }))
-    messages.clear();
+  std::size_t count = 0;
+  if (!for_each_dispatch(batch, [&](const dispatch_view&) { ++count; })) return messages;
+  messages.reserve(count);
+  for_each_dispatch(batch, [&](const dispatch_view& one) { messages.push_back(one); });
   return messages;
 }
 
@@ -39,7 +41,10 @@ std::vector<std::string> pack_dispatches(envelope to, std::span<const std::strin
                                          bool reads_batches) {
   std::vector<std::string> packets;
   if (reads_batches && payloads.size() > 1) {
+    std::size_t size = 0;
+    for (const auto payload : payloads) size += crdt::varint_size(payload.size()) + payload.size();
     std::string batch;
+    batch.reserve(size);
     for (const auto payload : payloads) writer{batch}.blob(payload);
     to.payload = batch;
     packets.push_back(pack(packet_kind::dispatch_batch, encode(to)));

@@ -1,0 +1,81 @@
+#include "actors/values/message_codec.hpp"
+
+#include "base/encoding.hpp"
+#include "cluster/runtime/exit_barrier.hpp"
+
+#include <exception>
+
+// `read_values` uses details of CAF, which a later release may change.
+#if CAF_MAJOR_VERSION == 1 && CAF_MINOR_VERSION == 1
+#  define ROLLCALL_CAF_REUSES_TYPES
+#  include <caf/detail/message_data.hpp>
+#  include <caf/detail/meta_object.hpp>
+#endif
+
+namespace rollcall::actors {
+
+std::optional<std::string_view> message_codec::write(const caf::message& content,
+                                                     buffer& bytes) const {
+  bytes.clear();
+  caf::binary_serializer sink{system_, bytes};
+  try {
+#if ROLLCALL_CAF_0
+    if (content.save(sink)) return std::nullopt;
+#else
+    if (!sink.apply(content)) return std::nullopt;
+#endif
+  } catch (const std::exception&) { // An `inspect` of the user may throw.
+    return std::nullopt;
+  }
+  return std::string_view{static_cast<const char*>(static_cast<void*>(bytes.data())), bytes.size()};
+}
+
+#ifdef ROLLCALL_CAF_REUSES_TYPES
+
+namespace {
+
+std::optional<caf::message> read_values(caf::actor_system& system, caf::type_id_list types,
+                                        std::string_view bytes) try {
+  const cluster::caf_use in_use;
+  if (!in_use) return std::nullopt;
+  caf::binary_deserializer source{system, bytes.data(), bytes.size()};
+  auto values = caf::detail::message_data::make_uninitialized(types);
+  std::size_t offset = 0;
+  for (const auto id : types) {
+    const auto& type = caf::detail::global_meta_object(id);
+    auto* const value = values->storage() + std::exchange(offset, offset + type.padded_size);
+    type.default_construct(value);
+    values->inc_constructed_elements();
+    if (!type.load_binary(source, value)) return std::nullopt;
+  }
+  if (source.remaining() != 0) return std::nullopt;
+  return caf::message{caf::message::data_ptr{std::move(values)}};
+} catch (const std::exception&) { // A length may exceed the memory.
+  return std::nullopt;
+}
+
+} // namespace
+
+/// CAF looks up the types of each message in a global table, which takes two allocations and a
+/// lock. Most messages have the types of the one before.
+std::optional<caf::message> message_codec::decode(std::string_view bytes) {
+  if (!types_.empty() && bytes.starts_with(header_))
+    return read_values(system_, types_, bytes.substr(header_.size()));
+  auto content = compat::message_of_bytes(system_, bytes);
+  if (!content) return content;
+  types_ = content->types();
+  header_.clear();
+  crdt::append_varint(header_, types_.size());
+  for (const auto id : types_) header_.append({static_cast<char>(id >> 8U), static_cast<char>(id)});
+  return content;
+}
+
+#else
+
+std::optional<caf::message> message_codec::decode(std::string_view bytes) {
+  return compat::message_of_bytes(system_, bytes);
+}
+
+#endif
+
+} // namespace rollcall::actors
