@@ -1,11 +1,12 @@
-// Acknowledged writes as applications make them: 64 actors, each with a room and one request in
-// flight. track_by_actors fills the rooms with 100,000 presences, and starts again.
-// update_by_actors updates one presence of each actor.
+// Acknowledged writes by 64 actors, each with one request in flight. track_by_actors tracks 100,000
+// other actors in one topic, as peers/phoenix.exs does with processes, and starts again.
+// In update_by_actors, each of the 64 updates its own presence, in a room of its own.
 #include "bench/population.hpp"
 #include "bench/rows.hpp"
 #include "rollcall/rollcall.hpp"
 
 #include <latch>
+#include <thread>
 
 namespace {
 
@@ -15,6 +16,8 @@ struct writes {
 
   rollcall::tracker_actor lobby;
   bool updates = false;
+  std::vector<caf::actor> owners;
+  std::atomic<std::uint32_t> tracked{0};
   rollcall::meta data{{"name", "ada"}, {"status", "online"}};
   std::latch done{actors};
   std::atomic<bool> failed{false};
@@ -24,9 +27,10 @@ template <class Message>
 void write(caf::event_based_actor* self, const std::shared_ptr<writes>& run, std::uint32_t count) {
   using namespace rollcall;
   if (count == writes::per_actor) return run->done.count_down();
-  const auto key = bench::key_of(run->updates ? 0 : count);
-  send_request(self, run->lobby,
-               Message{self->address(), std::to_string(self->id()), key, run->data})
+  const auto number = run->updates ? 0 : run->tracked++;
+  const auto owner = run->updates ? self->address() : run->owners[number].address();
+  const auto topic = run->updates ? std::to_string(self->id()) : "lobby";
+  send_request(self, run->lobby, Message{owner, topic, bench::key_of(number), run->data})
       .then(
           [=](const reply_of<Message>& /*reply*/) {
             (run->updates ? write<update_msg> : write<track_msg>)(self, run, count + 1);
@@ -47,6 +51,13 @@ void write_by_actors(benchmark::State& state, bool updates) {
     const auto run = std::make_shared<writes>();
     run->lobby = lobby->as_actor();
     run->updates = updates;
+    state.PauseTiming();
+    if (!updates) run->owners.resize(writes::actors * writes::per_actor);
+    for (auto& one : run->owners)
+      one = system.spawn<caf::lazy_init>([](caf::event_based_actor* /*self*/) -> caf::behavior {
+        return {[](std::int32_t /*unused*/) {}};
+      });
+    state.ResumeTiming();
     std::vector<caf::actor> writers(writes::actors);
     for (auto& one : writers)
       one = system.spawn([run](caf::event_based_actor* self) -> caf::behavior {
@@ -59,6 +70,9 @@ void write_by_actors(benchmark::State& state, bool updates) {
       if (!lobby->untrack(one)) run->failed = true;
       caf::anon_send_exit(one, caf::exit_reason::user_shutdown);
     }
+    for (const auto& one : std::exchange(run->owners, {}))
+      caf::anon_send_exit(one, caf::exit_reason::user_shutdown);
+    while (lobby->count("lobby") != 0) std::this_thread::sleep_for(std::chrono::milliseconds{1});
     state.ResumeTiming();
     if (run->failed) state.SkipWithError("a request has failed");
   }
