@@ -515,6 +515,10 @@ extraction store::begin_answer(clock_value a) const {
   return e;
 }
 
+bool store::has_joins_after(clock_value a) const {
+  return !p_->own.living.walk(a, clock(), [](dot, handle) { return false; });
+}
+
 std::optional<delta> store::next_piece(extraction& e, const answer_id& answer,
                                        std::size_t max_presences, std::size_t max_bytes) const {
   if (done(e) || e.life != self().inc) return std::nullopt;

@@ -228,6 +228,8 @@ public:
   /// begin again.
   std::optional<delta> next_piece(extraction& e, const answer_id&, std::size_t max_presences,
                                   std::size_t max_bytes) const;
+  /// Returns true if one of our own live presences has a higher dot.
+  bool has_joins_after(clock_value) const;
   bool done(const extraction& e) const noexcept { return e.cursor >= e.b; }
 
   // -- the audit (slice.hpp) -----------------------------------------------

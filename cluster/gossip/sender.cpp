@@ -201,6 +201,11 @@ sender::cut_frames sender::cut_open_delta(crdt::clock_value a, std::uint64_t old
       // than was announced before, although parts begin again at the first dot.
       f.clocks = {{ctx_.st.self(), std::max(a, e.cursor)}};
       f.drain = drain_left();
+      // If each clock of the piece is a leave, it gives our state at its end. Peers need not hold
+      // these leaves for the rest of the delta, unless a join follows.
+      const auto* r = std::get_if<crdt::range>(&piece->what);
+      if (r != nullptr && r->dead.size() == r->b - r->a && !ctx_.st.has_joins_after(r->b))
+        piece->as_of = r->b;
     }
     f.oldest_change_ms = oldest_ms;
     f.deltas.push_back(std::move(*piece));

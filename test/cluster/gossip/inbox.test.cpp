@@ -207,6 +207,31 @@ TEST_CASE("inbox: a leave that waits for nothing is not deferred") {
   CHECK(x.deferred == 0);
 }
 
+TEST_CASE("inbox: leaves that take several frames are held only if a join follows") {
+  const bool has_join = GENERATE(false, true);
+  tracker_options options{.flush_interval = 1s};
+  options.limits.max_frame_presences = 2;
+  gossip owner{b, options, 0ms, 1500ms};
+  gossip copy{{"a", {1, 1}}, {}, 0ms, 1500ms};
+  std::size_t held = 0;
+  const auto run = [&](const event& x, instant now) {
+    for (const auto& frame : owner.step(x, now).frames) {
+      copy.step(frame_in{*frame.bytes}, now);
+      held += copy.state().any_copy(b)->pending.size();
+    }
+  };
+  run(link_up{"a"}, 0s);
+  run(frame_in{heartbeat_of(copy.self())}, 0s);
+  for (int i = 0; i < 200; ++i) run(op_track{"t", std::to_string(i), 1, empty_meta}, 0s);
+  run(timer_due{}, 1s);
+  REQUIRE(copy.state().table().count("t") == 200);
+  for (int i = 0; i < 200; ++i) run(op_untrack{{"t", std::to_string(i), 1}}, 1s);
+  if (has_join) run(op_track{"t", "0", 2, empty_meta}, 1s);
+  run(timer_due{}, 2s);
+  CHECK(copy.state().table().count("t") == (has_join ? 1 : 0));
+  CHECK((held != 0) == has_join);
+}
+
 TEST_CASE("inbox: a leave is reported with the next join of its key") {
   late_receiver x;
   std::string message;
