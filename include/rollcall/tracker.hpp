@@ -289,6 +289,7 @@ public:
   /// Starts the operation. Unless the result is an error, `done` is called exactly once, on a
   /// thread for callbacks. The callbacks of one tracker run one at a time. `stop` waits for them,
   /// unless it is called inside one. Errors: limit_reached if 65,536 calls are in flight.
+  ///
   ///     tracker.async(count_msg{"room:1"}, [](expected<count_reply> reply) { ... });
   template <class Message>
   [[nodiscard]] expected<void> async(Message message,

@@ -132,8 +132,8 @@ public:
   /// Called once, before the shard takes its first message; after a restart, on a new
   /// object. If it throws, the start fails with `init_failed`.
   virtual init_result init();
-  /// Gets the joins and leaves that one frame or operation caused, of one node (of two
-  /// lives of it, if one follows the other). Readers see them already.
+  /// Gets the joins and leaves of one operation, or of one or more frames of a node (of two
+  /// incarnations, if one follows the other). Readers see them already.
   virtual void handle_diff(const diff&);
   virtual void handle_info(const info&);
   /// Return true to have `join::first` and `leave::last` set. Called once, after `init`.
