@@ -85,6 +85,7 @@ bool room::remove_listener(const recipient& who) {
   }
   listeners_.pop_back();
   sessions_.pop_back();
+  if (profiles_ && profiles_->has_detours()) schedule();
   return got_diff;
 }
 
@@ -321,7 +322,7 @@ void room::send_former_leaves() {
 }
 
 void room::send_changes(gatherer::changes changes) {
-  if (profiles_) profiles_->show(changes);
+  if (profiles_) profiles_->show(changes, recent_.newest() + 1);
   last_flush_ = context_.env.now();
   summary_ = {};
   const auto changed = changes.joins.size() + changes.leaves.size();
@@ -367,6 +368,7 @@ void room::send_changes(gatherer::changes changes) {
   encoded_states states;
   for (auto* x : others) catch_up(*x, needs_state(*x), states);
   if (profiles_) profiles_->forget_leaves(changes);
+  end_profile_detours();
 }
 
 void room::catch_up(listener& x, bool needs_state, encoded_states& states) {
@@ -460,6 +462,15 @@ void room::send_with_profiles(gatherer::changes changes) {
     after_fetch(states == states_, [&] { send_changes(std::move(*held)); });
   });
   fetching_ = true;
+}
+
+// For a listener that is behind, the two updates of a detour would cancel out.
+void room::end_profile_detours() {
+  if (!profiles_ || !profiles_->has_detours()) return;
+  auto delivered = recent_.newest();
+  for (const auto& x : listeners_)
+    if (x.behind) delivered = std::min(delivered, x.last_flush);
+  profiles_->on_delivered(delivered);
 }
 
 void room::after_fetch(bool is_current, const std::function<void()>& send) {

@@ -103,6 +103,7 @@ private:
   /// Ends the wait for profiles, and calls `send` unless a new state has arrived meanwhile.
   void after_fetch(bool is_current, const std::function<void()>& send);
   void send_changes(gatherer::changes);
+  void end_profile_detours();
   void replace_members(std::vector<presence>);
   void send_former_leaves();
   /// Each is encoded on first use.

@@ -92,14 +92,14 @@ void room_profiles::learn(const std::string& key, const profiles& found,
                           std::uint64_t request_number) {
   auto& newest = answered_by_[key];
   if (request_number < newest) return;
-  newest = request_number;
+  const bool is_first_answer = std::exchange(newest, request_number) != request_number;
   unanswered_.keys.erase(key);
   const auto [mine, is_new] = known_.try_emplace(key);
   const auto theirs = found.find(key);
-  const bool differs =
-      theirs != found.end() && theirs->second.valid() && theirs->second != mine->second;
-  if (differs) mine->second = theirs->second;
-  if (differs || is_new) changed_.insert(key);
+  auto profile = mine->second;
+  if (theirs != found.end() && theirs->second.valid()) profile = theirs->second;
+  if (theirs == found.end() && is_first_answer) profile = {};
+  if (std::exchange(mine->second, profile) != profile || is_new) changed_.insert(key);
 }
 
 // -- showing
@@ -125,23 +125,30 @@ std::uint64_t room_profiles::next_variant(const std::string& key, std::uint64_t 
   return next == current ? next + 1 : next;
 }
 
-void room_profiles::show(gatherer::changes& changes) {
+void room_profiles::show(gatherer::changes& changes, std::uint64_t flush) {
   for (auto& x : changes.joins) {
     if (x.prev_ref) x.prev_ref = shown(*x.prev_ref);
     if (!known_.contains(x.key)) x.ref = set_variant(x.ref, variant_without_profile);
   }
+  const auto changed = std::exchange(changed_, {});
+  auto keys = std::exchange(returning_, {});
+  keys.insert(changed.begin(), changed.end());
   std::set<ref> leaving;
   for (auto& x : changes.leaves) {
     variants_.erase(std::exchange(x.ref, shown(x.ref)));
-    if (changed_.contains(x.key)) leaving.insert(x.ref);
+    if (keys.contains(x.key)) leaving.insert(x.ref);
   }
   const auto joins = changes.joins.size();
-  for (const auto& key : std::exchange(changed_, {}))
+  for (const auto& key : keys)
     for (auto& x : members_.of_key(key)) {
       if (leaving.contains(x.ref) || !known_.contains(key)) continue;
+      const auto current = x.ref.clock >> variant_shift;
+      const auto next = changed.contains(key) ? next_variant(key, current) : plain_variant;
+      if (next == current) continue;
+      if (next != plain_variant) detours_[key] = flush;
       changes.leaves.push_back(x);
       if (is_shown_) x.prev_ref = x.ref;
-      x.ref = set_variant(x.ref, next_variant(key, x.ref.clock >> variant_shift));
+      x.ref = set_variant(x.ref, next);
       changes.joins.push_back(std::move(x));
     }
   is_shown_ = true;
@@ -149,6 +156,13 @@ void room_profiles::show(gatherer::changes& changes) {
   for (auto* all : {&changes.joins, &changes.leaves})
     std::stable_sort(all->begin(), all->end(),
                      [](const presence& a, const presence& b) { return a.key < b.key; });
+}
+
+void room_profiles::on_delivered(std::uint64_t flush) {
+  for (const auto& [key, began] : detours_)
+    if (began <= flush) returning_.insert(key);
+  for (const auto& key : returning_) detours_.erase(key);
+  if (!returning_.empty()) on_news_();
 }
 
 void room_profiles::forget_leaves(const gatherer::changes& changes) {

@@ -1,8 +1,8 @@
 // The profiles, such as names and avatars, that the application supplies for a room's members.
 //
-// Clients keep the first meta that they get for a ref. So a profile that comes late, or has
-// changed, is shown as an update to a variant of the presence's ref. A variant follows from the
-// profile, which keeps the list of a client right when it moves to another gateway.
+// Clients keep the first meta that they get for a ref. So a meta without its profile has a variant
+// of the presence's ref, and any gateway that has the profile replaces it. A changed profile takes
+// a detour: an update to a variant, and one back to the ref that replies and HTTP responses name.
 //
 // Thread-safety: the gateway's thread only.
 #pragma once
@@ -37,8 +37,11 @@ public:
   /// Calls `done` later, when the profiles have come or are overdue.
   void request(const key_set&, const std::function<void()>& done);
   /// Gives the changes the refs that listeners get, and adds updates for new profiles. Call it
-  /// before they are applied to the members.
-  void show(gatherer::changes&);
+  /// before they are applied to the members. `flush`: the number that the changes will have.
+  void show(gatherer::changes&, std::uint64_t flush);
+  bool has_detours() const noexcept { return !detours_.empty(); }
+  /// All listeners have got that flush, so the detours that had begun by then can end.
+  void on_delivered(std::uint64_t flush);
   /// Call it after they are applied.
   void forget_leaves(const gatherer::changes&);
 
@@ -65,6 +68,8 @@ private:
   std::map<ref, std::uint64_t> variants_;            ///< by the ref of the tracker
   key_set unasked_;                                  ///< since `reset`
   key_set changed_;                                  ///< listeners have an older profile
+  std::map<std::string, std::uint64_t> detours_;     ///< the flush that began it, by key
+  key_set returning_;                                ///< their detours end with the next flush
   bool is_shown_ = false; ///< listeners have got the members since `reset`
   deferred_keys updated_{context_.timers}, unanswered_{context_.timers};
   std::uint64_t last_request_ = 0, last_request_before_reset_ = 0;
