@@ -11,18 +11,6 @@ namespace rollcall::tool {
 
 using namespace std::chrono_literals;
 
-namespace {
-
-void add_line(std::string& lines, std::string line) {
-  if (lines.empty())
-    lines = std::move(line); // the common case copies nothing
-  else
-    lines += line;
-  lines += '\n';
-}
-
-} // namespace
-
 line_output::line_output(int fd, line_output_setup setup)
     : fd_(fd), setup_(std::move(setup)), writer_([this] { run(); }) {}
 
@@ -34,6 +22,7 @@ void line_output::finish() {
     std::lock_guard guard(mutex_);
     stopping_ = true;
     waits_ = false;
+    release_held_lines();
   }
   filled_.notify_one();
   drained_.notify_all();
@@ -63,7 +52,48 @@ void line_output::offer(std::string line) {
 }
 
 void line_output::append(std::string line) {
-  add_line(place_taken_ ? behind_ : waiting_, std::move(line));
+  line += '\n';
+  if (place_taken_)
+    behind_ += line;
+  else
+    enqueue(std::move(line));
+}
+
+void line_output::enqueue(std::string lines) {
+  if (followed_ != 0) {
+    held_[followed_ - 1].text += lines;
+    held_bytes_ += lines.size();
+  } else if (waiting_.empty()) {
+    waiting_ = std::move(lines); // the common case copies nothing
+  } else {
+    waiting_ += lines;
+  }
+}
+
+std::function<void()> line_output::hold(std::string line) {
+  std::unique_lock lock(mutex_);
+  drained_.wait(lock, [this] { return may_write(); });
+  held_bytes_ += held_.emplace_back(held_line{std::move(line) + '\n'}).text.size();
+  return [this, number = first_held_ + held_.size() - 1] {
+    const std::lock_guard guard(mutex_);
+    if (number >= first_held_) held_[number - first_held_].is_released = true;
+    release_held_lines();
+    filled_.notify_one();
+  };
+}
+
+void line_output::follow_held_lines() {
+  const std::lock_guard guard(mutex_);
+  followed_ = held_.size();
+}
+
+void line_output::release_held_lines() {
+  for (; !held_.empty() && (held_.front().is_released || stopping_); held_.pop_front()) {
+    if (!broken_) waiting_ += held_.front().text;
+    held_bytes_ -= held_.front().text.size();
+    ++first_held_;
+    if (followed_ != 0) --followed_;
+  }
 }
 
 line_output::place::place(line_output& out) : out_(out) {
@@ -74,13 +104,13 @@ line_output::place::place(line_output& out) : out_(out) {
 
 void line_output::place::fill(std::string line) {
   std::lock_guard guard(out_.mutex_);
-  if (!out_.broken_) add_line(out_.waiting_, std::move(line));
+  if (!out_.broken_) out_.enqueue(std::move(line) + '\n');
 }
 
 line_output::place::~place() {
   {
     std::lock_guard guard(out_.mutex_);
-    out_.waiting_ += std::exchange(out_.behind_, {});
+    out_.enqueue(std::exchange(out_.behind_, {}));
     out_.place_taken_ = false;
   }
   out_.filled_.notify_one();

@@ -11,6 +11,7 @@
 #include <condition_variable>
 #include <cstddef>
 #include <cstdint>
+#include <deque>
 #include <functional>
 #include <mutex>
 #include <string>
@@ -63,6 +64,12 @@ public:
     line_output& out_;
   };
 
+  /// Like `write`, but the line is written only after the returned function has been called, or at
+  /// `finish`. Held lines keep their order. Other lines may overtake the last one.
+  std::function<void()> hold(std::string line);
+  /// Makes all later lines wait for those that are held now.
+  void follow_held_lines();
+
   /// `write` does not block any more.
   void stop_waiting();
   /// Writes the rest of the queue, and ends. Idempotent.
@@ -75,11 +82,18 @@ public:
   static constexpr std::size_t limit = 16 * 1024 * 1024; ///< unless the setup says otherwise
 
 private:
+  struct held_line {
+    std::string text; ///< with the lines that follow it
+    bool is_released = false;
+  };
+
   void run();
   bool write_all(const std::string& bytes);
   // These require the lock.
   void append(std::string line);
-  std::size_t queued() const noexcept { return waiting_.size() + behind_.size(); }
+  void enqueue(std::string lines);
+  void release_held_lines();
+  std::size_t queued() const noexcept { return waiting_.size() + behind_.size() + held_bytes_; }
   bool may_write() const noexcept { return queued() < setup_.limit || broken_ || !waits_; }
 
   const int fd_;
@@ -89,6 +103,10 @@ private:
   std::string waiting_;
   std::string behind_; ///< the lines after a place, while it is taken
   bool place_taken_ = false;
+  std::deque<held_line> held_;
+  std::size_t held_bytes_ = 0;
+  std::size_t followed_ = 0;     ///< the entries of `held_` that a new line waits for
+  std::uint64_t first_held_ = 0; ///< the number of its first entry
   std::size_t lost_ = 0;
   std::uint64_t written_ = 0;
   bool waits_ = true;

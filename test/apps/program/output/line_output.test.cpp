@@ -59,6 +59,27 @@ TEST_CASE(
   CHECK(ordered);
 }
 
+TEST_CASE("held lines keep their order, and only the lines that follow them wait") {
+  int fds[2];
+  REQUIRE(::pipe(fds) == 0);
+  line_output out(fds[1], nullptr);
+  const auto first = out.hold("2");
+  out.write("1");
+  out.follow_held_lines();
+  line_output::place{out}.fill("3");
+  const auto second = out.hold("5");
+  out.offer("4");
+  second();
+  first();
+  out.write("6");
+  out.hold("7");
+  out.finish();
+  std::string text(14, ' ');
+  CHECK(::read(fds[0], text.data(), text.size()) == 14);
+  CHECK(text == "1\n2\n3\n4\n5\n6\n7\n");
+  for (const int fd : fds) ::close(fd);
+}
+
 TEST_CASE("a closed pipe is reported at most once and blocks no writer") {
   ::signal(SIGPIPE, SIG_IGN);
   int fds[2];
