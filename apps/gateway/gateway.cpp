@@ -11,6 +11,7 @@
 #include "gateway/rooms/rooms.hpp"
 #include "gateway/server/http_connection.hpp"
 #include "gateway/server/web_socket.hpp"
+#include "gateway/server_access.hpp"
 #include "gateway/shell/cluster_report.hpp"
 #include "gateway/shell/core.hpp"
 #include "gateway/shell/exit_guard.hpp"
@@ -21,7 +22,6 @@
 #include "gateway/shell/publisher_credit.hpp"
 #include "gateway/transport/long_poll.hpp"
 #include "rollcall/detail/caf_system.hpp"
-#include "rollcall/detail/handler_check.hpp"
 
 #include <boost/asio/ip/tcp.hpp>
 #include <boost/asio/write.hpp>
@@ -54,7 +54,6 @@ caf::error stopped_error() {
 constexpr auto sweep = std::chrono::seconds{1};
 constexpr int sweeps_between_looks = 3; // at the files of tokens and HTTPS
 constexpr auto goodbye = std::chrono::milliseconds{500}; // for the last frames at the end
-constexpr auto handover_time = std::chrono::seconds{3}; // for the last events and leases
 /// Connections beyond the limit, for /health, /ready and /metrics.
 constexpr std::size_t for_operators = 32;
 
@@ -72,9 +71,8 @@ std::size_t allow_many_files() {
 } // namespace
 
 struct server::impl {
-  impl(const caf::actor_system& home, gateway_options o, rollcall::tracker t, cluster_node n)
-      : system(home),
-        shared(std::move(o), std::move(t), std::move(n)),
+  impl(gateway_options o, rollcall::tracker t, cluster_node n)
+      : shared(std::move(o), std::move(t), std::move(n)),
         acceptor(shared.io),
         pause(shared.io),
         sweeper(shared.io),
@@ -82,7 +80,6 @@ struct server::impl {
         token_files({shared.options.jwt_secret_file, shared.options.jwt_key_file}),
         https_files({shared.options.http_cert, shared.options.http_key}) {}
 
-  const caf::actor_system& system;
   core shared;
   tcp_acceptor acceptor;
   loop_timer pause, sweeper, catching_up;
@@ -369,20 +366,6 @@ struct server::impl {
 
   bool is_own_thread() { return shared.io.get_executor().running_in_this_thread(); }
 
-  /// Removes a key from a topic, or with an empty topic disconnects it.
-  void expel(const std::string& topic, const std::string& key) {
-    const auto concluded = std::make_shared<std::promise<void>>();
-    const auto result = concluded->get_future();
-    const auto begin = [&c = shared, topic, key, concluded] {
-      const auto done = [concluded](const std::vector<std::string>&) { concluded->set_value(); };
-      topic.empty() ? c.disconnect_key(key, done) : c.remove_key(topic, key, done);
-    };
-    shared.bell->post([&c = shared, begin] { c.application_events->after_accepted(begin); });
-    // The wait is bounded, because the gateway may stop, or a handler may wait for this thread.
-    if (!is_own_thread() && !detail::runs_a_handler(system))
-      result.wait_for(backend_queue::max_wait + relay::confirmation_timeout);
-  }
-
   /// The application may be storing events, which the other gateways must still get.
   void wait_for_answers(instant deadline) {
     const auto now = std::chrono::steady_clock::now();
@@ -404,7 +387,7 @@ struct server::impl {
     const bool cluster = shared.waits_for_peers() || shared.actors->waiting_operations() != 0
                          || shared.handlers.has_open_events()
                          || !std::ranges::all_of(shared.backend_queues(), &backend_queue::empty);
-    if (!(clients && waited < goodbye) && !(cluster && waited < handover_time))
+    if (!(clients && waited < goodbye) && !(cluster && waited < shared.max_stop_time()))
       return shared.io.stop();
     sweeper.expires_after(std::chrono::milliseconds{5});
     sweeper.async_wait([this, began](error_code) { wait_for_others(began); });
@@ -462,21 +445,30 @@ caf::error server::broadcast_json(const std::string& topic, const std::string& e
   return {};
 }
 
-caf::error server::disconnect(const std::string& key) {
+caf::error server_access::expel(server& from, const std::optional<std::string>& topic,
+                                const std::string& key, const std::function<task()>& on_accepted) {
+  if (topic && (topic->empty() || topic->size() > limits{}.max_topic_bytes))
+    return make_error(errc::bad_topic);
   if (key.empty() || key.size() > limits{}.max_key_bytes) return make_error(errc::bad_key);
-  if (impl_->stop_called) return stopped_error();
-  impl_->expel({}, key);
-  return {};
+  if (from.impl_->stop_called) return stopped_error();
+  auto& c = from.impl_->shared;
+  const bool is_pattern = topic && looks_like_pattern(c.tracker, *topic);
+  relay::confirmation done;
+  if (on_accepted && !is_pattern) done = [then = on_accepted()](const auto&) { then(); };
+  const auto begin = [&c, topic, key, done] {
+    topic ? c.remove_key(*topic, key, done) : c.disconnect_key(key, done);
+  };
+  c.bell->post([&c, begin] { c.application_events->after_accepted(begin); });
+  return is_pattern ? make_error(errc::bad_topic, removal_by_pattern) : caf::error{};
+}
+
+// These do not block, because the caller may hold a lock that a handler takes.
+caf::error server::disconnect(const std::string& key) {
+  return server_access::expel(*this, std::nullopt, key);
 }
 
 caf::error server::remove(const std::string& topic, const std::string& key) {
-  if (topic.empty() || topic.size() > limits{}.max_topic_bytes) return make_error(errc::bad_topic);
-  if (key.empty() || key.size() > limits{}.max_key_bytes) return make_error(errc::bad_key);
-  if (impl_->stop_called) return stopped_error();
-  const bool is_pattern = looks_like_pattern(impl_->shared.tracker, topic);
-  impl_->expel(topic, key);
-  if (is_pattern) return make_error(errc::bad_topic, removal_by_pattern);
-  return {};
+  return server_access::expel(*this, topic, key);
 }
 
 caf::error server::reload() {
@@ -510,7 +502,7 @@ expected<std::unique_ptr<server>> server::start(caf::actor_system& system, track
   options.max_connections = std::min(options.max_connections, allow_many_files());
   auto files = impl::read_files(options);
   if (!files) return std::move(files.error());
-  auto x = std::make_unique<impl>(system, std::move(options), t, std::move(node));
+  auto x = std::make_unique<impl>(std::move(options), t, std::move(node));
   auto& c = x->shared;
   x->use(std::move(*files));
   for (const auto& rule : c.options.allow) x->tell(rule_warning(rule));

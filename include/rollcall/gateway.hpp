@@ -51,10 +51,9 @@ public:
                             const std::string& payload);
   /// Ends the connections of all clients that use this key, on all gateways of the tracker. Their
   /// presences leave at once, and they join no topic again by themselves. A token stays valid:
-  /// who must stay away needs `authorize` or `joins`, too. Returns when all gateways have confirmed
-  /// it, or after at most 8 s; in a handler or a scheduled actor it returns at once. A gateway that
-  /// does not confirm it is reported to `warned`. Hold no lock that a handler takes.
-  /// Errors: bad_key, shutting_down.
+  /// who must stay away needs `authorize` or `joins`, too. The call returns at once, and the
+  /// gateway waits for the others, also while it starts. One that does not confirm it is reported
+  /// to `warned`. Errors: bad_key, shutting_down.
   caf::error disconnect(const std::string& key);
   /// The same for one topic: closes the channels in which clients use this key, and leaves their
   /// connections and other channels open. Errors: bad_topic (also for a pattern such as "room:*"),
@@ -83,6 +82,7 @@ public:
   void stop();
 
 private:
+  friend struct server_access;
   struct impl;
   explicit server(std::unique_ptr<impl>);
   std::unique_ptr<impl> impl_;

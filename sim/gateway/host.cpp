@@ -115,7 +115,7 @@ void gateway_host::enter(request_kind what, std::function<void(bool)> done) {
       stage_.fail("G14: " + node_name_ + " has admitted a client without its keys");
     if (admitted && !has_tracker())
       stage_.fail("G18: " + node_name_ + " serves a request without a tracker");
-    if (!admitted && what == request_kind::session && running_ && !draining_ && has_keys_
+    if (!admitted && what == request_kind::session && running_ && !stopping_ && has_keys_
         && has_tracker() && stage_.now() < started_at_ + max_time_alone
         && std::ranges::none_of(all(), &gateway::peer_gateway::open))
       stage_.fail("G16: " + node_name_ + " turns a client away, but knows no better gateway");
@@ -158,30 +158,38 @@ void gateway_host::end_tracker() {
 
 void gateway_host::stop_gracefully() {
   execute([this] {
-    if (std::exchange(draining_, true)) return;
+    if (std::exchange(stopping_, true)) return;
+    if (stage_.skips_drains && stage_.variant.chance(.7)) {
+      stage_.say(node_name_, "stops without a drain");
+      stage_.online.stops(name_, stage_.now());
+      return retire();
+    }
+    draining_ = true;
     stage_.say(node_name_, "drains");
     stage_.nodes.drain(node_, drain_time);
     // Nobody keeps the presences of the only node.
     stage_.online.drains(name_, stage_.now()
                                     + (stage_.hosts.size() > 1 ? drain_time - max_node_lag : 0ms));
-    stage_.after(200ms, in_gateway([this] {
-                   if (stage_.options.bug == canary::no_handover) return end(true);
-                   for (const auto& user : stage_.users)
-                     for (const auto& [id, x] : engine_->sessions->all())
-                       if (x->uses(user)) sent_away_.insert(user);
-                   engine_->retire(true);
-                   finish_stop(stage_.now() + 3s);
-                 }));
+    stage_.after(200ms, in_gateway([this] { retire(); }));
   });
 }
 
-void gateway_host::finish_stop(instant deadline) {
-  stage_.after(5ms + stage_.up_to(100), in_gateway([this, deadline] {
-                 if (engine_->handlers.has_open_events()) return finish_stop(stage_.now() + 3s);
-                 const bool waits =
-                     engine_->waits_for_peers() || operations_ != 0
-                     || (engine_->polls->forwarder().waits() && stage_.now() < deadline - 2500ms);
-                 if (waits && stage_.now() < deadline) return finish_stop(deadline);
+void gateway_host::retire() {
+  if (stage_.options.bug == canary::no_handover) return end(true);
+  for (const auto& user : stage_.users)
+    for (const auto& [id, x] : engine_->sessions->all())
+      if (x->uses(user)) sent_away_.insert(user);
+  engine_->retire(draining_);
+  finish_stop(stage_.now());
+}
+
+void gateway_host::finish_stop(instant began) {
+  stage_.after(5ms + stage_.up_to(100), in_gateway([this, began] {
+                 if (engine_->handlers.has_open_events()) return finish_stop(stage_.now());
+                 const auto waited = stage_.now() - began;
+                 const bool waits = engine_->waits_for_peers() || operations_ != 0
+                                    || (engine_->polls->forwarder().waits() && waited < 500ms);
+                 if (waits && waited < engine_->max_stop_time()) return finish_stop(began);
                  engine_->say_bye();
                  end(true);
                }));

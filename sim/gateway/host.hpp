@@ -41,7 +41,7 @@ public:
   void crash();
   /// The tracker exits, and the process runs on.
   void end_tracker();
-  /// Drains, hands over and stops, as on SIGTERM.
+  /// Hands over and stops: after a drain, as on SIGTERM, or at once, as at the end of its input.
   void stop_gracefully();
   void suspend(instant length);
   /// For this time, the sockets are written so slowly that a backlog grows.
@@ -68,9 +68,9 @@ public:
   void notify_at_end(const std::shared_ptr<void>& owner, task on_end);
 
   bool running() const noexcept { return running_; }
-  bool draining() const noexcept { return draining_; }
+  bool stopping() const noexcept { return stopping_; }
   /// Returns what `/ready` says.
-  bool ready() const noexcept { return running_ && !draining_ && engine_->gate.is_open(); }
+  bool ready() const noexcept { return running_ && !stopping_ && engine_->gate.is_open(); }
   /// Returns true if this user had a session when the gateway asked its clients to move.
   bool has_sent_away(const std::string& user) const { return sent_away_.contains(user); }
   /// Returns from when on the other nodes can hear of a join that this gateway accepts now.
@@ -169,7 +169,8 @@ private:
   bool is_room_full(const std::string& topic, const std::string& key, gateway::member_id) const;
   void drain_backlog();
   void drive_crowd(instant until);
-  void finish_stop(instant deadline);
+  void retire();
+  void finish_stop(instant began);
   void end(bool graceful);
 
   stage& stage_;
@@ -182,7 +183,7 @@ private:
   std::unique_ptr<gateway::engine> engine_;
   std::optional<socket_loop> sockets_; ///< until the process ends
   std::optional<crowd> crowd_;
-  bool running_ = false, draining_ = false, has_keys_ = false;
+  bool running_ = false, stopping_ = false, draining_ = false, has_keys_ = false;
   std::deque<task> backlog_;
   ordered_path to_shard_, from_shard_;
   std::map<int, ordered_path> to_nodes_;

@@ -5,6 +5,7 @@
 
 #include <algorithm>
 #include <map>
+#include <set>
 #include <string>
 
 namespace rollcall::sim::gateways {
@@ -20,6 +21,8 @@ public:
     const bool is_delayed = stall.joins(x.node, node) || drains_.contains(x.gateway);
     if ((is_delayed ? heard : now) >= x.until) x.since = std::max(x.since, heard);
     x.node = node;
+    x.heard = heard;
+    x.homes.insert(gateway);
     const auto drain = drains_.find(gateway);
     x.until = drain == drains_.end() ? instant::max() : drain->second;
     x.gateway = gateway;
@@ -40,6 +43,13 @@ public:
       for (auto& [key, x] : users)
         if (x.gateway == gateway) x.until = std::min(x.until, until);
   }
+  /// The presences of that gateway leave now, also those that it keeps for users who have moved.
+  void stops(const std::string& gateway, instant now) {
+    drains(gateway, now);
+    for (auto& [topic, users] : all_)
+      for (auto& [key, x] : users)
+        if (x.homes.contains(gateway)) x.since = std::max(x.since, x.heard);
+  }
 
   /// Returns a user who has been online for `lag`, and whom `shows` denies; empty if there is none.
   template <class Shows>
@@ -55,6 +65,8 @@ private:
     instant since{0}, until{0};
     std::string gateway;
     int node = -1;
+    instant heard{0};              ///< from when on all nodes can hear of its last join
+    std::set<std::string> homes{}; ///< all gateways that have tracked it
   };
   std::map<std::string, std::map<std::string, stay>> all_; ///< by topic and key
   std::map<std::string, instant> drains_;                  ///< by gateway

@@ -116,7 +116,7 @@ void page::on_closed(instant back_after) {
   stage_.say(key_, "is disconnected");
   // A long-poll session waits for its client for two seconds.
   const auto back_by = stage_.now() + grace_ + (polls_ ? 2s : 0s) - max_node_lag;
-  const bool moves = !open_ || connection_->home()->draining();
+  const bool moves = !open_ || connection_->home()->stopping();
   if (open_) closed_at_ = stage_.now();
   if (open_) moving_ = connection_->home()->has_sent_away(key_);
   open_ = awaits_heartbeat_ = false;

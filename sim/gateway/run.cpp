@@ -55,6 +55,7 @@ public:
                      severity::faults});
     stage_.full_room = stage_.nodes.options().limits.max_presences_per_topic == small_room;
     stage_.has_stalls = draws_stalls(seed);
+    stage_.skips_drains = random{seed, "stops"}.chance(.25);
     if (stage_.full_room || stage_.has_stalls) level_ = severity::restarts;
     has_sole_seed_ = level_ == severity::restarts && r.chance(.4);
     stage_.calm = level_ == severity::calm;
@@ -262,6 +263,18 @@ private:
     });
   }
 
+  /// Returns true if `at` has met the other gateway, or a third one has met both during its start.
+  bool knows_of(const gateway_host& at, const gateway_host& other) const {
+    constexpr auto now = instant::max();
+    const auto knows_both = [&](const auto& x) {
+      return x && x.get() != &other && at.has_seen(*x, now) && x->has_seen(at, now)
+             && x->has_seen(other, now);
+    };
+    return at.has_seen(other, now)
+           || (stage_.orderly && !other.ready() && !other.stopping()
+               && std::ranges::any_of(stage_.hosts, knows_both));
+  }
+
   void disconnect(page& who) {
     const auto at = pick_gateway(stage_);
     if (!at) return;
@@ -270,12 +283,11 @@ private:
       stage_.say(world::name_of(at->node()), "disconnects " + key);
       for (const auto& topic : room_names) stage_.online.removed(topic, key, end_of_removal());
       std::vector<std::pair<std::shared_ptr<gateway_host>, std::uint64_t>> targets;
-      auto unseen = targets; // on gateways that this one has not met
+      auto unseen = targets; // on gateways that this one cannot know of
       for (const auto& host : stage_.hosts) {
         if (!host) continue;
         for (const auto& [id, x] : host->logic().sessions->all())
-          if (x->uses(key))
-            (at->has_seen(*host, instant::max()) ? targets : unseen).emplace_back(host, id);
+          if (x->uses(key)) (knows_of(*at, *host) ? targets : unseen).emplace_back(host, id);
       }
       const auto confirmed = who.watch_removal({});
       at->logic().disconnect_key(key, [=, this](const std::vector<std::string>& silent) {

@@ -37,6 +37,7 @@
 // restarted seed counts for G12 from when its peers have dialed it.
 // In some of these runs, one link at a time stalls. A join at one of its ends then counts from the
 // end of the stall, but a user who was online must stay so.
+// In some runs, gateways also stop without a drain. Their pages then go offline, but no lease does.
 #pragma once
 
 #include <cstdint>

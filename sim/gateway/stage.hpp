@@ -95,6 +95,7 @@ struct stage {
   std::size_t kernel_buffer = 0;  ///< of each socket
   std::vector<std::string> users; ///< the keys of the pages
   bool has_stalls = false;        ///< in this run, one link at a time stalls
+  bool skips_drains = false;      ///< in this run, some gateways stop without a drain
   link_stall stall;               ///< the latest one
   online_users online;
   owner_log<std::string> owners;

@@ -2,6 +2,7 @@
 
 #include "base/text.hpp"
 #include "gateway/auth/authorizer.hpp"
+#include "gateway/follow/topic_filter.hpp"
 #include "gateway/rooms/presence_json.hpp"
 #include "gateway/shell/cluster_report.hpp"
 #include "json/presence.hpp"
@@ -11,6 +12,7 @@
 #include <algorithm>
 #include <charconv>
 #include <functional>
+#include <memory>
 #include <set>
 #include <utility>
 #include <vector>
@@ -106,7 +108,7 @@ struct topic_row {
 };
 struct topic_listing {
   std::vector<topic_row> rows;
-  std::string next{};    ///< of a page; empty for the last one
+  bool has_more = false; ///< further topics follow these
   std::size_t total = 0; ///< the topics among which these are the fullest
 };
 
@@ -114,11 +116,9 @@ topic_listing find_topics(const tracker& t, const grant& rights, const std::stri
                           const std::string& after, std::size_t limit) {
   topic_listing found;
   each_readable(t, rights, prefix, after, [&](std::string_view topic, std::size_t presences) {
-    if (found.rows.size() == limit)
-      found.next = found.rows.back().topic;
-    else
-      found.rows.push_back({presences, 0, std::string{topic}});
-    return found.next.empty();
+    found.has_more = found.rows.size() == limit;
+    if (!found.has_more) found.rows.push_back({presences, 0, std::string{topic}});
+    return !found.has_more;
   });
   return found;
 }
@@ -128,7 +128,7 @@ std::string topics_json(const topic_listing& found) {
   out.open('{').key("topics").open('{');
   for (const auto& x : found.rows) out.member(x.topic, x.presences);
   out.close('}').key("next");
-  return (found.next.empty() ? out.raw("null") : out.value(found.next)).close('}').take();
+  return (found.has_more ? out.value(found.rows.back().topic) : out.raw("null")).close('}').take();
 }
 
 /// Takes time in proportion to the number of topics.
@@ -147,15 +147,15 @@ topic_listing find_fullest(const tracker& t, const grant& rights, const std::str
     return true;
   });
   std::sort_heap(rows.begin(), rows.end(), std::greater{});
-  for (auto& x : rows) x.keys = t.count_keys(x.topic);
-  std::stable_sort(rows.begin(), rows.end(),
-                   [](const topic_row& a, const topic_row& b) { return a.keys > b.keys; });
-  return {std::move(rows), {}, count};
+  return {std::move(rows), count > limit, count};
 }
 
 /// `people`: presences of the first topic.
 std::string fullest_json(const tracker& t, const topic_listing& found, std::size_t people) {
-  const auto& rows = found.rows;
+  auto rows = found.rows;
+  for (auto& x : rows) x.keys = t.count_keys(x.topic);
+  std::stable_sort(rows.begin(), rows.end(),
+                   [](const topic_row& a, const topic_row& b) { return a.keys > b.keys; });
   json_writer out;
   out.open('{').key("fullest").open('[');
   for (const auto& x : rows)
@@ -169,28 +169,74 @@ std::string fullest_json(const tracker& t, const topic_listing& found, std::size
   return out.close('}').take();
 }
 
-/// Responds with the topics that `joins` does not refuse. `find` and `write` run in the thread for
-/// calls that block.
-void list_admitted(core& c, const grant& rights, const respond& to,
-                   const std::function<topic_listing()>& find,
-                   const std::function<std::string(const topic_listing&)>& write) {
-  if (!c.access.asks_joins(rights))
-    return respond_later(c, to, [find, write] { return http_reply{200, write(find())}; });
-  const auto found = std::make_shared<topic_listing>();
-  const auto decided = [&c, to, write, found](const http_access::verdicts& all) {
-    if (all.failure) return to(*all.failure);
-    std::erase_if(found->rows, [&](const topic_row& x) { return all.refused.contains(x.topic); });
-    found->total -= std::min(found->total, all.refused.size());
-    respond_later(c, to, [write, found] { return http_reply{200, write(*found)}; });
-  };
-  boost::asio::post(c.blocking, [&c, rights, find, found, decided] {
-    *found = find();
-    boost::asio::post(c.io, [&c, rights, found, decided] {
-      std::vector<std::string> names(found->rows.size());
-      std::ranges::transform(found->rows, names.begin(), &topic_row::topic);
-      c.access.check_topics(rights, std::move(names), {}, decided);
+/// Responds with the first `limit` topics that `joins` does not refuse.
+class topic_search : public std::enable_shared_from_this<topic_search> {
+public:
+  // These run in the thread for calls that block.
+  using finder = std::function<topic_listing(std::size_t limit)>;
+  using writer = std::function<std::string(const topic_listing&)>;
+
+  topic_search(core& c, const api_request& r, respond to, std::size_t limit, finder find,
+               writer write)
+      : core_(c),
+        rights_(r.rights),
+        is_waiting_(r.is_waiting),
+        to_(std::move(to)),
+        limit_(limit),
+        find_(std::move(find)),
+        write_(std::move(write)) {}
+
+  void look_at(std::size_t candidates) {
+    boost::asio::post(core_.blocking, [self = shared_from_this(), candidates] {
+      self->found_ = self->find_(candidates);
+      boost::asio::post(self->core_.io, [self] { self->ask(); });
     });
-  });
+  }
+
+private:
+  void ask() {
+    std::vector<std::string> names;
+    for (const auto& x : found_.rows)
+      if (asked_.insert(x.topic).second) names.push_back(x.topic);
+    const auto decided = [self = shared_from_this()](const auto& x) { self->on_verdicts(x); };
+    core_.access.check_topics(rights_, std::move(names), {}, decided, is_waiting_);
+  }
+
+  void on_verdicts(const http_access::verdicts& all) {
+    if (all.failure) return to_(*all.failure);
+    for (const auto& [topic, why] : all.refused) refused_.insert(topic);
+    auto& rows = found_.rows;
+    const auto candidates = rows.size();
+    std::erase_if(rows, [this](const topic_row& x) { return refused_.contains(x.topic); });
+    if (rows.size() < limit_ && found_.has_more && candidates < topic_filter::max_topics)
+      return look_at(std::min(2 * candidates, topic_filter::max_topics));
+    if (rows.empty() && found_.has_more)
+      return to_(error_reply(429, "limit_reached",
+                             "the application rejects too many topics: give a longer prefix"));
+    found_.total -= std::min(found_.total, candidates - rows.size());
+    found_.has_more = found_.has_more || rows.size() > limit_;
+    rows.resize(std::min(rows.size(), limit_));
+    respond_later(core_, to_, [self = shared_from_this()] {
+      return http_reply{200, self->write_(self->found_)};
+    });
+  }
+
+  core& core_;
+  const grant rights_;
+  const std::function<bool()> is_waiting_;
+  const respond to_;
+  const std::size_t limit_;
+  const finder find_;
+  const writer write_;
+  topic_listing found_;
+  std::set<std::string> asked_, refused_;
+};
+
+void list_admitted(core& c, const api_request& r, const respond& to, std::size_t limit,
+                   const topic_search::finder& find, const topic_search::writer& write) {
+  if (!c.access.asks_joins(r.rights))
+    return respond_later(c, to, [=] { return http_reply{200, write(find(limit))}; });
+  std::make_shared<topic_search>(c, r, to, limit, find, write)->look_at(limit);
 }
 
 } // namespace
@@ -208,25 +254,26 @@ void all_topics(core& c, const api_request& r, const respond& to) {
   const auto limit = limit_of(r.target);
   if (!limit) return to(bad_limit());
   const auto find = [t = c.tracker, rights = r.rights, prefix = r.target.parameter("prefix"),
-                     after = r.target.parameter("after"),
-                     limit = *limit] { return find_topics(t, rights, prefix, after, limit); };
-  list_admitted(c, r.rights, to, find, topics_json);
+                     after = r.target.parameter("after")](std::size_t count) {
+    return find_topics(t, rights, prefix, after, count);
+  };
+  list_admitted(c, r, to, *limit, find, topics_json);
 }
 
 void fullest_topics(core& c, const api_request& r, const respond& to) {
   const auto limit = limit_of(r.target), people = limit_of(r.target, "people", 0);
   if (!limit || !people) return to(bad_limit(limit ? "people" : "limit"));
   const auto prefix = r.target.parameter("prefix");
-  const auto find = [t = c.tracker, rights = r.rights, prefix, limit = *limit] {
-    return find_fullest(t, rights, prefix, limit);
+  const auto find = [t = c.tracker, rights = r.rights, prefix](std::size_t count) {
+    return find_fullest(t, rights, prefix, count);
   };
   const auto write = [t = c.tracker, people = *people](const topic_listing& x) {
     return fullest_json(t, x, people);
   };
-  if (!r.rights.everything) return list_admitted(c, r.rights, to, find, write);
+  if (!r.rights.everything) return list_admitted(c, r, to, *limit, find, write);
   const auto name = "fullest " + std::to_string(*limit) + " " + std::to_string(*people) + " " + prefix;
-  respond_later(c, to, [name, find, write, &kept = c.kept] {
-    return http_reply{200, kept.get(name, [&] { return write(find()); })};
+  respond_later(c, to, [name, find, write, count = *limit, &kept = c.kept] {
+    return http_reply{200, kept.get(name, [&] { return write(find(count)); })};
   });
 }
 

@@ -20,6 +20,7 @@ struct api_request {
   const std::vector<std::string>& parameters; ///< the variable segments of the path
   std::string_view body;
   const grant& rights;
+  std::function<bool()> is_waiting{}; ///< returns false once the client has closed
   std::set<std::string> refused{}; ///< the topics that the response must leave out
 };
 

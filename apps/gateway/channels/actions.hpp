@@ -87,12 +87,10 @@ struct ask_application {
   std::uint64_t number = 0; ///< 0: the join of the channel
   request what;
   unsigned permissions = 0; ///< see `answer::allows`
+  millis timeout{0};
 };
-/// Returns true if a refusal only says that the application has not decided.
-inline bool is_undecided(const answer::outcome& x) {
-  return x.reason == "timed_out" || x.reason == "no_answer" || x.reason == "internal"
-         || x.reason == "overloaded";
-}
+/// Who has given an outcome. The gateway refuses a request if the application does not decide.
+enum class decider : std::uint8_t { application, gateway };
 /// For the counters, and for the operator.
 struct refused {
   enum class what : unsigned char { unauthorized, rate, channels, payload, frame } why;

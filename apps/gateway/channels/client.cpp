@@ -332,7 +332,7 @@ void client::ask(const std::string& topic, const channel& x, std::uint64_t numbe
   const auto where = wanted(access_to::read, topic, number == 0 ? nullptr : &x);
   out.push_back(ask_application{x.id, number,
                                 {topic, std::move(event), std::move(payload), key, grant_.claims},
-                                usable_permissions(grant_, where)});
+                                usable_permissions(grant_, where), setup_.answer_timeout});
 }
 
 void client::ask_joins(const std::string& topic, channel& x, actions& out) const {
@@ -341,7 +341,7 @@ void client::ask_joins(const std::string& topic, channel& x, actions& out) const
 }
 
 actions client::answered(channel_id id, std::uint64_t number, const answer::outcome& how,
-                         instant now) {
+                         instant now, decider by) {
   if (number != 0) return events_.answered(number, how);
   actions out;
   const auto at = std::find_if(channels_.begin(), channels_.end(),
@@ -349,7 +349,7 @@ actions client::answered(channel_id id, std::uint64_t number, const answer::outc
   if (at == channels_.end() || at->second.asked == review::none) return out;
   auto& [topic, x] = *at;
   const bool outdated = std::exchange(x.asked, review::none) == review::outdated;
-  if (!x.waiting && !on_later_verdict(at, how, outdated, out)) return out;
+  if (!x.waiting && !on_later_verdict(at, how, by, outdated, out)) return out;
   if (outdated)
     ask_joins(topic, x, out);
   else if (x.waiting)
@@ -358,13 +358,13 @@ actions client::answered(channel_id id, std::uint64_t number, const answer::outc
 }
 
 // An outdated refusal counts, too. Otherwise a client could stay by changing its token all the time.
-bool client::on_later_verdict(channel_map::iterator at, const answer::outcome& how, bool outdated,
-                              actions& out) {
+bool client::on_later_verdict(channel_map::iterator at, const answer::outcome& how, decider by,
+                              bool outdated, actions& out) {
   using kind = answer::outcome::kind;
   auto& [topic, x] = *at;
   if (how.what == kind::refused) {
     out.push_back(refused{refused::what::unauthorized});
-    if (outdated || is_undecided(how))
+    if (outdated || by == decider::gateway)
       fail(at, how.reason, how.message, departure::failed, out);
     else
       close_for_good(at, departure::lost_permission, out);

@@ -63,7 +63,8 @@ public:
   actions replaced(const update_meta&);
   /// The answer to an `ask_application`. The client gets the answers of a channel in the order of
   /// its events.
-  actions answered(channel_id, std::uint64_t number, const answer::outcome&, instant now);
+  actions answered(channel_id, std::uint64_t number, const answer::outcome&, instant now,
+                   decider = decider::application);
   /// Returns true if the client is, or was going to be, in a topic under that key, or may use no
   /// other.
   bool uses(std::string_view key) const;
@@ -176,7 +177,8 @@ private:
   void ask_joins(const std::string& topic, channel&, actions&) const;
   void on_first_verdict(channel_map::iterator, const answer::outcome&, instant now, actions&);
   /// Returns false if the channel has ended.
-  bool on_later_verdict(channel_map::iterator, const answer::outcome&, bool outdated, actions&);
+  bool on_later_verdict(channel_map::iterator, const answer::outcome&, decider, bool outdated,
+                        actions&);
   /// Closes the channel if it lacks a permission that it uses. Returns false then.
   bool check_permissions(channel_map::iterator, actions&);
   void listen_if_allowed(const std::string& topic, channel&, actions&) const;

@@ -19,6 +19,7 @@ struct client_setup {
   /// nothing.
   std::function<admission(const std::string& token)> check{};
   bool asks_joins = false, asks_events = false; ///< the application decides
+  millis answer_timeout{10'000};                ///< for each of its decisions
   event_gate* gate = nullptr;                   ///< null: every event is admitted
   /// For senders, claims in metas and private channels. Both or none; they outlive the client.
   const gateway_options* options = nullptr;

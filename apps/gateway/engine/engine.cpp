@@ -39,8 +39,9 @@ engine::~engine() = default;
 relay_targets engine::targets_of_relay() {
   return {*topics,
           load,
-          [this](const std::string& key) { disconnect_here(key); },
-          [this](const std::string& topic, const std::string& key) { remove_here(topic, key); },
+          [this](const auto& topic, const auto& key, const auto& id) {
+            topic.empty() ? disconnect_here(key, id) : remove_here(topic, key, id);
+          },
           [this](std::string_view description) { leases->adopt(description); },
           [this] {
             for (auto* x : backend_queues()) x->resume();
@@ -95,10 +96,12 @@ void engine::on_link_restored(const std::string& node) {
   others->resend_to(node);
 }
 
-void engine::disconnect_here(const std::string& key) { removals.add({}, key); }
+void engine::disconnect_here(const std::string& key, const std::string& id) {
+  removals.add({}, key, id);
+}
 
-void engine::remove_here(const std::string& topic, const std::string& key) {
-  removals.add(topic, key);
+void engine::remove_here(const std::string& topic, const std::string& key, const std::string& id) {
+  removals.add(topic, key, id);
 }
 
 bool engine::expel(const std::string& topic, const std::string& key, instant before) {
@@ -132,13 +135,13 @@ relay::confirmation engine::finishing_removal(const std::string& topic, const st
 }
 
 void engine::disconnect_key(const std::string& key, relay::confirmation done) {
-  removals.begin({}, key);
+  removals.begin({}, key, others->next_entry_id());
   others->send_disconnect(key, finishing_removal({}, key, std::move(done)));
 }
 
 void engine::remove_key(const std::string& topic, const std::string& key,
                         relay::confirmation done) {
-  removals.begin(topic, key);
+  removals.begin(topic, key, others->next_entry_id());
   others->send_removal(topic, key, finishing_removal(topic, key, std::move(done)));
 }
 
@@ -155,14 +158,23 @@ void engine::retire(bool draining) {
   streams->stop(env.now());
   sessions->close_all("the gateway is stopping");
   leases->hand_over(draining);
+  handlers.abandon_overdue();
+  // A peer that has not heard of the drain would not pass its presences on to a node that starts.
+  if (draining) others->confirm_links();
 }
 
 bool engine::waits_for_peers() const {
   return others->has_unconfirmed() || leases->is_handing_over();
 }
 
+millis engine::max_stop_time() const {
+  constexpr millis for_last_messages{3000};
+  return leases->awaits_successors() ? successor_watch::max_wait : for_last_messages;
+}
+
 void engine::say_bye() {
   handlers.abandon();
+  access.abandon();
   leases->abandon();
   others->say_bye();
 }

@@ -50,13 +50,13 @@ struct engine : context {
   /// Closes the connections, streams and leases of a key on all gateways. `done`, if given, gets
   /// the nodes that have not confirmed it; they are logged in any case.
   void disconnect_key(const std::string& key, relay::confirmation done = nullptr);
-  /// The same, on this gateway only.
-  void disconnect_here(const std::string& key);
+  /// The same, on this gateway only. `id`: see `msg::past_removal`.
+  void disconnect_here(const std::string& key, const std::string& id = {});
   /// Like `disconnect_key`, but only for the key's channels, streams and leases in one topic.
   void remove_key(const std::string& topic, const std::string& key,
                   relay::confirmation done = nullptr);
   /// The same, on this gateway only.
-  void remove_here(const std::string& topic, const std::string& key);
+  void remove_here(const std::string& topic, const std::string& key, const std::string& id = {});
   /// Excludes from a new stream the topics for which a recent removal holds. Returns false if
   /// nothing is left.
   bool apply_removals(follow_request&) const;
@@ -66,6 +66,8 @@ struct engine : context {
   void retire(bool draining);
   /// Returns true while other gateways have yet to confirm events or leases.
   bool waits_for_peers() const;
+  /// Returns for how long a stop may wait for the peers, one of which may hang.
+  millis max_stop_time() const;
   /// Tells the other gateways that this one has stopped, and logs the leases that nobody has taken.
   void say_bye();
 

@@ -5,31 +5,30 @@
 namespace rollcall::gateway {
 
 void application::ask(handler which, const request& what, unsigned permissions, way_in way,
-                      receiver done) {
+                      millis timeout, receiver done) {
   using kind = answer::outcome::kind;
   const auto& o = context_.options;
   if (open_.size() >= context_.capacity.open_requests) {
     context_.report_overload("too many joins and events wait for the application, so further ones "
                              "are rejected: let its handlers answer sooner");
     return context_.env.post([done = std::move(done)] {
-      done({kind::refused, {}, "overloaded", "the application is busy: try again"});
+      done({kind::refused, {}, "overloaded", "the application is busy: try again"},
+           decider::gateway);
     });
   }
   const bool is_event = which == handler::events;
   const auto number = ++last_number_;
-  const auto deadline = context_.env.now() + o.answer_timeout;
-  if (!timer_.pending()) timer_.set(deadline, [this] { expire(); });
-  open_.emplace(number, open_request{deadline, is_event ? what.topic : "", std::move(done)});
+  const bool may_be_heard = is_event && (permissions & (0U | right::broadcast)) != 0;
+  auto& x = open_.try_emplace(number, context_.timers).first->second;
+  x.done = std::move(done);
+  x.deadline.set(context_.env.now() + timeout, [=, this] { expire(number, may_be_heard); });
+  if (is_event) x.event_topic = what.topic;
   open_events_ += is_event ? 1 : 0;
 
   // The application may use the answer in any thread, and after the gateway's end.
   const auto post = context_.env.remote_post();
-  const bool may_be_heard = is_event && (permissions & (0U | right::broadcast)) != 0;
-  auto conclude = [this, post, number, may_be_heard, topic = what.topic](answer::outcome how) {
-    post([this, number, may_be_heard, topic, how = std::move(how)] {
-      if (!finish(number, how) && may_be_heard && how.what == kind::passed)
-        events_.report_loss(topic);
-    });
+  auto conclude = [this, post, number](answer::outcome how) {
+    post([this, number, how = std::move(how)] { on_answer(number, how); });
   };
   auto tell = [this, post, topic = what.topic](std::string event, meta payload) {
     post([this, topic, event = std::move(event), payload = std::move(payload)] {
@@ -39,28 +38,34 @@ void application::ask(handler which, const request& what, unsigned permissions, 
   const answer to(std::move(conclude), std::move(tell), permissions, way == way_in::http);
   if (!context_.call_handler(is_event ? "events" : "joins",
                              [&] { (is_event ? o.events : o.joins)(what, to); }))
-    to.refuse("internal");
+    post([this, number] { finish(number, {kind::refused, {}, "internal", {}}, decider::gateway); });
 }
 
-bool application::finish(std::uint64_t number, const answer::outcome& how) {
+void application::on_answer(std::uint64_t number, const answer::outcome& how) {
+  if (const auto late = overdue_.extract(number); late && how.what == answer::outcome::kind::passed)
+    events_.report_loss(late.mapped());
+  // An `answer` that is destroyed unused reports this, and its released outcome has no other mark.
+  const bool is_dropped = how.reason == "no_answer" && how.message.empty();
+  finish(number, how, is_dropped ? decider::gateway : decider::application);
+}
+
+void application::finish(std::uint64_t number, const answer::outcome& how, decider by) {
   const auto x = open_.extract(number);
-  if (!x) return false;
+  if (!x) return;
   if (!x.mapped().event_topic.empty()) --open_events_;
-  x.mapped().done(how);
-  return true;
+  x.mapped().done(how, by);
 }
 
-void application::expire() {
-  if (open_.empty()) return;
-  const auto& [number, oldest] = *open_.begin();
-  timer_.set(oldest.deadline, [this] { expire(); });
-  if (oldest.deadline > context_.env.now()) return;
-  // A gateway that stops would not get the late answer.
-  if (context_.stopping && !oldest.event_topic.empty()) events_.report_loss(oldest.event_topic);
-  finish(number, {answer::outcome::kind::refused,
-                  {},
-                  "timed_out",
-                  "the application has not answered in time"});
+void application::expire(std::uint64_t number, bool may_be_heard) {
+  if (may_be_heard) overdue_[number] = open_.at(number).event_topic;
+  if (context_.stopping) abandon_overdue();
+  using kind = answer::outcome::kind;
+  finish(number, {kind::refused, {}, "timed_out", "the application has not answered in time"},
+         decider::gateway);
+}
+
+void application::abandon_overdue() {
+  for (const auto& [number, topic] : std::exchange(overdue_, {})) events_.report_loss(topic);
 }
 
 void application::abandon() {

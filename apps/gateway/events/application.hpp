@@ -1,6 +1,6 @@
 // Asks the handlers `joins` and `events`. WebSockets, long polls and HTTP all come here.
 //
-// Each request gets one outcome within `answer_timeout`. The application may have stored an event
+// Each request gets one outcome within its timeout. The application may have stored an event
 // whose answer comes later than that, so the listeners are then told that they have missed one.
 //
 // Thread-safety: the gateway's thread only.
@@ -19,34 +19,41 @@ namespace rollcall::gateway {
 class application {
 public:
   enum class handler : std::uint8_t { joins, events };
-  using receiver = std::function<void(const answer::outcome&)>;
+  using receiver = std::function<void(const answer::outcome&, decider)>;
 
   application(context& c, broadcaster& events) : context_(c), events_(events) {}
 
   /// Calls the receiver once, later. Requires that the options have that handler.
-  void ask(handler, const request&, unsigned permissions, way_in, receiver);
+  void ask(handler, const request&, unsigned permissions, way_in, millis timeout, receiver);
   bool has_open_events() const noexcept { return open_events_ != 0; }
+  /// Reports the events as lost that have timed out, and that the application may still pass. A
+  /// gateway that stops would not get those answers.
+  void abandon_overdue();
   /// Reports the open events as lost, because the gateway exits now.
   void abandon();
 
 private:
   struct open_request {
-    instant deadline;
+    explicit open_request(timer_queue& timers) : deadline(timers) {}
+
+    timer deadline;
     std::string event_topic; ///< empty for a join
     receiver done;
   };
 
-  /// Returns false if the request has had its outcome.
-  bool finish(std::uint64_t number, const answer::outcome&);
-  void expire();
+  void on_answer(std::uint64_t number, const answer::outcome&);
+  /// Does nothing if the request has had its outcome.
+  void finish(std::uint64_t number, const answer::outcome&, decider);
+  void expire(std::uint64_t number, bool may_be_heard);
   void broadcast(const std::string& topic, const std::string& event, const meta& payload);
 
   context& context_;
   broadcaster& events_;
-  std::map<std::uint64_t, open_request> open_; ///< by number, and so by deadline
+  std::map<std::uint64_t, open_request> open_; ///< by number
+  /// The topics of events that have timed out, for as long as the application keeps their `answer`.
+  std::map<std::uint64_t, std::string> overdue_;
   std::uint64_t last_number_ = 0;
   std::size_t open_events_ = 0;
-  timer timer_{context_.timers};
 };
 
 } // namespace rollcall::gateway

@@ -9,8 +9,8 @@ namespace rollcall::gateway {
 
 namespace {
 
-http_reply reply_to_refusal(const answer::outcome& x) {
-  if (is_undecided(x))
+http_reply reply_to_refusal(const answer::outcome& x, decider by) {
+  if (by == decider::gateway)
     return error_reply(503, x.reason, "the application could not decide: try again");
   return error_reply(403, x.reason,
                      x.message.empty() ? "the application rejects this request" : x.message);
@@ -23,6 +23,7 @@ struct http_access::topic_check {
   std::vector<std::string> topics;
   std::string key;
   verdict_receiver done;
+  std::function<bool()> is_waiting;
   instant began;
   std::size_t asked = 0, open = 0;
   verdicts result{};
@@ -41,19 +42,20 @@ void http_access::ask(application::handler which, const grant& rights, request w
   what.key = rights.subject.value_or(what.key);
   what.claims = rights.claims;
   handlers_.ask(which, what, usable_permissions(rights, {.topic = what.topic}), way_in::http,
-                std::move(done));
+                context_.options.answer_timeout, std::move(done));
 }
 
 void http_access::check_topics(const grant& rights, std::vector<std::string> topics,
-                               const std::string& key, verdict_receiver done) {
+                               const std::string& key, verdict_receiver done,
+                               std::function<bool()> is_waiting) {
   if (!asks_joins(rights)) return done({});
   auto& of_user = waiting_[rights.subject.value_or("")];
   if (of_user.size() >= max_requests_per_user)
     return done({{},
                  error_reply(429, "limit_reached",
                              "too many of your requests wait for the application: try again")});
-  const auto x = std::make_shared<topic_check>(
-      topic_check{rights, std::move(topics), key, std::move(done), context_.env.now()});
+  const auto x = std::make_shared<topic_check>(topic_check{
+      rights, std::move(topics), key, std::move(done), std::move(is_waiting), context_.env.now()});
   of_user.insert(x);
   advance(x);
 }
@@ -72,15 +74,18 @@ void http_access::expel(const std::string& topic, const std::string& subject, in
 }
 
 void http_access::advance(const std::shared_ptr<topic_check>& x) {
+  if (x->asked != 0 && x->asked < x->topics.size() && x->is_waiting && !x->is_waiting())
+    x->result.failure =
+        error_reply(503, "unavailable", "keep the connection open until the response");
   for (; x->asked < x->topics.size() && x->open < max_open_per_request && !x->result.failure;
        ++x->open) {
     const auto& topic = x->topics[x->asked++];
     ask(application::handler::joins, x->rights, {topic, {}, {}, x->key, {}},
-        [this, x, &topic](const answer::outcome& how) {
-          if (is_undecided(how))
-            x->result.failure = reply_to_refusal(how);
+        [this, x, &topic](const answer::outcome& how, decider by) {
+          if (by == decider::gateway)
+            x->result.failure = reply_to_refusal(how, by);
           else if (how.what == answer::outcome::kind::refused)
-            x->result.refused.emplace(topic, reply_to_refusal(how));
+            x->result.refused.emplace(topic, reply_to_refusal(how, by));
           --x->open;
           advance(x);
         });
@@ -106,16 +111,23 @@ void http_access::check_events(const grant& rights, std::vector<posted_event> ev
 void http_access::advance(const std::shared_ptr<event_check>& x) {
   if (x->next == x->events.size()) return x->done(std::move(x->passed), std::nullopt);
   auto& event = x->events[x->next++];
+  const auto entry = batches_.insert(batches_.end(), x);
   ask(application::handler::events, x->rights,
       {event.encoded.topic, event.name, event.payload, {}, {}},
-      [this, x, &event](const answer::outcome& how) {
+      [this, x, &event, entry](const answer::outcome& how, decider by) {
+        batches_.erase(entry);
         if (how.what == answer::outcome::kind::passed)
           x->passed.push_back(std::move(event.encoded));
         if (how.what != answer::outcome::kind::refused) return advance(x);
         // A batch is sent whole or not at all, but the application may have stored a part of it.
         for (const auto& stored : x->passed) events_.report_loss(stored.topic);
-        x->done({}, reply_to_refusal(how));
+        x->done({}, reply_to_refusal(how, by));
       });
+}
+
+void http_access::abandon() {
+  for (const auto& x : batches_)
+    for (const auto& stored : x->passed) events_.report_loss(stored.topic);
 }
 
 } // namespace rollcall::gateway

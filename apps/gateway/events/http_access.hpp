@@ -7,6 +7,7 @@
 #include "gateway/basics/http_reply.hpp"
 #include "gateway/events/application.hpp"
 
+#include <list>
 #include <map>
 #include <memory>
 #include <optional>
@@ -50,15 +51,17 @@ public:
 
   // If nothing has to be asked, these call their receiver before they return.
 
-  /// `key` counts if the token names no user.
+  /// `key` counts if the token names no user. The check fails early if `is_waiting` returns false.
   void check_topics(const grant&, std::vector<std::string> topics, const std::string& key,
-                    verdict_receiver);
+                    verdict_receiver, std::function<bool()> is_waiting = nullptr);
   /// Asks for one event after the other, until one is refused.
   void check_events(const grant&, std::vector<posted_event>, event_receiver);
 
   /// Refuses the topic, or without one everything, to the requests of that user that had begun by
   /// then. The application may have decided on them before the removal.
   void expel(const std::string& topic, const std::string& subject, instant before);
+  /// Reports the passed events of open batches as lost, because the gateway exits now.
+  void abandon();
 
 private:
   struct topic_check;
@@ -72,6 +75,7 @@ private:
   application& handlers_;
   broadcaster& events_;
   std::map<std::string, std::set<std::shared_ptr<topic_check>>> waiting_; ///< by subject
+  std::list<std::shared_ptr<event_check>> batches_; ///< each has one open request
 };
 
 } // namespace rollcall::gateway

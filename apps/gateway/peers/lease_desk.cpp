@@ -341,13 +341,19 @@ void lease_desk::begin_search(request r, respond to) {
   begin_round(id);
 }
 
+std::set<std::string> lease_desk::possible_holders() const {
+  std::set<std::string> names{context_.name};
+  for (const auto& other : context_.env.peers().all())
+    if (other.up && other.confirms) names.insert(other.name);
+  for (auto& name : others_.introduced()) names.insert(std::move(name));
+  return names;
+}
+
 // Denials count only within one round, because the lease may move between two of them.
 void lease_desk::begin_round(std::uint64_t id) {
   auto& x = searches_.at(id);
   const auto round = ++x.round;
-  x.undecided = {context_.name};
-  for (const auto& other : context_.env.peers().all())
-    if (other.up && other.confirms) x.undecided.insert(other.name);
+  x.undecided = x.asked = possible_holders();
   if (!retry_timer_.pending())
     retry_timer_.set(context_.env.now() + round_time, [this] { retry_all(); });
   const auto ask_others = [this, id, round] {
@@ -393,6 +399,7 @@ void lease_desk::on_result(std::uint64_t round, const std::string& gateway,
     if (round != x.round) return;
     x.undecided.erase(gateway);
     if (!x.undecided.empty() || !context_.caught_up) return;
+    if (!std::ranges::includes(x.asked, possible_holders())) return;
     result = no_such_lease();
   }
   const auto to = std::move(x.to);

@@ -62,6 +62,8 @@ public:
   void hand_over(bool draining);
   /// Returns true while another gateway has yet to confirm a lease.
   bool is_handing_over() const noexcept { return !handovers_.empty() || overlapping_ != 0; }
+  /// Returns true if the exit of this gateway would take a lease offline that is being handed over.
+  bool awaits_successors() const noexcept { return !draining_ && is_handing_over(); }
   /// Logs the leases that are lost because the gateway stops now.
   void abandon();
   /// Takes a lease that another gateway has handed over.
@@ -115,6 +117,7 @@ private:
     instant deadline{};
     std::uint64_t round = 0;         ///< its number, plus the count of earlier rounds
     std::set<std::string> undecided; ///< gateways that have not denied it in this round
+    std::set<std::string> asked{};   ///< in this round
   };
   /// Gets nothing if the lease is not here. It is not called while the lease is moving.
   using local_result = std::function<void(std::optional<http_reply>)>;
@@ -140,6 +143,7 @@ private:
   void lose(const std::string& name);
   void report_losses();
   void begin_search(request, respond);
+  std::set<std::string> possible_holders() const;
   void begin_round(std::uint64_t id);
   void on_result(std::uint64_t round, const std::string& gateway, std::optional<http_reply>);
 

@@ -70,6 +70,11 @@ struct encoder {
     return {from, "ack", x.delivered, x.listens ? "" : no_listeners};
   }
   peer_message operator()(const bye& x) const { return {from, "bye", x.last}; }
+  peer_message operator()(const introduction& x) const {
+    return {from, "introduction", 0, x.gateway,
+            std::to_string(x.of_node.start_us) + " " + std::to_string(x.of_node.salt) + " "
+                + x.node};
+  }
   peer_message operator()(lease_request& x) const {
     return {from, "lease", x.round, {}, std::move(x.json)};
   }
@@ -96,7 +101,8 @@ struct encoder {
     return {from, "finished", 0, "2000", removal_text(x.what)}; // Receivers ignore the token.
   }
   peer_message operator()(const past_removal& x) const {
-    return {from, "past_removal", 0, std::to_string(x.age.count()), removal_text(x.what)};
+    return {from, "past_removal", 0, std::to_string(x.age.count()) + " " + x.id,
+            removal_text(x.what)};
   }
   peer_message operator()(const shows_query& x) const {
     peer_message out{from, "shows", 0, x.node};
@@ -129,6 +135,11 @@ struct encoder {
 std::optional<any> decode_for_relay(peer_message& m) {
   if (m.what == "ack") return ack{m.id, m.token != no_listeners};
   if (m.what == "bye") return bye{m.id};
+  if (std::string_view text = m.text; m.what == "introduction") {
+    incarnation x;
+    if (!take_number(text, x.start_us) || !take_number(text, x.salt)) return std::nullopt;
+    return introduction{m.token, std::string{text}, x};
+  }
   std::string_view token = m.token;
   std::uint64_t oldest = 0, age = 0;
   if (m.what != "events" || !take_number(token, oldest) || !take_number(token, age))
@@ -175,7 +186,9 @@ std::optional<any> decode_for_removals(peer_message& m) {
   const auto what = read_removal(m.text);
   if (what && m.what == "removed") return removed{*what, time};
   if (what && m.what == "finished") return finished{*what};
-  if (what && m.what == "past_removal") return past_removal{*what, time};
+  std::string_view id = m.token;
+  if (std::uint64_t age = 0; what && m.what == "past_removal" && take_number(id, age))
+    return past_removal{*what, to_duration(age), std::string{id}};
   return std::nullopt;
 }
 

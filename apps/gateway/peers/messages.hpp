@@ -31,6 +31,11 @@ struct ack {
 struct bye {
   std::uint64_t last = 0; ///< the number of the last entry that was published
 };
+/// A starting gateway that the sender has met.
+struct introduction {
+  std::string gateway, node;
+  incarnation of_node{};
+};
 
 // -- lease_desk.hpp
 
@@ -74,6 +79,7 @@ struct finished {
 struct past_removal {
   removal what;
   millis age{0};
+  std::string id{}; ///< see `entry_id`; empty if its origin keeps no log
 };
 
 // -- successor_watch.hpp
@@ -116,9 +122,9 @@ struct poll_gone {
   std::uint64_t id = 0;
 };
 
-using any = std::variant<events, ack, bye, lease_request, lease_reply, lease_claim, moving, removed,
-                         finished, past_removal, shows_query, shows_reply, poll_request,
-                         poll_control, poll_response, poll_gone>;
+using any = std::variant<events, ack, bye, introduction, lease_request, lease_reply, lease_claim,
+                         moving, removed, finished, past_removal, shows_query, shows_reply,
+                         poll_request, poll_control, poll_response, poll_gone>;
 
 peer_message encode(const std::string& from, any);
 /// Returns nothing if the message is malformed, or of an unknown kind.
@@ -133,6 +139,10 @@ struct entry {
   char kind = 0;
   std::string_view subject{}, text{};
 };
+/// Names an entry in the log of a gateway.
+inline std::string entry_id(const std::string& gateway, std::uint64_t number) {
+  return gateway + "-" + std::to_string(number);
+}
 std::string encode_entry(const entry&);
 /// Removes the first entry from `entries`. Returns nothing at their end, or if it is malformed.
 std::optional<entry> take_entry(std::string_view& entries);

@@ -29,11 +29,24 @@ instant recent_removals::moving_until(const std::string& key) const {
   return until;
 }
 
-recent_removals::entry* recent_removals::carry_out(const std::string& topic,
-                                                   const std::string& key) {
+bool recent_removals::add_to_history(const msg::past_removal& x) {
+  if (history_ids_.contains(x.id)) return false;
+  if (history_.size() == max_entries) forget_oldest();
+  history_.emplace_back(context_.env.now(), x);
+  if (!x.id.empty()) history_ids_.insert(x.id);
+  schedule_sweep();
+  return true;
+}
+
+void recent_removals::forget_oldest() {
+  history_ids_.erase(history_.front().second.id);
+  history_.pop_front();
+}
+
+recent_removals::entry* recent_removals::carry_out(const std::string& topic, const std::string& key,
+                                                   const std::string& id) {
   const bool had_session = remove_(topic, key, instant::max());
-  if (history_.size() == max_entries) history_.pop_front();
-  history_.emplace_back(context_.env.now(), msg::removal{topic, key});
+  add_to_history({{topic, key}, {}, id});
   auto* found = remember(topic, key);
   if (found == nullptr) return nullptr;
   auto& x = found->second;
@@ -44,14 +57,15 @@ recent_removals::entry* recent_removals::carry_out(const std::string& topic,
   return &x;
 }
 
-void recent_removals::add(const std::string& topic, const std::string& key) {
-  carry_out(topic, key);
+void recent_removals::add(const std::string& topic, const std::string& key, const std::string& id) {
+  carry_out(topic, key, id);
   for (const auto& x : context_.env.peers().all())
-    if (x.up && !x.open) msg::send(context_, x.name, msg::past_removal{{topic, key}});
+    if (x.up && !x.open) msg::send(context_, x.name, msg::past_removal{{topic, key}, {}, id});
 }
 
-void recent_removals::begin(const std::string& topic, const std::string& key) {
-  if (auto* x = carry_out(topic, key)) ++x->awaited;
+void recent_removals::begin(const std::string& topic, const std::string& key,
+                            const std::string& id) {
+  if (auto* x = carry_out(topic, key, id)) ++x->awaited;
 }
 
 void recent_removals::finish(const std::string& topic, const std::string& key) {
@@ -112,7 +126,7 @@ void recent_removals::schedule_sweep() {
              && now >= std::max(x.second.removed_at + notice_time, x.second.holds_until);
     });
     while (!history_.empty() && history_.front().first + meeting_time <= context_.env.now())
-      history_.pop_front();
+      forget_oldest();
     if (!entries_.empty() || !history_.empty()) schedule_sweep();
   });
 }
@@ -155,8 +169,9 @@ void recent_removals::on_new_gateway(const std::string& name) {
   for (const auto& [who, x] : entries_)
     if (const auto left = time_until(x.holds_until); left.count() > 0)
       msg::send(context_, name, msg::removed{{who.second, who.first}, left});
-  for (const auto& [at, what] : history_)
-    msg::send(context_, name, msg::past_removal{what, -time_until(at)});
+  for (const auto& [at, x] : history_)
+    if (const auto age = x.age - time_until(at); age < meeting_time)
+      msg::send(context_, name, msg::past_removal{x.what, age, x.id});
 }
 
 void recent_removals::on_departure(const std::string& key) {
@@ -214,7 +229,8 @@ bool recent_removals::on_message(const msg::any& m) {
   } else if (const auto* held = std::get_if<msg::removed>(&m)) {
     if (auto* x = remember(held->what.topic, held->what.key)) hold(*x, after(held->time_left));
   } else if (const auto* past = std::get_if<msg::past_removal>(&m)) {
-    if (const auto at = context_.env.now() - past->age; at >= context_.started)
+    const auto at = context_.env.now() - past->age;
+    if (add_to_history(*past) && at >= context_.started)
       remove_(past->what.topic, past->what.key, at);
   } else {
     return false;

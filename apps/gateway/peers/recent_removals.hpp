@@ -11,6 +11,7 @@
 // One link may be slow, so a gateway that learns that a removal hits a moving user tells all
 // others. A starting gateway may have clients before the origin of a removal knows it, so it gets
 // `msg::past_removal`: at once from those that know it, and from the others when they meet it.
+// Only the first copy counts, because one that a link has delayed would close a later join.
 //
 // Thread-safety: the gateway's thread only.
 #pragma once
@@ -23,6 +24,7 @@
 #include <functional>
 #include <map>
 #include <optional>
+#include <set>
 #include <string>
 #include <string_view>
 #include <utility>
@@ -54,10 +56,10 @@ public:
   recent_removals(context& c, remover remove)
       : context_(c), remove_(std::move(remove)), sweep_timer_(c.timers) {}
 
-  /// Carries out a removal on this gateway, and remembers it.
-  void add(const std::string& topic, const std::string& key);
+  /// Carries out a removal on this gateway, and remembers it. `id`: see `msg::past_removal`.
+  void add(const std::string& topic, const std::string& key, const std::string& id);
   /// The same for a removal that begins here. Call `conclude` for it later.
-  void begin(const std::string& topic, const std::string& key);
+  void begin(const std::string& topic, const std::string& key, const std::string& id);
   /// If all gateways have confirmed the removal, no later crash has missed it.
   void conclude(const std::string& topic, const std::string& key, bool is_confirmed);
   /// Returns true if a connection that began at `connected` must not use the key in the topic.
@@ -94,7 +96,10 @@ private:
 
   /// Returns null, and logs that if it matters, if the table is full.
   entry_map::value_type* remember(const std::string& topic, const std::string& key);
-  entry* carry_out(const std::string& topic, const std::string& key);
+  entry* carry_out(const std::string& topic, const std::string& key, const std::string& id);
+  /// Returns false if the history has that removal already.
+  bool add_to_history(const msg::past_removal&);
+  void forget_oldest();
   /// Makes the removals hold that these users may have missed.
   void hold_for(const movers&, bool is_graceful);
   void announce_hold(const entry_map::value_type&);
@@ -112,9 +117,10 @@ private:
   context& context_;
   const remover remove_;
   entry_map entries_;
-  std::map<std::string, movers> moving_;                     ///< by gateway
-  std::deque<std::pair<instant, std::uint32_t>> departures_; ///< with the hashes, oldest first
-  std::deque<std::pair<instant, msg::removal>> history_;     ///< of `meeting_time`, oldest first
+  std::map<std::string, movers> moving_;                      ///< by gateway
+  std::deque<std::pair<instant, std::uint32_t>> departures_;  ///< with the hashes, oldest first
+  std::deque<std::pair<instant, msg::past_removal>> history_; ///< of `meeting_time`, by arrival
+  std::set<std::string> history_ids_;
   timer sweep_timer_;
 };
 

@@ -173,6 +173,7 @@ void relay::send_batch(const std::string& name, peer& x) {
 }
 
 void relay::on_ack(const std::string& from, peer& x, const msg::ack& ack) {
+  x.owes_ack = false;
   if (ack.delivered <= x.acknowledged || ack.delivered > last_) return;
   x.acknowledged = ack.delivered;
   x.acknowledged_at = context_.env.now();
@@ -249,6 +250,13 @@ std::vector<std::string> relay::reachable() const {
   return linked.empty() ? unlinked : linked;
 }
 
+std::vector<std::string> relay::introduced() const {
+  std::vector<std::string> names;
+  for (const auto& [name, x] : peers_)
+    if (x.is_introduced()) names.push_back(name);
+  return names;
+}
+
 bool relay::is_linked(const std::string& gateway) const {
   const auto found = peers_.find(gateway);
   return found != peers_.end() && found->second.active && found->second.up && found->second.linked;
@@ -261,9 +269,19 @@ bool relay::has_exited(const std::string& gateway) const {
 
 bool relay::has_unconfirmed() const {
   if (!log_.empty() && expects_gateways()) return true;
-  return std::any_of(peers_.begin(), peers_.end(), [&](const auto& x) {
-    return x.second.active && x.second.up && x.second.oldest_needed() <= last_;
+  return std::any_of(peers_.begin(), peers_.end(), [&](const auto& one) {
+    const peer& x = one.second;
+    if (x.is_introduced()) return x.linked;
+    return x.active && x.up && (x.oldest_needed() <= last_ || (x.owes_ack && x.linked));
   });
+}
+
+void relay::confirm_links() {
+  for (auto& [name, x] : peers_) {
+    if (!x.active || !x.up) continue;
+    x.owes_ack = true;
+    send_batch(name, x);
+  }
 }
 
 void relay::say_bye() {
@@ -274,6 +292,10 @@ void relay::say_bye() {
 // -- receiving -------------------------------------------------------------------------
 
 bool relay::on_message(const std::string& from, const msg::any& m) {
+  if (const auto* other = std::get_if<msg::introduction>(&m)) {
+    on_introduction(*other);
+    return true;
+  }
   const auto* events = std::get_if<msg::events>(&m);
   const auto* ack = std::get_if<msg::ack>(&m);
   const auto* bye = std::get_if<msg::bye>(&m);
@@ -318,7 +340,7 @@ void relay::on_events(const std::string& from, peer& x, const msg::events& m) {
 
 void relay::on_unconfirmed(const std::string& topic, const std::string& tail) {
   if (topic.empty())
-    local_.disconnect(tail);
+    local_.remove({}, tail, {});
   else
     local_.topics.send_relayed_event(topic, tail);
 }
@@ -338,6 +360,38 @@ std::vector<std::string> relay::unmet_nodes() const {
   for (const auto& [name, x] : peers_)
     if (x.active) std::erase(nodes, x.node);
   return nodes;
+}
+
+void relay::activate(peer& x) {
+  if (std::exchange(x.active, true)) return;
+  x.first = last_ + 1;
+  if (!x.met && !waiters_.empty()) x.first = std::max(waiters_.front().entry, log_begin());
+  if (is_starting()) x.first = log_begin();
+  x.skipped_at = x.first > last_         ? last_published_
+                 : x.first > log_begin() ? log_[x.first - 1 - log_begin()].published
+                                         : last_dropped_;
+}
+
+void relay::introduce(const peer_gateway& newcomer,
+                      const std::map<std::string, peer_gateway>& listed) {
+  const auto tell = [this](const peer_gateway& to, const peer_gateway& of) {
+    if (!of.open) msg::send(context_, to.name, msg::introduction{of.name, of.node, of.incarnation});
+  };
+  for (const auto& [name, other] : listed) {
+    if (name == newcomer.name || !is_linked(name)) continue;
+    tell(other, newcomer);
+    tell(newcomer, other);
+  }
+}
+
+void relay::on_introduction(const msg::introduction& m) {
+  auto& x = peers_[m.gateway];
+  if (x.met || x.active || x.stopped) return;
+  x.node = m.node;
+  x.incarnation = std::max(x.incarnation, m.of_node);
+  x.last_seen = context_.env.now();
+  activate(x);
+  on_peers_changed(); // Its successor may be listed already.
 }
 
 void relay::on_peers_changed() {
@@ -370,15 +424,14 @@ void relay::on_peers_changed() {
     if (was_up && !x.up && x.linked) local_.gateway_gone(name, false);
     if (!x.up || was_up || x.stopped) continue;
     x.expected = true;
-    if (!std::exchange(x.active, true)) {
-      x.first = is_starting() ? log_begin() : last_ + 1;
-      x.skipped_at = is_starting() ? last_dropped_ : last_published_;
-    }
+    activate(x);
     x.sent = x.acknowledged;
     x.resend_delay = first_resend_delay;
     send_pending(name, x);
+    if (std::exchange(x.met, true)) continue;
     // After the log, so that no removal overtakes the events before it.
-    if (!std::exchange(x.met, true)) local_.new_gateway(name);
+    local_.new_gateway(name);
+    introduce(found->second, listed);
   }
   notify_waiters();
   local_.resume_backend();

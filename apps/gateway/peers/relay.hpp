@@ -6,7 +6,8 @@
 // it. That costs little, because a steady stream of events travels in batches.
 //
 // A starting gateway also keeps its log for the gateways that it has yet to meet, and its
-// confirmations wait for them.
+// confirmations wait for them. Whoever meets a starting gateway introduces it to the others, which
+// then do the same for it, even if their own link to it is slow.
 //
 // The log is bounded in bytes, and it is kept for an unreachable peer only for `peer_timeout`. A
 // receiver that finds a gap, or loses a peer without `bye`, tells its listeners.
@@ -69,11 +70,17 @@ public:
   delivery delivery_of(std::uint64_t entry_number, const std::string& gateway) const;
   /// Calls `done` when all gateways have the last entry, or after `confirmation_timeout`.
   void confirm_last(confirmation done);
+  std::string next_entry_id() const { return msg::entry_id(context_.name, last_ + 1); }
+  /// Asks each peer for an acknowledgement, which `has_unconfirmed` waits for. It shows that all
+  /// earlier messages of this node have crossed the link.
+  void confirm_links();
   /// Tells the peers that nothing more will be published.
   void say_bye();
   /// Returns the names of the gateways that get what is published now. Those whose link is down
   /// count only if there is no other.
   std::vector<std::string> reachable() const;
+  /// Returns the gateways that others have introduced, and that this one has yet to meet.
+  std::vector<std::string> introduced() const;
   bool is_linked(const std::string& gateway) const;
   /// Returns true if the gateway has said bye, or its node has restarted without it.
   bool has_exited(const std::string& gateway) const;
@@ -109,6 +116,7 @@ private:
     bool expected = false; ///< it may have published entries that have not arrived
     bool stopped = false;  ///< it has said bye
     bool crashed = false;  ///< its node has restarted without it
+    bool owes_ack = false; ///< see `confirm_links`
     bool linked = true;    ///< false from the loss of the link to its node until that is back
     rollcall::incarnation incarnation{}; ///< the newest one under which it was listed
     instant last_seen{};                 ///< when it was last up, or heard
@@ -122,6 +130,7 @@ private:
     instant batches_until{};            ///< each batch adds its interval; see `next_batch`
     std::shared_ptr<relay_inbox> inbox; ///< for its own log; null until something has arrived
 
+    bool is_introduced() const noexcept { return active && !met && !crashed; }
     number oldest_needed() const noexcept { return std::max(first, acknowledged + 1); }
   };
   struct waiter {
@@ -136,6 +145,10 @@ private:
   void send_batch(const std::string& name, peer&);
   void on_events(const std::string& from, peer&, const msg::events&);
   void on_ack(const std::string& from, peer&, const msg::ack&);
+  void on_introduction(const msg::introduction&);
+  void introduce(const peer_gateway& newcomer, const std::map<std::string, peer_gateway>& listed);
+  /// Begins to keep the log for the peer.
+  void activate(peer&);
   /// Returns the earliest time for a batch of events that is not full.
   static instant next_batch(const peer&) noexcept;
   void flush();

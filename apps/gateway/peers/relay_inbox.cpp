@@ -56,10 +56,10 @@ bool relay_inbox::try_deliver(std::uint64_t number, relay_entry what, const std:
     local_.topics.report_lost_event(subject);
     break;
   case relay_entry::disconnect:
-    local_.disconnect(subject);
+    local_.remove({}, subject, msg::entry_id(sender_, number));
     break;
   case relay_entry::removal:
-    local_.remove(subject, std::string{text});
+    local_.remove(subject, std::string{text}, msg::entry_id(sender_, number));
     break;
   case relay_entry::lease:
     if (subject == context_.name) local_.adopt_lease(text);

@@ -34,8 +34,9 @@ enum class relay_entry : char {
 struct relay_targets {
   rooms& topics;
   load_control& load;
-  std::function<void(const std::string& key)> disconnect;
-  std::function<void(const std::string& topic, const std::string& key)> remove;
+  /// An empty topic stands for a disconnect. `id`: see `msg::past_removal`.
+  std::function<void(const std::string& topic, const std::string& key, const std::string& id)>
+      remove;
   std::function<void(std::string_view description)> adopt_lease;
   /// Called when the result of `relay::takes_backend_events` may have changed.
   std::function<void()> resume_backend;

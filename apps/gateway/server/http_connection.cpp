@@ -1,5 +1,6 @@
 #include "gateway/server/http_connection.hpp"
 
+#include "base/platform.hpp"
 #include "base/text.hpp"
 #include "gateway/api/page_files.hpp"
 #include "gateway/api/routes.hpp"
@@ -25,6 +26,7 @@
 #include <ctime>
 #include <fmt/format.h>
 #include <optional>
+#include <poll.h>
 #include <sys/socket.h>
 #include <utility>
 
@@ -498,7 +500,11 @@ private:
         return reply(error_reply(429, "limit_reached", "too many requests for --join-rate: wait a second"));
       }
     }
-    const api_request asked{target, found.parameters, request_.body(), std::get<grant>(decided)};
+    api_request asked{target, found.parameters, request_.body(), std::get<grant>(decided)};
+    asked.is_waiting = [weak = weak_from_this()] {
+      const auto self = weak.lock();
+      return self && !self->has_client_closed();
+    };
     if (auto denied = check_route(*found.of_path, asked)) {
       ++core_.count.refused_unauthorized;
       return reply(*std::move(denied));
@@ -518,6 +524,11 @@ private:
       self->follow(x.target, x.rights);
     };
     admit_route(core_, *found.of_path, asked, admitted, to);
+  }
+
+  bool has_client_closed() {
+    pollfd socket{stream_.tcp().socket().native_handle(), platform::peer_closed_event(), 0};
+    return ::poll(&socket, 1, 0) == 1;
   }
 
   void follow(const url& target, const grant& rights) {

@@ -55,7 +55,7 @@ public:
   /// Passes an update on to the tracker. Requires that `update_queue` has let it start.
   void start_update(update_meta&&);
 
-  void answered(channel_id, std::uint64_t number, const answer::outcome&);
+  void answered(channel_id, std::uint64_t number, const answer::outcome&, decider);
 
   /// The client has taken some of its queue.
   void drained();

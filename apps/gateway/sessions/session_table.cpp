@@ -38,13 +38,14 @@ bool session_table::remove(const std::string& topic, const std::string& key, ins
 
 void session_table::ask(std::uint64_t id, const ask_application& x) {
   const auto which = x.number == 0 ? application::handler::joins : application::handler::events;
-  handlers_.ask(which, x.what, x.permissions, way_in::socket,
-                [this, id, channel = x.channel, number = x.number](const answer::outcome& how) {
-                  if (const auto found = all_.find(id); found != all_.end())
-                    found->second->shared_from_this()->answered(channel, number, how);
-                  else
-                    conclude_last_event(id, number, how);
-                });
+  handlers_.ask(
+      which, x.what, x.permissions, way_in::socket, x.timeout,
+      [this, id, channel = x.channel, number = x.number](const answer::outcome& how, decider by) {
+        if (const auto found = all_.find(id); found != all_.end())
+          found->second->shared_from_this()->answered(channel, number, how, by);
+        else
+          conclude_last_event(id, number, how);
+      });
 }
 
 void session_table::conclude_last_event(std::uint64_t id, std::uint64_t number,

@@ -119,6 +119,7 @@ client_setup core::setup_for(credentials who, serializer form) {
   x.form = form;
   x.asks_joins = options.joins != nullptr;
   x.asks_events = options.events != nullptr;
+  x.answer_timeout = options.answer_timeout;
   x.options = &options;
   x.rules = &callers.rules();
   if (options.authorize)

@@ -89,17 +89,20 @@ struct presence_feed::channel : std::enable_shared_from_this<channel> {
     if (!open || !asked.empty()) return;
     asked = filter.take_questions();
     if (asked.empty()) return;
-    access->check_topics(reader, asked, {},
-                         [weak = weak_from_this()](const http_access::verdicts& x) {
-                           const auto self = weak.lock();
-                           if (!self || !self->open) return;
-                           if (x.failure)
-                             return self->receive.failed(
-                                 "unavailable", "the application could not decide: connect again");
-                           for (const auto& topic : std::exchange(self->asked, {}))
-                             self->filter.decide(topic, !x.refused.contains(topic));
-                           self->ask_and_release();
-                         });
+    const auto decided = [weak = weak_from_this()](const http_access::verdicts& x) {
+      const auto self = weak.lock();
+      if (!self || !self->open) return;
+      if (x.failure)
+        return self->receive.failed("unavailable",
+                                    "the application could not decide: connect again");
+      for (const auto& topic : std::exchange(self->asked, {}))
+        self->filter.decide(topic, !x.refused.contains(topic));
+      self->ask_and_release();
+    };
+    access->check_topics(reader, asked, {}, decided, [weak = weak_from_this()] {
+      const auto self = weak.lock();
+      return self && self->open;
+    });
   }
 
   void send_gap() {

@@ -34,6 +34,7 @@ session::session(rollcall::tracker t, cluster_node c, stand_ins& actors, line_ou
 
 void session::take(std::string_view line, bool too_long) {
   ++lines_;
+  out_.follow_held_lines();
   if (too_long) {
     out_.write(
         error_answer({}, {"too_large", "a line must be at most " + std::to_string(max_line_bytes)
@@ -64,8 +65,12 @@ void session::take(std::string_view line, bool too_long) {
     if (found != operations().end()) {
       refused = (this->*found->second)(in);
     } else {
-      refused = extra->second(in);
-      if (!refused) refused = ok(in);
+      bool is_deferred = false;
+      refused = extra->second(in, [&] {
+        is_deferred = true;
+        return out_.hold(begin_answer(in).close('}').take());
+      });
+      if (!refused && !is_deferred) refused = ok(in);
     }
   } catch (const std::exception& e) { // probably bad_alloc: only this command fails
     refused = refusal{"internal", std::string("the command failed: ") + e.what()};

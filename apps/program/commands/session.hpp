@@ -30,10 +30,15 @@ namespace rollcall::tool {
 refusal to_refusal(const caf::error&);
 refusal to_refusal(errc);
 
+/// Holds back the reply `ok` until the returned function is called, in any thread. Later commands
+/// run meanwhile.
+using defer_reply = std::function<std::function<void()>()>;
+
 /// Operations of one program, by name. Each returns why it is refused; without that the answer is
 /// written.
 using more_operations =
-    std::map<std::string, std::function<std::optional<refusal>(arguments&)>, std::less<>>;
+    std::map<std::string, std::function<std::optional<refusal>(arguments&, const defer_reply&)>,
+             std::less<>>;
 
 class session {
 public:

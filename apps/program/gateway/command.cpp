@@ -1,5 +1,6 @@
 #include "program/gateway/command.hpp"
 
+#include "gateway/server_access.hpp"
 #include "gateway/shell/options.hpp"
 #include "program/commands/session.hpp"
 #include "gateway/auth/mistakes.hpp"
@@ -168,18 +169,19 @@ int run_gateway(const std::vector<std::string>& args) {
   const auto done = [](const caf::error& why) {
     return why ? std::optional{to_refusal(why)} : std::nullopt;
   };
-  beside.operations["broadcast"] = [&](arguments& in) -> std::optional<refusal> {
+  const auto expel = gateway::server_access::expel;
+  beside.operations["broadcast"] = [&](arguments& in, const defer_reply&) {
     const auto topic = in.text("topic"), event = in.text("event");
     const auto payload = in.meta("payload");
     return in.ok() ? done(server->broadcast(topic, event, payload)) : in.problem();
   };
-  beside.operations["disconnect"] = [&](arguments& in) -> std::optional<refusal> {
+  beside.operations["disconnect"] = [&](arguments& in, const defer_reply& defer) {
     const auto key = in.text("key");
-    return in.ok() ? done(server->disconnect(key)) : in.problem();
+    return in.ok() ? done(expel(*server, std::nullopt, key, defer)) : in.problem();
   };
-  beside.operations["remove"] = [&](arguments& in) -> std::optional<refusal> {
+  beside.operations["remove"] = [&](arguments& in, const defer_reply& defer) {
     const auto topic = in.text("topic"), key = in.text("key");
-    return in.ok() ? done(server->remove(topic, key)) : in.problem();
+    return in.ok() ? done(expel(*server, topic, key, defer)) : in.problem();
   };
   beside.https_expiry = [&] { return server->certificate_expiry(); };
   beside.unready = [&] {

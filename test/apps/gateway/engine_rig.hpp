@@ -99,7 +99,7 @@ public:
   std::vector<meta> updates;     ///< all that have reached the tracker
   std::size_t untracks = 0, announcements = 0;
   std::uint64_t last_subscription = 0;
-  bool has_tracker = true;
+  bool has_tracker = true, finds_leases = true;
   /// The next `post`, or the next update, runs out of memory.
   bool post_fails = false, update_fails = false;
 
@@ -150,7 +150,8 @@ private:
     unanswered.emplace_back([to, which](const tracker_answer& x) { to(which, x); });
   }
   void find_lease(const lease&, lease_lookup to) override {
-    post([to] { to({}, {}); });
+    const tracker_answer absent{{}, "no_such_lease", errc::no_such_lease};
+    post([to, result = finds_leases ? tracker_answer{} : absent] { to({}, result); });
   }
   void renew_lease(const lease&, std::optional<millis>, answer) override {}
   void update_lease(const lease&, meta, answer) override {}

@@ -1,6 +1,7 @@
 // The handlers of an embedded gateway, judged by what phoenix.js and realtime-js show.
 import test from "node:test"
 import assert from "node:assert/strict"
+import { get } from "node:http"
 import { RealtimeClient } from "@supabase/realtime-js"
 import { EventSource } from "eventsource"
 import { application } from "./application.mjs"
@@ -81,6 +82,35 @@ test("a stream asks joins for each topic that appears, and ends if there is no a
   for (const path of ["topics", "topics/room:broken"]) assert.equal((await http(a, jwt("bob"), path)).status, 503)
 })
 
+test("lists of topics are filled with admitted topics, and their cursor names no other", async t => {
+  const a = await embedded(t, { joins: staffOnly }, withTokens)
+  for (const topic of ["a", "b-staff", "b-staff", "c-staff", "c-staff", "d", "e", "f-staff"]) await tab(t, a, topic, {}, jwt("ada", "staff"))
+  const read = async path => (await http(a, jwt("bob"), path)).json()
+  assert.deepEqual(await read("topics?limit=2"), { topics: { a: 1, d: 1 }, next: "d" })
+  assert.deepEqual(await read("topics?limit=2&after=d"), { topics: { e: 1 }, next: null })
+  assert.deepEqual((await read("fullest?limit=2")).fullest.map(x => x.topic), ["e", "d"])
+})
+
+for (const path of ["topics", "changes?prefix=room:"])
+  test(`joins is not asked for further topics after the client of /api/${path} has closed`, async t => {
+    const closed = latch(), isBob = x => x.key === "bob"
+    const a = await embedded(t, { joins: x => isBob(x) ? closed : "pass" }, [...withTokens, "--join-rate", "1000"])
+    const enter = i => http(a, jwt("user" + i, "member"), `topics/room:${i}/presences`, '{"ttl":"1h"}')
+    for (let i = 0; i < 80; ++i) await enter(i)
+    const request = get(`${a.url}/api/${path}`, { headers: { authorization: `Bearer ${jwt("bob")}` } }).on("error", () => {})
+    await until(() => a.calls.joins.filter(isBob).length === 64, "the first topics")
+    await new Promise(resolve => request.destroy().on("close", resolve))
+    await enter(80) // The gateway has then seen the close.
+    closed.open("pass")
+    for (const i of [81, 82]) await enter(i)
+    assert.equal(a.calls.joins.filter(isBob).length, 64)
+  })
+
+test("a refusal is final, whatever its reason", async t => {
+  const a = await embedded(t, { joins: x => x.topic }, withTokens)
+  for (const reason of ["internal", "overloaded", "timed_out"]) assert.equal((await http(a, jwt("bob"), "topics/" + reason)).status, 403)
+})
+
 test("joins is asked again if a new token has other claims", async t => {
   const a = await embedded(t, { joins: staffOnly, departed() {} }, withTokens)
   const { channel } = await tab(t, a, "staff", { ticket: 7 }, jwt("ada", "staff"))
@@ -157,10 +187,11 @@ for (const how of ["its sender leaves", "its sender closes", "the gateway stops"
 for (const how of ["late", "only when it is asked again"])
   test(`open pages get a profile that comes ${how}, and a new one after a rejoin`, async t => {
     const recovered = latch(), names = { ada: "Ada" }
+    let isBack = false
     const a = await embedded(t, {
       async fetch({ keys }) {
         if (keys.includes("bob") && how === "late") await recovered
-        if (keys.every(x => names[x])) return names
+        if (isBack || keys.every(x => names[x])) return names
       },
     })
     const ada = await tab(t, a, "realtime:1", { key: "ada" })
@@ -170,6 +201,7 @@ for (const how of ["late", "only when it is asked again"])
     const bob = await tab(t, a, "realtime:1", { key: "bob" })
     await show("nameless")
     names.bob = "Bob"
+    isBack = true
     recovered.open()
     await show("Bob")
     assert.equal(metas(ada.presence, "bob")[0].phx_ref, (await bob.reply).ok.ref)
@@ -180,6 +212,10 @@ for (const how of ["late", "only when it is asked again"])
     names.bob = "Rob"
     const second = await tab(t, a, "realtime:1", { key: "bob" })
     await show("Rob", "Rob")
+    delete names.bob
+    const { ref } = (await push(second.channel, "update", {})).ok
+    await show("nameless", "nameless")
+    await until(() => metas(ada.presence, "bob").some(x => x.phx_ref === ref), "the ref of the reply")
     for (const x of [bob, second]) x.socket.disconnect()
     await show()
   })

@@ -8,7 +8,7 @@ import { once } from "node:events"
 import { mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs"
 import { tmpdir } from "node:os"
 import { join as path } from "node:path"
-import { Program, WebSocket, connect, freePort, gateway, join, keys, token, until, within } from "./harness.mjs"
+import { Program, WebSocket, connect, freePort, gateway, join, keys, raw, token, until, within } from "./harness.mjs"
 import { certificate } from "./identity.mjs"
 import { exitAfterTests } from "./network.mjs"
 
@@ -156,4 +156,14 @@ test("with tokens the rate is that of the user", async t => {
   for (let i = 0; i < 50 && !statuses.includes(429); ++i) statuses.push((await track("ada", `127.0.0.${2 + i}`)).status)
   assert.ok(statuses.includes(429), "another address is no other user")
   assert.equal((await track("bob", "127.0.0.2")).status, 201)
+})
+
+test("a client that sends the gateway's own URL as its origin, as React Native does, needs the manual's option", async t => {
+  const page = readFileSync(process.env.ROLLCALL_DOCS + "/authentication.md", "utf8")
+  const [, host, origin] = page.match(/React Native[^]*?`wss:\/\/(\S+)`[^]*?`--origin (\S+)`/)
+  for (const [args, status] of [[[], 403], [["--origin", origin], 101]]) {
+    const a = await gateway(...args)
+    t.after(() => a.stop())
+    assert.equal(await raw(a, { origin: "https://" + host, headers: { host } }).then(() => 101, x => x.status), status)
+  }
 })

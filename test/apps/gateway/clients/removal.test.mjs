@@ -138,3 +138,20 @@ test("a removal from a pattern is an error, unless a topic has that name", async
   assert.equal((await remove(a, "room:*", "ada")).status, 202)
   await ada.hear("phx_close")
 })
+
+test("later lines are carried out while removals wait for a gateway that hangs, and replies keep their order", async t => {
+  const [a, b] = await linkedPair(t, { args: ["--down-period", "5min"] }), replies = []
+  const ada = await member(a, "room", "ada"), bob = await member(b, "room", "bob")
+  b.child.kill("SIGSTOP")
+  const lines = [...Array(50).fill(["disconnect", { key: "eve" }]), ["remove", { topic: "room", key: "bob" }], ["broadcast", { topic: "room", event: "news" }]]
+  const all = Promise.all(lines.map((x, i) => a.ask(...x).then(reply => replies.push(reply.ok && i))))
+  try {
+    await ada.hear("news")
+    await all
+    assert.equal(await metric(a, "rollcall_gateway_disconnects_unconfirmed_total"), 51)
+  } finally {
+    b.child.kill("SIGCONT")
+  }
+  assert.deepEqual(replies, [...lines.keys()])
+  await bob.hear("phx_close")
+})

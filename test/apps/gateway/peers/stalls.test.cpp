@@ -1,7 +1,7 @@
 // One link between gateways delivers late. sim/gateway draws such stalls at random.
 #include "gateway/peers/lease_desk.hpp"
-#include "test/catch.hpp"
 #include "test/apps/gateway/engine_rig.hpp"
+#include "test/catch.hpp"
 
 namespace rig {
 
@@ -42,6 +42,71 @@ TEST_CASE("stalls: a removal reaches a gateway that is met later, and spares lat
   CHECK(after.count("phx_close") == 0);
 }
 
+TEST_CASE("stalls: a delayed copy of a removal spares a rejoin") {
+  host origin{'a'}, third{'b'}, starting{'c'};
+  browser before{starting};
+  before.join("room", "ada");
+  origin.meet(third);
+  origin.logic->remove_key("room", "ada");
+  origin.deliver_to(third);
+  third.deliver_to(origin);
+  for (auto* x : {&origin, &third}) x->meet(starting);
+  third.deliver_to(starting);
+  CHECK(before.count("phx_close") == 1);
+  browser after{starting};
+  after.join("room", "ada");
+  origin.deliver_to(starting);
+  CHECK(after.count("phx_close") == 0);
+}
+
+TEST_CASE("stalls: a disconnect waits for a starting gateway that only another one has met") {
+  host origin{'a'}, third{'b'}, starting{'c'};
+  browser ada{starting};
+  ada.join("room", "ada");
+  origin.meet(third);
+  third.list_peers(
+      {{origin.logic->name, "a"}, {.name = starting.logic->name, .node = "c", .open = false}});
+  std::vector<std::string> unconfirmed{"no result"};
+  origin.logic->disconnect_key("ada", [&](const auto& nodes) { unconfirmed = nodes; });
+  origin.deliver_to(third);
+  third.deliver_to(origin);
+  const bool is_in_time = GENERATE(true, false);
+  origin.advance(is_in_time ? 2s : 5s);
+  CHECK(unconfirmed == std::vector<std::string>{is_in_time ? "no result" : "c"});
+  origin.meet(starting);
+  origin.deliver_to(starting);
+  starting.deliver_to(origin);
+  CHECK(unconfirmed.empty() == is_in_time);
+  CHECK(ada.closed);
+}
+
+TEST_CASE("stalls: a lease is not denied before an introduced gateway has been asked") {
+  host a{'a'}, starting{'c'};
+  a.finds_leases = starting.finds_leases = false;
+  unsigned status = 0;
+  a.logic->leases->change(to_string(lease{0, first_lease_number + 1, 7}), false, {}, grant::all(),
+                          [&](const http_reply& x) { status = x.status; });
+  a.logic->on_message(msg::encode("third", msg::introduction{starting.logic->name, "c"}));
+  a.advance(2s);
+  CHECK(status == 0);
+  a.meet(starting);
+  a.advance(1s);
+  a.deliver_to(starting);
+  starting.deliver_to(a);
+  CHECK(status == 404);
+}
+
+TEST_CASE("stalls: a gateway that drains waits until its peers have heard of it") {
+  host a{'a'}, b{'b'};
+  a.meet(b);
+  a.logic->retire(true);
+  a.deliver_to(b);
+  CHECK(a.logic->waits_for_peers());
+  SECTION("the peer responds") { b.deliver_to(a); }
+  SECTION("the link is lost") { a.logic->on_link_lost("b"); }
+  CHECK_FALSE(a.logic->waits_for_peers());
+}
+
 TEST_CASE("stalls: a disconnect holds on a gateway that hears of a drain late") {
   host origin{'a'}, draining{'b'}, next{'c'};
   origin.meet(draining);
@@ -73,6 +138,7 @@ TEST_CASE("stalls: a lease stays in a stop until the other gateways show its suc
     a.advance(100ms);
   }
   CHECK(a.untracks == 0);
+  CHECK(a.logic->max_stop_time() == 10s);
   CHECK(a.logic->waits_for_peers());
   SECTION("it is shown") { a.logic->on_message(msg::encode(b.logic->name, msg::shows_reply{{1}})); }
   SECTION("the link is lost") { a.logic->on_link_lost("b"); }

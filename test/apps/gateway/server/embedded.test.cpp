@@ -275,6 +275,27 @@ TEST_CASE_METHOD(host_program,
   for (int n = 0; n < 200; ++n) REQUIRE(ada.hears({("\"n\":" + std::to_string(n) + ",").c_str()}));
 }
 
+TEST_CASE_METHOD(host_program, "embedded: a disconnect may hold a lock that a handler takes",
+                 "[gateway]") {
+  std::mutex users;
+  std::atomic<bool> has_departed{false};
+  options.departed = [&](std::uint64_t, std::string_view) {
+    const std::lock_guard guard(users);
+    has_departed = true;
+  };
+  page ada(start(), "");
+  ada.push("room", "phx_join", R"({"key":"ada"})");
+  REQUIRE(ada.hears({"presence_state", "ada"}));
+  {
+    // If each call waited for the gateway until a timeout, this would take hours.
+    const std::lock_guard guard(users);
+    for (int i = 0; i < 1000; ++i) REQUIRE(!server->disconnect("ada"));
+  }
+  CHECK(ada.hears({"phx_close"}));
+  server->stop();
+  CHECK(has_departed);
+}
+
 TEST_CASE_METHOD(host_program, "embedded: a gateway whose tracker has exited sends everybody away",
                  "[gateway]") {
   const auto& where = start();

@@ -1,6 +1,6 @@
 // Handlers that answer late or never, and tokens that change while they decide.
-#include "test/catch.hpp"
 #include "test/apps/gateway/engine_rig.hpp"
+#include "test/catch.hpp"
 
 namespace rig {
 
@@ -52,12 +52,36 @@ TEST_CASE_METHOD(slow_application,
   browser ada{a, {.asks_events = true}}, bob{b};
   for (auto* x : {&ada, &bob}) x->join("room");
   ada.push("room", "said");
-  a.logic->retire(true);
-  SECTION("at the timeout") { a.advance(10s); }
-  SECTION("at the exit") { a.logic->say_bye(); }
+  SECTION("it has timed out before") {
+    a.advance(10s);
+    a.logic->retire(true);
+  }
+  SECTION("it is open") {
+    a.logic->retire(true);
+    SECTION("at the timeout") { a.advance(10s); }
+    SECTION("at the exit") { a.logic->say_bye(); }
+  }
   a.deliver_to(b);
   b.advance(1s);
   CHECK(bob.count("phx_missed") >= 1);
+}
+
+TEST_CASE_METHOD(slow_application, "handlers: an exit reports the passed part of an open batch") {
+  host b{'b'};
+  a.meet(b);
+  browser bob{b};
+  bob.join("room");
+  grant ada;
+  ada.subject = "ada";
+  a.logic->access.check_events(ada, {{news("room", 1)[0]}, {news("hall", 1)[0]}},
+                               [](const auto&, const auto&) { FAIL("the batch is not open"); });
+  asked.at(0).pass();
+  a.settle();
+  a.logic->say_bye();
+  a.deliver_to(b);
+  b.advance(1s);
+  CHECK(bob.count("phx_missed") >= 1);
+  CHECK(a.logic->count.broadcasts_dropped == 2);
 }
 
 TEST_CASE_METHOD(slow_application, "handlers: a verdict on an earlier token is not the last one") {
@@ -83,7 +107,7 @@ TEST_CASE_METHOD(slow_application, "handlers: a verdict on an earlier token is n
     pass(1);
     const bool renews_again = GENERATE(false, true);
     if (renews_again) renew("guest");
-    asked.at(2).refuse("no");
+    asked.at(2).refuse(GENERATE(as<std::string>{}, "no", "internal", "overloaded", "timed_out"));
     a.settle();
     CHECK(ada.count(renews_again ? "phx_error" : "phx_close") == 1);
   }

@@ -1,0 +1,22 @@
+// What the CLI needs of a server beyond its public interface.
+#pragma once
+
+#include "rollcall/gateway.hpp"
+
+#include <functional>
+#include <optional>
+#include <string>
+
+namespace rollcall::gateway {
+
+struct server_access {
+  using task = std::function<void()>;
+
+  /// Does what `server::remove` does, or without a topic `server::disconnect`. Unless it returns an
+  /// error, it first calls `on_accepted`. The task that this returns runs in the gateway's thread,
+  /// when the other gateways have confirmed the request or are overdue.
+  static caf::error expel(server&, const std::optional<std::string>& topic, const std::string& key,
+                          const std::function<task()>& on_accepted = nullptr);
+};
+
+} // namespace rollcall::gateway
