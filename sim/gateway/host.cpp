@@ -202,6 +202,7 @@ void gateway_host::end(bool graceful) {
   stage_.nodes.listen(node_, nullptr);
   if (graceful) stage_.nodes.untrack(node_, gateway_topic, name_);
   stage_.nodes.stop(node_, graceful);
+  if (graceful && !draining_) stage_.bye_arrives = stage_.now() + 2 * stage_.nodes.weather.delay;
   stage_.owners.stop(node_name_);
   stage_.exited.insert(name_);
   stage_.hosts[static_cast<std::size_t>(node_)] = nullptr;

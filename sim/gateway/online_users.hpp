@@ -12,6 +12,12 @@ namespace rollcall::sim::gateways {
 
 class online_users {
 public:
+  /// The user has sent a join, which may replace its former presence before any reply arrives.
+  void joins(const std::string& topic, const std::string& key, const std::string& gateway) {
+    auto& x = all_[topic][key];
+    x.homes.insert(gateway);
+    x.joining.insert(gateway);
+  }
   /// The user has been told that it is tracked on that gateway, which runs on `node`.
   void tracked(const std::string& topic, const std::string& key, const std::string& gateway,
                int node, const link_stall& stall, instant now) {
@@ -23,6 +29,7 @@ public:
     x.node = node;
     x.heard = heard;
     x.homes.insert(gateway);
+    x.joining.clear();
     const auto drain = drains_.find(gateway);
     x.until = drain == drains_.end() ? instant::max() : drain->second;
     x.gateway = gateway;
@@ -47,8 +54,10 @@ public:
   void stops(const std::string& gateway, instant now) {
     drains(gateway, now);
     for (auto& [topic, users] : all_)
-      for (auto& [key, x] : users)
+      for (auto& [key, x] : users) {
         if (x.homes.contains(gateway)) x.since = std::max(x.since, x.heard);
+        if (x.joining.contains(gateway)) x.until = std::min(x.until, now);
+      }
   }
 
   /// Returns a user who has been online for `lag`, and whom `shows` denies; empty if there is none.
@@ -65,8 +74,9 @@ private:
     instant since{0}, until{0};
     std::string gateway;
     int node = -1;
-    instant heard{0};              ///< from when on all nodes can hear of its last join
-    std::set<std::string> homes{}; ///< all gateways that have tracked it
+    instant heard{0};                ///< from when on all nodes can hear of its last join
+    std::set<std::string> homes{};   ///< all gateways that may have tracked it
+    std::set<std::string> joining{}; ///< those since it was last told of a track
   };
   std::map<std::string, std::map<std::string, stay>> all_; ///< by topic and key
   std::map<std::string, instant> drains_;                  ///< by gateway

@@ -191,6 +191,7 @@ void page::leave(const std::string& topic) {
 
 void page::join(const std::string& topic, channel& x) {
   ++joins_;
+  stage_.online.joins(topic, key_, connection_->home()->name());
   x.state = phase::joining;
   x.join_ref = next_ref();
   x.track_ref.clear();

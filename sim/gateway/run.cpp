@@ -156,7 +156,8 @@ private:
   /// `cut_off`: for so long it reaches no peer, and a raised `alone_after` keeps it waiting.
   void start(int n, instant cut_off = 0ms) {
     auto& slot = stage_.hosts[static_cast<std::size_t>(n)];
-    if (slot) return stage_.after(50ms, [=, this] { start(n, cut_off); }); // it is still stopping
+    if (slot || stage_.now() < stage_.bye_arrives)
+      return stage_.after(50ms, [=, this] { start(n, cut_off); }); // it is still stopping
     auto options = options_;
     options.alone_after += cut_off;
     slot = all_hosts_.emplace_back(std::make_shared<gateway_host>(stage_, n, options, capacity_));

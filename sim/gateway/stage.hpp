@@ -96,7 +96,9 @@ struct stage {
   std::vector<std::string> users; ///< the keys of the pages
   bool has_stalls = false;        ///< in this run, one link at a time stalls
   bool skips_drains = false;      ///< in this run, some gateways stop without a drain
-  link_stall stall;               ///< the latest one
+  /// A stopping node waits until its bye has arrived, so no successor starts before this time.
+  instant bye_arrives{0};
+  link_stall stall; ///< the latest one
   online_users online;
   owner_log<std::string> owners;
   std::map<std::string, instant> admitted_at; ///< by the application, for each `ticket` of a join
