@@ -44,12 +44,20 @@ std::function<actors::start_progress()> actors::make_start_check(tracker t, clus
     const auto is_self = [&](const cluster::peer_contact& x) {
       return x.name.empty() && x.address == node.advertise();
     };
+    const bool has_stopped_peer =
+        snapshot && std::ranges::any_of(snapshot->peers, &cluster::peer_contact::is_port_closed);
+    const auto is_no_running_peer = [&](const cluster::peer_contact& x) {
+      // A seed's host name has an entry of its own, beside those of its addresses.
+      const bool is_host_name =
+          x.name.empty() && x.state == cluster::contact_state::unreachable && x.reason.empty();
+      return is_self(x) || x.is_port_closed || (is_host_name && has_stopped_peer);
+    };
     auto verdict = find_missing(rules, home, snapshot, state);
     ready = verdict.ready();
     if (ready && home.node().get() == &state) home.set_ready(alone_after);
     return {std::move(verdict.missing), verdict.cause == cluster::obstacle::peers,
             verdict.cause == cluster::obstacle::configuration,
-            snapshot && std::ranges::all_of(snapshot->peers, is_self)};
+            snapshot && std::ranges::all_of(snapshot->peers, is_no_running_peer)};
   };
 }
 

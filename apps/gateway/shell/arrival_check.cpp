@@ -3,7 +3,6 @@
 #include "rollcall/detail/drained.hpp"
 
 #include <algorithm>
-#include <system_error>
 #include <utility>
 
 namespace rollcall::gateway {
@@ -18,20 +17,6 @@ bool hears_a_peer(const tracker& t) {
   return all && std::ranges::any_of(*all, [&](const replica_state& x) {
            return x.up && x.id.name != t.node_name();
          });
-}
-
-/// Returns true if the hosts of the peers say that no node runs there. A client would then find no
-/// better gateway.
-bool are_all_stopped(const std::vector<cluster_peer>& peers) {
-  const auto refusal = std::make_error_code(std::errc::connection_refused).message();
-  const auto is_stopped = [&](const cluster_peer& x) {
-    return x.reason.find(refusal) != std::string::npos;
-  };
-  const auto may_run = [&](const cluster_peer& x) {
-    return x.state == peer_state::up || x.state == peer_state::handshaking
-           || (x.code != errc::none && !is_stopped(x));
-  };
-  return std::ranges::any_of(peers, is_stopped) && std::ranges::none_of(peers, may_run);
 }
 
 } // namespace
@@ -50,7 +35,7 @@ std::string arrival_check::advance(const tracker& gateways) {
   if (!what.empty()) {
     stage_ = knows_peers && hears_a_peer(tracker_) ? start_stage::linked : start_stage::alone;
     if (auto all = cluster_.peers()) peers_ = std::move(*all);
-    if (is_sole_seed || are_all_stopped(peers_)) stage_ = start_stage::sole_seed;
+    if (is_sole_seed) stage_ = start_stage::sole_seed;
     if (is_misconfigured) stage_ = start_stage::misconfigured;
     return what;
   }

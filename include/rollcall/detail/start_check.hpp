@@ -13,7 +13,7 @@ struct start_progress {
   std::string missing;           ///< Empty once the node is ready.
   bool knows_peers = false;      ///< The node does not expect to hear of further peers.
   bool is_misconfigured = false; ///< Waiting does not help.
-  bool is_sole_seed = false;     ///< It knows no seed or peer but itself.
+  bool is_sole_seed = false;     ///< All other seeds and peers, if any, refuse the connection.
 };
 
 /// Returns a function that does what `ready_check::missing` does, for one thread at a time.

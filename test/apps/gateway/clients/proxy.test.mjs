@@ -159,7 +159,7 @@ test("with tokens the rate is that of the user", async t => {
 })
 
 test("a client that sends the gateway's own URL as its origin, as React Native does, needs the manual's option", async t => {
-  const page = readFileSync(process.env.ROLLCALL_DOCS + "/authentication.md", "utf8")
+  const page = readFileSync(process.env.ROLLCALL_DOCS + "/web/authentication.md", "utf8")
   const [, host, origin] = page.match(/React Native[^]*?`wss:\/\/(\S+)`[^]*?`--origin (\S+)`/)
   for (const [args, status] of [[[], 403], [["--origin", origin], 101]]) {
     const a = await gateway(...args)
