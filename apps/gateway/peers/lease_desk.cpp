@@ -473,10 +473,12 @@ bool lease_desk::pass_on(const std::string& name, handover way) {
   out.close(']').close('}');
   // Rendezvous hashing spreads the leases. Two gateways that pass on the same lease, because an
   // acknowledgment was lost, choose the same heir. A repeat keeps its heir, which may have the
-  // lease already.
+  // lease already. A gateway from which the lease came is the last choice: it may be stopping, and
+  // the two would take each other's presence for the successor.
   if (std::ranges::find(heirs, way.heir) == heirs.end())
-    way.heir = std::ranges::max(
-        heirs, {}, [&](const std::string& heir) { return std::hash<std::string>{}(heir + name); });
+    way.heir = std::ranges::max(heirs, {}, [&](const std::string& heir) {
+      return std::pair{!x.came_through.contains(heir), std::hash<std::string>{}(heir + name)};
+    });
   if (!relay::fits(way.heir, out.text(), context_.env.peers().max_bytes())) return false;
   way.entry = others_.send_lease(way.heir, out.text());
   x.local.reset();

@@ -246,7 +246,8 @@ void session::on(broadcast& x) {
   table_.events_.send_client_event(x.topic, x.tail, x.to_sender ? nullptr : this);
 }
 
-void session::answered(channel_id channel, std::uint64_t number, const answer::outcome& how, decider by) {
+void session::answered(channel_id channel, std::uint64_t number, const answer::outcome& how,
+                       decider by) {
   carry_out(client_.answered(channel, number, how, context_.env.now(), by));
 }
 
