@@ -3,8 +3,8 @@
 #include "actors/basics/notices.hpp"
 #include "actors/shard/clock.hpp"
 #include "base/encoding.hpp"
-#include "rollcall/detail/caf_system.hpp"
 #include "cluster/runtime/wake_batch.hpp"
+#include "rollcall/detail/caf_system.hpp"
 
 #include <algorithm>
 #include <memory>

@@ -251,7 +251,7 @@ private:
   // Its state.
   std::shared_ptr<shard_memory> memory_;     ///< The driver, monitors, leases and subscriptions.
   const cluster::gossip* machine_ = nullptr; ///< Is set from `start` to `on_exit`.
-  tracker_stats counters_;                 ///< What the shard itself counts in this incarnation.
+  tracker_stats counters_;                   ///< What the shard itself counts in this incarnation.
 
   // Work that waits.
   track_batch batch_;
