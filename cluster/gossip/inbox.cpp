@@ -17,6 +17,16 @@ bool fits_a_batch(const arrival& x) {
   return x.what == arrival::kind::messages || is_frame(x, frame_kind::heartbeat);
 }
 
+bool has_changes_of_one_peer(const std::list<arrival>& all) {
+  const std::string* source = nullptr;
+  for (const auto& x : all) {
+    if (x.what != arrival::kind::frame || (fits_a_batch(x) && !peek_deltas(x.bytes))) continue;
+    if (source != nullptr && *source != x.from) return false;
+    source = &x.from;
+  }
+  return true;
+}
+
 stamped_message take_messages(arrival& x) {
   return {{}, std::move(x.bytes), std::move(x.stamp), 0, {}, x.at};
 }
@@ -96,6 +106,7 @@ void inbox::take_together(const driver& shard) {
   frame_batch batch;
   std::set<std::string_view> paused;
   split_links_.clear();
+  has_one_source_ = has_changes_of_one_peer(waiting_);
   for (auto next = waiting_.begin(); next != waiting_.end();) {
     if (!fits_a_batch(*next)) commit(shard, batch, began);
     // A bye removes all presences of its node, so it waits for the messages as a leave does.
@@ -123,7 +134,7 @@ bool inbox::add_to_batch(const driver& shard, frame_batch& batch, arrival& x, in
   frame_in how{.defers_leaves = true};
   if (order_.holds(x.from))
     how.has_message = [this, &x](std::string_view topic) { return order_.holds(x.from, topic); };
-  else
+  else if (has_one_source_) // Otherwise a join of the key may still come from another peer.
     how.only_leaves = batch.has_join_of_key();
   if (batch.add(take(shard, x, std::move(how)))) return true;
   if (began >= splits_end_) splits_began_ = began;

@@ -88,6 +88,7 @@ private:
   bool is_urgent_ = false;
   std::set<std::string> split_links_; ///< The rest of their batch waits for their messages.
   bool defers_leaves_ = false;
+  bool has_one_source_ = false; ///< Only one peer has changes in this batch.
 };
 
 } // namespace rollcall::cluster

@@ -207,6 +207,21 @@ TEST_CASE("inbox: a leave that waits for nothing is not deferred") {
   CHECK(x.deferred == 0);
 }
 
+TEST_CASE("inbox: a leave follows a later join of its key on another peer in its batch") {
+  late_receiver x;
+  gossip third{c, {.flush_interval = 0ms}, 0ms, 1500ms};
+  const auto send = [&](const event& change) {
+    for (const auto& frame : third.step(change, x.now).frames)
+      x.input.add({{arrival::kind::frame, x.now, "c", *frame.bytes}});
+  };
+  send(link_up{"a"});
+  send(frame_in{heartbeat_of(x.here.self())});
+  x.take(0ms);
+  x.untrack("ada");
+  send(op_track{"t", "ada", 1, empty_meta});
+  CHECK(x.take() == "[+ada][-ada:untracked]");
+}
+
 TEST_CASE("inbox: leaves that take several frames are held only if a join follows") {
   const bool has_join = GENERATE(false, true);
   tracker_options options{.flush_interval = 1s};
