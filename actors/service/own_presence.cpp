@@ -32,8 +32,9 @@ public:
 
   void set(plan::listing wanted) {
     ++calls_;
-    // A meta that the shard would reject must not replace one that waits.
-    if (tracker_.running())
+    // A meta that the shard would reject must not replace one that waits. The plan must see each
+    // claim, because a later `set` inherits it.
+    if (tracker_.running() && !wanted.is_claim)
       if (const auto code = check_meta(tracker_.options().limits, wanted.data); code != errc::none)
         return reject_later(make_error(code, wanted.data.why_text()));
     carry_out(plan_.set(std::move(wanted)));

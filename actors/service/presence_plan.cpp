@@ -25,7 +25,7 @@ presence_plan::actions presence_plan::set(listing wanted) {
   known->inherits_claim = &*known == goal() && known->wanted.is_claim && !wanted.is_claim;
   if (known->inherits_claim) wanted.is_claim = true;
   auto& here = *std::rotate(known, known + 1, places_.end());
-  here.superseded.reset();
+  if (here.next != operation::join) here.superseded.reset();
   if (here.is_due && here.next == operation::update) here.superseded = std::move(here.wanted.data);
   const bool changes_kind = here.wanted.is_claim != wanted.is_claim;
   if (changes_kind) here.may_have_other_kind = true;
@@ -56,6 +56,7 @@ presence_plan::actions presence_plan::finish(std::uint64_t number, outcome resul
   } else if (here->next == operation::leave) {
     places_.erase(here);
   } else if (result == outcome::done) {
+    if (here->next == operation::join) here->superseded.reset();
     here->next = operation::update;
     here->may_have_other_kind = false;
     here->listed_as_claim = here->wanted.is_claim;

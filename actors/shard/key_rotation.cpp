@@ -39,6 +39,7 @@ key_rotation::topic_index* key_rotation::index_of(const crdt::presence_table& ta
   }
   for (const auto one : table.unlisted(topic)) // Their leaves are still to come.
     if (one.topic() == topic) index.add(one);
+  presences_ += index.presences;
   return &index;
 }
 
@@ -49,6 +50,7 @@ void key_rotation::update(const crdt::presence_table& table, const crdt::changes
     const auto found = topics_.find(one.topic());
     if (found == topics_.end()) continue;
     change.join ? found->second.add(one) : found->second.remove(one);
+    change.join ? ++presences_ : --presences_;
     if (found->second.presences == 0 && table.count(one.topic()) == 0) topics_.erase(found);
   }
 }

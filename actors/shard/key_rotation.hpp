@@ -35,7 +35,12 @@ public:
                                   const node_filter& is_usable, const key_set& tried);
   void update(const crdt::presence_table&, const crdt::changes&);
   /// Call it when presences have changed their replica without a report.
-  void clear() noexcept { topics_.clear(); }
+  void clear() noexcept {
+    topics_.clear();
+    presences_ = 0;
+  }
+  /// Returns an estimate of the heap memory in use, for short keys.
+  std::size_t memory_bytes() const noexcept { return 320 * topics_.size() + 80 * presences_; }
 
 private:
   struct topic_index {
@@ -52,6 +57,7 @@ private:
   topic_index* index_of(const crdt::presence_table&, const std::string& topic);
 
   std::uint64_t offset_;
+  std::size_t presences_ = 0; ///< The sum over all topics.
   std::map<std::string, topic_index, std::less<>> topics_;
 };
 

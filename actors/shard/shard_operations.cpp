@@ -343,7 +343,8 @@ tracker_stats shard::stats() const {
 
 std::size_t shard::memory_bytes() const noexcept {
   return table().memory_bytes() + memory_->monitors.memory_bytes() + memory_->leases.memory_bytes()
-         + memory_->recorder.memory_bytes() + dispatcher_->memory_bytes();
+         + memory_->recorder.memory_bytes() + dispatcher_->memory_bytes()
+         + (topic_asks_ ? topic_asks_->memory_bytes() : 0);
 }
 
 // -- dispatch, resolve and sync ---------------------------------------------------------

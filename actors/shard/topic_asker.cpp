@@ -198,10 +198,11 @@ void topic_asker::ask_next_key(const std::shared_ptr<node_keys>& node) {
   const auto& key = node->keys[node->asked];
   const auto bytes =
       header_bytes + request.attempt.topic.size() + key.size() + request.bytes.size();
-  // The other half of the link's backlog is left for other requests and dispatches.
-  const auto window = shard_.tracker.options().limits.max_dispatch_backlog / 2;
-  node->awaits_reply =
-      !node->is_local && node->open_bytes != 0 && node->open_bytes + bytes > window;
+  // Requests that exceed the link's backlog take half of it at a time, and leave the rest to
+  // others.
+  const auto backlog = shard_.tracker.options().limits.max_dispatch_backlog;
+  node->awaits_reply = !node->is_local && bytes * node->keys.size() > backlog
+                       && node->open_bytes != 0 && node->open_bytes + bytes > backlog / 2;
   if (node->awaits_reply) return;
   --unasked_keys_;
   if (++node->asked != node->keys.size()) unasked_.push_back(node);

@@ -38,6 +38,7 @@ public:
   void expire();
   /// Ends the requests that no key has at the moment. Call it when the shard exits.
   void close();
+  std::size_t memory_bytes() const noexcept { return rotation_.memory_bytes(); }
 
 private:
   /// Begins a request, or ends it with that error.

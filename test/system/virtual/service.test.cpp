@@ -126,6 +126,33 @@ TEST_CASE_METHOD(team, "ask_all sends a node more than its backlog, also if anot
   CHECK(code(all.at("b9")) == errc::not_delivered);
 }
 
+TEST_CASE_METHOD(team, "ask_all asks all keys at once if they fit the backlog") {
+  hire("b", 20);
+  net.pause("b");
+  const auto large = caf::make_message(std::string(500'000, 'x'));
+  const auto all = on("a").with_timeout(1s).ask_all<std::string>("pool", large).value();
+  CHECK(code(all.at("b9")) == errc::outcome_unknown);
+}
+
+TEST_CASE_METHOD(team, "the statistics count the index of ask_any") {
+  hire("a", 1000);
+  const auto before = on("a").stats()->memory_bytes;
+  REQUIRE(on("a").ask_any<std::string>("pool", caf::make_message("job")));
+  CHECK(on("a").stats()->memory_bytes > before + 1000 * sizeof(std::string));
+}
+
+TEST_CASE_METHOD(team, "own_presence keeps a claim whose rejected meta was replaced at once") {
+  const auto session = [this](caf::event_based_actor* self) -> caf::behavior {
+    const own_presence me{self, on("a")};
+    me.claim("room", "ada", {{"n", std::string(100'000, 'x')}});
+    me.set("room", "ada");
+    return {[](const replaced_msg&) {}};
+  };
+  const std::array both{net.system("a").spawn(session), net.system("a").spawn(session)};
+  net.advance(1s);
+  CHECK(on("b").count("room") == 1);
+}
+
 TEST_CASE_METHOD(team, "ask_all ends with its shard, also for the keys that wait") {
   hire("b", 20);
   net.pause("b");
@@ -147,6 +174,7 @@ TEST_CASE_METHOD(team, "own_presence lists a waiting meta if the later calls are
     me.set("room", "ada");
     return {[me, drains](std::int32_t last) {
       for (int n = 1; n <= last; ++n) me.set("room", "ada", {{"n", n}});
+      if (drains) me.claim("room", "ada");
       if (drains) return me.claim("room", "ada");
       for (const char filler : {'x', 'y'})
         me.set("room", "ada", {{"n", std::string(100'000, filler)}});
