@@ -219,6 +219,7 @@ void gateway_host::end(bool graceful) {
 
 void gateway_host::suspend(instant length) {
   stage_.say(node_name_, "is suspended for " + std::to_string(length.count()) + " ms");
+  stage_.nodes.slow_down(node_, length, {}); // Its shard is then behind, and combines diffs.
   stage_.nodes.pause(node_, length);
   stage_.after(length, in_gateway([] {}));
 }
