@@ -236,7 +236,7 @@ struct gateway_options {
   /// Gets keys that browsers are about to see, many at once, and calls `done` with what to add to
   /// each of their metas. Browsers wait for it, at most for `fetch_timeout`, and get a later
   /// result as an update. It also gets the keys of updates, and those for which it has not
-  /// answered. A key that the result omits has no profile.
+  /// answered. A key that the result omits keeps its profile, and an empty meta clears it.
   std::function<void(const std::vector<std::string>& keys, std::function<void(profiles)> done)>
       fetch;
   millis fetch_timeout{1000};

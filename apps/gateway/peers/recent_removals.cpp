@@ -33,7 +33,7 @@ bool recent_removals::add_to_history(const msg::past_removal& x) {
   if (history_ids_.contains(x.id)) return false;
   if (history_.size() == max_entries) forget_oldest();
   history_.emplace_back(context_.env.now(), x);
-  if (!x.id.empty()) history_ids_.insert(x.id);
+  if (!x.id.empty()) history_ids_.emplace(x.id, context_.env.now());
   schedule_sweep();
   return true;
 }
@@ -45,7 +45,9 @@ void recent_removals::forget_oldest() {
 
 recent_removals::entry* recent_removals::carry_out(const std::string& topic, const std::string& key,
                                                    const std::string& id) {
-  const bool had_session = remove_(topic, key, instant::max());
+  const auto first_copy = history_ids_.find(id);
+  const bool had_session =
+      remove_(topic, key, first_copy != history_ids_.end() ? first_copy->second : instant::max());
   add_to_history({{topic, key}, {}, id});
   auto* found = remember(topic, key);
   if (found == nullptr) return nullptr;

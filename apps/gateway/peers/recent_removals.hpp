@@ -24,7 +24,6 @@
 #include <functional>
 #include <map>
 #include <optional>
-#include <set>
 #include <string>
 #include <string_view>
 #include <utility>
@@ -120,7 +119,7 @@ private:
   std::map<std::string, movers> moving_;                      ///< by gateway
   std::deque<std::pair<instant, std::uint32_t>> departures_;  ///< with the hashes, oldest first
   std::deque<std::pair<instant, msg::past_removal>> history_; ///< of `meeting_time`, by arrival
-  std::set<std::string> history_ids_;
+  std::map<std::string, instant> history_ids_;                ///< with their arrivals
   timer sweep_timer_;
 };
 

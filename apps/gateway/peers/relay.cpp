@@ -173,7 +173,7 @@ void relay::send_batch(const std::string& name, peer& x) {
 }
 
 void relay::on_ack(const std::string& from, peer& x, const msg::ack& ack) {
-  x.owes_ack = false;
+  if (ack.delivered == x.acknowledged) x.owes_ack = false;
   if (ack.delivered <= x.acknowledged || ack.delivered > last_) return;
   x.acknowledged = ack.delivered;
   x.acknowledged_at = context_.env.now();
@@ -182,6 +182,8 @@ void relay::on_ack(const std::string& from, peer& x, const msg::ack& ack) {
   x.resend_delay = first_resend_delay;
   x.resend_at = context_.env.now() + x.resend_delay;
   send_pending(from, x);
+  // An acknowledgment of entries may have left before `confirm_links` asked for one.
+  if (x.owes_ack && x.acknowledged == last_) send_batch(from, x);
   trim_log();
   notify_waiters();
 }
@@ -285,6 +287,8 @@ void relay::confirm_links() {
 }
 
 void relay::say_bye() {
+  for (auto& x : waiters_) x.deadline = context_.env.now();
+  notify_waiters();
   for (const auto& [name, x] : peers_)
     if (x.up) msg::send(context_, name, msg::bye{last_});
 }

@@ -92,13 +92,12 @@ void room_profiles::learn(const std::string& key, const profiles& found,
                           std::uint64_t request_number) {
   auto& newest = answered_by_[key];
   if (request_number < newest) return;
-  const bool is_first_answer = std::exchange(newest, request_number) != request_number;
+  newest = request_number;
   unanswered_.keys.erase(key);
   const auto [mine, is_new] = known_.try_emplace(key);
   const auto theirs = found.find(key);
   auto profile = mine->second;
   if (theirs != found.end() && theirs->second.valid()) profile = theirs->second;
-  if (theirs == found.end() && is_first_answer) profile = {};
   if (std::exchange(mine->second, profile) != profile || is_new) changed_.insert(key);
 }
 

@@ -77,7 +77,10 @@ void add_handler(const std::string& name, test_link& test, web::gateway_options&
       const std::vector<rollcall::meta_value> list(keys.begin(), keys.end());
       test.call("fetch", {{"keys", list}}, [done](meta_view names) {
         web::profiles found;
-        for (const auto [key, value] : names) found[std::string{key}] = {{"name", text(value)}};
+        for (const auto [key, value] : names) {
+          auto& profile = found[std::string{key}];
+          if (!text(value).empty()) profile = {{"name", text(value)}};
+        }
         if (!found.empty()) done(found);
       });
     };

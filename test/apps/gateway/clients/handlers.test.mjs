@@ -213,6 +213,10 @@ for (const how of ["late", "only when it is asked again"])
     const second = await tab(t, a, "realtime:1", { key: "bob" })
     await show("Rob", "Rob")
     delete names.bob
+    const third = await tab(t, a, "realtime:1", { key: "bob" })
+    await show("Rob", "Rob", "Rob")
+    third.socket.disconnect()
+    names.bob = ""
     const { ref } = (await push(second.channel, "update", {})).ok
     await show("nameless", "nameless")
     await until(() => metas(ada.presence, "bob").some(x => x.phx_ref === ref), "the ref of the reply")

@@ -107,6 +107,41 @@ TEST_CASE("stalls: a gateway that drains waits until its peers have heard of it"
   CHECK_FALSE(a.logic->waits_for_peers());
 }
 
+TEST_CASE("stalls: an earlier acknowledgment does not confirm a drain") {
+  host a{'a'}, b{'b'};
+  a.meet(b);
+  a.logic->disconnect_key("ada");
+  a.deliver_to(b);
+  a.logic->retire(true);
+  b.deliver_to(a);
+  CHECK(a.logic->waits_for_peers());
+  a.deliver_to(b);
+  b.deliver_to(a);
+  CHECK_FALSE(a.logic->waits_for_peers());
+}
+
+TEST_CASE("stalls: a stop names the gateways that have not confirmed a disconnect") {
+  host a{'a'}, b{'b'};
+  a.meet(b);
+  std::vector<std::string> unconfirmed;
+  a.logic->disconnect_key("ada", [&](const auto& nodes) { unconfirmed = nodes; });
+  a.logic->say_bye();
+  CHECK(unconfirmed == std::vector<std::string>{"b"});
+}
+
+TEST_CASE("stalls: the log spares a rejoin if another gateway has forwarded the removal") {
+  host origin{'a'}, starting{'c'};
+  origin.meet(starting);
+  const auto id = origin.logic->others->next_entry_id();
+  origin.logic->remove_key("room", "ada");
+  starting.logic->on_message(msg::encode("third", msg::past_removal{{"room", "ada"}, {}, id}));
+  starting.advance(1s);
+  browser after{starting};
+  after.join("room", "ada");
+  origin.deliver_to(starting);
+  CHECK(after.count("phx_close") == 0);
+}
+
 TEST_CASE("stalls: a disconnect holds on a gateway that hears of a drain late") {
   host origin{'a'}, draining{'b'}, next{'c'};
   origin.meet(draining);
