@@ -17,7 +17,8 @@ int main() {
 
   rollcall::config cfg;
   caf::actor_system system{cfg};
-  const rollcall::scoped_tracker guests{must(rollcall::start_tracker(system, {}, {}))};
+  const rollcall::scoped_tracker guests{
+      must(rollcall::start_tracker(system, {}, {.name = "guests"}))};
   gateway::gateway_options options;
   options.http = "127.0.0.1:0";
   options.origins = {"https://example.org"};

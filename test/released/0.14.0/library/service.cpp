@@ -35,7 +35,11 @@ caf::behavior worker(caf::event_based_actor* self, const tracker& jobs, const st
           [seen](const replaced_msg& /*lost*/) { ++seen->replaced; }};
 }
 
+#if CAF_MAJOR_VERSION == 0
+using watcher_actor = caf::typed_actor<caf::reacts_to<diff_msg>>;
+#else
 using watcher_actor = caf::typed_actor<caf::result<void>(diff_msg)>;
+#endif
 
 watcher_actor::behavior_type watcher(watcher_actor::pointer self, const tracker_actor& jobs,
                                      counts* seen) {
