@@ -173,7 +173,7 @@ void relay::send_batch(const std::string& name, peer& x) {
 }
 
 void relay::on_ack(const std::string& from, peer& x, const msg::ack& ack) {
-  if (ack.delivered == x.acknowledged) x.owes_ack = false;
+  if (ack.delivered == x.acknowledged || ack.delivered > x.owes_ack_after) x.owes_ack_after.reset();
   if (ack.delivered <= x.acknowledged || ack.delivered > last_) return;
   x.acknowledged = ack.delivered;
   x.acknowledged_at = context_.env.now();
@@ -183,7 +183,7 @@ void relay::on_ack(const std::string& from, peer& x, const msg::ack& ack) {
   x.resend_at = context_.env.now() + x.resend_delay;
   send_pending(from, x);
   // An acknowledgment of entries may have left before `confirm_links` asked for one.
-  if (x.owes_ack && x.acknowledged == last_) send_batch(from, x);
+  if (x.owes_ack_after && x.acknowledged == last_) send_batch(from, x);
   trim_log();
   notify_waiters();
 }
@@ -274,14 +274,14 @@ bool relay::has_unconfirmed() const {
   return std::any_of(peers_.begin(), peers_.end(), [&](const auto& one) {
     const peer& x = one.second;
     if (x.is_introduced()) return x.linked;
-    return x.active && x.up && (x.oldest_needed() <= last_ || (x.owes_ack && x.linked));
+    return x.active && x.up && (x.oldest_needed() <= last_ || (x.owes_ack_after && x.linked));
   });
 }
 
 void relay::confirm_links() {
   for (auto& [name, x] : peers_) {
     if (!x.active || !x.up) continue;
-    x.owes_ack = true;
+    x.owes_ack_after = x.sent;
     send_batch(name, x);
   }
 }

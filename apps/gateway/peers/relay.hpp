@@ -109,15 +109,15 @@ private:
   };
   struct peer {
     std::string node;
-    bool listed = false;   ///< the cluster knows it, though it may be down
-    bool up = false;       ///< messages can be addressed to it
-    bool met = false;      ///< it has been up
-    bool active = false;   ///< the log is kept for it
-    bool expected = false; ///< it may have published entries that have not arrived
-    bool stopped = false;  ///< it has said bye
-    bool crashed = false;  ///< its node has restarted without it
-    bool owes_ack = false; ///< see `confirm_links`
-    bool linked = true;    ///< false from the loss of the link to its node until that is back
+    bool listed = false;                  ///< the cluster knows it, though it may be down
+    bool up = false;                      ///< messages can be addressed to it
+    bool met = false;                     ///< it has been up
+    bool active = false;                  ///< the log is kept for it
+    bool expected = false;                ///< it may have published entries that have not arrived
+    bool stopped = false;                 ///< it has said bye
+    bool crashed = false;                 ///< its node has restarted without it
+    std::optional<number> owes_ack_after; ///< `sent` at the call of `confirm_links`
+    bool linked = true; ///< false from the loss of the link to its node until that is back
     rollcall::incarnation incarnation{}; ///< the newest one under which it was listed
     instant last_seen{};                 ///< when it was last up, or heard
     number first = 1;                    ///< the oldest entry that it can still get
