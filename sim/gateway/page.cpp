@@ -431,7 +431,8 @@ void page::on_event(const channel& x, const gateway::frame& f) {
 
 void page::check_event(std::size_t id, const channel& x) const {
   const auto& event = stage_.events[id];
-  if (event.at > x.admitted_at && !received_.contains(id) && x.told_at < event.at)
+  const bool is_owed = event.at > x.joined_at || event.sent_at > x.admitted_at;
+  if (is_owed && !received_.contains(id) && x.told_at < event.at)
     stage_.fail((event.at > x.joined_at ? "G5: " : "G18: ") + key_ + " has lost event "
                 + std::to_string(id) + ", and was not told");
 }

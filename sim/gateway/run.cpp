@@ -243,7 +243,7 @@ private:
   void publish(const std::string& topic, int count, std::size_t padding = 0) {
     const auto at = pick_gateway(stage_);
     if (!at) return;
-    at->execute([this, at, topic, count, padding] {
+    at->execute([this, at, topic, count, padding, sent_at = stage_.now()] {
       if (at->logic().stopping) return;
       const auto publisher =
           publishers_.try_emplace(at->name(), ++stage_.last_number).first->second;
@@ -254,6 +254,7 @@ private:
         stage_.say(world::name_of(at->node()),
                    ("publishes event " + id).append(" in ").append(topic));
         stage_.events.push_back({topic, at, publisher, stage_.now()});
+        stage_.events.back().sent_at = sent_at;
         events.push_back({topic, gateway::encode_tail(topic, "news",
                                                       R"({"id":)" + id + R"(,"text":")"
                                                           + std::string(padding, 'x') + "\"}")});

@@ -53,6 +53,8 @@ struct published_event {
   std::string sender{};
   std::shared_ptr<gateway_host> sent_to{}, accepted_by{};
   bool rejected = false; ///< the client has been told that it was not sent
+  /// A gateway that is suspended takes an event later than the backend has sent it.
+  instant sent_at = at;
 };
 
 struct stage {
