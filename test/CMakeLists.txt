@@ -181,7 +181,7 @@ if(ROLLCALL_WITH_CAF)
   add_subdirectory(system/keys)
   if(TARGET rollcall_program)
     add_subdirectory(system/process)
-    rollcall_test(process ACTORS FOLDERS system/process apps/program/*
+    rollcall_test(process ACTORS FOLDERS system/process apps/program/* ALONE system/process/input.test.cpp
                   LIBS rollcall_process_harness rollcall_mesh OpenSSL::SSL OpenSSL::Crypto)
     target_sources(test_process PRIVATE system/hostile/member.cpp)
     rollcall_test(guarantees ACTORS FOLDERS system/guarantees LIBS rollcall_process_harness rollcall_actors)

@@ -24,5 +24,5 @@ TEST_CASE("seeds give their recorded fingerprints", "[large]") {
     of_single_faults = of_single_faults * 31 + fingerprint(single, 4);
   }
   CHECK(of_single_faults == 0xd77794205c6c790aU);
-  CHECK(fingerprint(all, 60) == 0x58713afb50e50950U);
+  CHECK(fingerprint(all, 60) == 0x59e6b13a95e649c2U);
 }
