@@ -9,9 +9,9 @@
 #include "actors/tracker/router.hpp"
 #include "actors/tracker/supervisor.hpp"
 #include "actors/values/type_registration.hpp"
+#include "cluster/runtime/system_end.hpp"
 #include "rollcall/detail/caf_system.hpp"
 #include "rollcall/spawn.hpp"
-#include "cluster/runtime/system_end.hpp"
 
 #include <chrono>
 #include <cstdio>

@@ -27,7 +27,7 @@ std::optional<std::string_view> message_codec::write(const caf::message& content
   } catch (const std::exception&) { // An `inspect` of the user may throw.
     return std::nullopt;
   }
-  return std::string_view{static_cast<const char*>(static_cast<void*>(bytes.data())), bytes.size()};
+  return std::string_view{reinterpret_cast<const char*>(bytes.data()), bytes.size()};
 }
 
 #ifdef ROLLCALL_CAF_REUSES_TYPES

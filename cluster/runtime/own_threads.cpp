@@ -1,10 +1,10 @@
 #include "cluster/runtime/own_threads.hpp"
 
 #include "base/platform.hpp"
-#include "rollcall/error.hpp"
 #include "cluster/runtime/exit_barrier.hpp"
 #include "cluster/runtime/simulator.hpp"
 #include "cluster/runtime/timer_queue.hpp"
+#include "rollcall/error.hpp"
 
 #include <caf/actor_clock.hpp>
 

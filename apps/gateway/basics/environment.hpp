@@ -1,5 +1,5 @@
 // Everything that the gateway's logic needs from outside: time, randomness, the tracker and the
-// other gateways. apps/gateway/shell implements it with Asio and CAF, and sim/gateway on virtual time.
+// other gateways. gateway/shell implements it with Asio and CAF, and sim/gateway on virtual time.
 //
 // No operation delivers its result before it returns. Thread-safety: the gateway's thread only.
 #pragma once

@@ -1,4 +1,4 @@
-// An HTTP connection whose response is a stream of server-sent events. apps/gateway/follow decides what
+// An HTTP connection whose response is a stream of server-sent events. gateway/follow decides what
 // it is sent.
 #pragma once
 

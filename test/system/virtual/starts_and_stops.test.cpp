@@ -128,7 +128,7 @@ TEST_CASE("a drain and a stop reach a peer while a direct link replaces the rela
       net.advance(drains ? 3500ms : 100ms);
       CHECK(net.on(peer).count("room") == (drains ? 1 : 0));
       net.advance(1s);
-      CHECK(net.has_traced(peer + " lobby room: -ada@" + leaver + " (node_left)"));
+      CHECK(net.has_traced(fmt::format("{} lobby room: -ada@{} (node_left)", peer, leaver)));
     }
 }
 

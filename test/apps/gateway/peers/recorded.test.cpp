@@ -2,8 +2,8 @@
 // recorded_messages.txt: gateways of all releases must understand each other.
 #include "gateway/peers/lease_desk.hpp"
 #include "gateway/transport/long_poll.hpp"
-#include "test/catch.hpp"
 #include "test/apps/gateway/engine_rig.hpp"
+#include "test/catch.hpp"
 
 #include <boost/json/parse.hpp>
 

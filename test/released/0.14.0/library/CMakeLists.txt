@@ -5,7 +5,6 @@ cmake_minimum_required(VERSION 3.22)
 project(users_of_0_14_0 LANGUAGES CXX)
 find_package(rollcall REQUIRED COMPONENTS ${COMPONENTS})
 enable_testing()
-include_directories(../../0.1.0/library ../../0.3.0/library) # check.hpp, page.hpp
 
 # The shared library must export what the templates of the headers call.
 add_library(objects OBJECT service.cpp)

@@ -1,6 +1,6 @@
 // A gateway whose handler asks what a client may do, and how it is connected.
-#include "check.hpp"
-#include "page.hpp"
+#include "../../0.1.0/library/check.hpp"
+#include "../../0.3.0/library/page.hpp"
 
 #include <caf/all.hpp>
 

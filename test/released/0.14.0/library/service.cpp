@@ -1,5 +1,5 @@
 // A pool of workers that list themselves, are followed and asked, and end with their tracker.
-#include "check.hpp"
+#include "../../0.1.0/library/check.hpp"
 
 #include <caf/all.hpp>
 

@@ -1,5 +1,5 @@
 // A test of three nodes on virtual time, with each kind of fault.
-#include "check.hpp"
+#include "../../0.1.0/library/check.hpp"
 
 #include <caf/all.hpp>
 
