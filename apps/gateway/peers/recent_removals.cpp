@@ -45,9 +45,10 @@ void recent_removals::forget_oldest() {
 
 recent_removals::entry* recent_removals::carry_out(const std::string& topic, const std::string& key,
                                                    const std::string& id) {
+  // The join of a user who is moving may be automatic, so it is not spared.
   const auto first_copy = history_ids_.find(id);
-  const bool had_session =
-      remove_(topic, key, first_copy != history_ids_.end() ? first_copy->second : instant::max());
+  const bool spares = first_copy != history_ids_.end() && moving_until(key) <= context_.env.now();
+  const bool had_session = remove_(topic, key, spares ? first_copy->second : instant::max());
   add_to_history({{topic, key}, {}, id});
   auto* found = remember(topic, key);
   if (found == nullptr) return nullptr;
