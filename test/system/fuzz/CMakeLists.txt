@@ -104,7 +104,7 @@ elseif(ROLLCALL_FUZZ)
   find_package(OpenSSL QUIET)
   find_package(CAF MODULE QUIET)
   if(CAF_FOUND AND OPENSSL_FOUND)
-    foreach(layer runtime cluster/caf actors)
+    foreach(layer cluster/runtime cluster/caf actors)
       add_subdirectory(${PROJECT_SOURCE_DIR}/${layer} ${layer} EXCLUDE_FROM_ALL)
     endforeach()
     foreach(layer runtime caf actors) # optimizing them would take minutes
