@@ -294,7 +294,7 @@ private:
   void begin_order(int n, int s);
   history history_of(int n, int s) const;
   void check_shows(const char* promise, int n, int s, int owner, const history&,
-                   bool allows_late_leaves = false);
+                   bool allows_late_leaves = false, bool is_older = false);
   void follow_order(int n, int s, const cluster::actions&);
   void post(int n, int s, instant when, std::function<void()> task);
   void deliver(int n, int s, const cluster::dispatch_order::released&);

@@ -48,9 +48,14 @@ void world::record_operation(int n, int s, const event& input, const actions& di
   };
   if (const auto* track = std::get_if<op_track>(&input); track != nullptr && did.ref)
     join(*did.ref, track->topic, track->key);
-  if (const auto* many = std::get_if<op_track_many>(&input))
+  if (const auto* many = std::get_if<op_track_many>(&input)) {
+    // In a full shard, leaves that make room take clocks between those of the joins.
+    std::vector<crdt::dot> dots;
+    for (auto d = x.own->clock; d != 0 && dots.size() < did.tracked; --d)
+      if (x.own->at(d) != nullptr) dots.push_back(d);
     for (std::size_t i = 0; i < did.tracked; ++i)
-      join({x.own->id.inc, x.own->clock - did.tracked + i + 1}, many->topic, many->keys[i]);
+      join({x.own->id.inc, dots.at(did.tracked - 1 - i)}, many->topic, many->keys[i]);
+  }
   if (std::holds_alternative<op_update>(input) && did.ref && did.prev_ref)
     owners.update(*did.prev_ref, *did.ref);
 }

@@ -135,6 +135,7 @@ if(TARGET rollcall_sim AND NOT ROLLCALL_SANITIZE)
   add_test(NAME simulation_loads COMMAND rollcall_sim --loads --seeds 50 --from 1)
   add_test(NAME simulation_same_deadline COMMAND rollcall_sim --loads --seed 1231930126)
   add_test(NAME simulation_late_and_lost_responses COMMAND rollcall_sim --seed 754653 --seed 759859)
+  add_test(NAME simulation_leaves_in_pieces COMMAND rollcall_sim --seed 1700017287 --seed 1700034242)
   add_test(NAME simulation_keys COMMAND rollcall_sim --keys --seeds 500 --from 1)
   if(CMAKE_BUILD_TYPE STREQUAL "Release")
     # If a known seed fails, a change broke it. New seeds differ in each run, to find unknown errors.
