@@ -3,7 +3,7 @@
 # was built.
 cmake_minimum_required(VERSION 3.22)
 project(users_of_0_14_0 LANGUAGES CXX)
-find_package(rollcall REQUIRED COMPONENTS ${COMPONENTS})
+find_package(rollcall 0.14 REQUIRED COMPONENTS ${COMPONENTS})
 enable_testing()
 
 # The shared library must export what the templates of the headers call.
