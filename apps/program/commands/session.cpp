@@ -34,9 +34,8 @@ session::session(rollcall::tracker t, cluster_node c, stand_ins& actors, line_ou
 
 void session::take(std::string_view line, bool too_long) {
   ++lines_;
-  out_.follow_held_lines();
   if (too_long) {
-    out_.write(
+    out_.write_after_held(
         error_answer({}, {"too_large", "a line must be at most " + std::to_string(max_line_bytes)
                                            + " bytes long: this one was skipped"}));
     return;
@@ -44,7 +43,7 @@ void session::take(std::string_view line, bool too_long) {
   if (is_blank(line)) return;
   auto parsed = parse_command(line, lines_);
   if (auto* wrong = std::get_if<bad_line>(&parsed)) {
-    out_.write(error_answer(wrong->id, wrong->why));
+    out_.write_after_held(error_answer(wrong->id, wrong->why));
     return;
   }
   const auto& cmd = std::get<command>(parsed);
@@ -57,12 +56,13 @@ void session::take(std::string_view line, bool too_long) {
     const auto meant = nearest_name(cmd.op, names);
     const auto way = meant.empty() ? fmt::format("use one of {}", fmt::join(names, ", "))
                                    : fmt::format("did you mean \"{}\"?", meant);
-    return out_.write(error_answer(cmd.id, {"unknown_op", "unknown op: " + way}));
+    return out_.write_after_held(error_answer(cmd.id, {"unknown_op", "unknown op: " + way}));
   }
   outcome refused;
   try {
     arguments in(cmd);
     if (found != operations().end()) {
+      out_.follow_held_lines(); // An event must not overtake the reply that it outdates.
       refused = (this->*found->second)(in);
     } else {
       bool is_deferred = false;
@@ -70,7 +70,7 @@ void session::take(std::string_view line, bool too_long) {
         is_deferred = true;
         return out_.hold(begin_answer(in).close('}').take());
       });
-      if (!refused && !is_deferred) refused = ok(in);
+      if (!refused && !is_deferred) out_.write_after_held(begin_answer(in).close('}').take());
     }
   } catch (const std::exception& e) { // probably bad_alloc: only this command fails
     refused = refusal{"internal", std::string("the command failed: ") + e.what()};
@@ -78,7 +78,7 @@ void session::take(std::string_view line, bool too_long) {
   if (!refused) return;
   if (refused->code == to_string(errc::limit_reached))
     log_seldom(log_level::warning, refused->code, {{"op", cmd.op}, {"why", refused->message}});
-  out_.write(error_answer(cmd.id, *refused));
+  out_.write_after_held(error_answer(cmd.id, *refused));
 }
 
 session::found_actor session::actor_for(arguments& in) {

@@ -65,8 +65,10 @@ public:
   };
 
   /// Like `write`, but the line is written only after the returned function has been called, or at
-  /// `finish`. Held lines keep their order. Other lines may overtake the last one.
+  /// `finish`. Held lines keep their order. Other lines may overtake them.
   std::function<void()> hold(std::string line);
+  /// Like `write`, but the line follows the held ones. Later lines do not wait for it.
+  void write_after_held(std::string line) { hold(std::move(line))(); }
   /// Makes all later lines wait for those that are held now.
   void follow_held_lines();
 

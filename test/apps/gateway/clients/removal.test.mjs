@@ -1,6 +1,7 @@
 // The backend removes a user from one room, on all gateways.
 import test from "node:test"
 import assert from "node:assert/strict"
+import { createInterface } from "node:readline"
 import { RealtimeClient } from "@supabase/realtime-js"
 import { EventSource } from "eventsource"
 import { LongPoll, Program, WebSocket, connect, freePort, gateway, join, keys, member, metric, push, token, until } from "./harness.mjs"
@@ -154,4 +155,30 @@ test("later lines are carried out while removals wait for a gateway that hangs, 
   }
   assert.deepEqual(replies, [...lines.keys()])
   await bob.hear("phx_close")
+})
+
+test("events pass the replies that wait for a gateway that hangs, but not the reply to a read", async t => {
+  const [a, b] = await linkedPair(t, { args: ["--down-period", "5min"] }), lines = []
+  const ada = await member(a, "hall", "ada")
+  await a.ask("subscribe", { topic: "room" })
+  createInterface({ input: a.child.stdout }).on("line", line => {
+    const x = JSON.parse(line)
+    if (x.ok || x.joins) lines.push(x.ok ? "reply" : x.joins[0]?.key)
+  })
+  b.child.kill("SIGSTOP")
+  try {
+    a.ask("disconnect", { key: "eve" })
+    a.ask("broadcast", { topic: "hall", event: "news" })
+    await ada.hear("news")
+    await member(a, "room", "bob")
+    await until(() => lines.includes("bob"), "his join")
+    a.ask("list", { topic: "room" })
+    a.ask("broadcast", { topic: "hall", event: "more" })
+    await ada.hear("more")
+    await member(a, "room", "cy")
+  } finally {
+    b.child.kill("SIGCONT")
+  }
+  await until(() => lines.includes("cy"), "her join")
+  assert.deepEqual(lines.slice(0, 4), ["bob", "reply", "reply", "reply"])
 })
