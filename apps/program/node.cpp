@@ -281,6 +281,7 @@ int run_node(const node_options& o, const std::string& program, const companion&
       stop.on_terminate(nullptr);
       state->retire();
       if (stop.terminated()) std::this_thread::sleep_until(stop.stops_at()); // if the input has ended
+      const auto stop_began = std::chrono::steady_clock::now();
       // Drain before connections end, so that presences of their actors stay until the lease ends.
       const bool drains = 
           stop.terminated() && o.drain_on_terminate.value_or(millis{0}) > millis{0};
@@ -288,6 +289,8 @@ int run_node(const node_options& o, const std::string& program, const companion&
         if (auto done = tracker->drain(*o.drain_on_terminate); !done)
           log_line(log_level::error, "drain_failed", {{"why", render(done.error())}});
       if (beside.stop) beside.stop();
+      if (beside.stop_waits_for_peers)
+        guard.count_wait_for_peers(std::chrono::steady_clock::now() - stop_began);
       guard.begin();
       static_cast<void>(drains ? tracker->graceful_permdown() : tracker->stop());
       static_cast<void>(node->stop());

@@ -48,6 +48,8 @@ struct companion {
   more_operations operations{};
   /// Called before the tracker stops.
   std::function<void()> stop{};
+  /// Its waits and the closing of the links share the time that a peer may add to the shutdown.
+  bool stop_waits_for_peers = false;
 };
 
 /// Runs a node until its session ends. `program`: its name in messages. Returns the exit code.

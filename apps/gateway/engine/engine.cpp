@@ -169,7 +169,8 @@ bool engine::waits_for_peers() const {
 
 millis engine::max_stop_time() const {
   constexpr millis for_last_messages{3000};
-  return leases->awaits_successors() ? successor_watch::max_wait : for_last_messages;
+  constexpr millis for_successors{5000}; // all that a peer may add to a shutdown
+  return leases->awaits_successors() ? for_successors : for_last_messages;
 }
 
 void engine::say_bye() {

@@ -191,6 +191,7 @@ int run_gateway(const std::vector<std::string>& args) {
   beside.reload = [&] { return server->reload(); };
   beside.describe = [&](json_writer& out) { out.member("http", server->address()); };
   beside.stop = [&] { server->stop(); };
+  beside.stop_waits_for_peers = true;
   return run_node(node, program, beside);
 }
 

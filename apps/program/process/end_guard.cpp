@@ -3,6 +3,7 @@
 #include "cluster/caf/gate.hpp"
 #include "program/output/log.hpp"
 
+#include <algorithm>
 #include <chrono>
 #include <system_error>
 #include <unistd.h>
@@ -32,7 +33,7 @@ end_guard::~end_guard() {
 void end_guard::no_more_progress() {
   const std::lock_guard guard{mutex_};
   progress_ = nullptr;
-  extension_ = cluster::shutdown_grace;
+  extension_ = std::max(cluster::shutdown_grace - waited_, 0ns);
 }
 
 void end_guard::run() {

@@ -21,6 +21,8 @@ public:
   end_guard(const end_guard&) = delete;
   end_guard& operator=(const end_guard&) = delete;
 
+  /// The shutdown has waited that long for peers, so the links get less time to close.
+  void count_wait_for_peers(std::chrono::nanoseconds x) noexcept { waited_ += x; }
   void begin();
   /// `progress` is not called any more, since its data is about to be destroyed. The time limit grows
   /// by the time that the links may take to close.
@@ -33,7 +35,7 @@ private:
   std::function<std::uint64_t()> progress_;
   std::mutex mutex_;
   std::condition_variable ended_;
-  std::chrono::milliseconds extension_{0};
+  std::chrono::nanoseconds extension_{0}, waited_{0};
   bool over_ = false;
   std::thread thread_;
 };

@@ -3,7 +3,7 @@ import test from "node:test"
 import assert from "node:assert/strict"
 import { freePort, gateway, until } from "./harness.mjs"
 import { manualBlocks } from "./identity.mjs"
-import { exitAfterTests, three } from "./network.mjs"
+import { exitAfterTests, linkedPair, three } from "./network.mjs"
 
 exitAfterTests()
 
@@ -99,4 +99,14 @@ test("the manual's loop brings a device back after a restart of a lone gateway, 
   assert.equal(status, 404)
   assert.match(message, /create a new one with POST \/api\/topics/)
   assert.deepEqual((await listed(a)).map(({ key, meta }) => ({ key, meta })), [pump])
+})
+
+test("a stop that has waited in vain for the heir of a lease does not wait for its link, too", async t => {
+  const [a, b] = await linkedPair(t, { args: ["--link-timeout", "2min", "--down-period", "5min"] })
+  assert.equal((await ask(a, "POST", "/api/topics/room/presences", { key: "pump", ttl: "1h" })).status, 201)
+  b.child.kill("SIGSTOP")
+  await a.stop()
+  b.child.kill("SIGCONT")
+  assert.deepEqual(await a.closed, [0, null])
+  assert.match(a.log, /no gateway has taken over 1 .*cut short/s)
 })

@@ -173,7 +173,7 @@ TEST_CASE("stalls: a lease stays in a stop until the other gateways show its suc
     a.advance(100ms);
   }
   CHECK(a.untracks == 0);
-  CHECK(a.logic->max_stop_time() == 10s);
+  CHECK(a.logic->max_stop_time() == 5s);
   CHECK(a.logic->waits_for_peers());
   SECTION("it is shown") { a.logic->on_message(msg::encode(b.logic->name, msg::shows_reply{{1}})); }
   SECTION("the link is lost") { a.logic->on_link_lost("b"); }
