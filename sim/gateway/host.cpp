@@ -96,6 +96,7 @@ void gateway_host::catch_up() {
   from_shard([this, reached = find_stage()] {
     has_keys_ = stage_.now() >= keys_at_;
     if (!has_tracker()) return;
+    if (reached == gateway::start_stage::alone) last_alone_at_ = stage_.now();
     if (stage_.options.bug != canary::endless_start || stage_.now() < started_at_ + max_time_alone
         || reached != gateway::start_stage::alone)
       engine_->on_start_progress(reached, has_keys_, other_nodes());

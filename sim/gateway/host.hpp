@@ -79,8 +79,9 @@ public:
   }
   instant tracker_exited_at() const noexcept { return tracker_exited_at_; }
   client_judge make_judge() const { return recorded_.make_judge(); }
-  /// Returns for how long after its start no peer dials it.
-  instant time_alone() const noexcept { return dialed_at_ - started_at_; }
+  /// Returns until when after its start it has no peer, because none runs or none dials it.
+  instant alone_until() const noexcept { return std::max(dialed_at_, last_alone_at_); }
+  instant time_alone() const noexcept { return alone_until() - started_at_; }
   instant dialed_at() const noexcept { return dialed_at_; }
   int node() const noexcept { return node_; }
   const std::string& name() const noexcept { return name_; }
@@ -195,7 +196,7 @@ private:
   std::optional<instant> overloaded_until_;
   instant full_until_{0}, keys_at_{0}, synced_at_ = instant::max();
   const instant started_at_ = stage_.now();
-  instant dialed_at_{0}, tracker_exited_at_ = instant::max();
+  instant dialed_at_{0}, last_alone_at_{0}, tracker_exited_at_ = instant::max();
   std::optional<cluster::readiness> seed_readiness_; ///< decides until then
   std::set<std::string> sent_away_;
   std::shared_ptr<feed> feed_;

@@ -31,13 +31,12 @@ keys_by_ref refs_in(const presence_list& presences) {
   return refs;
 }
 
-/// Returns the refs as the tracker has them, without the variants for profiles.
+/// Returns the refs as the tracker has them, in place of the temporary ones for profiles.
 keys_by_ref plain(const keys_by_ref& shown) {
   keys_by_ref refs;
   for (const auto& [ref, key] : shown) {
     const auto clock_at = ref.rfind('-') + 1;
-    const auto clock =
-        std::stoull(ref.substr(clock_at)) % (1ULL << gateway::room_profiles::variant_shift);
+    const auto clock = std::stoull(ref.substr(clock_at)) % gateway::room_profiles::temporary_bit;
     refs.emplace(ref.substr(0, clock_at) + std::to_string(clock), key);
   }
   return refs;
@@ -352,13 +351,21 @@ void page::on_reply(const std::string& topic, channel& x, const gateway::frame& 
                         stage_.stall, connection_->home()->heard_from());
 }
 
-// The libraries keep the first meta that they get for a ref.
-void page::note_profiles(channel& x, const gateway::frame& f) {
+// The libraries keep the first meta that they get for a ref. A gateway cannot know what an earlier
+// channel has got, so only the metas of this one count.
+void page::note_profiles(channel& x, const gateway::frame& f) const {
   const auto payload = f.parse_payload();
-  for (const auto& key : (f.event == "presence_diff" ? payload.at("joins") : payload).as_object())
-    for (const auto& one : key.value().at("metas").as_array())
-      if (const std::string ref = one.at("phx_ref").as_string().c_str(); !x.refs.contains(ref))
+  const bool is_diff = f.event == "presence_diff";
+  const auto& joins = is_diff ? payload.at("joins") : payload;
+  const bool is_synced = x.synced_ref == x.join_ref;
+  for (const auto& key : joins.as_object())
+    for (const auto& one : key.value().at("metas").as_array()) {
+      const std::string ref = one.at("phx_ref").as_string().c_str();
+      if (!is_synced || !x.refs.contains(ref))
         x.has_profile[ref] = one.as_object().contains("name");
+      if (!plain({{ref, {}}}).contains(ref) && !(is_diff && one.as_object().contains("name")))
+        stage_.fail("G19: " + key_ + " gets a temporary ref that brings no new profile");
+    }
 }
 
 void page::on_presence(channel& x, gateway::frame& f) {
@@ -481,7 +488,7 @@ instant page::allowed_lag(const std::string& topic) const {
   const auto& home = *connection_->home();
   const bool sent_away =
       stage_.now() >= home.tracker_exited_at()
-      || (home.time_alone() + sweep_period > max_time_alone && opened_at_ < home.dialed_at());
+      || (home.time_alone() + sweep_period > max_time_alone && opened_at_ < home.alone_until());
   const bool closes = sent_away || closing_.contains(topic) || closing_.contains("phoenix");
   return max_list_lag + (closes ? event_lag_ : 0ms) + forwarding_lag();
 }

@@ -84,7 +84,7 @@ private:
   void on_closed(instant back_after);
   void on_frame(const std::string& text);
   void on_reply(const std::string& topic, channel&, const gateway::frame&);
-  static void note_profiles(channel&, const gateway::frame&);
+  void note_profiles(channel&, const gateway::frame&) const;
   void on_presence(channel&, gateway::frame&);
   void judge(channel&, const gateway::frame&) const;
   void on_event(const channel&, const gateway::frame&);

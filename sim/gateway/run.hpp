@@ -28,7 +28,7 @@
 //       only what its library repeats
 //   G18 a joined channel gets its list, and each event since the application admitted it, or is
 //       told; a gateway without a tracker serves nothing
-//   G19 at rest, each presence in a list has its profile
+//   G19 at rest, each meta that a channel got has its profile; only new ones have temporary refs
 //
 // The stream, and each channel of phoenix.js and realtime-js, also have a `history_judge`.
 //

@@ -85,7 +85,6 @@ bool room::remove_listener(const recipient& who) {
   }
   listeners_.pop_back();
   sessions_.pop_back();
-  if (profiles_ && profiles_->has_detours()) schedule();
   return got_diff;
 }
 
@@ -322,7 +321,8 @@ void room::send_former_leaves() {
 }
 
 void room::send_changes(gatherer::changes changes) {
-  if (profiles_) profiles_->show(changes, recent_.newest() + 1);
+  if (profiles_) profiles_->show(changes);
+  const auto profile_revision = profiles_ ? profiles_->revision() : 0;
   last_flush_ = context_.env.now();
   summary_ = {};
   const auto changed = changes.joins.size() + changes.leaves.size();
@@ -346,11 +346,13 @@ void room::send_changes(gatherer::changes changes) {
       some_are_behind =
           some_are_behind || (!x.wants_state && x.last_flush != previous) || !x.who->takes_state();
       others.push_back(&x);
-    } else if (changed != 0) {
-      if (leave_behind(x, false)) {
+    } else if (changed != 0 || x.profile_revision != profile_revision) {
+      // New profiles may be as large as a state, so they need room for both.
+      if (leave_behind(x, x.profile_revision != profile_revision && x.who->takes_diff())) {
         some_are_behind = true;
         continue;
       }
+      if (changed == 0) continue;
       if (!diff.body) {
         ++context_.count.diffs_encoded;
         diff.body = encode_diff(changes);
@@ -368,7 +370,7 @@ void room::send_changes(gatherer::changes changes) {
   encoded_states states;
   for (auto* x : others) catch_up(*x, needs_state(*x), states);
   if (profiles_) profiles_->forget_leaves(changes);
-  end_profile_detours();
+  if (profile_revision != 0) send_new_profiles();
 }
 
 void room::catch_up(listener& x, bool needs_state, encoded_states& states) {
@@ -464,13 +466,21 @@ void room::send_with_profiles(gatherer::changes changes) {
   fetching_ = true;
 }
 
-// For a listener that is behind, the two updates of a detour would cancel out.
-void room::end_profile_detours() {
-  if (!profiles_ || !profiles_->has_detours()) return;
-  auto delivered = recent_.newest();
-  for (const auto& x : listeners_)
-    if (x.behind) delivered = std::min(delivered, x.last_flush);
-  profiles_->on_delivered(delivered);
+// A new listener gets them, too: it may be a page that has kept its list while it was offline.
+void room::send_new_profiles() {
+  std::map<std::uint64_t, std::vector<shared_text>> detours; // by the revision that they start from
+  for (auto& x : listeners_) {
+    if (!x.wants_presences || x.behind || x.profile_revision == profiles_->revision()) continue;
+    const auto [detour, is_new] = detours.try_emplace(x.profile_revision);
+    if (is_new)
+      for (const auto& update : profiles_->detour_since(x.profile_revision))
+        if (!update.joins.empty()) detour->second.push_back(encode_diff(update));
+    for (const auto& update : detour->second) {
+      x.got_diff = true;
+      x.who->send({x.head, update, true});
+    }
+    x.profile_revision = profiles_->revision();
+  }
 }
 
 void room::after_fetch(bool is_current, const std::function<void()>& send) {

@@ -74,6 +74,7 @@ private:
     instant since{};
     recent_changes::number last_flush = 0; ///< the last flush that it got; 0: it missed a count
     std::uint64_t missed_events = 0;       ///< not reported to it yet
+    std::uint64_t profile_revision = 0;    ///< the last one that it got
     bool gap = false;                      ///< it may have missed an unknown number of events
     bool realtime = false;                 ///< it speaks the dialect of realtime-js
     bool wants_presences = true;
@@ -103,7 +104,7 @@ private:
   /// Ends the wait for profiles, and calls `send` unless a new state has arrived meanwhile.
   void after_fetch(bool is_current, const std::function<void()>& send);
   void send_changes(gatherer::changes);
-  void end_profile_detours();
+  void send_new_profiles();
   void replace_members(std::vector<presence>);
   void send_former_leaves();
   /// Each is encoded on first use.

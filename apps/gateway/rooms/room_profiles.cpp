@@ -1,9 +1,7 @@
 #include "gateway/rooms/room_profiles.hpp"
 
-#include "base/hash.hpp"
 #include "gateway/rooms/fetch.hpp"
 
-#include <algorithm>
 #include <utility>
 
 namespace rollcall::gateway {
@@ -16,31 +14,15 @@ constexpr millis profile_retry_delay{10'000};
 /// do not wait for profiles, and those of this time share one request.
 constexpr millis profile_refresh_delay{1000};
 
-constexpr std::uint64_t plain_variant = 0, variant_without_profile = 1;
-constexpr std::uint64_t first_hashed_variant = 2, hashed_variants = 32'000;
-
-ref with_variant(ref x, std::uint64_t variant) {
-  constexpr auto shift = room_profiles::variant_shift;
-  x.clock = x.clock % (std::uint64_t{1} << shift) + (variant << shift);
-  return x;
-}
-
 } // namespace
 
 // -- asking
 
-void room_profiles::reset(std::vector<presence>& all) {
+void room_profiles::reset(const std::vector<presence>& all) {
   last_request_before_reset_ = last_request_;
   unasked_.clear();
   is_shown_ = false;
-  const auto former = std::exchange(variants_, {});
-  for (auto& x : all) {
-    unasked_.insert(x.key);
-    if (const auto found = former.find(x.ref); found != former.end())
-      x.ref = set_variant(x.ref, found->second);
-    else if (!known_.contains(x.key))
-      x.ref = set_variant(x.ref, variant_without_profile);
-  }
+  for (const auto& x : all) unasked_.insert(x.key);
   const auto has_left = [this](const auto& x) { return !unasked_.contains(x.first); };
   std::erase_if(known_, has_left);
   std::erase_if(answered_by_, has_left);
@@ -98,70 +80,46 @@ void room_profiles::learn(const std::string& key, const profiles& found,
   const auto theirs = found.find(key);
   auto profile = mine->second;
   if (theirs != found.end() && theirs->second.valid()) profile = theirs->second;
-  if (std::exchange(mine->second, profile) != profile || is_new) changed_.insert(key);
+  if (std::exchange(mine->second, profile) != profile) changed_[key] |= !is_new;
 }
 
 // -- showing
 
-ref room_profiles::shown(const ref& x) const {
-  const auto found = variants_.find(x);
-  return found == variants_.end() ? x : with_variant(x, found->second);
+void room_profiles::show_member(const member_id& id) {
+  if (!known_.contains(id.first))
+    outdated_[id] = 0;
+  else if (const auto found = outdated_.find(id); found != outdated_.end())
+    found->second = ++revision_;
 }
 
-ref room_profiles::set_variant(const ref& x, std::uint64_t variant) {
-  const auto plain = with_variant(x, plain_variant);
-  if (variant == plain_variant)
-    variants_.erase(plain);
-  else
-    variants_[plain] = variant;
-  return with_variant(x, variant);
+void room_profiles::show(const gatherer::changes& changes) {
+  const auto& members = members_.entries();
+  constexpr std::size_t spare_entries = 64;
+  if (outdated_.size() > 2 * members.size() + spare_entries)
+    std::erase_if(outdated_, [&](const auto& x) { return !members.contains(x.first); });
+  if (!std::exchange(is_shown_, true))
+    for (const auto& x : members) show_member(x.first);
+  for (const auto& x : changes.joins) show_member({x.key, x.ref});
+  for (const auto& [key, had_profile] : std::exchange(changed_, {}))
+    for (const auto& x : members_.of_key(key))
+      if (had_profile || outdated_.contains({key, x.ref})) outdated_[{key, x.ref}] = ++revision_;
 }
 
-std::uint64_t room_profiles::next_variant(const std::string& key, std::uint64_t current) const {
-  if (current == variant_without_profile) return plain_variant;
-  const auto next =
-      first_hashed_variant + stable_hash(known_.at(key).to_json(), 0) % hashed_variants;
-  return next == current ? next + 1 : next;
-}
-
-void room_profiles::show(gatherer::changes& changes, std::uint64_t flush) {
-  for (auto& x : changes.joins) {
-    if (x.prev_ref) x.prev_ref = shown(*x.prev_ref);
-    if (!known_.contains(x.key)) x.ref = set_variant(x.ref, variant_without_profile);
-  }
-  const auto changed = std::exchange(changed_, {});
-  auto keys = std::exchange(returning_, {});
-  keys.insert(changed.begin(), changed.end());
-  std::set<ref> leaving;
-  for (auto& x : changes.leaves) {
-    variants_.erase(std::exchange(x.ref, shown(x.ref)));
-    if (keys.contains(x.key)) leaving.insert(x.ref);
-  }
-  const auto joins = changes.joins.size();
-  for (const auto& key : keys)
-    for (auto& x : members_.of_key(key)) {
-      if (leaving.contains(x.ref) || !known_.contains(key)) continue;
-      const auto current = x.ref.clock >> variant_shift;
-      const auto next = changed.contains(key) ? next_variant(key, current) : plain_variant;
-      if (next == current) continue;
-      if (next != plain_variant) detours_[key] = flush;
-      changes.leaves.push_back(x);
-      if (is_shown_) x.prev_ref = x.ref;
-      x.ref = set_variant(x.ref, next);
-      changes.joins.push_back(std::move(x));
+std::array<gatherer::changes, 2> room_profiles::detour_since(std::uint64_t known_revision) const {
+  std::array<gatherer::changes, 2> diffs;
+  for (const auto& [id, outdated_by] : outdated_) {
+    if (outdated_by <= known_revision) continue;
+    const auto member = members_.entries().find(id);
+    if (member == members_.entries().end()) continue;
+    presence x{{}, id.first, {}, member->second.meta, id.second, member->second.prev_ref};
+    for (auto& update : diffs) {
+      update.leaves.push_back(x);
+      x.prev_ref = x.ref;
+      x.ref.clock ^= temporary_bit;
+      update.joins.push_back(x);
     }
-  is_shown_ = true;
-  if (changes.joins.size() == joins) return;
-  for (auto* all : {&changes.joins, &changes.leaves})
-    std::stable_sort(all->begin(), all->end(),
-                     [](const presence& a, const presence& b) { return a.key < b.key; });
-}
-
-void room_profiles::on_delivered(std::uint64_t flush) {
-  for (const auto& [key, began] : detours_)
-    if (began <= flush) returning_.insert(key);
-  for (const auto& key : returning_) detours_.erase(key);
-  if (!returning_.empty()) on_news_();
+  }
+  return diffs;
 }
 
 void room_profiles::forget_leaves(const gatherer::changes& changes) {

@@ -1,8 +1,7 @@
 // The profiles, such as names and avatars, that the application supplies for a room's members.
 //
-// Clients keep the first meta that they get for a ref. So a meta without its profile has a variant
-// of the presence's ref, and any gateway that has the profile replaces it. A changed profile takes
-// a detour: an update to a variant, and one back to the ref that replies and HTTP responses name.
+// Clients ignore a state's meta if they know its ref, and old ones list a repeated join twice. So a
+// late or changed profile takes a detour: an update to a temporary ref, and at once one back.
 //
 // Thread-safety: the gateway's thread only.
 #pragma once
@@ -10,6 +9,7 @@
 #include "gateway/basics/context.hpp"
 #include "gateway/rooms/member_list.hpp"
 
+#include <array>
 #include <functional>
 #include <map>
 #include <memory>
@@ -19,29 +19,30 @@ namespace rollcall::gateway {
 
 class room_profiles : public std::enable_shared_from_this<room_profiles> {
 public:
-  /// A variant is in the bits of the clock from this one on, which no tracker reaches.
-  static constexpr unsigned variant_shift = 48;
+  /// Marks a temporary ref. No tracker's clock reaches this bit.
+  static constexpr std::uint64_t temporary_bit = std::uint64_t{1} << 48;
 
   using key_set = std::set<std::string>;
 
-  /// `members` must outlive this object. `on_news` is called when `show` has updates to add.
+  /// `members` must outlive this object. `on_news` is called when `show` has work to do.
   room_profiles(context& c, const member_list& members, std::function<void()> on_news)
       : context_(c), members_(members), on_news_(std::move(on_news)) {}
 
   const profiles& known() const noexcept { return known_; }
 
-  /// These presences are about to replace the members. Gives them the refs that listeners get.
-  void reset(std::vector<presence>&);
+  /// These presences are about to replace the members.
+  void reset(const std::vector<presence>&);
   /// Returns the keys for whose profiles the changes must wait.
   key_set keys_for(const gatherer::changes&);
   /// Calls `done` later, when the profiles have come or are overdue.
   void request(const key_set&, const std::function<void()>& done);
-  /// Gives the changes the refs that listeners get, and adds updates for new profiles. Call it
-  /// before they are applied to the members. `flush`: the number that the changes will have.
-  void show(gatherer::changes&, std::uint64_t flush);
-  bool has_detours() const noexcept { return !detours_.empty(); }
-  /// All listeners have got that flush, so the detours that had begun by then can end.
-  void on_delivered(std::uint64_t flush);
+  /// Notes which metas the listeners may have with an outdated profile, or get without any. Call it
+  /// before the changes are applied to the members.
+  void show(const gatherer::changes&);
+  /// Grows whenever a meta that was sent becomes outdated.
+  std::uint64_t revision() const noexcept { return revision_; }
+  /// Returns the two diffs that replace the metas that have become outdated after that revision.
+  std::array<gatherer::changes, 2> detour_since(std::uint64_t known_revision) const;
   /// Call it after they are applied.
   void forget_leaves(const gatherer::changes&);
 
@@ -55,21 +56,20 @@ private:
 
   void defer(deferred_keys&, const std::string& key, millis delay);
   void learn(const std::string& key, const profiles& found, std::uint64_t request_number);
-  ref shown(const ref&) const;
-  /// Returns the ref that listeners get from now on.
-  ref set_variant(const ref&, std::uint64_t variant);
-  std::uint64_t next_variant(const std::string& key, std::uint64_t current) const;
+  using member_id = member_list::entry_map::key_type;
+  void show_member(const member_id&);
 
   context& context_;
   const member_list& members_;
   const std::function<void()> on_news_;
   profiles known_;                                   ///< of the keys that are present
   std::map<std::string, std::uint64_t> answered_by_; ///< the newest request, for each of those
-  std::map<ref, std::uint64_t> variants_;            ///< by the ref of the tracker
   key_set unasked_;                                  ///< since `reset`
-  key_set changed_;                                  ///< listeners have an older profile
-  std::map<std::string, std::uint64_t> detours_;     ///< the flush that began it, by key
-  key_set returning_;                                ///< their detours end with the next flush
+  std::map<std::string, bool> changed_; ///< since `show`; true if the key had a profile before
+  /// The revision that outdated a meta, or 0 while it lacks its profile. An entry outlasts a leave,
+  /// because the presence may return before a listener has heard of that.
+  std::map<member_id, std::uint64_t> outdated_;
+  std::uint64_t revision_ = 0;
   bool is_shown_ = false; ///< listeners have got the members since `reset`
   deferred_keys updated_{context_.timers}, unanswered_{context_.timers};
   std::uint64_t last_request_ = 0, last_request_before_reset_ = 0;

@@ -152,6 +152,14 @@ for (const more of [{}, { authorize() {} }])
     assert.deepEqual(a.calls.joins.map(x => x.claims.sub), ["eve", "ada"])
   })
 
+test("realtime-js tracks in a topic that it may not read", async t => {
+  const a = await embedded(t, {}, ["--jwt-secret-file", file(secret), "--allow", "track on realtime:online"])
+  const channel = (await supabase(t, a, jwt("ada"))).channel("online")
+  assert.equal(await new Promise(resolve => channel.subscribe(resolve)), "SUBSCRIBED")
+  assert.equal(await channel.track({}), "ok")
+  assert.deepEqual(channel.presenceState(), {})
+})
+
 test("events learns whether its client may broadcast", async t => {
   const a = await embedded(t, { events: () => "ok" }, withTokens)
   for (const role of [undefined, "member"]) await push((await tab(t, a, "room", { track: false }, jwt("ada", role))).channel, "say", {})
@@ -199,12 +207,14 @@ for (const how of ["late", "only when it is asked again"])
     const show = (...wanted) => until(() => [metas(ada.presence, "bob"), other.presenceState().bob ?? []]
       .every(all => all.map(x => x.name ?? "nameless").join() === wanted.join()), wanted.join())
     const bob = await tab(t, a, "realtime:1", { key: "bob" })
+    const joined = (await bob.reply).ok
     await show("nameless")
+    assert.equal(metas(ada.presence, "bob")[0].phx_ref, joined.ref)
     names.bob = "Bob"
     isBack = true
     recovered.open()
     await show("Bob")
-    assert.equal(metas(ada.presence, "bob")[0].phx_ref, (await bob.reply).ok.ref)
+    await until(() => metas(ada.presence, "bob")[0].phx_ref === joined.ref, "the ref of the join")
     names.bob = "Robert"
     bob.channel.leave()
     join(bob.socket, "realtime:1", { key: "bob" })
@@ -222,6 +232,23 @@ for (const how of ["late", "only when it is asked again"])
     await until(() => metas(ada.presence, "bob").some(x => x.phx_ref === ref), "the ref of the reply")
     for (const x of [bob, second]) x.socket.disconnect()
     await show()
+  })
+
+for (const before of ["Bob", undefined])
+  test(`a page that was offline gets a profile that has ${before ? "changed" : "come"} meanwhile`, async t => {
+    let name = before
+    const a = await embedded(t, { fetch: () => name && { bob: name } })
+    const bob = await tab(t, a, "room", { key: "bob" }), ada = await tab(t, a, "room", { track: false })
+    const { ref } = (await bob.reply).ok
+    const shows = x => until(() => metas(x.presence, "bob").some(one => one.phx_ref === ref && one.name === name), name)
+    await shows(ada)
+    await new Promise(resolve => ada.socket.disconnect(resolve))
+    name = "Robert"
+    await tab(t, a, "room", { key: "bob" })
+    await shows(bob)
+    ada.socket.connect()
+    await shows(ada)
+    assert.deepEqual(metas(ada.presence, "bob").map(x => x.name), [name, name])
   })
 
 test("the joins in a count have their profiles", async t => {

@@ -39,4 +39,35 @@ TEST_CASE("room: the dialect of Supabase gets every leave in a diff") {
   CHECK(phone.count(R"("leaves":{"user0")") == 1);
 }
 
+TEST_CASE("room: a listener that is behind keeps nobody else from the real ref of a new profile") {
+  gateway_options options;
+  std::string name = "Bob";
+  options.fetch = [&](const auto&, const auto& done) { done({{"bob", {{"name", name}}}}); };
+  host a{'a', {}, options};
+  browser ada{a}, slow{a};
+  for (auto* x : {&ada, &slow}) x->join("room");
+  std::uint64_t clock = 0;
+  const auto track = [&](const std::string& key, const meta& data = {}) {
+    presence x;
+    x.key = key;
+    x.meta = data;
+    x.ref.clock = ++clock;
+    a.logic->on_diff({{"room", {join{x}}, {}}});
+    a.advance(1s);
+    return to_string(x.ref);
+  };
+  const auto first_tab = track("bob");
+  slow.stalls = true;
+  for (int i = 0; i < 1000 && a.logic->count.resyncs == 0; ++i)
+    track("cy", {{"text", std::string(60'000, 'x')}});
+  name = "Robert";
+  track("bob");
+  const auto wanted = R"("joins":{"bob":{"metas":[{"name":"Robert","phx_ref":")" + first_tab + '"';
+  CHECK(ada.frames.back().find(wanted) != std::string::npos);
+  CHECK(slow.count("Robert") == 0);
+  slow.read_all();
+  a.advance(1s);
+  CHECK(slow.frames.back().find(wanted) != std::string::npos);
+}
+
 } // namespace rig
