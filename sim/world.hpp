@@ -109,7 +109,7 @@ public:
   void dispatch(int n, std::string_view topic, int to);
   /// Starts a sync in each shard. `count` has the outcome.
   void sync(int n, instant timeout);
-  /// Passes any event to the machine, for frames made by tests.
+  /// Passes any event to the machine, such as a frame made by a test, and commits the step.
   cluster::actions give(int n, const cluster::event&, int which = 0);
 
   // -- network
@@ -164,29 +164,17 @@ public:
 
 private:
   struct happening {
-    enum class type : std::uint8_t {
-      // for the world
-      call,
-      wake,
-      serve,
-      relink,
-      // for a process: messages in its mailbox
-      frame,
-      link_up,
-      link_down,
-      link_receiving,
-      tick,
-      task,
-    };
+    /// A call is for the world. The others pass through the mailbox of a process.
+    enum class type : std::uint8_t { call, frame, link_change, task };
     type what = type::call;
     bool script = false;
     int node = 0, shard = 0, from = 0;
     unsigned life = 0; ///< of the process, or for timers of the shard; for frames 0 is any life
-    std::optional<instant> queued_at; ///< when a slow process has received it
-    std::shared_ptr<const letter> sent;
-    std::shared_ptr<const std::string> damaged; ///< its damaged bytes
-    std::function<void()> call;
-    bool timer() const noexcept { return what >= type::tick; }
+    std::optional<instant> queued_at{}; ///< when a slow process has received it
+    std::shared_ptr<const letter> sent{};
+    std::shared_ptr<const std::string> damaged{}; ///< its damaged bytes
+    std::function<void()> call{};
+    bool timer() const noexcept { return what == type::task; }
   };
   struct acknowledged {
     std::string meta;
@@ -256,10 +244,10 @@ private:
 
   // world.cpp
   bool next(instant t); ///< returns false, and sets the time to t, if no event is left until t
-  void happen(happening&);
-  void arrive(happening&);
+  void happen(happening&&);
   void take(const happening&);
   void serve(int n);
+  void serve_later(int n);
   void receive(int n, int s, cluster::arrival);
   void change_link(int n, int s, int peer, cluster::arrival::kind);
   bool slow(const host&) const;
@@ -275,8 +263,8 @@ private:
   std::uint64_t wall_clock(const host&) const;
 
   // world_step.cpp
+  static int number_of(std::string_view name);
   cluster::shard_driver::host host_of(int n, int s);
-  cluster::actions step(int n, int s, const cluster::event&);
   cluster::actions read_frame(int n, int s, const cluster::frame_in&);
   cluster::actions decide(int n, int s, const cluster::event&, const letter* read = nullptr,
                           bool damaged = false);
@@ -335,7 +323,7 @@ private:
   void watch_link(int from, int to, instant next_keepalive);
   void reconnect(int from, int to);
   void set_link(int a, int b, bool up);
-  void notify(int n, int peer, happening::type);
+  void notify(int n, int peer, cluster::arrival::kind);
   void schedule(instant when, std::function<void()>); ///< like `at`, but not part of a script
 
   // world_lies.cpp

@@ -17,7 +17,7 @@ void world::limit_line(int n, const line_size& size) {
   host_at(n).line = std::make_shared<bottleneck>(
       size, r_.next(),
       [this](instant when, std::function<void()> call) { schedule(when, std::move(call)); },
-      [this, n](int sender) { notify(n, sender, happening::type::link_receiving); });
+      [this, n](int sender) { notify(n, sender, cluster::arrival::kind::link_receiving); });
 }
 
 void world::limit_bandwidth(int n, std::size_t bytes_per_second) {
@@ -61,7 +61,7 @@ void world::reconnect(int from, int to) {
 void world::set_link(int a, int b, bool up) {
   if (story_) say(up ? "link up" : "link down", " " + name_of(a) + "-" + name_of(b));
   way_at(a, b).stalled = !up;
-  const auto what = up ? happening::type::link_up : happening::type::link_down;
+  const auto what = up ? cluster::arrival::kind::link_up : cluster::arrival::kind::link_down;
   notify(a, b, what);
   notify(b, a, what);
 }
@@ -97,18 +97,15 @@ void world::stall(int from, int to) {
   schedule(now_ + link_timeout + redial_time, [=, this] { set_link(from, to, true); });
 }
 
-void world::notify(int n, int peer, happening::type what) {
-  happening event;
-  event.what = what;
-  event.node = n;
-  event.from = peer;
-  arrive(event);
+void world::notify(int n, int peer, cluster::arrival::kind what) {
+  const auto tell_shards = [=, this] {
+    for (int s = 0; s < shards(); ++s) change_link(n, s, peer, what);
+  };
+  happen({.what = happening::type::link_change, .node = n, .call = tell_shards});
 }
 
 void world::schedule(instant when, std::function<void()> call) {
-  happening event;
-  event.call = std::move(call);
-  queue_.push(when, std::move(event));
+  queue_.push(when, {.call = std::move(call)});
 }
 
 } // namespace rollcall::sim

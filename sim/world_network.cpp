@@ -3,7 +3,6 @@
 #include "sim/world.hpp"
 
 #include <algorithm>
-#include <charconv>
 
 namespace rollcall::sim {
 
@@ -36,8 +35,7 @@ void world::ship(int n, int s, const std::vector<outgoing>& frames) {
     }
     for (auto& name : f.to) {
       ++count_.frames[static_cast<std::size_t>(sent->kind)];
-      int to = 0;
-      std::from_chars(name.data() + 1, name.data() + name.size(), to);
+      const int to = number_of(name);
       check_announced(to, *sent);
       send(n, to, s, sent);
       if (more) send(n, to, s, more);
@@ -68,17 +66,12 @@ void world::send(int n, int to, int s, const std::shared_ptr<const letter>& sent
     if (r_.chance(weather.straggling)) delay += instant{r_.index(20'000)};
     auto t = now_ + delay;
     if (weather.in_order) t = w.last = std::max(t, w.last);
-    happening e;
-    e.what = happening::type::frame;
-    e.node = to;
-    e.from = n;
-    e.shard = s;
+    happening e{.what = happening::type::frame, .node = to, .shard = s, .from = n, .sent = sent};
     // A connection ends with the process that it leads to.
     if (settings_.links == link_mode::signalled) {
       e.life = host_at(n).told[static_cast<std::size_t>(to)];
       if (e.life == 0) continue;
     }
-    e.sent = sent;
     if (r_.chance(weather.corruption)) e.damaged = corrupt(*sent->bytes);
     transmit(std::move(e), t);
   }
@@ -275,11 +268,7 @@ void world::relink_all() {
       if (a == b) continue;
       const auto slow = r_.pick({5, 50, 2000, 10'000});
       const instant late{healed_ ? 1 + r_.index(5) : 1 + r_.index(static_cast<std::size_t>(slow))};
-      happening e;
-      e.what = happening::type::relink;
-      e.node = a;
-      e.from = b;
-      queue_.push(now_ + late, std::move(e));
+      schedule(now_ + late, [=, this] { relink(a, b); });
     }
 }
 
@@ -290,15 +279,13 @@ void world::relink(int a, int b) {
   auto& told = h.told[static_cast<std::size_t>(b)];
   const auto is = connected(a, b) ? host_at(b).life : 0u;
   if (told == is) return;
-  auto pass = [&](happening::type what) {
-    if (story_)
-      say(h.name,
-          (what == happening::type::link_up ? "link up to " : "link down to ") + host_at(b).name);
+  auto pass = [&](arrival::kind what) {
+    say(h.name, (what == arrival::kind::link_up ? "link up to " : "link down to ") + name_of(b));
     notify(a, b, what);
   };
   const auto was = std::exchange(told, is);
-  if (was != 0) pass(happening::type::link_down);
-  if (is != 0) pass(happening::type::link_up);
+  if (was != 0) pass(arrival::kind::link_down);
+  if (is != 0) pass(arrival::kind::link_up);
 }
 
 } // namespace rollcall::sim

@@ -84,12 +84,15 @@ void world::end(int n, int s) {
 }
 
 void world::set_tick(int n, int s, instant t) {
-  happening e;
-  e.what = happening::type::tick;
-  e.node = n;
-  e.shard = s;
-  e.life = shard_at(n, s).life_no;
-  queue_.push(t, std::move(e));
+  post(n, s, t, [=, this] {
+    auto& x = shard_at(n, s);
+    x.eyes->ticks(now_);
+    x.driver->heartbeat();
+    x.eyes->check_silence(*x.machine, now_);
+    x.lateness->check(*x.machine, options().broadcast_period);
+    check_readiness(n);
+    set_tick(n, s, now_ + options().broadcast_period);
+  });
 }
 
 void world::stop(int n, bool bye) {
@@ -122,7 +125,7 @@ void world::crash_shard(int n, int s, bool within_step) {
   // Within a process incarnations only grow, whatever the clock does.
   const auto above = std::max(wall_clock(h), x.machine->self().inc.start_us + 1);
   if (!within_step) {
-    step(n, s, op_restart{{above, r_.next()}});
+    give(n, op_restart{{above, r_.next()}}, s);
     return check_own(n, s);
   }
   end(n, s);
@@ -130,7 +133,7 @@ void world::crash_shard(int n, int s, bool within_step) {
   for (auto& [no, p] : x.acked) {
     const auto& who = truth_at(s).identity_at(no);
     const auto did =
-        step(n, s, op_restore{{0, who.topic, who.key, who.actor, p.meta, p.ref, p.prev_ref}});
+        give(n, op_restore{{0, who.topic, who.key, who.actor, p.meta, p.ref, p.prev_ref}}, s);
     if (did.code != errc::none || did.ref != p.ref || did.prev_ref != p.prev_ref)
       throw violation("S2: a restored shard changed " + who.key + ", at " + h.name);
   }
@@ -147,12 +150,9 @@ void world::pause(int n, instant length) {
   if (!h.running || h.paused) return;
   say(h.name, "is suspended");
   h.paused = true;
-  happening e;
-  e.what = happening::type::wake;
-  e.script = true;
-  e.node = n;
-  e.life = h.life;
-  queue_.push(now_ + length, std::move(e));
+  at(now_ + length, [this, n, life = h.life] {
+    if (host_at(n).life == life) wake(n);
+  });
 }
 
 void world::wake(int n) {
@@ -188,7 +188,7 @@ void world::drain(int n, instant lease) {
   leases_end_ = std::max(leases_end_, now_ + lease);
   h.drain_ends = std::min(h.drain_ends, now_ + lease);
   for (int s = 0; s < shards(); ++s)
-    if (const auto code = step(n, s, op_drain{lease}).code; code != errc::none)
+    if (const auto code = give(n, op_drain{lease}, s).code; code != errc::none)
       throw violation("S2: a drain returned " + to_string(code) + ", at " + h.name);
 }
 

@@ -78,13 +78,11 @@ void world::follow_order(int n, int s, const actions& did) {
 
 /// Passes a task through the mailbox of the shard's present incarnation.
 void world::post(int n, int s, instant when, std::function<void()> task) {
-  happening event;
-  event.what = happening::type::task;
-  event.node = n;
-  event.shard = s;
-  event.life = shard_at(n, s).life_no;
-  event.call = std::move(task);
-  queue_.push(when, std::move(event));
+  queue_.push(when, {.what = happening::type::task,
+                     .node = n,
+                     .shard = s,
+                     .life = shard_at(n, s).life_no,
+                     .call = std::move(task)});
 }
 
 // -- dispatch -----------------------------------------------------------------
@@ -134,7 +132,7 @@ void world::deliver(int n, int s, const dispatch_order::released& released) {
 void world::sync(int n, instant timeout) {
   if (!running(n) || paused(n)) return;
   say(name_of(n), "syncs");
-  for (int s = 0; s < shards(); ++s) step(n, s, op_sync{timeout});
+  for (int s = 0; s < shards(); ++s) give(n, op_sync{timeout}, s);
 }
 
 void world::record_sync(int n, int s, std::uint64_t number) {
@@ -190,7 +188,7 @@ bool world::has_drained(int n) {
   if (!running(n) || paused(n)) return false;
   bool done = true;
   for (int s = 0; s < shards(); ++s) {
-    if (!machine(n, s).missing_drained().empty()) step(n, s, op_await_drained{});
+    if (!machine(n, s).missing_drained().empty()) give(n, op_await_drained{}, s);
     done = done && machine(n, s).missing_drained().empty();
   }
   return done;

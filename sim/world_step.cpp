@@ -13,15 +13,11 @@ namespace rollcall::sim {
 
 using namespace cluster;
 
-namespace {
-
-int number_of(std::string_view name) {
+int world::number_of(std::string_view name) {
   int n = 0;
   std::from_chars(name.data() + 1, name.data() + name.size(), n);
   return n;
 }
-
-} // namespace
 
 shard_driver::host world::host_of(int n, int s) {
   const auto take_step = [=, this](const event& ev) {
@@ -48,7 +44,7 @@ shard_driver::host world::host_of(int n, int s) {
           .wake = send_wake_up};
 }
 
-actions world::step(int n, int s, const event& ev) {
+actions world::give(int n, const event& ev, int s) {
   auto did = decide(n, s, ev);
   shard_at(n, s).driver->commit(actions{did});
   return did;
@@ -153,8 +149,6 @@ void world::check_published(int n, int s, const actions& did) {
   if (host_at(n).hears != nullptr) tell_listener(n, s, did);
 }
 
-actions world::give(int n, const event& ev, int s) { return step(n, s, ev); }
-
 /// S15: when the first drain is acknowledged, every linked peer has heard of it, or the time limit
 /// has passed. From then on, a join on such a peer takes over a presence of this node.
 void world::check_drain(int n, int s) {
@@ -216,15 +210,15 @@ errc world::operate(int n, std::string_view topic, std::string_view key, std::ui
   case op::track:
     if (there) want = errc::already_tracked;
     if (x.machine->draining()) want = errc::draining;
-    did = step(n, s, op_track{topic, key, actor, meta});
+    did = give(n, op_track{topic, key, actor, meta}, s);
     break;
   case op::update:
     if (!there) want = errc::nopresence;
-    did = step(n, s, op_update{topic, key, actor, meta});
+    did = give(n, op_update{topic, key, actor, meta}, s);
     break;
   case op::untrack:
     if (there) record_leave(s, old->second.ref);
-    did = step(n, s, op_untrack{topic, key, actor});
+    did = give(n, op_untrack{topic, key, actor}, s);
     break;
   }
   // A full shard returns limit_reached.
@@ -265,7 +259,7 @@ void world::track_many(int n, std::string_view topic, std::int64_t amount, std::
   const rollcall::meta data{{"n", static_cast<std::int64_t>(++serial_)}};
   const std::string meta{data.bytes()};
   if (story_) say(h.name, "tracks m" + std::to_string(amount) + " to m1 in " + std::string{topic});
-  const auto did = step(n, s, op_track_many{topic, keys, actor, meta});
+  const auto did = give(n, op_track_many{topic, keys, actor, meta}, s);
   const auto& state = x.machine->state();
   const bool full =
       did.code == errc::limit_reached && did.tracked < most
@@ -292,7 +286,7 @@ void world::untrack_all(int n, std::uint64_t actor) {
       if (ends) record_leave(s, x.second.ref);
       return ends;
     });
-    step(n, s, op_untrack_all{actor});
+    give(n, op_untrack_all{actor}, s);
     check_own(n, s);
   }
 }
