@@ -1,9 +1,12 @@
 #include "tools/sim/arguments.hpp"
 
 #include "program/settings/command_line.hpp"
+#include "tools/sim/modes.hpp"
 #include "tools/sim/scale.hpp"
 
+#include <algorithm>
 #include <charconv>
+#include <iomanip>
 #include <sstream>
 #include <vector>
 
@@ -76,90 +79,71 @@ po::options_description described() {
 
 std::string help_text() {
   std::ostringstream s;
-  s << described() << "\nFaults:\n";
-  for (auto& f : all_faults())
-    s << "  " << f.name << std::string(f.name.size() < 14 ? 14 - f.name.size() : 1, ' ') << f.what
-      << '\n';
+  s << std::left << described() << "\nFaults:\n";
+  for (auto& f : all_faults()) s << "  " << std::setw(13) << f.name << ' ' << f.what << '\n';
   s << "\nBugs that can be built in:\n";
-  for (auto& c : all_canaries())
-    s << "  " << c.name << std::string(c.name.size() < 14 ? 14 - c.name.size() : 1, ' ') << c.text
-      << '\n';
+  for (auto& c : all_canaries()) s << "  " << std::setw(13) << c.name << ' ' << c.text << '\n';
   s << "\nExit code: 0 all passed, 1 a check failed, 2 bad arguments.\n";
   return s.str();
 }
 
 arguments read(const po::variables_map& given) {
   constexpr auto top = ~std::uint64_t{0};
+  const auto has = [&](const std::string& name) { return given.contains(name); };
   arguments a;
-  if (given.contains("seed") && (given.contains("seeds") || given.contains("from")))
+  if (has("seed") && (has("seeds") || has("from")))
     throw bad_argument("give --seed for one run, or --seeds and --from for many");
-  if (given.contains("seed")) {
+  if (has("seed")) {
     for (auto& x : given["seed"].as<std::vector<std::string>>())
       a.only.push_back(number("seed", x, 0, top));
   }
-  if (given.contains("seeds")) a.seeds = number(given, "seeds", 1, top);
-  if (given.contains("from")) a.from = number(given, "from", 0, top);
-  if (given.contains("threads")) a.threads = static_cast<unsigned>(number(given, "threads", 1, 64));
-  a.verbose = given.contains("verbose");
-  a.shrink = given.contains("shrink") || (a.only.empty() && !given.contains("no-shrink"));
-  a.canaries = given.contains("canaries");
-  a.starts = given.contains("starts");
-  a.cuts = given.contains("cuts");
-  a.lines = given.contains("lines");
-  a.keys = given.contains("keys");
-  a.loads = given.contains("loads");
-  if (given.contains("story")) {
+  if (has("seeds")) a.seeds = number(given, "seeds", 1, top);
+  if (has("from")) a.from = number(given, "from", 0, top);
+  if (has("threads")) a.threads = static_cast<unsigned>(number(given, "threads", 1, 64));
+  a.verbose = has("verbose");
+  a.shrink = has("shrink") || (a.only.empty() && !has("no-shrink"));
+  a.canaries = has("canaries");
+  a.starts = has("starts");
+  if (has("story")) {
     const auto& name = given["story"].as<std::string>();
     a.tale = find_story(name);
     if (!a.tale) throw bad_argument("no story is named '" + name + "'" + names_of(all_stories()));
   }
-  if (given.contains("canary")) {
+  if (has("canary")) {
     const auto& name = given["canary"].as<std::string>();
-    a.canary = find_canary(name);
-    if (!a.canary) throw bad_argument("no bug is named '" + name + "': --help lists them");
-    a.mix.wall_time = a.canary->wall_time;
+    const auto* row = find_canary(name);
+    if (!row) throw bad_argument("no bug is named '" + name + "': --help lists them");
+    a.canary = row->what;
+    a.mix.wall_time = row->wall_time;
     a.mix_text += " --canary " + name;
   }
-  if (a.tale && (!a.only.empty() || a.canaries || given.contains("seeds")))
+  if (a.tale && (!a.only.empty() || a.canaries || has("seeds")))
     throw bad_argument("give --story alone, or with --canary and --verbose");
-  if (a.canaries && (!a.only.empty() || a.canary))
+  if (a.canaries && (!a.only.empty() || has("canary")))
     throw bad_argument("--canaries runs them all: give it without --seed and --canary");
-  if ((a.canaries || a.canary) && !canaries_alive)
+  if ((a.canaries || has("canary")) && !canaries_alive)
     throw bad_argument("no bug is built into this rollcall_sim: it was built with assertions or "
                        "sanitizers, or with ROLLCALL_CANARIES=OFF; use the one that script/build makes");
-  if (a.starts
-      && (a.cuts || a.lines || a.loads || a.keys || a.canaries || a.canary || a.tale
-          || given.contains("faults")))
-    throw bad_argument("give --starts alone, with --seed, or with --seeds and --from");
-  if (a.cuts && (a.canaries || a.canary || a.tale || given.contains("faults")))
-    throw bad_argument("give --cuts alone, with --seed, or with --seeds and --from");
-  if (a.keys && (a.loads || a.lines || a.cuts || a.canaries || a.tale || given.contains("faults")))
-    throw bad_argument("give --keys alone, with --seed, or with --seeds and --from");
-  if (a.loads && (a.lines || a.cuts || a.canaries || a.tale || given.contains("faults")))
-    throw bad_argument("give --loads alone, with --seed, or with --seeds and --from");
-  if (a.lines && (a.cuts || a.canaries || a.canary || a.tale || given.contains("faults")))
-    throw bad_argument("give --lines alone, with --seed, or with --seeds and --from");
+  const auto mode = [&](const std::string& name, auto run,
+                        std::initializer_list<const char*> bars) {
+    if (!has(name)) return;
+    if (a.canaries || a.tale || has("faults") || std::ranges::any_of(bars, has))
+      throw bad_argument("give --" + name + " alone, with --seed, or with --seeds and --from");
+    a.mode = run;
+  };
+  mode("starts", run_cuts, {"cuts", "lines", "loads", "keys", "canary"});
+  mode("cuts", run_cuts, {"canary"});
+  mode("keys", run_keys, {"loads", "lines", "cuts"});
+  mode("loads", run_loads, {"lines", "cuts"});
+  mode("lines", run_lines, {"cuts", "canary"});
   if (a.verbose && a.only.empty() && !a.tale)
     throw bad_argument("--verbose tells one run: give it with --seed or --story");
-  auto mixed = [&](const char* name) {
-    a.mix_text += " --" + std::string{name} + " " + given[name].as<std::string>();
-  };
-  if (given.contains("replicas")) {
-    a.mix.nodes = static_cast<int>(number(given, "replicas", 2, 9));
-    mixed("replicas");
-  }
-  if (given.contains("shards")) {
-    a.mix.shards = static_cast<int>(number(given, "shards", 1, 3));
-    mixed("shards");
-  }
-  if (given.contains("ops")) {
-    a.mix.ops = static_cast<int>(number(given, "ops", 0, 1'000'000));
-    mixed("ops");
-  }
+  if (has("replicas")) a.mix.nodes = static_cast<int>(number(given, "replicas", 2, 9));
+  if (has("shards")) a.mix.shards = static_cast<int>(number(given, "shards", 1, 3));
+  if (has("ops")) a.mix.ops = static_cast<int>(number(given, "ops", 0, 1'000'000));
   const auto scale = [&](const char* name) {
-    if (!given.contains(name)) return std::size_t{0};
-    if (a.canaries || a.canary || a.tale || a.verbose || given.contains("seeds")
-        || a.only.size() > 1)
+    if (!has(name)) return std::size_t{0};
+    if (a.canaries || has("canary") || a.tale || a.verbose || has("seeds") || a.only.size() > 1)
       throw bad_argument("give --" + std::string{name}
                          + " alone, or with one --seed and --threads");
     return static_cast<std::size_t>(number(given, name, least_scale, most_scale));
@@ -167,10 +151,11 @@ arguments read(const po::variables_map& given) {
   a.scale = scale("scale");
   a.mesh_scale = scale("mesh-scale");
   std::string unknown;
-  if (!parse_faults(given.contains("faults") ? given["faults"].as<std::string>() : "all",
-                    a.mix.faults, unknown))
+  if (!parse_faults(has("faults") ? given["faults"].as<std::string>() : "all", a.mix.faults,
+                    unknown))
     throw bad_argument("no fault is named '" + unknown + "': --help lists them");
-  if (given.contains("faults")) mixed("faults");
+  for (const std::string name : {"replicas", "shards", "ops", "faults"})
+    if (has(name)) a.mix_text += " --" + name + " " + given[name].as<std::string>();
   return a;
 }
 

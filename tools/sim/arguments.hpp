@@ -21,14 +21,11 @@ struct arguments {
   bool shrink = false; ///< shrink the first failing run
   unsigned threads = default_threads;
   bool starts = false;                ///< installations that start and restart
-  bool cuts = false;                  ///< partial partitions of the mesh, not whole clusters
-  bool lines = false;                 ///< nodes that join over slow lines
-  bool keys = false;
-  bool loads = false;                 ///< steady loads in which work takes time
+  int (*mode)(const arguments&) = {}; ///< of modes.hpp; null: whole clusters
   bool canaries = false;              ///< print the table of all bugs
   std::size_t scale = 0;              ///< --scale: number of nodes; in place of seeds
   std::size_t mesh_scale = 0;         ///< --mesh-scale: the same for the mesh
-  const canary_row* canary = nullptr; ///< the bug that is built in
+  bug canary = bug::none;             ///< the bug that is built in
   const story* tale = nullptr;        ///< --story; in place of seeds
   sim::mix mix;
   std::string mix_text; ///< the options of the mix, to replay a seed

@@ -1,6 +1,6 @@
 #include "tools/sim/canaries.hpp"
 
-#include "sim/seed_search.hpp"
+#include "tools/sim/modes.hpp"
 
 #include <algorithm>
 #include <cstdio>
@@ -11,9 +11,6 @@
 #include <vector>
 
 namespace rollcall::sim {
-
-with_canary::with_canary(const canary_row* c) noexcept { canary_alive = c ? c->what : bug::none; }
-with_canary::~with_canary() { canary_alive = bug::none; }
 
 std::string violation_of(const std::function<void()>& run) {
   try {
@@ -38,7 +35,7 @@ struct finding {
 };
 
 finding hunt(const canary_row& c, const arguments& a, const std::set<std::string>& bad) {
-  const with_canary in{&c};
+  const with_canary in{c.what};
   finding f;
   auto m = a.mix;
   m.wall_time = c.wall_time;
@@ -102,8 +99,7 @@ int show_canaries(const arguments& a) {
                 std::string{all[i].text}.c_str(), f.text().c_str());
   }
   for (auto& x : bad) std::printf("%s fails without any bug, and does not count\n", x.c_str());
-  std::printf("%zu passed, %zu failed\n", passed, all.size() - passed);
-  return passed == all.size() ? 0 : 1;
+  return print_totals(all.size(), all.size() - passed);
 }
 
 } // namespace rollcall::sim

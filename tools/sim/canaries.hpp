@@ -5,15 +5,6 @@
 
 namespace rollcall::sim {
 
-/// Enables the bug on this thread while the object exists; null: none.
-class with_canary {
-public:
-  explicit with_canary(const canary_row*) noexcept;
-  ~with_canary();
-  with_canary(const with_canary&) = delete;
-  with_canary& operator=(const with_canary&) = delete;
-};
-
 /// Returns the text of the violation that `run` throws, or an empty string.
 std::string violation_of(const std::function<void()>& run);
 

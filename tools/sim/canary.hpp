@@ -140,4 +140,12 @@ enum class bug : std::uint8_t {
 [[gnu::tls_model("initial-exec")]] inline constinit thread_local bug canary_alive = bug::none;
 inline bool canary(bug b) noexcept { return canary_alive == b; }
 
+/// Enables the bug on this thread while the object exists.
+struct with_canary {
+  explicit with_canary(bug b) noexcept { canary_alive = b; }
+  ~with_canary() { canary_alive = bug::none; }
+  with_canary(const with_canary&) = delete;
+  with_canary& operator=(const with_canary&) = delete;
+};
+
 } // namespace rollcall

@@ -50,7 +50,7 @@ void note(std::uint64_t seed, const outcome& was, const arguments& a, tally& sum
 }
 
 void show_short(std::uint64_t seed, const arguments& a) {
-  const with_canary in{a.canary};
+  const rollcall::with_canary in{a.canary};
   std::fprintf(stderr, "shrinking seed %llu\n", ull(seed));
   const auto small = shrink(drawn(seed, a.mix));
   if (small.invariant.empty()) return;
@@ -68,14 +68,10 @@ bool median_holds(const tally& sum) {
 }
 
 int tell(const story& s, const arguments& a) {
+  const rollcall::with_canary in{a.canary};
   const auto what = violation_of([&] { s.tell(a.verbose ? &std::cout : nullptr); });
-  const auto name = std::string{s.name};
-  std::cout.flush();
-  if (what.empty())
-    std::printf("story %s: passed\n1 passed, 0 failed\n", name.c_str());
-  else
-    std::printf("story %s: failed: %s\n0 passed, 1 failed\n", name.c_str(), what.c_str());
-  return what.empty() ? 0 : 1;
+  std::cout << "story " << s.name << (what.empty() ? ": passed" : ": failed: ") << what << '\n';
+  return print_totals(1, what.empty() ? 0 : 1);
 }
 
 int simulate(const arguments& a) {
@@ -116,8 +112,7 @@ int simulate(const arguments& a) {
     const auto replay = "rollcall_sim --seed " + std::to_string(*sum.first_failed) + a.mix_text;
     std::printf("replay the first: %s --verbose\n", replay.c_str());
   }
-  std::printf("%llu passed, %llu failed\n", ull(sum.passed), ull(sum.failed));
-  return sum.failed == 0 ? 0 : 1;
+  return print_totals(sum.passed + sum.failed, sum.failed);
 }
 
 /// Starts this program again with settings for malloc, which glibc reads from the environment: huge
@@ -164,11 +159,6 @@ int main(int argc, char** argv) {
     std::printf("%s\n", to_json(result).c_str());
     return result.good() ? 0 : 1;
   }
-  if (a.cuts || a.starts) return run_cuts(a);
-  if (a.lines) return run_lines(a);
-  if (a.keys) return run_keys(a);
-  if (a.loads) return run_loads(a);
-  if (!a.tale) return simulate(a);
-  const with_canary in{a.canary};
-  return tell(*a.tale, a);
+  if (a.mode) return a.mode(a);
+  return a.tale ? tell(*a.tale, a) : simulate(a);
 }

@@ -25,12 +25,12 @@ std::uint64_t count_violations(const arguments& a, Run run, Print print) {
   return failed;
 }
 
-int print_totals(const arguments& a, std::uint64_t failed) {
-  std::cout << count_of(a) - failed << " passed, " << failed << " failed\n";
+} // namespace
+
+int print_totals(std::uint64_t runs, std::uint64_t failed) {
+  std::cout << runs - failed << " passed, " << failed << " failed\n";
   return failed == 0 ? 0 : 1;
 }
-
-} // namespace
 
 int run_cuts(const arguments& a) {
   const auto run =
@@ -45,14 +45,14 @@ int run_cuts(const arguments& a) {
   if (a.only.empty() && failed > 0)
     std::cout << "replay the first: rollcall_sim " << (a.starts ? "--starts" : "--cuts")
               << " --verbose --seed " << first_failed << '\n';
-  return print_totals(a, failed);
+  return print_totals(count_of(a), failed);
 }
 
 int run_keys(const arguments& a) {
   const auto print = [](std::uint64_t seed, const std::string& what) {
     std::cout << "rollcall_sim --keys --seed " << seed << ": " << what << '\n';
   };
-  return print_totals(a, count_violations(a, run_with_keys, print));
+  return print_totals(count_of(a), count_violations(a, run_with_keys, print));
 }
 
 int run_lines(const arguments& a) {
@@ -72,7 +72,7 @@ int run_lines(const arguments& a) {
   });
   std::cout << "at most " << highest.time << " times the time and " << highest.bytes
             << " times the bytes that a line needs\n";
-  return print_totals(a, failed);
+  return print_totals(count_of(a), failed);
 }
 
 int run_loads(const arguments& a) {
@@ -89,7 +89,7 @@ int run_loads(const arguments& a) {
               << load.subscribers << " subscribers of up to " << load.subscriber.count()
               << " us): failed: " << what << '\n';
   };
-  return print_totals(a, count_violations(a, run, print));
+  return print_totals(count_of(a), count_violations(a, run, print));
 }
 
 } // namespace rollcall::sim

@@ -21,6 +21,7 @@ void for_each_seed(const arguments& a, Run run, Report report) {
   });
 }
 
+int print_totals(std::uint64_t runs, std::uint64_t failed);
 int run_cuts(const arguments&);  ///< sim/mesh/cut_storms.hpp, or installations.hpp for --starts
 int run_keys(const arguments&);  ///< sim/key_runs.hpp
 int run_lines(const arguments&); ///< sim/line_runs.hpp

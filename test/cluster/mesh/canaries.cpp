@@ -56,14 +56,6 @@ static_assert(all_have_a_row(), "a bug that can be built into the mesh has no ro
 
 constexpr std::uint64_t most_seeds = 400;
 
-/// The bug is active during the lifetime of this object.
-struct with {
-  explicit with(bug b) { canary_alive = b; }
-  ~with() { canary_alive = bug::none; }
-  with(const with&) = delete;
-  with& operator=(const with&) = delete;
-};
-
 } // namespace
 
 TEST_CASE("each bug of the mesh is found by the random runs") {
@@ -72,7 +64,7 @@ TEST_CASE("each bug of the mesh is found by the random runs") {
     std::string violation;
     std::uint64_t seed = 0;
     while (violation.empty() && seed < most_seeds) {
-      const with bug{x.what};
+      const with_canary bug{x.what};
       violation = x.run(++seed);
     }
     std::printf("| %s | %llu | %s |\n", x.name, static_cast<unsigned long long>(seed),
