@@ -1,5 +1,6 @@
 #include "phoenix/server.hpp"
 
+#include "base/log_throttle.hpp"
 #include "phoenix/bridge.hpp"
 #include "phoenix/bridge_list.hpp"
 #include "phoenix/erlang_cluster.hpp"
@@ -412,13 +413,11 @@ private:
       counters_ = x;
       unready_ = why_unready();
     }
-    if (steady_clock::now() < next_losses_) return;
     std::string text;
     for (const auto& c : counter_table())
       if (c.is_loss && x.*c.member != told_.*c.member)
         text += (text.empty() ? "" : " ") + std::string{c.name} + "=" + std::to_string(x.*c.member);
-    if (text.empty()) return;
-    next_losses_ = steady_clock::now() + std::chrono::minutes{1};
+    if (text.empty() || !losses_log_.allows(now())) return;
     told_ = x;
     if (on_.losses) on_.losses(text);
   }
@@ -441,7 +440,7 @@ private:
   std::uint64_t next_id_ = 1; ///< of a mirrored presence
   phoenix_counters counted_;  ///< until the current `work_`
   phoenix_counters told_;
-  steady_clock::time_point next_losses_{};
+  cluster::log_throttle losses_log_{std::chrono::minutes{1}, 1};
   mutable std::mutex counters_mutex_;
   phoenix_counters counters_;
   std::string unready_ = starting;
