@@ -1,4 +1,4 @@
-// Upstream's scenarios of heartbeats, pulls and restarts, on three simulated nodes.
+// Upstream's scenarios of pulls and restarts, on three simulated nodes.
 // ../upstream_actors runs all scenarios of shard replication with real actors.
 #include "crdt/store.hpp"
 #include "test/catch.hpp"
@@ -69,18 +69,6 @@ constexpr auto down_period = 31s; // with some reserve
 constexpr auto permdown = 125s;
 
 } // namespace
-
-TEST_CASE("replication, simulated: heartbeats") {
-  world w{1, three()};
-  begin(w);
-  for (int i = 0; i < 3; ++i) {
-    std::vector<std::uint64_t> before;
-    for (int n = 0; n < 3; ++n) before.push_back(w.machine(n).stats().frames_in[heartbeat]);
-    w.run_until(w.now() + 9s + 1s); // the interval of heartbeats, with some reserve
-    for (int n = 0; n < 3; ++n)
-      CHECK(w.machine(n).stats().frames_in[heartbeat] >= before[static_cast<std::size_t>(n)] + 2);
-  }
-}
 
 TEST_CASE("replication, simulated: a frame of an unknown node brings it up, and leads to a pull") {
   world w{1, three(2)};
@@ -160,49 +148,6 @@ TEST_CASE("replication, simulated: old presences are gone when their node comes 
     CHECK(dirty_list(w, n) == list(w, n));
     CHECK(held(w, n, 1)->id.inc > life.inc);
   }
-}
-
-TEST_CASE("replication, simulated: temporary downs, a new life, and a permanent down") {
-  world w{1, three()};
-  begin(w);
-  w.track(1, "t", "node1");
-  w.track(2, "t", "node2");
-  w.run_until(21s);
-  const auto life = held(w, 0, 1)->id;
-
-  // A suspension, which looks like a netsplit, and its end.
-  w.pause(1, 1h);
-  w.run_until(w.now() + down_period + 10s);
-  CHECK(list(w, 0) == keys{"node2"});
-  CHECK(is(w, 0, 1, replica_status::down));
-  CHECK(is(w, 0, 2, replica_status::up));
-  w.wake(1);
-  w.run_until(w.now() + 10s);
-  CHECK(list(w, 0) == keys{"node1", "node2"});
-  CHECK(is(w, 0, 1, replica_status::up));
-  CHECK(held(w, 0, 1)->id == life);
-
-  // A crash, and a new life.
-  w.stop(1, false);
-  w.run_until(w.now() + down_period + 10s);
-  CHECK(list(w, 0) == keys{"node2"});
-  CHECK(is(w, 0, 1, replica_status::down));
-  w.start(1);
-  w.track(1, "t", "node1-back");
-  w.run_until(w.now() + 3s);
-  CHECK(list(w, 0) == keys{"node1-back", "node2"});
-  CHECK(is(w, 0, 1, replica_status::up));
-  CHECK(held(w, 0, 1)->id.inc > life.inc);
-
-  // Down again, and for good.
-  w.stop(1, false);
-  w.run_until(w.now() + down_period + 10s);
-  CHECK(list(w, 0) == keys{"node2"});
-  CHECK(is(w, 0, 1, replica_status::down));
-  w.run_until(w.now() + permdown);
-  CHECK_FALSE(held(w, 0, 1));
-  CHECK(w.machine(0).replicas().size() == 2);
-  CHECK(is(w, 0, 2, replica_status::up));
 }
 
 TEST_CASE("replication, simulated: a graceful permdown removes a node at once") {
