@@ -23,6 +23,7 @@
 
 #include <cstdint>
 #include <deque>
+#include <exception>
 #include <functional>
 #include <iosfwd>
 #include <map>
@@ -203,6 +204,8 @@ private:
     unsigned life_no = 0;                      ///< timers of former lives are ignored
     std::optional<instant> drain_asked; ///< until its drain is answered
     unsigned steps = 0;
+    bool is_in_inbox = false;  ///< An inbox that is interrupted would repeat its current frame.
+    std::exception_ptr thrown; ///< So an exception of the listener waits here.
   };
   static constexpr std::int64_t wall_at_start_us = 10'000'000'000;
   struct host {

@@ -120,6 +120,8 @@ void world::stop(int n, bool bye) {
 void world::crash_shard(int n, int s, bool within_step) {
   auto& h = host_at(n);
   if (!h.running || h.paused || s >= shards()) return;
+  if (shard_at(n, s).is_in_inbox)
+    return schedule(now_, [=, this] { crash_shard(n, s, within_step); });
   say(h.name, "shard " + std::to_string(s) + " dies and is replaced");
   auto& x = shard_at(n, s);
   // Within a process incarnations only grow, whatever the clock does.

@@ -34,14 +34,23 @@ shard_driver::host world::host_of(int n, int s) {
     if (due.what == wake_up::kind::proceed) when += instant{r_.index(3)};
     post(n, to, when, [=, this] { shard_at(n, to).driver->on(due); });
   };
+  const auto enter_inbox = [&x = shard_at(n, s)] {
+    x.is_in_inbox = true;
+    return std::exchange(x.arrivals, {});
+  };
+  const auto leave_inbox = [&x = shard_at(n, s)] {
+    x.is_in_inbox = false;
+    if (x.thrown) std::rethrow_exception(std::exchange(x.thrown, {}));
+  };
   return {.now = [=, this] { return now_ + offset(host_at(n)); },
           .wall_us = [=, this] { return wall_clock(host_at(n)); },
-          .take_arrivals = [=, this] { return std::exchange(shard_at(n, s).arrivals, {}); },
+          .take_arrivals = enter_inbox,
           .step = take_step,
           .report = [=, this](auto steps) { check_published(n, s, steps.front().actions); },
           .carry_out = carry_out,
           .deliver = [=, this](const auto& released) { deliver(n, s, released); },
-          .wake = send_wake_up};
+          .wake = send_wake_up,
+          .on_inbox_served = leave_inbox};
 }
 
 actions world::give(int n, const event& ev, int s) {
@@ -146,7 +155,12 @@ void world::check_published(int n, int s, const actions& did) {
   x.eyes->check_changed_topics(*x.machine);
   if (++x.steps % 64 == 0) x.eyes->check_all(*x.machine);
   if (x.judged) judge_history(n, s, did);
-  if (host_at(n).hears != nullptr) tell_listener(n, s, did);
+  try {
+    if (host_at(n).hears != nullptr) tell_listener(n, s, did);
+  } catch (...) {
+    if (!x.is_in_inbox) throw;
+    if (!x.thrown) x.thrown = std::current_exception();
+  }
 }
 
 /// S15: when the first drain is acknowledged, every linked peer has heard of it, or the time limit
