@@ -138,29 +138,22 @@ TEST_CASE("pool: graceful permdown ends all, and the name is free") {
 
 // -- shard, replica, tracker -----------------------------------------------------------
 
-TEST_CASE("shard: a down_period under two broadcast periods is refused, in upstream's words") {
+static void check_refused(const rollcall::tracker_options& options, const std::string& text) {
   test_system system;
-  rollcall::tracker_options options;
-  options.down_period = 1ms;
   const auto shard = rollcall::spawn_shard(system.get(), {{}, options}, 0);
   CHECK(code(shard) == errc::bad_option);
-  CHECK(rollcall::text_of(shard.error())
-        == "down_period must be at least twice as large as the broadcast_period");
-  CHECK(rollcall::text_of(system.start(options).error())
-        == "down_period must be at least twice as large as the broadcast_period");
+  CHECK(rollcall::text_of(shard.error()) == text);
+  CHECK(rollcall::text_of(system.start(options).error()) == text);
+}
+
+TEST_CASE("shard: a down_period under two broadcast periods is refused, in upstream's words") {
+  check_refused({.down_period = 1ms},
+                "down_period must be at least twice as large as the broadcast_period");
 }
 
 TEST_CASE("shard: a permdown_period not above the down_period is refused, in upstream's words") {
-  test_system system;
-  rollcall::tracker_options options;
-  options.permdown_period = 120'000ms;
-  options.down_period = 1'200'000ms;
-  const auto shard = rollcall::spawn_shard(system.get(), {{}, options}, 0);
-  CHECK(code(shard) == errc::bad_option);
-  CHECK(rollcall::text_of(shard.error())
-        == "permdown_period must be at least larger than the down_period");
-  CHECK(rollcall::text_of(system.start(options).error())
-        == "permdown_period must be at least larger than the down_period");
+  check_refused({.down_period = 1'200'000ms, .permdown_period = 120'000ms},
+                "permdown_period must be at least larger than the down_period");
 }
 
 TEST_CASE("replica: each new life has an incarnation of its own") {

@@ -1,5 +1,5 @@
 // The tests of shard replication in phoenix_pubsub ("upstream"), on a virtual cluster of real actors.
-// ../upstream runs the same tests in the simulation of the protocol.
+// ../upstream runs some of them in the simulation of the protocol.
 #include "test/actors/virtual_nodes.hpp"
 
 #include <atomic>
@@ -322,21 +322,9 @@ TEST_CASE("replication: untrack of all topics") {
 
 namespace {
 
-/// Records the diffs of one node.
-struct diffs_of {
-  std::mutex mutex;
-  std::vector<rollcall::diff> all;
-  rollcall::subscription_callbacks callbacks() {
-    return {.diff = [this](std::uint32_t, const rollcall::diff& d) {
-      const std::lock_guard guard{mutex};
-      all.push_back(d);
-    }};
-  }
-  std::vector<rollcall::diff> get() {
-    const std::lock_guard guard{mutex};
-    return all;
-  }
-};
+rollcall::subscription_callbacks record_in(std::vector<rollcall::diff>& all) {
+  return {.diff = [&all](std::uint32_t, const rollcall::diff& d) { all.push_back(d); }};
+}
 
 /// Checks that there is one diff, in which `first` leaves and `second` joins.
 void check_update(const std::vector<rollcall::diff>& all, const meta& before, const meta& after,
@@ -354,45 +342,38 @@ void check_update(const std::vector<rollcall::diff>& all, const meta& before, co
   CHECK(joined.prev_ref == first);
 }
 
-} // namespace
-
-TEST_CASE("replication: an update is a leave and a join that names the old ref") {
-  diffs_of home, abroad;
+/// Checks the diffs at home and on a peer. `change` is a meta or a function.
+void run_update(const meta& before, const meta& after, const auto& change) {
+  std::vector<rollcall::diff> home, abroad;
   three x;
   auto who = x.a.idle();
   const auto& t = x.a.tracker();
-  const auto first = t.track(who, "t", "u1", {{"name", "u1"}});
+  const auto first = t.track(who, "t", "u1", before);
   for (auto* n : {&x.b, &x.c}) REQUIRE(n->lists({"u1"}));
-  REQUIRE(t.subscribe(rollcall::on_topic("t"), home.callbacks()));
-  REQUIRE(x.b.tracker().subscribe(rollcall::on_topic("t"), abroad.callbacks()));
-  const auto second = t.update(who, "t", "u1", meta{{"name", "u1-updated"}});
+  REQUIRE(t.subscribe(rollcall::on_topic("t"), record_in(home)));
+  REQUIRE(x.b.tracker().subscribe(rollcall::on_topic("t"), record_in(abroad)));
+  const auto second = t.update(who, "t", "u1", change);
   REQUIRE(second);
   CHECK(second->prev_ref == *first);
   for (auto* d : {&home, &abroad}) {
-    REQUIRE(x.run_until([&] { return !d->get().empty(); }));
-    check_update(d->get(), {{"name", "u1"}}, {{"name", "u1-updated"}}, *first, second->ref);
+    REQUIRE(x.run_until([&] { return !d->empty(); }));
+    check_update(*d, before, after, *first, second->ref);
   }
 }
 
+} // namespace
+
+TEST_CASE("replication: an update is a leave and a join that names the old ref") {
+  const meta after{{"name", "u1-updated"}};
+  run_update({{"name", "u1"}}, after, after);
+}
+
 TEST_CASE("replication: an update by a function of the old meta") {
-  diffs_of home, abroad;
-  three x;
-  auto who = x.a.idle();
-  const auto& t = x.a.tracker();
   const meta before{{"browser", "Chrome"}, {"status", "online"}};
   const meta after{{"browser", "Chrome"}, {"status", "away"}};
-  const auto first = t.track(who, "t", "u1", before);
-  for (auto* n : {&x.b, &x.c}) REQUIRE(n->lists({"u1"}));
-  REQUIRE(t.subscribe(rollcall::on_topic("t"), home.callbacks()));
-  REQUIRE(x.b.tracker().subscribe(rollcall::on_topic("t"), abroad.callbacks()));
-  const auto second = t.update(who, "t", "u1", [](meta_view old) {
+  run_update(before, after, [](meta_view old) {
     return meta{{"browser", std::string{old["browser"].as_string().value()}}, {"status", "away"}};
   });
-  REQUIRE(second);
-  for (auto* d : {&home, &abroad}) {
-    REQUIRE(x.run_until([&] { return !d->get().empty(); }));
-    check_update(d->get(), before, after, *first, second->ref);
-  }
 }
 
 TEST_CASE("replication: an update of nothing is nopresence") {
