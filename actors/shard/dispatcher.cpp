@@ -72,7 +72,7 @@ caf::error dispatcher::send_to(const topic_receivers& receivers, std::string_vie
     batch_.add(topic, bytes, receivers.remote, local, reply);
   else
     reply(local);
-  if (!awaits_endpoint_ || !batch_.has_room_for(1)) flush();
+  if (awaited_ == nullptr || !batch_.has_room_for(1)) flush();
   return {};
 }
 
@@ -117,8 +117,10 @@ void dispatcher::flush() {
   if (batch_.empty()) return;
   const auto batch = std::make_shared<dispatch_batch>(batch_.take());
   const auto complete = [this, batch](const expected<cluster::dispatched>& result) {
-    awaits_endpoint_ = false;
-    flush();
+    if (awaited_ == batch.get()) {
+      awaited_ = nullptr;
+      flush();
+    }
     // After an error the endpoint has exited, so no other node was reached.
     for (const auto& loss : batch->complete(result ? *result : cluster::dispatched{}))
       report_loss(loss);
@@ -131,13 +133,13 @@ void dispatcher::flush() {
                                  shard_.tracker.options().limits.max_dispatch_backlog,
                                  std::move(stamp)};
   batch->fill_in(request);
-  awaits_endpoint_ = true;
+  awaited_ = batch.get();
   shard_.requests.send<cluster::dispatched>(shard_.endpoint, std::move(request), bytes, complete);
 }
 
 // On CAF 0.17, an actor that exits may leave a request without a response.
 void dispatcher::endpoint_changed() {
-  awaits_endpoint_ = false;
+  awaited_ = nullptr;
   flush();
 }
 

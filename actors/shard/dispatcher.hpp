@@ -4,9 +4,9 @@
 // same shard on each other node that has actors in the topic. There is one path from the caller
 // to each actor, so the messages of one caller arrive in order.
 //
-// A message goes to the endpoint at once, unless the endpoint has yet to respond to an earlier
-// one. The messages that wait for that response travel together, so batches grow with the load and
-// need no timer.
+// A message goes to the endpoint at once, unless the endpoint has yet to respond to the latest
+// batch. The messages that wait for that response travel together, so batches grow with the load
+// and need no timer.
 //
 // Thread-safety: none.
 #pragma once
@@ -84,7 +84,8 @@ private:
   std::optional<std::string> last_topic_; ///< Is set while `last_receivers_` is up to date.
   topic_receivers last_receivers_;
   dispatch_batch batch_;
-  bool awaits_endpoint_ = false; ///< Is true whenever `batch_` has messages.
+  /// The latest batch, until the endpoint responds to it. Is set whenever `batch_` has messages.
+  const dispatch_batch* awaited_ = nullptr;
   std::uint64_t unsent_ = 0;
 };
 

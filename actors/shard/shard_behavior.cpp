@@ -44,6 +44,9 @@ auto frequent_first(const compat::interface<Signatures...>& /*all*/) {
 
 work_kind kind_of(const timer_msg& message) {
   if (std::holds_alternative<actor_exited>(message.what)) return work_kind::exit;
+  if (const auto* response = std::get_if<response_arrived>(&message.what);
+      response != nullptr && response->content.match_elements<cluster::dispatched>())
+    return work_kind::dispatch; // It must not end the batch that is growing.
   const auto* which = std::get_if<task>(&message.what);
   const bool counts = which != nullptr && (*which == task::take_acks || *which == task::probe);
   return counts ? work_kind::bookkeeping : work_kind::internal;
