@@ -125,16 +125,17 @@ bool view::use_recorded_join(const slice& of, const birth& b, dot first_of_piece
 
 /// If a shard has restarted in its drain, only one incarnation shows a ref that both have.
 bool view::yields_to_other_life(const slice& of, handle h, changes& out) {
-  for (auto* other : leaving_) {
-    if (other == &of || other->id.name != of.id.name) continue;
-    const auto same = table_.find_among(true, other->no, table_.as_birth(h));
-    if (same == 0 || table_.view(same).ref() != table_.view(h).ref()) continue;
-    if (other->id.inc > of.id.inc) return true;
-    table_.take(same);
-    other->has_taken = true;
-    out.push_back({same, false, leave_reason::moved});
-  }
-  bool is_shown = false; // We may have heard of neither the restart nor the drain.
+  for (const auto* slices : {&leaving_, &dropping_})
+    for (auto* other : *slices) {
+      if (other == &of || other->id.name != of.id.name) continue;
+      const auto same = table_.find_among(true, other->no, table_.as_birth(h));
+      if (same == 0 || table_.view(same).ref() != table_.view(h).ref()) continue;
+      if (other->id.inc > of.id.inc) return true;
+      table_.take(same);
+      other->has_taken = true;
+      out.push_back({same, false, leave_reason::moved});
+    }
+  bool is_shown = false; // An incarnation that is not leaving may show it.
   if (const auto b = table_.as_birth(h); b.ref)
     table_.each_of_key(b.topic, b.key, [&](handle x) {
       is_shown = is_shown || (x != h && table_.visible(x) && table_.view(x).ref() == b.ref);

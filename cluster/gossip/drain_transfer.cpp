@@ -213,6 +213,8 @@ bool drain_transfer::apply(const crdt::delta& piece, const drained_response& res
       lives_.keep_out(piece.slice, "max_replicas");
       return false;
     }
+    // Its presences can take over only from an incarnation that is leaving. The source is alive.
+    if (piece.slice.name != open_->source) lives_.end_superseded(piece.slice.name);
   }
   auto& changes = ctx_.report_of(piece.slice);
   if (find_owner(piece.slice) == nullptr) {

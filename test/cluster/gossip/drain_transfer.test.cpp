@@ -185,6 +185,23 @@ TEST_CASE("a new node that has missed a drain gets the keys that its incomplete 
   CHECK(w.sees(2, "t", "ada"));
 }
 
+TEST_CASE("a new node that has missed the restart of a shard and its drain keeps its keys") {
+  sim::world w{1, sim::settings::calm(3)};
+  w.start_all();
+  w.track(0, "t", "ada");
+  w.run_until(4s);
+  w.cut({{0, 2}});
+  w.crash_shard(0, 0);
+  w.drain(0, 300s);
+  const auto is_offline = [&] { return !w.sees(2, "t", "ada"); };
+  w.run_until(4100ms);
+  w.track(1, "t", "bob"); // With this change, n1 offers the drained presences.
+  REQUIRE_FALSE(w.run_until(6s, is_offline));
+  if (GENERATE(true, false)) w.heal_all();
+  CHECK_FALSE(w.run_until(200s, is_offline));
+  CHECK(w.presences(2, "t").size() == 2);
+}
+
 TEST_CASE("a node that starts in a deploy lists what its peers list") {
   for (std::uint64_t seed = 100; seed < 100 + sample_of(300); ++seed)
     CHECK_NOTHROW(sim::run_deploy(seed));
