@@ -12,6 +12,8 @@ namespace rollcall::actors {
 
 namespace {
 
+constexpr auto killed_text = "the node was killed: start it again";
+
 constexpr std::size_t max_endpoint_restarts = 3;
 constexpr std::chrono::seconds endpoint_restart_window{60};
 /// The port of an endpoint that has exited may not be free at once.
@@ -276,7 +278,7 @@ void node_keeper::stop_children() {
   if (failed && code_of(reason) != errc::none)
     why = {code_of(reason), text_of(reason)};
   else if (failed)
-    why = {errc::endpoint_failed, "the node was killed: start it again"};
+    why = {errc::endpoint_failed, killed_text};
   {
     const std::lock_guard guard{node_->mutex};
     node_->stopping = why;
@@ -316,7 +318,8 @@ void node_keeper::finish() {
 
 void node_keeper::abandon() {
   if (!closes_endpoint_) {
-    stop_trackers({stop_order::kind::failure, make_error(errc::endpoint_failed)}, false, nullptr);
+    stop_trackers({stop_order::kind::failure, make_error(errc::endpoint_failed, killed_text)},
+                  false, nullptr);
     compat::anon_send(caf::actor_cast<caf::actor>(endpoint_), cluster::stop_endpoint{});
   }
   node_->end();

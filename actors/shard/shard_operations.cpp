@@ -82,6 +82,9 @@ caf::error shard::error_for(errc code, const crdt::birth& what) const {
 }
 
 caf::error shard::limit_error(std::string_view option) const {
+  if (option == option_name(crdt::limit::max_presences_per_topic))
+    return make_error(errc::limit_reached,
+                      "the topic is full, and " + describe_limit(options(), option));
   return make_error(errc::limit_reached, "shard " + std::to_string(number_) + " of "
                                              + std::to_string(pool_->size()) + " is full, and "
                                              + describe_limit(options(), option));
