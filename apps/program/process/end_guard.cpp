@@ -48,8 +48,12 @@ void end_guard::run() {
       until = now + patience;
     }
     if (now < until + extension_) continue;
-    log_end("rollcall: the shutdown made no progress and was cut short, so peers may treat it as a "
-            "crash: check the reader of stdout, the journal's disk and the peers");
+    if (!progress_ && waited_ > patience)
+      log_end("rollcall: a peer has not confirmed the shutdown, so its link was closed: check "
+              "whether that node hangs");
+    else
+      log_end("rollcall: the shutdown made no progress and was cut short, so peers may treat it as "
+              "a crash: check the reader of stdout, the journal's disk and the peers");
     ::_exit(code_());
   }
 }

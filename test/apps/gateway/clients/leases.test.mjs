@@ -108,5 +108,5 @@ test("a stop that has waited in vain for the heir of a lease does not wait for i
   await a.stop()
   b.child.kill("SIGCONT")
   assert.deepEqual(await a.closed, [0, null])
-  assert.match(a.log, /no gateway has taken over 1 .*cut short/s)
+  assert.match(a.log, /no gateway has taken over 1 .*a peer has not confirmed the shutdown/s)
 })
