@@ -61,6 +61,7 @@ void room::add_listener(recipient& who, const start_listening& how, bool repeat_
   x.since = context_.env.now();
   x.realtime = how.realtime;
   x.wants_presences = how.presences;
+  x.profile_revision = profiles_ ? profiles_->revision() : 0; // Its state will have these.
   x.repeat_state = repeat_state;
   x.got_diff = repeat_state; // those diffs may still be unread at the next join
   remove_listener(who);
@@ -466,10 +467,11 @@ void room::send_with_profiles(gatherer::changes changes) {
   fetching_ = true;
 }
 
-// A new listener gets them, too: it may be a page that has kept its list while it was offline.
 void room::send_new_profiles() {
   std::map<std::uint64_t, std::vector<shared_text>> detours; // by the revision that they start from
+  auto delivered = profiles_->revision();
   for (auto& x : listeners_) {
+    if (x.wants_presences && x.behind) delivered = std::min(delivered, x.profile_revision);
     if (!x.wants_presences || x.behind || x.profile_revision == profiles_->revision()) continue;
     const auto [detour, is_new] = detours.try_emplace(x.profile_revision);
     if (is_new)
@@ -481,6 +483,7 @@ void room::send_new_profiles() {
     }
     x.profile_revision = profiles_->revision();
   }
+  if (!detours.empty()) profiles_->on_delivered(delivered);
 }
 
 void room::after_fetch(bool is_current, const std::function<void()>& send) {

@@ -122,6 +122,11 @@ std::array<gatherer::changes, 2> room_profiles::detour_since(std::uint64_t known
   return diffs;
 }
 
+void room_profiles::on_delivered(std::uint64_t known_revision) {
+  std::erase_if(outdated_,
+                [=](const auto& x) { return x.second != 0 && x.second <= known_revision; });
+}
+
 void room_profiles::forget_leaves(const gatherer::changes& changes) {
   for (const auto& x : changes.leaves) {
     if (members_.has_key(x.key)) continue;

@@ -43,7 +43,9 @@ public:
   std::uint64_t revision() const noexcept { return revision_; }
   /// Returns the two diffs that replace the metas that have become outdated after that revision.
   std::array<gatherer::changes, 2> detour_since(std::uint64_t known_revision) const;
-  /// Call it after they are applied.
+  /// All listeners have got the detours up to that revision.
+  void on_delivered(std::uint64_t known_revision);
+  /// Call it after the changes are applied.
   void forget_leaves(const gatherer::changes&);
 
 private:

@@ -235,20 +235,21 @@ for (const how of ["late", "only when it is asked again"])
   })
 
 for (const before of ["Bob", undefined])
-  test(`a page that was offline gets a profile that has ${before ? "changed" : "come"} meanwhile`, async t => {
+  test(`a new page sees no update for a profile that has ${before ? "changed" : "come late"} before its join`, async t => {
     let name = before
     const a = await embedded(t, { fetch: () => name && { bob: name } })
-    const bob = await tab(t, a, "room", { key: "bob" }), ada = await tab(t, a, "room", { track: false })
-    const { ref } = (await bob.reply).ok
-    const shows = x => until(() => metas(x.presence, "bob").some(one => one.phx_ref === ref && one.name === name), name)
-    await shows(ada)
-    await new Promise(resolve => ada.socket.disconnect(resolve))
+    const bob = await tab(t, a, "room", { key: "bob" })
+    const shows = (x, ...names) => until(() => JSON.stringify(metas(x.presence, "bob").map(one => one.name)) === JSON.stringify(names), name)
+    await shows(bob, name)
     name = "Robert"
     await tab(t, a, "room", { key: "bob" })
-    await shows(bob)
-    ada.socket.connect()
-    await shows(ada)
-    assert.deepEqual(metas(ada.presence, "bob").map(x => x.name), [name, name])
+    await shows(bob, name, name)
+    const ada = join((await tab(t, a, "other", { track: false })).socket, "room", { track: false }), leaves = []
+    ada.channel.on("presence_diff", x => leaves.push(...Object.keys(x.leaves)))
+    await shows(ada, name, name)
+    await tab(t, a, "room", { key: "cy" })
+    await until(() => metas(ada.presence, "cy").length === 1, "a later diff")
+    assert.deepEqual(leaves, [])
   })
 
 test("the joins in a count have their profiles", async t => {
