@@ -38,6 +38,11 @@ struct service_round {
   std::vector<caf::actor> actors;
 };
 
+/// On CAF 0.17, the timeout of a request keeps its actor alive, even after the reply.
+void end_actors(const service_round& round) {
+  for (const auto& one : round.actors) caf::anon_send_exit(one, caf::exit_reason::user_shutdown);
+}
+
 service_costs start_sessions(std::size_t count, bool is_plain) {
   service_round round;
   const auto start = std::chrono::steady_clock::now();
@@ -61,8 +66,9 @@ service_costs start_sessions(std::size_t count, bool is_plain) {
   };
   while (rejected() + round.lobby->count("room") < count)
     std::this_thread::sleep_for(std::chrono::milliseconds{1});
-  return {
-      {"time", std::chrono::duration<double>{std::chrono::steady_clock::now() - start}.count()}};
+  const std::chrono::duration<double> time = std::chrono::steady_clock::now() - start;
+  end_actors(round);
+  return {{"time", time.count()}};
 }
 
 service_costs fill_room(std::size_t count, bool is_plain) {
@@ -93,6 +99,7 @@ service_costs fill_room(std::size_t count, bool is_plain) {
   service_costs costs{{"cpu", static_cast<double>(std::clock() - start)},
                       {"memory", service_heap_bytes() - heap}};
   static_cast<void>(round.lobby->stop()); // The members must not see each other leave.
+  end_actors(round);
   return costs;
 }
 
