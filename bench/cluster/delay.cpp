@@ -100,7 +100,9 @@ public:
       const auto topic = fmt::format("room:{}", i % 64);
       const auto key = fmt::format("user:{}", ++keys_);
       std::this_thread::sleep_until(due += half_gap);
-      value_of(tracker_.track(owner_->address(), topic, key, {{"sent", timestamp()}}));
+      // A sender that waited for each reply could not reach the higher rates.
+      compat::anon_send(tracker_.shard_for(topic),
+                        track_msg{owner_->address(), topic, key, {{"sent", timestamp()}}});
       std::this_thread::sleep_until(due += half_gap);
       compat::anon_send(sinks_[i % sinks_.size()], timestamp());
     }
