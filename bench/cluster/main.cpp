@@ -26,11 +26,9 @@ namespace po = boost::program_options;
 using namespace rollcall::bench;
 
 using scenario = void (*)(const sizes&, results&);
-const std::vector<std::pair<std::string, scenario>> scenarios{{"propagation", propagation},
-                                                              {"delay", delay_over_rate},
-                                                              {"burst", burst},
-                                                              {"late_join", late_join},
-                                                              {"crowd", crowd}};
+const std::vector<std::pair<std::string, scenario>> scenarios{
+    {"propagation", propagation}, {"delay", delay_over_rate}, {"burst", burst},
+    {"late_join", late_join},     {"crowd", crowd},           {"quiet_crowd", quiet_crowd}};
 
 void check(const char* name, std::int64_t x, std::int64_t least, std::int64_t most) {
   if (x < least || x > most) throw po::error{fmt::format("--{} is {} to {}", name, least, most)};
@@ -47,7 +45,7 @@ int main(int argc, char** argv) {
   // clang-format off
   options.add_options()
     ("help", "this text")
-    ("only", po::value(&only)->composing(), "one of propagation, delay, burst, late_join, crowd; any number of times")
+    ("only", po::value(&only)->composing(), "one of propagation, delay, burst, late_join, crowd, quiet_crowd; any number of times")
     ("joins", size(n.joins), "number of single joins to measure")
     ("burst", size(n.burst), "number of joins at once")
     ("late", size(n.late), "number of presences for a late joiner")

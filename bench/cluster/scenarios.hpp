@@ -30,5 +30,7 @@ void late_join(const sizes&, results&);
 /// Many nodes: the mesh grows from one seed, is idle, sees joins, loses one node, then half of all
 /// nodes, which come back.
 void crowd(const sizes&, results&);
+/// The same without mass starts and failures, which can overload a host that runs all the nodes.
+void quiet_crowd(const sizes&, results&);
 
 } // namespace rollcall::bench

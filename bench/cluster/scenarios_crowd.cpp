@@ -8,6 +8,7 @@
 #include <fmt/format.h>
 
 #include <algorithm>
+#include <csignal>
 #include <map>
 #include <memory>
 #include <random>
@@ -33,11 +34,19 @@ public:
   crowd_of(std::size_t n, results& out) : out_(out), all_(n) {
     for (std::size_t i = 0; i < n; ++i) all_[i].name = fmt::format("n{:03}", i);
   }
+  /// Kills all nodes at once, since the survivors would keep the host busy with their dials.
+  ~crowd_of() {
+    for (const auto& x : all_)
+      if (x.process && x.process->pid() > 0) ::kill(x.process->pid(), SIGKILL);
+  }
 
   void grow();
+  void grow_one_by_one();
+  void memory();
   void idle(std::int64_t seconds);
   void joins(std::int64_t n);
   void kill_one();
+  void restart_one();
   void kill_half();
 
 private:
@@ -101,10 +110,23 @@ void crowd_of::grow() {
   wait([&] { return whole(); }, "all nodes see all");
   add("started", ms_since(first) - ms_since(last), "ms");
   add("all_see_all_after_last_start", ms_since(last), "ms");
+  memory();
+  add("bytes_to_grow", bytes_on_the_wire(running()) / static_cast<double>(all_.size()), "B");
+}
+
+void crowd_of::grow_one_by_one() {
+  const auto from = steady::now();
+  for (auto& x : all_) {
+    start(x, all_[0].address);
+    wait([&] { return whole(); }, "all nodes see the new one");
+  }
+  add("started_one_by_one", ms_since(from), "ms");
+}
+
+void crowd_of::memory() {
   double rss = 0;
   for (auto* x : running()) rss += usage_of(x->pid()).rss_bytes;
   add("memory", rss / static_cast<double>(all_.size()) / 1e6, "MB");
-  add("bytes_to_grow", bytes_on_the_wire(running()) / static_cast<double>(all_.size()), "B");
 }
 
 void crowd_of::idle(std::int64_t seconds) {
@@ -159,6 +181,9 @@ void crowd_of::kill_one() {
   all_.back().process.reset();
   wait([&] { return whole(); }, "all know of the death of one");
   add("one_killed_seen_by_all", ms_since(from), "ms");
+}
+
+void crowd_of::restart_one() {
   const auto again = steady::now();
   start(all_.back(), all_[0].address);
   wait([&] { return whole(); }, "the one that was killed is back");
@@ -190,7 +215,17 @@ void crowd(const sizes& n, results& out) {
   all.idle(n.crowd_seconds);
   all.joins(n.crowd_joins);
   all.kill_one();
+  all.restart_one();
   all.kill_half();
+}
+
+void quiet_crowd(const sizes& n, results& out) {
+  crowd_of all{static_cast<std::size_t>(n.nodes), out};
+  all.grow_one_by_one();
+  all.idle(n.crowd_seconds);
+  all.memory();
+  all.joins(n.crowd_joins);
+  all.kill_one();
 }
 
 } // namespace rollcall::bench

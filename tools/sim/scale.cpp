@@ -11,6 +11,7 @@
 #include <chrono>
 #include <cstdio>
 #include <cstdlib>
+#include <functional>
 #include <memory>
 #include <optional>
 #include <string>
@@ -69,8 +70,8 @@ struct node {
 
 class cluster_of {
 public:
-  cluster_of(std::size_t n, std::uint64_t seed, unsigned threads)
-      : threads_(threads), one_round_(round_of(n)), r_(seed) {
+  cluster_of(std::size_t n, std::uint64_t seed, unsigned threads, instant one_round, double lost)
+      : threads_(threads), one_round_(one_round), loss_(lost), r_(seed) {
     options_.limits.max_replicas = std::max<std::size_t>(options_.limits.max_replicas, n + 1);
     for (std::size_t i = 0; i < n; ++i) {
       nodes_.emplace_back(std::make_unique<node>(seed * 1'000'003 + i));
@@ -82,6 +83,7 @@ public:
   }
 
   scale_result run();
+  std::optional<quiet_costs> run_quiet();
 
 private:
   bool stands(std::size_t i) const {
@@ -105,6 +107,9 @@ private:
   void find_busy();
   void turn(std::size_t i);
   void start(std::size_t i);
+  void start_due();
+  /// Runs rounds in this thread. Returns the milliseconds until `done`, or nothing after `limit`.
+  std::optional<double> run_for(instant limit, const std::function<bool()>& done = {});
   void change();
   /// There are as many rooms as nodes, each with some presences of several nodes.
   std::string room_of(std::size_t owner, std::uint64_t key) const {
@@ -123,6 +128,7 @@ private:
 
   unsigned threads_;
   instant one_round_;
+  double loss_;
   random r_;
   tracker_options options_;
   std::vector<std::unique_ptr<node>> nodes_;
@@ -133,6 +139,7 @@ private:
   std::vector<std::vector<letter>> out_; ///< sent in this round, by sender
   std::vector<std::uint32_t> busy_;      ///< nodes that are not idle in it
   instant now_{0};
+  std::size_t started_ = 0;
   double changes_due_ = 0;
   std::size_t known_to_ = 0; ///< the first node that all_know has not checked
 };
@@ -154,6 +161,13 @@ void cluster_of::start(std::size_t i) {
   }
 }
 
+void cluster_of::start_due() {
+  while (started_ < nodes_.size()
+         && now_ >= instant{static_cast<std::int64_t>(started_) * start_over.count()
+                            / static_cast<std::int64_t>(nodes_.size())})
+    start(started_++);
+}
+
 void cluster_of::step(std::size_t i, const event& e) {
   auto& n = *nodes_[i];
   auto did = n.machine->step(e, now_);
@@ -163,7 +177,7 @@ void cluster_of::step(std::size_t i, const event& e) {
     for (auto& to : f.to) {
       n.bytes += f.bytes->size();
       ++n.frames;
-      if (n.r.chance(loss)) continue;
+      if (n.r.chance(loss_)) continue;
       out_[i].push_back({static_cast<std::uint32_t>(i), place_of(to), f.bytes});
     }
   for (auto& x : did.events)
@@ -282,12 +296,8 @@ scale_result cluster_of::run() {
   std::uint64_t bytes_before = 0, frames_before = 0;
   std::vector<crdt::clock_value> at_healing;
   bool healed = false;
-  std::size_t started = 0;
   for (; now_ < end_at; now_ += one_round_) {
-    while (started < nodes_.size()
-           && now_ >= instant{static_cast<std::int64_t>(started) * start_over.count()
-                              / static_cast<std::int64_t>(nodes_.size())})
-      start(started++);
+    start_due();
     links();
     if (now_ >= busy_from && now_ < busy_to)
       for (changes_due_ += changes_a_round; changes_due_ >= 1; changes_due_ -= 1) change();
@@ -334,10 +344,62 @@ scale_result cluster_of::run() {
   return result;
 }
 
+std::optional<double> cluster_of::run_for(instant limit, const std::function<bool()>& done) {
+  for (const auto from = now_; now_ < from + limit; now_ += one_round_) {
+    start_due();
+    find_busy();
+    for (const auto i : busy_) turn(i);
+    pass_on();
+    if (done && done()) return static_cast<double>((now_ - from).count());
+  }
+  return std::nullopt;
+}
+
+std::optional<quiet_costs> cluster_of::run_quiet() {
+  constexpr auto heartbeat = 9s; // of an idle shard
+  const auto peers = nodes_.size() - 1;
+  quiet_costs costs;
+  run_for(start_over + heartbeat);
+  const auto before = sum(&node::bytes);
+  run_for(heartbeat);
+  costs.idle_bytes_per_node_s = static_cast<double>(sum(&node::bytes) - before)
+                                / static_cast<double>(nodes_.size() * heartbeat.count());
+
+  const rollcall::meta meta{{"name", "somebody"}, {"status", "online"}};
+  std::array<double, 21> joins{};
+  for (auto& took : joins) {
+    for (auto& x : nodes_) x->latencies.clear();
+    step(r_.below(nodes_.size()),
+         op_track{"sample", std::to_string(now_.count()), 1, meta.bytes()});
+    const auto seen = run_for(period, [&] {
+      return std::ranges::count_if(nodes_, [](auto& x) { return x->latencies.empty(); }) == 1;
+    });
+    if (!seen) return std::nullopt;
+    took = *seen;
+    run_for(100ms);
+  }
+  std::ranges::sort(joins);
+  costs.join_ms = joins[joins.size() / 2];
+
+  if (sum(&node::false_downs) != 0) return std::nullopt;
+  nodes_.back()->running = false;
+  run_for(slots * one_round_); // Its last frames arrive before its links close.
+  for (std::size_t i = 0; i < peers; ++i) step(i, link_down{nodes_.back()->name});
+  // This counter takes every report outside of the partition, so also those of the crash.
+  const auto noticed = run_for(60s, [&] { return sum(&node::false_downs) == peers; });
+  if (!noticed) return std::nullopt;
+  costs.crash_ms = *noticed;
+  return costs;
+}
+
 } // namespace
 
 scale_result run_scale(std::size_t nodes, std::uint64_t seed, unsigned threads) {
-  return cluster_of{nodes, seed, threads}.run();
+  return cluster_of{nodes, seed, threads, round_of(nodes), loss}.run();
+}
+
+std::optional<quiet_costs> measure_quiet_cluster(std::size_t nodes) {
+  return cluster_of{nodes, 1, 1, 1ms, 0}.run_quiet();
 }
 
 std::string to_json(const scale_result& x) {

@@ -7,6 +7,7 @@
 
 #include <cstddef>
 #include <cstdint>
+#include <optional>
 #include <string>
 
 namespace rollcall::sim {
@@ -28,5 +29,15 @@ constexpr std::size_t least_scale = 2, most_scale = 1000;
 /// Progress goes to stderr.
 scale_result run_scale(std::size_t nodes, std::uint64_t seed, unsigned threads);
 std::string to_json(const scale_result&);
+
+struct quiet_costs {
+  double idle_bytes_per_node_s = 0;
+  double join_ms = 0;  ///< The median time until all nodes have a join.
+  double crash_ms = 0; ///< From the loss of a node's links until all report it as down.
+};
+
+/// The nodes idle, track single presences, and then one crashes. A frame takes 1 or 2 ms, and none
+/// is lost. Returns nothing if a node misses a join or the crash, or reports a live peer as down.
+std::optional<quiet_costs> measure_quiet_cluster(std::size_t nodes);
 
 } // namespace rollcall::sim
