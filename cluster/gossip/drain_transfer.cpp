@@ -213,9 +213,11 @@ bool drain_transfer::apply(const crdt::delta& piece, const drained_response& res
       lives_.keep_out(piece.slice, "max_replicas");
       return false;
     }
-    // Its presences can take over only from an incarnation that is leaving. The source is alive.
-    if (piece.slice.name != open_->source) lives_.end_superseded(piece.slice.name);
   }
+  // We may have missed a restart. The piece can take over only from an incarnation that is leaving.
+  if (const auto i = ctx_.peers.find(piece.slice.name); i != ctx_.peers.end() && i->second.life)
+    if (const auto& held = i->second.life->id; held.inc < drains_.latest_adopted(held.name))
+      ctx_.st.set_leaving(held, true);
   auto& changes = ctx_.report_of(piece.slice);
   if (find_owner(piece.slice) == nullptr) {
     const auto merged = ctx_.st.merge_hidden(table_.without_leaves(piece), changes);

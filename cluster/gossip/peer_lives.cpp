@@ -130,13 +130,6 @@ peer_lives::admission peer_lives::admit(const frame& f, bool by_link) {
   return {&p};
 }
 
-void peer_lives::end_superseded(const std::string& name) {
-  const auto i = ctx_.peers.find(name);
-  if (i != ctx_.peers.end() && i->second.life
-      && i->second.life->id.inc < drains_.latest_adopted(name))
-    drop(i, true, leave_reason::superseded);
-}
-
 /// Returns true if the sender's life begins too far ahead of our wall clock, and tells
 /// it so by a heartbeat: either clock may be the wrong one.
 bool peer_lives::from_the_future(const frame& f, std::uint64_t wall_us) {

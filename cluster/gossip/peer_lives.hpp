@@ -34,8 +34,6 @@ public:
   };
   admission admit(const frame&, bool by_link);
   bool from_the_future(const frame&, std::uint64_t wall_us); ///< informs the sender
-  /// Ends the incarnation that we hold of that node, if an adopted copy is of a later one.
-  void end_superseded(const std::string& name);
   lives& ended_lives() noexcept { return ended_; }
 
   // At each tick.

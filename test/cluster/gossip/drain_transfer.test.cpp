@@ -186,20 +186,23 @@ TEST_CASE("a new node that has missed a drain gets the keys that its incomplete 
 }
 
 TEST_CASE("a new node that has missed the restart of a shard and its drain keeps its keys") {
-  sim::world w{1, sim::settings::calm(3)};
+  auto settings = sim::settings::calm(3);
+  settings.options.limits.max_frame_presences = 4;
+  if (GENERATE(false, true)) settings.options.link_grace.reset();
+  sim::world w{1, settings};
   w.start_all();
-  w.track(0, "t", "ada");
+  for (int i = 0; i < 12; ++i) w.track(0, "t", std::to_string(i));
   w.run_until(4s);
   w.cut({{0, 2}});
   w.crash_shard(0, 0);
+  w.run_until(4050ms);
   w.drain(0, 300s);
-  const auto is_offline = [&] { return !w.sees(2, "t", "ada"); };
+  const auto is_wrong = [&] { return w.presences(2, "t").size() != 12; };
   w.run_until(4100ms);
-  w.track(1, "t", "bob"); // With this change, n1 offers the drained presences.
-  REQUIRE_FALSE(w.run_until(6s, is_offline));
+  w.track(1, "other", "bob"); // With this change, n1 offers the drained presences.
+  REQUIRE_FALSE(w.run_until(6s, is_wrong));
   if (GENERATE(true, false)) w.heal_all();
-  CHECK_FALSE(w.run_until(200s, is_offline));
-  CHECK(w.presences(2, "t").size() == 2);
+  CHECK_FALSE(w.run_until(200s, is_wrong));
 }
 
 TEST_CASE("a node that starts in a deploy lists what its peers list") {
