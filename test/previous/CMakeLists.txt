@@ -145,7 +145,7 @@ endif()
 if("gateway" IN_LIST PARTS)
   old_tests(test_gateway_sockets gateway/server rollcall_gateway)
   add_subdirectory(${TREE}/test/gateway gateway)
-  foreach(program tour_node example_service) # The tour looks for these beside the CLI.
+  foreach(program tour_node example_service example_match) # The tour looks for these beside the CLI.
     file(CREATE_LINK ${CMAKE_RUNTIME_OUTPUT_DIRECTORY}/${program} ${INSTALLED}/bin/${program} SYMBOLIC)
   endforeach()
 endif()
