@@ -12,6 +12,7 @@
 #include <filesystem>
 #include <fstream>
 #include <sstream>
+#include <sys/wait.h>
 #include <thread>
 #include <unistd.h>
 
@@ -193,7 +194,11 @@ std::string node::replica(std::string_view name) {
 }
 
 void node::kill() { process_.end(); }
-void node::suspend() { process_.send_signal(SIGSTOP); }
+void node::suspend() {
+  process_.send_signal(SIGSTOP);
+  siginfo_t ignored{}; // Its threads do not stop at once.
+  ::waitid(P_PID, static_cast<id_t>(process_.pid()), &ignored, WSTOPPED | WEXITED | WNOWAIT);
+}
 void node::resume() { process_.send_signal(SIGCONT); }
 
 std::optional<int> node::end_input() {

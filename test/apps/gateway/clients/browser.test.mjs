@@ -186,7 +186,7 @@ test("nothing looks alive while the gateway is silent", async t => {
   const page = await open(a.url)
   await until(async () => await names(page) === "ada", "ada")
   await shows(page, "#health", "1 node, up")
-  a.child.kill("SIGSTOP")
+  await a.suspend()
   await page.waitForSelector("body.stale")
   assert.match(await text(page, "#refusal-title"), /No answer since/)
   assert.equal(await text(page, "#health"), "Not connected")

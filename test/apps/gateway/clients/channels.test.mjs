@@ -9,7 +9,7 @@ exitAfterTests()
 test("who connects to a gateway that has just started gets the people of the other nodes with the first list", async t => {
   const n = await Program.start(["--name", "n"], { command: "node" })
   await n.ask("track", { as: "ada", topic: "room:1", key: "ada" })
-  n.child.kill("SIGSTOP") // so it answers the gateway later than the client joins
+  await n.suspend() // so it answers the gateway later than the client joins
   const a = await gateway("--seed", n.ready.listen)
   const socket = connect(a)
   t.after(() => { socket.disconnect(); return Promise.all([a.stop(), n.stop()]) })

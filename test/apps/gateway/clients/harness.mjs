@@ -2,6 +2,7 @@
 import { spawn } from "node:child_process"
 import { createHmac, sign } from "node:crypto"
 import { createSocket } from "node:dgram"
+import { readFileSync, readdirSync } from "node:fs"
 import { createServer } from "node:net"
 import { createInterface } from "node:readline"
 import { once } from "node:events"
@@ -97,6 +98,16 @@ export class Program {
     this.child.kill(signal)
     await within(this.exit, `the end after ${signal}`)
   }
+  // The other threads keep running until the one that got the signal has had its turn on a CPU.
+  async suspend() {
+    this.child.kill("SIGSTOP")
+    const tasks = `/proc/${this.child.pid}/task`
+    const isStopped = id => {
+      try { return /\) T /.test(readFileSync(`${tasks}/${id}/stat`, "utf8")) } catch { return true } // It has exited.
+    }
+    await until(() => readdirSync(tasks).every(isStopped), "all threads have stopped")
+  }
+
   async stop() {
     this.child.stdin.end()
     const timer = setTimeout(() => this.child.kill("SIGKILL"), patience)

@@ -23,7 +23,7 @@ test("a gateway gets no port that the system hands out, since another test may s
 
 test("a node that ends fails what waits for its answer", async () => {
   const a = await gateway()
-  a.child.kill("SIGSTOP")
+  await a.suspend()
   const answer = assert.rejects(a.ask("stats"), /ended before the answer to stats/)
   await a.kill()
   await answer

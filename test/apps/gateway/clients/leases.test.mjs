@@ -57,7 +57,7 @@ test("a gateway that drains passes on the leases that it is handed", async t => 
 
 test("a lease on a gateway that does not respond is not reported as expired", async t => {
   const { all: [a, b], path } = await device(t)
-  a.child.kill("SIGSTOP")
+  await a.suspend()
   const pending = ask(b, "PUT", path)
   await new Promise(resolve => setTimeout(resolve, 1200)) // several rounds
   a.child.kill("SIGCONT")
@@ -104,7 +104,7 @@ test("the manual's loop brings a device back after a restart of a lone gateway, 
 test("a stop that has waited in vain for the heir of a lease does not wait for its link, too", async t => {
   const [a, b] = await linkedPair(t, { args: ["--link-timeout", "2min", "--down-period", "5min"] })
   assert.equal((await ask(a, "POST", "/api/topics/room/presences", { key: "pump", ttl: "1h" })).status, 201)
-  b.child.kill("SIGSTOP")
+  await b.suspend()
   await a.stop()
   b.child.kill("SIGCONT")
   assert.deepEqual(await a.closed, [0, null])

@@ -113,7 +113,7 @@ test("in a burst of updates the newest wins, and each one that is replaced is co
   await until(() => clients.every(x => replies(x, "join").length === topics.length), "the joins")
   const watcher = await member(a, topics[0], "watcher")
 
-  a.child.kill("SIGSTOP") // so that all updates arrive at once
+  await a.suspend() // so that all updates arrive at once
   for (const x of clients) for (const topic of topics) for (const n of versions) x.say("1", "u" + n, topic, "update", { n })
   a.child.kill("SIGCONT")
   await until(() => clients.every(x => replies(x, "u").length === topics.length * versions.length), "a reply to each update")

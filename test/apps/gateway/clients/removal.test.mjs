@@ -143,7 +143,7 @@ test("a removal from a pattern is an error, unless a topic has that name", async
 test("later lines are carried out while removals wait for a gateway that hangs, and replies keep their order", async t => {
   const [a, b] = await linkedPair(t, { args: ["--down-period", "5min"] }), replies = []
   const ada = await member(a, "room", "ada"), bob = await member(b, "room", "bob")
-  b.child.kill("SIGSTOP")
+  await b.suspend()
   const lines = [...Array(50).fill(["disconnect", { key: "eve" }]), ["remove", { topic: "room", key: "bob" }], ["broadcast", { topic: "room", event: "news" }]]
   const all = Promise.all(lines.map((x, i) => a.ask(...x).then(reply => replies.push(reply.ok && i))))
   try {
@@ -165,7 +165,7 @@ test("events pass the replies that wait for a gateway that hangs, but not the re
     const x = JSON.parse(line)
     if (x.ok || x.joins) lines.push(x.ok ? "reply" : x.joins[0]?.key)
   })
-  b.child.kill("SIGSTOP")
+  await b.suspend()
   try {
     a.ask("disconnect", { key: "eve" })
     a.ask("broadcast", { topic: "hall", event: "news" })

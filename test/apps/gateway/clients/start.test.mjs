@@ -33,7 +33,7 @@ test("no route responds before the presences of the peers have arrived", async t
   const n = await Program.start(["--name", "n"], { command: "node" })
   t.after(() => n.kill())
   await n.ask("track", { as: "ada", topic: "room", key: "ada" })
-  n.child.kill("SIGSTOP")
+  await n.suspend()
   const a = await gateway(...trust, "--seed", n.ready.listen, "--alone-after", "10min")
   t.after(() => a.stop())
   const socket = connect(a), tab = join(socket, "room", { track: false })
@@ -158,7 +158,7 @@ test("the only running gateway keeps its sessions", t => Promise.all(["127.0.0.1
 test("commands right after the start reach the other gateways", async t => {
   const a = await gateway(), ada = await member(a, "room", "ada")
   t.after(() => a.kill())
-  a.child.kill("SIGSTOP")
+  await a.suspend()
   const job = await Program.start(["--name", "job", "--seed", a.ready.listen, "--alone-after", "10min"])
   await job.ask("broadcast", { topic: "room", event: "news" })
   const disconnected = job.ask("disconnect", { key: "ada" })
