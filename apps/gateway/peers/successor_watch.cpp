@@ -15,7 +15,8 @@ constexpr std::size_t bytes_around_successor = 100; // an upper bound
 
 } // namespace
 
-void successor_watch::await(msg::successor what, std::function<void()> done) {
+void successor_watch::await(msg::successor what, std::function<void()> done,
+                            std::function<void()> cancelled) {
   const auto now = context_.env.now();
   if (!round_timer_.pending()) {
     gateways_ = gateways_to_ask();
@@ -27,6 +28,7 @@ void successor_watch::await(msg::successor what, std::function<void()> done) {
   x.was_shown = !what.node.empty();
   x.what = std::move(what);
   x.done = std::move(done);
+  x.cancelled = std::move(cancelled);
   x.since = now;
   x.alarm.set(now + min_wait, [this, number] { review(number); });
 }
@@ -79,6 +81,23 @@ void successor_watch::ask(const std::string& gateway) {
   if (bytes != 0) send();
 }
 
+// After a stall, each of two closed tabs looks like the successor of the other.
+void successor_watch::cancel_mutual_waits(const std::string& gateway,
+                                          const msg::shows_query& query) {
+  std::set<std::pair<std::string_view, std::string_view>> ours;
+  for (const auto& [number, x] : query.numbered)
+    if (x.node == context_.env.presences().node_name()) ours.emplace(x.topic, x.key);
+  if (ours.empty()) return;
+  std::vector<std::uint64_t> mutual;
+  for (auto& [number, x] : waits_)
+    if (x.cancelled && x.what.node == query.node && ours.contains({x.what.topic, x.what.key})) {
+      x.confirmed.erase(gateway);
+      mutual.push_back(number);
+    }
+  if (!mutual.empty()) ask(gateway); // It then cancels its own waits before it gets our reply.
+  for (const auto number : mutual) waits_.extract(number).mapped().cancelled();
+}
+
 void successor_watch::review(std::uint64_t number) {
   auto& x = waits_.at(number);
   const auto now = context_.env.now();
@@ -91,6 +110,7 @@ void successor_watch::review(std::uint64_t number) {
 
 bool successor_watch::on_message(const std::string& from, const msg::any& m) {
   if (const auto* query = std::get_if<msg::shows_query>(&m)) {
+    cancel_mutual_waits(from, *query);
     msg::shows_reply reply;
     for (const auto& [number, x] : query->numbered)
       if (shows(x, query->node)) reply.shown.push_back(number);

@@ -26,8 +26,9 @@ public:
   successor_watch(context& c, const relay& others) : context_(c), others_(others) {}
 
   /// Calls `done` once, later. A successor whose node is named must have been shown here. The wait
-  /// also ends if the successor leaves again.
-  void await(msg::successor, std::function<void()> done);
+  /// also ends if the successor leaves again. Calls `cancelled` instead, if there is one, when the
+  /// successor turns out to be waiting for a presence of this node. Both would leave otherwise.
+  void await(msg::successor, std::function<void()> done, std::function<void()> cancelled = {});
   /// Returns false if the message is not for this class.
   bool on_message(const std::string& from, const msg::any&);
 
@@ -36,7 +37,7 @@ private:
     explicit wait(timer_queue& timers) : alarm(timers) {}
 
     msg::successor what;
-    std::function<void()> done;
+    std::function<void()> done, cancelled;
     instant since{};
     bool was_shown = false;          ///< here
     std::set<std::string> confirmed; ///< the gateways that show it
@@ -46,6 +47,7 @@ private:
   bool shows(const msg::successor&, const std::string& asking_node) const;
   std::set<std::string> gateways_to_ask() const;
   void ask(const std::string& gateway);
+  void cancel_mutual_waits(const std::string& gateway, const msg::shows_query&);
   void run_round();
   void review(std::uint64_t number);
 

@@ -106,13 +106,17 @@ void session_table::on_diff(const diff& changes) {
 
 void session_table::untrack_after_successor(member_id who, const msg::successor& x) {
   replaced_.emplace(x.key, x.topic, who);
-  successors_.await(x, [this, who, topic = x.topic, key = x.key] {
+  const auto conclude = [this, who, topic = x.topic, key = x.key](bool is_replaced) {
     const bool is_tracked = replaced_.erase({key, topic, who}) != 0;
     const auto grace = graces_.find(who);
     if (grace == graces_.end()) return;
-    if (is_tracked) context_.env.presences().untrack(who, topic, key);
+    if (is_tracked && !is_replaced && grace->second.end.pending())
+      lingering_.keep({topic, key}, who);
+    else if (is_tracked)
+      context_.env.presences().untrack(who, topic, key);
     if (--grace->second.replaced == 0 && !grace->second.end.pending()) end_lingering(who);
-  });
+  };
+  successors_.await(x, std::bind_front(conclude, true), std::bind_front(conclude, false));
   ++graces_.at(who).replaced;
 }
 

@@ -61,6 +61,8 @@ if(TARGET rollcall_gateway_sim)
   add_test(NAME gateway_sim_moving_user COMMAND rollcall_sim gateway --seeds 1 --from 1610015223)
   # No peer runs for 8 s after a start, so a slow reader's close waits behind its events.
   add_test(NAME gateway_sim_no_peer_runs COMMAND rollcall_sim gateway --seeds 1 --from 1610032185)
+  # A user loses her connection on both ends of a link that stalls.
+  add_test(NAME gateway_sim_mutual_successors COMMAND rollcall_sim gateway --seeds 1 --from 1800010565)
   add_test(NAME gateway_sim_canaries COMMAND rollcall_sim gateway --canaries --seeds 2000)
   add_test(NAME gateway_model
            COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/clients/run $<TARGET_FILE:rollcall_sim>
@@ -68,7 +70,7 @@ if(TARGET rollcall_gateway_sim)
   set_tests_properties(gateway_sim gateway_sim_held_poll gateway_sim_own_poll gateway_sim_late_reply
                        gateway_sim_lost_bye gateway_sim_same_salt gateway_sim_two_reloads gateway_sim_seen_too_late
                        gateway_sim_slow_held_poll gateway_sim_returned_lease gateway_sim_moving_user
-                       gateway_sim_no_peer_runs
+                       gateway_sim_no_peer_runs gateway_sim_mutual_successors
                        gateway_sim_canaries gateway_model
                        PROPERTIES LABELS gateway TIMEOUT 600 SKIP_REGULAR_EXPRESSION "SKIPPED: no Node.js")
 endif()
