@@ -18,6 +18,11 @@ bool is_within(const std::map<replica_id, clock_value>& clocks, const replica_id
   return i != clocks.end() && d <= i->second;
 }
 
+/// A peer that has merged up to this clock does not take the birth for a new join.
+dot known_from(const slice& of, const birth& b) {
+  return b.prev_ref && b.prev_ref->inc == of.id.inc ? b.prev_ref->clock : b.dot;
+}
+
 /// Returns true if the peer that passed on the presence had already applied the join.
 bool is_counted(const slice& of, dot presence, const replica_id& whose, dot join) {
   auto piece = of.counted_joins.lower_bound(presence);
@@ -83,7 +88,8 @@ view::former_presence view::find_former(const slice& joined, const birth& b) con
     if ((*i)->highest_rank != 0) h = prefer_same_kind(table_, h, b);
     const bool loses =
         table_.rank_of(h) != 0 && standing{b.rank, joined.id.name, b.actor} < table_.standing_of(h);
-    if (!loses && *i != &joined && !is_counted(**i, table_.dot_of(h), joined.id, b.dot))
+    if (!loses && *i != &joined
+        && !is_counted(**i, table_.dot_of(h), joined.id, known_from(joined, b)))
       return {*i, h};
     ++i;
   }
@@ -95,8 +101,8 @@ void view::take_over(const slice& joined, const birth& b, changes& out) {
   const auto [of, h] = find_former(joined, b);
   if (joins_)
     (*joins_)[hash_of_key(b)].push_back(
-        h == 0 ? recorded_join{joined.id, b.dot}
-               : recorded_join{joined.id, b.dot, of->no, table_.dot_of(h)});
+        h == 0 ? recorded_join{joined.id, known_from(joined, b)}
+               : recorded_join{joined.id, known_from(joined, b), of->no, table_.dot_of(h)});
   if (h == 0) return;
   table_.take(h);
   of->has_taken = true;
