@@ -37,6 +37,10 @@ bool successor_watch::shows(const msg::successor& x, const std::string& asking_n
   const auto all = context_.env.presences().list(x.topic);
   for (auto i = all.lower_bound(x.key); i != all.end() && (*i).key() == x.key; ++i) {
     const auto one = *i;
+    // The presences of a gateway that stops need successors themselves.
+    if (x.node.empty() && context_.stopping
+        && one.replica().name == context_.env.presences().node_name())
+      continue;
     if (x.node.empty() ? one.replica().name != asking_node
                        : one.replica().name == x.node && one.ref() >= x.since)
       return true;
