@@ -7,6 +7,7 @@
 #include <map>
 #include <set>
 #include <string>
+#include <utility>
 
 namespace rollcall::sim::gateways {
 
@@ -26,13 +27,22 @@ public:
     const auto heard = stall.heard_from(node, now);
     const bool is_delayed = stall.joins(x.node, node) || drains_.contains(x.gateway);
     if ((is_delayed ? heard : now) >= x.until) x.since = std::max(x.since, heard);
-    x.node = node;
+    x.former_node = std::exchange(x.node, node);
+    x.former_until = x.until;
     x.heard = heard;
     x.homes.insert(gateway);
     x.joining.clear();
     const auto drain = drains_.find(gateway);
     x.until = drain == drains_.end() ? instant::max() : drain->second;
     x.gateway = gateway;
+  }
+  /// A new stall may also delay a return that has not crossed the link yet.
+  void stalls(const link_stall& stall) {
+    for (auto& [topic, users] : all_)
+      for (auto& [key, x] : users)
+        if (stall.joins(x.former_node, x.node) && stall.heard_from(x.node, x.heard) == stall.ends
+            && stall.ends >= x.former_until)
+          x.since = std::max(x.since, stall.ends);
   }
   /// The user counts as online until then, and longer only if it is tracked again by then.
   void away(const std::string& topic, const std::string& key, instant until) {
@@ -73,7 +83,8 @@ private:
   struct stay {
     instant since{0}, until{0};
     std::string gateway;
-    int node = -1;
+    int node = -1, former_node = -1;
+    instant former_until{0};
     instant heard{0};                ///< from when on all nodes can hear of its last join
     std::set<std::string> homes{};   ///< all gateways that may have tracked it
     std::set<std::string> joining{}; ///< those since it was last told of a track

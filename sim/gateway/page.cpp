@@ -361,7 +361,9 @@ void page::note_profiles(channel& x, const gateway::frame& f) const {
   for (const auto& key : joins.as_object())
     for (const auto& one : key.value().at("metas").as_array()) {
       const std::string ref = one.at("phx_ref").as_string().c_str();
-      if (!is_synced || !x.refs.contains(ref))
+      if (x.state == phase::joining) // The frame was meant for an earlier channel.
+        x.has_profile.erase(ref);
+      else if (!is_synced || !x.refs.contains(ref))
         x.has_profile[ref] = one.as_object().contains("name");
       if (!plain({{ref, {}}}).contains(ref) && !(is_diff && one.as_object().contains("name")))
         stage_.fail("G19: " + key_ + " gets a temporary ref that brings no new profile");

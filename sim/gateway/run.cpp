@@ -442,6 +442,7 @@ private:
     const auto begins = stage_.now() + delay;
     const auto length = link_stall::max_length - stage_.up_to(stage_.chance.pick({300, 2200}));
     stage_.stall = {a, b, begins - max_node_lag, begins, begins + length};
+    stage_.online.stalls(stage_.stall);
     faults_end_ = std::max(faults_end_, stage_.stall.ends + 5s);
     stage_.nodes.at(begins, [=, this] {
       stage_.say(world::name_of(a), "has a stalled link to " + world::name_of(b) + " for "
