@@ -90,6 +90,11 @@ void session_table::end_grace(const std::string& topic, const std::string& key) 
   }
 }
 
+void session_table::replace_lingering(const lingering_members::place& x) {
+  if (const auto former = lingering_.replace(x))
+    context_.env.presences().untrack(former, x.first, x.second);
+}
+
 void session_table::on_diff(const diff& changes) {
   // The first state of a peer may hold the predecessor of our presence, and the two would replace
   // each other.

@@ -47,6 +47,8 @@ public:
   const std::unordered_map<std::uint64_t, session*>& all() const noexcept { return all_; }
   update_queue& updates() noexcept { return updates_; }
 
+  /// Removes one lingering presence, whose successor this gateway has tracked already.
+  void replace_lingering(const lingering_members::place&);
   /// Removes the lingering presences whose clients have come back on another gateway.
   void on_diff(const diff&);
   /// Ends the connections of all clients that use the key, with their presences. Returns true if

@@ -198,6 +198,14 @@ public:
     owner_.forget(token_);
   }
 
+  /// The client has a new session, but may not have joined all its topics again. The presences in
+  /// those stay as long as they would have without it.
+  void give_way() {
+    const auto left = abandoned_at_ + abandoned_time - context_.env.now();
+    end(stopped_polling, context_.options.leave_grace
+                             + std::max(std::chrono::ceil<millis>(left), successor_watch::min_wait));
+  }
+
 private:
   void count_unread() {
     const auto bytes = queue_.waiting().all - queue_.waiting().states;
@@ -210,6 +218,7 @@ private:
 
   void wait_for_client(millis time) {
     come_back();
+    abandoned_at_ = context_.env.now();
     places_ = session_->presences();
     for (const auto& x : places_) owner_.abandoned_.emplace(x, weak_from_this());
     arm(time, [](long_poll_session& x) { x.end(); });
@@ -265,7 +274,7 @@ private:
   std::string via_;                       // the node of the last one; empty: this one
   std::vector<long_polls::place> places_; // of its presences, while it is abandoned
   bool answering_ = false, closed_ = false;
-  instant closed_at_{}, posted_at_{};
+  instant closed_at_{}, posted_at_{}, abandoned_at_{};
   bool says_farewell_ = false; // it was closed with messages that the client must handle
 };
 
@@ -344,6 +353,7 @@ void long_polls::post(const std::string& token, std::string_view body, answer to
 void long_polls::joined(const diff& changes) {
   if (abandoned_.empty()) return;
   std::vector<std::shared_ptr<long_poll_session>> replaced;
+  std::vector<place> replaced_here;
   for (const auto& one : changes)
     for (const auto* x : new_joins(one)) {
       // As in `session_table::on_diff`, the first state of a peer replaces nothing.
@@ -351,11 +361,15 @@ void long_polls::joined(const diff& changes) {
         continue;
       const auto [first, last] = abandoned_.equal_range({one.topic, x->key});
       for (auto i = first; i != last; ++i)
-        if (auto old = i->second.lock(); old && !old->may_own(*x))
+        if (auto old = i->second.lock(); old && !old->may_own(*x)) {
           replaced.push_back(std::move(old));
+          if (x->who.replica.name == context_.env.presences().node_name())
+            replaced_here.push_back(i->first);
+        }
     }
   // Their presences linger, so that `session_table::on_diff` finds them.
-  for (const auto& x : replaced) x->end(stopped_polling, successor_watch::min_wait);
+  for (const auto& x : replaced) x->give_way();
+  for (const auto& x : replaced_here) clients_.replace_lingering(x);
 }
 
 void long_polls::forget(std::string_view token) { sessions_.erase(session_of(token)); }
