@@ -26,6 +26,7 @@ void room_profiles::reset(const std::vector<presence>& all) {
   const auto has_left = [this](const auto& x) { return !unasked_.contains(x.first); };
   std::erase_if(known_, has_left);
   std::erase_if(answered_by_, has_left);
+  std::erase_if(changed_, has_left);
 }
 
 room_profiles::key_set room_profiles::keys_for(const gatherer::changes& changes) {

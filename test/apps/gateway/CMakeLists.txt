@@ -68,6 +68,8 @@ if(TARGET rollcall_gateway_sim)
   add_test(NAME gateway_sim_two_handovers COMMAND rollcall_sim gateway --seeds 1 --from 1800034721)
   # A long-poll client returns to one of its topics well before another.
   add_test(NAME gateway_sim_slow_rejoin COMMAND rollcall_sim gateway --seeds 1 --from 1800104361)
+  # A profile comes just before its room gets too large to list, and is overdue when the room is small again.
+  add_test(NAME gateway_sim_stale_profile COMMAND rollcall_sim gateway --seeds 1 --from 1800204255)
   add_test(NAME gateway_sim_canaries COMMAND rollcall_sim gateway --canaries --seeds 2000)
   add_test(NAME gateway_model
            COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/clients/run $<TARGET_FILE:rollcall_sim>
@@ -75,7 +77,7 @@ if(TARGET rollcall_gateway_sim)
   set_tests_properties(gateway_sim gateway_sim_held_poll gateway_sim_own_poll gateway_sim_late_reply
                        gateway_sim_lost_bye gateway_sim_same_salt gateway_sim_two_reloads gateway_sim_seen_too_late
                        gateway_sim_slow_held_poll gateway_sim_returned_lease gateway_sim_moving_user
-                       gateway_sim_no_peer_runs gateway_sim_mutual_successors
+                       gateway_sim_no_peer_runs gateway_sim_mutual_successors gateway_sim_stale_profile
                        gateway_sim_missed_update gateway_sim_two_handovers gateway_sim_slow_rejoin
                        gateway_sim_canaries gateway_model
                        PROPERTIES LABELS gateway TIMEOUT 600 SKIP_REGULAR_EXPRESSION "SKIPPED: no Node.js")

@@ -44,7 +44,7 @@ set_tests_properties(
   conformance_replay_short_log gateway_sim gateway_sim_held_poll gateway_sim_own_poll gateway_sim_canaries
   gateway_sim_late_reply gateway_sim_lost_bye gateway_sim_same_salt gateway_sim_two_reloads
   gateway_sim_slow_held_poll gateway_sim_seen_too_late gateway_sim_returned_lease gateway_sim_moving_user
-  gateway_sim_no_peer_runs gateway_sim_mutual_successors
+  gateway_sim_no_peer_runs gateway_sim_mutual_successors gateway_sim_stale_profile
   gateway_sim_missed_update gateway_sim_two_handovers gateway_sim_slow_rejoin
   alerts_recorded
   PROPERTIES LABELS compute)
