@@ -64,7 +64,11 @@ if(ROLLCALL_CANARIES STREQUAL "IGNORE")
   message(STATUS "rollcall: script/test has left out the seeded bugs: script/build adds them again")
 endif()
 
-# The layers, lowest first. test/tree/layers checks that each includes only those below it.
+# Ninja starts compilers in the order of these directories, and this one takes longest.
+if(ROLLCALL_WITH_CAF)
+  add_subdirectory(actors)
+endif()
+# The other layers, lowest first. test/tree/layers checks that each includes only those below it.
 add_subdirectory(base)
 if(ROLLCALL_PORTABLE)
   target_compile_definitions(rollcall_base PUBLIC ROLLCALL_PORTABLE)
@@ -72,7 +76,6 @@ endif()
 add_subdirectory(crdt)
 add_subdirectory(cluster)
 if(ROLLCALL_WITH_CAF)
-  add_subdirectory(actors)
   include(rollcall_library)
   add_subdirectory(sim/cluster)
 endif()

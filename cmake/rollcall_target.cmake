@@ -64,6 +64,9 @@ function(rollcall_together target)
   endif()
   if(type STREQUAL "EXECUTABLE") # where a local name may be that of a constant in another file
     target_compile_options(${target} PRIVATE -Wno-shadow $<$<CXX_COMPILER_ID:GNU>:-Wshadow=local>)
+  elseif(CMAKE_CXX_COMPILER_ID STREQUAL "GNU")
+    # g++ would collect garbage several times before a large unit has any. The code stays the same.
+    target_compile_options(${target} PRIVATE --param=ggc-min-heapsize=786432)
   endif()
   set_source_files_properties(${arg_ALONE} ${ROLLCALL_EDITED} PROPERTIES SKIP_UNITY_BUILD_INCLUSION ON)
   if(arg_GROUPS)

@@ -43,5 +43,5 @@ if(TARGET Boost::json)
 endif()
 add_library(rollcall::gateway ALIAS rollcall_gateway_component)
 
-rollcall_together(rollcall_gateway_protocol)
+rollcall_together(rollcall_gateway_protocol GROUPS all .)
 rollcall_together(rollcall_gateway ALONE ${page})
