@@ -97,7 +97,12 @@ private:
   child& child_of(int node) { return children_.at(static_cast<std::size_t>(node - 'a')); }
 
   void signal(char node, int number) {
-    if (const pid_t id = child_of(node).id) ::kill(id, number);
+    const pid_t id = child_of(node).id;
+    if (id == 0) return;
+    ::kill(id, number);
+    siginfo_t ignored{};
+    if (number == SIGSTOP) // Its threads do not stop at once.
+      ::waitid(P_PID, static_cast<id_t>(id), &ignored, WSTOPPED | WEXITED | WNOWAIT);
   }
 
   void read_lines(child& from) {
