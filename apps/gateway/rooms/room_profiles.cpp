@@ -86,7 +86,7 @@ void room_profiles::learn(const std::string& key, const profiles& found,
 
 // -- showing
 
-void room_profiles::show_member(const member_id& id) {
+void room_profiles::show_member(const entry_key& id) {
   if (!known_.contains(id.first))
     outdated_[id] = 0;
   else if (const auto found = outdated_.find(id); found != outdated_.end())

@@ -58,8 +58,8 @@ private:
 
   void defer(deferred_keys&, const std::string& key, millis delay);
   void learn(const std::string& key, const profiles& found, std::uint64_t request_number);
-  using member_id = member_list::entry_map::key_type;
-  void show_member(const member_id&);
+  using entry_key = member_list::entry_map::key_type;
+  void show_member(const entry_key&);
 
   context& context_;
   const member_list& members_;
@@ -70,7 +70,7 @@ private:
   std::map<std::string, bool> changed_; ///< since `show`; true if the key had a profile before
   /// The revision that outdated a meta, or 0 while it lacks its profile. An entry outlasts a leave,
   /// because the presence may return before a listener has heard of that.
-  std::map<member_id, std::uint64_t> outdated_;
+  std::map<entry_key, std::uint64_t> outdated_;
   std::uint64_t revision_ = 0;
   bool is_shown_ = false; ///< listeners have got the members since `reset`
   deferred_keys updated_{context_.timers}, unanswered_{context_.timers};
