@@ -583,10 +583,16 @@ void lease_desk::adopt(std::string_view description) {
 void lease_desk::on_adopted(const std::string& name, const handover& way, const lease& which,
                             const tracker_answer& a) {
   const auto found = records_.find(name);
-  const bool passed_on = found != records_.end() && found->second.passed_on;
-  if (found == records_.end() || passed_on || found->second.local) {
-    // In a drain, this presence has replaced the former one, and must wait for the next.
-    if (a.error.empty() && !(passed_on && draining_)) untrack(which);
+  if (found == records_.end() || found->second.local) {
+    if (a.error.empty()) untrack(which);
+  } else if (found->second.passed_on) {
+    // This presence may have replaced the former one, and must wait for the next. In a drain, the
+    // tracker sees to that.
+    if (!a.error.empty() || draining_) return;
+    if (const auto open = handovers_.find(name); open != handovers_.end() && !open->second.untrack)
+      open->second.untrack = which;
+    else
+      untrack_after_successor(found->second, which);
   } else if (a.error.empty()) {
     found->second.local = which;
   } else if (a.code != errc::draining && !pass_on(name, way)) { // After a drain, `hand_over` comes.

@@ -107,7 +107,10 @@ void successor_watch::review(std::uint64_t number) {
   const auto now = context_.env.now();
   const bool is_shown = shows(x.what, context_.env.presences().node_name());
   const bool has_left = std::exchange(x.was_shown, is_shown) && !is_shown;
-  if (has_left || now >= x.since + max_wait || std::ranges::includes(x.confirmed, gateways_))
+  // The heir of a lease may show it before this gateway does.
+  const bool is_confirmed =
+      gateways_.empty() || (is_shown && std::ranges::includes(x.confirmed, gateways_));
+  if (has_left || is_confirmed || now >= x.since + max_wait)
     return waits_.extract(number).mapped().done();
   x.alarm.set(now + successor_round, [this, number] { review(number); });
 }

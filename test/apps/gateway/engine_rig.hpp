@@ -2,6 +2,7 @@
 // says so. sim/gateway runs the same engines under random faults; this is for exact cases.
 #pragma once
 
+#include "crdt/table/presence_table.hpp"
 #include "gateway/engine/engine.hpp"
 #include "gateway/events/backend_queue.hpp"
 #include "gateway/peers/relay.hpp"
@@ -46,6 +47,13 @@ public:
   void list_peers(std::vector<peer_gateway> all) {
     known_ = std::move(all);
     logic->others->on_peers_changed();
+  }
+  /// Lets the tracker list a presence of that node.
+  void show(const std::string& topic, const std::string& key, const std::string& node) {
+    replica_id owner;
+    owner.name = node;
+    shown_.insert(shown_.open_slice(owner, false), {1, topic, key, 1, {}}, true);
+    shown_.publish();
   }
   /// Runs one turn of the event loop. Returns false if nothing was posted.
   bool turn() {
@@ -127,7 +135,7 @@ private:
 
   const std::string& node_name() const override { return node_; }
   bool is_running() const noexcept override { return has_tracker; }
-  presence_list list(const std::string&) const override { return {}; }
+  presence_list list(const std::string& topic) const override { return shown_.list(topic); }
   std::size_t waiting_operations() const noexcept override { return unanswered.size(); }
   member_id add_member() override { return ++last_number_; }
   void end_member(member_id) override {}
@@ -169,6 +177,7 @@ private:
   std::size_t max_bytes() const noexcept override { return 1 << 20; }
 
   const std::string node_;
+  crdt::presence_table shown_;
   std::vector<peer_gateway> known_;
   std::deque<task> posted_;
   std::uint64_t last_number_ = 0;

@@ -164,7 +164,8 @@ TEST_CASE("stalls: a disconnect holds on a gateway that hears of a drain late") 
 TEST_CASE("stalls: a lease stays in a stop until the other gateways show its successor") {
   host a{'a'}, b{'b'};
   a.meet(b);
-  a.logic->leases->create("room", R"({"ttl":"1h"})", grant::all(), [](const http_reply&) {});
+  a.logic->leases->create("room", R"({"key":"ada","ttl":"1h"})", grant::all(),
+                          [](const http_reply&) {});
   a.answer_one();
   a.logic->retire(false);
   for (int i = 0; i < 20; ++i) { // The tracker of b lists nothing.
@@ -175,7 +176,12 @@ TEST_CASE("stalls: a lease stays in a stop until the other gateways show its suc
   CHECK(a.untracks == 0);
   CHECK(a.logic->max_stop_time() == 5s);
   CHECK(a.logic->waits_for_peers());
-  SECTION("it is shown") { a.logic->on_message(msg::encode(b.logic->name, msg::shows_reply{{1}})); }
+  SECTION("it is shown there, and then here") {
+    a.logic->on_message(msg::encode(b.logic->name, msg::shows_reply{{1}}));
+    a.advance(100ms);
+    CHECK(a.untracks == 0);
+    a.show("room", "ada", "b");
+  }
   SECTION("the link is lost") { a.logic->on_link_lost("b"); }
   SECTION("an earlier release cannot say it") {
     a.list_peers({{.name = b.logic->name, .node = "b", .answers_shows = false}});
