@@ -28,9 +28,13 @@ public:
   }
   /// Returns the member whose presence a new one replaces, or 0. Each presence is returned once.
   member_id replace(const place& x) {
-    const auto found = places_.lower_bound({x, 0});
-    if (found == places_.end() || found->first != x) return 0;
-    return places_.extract(found).value().second;
+    return replace_if(x, [](member_id) { return true; });
+  }
+  template <class Predicate>
+  member_id replace_if(const place& x, Predicate accepts) {
+    for (auto i = places_.lower_bound({x, 0}); i != places_.end() && i->first == x; ++i)
+      if (accepts(i->second)) return places_.extract(i).value().second;
+    return 0;
   }
   /// Returns the topics in which that key lingers. Complexity: linear.
   std::set<std::string> topics_of(const std::string& key) const {

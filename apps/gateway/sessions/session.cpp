@@ -113,6 +113,11 @@ void session::arm() {
   wake_.set(*when, [this] { shared_from_this()->carry_out(client_.wake(context_.env.now())); });
 }
 
+void session::set_absent(bool x) {
+  client_.suspend_retries(x);
+  if (to_ != nullptr) arm();
+}
+
 member_id session::member() {
   if (member_ == 0) member_ = context_.env.presences().add_member();
   return member_;

@@ -37,6 +37,10 @@ public:
   /// The connection has ended: the tracked actor ends after leave_grace.
   /// `reason` is for `gateway_options::departed`.
   void ended(std::string_view reason = "the client closed the connection", millis min_grace = {});
+  /// Says whether the transport is waiting for a client that may be gone.
+  void set_absent(bool);
+  /// Returns the owner of its presences, or 0.
+  member_id owner() const noexcept { return member_; }
   void close(std::uint16_t code, const std::string& why);
   void fail_channel(const std::string& topic, std::string_view code,
                     std::string_view message) override;

@@ -90,22 +90,27 @@ void session_table::end_grace(const std::string& topic, const std::string& key) 
   }
 }
 
-void session_table::replace_lingering(const lingering_members::place& x) {
-  if (const auto former = lingering_.replace(x))
-    context_.env.presences().untrack(former, x.first, x.second);
+void session_table::yield_to_local_joins(member_id who) {
+  if (const auto found = graces_.find(who); found != graces_.end())
+    found->second.yields_to_local_joins = true;
 }
 
 void session_table::on_diff(const diff& changes) {
-  // The first state of a peer may hold the predecessor of our presence, and the two would replace
-  // each other.
-  if (lingering_.empty() || !context_.caught_up) return;
-  // A reloaded page may have landed on another gateway. A join on this node has replaced its
-  // predecessor already.
+  if (lingering_.empty()) return;
+  auto& tracker = context_.env.presences();
+  const auto yields = [this](member_id who) { return graces_.at(who).yields_to_local_joins; };
   for (const auto& one : changes)
     for (const auto* x : new_joins(one)) {
-      if (x->who.replica.name == context_.env.presences().node_name()) continue;
-      if (const auto former = lingering_.replace({one.topic, x->key}))
-        untrack_after_successor(former, {one.topic, x->key, x->who.replica.name, x->ref});
+      if (x->who.replica.name == tracker.node_name()) {
+        // Any other predecessor was replaced by the track itself.
+        if (const auto former = lingering_.replace_if({one.topic, x->key}, yields))
+          tracker.untrack(former, one.topic, x->key);
+      } else if (context_.caught_up) {
+        // A reloaded page has landed on another gateway. The first state of a peer does not count:
+        // it may hold the predecessor of our presence, and the two would replace each other.
+        if (const auto former = lingering_.replace({one.topic, x->key}))
+          untrack_after_successor(former, {one.topic, x->key, x->who.replica.name, x->ref});
+      }
     }
 }
 

@@ -47,9 +47,11 @@ public:
   const std::unordered_map<std::uint64_t, session*>& all() const noexcept { return all_; }
   update_queue& updates() noexcept { return updates_; }
 
-  /// Removes one lingering presence, whose successor this gateway has tracked already.
-  void replace_lingering(const lingering_members::place&);
-  /// Removes the lingering presences whose clients have come back on another gateway.
+  /// Lets the diffs of this node replace the presences of a member that has just begun to linger.
+  /// Its client is back on this gateway, and may have begun its tracks before there was anything to
+  /// replace.
+  void yield_to_local_joins(member_id);
+  /// Removes the lingering presences whose clients have come back.
   void on_diff(const diff&);
   /// Ends the connections of all clients that use the key, with their presences. Returns true if
   /// there were any.
@@ -69,6 +71,7 @@ private:
     explicit grace_period(timer_queue& timers) : end(timers) {}
     timer end;
     std::size_t replaced = 0; ///< presences that wait until all gateways show their successors
+    bool yields_to_local_joins = false;
   };
 
   std::vector<std::shared_ptr<session>> users_of(const std::string& key) const;

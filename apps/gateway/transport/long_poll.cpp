@@ -110,6 +110,7 @@ public:
   std::uint64_t poll(poll_queue::cursor position, long_polls::answer to, const std::string& via) {
     if (poll_) std::exchange(poll_, nullptr)(no_messages(token_for(queue_.acknowledged())));
     come_back();
+    session_->set_absent(false);
     via_ = via;
     poll_ = std::move(to);
     ++polls_;
@@ -200,10 +201,12 @@ public:
 
   /// The client has a new session, but may not have joined all its topics again. The presences in
   /// those stay as long as they would have without it.
-  void give_way() {
+  void give_way(bool is_back_here) {
+    const auto who = session_->owner();
     const auto left = abandoned_at_ + abandoned_time - context_.env.now();
     end(stopped_polling, context_.options.leave_grace
                              + std::max(std::chrono::ceil<millis>(left), successor_watch::min_wait));
+    if (is_back_here) owner_.clients_.yield_to_local_joins(who);
   }
 
 private:
@@ -218,6 +221,7 @@ private:
 
   void wait_for_client(millis time) {
     come_back();
+    session_->set_absent(true);
     abandoned_at_ = context_.env.now();
     places_ = session_->presences();
     for (const auto& x : places_) owner_.abandoned_.emplace(x, weak_from_this());
@@ -352,24 +356,20 @@ void long_polls::post(const std::string& token, std::string_view body, answer to
 
 void long_polls::joined(const diff& changes) {
   if (abandoned_.empty()) return;
-  std::vector<std::shared_ptr<long_poll_session>> replaced;
-  std::vector<place> replaced_here;
+  std::vector<std::shared_ptr<long_poll_session>> back_here, back_elsewhere;
   for (const auto& one : changes)
     for (const auto* x : new_joins(one)) {
+      const bool is_local = x->who.replica.name == context_.env.presences().node_name();
       // As in `session_table::on_diff`, the first state of a peer replaces nothing.
-      if (!context_.caught_up && x->who.replica.name != context_.env.presences().node_name())
-        continue;
+      if (!context_.caught_up && !is_local) continue;
       const auto [first, last] = abandoned_.equal_range({one.topic, x->key});
       for (auto i = first; i != last; ++i)
-        if (auto old = i->second.lock(); old && !old->may_own(*x)) {
-          replaced.push_back(std::move(old));
-          if (x->who.replica.name == context_.env.presences().node_name())
-            replaced_here.push_back(i->first);
-        }
+        if (auto old = i->second.lock(); old && !old->may_own(*x))
+          (is_local ? back_here : back_elsewhere).push_back(std::move(old));
     }
   // Their presences linger, so that `session_table::on_diff` finds them.
-  for (const auto& x : replaced) x->give_way();
-  for (const auto& x : replaced_here) clients_.replace_lingering(x);
+  for (const auto& x : back_here) x->give_way(true);
+  for (const auto& x : back_elsewhere) x->give_way(false);
 }
 
 void long_polls::forget(std::string_view token) { sessions_.erase(session_of(token)); }

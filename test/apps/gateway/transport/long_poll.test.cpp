@@ -8,14 +8,23 @@
 
 namespace rig {
 
+namespace {
+
+std::string begin_long_poll(host& at) {
+  std::string token;
+  at.logic->polls->begin({grant::all()}, [&](const std::string& json) {
+    token = boost::json::parse(json).at("token").as_string().c_str();
+  });
+  return token;
+}
+
+} // namespace
+
 TEST_CASE("long poll: an abandoned session gives way to a successor, but not to its own join") {
   const bool was_updated = GENERATE(false, true);
   host a;
   auto& polls = *a.logic->polls;
-  std::string token;
-  polls.begin({grant::all()}, [&](const std::string& json) {
-    token = boost::json::parse(json).at("token").as_string().c_str();
-  });
+  const auto token = begin_long_poll(a);
   const auto ignore = [](const std::optional<std::string>&) {};
   const auto poll = polls.poll(token, ignore);
   polls.post(token, encode_push("1", "1", "room", "phx_join", R"({"key":"ada"})"), ignore);
@@ -35,15 +44,59 @@ TEST_CASE("long poll: an abandoned session gives way to a successor, but not to 
   CHECK(sessions_after_join_on("b") == 0);
 }
 
+TEST_CASE("long poll: a client that is back on the same gateway replaces each of its presences") {
+  host a;
+  auto& polls = *a.logic->polls;
+  const auto token = begin_long_poll(a);
+  const auto ignore = [](const std::optional<std::string>&) {};
+  const auto poll = polls.poll(token, ignore);
+  const std::vector<std::string> topics{"one", "two"};
+  for (const auto& topic : topics) {
+    polls.post(token, encode_push("1", "1", topic, "phx_join", R"({"key":"ada"})"), ignore);
+    a.answer_one();
+  }
+  a.time += 3s;
+  polls.abandoned(token, poll);
+  browser back{a};
+  for (const auto& topic : topics) {
+    back.push(topic, "phx_join", R"({"key":"ada"})");
+    a.answer_one();
+  }
+  presence joined;
+  joined.key = "ada";
+  joined.who.replica.name = "a";
+  for (const auto& topic : topics) {
+    a.logic->on_diff({{topic, {joined}, {}}});
+    CHECK(std::exchange(a.untracks, 0) == 1);
+  }
+}
+
+TEST_CASE("long poll: a rejected track is repeated only while the client polls") {
+  host a;
+  auto& polls = *a.logic->polls;
+  const auto token = begin_long_poll(a);
+  const auto ignore = [](const std::optional<std::string>&) {};
+  const auto poll = polls.poll(token, ignore);
+  polls.post(token, encode_push("1", "1", "realtime:a", "phx_join", R"({"config":{}})"), ignore);
+  polls.post(token,
+             encode_push("1", "2", "realtime:a", "presence", R"({"event":"track","payload":{}})"),
+             ignore);
+  REQUIRE(a.unanswered.size() == 1);
+  a.answer_one(errc::limit_reached);
+  polls.abandoned(token, poll);
+  a.advance(1500ms);
+  CHECK(a.unanswered.empty());
+  polls.poll(token, ignore);
+  a.advance(1ms);
+  CHECK(a.unanswered.size() == 1);
+}
+
 TEST_CASE("long poll: a client may restore all its channels at once, but only once") {
   gateway_options options;
   options.message_rate = 2;
   options.client.max_channels = 5;
   host a{'a', {}, options};
-  std::string token;
-  a.logic->polls->begin({grant::all()}, [&](const std::string& json) {
-    token = boost::json::parse(json).at("token").as_string().c_str();
-  });
+  const auto token = begin_long_poll(a);
   for (const int allowed : {15, 2}) {
     int accepted = 0;
     for (int i = 0; i < 20; ++i)
