@@ -70,6 +70,12 @@ if(TARGET rollcall_gateway_sim)
   add_test(NAME gateway_sim_slow_rejoin COMMAND rollcall_sim gateway --seeds 1 --from 1800104361)
   # A profile comes just before its room gets too large to list, and is overdue when the room is small again.
   add_test(NAME gateway_sim_stale_profile COMMAND rollcall_sim gateway --seeds 1 --from 1800204255)
+  # A long-poll session whose client has moved on has a rejected track to repeat.
+  add_test(NAME gateway_sim_absent_client COMMAND rollcall_sim gateway --seeds 1 --from 1800304154)
+  # A link stalls after the heir of a lease has confirmed it, and before its join has crossed.
+  add_test(NAME gateway_sim_unseen_heir COMMAND rollcall_sim gateway --seeds 1 --from 1900006280)
+  # An heir stops without a drain while it is tracking the lease of a drained gateway.
+  add_test(NAME gateway_sim_stopping_heir COMMAND rollcall_sim gateway --seeds 1 --from 1900018947)
   add_test(NAME gateway_sim_canaries COMMAND rollcall_sim gateway --canaries --seeds 2000)
   add_test(NAME gateway_model
            COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/clients/run $<TARGET_FILE:rollcall_sim>
@@ -79,6 +85,7 @@ if(TARGET rollcall_gateway_sim)
                        gateway_sim_slow_held_poll gateway_sim_returned_lease gateway_sim_moving_user
                        gateway_sim_no_peer_runs gateway_sim_mutual_successors gateway_sim_stale_profile
                        gateway_sim_missed_update gateway_sim_two_handovers gateway_sim_slow_rejoin
+                       gateway_sim_absent_client gateway_sim_unseen_heir gateway_sim_stopping_heir
                        gateway_sim_canaries gateway_model
                        PROPERTIES LABELS gateway TIMEOUT 600 SKIP_REGULAR_EXPRESSION "SKIPPED: no Node.js")
 endif()
