@@ -162,13 +162,29 @@ lease_desk::record& lease_desk::remember(const std::string& name, millis time_le
   const auto [at, is_new] = records_.try_emplace(name, context_.timers);
   auto& x = at->second;
   if (is_new) x.created = context_.env.now();
-  x.expiry.set(context_.env.now() + time_left, [this, name] { forget(name); });
+  x.expiry.set(context_.env.now() + time_left, [this, name] {
+    if (records_.at(name).passed_on) return forget(name);
+    end(name);
+  });
   return x;
 }
 
 void lease_desk::forget(const std::string& name) {
   handovers_.erase(name);
   if (const auto x = records_.extract(name)) user_leases_.erase({x.mapped().key, name});
+}
+
+void lease_desk::end(const std::string& name) {
+  const auto found = records_.find(name);
+  if (found == records_.end()) return;
+  const msg::lease_ended notice{name, found->second.key};
+  for (const auto& gateway : found->second.came_through)
+    if (others_.is_linked(gateway)) msg::send(context_, gateway, notice);
+  if (const auto moving = handovers_.find(name);
+      moving != handovers_.end() && moving->second.untrack)
+    untrack(*moving->second.untrack);
+  end_overlaps(notice);
+  forget(name);
 }
 
 void lease_desk::untrack(const lease& which) {
@@ -191,10 +207,13 @@ void lease_desk::end_leases_of(const std::string& key, const std::string& topic,
     const auto& x = records_.at(name);
     if (x.created > before || (!topic.empty() && x.topic != topic)) continue;
     if (x.local) untrack(*x.local);
-    if (const auto moving = handovers_.find(name);
-        moving != handovers_.end() && moving->second.untrack)
-      untrack(*moving->second.untrack);
-    forget(name);
+    end(name);
+  }
+  // An overlap can outlast its record.
+  for (auto i = overlaps_.lower_bound({key, {}}); i != overlaps_.end() && i->first.first == key;) {
+    const auto& x = (i++)->second;
+    if (x.of_user && x.created <= before && (topic.empty() || x.topic == topic))
+      successors_.finish(x.wait);
   }
 }
 
@@ -260,10 +279,10 @@ void lease_desk::serve(const request& r, const local_result& done) {
     if (!decide(r.rights, {access_to::use_lease, x.topic, x.key})) return done(no_such_lease());
     if (const auto now = records_.find(r.name); now != records_.end() && !now->second.local) return;
     if (r.remove) { // a token that may not create a presence may still remove it
-      forget(r.name);
-      return tracker.untrack_lease(which, [done, name = r.name](const tracker_answer& end) {
-        done(end.error.empty() ? http_reply{200, lease_body(name, false, {}, {})}
-                               : tracker_error(end));
+      end(r.name);
+      return tracker.untrack_lease(which, [done, name = r.name](const tracker_answer& out) {
+        done(out.error.empty() ? http_reply{200, lease_body(name, false, {}, {})}
+                               : tracker_error(out));
       });
     }
     if (auto denied = missing_permission(r.rights, {access_to::track, x.topic, x.key}))
@@ -428,6 +447,8 @@ bool lease_desk::on_message(const std::string& from, const msg::any& m) {
     on_result(reply->round, from, reply->response);
   else if (const auto* claimed = std::get_if<msg::lease_claim>(&m))
     on_claim(from, *claimed);
+  else if (const auto* ended = std::get_if<msg::lease_ended>(&m))
+    on_ended(*ended);
   else if (const auto* asked = std::get_if<msg::lease_request>(&m))
     on_request(from, *asked);
   else
@@ -502,8 +523,8 @@ void lease_desk::check_handovers() {
     // For a while this gateway does not deny having the lease, because a search may have asked the
     // heir before the lease arrived there.
     if (outcome == relay::delivery::done) {
-      const auto& x = remember(name, 4 * round_time);
-      if (way.untrack) untrack_after_successor(x, *way.untrack);
+      remember(name, 4 * round_time);
+      if (way.untrack) untrack_after_successor(name, *way.untrack);
     } else if (!pass_on(name, way)) {
       lose(name);
       if (way.untrack) untrack(*way.untrack);
@@ -511,12 +532,26 @@ void lease_desk::check_handovers() {
   }
 }
 
-void lease_desk::untrack_after_successor(const record& x, const lease& which) {
-  successors_.await({x.topic, x.key}, [this, which] {
-    --overlapping_;
+void lease_desk::untrack_after_successor(const std::string& name, const lease& which) {
+  const auto& x = records_.at(name);
+  const auto at = overlaps_.emplace(std::pair{x.key, name}, overlap{x.topic, x.created, x.of_user});
+  at->second.wait = successors_.await({x.topic, x.key}, [this, at, which] {
+    overlaps_.erase(at);
     untrack(which);
   });
-  ++overlapping_;
+}
+
+void lease_desk::end_overlaps(const msg::lease_ended& x) {
+  for (auto [i, last] = overlaps_.equal_range({x.key, x.name}); i != last;)
+    successors_.finish((i++)->second.wait);
+}
+
+void lease_desk::on_ended(const msg::lease_ended& x) {
+  const auto found = records_.find(x.name);
+  if (found == records_.end())
+    end_overlaps(x);
+  else if (found->second.passed_on)
+    end(x.name);
 }
 
 void lease_desk::claim(const std::string& name, std::uint64_t generation) {
@@ -577,7 +612,7 @@ void lease_desk::adopt(std::string_view description) {
         });
   else if (!removed && !pass_on(name, way))
     lose(name);
-  if (removed) forget(name);
+  if (removed) end(name);
 }
 
 void lease_desk::on_adopted(const std::string& name, const handover& way, const lease& which,
@@ -592,7 +627,7 @@ void lease_desk::on_adopted(const std::string& name, const handover& way, const 
     if (const auto open = handovers_.find(name); open != handovers_.end() && !open->second.untrack)
       open->second.untrack = which;
     else
-      untrack_after_successor(found->second, which);
+      untrack_after_successor(name, which);
   } else if (a.error.empty()) {
     found->second.local = which;
   } else if (a.code != errc::draining && !pass_on(name, way)) { // After a drain, `hand_over` comes.
@@ -601,7 +636,7 @@ void lease_desk::on_adopted(const std::string& name, const handover& way, const 
 }
 
 void lease_desk::lose(const std::string& name) {
-  forget(name);
+  end(name);
   if (lost_++ == 0) loss_timer_.set(context_.env.now() + round_time, [this] { report_losses(); });
 }
 

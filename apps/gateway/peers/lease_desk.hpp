@@ -61,7 +61,7 @@ public:
   /// Passes all leases to another gateway. Unless the tracker drains, they are then removed here.
   void hand_over(bool draining);
   /// Returns true while another gateway has yet to confirm a lease.
-  bool is_handing_over() const noexcept { return !handovers_.empty() || overlapping_ != 0; }
+  bool is_handing_over() const noexcept { return !handovers_.empty() || !overlaps_.empty(); }
   /// Returns true if the exit of this gateway would take a lease offline that is being handed over.
   bool awaits_successors() const noexcept { return !draining_ && is_handing_over(); }
   /// Logs the leases that are lost because the gateway stops now.
@@ -96,6 +96,13 @@ private:
     std::string heir{};
     std::uint64_t entry = 0; ///< in the log of the relay
   };
+  /// The presence of a lease that was handed over. It stays until all gateways show its successor.
+  struct overlap {
+    std::string topic;
+    instant created;
+    bool of_user = false;
+    std::uint64_t wait = 0; ///< its number in `successors_`
+  };
   /// A lease of a user for which the tracker has not replied yet.
   struct creation {
     std::string topic;
@@ -124,6 +131,8 @@ private:
 
   record& remember(const std::string& name, millis time_left);
   void forget(const std::string& name);
+  /// Forgets a lease that goes on nowhere, so that no gateway waits for its successor.
+  void end(const std::string& name);
   /// Returns the names of the leases that this user has made.
   std::vector<std::string> leases_of(const std::string& key) const;
   void untrack(const lease&);
@@ -134,7 +143,9 @@ private:
   /// is none.
   bool pass_on(const std::string& name, handover);
   void check_handovers();
-  void untrack_after_successor(const record&, const lease&);
+  void untrack_after_successor(const std::string& name, const lease&);
+  void end_overlaps(const msg::lease_ended&);
+  void on_ended(const msg::lease_ended&);
   void claim(const std::string& name, std::uint64_t generation);
   void on_claim(const std::string& from, const msg::lease_claim&);
   void on_request(const std::string& from, const msg::lease_request&);
@@ -156,9 +167,9 @@ private:
   std::uint64_t last_search_ = 0;
   std::set<std::pair<std::string, std::string>> user_leases_; ///< key and name
   creation_map creations_;
-  std::map<std::string, handover> handovers_; ///< by name
-  std::size_t lost_ = 0;                      ///< not logged yet
-  std::size_t overlapping_ = 0; ///< leases that stay here until all gateways show their successors
+  std::map<std::string, handover> handovers_;                            ///< by name
+  std::size_t lost_ = 0;                                                 ///< not logged yet
+  std::multimap<std::pair<std::string, std::string>, overlap> overlaps_; ///< by key and name
   bool draining_ = false;
   timer retry_timer_, handover_timer_{context_.timers}, loss_timer_{context_.timers};
 };

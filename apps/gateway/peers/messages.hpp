@@ -51,6 +51,10 @@ struct lease_claim {
   std::string name;
   std::uint64_t generation = 0;
 };
+/// A lease that the receiver has handed over will have no successor any more.
+struct lease_ended {
+  std::string name, key;
+};
 
 // -- recent_removals.hpp
 
@@ -123,8 +127,8 @@ struct poll_gone {
 };
 
 using any = std::variant<events, ack, bye, introduction, lease_request, lease_reply, lease_claim,
-                         moving, removed, finished, past_removal, shows_query, shows_reply,
-                         poll_request, poll_control, poll_response, poll_gone>;
+                         lease_ended, moving, removed, finished, past_removal, shows_query,
+                         shows_reply, poll_request, poll_control, poll_response, poll_gone>;
 
 peer_message encode(const std::string& from, any);
 /// Returns nothing if the message is malformed, or of an unknown kind.

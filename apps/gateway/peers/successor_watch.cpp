@@ -15,8 +15,8 @@ constexpr std::size_t bytes_around_successor = 100; // an upper bound
 
 } // namespace
 
-void successor_watch::await(msg::successor what, std::function<void()> done,
-                            std::function<void()> cancelled) {
+std::uint64_t successor_watch::await(msg::successor what, std::function<void()> done,
+                                     std::function<void()> cancelled) {
   const auto now = context_.env.now();
   if (!round_timer_.pending()) {
     gateways_ = gateways_to_ask();
@@ -31,6 +31,7 @@ void successor_watch::await(msg::successor what, std::function<void()> done,
   x.cancelled = std::move(cancelled);
   x.since = now;
   x.alarm.set(now + min_wait, [this, number] { review(number); });
+  return number;
 }
 
 bool successor_watch::shows(const msg::successor& x, const std::string& asking_node) const {
@@ -46,6 +47,11 @@ bool successor_watch::shows(const msg::successor& x, const std::string& asking_n
       return true;
   }
   return false;
+}
+
+bool successor_watch::is_only_here(const std::string& topic, const std::string& key) const {
+  const auto& here = context_.env.presences().node_name();
+  return shows({topic, key, here}, here) && !shows({topic, key}, here);
 }
 
 std::set<std::string> successor_watch::gateways_to_ask() const {
@@ -107,11 +113,13 @@ void successor_watch::review(std::uint64_t number) {
   const auto now = context_.env.now();
   const bool is_shown = shows(x.what, context_.env.presences().node_name());
   const bool has_left = std::exchange(x.was_shown, is_shown) && !is_shown;
+  // A stalled link may have delivered the join of an earlier tab, and its leave right after it.
+  if (has_left && x.cancelled && is_only_here(x.what.topic, x.what.key))
+    return waits_.extract(number).mapped().cancelled();
   // The heir of a lease may show it before this gateway does.
   const bool is_confirmed =
       gateways_.empty() || (is_shown && std::ranges::includes(x.confirmed, gateways_));
-  if (has_left || is_confirmed || now >= x.since + max_wait)
-    return waits_.extract(number).mapped().done();
+  if (has_left || is_confirmed || now >= x.since + max_wait) return finish(number);
   x.alarm.set(now + successor_round, [this, number] { review(number); });
 }
 

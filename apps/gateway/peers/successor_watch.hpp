@@ -27,8 +27,12 @@ public:
 
   /// Calls `done` once, later. A successor whose node is named must have been shown here. The wait
   /// also ends if the successor leaves again. Calls `cancelled` instead, if there is one, when the
-  /// successor turns out to be waiting for a presence of this node. Both would leave otherwise.
-  void await(msg::successor, std::function<void()> done, std::function<void()> cancelled = {});
+  /// key would otherwise go offline: the successor has left without one of its own, or is itself
+  /// waiting for a presence of this node. Returns the number of the wait.
+  std::uint64_t await(msg::successor, std::function<void()> done,
+                      std::function<void()> cancelled = {});
+  /// Calls `done` now. Requires that the wait is still open.
+  void finish(std::uint64_t number) { waits_.extract(number).mapped().done(); }
   /// Returns false if the message is not for this class.
   bool on_message(const std::string& from, const msg::any&);
 
@@ -45,6 +49,8 @@ private:
   };
 
   bool shows(const msg::successor&, const std::string& asking_node) const;
+  /// Returns true if this node has a presence of that key, and no other node has one.
+  bool is_only_here(const std::string& topic, const std::string& key) const;
   std::set<std::string> gateways_to_ask() const;
   void ask(const std::string& gateway);
   void cancel_mutual_waits(const std::string& gateway, const msg::shows_query&);

@@ -8,6 +8,7 @@
 #include "gateway/peers/relay.hpp"
 #include "gateway/rooms/rooms.hpp"
 #include "gateway/sessions/session.hpp"
+#include "gateway/transport/long_poll.hpp"
 
 #include <algorithm>
 #include <deque>
@@ -234,6 +235,17 @@ private:
   std::uint64_t last_ref_ = 0;
   std::shared_ptr<session> session_;
 };
+
+/// Begins a long-poll session, and returns its token.
+inline std::string begin_long_poll(host& at) {
+  std::string token;
+  at.logic->polls->begin({grant::all()}, [&](const std::string& json) {
+    const std::string_view before = R"("token":")";
+    const auto begin = json.find(before) + before.size();
+    token = json.substr(begin, json.find('"', begin) - begin);
+  });
+  return token;
+}
 
 inline std::string padded(std::size_t bytes) {
   return R"({"text":")" + std::string(bytes, 'x') + "\"}";

@@ -147,13 +147,8 @@ TEST_CASE("relay: a removal closes the channels of one key in one topic, on all 
 }
 
 /// Begins a long-poll session that listens to "room", and returns its token.
-static std::string begin_long_poll(host& at) {
-  std::string token;
-  at.logic->polls->begin({grant::all()}, [&](const std::string& json) {
-    const std::string_view before = R"("token":")";
-    const auto begin = json.find(before) + before.size();
-    token = json.substr(begin, json.find('"', begin) - begin);
-  });
+static std::string listen_by_long_poll(host& at) {
+  auto token = begin_long_poll(at);
   at.logic->polls->post(token, R"([1,1,"room","phx_join",{"track":false}])", [](const auto&) {});
   return token;
 }
@@ -162,7 +157,7 @@ TEST_CASE("relay: a forwarded POST whose response was lost is carried out once")
   two_gateways x;
   browser listener{x.b};
   listener.join("room");
-  const auto token = begin_long_poll(x.b);
+  const auto token = listen_by_long_poll(x.b);
   std::optional<std::string> response;
   x.a.logic->polls->post(token, R"([1,2,"room","line",{}])",
                          [&](const auto& json) { response = json; });
@@ -187,7 +182,7 @@ TEST_CASE("relay: forwarded POSTs whose responses are not confirmed are limited"
   b.meet(a);
   browser listener{b};
   listener.join("room");
-  const auto token = begin_long_poll(b);
+  const auto token = listen_by_long_poll(b);
   std::size_t refused = 0;
   const auto post = [&](std::string_view body) {
     a.logic->polls->post(token, body, [&](const auto& json) {
@@ -218,7 +213,7 @@ TEST_CASE(
   a.meet(b);
   browser listener{b};
   listener.join("room");
-  const auto token = begin_long_poll(b);
+  const auto token = listen_by_long_poll(b);
   const auto ignore = [](const std::optional<std::string>&) {};
 
   const std::size_t requests = GENERATE(1U, 2000U);

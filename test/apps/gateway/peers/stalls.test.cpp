@@ -192,4 +192,42 @@ TEST_CASE("stalls: a lease stays in a stop until the other gateways show its suc
   CHECK_FALSE(a.logic->waits_for_peers());
 }
 
+TEST_CASE("stalls: a stop does not wait for the successor of a lease that has ended") {
+  host a{'a'}, b{'b'};
+  a.meet(b);
+  b.meet(a);
+  grant ada;
+  ada.subject = "ada";
+  ada.topics.emplace_back("room", static_cast<unsigned>(right::track));
+  a.logic->leases->create("room", R"({"ttl":"4s"})", ada, [](const http_reply&) {});
+  a.answer_one();
+  a.logic->retire(false);
+  const auto run_for = [&](millis time) {
+    for (; time > 0ms; time -= 20ms) {
+      a.deliver_to(b);
+      b.deliver_to(a);
+      for (auto* x : {&a, &b}) x->advance(20ms);
+    }
+  };
+  const auto waited = GENERATE(100ms, 3000ms);
+  run_for(waited);
+  REQUIRE(a.untracks == 0);
+  SECTION("the user is removed") {
+    a.logic->remove_key("room", "ada");
+    CHECK(a.untracks == 1);
+  }
+  SECTION("the only heir is full") { b.answer_one(errc::limit_reached); }
+  SECTION("the lease expires") {
+    b.answer_one();
+    run_for(4s - waited);
+  }
+  SECTION("the only heir stops, too") {
+    b.answer_one();
+    b.logic->retire(false);
+  }
+  run_for(200ms);
+  CHECK(a.untracks == 1);
+  for (auto* x : {&a, &b}) CHECK_FALSE(x->logic->leases->is_handing_over());
+}
+
 } // namespace rig
