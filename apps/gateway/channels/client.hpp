@@ -88,7 +88,6 @@ public:
   std::optional<instant> wake_time() const;
   /// Carries out what has waited for its turn.
   actions wake(instant now);
-  void suspend_retries(bool x) noexcept { tracks_.suspend(x); }
 
   const grant& rights() const noexcept { return grant_; }
   /// The form of frames that the client reads. Those of `send_text` have the form of version 2.

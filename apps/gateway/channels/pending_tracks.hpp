@@ -42,16 +42,12 @@ public:
     x.backoff = std::min(2 * x.backoff, max_backoff);
     retries_.emplace(x.retry_at, topic);
   }
-  /// No track is repeated while the client may be gone. Its presence would replace the one that
-  /// the user has left on another gateway since, and then leave.
-  void suspend(bool x) noexcept { suspended_ = x; }
   instant wake_time() const {
-    if (suspended_ || retries_.empty()) return instant::max();
-    return std::max(retries_.begin()->first, paused_until_);
+    return retries_.empty() ? instant::max() : std::max(retries_.begin()->first, paused_until_);
   }
   /// Returns the topic of a track to repeat now.
   std::optional<std::string> take_due(instant now) {
-    if (suspended_ || retries_.empty() || retries_.begin()->first > now) return std::nullopt;
+    if (retries_.empty() || retries_.begin()->first > now) return std::nullopt;
     if (rate_.take(now)) return retries_.extract(retries_.begin()).value().second;
     paused_until_ = rate_.next();
     return std::nullopt;
@@ -68,7 +64,6 @@ private:
   std::set<std::pair<instant, std::string>> retries_;
   token_bucket rate_;
   instant paused_until_{};
-  bool suspended_ = false;
 };
 
 } // namespace rollcall::gateway

@@ -114,8 +114,15 @@ void session::arm() {
 }
 
 void session::set_absent(bool x) {
-  client_.suspend_retries(x);
-  if (to_ != nullptr) arm();
+  is_absent_ = x;
+  while (!is_absent_ && to_ != nullptr && !held_tracks_.empty())
+    on(held_tracks_.extract(held_tracks_.begin()).mapped());
+}
+
+std::vector<lingering_members::place> session::presences() const {
+  auto all = client_.presences();
+  std::erase_if(all, [this](const auto& x) { return held_tracks_.contains(x.first); });
+  return all;
 }
 
 member_id session::member() {
@@ -160,12 +167,20 @@ void session::fail_channel(const std::string& topic, std::string_view code,
 }
 
 void session::on(start_tracking& x) {
-  if (!leaving_.contains({x.topic, x.key}) && rejects_joins())
+  const bool is_new = !leaving_.contains({x.topic, x.key});
+  if (is_new && is_absent_) {
+    held_tracks_.insert_or_assign(x.topic, x);
+    return;
+  }
+  if (is_new && rejects_joins())
     return carry_out(client_.tracked(x.channel, {{}, "overloaded"}, context_.env.now()));
   if (x.then_listens) table_.topics_.hold_events(*this, x.topic);
+  ++open_tracks_;
   auto answer = [weak = weak_from_this(), id = x.channel, topic = x.topic](const tracker_answer& a) {
     auto self = weak.lock();
     if (!self || self->to_ == nullptr) return;
+    --self->open_tracks_;
+    self->tracked_at_ = self->context_.env.now();
     if (!a.error.empty() && self->client_.has_channel(id))
       self->table_.topics_.drop_held_events(*self, topic);
     self->to_->together([&] {
@@ -180,7 +195,7 @@ void session::on(start_tracking& x) {
                    [&tracker, weak = weak_from_this(), x, answer](const tracker_answer& a) {
                      if (a.error.empty()) return answer(a);
                      const auto self = weak.lock(); // It may have left again meanwhile.
-                     if (!self || !self->client_.has_channel(x.channel)) return;
+                     if (!self || !self->client_.has_channel(x.channel)) return answer(a);
                      if (a.code == errc::nopresence) // Its first join had failed.
                        return tracker.track(self->member_, x.topic, x.key, x.meta, answer);
                      tracker.untrack(self->member_, x.topic, x.key); // of the channel that it left
@@ -202,6 +217,7 @@ void session::on(start_tracking& x) {
 }
 
 void session::on(stop_tracking& x) {
+  if (held_tracks_.erase(x.topic) != 0) return;
   table_.topics_.drop_held_events(*this, x.topic);
   if (const auto waiting = table_.updates_.cancel(waiting_updates_, x.topic))
     carry_out(client_.replaced(*waiting));
@@ -347,7 +363,7 @@ void session::ended(std::string_view reason, millis min_grace) {
   const auto grace = std::max(context_.options.leave_grace, min_grace);
   const bool lingers = grace.count() != 0 && !context_.stopping;
   untrack_leaving();
-  auto places = client_.presences();
+  auto places = presences();
   if (!places.empty()) context_.report_departure(member_, reason);
   for (auto& x : places) {
     table_.topics_.drop_held_events(*this, x.first);

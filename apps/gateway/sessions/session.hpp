@@ -37,15 +37,19 @@ public:
   /// The connection has ended: the tracked actor ends after leave_grace.
   /// `reason` is for `gateway_options::departed`.
   void ended(std::string_view reason = "the client closed the connection", millis min_grace = {});
-  /// Says whether the transport is waiting for a client that may be gone.
+  /// Says whether the transport is waiting for a client that may be gone. New tracks wait
+  /// meanwhile: their presences would replace those that the user has left elsewhere, and
+  /// then leave.
   void set_absent(bool);
+  /// Returns true if a track is open, or has been answered after that time.
+  bool has_tracked_since(instant x) const noexcept { return open_tracks_ != 0 || tracked_at_ > x; }
   /// Returns the owner of its presences, or 0.
   member_id owner() const noexcept { return member_; }
   void close(std::uint16_t code, const std::string& why);
   void fail_channel(const std::string& topic, std::string_view code,
                     std::string_view message) override;
   /// Topic and key of each presence of the client.
-  auto presences() const { return client_.presences(); }
+  std::vector<lingering_members::place> presences() const;
   auto topics() const { return client_.topics(); }
   bool uses(std::string_view key) const { return client_.uses(key); }
   void collect_keys(std::vector<std::string>& keys) const { client_.collect_keys(keys); }
@@ -93,6 +97,10 @@ private:
   std::vector<std::string> removed_from_;
   client client_;
   member_id member_ = 0;
+  bool is_absent_ = false;
+  std::map<std::string, start_tracking> held_tracks_; ///< by topic
+  std::size_t open_tracks_ = 0;
+  instant tracked_at_ = instant::min();
   update_queue::sender waiting_updates_{this};
   std::size_t channels_ = 0; // as in the counters
   std::size_t drains_ = 0;   ///< calls of `drained` that had something to do

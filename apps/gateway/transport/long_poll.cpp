@@ -163,12 +163,11 @@ public:
   /// Returns true if this may be the session's own join, whose diff can arrive after the client has
   /// dropped its poll. If it is a successor after all, the session ends after `abandoned_time`.
   bool may_own(const presence& joined) const {
-    return context_.env.now() < posted_at_ + abandoned_time
+    return session_->has_tracked_since(context_.env.now() - abandoned_time)
            && joined.who.replica.name == context_.env.presences().node_name();
   }
 
   int post(std::string_view body) {
-    posted_at_ = context_.env.now();
     while (!body.empty() && !closed_) {
       if (replies_wait(owner_.slow_.allowance(), queue_.waiting())) return 429;
       auto end = body.find('\n');
@@ -278,7 +277,7 @@ private:
   std::string via_;                       // the node of the last one; empty: this one
   std::vector<long_polls::place> places_; // of its presences, while it is abandoned
   bool answering_ = false, closed_ = false;
-  instant closed_at_{}, posted_at_{}, abandoned_at_{};
+  instant closed_at_{}, abandoned_at_{};
   bool says_farewell_ = false; // it was closed with messages that the client must handle
 };
 

@@ -76,6 +76,10 @@ if(TARGET rollcall_gateway_sim)
   add_test(NAME gateway_sim_unseen_heir COMMAND rollcall_sim gateway --seeds 1 --from 1900006280)
   # An heir stops without a drain while it is tracking the lease of a drained gateway.
   add_test(NAME gateway_sim_stopping_heir COMMAND rollcall_sim gateway --seeds 1 --from 1900018947)
+  # A stalled link delivers a forwarded join long after its client has moved on.
+  add_test(NAME gateway_sim_late_join COMMAND rollcall_sim gateway --seeds 1 --from 1910012480)
+  # A stalled link delivers the join and the leave of an earlier tab during the grace of a later one.
+  add_test(NAME gateway_sim_earlier_tab COMMAND rollcall_sim gateway --seeds 1 --from 1910027472)
   add_test(NAME gateway_sim_canaries COMMAND rollcall_sim gateway --canaries --seeds 2000)
   add_test(NAME gateway_model
            COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/clients/run $<TARGET_FILE:rollcall_sim>
@@ -85,7 +89,7 @@ if(TARGET rollcall_gateway_sim)
                        gateway_sim_slow_held_poll gateway_sim_returned_lease gateway_sim_moving_user
                        gateway_sim_no_peer_runs gateway_sim_mutual_successors gateway_sim_stale_profile
                        gateway_sim_missed_update gateway_sim_two_handovers gateway_sim_slow_rejoin
-                       gateway_sim_absent_client gateway_sim_unseen_heir gateway_sim_stopping_heir
-                       gateway_sim_canaries gateway_model
+                       gateway_sim_absent_client gateway_sim_unseen_heir gateway_sim_stopping_heir gateway_sim_late_join
+                       gateway_sim_earlier_tab gateway_sim_canaries gateway_model
                        PROPERTIES LABELS gateway TIMEOUT 600 SKIP_REGULAR_EXPRESSION "SKIPPED: no Node.js")
 endif()

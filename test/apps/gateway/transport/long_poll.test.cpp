@@ -4,21 +4,7 @@
 #include "test/apps/gateway/engine_rig.hpp"
 #include "test/catch.hpp"
 
-#include <boost/json/parse.hpp>
-
 namespace rig {
-
-namespace {
-
-std::string begin_long_poll(host& at) {
-  std::string token;
-  at.logic->polls->begin({grant::all()}, [&](const std::string& json) {
-    token = boost::json::parse(json).at("token").as_string().c_str();
-  });
-  return token;
-}
-
-} // namespace
 
 TEST_CASE("long poll: an abandoned session gives way to a successor, but not to its own join") {
   const bool was_updated = GENERATE(false, true);
@@ -28,7 +14,8 @@ TEST_CASE("long poll: an abandoned session gives way to a successor, but not to 
   const auto ignore = [](const std::optional<std::string>&) {};
   const auto poll = polls.poll(token, ignore);
   polls.post(token, encode_push("1", "1", "room", "phx_join", R"({"key":"ada"})"), ignore);
-  a.answer_one();
+  a.time += GENERATE(0s, 3s); // The tracker may be slow, and its diff may precede its reply.
+  if (GENERATE(true, false)) a.answer_one();
   polls.abandoned(token, poll);
   const auto sessions_after_join_on = [&](const std::string& node, bool also_leaves = false) {
     presence joined;
@@ -89,6 +76,20 @@ TEST_CASE("long poll: a rejected track is repeated only while the client polls")
   polls.poll(token, ignore);
   a.advance(1ms);
   CHECK(a.unanswered.size() == 1);
+}
+
+TEST_CASE("long poll: a join that arrives after the client has gone waits for its next poll") {
+  host a;
+  auto& polls = *a.logic->polls;
+  const auto token = begin_long_poll(a);
+  const auto ignore = [](const std::optional<std::string>&) {};
+  polls.abandoned(token, polls.poll(token, ignore));
+  polls.post(token, encode_push("1", "1", "room", "phx_join", R"({"key":"ada"})"), ignore);
+  CHECK(a.unanswered.empty());
+  const bool is_removed = GENERATE(false, true);
+  if (is_removed) a.logic->remove_key("room", "ada");
+  polls.poll(token, ignore);
+  CHECK(a.unanswered.empty() == is_removed);
 }
 
 TEST_CASE("long poll: a client may restore all its channels at once, but only once") {
