@@ -177,7 +177,7 @@ void lease_desk::forget(const std::string& name) {
 void lease_desk::end(const std::string& name) {
   const auto found = records_.find(name);
   if (found == records_.end()) return;
-  const msg::lease_ended notice{name, found->second.key};
+  const msg::lease_ended notice{name, found->second.key, found->second.generation};
   for (const auto& gateway : found->second.came_through)
     if (others_.is_linked(gateway)) msg::send(context_, gateway, notice);
   if (const auto moving = handovers_.find(name);
@@ -534,7 +534,8 @@ void lease_desk::check_handovers() {
 
 void lease_desk::untrack_after_successor(const std::string& name, const lease& which) {
   const auto& x = records_.at(name);
-  const auto at = overlaps_.emplace(std::pair{x.key, name}, overlap{x.topic, x.created, x.of_user});
+  const auto at = overlaps_.emplace(std::pair{x.key, name},
+                                    overlap{x.topic, x.created, x.of_user, x.generation});
   at->second.wait = successors_.await({x.topic, x.key}, [this, at, which] {
     overlaps_.erase(at);
     untrack(which);
@@ -543,14 +544,15 @@ void lease_desk::untrack_after_successor(const std::string& name, const lease& w
 
 void lease_desk::end_overlaps(const msg::lease_ended& x) {
   for (auto [i, last] = overlaps_.equal_range({x.key, x.name}); i != last;)
-    successors_.finish((i++)->second.wait);
+    if (const auto& one = (i++)->second; one.generation <= x.generation)
+      successors_.finish(one.wait);
 }
 
 void lease_desk::on_ended(const msg::lease_ended& x) {
   const auto found = records_.find(x.name);
   if (found == records_.end())
     end_overlaps(x);
-  else if (found->second.passed_on)
+  else if (found->second.passed_on && found->second.generation <= x.generation)
     end(x.name);
 }
 

@@ -101,6 +101,7 @@ private:
     std::string topic;
     instant created;
     bool of_user = false;
+    std::uint64_t generation = 0;
     std::uint64_t wait = 0; ///< its number in `successors_`
   };
   /// A lease of a user for which the tracker has not replied yet.

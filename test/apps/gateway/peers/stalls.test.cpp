@@ -230,4 +230,18 @@ TEST_CASE("stalls: a stop does not wait for the successor of a lease that has en
   for (auto* x : {&a, &b}) CHECK_FALSE(x->logic->leases->is_handing_over());
 }
 
+TEST_CASE("stalls: the end of an outdated copy does not end the handover of a lease") {
+  host a{'a'}, b{'b'};
+  a.meet(b);
+  a.logic->leases->adopt(
+      R"({"lease":"x","topic":"room","key":"ada","meta":{},"ttl":9000,"left":9000,"generation":1})");
+  a.answer_one();
+  a.logic->retire(false);
+  for (const std::uint64_t generation : {1U, 2U}) {
+    CHECK(a.untracks == 0);
+    a.logic->on_message(msg::encode(b.logic->name, msg::lease_ended{"x", "ada", generation}));
+  }
+  CHECK(a.untracks == 1);
+}
+
 } // namespace rig
