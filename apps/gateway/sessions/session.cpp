@@ -115,8 +115,13 @@ void session::arm() {
 
 void session::set_absent(bool x) {
   is_absent_ = x;
-  while (!is_absent_ && to_ != nullptr && !held_tracks_.empty())
+  while (!is_absent_ && to_ != nullptr && holds_tracks())
     on(held_tracks_.extract(held_tracks_.begin()).mapped());
+}
+
+void session::reject_held_tracks() {
+  while (to_ != nullptr && holds_tracks())
+    reject(held_tracks_.extract(held_tracks_.begin()).mapped(), "unavailable");
 }
 
 std::vector<lingering_members::place> session::presences() const {
@@ -166,15 +171,19 @@ void session::fail_channel(const std::string& topic, std::string_view code,
   carry_out(client_.fail_channel(topic, code, message));
 }
 
+void session::reject(const start_tracking& x, const char* code) {
+  table_.topics_.drop_held_events(*this, x.topic);
+  carry_out(client_.tracked(x.channel, {{}, code}, context_.env.now()));
+}
+
 void session::on(start_tracking& x) {
   const bool is_new = !leaving_.contains({x.topic, x.key});
+  if (is_new && rejects_joins()) return reject(x, "overloaded");
+  if (std::exchange(x.then_listens, false)) table_.topics_.hold_events(*this, x.topic);
   if (is_new && is_absent_) {
     held_tracks_.insert_or_assign(x.topic, x);
     return;
   }
-  if (is_new && rejects_joins())
-    return carry_out(client_.tracked(x.channel, {{}, "overloaded"}, context_.env.now()));
-  if (x.then_listens) table_.topics_.hold_events(*this, x.topic);
   ++open_tracks_;
   auto answer = [weak = weak_from_this(), id = x.channel, topic = x.topic](const tracker_answer& a) {
     auto self = weak.lock();
@@ -217,8 +226,8 @@ void session::on(start_tracking& x) {
 }
 
 void session::on(stop_tracking& x) {
-  if (held_tracks_.erase(x.topic) != 0) return;
   table_.topics_.drop_held_events(*this, x.topic);
+  if (held_tracks_.erase(x.topic) != 0) return;
   if (const auto waiting = table_.updates_.cancel(waiting_updates_, x.topic))
     carry_out(client_.replaced(*waiting));
   leaving_[{std::move(x.topic), std::move(x.key)}] = x.why;
@@ -363,6 +372,7 @@ void session::ended(std::string_view reason, millis min_grace) {
   const auto grace = std::max(context_.options.leave_grace, min_grace);
   const bool lingers = grace.count() != 0 && !context_.stopping;
   untrack_leaving();
+  for (const auto& [topic, x] : held_tracks_) table_.topics_.drop_held_events(*this, topic);
   auto places = presences();
   if (!places.empty()) context_.report_departure(member_, reason);
   for (auto& x : places) {

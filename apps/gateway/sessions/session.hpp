@@ -41,6 +41,9 @@ public:
   /// meanwhile: their presences would replace those that the user has left elsewhere, and
   /// then leave.
   void set_absent(bool);
+  bool holds_tracks() const noexcept { return !held_tracks_.empty(); }
+  /// The client has not come back. The events that it sent after those tracks are still delivered.
+  void reject_held_tracks();
   /// Returns true if a track is open, or has been answered after that time.
   bool has_tracked_since(instant x) const noexcept { return open_tracks_ != 0 || tracked_at_ > x; }
   /// Returns the owner of its presences, or 0.
@@ -78,6 +81,7 @@ private:
   void on(start_listening&);
   void on(stop_listening&);
   void on(start_tracking&);
+  void reject(const start_tracking&, const char* code);
   void on(stop_tracking&);
   void on(update_meta&);
   /// Returns true, and counts that, if a join must be rejected because the tracker is far behind.

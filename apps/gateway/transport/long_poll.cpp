@@ -185,6 +185,7 @@ public:
       else
         session_->receive(line);
     }
+    if (session_->holds_tracks()) answer(); // A client that is still there then polls again.
     return 200;
   }
 
@@ -194,6 +195,7 @@ public:
     pressure_.release();
     come_back();
     if (poll_) std::exchange(poll_, nullptr)(status(410));
+    session_->reject_held_tracks();
     session_->ended(reason, min_grace);
     owner_.forget(token_);
   }

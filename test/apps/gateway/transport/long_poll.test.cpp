@@ -92,6 +92,50 @@ TEST_CASE("long poll: a join that arrives after the client has gone waits for it
   CHECK(a.unanswered.empty() == is_removed);
 }
 
+TEST_CASE("long poll: an event after a waiting track is delivered although the client has gone") {
+  host a;
+  browser listener{a};
+  listener.join("realtime:a");
+  auto& polls = *a.logic->polls;
+  const auto token = begin_long_poll(a);
+  const auto ignore = [](const std::optional<std::string>&) {};
+  const auto push = [&](const std::string& event, const std::string& payload) {
+    polls.post(token, encode_push("1", "1", "realtime:a", event, payload), ignore);
+  };
+  polls.abandoned(token, polls.poll(token, ignore));
+  push("phx_join", R"({"config":{}})");
+  push("presence", R"({"event":"track","payload":{}})");
+  push("broadcast", R"({"type":"broadcast","event":"goodbye","payload":{}})");
+  for (int i = 0; i < 3; ++i) a.advance(1s);
+  CHECK(listener.count("goodbye") == 1);
+  CHECK(a.unanswered.empty());
+}
+
+TEST_CASE("long poll: a client that joins after a link flap is asked to poll, and misses nothing") {
+  host a;
+  auto& polls = *a.logic->polls;
+  auto token = begin_long_poll(a);
+  std::string received;
+  const auto take = [&](const std::optional<std::string>& response) {
+    const auto json = response.value_or("");
+    received += json;
+    token = json.substr(json.find(a.logic->name), token.size());
+  };
+  polls.poll(token, take, "b");
+  polls.cut_off("b", 5s);
+  polls.post(token, encode_push("1", "1", "room", "phx_join", R"({"key":"ada"})"),
+             [](const auto&) {});
+  REQUIRE_FALSE(received.empty());
+  a.logic->events->send(news("room", 1).front());
+  a.advance(100ms);
+  polls.poll(token, take);
+  REQUIRE(a.unanswered.size() == 1);
+  a.answer_one();
+  a.advance(1s);
+  polls.poll(token, take);
+  CHECK(received.find("news") != received.npos);
+}
+
 TEST_CASE("long poll: a client may restore all its channels at once, but only once") {
   gateway_options options;
   options.message_rate = 2;
