@@ -49,6 +49,13 @@ bool successor_watch::shows(const msg::successor& x, const std::string& asking_n
   return false;
 }
 
+// The join of the old tab must have arrived, too. If it came during a drain of the successor's
+// node, the tracker would take it for a move, and hide the successor.
+bool successor_watch::confirms(const msg::successor& x, const std::string& asking_node) const {
+  return shows(x, asking_node)
+         && (x.node.empty() || shows({x.topic, x.key, asking_node}, asking_node));
+}
+
 bool successor_watch::is_only_here(const std::string& topic, const std::string& key) const {
   const auto& here = context_.env.presences().node_name();
   return shows({topic, key, here}, here) && !shows({topic, key}, here);
@@ -128,7 +135,7 @@ bool successor_watch::on_message(const std::string& from, const msg::any& m) {
     cancel_mutual_waits(from, *query);
     msg::shows_reply reply;
     for (const auto& [number, x] : query->numbered)
-      if (shows(x, query->node)) reply.shown.push_back(number);
+      if (confirms(x, query->node)) reply.shown.push_back(number);
     msg::send(context_, from, std::move(reply));
     return true;
   }

@@ -49,6 +49,7 @@ private:
   };
 
   bool shows(const msg::successor&, const std::string& asking_node) const;
+  bool confirms(const msg::successor&, const std::string& asking_node) const;
   /// Returns true if this node has a presence of that key, and no other node has one.
   bool is_only_here(const std::string& topic, const std::string& key) const;
   std::set<std::string> gateways_to_ask() const;
