@@ -8,5 +8,11 @@ rollcall_light(test_schedules)
 
 add_test(NAME schedules COMMAND test_schedules 1 60)
 set_tests_properties(schedules PROPERTIES LABELS threads TIMEOUT 900)
+if(ROLLCALL_SANITIZE STREQUAL "thread")
+  # The sanitizer would search a growing list with the address of every suppressed report in CAF. After a few
+  # schedules, a catch-up then takes longer than the 10 s for which a key is guaranteed to stay online.
+  set_tests_properties(schedules PROPERTIES ENVIRONMENT_MODIFICATION
+                       TSAN_OPTIONS=string_append::suppress_equal_addresses=0)
+endif()
 # Builds the tests with the label threads, for the sanitizers.
 add_custom_target(thread_tests DEPENDS test_schedules)
