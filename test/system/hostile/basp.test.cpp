@@ -102,9 +102,9 @@ TEST_CASE("messages that no node sends are dropped before they reach CAF, and cr
   evil.send(message({routed_message, 0, 0, 0, 3, endpoint},
                     evil.own_node_id() + evil.there().node_id + text_message("x")));
   honest.load("kill, link, nested, spawn and routed messages", 20, [&](int) { evil.serve(1ms); });
-  honest.must_be_whole();
   // The connection is still open: honest nodes ask for the spawn server, too.
   CHECK_FALSE(evil.is_closed(0s));
+  honest.must_be_whole(); // It may take so long that the unanswered pings close the link.
 }
 
 TEST_CASE("200,000 senders on one connection take bounded memory") {

@@ -67,7 +67,8 @@ TEST_CASE("a peer that stops reading costs little memory, and catches up when it
 }
 
 TEST_CASE("a node shuts down although a peer does not read what was sent to it") {
-  node a({.name = "a", .more = {"--permdown-on-shutdown"}}),
+  // The link must still be open at the shutdown, however long the updates take.
+  node a({.name = "a", .more = {"--permdown-on-shutdown", "--link-timeout", "10min"}}),
       b({.name = "b", .seeds = {a.address()}}), c({.name = "c", .seeds = {a.address()}});
   gather(a);
   for (auto* n : {&b, &c}) REQUIRE(eventually([&] { return n->count("hall") == crowd; }));
