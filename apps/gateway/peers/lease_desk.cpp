@@ -162,11 +162,14 @@ lease_desk::record& lease_desk::remember(const std::string& name, millis time_le
   const auto [at, is_new] = records_.try_emplace(name, context_.timers);
   auto& x = at->second;
   if (is_new) x.created = context_.env.now();
-  x.expiry.set(context_.env.now() + time_left, [this, name] {
-    if (records_.at(name).passed_on) return forget(name);
-    end(name);
-  });
+  x.expiry.set(context_.env.now() + time_left, [this, name] { on_expiry(std::string{name}); });
   return x;
+}
+
+void lease_desk::on_expiry(const std::string& name) {
+  if (!records_.at(name).passed_on) return end(name);
+  if (!overlaps_.contains(name)) return forget(name);
+  remember(name, round_time); // Without its record, `serve` would take the overlap for the lease.
 }
 
 void lease_desk::forget(const std::string& name) {
@@ -177,13 +180,13 @@ void lease_desk::forget(const std::string& name) {
 void lease_desk::end(const std::string& name) {
   const auto found = records_.find(name);
   if (found == records_.end()) return;
-  const msg::lease_ended notice{name, found->second.key, found->second.generation};
+  const msg::lease_ended notice{name, found->second.generation};
   for (const auto& gateway : found->second.came_through)
     if (others_.is_linked(gateway)) msg::send(context_, gateway, notice);
   if (const auto moving = handovers_.find(name);
       moving != handovers_.end() && moving->second.untrack)
     untrack(*moving->second.untrack);
-  end_overlaps(notice);
+  for (auto [i, last] = overlaps_.equal_range(name); i != last;) successors_.finish((i++)->second);
   forget(name);
 }
 
@@ -208,12 +211,6 @@ void lease_desk::end_leases_of(const std::string& key, const std::string& topic,
     if (x.created > before || (!topic.empty() && x.topic != topic)) continue;
     if (x.local) untrack(*x.local);
     end(name);
-  }
-  // An overlap can outlast its record.
-  for (auto i = overlaps_.lower_bound({key, {}}); i != overlaps_.end() && i->first.first == key;) {
-    const auto& x = (i++)->second;
-    if (x.of_user && x.created <= before && (topic.empty() || x.topic == topic))
-      successors_.finish(x.wait);
   }
 }
 
@@ -534,26 +531,17 @@ void lease_desk::check_handovers() {
 
 void lease_desk::untrack_after_successor(const std::string& name, const lease& which) {
   const auto& x = records_.at(name);
-  const auto at = overlaps_.emplace(std::pair{x.key, name},
-                                    overlap{x.topic, x.created, x.of_user, x.generation});
-  at->second.wait = successors_.await({x.topic, x.key}, [this, at, which] {
+  const auto at = overlaps_.emplace(name, 0);
+  at->second = successors_.await({x.topic, x.key}, [this, at, which] {
     overlaps_.erase(at);
     untrack(which);
   });
 }
 
-void lease_desk::end_overlaps(const msg::lease_ended& x) {
-  for (auto [i, last] = overlaps_.equal_range({x.key, x.name}); i != last;)
-    if (const auto& one = (i++)->second; one.generation <= x.generation)
-      successors_.finish(one.wait);
-}
-
-void lease_desk::on_ended(const msg::lease_ended& x) {
-  const auto found = records_.find(x.name);
-  if (found == records_.end())
-    end_overlaps(x);
-  else if (found->second.passed_on && found->second.generation <= x.generation)
-    end(x.name);
+void lease_desk::on_ended(const msg::lease_ended& m) {
+  const auto found = records_.find(m.name);
+  if (found == records_.end()) return;
+  if (found->second.passed_on && found->second.generation <= m.generation) end(m.name);
 }
 
 void lease_desk::claim(const std::string& name, std::uint64_t generation) {

@@ -96,14 +96,6 @@ private:
     std::string heir{};
     std::uint64_t entry = 0; ///< in the log of the relay
   };
-  /// The presence of a lease that was handed over. It stays until all gateways show its successor.
-  struct overlap {
-    std::string topic;
-    instant created;
-    bool of_user = false;
-    std::uint64_t generation = 0;
-    std::uint64_t wait = 0; ///< its number in `successors_`
-  };
   /// A lease of a user for which the tracker has not replied yet.
   struct creation {
     std::string topic;
@@ -131,6 +123,7 @@ private:
   using local_result = std::function<void(std::optional<http_reply>)>;
 
   record& remember(const std::string& name, millis time_left);
+  void on_expiry(const std::string& name);
   void forget(const std::string& name);
   /// Forgets a lease that goes on nowhere, so that no gateway waits for its successor.
   void end(const std::string& name);
@@ -145,7 +138,6 @@ private:
   bool pass_on(const std::string& name, handover);
   void check_handovers();
   void untrack_after_successor(const std::string& name, const lease&);
-  void end_overlaps(const msg::lease_ended&);
   void on_ended(const msg::lease_ended&);
   void claim(const std::string& name, std::uint64_t generation);
   void on_claim(const std::string& from, const msg::lease_claim&);
@@ -168,9 +160,11 @@ private:
   std::uint64_t last_search_ = 0;
   std::set<std::pair<std::string, std::string>> user_leases_; ///< key and name
   creation_map creations_;
-  std::map<std::string, handover> handovers_;                            ///< by name
-  std::size_t lost_ = 0;                                                 ///< not logged yet
-  std::multimap<std::pair<std::string, std::string>, overlap> overlaps_; ///< by key and name
+  std::map<std::string, handover> handovers_; ///< by name
+  std::size_t lost_ = 0;                      ///< not logged yet
+  /// The leases whose presences stay here until all gateways show their successors, with the
+  /// numbers of those waits.
+  std::multimap<std::string, std::uint64_t> overlaps_;
   bool draining_ = false;
   timer retry_timer_, handover_timer_{context_.timers}, loss_timer_{context_.timers};
 };

@@ -86,7 +86,7 @@ struct encoder {
     return {from, "lease_claim", 0, std::to_string(x.generation), x.name};
   }
   peer_message operator()(const lease_ended& x) const {
-    return {from, "lease_ended", 0, std::to_string(x.generation) + " " + x.name, x.key};
+    return {from, "lease_ended", 0, std::to_string(x.generation), x.name};
   }
   peer_message operator()(const moving& x) const {
     peer_message out{from, "moving", 0, std::to_string(x.time_left.count()), x.gateway};
@@ -165,9 +165,7 @@ std::optional<any> decode_for_polls(peer_message& m) {
 std::optional<any> decode_for_leases(peer_message& m) {
   if (m.what == "lease") return lease_request{m.id, std::move(m.text)};
   if (m.what == "lease_claim") return lease_claim{std::move(m.text), leading_number(m.token)};
-  std::string_view name = m.token;
-  if (std::uint64_t generation = 0; m.what == "lease_ended" && take_number(name, generation))
-    return lease_ended{std::string{name}, std::move(m.text), generation};
+  if (m.what == "lease_ended") return lease_ended{std::move(m.text), leading_number(m.token)};
   if (m.what != "lease_reply") return std::nullopt;
   const auto status = leading_number<unsigned>(m.token);
   if (status < 200 || status >= 600) return lease_reply{m.id, std::nullopt};

@@ -53,7 +53,7 @@ struct lease_claim {
 };
 /// A lease that the receiver has handed over will have no successor any more.
 struct lease_ended {
-  std::string name, key;
+  std::string name;
   std::uint64_t generation = 0; ///< A copy of a higher one goes on.
 };
 

@@ -82,6 +82,8 @@ if(TARGET rollcall_gateway_sim)
   add_test(NAME gateway_sim_earlier_tab COMMAND rollcall_sim gateway --seeds 1 --from 1910027472)
   # A stalled link delivers the join of an old tab after its successor's node has begun to drain.
   add_test(NAME gateway_sim_late_predecessor COMMAND rollcall_sim gateway --seeds 1 --from 1930025331)
+  # A renewal reaches a stopping gateway that has waited long for the successor of that lease.
+  add_test(NAME gateway_sim_long_overlap COMMAND rollcall_sim gateway --seeds 1 --from 1940042238)
   add_test(NAME gateway_sim_canaries COMMAND rollcall_sim gateway --canaries --seeds 2000)
   add_test(NAME gateway_model
            COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/clients/run $<TARGET_FILE:rollcall_sim>
@@ -92,6 +94,7 @@ if(TARGET rollcall_gateway_sim)
                        gateway_sim_no_peer_runs gateway_sim_mutual_successors gateway_sim_stale_profile
                        gateway_sim_missed_update gateway_sim_two_handovers gateway_sim_slow_rejoin
                        gateway_sim_absent_client gateway_sim_unseen_heir gateway_sim_stopping_heir gateway_sim_late_join
-                       gateway_sim_earlier_tab gateway_sim_late_predecessor gateway_sim_canaries gateway_model
+                       gateway_sim_earlier_tab gateway_sim_late_predecessor gateway_sim_long_overlap
+                       gateway_sim_canaries gateway_model
                        PROPERTIES LABELS gateway TIMEOUT 600 SKIP_REGULAR_EXPRESSION "SKIPPED: no Node.js")
 endif()

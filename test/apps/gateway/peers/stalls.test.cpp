@@ -239,7 +239,7 @@ TEST_CASE("stalls: the end of an outdated copy does not end the handover of a le
   a.logic->retire(false);
   for (const std::uint64_t generation : {1U, 2U}) {
     CHECK(a.untracks == 0);
-    a.logic->on_message(msg::encode(b.logic->name, msg::lease_ended{"x", "ada", generation}));
+    a.logic->on_message(msg::encode(b.logic->name, msg::lease_ended{"x", generation}));
   }
   CHECK(a.untracks == 1);
 }
