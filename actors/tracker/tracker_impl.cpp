@@ -42,6 +42,11 @@ caf::error check_node(const caf::actor_system& system, const tracker_options& op
                                           + "): raise max_message_bytes, or lower max_frame_bytes");
 }
 
+/// A node refuses trackers a moment before it publishes the failure of its start.
+bool has_failed_to_start(const node_state& node) {
+  return node.start.failure() || (!node.start.is_open() && node.refusal());
+}
+
 caf::error check_journal_file(const std::string& path) {
   if (path.empty()) return {};
   auto* const file = std::fopen(path.c_str(), "ae");
@@ -134,7 +139,7 @@ tracker_impl::tracker_impl(caf::actor_config& cfg, const tracker_spec& spec, con
   start_->wait([host = std::weak_ptr{access::state_of(its_node)}, node_name = its_node.name(),
                 tracker = spec.options.name](const caf::error& failure) {
     const auto failed_first = host.lock();
-    if (!failed_first || !failed_first->start.failure())
+    if (!failed_first || !has_failed_to_start(*failed_first))
       report_failed_start(node_name, tracker, failure);
   });
 }
