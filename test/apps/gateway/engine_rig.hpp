@@ -39,6 +39,9 @@ public:
     logic = std::make_unique<engine>(options, outside, std::string(16, letter), time, capacity);
     logic->on_start_progress(stage, true);
   }
+  ~host() override {
+    std::deque<task>{}.swap(posted_); // They may own sessions, which must end before the engine.
+  }
 
   /// Makes the other gateway known to this one.
   void meet(const host& other) {
