@@ -7,7 +7,7 @@ namespace rollcall::actors {
 namespace {
 
 constexpr auto probe_interval = load_shedder::max_wait / 10;
-/// The probes cannot measure less work than this, so less does not count as growth.
+/// The probes cannot measure less work than this, so less does not count as a change.
 constexpr double resolution_us = std::chrono::microseconds{probe_interval}.count();
 /// The backlog must grow for three seconds. Clients that all reconnect at once take less.
 constexpr int samples_of_overload = 4;
@@ -30,6 +30,22 @@ double load_shedder::work_of(const counts& messages) const noexcept {
   return sum;
 }
 
+void load_shedder::note_shrinking() noexcept {
+  const auto current = backlog();
+  const auto growth = work_of(current) - work_of(largest_);
+  if (growth >= 0) largest_ = current;
+  if (growth < -resolution_us) has_shrunk_ = true;
+}
+
+// The last of several bursts may have arrived already. So until the backlog grows again, calls may
+// wait as long as they could while the overload was being detected.
+void load_shedder::update_wait_for_bursts() noexcept {
+  if (!is_overloaded_)
+    allowed_wait_ = std::max(allowed_wait_, wait_);
+  else if (work_of(backlog()) > work_of(trough_) + resolution_us)
+    allowed_wait_ = max_wait;
+}
+
 load_shedder::verdict load_shedder::count_departure(work_kind kind, cluster::instant now) {
   ++departed_[index(kind)];
   ++served_[index(kind)];
@@ -38,22 +54,18 @@ load_shedder::verdict load_shedder::count_departure(work_kind kind, cluster::ins
   if (now >= next_probe_ && std::ranges::max(backlog()) > 1) {
     next_probe_ = now + probe_interval;
     if (probes_.empty()) { // A backlog begins.
-      is_overloaded_ = false;
-      allowed_wait_ = samples_of_overload * max_wait;
+      is_overloaded_ = has_shrunk_ = false;
+      allowed_wait_ = max_wait;
       samples_ = 0;
-      served_ = spent_us_ = {};
+      served_ = spent_us_ = largest_ = {};
       next_sample_ = now;
     }
+    note_shrinking();
     probes_.push_back({now, arrived_[index(work_kind::query)].load(std::memory_order_relaxed)});
     result.send_probe = true;
   }
   wait_ = probes_.empty() ? cluster::instant{0} : now - probes_.front().sent;
-  // The last of several bursts may have arrived already. So until the backlog grows again, calls
-  // may wait as long as they could while the overload was being detected.
-  if (!is_overloaded_)
-    allowed_wait_ = std::max(allowed_wait_, wait_);
-  else if (allowed_wait_ > max_wait && work_of(backlog()) > work_of(trough_) + resolution_us)
-    allowed_wait_ = max_wait;
+  if (allowed_wait_ > max_wait) update_wait_for_bursts();
   if (probes_.empty() || now < next_sample_) return result;
 
   next_sample_ = now + max_wait;
@@ -72,6 +84,9 @@ load_shedder::verdict load_shedder::count_departure(work_kind kind, cluster::ins
   const bool exceeds_burst = work > work_of(burst_) * (1 + 1.0 / samples_of_overload);
   if (is_highest && peaks_ >= samples_of_overload && exceeds_burst && wait_ > 2 * max_wait)
     is_overloaded_ = true;
+  // If this backlog grows again, it comes from several bursts and not from a steady load.
+  if (has_shrunk_ && !is_overloaded_)
+    allowed_wait_ = std::max(allowed_wait_, samples_of_overload * max_wait);
   result.log_overload = is_overloaded_;
   return result;
 }

@@ -56,6 +56,8 @@ private:
   static std::size_t index(work_kind kind) noexcept { return static_cast<std::size_t>(kind); }
   counts backlog() const noexcept;
   double work_of(const counts&) const noexcept;
+  void note_shrinking() noexcept;
+  void update_wait_for_bursts() noexcept;
 
   std::array<std::atomic<std::int64_t>, work_kinds> arrived_{};
   counts departed_{};
@@ -70,6 +72,8 @@ private:
   counts peak_{};   ///< The largest backlog since the smallest one.
   int samples_ = 0;
   int peaks_ = 0; ///< The number of samples that have set `peak_` since then.
+  counts largest_{}; ///< The largest backlog at any probe.
+  bool has_shrunk_ = false;
   bool is_overloaded_ = false;
   bool is_rejecting_ = false; ///< That is, the current message.
   std::chrono::microseconds time_for_rejections_{0};

@@ -106,6 +106,21 @@ TEST_CASE("an overloaded shard serves all that it can, and recovers soon after t
   CHECK(shard.rejected == 0);
 }
 
+TEST_CASE("a shard recovers as soon from a steady overload that ends just as it is detected") {
+  const auto calls_per_second = GENERATE(350, 600, 5000);
+  int detected = 0;
+  for (auto duration = 2000ms; duration < 8s; duration += 100ms) {
+    CAPTURE(calls_per_second, duration.count());
+    loaded_mailbox shard;
+    shard.run(duration, calls_per_second);
+    shard.run(1200ms, 0);
+    if (!shard.has_logged) continue;
+    ++detected;
+    CHECK(shard.messages.empty());
+  }
+  CHECK(detected >= 20);
+}
+
 TEST_CASE("a shard bounds the wait if an overload comes in waves, and serves waves that fit") {
   const auto period = GENERATE(700ms, 2000ms, 3000ms, 4500ms, 10'000ms);
   const auto calls_per_second = GENERATE(190, 230, 320);
