@@ -80,14 +80,15 @@ class Proxy:
 
         def receive() -> None:
             with contextlib.suppress(OSError):
-                while data := source.recv(1 << 20):
+                while data := source.recv(1 << 16):
                     in_flight.put((time.monotonic() + self.delay_s, data))
             in_flight.put((0, b""))
         spawn(receive)
         with contextlib.suppress(OSError):
             target.setsockopt(socket.IPPROTO_TCP, socket.TCP_NODELAY, 1)
             for due, data in iter(in_flight.get, (0, b"")):
-                time.sleep(max(0, due - time.monotonic()))
+                if (early_s := due - time.monotonic()) > 0:
+                    time.sleep(early_s)
                 self.flowing.wait()
                 target.sendall(data)
         self.flowing.wait()
