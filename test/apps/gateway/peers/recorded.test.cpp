@@ -96,4 +96,12 @@ TEST_CASE_METHOD(recorded_pair, "peer messages: each kind has the bytes of the r
   CHECK(kinds.size() == 17);
 }
 
+TEST_CASE("peer messages: the end of a lease has the bytes of release 0.14.0") {
+  const peer_message released{"a", "lease_ended", 0, "3", "0-1-0000000000000007"};
+  const auto ended = std::get<msg::lease_ended>(msg::decode(released).value_or(msg::bye{}));
+  CHECK(ended.name == "0-1-0000000000000007");
+  CHECK(ended.generation == 3);
+  CHECK(recorded_pair::line_of(msg::encode("a", ended)) == recorded_pair::line_of(released));
+}
+
 } // namespace rig

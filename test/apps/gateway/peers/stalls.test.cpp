@@ -216,6 +216,11 @@ TEST_CASE("stalls: a stop does not wait for the successor of a lease that has en
     a.logic->remove_key("room", "ada");
     CHECK(a.untracks == 1);
   }
+  SECTION("the lease is deleted at the heir") {
+    b.answer_one();
+    b.logic->leases->change(to_string(lease{0, first_lease_number + 1, 'a'}), true, {},
+                            grant::all(), [](const http_reply&) {});
+  }
   SECTION("the only heir is full") { b.answer_one(errc::limit_reached); }
   SECTION("the lease expires") {
     b.answer_one();
