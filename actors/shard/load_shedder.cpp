@@ -30,20 +30,22 @@ double load_shedder::work_of(const counts& messages) const noexcept {
   return sum;
 }
 
-void load_shedder::note_shrinking() noexcept {
+void load_shedder::detect_bursts() noexcept {
   const auto current = backlog();
   const auto growth = work_of(current) - work_of(largest_);
-  if (growth >= 0) largest_ = current;
   if (growth < -resolution_us) has_shrunk_ = true;
+  if (growth < 0) return;
+  largest_ = current;
+  has_bursts_ = has_shrunk_;
 }
 
-// The last of several bursts may have arrived already. So until the backlog grows again, calls may
-// wait as long as they could while the overload was being detected.
-void load_shedder::update_wait_for_bursts() noexcept {
-  if (!is_overloaded_)
-    allowed_wait_ = std::max(allowed_wait_, wait_);
-  else if (work_of(backlog()) > work_of(trough_) + resolution_us)
-    allowed_wait_ = max_wait;
+// The last of several close bursts may have arrived already. So until the backlog grows again,
+// calls may wait as long as they did before. A steady load and long waves get no such allowance.
+void load_shedder::begin_overload(cluster::instant now) noexcept {
+  is_overloaded_ = true;
+  if (!has_bursts_ || longest_wait_ > samples_of_overload * max_wait) return;
+  allowed_wait_ = longest_wait_ + probe_interval; // A probe measures up to that much too little.
+  allowance_ends_ = now + allowed_wait_;
 }
 
 load_shedder::verdict load_shedder::count_departure(work_kind kind, cluster::instant now) {
@@ -54,18 +56,21 @@ load_shedder::verdict load_shedder::count_departure(work_kind kind, cluster::ins
   if (now >= next_probe_ && std::ranges::max(backlog()) > 1) {
     next_probe_ = now + probe_interval;
     if (probes_.empty()) { // A backlog begins.
-      is_overloaded_ = has_shrunk_ = false;
-      allowed_wait_ = max_wait;
+      is_overloaded_ = has_shrunk_ = has_bursts_ = false;
+      allowed_wait_ = longest_wait_ = max_wait;
       samples_ = 0;
       served_ = spent_us_ = largest_ = {};
       next_sample_ = now;
     }
-    note_shrinking();
+    detect_bursts();
     probes_.push_back({now, arrived_[index(work_kind::query)].load(std::memory_order_relaxed)});
     result.send_probe = true;
   }
   wait_ = probes_.empty() ? cluster::instant{0} : now - probes_.front().sent;
-  if (allowed_wait_ > max_wait) update_wait_for_bursts();
+  longest_wait_ = std::max(longest_wait_, wait_);
+  if (allowed_wait_ > max_wait
+      && (now >= allowance_ends_ || work_of(backlog()) > work_of(trough_) + resolution_us))
+    allowed_wait_ = max_wait;
   if (probes_.empty() || now < next_sample_) return result;
 
   next_sample_ = now + max_wait;
@@ -82,11 +87,8 @@ load_shedder::verdict load_shedder::count_departure(work_kind kind, cluster::ins
   if (++samples_ < samples_of_overload || is_lowest) burst_ = sample;
   // A steady overload adds more than this share to what its first seconds have brought.
   const bool exceeds_burst = work > work_of(burst_) * (1 + 1.0 / samples_of_overload);
-  if (is_highest && peaks_ >= samples_of_overload && exceeds_burst && wait_ > 2 * max_wait)
-    is_overloaded_ = true;
-  // If this backlog grows again, it comes from several bursts and not from a steady load.
-  if (has_shrunk_ && !is_overloaded_)
-    allowed_wait_ = std::max(allowed_wait_, samples_of_overload * max_wait);
+  const bool keeps_growing = is_highest && peaks_ >= samples_of_overload && exceeds_burst;
+  if (!is_overloaded_ && keeps_growing && wait_ > 2 * max_wait) begin_overload(now);
   result.log_overload = is_overloaded_;
   return result;
 }

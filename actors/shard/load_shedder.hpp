@@ -56,8 +56,8 @@ private:
   static std::size_t index(work_kind kind) noexcept { return static_cast<std::size_t>(kind); }
   counts backlog() const noexcept;
   double work_of(const counts&) const noexcept;
-  void note_shrinking() noexcept;
-  void update_wait_for_bursts() noexcept;
+  void detect_bursts() noexcept;
+  void begin_overload(cluster::instant now) noexcept;
 
   std::array<std::atomic<std::int64_t>, work_kinds> arrived_{};
   counts departed_{};
@@ -66,14 +66,17 @@ private:
   cluster::instant next_probe_{0};
   cluster::instant wait_{0};                 ///< That of the current message.
   cluster::instant allowed_wait_ = max_wait; ///< An overloaded shard rejects what waits longer.
+  cluster::instant allowance_ends_{0};       ///< By then, the calls of the last burst are gone.
   cluster::instant next_sample_{0};
   counts trough_{}; ///< The smallest backlog since the overload began.
   counts burst_{};  ///< The smallest backlog since a burst would have arrived in full.
   counts peak_{};   ///< The largest backlog since the smallest one.
   int samples_ = 0;
   int peaks_ = 0; ///< The number of samples that have set `peak_` since then.
+  cluster::instant longest_wait_{0};
   counts largest_{}; ///< The largest backlog at any probe.
   bool has_shrunk_ = false;
+  bool has_bursts_ = false; ///< The backlog has shrunk, and then grown to a new high.
   bool is_overloaded_ = false;
   bool is_rejecting_ = false; ///< That is, the current message.
   std::chrono::microseconds time_for_rejections_{0};

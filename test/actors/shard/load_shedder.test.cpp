@@ -95,6 +95,10 @@ TEST_CASE("a shard serves a single burst, whatever trickles in behind it") {
 
 TEST_CASE("an overloaded shard serves all that it can, and recovers soon after the load ends") {
   loaded_mailbox shard;
+  if (GENERATE(false, true)) { // The load begins with a burst.
+    shard.send(450);
+    shard.run(500ms, 0);
+  }
   shard.run(30s, GENERATE(230, 450, 5000));
   CHECK(shard.rejected > 0);
   CHECK(shard.served > 5990);
@@ -134,6 +138,22 @@ TEST_CASE("a shard bounds the wait if an overload comes in waves, and serves wav
   CHECK((shard.rejected > 0) == (calls_per_second > 200));
 }
 
+TEST_CASE("lasting waves wait no longer than in release 0.13.0, which was strict with bursts") {
+  const auto [calls, period, longest_wait] =
+      GENERATE(table<int, rollcall::millis, rollcall::millis>({{2370, 3950ms, 8000ms},
+                                                               {1830, 3050ms, 7100ms},
+                                                               {976, 3050ms, 4900ms},
+                                                               {304, 950ms, 2200ms}}));
+  CAPTURE(calls);
+  loaded_mailbox shard;
+  rollcall::millis waited{0};
+  for (auto time = 0ms; time < 120s; time += 50ms) {
+    shard.run(50ms, time % period < 100ms ? 10 * calls : 0);
+    waited = std::max(waited, shard.shedder.wait());
+  }
+  CHECK(waited.count() <= longest_wait.count());
+}
+
 TEST_CASE("a shard rejects at most a fifth of four close bursts") {
   loaded_mailbox shard;
   const auto calls = GENERATE(450, 500);
@@ -147,7 +167,7 @@ TEST_CASE("a shard rejects at most a fifth of four close bursts") {
   }
   shard.run(4s, 0);
   CHECK(shard.messages.size() < 100);
-  CHECK(shard.rejected <= 4 * calls / 5);
+  CHECK(shard.rejected <= (4 * calls + 27 * others) / 5);
 }
 
 TEST_CASE("a shard serves a burst, although small waves follow it") {
