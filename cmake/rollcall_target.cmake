@@ -61,12 +61,11 @@ function(rollcall_together target)
   if(CMAKE_CXX_COMPILER_ID STREQUAL "GNU")
     # It takes the files of a group for headers, which should not use anonymous namespaces.
     target_compile_options(${target} PRIVATE -Wno-subobject-linkage)
+    # g++ would collect garbage several times before a large unit has any. The code stays the same.
+    target_compile_options(${target} PRIVATE --param=ggc-min-heapsize=786432)
   endif()
   if(type STREQUAL "EXECUTABLE") # where a local name may be that of a constant in another file
     target_compile_options(${target} PRIVATE -Wno-shadow $<$<CXX_COMPILER_ID:GNU>:-Wshadow=local>)
-  elseif(CMAKE_CXX_COMPILER_ID STREQUAL "GNU")
-    # g++ would collect garbage several times before a large unit has any. The code stays the same.
-    target_compile_options(${target} PRIVATE --param=ggc-min-heapsize=786432)
   endif()
   set_source_files_properties(${arg_ALONE} ${ROLLCALL_EDITED} PROPERTIES SKIP_UNITY_BUILD_INCLUSION ON)
   if(arg_GROUPS)

@@ -14,6 +14,7 @@ add_library(rollcall_mesh_storms OBJECT ${mesh}/cut_storms.cpp ${mesh}/name_stor
                                         ${mesh}/narrow_paths.cpp ${mesh}/wide_area.cpp
                                         ${mesh}/installations.cpp ${mesh}/world.cpp)
 target_link_libraries(rollcall_mesh_storms PRIVATE rollcall_mesh)
+target_compile_options(rollcall_mesh_storms PRIVATE $<$<CONFIG:Release>:-O1>) # as the tests
 rollcall_target(rollcall_mesh_storms)
 rollcall_together(rollcall_mesh_storms)
 

@@ -167,6 +167,7 @@ if(TARGET rollcall_faults_lib)
 endif()
 if(ROLLCALL_WITH_CAF)
   rollcall_test(actors ACTORS FOLDERS actors actors/* LIBS rollcall_virtual)
+  rollcall_together(test_actors GROUPS parts ^actors/.*/) # halves of a similar size, which end together
   add_subdirectory(actors/schedules)
   rollcall_test(virtual ACTORS FOLDERS system/virtual LIBS rollcall_virtual)
   set_tests_properties(virtual PROPERTIES LABELS compute)

@@ -2,6 +2,7 @@
 // gateways see, must be those of access_model.mjs. ACCESS_SEEDS=FIRST-LAST selects other cases.
 import test from "node:test"
 import assert from "node:assert/strict"
+import { Agent, request as httpRequest } from "node:http"
 import { isDeepStrictEqual } from "node:util"
 import { Model, randomCase, ruleText, topics } from "./access_model.mjs"
 import { application } from "./application.mjs"
@@ -17,15 +18,21 @@ const wantedKeys = [undefined, "ada"], events = ["said", "rude", "news", "System
 const kindOfKey = key => /^guest:/.test(key) ? "guest" : /^[0-9a-f]{16}$/.test(key) ? "random" : key
 let lastId = 0
 
+// With `fetch`, this suite would take much more CPU time.
+const agent = new Agent({ keepAlive: true })
+
 async function http(url, { jwt, origin }, method, path, body) {
   const headers = { ...jwt && { authorization: `Bearer ${jwt}` }, ...origin && { origin } }
-  const response = await fetch(`${url}/${path}`, { method, headers, body: JSON.stringify(body) })
-  assert.ok(response.status < 429, `${method} ${path}: ${response.status}`)
-  if (response.headers.get("content-type").startsWith("application/json")) return { ok: response.ok, ...await response.json() }
+  const response = await new Promise((resolve, reject) =>
+    httpRequest(`${url}/${path}`, { method, headers, agent }, resolve).on("error", reject).end(JSON.stringify(body)))
+  assert.ok(response.statusCode < 429, `${method} ${path}: ${response.statusCode}`)
   let text = ""
-  for await (const part of response.body.pipeThrough(new TextDecoderStream()))
-    if ((text += part).includes("event: synced")) break
-  return { ok: response.ok, shown: topics.filter(x => text.includes(`"topic":"${x}"`)) }
+  await new Promise((resolve, reject) => response.setEncoding("utf8").on("error", reject).on("close", resolve).on("data", part => {
+    if ((text += part).includes("event: synced")) response.destroy()
+  }))
+  const ok = response.statusCode < 300
+  if (response.headers["content-type"].startsWith("application/json")) return { ok, ...JSON.parse(text) }
+  return { ok, shown: topics.filter(x => text.includes(`"topic":"${x}"`)) }
 }
 
 // A connection is { send, close }, where `send` returns whether the reply is "ok". Null: it was rejected.
