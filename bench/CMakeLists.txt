@@ -14,6 +14,7 @@ endif()
 rollcall_target(rollcall_bench)
 rollcall_together(rollcall_bench)
 if(ROLLCALL_WITH_CAF)
+  add_subdirectory(room)
   add_subdirectory(workload)
   add_executable(rollcall_rate_bench EXCLUDE_FROM_ALL peers/rollcall.cpp) # only bench/record runs it
   target_link_libraries(rollcall_rate_bench PRIVATE rollcall::rollcall)
