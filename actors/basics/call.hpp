@@ -186,6 +186,16 @@ expected<void> wait_for_start(start_gate&, std::chrono::steady_clock::time_point
 
 // -- the sender of a message -----------------------------------------------------------
 
+template <class Promise, class T>
+void deliver_result(Promise& to, expected<T> x) {
+  if (!x)
+    to.deliver(caf::error{std::move(x.error())});
+  else if constexpr (std::is_void_v<T>)
+    compat::deliver_done(to);
+  else
+    to.deliver(std::move(*x));
+}
+
 /// Gives the reply to the sender. If it is destroyed before, the sender gets the error that
 /// `broken` returns: CAF 0.17 sends none when a promise is destroyed.
 template <class T, class Promise, class Broken>
@@ -202,13 +212,7 @@ reply_to<T> deliver_to(Promise promise, Broken broken) {
     bool given = false;
   };
   return [all = std::make_shared<state>(std::move(promise), std::move(broken))](expected<T> x) {
-    if (std::exchange(all->given, true)) return;
-    if (!x)
-      all->to.deliver(caf::error{std::move(x.error())});
-    else if constexpr (std::is_void_v<T>)
-      compat::deliver_done(all->to);
-    else
-      all->to.deliver(std::move(*x));
+    if (!std::exchange(all->given, true)) deliver_result(all->to, std::move(x));
   };
 }
 

@@ -229,6 +229,7 @@ void dispatcher::find_actors(const std::vector<std::uint64_t>& ids,
 
 /// Without a sender, the result of the receiver's handler is discarded.
 void dispatcher::enqueue(const caf::strong_actor_ptr& to, const caf::message& content) const {
+  shard_.outbox.end_for(to->id());
   to->get()->enqueue(compat::make_element(nullptr, caf::make_message_id(), content),
                      shard_.self.context());
 }

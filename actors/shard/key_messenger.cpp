@@ -152,6 +152,7 @@ void key_messenger::serve(const std::string& from, const key_message& request) {
 void key_messenger::deliver(const cluster::asks::destination& to, const caf::message& content) {
   const auto actor = shard_.memory.monitors.find(to.actor);
   if (has_exited(actor)) return asks_.finish(to.number, {}, ask_status::no_actor);
+  shard_.outbox.end_for(to.actor);
   compat::numbered_request(self_, actor, ask_bit | to.number, caf::message{content});
 }
 

@@ -122,6 +122,7 @@ void shard::heartbeat() {
   memory_->recorder.set_wall_clock(wall_now_us(), steady_now());
   memory_->driver.heartbeat();
   readiness_->retry();
+  followers_.forget_copies();
   if (table().has_garbage()) timers_.post(task::free_memory);
   // The journal grows with each leave, which would hide what the leaves have freed.
   if (memory_watch_.look(memory_bytes() - memory_->recorder.memory_bytes()))
@@ -144,7 +145,7 @@ void shard::on(const actor_exited& exit) {
   constexpr std::size_t max_exits_per_step = 256;
   if (!memory_->monitors.remove(exit.actor)) return; // It was released before it exited.
   for (const auto subscription : memory_->subscriptions.ids_of(exit.actor))
-    feed_.remove(subscription);
+    unsubscribe(subscription);
   if (table().count_of_actor(exit.actor) == 0) return;
   exited_.push_back(exit.actor);
   if (exited_.size() >= max_exits_per_step || mailbox().empty())
@@ -188,7 +189,7 @@ void shard::report(std::span<const unpublished_step> steps) {
       call_handler(x.changes, known);
       if (!feed_.wants(x.changes)) continue;
       if (!has_handler) build_diff(x.changes, known);
-      feed_.send_diff(diffs_.take(), steady_now());
+      send_diff(x.whose.name != machine_->self().name);
     }
     return;
   }
@@ -204,7 +205,17 @@ void shard::report(std::span<const unpublished_step> steps) {
     }
   if (!feed_.wants(all)) return;
   build_diff(all, nullptr);
-  feed_.send_diff(diffs_.take(), steady_now());
+  send_diff(false);
+}
+
+/// The changes of peers do not wait for the followers' batch. The inbox has batched them already,
+/// and a peer's sync or a message in another shard may follow at once.
+void shard::send_diff(bool is_from_peer) {
+  const cluster::wake_batch together{*this};
+  const auto before = followers_.additions();
+  feed_.send_diff(diffs_.take(), steady_now(),
+                  [this](auto& group, const auto& part) { followers_.add(group, part); });
+  if (is_from_peer) followers_.flush(before, followers_.additions());
 }
 
 // -- terminate ------------------------------------------------------------------------
@@ -213,6 +224,7 @@ void shard::stop(bool bye) { shut_down(bye, {}); }
 
 void shard::shut_down(bool bye, caf::error reason) {
   if (phase_ == phase::stopping) return;
+  outbox_.end();
   memory_->driver.shut_down(bye);
   phase_ = phase::stopping;
   pool_->publish(number_, {});

@@ -26,6 +26,7 @@
 #include "actors/shard/arrival_times.hpp"
 #include "actors/shard/change_recorder.hpp"
 #include "actors/shard/dispatcher.hpp"
+#include "actors/shard/follower_batch.hpp"
 #include "actors/shard/handler_host.hpp"
 #include "actors/shard/key_messenger.hpp"
 #include "actors/shard/load_shedder.hpp"
@@ -102,6 +103,14 @@ public:
   expected<lease_reply> handle(const track_lease_msg&);
   /// Ends the open batch of tracks, updates, exits or dispatches.
   void settle();
+  /// Returns true if a reply must go through `in_order`, since diffs for followers wait.
+  bool holds_replies() const noexcept { return outbox_.holds_replies(); }
+  /// Makes the reply to the current message follow the diffs and replies before it.
+  template <class Reply>
+  reply_to<Reply> in_order(reply_to<Reply> reply) {
+    if (!memory_->subscriptions.has_followers() && !holds_replies()) return reply;
+    return outbox_.in_order(std::move(reply));
+  }
 
   expected<track_many_reply> handle(const track_many_msg&);
   expected<update_reply> handle(const update_msg&);
@@ -170,6 +179,8 @@ private:
   behavior_type behavior_for(const compat::interface<Signatures...>&);
   template <class Message>
   caf::result<track_reply> track_in_batch(const Message&);
+  template <class Reply>
+  caf::result<Reply> reply_in_order(expected<Reply>);
   caf::result<update_reply> reply_in_batch(expected<update_reply>);
   compat::enqueued enqueue_as(work_kind, caf::mailbox_element_ptr, compat::executor*);
   void send_to_self(std::optional<cluster::instant> at, timer_msg);
@@ -180,6 +191,7 @@ private:
   void heartbeat();
   std::list<cluster::arrival> take_arrivals();
   void report(std::span<const unpublished_step>);
+  void send_diff(bool is_from_peer);
   void on(const actor_exited&);
   void shut_down(bool bye, caf::error reason);
 
@@ -198,7 +210,10 @@ private:
   void on(const response_arrived&);
   void attach_to_endpoint();
   void take_acks();
+  void log_slow_subscriber();
   void begin(work_kind, cluster::instant now);
+  void finish(std::chrono::microseconds began);
+  void serve_followers();
   void note_lag(cluster::instant wait, const char* what = "calls, changes or messages have waited");
 
   void run(const cluster::event&, step_origin = {});
@@ -215,6 +230,7 @@ private:
   // -- shard_operations.cpp
   errc why_closed() const noexcept;
   bool has_caller();
+  void unsubscribe(std::uint64_t subscription);
   caf::error overload();
   target locate(const caf::actor_addr&, std::string_view topic, std::string_view key) const;
   target locate(const pid&, std::string_view topic, std::string_view key) const;
@@ -275,6 +291,8 @@ private:
   diff_builder diffs_;
   handler_host handler_;
   subscriber_feed feed_;
+  follower_feed followers_;
+  follower_batch outbox_{*this, feed_, followers_};
 
   // The jobs besides tracking. These exist as long as the state machine.
   std::optional<dispatcher> dispatcher_;

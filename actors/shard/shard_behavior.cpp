@@ -7,6 +7,7 @@
 #include <algorithm>
 #include <bit>
 #include <chrono>
+#include <exception>
 #include <type_traits>
 #include <utility>
 #include <variant>
@@ -105,7 +106,8 @@ public:
     settling_ = steady_now_us() - start_;
     self.shedder_.count_time(batch, settling_);
   }
-  ~message_scope() {
+  ~message_scope() noexcept(false) {
+    if (std::uncaught_exceptions() == exceptions_) self_.finish(start_);
     const auto elapsed = std::max(steady_now_us() - start_, std::chrono::microseconds{0});
     self_.shedder_.count_time(kind_, elapsed - settling_);
     const auto us = static_cast<std::uint64_t>(elapsed.count());
@@ -120,6 +122,7 @@ public:
 private:
   shard& self_;
   work_kind kind_;
+  int exceptions_ = std::uncaught_exceptions();
   tracker_stats& counters_ = self_.counters_;
   std::chrono::microseconds settling_{0};
   std::chrono::microseconds start_ = steady_now_us();
@@ -136,6 +139,20 @@ public:
 private:
   message_scope message_;
 };
+
+template <class Reply>
+caf::result<Reply> shard::reply_in_order(expected<Reply> reply) {
+  if (holds_replies() && mailbox().empty()) outbox_.end();
+  const auto& call = *current_mailbox_element();
+  // Only a request gets an empty reply, but a promise of CAF 0.17 would always send one.
+  const bool is_omitted = std::is_void_v<Reply> && reply && !call.mid.is_request();
+  if (!holds_replies() || is_omitted || !takes_reply(call)) return result_of(std::move(reply));
+  auto promise = compat::make_promise<Reply>(this);
+  outbox_.send_in_order(outbox_.caller(), [promise, held = std::move(reply)]() mutable {
+    deliver_result(promise, std::move(held));
+  });
+  return promise;
+}
 
 template <class Reply, class Message>
 auto shard::handler_for(caf::result<Reply> (*)(Message)) {
@@ -161,7 +178,7 @@ auto shard::handler_for(caf::result<Reply> (*)(Message)) {
       } else if constexpr (requires(shard & me) { me.handle(call); }) {
         auto reply = handle(call);
         settle(); // Readers see a track before its caller gets the reply.
-        return result_of(std::move(reply));
+        return reply_in_order(std::move(reply));
       } else {
         if constexpr (std::is_same_v<Reply, dispatch_reply>) {
           if (!takes_reply(*current_mailbox_element())) {
@@ -170,10 +187,10 @@ auto shard::handler_for(caf::result<Reply> (*)(Message)) {
           }
         }
         auto promise = compat::make_promise<Reply>(this);
-        handle(call, deliver_to<Reply>(promise, [home = pool_] {
+        handle(call, in_order<Reply>(deliver_to<Reply>(promise, [home = pool_] {
                  const auto ended = home->ended();
                  return ended != errc::none ? ended : errc::timed_out;
-               }));
+               })));
         return promise;
       }
     }
@@ -239,9 +256,9 @@ template <class Message>
 caf::result<track_reply> shard::track_in_batch(const Message& call) {
   const call_scope scope{*this, work_kind::track};
   const auto reply = handle(call);
-  if (!reply) return reply.error();
+  if (!reply) return reply_in_order(reply);
   auto promise = compat::make_promise<track_reply>(this);
-  batch_.defer(promise, *reply);
+  batch_.defer(promise, *reply, outbox_.caller());
   if (batch_.full() || mailbox().empty())
     settle();
   else
@@ -251,9 +268,9 @@ caf::result<track_reply> shard::track_in_batch(const Message& call) {
 
 caf::result<update_reply> shard::reply_in_batch(expected<update_reply> reply) {
   const bool is_alone = update_replies_.empty() && mailbox().empty();
-  if (!reply || is_alone || !takes_reply(*current_mailbox_element())) {
+  if (!reply || is_alone || holds_replies() || !takes_reply(*current_mailbox_element())) {
     settle();
-    return result_of(std::move(reply));
+    return reply_in_order(std::move(reply));
   }
   auto promise = compat::make_promise<update_reply>(this);
   if (update_replies_.add(promise, *reply, steady_now()) && !mailbox().empty())

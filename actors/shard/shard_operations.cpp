@@ -281,6 +281,7 @@ void shard::handle(const dirty_list_msg& call, const reply_to<presences_reply>& 
 
 /// A long list is copied in pieces, so that the shard handles other messages in between.
 void shard::reply_with(presence_list list, const reply_to<presences_reply>& reply) {
+  outbox_.make_room(list.size(), options().limits.batch);
   if (list.size() <= options().limits.batch) return reply(presences_reply{list.to_vector()});
   const auto snapshot = [list = std::move(list)] { return std::vector{list}; };
   copies_.add(snapshot, 0, [reply](expected<std::vector<presence>> copy) {
@@ -411,6 +412,7 @@ void shard::handle(const ask_all_msg& call, const reply_to<ask_all_reply>& reply
 
 void shard::handle(const sync_msg& call, const reply_to<sync_reply>& reply) {
   if (const auto e = why_closed(); e != errc::none) return reply(make_error(e));
+  outbox_.end();
   syncs_->add(call, reply);
 }
 
@@ -438,7 +440,9 @@ void shard::handle(const add_subscription& call, const reply_to<void>& reply) {
     return reply(make_error(e));
   if (memory_->subscriptions.size() >= limits.max_subscriptions)
     return reply(limit_error("max_subscriptions"));
-  if (claim->follower && readiness_->check()) feed_.set_ready();
+  if (claim->follower && readiness_->check()) followers_.set_ready();
+  if (!claim->follower) // Its reply and its state cannot wait.
+    for (const auto actor : {claim->requester.actor, who.id()}) outbox_.end_for(actor);
   feed_.add({claim->key, who, request.what, request.text, request.first_and_last, {}, {}, claim});
   memory_->monitors.add(who);
   schedule_work();
@@ -448,6 +452,7 @@ void shard::handle(const add_subscription& call, const reply_to<void>& reply) {
 
 expected<void> shard::handle(const settle_subscription& call) {
   if (!feed_.settle(call.key)) return handle(remove_subscription{call.key});
+  if (auto* const who = memory_->subscriptions.find(call.key)) followers_.start(*who);
   schedule_work();
   return {};
 }
@@ -456,9 +461,14 @@ expected<void> shard::handle(const remove_subscription& call) {
   const auto* subscription = memory_->subscriptions.find(call.key);
   if (subscription == nullptr) return {};
   const auto actor = subscription->who.id();
-  feed_.remove(call.key);
+  unsubscribe(call.key);
   if (machine_) release_if_unused(actor); // Otherwise `restore` releases it.
   return {};
+}
+
+void shard::unsubscribe(std::uint64_t subscription) {
+  followers_.remove(*memory_->subscriptions.find(subscription));
+  feed_.remove(subscription);
 }
 
 expected<void> shard::handle(const observe_msg& call) {

@@ -2,6 +2,7 @@
 #pragma once
 
 #include "actors/directory/pool.hpp"
+#include "actors/shard/follower_batch.hpp"
 #include "actors/shard/open_requests.hpp"
 #include "actors/shard/shard_memory.hpp"
 
@@ -16,6 +17,7 @@ struct shard_services {
   shard_memory& memory;
   open_requests& requests;
   shard_timers& timers;
+  follower_batch& outbox;     ///< Must know of each message before it is sent to a user's actor.
   const caf::actor& endpoint; ///< Is null while the node has none.
 };
 

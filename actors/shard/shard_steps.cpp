@@ -64,7 +64,11 @@ shard::shard(caf::actor_config& config, std::shared_ptr<pool> home, std::uint32_
       }),
       handler_(pool_),
       feed_(*this, number, options().limits, memory_->subscriptions, copies_,
-            [this] { timers_.post(task::take_acks); }) {
+            [this] { timers_.post(task::take_acks); }),
+      followers_(feed_, options().limits, memory_->subscriptions, copies_, [this](auto count) {
+        counters_.resyncs += count;
+        log_slow_subscriber();
+      }) {
   pool_->shard_begins();
 }
 
@@ -85,7 +89,8 @@ void shard::start_machine() {
         {{pool_->node_name(), next_incarnation()}, options(), now, next_heartbeat_, wall_now_us()});
   machine_ = &driver.machine();
   driver.start(as_host());
-  const shard_services context{*this, *pool_, number_, *memory_, requests_, timers_, endpoint_};
+  const shard_services context{*this,     *pool_,  number_, *memory_,
+                               requests_, timers_, outbox_, endpoint_};
   dispatcher_.emplace(context);
   keys_.emplace(context, *this, *machine_, *dispatcher_);
   readiness_.emplace(context, [this] { on_ready(); });
@@ -189,8 +194,9 @@ void shard::open(const restart_diff& for_followers) {
   pool_->publish(number_, {inner_shard{this}, machine_->state().shared_table(), errc::none});
   if (const auto until = memory_->drain_until)
     run(cluster::op_drain{std::max(*until - steady_now(), cluster::instant{1})});
-  feed_.open(table(), for_followers.finish(table(), machine_->self()));
-  if (memory_->subscriptions.has_followers() && readiness_->check()) feed_.set_ready();
+  feed_.open(table());
+  followers_.open(table(), for_followers.finish(table(), machine_->self()));
+  if (memory_->subscriptions.has_followers() && readiness_->check()) followers_.set_ready();
   // The previous incarnation may have exited with such a call in its mailbox.
   for (const auto key : memory_->subscriptions.ids())
     static_cast<void>(handle(settle_subscription{key}));
@@ -198,7 +204,7 @@ void shard::open(const restart_diff& for_followers) {
 }
 
 void shard::on_ready() {
-  feed_.set_ready();
+  followers_.set_ready();
   topic_asks_->on_ready();
   schedule_work();
 }
@@ -206,6 +212,7 @@ void shard::on_ready() {
 void shard::on_exit() {
   if (phase_ == phase::exited) return;
   phase_ = phase::exited;
+  outbox_.end(); // `restart_diff` relies on followers knowing all that was published.
   const bool is_final = pool_->ended() != errc::none || pool_->only_shard();
   if (machine_) {
     memory_->driver.stop();
@@ -291,7 +298,7 @@ void shard::on(const timer_fired& fired) {
 void shard::on(task which) {
   switch (which) {
   case task::settle:
-    return; // `begin` has done it.
+    return serve_followers(); // `begin` has ended the other batches.
   case task::proceed:
     return memory_->driver.on({cluster::wake_up::kind::proceed});
   case task::copy:
@@ -321,18 +328,27 @@ void shard::on(const response_arrived& response) {
 void shard::take_acks() {
   const auto now = steady_now();
   for (const auto subscription : feed_.take_acks(now)) {
+    auto* const who = memory_->subscriptions.find(subscription);
+    if (who != nullptr && who->is_follower()) {
+      followers_.catch_up(*who);
+      continue;
+    }
     settle();
     feed_.resync(subscription);
-    notify({notice_level::warning, "slow_subscriber", errc::limit_reached, pool_->node_name(),
-            pool_->name(),
-            "a subscriber fell behind, and gets the state or one combined diff instead of the "
-            "diffs that it missed: make it faster, or raise subscriber_credit and "
-            "subscriber_credit_bytes for bursts"});
+    log_slow_subscriber();
     schedule_work();
   }
   const auto [diffs, wait] = feed_.take_backlog();
   memory_->driver.note_backlog(diffs, wait, now);
   note_lag(wait);
+}
+
+void shard::log_slow_subscriber() {
+  notify({notice_level::warning, "slow_subscriber", errc::limit_reached, pool_->node_name(),
+          pool_->name(),
+          "a subscriber fell behind, and gets the state or one combined diff instead of the "
+          "diffs that it missed: make it faster, or raise subscriber_credit and "
+          "subscriber_credit_bytes for bursts"});
 }
 
 /// Runs before each message. So a message sees the effects of all earlier ones, and the peers get
@@ -342,6 +358,7 @@ void shard::begin(work_kind kind, cluster::instant now) {
     settle();
     last_kind_ = kind;
   }
+  outbox_.begin_message(current_sender());
   const auto verdict = shedder_.count_departure(kind, now);
   if (verdict.send_probe) send_to_self(std::nullopt, {task::probe});
   if (verdict.log_overload)
@@ -350,13 +367,35 @@ void shard::begin(work_kind kind, cluster::instant now) {
   note_lag(shedder_.wait());
 }
 
+/// Runs after each message. The followers' batch lasts until the messages that wait now are
+/// handled.
+void shard::finish(std::chrono::microseconds began) {
+  if (phase_ != phase::running) return;
+  if (outbox_.has_work() && (mailbox().empty() || outbox_.is_due(began, steady_now_us()))) {
+    settle();
+    serve_followers();
+  }
+  if (outbox_.has_work()) timers_.post(task::settle);
+  if (!copies_.empty()) timers_.post(task::copy);
+}
+
+void shard::serve_followers() {
+  if (outbox_.has_work()) outbox_.end_and_serve();
+}
+
 void shard::settle() {
   update_replies_.release(*this);
   if (phase_ != phase::running) return;
   dispatcher_->flush();
   if (!batch_.empty())
-    batch_.release(*this,
-                   [this](std::span<unpublished_step> steps) { memory_->driver.commit(steps); });
+    batch_.release(*this, [this](std::span<unpublished_step> steps) {
+      memory_->driver.commit(steps);
+      if (!holds_replies()) return;
+      for (auto& one : batch_.take_replies()) {
+        const auto actor = one.caller;
+        outbox_.send_in_order(actor, [x = std::move(one)]() mutable { x.to.deliver(x.reply); });
+      }
+    });
   if (exited_.empty()) return;
   const auto actors = std::exchange(exited_, {});
   run(cluster::op_actors_gone{actors});
@@ -492,8 +531,11 @@ void shard::carry_out(cluster::actions& actions) {
   syncs_->after_report(actions);
   for (auto& [topic, key, actor, winner] : actions.replaced)
     if (const auto loser = memory_->monitors.find(actor))
-      compat::anon_send(caf::actor_cast<caf::actor>(loser),
-                        replaced_msg{std::move(topic), std::move(key), std::move(winner)});
+      outbox_.send_in_order(
+          actor, [to = caf::actor_cast<caf::actor>(loser),
+                  news = replaced_msg{std::move(topic), std::move(key), std::move(winner)}] {
+            compat::anon_send(to, news);
+          });
   for (const auto& loser : actions.replaced) release_if_unused(loser.actor);
   for (const auto actor : actions.untracked) {
     release_if_unused(actor);
@@ -515,6 +557,7 @@ void shard::release_if_unused(std::uint64_t actor) {
 // -- events ---------------------------------------------------------------------------
 
 void shard::emit(const tracker_event& event) {
+  outbox_.end();
   pool_->emit(event);
   if (handler_.present()) report_failure(handler_.handle_event(event));
 }

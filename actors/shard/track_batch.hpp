@@ -23,6 +23,11 @@ using cluster::unpublished_step;
 class track_batch {
 public:
   using promise = caf::typed_response_promise<track_reply>;
+  struct deferred {
+    promise to;
+    track_reply reply;
+    std::uint64_t caller;
+  };
 
   /// The size at which a batch of messages is published at the latest. Larger batches
   /// gain little.
@@ -34,7 +39,11 @@ public:
     metas_.push_back(std::move(data));
   }
   /// Keeps the reply to a track until the batch is published.
-  void defer(promise to, track_reply reply) { replies_.emplace_back(std::move(to), reply); }
+  void defer(promise to, track_reply reply, std::uint64_t caller = 0) {
+    replies_.push_back({std::move(to), reply, caller});
+  }
+  /// Lets `publish` take over the replies that must wait for longer.
+  std::vector<deferred> take_replies() noexcept { return std::exchange(replies_, {}); }
 
   bool empty() const noexcept { return steps_.empty(); }
   /// A claim that replaces another one ends the batch, so that a restart cannot lose the news of
@@ -49,12 +58,12 @@ public:
     for (std::size_t i = 0; i < steps_.size(); ++i) steps_[i].known = &metas_[i];
     publish(std::span{steps_});
     const cluster::wake_batch together{shard};
-    for (auto& [to, reply] : replies_) to.deliver(reply);
+    for (auto& [to, reply, caller] : replies_) to.deliver(reply);
     clear();
   }
   /// Sends this error in place of each reply, and empties the batch.
   void fail(errc why) {
-    for (auto& [to, reply] : replies_) to.deliver(make_error(why));
+    for (auto& [to, reply, caller] : replies_) to.deliver(make_error(why));
     clear();
   }
 
@@ -67,7 +76,7 @@ private:
 
   std::vector<unpublished_step> steps_;
   std::vector<meta> metas_; ///< Has one element for each step.
-  std::vector<std::pair<promise, track_reply>> replies_;
+  std::vector<deferred> replies_;
 };
 
 } // namespace rollcall::actors

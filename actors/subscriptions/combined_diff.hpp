@@ -21,6 +21,7 @@ public:
   /// Requires that `first` and `last` are set. Complexity: O(log n) for each join and leave.
   void add(const diff&);
   diff take();
+  std::size_t keys() const noexcept { return keys_.size(); }
 
 private:
   struct actor_change {

@@ -1,5 +1,7 @@
 #include "actors/subscriptions/restart_diff.hpp"
 
+#include "actors/subscriptions/combined_diff.hpp"
+
 #include <algorithm>
 #include <tuple>
 

@@ -1,71 +1,12 @@
 #include "actors/subscriptions/subscriber_feed.hpp"
 
+#include "actors/subscriptions/selected_state.hpp"
 #include "base/free_memory.hpp"
-#include "cluster/runtime/wake_batch.hpp"
 
 #include <algorithm>
-#include <string_view>
 #include <utility>
 
 namespace rollcall::actors {
-
-namespace {
-
-std::size_t memory_of(const diff& changes) {
-  std::size_t bytes = 0;
-  const auto add = [&bytes](const auto& presences) {
-    for (const auto& x : presences)
-      bytes += sizeof x + x.topic.size() + x.key.size() + x.meta.bytes().size();
-  };
-  for (const auto& topic : changes) {
-    bytes += sizeof topic + topic.topic.size();
-    add(topic.joins);
-    add(topic.leaves);
-  }
-  return bytes;
-}
-
-/// Returns a snapshot of each topic that the subscriber wants.
-std::vector<presence_list> lists_for(const subscriber& who, const crdt::presence_table& table) {
-  if (who.what == selection::topic) return {table.list(who.text)};
-  std::vector<presence_list> lists;
-  const auto prefix = who.what == selection::prefix ? std::string_view{who.text} : "";
-  table.each_topic(prefix, [&](std::string_view topic, std::size_t) {
-    if (!topic.starts_with(prefix)) return false;
-    lists.push_back(table.list(topic));
-    return true;
-  });
-  return lists;
-}
-
-void note_unlisted(subscriber& who, const crdt::presence_table& table) {
-  who.unlisted.clear();
-  for (const auto x : table.unlisted(who.what == selection::all ? "" : who.text))
-    if (who.what != selection::topic || x.topic() == who.text)
-      who.unlisted.push_back(x.to_presence());
-}
-
-std::vector<presence> with_unlisted(std::vector<presence> state, subscriber& who) {
-  const auto order = [](const presence& x) { return std::tie(x.topic(), x.key(), x.ref); };
-  const auto rest = state.insert(state.end(), who.unlisted.begin(), who.unlisted.end());
-  free_elements(who.unlisted);
-  std::ranges::inplace_merge(state, rest, {}, order);
-  return state;
-}
-
-std::size_t size_of(const std::vector<presence_list>& lists) {
-  std::size_t total = 0;
-  for (const auto& list : lists) total += list.size();
-  return total;
-}
-
-void keep_if_follower(subscriber& who, const diff& missed) {
-  if (!who.is_follower()) return;
-  if (!who.missed) who.missed = std::make_unique<combined_diff>();
-  who.missed->add(missed);
-}
-
-} // namespace
 
 subscriber_feed::subscriber_feed(caf::local_actor& self, std::uint32_t shard, const limits& limits,
                                  subscription_table& subscriptions, long_copies& copies,
@@ -77,35 +18,20 @@ subscriber_feed::subscriber_feed(caf::local_actor& self, std::uint32_t shard, co
       copies_(copies),
       on_acks_(std::move(on_acks)) {}
 
-void subscriber_feed::open(const crdt::presence_table& table, diff since_restart) {
+void subscriber_feed::open(const crdt::presence_table& table) {
   table_ = &table;
   for (const auto id : subscriptions_.ids()) {
     auto& to = *subscriptions_.find(id);
+    if (to.is_follower()) continue;
     to.credit = {};
     to.later.clear();
     if (to.held) to.held->clear();
-    if (!to.is_follower()) {
-      send_state(to);
-    } else if (to.follower != subscriber::first_diff::sent) {
-      to.follower = subscriber::first_diff::waiting;
-      to.missed = nullptr;
-    } else if (to.missed) {
-      send_missed(to);
-    }
+    send_state(to);
   }
-  if (since_restart.empty()) return;
-  subscriptions_.route(std::make_shared<const diff>(std::move(since_restart)),
-                       [this](subscriber& to, const shared_diff& part) {
-                         if (to.follower == subscriber::first_diff::sent)
-                           send(to, 0, diff_msg{to.claim->id, shard_, part});
-                       });
 }
 
 bool subscriber_feed::add(subscriber fresh) {
-  if (fresh.claim->follower) {
-    fresh.follower = subscriber::first_diff::waiting;
-    return subscriptions_.add(std::move(fresh));
-  }
+  if (fresh.is_follower()) return subscriptions_.add(std::move(fresh));
   const auto id = fresh.id;
   fresh.held.emplace();
   if (!subscriptions_.add(std::move(fresh))) return false;
@@ -125,12 +51,13 @@ bool subscriber_feed::settle(std::uint64_t subscription) {
         compat::numbered_request(self_, receiver, number, std::move(message));
     to->held.reset();
   }
-  if (may_start(*to)) start_follower(*to);
   return state != subscription_claim::status::cancelled;
 }
 
 void subscriber_feed::remove(std::uint64_t subscription) {
-  copies_.abandon(subscription);
+  // The copy for a group of followers has the key of its first member, and outlasts that one.
+  const auto* who = subscriptions_.find(subscription);
+  if (who != nullptr && !who->is_follower()) copies_.abandon(subscription);
   subscriptions_.remove(subscription);
 }
 
@@ -143,85 +70,48 @@ bool subscriber_feed::wants(const crdt::changes& changes) const {
   });
 }
 
-void subscriber_feed::send_diff(const shared_diff& all, millis now) {
-  const cluster::wake_batch together{*self_};
-  now_ = now;
-  return_credit(now);
+void subscriber_feed::send_diff(const shared_diff& all, millis now,
+                                const subscription_table::follower_sink& to_followers) {
+  begin_sending(now);
   // Many subscribers in a row usually get the same part, which is measured once.
   shared_diff measured;
   std::size_t bytes = 0;
-  subscriptions_.route(all, [&](subscriber& to, const shared_diff& part) {
+  const auto deliver = [&](subscriber& to, const shared_diff& part) {
     if (part != measured) {
       measured = part;
       bytes = memory_of(*part);
     }
     offer(to, part, bytes);
-  });
+  };
+  subscriptions_.route(all, deliver, to_followers);
 }
 
-void subscriber_feed::offer(subscriber& to, const shared_diff& changes, std::size_t bytes) {
-  if (to.follower == subscriber::first_diff::waiting) return;
+void subscriber_feed::begin_sending(millis now) {
+  now_ = now;
+  return_credit(now);
+}
+
+bool subscriber_feed::offer(subscriber& to, const shared_diff& changes, std::size_t bytes) {
   if (to.credit.messages() != 0) await_acks();
   switch (to.credit.offer(bytes, {limits_.subscriber_credit, limits_.subscriber_credit_bytes})) {
   case subscriber_credit::verdict::send:
     backlog_.diffs = std::max(backlog_.diffs, to.credit.messages());
-    return send(to, bytes, diff_msg{to.claim->id, shard_, changes});
+    send_anyway(to, changes, bytes);
+    return true;
   case subscriber_credit::verdict::keep:
-    return to.later.push_back(changes);
+    to.later.push_back(changes);
+    break;
   case subscriber_credit::verdict::give_up:
-    for (const auto& earlier : to.later) keep_if_follower(to, *earlier);
     free_elements(to.later);
-    [[fallthrough]];
+    break;
   case subscriber_credit::verdict::skip:
-    return keep_if_follower(to, *changes);
+    break;
   }
+  return false;
 }
 
-// -- followers ------------------------------------------------------------------------
-
-void subscriber_feed::set_ready() {
-  if (std::exchange(is_ready_, true)) return;
-  std::map<std::pair<selection, std::string_view>, shared_diff> by_selector;
-  for (const auto id : subscriptions_.ids()) {
-    auto& to = *subscriptions_.find(id);
-    if (!may_start(to)) continue;
-    if (auto& shared = by_selector[{to.what, to.text}])
-      send_first_diff(to, shared);
-    else
-      shared = start_follower(to);
-  }
-}
-
-bool subscriber_feed::may_start(const subscriber& who) const {
-  return is_ready_ && who.follower == subscriber::first_diff::waiting
-         && who.claim->state == subscription_claim::status::confirmed;
-}
-
-/// Returns the first diff if it could be made directly from the table.
-shared_diff subscriber_feed::start_follower(subscriber& to) {
-  to.follower = subscriber::first_diff::copying;
-  const auto lists = lists_for(to, *table_);
-  note_unlisted(to, *table_);
-  if (size_of(lists) > limits_.batch || !to.unlisted.empty()) {
-    send_state(to);
-    return nullptr;
-  }
-  auto joins = std::make_shared<diff>();
-  for (const auto& list : lists)
-    for (const auto one : list) append_join(*joins, one.to_presence(), list.size());
-  send_first_diff(to, joins);
-  return joins;
-}
-
-void subscriber_feed::send_first_diff(subscriber& to, shared_diff joins) {
-  to.follower = subscriber::first_diff::sent;
-  send(to, 0, diff_msg{to.claim->id, shard_, std::move(joins)});
-}
-
-void subscriber_feed::send_missed(subscriber& to) {
-  to.credit.caught_up();
-  auto changes = std::make_shared<const diff>(std::exchange(to.missed, nullptr)->take());
-  if (!changes->empty()) send(to, 0, diff_msg{to.claim->id, shard_, std::move(changes)});
+void subscriber_feed::send_anyway(subscriber& to, const shared_diff& changes, std::size_t bytes) {
+  send(to, bytes, diff_msg{to.claim->id, shard_, changes});
 }
 
 // -- states ---------------------------------------------------------------------------
@@ -230,14 +120,13 @@ void subscriber_feed::resync(std::uint64_t subscription) {
   auto* to = subscriptions_.find(subscription);
   if (to == nullptr) return;
   ++resyncs_;
-  to->is_follower() ? send_missed(*to) : send_state(*to);
+  send_state(*to);
 }
 
 void subscriber_feed::send_state(subscriber& to) {
   if (!caf::actor_cast<caf::strong_actor_ptr>(to.who)) return; // The shard will hear of its exit.
-  const auto lists = lists_for(to, *table_);
-  const auto total = size_of(lists);
-  if (total > limits_.batch) {
+  const auto lists = lists_for(to.what, to.text, *table_);
+  if (size_of(lists) > limits_.batch) {
     // A first state shows the moment of subscribing. A subscriber that is behind misses diffs
     // anyway, so its snapshot is taken when the copy has its turn.
     long_copies::source source = [this, &to] { return begin_copy(to); };
@@ -249,26 +138,18 @@ void subscriber_feed::send_state(subscriber& to) {
   }
   to.credit.caught_up();
   if (!to.held) to.claim->resyncs.add(shard_);
-  std::vector<presence> presences;
-  presences.reserve(total);
-  for (const auto& list : lists)
-    for (const auto x : list) presences.push_back(x.to_presence());
-  note_unlisted(to, *table_);
-  send_presences(to, std::move(presences));
+  to.unlisted = unlisted_for(to.what, to.text, *table_);
+  send_presences(to, copy_of(lists));
 }
 
 void subscriber_feed::send_presences(subscriber& to, std::vector<presence> listed) {
-  auto state = with_unlisted(std::move(listed), to);
-  if (!to.is_follower()) return send(to, 0, state_msg{to.claim->id, shard_, std::move(state)});
-  auto joins = std::make_shared<diff>();
-  const auto topic_size = to.what == selection::topic ? state.size() : 0;
-  for (auto& one : state) append_join(*joins, std::move(one), topic_size);
-  send_first_diff(to, std::move(joins));
+  auto state = with_unlisted(std::move(listed), std::exchange(to.unlisted, {}));
+  send(to, 0, state_msg{to.claim->id, shard_, std::move(state)});
 }
 
 std::vector<presence_list> subscriber_feed::begin_copy(subscriber& to) {
-  auto lists = lists_for(to, *table_);
-  note_unlisted(to, *table_);
+  auto lists = lists_for(to.what, to.text, *table_);
+  to.unlisted = unlisted_for(to.what, to.text, *table_);
   const auto total = size_of(lists);
   to.credit.caught_up();
   if (!to.held) to.claim->resyncs.add(shard_);
@@ -326,6 +207,7 @@ void subscriber_feed::return_credit(millis now) {
     const auto& [subscription, bytes, sent] = message.mapped();
     auto* from = subscriptions_.find(subscription);
     if (from == nullptr) continue;
+    from->unread_copy = nullptr; // A copy is sent only when nothing else is in flight.
     if (from->credit.answered(bytes)) caught_up_.push_back(from->id);
     if (bytes != 0 && from->credit.messages() != 0)
       backlog_.wait = std::max(backlog_.wait, now - sent);

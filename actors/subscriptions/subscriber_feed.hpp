@@ -4,8 +4,7 @@
 // acknowledgement returns the credit. A subscriber without credit misses diffs, and gets the state
 // again when it has caught up. `subscriber_credit` makes these decisions.
 //
-// A follower never gets a state. Its first diff has all presences as joins, and the diffs that it
-// misses are combined into one.
+// `follower_feed` decides what followers get, and sends it through this class.
 //
 // While each subscriber handles a diff before the next one, acknowledgements do not wake the shard.
 // The next diff takes them.
@@ -47,10 +46,7 @@ public:
                   long_copies& copies, std::function<void()> on_acks);
 
   /// Starts to serve this table, and sends its state to the subscribers that exist already.
-  /// Followers get `since_restart` instead.
-  void open(const crdt::presence_table&, diff since_restart = {});
-  /// Lets followers have their first diffs. Requires that all changes were sent as diffs.
-  void set_ready();
+  void open(const crdt::presence_table&);
 
   /// Adds the subscriber, whose state and diffs are held back until `settle`. Returns false if its
   /// key is in use.
@@ -62,7 +58,15 @@ public:
   /// Returns true if a subscriber wants one of these changes. Before `open`, none does.
   bool wants(const crdt::changes&) const;
   /// Sends each subscriber the topics of the diff that it wants.
-  void send_diff(const shared_diff&, millis now);
+  void send_diff(const shared_diff&, millis now,
+                 const subscription_table::follower_sink& = nullptr);
+
+  /// Returns the credit of the collected responses. Call it before a series of the next two.
+  void begin_sending(millis now);
+  /// Returns false if the diff is not sent now.
+  bool offer(subscriber&, const shared_diff&, std::size_t bytes);
+  /// Sends it without regard to credit. `bytes` is 0 for a diff in place of a state.
+  void send_anyway(subscriber&, const shared_diff&, std::size_t bytes);
 
   /// How far the slowest subscribers are behind.
   struct backlog {
@@ -78,8 +82,7 @@ public:
   /// Returns the credit for all collected responses. The result lists the subscriptions that
   /// have missed diffs and are ready for `resync`.
   std::vector<std::uint64_t> take_acks(millis now);
-  /// Sends the state again, or what a follower has missed. Requires that all changes of the table
-  /// were sent as diffs.
+  /// Sends the state again. Requires that all changes of the table were sent as diffs.
   void resync(std::uint64_t subscription);
   std::uint64_t resyncs() const noexcept { return resyncs_; }
 
@@ -93,12 +96,7 @@ private:
 
   void return_credit(millis now);
   void await_acks();
-  void offer(subscriber&, const shared_diff&, std::size_t bytes);
   void send_state(subscriber&);
-  void send_missed(subscriber&);
-  bool may_start(const subscriber&) const;
-  shared_diff start_follower(subscriber&);
-  void send_first_diff(subscriber&, shared_diff);
   void send_presences(subscriber&, std::vector<presence>);
   std::vector<presence_list> begin_copy(subscriber&);
   void finish_state(std::uint64_t subscription, std::vector<presence>);
@@ -119,7 +117,6 @@ private:
   backlog backlog_;
   millis now_{0}; ///< The time of the latest diff.
   answer_box acks_;
-  bool is_ready_ = false;
   bool awaits_acks_ = false;
   std::vector<std::uint64_t> caught_up_; ///< The next result of `take_acks`.
 };

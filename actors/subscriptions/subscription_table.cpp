@@ -50,21 +50,21 @@ bool subscriber_credit::copied() noexcept {
 
 // -- subscribers --------------------------------------------------------------------
 
+subscription_table::group& subscription_table::entry_of(const subscriber& x) {
+  if (x.what == selection::all) return all_;
+  return (x.what == selection::topic ? by_topic_ : by_prefix_)[x.text];
+}
+
 bool subscription_table::add(subscriber x) {
   const auto [at, fresh] = by_id_.try_emplace(x.id);
   if (!fresh) return false;
   auto& mine = at->second = std::move(x);
-  switch (mine.what) {
-  case selection::topic:
-    by_topic_[mine.text].emplace(mine.id, &mine);
-    break;
-  case selection::prefix:
-    by_prefix_[mine.text].emplace(mine.id, &mine);
-    break;
-  case selection::all:
-    all_.emplace(mine.id, &mine);
-    break;
-  }
+  auto& entry = entry_of(mine);
+  ++entry.size;
+  if (mine.is_follower())
+    ++followers_;
+  else
+    entry.subscribers.emplace(mine.id, &mine);
   by_actor_.emplace(mine.who.id(), mine.id);
   counting_ += mine.first_and_last ? 1 : 0;
   return true;
@@ -74,22 +74,11 @@ bool subscription_table::remove(std::uint64_t id) {
   const auto found = by_id_.find(id);
   if (found == by_id_.end()) return false;
   const auto& gone = found->second;
-  const auto erase_from = [&](index& where) {
-    const auto at = where.find(gone.text);
-    at->second.erase(id);
-    if (at->second.empty()) where.erase(at);
-  };
-  switch (gone.what) {
-  case selection::topic:
-    erase_from(by_topic_);
-    break;
-  case selection::prefix:
-    erase_from(by_prefix_);
-    break;
-  case selection::all:
-    all_.erase(id);
-    break;
-  }
+  auto& entry = entry_of(gone);
+  entry.subscribers.erase(id);
+  if (gone.is_follower()) --followers_;
+  if (--entry.size == 0 && gone.what != selection::all)
+    (gone.what == selection::topic ? by_topic_ : by_prefix_).erase(gone.text);
   by_actor_.erase({gone.who.id(), id});
   counting_ -= gone.first_and_last ? 1 : 0;
   by_id_.erase(found);
@@ -109,10 +98,11 @@ std::vector<std::uint64_t> subscription_table::ids() const {
   return result;
 }
 
-std::vector<std::uint64_t> subscription_table::ids_of(std::uint64_t actor) const {
+std::vector<std::uint64_t> subscription_table::ids_of(std::uint64_t actor,
+                                                      std::size_t limit) const {
   std::vector<std::uint64_t> result;
   for (auto at = by_actor_.lower_bound({actor, 0}); at != by_actor_.end(); ++at) {
-    if (at->first != actor) break;
+    if (at->first != actor || result.size() == limit) break;
     result.push_back(at->second);
   }
   return result;
@@ -123,12 +113,8 @@ bool subscription_table::has_actor(std::uint64_t actor) const {
   return at != by_actor_.end() && at->first == actor;
 }
 
-bool subscription_table::has_followers() const {
-  return std::ranges::any_of(by_id_, [](const auto& one) { return one.second.is_follower(); });
-}
-
 bool subscription_table::wanted(std::string_view topic) const {
-  if (!all_.empty() || by_topic_.find(topic) != by_topic_.end()) return true;
+  if (all_.size != 0 || by_topic_.find(topic) != by_topic_.end()) return true;
   bool found = false;
   each_prefix(topic, [&found](const std::string&, const group&) {
     found = true;

@@ -1,7 +1,7 @@
 // The subscribers of a shard: what each wants, and how far it may fall behind.
 #pragma once
 
-#include "actors/subscriptions/combined_diff.hpp"
+#include "actors/subscriptions/diff_batch.hpp"
 #include "actors/subscriptions/subscription_ids.hpp"
 #include "cluster/gossip/diff_builder.hpp"
 #include "crdt/store.hpp"
@@ -87,6 +87,8 @@ private:
 //
 // Sends no messages: `route` calls back for each diff to deliver.
 
+class follower_group;
+
 struct subscriber {
   std::uint64_t id = 0; ///< the key of its claim
   caf::actor_addr who;
@@ -101,15 +103,13 @@ struct subscriber {
   /// Its next state also has these, because their leaves will follow that state.
   std::vector<presence> unlisted{};
 
-  /// How far the first diff of a follower is. Other subscribers are `none`.
-  enum class first_diff : std::uint8_t { none, waiting, copying, sent };
-  first_diff follower = first_diff::none;
-  std::unique_ptr<combined_diff> missed{}; ///< Exists only while a follower is behind.
+  // Only a follower has these.
+  follower_group* group = nullptr;     ///< Is set once it may have its first diff.
+  std::uint64_t missed_from = 0;       ///< Its position in `missed_changes`, while it is behind.
+  std::shared_ptr<void> unread_copy{}; ///< See `shared_copies::hand_out`.
 
-  bool is_follower() const noexcept { return follower != first_diff::none; }
+  bool is_follower() const noexcept { return claim && claim->follower; }
 };
-
-using shared_diff = std::shared_ptr<const diff>;
 
 class subscription_table {
 public:
@@ -120,28 +120,32 @@ public:
   bool remove(std::uint64_t id);
   subscriber* find(std::uint64_t id);
   std::vector<std::uint64_t> ids() const;
-  /// Returns the subscriptions of one actor.
-  std::vector<std::uint64_t> ids_of(std::uint64_t actor) const;
+  /// Returns the subscriptions of one actor, up to `limit` of them.
+  std::vector<std::uint64_t> ids_of(std::uint64_t actor, std::size_t limit = SIZE_MAX) const;
   bool has_actor(std::uint64_t actor) const;
-  /// Complexity: O(size).
-  bool has_followers() const;
+  bool has_followers() const noexcept { return followers_ != 0; }
+  /// The group of that follower's selector, which the caller creates and destroys.
+  std::shared_ptr<follower_group>& group_of(const subscriber& x) { return entry_of(x).followers; }
 
   bool wants_first_and_last() const noexcept { return counting_ != 0; }
   /// Returns true if a subscriber wants that topic.
   bool wanted(std::string_view topic) const;
   /// Calls `deliver(subscriber&, shared_diff)` for each subscriber that wants topics of the
   /// diff, with these topics only. Subscribers that want the same topics share one diff.
+  /// Followers get it through `to_followers(follower_group&, shared_diff)` instead.
+  using follower_sink = std::function<void(follower_group&, const shared_diff&)>;
   template <class F>
-  void route(const shared_diff& all, F deliver);
+  void route(const shared_diff& all, F deliver, const follower_sink& to_followers = nullptr);
 
 private:
-  using group = std::map<std::uint64_t, subscriber*>; // by id
+  struct group {
+    std::map<std::uint64_t, subscriber*> subscribers; // by id, without the followers
+    std::shared_ptr<follower_group> followers;
+    std::size_t size = 0; ///< Counts all subscriptions of this selector.
+  };
   using index = std::map<std::string, group, std::less<>>;
 
-  template <class F>
-  static void deliver_to(const group& some, const shared_diff& what, F& deliver) {
-    for (const auto& [id, to] : some) deliver(*to, what);
-  }
+  group& entry_of(const subscriber&);
   /// Calls `f(prefix, group)` for each prefix of the topic, the longest first, until it
   /// returns false.
   template <class F>
@@ -150,6 +154,7 @@ private:
   std::unordered_map<std::uint64_t, subscriber> by_id_;
   std::set<std::pair<std::uint64_t, std::uint64_t>> by_actor_; ///< actor, subscription
   std::size_t counting_ = 0; ///< number of subscribers that want first and last
+  std::size_t followers_ = 0;
   group all_;
   index by_topic_;
   index by_prefix_;
@@ -170,8 +175,13 @@ void subscription_table::each_prefix(std::string_view topic, F f) const {
 }
 
 template <class F>
-void subscription_table::route(const shared_diff& all, F deliver) {
-  deliver_to(all_, all, deliver);
+void subscription_table::route(const shared_diff& all, F deliver,
+                               const follower_sink& to_followers) {
+  const auto deliver_to = [&](const group& some, const shared_diff& what) {
+    for (const auto& [id, to] : some.subscribers) deliver(*to, what);
+    if (some.followers) to_followers(*some.followers, what);
+  };
+  deliver_to(all_, all);
   const bool one = all->size() == 1;
   std::map<std::string_view, std::pair<const group*, diff>> parts; // by prefix
   for (const auto& x : *all)
@@ -182,13 +192,12 @@ void subscription_table::route(const shared_diff& all, F deliver) {
       return true;
     });
   for (auto& [prefix, part] : parts)
-    deliver_to(*part.first, one ? all : std::make_shared<const diff>(std::move(part.second)),
-               deliver);
+    deliver_to(*part.first, one ? all : std::make_shared<const diff>(std::move(part.second)));
   if (by_topic_.empty()) return;
   for (const auto& x : *all) {
     const auto found = by_topic_.find(x.topic);
     if (found == by_topic_.end()) continue;
-    deliver_to(found->second, one ? all : std::make_shared<const diff>(diff{x}), deliver);
+    deliver_to(found->second, one ? all : std::make_shared<const diff>(diff{x}));
   }
 }
 

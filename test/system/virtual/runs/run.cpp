@@ -19,6 +19,7 @@ run::run(std::uint64_t seed)
       uses_relays_(random_.chance(0.8)) {
   if (!is_calm() && random_.chance(0.3)) options_.limits.max_frame_presences = 2;
   if (!is_calm() && random_.chance(0.3)) options_.limits.subscriber_credit = 2;
+  if (!is_calm() && random_.chance(0.3)) options_.limits.batch = 8;
   for (const auto& [name, make] : all_workloads()) workloads_.push_back(make(*this, {seed, name}));
 }
 

@@ -1,0 +1,83 @@
+#include "actors/subscriptions/diff_batch.hpp"
+
+#include <algorithm>
+#include <tuple>
+
+namespace rollcall::actors {
+
+namespace {
+
+template <class Visit>
+void for_each_change(const diff& changes, Visit visit) {
+  for (const auto& topic : changes) {
+    for (const auto& one : topic.joins) visit(one);
+    for (const auto& one : topic.leaves) visit(one);
+  }
+}
+
+template <class Change>
+std::vector<Change> merge_by_key(const std::vector<const topic_diff*>& parts,
+                                 std::vector<Change> topic_diff::*member) {
+  std::vector<const Change*> all;
+  for (const auto* part : parts)
+    for (const auto& one : part->*member) all.push_back(&one);
+  std::ranges::sort(all, {}, [](const Change* x) { return std::tie(x->key(), x->ref); });
+  std::vector<Change> result;
+  result.reserve(all.size());
+  for (const auto* one : all) result.push_back(*one);
+  return result;
+}
+
+} // namespace
+
+std::size_t memory_of(const diff& changes) {
+  std::size_t bytes = 0;
+  for (const auto& topic : changes) bytes += sizeof topic + topic.topic.size();
+  for_each_change(changes, [&bytes](const auto& x) {
+    bytes += sizeof x + x.topic.size() + x.key.size() + x.meta.bytes().size();
+  });
+  return bytes;
+}
+
+bool diff_batch::add(const shared_diff& next, std::size_t max_bytes) {
+  bytes_ += memory_of(*next);
+  if (!parts_.empty()) {
+    if (bytes_ > max_bytes) return false;
+    for_each_change(*parts_.back(), [this](const presence& x) {
+      keys_.emplace(x.key, x.topic);
+      auto& topic = topic_of_actor_.try_emplace(x.who.actor, x.topic).first->second;
+      if (topic != x.topic()) topic = {};
+    });
+    if (conflicts_with(*next)) return false;
+  }
+  parts_.push_back(next);
+  return true;
+}
+
+bool diff_batch::conflicts_with(const diff& next) const {
+  const auto repeats = [this](const presence& x) { return keys_.contains({x.key, x.topic}); };
+  const auto may_be_a_move = [this](const leave& x) {
+    if (x.reason == leave_reason::updated) return false;
+    const auto earlier = topic_of_actor_.find(x.who.actor);
+    return earlier != topic_of_actor_.end() && earlier->second != x.topic();
+  };
+  return std::ranges::any_of(next, [&](const topic_diff& topic) {
+    return std::ranges::any_of(topic.joins, repeats) || std::ranges::any_of(topic.leaves, repeats)
+           || std::ranges::any_of(topic.leaves, may_be_a_move);
+  });
+}
+
+shared_diff diff_batch::merged(std::size_t from) const {
+  if (from == parts_.size()) return nullptr;
+  if (from + 1 == parts_.size()) return parts_.back();
+  std::map<std::string_view, std::vector<const topic_diff*>> by_topic;
+  for (auto i = from; i != parts_.size(); ++i)
+    for (const auto& topic : *parts_[i]) by_topic[topic.topic].push_back(&topic);
+  auto result = std::make_shared<diff>();
+  for (const auto& [topic, parts] : by_topic)
+    result->push_back({std::string{topic}, merge_by_key(parts, &topic_diff::joins),
+                       merge_by_key(parts, &topic_diff::leaves)});
+  return result;
+}
+
+} // namespace rollcall::actors

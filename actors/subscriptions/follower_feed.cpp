@@ -1,0 +1,158 @@
+#include "actors/subscriptions/follower_feed.hpp"
+
+#include <algorithm>
+#include <utility>
+
+namespace rollcall::actors {
+
+follower_feed::follower_feed(subscriber_feed& sender, const limits& limits,
+                             subscription_table& subscriptions, long_copies& copies,
+                             std::function<void(std::size_t)> on_combined)
+    : sender_(sender),
+      limits_(limits),
+      subscriptions_(subscriptions),
+      copies_(copies),
+      on_combined_(std::move(on_combined)) {}
+
+void follower_feed::open(const crdt::presence_table& table, diff since_restart) {
+  table_ = &table;
+  for (const auto id : subscriptions_.ids()) {
+    const auto& who = *subscriptions_.find(id);
+    auto* const group = who.group;
+    if (group == nullptr || !with_copies_.emplace(group->id(), group).second) continue;
+    group->restart();
+    while (group->can_catch_up()) group->catch_up(*this);
+    if (group->has_waiting()) with_waiting_.emplace(group->id(), group);
+    if (!group->empty()) continue;
+    with_copies_.erase(group->id());
+    subscriptions_.group_of(who) = nullptr;
+  }
+  if (since_restart.empty()) return;
+  subscriptions_.route(
+      std::make_shared<const diff>(std::move(since_restart)),
+      [](subscriber& /*gets a state*/, const shared_diff& /*part*/) {},
+      [this](follower_group& group, const shared_diff& part) { group.send_at_once(part, *this); });
+}
+
+// -- followers ------------------------------------------------------------------------
+
+void follower_feed::set_ready() {
+  if (std::exchange(is_ready_, true)) return;
+  for (const auto id : subscriptions_.ids()) start(*subscriptions_.find(id));
+}
+
+void follower_feed::start(subscriber& who) {
+  if (!is_ready_ || !who.is_follower() || who.group != nullptr
+      || who.claim->state != subscription_claim::status::confirmed)
+    return;
+  auto& group = subscriptions_.group_of(who);
+  if (!group) group = std::make_shared<follower_group>(who.id, limits_);
+  group->add(who);
+  ++receivers_;
+  admit(*group);
+  if (group->has_waiting()) with_waiting_.emplace(group->id(), group.get());
+}
+
+void follower_feed::admit(follower_group& group) {
+  if (!group.can_admit()) return;
+  group.admit(*table_);
+  note_addition(group);
+}
+
+void follower_feed::remove(subscriber& who) {
+  auto* const group = who.group;
+  if (group == nullptr) return;
+  group->remove(who);
+  if (!group->empty()) return;
+  for (auto* const some : {&open_, &with_waiting_, &with_copies_}) some->erase(group->id());
+  copies_.abandon(group->id());
+  subscriptions_.group_of(who) = nullptr;
+}
+
+void follower_feed::catch_up(subscriber& who) {
+  who.group->set_ready(who);
+  with_waiting_.emplace(who.group->id(), who.group);
+  note_combined(1);
+}
+
+bool follower_feed::has_work() const {
+  return !additions_.empty() || std::ranges::any_of(with_waiting_, [](const auto& entry) {
+    return entry.second->can_admit() || entry.second->can_catch_up();
+  });
+}
+
+// A catch-up may take as long as the copy of a state, so each group gets one at a time.
+void follower_feed::serve() {
+  for (const auto& [id, group] : with_waiting_) admit(*group);
+  flush();
+  for (const auto& [id, group] : with_waiting_)
+    if (group->can_catch_up()) group->catch_up(*this);
+  std::erase_if(with_waiting_, [](const auto& entry) { return !entry.second->has_waiting(); });
+}
+
+void follower_feed::forget_copies() {
+  for (const auto& [id, group] : std::exchange(with_copies_, {})) group->forget_copies();
+}
+
+// -- batches --------------------------------------------------------------------------
+
+void follower_feed::add(follower_group& group, const shared_diff& changes) {
+  group.add(changes, *this);
+  note_addition(group);
+}
+
+void follower_feed::note_addition(follower_group& group) {
+  if (open_.try_emplace(group.id(), &group).second) receivers_ += group.receivers();
+  additions_.push_back(group.id());
+}
+
+void follower_feed::flush_group(std::uint64_t id) {
+  const auto entry = open_.extract(id);
+  if (!entry) return;
+  receivers_ -= std::min(receivers_, entry.mapped()->receivers());
+  entry.mapped()->flush(*this);
+}
+
+void follower_feed::flush() {
+  flush(0, additions_.size());
+  additions_.clear();
+  receivers_ = 0;
+}
+
+void follower_feed::flush(std::size_t from, std::size_t to) {
+  for (auto i = from; i < to && is_open(); ++i) flush_group(additions_[i]);
+}
+
+// Either number may be large: that of the actor's subscriptions, or that of the open groups.
+void follower_feed::flush_for(std::uint64_t actor) {
+  if (const auto own = subscriptions_.ids_of(actor, open_.size()); own.size() < open_.size()) {
+    for (const auto id : own)
+      if (const auto* const group = subscriptions_.find(id)->group) flush_group(group->id());
+    return;
+  }
+  for (auto next = open_.begin(); next != open_.end();)
+    if (const auto& group = *next++->second; group.has_receiver(actor)) flush_group(group.id());
+}
+
+// -- the host of the groups -------------------------------------------------------------
+
+bool follower_feed::offer(subscriber& to, const shared_diff& changes, std::size_t bytes) {
+  return sender_.offer(to, changes, bytes);
+}
+
+void follower_feed::send(subscriber& to, const shared_diff& changes, std::size_t bytes) {
+  with_copies_.try_emplace(to.group->id(), to.group);
+  sender_.send_anyway(to, changes, bytes);
+}
+
+void follower_feed::copy(follower_group& group, std::vector<presence_list> lists) {
+  if (size_of(lists) <= limits_.batch) return group.finish_copy(copy_of(lists));
+  copies_.add([snapshot = std::move(lists)] { return snapshot; }, group.id(),
+              [this, &group](expected<std::vector<presence>> listed) {
+                if (!listed) return; // The next incarnation of the shard starts again.
+                group.finish_copy(std::move(*listed));
+                note_addition(group);
+              });
+}
+
+} // namespace rollcall::actors

@@ -1,0 +1,202 @@
+#include "actors/subscriptions/follower_group.hpp"
+
+namespace rollcall::actors {
+
+namespace {
+
+std::pair<std::uint64_t, std::uint64_t> member_key(const subscriber& who) {
+  return {who.who.id(), who.id};
+}
+
+} // namespace
+
+follower_group::follower_group(std::uint64_t id, const limits& limits)
+    : id_(id), credit_{limits.subscriber_credit, limits.subscriber_credit_bytes} {}
+
+// -- members --------------------------------------------------------------------------
+
+std::size_t follower_group::receivers() const noexcept {
+  return started_.size() + (starting_ ? starting_->followers.size() : 0);
+}
+
+bool follower_group::has_receiver(std::uint64_t actor) const {
+  const auto is_in = [actor](const members& some) {
+    const auto found = some.lower_bound({actor, 0});
+    return found != some.end() && found->first.first == actor;
+  };
+  return is_in(started_) || (starting_ && is_in(starting_->followers));
+}
+
+void follower_group::add(subscriber& who) {
+  who.group = this;
+  waiting_.emplace(member_key(who), &who);
+}
+
+void follower_group::remove(subscriber& who) {
+  const auto key = member_key(who);
+  who.group = nullptr;
+  waiting_.erase(key);
+  if (starting_) starting_->followers.erase(key);
+  started_.erase(key);
+  if (who.missed_from == 0) return;
+  if (const auto ready = ready_.find(who.missed_from); ready != ready_.end()) {
+    ready->second.erase(key);
+    if (ready->second.empty()) ready_.erase(ready);
+  }
+  missed_.release(std::exchange(who.missed_from, 0));
+}
+
+// -- batches --------------------------------------------------------------------------
+
+void follower_group::add(const shared_diff& changes, host& out) {
+  // A follower that keeps up must have credit for the next batches while it reads one.
+  const auto max_bytes = credit_.bytes / 4;
+  while (!batch_.add(changes, max_bytes)) flush(out);
+  first_diffs_.forget_latest();
+}
+
+void follower_group::flush(host& out) {
+  const auto batch = std::exchange(batch_, {});
+  const auto all = started_.empty() ? nullptr : batch.merged();
+  if (all) offer_to_started(all, out);
+  if (!starting_) return;
+  const auto from = std::exchange(starting_->next_part, 0);
+  if (const auto later = all && from == 0 ? all : batch.merged(from)) keep_for_cohort(later);
+  if (!std::exchange(starting_->is_sealed, true) && !starting_->first)
+    out.copy(*this, starting_->state->take_lists());
+  if (starting_->first) start_cohort(out);
+}
+
+void follower_group::offer_to_started(const shared_diff& changes, host& out) {
+  const auto bytes = memory_of(*changes);
+  std::vector<subscriber*> without_credit;
+  for (const auto& [key, to] : started_)
+    if (to->missed_from == 0 && !out.offer(*to, changes, bytes)) without_credit.push_back(to);
+  if (!without_credit.empty()) {
+    const auto position = missed_.mark(without_credit.size());
+    for (auto* const who : without_credit) who->missed_from = position;
+  }
+  missed_.add(*changes);
+  catch_ups_.forget_latest();
+}
+
+// -- first diffs ----------------------------------------------------------------------
+
+bool follower_group::has_room(const shared_copies& copies) const noexcept {
+  return copies.unread_bytes() < credit_.bytes;
+}
+
+bool follower_group::is_unchanged(const cohort& some) const noexcept {
+  return some.next_part == batch_.parts().size() && some.later.empty() && !some.combined;
+}
+
+bool follower_group::can_admit() const {
+  if (waiting_.empty()) return false;
+  if (!starting_) return first_diffs_.latest() || has_room(first_diffs_);
+  return is_unchanged(*starting_) || (!starting_->is_sealed && has_room(first_diffs_));
+}
+
+void follower_group::admit(const crdt::presence_table& table) {
+  if (!starting_) {
+    starting_ = std::make_unique<cohort>();
+    starting_->first = first_diffs_.latest();
+  } else if (!is_unchanged(*starting_)) {
+    starting_->first = nullptr;
+  }
+  const auto& parts = batch_.parts();
+  if (auto& state = starting_->state) {
+    for (auto i = starting_->next_part; i != parts.size(); ++i) state->refresh(*parts[i], table);
+  } else if (!starting_->first) {
+    const auto& any = *waiting_.begin()->second;
+    state.emplace(any.what, any.text, table);
+  }
+  starting_->next_part = parts.size();
+  starting_->followers.merge(waiting_);
+}
+
+void follower_group::finish_copy(std::vector<presence> listed) {
+  starting_->first = std::make_shared<const diff>(starting_->state->as_joins(std::move(listed)));
+}
+
+void follower_group::keep_for_cohort(const shared_diff& changes) {
+  auto& some = *starting_;
+  if (some.combined) return some.combined->add(*changes);
+  some.later.push_back(changes);
+  some.later_bytes += memory_of(*changes);
+  const bool fits = some.later.size() < credit_.messages && some.later_bytes <= credit_.bytes;
+  if (fits || some.later.size() == 1) return;
+  some.combined.emplace();
+  for (const auto& earlier : std::exchange(some.later, {})) some.combined->add(*earlier);
+}
+
+void follower_group::start_cohort(host& out) {
+  const auto some = std::exchange(starting_, nullptr);
+  const auto receipt = first_diffs_.hand_out(some->first);
+  if (!is_unchanged(*some)) first_diffs_.forget_latest();
+  for (const auto& [key, to] : some->followers) {
+    to->unread_copy = receipt;
+    out.send(*to, some->first, 0);
+  }
+  if (some->combined) {
+    out.note_combined(some->followers.size());
+    if (auto changes = some->combined->take(); !changes.empty())
+      some->later = {std::make_shared<const diff>(std::move(changes))};
+  }
+  for (const auto& changes : some->later) {
+    const auto bytes = memory_of(*changes);
+    for (const auto& [key, to] : some->followers) out.send(*to, changes, bytes);
+  }
+  started_.merge(some->followers);
+}
+
+// -- followers that are behind ----------------------------------------------------------
+
+void follower_group::set_ready(subscriber& who) {
+  ready_[who.missed_from].emplace(member_key(who), &who);
+}
+
+bool follower_group::can_catch_up() const {
+  if (ready_.empty()) return false;
+  return has_room(catch_ups_) || (catch_ups_.latest() && ready_.begin()->first == latest_catch_up_);
+}
+
+void follower_group::catch_up(host& out) {
+  const auto ready = ready_.extract(ready_.begin());
+  auto changes = catch_ups_.latest();
+  if (std::exchange(latest_catch_up_, ready.key()) != ready.key() || !changes)
+    changes = std::make_shared<const diff>(missed_.since(ready.key()));
+  const auto receipt = catch_ups_.hand_out(changes);
+  for (const auto& [key, to] : ready.mapped()) {
+    missed_.release(std::exchange(to->missed_from, 0));
+    to->credit.caught_up();
+    if (changes->empty()) continue;
+    to->unread_copy = receipt;
+    out.send(*to, changes, 0);
+  }
+}
+
+void follower_group::forget_copies() {
+  first_diffs_ = {};
+  catch_ups_ = {};
+}
+
+// -- restarts -------------------------------------------------------------------------
+
+void follower_group::restart() {
+  if (starting_) waiting_.merge(std::exchange(starting_, nullptr)->followers);
+  for (const auto& [key, who] : std::exchange(waiting_, {})) who->group = nullptr;
+  forget_copies();
+  for (const auto& [key, who] : started_) {
+    who->credit = {};
+    if (who->missed_from != 0) set_ready(*who);
+  }
+}
+
+void follower_group::send_at_once(const shared_diff& changes, host& out) {
+  for (const auto& [key, to] : started_)
+    if (to->missed_from == 0) out.send(*to, changes, 0);
+  missed_.add(*changes);
+  catch_ups_.forget_latest();
+}
+
+} // namespace rollcall::actors

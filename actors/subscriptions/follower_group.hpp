@@ -1,0 +1,120 @@
+// The followers of one selector in one shard. They share all diffs.
+//
+//   waiting --admit--> starting --flush--> current --no credit--> behind
+//                                             ^                     | has read all diffs
+//                                             +------catch_up---- ready
+//
+// Changes collect in a batch until `flush`. The followers that are admitted during a batch share
+// one first diff, which shows the moment at which the last of them came.
+//
+// Pure: no actor, no clock. Thread-safety: none.
+#pragma once
+
+#include "actors/subscriptions/diff_batch.hpp"
+#include "actors/subscriptions/missed_changes.hpp"
+#include "actors/subscriptions/selected_state.hpp"
+#include "actors/subscriptions/shared_copies.hpp"
+#include "actors/subscriptions/subscription_table.hpp"
+
+#include <cstddef>
+#include <cstdint>
+#include <map>
+#include <memory>
+#include <optional>
+#include <utility>
+#include <vector>
+
+namespace rollcall::actors {
+
+class follower_group {
+public:
+  class host {
+  public:
+    /// Sends the diff if the follower has credit for it, and returns whether it had.
+    virtual bool offer(subscriber&, const shared_diff&, std::size_t bytes) = 0;
+    /// Sends the diff in any case.
+    virtual void send(subscriber&, const shared_diff&, std::size_t bytes) = 0;
+    /// Must call `finish_copy`, now or later.
+    virtual void copy(follower_group&, std::vector<presence_list>) = 0;
+    /// That many followers get a combined diff, because they could not take each one.
+    virtual void note_combined(std::size_t followers) = 0;
+
+  protected:
+    ~host() = default;
+  };
+
+  follower_group(std::uint64_t id, const limits&);
+
+  std::uint64_t id() const noexcept { return id_; }
+  /// The number of followers that `flush` may send something.
+  std::size_t receivers() const noexcept;
+  bool has_receiver(std::uint64_t actor) const;
+  bool empty() const noexcept { return receivers() == 0 && waiting_.empty(); }
+
+  void add(subscriber&);
+  void remove(subscriber&);
+  /// A follower that is behind has acknowledged all diffs.
+  void set_ready(subscriber&);
+
+  bool can_admit() const;
+  /// Requires `can_admit`, and that the group has got the diffs of all changes in the table.
+  void admit(const crdt::presence_table&);
+  /// The first diff then leaves with the next `flush`.
+  void finish_copy(std::vector<presence>);
+
+  /// Flushes first if the diff does not fit the batch.
+  void add(const shared_diff&, host&);
+  void flush(host&);
+
+  bool can_catch_up() const;
+  /// Serves the ready followers that have been behind for longest. Requires `can_catch_up`.
+  void catch_up(host&);
+  /// Returns true if followers wait for `admit` or `catch_up`.
+  bool has_waiting() const noexcept { return !waiting_.empty() || !ready_.empty(); }
+
+  /// Frees the copies that are kept for further followers. Those that are still unread no longer
+  /// delay anybody, since their followers may never read.
+  void forget_copies();
+  /// Drops the followers without a first diff, and takes all diffs as acknowledged.
+  void restart();
+  /// Sends the diff without regard to credit. Requires an empty batch.
+  void send_at_once(const shared_diff&, host&);
+
+private:
+  /// The key is the actor and the subscription.
+  using members = std::map<std::pair<std::uint64_t, std::uint64_t>, subscriber*>;
+
+  /// The starting followers, and what they will get.
+  struct cohort {
+    members followers;
+    std::optional<selected_state> state;
+    shared_diff first;              ///< Is null until the state is copied.
+    bool is_sealed = false;         ///< Its batch has ended, so the state stays as it is.
+    std::size_t next_part = 0;      ///< The first part of the batch that the state lacks.
+    std::vector<shared_diff> later; ///< The batches that have ended since the state.
+    std::size_t later_bytes = 0;
+    std::optional<combined_diff> combined; ///< Replaces `later` once that exceeds the credit.
+  };
+
+  bool is_unchanged(const cohort&) const noexcept;
+  bool has_room(const shared_copies&) const noexcept;
+  void offer_to_started(const shared_diff&, host&);
+  void keep_for_cohort(const shared_diff&);
+  void start_cohort(host&);
+
+  const std::uint64_t id_;
+  const subscriber_credit::bounds credit_;
+  diff_batch batch_;
+
+  members waiting_;
+  std::unique_ptr<cohort> starting_;
+  shared_copies first_diffs_;
+
+  members started_; ///< Those that are current, behind or ready.
+  missed_changes missed_;
+  std::map<missed_changes::position, members> ready_;
+  shared_copies catch_ups_;
+  missed_changes::position latest_catch_up_ = 0;
+};
+
+} // namespace rollcall::actors

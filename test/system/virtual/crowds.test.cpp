@@ -1,0 +1,243 @@
+// What the followers of a busy shard get, and what they share. All that a test sends before time
+// advances waits in the shard's mailbox together.
+#include "test/actors/service/puppet.hpp"
+#include "test/actors/virtual_nodes.hpp"
+
+#include <deque>
+#include <set>
+
+namespace virtual_crowds {
+namespace {
+
+using namespace fixture;
+using namespace rollcall;
+
+struct viewer {
+  caf::actor actor;
+  caf::event_based_actor* self = nullptr;
+  std::string log;
+  std::vector<std::shared_ptr<const diff>> diffs;
+
+  std::string news() { return std::exchange(log, {}); }
+  /// It reads nothing for that long, since it cannot reply to itself while it waits.
+  void stall(caf::timespan duration) const { compat::anon_send(actor, duration); }
+};
+
+struct hall : two_nodes {
+  explicit hall(const limits& bounds = {}) : two_nodes({.name = "lobby", .limits = bounds}) {
+    advance(5s);
+  }
+
+  viewer& add_viewer() {
+    auto& one = viewers.emplace_back();
+    one.actor = system("a").spawn([&one](caf::event_based_actor* self) -> caf::behavior {
+      one.self = self;
+      return {[&one](const diff_msg& diff) {
+                one.log += with_markers(*diff.changes) + ";";
+                one.diffs.push_back(diff.changes);
+              },
+              [&one](const std::string& text) { one.log += text + ";"; },
+              [&one](const track_reply&) { one.log += "tracked;"; },
+              [&one](const update_reply&) { one.log += "updated;"; },
+              [&one](const count_reply&) { one.log += "counted;"; },
+              [&one](const replaced_msg&) { one.log += "replaced;"; },
+              [self](caf::timespan duration) {
+                send_request(self, caf::actor{self}, true, duration)
+                    .await([] {}, [](const caf::error& /*timeout*/) {});
+              },
+              [](bool) {}};
+    });
+    advance(1ms);
+    return one;
+  }
+  subscription watch(const viewer& who, const selector& topics = on_topic("room")) const {
+    return follow(who.self, a, topics);
+  }
+  viewer& add_follower(const selector& topics = on_topic("room")) {
+    auto& one = add_viewer();
+    watch(one, topics);
+    advance(1ms);
+    REQUIRE_FALSE(one.news().empty());
+    return one;
+  }
+
+  template <class Message>
+  void send(Message message, const caf::actor& from = nullptr) const {
+    a.shard(0)->enqueue(compat::make_element(caf::actor_cast<caf::strong_actor_ptr>(from),
+                                             caf::make_message_id(), std::move(message)),
+                        nullptr);
+  }
+  void enter(const std::string& key) const { send(track_msg{host.address(), "room", key}); }
+  void change(const std::string& key) const { send(update_msg{host.address(), "room", key, {}}); }
+  void depart(const std::string& key) const { send(untrack_msg{host.address(), "room", key}); }
+
+  /// Returns the number of different diffs at that place, counted from the end.
+  std::size_t copies(std::size_t from_end = 1) const {
+    std::set<const diff*> all;
+    for (const auto& one : viewers) all.insert(one.diffs.at(one.diffs.size() - from_end).get());
+    return all.size();
+  }
+
+  caf::actor host = idle("a");
+  std::deque<viewer> viewers;
+};
+
+TEST_CASE_METHOD(hall, "crowd: the changes that waited together are one diff, for followers only") {
+  REQUIRE(a.track_many(host, "room", {"b", "d"}));
+  const auto gone = idle("a");
+  REQUIRE(a.track(gone, "room", "gone"));
+  auto& old = add_follower();
+  auto& fresh = add_viewer();
+  std::string subscribed;
+  const auto subscriber = system("a").spawn([&](caf::event_based_actor*) -> caf::behavior {
+    return {[](const state_msg&) {},
+            [&](const diff_msg& diff) { subscribed += brief(*diff.changes) + ";"; }};
+  });
+  REQUIRE(a.subscribe_actor(subscriber, on_topic("room")));
+  advance(1ms);
+  enter("c");
+  change("d");
+  watch(fresh);
+  send(count_msg{"room"});
+  depart("b");
+  send(untrack_actor_msg{gone.address()});
+  enter("a");
+  advance(1ms);
+  CHECK(old.news() == "-b:untracked! -d:updated -gone:untracked! +a! +c! +d;");
+  CHECK(fresh.news() == "+b! +c! +d! +gone!;-b:untracked! -gone:untracked! +a!;");
+  CHECK(std::ranges::count(subscribed, ';') == 5);
+}
+
+TEST_CASE_METHOD(hall, "crowd: a batch ends when a key repeats, and before a message or a stop") {
+  auto& ada = add_follower();
+  REQUIRE(a.track(ada.actor, "inbox", "ada"));
+  REQUIRE(a.track(idle("a"), "elsewhere", "bob"));
+  enter("x");
+  std::string expected = "+x!;+y!;";
+  SECTION("a key") {
+    depart("x");
+    expected = "+x!;-x:untracked! +y!;";
+  }
+  SECTION("a dispatch") {
+    send(dispatch_msg{"inbox", caf::make_message("hi")});
+    expected = "+x!;hi;+y!;";
+  }
+  SECTION("an ask") {
+    send(ask_msg{"inbox", "ada", caf::make_message("hi")});
+    expected = "+x!;hi;+y!;";
+  }
+  SECTION("but not a dispatch to others") {
+    send(dispatch_msg{"elsewhere", caf::make_message(1)});
+    expected = "+x! +y!;";
+  }
+  SECTION("a sync") { REQUIRE(a.async(sync_msg{}, nullptr)); }
+  SECTION("a crash") {
+    crash_later(a.shard(0));
+    expected = "+x!;-x:moved +x;";
+  }
+  SECTION("a stop") {
+    compat::anon_send(a.as_actor(), stop_msg{});
+    expected = "+x!;";
+  }
+  if (a.running()) enter("y");
+  advance(100ms);
+  CHECK(ada.news() == expected);
+}
+
+TEST_CASE_METHOD(hall, "crowd: an actor that moves to another topic joins before it leaves") {
+  enter("ada");
+  auto& everything = add_follower(on_all());
+  send(track_msg{host.address(), "stage", "ada"});
+  depart("ada");
+  advance(1ms);
+  CHECK(everything.news() == "+ada!;-ada:untracked!;");
+}
+
+TEST_CASE_METHOD(hall, "crowd: replies follow the diff, keep their order, and precede messages") {
+  REQUIRE(a.track_many(host, "room", {"b", "c"}));
+  auto& ada = add_follower();
+  auto& bob = add_viewer();
+  send(claim_msg{ada.actor.address(), "room", "a"}, ada.actor);
+  send(update_msg{host.address(), "room", "b", {}}, ada.actor);
+  send(untrack_msg{host.address(), "room", "c"}, ada.actor);
+  send(track_msg{bob.actor.address(), "inbox", "bob"}, bob.actor);
+  send(dispatch_msg{"inbox", caf::make_message("hi")});
+  send(count_msg{"room"}, ada.actor);
+  enter("d");
+  advance(1ms);
+  CHECK(ada.news() == "-b:updated -c:untracked! +a! +b +d!;tracked;updated;counted;");
+  CHECK(bob.news() == "tracked;hi;");
+  send(claim_msg{bob.actor.address(), "room", "a"});
+  advance(1ms);
+  CHECK(ada.news() == "-a:untracked +a;replaced;");
+}
+
+TEST_CASE("crowd: those who enter together share one first diff, in a room of any size") {
+  hall room{{.batch = GENERATE(4U, 2048U)}};
+  const auto topics = GENERATE(on_topic("room"), on_prefix("ro"));
+  for (int i = 0; i < 30; ++i) room.add_viewer();
+  for (const auto& one : room.viewers) {
+    room.enter(std::to_string(one.actor.id()));
+    room.watch(one, topics);
+  }
+  room.advance(10ms);
+  CHECK(room.copies() == 1);
+  for (const auto& one : room.viewers) {
+    REQUIRE(one.diffs.size() == 1);
+    CHECK(one.diffs[0]->at(0).joins.size() == 30);
+  }
+}
+
+TEST_CASE_METHOD(hall, "crowd: viewers who come one by one share the state until it changes") {
+  enter("a");
+  for (int i = 0; i < 20; ++i) add_follower();
+  CHECK(copies() <= 2); // A heartbeat frees the copy.
+  enter("b");
+  CHECK(brief(*add_follower().diffs.at(0)) == "+a +b");
+}
+
+TEST_CASE("crowd: the copy of a first diff outlasts the follower that has asked for it") {
+  hall room{{.batch = 1}};
+  REQUIRE(room.a.track_many(room.host, "room", {"a", "b", "c"}));
+  const auto& ada = room.add_viewer();
+  auto& bob = room.add_viewer();
+  auto first = room.watch(ada);
+  room.watch(bob);
+  REQUIRE(room.a.async(sync_msg{}, nullptr));
+  first.cancel();
+  room.advance(10ms);
+  CHECK(ada.log.empty());
+  CHECK(bob.news() == "+a! +b! +c!;");
+}
+
+TEST_CASE("crowd: followers that have fallen behind together share what they have missed") {
+  hall room{{.subscriber_credit = 1}};
+  for (int i = 0; i < 20; ++i) room.add_follower();
+  for (const auto& one : room.viewers) one.stall(100ms);
+  for (const auto* key : {"a", "b", "c"}) REQUIRE(room.a.track(room.host, "room", key));
+  room.advance(200ms);
+  for (auto& one : room.viewers) CHECK(one.news() == "+a!;+b! +c!;");
+  CHECK(room.copies() <= 2); // A heartbeat frees the copy.
+  CHECK(room.a.stats()->resyncs == 20);
+}
+
+TEST_CASE("crowd: copies do not pile up for newcomers who do not read, and a reader still starts") {
+  hall room{{.subscriber_credit_bytes = 100'000}};
+  for (int i = 0; i < 300; ++i) room.enter(std::to_string(i)); // Two copies exceed the limit.
+  for (int i = 0; i < 40; ++i) {
+    const auto& one = room.add_viewer();
+    one.stall(10s);
+    room.change("0");
+    room.watch(one);
+  }
+  const auto& reader = room.add_viewer();
+  room.watch(reader);
+  CHECK(room.run_until([&] { return !reader.diffs.empty(); }, 2s));
+  room.advance(11s);
+  std::set<const diff*> first_diffs;
+  for (const auto& one : room.viewers) first_diffs.insert(one.diffs.at(0).get());
+  CHECK(first_diffs.size() <= 5);
+}
+
+} // namespace
+} // namespace virtual_crowds

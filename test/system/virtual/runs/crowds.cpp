@@ -1,0 +1,126 @@
+// Crowds enter a room, follow it, update, chat, stall and leave at the same moment. Each member
+// checks its own diffs, and that its join precedes the reply.
+#include "rollcall/service.hpp"
+#include "test/system/virtual/runs/run.hpp"
+
+#include <algorithm>
+#include <set>
+
+namespace runs {
+namespace {
+
+class crowds : public workload {
+public:
+  using workload::workload;
+
+  void act(process& home) override {
+    for (auto& one : members_)
+      if (one.home == &home && one.actor && random_.chance(0.6)) instruct(one);
+    for (auto count = random_.below(9); count != 0; --count) {
+      // Some members share a key, which ends a batch.
+      auto& one = members_.emplace_back(member{&home, fmt::format("fan{}", random_.below(30))});
+      one.actor =
+          home.system.spawn([this, &one, order = random_.below(3)](caf::event_based_actor* self) {
+            return serve(self, one, order);
+          });
+    }
+  }
+
+  void check_at_rest() override {
+    for (const auto& one : members_) {
+      if (one.home->has_ended || !one.actor) continue;
+      room listed;
+      for (const auto x : one.home->lobby.list(topic)) listed[std::string{x.key()}].insert(x.ref());
+      run_.require(listed == one.seen, "a crowd's diffs do not add up to the list");
+    }
+  }
+
+private:
+  static constexpr const char* topic = "crowd";
+  using room = std::map<std::string, std::set<ref>>;
+
+  struct member {
+    process* home;
+    std::string key;
+    caf::actor actor{};
+    room seen{};
+  };
+
+  void instruct(member& one) {
+    if (random_.chance(0.25))
+      caf::anon_send_exit(std::exchange(one.actor, nullptr), caf::exit_reason::user_shutdown);
+    else if (random_.chance(0.2))
+      compat::anon_send(one.actor, caf::timespan{millis{1 + random_.below(4000)}});
+    else
+      compat::anon_send(one.actor, static_cast<std::int32_t>(random_.below(5)));
+  }
+
+  /// `order` chooses whether it follows before or after it joins, and with which selector.
+  caf::behavior serve(caf::event_based_actor* self, member& me, std::uint64_t order) {
+    const auto& lobby = me.home->lobby;
+    const own_presence listing{self, lobby, [](const caf::error& /*draining*/) {}};
+    if (order == 0) follow(self, lobby, on_topic(topic));
+    listing.set(topic, me.key, {{"n", 0}});
+    if (order != 0) follow(self, lobby, order == 1 ? on_topic(topic) : on_prefix(topic));
+    return {[this, &me](const diff_msg& diff) {
+              for (const auto& changes : *diff.changes) see(me.seen, changes);
+            },
+            [this, self, &me, listing](std::int32_t action) {
+              if (action == 0) return listing.untrack();
+              if (action == 1) return visit(self, me);
+              listing.set(topic, me.key, {{"n", action}});
+            },
+            [this, &me](const std::string& sender) { expect_listed(me, sender, "a message"); },
+            [self](caf::timespan stall) { // It cannot reply to itself while it waits.
+              send_request(self, caf::actor{self}, true, stall)
+                  .await([] {}, [](const caf::error& /*timeout*/) {});
+            },
+            [](bool) {}};
+  }
+
+  void visit(caf::event_based_actor* self, const member& me) {
+    const auto key = fmt::format("visitor{}", ++visitors_);
+    const auto tracker = me.home->lobby.as_actor();
+    send_request(self, tracker, track_msg{self->address(), topic, key, {{"n", 0}}}, caf::infinite)
+        .then([this, &me, key](const track_reply&) { expect_listed(me, key, "a reply"); },
+              [](const caf::error& /*draining*/) {});
+    compat::anon_send(tracker, dispatch_msg{topic, caf::make_message(key), true});
+    compat::anon_send(tracker, untrack_msg{self->address(), topic, key});
+  }
+
+  void expect_listed(const member& me, const std::string& key, const std::string& what) {
+    if (run_.is_calm() && !me.seen.empty())
+      run_.require(me.seen.contains(key), what + " has arrived outside the visit of " + key);
+  }
+
+  void see(room& seen, const topic_diff& changes) {
+    const auto order = [](const presence& x) { return std::tie(x.key(), x.ref); };
+    run_.require(std::ranges::is_sorted(changes.joins, {}, order)
+                     && std::ranges::is_sorted(changes.leaves, {}, order),
+                 "a crowd's diff is not sorted");
+    std::map<std::string, int> online; // Its value follows `first` and `last`.
+    const auto status = [&](const presence& x) -> int& {
+      return online.try_emplace(x.key, seen.contains(x.key)).first->second;
+    };
+    for (const auto& one : changes.leaves) {
+      status(one) -= one.last ? 1 : 0;
+      run_.require(seen[one.key].erase(one.ref) == 1, "a stranger has left the crowd");
+    }
+    for (const auto& one : changes.joins) {
+      status(one) += one.first ? 1 : 0;
+      run_.require(seen[one.key].insert(one.ref).second, "a presence has joined the crowd twice");
+    }
+    for (const auto& [key, is_online] : online) {
+      if (seen[key].empty()) seen.erase(key);
+      run_.require(is_online == (seen.contains(key) ? 1 : 0), "wrong first or last in a crowd");
+    }
+  }
+
+  std::deque<member> members_;
+  int visitors_ = 0;
+};
+
+const bool has_crowds = add_workload<crowds>("crowds");
+
+} // namespace
+} // namespace runs
