@@ -7,44 +7,89 @@
 #include "actors/shard/clock.hpp"
 #include "base/presence_rules.hpp"
 
+#include <map>
+#include <mutex>
 #include <utility>
 
 namespace rollcall {
 
-class own_presence::impl : public std::enable_shared_from_this<impl> {
+/// All `own_presence` objects of one actor and one tracker share a driver.
+///
+/// Thread-safety: any thread may destroy such an object, and so call `release`. Callbacks are
+/// called and destroyed without the lock.
+class actors::presence_driver : public std::enable_shared_from_this<presence_driver> {
 public:
-  using plan = actors::presence_plan;
+  using plan = presence_plan;
 
-  impl(caf::scheduled_actor* self, const detail::any_tracker& lobby,
-       std::function<void(const caf::error&)> on_error)
+  /// The part of an `own_presence` that its unfinished calls need.
+  struct caller {
+    plan::owner_id id = 0;
+    std::function<void(const caf::error&)> on_error;
+    std::uint64_t calls = 0;
+  };
+
+  static std::shared_ptr<presence_driver> of(caf::scheduled_actor* self,
+                                             const detail::any_tracker& lobby) {
+    // With make_shared, the tracker's weak pointer would keep the memory until the actor exits.
+    const std::shared_ptr<presence_driver> fresh = std::make_unique<presence_driver>(self, lobby);
+    return fresh->dependents_ ? fresh->dependents_->share(self->id(), fresh) : fresh;
+  }
+
+  presence_driver(caf::scheduled_actor* self, const detail::any_tracker& lobby)
       : self_(self),
         who_(self->address()),
         tracker_(lobby.value),
-        dependents_(actors::add_dependent(lobby, who_)),
-        on_error_(std::move(on_error)) {}
+        dependents_(add_dependent(lobby, who_)) {}
 
-  ~impl() { // NOLINT(bugprone-exception-escape): only std::bad_alloc
+  ~presence_driver() { // NOLINT(bugprone-exception-escape): only std::bad_alloc
     if (!dependents_) return;
     plan_.empty() ? dependents_->remove(who_.id()) : dependents_->remove_at_exit(who_);
   }
-  impl(const impl&) = delete;
-  impl& operator=(const impl&) = delete;
+  presence_driver(const presence_driver&) = delete;
+  presence_driver& operator=(const presence_driver&) = delete;
 
-  void set(plan::listing wanted) {
-    ++calls_;
+  std::shared_ptr<caller> add(std::function<void(const caf::error&)> on_error) {
+    const std::lock_guard guard{mutex_};
+    auto added = std::make_shared<caller>(caller{++last_id_, std::move(on_error)});
+    if (added->on_error) held_.emplace(added->id, added);
+    return added;
+  }
+
+  void release(const caller& who) {
+    callers unused;
+    std::shared_ptr<open_work> work;
+    const std::lock_guard guard{mutex_};
+    work = work_.lock();
+    (work ? work->released : unused).insert(held_.extract(who.id));
+    for (const auto id : plan_.release(who.id))
+      if (work) unused.insert(work->released.extract(id));
+  }
+
+  void set(const std::shared_ptr<caller>& who, plan::listing wanted) {
+    ++who->calls;
     // A meta that the shard would reject must not replace one that waits. The plan must see each
     // claim, because a later `set` inherits it.
     if (tracker_.running() && !wanted.is_claim)
       if (const auto code = check_meta(tracker_.options().limits, wanted.data); code != errc::none)
-        return reject_later(make_error(code, wanted.data.why_text()));
-    carry_out(plan_.set(std::move(wanted)));
+        return reject_later(who, make_error(code, wanted.data.why_text()));
+    step([&] { return plan_.set(std::move(wanted), who->id); });
   }
-  void untrack() {
-    ++calls_;
-    carry_out(plan_.untrack());
+
+  void untrack(caller& who) {
+    ++who.calls;
+    step([&] { return plan_.untrack(who.id); });
   }
 
 private:
+  using callers = std::map<plan::owner_id, std::shared_ptr<caller>>; ///< Those with a callback.
+
+  /// The actor's response handlers own it. A callback may hold another `own_presence`, so the
+  /// driver would never be freed if it kept those of destroyed objects itself.
+  struct open_work {
+    std::shared_ptr<presence_driver> driver;
+    callers released{};
+  };
+
   /// Requires a tracker that runs.
   static plan::outcome outcome_of(const caf::error& why) {
     if (!why) return plan::outcome::done;
@@ -63,31 +108,47 @@ private:
     }
   }
 
-  void carry_out(plan::actions todo) {
-    for (auto& [number, what, where] : todo.requests) {
-      auto& [topic, key, data, is_claim] = where;
-      if (what == plan::operation::leave)
-        send(number, untrack_msg{who_, std::move(topic), std::move(key)});
-      else if (what == plan::operation::update)
-        send(number, update_msg{who_, std::move(topic), std::move(key), data});
-      else if (is_claim)
-        send(number, claim_since_msg{who_, std::move(topic), std::move(key), since_, data});
-      else
-        send(number, track_msg{who_, std::move(topic), std::move(key), data});
-    }
-    if (todo.pause) resume_after(*todo.pause);
+  /// Passes an event to the plan. `why` is the error of the reply, if the event is one.
+  template <class Event>
+  void step(const Event& event, const caf::error& why = {}) {
+    callers unused;
+    std::shared_ptr<caller> failed;
+    std::unique_lock lock{mutex_};
+    auto work = work_.lock();
+    if (!work) work_ = work = std::make_shared<open_work>(open_work{shared_from_this()});
+    plan::actions todo = event();
+    for (const auto* const all : {&held_, &work->released})
+      if (todo.report_error && all->contains(*todo.report_error))
+        failed = all->at(*todo.report_error);
+    for (const auto id : todo.forgotten) unused.insert(work->released.extract(id));
+    lock.unlock();
+    for (auto& one : todo.requests) carry_out(work, std::move(one));
+    if (todo.pause) resume_after(work, *todo.pause);
+    if (todo.report_error) report(failed.get(), why);
+  }
+
+  void carry_out(const std::shared_ptr<open_work>& work, plan::request request) {
+    auto& [number, what, where] = request;
+    auto& [topic, key, data, is_claim, since] = where;
+    if (what == plan::operation::leave)
+      send(work, number, untrack_msg{who_, std::move(topic), std::move(key)});
+    else if (what == plan::operation::update)
+      send(work, number, update_msg{who_, std::move(topic), std::move(key), data});
+    else if (is_claim)
+      send(work, number,
+           claim_since_msg{who_, std::move(topic), std::move(key), caf::timestamp{since}, data});
+    else
+      send(work, number, track_msg{who_, std::move(topic), std::move(key), data});
   }
 
   template <class Message>
-  void send(std::uint64_t number, Message request) {
+  void send(const std::shared_ptr<open_work>& work, std::uint64_t number, Message request) {
     const auto receiver = caf::actor_cast<caf::actor>(tracker_.actor_for(request));
     if (!receiver) return;
     auto sender = caf::actor_cast<caf::strong_actor_ptr>(who_);
     if (!sender || is_exiting()) return compat::anon_send(receiver, std::move(request));
     const auto id = actors::new_repeatable_id(*self_);
-    const auto done = [me = shared_from_this(), number](const caf::error& why) {
-      me->finish(number, why);
-    };
+    const auto done = [work, number](const caf::error& why) { work->driver->finish(number, why); };
     if constexpr (std::is_void_v<reply_of<Message>>)
       self_->add_multiplexed_response_handler(id.response_id(), {[done] { done({}); }, done});
     else
@@ -98,10 +159,7 @@ private:
 
   void finish(std::uint64_t number, const caf::error& why) {
     if (!tracker_.running()) return; // Its exit message will follow.
-    auto todo = plan_.finish(number, outcome_of(why));
-    const bool has_failed = todo.report_error;
-    carry_out(std::move(todo));
-    if (has_failed) report(why);
+    step([&] { return plan_.finish(number, outcome_of(why)); }, why);
   }
 
   bool is_exiting() const {
@@ -110,40 +168,62 @@ private:
   }
 
   /// The error arrives as a response, like those of the shard.
-  void reject_later(caf::error why) {
+  void reject_later(const std::shared_ptr<caller>& who, caf::error why) {
     const auto actor = caf::actor_cast<caf::actor>(who_);
     if (!actor || is_exiting()) return;
     const auto id = self_->new_request_id(caf::message_priority::normal).response_id();
     self_->add_multiplexed_response_handler(
-        id, {[me = shared_from_this(), call = calls_](const caf::error& error) {
-          if (call == me->calls_ && me->tracker_.running()) me->report(error);
+        id, {[me = shared_from_this(), who, call = who->calls](const caf::error& error) {
+          if (call == who->calls && me->tracker_.running()) me->report(who.get(), error);
         }});
     actor->enqueue(compat::make_element(nullptr, id, std::move(why)), nullptr);
   }
 
-  void report(const caf::error& why) const {
-    if (on_error_) return on_error_(why);
+  void report(const caller* who, const caf::error& why) const {
+    if (who != nullptr && who->on_error) return who->on_error(why);
     actors::end_rejected(*actors::access::pool_of(tracker_), who_, why);
   }
 
-  void resume_after(millis pause) {
+  void resume_after(const std::shared_ptr<open_work>& work, millis pause) {
     if (dependents_)
       pause = dependents_->retries().reserve(self_->clock().now().time_since_epoch(), pause);
     const auto id = self_->new_request_id(caf::message_priority::normal);
-    compat::expect_timeout(*self_, id, pause,
-                           {[me = shared_from_this()](const caf::error& /*timeout*/) {
-                             me->carry_out(me->plan_.resume());
-                           }});
+    compat::expect_timeout(*self_, id, pause, {[work](const caf::error& /*timeout*/) {
+      work->driver->step([&] { return work->driver->plan_.resume(); });
+    }});
   }
 
   caf::scheduled_actor* const self_;
   const caf::actor_addr who_;
   const tracker tracker_;
   const std::shared_ptr<actors::dependents> dependents_;
-  const std::function<void(const caf::error&)> on_error_;
-  const caf::timestamp since_{std::chrono::microseconds{actors::wall_now_us()}};
+  std::mutex mutex_; ///< Guards the members below, and `open_work::released`.
   plan plan_;
-  std::uint64_t calls_ = 0;
+  callers held_;
+  std::weak_ptr<open_work> work_;
+  plan::owner_id last_id_ = 0;
+};
+
+/// Exists for as long as the program holds a copy of the `own_presence`.
+class own_presence::impl {
+public:
+  impl(caf::scheduled_actor* self, const detail::any_tracker& lobby,
+       std::function<void(const caf::error&)> on_error)
+      : driver_(actors::presence_driver::of(self, lobby)), me_(driver_->add(std::move(on_error))) {}
+  ~impl() { driver_->release(*me_); } // NOLINT(bugprone-exception-escape): only std::bad_alloc
+  impl(const impl&) = delete;
+  impl& operator=(const impl&) = delete;
+
+  void set(actors::presence_plan::listing wanted) const {
+    wanted.since = since_;
+    driver_->set(me_, std::move(wanted));
+  }
+  void untrack() const { driver_->untrack(*me_); }
+
+private:
+  const std::shared_ptr<actors::presence_driver> driver_;
+  const std::shared_ptr<actors::presence_driver::caller> me_;
+  const std::chrono::microseconds since_{actors::wall_now_us()};
 };
 
 own_presence::own_presence(caf::scheduled_actor* self, const detail::any_tracker& lobby,

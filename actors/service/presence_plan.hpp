@@ -1,8 +1,12 @@
 // Decides which requests make a tracker list an actor as that actor wants.
 //
-// It knows each place (a topic and a key) where the actor may be listed, in the order of the
-// actor's calls. The actor leaves a place once it is listed in a later one. A shard serves requests
-// in order, so only the result of the latest request for a place counts.
+// An owner is one `own_presence`. All owners of an actor share a plan, because the tracker has only
+// one presence of that actor in each place (a topic and a key).
+//
+// The plan keeps the calls that still count. A rejected call is dropped, and an accepted one drops
+// the earlier calls of its owner. The actor leaves a place when no call names it any more.
+//
+//     waiting <--> sent --> accepted
 //
 // Pure: no CAF, no clock. Thread-safety: none.
 #pragma once
@@ -11,8 +15,11 @@
 
 #include <chrono>
 #include <cstdint>
+#include <list>
+#include <map>
 #include <optional>
 #include <string>
+#include <utility>
 #include <vector>
 
 namespace rollcall::actors {
@@ -24,11 +31,13 @@ public:
   /// An overloaded shard needs a second or two to work off its mailbox.
   static constexpr std::chrono::milliseconds longest_pause{3200};
 
+  using owner_id = std::uint64_t;
   struct listing {
     std::string topic;
     std::string key;
     meta data{};
     bool is_claim = false;
+    std::chrono::microseconds since{}; ///< The time of the owner's claims.
   };
   enum class operation : std::uint8_t { join, update, leave };
   struct request {
@@ -46,45 +55,127 @@ public:
   struct actions {
     std::vector<request> requests{};
     std::optional<std::chrono::milliseconds> pause{}; ///< Call `resume` after this time.
-    bool report_error = false;
+    std::optional<owner_id> report_error{};
+    std::vector<owner_id> forgotten{}; ///< Released owners that get no later error.
   };
 
-  actions set(listing);
-  actions untrack();
+  presence_plan() = default;
+  presence_plan(const presence_plan&) = delete;
+  presence_plan& operator=(const presence_plan&) = delete;
+
+  actions set(listing, owner_id = 0);
+  actions untrack(owner_id = 0);
+  /// The program has destroyed that owner. Its calls still take effect, but no longer keep another
+  /// owner from leaving their place. Returns the owners that are `forgotten`.
+  std::vector<owner_id> release(owner_id);
   actions finish(std::uint64_t number, outcome);
   actions resume();
 
   /// Returns true if the actor is listed nowhere, and does not want to be.
-  bool empty() const noexcept { return places_.empty(); }
+  bool empty() const noexcept { return places_.empty() && !has_forgotten_place_; }
+  /// Returns the number of owners, calls, places and requests in memory.
+  std::size_t size() const noexcept;
 
 private:
-  struct place {
-    listing wanted;
-    operation next = operation::join; ///< Is `update` once the actor is listed here.
-    std::uint64_t in_flight = 0;      ///< The number of the request whose result counts.
-    bool is_due = true;
-    bool is_paused = false;
-    /// The actor may be listed here by a claim instead of a track, or the reverse.
-    bool may_have_other_kind = false;
-    bool leaves_first = false;             ///< A join has found that listing.
-    bool may_be_listed = false;            ///< An earlier request may have joined.
-    bool inherits_claim = false;           ///< The latest call has only set the meta of a claim.
-    std::optional<bool> listed_as_claim{}; ///< Is set while the actor is known to be listed here.
-    /// The unsent meta that `wanted` has replaced. It has its turn if `wanted` is rejected.
-    std::optional<meta> superseded{};
+  /// Orders calls, releases and requests.
+  using moment = std::uint64_t;
+  static constexpr moment before_all_calls = 1;
 
-    void begin(operation);
+  enum class intent : std::uint8_t {
+    track,
+    claim,
+    inherit_claim, ///< A `set` after a claim that is not accepted yet. It claims in its place.
+    update_claim,  ///< It never joins, so a lost claim stays lost.
+    undecided,     ///< A `set` that returns to a claim. It depends on the moves in between.
+  };
+  enum class progress : std::uint8_t { waiting, sent, accepted };
+  enum class membership : std::uint8_t { unknown, listed, leaving, left };
+  /// How this plan may have listed the actor in a place.
+  enum class joined_by : std::uint8_t { nothing, track, claim, either };
+  enum class traffic : std::uint8_t { idle, awaiting_reply, paused };
+
+  struct owner;
+  struct place;
+  using place_name = std::pair<std::string, std::string>;
+
+  struct call {
+    moment time;
+    owner* by;
+    place* where;
+    meta data;
+    intent wants;
+    progress state = progress::waiting;
+
+    bool is_claim() const { return wants != intent::track && wants != intent::undecided; }
+    /// Returns true if it is the only call of a released owner.
+    bool is_orphan() const;
   };
 
-  const place* goal() const;
-  void give_up_join(std::vector<place>::iterator);
-  void leave_old_places();
-  actions send_due(actions);
+  struct owner {
+    owner_id id = 0;
+    std::chrono::microseconds since{};
+    std::list<call> calls; ///< Invariant: only the first one can be accepted.
+    moment latest_call = 0;
+    std::optional<moment> released;
 
-  std::vector<place> places_;
-  std::uint64_t requests_ = 0;
+    const call* goal() const;
+    void decide_intents();
+  };
+
+  struct place {
+    const place_name* name = nullptr;
+    moment created = 0;
+    std::vector<call*> calls; ///< The oldest one is first.
+    moment shown = 0;         ///< The call that took effect last, or 0 if that is in doubt.
+    moment vacated = 0;       ///< The latest call that took an owner away from here.
+    moment last_request = 0;  ///< A shard serves in order, so only its result tells the `state`.
+    std::uint32_t open_requests = 0;
+    membership state = membership::unknown;
+    joined_by kind = joined_by::nothing;
+    traffic line = traffic::idle;
+
+    call* newest_accepted() const;
+    call* next_call() const;
+    bool has_wrong_kind_for(const call&) const;
+    bool is_unwanted() const;
+    void check_kind();
+    void may_have_joined(joined_by);
+  };
+
+  struct open_request {
+    place* where;
+    moment for_call;
+    operation what;
+    joined_by kind;
+  };
+
+  // Calls
+  void accept(call&);
+  void reject(call&);
+  void drop(call&);
+  void drop_calls_before(owner&, const call* kept);
+  void drop_superseded(const call& newest);
+  void drop_orphans(place&);
+
+  // Places
+  void learn(const open_request&, outcome);
+  void judge(call&, outcome);
+  void send(call&, operation);
+  void send_leave(place&);
+  void await_reply(const open_request&, listing);
+  void advance(place&);
+  void forget_if_unused(place&);
+  actions advance_changed();
+
+  std::map<owner_id, owner> owners_;
+  std::map<place_name, place> places_;
+  std::map<moment, open_request> requests_;
+  std::vector<place*> changed_; ///< The places that the current step must still advance.
+  actions todo_;                ///< The result of the current step.
+  moment now_ = before_all_calls;
   std::chrono::milliseconds pause_ = first_pause;
   bool is_pausing_ = false;
+  bool has_forgotten_place_ = false; ///< A released owner has left the actor listed.
 };
 
 } // namespace rollcall::actors

@@ -46,6 +46,16 @@ void dependents::remove_at_exit(const caf::actor_addr& who) {
   actor->attach_functor([all = shared_from_this(), id = who.id()] { all->remove(id); });
 }
 
+std::shared_ptr<presence_driver> dependents::share(caf::actor_id actor,
+                                                   const std::shared_ptr<presence_driver>& fresh) {
+  const std::lock_guard guard{mutex_};
+  const auto found = by_id_.find(actor);
+  if (found == by_id_.end()) return fresh;
+  if (auto known = found->second.presences.lock()) return known;
+  found->second.presences = fresh;
+  return fresh;
+}
+
 void dependents::notify_all(const caf::exit_msg& exit) {
   std::unique_lock lock{mutex_};
   exit_ = exit;

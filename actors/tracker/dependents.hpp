@@ -17,6 +17,8 @@
 
 namespace rollcall::actors {
 
+class presence_driver;
+
 /// Sends an exit message that ends an actor unless it handles the message.
 void send_exit_message(const caf::actor_addr& receiver, caf::exit_msg);
 
@@ -34,6 +36,10 @@ public:
   void remove(caf::actor_id);
   /// The same, when that actor exits.
   void remove_at_exit(const caf::actor_addr&);
+  /// Returns the driver that the presences of an added actor share. If it has none, that is
+  /// `fresh`.
+  std::shared_ptr<presence_driver> share(caf::actor_id,
+                                         const std::shared_ptr<presence_driver>& fresh);
   /// Also sends the message to those that are added later.
   void notify_all(const caf::exit_msg&);
 
@@ -42,6 +48,7 @@ private:
     caf::actor_addr who;
     std::uint32_t count = 0;
     bool stays_until_exit = false;
+    std::weak_ptr<presence_driver> presences{};
   };
 
   const std::weak_ptr<pool> pool_;

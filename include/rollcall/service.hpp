@@ -48,7 +48,8 @@ struct any_tracker {
 /// One presence of an actor, which says how it wants to be listed. No function blocks.
 ///
 /// Copies name the same presence. Destroying them does not untrack: the presence leaves when its
-/// actor exits. Thread-safety: only that actor may call the functions.
+/// actor exits. A move does not leave a place that another `own_presence` of the actor wants,
+/// unless that one was destroyed. Thread-safety: only that actor may call the functions.
 class own_presence {
 public:
   /// `on_error` runs in the actor if the latest call is rejected, as in a full topic or a drain.

@@ -111,6 +111,19 @@ TEST_CASE(
   }
 }
 
+TEST_CASE("presence_plan: its memory grows neither with calls nor with destroyed owners") {
+  const bool has_replies = GENERATE(false, true);
+  plan_world world;
+  for (presence_plan::owner_id id = 1; id <= 300; ++id) {
+    world.take(world.plan.set({id % 2 == 0 ? "a" : "b", "key", {}, id % 3 == 0}));
+    world.take(world.plan.set({"a", "key", {}, id % 5 == 0}, id));
+    world.plan.release(id);
+    for (int round = 0; has_replies && round < 8; ++round)
+      for (const auto* topic : {"a", "b"}) world.serve(topic, false, false);
+    REQUIRE(world.plan.size() < 50);
+  }
+}
+
 TEST_CASE("retry_pacer: the rate of retries does not grow with the number of sessions") {
   using namespace std::chrono_literals;
   rollcall::actors::retry_pacer pacer;
