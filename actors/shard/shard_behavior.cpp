@@ -133,7 +133,7 @@ private:
 class shard::call_scope {
 public:
   explicit call_scope(shard& self, work_kind kind = work_kind::query) : message_(self, kind) {
-    self.timers_.cancel(timer::init_timeout);
+    if (kind != work_kind::bookkeeping) self.timers_.cancel(timer::init_timeout);
   }
 
 private:
