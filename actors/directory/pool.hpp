@@ -116,6 +116,7 @@ public:
   /// Returns true once a check with at least this `alone_after` has found the tracker ready.
   bool is_ready(millis alone_after) const;
   void set_ready(millis alone_after);
+  std::atomic<bool> was_complete{false};    ///< See `completeness_watch`.
   std::atomic_flag has_warned_of_exclusion; ///< All readiness checks share one warning.
   bool draining() const noexcept { return draining_.load(); }
   void set_draining() noexcept { draining_ = true; }

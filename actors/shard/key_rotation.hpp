@@ -1,5 +1,9 @@
 // Chooses the key that gets an `ask_any`: the keys of a topic take turns.
 //
+// A round is a circle. Each node has one slot for each of its keys, at equal distances, so the
+// nodes alternate. A node gives its slots to its keys in the order of their hashes. In the order of
+// names, new workers with ever higher numbers would keep the round from ending.
+//
 // A topic may be full of keys that cannot have a turn: leases, browsers, and the keys of nodes that
 // drain or are unreachable. So the first request indexes the topic's actors by node, and the index
 // follows each change until the topic is empty.
@@ -16,6 +20,8 @@
 #include <optional>
 #include <set>
 #include <string>
+#include <utility>
+#include <vector>
 
 namespace rollcall::actors {
 
@@ -24,13 +30,14 @@ public:
   using key_set = std::set<std::string, std::less<>>;
   using node_filter = std::function<bool(const replica_id&)>;
 
-  /// `offset` chooses the first key of each topic. It must be random, or all nodes that have just
-  /// started would ask the same key.
-  explicit key_rotation(std::uint64_t offset) : offset_(offset) {}
+  /// `seed` chooses the order. It must be random, or all nodes that have just started would ask the
+  /// same key.
+  explicit key_rotation(std::uint64_t seed) : seed_(seed) {}
 
   /// Returns the next key that has an actor on a usable node, and is not in `tried`. It returns the
   /// key of a draining node only if there is no other.
-  /// Requires that all published changes were passed to `update`. Complexity: O(nodes * log n).
+  /// Requires that all published changes were passed to `update`. Complexity: O(nodes * log n),
+  /// and the same for each slot that it skips because its key was tried or is on several nodes.
   std::optional<std::string> next(const crdt::store&, const std::string& topic,
                                   const node_filter& is_usable, const key_set& tried);
   void update(const crdt::presence_table&, const crdt::changes&);
@@ -40,23 +47,35 @@ public:
     presences_ = 0;
   }
   /// Returns an estimate of the heap memory in use, for short keys.
-  std::size_t memory_bytes() const noexcept { return 320 * topics_.size() + 80 * presences_; }
+  std::size_t memory_bytes() const noexcept { return 384 * topics_.size() + 96 * presences_; }
 
 private:
-  struct topic_index {
-    void add(const presence_view&);
-    void remove(const presence_view&);
-    const std::string* first_after(const std::string& key, const node_filter& is_wanted) const;
+  using hashed_key = std::pair<std::uint64_t, std::string>;
 
-    std::size_t presences = 0; ///< Includes those without an actor.
-    std::map<replica_id, std::multiset<std::string, std::less<>>> keys;
-    /// The last key on the nodes that do not drain, and the last one on those that do.
-    std::array<std::string, 2> last_key;
+  struct node_index {
+    std::uint64_t gap_to_next_slot(std::uint64_t position) const;
+    const hashed_key& take_turn();
+
+    std::map<hashed_key, std::size_t> keys; ///< Counts the presences of each key. Is never empty.
+    std::uint64_t first_slot = 0;
+    hashed_key last_key;
   };
 
-  topic_index* index_of(const crdt::presence_table&, const std::string& topic);
+  struct topic_index {
+    std::size_t presences = 0; ///< Includes those without an actor.
+    std::map<replica_id, node_index> nodes;
+    /// The last slot of the nodes that do not drain, and the last one of those that do.
+    std::array<std::uint64_t, 2> position{};
+  };
 
-  std::uint64_t offset_;
+  static const std::string* next_of(const std::vector<node_index*>&, std::uint64_t& position,
+                                    const key_set& tried);
+  topic_index* index_of(const crdt::presence_table&, const std::string& topic);
+  void add(topic_index&, const presence_view&);
+  void remove(topic_index&, const presence_view&) const;
+
+  std::uint64_t seed_;
+  std::uint64_t nodes_added_ = 0;
   std::size_t presences_ = 0; ///< The sum over all topics.
   std::map<std::string, topic_index, std::less<>> topics_;
 };

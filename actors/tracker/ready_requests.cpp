@@ -17,16 +17,19 @@ constexpr millis ready_check_interval{20};
 /// Asks the shards from `number` on, one after the other.
 void add_shards(const std::shared_ptr<pool>& home, std::size_t number,
                 const std::shared_ptr<cluster::node_snapshot>& snapshot,
-                const reply_to<cluster::node_snapshot>& reply) {
+                const reply_to<cluster::node_snapshot>& reply, work_kind kind) {
   for (; number < home->size() && !snapshot->peers.empty(); ++number) {
     auto why = errc::none;
     if (const auto next = home->handle(number, why))
-      return run_in<shard>(next, [=](shard& self) {
-        snapshot->shards.push_back(*self.handle(replica_infos_msg{}));
-        if (self.handle(stats_msg{})->stats.lives_refused > 0)
-          snapshot->rejects_incarnations = true;
-        add_shards(home, number + 1, snapshot, reply);
-      });
+      return run_in<shard>(
+          next,
+          [=](shard& self) {
+            snapshot->shards.push_back(*self.handle(replica_infos_msg{}));
+            if (self.handle(stats_msg{})->stats.lives_refused > 0)
+              snapshot->rejects_incarnations = true;
+            add_shards(home, number + 1, snapshot, reply, kind);
+          },
+          kind);
     if (why != errc::ignored) return reply(make_error(why));
   }
   reply(std::move(*snapshot));
@@ -35,16 +38,16 @@ void add_shards(const std::shared_ptr<pool>& home, std::size_t number,
 } // namespace
 
 void collect_snapshot(const std::shared_ptr<pool>& home, const node_state& node,
-                      const reply_to<cluster::node_snapshot>& done) {
+                      const reply_to<cluster::node_snapshot>& done, work_kind kind) {
   if (const auto why = node.refusal()) return done(make_error(why.code, why.message));
   const ticket<cluster::node_snapshot> reply{
       std::make_shared<call_result<cluster::node_snapshot>>(done), errc::shutting_down};
-  const auto take_peers = [home, reply](expected<cluster::peer_list> peers) {
+  const auto take_peers = [home, reply, kind](expected<cluster::peer_list> peers) {
     if (!peers) return reply(peers.error());
     const auto snapshot = std::make_shared<cluster::node_snapshot>();
     snapshot->tracker = home->name();
     snapshot->peers = std::move(peers->contacts);
-    add_shards(home, 0, snapshot, reply);
+    add_shards(home, 0, snapshot, reply, kind);
   };
   run_in<node_keeper>(node.actor(), [take_peers](node_keeper& keeper) {
     keeper.ask_endpoint<cluster::peer_list>(cluster::get_peers{}, take_peers);

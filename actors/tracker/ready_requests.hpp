@@ -18,7 +18,7 @@ namespace rollcall::actors {
 /// Collects what the node's endpoint and the shards know. Any thread may call it, and the reply
 /// comes in any thread. Requires that the tracker has started.
 void collect_snapshot(const std::shared_ptr<pool>&, const node_state&,
-                      const reply_to<cluster::node_snapshot>&);
+                      const reply_to<cluster::node_snapshot>&, work_kind = work_kind::query);
 
 /// Returns what is missing, and warns the node's observers of each peer that a ready node lacks.
 cluster::readiness_verdict find_missing(cluster::readiness&, pool&,

@@ -63,6 +63,7 @@ void supervisor::start_next() {
   const bool any = std::any_of(children_.begin(), children_.end(),
                                [](const child& x) { return x.state == state::running; });
   if (!any) return start_failed(make_error(errc::ignored));
+  if (pool_->node()) completeness_.start();
   step(lifecycle::event::started);
   pool_->start()->finish({});
 }

@@ -7,6 +7,7 @@
 #include "actors/directory/pool.hpp"
 #include "actors/lifecycle/actor_work.hpp"
 #include "actors/shard/shard_memory.hpp"
+#include "actors/tracker/completeness_watch.hpp"
 #include "actors/tracker/dependents.hpp"
 #include "actors/tracker/ready_requests.hpp"
 #include "rollcall/spawn.hpp"
@@ -77,6 +78,7 @@ private:
   std::size_t next_ = 0; ///< the shard whose first start is awaited; then the pool size
   std::deque<std::chrono::steady_clock::time_point> restarts_;
   ready_requests ready_;
+  completeness_watch completeness_{*this, self_, pool_};
   const std::shared_ptr<dependents> dependents_ = std::make_shared<dependents>(pool_);
 };
 

@@ -66,6 +66,10 @@ public:
   /// Complexity: O(peers * shards * log peers).
   readiness_verdict evaluate(const node_snapshot&, instant now);
 
+  /// Returns true if the node is ready without giving up on a peer or on all of its seeds.
+  /// `alone_in` is what remains of `alone_after`.
+  static bool is_complete(const node_snapshot&, instant alone_in);
+
 private:
   /// The replicas of one peer, summed over our shards.
   struct transfer {

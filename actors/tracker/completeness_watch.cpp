@@ -1,0 +1,30 @@
+#include "actors/tracker/completeness_watch.hpp"
+
+#include "actors/directory/node_state.hpp"
+
+#include <algorithm>
+
+namespace rollcall::actors {
+
+void completeness_watch::check_later() {
+  // Most nodes are complete within seconds. One whose seeds never respond must stay nearly idle.
+  owner_.run_after(millis{steady_now() < alone_at_ ? 100 : 1000}, [this] { check(); });
+}
+
+void completeness_watch::check() {
+  const auto home = pool_.lock();
+  if (!home || home->ended() != errc::none || home->is_ready(detail::default_alone_after)) return;
+  const auto judge = [this, actor = self_.address()](const auto& snapshot) {
+    post(caf::actor_cast<caf::actor>(actor), [this, snapshot] {
+      if (!snapshot || !is_complete(*snapshot)) return check_later();
+      if (const auto tracker = pool_.lock()) tracker->was_complete = true;
+    });
+  };
+  collect_snapshot(home, *home->node(), judge, work_kind::bookkeeping);
+}
+
+bool completeness_watch::is_complete(const cluster::node_snapshot& snapshot) const {
+  return cluster::readiness::is_complete(snapshot, std::max(alone_at_ - steady_now(), millis{0}));
+}
+
+} // namespace rollcall::actors
