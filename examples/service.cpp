@@ -44,6 +44,7 @@ struct settings : config {
 };
 
 void caf_main(caf::actor_system& system, const settings& cfg) {
+  catch_shutdown_signals();
   const auto node = or_exit(find_node(system.spawn<node_impl>(or_exit(read_cluster_options(cfg)))));
   const auto options = or_exit(read_tracker_options(cfg, {.name = "lobby"}));
   const auto lobby = or_exit(find_tracker(system.spawn<tracker_impl>(options, node)));

@@ -10,22 +10,24 @@
 #include <csignal>
 #include <mutex>
 #include <poll.h>
+#include <unistd.h>
 
 namespace rollcall {
 
 namespace {
 
-/// Handles SIGTERM and SIGINT while any object of this class exists.
+/// Handles SIGTERM and SIGINT while any object of this class exists, and after `keep_signals`.
 class shutdown_handlers {
 public:
   shutdown_handlers() {
     const std::lock_guard guard{mutex_};
-    if (users_++ == 0) install();
-    // The program may have blocked the signals in all its threads.
-    sigset_t signals;
-    sigemptyset(&signals);
-    for (const int number : numbers) sigaddset(&signals, number);
-    pthread_sigmask(SIG_UNBLOCK, &signals, &previous_mask_);
+    if (keeper_ != 0) keeper_ = getpid(); // A daemon may have forked since.
+    if (users_++ == 0) {
+      open_wakeup();
+      install();
+    }
+    if (kept_by_ == getpid()) signaled().signal();
+    previous_mask_ = unblock();
   }
   ~shutdown_handlers() {
     pthread_sigmask(SIG_SETMASK, &previous_mask_, nullptr);
@@ -38,30 +40,68 @@ public:
 
   const platform::wakeup& signaled() const { return *signaled_; }
 
+  static void keep_signals() {
+    const std::lock_guard guard{mutex_};
+    keeper_ = getpid();
+    install(); // If a thread waits now, it will restore these same handlers.
+    unblock();
+  }
+
 private:
   static constexpr std::array numbers{SIGTERM, SIGINT};
 
-  static void install() {
+  static void open_wakeup() {
     // It is never destroyed, since a handler may still run in another thread.
     static auto& wakeup = *new platform::wakeup;
     if (!wakeup) wakeup = {};
     wakeup.reset();
     signaled_ = &wakeup;
+  }
+
+  static void install() {
     struct sigaction action = {};
     action.sa_flags = SA_RESTART;
-    action.sa_handler = [](int /*number*/) {
-      const int saved = errno;
-      signaled_.load()->signal();
-      errno = saved;
-    };
+    action.sa_handler = on_signal;
     sigemptyset(&action.sa_mask);
     for (std::size_t i = 0; i < numbers.size(); ++i) sigaction(numbers[i], &action, &previous_[i]);
+  }
+
+  /// The program may have blocked the signals in all its threads. Returns the previous mask.
+  static sigset_t unblock() {
+    sigset_t signals;
+    sigset_t previous;
+    sigemptyset(&signals);
+    for (const int number : numbers) sigaddset(&signals, number);
+    pthread_sigmask(SIG_UNBLOCK, &signals, &previous);
+    return previous;
+  }
+
+  static void on_signal(int number) {
+    const int saved = errno;
+    if (const pid_t keeper = keeper_; keeper != 0) {
+      // A forked child has inherited this handler, and shares the wakeup with its parent.
+      if (keeper != getpid()) end_process(number);
+      if (number == SIGINT && was_interrupted_.exchange(true)) end_process(number);
+      kept_by_ = keeper;
+    }
+    if (const auto* const wakeup = signaled_.load()) wakeup->signal();
+    errno = saved;
+  }
+
+  [[noreturn]] static void end_process(int number) {
+    static_cast<void>(std::signal(number, SIG_DFL));
+    unblock();
+    static_cast<void>(std::raise(number));
+    _exit(128 + number); // Process 1 survives a signal that it does not handle.
   }
 
   static inline std::mutex mutex_;
   static inline std::size_t users_ = 0;
   static inline std::array<struct sigaction, numbers.size()> previous_{};
   static inline std::atomic<const platform::wakeup*> signaled_{nullptr};
+  static inline std::atomic<pid_t> keeper_{0};  ///< The process that keeps signals, or 0.
+  static inline std::atomic<pid_t> kept_by_{0}; ///< The process that has kept one, or 0.
+  static inline std::atomic<bool> was_interrupted_{false};
   sigset_t previous_mask_{};
 };
 
@@ -77,6 +117,10 @@ bool may_wait_in(caf::actor_system& system) {
 }
 
 } // namespace
+
+void catch_shutdown_signals() {
+  if (cluster::simulator::current() == nullptr) shutdown_handlers::keep_signals();
+}
 
 expected<void> wait_for_shutdown_signal(const detail::any_tracker& lobby) {
   const auto exit = std::make_shared<awaited_exit>();

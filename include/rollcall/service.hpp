@@ -82,8 +82,13 @@ private:
 subscription follow(caf::scheduled_actor* self, const detail::any_tracker& lobby,
                     const selector& topics);
 
-/// Blocks until the process gets SIGTERM or SIGINT. It handles these signals only while it waits,
-/// so a second one ends the process. A signal wakes all threads that wait.
+/// From now on, keeps SIGTERM and SIGINT for `wait_for_shutdown_signal`, also in process 1. After
+/// such a signal, each wait returns at once. A repeated SIGTERM does nothing, and a second SIGINT
+/// ends the process. Child processes are not affected. It does nothing in a virtual cluster.
+void catch_shutdown_signals();
+
+/// Blocks until the process gets SIGTERM or SIGINT. A signal wakes all threads that wait. Without
+/// `catch_shutdown_signals`, it handles them only while it waits, so a second one ends the process.
 /// Errors: the tracker's exit reason, or shutting_down if it has none; would_deadlock in a handler
 /// or on virtual time.
 [[nodiscard]] expected<void> wait_for_shutdown_signal(const detail::any_tracker& lobby);

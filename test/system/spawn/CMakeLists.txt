@@ -25,6 +25,11 @@ foreach(variant unprivileged no_await await_all await_others)
 endforeach()
 rollcall_spawn_test(system_end)
 rollcall_spawn_test(own_names)
+rollcall_spawn_test(kept_signals)
+add_test(NAME spawn_kept_signals_process_1
+         COMMAND sh -c [[unshare --pid --fork true || exit 77
+                         unshare --pid --kill-child "$0" 1; test $? = 130]] $<TARGET_FILE:spawn_kept_signals>)
+set_tests_properties(spawn_kept_signals_process_1 PROPERTIES TIMEOUT 300 SKIP_RETURN_CODE 77)
 rollcall_spawn_test(flat_memory)
 # What the threads cache would count as in use.
 set_tests_properties(spawn_flat_memory PROPERTIES SKIP_RETURN_CODE 77
