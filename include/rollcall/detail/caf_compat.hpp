@@ -346,6 +346,13 @@ void delayed_anon_send(const caf::actor& to, std::chrono::duration<Rep, Period> 
 /// Uses rollcall's own timers while it has an actor in that system, because each timer of CAF 1.1
 /// costs time in proportion to the number of pending ones.
 caf::disposable set_request_timeout(caf::local_actor&, caf::timespan, caf::message_id response);
+
+/// The base class of all actors with response handlers. An `actor_shell` is no `scheduled_actor`.
+#  if __has_include(<caf/abstract_scheduled_actor.hpp>)
+using requesting_actor = caf::abstract_scheduled_actor;
+#  else
+using requesting_actor = caf::scheduled_actor;
+#  endif
 #endif
 
 /// Lets a request that is never sent time out. Unlike a delayed message, this timer needs no
@@ -371,10 +378,10 @@ auto request(Self&& self, const Handle& to, const Timeout& timeout, Message&& x)
 #else
   using response = decltype(self->mail(std::forward<Message>(x)).request(to, timeout));
   // A blocking actor has another kind of handle, and needs no timer.
-  if constexpr (std::is_constructible_v<response, caf::scheduled_actor*, caf::message_id,
+  if constexpr (std::is_constructible_v<response, requesting_actor*, caf::message_id,
                                         caf::disposable>) {
     if (const caf::timespan limit = timeout; to && limit != caf::infinite) {
-      auto* const sender = static_cast<caf::scheduled_actor*>(self->ctrl()->get());
+      auto* const sender = static_cast<requesting_actor*>(self->ctrl()->get());
       const auto id = sender->new_request_id(caf::message_priority::normal);
       auto timer = set_request_timeout(*sender, limit, id.response_id());
       caf::actor_cast<caf::abstract_actor*>(to)->enqueue(
