@@ -6,8 +6,10 @@
 #include "actors/basics/callbacks.hpp"
 #include "actors/basics/notices.hpp"
 #include "actors/directory/node_state.hpp"
+#include "actors/shard/clock.hpp"
 #include "actors/shard/handler_host.hpp"
 #include "actors/tracker/router.hpp"
+#include "cluster/runtime/simulator.hpp"
 #include "rollcall/detail/caf_system.hpp"
 #include "rollcall/scoped.hpp"
 
@@ -41,6 +43,12 @@ std::size_t tracker::pool_size() const noexcept { return pool_ ? pool_->size() :
 const tracker_options& tracker::options() const noexcept {
   static const tracker_options none;
   return pool_ ? pool_->options() : none;
+}
+
+caf::timestamp tracker::now() const noexcept {
+  const auto* const simulation = pool_ ? cluster::simulator::of(pool_->system()) : nullptr;
+  return caf::timestamp{std::chrono::microseconds{
+      simulation != nullptr ? simulation->wall_now_us(pool_->system()) : wall_now_us()}};
 }
 
 bool tracker::running() const noexcept { return pool_ && pool_->ended() == errc::none; }

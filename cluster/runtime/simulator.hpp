@@ -38,6 +38,8 @@ public:
   virtual time_point now() const noexcept = 0;
   /// Returns the wall clock of the node whose code runs, in microseconds since 1970.
   virtual std::uint64_t wall_now_us() const noexcept = 0;
+  /// The same for the node of that system. Requires that this simulator runs it.
+  virtual std::uint64_t wall_now_us(const caf::actor_system&) const noexcept = 0;
   /// Returns the start time of the latest incarnation in that node's process.
   virtual std::uint64_t& last_start_us() noexcept = 0;
   virtual std::uint64_t random_bits() noexcept = 0;

@@ -101,6 +101,9 @@ public:
   bool running() const noexcept;
   /// Returns true once a drain has begun.
   bool draining() const noexcept;
+  /// Returns the wall time that this tracker's claims use. In a virtual cluster, that is the
+  /// virtual time of its node, with the node's skew.
+  caf::timestamp now() const noexcept;
 
   // -- operations ------------------------------------------------------------
   // `Who`: any handle of a local actor, an actor_addr, or an actor's `self`.

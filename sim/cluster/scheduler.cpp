@@ -16,8 +16,9 @@ namespace {
 constexpr std::size_t max_blocked_jobs = 128;
 /// A burst of 100,000 sessions stays far below this, and an endless one reaches it in seconds.
 constexpr std::uint64_t max_steps_at_one_time = 5'000'000;
-/// The wall clock begins in January 2027, so that a clock can be far behind.
-constexpr std::chrono::seconds wall_epoch{1'800'000'000};
+/// The wall clock begins on 2100-01-01. A time from the real clock is therefore in the past,
+/// whenever a test runs.
+constexpr std::chrono::seconds wall_epoch{4'102'444'800};
 
 bool has_exited(const caf::abstract_actor& actor) {
   return actor.getf(caf::abstract_actor::is_terminated_flag);
@@ -235,8 +236,8 @@ bool scheduler::wait_until(const std::function<bool()>& condition, time_point de
   return true;
 }
 
-std::uint64_t scheduler::wall_now_us() const noexcept {
-  const auto wall = wall_epoch + (now_ - epoch) + caller().machine.skew;
+std::uint64_t scheduler::wall_clock_of(const process& home) const noexcept {
+  const auto wall = wall_epoch + (now_ - epoch) + home.machine.skew;
   return static_cast<std::uint64_t>(wall / 1us);
 }
 

@@ -57,7 +57,10 @@ public:
   trace_log& log() noexcept { return log_; }
 
   time_point now() const noexcept override { return now_; }
-  std::uint64_t wall_now_us() const noexcept override;
+  std::uint64_t wall_now_us() const noexcept override { return wall_clock_of(caller()); }
+  std::uint64_t wall_now_us(const caf::actor_system& system) const noexcept override {
+    return wall_clock_of(*by_system_.find(&system)->second);
+  }
   std::uint64_t& last_start_us() noexcept override { return caller().last_start_us; }
   std::uint64_t random_bits() noexcept override { return entropy_.next(); }
   void execute(caf::actor_system&, caf::resumable*) override;
@@ -84,6 +87,7 @@ private:
     return by_system_.contains(&system);
   }
   process& caller() const noexcept { return current_ != nullptr ? *current_ : *default_; }
+  std::uint64_t wall_clock_of(const process&) const noexcept;
   void enqueue(process&, caf::resumable*, bool is_application);
   void enqueue(job);
   bool step(time_point limit);
