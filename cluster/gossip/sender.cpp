@@ -5,6 +5,24 @@
 
 namespace rollcall::cluster {
 
+namespace {
+
+bool takes_deltas(const peer& p) { return p.link.up && p.up(); }
+
+/// Releases before 0.10.0 do not acknowledge on request.
+bool lacks_credit(const peer& p) {
+  return takes_deltas(p) && (p.flow.entries() >= credit || p.sync.support != sync_support::native);
+}
+
+bool has_credit(const peer& p) { return takes_deltas(p) && !lacks_credit(p); }
+
+template <class Predicate>
+bool any_peer(peer_map& peers, Predicate matches) {
+  return std::any_of(peers.begin(), peers.end(), [&](const auto& x) { return matches(x.second); });
+}
+
+} // namespace
+
 // -- when changes leave -------------------------------------------------------
 
 void sender::note_changes() {
@@ -21,13 +39,47 @@ void sender::note_changes() {
 void sender::note_restored() {
   restored_ = true;
   // A restored life is announced as a whole: its first presence does not flush at once.
+  paced_.reset();
   if (std::exchange(flush_now_, false))
     ctx_.deadlines.set(due::flush, ctx_.now + ctx_.opt.flush_interval);
 }
 
 void sender::finish_step() {
   if (has_unsent() && oldest_change_ms_ == 0) oldest_change_ms_ = ctx_.wall_ms();
+  if (paced_ && paced_->oldest_change_ms == 0 && has_unsent() && paced_->pushed != ctx_.st.clock())
+    paced_->oldest_change_ms = ctx_.wall_ms();
   if (flush_now_ || ctx_.deadlines.is_due(due::flush, ctx_.now)) flush(false);
+  pace();
+}
+
+void sender::on(const timer_due&) {
+  if (!ctx_.deadlines.is_due(due::pace, ctx_.now)) flush(false);
+}
+
+/// Serves the peers that have credit, or sets the time for that.
+void sender::pace() {
+  ctx_.deadlines.clear(due::pace);
+  if (!paced_ || !has_unsent()) return;
+  const auto clock = ctx_.st.clock();
+  const auto at = std::max(ctx_.now, paced_->next_at);
+  if (at + paced_->spacing > window_ends_) return; // The next frame is that of the flush.
+  if (!any_peer(ctx_.peers, [&](const peer& p) { return has_credit(p) && p.pushed < clock; }))
+    return;
+  if (at > ctx_.now)
+    ctx_.deadlines.set(due::pace, at);
+  else if (any_peer(ctx_.peers, lacks_credit))
+    push_paced(*paced_);
+  else
+    flush(false);
+}
+
+void sender::push_paced(paced_window& window) {
+  for (auto& [name, p] : ctx_.peers.in_order()) {
+    const auto oldest = p.pushed >= window.pushed ? window.oldest_change_ms : oldest_change_ms_;
+    // Changes that fill more than a frame are a batch for the peers without credit, too.
+    if (has_credit(p) && !push_early(p, flushed_, oldest)) return flush_unsent();
+  }
+  window = {window.spacing, ctx_.now + window.spacing, ctx_.st.clock()};
 }
 
 /// Rule "push": it takes place at any load, since order rests on it. A flush costs a frame for
@@ -86,22 +138,24 @@ void sender::open_window() {
   static const tracker_options defaults;
   const auto& options = ctx_.opt;
   std::size_t peers = 0;
-  bool has_credit = true;
-  for (auto& [name, p] : ctx_.peers.in_order()) {
-    if (!p.link.up || !p.up()) continue;
-    ++peers;
-    // Releases before 0.10.0 do not acknowledge on request.
-    if (p.flow.entries() >= credit || p.sync.support != sync_support::native) has_credit = false;
-  }
+  for (auto& [name, p] : ctx_.peers.in_order()) peers += takes_deltas(p);
   const instant spacing{peers * 1000 / options.max_frames_per_second};
   const auto full = std::max(options.flush_interval, spacing);
   const auto least = peers <= few_peers ? instant{0} : spacing;
   uses_credit_ = least < full && peers != 0 && options.flush_interval <= defaults.flush_interval
                  && options.max_frames_per_second >= defaults.max_frames_per_second;
+  const bool is_behind = uses_credit_ && any_peer(ctx_.peers, lacks_credit);
+  if (is_behind || (uses_credit_ && paced_ && ctx_.now < window_ends_)) {
+    if (is_behind) window_ends_ = ctx_.now + full;
+    const auto gap = std::max(spacing, instant{1});
+    paced_ = paced_window{gap, ctx_.now + gap};
+    return;
+  }
+  paced_.reset();
   // The spacing is an average, so that a few changes after a quiet time do not wait.
   const auto begins =
       std::clamp(window_ends_.value_or(instant::min()), ctx_.now - full + least, ctx_.now);
-  window_ends_ = uses_credit_ && has_credit ? begins + least : ctx_.now + full;
+  window_ends_ = uses_credit_ ? begins + least : ctx_.now + full;
 }
 
 // -- deltas -------------------------------------------------------------------
@@ -137,23 +191,26 @@ bool sender::flush(bool tick) {
   flushed_ = b;
   const auto oldest = std::exchange(oldest_change_ms_, 0);
   flushed_sum_ = ctx_.st.audit_sum(ctx_.st.self());
-  open_window();
-  const bool asks = std::any_of(ctx_.peers.begin(), ctx_.peers.end(),
-                                [this](const auto& x) { return needs_ack(x.second); });
+  const auto paced = paced_.value_or(paced_window{});
+  const bool asks = any_peer(ctx_.peers, [this](const peer& p) { return needs_ack(p); });
   changed_ = true; // rule "echo": see the tick
   silent_ = 0;
 
-  auto takes_deltas = [](const peer& p) { return p.link.up && p.up(); };
-  const bool wanted = std::any_of(ctx_.peers.begin(), ctx_.peers.end(),
-                                  [&](const auto& x) { return takes_deltas(x.second); });
+  const bool wanted = any_peer(ctx_.peers, takes_deltas);
   const auto cut = wanted ? cut_open_delta(a, oldest, asks) : cut_frames{};
   const bool too_large = wanted && cut.frames.empty(); // all peers pull it, without waiting
   std::vector<std::string_view> deltas_to, bare_to;
   for (auto& [name, p] : ctx_.peers.in_order()) {
     if (!p.link.up) continue;
+    const bool was_paced = a < paced.pushed && paced.pushed <= p.pushed;
+    if (was_paced && p.pushed == b) {
+      bare_to.push_back(name);
+      continue;
+    }
+    const auto oldest_of_rest = was_paced ? paced.oldest_change_ms : oldest;
     // Rule "pushed_reason": in the common delta, a join that this peer has may cancel with its
     // leave.
-    if (a < p.pushed && p.pushed < b && push_early(p, a, oldest)) continue;
+    if (a < p.pushed && p.pushed < b && push_early(p, a, oldest_of_rest)) continue;
     if (p.up() && !cut.frames.empty() && p.flow.fits(cut.bytes, ctx_.peer_window)) {
       p.flow.sent(b, cut.bytes, asks);
       if (cut.has_parts) p.sync.doubtful = b;
@@ -169,6 +226,7 @@ bool sender::flush(bool tick) {
   }
   for (auto& bytes : cut.frames)
     for (auto to : deltas_to) ctx_.box.send(to, frame_kind::heartbeat, bytes);
+  open_window();
   if (bare_to.empty()) return true;
   // Peers that are behind, down or unknown get the clocks only, and will pull.
   const auto bare = outbox::pack(heartbeat());
@@ -220,6 +278,7 @@ void sender::start_over() {
   flushed_ = 0;
   oldest_change_ms_ = 0; // restored presences did not change now
   flushed_sum_ = 0;
+  paced_.reset();
   if (!flush(true)) announce();
 }
 

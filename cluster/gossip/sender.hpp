@@ -2,6 +2,10 @@
 //
 // No other part decides when changes leave. They leave at once while all peers have credit, and
 // otherwise once per flush window. A dispatch or a sync *pushes* them before the window ends.
+//
+// A window that has opened for lack of credit is *paced*: peers that have credit, or get it back,
+// are sent the changes at the rate of `max_frames_per_second`. A frame for each change would only
+// use up their credit again.
 #pragma once
 
 #include "cluster/gossip/drain_table.hpp"
@@ -21,7 +25,7 @@ public:
   /// Call it after `note_changes` if the presence is one of the previous incarnation.
   void note_restored();
   void on(const op_push&);
-  void on(const timer_due&) { flush(false); }
+  void on(const timer_due&);
   void flush_unsent();
   void on_tick(bool draining);
   /// `ours` is the prefix of the peer's copy of our slice, if the frame has it.
@@ -50,9 +54,18 @@ private:
     bool has_parts = false;
   };
 
+  struct paced_window {
+    instant spacing;
+    instant next_at;
+    crdt::clock_value pushed = 0;       ///< The clock of the last paced push since the flush.
+    std::uint64_t oldest_change_ms = 0; ///< Of the changes after `pushed`.
+  };
+
   cut_frames cut_open_delta(crdt::clock_value a, std::uint64_t oldest_ms, bool wants_ack);
   bool needs_ack(const peer&) const;
   void open_window();
+  void pace();
+  void push_paced(paced_window&);
   bool push_early(peer&, crdt::clock_value flushed, std::uint64_t oldest_ms = 0);
   bool flush(bool tick); ///< pushes the open delta; returns false if it is empty
   void announce();       ///< a heartbeat to every link
@@ -68,6 +81,7 @@ private:
 
   /// Changes before it are gathered; the first one after it goes out at once.
   std::optional<instant> window_ends_;
+  std::optional<paced_window> paced_;
   bool flush_now_ = false;  ///< flush at the end of this step
   bool uses_credit_ = true; ///< Otherwise the window has its full length anyway.
 

@@ -33,6 +33,52 @@ TEST_CASE("flush: a burst is batched once it has used the credit") {
   CHECK(w.load(200, 10ms, 10ms) <= credit);
 }
 
+TEST_CASE("flush: the rest of a burst leaves when the credit returns") {
+  const int peers = GENERATE(1, 2, 3);
+  running_cluster w{sim::settings::calm(peers + 1)};
+  w.weather = {.delay = 1ms, .exact = true};
+  for (int burst = 0; burst < 3; ++burst, w.pass(100ms)) {
+    const auto before = w.heartbeats();
+    std::string last;
+    for (int i = 0; i < 100; ++i) last = w.join(0);
+    w.pass(5ms);
+    for (int peer = 1; peer <= peers; ++peer) CHECK(w.sees(peer, "t", last));
+    CHECK((w.heartbeats() - before) / static_cast<unsigned>(peers) <= credit + 3);
+  }
+}
+
+TEST_CASE("flush: 20,000 changes per second share frames without waiting for the window") {
+  running_cluster w{sim::settings::calm(2)};
+  w.weather = {.delay = 1ms, .exact = true};
+  CHECK(w.load(20, 1ms, 200ms) <= 4000 / 8);
+  CHECK(w.machine(1).stats().longest_lag_ms <= 4);
+}
+
+TEST_CASE("flush: a paused peer gets batches, and does not delay the others") {
+  const int peers = GENERATE(2, 3);
+  const auto step = GENERATE(1ms, 7ms);
+  running_cluster w{sim::settings::calm(peers + 1)};
+  w.weather = {.delay = 1ms, .exact = true};
+  const auto frames_in = [&](int node, frame_kind kind) {
+    return w.machine(node).stats().frames_in[static_cast<std::size_t>(kind)];
+  };
+  const auto heartbeats = frames_in(1, frame_kind::heartbeat);
+  const auto pulls = frames_in(0, frame_kind::pull);
+  w.pause(1, 500ms);
+  for (const auto end = w.now() + 500ms; w.now() < end; w.pass(step)) w.join(0);
+  w.pass(2 * max_lag);
+  CHECK(w.agreed());
+  CHECK(w.machine(2).stats().longest_lag_ms <= 6);
+  CHECK(frames_in(1, frame_kind::heartbeat) - heartbeats <= credit + 25);
+  CHECK(frames_in(0, frame_kind::pull) == pulls);
+}
+
+TEST_CASE("flush: max_frames_per_second also applies beside a paused peer") {
+  running_cluster w{sim::settings::calm(GENERATE(6, 11))};
+  w.pause(1, 1s);
+  CHECK(w.load(1, 1ms, 1s) <= 1030);
+}
+
 TEST_CASE("flush: beyond a few peers, max_frames_per_second applies") {
   running_cluster w{sim::settings::calm(11)};
   CHECK(w.load(1, 1ms, 1ms) == 10); // The second change after a quiet time does not wait.
