@@ -9,6 +9,7 @@
 #include <fmt/format.h>
 #include <fmt/ranges.h>
 
+#include <algorithm>
 #include <chrono>
 #include <iostream>
 #include <iterator>
@@ -92,19 +93,17 @@ public:
     }
   }
 
-  delays measure(std::size_t rate, std::size_t joins) {
-    const nanoseconds half_gap{500'000'000 / rate};
+  /// Requires that `joins` is a multiple of `burst`.
+  delays measure(std::size_t rate, std::size_t joins, std::size_t burst = 1) {
+    const nanoseconds half_gap{500'000'000 * burst / rate};
     const auto start = steady_clock::now();
     auto due = start;
-    for (std::size_t i = 0; i < joins; ++i) {
-      const auto topic = fmt::format("room:{}", i % 64);
-      const auto key = fmt::format("user:{}", ++keys_);
+    for (std::size_t i = 0; i < joins; i += burst) {
       std::this_thread::sleep_until(due += half_gap);
-      // A sender that waited for each reply could not reach the higher rates.
-      compat::anon_send(tracker_.shard_for(topic),
-                        track_msg{owner_->address(), topic, key, {{"sent", timestamp()}}});
+      for (auto n = i; n < i + burst; ++n) join(fmt::format("room:{}", n % 64));
       std::this_thread::sleep_until(due += half_gap);
-      compat::anon_send(sinks_[i % sinks_.size()], timestamp());
+      for (auto n = i; n < i + burst; ++n)
+        compat::anon_send(sinks_[n % sinks_.size()], timestamp());
     }
     const std::chrono::duration<double> elapsed = steady_clock::now() - start;
     auto result = collect(joins);
@@ -113,6 +112,13 @@ public:
   }
 
 private:
+  /// A sender that waited for each reply could not reach the higher rates.
+  void join(const std::string& topic) {
+    const auto key = fmt::format("user:{}", ++keys_);
+    compat::anon_send(tracker_.shard_for(topic),
+                      track_msg{owner_->address(), topic, key, {{"sent", timestamp()}}});
+  }
+
   delays collect(std::size_t joins) {
     delays result;
     const auto deadline = steady_clock::now() + std::chrono::seconds{60};
@@ -162,7 +168,13 @@ void add_delay_rows(const std::string& name, const delay_cluster::delays& measur
 } // namespace
 
 void delay_over_rate(const sizes& n, results& out) {
-  for (const auto& [nodes, shards] : {std::pair{2U, 1U}, {2U, 8U}, {4U, 1U}}) {
+  const auto scaled = [&n](std::size_t count) {
+    return std::max<std::size_t>(1, count * static_cast<std::size_t>(n.delay_percent) / 100);
+  };
+  for (const auto& [nodes, shards] :
+       {std::pair{2U, 1U}, {2U, 8U}, {4U, 1U}, {10U, 1U}, {20U, 1U}}) {
+    const auto name = fmt::format("delay_{}n{}s_", nodes, shards);
+    const bool is_large = nodes > 4; // Its shards collect changes, so it has no target.
     const bool is_smallest = nodes == 2 && shards == 1;
     delay_cluster processes{nodes, shards};
     processes.measure(500, 200); // This warms up the caches and the allocator.
@@ -172,11 +184,15 @@ void delay_over_rate(const sizes& n, results& out) {
                              {5000, 10'000, 5},
                              {20'000, 40'000, 0}}) {
       if (load.max_ratio == 0 && !is_smallest) continue;
-      const auto joins = load.joins * static_cast<std::size_t>(n.delay_percent) / 100;
-      add_delay_rows(fmt::format("delay_{}n{}s_{}", nodes, shards, load.rate),
-                     processes.measure(load.rate, joins), load.max_ratio * (is_smallest ? 1 : 2),
+      if (is_large && load.rate != 50 && load.rate != 500) continue;
+      const auto max_ratio = load.max_ratio * (is_smallest ? 1 : 2);
+      add_delay_rows(name + std::to_string(load.rate),
+                     processes.measure(load.rate, scaled(load.joins)), is_large ? 0 : max_ratio,
                      out);
     }
+    constexpr std::size_t burst = 100;
+    add_delay_rows(name + "bursts", processes.measure(10 * burst, scaled(40) * burst, burst), 0,
+                   out);
   }
 }
 
