@@ -12,7 +12,7 @@ namespace rollcall::cluster {
 
 enum class due : std::uint8_t {
   flush,   ///< The end of the flush window, if changes wait for it.
-  pace,    ///< The next paced frame within that window.
+  spaced,  ///< The next spaced frame within that window.
   grace,   ///< The earliest deadline of a lost link.
   lease,   ///< The earliest end of a lease.
   sync,    ///< The next retry or timeout. It is set while a sync is open.

@@ -107,6 +107,7 @@ struct op_await_drained {};
 struct tick {
   std::uint64_t wall_us = 0;
 };
+struct op_flush {};  ///< Sends all peers the changes that wait.
 struct timer_due {}; ///< at actions::wake_at; sent earlier, it flushes at once
 struct proceed {};   ///< after a step whose actions::more is set
 struct frame_in {
@@ -158,7 +159,7 @@ using event =
     std::variant<op_track, op_track_many, op_update, op_restore, op_untrack, op_untrack_all,
                  op_actors_gone, op_drain, tick, timer_due, proceed, frame_in, link_up, link_down,
                  flip_a_bit, say_bye, link_receiving, op_sync, op_push, op_await_drained,
-                 op_release_leaves, op_restart, op_claim>;
+                 op_release_leaves, op_restart, op_claim, op_flush>;
 
 // -- actions: what the shell carries out, in this order -----------------------
 /// Joins and leaves of one slice in one step: one `handle_diff`. The handles are valid

@@ -39,41 +39,42 @@ void sender::note_changes() {
 void sender::note_restored() {
   restored_ = true;
   // A restored life is announced as a whole: its first presence does not flush at once.
-  paced_.reset();
+  spaced_.reset();
   if (std::exchange(flush_now_, false))
     ctx_.deadlines.set(due::flush, ctx_.now + ctx_.opt.flush_interval);
 }
 
 void sender::finish_step() {
   if (has_unsent() && oldest_change_ms_ == 0) oldest_change_ms_ = ctx_.wall_ms();
-  if (paced_ && paced_->oldest_change_ms == 0 && has_unsent() && paced_->pushed != ctx_.st.clock())
-    paced_->oldest_change_ms = ctx_.wall_ms();
+  if (spaced_ && spaced_->oldest_change_ms == 0 && has_unsent()
+      && spaced_->pushed != ctx_.st.clock())
+    spaced_->oldest_change_ms = ctx_.wall_ms();
   if (flush_now_ || ctx_.deadlines.is_due(due::flush, ctx_.now)) flush(false);
-  pace();
+  serve_spaced();
 }
 
 void sender::on(const timer_due&) {
-  if (!ctx_.deadlines.is_due(due::pace, ctx_.now)) flush(false);
+  if (!ctx_.deadlines.is_due(due::spaced, ctx_.now)) flush(false);
 }
 
 /// Serves the peers that have credit, or sets the time for that.
-void sender::pace() {
-  ctx_.deadlines.clear(due::pace);
-  if (!paced_ || !has_unsent()) return;
+void sender::serve_spaced() {
+  ctx_.deadlines.clear(due::spaced);
+  if (!spaced_ || !has_unsent()) return;
   const auto clock = ctx_.st.clock();
-  const auto at = std::max(ctx_.now, paced_->next_at);
-  if (at + paced_->spacing > window_ends_) return; // The next frame is that of the flush.
+  const auto at = std::max(ctx_.now, spaced_->next_at);
+  if (at + spaced_->spacing > window_ends_) return; // The next frame is that of the flush.
   if (!any_peer(ctx_.peers, [&](const peer& p) { return has_credit(p) && p.pushed < clock; }))
     return;
   if (at > ctx_.now)
-    ctx_.deadlines.set(due::pace, at);
+    ctx_.deadlines.set(due::spaced, at);
   else if (any_peer(ctx_.peers, lacks_credit))
-    push_paced(*paced_);
+    push_spaced(*spaced_);
   else
     flush(false);
 }
 
-void sender::push_paced(paced_window& window) {
+void sender::push_spaced(spaced_window& window) {
   for (auto& [name, p] : ctx_.peers.in_order()) {
     const auto oldest = p.pushed >= window.pushed ? window.oldest_change_ms : oldest_change_ms_;
     // Changes that fill more than a frame are a batch for the peers without credit, too.
@@ -145,13 +146,13 @@ void sender::open_window() {
   uses_credit_ = least < full && peers != 0 && options.flush_interval <= defaults.flush_interval
                  && options.max_frames_per_second >= defaults.max_frames_per_second;
   const bool is_behind = uses_credit_ && any_peer(ctx_.peers, lacks_credit);
-  if (is_behind || (uses_credit_ && paced_ && ctx_.now < window_ends_)) {
+  if (is_behind || (uses_credit_ && spaced_ && ctx_.now < window_ends_)) {
     if (is_behind) window_ends_ = ctx_.now + full;
     const auto gap = std::max(spacing, instant{1});
-    paced_ = paced_window{gap, ctx_.now + gap};
+    spaced_ = spaced_window{gap, ctx_.now + gap};
     return;
   }
-  paced_.reset();
+  spaced_.reset();
   // The spacing is an average, so that a few changes after a quiet time do not wait.
   const auto begins =
       std::clamp(window_ends_.value_or(instant::min()), ctx_.now - full + least, ctx_.now);
@@ -191,7 +192,7 @@ bool sender::flush(bool tick) {
   flushed_ = b;
   const auto oldest = std::exchange(oldest_change_ms_, 0);
   flushed_sum_ = ctx_.st.audit_sum(ctx_.st.self());
-  const auto paced = paced_.value_or(paced_window{});
+  const auto spaced = spaced_.value_or(spaced_window{});
   const bool asks = any_peer(ctx_.peers, [this](const peer& p) { return needs_ack(p); });
   changed_ = true; // rule "echo": see the tick
   silent_ = 0;
@@ -202,12 +203,12 @@ bool sender::flush(bool tick) {
   std::vector<std::string_view> deltas_to, bare_to;
   for (auto& [name, p] : ctx_.peers.in_order()) {
     if (!p.link.up) continue;
-    const bool was_paced = a < paced.pushed && paced.pushed <= p.pushed;
-    if (was_paced && p.pushed == b) {
+    const bool was_spaced = a < spaced.pushed && spaced.pushed <= p.pushed;
+    if (was_spaced && p.pushed == b) {
       bare_to.push_back(name);
       continue;
     }
-    const auto oldest_of_rest = was_paced ? paced.oldest_change_ms : oldest;
+    const auto oldest_of_rest = was_spaced ? spaced.oldest_change_ms : oldest;
     // Rule "pushed_reason": in the common delta, a join that this peer has may cancel with its
     // leave.
     if (a < p.pushed && p.pushed < b && push_early(p, a, oldest_of_rest)) continue;
@@ -278,7 +279,7 @@ void sender::start_over() {
   flushed_ = 0;
   oldest_change_ms_ = 0; // restored presences did not change now
   flushed_sum_ = 0;
-  paced_.reset();
+  spaced_.reset();
   if (!flush(true)) announce();
 }
 

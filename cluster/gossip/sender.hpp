@@ -3,7 +3,7 @@
 // No other part decides when changes leave. They leave at once while all peers have credit, and
 // otherwise once per flush window. A dispatch or a sync *pushes* them before the window ends.
 //
-// A window that has opened for lack of credit is *paced*: peers that have credit, or get it back,
+// A window that has opened for lack of credit is *spaced*: peers that have credit, or get it back,
 // are sent the changes at the rate of `max_frames_per_second`. A frame for each change would only
 // use up their credit again.
 #pragma once
@@ -54,18 +54,18 @@ private:
     bool has_parts = false;
   };
 
-  struct paced_window {
+  struct spaced_window {
     instant spacing;
     instant next_at;
-    crdt::clock_value pushed = 0;       ///< The clock of the last paced push since the flush.
+    crdt::clock_value pushed = 0;       ///< The clock of the last spaced push since the flush.
     std::uint64_t oldest_change_ms = 0; ///< Of the changes after `pushed`.
   };
 
   cut_frames cut_open_delta(crdt::clock_value a, std::uint64_t oldest_ms, bool wants_ack);
   bool needs_ack(const peer&) const;
   void open_window();
-  void pace();
-  void push_paced(paced_window&);
+  void serve_spaced();
+  void push_spaced(spaced_window&);
   bool push_early(peer&, crdt::clock_value flushed, std::uint64_t oldest_ms = 0);
   bool flush(bool tick); ///< pushes the open delta; returns false if it is empty
   void announce();       ///< a heartbeat to every link
@@ -81,7 +81,7 @@ private:
 
   /// Changes before it are gathered; the first one after it goes out at once.
   std::optional<instant> window_ends_;
-  std::optional<paced_window> paced_;
+  std::optional<spaced_window> spaced_;
   bool flush_now_ = false;  ///< flush at the end of this step
   bool uses_credit_ = true; ///< Otherwise the window has its full length anyway.
 

@@ -1,6 +1,7 @@
 // When changes leave.
 #include "test/catch.hpp"
 #include "test/cluster/gossip/running_cluster.hpp"
+#include "test/system/regression/pair.hpp"
 
 using namespace rollcall;
 using namespace rollcall::cluster;
@@ -77,6 +78,21 @@ TEST_CASE("flush: max_frames_per_second also applies beside a paused peer") {
   running_cluster w{sim::settings::calm(GENERATE(6, 11))};
   w.pause(1, 1s);
   CHECK(w.load(1, 1ms, 1s) <= 1030);
+}
+
+TEST_CASE("flush: op_flush also reaches a peer that the timer leaves waiting") {
+  regression::net n;
+  for (const auto* name : {"a", "b", "c"}) n.start(name, {1, 1});
+  n.link();
+  n.run_for(5s);
+  for (std::size_t i = 0; i <= credit; ++i) n.track("a", std::to_string(i));
+  for (const auto& sent : n.take("a", "b")) n.pass(sent);
+  for (const auto& ack : n.take("b", "a")) n.pass(ack);
+  n.now += 2ms;
+  const bool flushes = GENERATE(false, true);
+  n.give("a", flushes ? event{op_flush{}} : event{timer_due{}});
+  CHECK(n.take("a", "b").size() == 1);
+  CHECK(n.take("a", "c").size() == credit + (flushes ? 1 : 0));
 }
 
 TEST_CASE("flush: beyond a few peers, max_frames_per_second applies") {
