@@ -26,6 +26,7 @@ bool any_peer(peer_map& peers, Predicate matches) {
 // -- when changes leave -------------------------------------------------------
 
 void sender::note_changes() {
+  if (spaced_) ++spaced_->operations;
   if (ctx_.deadlines.at(due::flush)) return;
   // The flush window opens after a change: the first change after a quiet window goes
   // out at once, and later ones within the window are gathered. Without peers there is nothing to
@@ -147,8 +148,10 @@ void sender::open_window() {
                  && options.max_frames_per_second >= defaults.max_frames_per_second;
   const bool is_behind = uses_credit_ && any_peer(ctx_.peers, lacks_credit);
   if (is_behind || (uses_credit_ && spaced_ && ctx_.now < window_ends_)) {
-    if (is_behind) window_ends_ = ctx_.now + full;
     const auto gap = std::max(spacing, instant{1});
+    // At this rate, single frames would need an acknowledgement every millisecond.
+    const auto flood = credit / 2 * static_cast<std::size_t>(gap.count());
+    if (is_behind || (spaced_ && spaced_->operations >= flood)) window_ends_ = ctx_.now + full;
     spaced_ = spaced_window{gap, ctx_.now + gap};
     return;
   }

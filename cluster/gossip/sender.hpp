@@ -59,6 +59,7 @@ private:
     instant next_at;
     crdt::clock_value pushed = 0;       ///< The clock of the last spaced push since the flush.
     std::uint64_t oldest_change_ms = 0; ///< Of the changes after `pushed`.
+    std::size_t operations = 0;         ///< Since the last frame.
   };
 
   cut_frames cut_open_delta(crdt::clock_value a, std::uint64_t oldest_ms, bool wants_ack);

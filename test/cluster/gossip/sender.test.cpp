@@ -51,8 +51,10 @@ TEST_CASE("flush: the rest of a burst leaves when the credit returns") {
 TEST_CASE("flush: 20,000 changes per second share frames without waiting for the window") {
   running_cluster w{sim::settings::calm(2)};
   w.weather = {.delay = 1ms, .exact = true};
-  CHECK(w.load(20, 1ms, 200ms) <= 4000 / 8);
+  CHECK(w.load(20, 1ms, 200ms) <= credit + 200);
   CHECK(w.machine(1).stats().longest_lag_ms <= 4);
+  w.load(5, 1ms, 2 * max_lag);
+  CHECK(w.load(5, 1ms, 20ms) >= 100); // At a lower rate, each change leaves at once again.
 }
 
 TEST_CASE("flush: a paused peer gets batches, and does not delay the others") {
