@@ -9,7 +9,6 @@
 #include "rollcall/options.hpp"
 
 #include <algorithm>
-#include <span>
 #include <utility>
 
 namespace rollcall::gateway {
@@ -39,27 +38,6 @@ std::string close_text(std::string_view topic, std::string_view join_ref) {
 /// Reads an optional member; nothing if it has another type.
 const json::value* member(const json::object& from, std::string_view name) {
   return from.if_contains({name.data(), name.size()});
-}
-
-/// Returns an object with the members of both, which are objects in JSON text.
-std::string with_members(std::string object, std::string_view more) {
-  if (more.size() <= 2) return object;
-  object.pop_back();
-  if (object.size() > 1) object += ',';
-  return object.append(more.substr(1));
-}
-
-/// Returns an answer as JSON text, without the members that the reply of the gateway has itself.
-std::string without(std::span<const std::string_view> own, meta_view answer) {
-  std::string out = "{";
-  for (const auto [name, value] : answer) {
-    if (std::find(own.begin(), own.end(), name) != own.end()) continue;
-    if (out.size() > 1) out += ',';
-    append_json_string(out, name);
-    out += ':';
-    append_json(out, value);
-  }
-  return out + "}";
 }
 
 /// Returns true if a broadcast of realtime-js asks to be stored.
@@ -92,7 +70,8 @@ std::string client::guest_key_for(const grant& rights) const {
 
 access_request client::wanted(access_to what, std::string_view topic, const channel* in,
                               std::string_view key) const noexcept {
-  return {what, topic, key, false, way_in::socket, guest_key_, in != nullptr && in->admitted};
+  return {what, topic, key, false, way_in::socket, guest_key_,
+          in != nullptr && in->admission.grants_all()};
 }
 
 access_request client::wanted(const join_request& x, std::string_view topic,
@@ -260,7 +239,6 @@ void client::join(frame& f, instant now, actions& out) {
   }
   if (fresh.wrong == part::payload) return wrong(fresh.error, fresh.message);
   channel x;
-  x.join_payload = fresh.payload;
   x.id = next_id_++;
   x.joined_at = now;
   x.join_ref = f.join_ref;
@@ -272,7 +250,7 @@ void client::join(frame& f, instant now, actions& out) {
   if (setup_.is_removed && setup_.is_removed(f.topic, grant_.subject.value_or(fresh.key)))
     return close_for_good(at, departure::removed, out);
   if (!setup_.asks_joins) return admit(at, fresh, now, out);
-  at->second.waiting = std::make_unique<join_request>(std::move(fresh));
+  at->second.admission.hold(std::move(fresh));
   ask_joins(f.topic, at->second, out);
 }
 
@@ -314,7 +292,7 @@ void client::admit(channel_map::iterator which, join_request& fresh, instant now
     x.to_sender = fresh.realtime->to_sender;
     response = fresh.realtime->response;
   }
-  response = with_members(std::move(response), std::exchange(x.response, {}));
+  response = x.admission.complete_reply(std::move(response));
   out.push_back(send_text{encode_reply(x.join_ref, x.track_ref, topic, true, response)});
   if (x.listens)
     out.push_back(start_listening{x.id, topic, x.join_ref, fresh.realtime.has_value(),
@@ -328,7 +306,8 @@ void client::admit(channel_map::iterator which, join_request& fresh, instant now
 
 void client::ask(const std::string& topic, const channel& x, std::uint64_t number, std::string event,
                  meta payload, actions& out) const {
-  const auto& key = x.waiting ? x.waiting->key : x.key.empty() ? x.later_key : x.key;
+  const auto* held = x.admission.held_join();
+  const auto& key = held ? held->key : x.key.empty() ? x.later_key : x.key;
   const auto where = wanted(access_to::read, topic, number == 0 ? nullptr : &x);
   out.push_back(ask_application{x.id, number,
                                 {topic, std::move(event), std::move(payload), key, grant_.claims},
@@ -336,8 +315,7 @@ void client::ask(const std::string& topic, const channel& x, std::uint64_t numbe
 }
 
 void client::ask_joins(const std::string& topic, channel& x, actions& out) const {
-  x.asked = x.asked == review::none ? review::current : review::outdated;
-  if (x.asked == review::current) ask(topic, x, 0, {}, x.join_payload, out);
+  ask(topic, x, 0, {}, x.admission.payload(), out);
 }
 
 actions client::answered(channel_id id, std::uint64_t number, const answer::outcome& how,
@@ -346,60 +324,42 @@ actions client::answered(channel_id id, std::uint64_t number, const answer::outc
   actions out;
   const auto at = std::find_if(channels_.begin(), channels_.end(),
                                [&](const auto& one) { return one.second.id == id; });
-  if (at == channels_.end() || at->second.asked == review::none) return out;
-  auto& [topic, x] = *at;
-  const bool outdated = std::exchange(x.asked, review::none) == review::outdated;
-  if (!x.waiting && !on_later_verdict(at, how, by, outdated, out)) return out;
-  if (outdated)
-    ask_joins(topic, x, out);
-  else if (x.waiting)
-    on_first_verdict(at, how, now, out);
+  if (at != channels_.end())
+    carry_out(at->second.admission.on_answer(at->first, how, by), at, how, now, out);
   return out;
 }
 
-// An outdated refusal counts, too. Otherwise a client could stay by changing its token all the time.
-bool client::on_later_verdict(channel_map::iterator at, const answer::outcome& how, decider by,
-                              bool outdated, actions& out) {
-  using kind = answer::outcome::kind;
+void client::carry_out(channel_admission::verdict what, channel_map::iterator at,
+                       const answer::outcome& how, instant now, actions& out) {
+  using verdict = channel_admission::verdict;
   auto& [topic, x] = *at;
-  if (how.what == kind::refused) {
-    out.push_back(refused{refused::what::unauthorized});
-    if (outdated || by == decider::gateway)
-      fail(at, how.reason, how.message, departure::failed, out);
-    else
-      close_for_good(at, departure::lost_permission, out);
-    return false;
-  }
-  x.admitted = how.what == kind::ok && !is_reserved_topic(topic);
-  x.sender.clear();
-  if (!check_permissions(at, out)) return false;
-  if (!outdated) listen_if_allowed(topic, x, out);
-  return true;
-}
-
-void client::on_first_verdict(channel_map::iterator at, const answer::outcome& how, instant now,
-                              actions& out) {
-  using kind = answer::outcome::kind;
-  auto& [topic, x] = *at;
-  const auto fresh = std::exchange(x.waiting, nullptr);
-  if (how.what == kind::refused || !how.response.valid()) {
-    const auto why = how.what == kind::refused ? reason(how.reason, how.message)
-                                               : reason(to_string(how.response.why()));
+  switch (what) {
+  case verdict::none:
+    return;
+  case verdict::ask_again:
+    return ask_joins(topic, x, out);
+  case verdict::reject_join: {
+    const auto why = how.what == answer::outcome::kind::refused
+                         ? reason(how.reason, how.message)
+                         : reason(to_string(how.response.why()));
     out.push_back(refused{refused::what::unauthorized});
     out.push_back(send_text{encode_reply(x.join_ref, x.track_ref, topic, false, why)});
     return drop(at, out);
   }
-  if (how.what == kind::ok) {
-    x.admitted = !is_reserved_topic(topic);
-    static constexpr std::string_view tracked[] = {"key", "ref"}, realtime[] = {"postgres_changes"};
-    std::span<const std::string_view> own;
-    if (fresh->realtime)
-      own = realtime;
-    else if (!fresh->key.empty())
-      own = tracked;
-    x.response = without(own, how.response.view());
+  case verdict::admit:
+    return admit(at, *x.admission.take_join(), now, out);
+  case verdict::keep:
+  case verdict::keep_and_ask:
+    x.sender.clear();
+    if (!check_permissions(at, out)) return;
+    return what == verdict::keep ? listen_if_allowed(topic, x, out) : ask_joins(topic, x, out);
+  case verdict::rejoin:
+    out.push_back(refused{refused::what::unauthorized});
+    return fail(at, how.reason, how.message, departure::failed, out);
+  case verdict::expel:
+    out.push_back(refused{refused::what::unauthorized});
+    return close_for_good(at, departure::lost_permission, out);
   }
-  admit(at, *fresh, now, out);
 }
 
 // -- tokens
@@ -434,12 +394,13 @@ std::string client::take_grant(grant fresh, bool may_switch, actions& out) {
     const auto at = next++;
     auto& [topic, x] = *at;
     x.sender.clear();
-    if (!x.waiting && !check_permissions(at, out)) continue;
+    const auto* held = x.admission.held_join();
+    if (!held && !check_permissions(at, out)) continue;
     const auto use = [&](const std::string& key) {
       return decide(grant_, wanted(access_to::use_key, at->first, &at->second, key));
     };
-    const bool keeps_key = x.waiting
-                               ? static_cast<bool>(use(x.waiting->key))
+    const bool keeps_key = held
+                               ? static_cast<bool>(use(held->key))
                                : use(x.key) && ((x.default_key && !tracks_.contains(topic)) || use(x.later_key));
     if (other_user || (may_switch && !keeps_key)) {
       fail(at, "user_changed", "the token is for another user: join again", departure::other_user,
@@ -450,7 +411,7 @@ std::string client::take_grant(grant fresh, bool may_switch, actions& out) {
       x.later_key = as.key;
       x.anonymous = as.role == caller_role::guest;
     }
-    if (asks_again) ask_joins(topic, x, out);
+    if (asks_again && x.admission.on_new_claims()) ask_joins(topic, x, out);
     if (!setup_.asks_joins) listen_if_allowed(topic, x, out);
   }
   return {};
@@ -593,7 +554,7 @@ actions client::tracked(channel_id id, const tracker_answer& answer, instant now
     std::string response = R"({"key":)";
     append_json_string(response, x.key);
     response.append(R"(,"ref":")").append(answer.ref).append("\"}");
-    response = with_members(std::move(response), std::exchange(x.response, {}));
+    response = x.admission.complete_reply(std::move(response));
     x.state = phase::joined;
     out.push_back(send_text{encode_reply(x.join_ref, x.track_ref, topic, true, response)});
     if (x.listens) out.push_back(start_listening{x.id, topic, x.join_ref});
@@ -765,8 +726,9 @@ bool client::uses(std::string_view key) const {
 }
 
 bool client::uses(const channel& x, std::string_view key) const {
+  const auto* held = x.admission.held_join();
   return grant_.subject == key || guest_key_ == key || x.key == key || x.later_key == key
-         || (x.waiting && x.waiting->key == key);
+         || (held && held->key == key);
 }
 
 void client::collect_keys(std::vector<std::string>& keys) const {
@@ -778,7 +740,7 @@ void client::collect_keys(std::vector<std::string>& keys) const {
   for (const auto& [topic, x] : channels_) {
     add(x.key);
     add(x.later_key);
-    if (x.waiting) add(x.waiting->key);
+    if (const auto* held = x.admission.held_join()) add(held->key);
   }
 }
 

@@ -12,6 +12,7 @@
 #include "gateway/basics/token_bucket.hpp"
 #include "gateway/basics/tracker_answer.hpp"
 #include "gateway/channels/actions.hpp"
+#include "gateway/channels/channel_admission.hpp"
 #include "gateway/channels/client_setup.hpp"
 #include "gateway/channels/frame.hpp"
 #include "gateway/channels/join_request.hpp"
@@ -117,8 +118,6 @@ private:
     joined,
     tracking, ///< joined, and the track of an event is pending
   };
-  /// Whether `joins` is deciding on a channel, and if so, with the claims that are in force.
-  enum class review : std::uint8_t { none, current, outdated };
   struct channel {
     channel_id id = 0;
     instant joined_at{};
@@ -126,13 +125,10 @@ private:
     std::string track_ref;   ///< for the reply when the tracker has answered; empty in a retry
     std::string key;         ///< of the presence; empty: not tracked
     std::string later_key;   ///< realtime-js: of the presence that an event begins
-    std::string response;    ///< of the application to the join: JSON text
     std::string sender;      ///< of its events: JSON text; empty until the first one
-    meta join_payload;       ///< for `joins`
-    bool admitted = false;   ///< by the application, with all rights
+    channel_admission admission;
     dialect speaks = dialect::phoenix;
     phase state = phase::joining;
-    review asked = review::none;
     bool listens = false;
     bool has_tracked = false; ///< realtime-js: its first track counts as part of its join
     bool default_key = false; ///< the client has not chosen the key
@@ -140,7 +136,6 @@ private:
     token_bucket events{1};   ///< the rate of its events and pages
     sender_usage usage;
     bool to_sender = false;            ///< its events come back
-    std::unique_ptr<join_request> waiting; ///< for the decision of the application
     std::vector<frame> early;          ///< messages that wait for the answer to the join
     std::optional<delayed_update> update; ///< the newest one beyond the rate
   };
@@ -173,12 +168,9 @@ private:
   bool allows(const std::string& topic, const channel&, access_to) const noexcept;
   void ask(const std::string& topic, const channel&, std::uint64_t number, std::string event,
            meta payload, actions&) const;
-  /// Asks `joins`, now or after its pending answer.
   void ask_joins(const std::string& topic, channel&, actions&) const;
-  void on_first_verdict(channel_map::iterator, const answer::outcome&, instant now, actions&);
-  /// Returns false if the channel has ended.
-  bool on_later_verdict(channel_map::iterator, const answer::outcome&, decider, bool outdated,
-                        actions&);
+  void carry_out(channel_admission::verdict, channel_map::iterator, const answer::outcome&,
+                 instant now, actions&);
   /// Closes the channel if it lacks a permission that it uses. Returns false then.
   bool check_permissions(channel_map::iterator, actions&);
   void listen_if_allowed(const std::string& topic, channel&, actions&) const;
