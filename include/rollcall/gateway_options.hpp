@@ -9,7 +9,7 @@
 //     };
 //
 // All handlers run in the gateway's thread, so they must not block. They may answer later, from any
-// thread. If a handler throws, its request is rejected and `warned` is told.
+// thread. If a handler throws, its request fails and `warned` is told.
 //
 // The standard library only.
 #pragma once
@@ -102,7 +102,7 @@ struct request {
 };
 
 /// Answers one request, at once or later. Clients get the answers to their events in order. The
-/// first answer counts; without any, the request is refused after `answer_timeout`, or when the
+/// first answer counts; without any, the request fails after `answer_timeout`, or when the
 /// last copy of this object is destroyed. Thread-safety: any thread.
 class answer {
 public:
@@ -122,12 +122,25 @@ public:
         tell_(std::move(tell)),
         rights_(rights),
         by_http_(http) {}
+  /// `subject` is for `user`, and `renewal` for `is_renewal`.
+  answer(std::function<void(outcome)> to, sender tell, unsigned rights, bool http,
+         std::string subject, bool renewal)
+      : answer(std::move(to), std::move(tell), rights, http) {
+    state_->user = std::move(subject);
+    state_->is_renewal = renewal;
+  }
 
   /// Returns true if the client has that right in the topic of the request, so that `pass` would
   /// allow its use. For an event on a socket, this includes the rights from an `ok` to the join.
   bool allows(right what) const noexcept { return (rights_ & static_cast<unsigned>(what)) != 0; }
   /// Returns true for a request of the HTTP API, and false for WebSockets and long polls.
   bool by_http() const noexcept { return by_http_; }
+  /// Returns the verified subject of the client, even if it only listens; empty if it has none.
+  /// Base a ban on this, and not on `request::key`.
+  const std::string& user() const noexcept { return state_->user; }
+  /// Returns true if `joins` is asked about a channel or lease that was already admitted for this
+  /// `user`. Skip seats and tickets then, but not bans or roles. Always false without a user.
+  bool is_renewal() const noexcept { return state_->is_renewal; }
 
   /// A join: the client is let in, with all rights in this topic. An event: it was carried out, and
   /// goes to nobody else. The client gets the response. By HTTP it gets neither rights nor
@@ -138,6 +151,13 @@ public:
   /// The client gets `{"reason","message"}`.
   void refuse(std::string reason, std::string message = {}) const {
     state_->give({outcome::kind::refused, {}, std::move(reason), std::move(message)});
+  }
+  /// The handler cannot decide now, for example because its database is down. This grants nothing,
+  /// and the client gets the reason "unavailable". HTTP responds with 503, and a channel rejoins.
+  void fail() const {
+    // Only the response tells this outcome from a refusal, which never has one.
+    state_->give({outcome::kind::refused, rollcall::meta{{"failed", true}}, "unavailable",
+                  "the application could not decide: try again"});
   }
   /// Sends an event to all in the topic of the request, on all gateways, as `server::broadcast`
   /// does. Any number of times, before and after the answer. A gateway that stops waits only for
@@ -160,6 +180,8 @@ private:
     }
     std::function<void(outcome)> to;
     std::atomic<bool> given{false};
+    bool is_renewal = false;
+    std::string user;
   };
   std::shared_ptr<state> state_;
   sender tell_;
@@ -231,7 +253,7 @@ struct gateway_options {
   using handler = std::function<void(const request&, const answer&)>;
   handler joins;  ///< decides who may join what; it is asked again if the claims change
   handler events; ///< gets the events of clients; they go to the others only by `answer::pass`
-  millis answer_timeout{10'000}; ///< after that the request is refused
+  millis answer_timeout{10'000}; ///< after that the request fails
 
   /// Gets keys that browsers are about to see, many at once, and calls `done` with what to add to
   /// each of their metas. Browsers wait for it, at most for `fetch_timeout`, and get a later

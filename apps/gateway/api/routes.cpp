@@ -26,7 +26,7 @@ void renew_http_lease(core& c, const api_request& r, const respond& to) {
   if (!c.access.asks_joins(r.rights)) return renew({});
   c.leases->locate(r.parameters[0], r.body, r.rights, to,
                    [&c, rights = r.rights, renew](const auto& topic, const auto& key) {
-                     c.access.check_topics(rights, {topic}, key, renew);
+                     c.access.check_lease(rights, topic, key, renew);
                    });
 }
 void delete_lease(core& c, const api_request& r, const respond& to) {

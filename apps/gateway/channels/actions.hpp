@@ -51,6 +51,7 @@ struct stop_tracking {
   std::string topic;
   std::string key;
   const char* why = departure::left;
+  bool has_grace = false; ///< The client will rejoin, so the presence stays for `leave_grace`.
 };
 /// Reply by `client::updated`.
 struct update_meta {
@@ -81,16 +82,30 @@ struct close_connection {
 };
 /// The client has shown another token: its rights have another end.
 struct renewed {};
+/// What a handler learns from its `answer`.
+struct asker {
+  unsigned permissions = 0;
+  std::string user{};
+  bool is_renewal = false;
+};
 /// The application decides. Reply by `client::answered`.
 struct ask_application {
   channel_id channel = 0;
   std::uint64_t number = 0; ///< 0: the join of the channel
   request what;
-  unsigned permissions = 0; ///< see `answer::allows`
+  asker who;
   millis timeout{0};
 };
 /// Who has given an outcome. The gateway refuses a request if the application does not decide.
 enum class decider : std::uint8_t { application, gateway };
+/// Returns true for the reasons with which handlers report an outage if they do not use `fail`.
+inline bool suggests_outage(std::string_view reason) noexcept {
+  return reason == "unavailable" || reason == "overloaded" || reason == "timed_out";
+}
+/// For the operator: `joins` has refused a channel that it had admitted.
+struct expelled {
+  std::string reason;
+};
 /// For the counters, and for the operator.
 struct refused {
   enum class what : unsigned char { unauthorized, rate, channels, payload, frame } why;
@@ -99,7 +114,7 @@ struct refused {
 
 using action = std::variant<send_text, start_listening, stop_listening, start_tracking,
                             stop_tracking, update_meta, broadcast, list_page, close_connection,
-                            renewed, ask_application, refused>;
+                            renewed, ask_application, expelled, refused>;
 using actions = std::vector<action>;
 
 } // namespace rollcall::gateway

@@ -42,9 +42,16 @@ bool channel_admission::on_new_claims() noexcept {
   return state_ == state::reviewing;
 }
 
+// A channel only gets to a review if the answer to its last question has admitted it.
+bool channel_admission::on_question(const std::string& user) {
+  const bool is_same = std::exchange(user_, user) == user;
+  return state_ == state::reviewing && is_same && !user.empty();
+}
+
 channel_admission::verdict channel_admission::on_answer(std::string_view topic,
                                                         const answer::outcome& how, decider by) {
   const bool is_refused = how.what == answer::outcome::kind::refused;
+  const bool has_failed = by == decider::gateway || suggests_outage(how.reason);
   switch (state_) {
   case state::admitted:
     break;
@@ -58,12 +65,12 @@ channel_admission::verdict channel_admission::on_answer(std::string_view topic,
     accept(topic, how);
     return verdict::admit;
   case state::reviewing:
-    if (is_refused) return by == decider::gateway ? verdict::rejoin : verdict::expel;
+    if (is_refused) return has_failed ? verdict::retry : verdict::expel;
     accept(topic, how);
     return verdict::keep;
   case state::reviewing_outdated:
     // The refusal counts. Otherwise a client could stay by changing its token all the time.
-    if (is_refused) return verdict::rejoin;
+    if (is_refused) return has_failed ? verdict::retry : verdict::rejoin;
     accept(topic, how);
     state_ = state::reviewing;
     return verdict::keep_and_ask;

@@ -26,7 +26,8 @@ public:
     admit,        ///< The join proceeds with `take_join`.
     keep,         ///< The channel stays if it still has its permissions.
     keep_and_ask, ///< The same, but newer claims need an answer, too.
-    rejoin,       ///< The channel ends, and the client joins again.
+    retry,        ///< Nobody has decided. The client joins again, and its presence has a grace.
+    rejoin,       ///< Earlier claims were refused. The client joins again with the new ones.
     expel,        ///< The channel ends for good.
   };
 
@@ -34,6 +35,8 @@ public:
   void hold(join_request);
   /// Returns true if the caller must ask `joins` now.
   [[nodiscard]] bool on_new_claims() noexcept;
+  /// Notes for whom `joins` is asked now. Returns true if the channel was admitted for that user.
+  [[nodiscard]] bool on_question(const std::string& user);
   [[nodiscard]] verdict on_answer(std::string_view topic, const answer::outcome&, decider);
 
   /// Returns the join that is held back, or null.
@@ -60,6 +63,7 @@ private:
   std::unique_ptr<join_request> join_;
   meta payload_;
   std::string response_; ///< JSON fields, without braces
+  std::string user_;     ///< of the last question
   state state_ = state::admitted;
   bool grants_all_ = false;
 };

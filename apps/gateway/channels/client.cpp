@@ -31,8 +31,9 @@ void unmatched(actions& out, const frame& f) {
   out.push_back(send_text{encode_reply("null", f.ref, f.topic, false, reason("unmatched topic"))});
 }
 
-std::string close_text(std::string_view topic, std::string_view join_ref) {
-  return encode_push(join_ref, join_ref, topic, "phx_close", "{}");
+std::string close_text(std::string_view topic, std::string_view join_ref,
+                       std::string_view payload = "{}") {
+  return encode_push(join_ref, join_ref, topic, "phx_close", payload);
 }
 
 /// Reads an optional member; nothing if it has another type.
@@ -193,10 +194,10 @@ void client::handle(frame& f, channel_map::iterator found, instant now, actions&
   }
 }
 
-void client::drop(channel_map::iterator which, actions& out, const char* why) {
+void client::drop(channel_map::iterator which, actions& out, const char* why, bool has_grace) {
   const auto& [topic, x] = *which;
   if (x.listens && x.state != phase::joining) out.push_back(stop_listening{x.id, topic});
-  if (!x.key.empty()) out.push_back(stop_tracking{topic, x.key, why});
+  if (!x.key.empty()) out.push_back(stop_tracking{topic, x.key, why, has_grace});
   for (const auto& f : x.early) early_bytes_ -= f.bytes;
   for (const auto& f : x.early) unmatched(out, f);
   tracks_.forget(topic);
@@ -304,18 +305,22 @@ void client::admit(channel_map::iterator which, join_request& fresh, instant now
 
 // -- questions to the application
 
-void client::ask(const std::string& topic, const channel& x, std::uint64_t number, std::string event,
-                 meta payload, actions& out) const {
+ask_application client::question(const std::string& topic, const channel& x, std::uint64_t number,
+                                 std::string event, meta payload) const {
   const auto* held = x.admission.held_join();
   const auto& key = held ? held->key : x.key.empty() ? x.later_key : x.key;
   const auto where = wanted(access_to::read, topic, number == 0 ? nullptr : &x);
-  out.push_back(ask_application{x.id, number,
-                                {topic, std::move(event), std::move(payload), key, grant_.claims},
-                                usable_permissions(grant_, where), setup_.answer_timeout});
+  return {x.id,
+          number,
+          {topic, std::move(event), std::move(payload), key, grant_.claims},
+          {usable_permissions(grant_, where), grant_.subject.value_or("")},
+          setup_.answer_timeout};
 }
 
 void client::ask_joins(const std::string& topic, channel& x, actions& out) const {
-  ask(topic, x, 0, {}, x.admission.payload(), out);
+  auto asked = question(topic, x, 0, {}, x.admission.payload());
+  asked.who.is_renewal = x.admission.on_question(asked.who.user);
+  out.push_back(std::move(asked));
 }
 
 actions client::answered(channel_id id, std::uint64_t number, const answer::outcome& how,
@@ -353,12 +358,15 @@ void client::carry_out(channel_admission::verdict what, channel_map::iterator at
     x.sender.clear();
     if (!check_permissions(at, out)) return;
     return what == verdict::keep ? listen_if_allowed(topic, x, out) : ask_joins(topic, x, out);
-  case verdict::rejoin:
+  case verdict::retry:
     out.push_back(refused{refused::what::unauthorized});
-    return fail(at, how.reason, how.message, departure::failed, out);
+    return fail(at, how.reason, how.message, departure::failed, out, !x.anonymous);
+  case verdict::rejoin:
   case verdict::expel:
     out.push_back(refused{refused::what::unauthorized});
-    return close_for_good(at, departure::lost_permission, out);
+    out.push_back(expelled{how.reason});
+    if (what == verdict::rejoin) return fail(at, how.reason, how.message, departure::failed, out);
+    return close_for_good(at, departure::lost_permission, out, reason(how.reason, how.message));
   }
 }
 
@@ -385,6 +393,8 @@ std::string client::take_grant(grant fresh, bool may_switch, actions& out) {
     }
   const bool other_user =
       may_switch && !grant_.guest && grant_.subject && grant_.subject != fresh.subject;
+  // Her channels must keep rejoining, as after `sign_out`, or they would miss her next sign-in.
+  const bool signs_out = other_user && !fresh.subject;
   const bool asks_again = setup_.asks_joins && !have_same_claims(grant_, fresh);
   grant_ = std::move(fresh);
   lacks_token_ = false;
@@ -395,7 +405,7 @@ std::string client::take_grant(grant fresh, bool may_switch, actions& out) {
     auto& [topic, x] = *at;
     x.sender.clear();
     const auto* held = x.admission.held_join();
-    if (!held && !check_permissions(at, out)) continue;
+    if (!held && !signs_out && !check_permissions(at, out)) continue;
     const auto use = [&](const std::string& key) {
       return decide(grant_, wanted(access_to::use_key, at->first, &at->second, key));
     };
@@ -435,10 +445,10 @@ void client::listen_if_allowed(const std::string& topic, channel& x, actions& ou
 }
 
 void client::fail(channel_map::iterator which, std::string_view code, std::string_view message,
-                  const char* why, actions& out) {
+                  const char* why, actions& out, bool has_grace) {
   const auto& join_ref = which->second.join_ref;
   auto text = encode_push(join_ref, join_ref, which->first, "phx_error", reason(code, message));
-  drop(which, out, why);
+  drop(which, out, why, has_grace);
   out.push_back(send_text{std::move(text)});
 }
 
@@ -687,7 +697,7 @@ void client::say(frame& f, channel& x, instant now, actions& out) {
   std::optional<broadcast> if_passed;
   if (as) if_passed = make_event(f.topic, x, as, std::move(tail));
   events_.add(f.topic, {number, x.join_ref, std::move(f.ref), std::move(if_passed)});
-  ask(f.topic, x, number, std::move(f.event), std::get<meta>(std::move(read)), out);
+  out.push_back(question(f.topic, x, number, std::move(f.event), std::get<meta>(std::move(read))));
 }
 
 void client::list(frame& f, channel& x, instant now, actions& out) {
@@ -744,15 +754,16 @@ void client::collect_keys(std::vector<std::string>& keys) const {
   }
 }
 
-void client::close_for_good(channel_map::iterator which, const char* why, actions& out) {
+void client::close_for_good(channel_map::iterator which, const char* why, actions& out,
+                            const std::optional<std::string>& refusal) {
   const auto& [topic, x] = *which;
   const auto* message =
       std::string_view{why} == departure::lost_permission ? why : "the backend has removed this user";
   // Without a reply, the join times out, and phoenix.js repeats it in spite of `phx_close`.
   if (x.state == phase::joining)
     out.push_back(send_text{encode_reply(x.join_ref, x.track_ref, topic, false,
-                                         reason("unauthorized", message))});
-  auto text = close_text(topic, x.join_ref);
+                                         refusal.value_or(reason("unauthorized", message)))});
+  auto text = close_text(topic, x.join_ref, refusal.value_or("{}"));
   drop(which, out, why);
   out.push_back(send_text{std::move(text)});
 }

@@ -166,8 +166,8 @@ private:
   /// Returns false, and replies, if the options do not let a client send this event.
   bool may_send(const frame&, const channel&, actions&) const;
   bool allows(const std::string& topic, const channel&, access_to) const noexcept;
-  void ask(const std::string& topic, const channel&, std::uint64_t number, std::string event,
-           meta payload, actions&) const;
+  ask_application question(const std::string& topic, const channel&, std::uint64_t number,
+                           std::string event, meta payload) const;
   void ask_joins(const std::string& topic, channel&, actions&) const;
   void carry_out(channel_admission::verdict, channel_map::iterator, const answer::outcome&,
                  instant now, actions&);
@@ -180,9 +180,11 @@ private:
   std::string take_grant(grant, bool may_switch, actions&) override;
   void sign_out(std::string_view why, actions&) override;
   void fail(channel_map::iterator, std::string_view code, std::string_view message,
-            const char* why, actions&);
+            const char* why, actions&, bool has_grace = false);
   /// Ends the channel, so that the client does not rejoin. The last action sends `phx_close`.
-  void close_for_good(channel_map::iterator, const char* why, actions&);
+  /// `refusal` is the handler's reason as JSON text, if there is one.
+  void close_for_good(channel_map::iterator, const char* why, actions&,
+                      const std::optional<std::string>& refusal = {});
   bool uses(const channel&, std::string_view key) const;
   void leave(frame&, channel_map::iterator, actions&);
   /// `read`: the new meta, or what is wrong with it.
@@ -191,7 +193,8 @@ private:
   void release_early(channel_map::iterator, instant now, actions&);
   void list(frame&, channel&, instant now, actions&);
   /// Ends the channel without a message to the client.
-  void drop(channel_map::iterator, actions&, const char* why = departure::left);
+  void drop(channel_map::iterator, actions&, const char* why = departure::left,
+            bool has_grace = false);
   /// `limit`: the option that sets the rate.
   static bool take(token_bucket&, std::string_view limit, const frame&, instant now, actions&);
 

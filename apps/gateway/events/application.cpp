@@ -4,8 +4,8 @@
 
 namespace rollcall::gateway {
 
-void application::ask(handler which, const request& what, unsigned permissions, way_in way,
-                      millis timeout, receiver done) {
+void application::ask(handler which, const request& what, asker who, way_in way, millis timeout,
+                      receiver done) {
   using kind = answer::outcome::kind;
   const auto& o = context_.options;
   if (open_.size() >= context_.capacity.open_requests) {
@@ -18,7 +18,7 @@ void application::ask(handler which, const request& what, unsigned permissions, 
   }
   const bool is_event = which == handler::events;
   const auto number = ++last_number_;
-  const bool may_be_heard = is_event && (permissions & (0U | right::broadcast)) != 0;
+  const bool may_be_heard = is_event && (who.permissions & (0U | right::broadcast)) != 0;
   auto& x = open_.try_emplace(number, context_.timers).first->second;
   x.done = std::move(done);
   x.deadline.set(context_.env.now() + timeout, [=, this] { expire(number, may_be_heard); });
@@ -35,7 +35,8 @@ void application::ask(handler which, const request& what, unsigned permissions, 
       broadcast(topic, event, payload);
     });
   };
-  const answer to(std::move(conclude), std::move(tell), permissions, way == way_in::http);
+  const answer to(std::move(conclude), std::move(tell), who.permissions, way == way_in::http,
+                  std::move(who.user), who.is_renewal);
   if (!context_.call_handler(is_event ? "events" : "joins",
                              [&] { (is_event ? o.events : o.joins)(what, to); }))
     post([this, number] { finish(number, {kind::refused, {}, "internal", {}}, decider::gateway); });
@@ -46,7 +47,17 @@ void application::on_answer(std::uint64_t number, const answer::outcome& how) {
     events_.report_loss(late.mapped());
   // An `answer` that is destroyed unused reports this, and its released outcome has no other mark.
   const bool is_dropped = how.reason == "no_answer" && how.message.empty();
-  finish(number, how, is_dropped ? decider::gateway : decider::application);
+  const bool has_failed = how.what == answer::outcome::kind::refused && how.response != meta{};
+  finish(number, how, is_dropped || has_failed ? decider::gateway : decider::application);
+}
+
+void application::report_expulsion(const std::string& what, const std::string& reason) {
+  constexpr std::size_t max_reason_size = 100; // A reason may quote a client.
+  context_.report_refusal("renewal of a " + what,
+                          "`joins` has refused the renewal of a " + what + " with the reason \""
+                              + reason.substr(0, max_reason_size)
+                              + "\": if the member should stay, skip seats and tickets when "
+                                "`answer::is_renewal()` is true");
 }
 
 void application::finish(std::uint64_t number, const answer::outcome& how, decider by) {

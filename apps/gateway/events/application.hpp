@@ -24,7 +24,9 @@ public:
   application(context& c, broadcaster& events) : context_(c), events_(events) {}
 
   /// Calls the receiver once, later. Requires that the options have that handler.
-  void ask(handler, const request&, unsigned permissions, way_in, millis timeout, receiver);
+  void ask(handler, const request&, asker, way_in, millis timeout, receiver);
+  /// Warns that `joins` has refused a "channel" or "lease" that it had admitted.
+  void report_expulsion(const std::string& what, const std::string& reason);
   bool has_open_events() const noexcept { return open_events_ != 0; }
   /// Reports the events as lost that have timed out, and that the application may still pass. A
   /// gateway that stops would not get those answers.

@@ -25,6 +25,7 @@ struct http_access::topic_check {
   verdict_receiver done;
   std::function<bool()> is_waiting;
   instant began;
+  bool is_for_lease = false;
   std::size_t asked = 0, open = 0;
   verdicts result{};
 };
@@ -38,26 +39,57 @@ struct http_access::event_check {
 };
 
 void http_access::ask(application::handler which, const grant& rights, request what,
-                      application::receiver done) {
+                      bool is_renewal, application::receiver done) {
   what.key = rights.subject.value_or(what.key);
   what.claims = rights.claims;
-  handlers_.ask(which, what, usable_permissions(rights, {.topic = what.topic}), way_in::http,
-                context_.options.answer_timeout, std::move(done));
+  const asker who{usable_permissions(rights, {.topic = what.topic}), rights.subject.value_or(""),
+                  is_renewal};
+  auto answered = [this, done = std::move(done)](const answer::outcome& how, decider by) {
+    if (by == decider::application && suggests_outage(how.reason))
+      context_.warn_once("a handler has refused an HTTP request as unavailable, overloaded or "
+                         "timed_out, which causes status 403 or a list without the topic: if the "
+                         "handler cannot decide, call `answer::fail()` instead",
+                         "fail");
+    done(how, by);
+  };
+  handlers_.ask(which, what, who, way_in::http, context_.options.answer_timeout,
+                std::move(answered));
 }
 
 void http_access::check_topics(const grant& rights, std::vector<std::string> topics,
                                const std::string& key, verdict_receiver done,
                                std::function<bool()> is_waiting) {
-  if (!asks_joins(rights)) return done({});
-  auto& of_user = waiting_[rights.subject.value_or("")];
+  begin(
+      {rights, std::move(topics), key, std::move(done), std::move(is_waiting), context_.env.now()});
+}
+
+void http_access::check_lease(const grant& rights, const std::string& topic, const std::string& key,
+                              verdict_receiver done) {
+  begin({rights, {topic}, key, std::move(done), nullptr, context_.env.now(), true});
+}
+
+void http_access::begin(topic_check check) {
+  if (!asks_joins(check.rights)) return check.done({});
+  auto& of_user = waiting_[check.rights.subject.value_or("")];
   if (of_user.size() >= max_requests_per_user)
-    return done({{},
-                 error_reply(429, "limit_reached",
-                             "too many of your requests wait for the application: try again")});
-  const auto x = std::make_shared<topic_check>(topic_check{
-      rights, std::move(topics), key, std::move(done), std::move(is_waiting), context_.env.now()});
+    return check.done(
+        {{},
+         error_reply(429, "limit_reached",
+                     "too many of your requests wait for the application: try again")});
+  const auto x = std::make_shared<topic_check>(std::move(check));
   of_user.insert(x);
   advance(x);
+}
+
+void http_access::report_refusal(const topic_check& x, const answer::outcome& how) {
+  const bool has_token = !x.rights.guest || x.rights.claims != meta{};
+  if (has_token && !x.rights.subject)
+    context_.report_refusal(
+        "no_subject",
+        "`joins` has refused an HTTP request whose token has no sub claim: if that is the secret "
+        "token of your backend, give it the permission `backend` for the topic *");
+  else if (x.is_for_lease && !suggests_outage(how.reason))
+    handlers_.report_expulsion("lease", how.reason);
 }
 
 void http_access::expel(const std::string& topic, const std::string& subject, instant before) {
@@ -77,15 +109,18 @@ void http_access::advance(const std::shared_ptr<topic_check>& x) {
   if (x->asked != 0 && x->asked < x->topics.size() && x->is_waiting && !x->is_waiting())
     x->result.failure =
         error_reply(503, "unavailable", "keep the connection open until the response");
+  const bool is_renewal = x->is_for_lease && !x->key.empty() && x->rights.subject == x->key;
   for (; x->asked < x->topics.size() && x->open < max_open_per_request && !x->result.failure;
        ++x->open) {
     const auto& topic = x->topics[x->asked++];
-    ask(application::handler::joins, x->rights, {topic, {}, {}, x->key, {}},
+    ask(application::handler::joins, x->rights, {topic, {}, {}, x->key, {}}, is_renewal,
         [this, x, &topic](const answer::outcome& how, decider by) {
-          if (by == decider::gateway)
+          if (by == decider::gateway) {
             x->result.failure = reply_to_refusal(how, by);
-          else if (how.what == answer::outcome::kind::refused)
+          } else if (how.what == answer::outcome::kind::refused) {
             x->result.refused.emplace(topic, reply_to_refusal(how, by));
+            report_refusal(*x, how);
+          }
           --x->open;
           advance(x);
         });
@@ -113,7 +148,7 @@ void http_access::advance(const std::shared_ptr<event_check>& x) {
   auto& event = x->events[x->next++];
   const auto entry = batches_.insert(batches_.end(), x);
   ask(application::handler::events, x->rights,
-      {event.encoded.topic, event.name, event.payload, {}, {}},
+      {event.encoded.topic, event.name, event.payload, {}, {}}, false,
       [this, x, &event, entry](const answer::outcome& how, decider by) {
         batches_.erase(entry);
         if (how.what == answer::outcome::kind::passed)

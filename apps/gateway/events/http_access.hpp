@@ -54,6 +54,9 @@ public:
   /// `key` counts if the token names no user. The check fails early if `is_waiting` returns false.
   void check_topics(const grant&, std::vector<std::string> topics, const std::string& key,
                     verdict_receiver, std::function<bool()> is_waiting = nullptr);
+  /// Like `check_topics`, for a lease with the topic and key that `lease_desk::locate` has found.
+  void check_lease(const grant&, const std::string& topic, const std::string& key,
+                   verdict_receiver);
   /// Asks for one event after the other, until one is refused.
   void check_events(const grant&, std::vector<posted_event>, event_receiver);
 
@@ -67,9 +70,11 @@ private:
   struct topic_check;
   struct event_check;
 
+  void begin(topic_check);
+  void report_refusal(const topic_check&, const answer::outcome&);
   void advance(const std::shared_ptr<topic_check>&);
   void advance(const std::shared_ptr<event_check>&);
-  void ask(application::handler, const grant&, request, application::receiver);
+  void ask(application::handler, const grant&, request, bool is_renewal, application::receiver);
 
   context& context_;
   application& handlers_;

@@ -127,7 +127,18 @@ void session::reject_held_tracks() {
 std::vector<lingering_members::place> session::presences() const {
   auto all = client_.presences();
   std::erase_if(all, [this](const auto& x) { return held_tracks_.contains(x.first); });
+  for (auto& x : rejoining_.places()) all.push_back(std::move(x));
   return all;
+}
+
+bool session::uses(std::string_view key) const {
+  return client_.uses(key)
+         || std::ranges::count(rejoining_.places(), key, &lingering_members::place::second) != 0;
+}
+
+void session::collect_keys(std::vector<std::string>& keys) const {
+  client_.collect_keys(keys);
+  for (auto& [topic, key] : rejoining_.places()) keys.push_back(std::move(key));
 }
 
 member_id session::member() {
@@ -177,7 +188,9 @@ void session::reject(const start_tracking& x, const char* code) {
 }
 
 void session::on(start_tracking& x) {
-  const bool is_new = !leaving_.contains({x.topic, x.key});
+  const lingering_members::place place{x.topic, x.key};
+  if (rejoining_.take(place)) leaving_[place] = departure::failed; // It is updated below.
+  const bool is_new = !leaving_.contains(place);
   if (is_new && rejects_joins()) return reject(x, "overloaded");
   if (std::exchange(x.then_listens, false)) table_.topics_.hold_events(*this, x.topic);
   if (is_new && is_absent_) {
@@ -198,7 +211,6 @@ void session::on(start_tracking& x) {
   };
   table_.topics_.show_presences(*this, x.topic);
   auto& tracker = context_.env.presences();
-  const lingering_members::place place{x.topic, x.key};
   if (leaving_.erase(place) != 0) {
     tracker.update(member(), x.topic, x.key, x.meta,
                    [&tracker, weak = weak_from_this(), x, answer](const tracker_answer& a) {
@@ -230,10 +242,19 @@ void session::on(stop_tracking& x) {
   if (held_tracks_.erase(x.topic) != 0) return;
   if (const auto waiting = table_.updates_.cancel(waiting_updates_, x.topic))
     carry_out(client_.replaced(*waiting));
-  leaving_[{std::move(x.topic), std::move(x.key)}] = x.why;
+  lingering_members::place place{std::move(x.topic), std::move(x.key)};
+  if (x.has_grace && rejoining_.keep(place, [this, place, why = x.why] { end_grace(place, why); }))
+    return;
+  leaving_[std::move(place)] = x.why;
   if (leave_.pending()) return;
   leave_.set(std::chrono::ceil<delay_end>(context_.env.now() + leave_delay),
              [this] { untrack_leaving(); });
+}
+
+void session::end_grace(const lingering_members::place& where, const char* why) {
+  if (!rejoining_.take(where)) return;
+  context_.report_departure(member_, why);
+  context_.env.presences().untrack(member_, where.first, where.second);
 }
 
 void session::untrack_leaving() {
@@ -341,11 +362,13 @@ void session::close(std::uint16_t code, const std::string& why) {
 
 void session::disconnect() {
   if (to_ != nullptr) to_->flush_events(); // one of them may say why
+  for (const auto& x : rejoining_.places()) end_grace(x, departure::disconnected);
   carry_out(client_.close_channels());
   close(1000, departure::disconnected);
 }
 
 void session::remove(const std::string& topic, const std::string& key, instant before) {
+  if (connected_at_ <= before) end_grace({topic, key}, departure::removed);
   auto all = client_.close_channel(topic, key, before);
   if (all.empty()) return;
   ++context_.count.removed;
@@ -374,6 +397,7 @@ void session::ended(std::string_view reason, millis min_grace) {
   untrack_leaving();
   for (const auto& [topic, x] : held_tracks_) table_.topics_.drop_held_events(*this, topic);
   auto places = presences();
+  rejoining_.clear();
   if (!places.empty()) context_.report_departure(member_, reason);
   for (auto& x : places) {
     table_.topics_.drop_held_events(*this, x.first);

@@ -7,6 +7,7 @@
 #include "gateway/basics/transport.hpp"
 #include "gateway/channels/client.hpp"
 #include "gateway/rooms/recipient.hpp"
+#include "gateway/sessions/rejoin_grace.hpp"
 #include "gateway/sessions/session_table.hpp"
 
 #include <map>
@@ -54,8 +55,8 @@ public:
   /// Topic and key of each presence of the client.
   std::vector<lingering_members::place> presences() const;
   auto topics() const { return client_.topics(); }
-  bool uses(std::string_view key) const { return client_.uses(key); }
-  void collect_keys(std::vector<std::string>& keys) const { client_.collect_keys(keys); }
+  bool uses(std::string_view key) const;
+  void collect_keys(std::vector<std::string>& keys) const;
   /// Ends the connection because the application wants it. It joins nothing again, and presences
   /// leave at once.
   void disconnect();
@@ -77,6 +78,8 @@ private:
   void carry_out(actions);
   void arm();
   void untrack_leaving();
+  /// Untracks the presence if it waits for a rejoin.
+  void end_grace(const lingering_members::place&, const char* why);
   void on(send_text&);
   void on(start_listening&);
   void on(stop_listening&);
@@ -92,6 +95,7 @@ private:
   void on(close_connection&);
   void on(const renewed&) { begin(); }
   void on(const ask_application& x) { table_.ask(id_, x); }
+  void on(const expelled& x) { table_.handlers_.report_expulsion("channel", x.reason); }
   void on(const refused&);
   member_id member();
 
@@ -113,6 +117,7 @@ private:
   // Presences whose channel has ended: if the client joins again at once, they are updated.
   std::map<lingering_members::place, const char*> leaving_; // with the reasons
   timer leave_;
+  rejoin_grace rejoining_{context_};
   /// Topics that the client has left lately, after it was sent diffs: when it left, oldest first.
   std::vector<std::pair<instant, std::string>> recently_left_;
 };

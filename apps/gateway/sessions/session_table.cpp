@@ -39,7 +39,7 @@ bool session_table::remove(const std::string& topic, const std::string& key, ins
 void session_table::ask(std::uint64_t id, const ask_application& x) {
   const auto which = x.number == 0 ? application::handler::joins : application::handler::events;
   handlers_.ask(
-      which, x.what, x.permissions, way_in::socket, x.timeout,
+      which, x.what, x.who, way_in::socket, x.timeout,
       [this, id, channel = x.channel, number = x.number](const answer::outcome& how, decider by) {
         if (const auto found = all_.find(id); found != all_.end())
           found->second->shared_from_this()->answered(channel, number, how, by);

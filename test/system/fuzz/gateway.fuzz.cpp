@@ -77,6 +77,7 @@ private:
     const auto what = answers_ & 2 ? kind::ok : answers_ & 4 ? kind::refused : kind::passed;
     carry_out(c, c.answered(x.channel, x.number, {what, {{"n", 1}}, "no", {}}, now));
   }
+  void on(client&, const expelled&) {}
   void on(client&, const refused&) {}
 
   unsigned answers_;

@@ -107,9 +107,11 @@ TEST_CASE_METHOD(slow_application, "handlers: a verdict on an earlier token is n
     pass(1);
     const bool renews_again = GENERATE(false, true);
     if (renews_again) renew("guest");
-    asked.at(2).refuse(GENERATE(as<std::string>{}, "no", "internal", "overloaded", "timed_out"));
+    const auto why = GENERATE(as<std::string>{}, "no", "internal", "overloaded", "timed_out");
+    asked.at(2).refuse(why);
     a.settle();
-    CHECK(ada.count(renews_again ? "phx_error" : "phx_close") == 1);
+    const bool is_final = !renews_again && (why == "no" || why == "internal");
+    CHECK(ada.count(is_final ? "phx_close" : "phx_error") == 1);
   }
 }
 

@@ -1,0 +1,120 @@
+// What `joins` learns at a renewal, and what becomes of a presence if it cannot decide.
+#include "test/apps/gateway/engine_rig.hpp"
+#include "test/catch.hpp"
+
+namespace rig {
+
+struct renewing_page {
+  gateway_options with_grace() {
+    gateway_options o;
+    o.joins = [this](const request&, const answer& to) { asked.push_back(to); };
+    o.leave_grace = 5s;
+    o.client.max_channels = 2;
+    return o;
+  }
+  /// A token is "USER.CLAIM".
+  static admission read_token(const std::string& token) {
+    auto x = grant::all();
+    if (!token.starts_with('.')) x.subject = token.substr(0, token.find('.'));
+    x.claims = {{"token", token}};
+    return x;
+  }
+  renewing_page() = default;
+  renewing_page(const renewing_page&) = delete;
+  renewing_page& operator=(const renewing_page&) = delete;
+  ~renewing_page() { asked.clear(); } // The answers post to the host.
+
+  void pass() {
+    asked.back().pass();
+    a.settle();
+  }
+  void enter(const std::string& topic, const std::string& payload = R"({"key":"ada"})") {
+    page->push(topic, "phx_join", payload);
+    pass();
+    if (!a.unanswered.empty()) a.answer_one();
+  }
+  void renew(const std::string& token, const std::string& topic = "room") {
+    page->push(topic, "access_token", R"({"access_token":")" + token + "\"}");
+  }
+  void fail_in(const std::string& topic) {
+    renew("." + topic, topic);
+    asked.back().fail();
+    a.advance(1s);
+  }
+
+  std::deque<answer> asked;
+  host a{'a', {}, with_grace()};
+  std::unique_ptr<browser> page =
+      std::make_unique<browser>(a, client_setup{.check = read_token, .asks_joins = true});
+};
+
+TEST_CASE_METHOD(renewing_page, "renewal: only a channel that was admitted for its user has one") {
+  enter("room", R"({"track":false})");
+  for (const std::string token : {".new", "ada.new", "ada.again", "bob.new", "ada.new"}) {
+    INFO(token);
+    renew(token);
+    CHECK(asked.back().user() == token.substr(0, token.find('.')));
+    CHECK(asked.back().is_renewal() == token.ends_with("again"));
+    pass();
+  }
+  page->push("hall", "phx_join");
+  const auto first = asked.back();
+  renew("ada.later");
+  CHECK(asked.back().is_renewal());
+  first.pass();
+  a.settle();
+  CHECK_FALSE(first.is_renewal());
+  CHECK_FALSE(asked.back().is_renewal());
+}
+
+TEST_CASE_METHOD(renewing_page, "renewal: after a failure, the presence has its grace") {
+  enter("room");
+  fail_in("room");
+  a.advance(3s);
+  REQUIRE(page->count("phx_error") == 1);
+  REQUIRE(a.untracks == 0);
+  std::size_t untracks = 1;
+  SECTION("it expires") { a.advance(1s); }
+  SECTION("a failed rejoin does not prolong it") {
+    page->push("room", "phx_join", R"({"key":"ada"})");
+    asked.back().fail();
+    a.advance(1s);
+  }
+  SECTION("a removal ends it") { a.logic->remove_here("room", "ada"); }
+  SECTION("a disconnect ends it") { a.logic->disconnect_here("ada"); }
+  SECTION("a reloaded page replaces the presence") {
+    page = std::make_unique<browser>(a);
+    CHECK(a.untracks == 0);
+    page->join("room", "ada");
+  }
+  SECTION("a rejoin updates the presence") {
+    enter("room");
+    CHECK(a.updates.size() == 1);
+    untracks = 0;
+  }
+  CHECK(a.untracks == untracks);
+  a.advance(1min);
+  CHECK(a.untracks == untracks);
+}
+
+TEST_CASE_METHOD(renewing_page, "renewal: some presences get no grace") {
+  SECTION("one with a random key") {
+    enter("room", "{}");
+    fail_in("room");
+  }
+  SECTION("one over the limit on channels") {
+    for (const auto* topic : {"a", "b", "c"}) {
+      enter(topic);
+      fail_in(topic);
+    }
+  }
+  SECTION("one that is refused while its token changes again") {
+    enter("room");
+    for (const auto* token : {"ada.1", "ada.2"}) renew(token);
+    asked.back().refuse("banned");
+    a.advance(1s);
+  }
+  CHECK(a.untracks == 1);
+}
+
+} // namespace rig
