@@ -7,6 +7,7 @@
 #include "gateway/api/rest_events.hpp"
 #include "gateway/auth/tokens.hpp"
 #include "gateway/events/backend.hpp"
+#include "gateway/load/stop_sequence.hpp"
 #include "gateway/net/https.hpp"
 #include "gateway/rooms/rooms.hpp"
 #include "gateway/server/http_connection.hpp"
@@ -53,7 +54,6 @@ caf::error stopped_error() {
 
 constexpr auto sweep = std::chrono::seconds{1};
 constexpr int sweeps_between_looks = 3; // at the files of tokens and HTTPS
-constexpr auto goodbye = std::chrono::milliseconds{500}; // for the last frames at the end
 /// Connections beyond the limit, for /health, /ready and /metrics.
 constexpr std::size_t for_operators = 32;
 
@@ -344,7 +344,9 @@ struct server::impl {
       pause.cancel();
       sweeper.cancel();
       shared.retire(shared.tracker.draining());
-      wait_for_answers(std::chrono::steady_clock::now() + shared.options.answer_timeout);
+      const stop_sequence steps{std::chrono::steady_clock::now(), shared.options.answer_timeout};
+      shared.handlers.set_deadline(steps.answer_deadline());
+      continue_stop(steps);
     });
     if (is_own_thread()) return; // in a handler
     const std::lock_guard one_at_a_time{ending};
@@ -366,31 +368,35 @@ struct server::impl {
 
   bool is_own_thread() { return shared.io.get_executor().running_in_this_thread(); }
 
-  /// The application may be storing events, which the other gateways must still get.
-  void wait_for_answers(instant deadline) {
-    const auto now = std::chrono::steady_clock::now();
-    if (!shared.handlers.has_open_events() || now >= deadline) return wait_for_others(now);
-    sweeper.expires_after(std::chrono::milliseconds{5});
-    sweeper.async_wait([this, deadline](error_code) { wait_for_answers(deadline); });
-  }
-
-  /// Ends the loop when clients, tracker and other gateways have the last messages.
-  void wait_for_others(instant began) {
-    const auto waited = std::chrono::steady_clock::now() - began;
-    // A proxy may send a POST over an idle connection just as that is closed, and cannot repeat it.
-    // So its connections get the time to end with a response, if it has another gateway.
+  stop_sequence::status stop_status() {
     const bool serves_proxy =
         !shared.options.trusted_proxies.empty() && !shared.env.peers().all().empty();
     const auto dispensable = serves_proxy ? 0 : shared.idle_requests.size();
-    const bool clients = !shared.sockets.empty() || shared.polls->forwarder().waits()
-                         || shared.requests.size() > dispensable;
-    const bool cluster = shared.waits_for_peers() || shared.actors->waiting_operations() != 0
-                         || shared.handlers.has_open_events()
-                         || !std::ranges::all_of(shared.backend_queues(), &backend_queue::empty);
-    if (!(clients && waited < goodbye) && !(cluster && waited < shared.max_stop_time()))
-      return shared.io.stop();
+    return {.proxy_requests = serves_proxy ? shared.count.requests : 0,
+            .has_clients = !shared.sockets.empty() || shared.polls->forwarder().waits()
+                           || shared.requests.size() > dispensable,
+            .is_reading = !shared.reading.empty(),
+            .owes_responses = !shared.answering.empty(),
+            .awaits_application = shared.handlers.delays_stop(),
+            .awaits_cluster =
+                shared.waits_for_peers() || shared.actors->waiting_operations() != 0
+                || !std::ranges::all_of(shared.backend_queues(), &backend_queue::empty),
+            .max_cluster_wait = shared.max_stop_time()};
+  }
+
+  /// Ends the loop when clients, tracker and other gateways have the last messages.
+  void continue_stop(stop_sequence steps) {
+    using phase = stop_sequence::phase;
+    const auto next = steps.step(stop_status(), std::chrono::steady_clock::now());
+    if (next == phase::done) return shared.io.stop();
     sweeper.expires_after(std::chrono::milliseconds{5});
-    sweeper.async_wait([this, began](error_code) { wait_for_others(began); });
+    sweeper.async_wait([this, steps](error_code) { continue_stop(steps); });
+    if (next == phase::reading) return;
+    for (auto* x : shared.reading) x->end_of_reading();
+    if (next == phase::answering) return;
+    // A proxy repeats a rejected request, so none may have events that are still to be sent.
+    for (auto* x : shared.backend_queues()) x->flush();
+    reject_waiting_requests(shared);
   }
 };
 

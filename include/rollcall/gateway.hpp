@@ -77,8 +77,9 @@ public:
   std::string metrics() const;
   /// Closes the port and asks the clients to reconnect. Returns when all connections and threads
   /// have ended. In a handler it returns at once, and another thread has to call it, too. Stop the
-  /// gateway before the tracker. It first waits for the open answers of `events`, at most for
-  /// `answer_timeout`, so whatever gives them must still run.
+  /// gateway before the tracker. It first serves the HTTP requests that it has read, and waits for
+  /// their answers of `joins` and for all of `events`, at most for `answer_timeout` in all.
+  /// Whatever gives those answers must still run.
   void stop();
 
 private:

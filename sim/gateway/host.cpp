@@ -186,7 +186,7 @@ void gateway_host::retire() {
 
 void gateway_host::finish_stop(instant began) {
   stage_.after(5ms + stage_.up_to(100), in_gateway([this, began] {
-                 if (engine_->handlers.has_open_events()) return finish_stop(stage_.now());
+                 if (engine_->handlers.delays_stop()) return finish_stop(stage_.now());
                  const auto waited = stage_.now() - began;
                  const bool waits = engine_->waits_for_peers() || operations_ != 0
                                     || (engine_->polls->forwarder().waits() && waited < 500ms);

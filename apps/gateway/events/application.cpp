@@ -1,5 +1,6 @@
 #include "gateway/events/application.hpp"
 
+#include <algorithm>
 #include <utility>
 
 namespace rollcall::gateway {
@@ -21,9 +22,11 @@ void application::ask(handler which, const request& what, asker who, way_in way,
   const bool may_be_heard = is_event && (who.permissions & (0U | right::broadcast)) != 0;
   auto& x = open_.try_emplace(number, context_.timers).first->second;
   x.done = std::move(done);
-  x.deadline.set(context_.env.now() + timeout, [=, this] { expire(number, may_be_heard); });
+  x.deadline.set(std::min(context_.env.now() + timeout, deadline_),
+                 [=, this] { expire(number, may_be_heard); });
   if (is_event) x.event_topic = what.topic;
-  open_events_ += is_event ? 1 : 0;
+  x.delays_stop = is_event || way == way_in::http;
+  if (x.delays_stop) ++delaying_stop_;
 
   // The application may use the answer in any thread, and after the gateway's end.
   const auto post = context_.env.remote_post();
@@ -63,7 +66,7 @@ void application::report_expulsion(const std::string& what, const std::string& r
 void application::finish(std::uint64_t number, const answer::outcome& how, decider by) {
   const auto x = open_.extract(number);
   if (!x) return;
-  if (!x.mapped().event_topic.empty()) --open_events_;
+  if (x.mapped().delays_stop) --delaying_stop_;
   x.mapped().done(how, by);
 }
 

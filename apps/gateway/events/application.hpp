@@ -27,7 +27,11 @@ public:
   void ask(handler, const request&, asker, way_in, millis timeout, receiver);
   /// Warns that `joins` has refused a "channel" or "lease" that it had admitted.
   void report_expulsion(const std::string& what, const std::string& reason);
-  bool has_open_events() const noexcept { return open_events_ != 0; }
+  /// Returns true while an event or an HTTP request waits. The join of a channel does not count,
+  /// because a stop sends its client to another gateway.
+  bool delays_stop() const noexcept { return delaying_stop_ != 0; }
+  /// Lets all further requests time out by then.
+  void set_deadline(instant x) noexcept { deadline_ = x; }
   /// Reports the events as lost that have timed out, and that the application may still pass. A
   /// gateway that stops would not get those answers.
   void abandon_overdue();
@@ -41,6 +45,7 @@ private:
     timer deadline;
     std::string event_topic; ///< empty for a join
     receiver done;
+    bool delays_stop = false;
   };
 
   void on_answer(std::uint64_t number, const answer::outcome&);
@@ -55,7 +60,8 @@ private:
   /// The topics of events that have timed out, for as long as the application keeps their `answer`.
   std::map<std::uint64_t, std::string> overdue_;
   std::uint64_t last_number_ = 0;
-  std::size_t open_events_ = 0;
+  std::size_t delaying_stop_ = 0;
+  instant deadline_ = instant::max();
 };
 
 } // namespace rollcall::gateway

@@ -139,6 +139,11 @@ public:
     boost::system::error_code ignored;
     tcp_->socket().shutdown(asio::ip::tcp::socket::shutdown_send, ignored);
   }
+  /// Reads get what has arrived, and then the end of the stream.
+  void end_of_reading() noexcept {
+    boost::system::error_code ignored;
+    tcp_->socket().shutdown(asio::ip::tcp::socket::shutdown_receive, ignored);
+  }
   /// Sends what was written, then closes both directions.
   void close() noexcept {
     end_of_writing();

@@ -93,6 +93,8 @@ std::string http_date() {
                      x.tm_hour, x.tm_min, x.tm_sec);
 }
 
+} // namespace
+
 class http_connection : public std::enable_shared_from_this<http_connection> {
 public:
   http_connection(core& c, net_stream stream, clients who)
@@ -102,11 +104,15 @@ public:
   }
   ~http_connection() {
     end_idle();
+    core_.reading.erase(&stream_);
     core_.requests.erase(&stream_);
     --core_.count.connections;
   }
 
+  void reject_at_stop() { refuse(503, "shutting_down", stopping); }
+
   void start() {
+    core_.reading.insert(&stream_);
     if (!stream_.encrypted()) return read();
     stream_.tcp().expires_after(core_.options.handshake_timeout);
     stream_.tls().async_handshake(asio::ssl::stream_base::server,
@@ -121,6 +127,7 @@ public:
 private:
   /// The time limit for a request begins with its first byte.
   void wait_for_request() {
+    core_.reading.insert(&stream_);
     if (buffer_.size() != 0) return read();
     stream_.tcp().expires_after(keep_alive_time);
     auto& idle = core_.idle_requests;
@@ -179,6 +186,8 @@ private:
   }
 
   void on_read(error_code error) {
+    core_.reading.erase(&stream_);
+    if (error == http::error::partial_message && core_.closing) return reject_at_stop();
     if (error == http::error::end_of_stream) return stream_.close();
     if (error) {
       if (!parser_->got_some() && error == beast::error::timeout) return; // an idle connection
@@ -268,8 +277,7 @@ private:
     core_.answering.insert(shared_from_this());
     core_.gate.enter(asked, [weak = weak_from_this(), target, found](bool admitted) {
       const auto self = weak.lock();
-      if (!self) return;
-      self->core_.answering.erase(self);
+      if (!self || self->core_.answering.erase(self) == 0) return;
       admitted ? self->carry_out(target, found) : self->not_ready(found.of_path->kind);
     });
   }
@@ -512,13 +520,12 @@ private:
     core_.answering.insert(shared_from_this());
     const respond to = [&c = core_, weak = weak_from_this()](http_reply x) {
       const auto self = weak.lock();
-      if (!self) return;
-      c.answering.erase(self);
+      if (!self || c.answering.erase(self) == 0) return;
       self->reply(std::move(x));
     };
     const auto admitted = [weak = weak_from_this(), row = found.of_path, to](const api_request& x) {
       const auto self = weak.lock();
-      if (!self) return;
+      if (!self || !self->core_.answering.contains(self)) return;
       if (row->kind != route_kind::stream) return row->handler(self->core_, x, to);
       self->core_.answering.erase(self);
       self->follow(x.target, x.rights);
@@ -652,7 +659,9 @@ private:
   bool origin_allowed_ = false;
 };
 
-} // namespace
+void reject_waiting_requests(core& c) {
+  for (const auto& x : std::exchange(c.answering, {})) x->reject_at_stop();
+}
 
 void serve_http(core& c, net_stream stream, clients who) {
   std::make_shared<http_connection>(c, std::move(stream), who)->start();

@@ -14,5 +14,7 @@ enum class clients : std::uint8_t {
 };
 /// Serves requests until the connection ends. Keeps itself alive.
 void serve_http(core&, net_stream, clients = clients::all);
+/// Responds with status 503 to the requests that still wait, because the gateway is about to exit.
+void reject_waiting_requests(core&);
 
 } // namespace rollcall::gateway

@@ -31,6 +31,7 @@
 namespace rollcall::gateway {
 
 class cluster_report;
+class http_connection;
 class hub;
 class key_fetcher;
 class net_stream;
@@ -63,6 +64,7 @@ struct core final : private environment, engine {
   std::atomic<bool> reload_failed{false}; ///< Changed files cannot be used.
   std::unordered_set<web_socket*> sockets;
   std::unordered_set<net_stream*> requests; ///< connections with HTTP
+  std::unordered_set<net_stream*> reading;  ///< those that have no complete request
   /// Those that wait for their next request, by a number that grows with time.
   std::map<std::uint64_t, net_stream*> idle_requests;
   bool closing = false;                     ///< `server::stop` was called
@@ -72,7 +74,7 @@ struct core final : private environment, engine {
   kept_answers kept;                    ///< used by that thread
   const std::shared_ptr<doorbell> bell = std::make_shared<doorbell>(io);
   /// Connections whose request waits at the gate or for another thread. They must end before `io`.
-  std::set<std::shared_ptr<void>> answering;
+  std::set<std::shared_ptr<http_connection>> answering;
   std::unique_ptr<hub> actors;
   std::unique_ptr<peer_links> links;
   std::unique_ptr<cluster_report> report;

@@ -38,7 +38,7 @@ TEST_CASE_METHOD(slow_application, "handlers: an event without an answer is reje
   auto frame = ada.frames.begin();
   for (const auto* text : {"timed_out", R"("ok")", "overloaded"})
     CHECK((frame++)->find(text) != std::string::npos);
-  CHECK_FALSE(a.logic->handlers.has_open_events());
+  CHECK_FALSE(a.logic->handlers.delays_stop());
   asked.at(0).pass();
   a.advance(1s);
   CHECK(bob.count("said") == 0);

@@ -1,0 +1,42 @@
+#include "gateway/load/stop_sequence.hpp"
+
+#include <algorithm>
+#include <utility>
+
+namespace rollcall::gateway {
+
+// The handler of the last request gets at least half of its usual time, unless that is very short.
+stop_sequence::stop_sequence(instant now, millis answer_timeout) noexcept
+    : answer_deadline_(now + answer_timeout),
+      reading_deadline_(now + std::clamp(answer_timeout / 2, goodbye, max_reading_time)),
+      last_request_(now),
+      last_answer_(now),
+      last_response_(now) {}
+
+stop_sequence::phase stop_sequence::step(const status& x, instant now) noexcept {
+  if (x.awaits_application) last_answer_ = std::min(now, answer_deadline_);
+  if (x.owes_responses && phase_ < phase::writing) last_response_ = now;
+  // A proxy may send a POST over an idle connection just as that is closed, and cannot repeat it.
+  // Each response closes one of its connections safely, so reading goes on while it uses them up.
+  if (std::exchange(proxy_requests_, x.proxy_requests) != x.proxy_requests)
+    last_request_ = last_response_ = now;
+  const bool is_busy = x.owes_responses || x.awaits_application || x.awaits_cluster;
+  switch (phase_) {
+  case phase::reading:
+    if ((!x.has_clients && !is_busy) || now >= std::min(last_request_ + goodbye, reading_deadline_))
+      phase_ = phase::answering;
+    break;
+  case phase::answering:
+    if ((!is_busy && !x.is_reading) || now >= last_answer_ + x.max_cluster_wait)
+      phase_ = phase::writing;
+    break;
+  case phase::writing:
+    if (!x.has_clients || now >= last_response_ + goodbye) phase_ = phase::done;
+    break;
+  case phase::done:
+    break;
+  }
+  return phase_;
+}
+
+} // namespace rollcall::gateway

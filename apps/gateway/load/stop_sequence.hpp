@@ -1,0 +1,52 @@
+// Decides how long a gateway keeps working after it has closed its port.
+//
+// Each request that it reads gets a response. It therefore stops reading before it exits.
+//
+// Pure.
+#pragma once
+
+#include "gateway/basics/instant.hpp"
+#include "rollcall/options.hpp"
+
+#include <cstdint>
+
+namespace rollcall::gateway {
+
+class stop_sequence {
+public:
+  /// The time that clients get to finish a request, and to take the last response or frame.
+  static constexpr millis goodbye{500};
+  /// This leaves `goodbye` for the last request, within the shortest `engine::max_stop_time`.
+  static constexpr millis max_reading_time{2500};
+
+  enum class phase : std::uint8_t {
+    reading,   ///< Open connections may bring further requests.
+    answering, ///< The requests that have been read are served.
+    writing,   ///< Any that still wait are rejected, and the last responses leave.
+    done,
+  };
+  struct status {
+    std::uint64_t proxy_requests = 0; ///< so far; 0 unless a proxy has another gateway
+    bool has_clients = false;
+    bool is_reading = false; ///< A connection may still bring a request.
+    bool owes_responses = false;
+    bool awaits_application = false;
+    bool awaits_cluster = false;
+    millis max_cluster_wait{0}; ///< It begins after the application's last answer.
+  };
+
+  stop_sequence(instant now, millis answer_timeout) noexcept;
+
+  /// Returns the time at which all open questions to the application must fail.
+  instant answer_deadline() const noexcept { return answer_deadline_; }
+  /// Call this every few milliseconds. It skips no phase.
+  phase step(const status&, instant now) noexcept;
+
+private:
+  instant answer_deadline_, reading_deadline_;
+  instant last_request_, last_answer_, last_response_;
+  std::uint64_t proxy_requests_ = 0;
+  phase phase_ = phase::reading;
+};
+
+} // namespace rollcall::gateway
