@@ -27,6 +27,7 @@ foreach(part IN LISTS parts)
   set_tests_properties(gateway_${part} PROPERTIES LABELS gateway TIMEOUT 600
                        SKIP_REGULAR_EXPRESSION "SKIPPED: no Node.js;SKIPPED: no Chromium;SKIPPED: no nginx;SKIPPED: no older program")
 endforeach()
+set_property(TEST gateway_restarts APPEND PROPERTY LABELS extended) # nginx and HAProxy
 
 add_executable(gateway_application application.cpp) # The tests find it beside the CLI.
 target_link_libraries(gateway_application PRIVATE rollcall::gateway)

@@ -2,6 +2,7 @@
 // It takes a few options and operations of `rollcall gateway`, so that the same harness drives it.
 #include <caf/all.hpp>
 
+#include <atomic>
 #include <iostream>
 #include <map>
 #include <mutex>
@@ -37,6 +38,8 @@ public:
     calls_.extract(x["call"].as_int().value_or(0)).mapped()(x["result"]);
   }
 
+  std::atomic<bool> handlers_throw{false};
+
 private:
   std::mutex mutex_;
   std::map<std::int64_t, std::function<void(meta_view)>> calls_;
@@ -45,17 +48,47 @@ private:
 
 web::gateway_options::handler asking(test_link& test, const char* handler) {
   return [&test, handler](const web::request& x, const web::answer& to) {
+    if (test.handlers_throw) throw std::runtime_error{"no database"};
     const meta request{{"topic", x.topic},
                        {"event", x.event},
                        {"payload", x.payload.to_value()},
                        {"key", x.key},
                        {"claims", x.claims.to_value()},
+                       {"user", to.user()},
+                       {"isRenewal", to.is_renewal()},
                        {"byHttp", to.by_http()},
                        {"mayBroadcast", to.allows(web::right::broadcast)}};
     test.call(handler, request, [to](meta_view result) {
       if (text(result) == "pass") return to.pass();
       if (text(result) == "ok") return to.ok();
+      if (text(result) == "fail") return to.fail();
       if (!text(result).empty()) to.refuse(text(result));
+    });
+  };
+}
+
+struct ban_database {
+  /// The result is empty if the query has failed.
+  void is_banned(const std::string& user, std::function<void(std::optional<bool>)> done) const {
+    test->call("isBanned", {{"user", user}},
+               [done = std::move(done)](meta_view x) { done(x.as_bool()); });
+  }
+  test_link* test;
+};
+
+/// docs/web/embedding.md shows this handler.
+void add_seats_and_bans(const rollcall::tracker& guests, ban_database db, web::gateway_options& o) {
+  using web::answer, web::request, web::right;
+  o.allow = {"read on * if role", "track on * if role=device"};
+  o.joins = [guests, db](const request& who, const answer& to) {
+    if (to.user().empty() || !to.allows(right::read)) return to.refuse("unauthorized");
+    db.is_banned(to.user(), [guests, who, to](std::optional<bool> banned) {
+      if (!banned.has_value()) return to.fail(); // The database is down.
+      if (*banned) return to.refuse("banned");
+      const bool wants_seat = to.by_http() ? to.allows(right::track) : !who.key.empty();
+      const bool has_seat = to.is_renewal() || !guests.get_by_key(who.topic, to.user()).empty();
+      if (wants_seat && !has_seat && guests.count_keys(who.topic) >= 4) return to.refuse("full");
+      to.ok();
     });
   };
 }
@@ -93,6 +126,7 @@ int main(int argc, char** argv) { // NOLINT(bugprone-exception-escape): the test
   rollcall::cluster_options cluster;
   web::gateway_options o;
   o.warned = [](const std::string& what) { std::cerr << what + "\n"; };
+  bool has_bans = false;
   for (int i = 2; i + 1 < argc; ++i) {
     const std::string flag = argv[i], value = argv[i + 1];
     if (flag == "--name") cluster.node_name = value;
@@ -107,6 +141,10 @@ int main(int argc, char** argv) { // NOLINT(bugprone-exception-escape): the test
     if (flag == "--join-rate") o.client.join_rate = std::stod(value);
     if (flag == "--update-rate") o.client.update_rate = std::stod(value);
     if (flag == "--max-listed") o.max_listed = std::stoul(value);
+    if (flag == "--leave-grace") o.leave_grace = rollcall::millis{std::stoi(value)};
+    if (flag == "--answer-timeout") o.answer_timeout = rollcall::millis{std::stoi(value)};
+    if (flag == "--trusted-proxy") o.trusted_proxies.push_back(value);
+    if (flag == "--handler" && value == "isBanned") has_bans = true;
     if (flag == "--handler") add_handler(value, test, o);
   }
   rollcall::config cfg;
@@ -115,6 +153,7 @@ int main(int argc, char** argv) { // NOLINT(bugprone-exception-escape): the test
       *rollcall::find_node(system.spawn<rollcall::node_impl>(cluster))};
   const rollcall::scoped_tracker users{
       *rollcall::start_tracker(system, {}, {.name = "users"}, *node)};
+  if (has_bans) add_seats_and_bans(*users, {&test}, o);
   const auto started = web::server::start(system, *users, *node, o);
   if (!started) throw std::runtime_error{rollcall::render(started.error())};
   auto& server = **started;
@@ -126,9 +165,11 @@ int main(int argc, char** argv) { // NOLINT(bugprone-exception-escape): the test
       test.on_result(input.view());
       continue;
     }
-    operations.emplace_back([&server, &test, input] {
+    operations.emplace_back([&server, &users, &test, input] {
       const auto x = input.view();
       caf::error why;
+      if (text(x["op"]) == "throw") test.handlers_throw = x["on"].as_bool().value_or(false);
+      if (text(x["op"]) == "drain") static_cast<void>((*users).drain(std::chrono::minutes{1}));
       if (text(x["op"]) == "stop") server.stop();
       if (text(x["op"]) == "disconnect") why = server.disconnect(text(x["key"]));
       if (text(x["op"]) == "broadcast")

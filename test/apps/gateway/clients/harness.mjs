@@ -57,7 +57,7 @@ async function ownPorts(command, args) {
 
 // A `rollcall gateway` or `rollcall node` process. `ask` sends an operation and returns its answer.
 export class Program {
-  static async start(args, { command = "gateway", executable = process.env.ROLLCALL } = {}) {
+  static async start(args, { command = "gateway", executable = process.env.ROLLCALL, onOutput } = {}) {
     const program = new Program()
     program.args = args
     const env = { ...process.env } // as it is at the call
@@ -75,6 +75,7 @@ export class Program {
     program.ready = await program.while_it_runs(new Promise(resolve => {
       createInterface({ input: program.child.stdout }).on("line", line => {
         const x = JSON.parse(line)
+        onOutput?.(x, program)
         if (x.event === "ready") resolve(x)
         if (x.id !== undefined) program.waiting.get(x.id)?.(x)
       })
