@@ -54,6 +54,7 @@ caf::error stopped_error() {
 
 constexpr auto sweep = std::chrono::seconds{1};
 constexpr int sweeps_between_looks = 3; // at the files of tokens and HTTPS
+constexpr int listen_backlog = 4096;
 /// Connections beyond the limit, for /health, /ready and /metrics.
 constexpr std::size_t for_operators = 32;
 
@@ -220,7 +221,7 @@ struct server::impl {
     if (!error) socket.release();
     if (!error) acceptor.set_option(tcp::acceptor::reuse_address(true), error);
     if (!error) acceptor.bind(endpoint, error);
-    if (!error) acceptor.listen(4096, error);
+    if (!error) acceptor.listen(listen_backlog, error);
     if (error) return failed(error);
     const auto real = acceptor.local_endpoint(error);
     if (error) return failed(error);
@@ -230,20 +231,13 @@ struct server::impl {
     return {};
   }
 
-  void accept() {
-    constexpr int max_in_a_turn = 16; // a turn of a busy gateway takes milliseconds
-    if (shared.closing) return;
-    const auto again = [this](error_code = {}) { accept(); };
-    std::vector<tcp_socket> accepted;
-    int why = 0;
-    for (int i = 0; i < max_in_a_turn; ++i) {
+  /// Returns `errno` if it has got fewer connections than `most`, and otherwise 0.
+  int accept_waiting(int most, std::vector<tcp_socket>& accepted) {
+    for (int i = 0; i < most; ++i) {
       sockaddr_storage from{};
       socklen_t size = sizeof from;
       auto connection = platform::accept_connection(acceptor.native_handle(), from, size);
-      if (!connection) {
-        why = errno;
-        break;
-      }
+      if (!connection) return errno;
       tcp_socket socket(shared.io);
       error_code error;
       socket.assign(from.ss_family == AF_INET6 ? tcp::v6() : tcp::v4(), connection.get(), error);
@@ -251,6 +245,24 @@ struct server::impl {
       connection.release();
       accepted.push_back(std::move(socket));
     }
+    return 0;
+  }
+
+  /// Closing the port resets the connections that wait there, so it directly follows the last accept.
+  void close_port() {
+    std::vector<tcp_socket> accepted;
+    accept_waiting(listen_backlog, accepted);
+    error_code ignored;
+    acceptor.close(ignored);
+    for (auto& x : accepted) take(std::move(x));
+  }
+
+  void accept() {
+    constexpr int max_in_a_turn = 16; // a turn of a busy gateway takes milliseconds
+    if (shared.closing) return;
+    const auto again = [this](error_code = {}) { accept(); };
+    std::vector<tcp_socket> accepted;
+    const int why = accept_waiting(max_in_a_turn, accepted);
     if (why == 0) {
       asio::post(shared.io, again);
     } else if (why == EAGAIN || why == ECONNABORTED || why == EINTR) {
@@ -337,10 +349,8 @@ struct server::impl {
     stop_called = true;
     credit.close();
     asio::post(shared.io, [this] {
-      accept(); // Closing the port would reset the connections that wait there.
       if (std::exchange(shared.closing, true)) return;
-      error_code ignored;
-      acceptor.close(ignored);
+      close_port();
       pause.cancel();
       sweeper.cancel();
       shared.retire(shared.tracker.draining());

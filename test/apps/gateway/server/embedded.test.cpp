@@ -193,6 +193,36 @@ TEST_CASE_METHOD(host_program, "embedded: a stopped gateway says so", "[gateway]
   CHECK(rollcall::code_of(server->disconnect("ada")) == rollcall::errc::shutting_down);
 }
 
+TEST_CASE_METHOD(host_program, "embedded: a stop serves all connections that wait at its port",
+                 "[gateway]") {
+  std::promise<void> blocked, queued;
+  options.unready = [&] {
+    blocked.set_value();
+    queued.get_future().wait();
+    server->stop();
+    return std::string{};
+  };
+  sockaddr address{};
+  socklen_t size = sizeof address;
+  REQUIRE(::getsockname(sockets_at(start()).at(0), &address, &size) == 0);
+  const std::jthread probe{[this] { get(server->address(), "/ready"); }};
+  blocked.get_future().wait();
+  constexpr std::string_view request = "GET /api/topics/room HTTP/1.0\r\nHost: localhost\r\n\r\n";
+  std::vector<int> clients(64);
+  for (auto& fd : clients) {
+    fd = ::socket(AF_INET, SOCK_STREAM, 0);
+    CHECK(::connect(fd, &address, size) == 0);
+    CHECK(::send(fd, request.data(), request.size(), 0) > 0);
+  }
+  queued.set_value();
+  for (const auto fd : clients) {
+    std::string status(12, ' ');
+    ::recv(fd, status.data(), status.size(), MSG_WAITALL);
+    CHECK(status == "HTTP/1.0 200");
+    ::close(fd);
+  }
+}
+
 TEST_CASE_METHOD(host_program, "embedded: a tracker of another actor system is rejected",
                  "[gateway]") {
   caf::actor_system other{cfg};
