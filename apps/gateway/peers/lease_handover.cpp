@@ -1,0 +1,192 @@
+#include "gateway/peers/lease_handover.hpp"
+
+#include "gateway/peers/lease_json.hpp"
+#include "json/to_meta.hpp"
+#include "json/writer.hpp"
+
+#include <algorithm>
+#include <utility>
+
+namespace rollcall::gateway {
+
+namespace {
+
+/// A gateway that stops has time for many attempts.
+constexpr millis handover_check_interval{20};
+
+} // namespace
+
+void lease_handover::hand_over(bool draining) {
+  draining_ = draining;
+  // During a drain the successor takes the presence over, and nobody sees it leave.
+  for (const auto& [name, x] : table_.all())
+    if (!x.is_passed_on())
+      pass_on(name, {{}, draining || !x.is_held() ? std::nullopt : std::optional{x.local}});
+}
+
+bool lease_handover::pass_on(const std::string& name, handover way) {
+  auto& x = table_.at(name);
+  way.visited.insert(context_.name);
+  auto heirs = others_.reachable();
+  std::erase_if(heirs, [&](const std::string& heir) { return way.visited.contains(heir); });
+  if (heirs.empty()) return false;
+  if (x.generation != 0 || !way.heir.empty()) ++x.generation;
+  json_writer out;
+  out.open('{').member("lease", name).member("topic", x.topic).member("key", x.key);
+  out.raw_member("meta", x.meta.to_json()).member("ttl", x.ttl.count());
+  out.member("left", std::chrono::ceil<millis>(x.expiry.due() - context_.env.now()).count());
+  if (x.of_user) out.member("user", true);
+  if (x.generation != 0) out.member("generation", x.generation);
+  out.key("visited").open('[');
+  for (const auto& gateway : way.visited) out.value(gateway);
+  out.close(']').close('}');
+  // Rendezvous hashing spreads the leases. Two gateways that pass on the same lease, because an
+  // acknowledgment was lost, choose the same heir. A repeat keeps its heir, which may have the
+  // lease already. A gateway from which the lease came is the last choice: it may be stopping, and
+  // the two would take each other's presence for the successor.
+  if (std::ranges::find(heirs, way.heir) == heirs.end())
+    way.heir = std::ranges::max(heirs, {}, [&](const std::string& heir) {
+      return std::pair{!x.came_through.contains(heir), std::hash<std::string>{}(heir + name)};
+    });
+  if (!relay::fits(way.heir, out.text(), context_.env.peers().max_bytes())) return false;
+  way.entry = others_.send_lease(way.heir, out.text());
+  x.state = lease_table::stage::passed_on;
+  handovers_[name] = std::move(way);
+  if (!handover_timer_.pending())
+    handover_timer_.set(context_.env.now() + handover_check_interval,
+                        [this] { check_handovers(); });
+  return true;
+}
+
+void lease_handover::check_handovers() {
+  if (handovers_.empty()) return;
+  handover_timer_.set(context_.env.now() + handover_check_interval, [this] { check_handovers(); });
+  for (auto next = handovers_.begin(); next != handovers_.end();) {
+    const auto at = next++;
+    const auto outcome = others_.delivery_of(at->second.entry, at->second.heir);
+    if (outcome == relay::delivery::pending) continue;
+    const auto name = at->first;
+    const auto way = std::move(handovers_.extract(at).mapped());
+    // For a while this gateway does not deny having the lease, because a search may have asked the
+    // heir before the lease arrived there.
+    if (outcome == relay::delivery::done) {
+      table_.remember(name, 4 * lease_round_time);
+      if (way.untrack) untrack_after_successor(name, *way.untrack);
+    } else if (!pass_on(name, way)) {
+      lose(name);
+      if (way.untrack) table_.untrack(*way.untrack);
+    }
+  }
+}
+
+void lease_handover::untrack_after_successor(const std::string& name, const lease& which) {
+  const auto& x = table_.at(name);
+  const auto at = overlaps_.emplace(name, 0);
+  at->second = successors_.await({x.topic, x.key}, [this, at, which] {
+    overlaps_.erase(at);
+    table_.untrack(which);
+  });
+}
+
+void lease_handover::cancel(const std::string& name) {
+  if (const auto moving = handovers_.extract(name))
+    if (const auto& which = moving.mapped().untrack) table_.untrack(*which);
+  for (auto [i, last] = overlaps_.equal_range(name); i != last;) successors_.finish((i++)->second);
+}
+
+void lease_handover::on_expiry(const std::string& name) {
+  if (overlaps_.contains(name)) {
+    // Without its record, the table would take the overlap for the lease.
+    table_.remember(name, lease_round_time);
+  } else {
+    handovers_.erase(name);
+    table_.forget(name);
+  }
+}
+
+void lease_handover::on_ended(const msg::lease_ended& m) {
+  auto* found = table_.find(m.name);
+  if (found == nullptr) return;
+  if (found->is_passed_on() && found->generation <= m.generation) table_.end(m.name);
+}
+
+void lease_handover::adopt(std::string_view description) {
+  const peer_fields in{description};
+  const auto name = peer_fields::text(in["lease"]);
+  auto data = to_meta(in["meta"]);
+  if (!std::holds_alternative<meta>(data)) return;
+  handover way;
+  if (const auto* all = in["visited"].if_array())
+    for (const auto& gateway : *all) way.visited.insert(peer_fields::text(gateway));
+  auto generation = in.number("generation");
+  if (auto* known = table_.find(name); known != nullptr) {
+    generation = known->generation = std::max(generation, known->generation);
+    const bool same_route = !way.visited.empty() && way.visited == known->came_through;
+    if (!known->is_passed_on() || same_route) return; // It was sent twice.
+  }
+  if (const auto returned = handovers_.extract(name)) way.untrack = returned.mapped().untrack;
+  table_.forget(name);
+  const auto time_left = in.duration("left");
+  auto& x = table_.remember(name, time_left);
+  x.topic = peer_fields::text(in["topic"]);
+  x.key = peer_fields::text(in["key"]);
+  x.meta = std::get<meta>(std::move(data));
+  x.ttl = in.duration("ttl");
+  x.adopted = true;
+  x.generation = generation;
+  x.came_through = way.visited;
+  if (in["user"] == true) table_.assign_to_user(name);
+  // A removed lease is tracked for a moment, too, because that ends its drained presence.
+  const bool removed = x.of_user && removals_.keeps_out(x.topic, x.key, context_.env.now());
+  if (!context_.stopping)
+    context_.env.presences().track_lease(
+        x.topic, x.key, x.meta, time_left,
+        [this, name, way](const lease& which, const tracker_answer& a) {
+          on_adopted(name, way, which, a);
+        });
+  else if (!removed && !pass_on(name, way))
+    lose(name);
+  if (removed) table_.end(name);
+}
+
+void lease_handover::on_adopted(const std::string& name, const handover& way, const lease& which,
+                                const tracker_answer& a) {
+  auto* found = table_.find(name);
+  if (found == nullptr || found->is_held()) {
+    if (a.error.empty()) table_.untrack(which);
+  } else if (found->is_passed_on()) {
+    // This presence may have replaced the former one, and must wait for the next. In a drain, the
+    // tracker sees to that.
+    if (!a.error.empty() || draining_) return;
+    if (const auto open = handovers_.find(name); open != handovers_.end() && !open->second.untrack)
+      open->second.untrack = which;
+    else
+      untrack_after_successor(name, which);
+  } else if (a.error.empty()) {
+    found->hold(which);
+  } else if (a.code != errc::draining && !pass_on(name, way)) { // After a drain, `hand_over` comes.
+    lose(name);
+  }
+}
+
+void lease_handover::lose(const std::string& name) {
+  table_.end(name);
+  if (lost_++ == 0)
+    loss_timer_.set(context_.env.now() + lease_round_time, [this] { report_losses(); });
+}
+
+void lease_handover::abandon() {
+  for (const auto& [name, x] : table_.all()) lost_ += x.is_passed_on() ? 0 : 1;
+  for (const auto& [name, way] : handovers_)
+    lost_ += others_.delivery_of(way.entry, way.heir) == relay::delivery::done ? 0 : 1;
+  report_losses();
+}
+
+void lease_handover::report_losses() {
+  if (lost_ == 0) return;
+  context_.warn("no gateway has taken over " + std::to_string(std::exchange(lost_, 0))
+                + " of the HTTP leases, so their clients must create them again: keep a gateway "
+                  "running whose tracker has room for them");
+}
+
+} // namespace rollcall::gateway

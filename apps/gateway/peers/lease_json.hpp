@@ -1,0 +1,72 @@
+// Reads and writes the JSON of leases, for clients and for other gateways.
+//
+// Pure.
+#pragma once
+
+#include "gateway/basics/context.hpp"
+#include "gateway/basics/http_reply.hpp"
+#include "gateway/channels/frame.hpp"
+#include "json/read.hpp"
+
+#include <algorithm>
+#include <optional>
+#include <string>
+#include <string_view>
+#include <utility>
+#include <variant>
+
+namespace rollcall::gateway {
+
+constexpr millis max_http_lease_ttl{std::chrono::hours{24}};
+/// The status of the response to `locate`, which no client gets.
+constexpr unsigned lease_located = 300;
+
+struct lease_fields {
+  std::optional<std::string> key;
+  std::optional<meta> data;
+  std::optional<millis> ttl;
+  std::string warning;
+};
+
+/// Returns the fields of a request's body, or the response that rejects it.
+std::variant<lease_fields, http_reply> read_lease_fields(std::string_view body);
+/// Returns the meta with the claims of `meta_claims`. The backend may set those fields itself.
+meta lease_meta(const meta& given, const gateway_options&, const grant&);
+/// Returns the body of a request with another meta. Requires a JSON object.
+std::string with_lease_meta(std::string_view body, const meta&);
+/// Returns the body of a response about a lease. Empty values are left out.
+std::string lease_body(const std::string& name, bool renewed, const std::string& ref,
+                       const std::string& warning);
+http_reply no_such_lease();
+http_reply tracker_error(const tracker_answer&);
+
+/// Reads the JSON object that another gateway has sent. Missing fields are empty.
+class peer_fields {
+public:
+  explicit peer_fields(std::string_view text) {
+    auto read = read_json(text, max_frame_depth + 1);
+    if (auto* x = std::get_if<boost::json::value>(&read); x != nullptr && x->is_object())
+      all_ = std::move(x->get_object());
+  }
+  const boost::json::value& operator[](const char* name) const {
+    const auto* x = all_.if_contains(name);
+    return x == nullptr ? missing_ : *x;
+  }
+  static std::string text(const boost::json::value& x) {
+    return x.is_string() ? std::string{x.get_string().data(), x.get_string().size()} : "";
+  }
+  std::uint64_t number(const char* name) const {
+    const auto* x = (*this)[name].if_int64();
+    return x == nullptr || *x < 0 ? 0 : static_cast<std::uint64_t>(*x);
+  }
+  millis duration(const char* name) const {
+    const auto* x = (*this)[name].if_int64();
+    return std::clamp<millis>(millis{x == nullptr ? 0 : *x}, min_lease_ttl, max_http_lease_ttl);
+  }
+
+private:
+  boost::json::object all_;
+  boost::json::value missing_;
+};
+
+} // namespace rollcall::gateway

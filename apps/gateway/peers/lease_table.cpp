@@ -1,0 +1,209 @@
+#include "gateway/peers/lease_table.hpp"
+
+#include "gateway/auth/missing_permission.hpp"
+#include "gateway/peers/lease_json.hpp"
+#include "gateway/peers/recent_removals.hpp"
+#include "json/writer.hpp"
+
+#include <tuple>
+
+namespace rollcall::gateway {
+
+namespace {
+
+constexpr std::string_view lease_will_be_lost =
+    "the gateway is stopping, and no other gateway has taken over the lease: renew it every "
+    "second, and create a new one when you get status 404";
+
+} // namespace
+
+lease_table::record* lease_table::find(const std::string& name) {
+  const auto found = records_.find(name);
+  return found == records_.end() ? nullptr : &found->second;
+}
+
+bool lease_table::is_moving(const std::string& name) const {
+  const auto found = records_.find(name);
+  return found != records_.end() && !found->second.is_held();
+}
+
+lease_table::record& lease_table::remember(const std::string& name, millis time_left) {
+  const auto [at, is_new] = records_.try_emplace(name, context_.timers);
+  auto& x = at->second;
+  if (is_new) x.created = context_.env.now();
+  x.expiry.set(context_.env.now() + time_left, [this, name] { on_expiry(std::string{name}); });
+  return x;
+}
+
+void lease_table::assign_to_user(const std::string& name) {
+  auto& x = at(name);
+  x.of_user = true;
+  user_leases_.emplace(x.key, name);
+}
+
+void lease_table::on_expiry(const std::string& name) {
+  at(name).is_passed_on() ? handover_.expired(name) : end(name);
+}
+
+void lease_table::forget(const std::string& name) {
+  if (const auto x = records_.extract(name)) user_leases_.erase({x.mapped().key, name});
+}
+
+void lease_table::end(const std::string& name) {
+  const auto found = records_.find(name);
+  if (found == records_.end()) return;
+  const msg::lease_ended notice{name, found->second.generation};
+  for (const auto& gateway : found->second.came_through)
+    if (others_.is_linked(gateway)) msg::send(context_, gateway, notice);
+  handover_.ending(name);
+  forget(name);
+}
+
+void lease_table::untrack(const lease& which) {
+  context_.env.presences().untrack_lease(which, [](const tracker_answer&) {});
+}
+
+std::vector<std::string> lease_table::leases_of(const std::string& key) const {
+  std::vector<std::string> names;
+  for (auto x = user_leases_.lower_bound({key, {}}); x != user_leases_.end() && x->first == key;
+       ++x)
+    names.push_back(x->second);
+  return names;
+}
+
+void lease_table::end_leases_of(const std::string& key, const std::string& topic, instant before) {
+  for (auto [x, last] = creations_.equal_range(key); x != last; ++x)
+    if (x->second.began <= before && (topic.empty() || x->second.topic == topic))
+      x->second.cancelled = true;
+  for (const auto& name : leases_of(key)) {
+    const auto& x = records_.at(name);
+    if (x.created > before || (!topic.empty() && x.topic != topic)) continue;
+    if (x.is_held()) untrack(x.local);
+    end(name);
+  }
+}
+
+void lease_table::create(const std::string& topic, std::string_view body, const grant& rights,
+                         const respond& to) {
+  auto read = read_lease_fields(body);
+  if (auto* wrong = std::get_if<http_reply>(&read)) return to(*wrong);
+  const auto& x = std::get<lease_fields>(read);
+  const auto key = x.key ? *x.key : rights.subject ? *rights.subject : context_.env.random_hex(16);
+  if (auto denied = missing_permission(rights, {access_to::track, topic, key})) return to(*denied);
+  if (!x.ttl) return to(error_reply(400, "bad_ttl", R"(ttl is missing: give one, such as "10s")"));
+  if (context_.stopping)
+    return to(error_reply(503, "shutting_down", "the gateway is stopping: try again"));
+  const auto data = lease_meta(x.data.value_or(meta{}), context_.options, rights);
+  const bool of_user = rights.subject && !is_backend(rights);
+  if (const auto share = context_.options.client.max_channels;
+      of_user && leases_of(key).size() + creations_.count(key) >= share) {
+    ++context_.count.refused_channels;
+    return to(error_reply(429, "limit_reached",
+                          "a user may have at most " + std::to_string(share)
+                              + " leases on a gateway (--max-channels): delete one first"));
+  }
+  const auto pending =
+      of_user ? creations_.emplace(key, creation{topic, context_.env.now()}) : creations_.end();
+  context_.env.presences().track_lease(
+      topic, key, data, *x.ttl,
+      [this, to, topic, key, data, of_user, pending, ttl = *x.ttl,
+       warning = x.warning](const lease& which, const tracker_answer& a) {
+        const bool cancelled = of_user && creations_.extract(pending).mapped().cancelled;
+        if (!a.error.empty()) return to(tracker_error(a));
+        if (cancelled) {
+          untrack(which);
+          return to(error_reply(403, "unauthorized", recent_removals::denial));
+        }
+        if (context_.stopping) { // too late to hand it over
+          untrack(which);
+          return to(error_reply(503, "shutting_down", "the gateway is stopping: try again"));
+        }
+        ++context_.count.leases;
+        auto& made = remember(to_string(which), ttl);
+        made.hold(which);
+        made.topic = topic;
+        made.key = key;
+        made.meta = data;
+        made.ttl = ttl;
+        if (of_user) assign_to_user(to_string(which));
+        to({201, lease_body(to_string(which), false, a.ref, warning)});
+      });
+}
+
+// A lease without a record may still be in the tracker: the application can create leases, too.
+void lease_table::serve(const request& r, const local_result& done) {
+  if (is_moving(r.name)) return;
+  const auto* known = find(r.name);
+  const auto which = known != nullptr ? known->local : parse_lease(r.name);
+  if (!which) return done(std::nullopt);
+  auto& tracker = context_.env.presences();
+  tracker.find_lease(*which, [this, &tracker, r, which = *which, done](const presence& x,
+                                                                       const tracker_answer& a) {
+    if (a.code == errc::no_such_lease) return done(std::nullopt);
+    if (!a.error.empty()) return; // the tracker is restarting: the next round asks again
+    if (!decide(r.rights, {access_to::use_lease, x.topic, x.key})) return done(no_such_lease());
+    if (is_moving(r.name)) return;
+    if (r.remove) { // a token that may not create a presence may still remove it
+      end(r.name);
+      return tracker.untrack_lease(which, [done, name = r.name](const tracker_answer& out) {
+        done(out.error.empty() ? http_reply{200, lease_body(name, false, {}, {})}
+                               : tracker_error(out));
+      });
+    }
+    if (auto denied = missing_permission(r.rights, {access_to::track, x.topic, x.key}))
+      return done(*denied);
+    if (r.only_locate) {
+      json_writer out;
+      out.open('{').member("topic", x.topic).member("key", x.key).close('}');
+      return done(http_reply{lease_located, out.take()});
+    }
+    auto read = read_lease_fields(r.body);
+    if (auto* wrong = std::get_if<http_reply>(&read)) return done(*wrong);
+    auto& wanted = std::get<lease_fields>(read);
+    if (context_.stopping) // `hand_over` has left the lease here
+      wanted.warning.append(wanted.warning.empty() ? "" : "; ").append(lease_will_be_lost);
+    if (wanted.key && *wanted.key != x.key)
+      return done(error_reply(
+          400, "bad_key", "the key of a lease cannot change: delete it, and create another one"));
+    if (!wanted.data)
+      return renew(r, which, wanted.ttl, lease_body(r.name, true, {}, wanted.warning), done);
+    tracker.update_lease(
+        which, *wanted.data, [this, r, which, wanted, done](const tracker_answer& updated) {
+          if (!updated.error.empty()) return done(tracker_error(updated));
+          if (const auto now = records_.find(r.name); now != records_.end())
+            now->second.meta = wanted.data.value_or(meta{});
+          renew(r, which, wanted.ttl, lease_body(r.name, true, updated.ref, wanted.warning), done);
+        });
+  });
+}
+
+void lease_table::renew(const request& r, const lease& which, std::optional<millis> ttl,
+                        std::string body, const local_result& done) {
+  if (const auto known = records_.find(r.name); known != records_.end()) {
+    if (!known->second.is_held()) return; // it was handed over meanwhile
+    if (known->second.adopted && !ttl) ttl = known->second.ttl;
+    known->second.ttl = ttl.value_or(known->second.ttl);
+    remember(r.name, known->second.ttl);
+    if (known->second.generation != 0) claim(r.name, known->second.generation);
+  }
+  context_.env.presences().renew_lease(
+      which, ttl, [done, body = std::move(body)](const tracker_answer& a) {
+        done(a.error.empty() ? http_reply{200, body} : tracker_error(a));
+      });
+}
+
+void lease_table::claim(const std::string& name, std::uint64_t generation) {
+  for (const auto& other : others_.reachable())
+    msg::send(context_, other, msg::lease_claim{name, generation});
+}
+
+void lease_table::on_claim(const std::string& from, const msg::lease_claim& m) {
+  const auto found = records_.find(m.name);
+  if (found == records_.end()) return;
+  const auto& x = found->second;
+  if (!x.is_held() || std::tie(m.generation, from) < std::tie(x.generation, context_.name)) return;
+  untrack(x.local);
+  forget(m.name);
+}
+
+} // namespace rollcall::gateway

@@ -1,0 +1,120 @@
+// The leases that this gateway has created over HTTP or adopted, and the requests for them.
+//
+// Thread-safety: the gateway's thread only.
+#pragma once
+
+#include "gateway/basics/context.hpp"
+#include "gateway/basics/http_reply.hpp"
+#include "gateway/peers/relay.hpp"
+
+#include <cstdint>
+#include <functional>
+#include <map>
+#include <optional>
+#include <set>
+#include <string>
+#include <string_view>
+#include <utility>
+#include <vector>
+
+namespace rollcall::gateway {
+
+/// A search for a lease asks the gateways again after this time.
+constexpr millis lease_round_time{500};
+
+class lease_table {
+public:
+  enum class stage : std::uint8_t {
+    adopting,  ///< The tracker has yet to accept it.
+    held,      ///< This gateway serves it.
+    passed_on, ///< It is on its way to another gateway, or has just arrived there.
+  };
+  struct record {
+    explicit record(timer_queue& timers) : expiry(timers) {}
+    bool is_held() const noexcept { return state == stage::held; }
+    bool is_passed_on() const noexcept { return state == stage::passed_on; }
+    void hold(const lease& which) noexcept {
+      state = stage::held;
+      local = which;
+    }
+
+    stage state = stage::adopting;
+    lease local{}; ///< the lease of the tracker, while it is held
+    std::string topic, key;
+    rollcall::meta meta;
+    millis ttl{0};
+    instant created{};                  ///< or adopted
+    bool adopted = false;               ///< the tracker knows only the rest of its ttl
+    bool of_user = false;               ///< the user whose key it has made it, and not the backend
+    std::set<std::string> came_through; ///< tells a repeated handover from a later one
+    std::uint64_t generation = 0;       ///< 0 while no other gateway can have a copy
+    timer expiry;
+  };
+  struct request {
+    std::string name;
+    bool remove = false;
+    std::string body;
+    grant rights;
+    bool only_locate = false;
+  };
+  /// Gets nothing if the lease is not here. It is not called while the lease is moving.
+  using local_result = std::function<void(std::optional<http_reply>)>;
+  /// What the handover must know. Each function gets the name of a lease.
+  struct observers {
+    std::function<void(const std::string&)> ending;
+    /// The record of a lease that was passed on has expired. The observer forgets or extends it.
+    std::function<void(const std::string&)> expired;
+  };
+
+  lease_table(context& c, const relay& others, observers handover)
+      : context_(c), others_(others), handover_(std::move(handover)) {}
+
+  void create(const std::string& topic, std::string_view body, const grant&, const respond&);
+  void serve(const request&, const local_result&);
+  void end_leases_of(const std::string& key, const std::string& topic, instant before);
+  void collect_users(std::vector<std::string>& keys) const {
+    for (const auto& [key, name] : user_leases_) keys.push_back(key);
+  }
+
+  const std::map<std::string, record>& all() const noexcept { return records_; }
+  /// Returns null if the lease has no record.
+  record* find(const std::string& name);
+  record& at(const std::string& name) { return records_.at(name); }
+  /// Returns true if the lease is being adopted or has been passed on.
+  bool is_moving(const std::string& name) const;
+  /// Makes a record if there is none, and sets when it expires.
+  record& remember(const std::string& name, millis time_left);
+  /// Counts the lease as one of the user whose key it has.
+  void assign_to_user(const std::string& name);
+  void forget(const std::string& name);
+  /// Forgets a lease that goes on nowhere, so that no gateway waits for its successor.
+  void end(const std::string& name);
+  void untrack(const lease&);
+
+  /// Tells the other gateways to end their copies of a lower generation.
+  void claim(const std::string& name, std::uint64_t generation);
+  void on_claim(const std::string& from, const msg::lease_claim&);
+
+private:
+  /// A lease of a user for which the tracker has not replied yet.
+  struct creation {
+    std::string topic;
+    instant began;
+    bool cancelled = false;
+  };
+
+  void on_expiry(const std::string& name);
+  /// Returns the names of the leases that this user has made.
+  std::vector<std::string> leases_of(const std::string& key) const;
+  void renew(const request&, const lease&, std::optional<millis> ttl, std::string body,
+             const local_result&);
+
+  context& context_;
+  const relay& others_;
+  const observers handover_;
+  std::map<std::string, record> records_;                     ///< by the name that the client has
+  std::set<std::pair<std::string, std::string>> user_leases_; ///< key and name
+  std::multimap<std::string, creation> creations_;            ///< by key
+};
+
+} // namespace rollcall::gateway
