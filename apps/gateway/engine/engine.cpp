@@ -121,17 +121,22 @@ bool engine::apply_removals(follow_request& x) const {
   return true;
 }
 
-relay::confirmation engine::finishing_removal(const std::string& topic, const std::string& key,
-                                              relay::confirmation done) {
-  return [this, topic, key, done = std::move(done)](const std::vector<std::string>& nodes) {
+relay::confirmation_handlers engine::finishing_removal(const std::string& topic,
+                                                       const std::string& key,
+                                                       relay::confirmation done) {
+  auto reply = [this, topic, done = std::move(done)](const std::vector<std::string>& nodes) {
     const char* what = topic.empty() ? "disconnect" : "removal";
-    removals.conclude(topic, key, nodes.empty());
     if (!nodes.empty()) ++count.disconnects_unconfirmed;
     for (const auto& node : nodes)
       warn("the gateway of node " + node + " has not confirmed a " + what
            + ": if that node is still running, repeat the " + what + " when its link is back");
     if (done) done(nodes);
   };
+  // An early reply must not shorten the time in which the removal holds for a user who moves.
+  auto conclude = [this, topic, key](const std::vector<std::string>& nodes) {
+    removals.conclude(topic, key, nodes.empty());
+  };
+  return {std::move(reply), std::move(conclude)};
 }
 
 void engine::disconnect_key(const std::string& key, relay::confirmation done) {

@@ -102,9 +102,9 @@ private:
   /// Ends what the key began in the topic by that time. An empty topic stands for all, and for its
   /// connections. Returns true if the key had a session.
   bool expel(const std::string& topic, const std::string& key, instant before);
-  /// Returns a confirmation that logs the nodes which have not confirmed, and then calls `done`.
-  relay::confirmation finishing_removal(const std::string& topic, const std::string& key,
-                                        relay::confirmation done);
+  /// Returns handlers that log the nodes which have not confirmed, and then call `done`.
+  relay::confirmation_handlers finishing_removal(const std::string& topic, const std::string& key,
+                                                 relay::confirmation done);
 
   timer stream_timer_{timers};
 };

@@ -51,22 +51,20 @@ void relay::send_event(relay_entry what, const std::string& topic, const std::st
   publish(what, topic, tail);
 }
 
-void relay::send_disconnect(const std::string& key, confirmation done) {
+void relay::send_disconnect(const std::string& key, confirmation_handlers to) {
   if (has_old_peers_) context_.env.peers().send_unconfirmed({}, key);
   publish(relay_entry::disconnect, key, {});
-  confirm_last(std::move(done));
+  confirm_last(std::move(to));
 }
 
-void relay::send_removal(const std::string& topic, const std::string& key, confirmation done) {
+void relay::send_removal(const std::string& topic, const std::string& key,
+                         confirmation_handlers to) {
   std::vector<std::string> old_nodes;
   if (has_old_peers_)
     for (const auto& x : context_.env.peers().all())
       if (!x.confirms) old_nodes.push_back(x.node);
   publish(relay_entry::removal, topic, key);
-  confirm_last([old_nodes, done = std::move(done)](std::vector<std::string> unconfirmed) {
-    unconfirmed.insert(unconfirmed.end(), old_nodes.begin(), old_nodes.end());
-    done(unconfirmed);
-  });
+  confirm_last(std::move(to), std::move(old_nodes));
 }
 
 std::uint64_t relay::send_lease(const std::string& gateway, const std::string& description) {
@@ -83,8 +81,10 @@ relay::delivery relay::delivery_of(number entry_number, const std::string& gatew
   return entry_number < x.first ? delivery::dropped : delivery::pending;
 }
 
-void relay::confirm_last(confirmation done) {
-  waiters_.push_back({last_, context_.env.now() + confirmation_timeout, std::move(done)});
+void relay::confirm_last(confirmation_handlers to, std::vector<std::string> old_nodes) {
+  const auto deadline = context_.env.now() + confirmation_timeout;
+  if (!first_deadline_) first_deadline_ = deadline;
+  waiters_.push_back({last_, deadline, std::move(to), std::move(old_nodes)});
   notify_waiters();
   schedule_tick();
 }
@@ -173,6 +173,7 @@ void relay::send_batch(const std::string& name, peer& x) {
 }
 
 void relay::on_ack(const std::string& from, peer& x, const msg::ack& ack) {
+  x.silent_since.reset();
   if (ack.delivered == x.acknowledged || ack.delivered > x.owes_ack_after) x.owes_ack_after.reset();
   if (ack.delivered <= x.acknowledged || ack.delivered > last_) return;
   x.acknowledged = ack.delivered;
@@ -225,23 +226,47 @@ void relay::drop_oldest() {
   log_.pop_front();
 }
 
-void relay::notify_waiters() {
+bool relay::delays_reply(const waiter& w) const {
   const auto now = context_.env.now();
-  while (!waiters_.empty()) {
-    const auto n = waiters_.front().entry;
-    if (expects_gateways() && now < waiters_.front().deadline) return;
-    auto unconfirmed = unmet_nodes();
-    for (const auto& [name, x] : peers_) {
-      // A peer is unlisted for a moment when the tracker of gateways restarts here.
-      if (!(x.listed || x.active) || x.stopped || x.crashed
-          || (x.first <= n && n <= x.acknowledged))
-        continue;
-      if (x.active && x.first <= n && now < waiters_.front().deadline) return;
-      unconfirmed.push_back(x.node);
-    }
-    const auto done = std::move(waiters_.front().done);
+  if (now >= w.deadline) return false;
+  // Without a node to name, an early reply would pass for a confirmation.
+  if (expects_gateways() && (now < first_deadline_ || unmet_nodes().empty())) return true;
+  return std::ranges::any_of(peers_, [&](const auto& one) {
+    const peer& x = one.second;
+    return x.may_yet_confirm(w.entry) && now - x.silent_since.value_or(now) < confirmation_timeout;
+  });
+}
+
+bool relay::delays_conclusion(const waiter& w) const {
+  const auto may_confirm = [&](const auto& one) { return one.second.may_yet_confirm(w.entry); };
+  return context_.env.now() < w.deadline
+         && (expects_gateways() || std::ranges::any_of(peers_, may_confirm));
+}
+
+std::vector<std::string> relay::unconfirmed_nodes(const waiter& w) const {
+  auto nodes = unmet_nodes();
+  for (const auto& [name, x] : peers_)
+    if (x.lacks(w.entry)) nodes.push_back(x.node);
+  nodes.insert(nodes.end(), w.old_nodes.begin(), w.old_nodes.end());
+  return nodes;
+}
+
+void relay::notify_waiters() {
+  if (waiters_.empty()) return;
+  for (auto& [name, x] : peers_)
+    if (!x.silent_since && x.may_yet_confirm(waiters_.back().entry))
+      x.silent_since = context_.env.now();
+  while (!waiters_.empty() && !delays_conclusion(waiters_.front())) {
+    const auto nodes = unconfirmed_nodes(waiters_.front());
+    const auto to = std::move(waiters_.front().handlers);
     waiters_.pop_front();
-    done(unconfirmed);
+    if (replied_ != 0) --replied_;
+    to.conclude(nodes);
+    if (to.reply) to.reply(nodes);
+  }
+  while (replied_ < waiters_.size() && !delays_reply(waiters_[replied_])) {
+    const auto nodes = unconfirmed_nodes(waiters_[replied_]);
+    std::exchange(waiters_[replied_++].handlers.reply, nullptr)(nodes);
   }
 }
 
@@ -368,6 +393,7 @@ std::vector<std::string> relay::unmet_nodes() const {
 
 void relay::activate(peer& x) {
   if (std::exchange(x.active, true)) return;
+  x.silent_since.reset();
   x.first = last_ + 1;
   if (!x.met && !waiters_.empty()) x.first = std::max(waiters_.front().entry, log_begin());
   if (is_starting()) x.first = log_begin();

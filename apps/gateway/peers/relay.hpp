@@ -26,6 +26,7 @@
 #include <functional>
 #include <map>
 #include <memory>
+#include <optional>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -36,6 +37,13 @@ class relay {
 public:
   /// Gets the nodes whose gateways have not confirmed an entry.
   using confirmation = std::function<void(const std::vector<std::string>& unconfirmed)>;
+
+  struct confirmation_handlers {
+    /// This one does not wait for a gateway that has been silent for `confirmation_timeout`.
+    confirmation reply;
+    /// This one gives each gateway that time for this very entry.
+    confirmation conclude;
+  };
 
   /// Longer than a link needs to come back, and short enough that events are still of use.
   static constexpr std::chrono::seconds peer_timeout{10};
@@ -55,10 +63,10 @@ public:
   /// `tail`: see `encode_tail`.
   void send_event(relay_entry, const std::string& topic, const std::string& tail);
   void send_loss(const std::string& topic) { publish(relay_entry::lost_event, topic, {}); }
-  /// `done` may be called before this function returns.
-  void send_disconnect(const std::string& key, confirmation done);
-  /// Gateways that do not acknowledge cannot remove, so `done` gets their nodes, too.
-  void send_removal(const std::string& topic, const std::string& key, confirmation done);
+  /// The handlers may be called before this function returns.
+  void send_disconnect(const std::string& key, confirmation_handlers);
+  /// Gateways that do not acknowledge cannot remove, so the handlers get their nodes, too.
+  void send_removal(const std::string& topic, const std::string& key, confirmation_handlers);
   /// Passes a lease to the `lease_desk` of one gateway. Returns the number of the entry.
   std::uint64_t send_lease(const std::string& gateway, const std::string& description);
   enum class delivery : std::uint8_t {
@@ -68,8 +76,6 @@ public:
     gateway_gone, ///< the gateway has stopped without acknowledging it
   };
   delivery delivery_of(std::uint64_t entry_number, const std::string& gateway) const;
-  /// Calls `done` when all gateways have the last entry, or after `confirmation_timeout`.
-  void confirm_last(confirmation done);
   std::string next_entry_id() const { return msg::entry_id(context_.name, last_ + 1); }
   /// Asks each peer for an acknowledgement, which `has_unconfirmed` waits for. It shows that all
   /// earlier messages of this node have crossed the link.
@@ -126,17 +132,25 @@ private:
     instant resend_at{};
     millis resend_delay{0};
     instant acknowledged_at{};
+    /// Since this time confirmations have waited for it, and it has sent no acknowledgment.
+    std::optional<instant> silent_since;
     bool listens = true;                ///< it has had listeners for recent events
     instant batches_until{};            ///< each batch adds its interval; see `next_batch`
     std::shared_ptr<relay_inbox> inbox; ///< for its own log; null until something has arrived
 
     bool is_introduced() const noexcept { return active && !met && !crashed; }
+    /// A peer is unlisted for a moment when the tracker of gateways restarts here.
+    bool lacks(number n) const noexcept {
+      return (listed || active) && !stopped && !crashed && (n < first || acknowledged < n);
+    }
+    bool may_yet_confirm(number n) const noexcept { return lacks(n) && active && first <= n; }
     number oldest_needed() const noexcept { return std::max(first, acknowledged + 1); }
   };
   struct waiter {
     number entry = 0;
     instant deadline{};
-    confirmation done;
+    confirmation_handlers handlers;
+    std::vector<std::string> old_nodes; ///< Their gateways cannot carry out the entry.
   };
 
   void publish(relay_entry, std::string_view subject, std::string_view text);
@@ -160,6 +174,10 @@ private:
   bool expects_gateways() const { return stage_ < start_stage::linked || !unmet_nodes().empty(); }
   void drop_oldest();
   void trim_log();
+  void confirm_last(confirmation_handlers, std::vector<std::string> old_nodes = {});
+  bool delays_reply(const waiter&) const;
+  bool delays_conclusion(const waiter&) const;
+  std::vector<std::string> unconfirmed_nodes(const waiter&) const;
   void notify_waiters();
   void schedule_tick();
   void tick();
@@ -179,6 +197,8 @@ private:
   std::map<std::string, peer> peers_;    ///< by name
   bool has_old_peers_ = false;           ///< some gateways do not acknowledge
   std::deque<waiter> waiters_;
+  std::size_t replied_ = 0;               ///< So many of the oldest waiters have had their reply.
+  std::optional<instant> first_deadline_; ///< No later reply waits for the `unmet_nodes`.
   bool flush_due_ = false;
   timer tick_timer_, batch_timer_;
 };

@@ -248,4 +248,66 @@ TEST_CASE("relay: nobody waits for a gateway whose node has restarted without it
   CHECK(confirmed == restarted);
 }
 
+struct removal_replies {
+  using nodes = std::vector<std::string>;
+
+  relay::confirmation note() {
+    return [this](const nodes& unconfirmed) { all.push_back(unconfirmed); };
+  }
+
+  std::vector<nodes> all;
+};
+
+TEST_CASE_METHOD(removal_replies,
+                 "relay: a silent gateway costs one wait, until it answers again") {
+  two_gateways x;
+  browser ada{x.b};
+  ada.join("room", "ada");
+  if (GENERATE(true, false)) x.a.logic->on_link_lost("b");
+  x.a.logic->disconnect_key("eve", note());
+  x.a.advance(4s);
+  x.a.logic->disconnect_key("bob", note());
+  CHECK(all.empty());
+  x.a.advance(1s);
+  x.a.logic->remove_key("room", "ada", note());
+  CHECK(all == std::vector(3, nodes{"b"}));
+
+  x.a.sent.clear();
+  x.exchange(2s);
+  CHECK(ada.count("phx_close") == 1);
+  all.clear();
+  x.a.logic->disconnect_key("eve", note());
+  x.exchange(4s);
+  CHECK(all == std::vector(1, nodes{}));
+}
+
+TEST_CASE_METHOD(removal_replies,
+                 "relay: beside a silent gateway, a reply still waits for the others") {
+  const bool is_starting = GENERATE(true, false);
+  host a{'a', {}, {}, start_stage::alone}, b{'b'}, silent{'c'};
+  a.logic->on_start_progress(is_starting ? start_stage::linked : start_stage::complete, true,
+                             {"b", "c"});
+  a.meet(b);
+  if (!is_starting) a.meet(silent);
+  for (const auto wait : {5s, 0s}) {
+    all.clear();
+    a.logic->disconnect_key("eve", note());
+    a.deliver_to(b);
+    CHECK(all.empty());
+    b.deliver_to(a);
+    a.advance(wait);
+    CHECK(all == std::vector(1, nodes{"c"}));
+  }
+}
+
+TEST_CASE("relay: a removal with an early reply holds for the users of a gateway that then fails") {
+  two_gateways x;
+  x.a.logic->disconnect_key("eve");
+  x.a.advance(5s);
+  x.a.logic->disconnect_key("ada");
+  x.a.advance(4s);
+  x.a.logic->on_link_lost("b");
+  CHECK(x.a.logic->removals.keeps_out("room", "ada", x.a.time));
+}
+
 } // namespace rig
