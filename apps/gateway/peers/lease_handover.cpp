@@ -5,6 +5,7 @@
 #include "json/writer.hpp"
 
 #include <algorithm>
+#include <tuple>
 #include <utility>
 
 namespace rollcall::gateway {
@@ -18,19 +19,44 @@ constexpr millis handover_check_interval{20};
 
 void lease_handover::hand_over(bool draining) {
   draining_ = draining;
-  // During a drain the successor takes the presence over, and nobody sees it leave.
-  for (const auto& [name, x] : table_.all())
-    if (!x.is_passed_on())
-      pass_on(name, {{}, draining || !x.is_held() ? std::nullopt : std::optional{x.local}});
+  const bool has_choice = others_.reachable().size() > 1;
+  std::optional<std::uint64_t> probe;
+  for (const auto& [name, x] : table_.all()) {
+    if (x.is_passed_on()) continue;
+    handover way{{context_.name}};
+    // During a drain the successor takes the presence over, and nobody sees it leave.
+    if (!draining && x.is_held()) way.untrack = x.local;
+    if (!has_choice) {
+      pass_on(name, std::move(way));
+    } else if (relay::fits(choose_heir(name, way), describe(name, way),
+                           context_.env.peers().max_bytes())) {
+      if (!probe) probe = others_.send_probe();
+      way.entry = *probe;
+      way.state = phase::probing;
+      way.time_left = std::chrono::ceil<millis>(x.expiry.due() - context_.env.now());
+      begin_waiting(name, std::move(way));
+      table_.at(name).expiry.cancel();
+    }
+  }
 }
 
-bool lease_handover::pass_on(const std::string& name, handover way) {
-  auto& x = table_.at(name);
-  way.visited.insert(context_.name);
+// Rendezvous hashing spreads the leases. Two gateways that pass on the same lease, because an
+// acknowledgment was lost, choose the same heir. A repeat keeps its heir, which may have the
+// lease already. A gateway from which the lease came is the last choice: it may be stopping, and
+// the two would take each other's presence for the successor.
+std::string lease_handover::choose_heir(const std::string& name, const handover& way) const {
   auto heirs = others_.reachable();
   std::erase_if(heirs, [&](const std::string& heir) { return way.visited.contains(heir); });
-  if (heirs.empty()) return false;
-  if (x.generation != 0 || !way.heir.empty()) ++x.generation;
+  if (heirs.empty()) return {};
+  const auto& x = table_.at(name);
+  return std::ranges::max(heirs, {}, [&](const std::string& heir) {
+    return std::tuple{heir == way.heir || !x.came_through.contains(heir), !others_.is_overdue(heir),
+                      heir == way.heir, std::hash<std::string>{}(heir + name)};
+  });
+}
+
+std::string lease_handover::describe(const std::string& name, const handover& way) const {
+  const auto& x = table_.at(name);
   json_writer out;
   out.open('{').member("lease", name).member("topic", x.topic).member("key", x.key);
   out.raw_member("meta", x.meta.to_json()).member("ttl", x.ttl.count());
@@ -39,23 +65,45 @@ bool lease_handover::pass_on(const std::string& name, handover way) {
   if (x.generation != 0) out.member("generation", x.generation);
   out.key("visited").open('[');
   for (const auto& gateway : way.visited) out.value(gateway);
-  out.close(']').close('}');
-  // Rendezvous hashing spreads the leases. Two gateways that pass on the same lease, because an
-  // acknowledgment was lost, choose the same heir. A repeat keeps its heir, which may have the
-  // lease already. A gateway from which the lease came is the last choice: it may be stopping, and
-  // the two would take each other's presence for the successor.
-  if (std::ranges::find(heirs, way.heir) == heirs.end())
-    way.heir = std::ranges::max(heirs, {}, [&](const std::string& heir) {
-      return std::pair{!x.came_through.contains(heir), std::hash<std::string>{}(heir + name)};
-    });
-  if (!relay::fits(way.heir, out.text(), context_.env.peers().max_bytes())) return false;
-  way.entry = others_.send_lease(way.heir, out.text());
-  x.state = lease_table::stage::passed_on;
+  return out.close(']').close('}').take();
+}
+
+bool lease_handover::pass_on(const std::string& name, handover way) {
+  way.visited.insert(context_.name);
+  auto heir = choose_heir(name, way);
+  if (heir.empty()) return false;
+  if (auto& x = table_.at(name); x.generation != 0 || !way.heir.empty()) ++x.generation;
+  if (way.state == phase::probing) table_.remember(name, way.time_left);
+  const auto description = describe(name, way);
+  if (!relay::fits(heir, description, context_.env.peers().max_bytes())) return false;
+  way.entry = others_.send_lease(heir, description);
+  way.heir = std::move(heir);
+  way.state = phase::sent;
+  begin_waiting(name, std::move(way));
+  return true;
+}
+
+void lease_handover::begin_waiting(const std::string& name, handover way) {
+  table_.at(name).state = lease_table::stage::passed_on;
   handovers_[name] = std::move(way);
   if (!handover_timer_.pending())
     handover_timer_.set(context_.env.now() + handover_check_interval,
                         [this] { check_handovers(); });
-  return true;
+}
+
+bool lease_handover::keeps_waiting(const std::string& name, const handover& way) const {
+  const auto heir = way.state == phase::probing ? choose_heir(name, way) : way.heir;
+  if (others_.delivery_of(way.entry, heir) != relay::delivery::pending) return false;
+  if (!others_.is_overdue(heir)) return true;
+  // If all gateways hang, one of them gets the lease, because it may still wake up.
+  if (way.state == phase::probing) return false;
+  const auto next = choose_heir(name, way);
+  return next.empty() || others_.is_overdue(next);
+}
+
+bool lease_handover::has_arrived(const handover& way) const {
+  return way.state == phase::sent
+         && others_.delivery_of(way.entry, way.heir) == relay::delivery::done;
 }
 
 void lease_handover::check_handovers() {
@@ -63,13 +111,12 @@ void lease_handover::check_handovers() {
   handover_timer_.set(context_.env.now() + handover_check_interval, [this] { check_handovers(); });
   for (auto next = handovers_.begin(); next != handovers_.end();) {
     const auto at = next++;
-    const auto outcome = others_.delivery_of(at->second.entry, at->second.heir);
-    if (outcome == relay::delivery::pending) continue;
+    if (keeps_waiting(at->first, at->second)) continue;
     const auto name = at->first;
     const auto way = std::move(handovers_.extract(at).mapped());
     // For a while this gateway does not deny having the lease, because a search may have asked the
     // heir before the lease arrived there.
-    if (outcome == relay::delivery::done) {
+    if (has_arrived(way)) {
       table_.remember(name, 4 * lease_round_time);
       if (way.untrack) untrack_after_successor(name, *way.untrack);
     } else if (!pass_on(name, way)) {
@@ -121,6 +168,7 @@ void lease_handover::adopt(std::string_view description) {
   auto generation = in.number("generation");
   if (auto* known = table_.find(name); known != nullptr) {
     generation = known->generation = std::max(generation, known->generation);
+    duplicates_.watch(name);
     const bool same_route = !way.visited.empty() && way.visited == known->came_through;
     if (!known->is_passed_on() || same_route) return; // It was sent twice.
   }
@@ -164,6 +212,7 @@ void lease_handover::on_adopted(const std::string& name, const handover& way, co
       untrack_after_successor(name, which);
   } else if (a.error.empty()) {
     found->hold(which);
+    duplicates_.watch(name);
   } else if (a.code != errc::draining && !pass_on(name, way)) { // After a drain, `hand_over` comes.
     lose(name);
   }
@@ -177,8 +226,7 @@ void lease_handover::lose(const std::string& name) {
 
 void lease_handover::abandon() {
   for (const auto& [name, x] : table_.all()) lost_ += x.is_passed_on() ? 0 : 1;
-  for (const auto& [name, way] : handovers_)
-    lost_ += others_.delivery_of(way.entry, way.heir) == relay::delivery::done ? 0 : 1;
+  for (const auto& [name, way] : handovers_) lost_ += has_arrived(way) ? 0 : 1;
   report_losses();
 }
 

@@ -3,13 +3,17 @@
 // A gateway that stops hands each lease to another one, its heir, where the lease keeps its name.
 // If the heir stops first, or its tracker rejects the lease, the lease goes on to the next gateway.
 //
+// If there is a choice, an heir must first acknowledge a probe, so a gateway that hangs gets no
+// lease. If an heir hangs after the probe, its leases go to a second heir.
+//
 // A gateway that never confirmed a lease may have got it all the same, so two gateways can have it.
 // From then on, each handover raises the lease's generation, and its holder claims it at each
-// renewal. A copy of a lower generation then ends.
+// renewal. A copy of a lower generation then ends. `lease_duplicates` claims it in between.
 //
 // Thread-safety: the gateway's thread only.
 #pragma once
 
+#include "gateway/peers/lease_duplicates.hpp"
 #include "gateway/peers/lease_table.hpp"
 #include "gateway/peers/recent_removals.hpp"
 #include "gateway/peers/successor_watch.hpp"
@@ -43,14 +47,23 @@ public:
   void on_ended(const msg::lease_ended&);
 
 private:
+  enum class phase : std::uint8_t { probing, sent };
   /// A lease on its way to another gateway.
   struct handover {
     std::set<std::string> visited{}; ///< gateways that cannot keep it
     std::optional<lease> untrack{};  ///< what to remove here when it has arrived
-    std::string heir{};
-    std::uint64_t entry = 0; ///< in the log of the relay
+    std::string heir{};              ///< empty until the lease is sent
+    std::uint64_t entry = 0;         ///< the probe or the lease, in the log of the relay
+    phase state = phase::sent;
+    millis time_left{0}; ///< A lease does not age during the probe, since nobody can renew it then.
   };
 
+  /// Returns an empty name if no gateway is left.
+  std::string choose_heir(const std::string& name, const handover&) const;
+  std::string describe(const std::string& name, const handover&) const;
+  void begin_waiting(const std::string& name, handover);
+  bool keeps_waiting(const std::string& name, const handover&) const;
+  bool has_arrived(const handover&) const;
   /// Sends the lease to a gateway that has not had it during this handover. Returns false if there
   /// is none.
   bool pass_on(const std::string& name, handover);
@@ -66,6 +79,7 @@ private:
   const recent_removals& removals_;
   successor_watch& successors_;
   lease_table& table_;
+  lease_duplicates duplicates_{context_, table_};
   std::map<std::string, handover> handovers_; ///< by name
   /// The leases whose presences stay here until all gateways show their successors, with the
   /// numbers of those waits.

@@ -72,6 +72,14 @@ std::uint64_t relay::send_lease(const std::string& gateway, const std::string& d
   return last_;
 }
 
+bool relay::is_overdue(const std::string& gateway) const {
+  const auto found = peers_.find(gateway);
+  if (found == peers_.end() || !found->second.active) return false;
+  const auto oldest = found->second.oldest_needed();
+  return oldest <= last_
+         && context_.env.now() - log_[oldest - log_begin()].published >= backend_patience;
+}
+
 relay::delivery relay::delivery_of(number entry_number, const std::string& gateway) const {
   const auto found = peers_.find(gateway);
   if (found == peers_.end()) return delivery::gateway_gone;

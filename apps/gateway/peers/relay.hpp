@@ -50,7 +50,8 @@ public:
   /// Shorter than the usual timeouts of HTTP clients.
   static constexpr std::chrono::seconds confirmation_timeout{5};
 
-  /// A peer that acknowledges nothing for this long no longer holds the backend back.
+  /// A peer that acknowledges nothing for this long no longer holds the backend back. Leases
+  /// then go to other gateways, for which a stop still has a second.
   static constexpr std::chrono::seconds backend_patience{2};
 
   relay(context&, relay_targets);
@@ -69,6 +70,10 @@ public:
   void send_removal(const std::string& topic, const std::string& key, confirmation_handlers);
   /// Passes a lease to the `lease_desk` of one gateway. Returns the number of the entry.
   std::uint64_t send_lease(const std::string& gateway, const std::string& description);
+  /// Publishes an entry that gateways of all releases only acknowledge. Returns its number.
+  std::uint64_t send_probe() { return send_lease({}, {}); }
+  /// Returns true if the gateway has left an entry unacknowledged for `backend_patience`.
+  bool is_overdue(const std::string& gateway) const;
   enum class delivery : std::uint8_t {
     pending,
     done,

@@ -53,10 +53,11 @@ public:
     logic->others->on_peers_changed();
   }
   /// Lets the tracker list a presence of that node.
-  void show(const std::string& topic, const std::string& key, const std::string& node) {
+  void show(const std::string& topic, const std::string& key, const std::string& node,
+            std::uint64_t actor = 1) {
     replica_id owner;
     owner.name = node;
-    shown_.insert(shown_.open_slice(owner, false), {1, topic, key, 1, {}}, true);
+    shown_.insert(shown_.open_slice(owner, false), {1, topic, key, actor, {}}, true);
     shown_.publish();
   }
   /// Runs one turn of the event loop. Returns false if nothing was posted.

@@ -141,4 +141,100 @@ TEST_CASE("leases: of two heirs, only the later one keeps the lease") {
   CHECK(heir.untracks == 0);
 }
 
+/// A gateway with leases, and two possible heirs. Only one of them responds by itself.
+struct two_heirs {
+  static constexpr std::size_t lease_count = 20;
+
+  void stop(const std::string& ttl, bool draining) {
+    for (auto* x : {&hung, &healthy}) a.meet(*x);
+    healthy.meet(hung);
+    for (std::size_t i = 0; i < lease_count; ++i)
+      a.logic->leases->create("room", R"({"key":"eve","ttl":")" + ttl + "\"}", grant::all(),
+                              [this](const http_reply& x) {
+                                names.emplace_back(
+                                    boost::json::parse(x.body).at("lease").as_string().c_str());
+                              });
+    adopted_by(a);
+    a.logic->retire(draining);
+  }
+  void run_for(millis time) {
+    for (; time > 0ms; time -= 20ms) {
+      a.advance(20ms);
+      unread.insert(unread.end(), a.sent.begin(), a.sent.end());
+      a.deliver_to(healthy);
+      healthy.deliver_to(a);
+    }
+  }
+  void wake_up() {
+    for (const auto& x : std::exchange(unread, {})) hung.logic->on_message(x);
+    hung.deliver_to(a);
+  }
+  /// Lets the tracker accept all new leases, and returns their number.
+  static std::size_t adopted_by(host& x) {
+    const auto count = x.unanswered.size();
+    while (!x.unanswered.empty()) x.answer_one();
+    return count;
+  }
+
+  host a{'a'}, hung{'b'}, healthy{'c'};
+  std::vector<std::string> names;
+  std::vector<peer_message> unread; ///< by the gateway that hangs
+};
+
+TEST_CASE_METHOD(two_heirs, "leases: a gateway that hangs gets none if another one responds") {
+  const bool draining = GENERATE(true, false);
+  stop(GENERATE("1h", "1s"), draining);
+  run_for(a.logic->max_stop_time());
+  a.logic->say_bye();
+  wake_up();
+  CHECK(adopted_by(healthy) == lease_count);
+  CHECK(adopted_by(hung) == 0);
+  CHECK(a.warnings.empty());
+}
+
+TEST_CASE_METHOD(two_heirs, "leases: if all heirs hang, each lease waits for one of them") {
+  stop("1h", true);
+  for (int i = 0; i < 30; ++i) a.advance(100ms);
+  unread = a.sent;
+  a.deliver_to(healthy);
+  wake_up();
+  CHECK(adopted_by(healthy) + adopted_by(hung) == lease_count);
+}
+
+TEST_CASE_METHOD(two_heirs,
+                 "leases: an heir that hangs during the handover loses its copies later") {
+  stop("1h", true);
+  run_for(20ms);
+  wake_up();
+  run_for(a.logic->max_stop_time());
+  REQUIRE(adopted_by(healthy) == lease_count);
+  const auto list_leases = [&](const std::string& node, std::size_t count) {
+    while (count-- != 0)
+      healthy.show("room", "eve", node + std::to_string(count), first_lease_number);
+  };
+  const auto messages_in = [&](millis time) {
+    healthy.settle();
+    healthy.sent.clear();
+    for (; time > 0ms; time -= 500ms) healthy.advance(500ms);
+    return healthy.sent.size();
+  };
+  SECTION("the leases are not renewed") {
+    list_leases("c", lease_count);
+    CHECK(messages_in(1min) < 8 * lease_count); // They share a key, so they look like copies.
+  }
+  SECTION("the leases are deleted") {
+    for (const auto& name : names)
+      healthy.logic->leases->change(name, true, {}, grant::all(), [](const http_reply&) {});
+    CHECK(messages_in(1min) == 0);
+  }
+  wake_up();
+  const auto copies = adopted_by(hung);
+  REQUIRE(copies != 0);
+  list_leases("b", copies);
+  CHECK(messages_in(500ms) == copies); // These claims are lost.
+  CHECK(messages_in(500ms) == copies);
+  healthy.deliver_to(hung);
+  CHECK(hung.untracks == copies);
+}
+
 } // namespace rig
