@@ -13,6 +13,9 @@ namespace rollcall::tool {
 
 namespace {
 
+/// A supervisor may signal a whole process group, in which a start script forwards the signal, too.
+constexpr std::chrono::seconds same_stop_window{1};
+
 void raise_event(int fd) noexcept {
   const std::uint64_t one = 1;
   [[maybe_unused]] auto n = ::write(fd, &one, sizeof one);
@@ -85,6 +88,7 @@ void interrupt::run() {
   pollfd ready[] = {{signal_fd_, POLLIN, 0}, {stop_fd_, POLLIN, 0}};
   bool had_one = false;
   bool is_pending = false;
+  std::chrono::steady_clock::time_point same_stop_until{};
   while (true) {
     const auto left =
         std::chrono::ceil<std::chrono::milliseconds>(stops_at_ - std::chrono::steady_clock::now());
@@ -110,11 +114,14 @@ void interrupt::run() {
         continue;
       }
     }
+    const auto now = std::chrono::steady_clock::now();
+    if (info.ssi_signo == SIGTERM && now < same_stop_until) continue;
     if (had_one) ::_exit(128 + static_cast<int>(info.ssi_signo));
     had_one = is_pending = true;
     if (info.ssi_signo != SIGTERM) continue;
     std::lock_guard guard(mutex_);
-    stops_at_ = std::chrono::steady_clock::now() + stop_delay_;
+    same_stop_until = now + same_stop_window;
+    stops_at_ = now + stop_delay_;
     terminated_ = true;
     if (on_terminate_) on_terminate_();
   }

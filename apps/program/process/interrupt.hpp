@@ -5,7 +5,8 @@
 // asks a program to read its files again, and never ends it.
 //
 // Construct it before any other thread starts: the signals are blocked in all threads and read
-// here. A second SIGINT or SIGTERM ends the process at once.
+// here. A second SIGINT or SIGTERM ends the process at once, except for a SIGTERM within a second
+// of the first SIGTERM.
 #pragma once
 
 #include <atomic>
