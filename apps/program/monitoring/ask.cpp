@@ -3,6 +3,7 @@
 #include "cluster/mesh/address.hpp"
 #include "json/read.hpp"
 #include "program/monitoring/http_server.hpp"
+#include "program/output/printable.hpp"
 #include "program/settings/options.hpp"
 
 #include <boost/json/array.hpp>
@@ -74,15 +75,16 @@ json::object get(const std::string& address, const std::string& target) {
   const auto* why = all != nullptr ? all->if_contains("message") : nullptr;
   fmt::print(stderr, "rollcall: {}: {}\n", address,
              why != nullptr && why->is_string()
-                 ? std::string_view{why->get_string().data(), why->get_string().size()}
+                 ? printable({why->get_string().data(), why->get_string().size()})
                  : "this is not the --health address of a node");
   return {};
 }
 
+/// Returns the field in a form that is safe to print.
 std::string string_in(const json::object& x, std::string_view name) {
   const auto* value = x.if_contains({name.data(), name.size()});
   if (value == nullptr || !value->is_string()) return {};
-  return {value->get_string().data(), value->get_string().size()};
+  return printable({value->get_string().data(), value->get_string().size()});
 }
 
 const json::array& list_in(const json::object& x, std::string_view name) {
@@ -120,11 +122,11 @@ void print_peers(const json::object& all) {
 
 void print_counters(const json::object& all, const std::string& before) {
   for (const auto& x : all) {
-    const auto name = before + std::string{x.key().data(), x.key().size()};
+    const auto name = before + printable({x.key().data(), x.key().size()});
     if (x.value().is_object())
       print_counters(x.value().get_object(), name + ".");
     else
-      fmt::print("{} {}\n", name, json::serialize(x.value()));
+      fmt::print("{} {}\n", name, printable(json::serialize(x.value())));
   }
 }
 
@@ -165,7 +167,7 @@ int run_ask(const std::string& command, const std::vector<std::string>& given) {
   const auto all = get(address, "/" + command);
   if (all.empty()) return no_answer;
   if (as_json)
-    fmt::print("{}\n", json::serialize(all));
+    fmt::print("{}\n", printable(json::serialize(all)));
   else if (command == "peers")
     print_peers(all);
   else
@@ -185,7 +187,7 @@ int ask_why(const std::string& address, const std::string& topic, const std::str
   if (story.empty())
     fmt::print("nothing is known of \"{}\" in \"{}\": this node never saw the key, or no longer "
                "has its history\n",
-               key, topic);
+               printable(key), printable(topic));
   return ok;
 }
 

@@ -4,6 +4,7 @@
 #include "json/read.hpp"
 #include "program/monitoring/ask.hpp"
 #include "program/commands/json_lines.hpp"
+#include "program/output/printable.hpp"
 #include "program/settings/options.hpp"
 
 #include <boost/json/array.hpp>
@@ -101,8 +102,8 @@ void read_journal(std::string_view line, std::string_view topic, std::string_vie
                   found_story& found) {
   ++found.lines;
   if (is_blank(line)) return;
-  const auto refuse = [&](std::string why) {
-    if (++found.unreadable == 1) found.why = std::move(why);
+  const auto refuse = [&](const std::string& why) {
+    if (++found.unreadable == 1) found.why = printable(why);
   };
   const auto parsed = read_json(line, max_json_depth, found.lines);
   if (const auto* why = std::get_if<std::string>(&parsed)) {
@@ -187,11 +188,11 @@ int run_why(const std::vector<std::string>& args) {
   std::stable_sort(found.entries.begin(), found.entries.end(),
                    [](const auto& a, const auto& b) { return a.wall_ms < b.wall_ms; });
   for (const auto& x : found.entries)
-    fmt::print("{} {}\n", wall_text(x.wall_ms).substr(0, 10), to_text(x));
+    fmt::print("{} {}\n", wall_text(x.wall_ms).substr(0, 10), printable(to_text(x)));
   if (found.entries.empty())
     fmt::print("nothing is known of \"{}\" in \"{}\": the key was never seen, or its history is "
                "older than this journal\n",
-               rest[1], rest[0]);
+               printable(rest[1]), printable(rest[0]));
   const auto time = [](std::int64_t ms, const char* otherwise) {
     return ms == 0 ? std::string{otherwise} : wall_text(ms).substr(0, 19);
   };

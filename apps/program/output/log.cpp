@@ -4,6 +4,7 @@
 #include "base/log_throttle.hpp"
 #include "json/writer.hpp"
 #include "program/output/line_output.hpp"
+#include "program/output/printable.hpp"
 #include "program/output/systemd.hpp"
 
 #include <fmt/format.h>
@@ -75,7 +76,8 @@ std::string line_of(log_level level, std::string_view event, log_fields fields) 
     append_value(text, value);
   }
   if (format == log_format::json) return priority_prefix(level) + json_line(level, event, text, fields);
-  return fmt::format("{}{} {} {}", priority_prefix(level), timestamp(), to_string(level), text);
+  return fmt::format("{}{} {} {}", priority_prefix(level), timestamp(), to_string(level),
+                     printable(text));
 }
 
 /// Stops after half a second.
@@ -159,7 +161,8 @@ log_writer::~log_writer() {
 void log_end(const std::string& why) {
   const bool json = format == log_format::json;
   write_briefly(STDERR_FILENO, priority_prefix(log_level::error)
-                                   + (json ? json_line(log_level::error, "failed", why) : why) + "\n");
+                                   + (json ? json_line(log_level::error, "failed", why) : printable(why))
+                                   + "\n");
 }
 
 void log_seldom(log_level level, std::string_view event, log_fields fields) {
