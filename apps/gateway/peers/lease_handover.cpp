@@ -46,9 +46,14 @@ void lease_handover::hand_over(bool draining) {
 // the two would take each other's presence for the successor.
 std::string lease_handover::choose_heir(const std::string& name, const handover& way) const {
   auto heirs = others_.reachable();
-  std::erase_if(heirs, [&](const std::string& heir) { return way.visited.contains(heir); });
-  if (heirs.empty()) return {};
   const auto& x = table_.at(name);
+  // A gateway whose tracker has rejected the lease may have room by now. Only a stopping gateway
+  // tries that, and only once, so that the lease cannot circle.
+  const bool may_return = context_.stopping && !x.came_through.contains(context_.name);
+  std::erase_if(heirs, [&](const std::string& heir) {
+    return way.visited.contains(heir) && (!may_return || removals_.is_leaving(heir));
+  });
+  if (heirs.empty()) return {};
   return std::ranges::max(heirs, {}, [&](const std::string& heir) {
     return std::tuple{heir == way.heir || !x.came_through.contains(heir), !others_.is_overdue(heir),
                       heir == way.heir, std::hash<std::string>{}(heir + name)};

@@ -64,8 +64,7 @@ private:
   void begin_waiting(const std::string& name, handover);
   bool keeps_waiting(const std::string& name, const handover&) const;
   bool has_arrived(const handover&) const;
-  /// Sends the lease to a gateway that has not had it during this handover. Returns false if there
-  /// is none.
+  /// Sends the lease to the next heir. Returns false if there is none.
   bool pass_on(const std::string& name, handover);
   void check_handovers();
   void untrack_after_successor(const std::string& name, const lease&);

@@ -65,6 +65,11 @@ public:
   bool keeps_out(const std::string& topic, const std::string& key, instant connected) const;
   /// Returns the topics that a new connection of this key is kept out of.
   std::vector<std::string> topics_of(const std::string& key) const;
+  /// Returns true if that gateway has recently announced its stop, or may have crashed.
+  bool is_leaving(const std::string& gateway) const {
+    const auto found = moving_.find(gateway);
+    return found != moving_.end() && context_.env.now() < found->second.until;
+  }
 
   /// Another gateway has stopped, or may have crashed.
   void on_gateway_gone(const std::string& name, bool said_bye);

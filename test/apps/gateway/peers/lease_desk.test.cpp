@@ -237,4 +237,22 @@ TEST_CASE_METHOD(two_heirs,
   CHECK(hung.untracks == copies);
 }
 
+TEST_CASE("leases: a stopping gateway returns a lease once to a gateway that was full") {
+  host full{'a'}, stopping{'b'};
+  full.meet(stopping);
+  stopping.meet(full);
+  stopping.logic->retire(true);
+  full.logic->leases->adopt(
+      R"({"lease":"x","topic":"room","key":"ada","meta":{},"ttl":9000,"left":9000})");
+  for (int attempt = 0; attempt < 2; ++attempt) {
+    REQUIRE(full.unanswered.size() == 1);
+    full.answer_one(errc::limit_reached);
+    full.deliver_to(stopping);
+    stopping.deliver_to(full);
+  }
+  CHECK(full.unanswered.empty());
+  full.advance(1s);
+  CHECK(full.warnings.size() == 1);
+}
+
 } // namespace rig
