@@ -470,7 +470,7 @@ caf::error server_access::expel(server& from, const std::optional<std::string>& 
   auto& c = from.impl_->shared;
   const bool is_pattern = topic && looks_like_pattern(c.tracker, *topic);
   relay::confirmation done;
-  if (on_accepted && !is_pattern) done = [then = on_accepted()](const auto&) { then(); };
+  if (on_accepted && !is_pattern) done = on_accepted();
   const auto begin = [&c, topic, key, done] {
     topic ? c.remove_key(*topic, key, done) : c.disconnect_key(key, done);
   };

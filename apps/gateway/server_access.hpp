@@ -6,11 +6,12 @@
 #include <functional>
 #include <optional>
 #include <string>
+#include <vector>
 
 namespace rollcall::gateway {
 
 struct server_access {
-  using task = std::function<void()>;
+  using task = std::function<void(const std::vector<std::string>& unconfirmed)>;
 
   /// Does what `server::remove` does, or without a topic `server::disconnect`. Unless it returns an
   /// error, it first calls `on_accepted`. The task that this returns runs in the gateway's thread,

@@ -14,6 +14,21 @@
 
 namespace rollcall::tool {
 
+namespace {
+
+auto hold_reply(line_output& out, const json_writer& start) {
+  const auto release = out.hold(json_writer{start}.close('}').take());
+  return [start, release](const std::vector<std::string>& unconfirmed) {
+    if (unconfirmed.empty()) return release();
+    auto reply = start;
+    reply.key("unconfirmed").open('[');
+    for (const auto& node : unconfirmed) reply.value(node);
+    release(reply.close(']').close('}').take());
+  };
+}
+
+} // namespace
+
 refusal to_refusal(const caf::error& why) {
   const auto code = code_of(why);
   return {code == errc::none ? "internal" : to_string(code), text_of(why)};
@@ -68,7 +83,7 @@ void session::take(std::string_view line, bool too_long) {
       bool is_deferred = false;
       refused = extra->second(in, [&] {
         is_deferred = true;
-        return out_.hold(begin_answer(in).close('}').take());
+        return hold_reply(out_, begin_answer(in));
       });
       if (!refused && !is_deferred) out_.write_after_held(begin_answer(in).close('}').take());
     }

@@ -24,6 +24,7 @@
 #include <string_view>
 #include <utility>
 #include <variant>
+#include <vector>
 
 namespace rollcall::tool {
 
@@ -31,8 +32,8 @@ refusal to_refusal(const caf::error&);
 refusal to_refusal(errc);
 
 /// Holds back the reply `ok` until the returned function is called, in any thread. Later commands
-/// run meanwhile.
-using defer_reply = std::function<std::function<void()>()>;
+/// run meanwhile. That function takes the nodes that have not confirmed the command.
+using defer_reply = std::function<std::function<void(const std::vector<std::string>&)>()>;
 
 /// Operations of one program, by name. Each returns why it is refused; without that the answer is
 /// written.

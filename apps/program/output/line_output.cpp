@@ -70,16 +70,25 @@ void line_output::enqueue(std::string lines) {
   }
 }
 
-std::function<void()> line_output::hold(std::string line) {
+line_output::releaser line_output::hold(std::string line) {
   std::unique_lock lock(mutex_);
   drained_.wait(lock, [this] { return may_write(); });
   held_bytes_ += held_.emplace_back(held_line{std::move(line) + '\n'}).text.size();
-  return [this, number = first_held_ + held_.size() - 1] {
-    const std::lock_guard guard(mutex_);
-    if (number >= first_held_) held_[number - first_held_].is_released = true;
-    release_held_lines();
-    filled_.notify_one();
-  };
+  return {*this, first_held_ + held_.size() - 1};
+}
+
+void line_output::releaser::operator()(std::string_view replacement) const {
+  const std::lock_guard guard(out.mutex_);
+  if (number < out.first_held_) return;
+  auto& x = out.held_[number - out.first_held_];
+  x.is_released = true;
+  if (!replacement.empty()) {
+    const auto size = x.text.find('\n');
+    x.text.replace(0, size, replacement);
+    out.held_bytes_ = out.held_bytes_ - size + replacement.size();
+  }
+  out.release_held_lines();
+  out.filled_.notify_one();
 }
 
 void line_output::follow_held_lines() {

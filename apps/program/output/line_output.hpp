@@ -15,6 +15,7 @@
 #include <functional>
 #include <mutex>
 #include <string>
+#include <string_view>
 #include <thread>
 #include <utility>
 
@@ -64,9 +65,17 @@ public:
     line_output& out_;
   };
 
+  /// Lets a held line go. If a line is given, it replaces the held one.
+  struct releaser {
+    line_output& out;
+    std::uint64_t number;
+
+    void operator()(std::string_view replacement = {}) const;
+  };
+
   /// Like `write`, but the line is written only after the returned function has been called, or at
   /// `finish`. Held lines keep their order. Other lines may overtake them.
-  std::function<void()> hold(std::string line);
+  releaser hold(std::string line);
   /// Like `write`, but the line follows the held ones. Later lines do not wait for it.
   void write_after_held(std::string line) { hold(std::move(line))(); }
   /// Makes all later lines wait for those that are held now.

@@ -150,11 +150,14 @@ test("later lines are carried out while removals wait for a gateway that hangs, 
     await ada.hear("news")
     await all
     assert.equal(await metric(a, "rollcall_gateway_disconnects_unconfirmed_total"), 51)
+    const [removal, count] = await Promise.all([a.ask("remove", { topic: "hall", key: "bob" }), a.ask("count", { topic: "hall" })])
+    assert.deepEqual([removal.ok, removal.unconfirmed, count.count], [true, ["b"], 0])
   } finally {
     b.child.kill("SIGCONT")
   }
   assert.deepEqual(replies, [...lines.keys()])
   await bob.hear("phx_close")
+  await until(async () => !("unconfirmed" in await a.ask("disconnect", { key: "eve" })), "a confirmation")
 })
 
 test("events pass the replies that wait for a gateway that hangs, but not the reply to a read", async t => {

@@ -63,14 +63,14 @@ TEST_CASE("held lines keep their order, and only the lines that follow them wait
   int fds[2];
   REQUIRE(::pipe(fds) == 0);
   line_output out(fds[1], nullptr);
-  const auto first = out.hold("2");
+  const auto first = out.hold("to be replaced");
   out.write("1");
   out.follow_held_lines();
   line_output::place{out}.fill("3");
   const auto second = out.hold("5");
   out.offer("4");
   second();
-  first();
+  first("2");
   out.write("6");
   out.hold("7");
   out.finish();
