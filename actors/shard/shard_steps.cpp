@@ -144,7 +144,7 @@ void shard::take_over_machine(restart_diff& for_followers) {
     for_followers.note_reasons(table(), actions);
     commit_unreported(std::move(actions));
   };
-  run_unreported(cluster::timer_due{}); // The last dispatch may lack its changes.
+  run_unreported(cluster::op_flush{}); // The last dispatch may lack its changes.
   run_unreported(cluster::op_actors_gone{gone});
   commit_unreported(step(cluster::op_restart{next_incarnation()}, {story_cause::restart}));
   for (const auto& peer : machine_->replicas())

@@ -20,7 +20,7 @@ void shard_driver::start(host next) {
 
 void shard_driver::shut_down(bool bye) {
   receive_all();
-  bye ? run(say_bye{}) : run(timer_due{});
+  bye ? run(say_bye{}) : run(op_flush{});
   stop();
 }
 
