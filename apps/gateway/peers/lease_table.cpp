@@ -153,8 +153,10 @@ void lease_table::serve(const request& r, const local_result& done) {
     if (auto denied = missing_permission(r.rights, {access_to::track, x.topic, x.key}))
       return done(*denied);
     if (r.only_locate) {
+      // A user gets the key only if she has created the lease, and so was admitted with it.
+      const bool names_key = !r.rights.subject || user_leases_.contains({x.key, r.name});
       json_writer out;
-      out.open('{').member("topic", x.topic).member("key", x.key).close('}');
+      out.open('{').member("topic", x.topic).member("key", names_key ? x.key : "").close('}');
       return done(http_reply{lease_located, out.take()});
     }
     auto read = read_lease_fields(r.body);

@@ -128,6 +128,8 @@ describe("joins", { concurrency: 4 }, () => {
     await http(a, ada, "topics/" + room)
     for (const who of [ada, jwt(undefined, { topics: { "*": ["track"] } })]) await http(a, who, "leases/" + lease, "PUT")
     assert.deepEqual(a.calls.joins.map(x => [x.user, x.isRenewal]), [["ada", false], ["ada", false], ["ada", true], ["", false]])
+    await http(a, ada, "leases/" + (await createLease(a, backend, "ada")).lease, "PUT")
+    assert.deepEqual(a.calls.joins.slice(4).map(x => [x.key, x.isRenewal]), [["ada", false]])
   })
 
   test("the manual's handler bans a listener, too", async t => {
