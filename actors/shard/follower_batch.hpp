@@ -56,7 +56,7 @@ public:
 
   /// Sends all diffs, and then all replies.
   void end();
-  /// The same, and serves followers that wait. Requires that all changes were reported.
+  /// The same, and serves followers that wait.
   void end_and_serve();
   /// Call it before the actor is sent another message. It sends only what must precede that.
   void end_for(std::uint64_t actor) {

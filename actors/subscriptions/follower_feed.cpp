@@ -47,16 +47,9 @@ void follower_feed::start(subscriber& who) {
     return;
   auto& group = subscriptions_.group_of(who);
   if (!group) group = std::make_shared<follower_group>(who.id, limits_);
-  group->add(who);
+  note_addition(*group);
+  group->add(who, *table_);
   ++receivers_;
-  admit(*group);
-  if (group->has_waiting()) with_waiting_.emplace(group->id(), group.get());
-}
-
-void follower_feed::admit(follower_group& group) {
-  if (!group.can_admit()) return;
-  group.admit(*table_);
-  note_addition(group);
 }
 
 void follower_feed::remove(subscriber& who) {
@@ -77,13 +70,14 @@ void follower_feed::catch_up(subscriber& who) {
 
 bool follower_feed::has_work() const {
   return !additions_.empty() || std::ranges::any_of(with_waiting_, [](const auto& entry) {
-    return entry.second->can_admit() || entry.second->can_catch_up();
+    return entry.second->can_start() || entry.second->can_catch_up();
   });
 }
 
 // A catch-up may take as long as the copy of a state, so each group gets one at a time.
 void follower_feed::serve() {
-  for (const auto& [id, group] : with_waiting_) admit(*group);
+  for (const auto& [id, group] : with_waiting_)
+    if (group->can_start()) note_addition(*group);
   flush();
   for (const auto& [id, group] : with_waiting_)
     if (group->can_catch_up()) group->catch_up(*this);
@@ -97,8 +91,31 @@ void follower_feed::forget_copies() {
 // -- batches --------------------------------------------------------------------------
 
 void follower_feed::add(follower_group& group, const shared_diff& changes) {
+  keep_moves_in_order(group.id(), *changes);
   group.add(changes, *this);
   note_addition(group);
+}
+
+/// A batch keeps no order between topics. So it ends if a key joins one topic and leaves another.
+void follower_feed::keep_moves_in_order(std::uint64_t group, const diff& changes) {
+  const std::hash<std::string> hash;
+  const auto note = [&](const presence& x, bool joins) {
+    const auto key = hash(x.key), topic = hash(x.topic);
+    const auto end = changes_.upper_bound({key, !joins, SIZE_MAX, UINT64_MAX});
+    for (auto next = changes_.lower_bound({key, !joins, 0, 0}); next != end;) {
+      const auto earlier = next++;
+      if (earlier->topic_hash == topic) continue;
+      flush_group(earlier->group);
+      changes_.erase(earlier);
+    }
+    changes_.insert({key, joins, topic, group});
+  };
+  for (const auto& topic : changes) {
+    for (const auto& one : topic.joins)
+      if (!one.prev_ref) note(one, true);
+    for (const auto& one : topic.leaves)
+      if (one.reason != leave_reason::updated) note(one, false);
+  }
 }
 
 void follower_feed::note_addition(follower_group& group) {
@@ -111,11 +128,13 @@ void follower_feed::flush_group(std::uint64_t id) {
   if (!entry) return;
   receivers_ -= std::min(receivers_, entry.mapped()->receivers());
   entry.mapped()->flush(*this);
+  if (entry.mapped()->has_waiting()) with_waiting_.emplace(id, entry.mapped());
 }
 
 void follower_feed::flush() {
   flush(0, additions_.size());
   additions_.clear();
+  changes_.clear();
   receivers_ = 0;
 }
 

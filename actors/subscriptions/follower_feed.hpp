@@ -13,6 +13,7 @@
 #include <cstdint>
 #include <functional>
 #include <map>
+#include <set>
 #include <vector>
 
 namespace rollcall::actors {
@@ -26,11 +27,12 @@ public:
   /// Starts to serve this table. The followers that exist already get `since_restart`.
   void open(const crdt::presence_table&, diff since_restart);
 
-  // These three require that all changes of the table were passed to `add`.
+  // These two require that all changes of the table were passed to `add`.
   /// Lets followers have their first diffs.
   void set_ready();
   /// Lets this follower have its first diff, if its claim is confirmed and the tracker is ready.
   void start(subscriber&);
+
   /// Flushes all groups, and serves some of the followers that wait for a copy.
   void serve();
 
@@ -65,7 +67,7 @@ private:
   void copy(follower_group&, std::vector<presence_list>) override;
   void note_combined(std::size_t followers) override { on_combined_(followers); }
 
-  void admit(follower_group&);
+  void keep_moves_in_order(std::uint64_t group, const diff&);
   void note_addition(follower_group&);
   void flush_group(std::uint64_t id);
 
@@ -81,6 +83,16 @@ private:
   groups with_copies_;
   std::vector<std::uint64_t> additions_; ///< The IDs of their groups.
   std::size_t receivers_ = 0;
+  /// A collision of hashes can only end a batch early, or let a move share one diff.
+  struct batched_change {
+    std::size_t key_hash;
+    bool joins;
+    std::size_t topic_hash;
+    std::uint64_t group;
+
+    auto operator<=>(const batched_change&) const = default;
+  };
+  std::set<batched_change> changes_;
 };
 
 } // namespace rollcall::actors

@@ -16,7 +16,8 @@ follower_group::follower_group(std::uint64_t id, const limits& limits)
 // -- members --------------------------------------------------------------------------
 
 std::size_t follower_group::receivers() const noexcept {
-  return started_.size() + (starting_ ? starting_->followers.size() : 0);
+  return started_.size() + (starting_ ? starting_->followers.size() : 0)
+         + (waiting_ ? waiting_->followers.size() : 0);
 }
 
 bool follower_group::has_receiver(std::uint64_t actor) const {
@@ -24,18 +25,29 @@ bool follower_group::has_receiver(std::uint64_t actor) const {
     const auto found = some.lower_bound({actor, 0});
     return found != some.end() && found->first.first == actor;
   };
-  return is_in(started_) || (starting_ && is_in(starting_->followers));
+  return is_in(started_) || (starting_ && is_in(starting_->followers))
+         || (waiting_ && is_in(waiting_->followers));
 }
 
-void follower_group::add(subscriber& who) {
+void follower_group::add(subscriber& who, const crdt::presence_table& table) {
   who.group = this;
-  waiting_.emplace(member_key(who), &who);
+  auto& some = starting_ && is_unchanged(*starting_) ? starting_ : waiting_;
+  if (!some) {
+    some = std::make_unique<cohort>();
+    some->first = first_diffs_.latest();
+  } else if (!is_unchanged(*some)) {
+    move_to_present(*some, table);
+  }
+  if (!some->first && !some->state) some->state.emplace(who.what, who.text, table);
+  some->next_part = batch_.parts().size();
+  some->followers.emplace(member_key(who), &who);
 }
 
 void follower_group::remove(subscriber& who) {
   const auto key = member_key(who);
   who.group = nullptr;
-  waiting_.erase(key);
+  if (waiting_) waiting_->followers.erase(key);
+  if (waiting_ && waiting_->followers.empty()) waiting_ = nullptr;
   if (starting_) starting_->followers.erase(key);
   started_.erase(key);
   if (who.missed_from == 0) return;
@@ -59,11 +71,15 @@ void follower_group::flush(host& out) {
   const auto batch = std::exchange(batch_, {});
   const auto all = started_.empty() ? nullptr : batch.merged();
   if (all) offer_to_started(all, out);
-  if (!starting_) return;
-  const auto from = std::exchange(starting_->next_part, 0);
-  if (const auto later = all && from == 0 ? all : batch.merged(from)) keep_for_cohort(later);
-  if (!std::exchange(starting_->is_sealed, true) && !starting_->first)
-    out.copy(*this, starting_->state->take_lists());
+  for (auto* const some : {starting_.get(), waiting_.get()}) {
+    if (some == nullptr) continue;
+    const auto from = std::exchange(some->next_part, 0);
+    if (const auto later = all && from == 0 ? all : batch.merged(from)) keep_for(*some, later);
+  }
+  if (starting_ && starting_->first) start_cohort(out);
+  if (!can_start()) return;
+  starting_ = std::exchange(waiting_, nullptr);
+  if (!starting_->first) out.copy(*this, starting_->state->take_lists());
   if (starting_->first) start_cohort(out);
 }
 
@@ -90,36 +106,28 @@ bool follower_group::is_unchanged(const cohort& some) const noexcept {
   return some.next_part == batch_.parts().size() && some.later.empty() && !some.combined;
 }
 
-bool follower_group::can_admit() const {
-  if (waiting_.empty()) return false;
-  if (!starting_) return first_diffs_.latest() || has_room(first_diffs_);
-  return is_unchanged(*starting_) || (!starting_->is_sealed && has_room(first_diffs_));
+bool follower_group::can_start() const noexcept {
+  return waiting_ && !starting_ && (waiting_->first || has_room(first_diffs_));
 }
 
-void follower_group::admit(const crdt::presence_table& table) {
-  if (!starting_) {
-    starting_ = std::make_unique<cohort>();
-    starting_->first = first_diffs_.latest();
-  } else if (!is_unchanged(*starting_)) {
-    starting_->first = nullptr;
+void follower_group::move_to_present(cohort& some, const crdt::presence_table& table) {
+  if (some.combined) some.state.reset();
+  if (some.state) {
+    const auto& parts = batch_.parts();
+    for (const auto& changes : some.later) some.state->refresh(*changes, table);
+    for (auto i = some.next_part; i != parts.size(); ++i) some.state->refresh(*parts[i], table);
   }
-  const auto& parts = batch_.parts();
-  if (auto& state = starting_->state) {
-    for (auto i = starting_->next_part; i != parts.size(); ++i) state->refresh(*parts[i], table);
-  } else if (!starting_->first) {
-    const auto& any = *waiting_.begin()->second;
-    state.emplace(any.what, any.text, table);
-  }
-  starting_->next_part = parts.size();
-  starting_->followers.merge(waiting_);
+  some.first = nullptr;
+  some.later.clear();
+  some.later_bytes = 0;
+  some.combined.reset();
 }
 
 void follower_group::finish_copy(std::vector<presence> listed) {
   starting_->first = std::make_shared<const diff>(starting_->state->as_joins(std::move(listed)));
 }
 
-void follower_group::keep_for_cohort(const shared_diff& changes) {
-  auto& some = *starting_;
+void follower_group::keep_for(cohort& some, const shared_diff& changes) const {
   if (some.combined) return some.combined->add(*changes);
   some.later.push_back(changes);
   some.later_bytes += memory_of(*changes);
@@ -183,8 +191,9 @@ void follower_group::forget_copies() {
 // -- restarts -------------------------------------------------------------------------
 
 void follower_group::restart() {
-  if (starting_) waiting_.merge(std::exchange(starting_, nullptr)->followers);
-  for (const auto& [key, who] : std::exchange(waiting_, {})) who->group = nullptr;
+  for (auto* const slot : {&starting_, &waiting_})
+    if (const auto some = std::exchange(*slot, nullptr))
+      for (const auto& [key, who] : some->followers) who->group = nullptr;
   forget_copies();
   for (const auto& [key, who] : started_) {
     who->credit = {};

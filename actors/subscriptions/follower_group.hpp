@@ -1,11 +1,12 @@
 // The followers of one selector in one shard. They share all diffs.
 //
-//   waiting --admit--> starting --flush--> current --no credit--> behind
+//   waiting --flush--> starting --flush--> current --no credit--> behind
 //                                             ^                     | has read all diffs
 //                                             +------catch_up---- ready
 //
-// Changes collect in a batch until `flush`. The followers that are admitted during a batch share
-// one first diff, which shows the moment at which the last of them came.
+// Changes collect in a batch until `flush`. New followers wait for that, and for their turn to have
+// the state copied. They share one first diff, which shows the moment at which the last of them
+// came, and get each change from then on.
 //
 // Pure: no actor, no clock. Thread-safety: none.
 #pragma once
@@ -49,16 +50,16 @@ public:
   /// The number of followers that `flush` may send something.
   std::size_t receivers() const noexcept;
   bool has_receiver(std::uint64_t actor) const;
-  bool empty() const noexcept { return receivers() == 0 && waiting_.empty(); }
+  bool empty() const noexcept { return receivers() == 0; }
 
-  void add(subscriber&);
+  /// Requires that the group has got the diffs of all changes in the table.
+  void add(subscriber&, const crdt::presence_table&);
   void remove(subscriber&);
   /// A follower that is behind has acknowledged all diffs.
   void set_ready(subscriber&);
 
-  bool can_admit() const;
-  /// Requires `can_admit`, and that the group has got the diffs of all changes in the table.
-  void admit(const crdt::presence_table&);
+  /// Returns true if `flush` would begin the first diff of the waiting followers.
+  bool can_start() const noexcept;
   /// The first diff then leaves with the next `flush`.
   void finish_copy(std::vector<presence>);
 
@@ -69,8 +70,8 @@ public:
   bool can_catch_up() const;
   /// Serves the ready followers that have been behind for longest. Requires `can_catch_up`.
   void catch_up(host&);
-  /// Returns true if followers wait for `admit` or `catch_up`.
-  bool has_waiting() const noexcept { return !waiting_.empty() || !ready_.empty(); }
+  /// Returns true if followers wait for a copy.
+  bool has_waiting() const noexcept { return waiting_ || !ready_.empty(); }
 
   /// Frees the copies that are kept for further followers. Those that are still unread no longer
   /// delay anybody, since their followers may never read.
@@ -84,12 +85,11 @@ private:
   /// The key is the actor and the subscription.
   using members = std::map<std::pair<std::uint64_t, std::uint64_t>, subscriber*>;
 
-  /// The starting followers, and what they will get.
+  /// New followers, and what they will get.
   struct cohort {
     members followers;
     std::optional<selected_state> state;
     shared_diff first;              ///< Is null until the state is copied.
-    bool is_sealed = false;         ///< Its batch has ended, so the state stays as it is.
     std::size_t next_part = 0;      ///< The first part of the batch that the state lacks.
     std::vector<shared_diff> later; ///< The batches that have ended since the state.
     std::size_t later_bytes = 0;
@@ -99,14 +99,15 @@ private:
   bool is_unchanged(const cohort&) const noexcept;
   bool has_room(const shared_copies&) const noexcept;
   void offer_to_started(const shared_diff&, host&);
-  void keep_for_cohort(const shared_diff&);
+  void move_to_present(cohort&, const crdt::presence_table&);
+  void keep_for(cohort&, const shared_diff&) const;
   void start_cohort(host&);
 
   const std::uint64_t id_;
   const subscriber_credit::bounds credit_;
   diff_batch batch_;
 
-  members waiting_;
+  std::unique_ptr<cohort> waiting_;
   std::unique_ptr<cohort> starting_;
   shared_copies first_diffs_;
 

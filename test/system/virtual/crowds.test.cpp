@@ -153,6 +153,22 @@ TEST_CASE_METHOD(hall, "crowd: an actor that moves to another topic joins before
   CHECK(everything.news() == "+ada!;-ada:untracked!;");
 }
 
+TEST_CASE_METHOD(hall, "crowd: a key's leave and its join in another topic keep their order") {
+  enter("ada");
+  auto& everything = add_follower(on_all());
+  auto& both = add_follower();
+  watch(both, on_topic("attic"));
+  advance(1ms);
+  both.news();
+  const auto tab = idle("a").address();
+  send(track_msg{tab, "attic", "bob"});
+  depart("ada");
+  send(track_msg{tab, "attic", "ada"});
+  advance(1ms);
+  CHECK(everything.news() == "+bob! -ada:untracked!;+ada!;");
+  CHECK(both.news() == "-ada:untracked!;+ada! +bob!;");
+}
+
 TEST_CASE_METHOD(hall, "crowd: replies follow the diff, keep their order, and precede messages") {
   REQUIRE(a.track_many(host, "room", {"b", "c"}));
   auto& ada = add_follower();
@@ -232,8 +248,11 @@ TEST_CASE("crowd: copies do not pile up for newcomers who do not read, and a rea
   }
   const auto& reader = room.add_viewer();
   room.watch(reader);
+  room.enter("visitor");
+  room.depart("visitor");
   CHECK(room.run_until([&] { return !reader.diffs.empty(); }, 2s));
   room.advance(11s);
+  CHECK(reader.log.ends_with(";+visitor!;-visitor:untracked!;"));
   std::set<const diff*> first_diffs;
   for (const auto& one : room.viewers) first_diffs.insert(one.diffs.at(0).get());
   CHECK(first_diffs.size() <= 5);

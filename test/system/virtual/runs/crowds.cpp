@@ -44,12 +44,13 @@ private:
     std::string key;
     caf::actor actor{};
     room seen{};
+    bool is_stalled = false; ///< Stalls that added up would outlast the run.
   };
 
   void instruct(member& one) {
     if (random_.chance(0.25))
       caf::anon_send_exit(std::exchange(one.actor, nullptr), caf::exit_reason::user_shutdown);
-    else if (random_.chance(0.2))
+    else if (random_.chance(0.2) && !std::exchange(one.is_stalled, true))
       compat::anon_send(one.actor, caf::timespan{millis{1 + random_.below(4000)}});
     else
       compat::anon_send(one.actor, static_cast<std::int32_t>(random_.below(5)));
@@ -71,9 +72,9 @@ private:
               listing.set(topic, me.key, {{"n", action}});
             },
             [this, &me](const std::string& sender) { expect_listed(me, sender, "a message"); },
-            [self](caf::timespan stall) { // It cannot reply to itself while it waits.
+            [self, &me](caf::timespan stall) { // It cannot reply to itself while it waits.
               send_request(self, caf::actor{self}, true, stall)
-                  .await([] {}, [](const caf::error& /*timeout*/) {});
+                  .await([] {}, [&me](const caf::error& /*timeout*/) { me.is_stalled = false; });
             },
             [](bool) {}};
   }
