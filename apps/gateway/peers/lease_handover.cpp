@@ -19,7 +19,9 @@ constexpr millis handover_check_interval{20};
 
 void lease_handover::hand_over(bool draining) {
   draining_ = draining;
-  const bool has_choice = others_.reachable().size() > 1;
+  // A gateway that stops is no alternative, and the only heir may lose its link during a probe.
+  const auto stays = [this](const std::string& x) { return !removals_.is_leaving(x); };
+  const bool has_choice = std::ranges::count_if(others_.reachable(), stays) > 1;
   std::optional<std::uint64_t> probe;
   for (const auto& [name, x] : table_.all()) {
     if (x.is_passed_on()) continue;

@@ -192,6 +192,17 @@ TEST_CASE_METHOD(two_heirs, "leases: a gateway that hangs gets none if another o
   CHECK(a.warnings.empty());
 }
 
+TEST_CASE_METHOD(two_heirs, "leases: the only heir that keeps running is not probed first") {
+  a.meet(healthy);
+  healthy.meet(a);
+  healthy.logic->retire(true);
+  healthy.deliver_to(a);
+  a.list_peers({});
+  stop("1h", true);
+  a.deliver_to(hung);
+  CHECK(adopted_by(hung) != 0);
+}
+
 TEST_CASE_METHOD(two_heirs, "leases: if all heirs hang, each lease waits for one of them") {
   stop("1h", true);
   for (int i = 0; i < 30; ++i) a.advance(100ms);
