@@ -5,9 +5,9 @@
 
 namespace rollcall::gateway {
 
-// The handler of the last request gets at least half of its usual time, unless that is very short.
+// The handler of the last request gets at least half of its usual time, and all of a short one.
 stop_sequence::stop_sequence(instant now, millis answer_timeout) noexcept
-    : answer_deadline_(now + answer_timeout),
+    : answer_deadline_(now + std::max(answer_timeout, goodbye + std::min(answer_timeout, goodbye))),
       reading_deadline_(now + std::clamp(answer_timeout / 2, goodbye, max_reading_time)),
       last_request_(now),
       last_answer_(now),

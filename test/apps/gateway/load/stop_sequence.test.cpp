@@ -47,6 +47,11 @@ TEST_CASE("stop: only the complete requests of a proxy prolong the reading") {
   CHECK(reading_time(1h) == 25);
 }
 
+TEST_CASE("stop: the last request gets all of a short answer_timeout") {
+  CHECK(stop_sequence(instant{}, 200ms).answer_deadline() == instant{} + 700ms);
+  CHECK(stop_sequence(instant{}, 10s).answer_deadline() == instant{} + 10s);
+}
+
 TEST_CASE("stop: a late request fails at the common deadline") {
   std::vector<answer> asked;
   gateway_options o;
