@@ -53,6 +53,12 @@ struct stop_tracking {
   const char* why = departure::left;
   bool has_grace = false; ///< The client will rejoin, so the presence stays for `leave_grace`.
 };
+/// The presence leaves now, if it is still kept for a rejoin.
+struct stop_grace {
+  std::string topic;
+  std::string key;
+  const char* why = departure::left;
+};
 /// Reply by `client::updated`.
 struct update_meta {
   channel_id channel = 0;
@@ -114,7 +120,7 @@ struct refused {
 
 using action = std::variant<send_text, start_listening, stop_listening, start_tracking,
                             stop_tracking, update_meta, broadcast, list_page, close_connection,
-                            renewed, ask_application, expelled, refused>;
+                            renewed, ask_application, expelled, refused, stop_grace>;
 using actions = std::vector<action>;
 
 } // namespace rollcall::gateway

@@ -51,6 +51,11 @@ std::string string_of(const json::value& x) {
   return {x.get_string().data(), x.get_string().size()};
 }
 
+bool denies_access(const action& x) {
+  const auto* refusal = std::get_if<refused>(&x);
+  return refusal != nullptr && refusal->why == refused::what::unauthorized;
+}
+
 } // namespace
 
 client::client(const client_limits& limits, grant rights, std::function<std::string()> random_key,
@@ -156,7 +161,11 @@ void client::handle(frame& f, instant now, actions& out) {
       reply(out, f, false, reason("unmatched topic"));
     return;
   }
-  if (f.event == "phx_join") return join(f, now, out);
+  if (f.event == "phx_join") {
+    join(f, now, out);
+    if (std::ranges::any_of(out, denies_access)) end_grace(f.topic, departure::lost_permission, out);
+    return;
+  }
   const auto found = channels_.find(f.topic);
   if (found != channels_.end()) return handle(f, found, now, out);
   // the message crossed the end of the channel
@@ -204,6 +213,16 @@ void client::drop(channel_map::iterator which, actions& out, const char* why, bo
   channels_.erase(which);
 }
 
+void client::end_grace(const std::string& topic, const char* why, actions& out) {
+  if (const auto* x = rejoins_.find(topic)) out.push_back(stop_grace{topic, x->key, why});
+}
+
+void client::end_graces_of_user(actions& out) {
+  for (const auto& x : rejoins_.all())
+    out.push_back(stop_grace{x.topic, x.key, departure::other_user});
+  rejoins_.forget_keys();
+}
+
 void client::join(frame& f, instant now, actions& out) {
   // As in Phoenix, a second join closes the first channel, even if the join fails.
   if (const auto old = channels_.find(f.topic); old != channels_.end()) {
@@ -248,6 +267,11 @@ void client::join(frame& f, instant now, actions& out) {
   x.default_key = default_key;
   x.anonymous = default_key && as.role != caller_role::user;
   const auto at = channels_.emplace(f.topic, std::move(x)).first;
+  if (const auto* former = rejoins_.find(f.topic)) {
+    if (former->state == expected_rejoins::phase::removed)
+      return close_for_good(at, departure::removed, out);
+    if (former->state == expected_rejoins::phase::waiting) at->second.joined_at = former->joined_at;
+  }
   if (setup_.is_removed && setup_.is_removed(f.topic, grant_.subject.value_or(fresh.key)))
     return close_for_good(at, departure::removed, out);
   if (!setup_.asks_joins) return admit(at, fresh, now, out);
@@ -277,8 +301,11 @@ void client::admit(channel_map::iterator which, join_request& fresh, instant now
   // The token may have changed while the application decided.
   const auto to = reply_address(x.join_ref, x.track_ref, topic, "phx_join");
   if (!require(wanted(fresh, topic, &x), to, out)
-      || !require(wanted(access_to::use_key, topic, &x, fresh.key), to, out))
+      || !require(wanted(access_to::use_key, topic, &x, fresh.key), to, out)) {
+    end_grace(topic, departure::lost_permission, out);
     return drop(which, out);
+  }
+  rejoins_.settle(topic);
   x.listens = allows(topic, x, access_to::read);
   if (fresh.tracks) {
     x.key = std::move(fresh.key);
@@ -329,8 +356,12 @@ actions client::answered(channel_id id, std::uint64_t number, const answer::outc
   actions out;
   const auto at = std::find_if(channels_.begin(), channels_.end(),
                                [&](const auto& one) { return one.second.id == id; });
-  if (at != channels_.end())
-    carry_out(at->second.admission.on_answer(at->first, how, by), at, how, now, out);
+  if (at == channels_.end()) return out;
+  const auto what = at->second.admission.on_answer(at->first, how, by);
+  if (what == channel_admission::verdict::reject_join && by == decider::application
+      && !suggests_outage(how.reason))
+    end_grace(at->first, departure::lost_permission, out);
+  carry_out(what, at, how, now, out);
   return out;
 }
 
@@ -359,6 +390,7 @@ void client::carry_out(channel_admission::verdict what, channel_map::iterator at
     if (!check_permissions(at, out)) return;
     return what == verdict::keep ? listen_if_allowed(topic, x, out) : ask_joins(topic, x, out);
   case verdict::retry:
+    rejoins_.add({topic, x.key.empty() ? x.later_key : x.key, x.joined_at}, limits_.max_channels);
     out.push_back(refused{refused::what::unauthorized});
     return fail(at, how.reason, how.message, departure::failed, out, !x.anonymous);
   case verdict::rejoin:
@@ -378,6 +410,7 @@ void client::sign_out(std::string_view why, actions& out) {
   grant_ = std::move(none);
   guest_key_.clear();
   lacks_token_ = true;
+  end_graces_of_user(out);
   while (!channels_.empty())
     fail(channels_.begin(), "unauthorized", why, departure::other_user, out);
 }
@@ -396,6 +429,7 @@ std::string client::take_grant(grant fresh, bool may_switch, actions& out) {
   // Her channels must keep rejoining, as after `sign_out`, or they would miss her next sign-in.
   const bool signs_out = other_user && !fresh.subject;
   const bool asks_again = setup_.asks_joins && !have_same_claims(grant_, fresh);
+  if (grant_.subject != fresh.subject) end_graces_of_user(out);
   grant_ = std::move(fresh);
   lacks_token_ = false;
   guest_key_ = std::move(guest_key);
@@ -731,6 +765,8 @@ std::vector<std::pair<std::string, std::string>> client::presences() const {
 
 bool client::uses(std::string_view key) const {
   if (grant_.subject == key || (!key.empty() && guest_key_ == key)) return true;
+  for (const auto& x : rejoins_.all())
+    if (x.state == expected_rejoins::phase::waiting && !key.empty() && x.key == key) return true;
   return std::any_of(channels_.begin(), channels_.end(),
                      [&](const auto& one) { return uses(one.second, key); });
 }
@@ -747,6 +783,8 @@ void client::collect_keys(std::vector<std::string>& keys) const {
   };
   add(grant_.subject.value_or(""));
   add(guest_key_);
+  for (const auto& x : rejoins_.all())
+    if (x.state == expected_rejoins::phase::waiting) add(x.key);
   for (const auto& [topic, x] : channels_) {
     add(x.key);
     add(x.later_key);
@@ -764,6 +802,8 @@ void client::close_for_good(channel_map::iterator which, const char* why, action
     out.push_back(send_text{encode_reply(x.join_ref, x.track_ref, topic, false,
                                          refusal.value_or(reason("unauthorized", message)))});
   auto text = close_text(topic, x.join_ref, refusal.value_or("{}"));
+  end_grace(topic, why, out);
+  rejoins_.settle(topic);
   drop(which, out, why);
   out.push_back(send_text{std::move(text)});
 }
@@ -775,6 +815,15 @@ actions client::close_channel(const std::string& topic, std::string_view key, in
     return out;
   close_for_good(found, departure::removed, out);
   return out;
+}
+
+bool client::close_rejoin(const std::string& topic, std::string_view key, instant before) {
+  auto* x = rejoins_.find(topic);
+  if (x == nullptr || x->state != expected_rejoins::phase::waiting || x->joined_at > before)
+    return false;
+  if (grant_.subject != key && guest_key_ != key && x->key != key) return false;
+  x->state = expected_rejoins::phase::removed;
+  return true;
 }
 
 actions client::close_channels() {

@@ -14,6 +14,7 @@
 #include "gateway/channels/actions.hpp"
 #include "gateway/channels/channel_admission.hpp"
 #include "gateway/channels/client_setup.hpp"
+#include "gateway/channels/expected_rejoins.hpp"
 #include "gateway/channels/frame.hpp"
 #include "gateway/channels/join_request.hpp"
 #include "gateway/channels/pending_events.hpp"
@@ -77,6 +78,9 @@ public:
   /// then sends `phx_close`. A channel that was joined after `before` stays.
   actions close_channel(const std::string& topic, std::string_view key,
                         instant before = instant::max());
+  /// Does the same for a channel that was told to retry: its next join is closed. Returns false if
+  /// there is no such channel.
+  bool close_rejoin(const std::string& topic, std::string_view key, instant before);
   /// Ends a channel with `phx_error`, so that the client joins it again.
   actions fail_channel(const std::string& topic, std::string_view code, std::string_view message);
   /// The connection has ended: stops what was started. Presences are not untracked, since
@@ -147,6 +151,8 @@ private:
   void handle(frame&, instant now, actions&);
   void handle(frame&, channel_map::iterator, instant now, actions&);
   void join(frame&, instant now, actions&);
+  void end_grace(const std::string& topic, const char* why, actions&);
+  void end_graces_of_user(actions&);
   /// Returns false, and replies, if the token or the settings in a join of realtime-js are rejected.
   bool accepts(const frame&, const realtime_join&, actions&);
   void admit(channel_map::iterator, join_request&, instant now, actions&);
@@ -208,6 +214,7 @@ private:
   token_renewal tokens_{*this, setup_, joins_, limits_.max_channels};
   pending_tracks tracks_{limits_.join_rate};
   pending_events events_;
+  expected_rejoins rejoins_;
   channel_map channels_; // by topic
   std::deque<std::string> updating_; // topics whose update waits, in order; they may have ended
   std::size_t early_bytes_ = 0;      // of all messages that wait for an answer to a join

@@ -370,11 +370,12 @@ void session::disconnect() {
 void session::remove(const std::string& topic, const std::string& key, instant before) {
   if (connected_at_ <= before) end_grace({topic, key}, departure::removed);
   auto all = client_.close_channel(topic, key, before);
-  if (all.empty()) return;
+  if (all.empty() && !client_.close_rejoin(topic, key, before)) return;
   ++context_.count.removed;
   if (removed_from_.size() >= context_.options.client.max_channels)
     removed_from_.erase(removed_from_.begin());
   removed_from_.push_back(topic);
+  if (all.empty()) return;
   // `phx_close` waits among the events, so that it follows them and delays no other channel.
   outgoing notice{std::move(std::get<send_text>(all.back()).text), nullptr};
   notice.event_of = this;

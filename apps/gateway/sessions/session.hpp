@@ -86,6 +86,7 @@ private:
   void on(start_tracking&);
   void reject(const start_tracking&, const char* code);
   void on(stop_tracking&);
+  void on(const stop_grace& x) { end_grace({x.topic, x.key}, x.why); }
   void on(update_meta&);
   /// Returns true, and counts that, if a join must be rejected because the tracker is far behind.
   bool rejects_joins();

@@ -78,6 +78,7 @@ private:
     carry_out(c, c.answered(x.channel, x.number, {what, {{"n", 1}}, "no", {}}, now));
   }
   void on(client&, const expelled&) {}
+  void on(client&, const stop_grace&) {}
   void on(client&, const refused&) {}
 
   unsigned answers_;

@@ -77,6 +77,31 @@ describe("joins", { concurrency: 4 }, () => {
       assert.deepEqual([await listed(a), a.calls.departed], [kinds, []])
     })
 
+  for (const grace of ["0", "600000"])
+    test(`a removal during an outage ends the rejoins, with a grace of ${grace} ms`, async t => {
+      let verdict = "pass"
+      const a = await school(t, { joins: () => verdict }, "--leave-grace", grace), ada = await page(t, a, "supabase", "ada")
+      verdict = "unavailable"
+      await ada.renew({ term: 2 })
+      await ada.hears("error")
+      assert.equal((await http(a, jwt("ada"), `topics/${room}/connections/ada`, "DELETE")).status, 202)
+      verdict = "pass"
+      await ada.hears("closed")
+      await lists(a, [])
+    })
+
+  for (const [what, claims] of [["a refusal"], ["a sign-out", null], ["another user", { sub: "bob" }]])
+    test(`${what} ends the grace of an outage`, async t => {
+      let verdict = "pass"
+      const a = await school(t, { joins: () => verdict }), ada = await page(t, a, "supabase", "ada")
+      verdict = "fail"
+      await ada.renew({ term: 2 })
+      await ada.hears("error")
+      if (claims === undefined) verdict = "banned"
+      else await ada.renew(claims)
+      await lists(a, [])
+    })
+
   test("by HTTP, a failure is no empty list, and a refusal that looks like one is reported", async t => {
     let verdict = "pass"
     const a = await school(t, { joins: x => x.topic === room ? verdict : "pass", events: () => "fail" }), ada = jwt("ada")
