@@ -232,7 +232,8 @@ int main(int argc, char** argv) {
   if (work == "deploy")
     old = &rates::start_receiver([&](auto& shared) { run_old_node(shared, peer.port, size); });
   process home{"new", peer.port};
-  or_fail(wait_until_ready(home.lobby));
+  // This waits until the shard is ready. Until then, followers would get no diffs.
+  or_fail(home.lobby.ask_all<void>("nobody", caf::make_message(1)));
   or_fail(home.lobby.track(home.owner, "nodes", "new"));
   if (work.starts_with("miss")) miss_updates(home, size, on_peer, work);
 
