@@ -1,4 +1,4 @@
-// The part of a merge that decides when a leave is carried out (pending_leaves.hpp).
+// The part of a merge that applies a `leave_timing` to each leave (pending_leaves.hpp).
 #include "crdt/merge.hpp"
 
 #include <algorithm>

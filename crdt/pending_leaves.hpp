@@ -1,7 +1,6 @@
 // The presences of a copy that have left at their owner, but whose leaves are not reported yet.
 //
-// A leave is *held* while the copy may lack the join that replaces it. It is *deferred* while a
-// message that preceded it may be waiting. In both cases its presence stays in the copy.
+// Such a presence stays in the copy. cluster/gossip/delayed_leaves.hpp has the states of its leave.
 //
 // Complexity: O(1) for each held leave, and O(log n) for each deferred one.
 // Thread-safety: writer only.

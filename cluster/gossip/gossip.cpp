@@ -43,7 +43,7 @@ struct gossip::impl {
   void on(const op_push& e) { sender_.on(e); }
   void on(const op_flush&) { sender_.flush_unsent(); }
   void on(const op_await_drained& e) { drain_transfer_.on(e); }
-  void on(const op_release_leaves& e) { receiver_.on(e); }
+  void on(const op_release_leaves& e) { leaves_.on(e); }
   void on(const op_restart& e) {
     own_life_.on(e);
     ctx_.stats.leaves -= ctx_.out.reports.front().changes.size(); // Nobody is told of these.
@@ -72,7 +72,8 @@ struct gossip::impl {
   puller puller_{ctx_, sender_};
   drains drains_{ctx_, sender_, drain_transfer_.table()};
   peer_lives lives_;
-  receiver receiver_{ctx_, sender_, puller_, drains_, lives_};
+  delayed_leaves leaves_{ctx_, drains_};
+  receiver receiver_{ctx_, sender_, puller_, lives_, leaves_};
   claims claims_{ctx_, sender_, lives_};
   local_presences local_{ctx_, sender_, drains_, lives_, claims_};
   own_life own_life_{ctx_, sender_, drains_, lives_};
@@ -94,10 +95,10 @@ void gossip::impl::finish() {
     for (auto& c : r.changes) ++(c.join ? ctx_.stats.joins : ctx_.stats.leaves);
   ctx_.out.frames = ctx_.box.take();
   if (closed) return; // by this step
-  receiver_.finish_step();
+  leaves_.finish_step();
   ctx_.out.more = local_.open_untracks() != 0 || receiver_.is_merging() || ctx_.st.sweeping()
                   || local_.has_drained_presences() || claims_.has_losers()
-                  || receiver_.has_due_leaves();
+                  || leaves_.has_due_leaves();
   ctx_.out.wake_at = ctx_.deadlines.wake_at();
 }
 
@@ -120,8 +121,8 @@ void gossip::impl::on(const proceed&) {
     local_.untrack_losers();
   else if (receiver_.is_merging())
     receiver_.merge_piece();
-  else if (receiver_.has_due_leaves())
-    receiver_.release_due_leaves();
+  else if (leaves_.has_due_leaves())
+    leaves_.release_due_leaves();
   else if (local_.has_drained_presences())
     local_.drop_drained_piece();
   else
@@ -154,8 +155,7 @@ void gossip::impl::on(const timer_due& e) {
 
 void gossip::impl::on(const frame_in& e) {
   const auto in = decode(e.bytes, ctx_.opt.limits);
-  ctx_.out.is_postponed = e.has_message && in.code == errc::none && in.frame.deltas.size() == 1
-                          && ctx_.st.has_rejoin(in.frame.deltas.front(), e.has_message);
+  ctx_.out.is_postponed = in.code == errc::none && leaves_.must_postpone(in.frame, e.order);
   if (ctx_.out.is_postponed) return;
   ctx_.hear_wall_clock(e.wall_us);
   const bool unknown = in.unknown_kind || in.code == errc::unknown_version;

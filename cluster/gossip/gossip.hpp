@@ -110,6 +110,30 @@ struct tick {
 struct op_flush {};  ///< Sends all peers the changes that wait.
 struct timer_due {}; ///< at actions::wake_at; sent earlier, it flushes at once
 struct proceed {};   ///< after a step whose actions::more is set
+
+/// The ways in which a shard takes a frame. delayed_leaves.hpp says what each means for its leaves.
+namespace taken {
+/// The frame has its own report, and no message of its sender waits.
+struct alone {};
+/// The frame shares its report with others, and no message of its sender waits.
+struct in_batch {
+  /// Selects the presences whose key joins in the batch. Without it, any key may still join.
+  crdt::presence_filter has_join{};
+};
+/// A message of its sender waits. The frame can wait, too (`actions::is_postponed`).
+struct behind_message {
+  crdt::topic_filter has_message;
+};
+/// A message of its sender waits, and the frame cannot.
+struct past_message {};
+/// This is the rest of a frame that was too large for one step.
+struct resumed {
+  bool was_past_message = false;
+};
+} // namespace taken
+using frame_order = std::variant<taken::alone, taken::in_batch, taken::behind_message,
+                                 taken::past_message, taken::resumed>;
+
 struct frame_in {
   std::string_view bytes{};
   /// The node at the other end of the link. A frame that names another sender is
@@ -118,18 +142,16 @@ struct frame_in {
   /// The wall clock in µs. Lives that begin more than a day ahead of it are refused.
   /// 0: not checked.
   std::uint64_t wall_us = 0;
-  bool defers_leaves = false; ///< Its leaves wait for `op_release_leaves`.
-  /// Selects the topics that have a waiting message of the sender. A frame is not taken if it would
-  /// report a leave in one of them at once (`actions::is_postponed`).
-  crdt::topic_filter has_message{};
-  bool joins_early = false; ///< Its joins do not release the deferred leaves of their keys.
-  crdt::presence_filter only_leaves{}; ///< If it is set, `defers_leaves` applies only to these.
+  frame_order order{};
 };
-/// Carries out the deferred leaves of each replica that have preceded the given clock. Readers
-/// then no longer see the presences of the other ones.
+/// Tells `delayed_leaves` how far the inbox is. It is needed while `actions::deferred_leaves` remain.
 struct op_release_leaves {
-  std::function<crdt::clock_value(const replica_id&)> before;
-  crdt::presence_filter stays{}; ///< If it is set, these wait, too, and all that wait stay visible.
+  enum class stage : std::uint8_t { batch_merged, batch_reported, between_batches };
+
+  stage when;
+  /// Returns the clock of that replica's first waiting message, or `no_clock`.
+  std::function<crdt::clock_value(const replica_id&)> first_message;
+  crdt::presence_filter has_join{}; ///< Only `batch_merged` has it: see `taken::in_batch`.
 };
 /// The shard's actor was restarted. The own presences move to this incarnation, or to a higher one.
 struct op_restart {

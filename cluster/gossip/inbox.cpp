@@ -62,14 +62,12 @@ std::optional<instant> inbox::serve(const driver& shard) {
   return waiting_.empty() ? release_at_ : shard.now() + (is_urgent_ ? instant{0} : max_lag);
 }
 
-actions inbox::take(const driver& shard, arrival& x, frame_in how) {
+actions inbox::take(const driver& shard, arrival& x, frame_order how) {
   if (x.what == arrival::kind::link_up) return shard.step(link_up{x.from, x.life, x.knows_keys});
   if (x.what == arrival::kind::link_down) return shard.step(link_down{x.from});
   if (x.what == arrival::kind::link_receiving) return shard.step(link_receiving{x.from});
-  how.bytes = x.bytes;
-  how.link = x.from;
-  auto did = shard.step(std::move(how));
-  if (did.deferred_leaves != 0) defers_leaves_ = true;
+  auto did = shard.step(frame_in{.bytes = x.bytes, .link = x.from, .order = std::move(how)});
+  if (did.deferred_leaves != 0) has_deferred_leaves_ = true;
   return did;
 }
 
@@ -92,7 +90,7 @@ void inbox::take_in_order(const driver& shard) {
       order_.hold(next->from, take_messages(*next), now);
     } else {
       const bool waits = order_.holds(next->from); // Its message waits for a gap to close.
-      shard.commit(take(shard, *next, {.defers_leaves = waits, .joins_early = waits}));
+      shard.commit(take(shard, *next, waits ? frame_order{taken::past_message{}} : taken::alone{}));
       release_leaves(shard); // These have preceded the messages that are held.
     }
     next = waiting_.erase(next);
@@ -128,15 +126,18 @@ void inbox::take_together(const driver& shard) {
   commit(shard, batch, began);
 }
 
-/// Rule "rejoin_waits": if a leave must follow a message, so must the next join of its key. Returns
-/// false if that message waits for another shard.
-bool inbox::add_to_batch(const driver& shard, frame_batch& batch, arrival& x, instant began) {
-  frame_in how{.defers_leaves = true};
+frame_order inbox::order_in(frame_batch& batch, const arrival& x) {
   if (order_.holds(x.from))
-    how.has_message = [this, &x](std::string_view topic) { return order_.holds(x.from, topic); };
-  else if (has_one_source_) // Otherwise a join of the key may still come from another peer.
-    how.only_leaves = batch.has_join_of_key();
-  if (batch.add(take(shard, x, std::move(how)))) return true;
+    return taken::behind_message{
+        [this, &x](std::string_view topic) { return order_.holds(x.from, topic); }};
+  // With several sources, a join of any key may still come from another peer.
+  return taken::in_batch{has_one_source_ ? batch.has_join_of_key() : nullptr};
+}
+
+/// Splits the batch at a frame that must follow a message. Returns false if that message waits for
+/// another shard.
+bool inbox::add_to_batch(const driver& shard, frame_batch& batch, arrival& x, instant began) {
+  if (batch.add(take(shard, x, order_in(batch, x)))) return true;
   if (began >= splits_end_) splits_began_ = began;
   splits_end_ = shard.now() + recovery;
   if (const auto now = shard.now(); now - began < max_splitting && now >= unsplit_until_) {
@@ -144,22 +145,23 @@ bool inbox::add_to_batch(const driver& shard, frame_batch& batch, arrival& x, in
     // Shards that take turns could also fall ever further behind.
     if (order_.awaits_other_shard(x.from) && now - x.at < recovery) return false;
   }
-  return batch.add(take(shard, x, {.defers_leaves = true, .joins_early = order_.holds(x.from)}));
+  const bool waits = order_.holds(x.from);
+  return batch.add(take(shard, x, waits ? frame_order{taken::past_message{}} : taken::in_batch{}));
 }
 
 void inbox::commit(const driver& shard, frame_batch& batch, instant began) {
   std::optional<actions> responses; // Those of syncs follow the messages.
   if (!batch.empty()) {
     if (batch.size() != 0) window_ends_ = began + window_;
-    // Most leaves need no diff of their own.
-    if (defers_leaves_) batch.add(due_leaves(shard, batch.has_join_of_key()));
+    if (has_deferred_leaves_)
+      batch.add(announce(shard, stage::batch_merged, batch.has_join_of_key()));
     auto did = batch.take();
     responses.emplace().frames.swap(did.frames);
     responses->synced.swap(did.synced);
     responses->wake_at = did.wake_at;
     shard.commit(std::move(did));
-    if (defers_leaves_) {
-      did = shard.step(op_release_leaves{[](const replica_id&) { return crdt::clock_value{0}; }});
+    if (has_deferred_leaves_) {
+      did = announce(shard, stage::batch_reported);
       responses->wake_at = did.wake_at;
       std::ranges::move(std::exchange(did.frames, {}), std::back_inserter(responses->frames));
       shard.commit(std::move(did));
@@ -177,16 +179,15 @@ void inbox::release_messages(const driver& shard) {
   if (std::erase_if(split_links_, [this](auto& node) { return !order_.holds(node); }) != 0) hurry();
 }
 
-/// Rule "late_leave": a leave is reported after the messages that have preceded it.
-actions inbox::due_leaves(const driver& shard, crdt::presence_filter stays) {
-  auto leaves = shard.step(op_release_leaves{
-      [this](const replica_id& whose) { return order_.first_held(whose); }, std::move(stays)});
-  defers_leaves_ = leaves.deferred_leaves != 0;
-  return leaves;
+actions inbox::announce(const driver& shard, stage reached, crdt::presence_filter has_join) {
+  const auto first_message = [this](const replica_id& whose) { return order_.first_held(whose); };
+  auto did = shard.step(op_release_leaves{reached, first_message, std::move(has_join)});
+  if (reached != stage::batch_reported) has_deferred_leaves_ = did.deferred_leaves != 0;
+  return did;
 }
 
 void inbox::release_leaves(const driver& shard) {
-  if (defers_leaves_) shard.commit(due_leaves(shard));
+  if (has_deferred_leaves_) shard.commit(announce(shard, stage::between_batches));
 }
 
 } // namespace rollcall::cluster

@@ -2,7 +2,7 @@
 //
 // A shard that keeps up takes frames and messages one by one, in their order. A shard that is
 // behind takes all that waits once per flush window. It reports the changes of each peer, delivers
-// the messages, and then reports the leaves that had to wait for them.
+// the messages, and then reports the leaves that had to wait for them (delayed_leaves.hpp).
 //
 // Pure: no actor, no clock. Thread-safety: none.
 #pragma once
@@ -63,17 +63,20 @@ public:
   }
 
 private:
+  using stage = op_release_leaves::stage;
+
   /// Time in which the shard chose to collect is no lag.
   instant due_at() const { return std::max(waiting_.front().at, window_ends_); }
   bool is_behind(instant now);
-  actions take(const driver&, arrival&, frame_in how);
+  actions take(const driver&, arrival&, frame_order);
+  frame_order order_in(frame_batch&, const arrival&);
   bool add_to_batch(const driver&, frame_batch&, arrival&, instant began);
   void commit(const driver&, frame_batch&, instant began);
   void take_in_order(const driver&);
   void take_together(const driver&);
   void release_messages(const driver&);
   void release_leaves(const driver&);
-  actions due_leaves(const driver&, crdt::presence_filter stays = {});
+  actions announce(const driver&, stage, crdt::presence_filter has_join = {});
 
   dispatch_order order_;
   instant window_;
@@ -87,7 +90,7 @@ private:
   std::optional<instant> release_at_;
   bool is_urgent_ = false;
   std::set<std::string> split_links_; ///< The rest of their batch waits for their messages.
-  bool defers_leaves_ = false;
+  bool has_deferred_leaves_ = false;
   bool has_one_source_ = false; ///< Only one peer has changes in this batch.
 };
 

@@ -5,6 +5,7 @@
 
 #include "base/indexed_map.hpp"
 #include "cluster/gossip/flow.hpp"
+#include "cluster/gossip/gossip.hpp"
 #include "cluster/gossip/lives.hpp"
 #include "cluster/gossip/pace.hpp"
 
@@ -21,9 +22,6 @@ struct merge_position {
   crdt::clock_value done = 0; ///< of it
   bool moved = false;         ///< a prefix
   bool seen = false;          ///< by readers: a presence joined or left
-  bool defers_leaves = false;
-  bool joins_early = false;
-  crdt::presence_filter only_leaves{};
 };
 
 /// A frame that ends very many presences, and is merged in pieces.
@@ -31,6 +29,7 @@ struct pending_merge {
   std::string bytes; ///< the memory that `what` views
   frame what;
   merge_position at;
+  frame_order order;
 };
 
 enum class sync_support : std::uint8_t {

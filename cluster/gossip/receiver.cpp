@@ -19,17 +19,12 @@ std::uint64_t max_merge_steps(std::size_t bytes) {
   return 65'536 + 4 * std::uint64_t{bytes} * static_cast<std::uint64_t>(std::bit_width(bytes));
 }
 
-merge_position start_of(const frame_in& e) {
-  return {
-      .defers_leaves = e.defers_leaves, .joins_early = e.joins_early, .only_leaves = e.only_leaves};
-}
-
 } // namespace
 
 void receiver::on_heartbeat(peer& p, const frame& f, const frame_in& e) {
   const auto bytes = e.bytes;
-  auto at = start_of(e);
-  const bool whole = merge_some(p, f, bytes.size(), at);
+  merge_position at;
+  const bool whole = merge_some(p, f, bytes.size(), e.order, at);
   for (auto& d : f.deltas)
     if (auto r = std::get_if<crdt::range>(&d.what); r && d.slice == f.from)
       puller_.hear_clock(p, r->b);
@@ -38,7 +33,7 @@ void receiver::on_heartbeat(peer& p, const frame& f, const frame_in& e) {
     p.flow.told_clocks();
     ctx_.box.send(f.from.name, sender_.heartbeat_to(p));
   }
-  whole ? merged(p, f, at) : keep_pending(p, bytes, at);
+  whole ? merged(p, f, at) : keep_pending(p, e, at);
 }
 
 void receiver::on_state(peer& p, const frame& f, const frame_in& e) {
@@ -46,8 +41,8 @@ void receiver::on_state(peer& p, const frame& f, const frame_in& e) {
   p.pull.read(f.read_proof);
   if (p.pending) p.pull.discarded();
   if (p.pending) return; // the next frame is asked for when that one is merged
-  auto at = start_of(e);
-  merge_some(p, f, bytes.size(), at) ? merged(p, f, at) : keep_pending(p, bytes, at);
+  merge_position at;
+  merge_some(p, f, bytes.size(), e.order, at) ? merged(p, f, at) : keep_pending(p, e, at);
 }
 
 void receiver::merged(peer& p, const frame& f, const merge_position& at) {
@@ -70,7 +65,8 @@ void receiver::merged(peer& p, const frame& f, const merge_position& at) {
 }
 
 /// Merges as much as a step may. Returns true if the whole frame is merged.
-bool receiver::merge_some(peer& p, const frame& f, std::size_t bytes, merge_position& at) {
+bool receiver::merge_some(peer& p, const frame& f, std::size_t bytes, const frame_order& order,
+                          merge_position& at) {
   auto budget = ctx_.opt.limits.batch;
   const auto most_steps = ctx_.st.merge_steps() + max_merge_steps(bytes);
   for (; at.next < f.deltas.size() && budget > 0; ++at.next, at.done = 0) {
@@ -81,17 +77,7 @@ bool receiver::merge_some(peer& p, const frame& f, std::size_t bytes, merge_posi
     const auto reported = changes.size();
     const auto& copy = *p.life->copy;
     const auto pending = copy.pending.size();
-    const auto deferred = copy.pending.deferred().size();
-    const auto did = ctx_.st.merge(d, budget, at.done, changes,
-                                   {ctx_.now, at.defers_leaves, at.joins_early, at.only_leaves});
-    if (copy.pending.first_held() != nullptr) {
-      ctx_.st.release_held(d.slice, due_since(copy), at.defers_leaves, changes);
-      holding_.insert(d.slice);
-    }
-    if (at.defers_leaves && !copy.pending.empty()) {
-      ctx_.out.deferred_leaves += std::max(copy.pending.deferred().size(), deferred + 1) - deferred;
-      deferring_.insert(d.slice);
-    }
+    const auto did = leaves_.merge(copy, d, order, budget, at.done, changes);
     at.seen |= changes.size() > reported || copy.pending.size() > pending;
     ctx_.stats.merges += did.applied;
     at.moved |= did.moved;
@@ -131,11 +117,10 @@ void receiver::audit(peer& p, const frame& f) {
 
 /// Sets a frame aside. Each peer has room for one; the rest of a second one counts as
 /// lost. Only pushed frames can be second: answers come one at a time.
-void receiver::keep_pending(peer& p, std::string_view bytes, const merge_position& at) {
+void receiver::keep_pending(peer& p, const frame_in& e, const merge_position& at) {
   if (p.pending) return;
-  p.pending = std::make_unique<pending_merge>(pending_merge{std::string{bytes}, {}, at});
-  p.pending->at.defers_leaves = false;
-  p.pending->at.only_leaves = nullptr;
+  p.pending = std::make_unique<pending_merge>(
+      pending_merge{std::string{e.bytes}, {}, at, delayed_leaves::for_later_step(e.order)});
   p.pending->what = decode(p.pending->bytes, ctx_.opt.limits).frame;
   const auto& name = p.life->id.name; // may be in the list since a life before it
   if (std::find(merging_.begin(), merging_.end(), name) == merging_.end()) merging_.push_back(name);
@@ -148,79 +133,10 @@ void receiver::merge_piece() {
   if (i == ctx_.peers.end() || !i->second.pending) return; // that life is gone
   auto& p = i->second;
   ctx_.touch(name);
-  if (!merge_some(p, p.pending->what, p.pending->bytes.size(), p.pending->at))
+  if (!merge_some(p, p.pending->what, p.pending->bytes.size(), p.pending->order, p.pending->at))
     return merging_.push_back(name);
   const auto all = std::move(p.pending);
   merged(p, all->what, all->at);
-}
-
-// -- pending leaves -----------------------------------------------------------
-
-void receiver::on(const op_release_leaves& e) {
-  std::erase_if(deferring_, [&](const replica_id& whose) {
-    const auto* copy = ctx_.st.any_copy(whose);
-    if (copy == nullptr) return true;
-    const auto& deferred = copy->pending.deferred();
-    const auto before = deferred.size();
-    const bool had_listed = copy->pending.has_listed();
-    ctx_.st.release_deferred(whose, e.before(whose), e.stays, ctx_.report_of(whose));
-    if (had_listed || deferred.size() != before) ctx_.touch(whose.name);
-    // While a message waits, the held leaves will be deferred, too.
-    const auto rest = e.before(whose) == crdt::no_clock ? deferred.size() : copy->pending.size();
-    ctx_.out.deferred_leaves += rest;
-    return rest == 0;
-  });
-}
-
-/// Returns true if the copy is shown for a drain, although its owner has exited or is down.
-bool receiver::is_orphaned(const crdt::remote_slice& copy) const {
-  return !(ctx_.st.holds(copy.id) && ctx_.peers.find(copy.id.name)->second.up())
-         && drains_.end_of_drain(copy.id);
-}
-
-/// The leaves that have been held since the returned time, or longer, are due.
-instant receiver::due_since(const crdt::remote_slice& copy) const {
-  // A sweep that hides the copy reports its presences with the right reason.
-  if (!copy.holds_leaves(copy.is_whole()) && !copy.is_swept) return instant::max();
-  const bool is_overdue =
-      ctx_.st.holds(copy.id)
-      && ctx_.peers.find(copy.id.name)->second.life->fresh.is_catch_up_overdue();
-  return is_overdue || is_orphaned(copy) ? ctx_.now - behind_after : instant::min();
-}
-
-bool receiver::has_due_leaves() {
-  bool result = false;
-  std::erase_if(holding_, [&](const replica_id& whose) {
-    const auto* copy = ctx_.st.any_copy(whose);
-    const auto* first = copy != nullptr ? copy->pending.first_held() : nullptr;
-    result = result || (first != nullptr && first->since <= due_since(*copy));
-    return first == nullptr;
-  });
-  return result;
-}
-
-/// No frame of an orphaned copy will come, so its held leaves need a timer.
-void receiver::finish_step() {
-  for (const auto& whose : holding_) {
-    const auto* copy = ctx_.st.any_copy(whose);
-    const auto* first = copy != nullptr ? copy->pending.first_held() : nullptr;
-    if (first != nullptr && first->since != instant::max() && first->since + behind_after > ctx_.now
-        && is_orphaned(*copy))
-      ctx_.deadlines.set_no_later_than(due::lease, first->since + behind_after);
-  }
-}
-
-/// Requires `has_due_leaves`.
-void receiver::release_due_leaves() {
-  for (const auto& whose : holding_) {
-    const auto& copy = *ctx_.st.any_copy(whose);
-    auto& leaves = ctx_.report_of(whose);
-    if (is_orphaned(copy)) ctx_.st.keep_updated(whose); // These users are known to have stayed.
-    ctx_.st.release_held(whose, due_since(copy), deferring_.contains(whose), leaves);
-    ctx_.st.release_deferred(whose, 0, {}, leaves);
-    ctx_.touch(whose.name);
-    if (!leaves.empty()) return;
-  }
 }
 
 // -- lag ----------------------------------------------------------------------

@@ -436,7 +436,7 @@ canary(held_last crdt/merge_leaves.cpp
   [[return !key->second;]]
   [[return !key->second && !canary(bug::held_last);]])
 
-canary(held_forever cluster/gossip/receiver.cpp
+canary(held_forever cluster/gossip/delayed_leaves.cpp
   [[return is_overdue ||]]
   [[return (is_overdue && !canary(bug::held_forever)) ||]])
 
