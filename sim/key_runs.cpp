@@ -79,6 +79,7 @@ private:
 
     incarnation life;
     shard_progress progress;
+    std::unique_ptr<shard_host> host;
     shard_driver driver;
     std::list<arrival> arrivals;
     announced_exceptions exceptions;
@@ -167,7 +168,8 @@ private:
     const incarnation life{wall_us(x), std::stoul(x.name)};
     x.runs = std::make_shared<process>(life, options_, owners_);
     x.runs->driver.set_machine({{x.name, life}, options_, now_, now_ + options_.broadcast_period});
-    x.runs->driver.start(host_of(x));
+    x.runs->host = std::make_unique<node_host>(*this, x);
+    x.runs->driver.start(*x.runs->host);
     x.runs->requests = std::make_unique<asks>(x.machine(), random_.next());
     tick_later(x);
     redial(x);
@@ -296,32 +298,39 @@ private:
     x.runs->driver.on({wake_up::kind::receive});
   }
 
-  shard_driver::host host_of(node& x) {
-    const auto deliver = [&](const dispatch_order::released& all) {
-      for (const auto& one : all.messages)
-        serve(x, named(one.from), decode_key_message(one.content).value());
-    };
-    const auto wake = [&](std::uint32_t /*shard*/, wake_up due) {
-      after(due.at.value_or(now_) - now_, x.runs, [&x, due] { x.runs->driver.on(due); });
-    };
-    return {.now = [&] { return now_; },
-            .wall_us = [&] { return wall_us(x); },
-            .take_arrivals = [&] { return std::exchange(x.runs->arrivals, {}); },
-            .step = [&](const event& input) { return decide(x, input); },
-            .report = [&](auto steps) { check_step(x, steps.front().actions); },
-            .carry_out = [&](const actions& did) { send_frames(x, did); },
-            .deliver = deliver,
-            .wake = wake};
-  }
+  struct node_host final : shard_host {
+    node_host(key_cluster& its_cluster, node& its_node) : all(its_cluster), x(its_node) {}
 
-  actions decide(const node& x, const event& input) const {
-    if (const auto* lost = std::get_if<link_down>(&input)) x.runs->requests->link_lost(lost->node);
-    if (const auto* next = std::get_if<frame_in>(&input); next != nullptr && !drained_.empty())
+    instant now() override { return all.now_; }
+    std::uint64_t wall_us() override { return all.wall_us(x); }
+    std::list<arrival> take_arrivals() override { return std::exchange(x.runs->arrivals, {}); }
+    void report(std::span<const unpublished_step> steps) override {
+      all.check_step(x, steps.front().actions);
+    }
+    void carry_out(actions& did) override { all.send_frames(x, did); }
+    void deliver(const dispatch_order::released& due) override {
+      for (const auto& one : due.messages)
+        all.serve(x, all.named(one.from), decode_key_message(one.content).value());
+    }
+    void wake(std::uint32_t /*shard*/, wake_up due) override {
+      all.after(due.at.value_or(now()) - now(), x.runs,
+                [&to = x, due] { to.runs->driver.on(due); });
+    }
+    void before_frame(frame_in& next) override {
+      if (all.drained_.empty()) return;
       x.runs->passed_on_by_others |=
-          decode(next->bytes, options_.limits).frame.drained_response.has_value();
-    return x.runs->driver.step(input, now_);
-  }
+          decode(next.bytes, all.options_.limits).frame.drained_response.has_value();
+    }
+    void before_step(const event& input) override {
+      if (const auto* lost = std::get_if<link_down>(&input))
+        x.runs->requests->link_lost(lost->node);
+    }
 
+    key_cluster& all;
+    node& x;
+  };
+
+  static actions decide(const node& x, const event& input) { return x.runs->driver.step(input); }
   static void commit(node& x, actions did) { x.runs->driver.commit(std::move(did)); }
 
   void check_step(node& x, const actions& did) {

@@ -111,6 +111,7 @@ private:
 
     int node;
     int number;
+    std::unique_ptr<shard_host> host;
     shard_driver driver;
     const gossip& machine = driver.machine();
     std::list<arrival> arrivals;
@@ -318,7 +319,8 @@ private:
     driver.set_machine({{std::to_string(node), life}, options_, 0ms, first_tick});
     auto& x = shards_.emplace_back(node, number, std::move(driver),
                                    owners_[static_cast<std::size_t>(number)]);
-    x.driver.start(host_of(x));
+    x.host = std::make_unique<timed_host>(*this, x);
+    x.driver.start(*x.host);
     if (load_.frame_size != 0) // A flush of several frames is a short catch-up.
       x.judge =
           history_judge<ref>{x.owners, [](const auto& /*from*/) { return path::catching_up; }};
@@ -357,41 +359,48 @@ private:
     });
   }
 
-  shard_driver::host host_of(shard& x) {
-    const auto take_arrivals = [&] {
-      now_ += frame_cost * static_cast<int>(x.arrivals.size());
+  struct timed_host final : shard_host {
+    timed_host(timed_cluster& its_cluster, shard& its_shard) : all(its_cluster), x(its_shard) {}
+
+    instant now() override { return all.clock(); }
+    std::uint64_t wall_us() override { return 0; }
+    std::list<arrival> take_arrivals() override {
+      all.now_ += frame_cost * static_cast<int>(x.arrivals.size());
       return std::exchange(x.arrivals, {});
-    };
-    const auto deliver_all = [&](const dispatch_order::released& all) {
-      for (const auto& one : all.messages)
-        deliver(x, messages_[std::stoul(std::string{split_dispatches(one.content).at(0).content})]);
-    };
-    const auto wake = [&](std::uint32_t number, wake_up due) {
-      auto& to = shard_at(x.node, static_cast<int>(number));
-      if (due.what == wake_up::kind::receive && !due.at)
-        events_.emplace(now_, [this, &to] { post_receive(to); });
-      else
-        post(to, std::max<micros>(now_, due.at.value_or(0ms)), [&to, due] { to.driver.on(due); });
-    };
-    return {.now = [&] { return clock(); },
-            .wall_us = [] { return std::uint64_t{0}; },
-            .take_arrivals = take_arrivals,
-            .step = [&](const event& input) { return take(x, input); },
-            .report = [&](auto steps) { report(x, steps.front().actions); },
-            .carry_out = [&](const actions& did) { carry_out(x, did); },
-            .deliver = deliver_all,
-            .wake = wake};
+    }
+    void report(std::span<const unpublished_step> steps) override {
+      all.report(x, steps.front().actions);
+    }
+    void carry_out(actions& did) override { all.carry_out(x, did); }
+    void deliver(const dispatch_order::released& due) override {
+      for (const auto& one : due.messages) {
+        const auto number = std::stoul(std::string{split_dispatches(one.content).at(0).content});
+        all.deliver(x, all.messages_[number]);
+      }
+    }
+    void wake(std::uint32_t number, wake_up due) override {
+      all.wake(all.shard_at(x.node, static_cast<int>(number)), due);
+    }
+    void before_step(const event& /*input*/) override {
+      if (x.node == 0) all.note_waits(x);
+    }
+    void after_step(const event& input, const actions& did, instant /*at*/) override {
+      if (const auto* frame = std::get_if<frame_in>(&input); frame != nullptr && !did.is_postponed)
+        x.untaken[std::string{frame->link}].pop_front();
+    }
+
+    timed_cluster& all;
+    shard& x;
+  };
+
+  void wake(shard& to, wake_up due) {
+    if (due.what == wake_up::kind::receive && !due.at)
+      events_.emplace(now_, [this, &to] { post_receive(to); });
+    else
+      post(to, std::max<micros>(now_, due.at.value_or(0ms)), [&to, due] { to.driver.on(due); });
   }
 
-  actions take(shard& x, const event& input) const {
-    if (x.node == 0) note_waits(x);
-    auto did = decide(x, input);
-    if (const auto* frame = std::get_if<frame_in>(&input); frame != nullptr && !did.is_postponed)
-      x.untaken[std::string{frame->link}].pop_front();
-    return did;
-  }
-
-  actions decide(shard& x, const event& input) const { return x.driver.step(input, clock()); }
+  static actions decide(shard& x, const event& input) { return x.driver.step(input); }
 
   void report(shard& x, const actions& did) {
     if (x.node == 0) show_diffs(x.machine, did.reports, x.judge);

@@ -175,6 +175,8 @@ private:
     std::shared_ptr<const letter> sent{};
     std::shared_ptr<const std::string> damaged{}; ///< its damaged bytes
     std::function<void()> call{};
+    /// Returns the letter of a frame, unless it is damaged or a lie.
+    const letter* intact() const noexcept { return damaged || sent->lie ? nullptr : sent.get(); }
     bool timer() const noexcept { return what == type::task; }
   };
   struct acknowledged {
@@ -191,6 +193,7 @@ private:
   struct history_state;
   struct shard {
     cluster::shard_progress progress;
+    std::unique_ptr<cluster::shard_host> driver_host;
     std::unique_ptr<cluster::shard_driver> driver;
     const cluster::gossip* machine = nullptr; ///< that of the driver
     std::list<cluster::arrival> arrivals;
@@ -267,10 +270,13 @@ private:
 
   // world_step.cpp
   static int number_of(std::string_view name);
-  cluster::shard_driver::host host_of(int n, int s);
-  cluster::actions read_frame(int n, int s, const cluster::frame_in&);
-  cluster::actions decide(int n, int s, const cluster::event&, const letter* read = nullptr,
-                          bool damaged = false);
+  class checking_host;
+  struct step_start;
+  std::unique_ptr<cluster::shard_host> host_of(int n, int s);
+  std::list<happening>::iterator read_frame(int n, int s, const cluster::frame_in&);
+  step_start begin_step(int n, int s, const cluster::event&);
+  void check_step(int n, int s, const cluster::event&, const cluster::actions&, step_start,
+                  const letter* read = nullptr, bool damaged = false);
   void check_published(int n, int s, const cluster::actions&);
   void check_drain(int n, int s);
   enum class op { track, update, untrack };

@@ -61,7 +61,8 @@ void world::begin(int n, int s, std::uint64_t start_us) {
   if (!x.driver)
     x.driver = std::make_unique<shard_driver>(static_cast<std::uint32_t>(s), options(), progress);
   x.driver->set_machine({id, options(), now_ + offset(h), first_tick + offset(h), wall_clock(h)});
-  x.driver->start(host_of(n, s));
+  if (!x.driver_host) x.driver_host = host_of(n, s);
+  x.driver->start(*x.driver_host);
   x.machine = &x.driver->machine();
   x.eyes = std::make_unique<observer>(truth_at(s), options(), now_);
   x.lateness = std::make_shared<behind_watch>();

@@ -19,81 +19,112 @@ int world::number_of(std::string_view name) {
   return n;
 }
 
-shard_driver::host world::host_of(int n, int s) {
-  const auto take_step = [=, this](const event& ev) {
-    const auto* input = std::get_if<frame_in>(&ev);
-    return input != nullptr ? read_frame(n, s, *input) : decide(n, s, ev);
-  };
-  const auto carry_out = [=, this](const actions& did) {
-    ship(n, s, did.frames);
-    follow_order(n, s, did);
-  };
-  const auto send_wake_up = [=, this](std::uint32_t number, wake_up due) {
+/// What the checks of a step must know of the state before it.
+struct world::step_start {
+  incarnation before{};
+  std::uint64_t merges = 0, refused = 0, unknown = 0;
+  bool drained = false;
+};
+
+class world::checking_host final : public shard_host {
+public:
+  checking_host(world& all, int n, int s) : world_(all), n_(n), s_(s) {}
+
+  instant now() override { return world_.now_ + offset(); }
+  std::uint64_t wall_us() override { return world_.wall_clock(world_.host_at(n_)); }
+  std::list<arrival> take_arrivals() override {
+    own().is_in_inbox = true;
+    return std::exchange(own().arrivals, {});
+  }
+
+  void report(std::span<const unpublished_step> steps) override {
+    world_.check_published(n_, s_, steps.front().actions);
+  }
+  void carry_out(actions& did) override {
+    world_.ship(n_, s_, did.frames);
+    world_.follow_order(n_, s_, did);
+  }
+  void deliver(const dispatch_order::released& due) override { world_.deliver(n_, s_, due); }
+  void wake(std::uint32_t number, wake_up due) override {
     const auto to = static_cast<int>(number);
-    auto when = due.at ? std::max(now_, *due.at - offset(host_at(n))) : now_;
-    if (due.what == wake_up::kind::proceed) when += instant{r_.index(3)};
-    post(n, to, when, [=, this] { shard_at(n, to).driver->on(due); });
-  };
-  const auto enter_inbox = [&x = shard_at(n, s)] {
-    x.is_in_inbox = true;
-    return std::exchange(x.arrivals, {});
-  };
-  const auto leave_inbox = [&x = shard_at(n, s)] {
+    auto when = due.at ? std::max(world_.now_, *due.at - offset()) : world_.now_;
+    if (due.what == wake_up::kind::proceed) when += instant{world_.r_.index(3)};
+    world_.post(n_, to, when, [=, this] { world_.shard_at(n_, to).driver->on(due); });
+  }
+
+  void before_frame(frame_in& input) override {
+    frame_ = world_.read_frame(n_, s_, input);
+    if (world_.settings_.older) input.order = taken::alone{};
+  }
+  void before_step(const event& ev) override { start_ = world_.begin_step(n_, s_, ev); }
+  void after_step(const event& ev, const actions& did, instant) override {
+    if (!frame_) return world_.check_step(n_, s_, ev, did, start_);
+    const auto e = *std::exchange(frame_, std::nullopt);
+    const auto* read = e->intact();
+    world_.check_step(n_, s_, ev, did, start_, read, e->damaged != nullptr);
+    if (did.is_postponed) return;
+    auto& x = own();
+    if (read && !read->newer && read->announces)
+      x.lateness->announced(*x.machine, read->sender->id, *read->announces);
+    x.unread.erase(e);
+  }
+  void on_inbox_served() override {
+    auto& x = own();
     x.is_in_inbox = false;
     if (x.thrown) std::rethrow_exception(std::exchange(x.thrown, {}));
-  };
-  return {.now = [=, this] { return now_ + offset(host_at(n)); },
-          .wall_us = [=, this] { return wall_clock(host_at(n)); },
-          .take_arrivals = enter_inbox,
-          .step = take_step,
-          .report = [=, this](auto steps) { check_published(n, s, steps.front().actions); },
-          .carry_out = carry_out,
-          .deliver = [=, this](const auto& released) { deliver(n, s, released); },
-          .wake = send_wake_up,
-          .on_inbox_served = leave_inbox};
+  }
+
+private:
+  shard& own() { return world_.shard_at(n_, s_); }
+  instant offset() { return world_.offset(world_.host_at(n_)); }
+
+  world& world_;
+  int n_, s_;
+  step_start start_;
+  std::optional<std::list<happening>::iterator> frame_; ///< The current step takes this frame.
+};
+
+std::unique_ptr<shard_host> world::host_of(int n, int s) {
+  return std::make_unique<checking_host>(*this, n, s);
 }
 
 actions world::give(int n, const event& ev, int s) {
-  auto did = decide(n, s, ev);
+  auto did = shard_at(n, s).driver->step(ev);
   shard_at(n, s).driver->commit(actions{did});
   return did;
 }
 
-actions world::read_frame(int n, int s, const frame_in& input) {
+std::list<world::happening>::iterator world::read_frame(int n, int s, const frame_in& input) {
   auto& x = shard_at(n, s);
   const auto e = std::ranges::find(x.unread, number_of(input.link), &happening::from);
   if (e == x.unread.end() || input.bytes != (e->damaged ? *e->damaged : *e->sent->bytes))
     fail("S22: the inbox has reordered the frames of a link", *x.machine);
   if (story_) tell(*e);
-  const auto* read = e->damaged || e->sent->lie ? nullptr : e->sent.get();
-  if (read) x.eyes->reads(*x.machine, *read, e->from, now_);
+  if (const auto* read = e->intact()) x.eyes->reads(*x.machine, *read, e->from, now_);
   if (e->sent->lie && e->sent->sender) x.eyes->hears_lie(*e->sent->sender, now_);
-  const frame_in undeferred{input.bytes, input.link, input.wall_us};
-  auto did = decide(n, s, settings_.older ? undeferred : input, read, e->damaged != nullptr);
-  if (did.is_postponed) return did;
-  if (read && !read->newer && read->announces)
-    x.lateness->announced(*x.machine, read->sender->id, *read->announces);
-  x.unread.erase(e);
-  return did;
+  return e;
 }
 
-/// Takes a step, and checks all that does not depend on publishing it.
-actions world::decide(int n, int s, const event& ev, const letter* read, bool damaged) {
-  auto& h = host_at(n);
+world::step_start world::begin_step(int n, int s, const event& ev) {
   auto& x = shard_at(n, s);
-  auto& m = *x.machine;
   ++count_.events;
-  const auto before = m.self().inc;
-  const auto merges = m.stats().merges;
-  const auto refused = m.stats().frames_in[0] + m.stats().frames_unknown;
-  const auto unknown = m.stats().frames_unknown;
-  const bool drained = m.draining();
   if (const auto* up = std::get_if<link_up>(&ev)) x.eyes->link(number_of(up->node), true, now_);
   if (const auto* down = std::get_if<link_down>(&ev))
     x.eyes->link(number_of(down->node), false, now_);
   if (const auto* busy = std::get_if<link_receiving>(&ev))
     if (const auto* sender = shard_at(number_of(busy->node), s).own) x.eyes->hears(*sender, now_);
-  auto did = x.driver->step(ev, now_ + offset(h));
+  const auto& stats = x.machine->stats();
+  return {x.machine->self().inc, stats.merges, stats.frames_in[0] + stats.frames_unknown,
+          stats.frames_unknown, x.machine->draining()};
+}
+
+/// Checks all that does not depend on publishing the step.
+void world::check_step(int n, int s, const event& ev, const actions& did, step_start start,
+                       const letter* read, bool damaged) {
+  auto& h = host_at(n);
+  auto& x = shard_at(n, s);
+  auto& m = *x.machine;
+  const auto [before, merges, refused, unknown, drained] = start;
   if (did.deferred_leaves != 0 || std::holds_alternative<op_release_leaves>(ev))
     x.eyes->defers(did.deferred_leaves != 0);
 
@@ -147,7 +178,6 @@ actions world::decide(int n, int s, const event& ev, const letter* read, bool da
   if (std::holds_alternative<op_drain>(ev) && !drained) x.drain_asked = now_;
   if (std::holds_alternative<say_bye>(ev)) x.drain_asked.reset(); // it ends without waiting
   if (x.drain_asked && !m.drain_waits()) check_drain(n, s);
-  return did;
 }
 
 void world::check_published(int n, int s, const actions& did) {

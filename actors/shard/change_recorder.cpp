@@ -62,6 +62,20 @@ void change_recorder::set_wall_clock(std::uint64_t wall_us, cluster::instant now
   wall_offset_ms_ = static_cast<std::int64_t>(wall_us / 1000) - now.count();
 }
 
+step_origin change_recorder::note_input(const cluster::event& event, cluster::instant now) {
+  if (const auto* frame = std::get_if<cluster::frame_in>(&event))
+    return note_frame(frame->link, frame->bytes, now);
+  if (std::holds_alternative<cluster::op_restore>(event)
+      || std::holds_alternative<cluster::op_restart>(event))
+    return {story_cause::restart};
+  const auto* lost = std::get_if<cluster::link_down>(&event);
+  if (lost != nullptr) note_link_lost(std::string{lost->node});
+  const bool is_from_peer = lost != nullptr || std::holds_alternative<cluster::link_up>(event)
+                            || std::holds_alternative<cluster::link_receiving>(event)
+                            || std::holds_alternative<cluster::op_release_leaves>(event);
+  return {is_from_peer ? story_cause::heartbeat : story_cause::operation};
+}
+
 step_origin change_recorder::note_frame(std::string_view sender, std::string_view bytes,
                                         cluster::instant now) {
   if (enabled()) contacts_[std::string{sender}] = {now, false};

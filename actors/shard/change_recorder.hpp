@@ -39,6 +39,8 @@ public:
   /// Relates the two clocks. Reading the wall clock for each change would be too expensive.
   void set_wall_clock(std::uint64_t wall_us, cluster::instant now) noexcept;
 
+  /// Returns the origin of the step that handles this event. It calls the next two as needed.
+  step_origin note_input(const cluster::event&, cluster::instant now);
   /// Returns the origin of the step that handles this frame. The result refers to `sender`.
   step_origin note_frame(std::string_view sender, std::string_view bytes, cluster::instant now);
   void note_link_lost(const std::string& node);

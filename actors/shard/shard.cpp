@@ -12,53 +12,26 @@
 
 namespace rollcall::actors {
 
-namespace {
-
-/// Calls `visit` for each track in the changes: with the presences that it takes over, if any,
-/// followed by its join.
-template <class Visit>
-void for_each_track(const crdt::changes& changes, Visit visit) {
-  if (changes.size() == 1) return visit(changes);
-  crdt::changes track;
-  for (const auto& change : changes) {
-    track.push_back(change);
-    if (!change.join) continue;
-    visit(track);
-    track.clear();
-  }
-  if (!track.empty()) visit(track);
-}
-
-/// A claim that is replaced within its batch appears neither as a join nor as a leave.
-void add_to_batch(crdt::changes& all, const crdt::changes& more, const cluster::actions& step) {
-  for (const auto& change : more)
-    if (step.replaced.empty() || std::erase(all, crdt::change{change.what, true}) == 0)
-      all.push_back(change);
-}
-
-} // namespace
-
 // -- init -----------------------------------------------------------------------------
 
 void shard::start(const std::function<void(init_result)>& started) {
-  auto init = handler_.start(number_, address());
+  auto init = reporter_.start_handler(address());
   if (init.what() != init_result::kind::ok) {
-    handler_.end();
+    reporter_.stop_handler();
     started(std::move(init));
     return quit();
   }
-  const bool has_machine = memory_->driver.has_machine();
-  restart_diff for_followers{memory_->subscriptions, published_table().get()};
+  shard_restart restart{*pool_, number_, *memory_};
   start_machine();
-  report_failure(handler_.ask_first_and_last());
-  has_machine ? take_over_machine(for_followers) : restore();
-  open(for_followers);
+  reporter_.ask_first_and_last();
+  restart.take_over(reporter_);
+  open(restart);
   timers_.set(timer::heartbeat, next_heartbeat_);
   if (const auto timeout = init.timeout())
     timers_.set(timer::init_timeout, steady_now() + *timeout);
   const auto continuation = init.next();
   started(std::move(init));
-  if (continuation) report_failure(handler_.run(continuation));
+  if (continuation) reporter_.run_continuation(continuation);
 }
 
 // -- handle_call ----------------------------------------------------------------------
@@ -99,7 +72,7 @@ void shard::handle(const untrack_actor_msg& call, const reply_to<void>& reply) {
   if (const auto e = why_closed(); e != errc::none) return reply(make_error(e));
   if (const auto e = check_local(pool_->system(), call.who); e != errc::none)
     return reply(make_error(e));
-  untrack_replies_.emplace(call.who.id(), reply);
+  late_replies_.await_untrack(call.who.id(), reply);
   run(cluster::op_untrack_all{call.who.id()});
 }
 
@@ -109,11 +82,11 @@ expected<update_reply> shard::handle(const update_msg& call) {
 }
 
 void shard::handle(const list_msg& call, const reply_to<presences_reply>& reply) {
-  reply_with(machine_ ? table().list(call.topic) : presence_list{}, reply);
+  reply_with(parts_ ? table().list(call.topic) : presence_list{}, reply);
 }
 
 void shard::handle(const get_by_key_msg& call, const reply_to<presences_reply>& reply) {
-  reply_with(machine_ ? table().get_by_key(call.topic, call.key) : presence_list{}, reply);
+  reply_with(parts_ ? table().get_by_key(call.topic, call.key) : presence_list{}, reply);
 }
 
 // -- handle_info ----------------------------------------------------------------------
@@ -121,8 +94,8 @@ void shard::handle(const get_by_key_msg& call, const reply_to<presences_reply>& 
 void shard::heartbeat() {
   memory_->recorder.set_wall_clock(wall_now_us(), steady_now());
   memory_->driver.heartbeat();
-  readiness_->retry();
-  followers_.forget_copies();
+  parts_->readiness.retry();
+  subscribers_.forget_copies();
   if (table().has_garbage()) timers_.post(task::free_memory);
   // The journal grows with each leave, which would hide what the leaves have freed.
   if (memory_watch_.look(memory_bytes() - memory_->recorder.memory_bytes()))
@@ -135,7 +108,7 @@ void shard::heartbeat() {
 }
 
 std::list<cluster::arrival> shard::take_arrivals() {
-  auto arrivals = input_->take();
+  auto arrivals = memory_->input->take();
   if (!arrivals.empty()) note_lag(steady_now() - arrivals.front().at);
   return arrivals;
 }
@@ -145,7 +118,7 @@ void shard::on(const actor_exited& exit) {
   constexpr std::size_t max_exits_per_step = 256;
   if (!memory_->monitors.remove(exit.actor)) return; // It was released before it exited.
   for (const auto subscription : memory_->subscriptions.ids_of(exit.actor))
-    unsubscribe(subscription);
+    subscribers_.remove(subscription);
   if (table().count_of_actor(exit.actor) == 0) return;
   exited_.push_back(exit.actor);
   if (exited_.size() >= max_exits_per_step || mailbox().empty())
@@ -155,67 +128,17 @@ void shard::on(const actor_exited& exit) {
 }
 
 expected<void> shard::handle(const info_msg& call) {
-  if (handler_.present()) report_failure(handler_.handle_info(info{call.content}));
+  reporter_.handle_info(info{call.content});
   return {};
 }
 
 // -- handle_diff ----------------------------------------------------------------------
 
-/// Calls `handle_diff`, then feeds the subscribers. A diff is built only if somebody wants it.
+/// The user's `handle_diff` gets the changes first, and then the subscribers.
 void shard::report(std::span<const unpublished_step> steps) {
-  const bool has_handler = handler_.present();
-  if (!has_handler && memory_->subscriptions.empty()) return;
-
-  // The table already has the changes of all steps. `counts` knows which ones are still to come.
-  std::optional<first_and_last> counts;
-  if (handler_.wants_first_and_last() || memory_->subscriptions.wants_first_and_last()) {
-    counts.emplace();
-    for (const auto& [actions, known] : steps)
-      for (const auto& x : actions.reports) counts->expect(table(), x.changes);
-  }
-  const auto build_diff = [&](const crdt::changes& changes, const meta* known) {
-    diffs_.build(table(), changes, known);
-    if (counts) counts->fill_in(table(), diffs_.last());
-  };
-  const auto call_handler = [&](const crdt::changes& changes, const meta* known) {
-    if (counts) counts->passed(table(), changes);
-    if (!has_handler) return;
-    build_diff(changes, known);
-    report_failure(handler_.handle_diff(diffs_.last()));
-  };
-
-  if (const auto& [actions, known] = steps.front(); steps.size() == 1 && actions.tracked <= 1) {
-    for (const auto& x : actions.reports) {
-      call_handler(x.changes, known);
-      if (!feed_.wants(x.changes)) continue;
-      if (!has_handler) build_diff(x.changes, known);
-      send_diff(x.whose.name != machine_->self().name);
-    }
-    return;
-  }
-
-  // Of several tracks, the handler gets one diff each. Subscribers get one diff for all of them.
-  // Otherwise a thousand actors that enter a room at once would cause a million messages.
-  crdt::changes all;
-  for (const auto& one : steps)
-    for (const auto& x : one.actions.reports) {
-      if (has_handler || counts)
-        for_each_track(x.changes, [&](const auto& track) { call_handler(track, one.known); });
-      if (!memory_->subscriptions.empty()) add_to_batch(all, x.changes, one.actions);
-    }
-  if (!feed_.wants(all)) return;
-  build_diff(all, nullptr);
-  send_diff(false);
-}
-
-/// The changes of peers do not wait for the followers' batch. The inbox has batched them already,
-/// and a peer's sync or a message in another shard may follow at once.
-void shard::send_diff(bool is_from_peer) {
-  const cluster::wake_batch together{*this};
-  const auto before = followers_.additions();
-  feed_.send_diff(diffs_.take(), steady_now(),
-                  [this](auto& group, const auto& part) { followers_.add(group, part); });
-  if (is_from_peer) followers_.flush(before, followers_.additions());
+  for (const auto& [actions, known] : steps) parts_->dispatches.update_receivers(actions);
+  for (const auto& [actions, known] : steps) parts_->topic_asks.before_report(actions);
+  reporter_.report(machine().state(), steps);
 }
 
 // -- terminate ------------------------------------------------------------------------
@@ -224,7 +147,7 @@ void shard::stop(bool bye) { shut_down(bye, {}); }
 
 void shard::shut_down(bool bye, caf::error reason) {
   if (phase_ == phase::stopping) return;
-  outbox_.end();
+  outbox().end();
   memory_->driver.shut_down(bye);
   phase_ = phase::stopping;
   pool_->publish(number_, {});

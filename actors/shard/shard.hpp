@@ -24,33 +24,28 @@
 #include "actors/basics/shard_timers.hpp"
 #include "actors/directory/pool.hpp"
 #include "actors/shard/arrival_times.hpp"
-#include "actors/shard/change_recorder.hpp"
-#include "actors/shard/dispatcher.hpp"
-#include "actors/shard/follower_batch.hpp"
-#include "actors/shard/handler_host.hpp"
-#include "actors/shard/key_messenger.hpp"
+#include "actors/shard/clock.hpp"
+#include "actors/shard/late_replies.hpp"
 #include "actors/shard/load_shedder.hpp"
+#include "actors/shard/mailbox_bypass.hpp"
 #include "actors/shard/open_requests.hpp"
-#include "actors/shard/resolver.hpp"
 #include "actors/shard/shard_drains.hpp"
 #include "actors/shard/shard_memory.hpp"
-#include "actors/shard/shard_sync.hpp"
-#include "actors/shard/topic_asker.hpp"
+#include "actors/shard/shard_parts.hpp"
+#include "actors/shard/shard_reporter.hpp"
+#include "actors/shard/shard_restart.hpp"
+#include "actors/shard/shard_subscribers.hpp"
 #include "actors/shard/track_batch.hpp"
 #include "actors/shard/update_replies.hpp"
 #include "actors/subscriptions/long_copies.hpp"
-#include "actors/subscriptions/restart_diff.hpp"
-#include "actors/subscriptions/subscriber_feed.hpp"
 #include "base/free_memory.hpp"
 #include "base/log_throttle.hpp"
-#include "cluster/gossip/diff_builder.hpp"
 #include "cluster/gossip/gossip.hpp"
 #include "cluster/runtime/own_threads.hpp"
 
 #include <cstddef>
 #include <cstdint>
 #include <functional>
-#include <map>
 #include <memory>
 #include <optional>
 #include <span>
@@ -60,13 +55,10 @@
 
 namespace rollcall::actors {
 
-class shard : public cluster::on_own_threads<inner_shard::base> {
+class shard : public cluster::on_own_threads<inner_shard::base>, private cluster::shard_host {
 public:
   /// Is called at the end of `on_exit`. After it, the shard accesses no shared state.
   using farewell = std::function<void(const caf::actor_addr&)>;
-  /// Takes a `subscribe_msg` or an `unsubscribe_msg` that was sent to the shard's own handle.
-  using subscription_router = void (*)(const std::shared_ptr<pool>&, std::size_t number,
-                                       const inner_shard&, caf::mailbox_element_ptr);
   /// What a shard gets from its supervisor.
   struct setup {
     std::shared_ptr<shard_memory> memory;
@@ -104,12 +96,12 @@ public:
   /// Ends the open batch of tracks, updates, exits or dispatches.
   void settle();
   /// Returns true if a reply must go through `in_order`, since diffs for followers wait.
-  bool holds_replies() const noexcept { return outbox_.holds_replies(); }
+  bool holds_replies() const noexcept { return subscribers_.outbox().holds_replies(); }
   /// Makes the reply to the current message follow the diffs and replies before it.
   template <class Reply>
   reply_to<Reply> in_order(reply_to<Reply> reply) {
     if (!memory_->subscriptions.has_followers() && !holds_replies()) return reply;
-    return outbox_.in_order(std::move(reply));
+    return outbox().in_order(std::move(reply));
   }
 
   expected<track_many_reply> handle(const track_many_msg&);
@@ -189,54 +181,51 @@ private:
   template <class Message>
   expected<track_reply> track_actor(const Message&, std::optional<std::uint64_t> since_us = {});
   void heartbeat();
-  std::list<cluster::arrival> take_arrivals();
-  void report(std::span<const unpublished_step>);
-  void send_diff(bool is_from_peer);
+  std::list<cluster::arrival> take_arrivals() override;
+  void report(std::span<const unpublished_step>) override;
   void on(const actor_exited&);
   void shut_down(bool bye, caf::error reason);
 
   // -- shard_steps.cpp
   void start_machine();
-  cluster::shard_driver::host as_host();
-  void send_wake_up(std::uint32_t to, cluster::wake_up);
-  std::shared_ptr<crdt::presence_table> published_table() const;
-  void restore();
-  void take_over_machine(restart_diff&);
-  void report_state();
-  void open(const restart_diff&);
+  void open(const shard_restart&);
   void on_ready();
   void on(const timer_fired&);
   void on(task);
   void on(const response_arrived&);
   void attach_to_endpoint();
   void take_acks();
-  void log_slow_subscriber();
   void begin(work_kind, cluster::instant now);
   void finish(std::chrono::microseconds began);
   void serve_followers();
   void note_lag(cluster::instant wait, const char* what = "calls, changes or messages have waited");
 
-  void run(const cluster::event&, step_origin = {});
-  cluster::actions step(const cluster::event&, step_origin = {});
+  void run(const cluster::event&);
+  /// The caller must commit the step. Tracks may share one commit.
+  cluster::actions step(const cluster::event& event) { return memory_->driver.step(event); }
   void commit(cluster::actions, const meta* known = nullptr);
-  step_origin note_input(const cluster::event&);
-  void on_published(std::span<const unpublished_step>);
-  void carry_out(cluster::actions&);
-  void emit(const tracker_event&);
-  void report_failure(const handler_host::failure&);
   void release_if_unused(std::uint64_t actor);
   void schedule_work();
+
+  cluster::instant now() override { return steady_now(); }
+  std::uint64_t wall_us() override { return wall_now_us(); }
+  void carry_out(cluster::actions&) override;
+  void deliver(const cluster::dispatch_order::released&) override;
+  void wake(std::uint32_t to, cluster::wake_up) override;
+  void before_step(const cluster::event&) override;
+  void after_step(const cluster::event&, const cluster::actions&, cluster::instant) override;
+  void on_input_reported() override { take_acks(); }
+  void on_inbox_served() override;
 
   // -- shard_operations.cpp
   errc why_closed() const noexcept;
   bool has_caller();
-  void unsubscribe(std::uint64_t subscription);
   caf::error overload();
   target locate(const caf::actor_addr&, std::string_view topic, std::string_view key) const;
   target locate(const pid&, std::string_view topic, std::string_view key) const;
   target locate(const lease&) const;
   template <class Sender, class Message>
-  void dispatch(std::optional<Sender>&, const Message&, const reply_to<dispatch_reply>&);
+  void dispatch(Sender shard_parts::*, const Message&, const reply_to<dispatch_reply>&);
   template <class Message>
   void ask_topic(const Message&, const reply_to<reply_of<Message>>&);
   expected<ref> track(const cluster::op_track&, const meta&, bool is_claim = false,
@@ -248,37 +237,36 @@ private:
   caf::error error_for(errc, const crdt::birth&) const;
   caf::error limit_error(std::string_view option) const;
   void reply_with(presence_list, const reply_to<presences_reply>&);
+  tracker_stats stats_without_machine() const;
   tracker_stats stats() const;
   std::size_t memory_bytes() const noexcept;
 
   const tracker_options& options() const noexcept { return pool_->options(); }
-  /// Requires that the shard has started.
-  const crdt::presence_table& table() const noexcept { return machine_->state().table(); }
+  follower_batch& outbox() noexcept { return subscribers_.outbox(); }
+  // These two require that the shard has started.
+  const cluster::gossip& machine() const noexcept { return parts_->machine; }
+  const crdt::presence_table& table() const noexcept { return machine().state().table(); }
 
   // Its place in the tracker.
   std::shared_ptr<pool> pool_;
-  const std::weak_ptr<pool> pool_for_senders_ = pool_; ///< `enqueue` runs in any thread.
   const std::uint32_t number_;
   farewell farewell_;
-  const subscription_router route_subscription_;
+  const mailbox_bypass bypass_;
   caf::actor endpoint_; ///< Is null while the node has none.
   phase phase_ = phase::starting;
 
   // Its state.
-  std::shared_ptr<shard_memory> memory_;     ///< The driver, monitors, leases and subscriptions.
-  const cluster::gossip* machine_ = nullptr; ///< Is set from `start` to `on_exit`.
-  tracker_stats counters_;                   ///< What the shard itself counts in this incarnation.
+  std::shared_ptr<shard_memory> memory_; ///< The driver, monitors, leases and subscriptions.
+  tracker_stats counters_;               ///< What the shard itself counts in this incarnation.
 
   // Work that waits.
   track_batch batch_;
   update_replies update_replies_;
   work_kind last_kind_ = work_kind::query; ///< Only a batch of this kind can be open.
   std::vector<std::uint64_t> exited_; ///< Actors that have exited and are still to be untracked.
-  std::multimap<std::uint64_t, reply_to<void>> untrack_replies_; ///< The key is the actor.
-  std::vector<reply_to<void>> drain_replies_;
+  late_replies late_replies_;
   long_copies copies_;
   open_requests requests_;
-  const std::shared_ptr<peer_input> input_ = memory_->input;
   load_shedder shedder_;
   arrival_times ask_times_;
   cluster::instant ask_arrived_{0}; ///< That of the ask that is being handled.
@@ -288,19 +276,10 @@ private:
   memory_watch memory_watch_;
 
   // Those who learn of each change.
-  diff_builder diffs_;
-  handler_host handler_;
-  subscriber_feed feed_;
-  follower_feed followers_;
-  follower_batch outbox_{*this, feed_, followers_};
+  shard_subscribers subscribers_;
+  shard_reporter reporter_;
 
-  // The jobs besides tracking. These exist as long as the state machine.
-  std::optional<dispatcher> dispatcher_;
-  std::optional<key_messenger> keys_;
-  std::optional<readiness_watch> readiness_;
-  std::optional<topic_asker> topic_asks_;
-  std::optional<resolver> resolver_;
-  std::optional<shard_sync> syncs_;
+  std::optional<shard_parts> parts_; ///< Is set from `start` to `on_exit`.
 };
 
 } // namespace rollcall::actors

@@ -69,31 +69,6 @@ bool takes_reply(const caf::mailbox_element& element) {
   return element.sender != nullptr;
 }
 
-/// Returns false unless the endpoint has sent the message.
-bool pass_to(peer_input& input, caf::mailbox_element& element) {
-  using kind = cluster::arrival::kind;
-  if (const auto& content = element.content(); content.match_elements<cluster::frame_received>()) {
-    const auto& x = content.get_as<cluster::frame_received>(0);
-    input.add({kind::frame, steady_now(), x.from, x.bytes});
-  } else if (content.match_elements<cluster::dispatches_received>()) {
-    const auto& x = content.get_as<cluster::dispatches_received>(0);
-    input.add({kind::messages, steady_now(), x.from, x.batch, x.stamp}, x.count);
-  } else if (content.match_elements<cluster::link_changed>()) {
-    const auto& x = content.get_as<cluster::link_changed>(0);
-    const auto what = x.up ? kind::link_up : kind::link_down;
-    input.add({x.receiving ? kind::link_receiving : what,
-               steady_now(),
-               x.node,
-               {},
-               {},
-               x.life,
-               x.knows_keys});
-  } else {
-    return false;
-  }
-  return true;
-}
-
 } // namespace
 
 /// Exists while the shard handles a message, and adds that time to `tracker_stats::busy`.
@@ -142,13 +117,13 @@ private:
 
 template <class Reply>
 caf::result<Reply> shard::reply_in_order(expected<Reply> reply) {
-  if (holds_replies() && mailbox().empty()) outbox_.end();
+  if (holds_replies() && mailbox().empty()) outbox().end();
   const auto& call = *current_mailbox_element();
   // Only a request gets an empty reply, but a promise of CAF 0.17 would always send one.
   const bool is_omitted = std::is_void_v<Reply> && reply && !call.mid.is_request();
   if (!holds_replies() || is_omitted || !takes_reply(call)) return result_of(std::move(reply));
   auto promise = compat::make_promise<Reply>(this);
-  outbox_.send_in_order(outbox_.caller(), [promise, held = std::move(reply)]() mutable {
+  outbox().send_in_order(outbox().caller(), [promise, held = std::move(reply)]() mutable {
     deliver_result(promise, std::move(held));
   });
   return promise;
@@ -215,7 +190,7 @@ shard::behavior_type shard::behavior_for(const compat::interface<Signatures...>&
       handler_for(static_cast<Signatures*>(nullptr))...,
       [this](const cluster::find_actors& request) -> caf::result<cluster::resolved> {
         const message_scope scope{*this, work_kind::query};
-        return resolver_ ? resolver_->find_actors(request.who) : cluster::resolved{};
+        return parts_ ? parts_->resolves.find_actors(request.who) : cluster::resolved{};
       },
   };
 }
@@ -258,7 +233,7 @@ caf::result<track_reply> shard::track_in_batch(const Message& call) {
   const auto reply = handle(call);
   if (!reply) return reply_in_order(reply);
   auto promise = compat::make_promise<track_reply>(this);
-  batch_.defer(promise, *reply, outbox_.caller());
+  batch_.defer(promise, *reply, outbox().caller());
   if (batch_.full() || mailbox().empty())
     settle();
   else
@@ -308,7 +283,7 @@ compat::enqueued shard::enqueue(caf::mailbox_element_ptr element, compat::execut
       message.what = std::move(*response);
     else if (key_messenger::is_ask(*number))
       message.what = response_arrived{*number, compat::take_content(*element)};
-    else if (!feed_.collect_ack(*number))
+    else if (!subscribers_.collect_ack(*number))
       return compat::enqueued(true);
     element = compat::make_element(nullptr, caf::make_message_id(), std::move(message));
   }
@@ -322,19 +297,8 @@ compat::enqueued shard::enqueue(caf::mailbox_element_ptr element, compat::execut
   if (kind == work_kind::dispatch && !content.match_elements<dispatch_msg>()
       && ask_messages::matches(content) && !getf(is_terminated_flag))
     ask_times_.add(*element);
-  if (kind != work_kind::query) {
-    // The frequent messages need none of the following checks.
-  } else if (pass_to(*input_, *element)) {
-    return compat::enqueued(true);
-  } else if (content.match_elements<caf::exit_msg>() && content.get_as<caf::exit_msg>(0).reason) {
-    // Requests behind this message would be lost with the mailbox.
-    if (const auto home = pool_for_senders_.lock()) home->hold_requests(number_, address());
-  } else if (content.match_elements<subscribe_msg>() || content.match_elements<unsubscribe_msg>()) {
-    if (const auto home = pool_for_senders_.lock(); home && !getf(is_terminated_flag)) {
-      route_subscription_(home, number_, inner_shard{this}, std::move(element));
-      return compat::enqueued(true);
-    }
-  }
+  // The frequent messages need none of the checks of the bypass.
+  if (kind == work_kind::query && bypass_.take(element, *this)) return compat::enqueued(true);
   return enqueue_as(kind, std::move(element), context);
 }
 

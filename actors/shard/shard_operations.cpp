@@ -56,7 +56,7 @@ shard::target shard::locate(const caf::actor_addr& who, std::string_view topic,
 
 shard::target shard::locate(const pid& who, std::string_view topic, std::string_view key) const {
   if (const auto e = why_closed(); e != errc::none) return {e};
-  const auto& self = machine_->self();
+  const auto& self = machine().self();
   if (who.replica != self)
     return {who.replica.name == self.name ? errc::not_owner : errc::not_local};
   return {check_names(options().limits, topic, key), {topic, key, who.actor}};
@@ -77,7 +77,7 @@ caf::error shard::error_for(errc code, const crdt::birth& what) const {
     return make_error(code, "since is not set, or is more than a day ahead of this node's clock: "
                             "pass the time at which the session began");
   const auto limit =
-      code == errc::limit_reached ? machine_->state().limit_for(what) : crdt::limit::none;
+      code == errc::limit_reached ? machine().state().limit_for(what) : crdt::limit::none;
   return limit == crdt::limit::none ? make_error(code) : limit_error(option_name(limit));
 }
 
@@ -161,11 +161,12 @@ expected<update_reply> shard::handle(const update_with_msg& call) {
   if (auto refusal = overload()) return refusal;
   const auto which = locate(call.who, call.topic, call.key);
   if (which.rejected != errc::none) return make_error(which.rejected);
-  const auto& state = machine_->state();
+  const auto& state = machine().state();
   const auto record = table().find(state.find(state.self())->no, which.what);
   if (record == 0 || !table().visible(record)) return make_error(errc::nopresence);
   meta updated;
-  if (const auto thrown = handler_.run([&] { updated = call.next(table().view(record).meta()); }))
+  if (const auto thrown =
+          reporter_.run_updater([&] { updated = call.next(table().view(record).meta()); }))
     return make_error(errc::updater_failed, *thrown);
   return update(which, updated);
 }
@@ -276,12 +277,12 @@ expected<presences_reply> shard::handle(const find_lease_msg& call) {
 // A shard that has not started replies as an empty one would.
 
 void shard::handle(const dirty_list_msg& call, const reply_to<presences_reply>& reply) {
-  reply_with(machine_ ? table().dirty_list(call.topic) : presence_list{}, reply);
+  reply_with(parts_ ? table().dirty_list(call.topic) : presence_list{}, reply);
 }
 
 /// A long list is copied in pieces, so that the shard handles other messages in between.
 void shard::reply_with(presence_list list, const reply_to<presences_reply>& reply) {
-  outbox_.make_room(list.size(), options().limits.batch);
+  outbox().make_room(list.size(), options().limits.batch);
   if (list.size() <= options().limits.batch) return reply(presences_reply{list.to_vector()});
   const auto snapshot = [list = std::move(list)] { return std::vector{list}; };
   copies_.add(snapshot, 0, [reply](expected<std::vector<presence>> copy) {
@@ -294,13 +295,13 @@ void shard::reply_with(presence_list list, const reply_to<presences_reply>& repl
 }
 
 expected<count_reply> shard::handle(const count_msg& call) {
-  if (!machine_) return count_reply{};
+  if (!parts_) return count_reply{};
   return count_reply{table().count(call.topic), table().count_keys(call.topic)};
 }
 
 expected<topics_reply> shard::handle(const topics_msg&) {
   topics_reply reply;
-  if (!machine_) return reply;
+  if (!parts_) return reply;
   table().each_topic({}, [&reply](std::string_view topic, std::size_t count) {
     reply.topics.emplace_back(topic, count);
     return true;
@@ -310,14 +311,14 @@ expected<topics_reply> shard::handle(const topics_msg&) {
 
 expected<replicas_reply> shard::handle(const replicas_msg&) {
   replicas_reply reply;
-  if (!machine_) return reply;
-  for (const auto& x : machine_->replicas())
+  if (!parts_) return reply;
+  for (const auto& x : machine().replicas())
     reply.replicas.push_back({x.id, number_, x.status == cluster::replica_status::up, x.clock});
   return reply;
 }
 
 expected<replica_infos> shard::handle(const replica_infos_msg&) {
-  return machine_ ? machine_->replicas() : replica_infos{};
+  return parts_ ? machine().replicas() : replica_infos{};
 }
 
 expected<why_reply> shard::handle(const why_msg& call) {
@@ -329,52 +330,58 @@ expected<why_reply> shard::handle(const why_msg& call) {
 
 expected<stats_reply> shard::handle(const stats_msg&) { return stats_reply{stats()}; }
 
-tracker_stats shard::stats() const {
+tracker_stats shard::stats_without_machine() const {
   auto total = memory_->before;
   total += counters_;
-  total.resyncs += feed_.resyncs();
-  total.dispatches_dropped = input_->dropped;
+  total.handler_failures += reporter_.handler_failures();
+  total.resyncs += subscribers_.resyncs();
+  total.dispatches_dropped = memory_->input->dropped;
   total.subscriptions = memory_->subscriptions.size();
   total.monitored = memory_->monitors.size();
-  if (!machine_) return total;
-  total += machine_->stats();
-  total.dispatches_unsent += dispatcher_->unsent();
+  return total;
+}
+
+tracker_stats shard::stats() const {
+  auto total = stats_without_machine();
+  if (!parts_) return total;
+  total += machine().stats();
+  total.dispatches_unsent += parts_->dispatches.unsent();
   total.presences = table().size();
-  total.fullest_shard = machine_->state().find(machine_->self())->living.size();
+  total.fullest_shard = machine().state().find(machine().self())->living.size();
   total.memory_bytes = memory_bytes();
   return total;
 }
 
 std::size_t shard::memory_bytes() const noexcept {
   return table().memory_bytes() + memory_->monitors.memory_bytes() + memory_->leases.memory_bytes()
-         + memory_->recorder.memory_bytes() + dispatcher_->memory_bytes()
-         + (topic_asks_ ? topic_asks_->memory_bytes() : 0);
+         + memory_->recorder.memory_bytes() + parts_->dispatches.memory_bytes()
+         + parts_->topic_asks.memory_bytes();
 }
 
 // -- dispatch, resolve and sync ---------------------------------------------------------
 
 template <class Sender, class Message>
-void shard::dispatch(std::optional<Sender>& part, const Message& call,
+void shard::dispatch(Sender shard_parts::*part, const Message& call,
                      const reply_to<dispatch_reply>& reply) {
   if (const auto e = why_closed(); e != errc::none) return reply(make_error(e));
   if (auto refusal = overload()) return reply(std::move(refusal));
-  auto refusal = part->send(call, reply);
+  auto refusal = ((*parts_).*part).send(call, reply);
   if (!refusal) return;
   if (code_of(refusal) == errc::limit_reached || !has_caller())
-    dispatcher_->report_rejected(refusal);
+    parts_->dispatches.report_rejected(refusal);
   reply(std::move(refusal));
 }
 
 void shard::handle(const dispatch_msg& call, const reply_to<dispatch_reply>& reply) {
-  dispatch(dispatcher_, call, reply);
+  dispatch(&shard_parts::dispatches, call, reply);
 }
 
 void shard::handle(const dispatch_except_msg& call, const reply_to<dispatch_reply>& reply) {
-  dispatch(dispatcher_, call, reply);
+  dispatch(&shard_parts::dispatches, call, reply);
 }
 
 void shard::handle(const dispatch_key_msg& call, const reply_to<dispatch_reply>& reply) {
-  dispatch(keys_, call, reply);
+  dispatch(&shard_parts::keys, call, reply);
 }
 
 void shard::begin_ask(cluster::instant arrived) {
@@ -386,12 +393,12 @@ void shard::handle(const ask_msg& call, const reply_to<ask_reply>& reply) {
   if (const auto e = why_closed(); e != errc::none) return reply(make_error(e));
   if (const auto refusal = overload())
     return reply(make_error(errc::not_delivered, text_of(refusal)));
-  keys_->ask(call, reply, ask_arrived_);
+  parts_->keys.ask(call, reply, ask_arrived_);
 }
 
 void shard::handle(const resolve_msg& call, const reply_to<resolve_reply>& reply) {
   if (const auto e = why_closed(); e != errc::none) return reply(make_error(e));
-  resolver_->resolve(call, reply);
+  parts_->resolves.resolve(call, reply);
 }
 
 template <class Message>
@@ -399,7 +406,7 @@ void shard::ask_topic(const Message& call, const reply_to<reply_of<Message>>& re
   if (const auto e = why_closed(); e != errc::none) return reply(make_error(e));
   if (const auto refusal = overload())
     return reply(make_error(errc::not_delivered, text_of(refusal)));
-  topic_asks_->ask(call, ask_arrived_, reply);
+  parts_->topic_asks.ask(call, ask_arrived_, reply);
 }
 
 void shard::handle(const ask_any_msg& call, const reply_to<ask_reply>& reply) {
@@ -412,18 +419,18 @@ void shard::handle(const ask_all_msg& call, const reply_to<ask_all_reply>& reply
 
 void shard::handle(const sync_msg& call, const reply_to<sync_reply>& reply) {
   if (const auto e = why_closed(); e != errc::none) return reply(make_error(e));
-  outbox_.end();
-  syncs_->add(call, reply);
+  outbox().end();
+  parts_->syncs.add(call, reply);
 }
 
 expected<std::string> shard::handle(const await_drained_msg&) {
   if (const auto e = why_closed(); e != errc::none) return make_error(e);
   run(cluster::op_await_drained{});
-  return machine_->missing_drained();
+  return machine().missing_drained();
 }
 
 expected<std::size_t> shard::handle(const count_leaving_msg&) {
-  return machine_ ? machine_->state().count_leaving() : std::size_t{0};
+  return parts_ ? machine().state().count_leaving() : std::size_t{0};
 }
 
 // -- subscriptions and events -----------------------------------------------------------
@@ -440,10 +447,8 @@ void shard::handle(const add_subscription& call, const reply_to<void>& reply) {
     return reply(make_error(e));
   if (memory_->subscriptions.size() >= limits.max_subscriptions)
     return reply(limit_error("max_subscriptions"));
-  if (claim->follower && readiness_->check()) followers_.set_ready();
-  if (!claim->follower) // Its reply and its state cannot wait.
-    for (const auto actor : {claim->requester.actor, who.id()}) outbox_.end_for(actor);
-  feed_.add({claim->key, who, request.what, request.text, request.first_and_last, {}, {}, claim});
+  if (claim->follower && parts_->readiness.check()) subscribers_.set_ready();
+  subscribers_.add(call, who);
   memory_->monitors.add(who);
   schedule_work();
   reply({});
@@ -451,8 +456,7 @@ void shard::handle(const add_subscription& call, const reply_to<void>& reply) {
 }
 
 expected<void> shard::handle(const settle_subscription& call) {
-  if (!feed_.settle(call.key)) return handle(remove_subscription{call.key});
-  if (auto* const who = memory_->subscriptions.find(call.key)) followers_.start(*who);
+  if (!subscribers_.settle(call.key)) return handle(remove_subscription{call.key});
   schedule_work();
   return {};
 }
@@ -461,14 +465,9 @@ expected<void> shard::handle(const remove_subscription& call) {
   const auto* subscription = memory_->subscriptions.find(call.key);
   if (subscription == nullptr) return {};
   const auto actor = subscription->who.id();
-  unsubscribe(call.key);
-  if (machine_) release_if_unused(actor); // Otherwise `restore` releases it.
+  subscribers_.remove(call.key);
+  if (parts_) release_if_unused(actor); // Otherwise `restore` releases it.
   return {};
-}
-
-void shard::unsubscribe(std::uint64_t subscription) {
-  followers_.remove(*memory_->subscriptions.find(subscription));
-  feed_.remove(subscription);
 }
 
 expected<void> shard::handle(const observe_msg& call) {
@@ -489,7 +488,7 @@ void shard::handle(const drain_msg& call, const reply_to<void>& reply) {
   const auto until = steady_now() + duration;
   memory_->drain_until = std::min(memory_->drain_until.value_or(until), until);
   pool_->set_draining();
-  drain_replies_.push_back(reply);
+  late_replies_.await_drain(reply);
   run(cluster::op_drain{duration});
 }
 

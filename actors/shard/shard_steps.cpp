@@ -1,42 +1,15 @@
-// What the callbacks in shard.cpp are made of: restarts, deferred work, and the steps of the state
-// machine.
+// What the callbacks in shard.cpp are made of: start and exit, deferred work, and the steps of the
+// state machine.
 #include "actors/shard/clock.hpp"
 #include "actors/shard/shard.hpp"
-#include "crdt/slice.hpp"
 
 #include <algorithm>
 #include <cassert>
-#include <set>
 #include <utility>
 
 namespace rollcall::actors {
 
 namespace {
-
-/// Adds the error code and the text for people.
-tracker_event explain(const cluster::replica_event& event, const pool& home, std::uint32_t shard) {
-  tracker_event result{event.what, home.name(), shard, event.whose, errc::none, {}};
-  if (event.what == tracker_event_kind::name_conflict) {
-    result.code = errc::name_conflict;
-    result.text = describe(errc::name_conflict);
-  } else if (event.what == tracker_event_kind::no_room) {
-    result.code = errc::limit_reached;
-    result.text = "limits." + std::string{event.limit}
-                  + " is reached, so some or all presences of this replica are missing here: "
-                    "raise the limit";
-  } else if (event.is_earlier_run) {
-    result.text = "a peer ignores this node, because the start time of its previous run is more "
-                  "than a day ahead of this node's clock: correct the clocks";
-  } else if (event.what == tracker_event_kind::clock_ahead) {
-    result.text = event.whose.name == home.node_name()
-                      ? "a peer rejects this node, whose start time is more than a day ahead of "
-                        "the peer's clock: "
-                      : "this node rejects the peer, whose start time is more than a day ahead of "
-                        "this node's clock: ";
-    result.text += "correct both clocks, then restart the node that was ahead";
-  }
-  return result;
-}
 
 /// Returns what continues in the next incarnation: the totals, and the records of their histograms.
 tracker_stats without_gauges(const tracker_stats& stats) {
@@ -56,19 +29,15 @@ shard::shard(caf::actor_config& config, std::shared_ptr<pool> home, std::uint32_
       pool_(std::move(home)),
       number_(number),
       farewell_(std::move(given.on_exited)),
-      route_subscription_(given.route_subscription),
+      bypass_(pool_, number, given.memory->input, given.route_subscription),
       memory_(std::move(given.memory)),
       requests_(*this),
       timers_([this](std::optional<cluster::instant> at, timer_msg message) {
         send_to_self(at, std::move(message));
       }),
-      handler_(pool_),
-      feed_(*this, number, options().limits, memory_->subscriptions, copies_,
-            [this] { timers_.post(task::take_acks); }),
-      followers_(feed_, options().limits, memory_->subscriptions, copies_, [this](auto count) {
-        counters_.resyncs += count;
-        log_slow_subscriber();
-      }) {
+      subscribers_(*this, *pool_, number, memory_->subscriptions, copies_,
+                   [this] { timers_.post(task::take_acks); }),
+      reporter_(pool_, number, subscribers_) {
   pool_->shard_begins();
 }
 
@@ -84,19 +53,16 @@ void shard::start_machine() {
   const auto spread = static_cast<std::uint64_t>(options().broadcast_period.count()) / 4;
   next_heartbeat_ = now + millis{random_below(spread)};
   auto& driver = memory_->driver;
-  if (!driver.has_machine())
+  if (driver.has_machine())
+    endpoint_ = pool_->endpoint(); // Its links are up, so the restart sends frames.
+  else
     driver.set_machine(
         {{pool_->node_name(), next_incarnation()}, options(), now, next_heartbeat_, wall_now_us()});
-  machine_ = &driver.machine();
-  driver.start(as_host());
-  const shard_services context{*this,     *pool_,  number_, *memory_,
-                               requests_, timers_, outbox_, endpoint_};
-  dispatcher_.emplace(context);
-  keys_.emplace(context, *this, *machine_, *dispatcher_);
-  readiness_.emplace(context, [this] { on_ready(); });
-  topic_asks_.emplace(context, *machine_, *dispatcher_, *keys_, *readiness_);
-  resolver_.emplace(context, machine_->state());
-  syncs_.emplace(context, [this](const cluster::event& event) { run(event); });
+  driver.start(*this);
+  const shard_services context{*this,     *pool_,  number_,  *memory_,
+                               requests_, timers_, outbox(), endpoint_};
+  parts_.emplace(
+      context, [this] { on_ready(); }, [this](const cluster::event& event) { run(event); });
   phase_ = phase::running;
   memory_->recorder.set_wall_clock(wall_now_us(), now);
   if (cluster::own_threads::of(pool_->system())->lacks_threads())
@@ -106,97 +72,22 @@ void shard::start_machine() {
             "scheduler: raise the thread limit of the process"});
 }
 
-std::shared_ptr<crdt::presence_table> shard::published_table() const {
-  return pool_->read(
-      number_, [](const published_shard* old) { return old != nullptr ? old->table : nullptr; });
-}
-
-/// Fills a new state machine with the own presences that readers have seen last, if any.
-void shard::restore() {
-  auto& monitors = memory_->monitors;
-  auto& leases = memory_->leases;
-  const auto old_table = published_table();
-  const auto previous = old_table ? own_presences(*old_table, memory_->publisher) : takeover{};
-  for (const auto& x : previous.own) {
-    const auto actor = x.actor();
-    if (is_lease(actor) ? !leases.contains(actor) : !monitors.find(actor)) continue;
-    crdt::birth birth{0, x.topic(), x.key(), actor, x.meta().bytes(), x.ref(), x.prev_ref()};
-    birth.rank = crdt::presence_table::rank_of(x);
-    run(cluster::op_restore{birth}, {story_cause::restart});
-  }
-}
-
-/// Continues with the previous actor's state machine. The new handler gets all that readers see.
-void shard::take_over_machine(restart_diff& for_followers) {
-  endpoint_ = pool_->endpoint();
-  std::vector<std::uint64_t> gone;
-  machine_->state().find(machine_->self())->living.walk(0, crdt::no_clock, [&](auto, auto record) {
-    const auto actor = table().view(record).actor();
-    if (!is_lease(actor) && !memory_->monitors.find(actor)) gone.push_back(actor);
-    return true;
-  });
-  const auto commit_unreported = [this](cluster::actions actions) {
-    actions.reports.clear();
-    commit(std::move(actions));
-  };
-  const auto run_unreported = [&](const cluster::event& event) {
-    auto actions = step(event);
-    for_followers.note_reasons(table(), actions);
-    commit_unreported(std::move(actions));
-  };
-  run_unreported(cluster::op_flush{}); // The last dispatch may lack its changes.
-  run_unreported(cluster::op_actors_gone{gone});
-  commit_unreported(step(cluster::op_restart{next_incarnation()}, {story_cause::restart}));
-  for (const auto& peer : machine_->replicas())
-    if (peer.status == cluster::replica_status::up && peer.id != machine_->self())
-      emit(explain({tracker_event_kind::replica_up, peer.id}, *pool_, number_));
-  if (handler_.present()) report_state();
-}
-
-/// Gives the handler one diff for each node in each batch of presences.
-void shard::report_state() {
-  std::map<std::string, diff> by_node;
-  std::size_t count = 0;
-  std::set<std::pair<std::string, std::string>> keys; // A key may span nodes and batches.
-  const auto report_batch = [&] {
-    for (auto& [node, changes] : std::exchange(by_node, {})) {
-      for (auto& topic : changes)
-        for (auto& x : topic.joins)
-          x.first = handler_.wants_first_and_last() && keys.emplace(x.topic, x.key).second;
-      report_failure(handler_.handle_diff(changes));
-    }
-  };
-  const auto add = [&](const presence_view& x) {
-    auto& changes = by_node[x.replica().name];
-    if (changes.empty() || changes.back().topic != x.topic())
-      changes.push_back({std::string{x.topic()}, {}, {}});
-    changes.back().joins.push_back({x.to_presence()});
-    if (++count % options().limits.batch == 0) report_batch();
-  };
-  for (const auto& [topic, size] : table().topics())
-    for (const auto x : table().list(topic)) add(x);
-  report_batch();
-  std::ranges::for_each(table().unlisted(""), add); // Their leaves are still to come.
-  report_batch();
-}
-
 /// Makes the shard reachable.
-void shard::open(const restart_diff& for_followers) {
+void shard::open(const shard_restart& restart) {
   auto& monitors = memory_->monitors;
   memory_->leases.keep_only(
       [this](std::uint64_t lease) { return table().count_of_actor(lease) != 0; });
   for (const auto actor : monitors.ids()) release_if_unused(actor);
   monitors.set_observer(address());
 
-  pool_->set_life(number_, machine_->self());
+  pool_->set_life(number_, machine().self());
   attach_to_endpoint();
-  memory_->publisher = machine_->self();
-  pool_->publish(number_, {inner_shard{this}, machine_->state().shared_table(), errc::none});
+  memory_->publisher = machine().self();
+  pool_->publish(number_, {inner_shard{this}, machine().state().shared_table(), errc::none});
   if (const auto until = memory_->drain_until)
     run(cluster::op_drain{std::max(*until - steady_now(), cluster::instant{1})});
-  feed_.open(table());
-  followers_.open(table(), for_followers.finish(table(), machine_->self()));
-  if (memory_->subscriptions.has_followers() && readiness_->check()) followers_.set_ready();
+  subscribers_.open(table(), restart.diff_for_followers());
+  if (memory_->subscriptions.has_followers() && parts_->readiness.check()) subscribers_.set_ready();
   // The previous incarnation may have exited with such a call in its mailbox.
   for (const auto key : memory_->subscriptions.ids())
     static_cast<void>(handle(settle_subscription{key}));
@@ -204,33 +95,32 @@ void shard::open(const restart_diff& for_followers) {
 }
 
 void shard::on_ready() {
-  followers_.set_ready();
-  topic_asks_->on_ready();
+  subscribers_.set_ready();
+  parts_->topic_asks.on_ready();
   schedule_work();
 }
 
 void shard::on_exit() {
   if (phase_ == phase::exited) return;
   phase_ = phase::exited;
-  outbox_.end(); // `restart_diff` relies on followers knowing all that was published.
+  outbox().end(); // `restart_diff` relies on followers knowing all that was published.
   const bool is_final = pool_->ended() != errc::none || pool_->only_shard();
-  if (machine_) {
+  if (parts_) {
     memory_->driver.stop();
-    keys_->close();
-    dispatcher_->flush();
-    memory_->before.dispatches_unsent += dispatcher_->unsent();
-    if (memory_->driver.is_broken()) memory_->before += machine_->stats();
+    parts_->keys.close();
+    parts_->dispatches.flush();
+    memory_->before.dispatches_unsent += parts_->dispatches.unsent();
+    if (memory_->driver.is_broken()) memory_->before += machine().stats();
     if (memory_->driver.is_broken() || is_final) memory_->driver.drop_machine();
-    machine_ = nullptr;
-    memory_->before = without_gauges(stats());
+    memory_->before = without_gauges(stats_without_machine());
   }
   if (is_final) {
     // The supervisor may have closed the input just before this actor was attached.
-    if (endpoint_) input_->open(address(), endpoint_.address());
-    input_->close();
+    if (endpoint_) memory_->input->open(address(), endpoint_.address());
+    memory_->input->close();
   }
   endpoint_ = nullptr;
-  handler_.end();
+  reporter_.stop_handler();
 
   // Unless the tracker stops, a caller cannot know whether its operation has taken place.
   const auto ended = pool_->ended();
@@ -239,16 +129,12 @@ void shard::on_exit() {
   batch_.fail(why);
   copies_.fail(why);
   requests_.clear();
-  for (auto& [actor, reply] : std::exchange(untrack_replies_, {})) reply(make_error(why));
-  for (auto& reply : std::exchange(drain_replies_, {})) reply(make_error(why));
-  if (syncs_) syncs_->fail_all(why);
-  syncs_.reset();
-  resolver_.reset();
-  if (topic_asks_) topic_asks_->close();
-  topic_asks_.reset();
-  readiness_.reset();
-  keys_.reset();
-  dispatcher_.reset();
+  late_replies_.fail(why);
+  if (parts_) {
+    parts_->syncs.fail_all(why);
+    parts_->topic_asks.close();
+    parts_.reset();
+  }
 
   pool_->shard_ends();
   // Pending timers may keep this object for a long time, and it must not keep the pool.
@@ -259,7 +145,7 @@ void shard::on_exit() {
 
 // -- timers and deferred work ----------- -----------------------------------------------
 
-void shard::send_wake_up(std::uint32_t to, cluster::wake_up due) {
+void shard::wake(std::uint32_t to, cluster::wake_up due) {
   using kind = cluster::wake_up::kind;
   if (due.at)
     return send_to_self(
@@ -286,12 +172,11 @@ void shard::on(const timer_fired& fired) {
   case timer::receive:
     return memory_->driver.on({cluster::wake_up::kind::receive, fired.deadline});
   case timer::asks:
-    return keys_->expire();
+    return parts_->keys.expire();
   case timer::unready_asks:
-    return topic_asks_->expire();
+    return parts_->topic_asks.expire();
   case timer::init_timeout:
-    if (handler_.present()) report_failure(handler_.handle_info(info{}));
-    return;
+    return reporter_.handle_info(info{});
   }
 }
 
@@ -315,40 +200,28 @@ void shard::on(task which) {
   case task::probe:
     return shedder_.probe_returned();
   case task::ask_again:
-    return topic_asks_->ask_again();
+    return parts_->topic_asks.ask_again();
   case task::take_acks:
     return take_acks();
   }
 }
 
 void shard::on(const response_arrived& response) {
-  key_messenger::is_ask(response.request) ? keys_->on(response) : requests_.complete(response);
+  key_messenger::is_ask(response.request) ? parts_->keys.on(response)
+                                          : requests_.complete(response);
 }
 
 void shard::take_acks() {
   const auto now = steady_now();
-  for (const auto subscription : feed_.take_acks(now)) {
-    auto* const who = memory_->subscriptions.find(subscription);
-    if (who != nullptr && who->is_follower()) {
-      followers_.catch_up(*who);
-      continue;
-    }
+  for (const auto subscription : subscribers_.take_acks(now)) {
+    if (subscribers_.catch_up(subscription)) continue;
     settle();
-    feed_.resync(subscription);
-    log_slow_subscriber();
+    subscribers_.resync(subscription);
     schedule_work();
   }
-  const auto [diffs, wait] = feed_.take_backlog();
+  const auto [diffs, wait] = subscribers_.take_backlog();
   memory_->driver.note_backlog(diffs, wait, now);
   note_lag(wait);
-}
-
-void shard::log_slow_subscriber() {
-  notify({notice_level::warning, "slow_subscriber", errc::limit_reached, pool_->node_name(),
-          pool_->name(),
-          "a subscriber fell behind, and gets the state or one combined diff instead of the "
-          "diffs that it missed: make it faster, or raise subscriber_credit and "
-          "subscriber_credit_bytes for bursts"});
 }
 
 /// Runs before each message. So a message sees the effects of all earlier ones, and the peers get
@@ -358,7 +231,7 @@ void shard::begin(work_kind kind, cluster::instant now) {
     settle();
     last_kind_ = kind;
   }
-  outbox_.begin_message(current_sender());
+  outbox().begin_message(current_sender());
   const auto verdict = shedder_.count_departure(kind, now);
   if (verdict.send_probe) send_to_self(std::nullopt, {task::probe});
   if (verdict.log_overload)
@@ -371,29 +244,29 @@ void shard::begin(work_kind kind, cluster::instant now) {
 /// handled.
 void shard::finish(std::chrono::microseconds began) {
   if (phase_ != phase::running) return;
-  if (outbox_.has_work() && (mailbox().empty() || outbox_.is_due(began, steady_now_us()))) {
+  if (outbox().has_work() && (mailbox().empty() || outbox().is_due(began, steady_now_us()))) {
     settle();
     serve_followers();
   }
-  if (outbox_.has_work()) timers_.post(task::settle);
+  if (outbox().has_work()) timers_.post(task::settle);
   if (!copies_.empty()) timers_.post(task::copy);
 }
 
 void shard::serve_followers() {
-  if (outbox_.has_work()) outbox_.end_and_serve();
+  if (outbox().has_work()) outbox().end_and_serve();
 }
 
 void shard::settle() {
   update_replies_.release(*this);
   if (phase_ != phase::running) return;
-  dispatcher_->flush();
+  parts_->dispatches.flush();
   if (!batch_.empty())
     batch_.release(*this, [this](std::span<unpublished_step> steps) {
       memory_->driver.commit(steps);
       if (!holds_replies()) return;
       for (auto& one : batch_.take_replies()) {
         const auto actor = one.caller;
-        outbox_.send_in_order(actor, [x = std::move(one)]() mutable { x.to.deliver(x.reply); });
+        outbox().send_in_order(actor, [x = std::move(one)]() mutable { x.to.deliver(x.reply); });
       }
     });
   if (exited_.empty()) return;
@@ -424,15 +297,16 @@ void shard::endpoint_changed() {
   endpoint_ = nullptr;
   memory_->driver.receive_all(); // The state machine must know the links that have ended.
   attach_to_endpoint();
-  dispatcher_->endpoint_changed();
-  syncs_->endpoint_changed();
+  parts_->dispatches.endpoint_changed();
+  parts_->syncs.endpoint_changed();
 }
 
 void shard::attach_to_endpoint() {
   endpoint_ = pool_->endpoint();
-  if (input_->open(address(), endpoint_.address())) // A new endpoint has no links yet.
-    for (const auto& peer : machine_->replicas())
-      if (peer.linked) input_->add({cluster::arrival::kind::link_down, steady_now(), peer.id.name});
+  if (memory_->input->open(address(), endpoint_.address())) // A new endpoint has no links yet.
+    for (const auto& peer : machine().replicas())
+      if (peer.linked)
+        memory_->input->add({cluster::arrival::kind::link_down, steady_now(), peer.id.name});
   timers_.post(task::receive); // What has arrived during a restart precedes the requests.
   if (!endpoint_) return;
   const auto& o = options();
@@ -447,55 +321,9 @@ void shard::attach_to_endpoint() {
 
 // -- steps of the state machine -----------------------------------------------------
 
-cluster::shard_driver::host shard::as_host() {
-  const auto deliver = [this](const auto& messages) {
-    dispatcher_->deliver(messages, [this](const auto& packet, auto bytes) {
-      keys_->receive(packet.from, bytes, packet.arrived);
-    });
-  };
-  const auto on_inbox_served = [this] {
-    keys_->send_responses();
-    note_lag(memory_->driver.input().time_of_splitting(steady_now()),
-             "users who leave and return have delayed the messages of their topics");
-  };
-  return {.now = steady_now,
-          .wall_us = wall_now_us,
-          .take_arrivals = [this] { return take_arrivals(); },
-          .step = [this](const cluster::event& event) { return step(event, note_input(event)); },
-          .report = [this](auto steps) { on_published(steps); },
-          .carry_out = [this](cluster::actions& actions) { carry_out(actions); },
-          .deliver = deliver,
-          .wake = [this](std::uint32_t to, cluster::wake_up due) { send_wake_up(to, due); },
-          .on_input_reported = [this] { take_acks(); },
-          .on_inbox_served = on_inbox_served};
-}
-
-/// Tells the other parts of an event of the driver. Returns its cause for the journal.
-step_origin shard::note_input(const cluster::event& event) {
-  if (const auto* frame = std::get_if<cluster::frame_in>(&event))
-    return memory_->recorder.note_frame(frame->link, frame->bytes, steady_now());
-  const auto* lost = std::get_if<cluster::link_down>(&event);
-  if (lost != nullptr) {
-    memory_->recorder.note_link_lost(std::string{lost->node});
-    keys_->link_lost(lost->node);
-  }
-  const bool is_from_peer = lost != nullptr || std::holds_alternative<cluster::link_up>(event)
-                            || std::holds_alternative<cluster::link_receiving>(event)
-                            || std::holds_alternative<cluster::op_release_leaves>(event);
-  return {is_from_peer ? story_cause::heartbeat : story_cause::operation};
-}
-
 /// Passes an event to the state machine and commits the step. Does nothing unless the shard runs.
-void shard::run(const cluster::event& event, step_origin origin) {
-  if (phase_ == phase::running) commit(step(event, origin));
-}
-
-/// The caller must commit the step. Tracks, or frames, may share one commit.
-cluster::actions shard::step(const cluster::event& event, step_origin origin) {
-  const auto now = steady_now();
-  auto actions = memory_->driver.step(event, now);
-  memory_->recorder.record(actions, machine_->state(), origin, now);
-  return actions;
+void shard::run(const cluster::event& event) {
+  if (phase_ == phase::running) commit(step(event));
 }
 
 void shard::commit(cluster::actions actions, const meta* known) {
@@ -503,16 +331,27 @@ void shard::commit(cluster::actions actions, const meta* known) {
   memory_->driver.commit(std::move(actions), known);
 }
 
-void shard::on_published(std::span<const unpublished_step> steps) {
-  for (const auto& [actions, known] : steps) dispatcher_->update_receivers(actions);
-  for (const auto& [actions, known] : steps) topic_asks_->before_report(actions);
-  if (auto* const simulation = cluster::simulator::current())
-    for (const auto& [actions, known] : steps)
-      for (const auto& one : actions.reports) {
-        diffs_.build(table(), one.changes, known);
-        simulation->trace(pool_->name(), diffs_.last());
-      }
-  report(steps);
+void shard::before_step(const cluster::event& event) {
+  if (const auto* lost = std::get_if<cluster::link_down>(&event))
+    parts_->keys.link_lost(lost->node);
+}
+
+void shard::after_step(const cluster::event& event, const cluster::actions& actions,
+                       cluster::instant at) {
+  auto& recorder = memory_->recorder;
+  recorder.record(actions, machine().state(), recorder.note_input(event, at), at);
+}
+
+void shard::deliver(const cluster::dispatch_order::released& messages) {
+  parts_->dispatches.deliver(messages, [this](const auto& packet, auto bytes) {
+    parts_->keys.receive(packet.from, bytes, packet.arrived);
+  });
+}
+
+void shard::on_inbox_served() {
+  parts_->keys.send_responses();
+  note_lag(memory_->driver.input().time_of_splitting(steady_now()),
+           "users who leave and return have delayed the messages of their topics");
 }
 
 /// Carries out what a step asks for besides its reports: frames, events and replies.
@@ -523,15 +362,15 @@ void shard::carry_out(cluster::actions& actions) {
                                                        std::move(frame.bytes)});
   if (endpoint_ && actions.report_behind)
     compat::anon_send(endpoint_,
-                      cluster::shard_behind{pool_->name(), number_, machine_->peers_behind()});
+                      cluster::shard_behind{pool_->name(), number_, machine().peers_behind()});
   for (const auto& event : actions.events) {
-    if (event.what == tracker_event_kind::reborn) pool_->set_life(number_, machine_->self());
-    emit(explain(event, *pool_, number_));
+    if (event.what == tracker_event_kind::reborn) pool_->set_life(number_, machine().self());
+    reporter_.emit(event);
   }
-  syncs_->after_report(actions);
+  parts_->syncs.after_report(actions);
   for (auto& [topic, key, actor, winner] : actions.replaced)
     if (const auto loser = memory_->monitors.find(actor))
-      outbox_.send_in_order(
+      outbox().send_in_order(
           actor, [to = caf::actor_cast<caf::actor>(loser),
                   news = replaced_msg{std::move(topic), std::move(key), std::move(winner)}] {
             compat::anon_send(to, news);
@@ -539,10 +378,9 @@ void shard::carry_out(cluster::actions& actions) {
   for (const auto& loser : actions.replaced) release_if_unused(loser.actor);
   for (const auto actor : actions.untracked) {
     release_if_unused(actor);
-    while (const auto waiting = untrack_replies_.extract(actor)) waiting.mapped()({});
+    late_replies_.on_untracked(actor);
   }
-  if (!drain_replies_.empty() && !machine_->drain_waits())
-    for (auto& reply : std::exchange(drain_replies_, {})) reply({});
+  late_replies_.check_drain(machine());
 }
 
 /// Removes the lease or the monitor of an actor that has no presence and no subscription left.
@@ -552,30 +390,6 @@ void shard::release_if_unused(std::uint64_t actor) {
     memory_->leases.remove(actor);
   else if (!memory_->subscriptions.has_actor(actor))
     memory_->monitors.remove(actor);
-}
-
-// -- events ---------------------------------------------------------------------------
-
-void shard::emit(const tracker_event& event) {
-  outbox_.end();
-  pool_->emit(event);
-  if (handler_.present()) report_failure(handler_.handle_event(event));
-}
-
-/// Reports an exception of the handler to the observers and to the handler itself. If the handler
-/// throws again, only the observers learn of that.
-void shard::report_failure(const handler_host::failure& thrown) {
-  if (!thrown) return;
-  const auto tell_observers = [this](const std::string& text) {
-    ++counters_.handler_failures;
-    tracker_event event{
-        tracker_event_kind::handler_failed, pool_->name(), number_, {}, errc::none, text};
-    pool_->emit(event);
-    return event;
-  };
-  const auto event = tell_observers(*thrown);
-  if (!handler_.present()) return;
-  if (const auto again = handler_.handle_event(event)) tell_observers(*again);
 }
 
 } // namespace rollcall::actors

@@ -49,7 +49,7 @@ bool inbox::is_behind(instant now) {
   return now < behind_until_;
 }
 
-std::optional<instant> inbox::serve(const driver& shard) {
+std::optional<instant> inbox::serve(driver& shard) {
   release_messages(shard);
   release_leaves(shard);
   take_in_order(shard);
@@ -62,18 +62,19 @@ std::optional<instant> inbox::serve(const driver& shard) {
   return waiting_.empty() ? release_at_ : shard.now() + (is_urgent_ ? instant{0} : max_lag);
 }
 
-actions inbox::take(const driver& shard, arrival& x, frame_order how) {
-  if (x.what == arrival::kind::link_up) return shard.step(link_up{x.from, x.life, x.knows_keys});
-  if (x.what == arrival::kind::link_down) return shard.step(link_down{x.from});
-  if (x.what == arrival::kind::link_receiving) return shard.step(link_receiving{x.from});
-  auto did = shard.step(frame_in{.bytes = x.bytes, .link = x.from, .order = std::move(how)});
+actions inbox::take(driver& shard, arrival& x, frame_order how) {
+  if (x.what == arrival::kind::link_up)
+    return shard.step_input(link_up{x.from, x.life, x.knows_keys});
+  if (x.what == arrival::kind::link_down) return shard.step_input(link_down{x.from});
+  if (x.what == arrival::kind::link_receiving) return shard.step_input(link_receiving{x.from});
+  auto did = shard.step_input(frame_in{.bytes = x.bytes, .link = x.from, .order = std::move(how)});
   if (did.deferred_leaves != 0) has_deferred_leaves_ = true;
   return did;
 }
 
 /// Rule "in_order": a link pauses while its message waits for another shard. Between two batches,
 /// it also pauses at whatever causes a diff.
-void inbox::take_in_order(const driver& shard) {
+void inbox::take_in_order(driver& shard) {
   std::set<std::string_view> paused;
   for (auto next = waiting_.begin(); next != waiting_.end();) {
     const auto now = shard.now();
@@ -90,7 +91,8 @@ void inbox::take_in_order(const driver& shard) {
       order_.hold(next->from, take_messages(*next), now);
     } else {
       const bool waits = order_.holds(next->from); // Its message waits for a gap to close.
-      shard.commit(take(shard, *next, waits ? frame_order{taken::past_message{}} : taken::alone{}));
+      shard.commit_input(
+          take(shard, *next, waits ? frame_order{taken::past_message{}} : taken::alone{}));
       release_leaves(shard); // These have preceded the messages that are held.
     }
     next = waiting_.erase(next);
@@ -99,7 +101,7 @@ void inbox::take_in_order(const driver& shard) {
   }
 }
 
-void inbox::take_together(const driver& shard) {
+void inbox::take_together(driver& shard) {
   const auto began = shard.now();
   frame_batch batch;
   std::set<std::string_view> paused;
@@ -136,7 +138,7 @@ frame_order inbox::order_in(frame_batch& batch, const arrival& x) {
 
 /// Splits the batch at a frame that must follow a message. Returns false if that message waits for
 /// another shard.
-bool inbox::add_to_batch(const driver& shard, frame_batch& batch, arrival& x, instant began) {
+bool inbox::add_to_batch(driver& shard, frame_batch& batch, arrival& x, instant began) {
   if (batch.add(take(shard, x, order_in(batch, x)))) return true;
   if (began >= splits_end_) splits_began_ = began;
   splits_end_ = shard.now() + recovery;
@@ -149,7 +151,7 @@ bool inbox::add_to_batch(const driver& shard, frame_batch& batch, arrival& x, in
   return batch.add(take(shard, x, waits ? frame_order{taken::past_message{}} : taken::in_batch{}));
 }
 
-void inbox::commit(const driver& shard, frame_batch& batch, instant began) {
+void inbox::commit(driver& shard, frame_batch& batch, instant began) {
   std::optional<actions> responses; // Those of syncs follow the messages.
   if (!batch.empty()) {
     if (batch.size() != 0) window_ends_ = began + window_;
@@ -159,35 +161,35 @@ void inbox::commit(const driver& shard, frame_batch& batch, instant began) {
     responses.emplace().frames.swap(did.frames);
     responses->synced.swap(did.synced);
     responses->wake_at = did.wake_at;
-    shard.commit(std::move(did));
+    shard.commit_input(std::move(did));
     if (has_deferred_leaves_) {
       did = announce(shard, stage::batch_reported);
       responses->wake_at = did.wake_at;
       std::ranges::move(std::exchange(did.frames, {}), std::back_inserter(responses->frames));
-      shard.commit(std::move(did));
+      shard.commit_input(std::move(did));
     }
   }
   release_messages(shard);
-  if (responses) shard.commit(std::move(*responses));
+  if (responses) shard.commit_input(std::move(*responses));
   release_leaves(shard);
 }
 
-void inbox::release_messages(const driver& shard) {
+void inbox::release_messages(driver& shard) {
   const auto released = order_.release(shard.now());
   release_at_ = released.wake_at;
   if (!released.messages.empty()) shard.deliver(released);
   if (std::erase_if(split_links_, [this](auto& node) { return !order_.holds(node); }) != 0) hurry();
 }
 
-actions inbox::announce(const driver& shard, stage reached, crdt::presence_filter has_join) {
+actions inbox::announce(driver& shard, stage reached, crdt::presence_filter has_join) {
   const auto first_message = [this](const replica_id& whose) { return order_.first_held(whose); };
-  auto did = shard.step(op_release_leaves{reached, first_message, std::move(has_join)});
+  auto did = shard.step_input(op_release_leaves{reached, first_message, std::move(has_join)});
   if (reached != stage::batch_reported) has_deferred_leaves_ = did.deferred_leaves != 0;
   return did;
 }
 
-void inbox::release_leaves(const driver& shard) {
-  if (has_deferred_leaves_) shard.commit(announce(shard, stage::between_batches));
+void inbox::release_leaves(driver& shard) {
+  if (has_deferred_leaves_) shard.commit_input(announce(shard, stage::between_batches));
 }
 
 } // namespace rollcall::cluster

@@ -35,12 +35,17 @@ public:
   /// behind.
   static constexpr instant max_splitting = 4 * max_lag;
 
-  /// The shard's actor, or its simulation.
-  struct driver {
-    std::function<instant()> now;
-    std::function<actions(event)> step; ///< It must not publish.
-    std::function<void(actions)> commit;
-    std::function<void(const dispatch_order::released&)> deliver;
+  /// What the inbox needs of its `shard_driver`.
+  class driver {
+  public:
+    virtual instant now() = 0;
+    /// Takes a step without publishing it.
+    virtual actions step_input(event) = 0;
+    virtual void commit_input(actions) = 0;
+    virtual void deliver(const dispatch_order::released&) = 0;
+
+  protected:
+    ~driver() = default;
   };
 
   inbox(dispatch_order order, const tracker_options& options)
@@ -56,7 +61,7 @@ public:
   void hurry() noexcept { is_urgent_ = true; }
   /// Call it after `add`, when a shard that a message waits for has made progress, and at the
   /// time that it returns.
-  std::optional<instant> serve(const driver&);
+  std::optional<instant> serve(driver&);
   /// Returns for how long batches have been split, without the time to recover in between.
   instant time_of_splitting(instant now) const noexcept {
     return now < splits_end_ ? splits_end_ - recovery - splits_began_ : instant{0};
@@ -68,15 +73,15 @@ private:
   /// Time in which the shard chose to collect is no lag.
   instant due_at() const { return std::max(waiting_.front().at, window_ends_); }
   bool is_behind(instant now);
-  actions take(const driver&, arrival&, frame_order);
+  actions take(driver&, arrival&, frame_order);
   frame_order order_in(frame_batch&, const arrival&);
-  bool add_to_batch(const driver&, frame_batch&, arrival&, instant began);
-  void commit(const driver&, frame_batch&, instant began);
-  void take_in_order(const driver&);
-  void take_together(const driver&);
-  void release_messages(const driver&);
-  void release_leaves(const driver&);
-  actions announce(const driver&, stage, crdt::presence_filter has_join = {});
+  bool add_to_batch(driver&, frame_batch&, arrival&, instant began);
+  void commit(driver&, frame_batch&, instant began);
+  void take_in_order(driver&);
+  void take_together(driver&);
+  void release_messages(driver&);
+  void release_leaves(driver&);
+  actions announce(driver&, stage, crdt::presence_filter has_join = {});
 
   dispatch_order order_;
   instant window_;

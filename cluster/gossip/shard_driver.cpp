@@ -11,8 +11,8 @@ void shard_driver::set_machine(gossip fresh) {
   progress_.update(*machine_, {});
 }
 
-void shard_driver::start(host next) {
-  host_ = std::move(next);
+void shard_driver::start(shard_host& host) {
+  host_ = &host;
   timers_ = {};
   will_proceed_ = false;
   is_running_ = true;
@@ -24,15 +24,18 @@ void shard_driver::shut_down(bool bye) {
   stop();
 }
 
-actions shard_driver::step(const event& input, instant now) {
+actions shard_driver::step(const event& input) {
+  host_->before_step(input);
+  const auto at = host_->now();
   is_mid_step_ = true;
-  auto did = machine_->step_unpublished(input, now);
+  auto did = machine_->step_unpublished(input, at);
   is_mid_step_ = false;
+  host_->after_step(input, did, at);
   return did;
 }
 
 void shard_driver::run(const event& input) {
-  if (is_running_) commit(host_.step(input));
+  if (is_running_) commit(step(input));
 }
 
 void shard_driver::commit(actions&& did, const meta* known) {
@@ -53,13 +56,13 @@ void shard_driver::publish(std::span<unpublished_step> steps) {
   machine_->publish();
   is_mid_step_ = false;
   progress_.update(*machine_, {}); // A dispatch of the handler must wait for these changes.
-  host_.report(steps);
+  host_->report(steps);
   for (auto& [did, known] : steps) {
     schedule(did);
-    host_.carry_out(did);
+    host_->carry_out(did);
     if (!did.visible.empty())
       for (const auto waiter : progress_.update(*machine_, did.visible))
-        host_.wake(waiter, {wake_up::kind::receive});
+        host_->wake(waiter, {wake_up::kind::receive});
     machine_->take_back(std::move(did));
   }
 }
@@ -68,9 +71,9 @@ void shard_driver::schedule(const actions& did) {
   if (!did.wake_at)
     timers_.cancel(wake_up::kind::flush);
   else if (timers_.set(wake_up::kind::flush, *did.wake_at))
-    host_.wake(number_, {wake_up::kind::flush, did.wake_at});
+    host_->wake(number_, {wake_up::kind::flush, did.wake_at});
   if (did.more && !std::exchange(will_proceed_, true))
-    host_.wake(number_, {wake_up::kind::proceed});
+    host_->wake(number_, {wake_up::kind::proceed});
 }
 
 void shard_driver::on(wake_up due) {
@@ -90,7 +93,7 @@ void shard_driver::on(wake_up due) {
 
 void shard_driver::heartbeat() {
   receive_all(); // A peer whose frames wait is not silent.
-  run(tick{host_.wall_us()});
+  run(tick{host_->wall_us()});
 }
 
 void shard_driver::receive_all() {
@@ -100,29 +103,34 @@ void shard_driver::receive_all() {
 
 void shard_driver::receive() {
   if (!is_running_) return;
-  inbox_.add(host_.take_arrivals());
-  const auto take = [this](event input) {
-    if (auto* next = std::get_if<frame_in>(&input)) next->wall_us = host_.wall_us();
-    auto did = host_.step(input);
-    did.reports = actors::reports_by_node(std::move(did.reports));
-    return did;
-  };
-  // A batch of frames may have several reports of one node, which must stay apart.
-  const auto publish_batch = [this](actions did) {
-    unpublished_step only{std::move(did)};
-    publish({&only, 1});
-    host_.on_input_reported();
-  };
-  const auto next = inbox_.serve({host_.now, take, publish_batch, host_.deliver});
+  inbox_.add(host_->take_arrivals());
+  const auto next = inbox_.serve(*this);
   if (next && timers_.set_no_later_than(wake_up::kind::receive, *next))
-    host_.wake(number_, {wake_up::kind::receive, next});
-  host_.on_inbox_served();
+    host_->wake(number_, {wake_up::kind::receive, next});
+  host_->on_inbox_served();
+}
+
+actions shard_driver::step_input(event input) {
+  if (auto* next = std::get_if<frame_in>(&input)) {
+    next->wall_us = host_->wall_us();
+    host_->before_frame(*next);
+  }
+  auto did = step(input);
+  did.reports = actors::reports_by_node(std::move(did.reports));
+  return did;
+}
+
+/// A batch of frames may have several reports of one node, which must stay apart.
+void shard_driver::commit_input(actions did) {
+  unpublished_step only{std::move(did)};
+  publish({&only, 1});
+  host_->on_input_reported();
 }
 
 std::string shard_driver::stamp_for(std::span<const std::string> nodes) {
   auto departure = inbox_.order().depart(nodes);
   for (const auto shard : departure.must_push)
-    shard == number_ ? on({wake_up::kind::push}) : host_.wake(shard, {wake_up::kind::push});
+    shard == number_ ? on({wake_up::kind::push}) : host_->wake(shard, {wake_up::kind::push});
   return std::move(departure.stamp);
 }
 

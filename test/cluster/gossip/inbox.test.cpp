@@ -50,28 +50,38 @@ struct late_receiver {
   /// Returns the diffs, in brackets, and the messages.
   std::string take(instant after = 2 * max_lag) {
     now += after;
-    std::string text;
-    const auto commit = [&](const actions& did) {
-      here.publish();
-      deferred += did.deferred_leaves;
-      shards[0].update(here, did.visible);
+    recorder shard{*this};
+    input.serve(shard);
+    return shard.text;
+  }
+
+  struct recorder final : inbox::driver {
+    explicit recorder(late_receiver& owner) : x(owner) {}
+
+    instant now() override { return x.now; }
+    actions step_input(event next) override { return x.here.step_unpublished(next, x.now); }
+    void commit_input(actions did) override {
+      x.here.publish();
+      x.deferred += did.deferred_leaves;
+      x.shards[0].update(x.here, did.visible);
       for (const auto& one : did.reports) {
         text += "[";
-        now += handler;
+        x.now += x.handler;
         for (const auto& change : one.changes) {
-          text.append(change.join ? "+" : "-").append(here.state().table().view(change.what).key());
+          text.append(change.join ? "+" : "-")
+              .append(x.here.state().table().view(change.what).key());
           if (!change.join) text.append(":").append(to_string(change.why));
         }
         text += "]";
       }
-    };
-    input.serve({[&] { return now; }, [&](const event& x) { return here.step_unpublished(x, now); },
-                 commit,
-                 [&](const dispatch_order::released& all) {
-                   for (const auto& one : all.messages) text += one.content;
-                 }});
-    return text;
-  }
+    }
+    void deliver(const dispatch_order::released& all) override {
+      for (const auto& one : all.messages) text += one.content;
+    }
+
+    late_receiver& x;
+    std::string text;
+  };
 
   gossip here;
   gossip there{b, {.flush_interval = 0ms, .max_frames_per_second = 10'000}, 0ms, 1500ms};

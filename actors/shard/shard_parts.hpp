@@ -1,0 +1,42 @@
+// The jobs of a shard besides tracking. They exist from its start to its exit.
+//
+// Thread-safety: none.
+#pragma once
+
+#include "actors/shard/dispatcher.hpp"
+#include "actors/shard/key_messenger.hpp"
+#include "actors/shard/readiness_watch.hpp"
+#include "actors/shard/resolver.hpp"
+#include "actors/shard/shard_sync.hpp"
+#include "actors/shard/topic_asker.hpp"
+
+#include <functional>
+#include <utility>
+
+namespace rollcall::actors {
+
+/// A part uses only those above it.
+struct shard_parts {
+  /// `run` passes an event to the state machine, and commits the step.
+  shard_parts(const shard_services& context, std::function<void()> on_ready,
+              std::function<void(const cluster::event&)> run)
+      : machine(context.memory.driver.machine()),
+        dispatches(context),
+        keys(context, context.self, machine, dispatches),
+        readiness(context, std::move(on_ready)),
+        topic_asks(context, machine, dispatches, keys, readiness),
+        resolves(context, machine.state()),
+        syncs(context, std::move(run)) {}
+  shard_parts(const shard_parts&) = delete;
+  shard_parts& operator=(const shard_parts&) = delete;
+
+  const cluster::gossip& machine;
+  dispatcher dispatches;
+  key_messenger keys;
+  readiness_watch readiness;
+  topic_asker topic_asks;
+  resolver resolves;
+  shard_sync syncs;
+};
+
+} // namespace rollcall::actors
