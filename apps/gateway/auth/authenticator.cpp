@@ -1,12 +1,12 @@
 #include "gateway/auth/authenticator.hpp"
 
+#include "gateway/basics/timing.hpp"
+
 #include <utility>
 
 namespace rollcall::gateway {
 
 namespace {
-
-constexpr std::chrono::seconds time_to_show_a_token{30};
 
 bool shows_no_token(const credentials& who) {
   // Until a user signs in, supabase-js sends its public API key in place of a token.
@@ -77,7 +77,7 @@ admission authenticator::authenticate_socket(const credentials& who, std::chrono
     return result;
   if (lacks_token != nullptr) *lacks_token = true;
   grant none;
-  none.expires = now + time_to_show_a_token;
+  none.expires = now + timing::time_to_show_a_token;
   return none;
 }
 

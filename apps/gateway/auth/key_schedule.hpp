@@ -2,12 +2,14 @@
 //
 //     if (now >= schedule.due()) { schedule.begin(now); /* fetch */ schedule.end(ok, later); }
 //
-// Invariant: one fetch runs at a time, and clients cause at most one in each `client_interval`.
+// Invariant: one fetch runs at a time, and clients cause at most one in each
+// `timing::key_fetch_interval`.
 //
 // Pure.
 #pragma once
 
 #include "gateway/basics/instant.hpp"
+#include "gateway/basics/timing.hpp"
 
 #include <algorithm>
 #include <chrono>
@@ -18,8 +20,6 @@ class key_schedule {
 public:
   /// A key that the provider has withdrawn is accepted for at most this long.
   static constexpr std::chrono::seconds refresh_interval{300};
-  /// Anyone can send a token with an unknown key, and providers limit the rate of requests.
-  static constexpr std::chrono::seconds client_interval{10};
   /// The delay after a failure doubles between these two.
   static constexpr std::chrono::seconds first_retry{1}, last_retry{30};
 
@@ -31,7 +31,7 @@ public:
   }
 
   void begin(instant now) noexcept {
-    if (wanted_by_client_) clients_may_ask_ = now + client_interval;
+    if (wanted_by_client_) clients_may_ask_ = now + timing::key_fetch_interval;
     wanted_by_client_ = false;
     running_ = true;
     planned_ = instant::max();

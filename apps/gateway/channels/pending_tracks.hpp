@@ -4,6 +4,7 @@
 // Pure.
 #pragma once
 
+#include "gateway/basics/timing.hpp"
 #include "gateway/basics/token_bucket.hpp"
 #include "rollcall/meta.hpp"
 
@@ -18,9 +19,6 @@ namespace rollcall::gateway {
 
 class pending_tracks {
 public:
-  /// phoenix.js repeats a rejected join equally often.
-  static constexpr std::chrono::seconds max_backoff{10};
-
   /// Retries have their own rate, so that they cannot keep the client from joining.
   explicit pending_tracks(double rate) : rate_(rate) {}
 
@@ -39,7 +37,7 @@ public:
   void retry_later(const std::string& topic, instant now) {
     auto& x = tracks_.at(topic);
     x.retry_at = now + x.backoff;
-    x.backoff = std::min(2 * x.backoff, max_backoff);
+    x.backoff = std::min(2 * x.backoff, timing::max_client_backoff);
     retries_.emplace(x.retry_at, topic);
   }
   instant wake_time() const {

@@ -1,15 +1,9 @@
 #include "gateway/channels/token_renewal.hpp"
 
+#include "gateway/basics/timing.hpp"
 #include "gateway/channels/replies.hpp"
 
 namespace rollcall::gateway {
-
-namespace {
-
-/// Each check costs a signature, and the keys take up to ten seconds.
-constexpr std::chrono::milliseconds token_check_interval{500};
-
-} // namespace
 
 void token_renewal::on_message(const frame& f, bool may_switch, instant now, actions& out) {
   const auto payload = f.parse_payload();
@@ -42,7 +36,7 @@ void token_renewal::check_pending(instant now, actions& out) {
   const auto [why, undecided] = pending_->token.empty()
                                     ? result{R"(the payload must be {"access_token": TOKEN})"}
                                     : renew(pending_->token, pending_->may_switch, out);
-  pending_->next_check = now + token_check_interval;
+  pending_->next_check = now + timing::token_check_interval;
   if (undecided) return;
   const auto decided = std::exchange(pending_, nullptr);
   for (const auto& f : decided->requests) {

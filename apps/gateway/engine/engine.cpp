@@ -1,5 +1,6 @@
 #include "gateway/engine/engine.hpp"
 
+#include "gateway/basics/timing.hpp"
 #include "gateway/events/backend_queue.hpp"
 #include "gateway/follow/followers.hpp"
 #include "gateway/peers/lease_desk.hpp"
@@ -173,9 +174,7 @@ bool engine::waits_for_peers() const {
 }
 
 millis engine::max_stop_time() const {
-  constexpr millis for_last_messages{3000};
-  constexpr millis for_successors{5000}; // all that a peer may add to a shutdown
-  return leases->awaits_successors() ? for_successors : for_last_messages;
+  return leases->awaits_successors() ? timing::stop_wait_for_successors : timing::stop_wait;
 }
 
 void engine::say_bye() {

@@ -1,6 +1,7 @@
 #include "gateway/events/backend_queue.hpp"
 
 #include "gateway/basics/scope_exit.hpp"
+#include "gateway/basics/timing.hpp"
 
 #include <utility>
 
@@ -13,7 +14,7 @@ std::size_t backend_queue::memory_of(const backend_event& x) noexcept {
 bool backend_queue::rejects() {
   if (empty()
       || (bytes_ < context_.capacity.backend_queue
-          && context_.env.now() - batches_.front().since < max_wait))
+          && context_.env.now() - batches_.front().since < timing::max_backend_wait))
     return false;
   later_.request(); // in case there was no memory for that
   ++context_.count.refused_backend_events;

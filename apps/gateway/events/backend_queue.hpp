@@ -20,8 +20,6 @@ namespace rollcall::gateway {
 
 class backend_queue {
 public:
-  /// No more events are taken while the oldest have waited for this long.
-  static constexpr std::chrono::seconds max_wait{3};
   static constexpr const char* full_text =
       "the backend sends events faster than the gateways can deliver them: wait and send them "
       "again, or add gateways";

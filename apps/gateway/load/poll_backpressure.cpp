@@ -1,5 +1,6 @@
 #include "gateway/load/poll_backpressure.hpp"
 
+#include "gateway/basics/timing.hpp"
 #include "gateway/load/load_control.hpp"
 
 #include <algorithm>
@@ -8,7 +9,7 @@
 namespace rollcall::gateway {
 
 void poll_backpressure::entry::on_response(instant now) noexcept {
-  if (!due_) due_ = now + max_round_trip;
+  if (!due_) due_ = now + timing::poll_round_trip;
 }
 
 void poll_backpressure::entry::on_acknowledged(instant now) noexcept {
@@ -22,7 +23,7 @@ bool poll_backpressure::entry::may_hold(instant now) const noexcept {
 }
 
 void poll_backpressure::entry::hold(std::vector<std::string> topics, instant now) {
-  holds_until_ = due_.value_or(now + max_round_trip);
+  holds_until_ = due_.value_or(now + timing::poll_round_trip);
   topics_.reserve(topics.size());
   for (auto& topic : topics) {
     all_.holds_[topic].insert(holds_until_);

@@ -2,8 +2,8 @@
 //
 // A long-poll client takes at most one queue of messages in each round trip, which is far less than
 // a gateway can publish. Without waiting, even a client on a fast network would miss most of a
-// burst. Two limits keep slow clients from slowing down the others: `max_round_trip` for each
-// client, and `max_wait` for all of them together.
+// burst. Two limits keep slow clients from slowing down the others: `timing::poll_round_trip` for
+// each client, and `max_wait` for all of them together.
 //
 // Pure.
 #pragma once
@@ -22,9 +22,6 @@ namespace rollcall::gateway {
 
 class poll_backpressure {
 public:
-  /// A client is healthy while it acknowledges each response within this time. It is less than the
-  /// time after which another gateway stops waiting for this one.
-  static constexpr std::chrono::seconds max_round_trip{1};
   /// After waiting for this long, the backend waits for at most a fifth of the time.
   static constexpr std::chrono::seconds max_wait{10};
 

@@ -1,5 +1,7 @@
 #include "gateway/load/request_gate.hpp"
 
+#include "gateway/basics/timing.hpp"
+
 #include <algorithm>
 #include <utility>
 
@@ -49,20 +51,22 @@ request_gate::verdict request_gate::decide(const waiter& x) const {
   };
   // A single peer that hangs must not keep the backend out. The relay keeps the write for it.
   const bool is_stalled =
-      stage_ == start_stage::linked && now - std::max(linked_at_, x.since) >= stall_time;
+      stage_ == start_stage::linked && now - std::max(linked_at_, x.since) >= timing::start_stall;
   if (what == kind::write && (stage_ == start_stage::synced || is_stalled)) return verdict::admit;
   if (context_.stopping || (what == kind::session && is_cut_off())) return verdict::reject;
   // nginx repeats no POST elsewhere.
-  if (has_alternative && what != kind::write) return after(x.since + short_wait, verdict::reject);
-  if (what == kind::session) return after(context_.started + stall_time, verdict::admit);
-  return after(x.since + long_wait, verdict::reject);
+  if (has_alternative && what != kind::write)
+    return after(x.since + timing::short_start_wait, verdict::reject);
+  if (what == kind::session) return after(context_.started + timing::start_stall, verdict::admit);
+  return after(x.since + timing::long_start_wait, verdict::reject);
 }
 
 void request_gate::settle(waiter x) {
   if (const auto result = decide(x); result != verdict::wait)
     return x.done(result == verdict::admit);
   waiting_.push_back(std::move(x));
-  if (!timer_.pending()) timer_.set(context_.env.now() + short_wait / 2, [this] { review(); });
+  if (!timer_.pending())
+    timer_.set(context_.env.now() + timing::short_start_wait / 2, [this] { review(); });
 }
 
 } // namespace rollcall::gateway

@@ -13,6 +13,7 @@
 #pragma once
 
 #include "gateway/basics/context.hpp"
+#include "gateway/basics/timing.hpp"
 
 #include <cstdint>
 #include <functional>
@@ -45,21 +46,16 @@ struct gated_request {
 
 class request_gate {
 public:
-  /// A proxy may try several starting gateways, and its client should have a list within a second.
-  static constexpr millis short_wait{100};
-  /// Once one peer has been heard, the others follow within this time, unless they hang.
-  static constexpr millis stall_time{500};
-  /// It outlasts the default `alone_after`, even on a busy host.
-  static constexpr millis long_wait{8000};
-
   explicit request_gate(context& c) : context_(c), timer_(c.timers) {}
 
   bool is_open() const noexcept {
     return stage_ == start_stage::complete && has_keys_ && context_.env.presences().is_running();
   }
-  /// Returns true if no presences are arriving after `long_wait`. Any other gateway is then better.
+  /// Returns true if no presences are arriving after `timing::long_start_wait`. Any other gateway
+  /// is then better.
   bool is_cut_off() const {
-    return stage_ <= start_stage::alone && context_.env.now() >= seeks_peers_since_ + long_wait;
+    return stage_ <= start_stage::alone
+           && context_.env.now() >= seeks_peers_since_ + timing::long_start_wait;
   }
   void on_progress(start_stage, bool has_keys);
 

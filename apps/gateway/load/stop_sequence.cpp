@@ -1,5 +1,7 @@
 #include "gateway/load/stop_sequence.hpp"
 
+#include "gateway/basics/timing.hpp"
+
 #include <algorithm>
 #include <utility>
 
@@ -7,8 +9,11 @@ namespace rollcall::gateway {
 
 // The handler of the last request gets at least half of its usual time, and all of a short one.
 stop_sequence::stop_sequence(instant now, millis answer_timeout) noexcept
-    : answer_deadline_(now + std::max(answer_timeout, goodbye + std::min(answer_timeout, goodbye))),
-      reading_deadline_(now + std::clamp(answer_timeout / 2, goodbye, max_reading_time)),
+    : answer_deadline_(
+        now
+        + std::max(answer_timeout, timing::goodbye + std::min(answer_timeout, timing::goodbye))),
+      reading_deadline_(
+          now + std::clamp(answer_timeout / 2, timing::goodbye, timing::max_reading_time)),
       last_request_(now),
       last_answer_(now),
       last_response_(now) {}
@@ -23,7 +28,8 @@ stop_sequence::phase stop_sequence::step(const status& x, instant now) noexcept 
   const bool is_busy = x.owes_responses || x.awaits_application || x.awaits_cluster;
   switch (phase_) {
   case phase::reading:
-    if ((!x.has_clients && !is_busy) || now >= std::min(last_request_ + goodbye, reading_deadline_))
+    if ((!x.has_clients && !is_busy)
+        || now >= std::min(last_request_ + timing::goodbye, reading_deadline_))
       phase_ = phase::answering;
     break;
   case phase::answering:
@@ -31,7 +37,7 @@ stop_sequence::phase stop_sequence::step(const status& x, instant now) noexcept 
       phase_ = phase::writing;
     break;
   case phase::writing:
-    if (!x.has_clients || now >= last_response_ + goodbye) phase_ = phase::done;
+    if (!x.has_clients || now >= last_response_ + timing::goodbye) phase_ = phase::done;
     break;
   case phase::done:
     break;

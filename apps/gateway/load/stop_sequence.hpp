@@ -14,11 +14,6 @@ namespace rollcall::gateway {
 
 class stop_sequence {
 public:
-  /// The time that clients get to finish a request, and to take the last response or frame.
-  static constexpr millis goodbye{500};
-  /// This leaves `goodbye` for the last request, within the shortest `engine::max_stop_time`.
-  static constexpr millis max_reading_time{2500};
-
   enum class phase : std::uint8_t {
     reading,   ///< Open connections may bring further requests.
     answering, ///< The requests that have been read are served.

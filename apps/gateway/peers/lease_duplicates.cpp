@@ -1,5 +1,7 @@
 #include "gateway/peers/lease_duplicates.hpp"
 
+#include "gateway/basics/timing.hpp"
+
 #include <bit>
 #include <utility>
 
@@ -22,7 +24,7 @@ std::size_t lease_duplicates::count_listed(const watched_lease& x) const {
 
 void lease_duplicates::schedule_round() {
   if (watched_.empty() || round_timer_.pending()) return;
-  round_timer_.set(context_.env.now() + lease_round_time, [this] { run_round(); });
+  round_timer_.set(context_.env.now() + timing::lease_round, [this] { run_round(); });
 }
 
 void lease_duplicates::run_round() {

@@ -1,5 +1,6 @@
 #include "gateway/peers/lease_handover.hpp"
 
+#include "gateway/basics/timing.hpp"
 #include "gateway/peers/lease_json.hpp"
 #include "json/to_meta.hpp"
 #include "json/writer.hpp"
@@ -9,13 +10,6 @@
 #include <utility>
 
 namespace rollcall::gateway {
-
-namespace {
-
-/// A gateway that stops has time for many attempts.
-constexpr millis handover_check_interval{20};
-
-} // namespace
 
 void lease_handover::hand_over(bool draining) {
   draining_ = draining;
@@ -94,8 +88,7 @@ void lease_handover::begin_waiting(const std::string& name, handover way) {
   table_.at(name).state = lease_table::stage::passed_on;
   handovers_[name] = std::move(way);
   if (!handover_timer_.pending())
-    handover_timer_.set(context_.env.now() + handover_check_interval,
-                        [this] { check_handovers(); });
+    handover_timer_.set(context_.env.now() + timing::handover_round, [this] { check_handovers(); });
 }
 
 bool lease_handover::keeps_waiting(const std::string& name, const handover& way) const {
@@ -115,7 +108,7 @@ bool lease_handover::has_arrived(const handover& way) const {
 
 void lease_handover::check_handovers() {
   if (handovers_.empty()) return;
-  handover_timer_.set(context_.env.now() + handover_check_interval, [this] { check_handovers(); });
+  handover_timer_.set(context_.env.now() + timing::handover_round, [this] { check_handovers(); });
   for (auto next = handovers_.begin(); next != handovers_.end();) {
     const auto at = next++;
     if (keeps_waiting(at->first, at->second)) continue;
@@ -124,7 +117,7 @@ void lease_handover::check_handovers() {
     // For a while this gateway does not deny having the lease, because a search may have asked the
     // heir before the lease arrived there.
     if (has_arrived(way)) {
-      table_.remember(name, 4 * lease_round_time);
+      table_.remember(name, timing::moved_lease_memory);
       if (way.untrack) untrack_after_successor(name, *way.untrack);
     } else if (!pass_on(name, way)) {
       lose(name);
@@ -151,7 +144,7 @@ void lease_handover::cancel(const std::string& name) {
 void lease_handover::on_expiry(const std::string& name) {
   if (overlaps_.contains(name)) {
     // Without its record, the table would take the overlap for the lease.
-    table_.remember(name, lease_round_time);
+    table_.remember(name, timing::lease_round);
   } else {
     handovers_.erase(name);
     table_.forget(name);
@@ -228,7 +221,7 @@ void lease_handover::on_adopted(const std::string& name, const handover& way, co
 void lease_handover::lose(const std::string& name) {
   table_.end(name);
   if (lost_++ == 0)
-    loss_timer_.set(context_.env.now() + lease_round_time, [this] { report_losses(); });
+    loss_timer_.set(context_.env.now() + timing::lease_round, [this] { report_losses(); });
 }
 
 void lease_handover::abandon() {

@@ -1,5 +1,6 @@
 #include "gateway/peers/lease_search.hpp"
 
+#include "gateway/basics/timing.hpp"
 #include "gateway/peers/lease_json.hpp"
 #include "json/writer.hpp"
 
@@ -11,10 +12,9 @@ namespace rollcall::gateway {
 
 namespace {
 
-/// Longer than a new gateway waits for the others, and than a crashed one stays listed.
-constexpr std::chrono::seconds search_timeout{7};
 /// The numbers of two searches differ by this, which is more than a search has rounds.
 constexpr std::uint64_t rounds_per_search = 1024;
+static_assert(timing::search_timeout / timing::lease_round < std::int64_t{rounds_per_search});
 
 } // namespace
 
@@ -29,7 +29,8 @@ void lease_search::begin(request r, respond to) {
       r.body = with_lease_meta(r.body, data);
     }
   const auto id = last_search_ += rounds_per_search;
-  searches_[id] = {std::move(r), std::move(to), context_.env.now() + search_timeout, id, {}};
+  searches_[id] = {
+      std::move(r), std::move(to), context_.env.now() + timing::search_timeout, id, {}};
   begin_round(id);
 }
 
@@ -47,7 +48,7 @@ void lease_search::begin_round(std::uint64_t id) {
   const auto round = ++x.round;
   x.undecided = x.asked = possible_holders();
   if (!retry_timer_.pending())
-    retry_timer_.set(context_.env.now() + lease_round_time, [this] { retry_all(); });
+    retry_timer_.set(context_.env.now() + timing::lease_round, [this] { retry_all(); });
   const auto ask_others = [this, id, round] {
     const auto found = searches_.find(id);
     if (found == searches_.end() || found->second.round != round) return;

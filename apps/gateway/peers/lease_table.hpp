@@ -19,9 +19,6 @@
 
 namespace rollcall::gateway {
 
-/// A search for a lease asks the gateways again after this time.
-constexpr millis lease_round_time{500};
-
 class lease_table {
 public:
   enum class stage : std::uint8_t {

@@ -1,6 +1,7 @@
 #include "gateway/peers/recent_removals.hpp"
 
 #include "base/hash.hpp"
+#include "gateway/basics/timing.hpp"
 
 #include <algorithm>
 #include <cstdint>
@@ -128,7 +129,7 @@ void recent_removals::schedule_sweep() {
       return x.second.awaited == 0
              && now >= std::max(x.second.removed_at + notice_time, x.second.holds_until);
     });
-    while (!history_.empty() && history_.front().first + meeting_time <= context_.env.now())
+    while (!history_.empty() && history_.front().first + timing::meeting_time <= context_.env.now())
       forget_oldest();
     if (!entries_.empty() || !history_.empty()) schedule_sweep();
   });
@@ -173,7 +174,7 @@ void recent_removals::on_new_gateway(const std::string& name) {
     if (const auto left = time_until(x.holds_until); left.count() > 0)
       msg::send(context_, name, msg::removed{{who.second, who.first}, left});
   for (const auto& [at, x] : history_)
-    if (const auto age = x.age - time_until(at); age < meeting_time)
+    if (const auto age = x.age - time_until(at); age < timing::meeting_time)
       msg::send(context_, name, msg::past_removal{x.what, age, x.id});
 }
 

@@ -17,6 +17,7 @@
 #pragma once
 
 #include "gateway/basics/context.hpp"
+#include "gateway/basics/timing.hpp"
 #include "gateway/peers/messages.hpp"
 
 #include <cstdint>
@@ -33,12 +34,9 @@ namespace rollcall::gateway {
 
 class recent_removals {
 public:
-  /// phoenix.js and realtime-js try to reconnect at least every 10 s.
-  static constexpr millis moving_time{15'000};
+  static constexpr millis moving_time = timing::moving_time;
   /// A removal may have missed a gateway whose stop is noticed within this time.
   static constexpr millis notice_time{2000};
-  /// A starting gateway waits this long for a broken peer: for a link, and then for its state.
-  static constexpr millis meeting_time{30'000};
   /// A connection of this age has sent all its automatic joins.
   static constexpr millis rejoin_time{5000};
   /// A thousand removals per second, in at most 32 MiB.

@@ -1,5 +1,7 @@
 #include "gateway/peers/relay.hpp"
 
+#include "gateway/basics/timing.hpp"
+
 #include <algorithm>
 #include <utility>
 
@@ -11,15 +13,10 @@ constexpr std::size_t message_overhead = 256; // an upper bound
 constexpr std::size_t max_batch_bytes = std::size_t{128} * 1024;
 /// Far below `max_dispatch_backlog`, and below what a receiver queues for a dozen senders.
 constexpr std::size_t max_bytes_in_flight = std::size_t{1024} * 1024;
-constexpr millis first_resend_delay{500}, max_resend_delay{2000};
-constexpr millis tick_interval{250};
 /// A message between gateways costs as much as a thousand events in it. So after a burst of this
 /// many messages, they are sent at these intervals, unless they are large.
 constexpr int batch_burst = 10;
 constexpr millis batch_interval{10}, batch_interval_without_listeners{100};
-/// How long a receiver remembers its position in the log of a peer that is gone. Far longer than
-/// that peer repeats anything.
-constexpr std::chrono::minutes peer_memory{10};
 
 } // namespace
 
@@ -38,7 +35,8 @@ bool relay::takes_backend_events() const {
     if (!x.active || !x.up || x.oldest_needed() > last_) return false;
     const auto& oldest = log_[x.oldest_needed() - log_begin()];
     return end_backend_offset_ - oldest.backend_offset >= context_.capacity.backend_unacknowledged
-           && context_.env.now() - std::max(x.acknowledged_at, oldest.published) < backend_patience;
+           && context_.env.now() - std::max(x.acknowledged_at, oldest.published)
+                  < timing::backend_patience;
   });
 }
 
@@ -77,7 +75,7 @@ bool relay::is_overdue(const std::string& gateway) const {
   if (found == peers_.end() || !found->second.active) return false;
   const auto oldest = found->second.oldest_needed();
   return oldest <= last_
-         && context_.env.now() - log_[oldest - log_begin()].published >= backend_patience;
+         && context_.env.now() - log_[oldest - log_begin()].published >= timing::backend_patience;
 }
 
 relay::delivery relay::delivery_of(number entry_number, const std::string& gateway) const {
@@ -90,7 +88,7 @@ relay::delivery relay::delivery_of(number entry_number, const std::string& gatew
 }
 
 void relay::confirm_last(confirmation_handlers to, std::vector<std::string> old_nodes) {
-  const auto deadline = context_.env.now() + confirmation_timeout;
+  const auto deadline = context_.env.now() + timing::confirmation_timeout;
   if (!first_deadline_) first_deadline_ = deadline;
   waiters_.push_back({last_, deadline, std::move(to), std::move(old_nodes)});
   notify_waiters();
@@ -188,7 +186,7 @@ void relay::on_ack(const std::string& from, peer& x, const msg::ack& ack) {
   x.acknowledged_at = context_.env.now();
   if (std::exchange(x.listens, ack.listens) != ack.listens) x.batches_until = {};
   x.sent = std::max(x.sent, x.acknowledged);
-  x.resend_delay = first_resend_delay;
+  x.resend_delay = timing::first_resend_delay;
   x.resend_at = context_.env.now() + x.resend_delay;
   send_pending(from, x);
   // An acknowledgment of entries may have left before `confirm_links` asked for one.
@@ -225,7 +223,8 @@ void relay::trim_log() {
   auto needed = last_ + 1;
   for (const auto& [name, x] : peers_)
     if (x.active) needed = std::min(needed, x.oldest_needed());
-  const auto kept_since = is_starting() ? context_.env.now() - peer_timeout : instant::max();
+  const auto kept_since =
+      is_starting() ? context_.env.now() - timing::peer_timeout : instant::max();
   while (log_begin() < needed && log_.front().published < kept_since) drop_oldest();
 }
 
@@ -241,7 +240,8 @@ bool relay::delays_reply(const waiter& w) const {
   if (expects_gateways() && (now < first_deadline_ || unmet_nodes().empty())) return true;
   return std::ranges::any_of(peers_, [&](const auto& one) {
     const peer& x = one.second;
-    return x.may_yet_confirm(w.entry) && now - x.silent_since.value_or(now) < confirmation_timeout;
+    return x.may_yet_confirm(w.entry)
+           && now - x.silent_since.value_or(now) < timing::confirmation_timeout;
   });
 }
 
@@ -464,7 +464,7 @@ void relay::on_peers_changed() {
     x.expected = true;
     activate(x);
     x.sent = x.acknowledged;
-    x.resend_delay = first_resend_delay;
+    x.resend_delay = timing::first_resend_delay;
     send_pending(name, x);
     if (std::exchange(x.met, true)) continue;
     // After the log, so that no removal overtakes the events before it.
@@ -477,7 +477,7 @@ void relay::on_peers_changed() {
 }
 
 void relay::schedule_tick() {
-  const auto when = context_.env.now() + tick_interval;
+  const auto when = context_.env.now() + timing::relay_round;
   if (!tick_timer_.pending() || tick_timer_.due() > when) tick_timer_.set(when, [this] { tick(); });
 }
 
@@ -485,12 +485,12 @@ void relay::tick() {
   const auto now = context_.env.now();
   bool waits = false, remembers = false;
   for (auto& [name, x] : peers_) {
-    if (!x.up && now - x.last_seen >= peer_timeout) {
+    if (!x.up && now - x.last_seen >= timing::peer_timeout) {
       if (std::exchange(x.active, false)) skip_to(x, last_ + 1);
       if (std::exchange(x.expected, false)) local_.topics.report_gap(now);
     }
     if (x.active && x.up && x.acknowledged < last_ && now >= x.resend_at) {
-      x.resend_delay = std::min(2 * x.resend_delay, max_resend_delay);
+      x.resend_delay = std::min(2 * x.resend_delay, timing::max_resend_delay);
       x.sent = x.acknowledged;
       send_pending(name, x);
     }
@@ -498,7 +498,7 @@ void relay::tick() {
     remembers = remembers || !x.listed;
   }
   std::erase_if(peers_, [&](const auto& x) {
-    return !x.second.listed && now - x.second.last_seen >= peer_memory;
+    return !x.second.listed && now - x.second.last_seen >= timing::peer_memory;
   });
   trim_log();
   notify_waiters();
@@ -506,7 +506,7 @@ void relay::tick() {
   if (waits || !waiters_.empty())
     schedule_tick();
   else if (remembers && !tick_timer_.pending())
-    tick_timer_.set(now + peer_memory, [this] { tick(); });
+    tick_timer_.set(now + timing::peer_memory, [this] { tick(); });
 }
 
 } // namespace rollcall::gateway

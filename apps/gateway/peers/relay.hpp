@@ -9,8 +9,9 @@
 // confirmations wait for them. Whoever meets a starting gateway introduces it to the others, which
 // then do the same for it, even if their own link to it is slow.
 //
-// The log is bounded in bytes, and it is kept for an unreachable peer only for `peer_timeout`. A
-// receiver that finds a gap, or loses a peer without `bye`, tells its listeners.
+// The log is bounded in bytes, and it is kept for an unreachable peer only for
+// `timing::peer_timeout`. A receiver that finds a gap, or loses a peer without `bye`, tells its
+// listeners.
 //
 // Thread-safety: the gateway's thread only.
 #pragma once
@@ -39,20 +40,12 @@ public:
   using confirmation = std::function<void(const std::vector<std::string>& unconfirmed)>;
 
   struct confirmation_handlers {
-    /// This one does not wait for a gateway that has been silent for `confirmation_timeout`.
+    /// This one does not wait for a gateway that has been silent for
+    /// `timing::confirmation_timeout`.
     confirmation reply;
     /// This one gives each gateway that time for this very entry.
     confirmation conclude;
   };
-
-  /// Longer than a link needs to come back, and short enough that events are still of use.
-  static constexpr std::chrono::seconds peer_timeout{10};
-  /// Shorter than the usual timeouts of HTTP clients.
-  static constexpr std::chrono::seconds confirmation_timeout{5};
-
-  /// A peer that acknowledges nothing for this long no longer holds the backend back. Leases
-  /// then go to other gateways, for which a stop still has a second.
-  static constexpr std::chrono::seconds backend_patience{2};
 
   relay(context&, relay_targets);
 
@@ -72,7 +65,7 @@ public:
   std::uint64_t send_lease(const std::string& gateway, const std::string& description);
   /// Publishes an entry that gateways of all releases only acknowledge. Returns its number.
   std::uint64_t send_probe() { return send_lease({}, {}); }
-  /// Returns true if the gateway has left an entry unacknowledged for `backend_patience`.
+  /// Returns true if the gateway has left an entry unacknowledged for `timing::backend_patience`.
   bool is_overdue(const std::string& gateway) const;
   enum class delivery : std::uint8_t {
     pending,

@@ -1,5 +1,7 @@
 #include "gateway/peers/successor_watch.hpp"
 
+#include "gateway/basics/timing.hpp"
+
 #include <algorithm>
 #include <utility>
 
@@ -7,10 +9,6 @@ namespace rollcall::gateway {
 
 namespace {
 
-/// Two rounds fit into `min_wait`.
-constexpr millis successor_round{100};
-/// Questions must not pile up in a link that stalls.
-constexpr millis successor_repeat{1000};
 constexpr std::size_t bytes_around_successor = 100; // an upper bound
 
 } // namespace
@@ -30,7 +28,7 @@ std::uint64_t successor_watch::await(msg::successor what, std::function<void()> 
   x.done = std::move(done);
   x.cancelled = std::move(cancelled);
   x.since = now;
-  x.alarm.set(now + min_wait, [this, number] { review(number); });
+  x.alarm.set(now + timing::min_successor_wait, [this, number] { review(number); });
   return number;
 }
 
@@ -73,9 +71,10 @@ std::set<std::string> successor_watch::gateways_to_ask() const {
 void successor_watch::run_round() {
   if (waits_.empty()) return;
   const auto now = context_.env.now();
-  round_timer_.set(now + successor_round, [this] { run_round(); });
+  round_timer_.set(now + timing::successor_round, [this] { run_round(); });
   gateways_ = gateways_to_ask();
-  std::erase_if(unanswered_, [now](const auto& x) { return now - x.second >= successor_repeat; });
+  std::erase_if(unanswered_,
+                [now](const auto& x) { return now - x.second >= timing::successor_repeat; });
   for (const auto& gateway : gateways_)
     if (!unanswered_.contains(gateway)) ask(gateway);
 }
@@ -126,8 +125,9 @@ void successor_watch::review(std::uint64_t number) {
   // The heir of a lease may show it before this gateway does.
   const bool is_confirmed =
       gateways_.empty() || (is_shown && std::ranges::includes(x.confirmed, gateways_));
-  if (has_left || is_confirmed || now >= x.since + max_wait) return finish(number);
-  x.alarm.set(now + successor_round, [this, number] { review(number); });
+  if (has_left || is_confirmed || now >= x.since + timing::max_successor_wait)
+    return finish(number);
+  x.alarm.set(now + timing::successor_round, [this, number] { review(number); });
 }
 
 bool successor_watch::on_message(const std::string& from, const msg::any& m) {

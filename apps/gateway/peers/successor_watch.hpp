@@ -17,12 +17,6 @@ namespace rollcall::gateway {
 
 class successor_watch {
 public:
-  /// Nodes without a gateway, and gateways up to release 0.13.0, cannot be asked. They get this
-  /// time, which is longer than a one-way trip between continents.
-  static constexpr millis min_wait{250};
-  /// As long as a claim waits for a peer that hangs.
-  static constexpr millis max_wait{10'000};
-
   successor_watch(context& c, const relay& others) : context_(c), others_(others) {}
 
   /// Calls `done` once, later. A successor whose node is named must have been shown here. The wait

@@ -3,6 +3,7 @@
 // Thread-safety: any thread.
 #pragma once
 
+#include "gateway/basics/timing.hpp"
 #include "gateway/events/backend_queue.hpp"
 
 #include <condition_variable>
@@ -23,7 +24,7 @@ public:
     const auto available = [&] {
       return closed_ || taken_ < (may_wait ? max_bytes : load_limits{}.backend_queue);
     };
-    if (may_wait) returned_.wait_for(lock, backend_queue::max_wait, available);
+    if (may_wait) returned_.wait_for(lock, timing::max_backend_wait, available);
     if (closed_ || !available()) return false;
     taken_ += bytes;
     return true;

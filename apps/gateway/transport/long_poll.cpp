@@ -3,6 +3,7 @@
 #include "base/text.hpp"
 #include "gateway/auth/json_web_key.hpp"
 #include "gateway/basics/new_joins.hpp"
+#include "gateway/basics/timing.hpp"
 #include "gateway/basics/token_bucket.hpp"
 #include "gateway/sessions/session.hpp"
 #include "gateway/transport/poll_queue.hpp"
@@ -206,7 +207,7 @@ public:
     const auto who = session_->owner();
     const auto left = abandoned_at_ + abandoned_time - context_.env.now();
     end(stopped_polling, context_.options.leave_grace
-                             + std::max(std::chrono::ceil<millis>(left), successor_watch::min_wait));
+                             + std::max(std::chrono::ceil<millis>(left), timing::min_successor_wait));
     if (is_back_here) owner_.clients_.yield_to_local_joins(who);
   }
 

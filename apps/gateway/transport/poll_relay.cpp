@@ -1,5 +1,6 @@
 #include "gateway/transport/poll_relay.hpp"
 
+#include "gateway/basics/timing.hpp"
 #include "gateway/peers/relay.hpp"
 #include "gateway/transport/long_poll.hpp"
 
@@ -14,15 +15,8 @@ constexpr std::size_t most_early = 1024;          // requests
 constexpr std::size_t most_unconfirmed = 16'384;  // POSTs, beyond one request for each session
 constexpr std::size_t bytes_around_a_body = 1024; // without the text; an upper bound
 constexpr std::size_t part_bytes = 256 * 1024;
-/// Beyond the time that a poll waits for messages. phoenix.js gives up after 20 s.
-constexpr std::chrono::seconds patience{5};
 /// No presence is shown for so long after the link to its node was lost.
 constexpr std::chrono::minutes forget_links_after{10};
-/// Longest time without a link.
-constexpr std::chrono::seconds link_patience{2};
-/// A POST whose response is not confirmed may be repeated, and must not be carried out twice. It is
-/// remembered for much longer than its sender repeats it, since either process may be suspended.
-constexpr std::chrono::minutes unconfirmed_post_time{10};
 
 } // namespace
 
@@ -51,10 +45,10 @@ void poll_relay::link_lost(const std::string& node) {
   std::erase_if(unlinked_, [&](const auto& x) { return now - x.second > forget_links_after; });
   unlinked_[node] = now;
   // If that gateway restarts, it may hold a client's next poll for so long, until it finds us.
-  polls_.cut_off(node, patience);
+  polls_.cut_off(node, timing::poll_patience);
   sweep(); // some questions cannot be repeated
-  // A sweep must come exactly after `link_patience`, because the clients of a crashed gateway have
-  // only the rest of `link_grace` to rejoin.
+  // A sweep must come exactly after `timing::link_patience`, because the clients of a crashed
+  // gateway have only the rest of `link_grace` to rejoin.
   timer_.cancel();
   watch();
 }
@@ -78,7 +72,7 @@ poll_relay::number poll_relay::ask(const std::string& gateway, msg::poll_request
   }
   x.what = std::move(what);
   x.to = std::move(to);
-  x.until = now + context_.options.poll_window + patience;
+  x.until = now + context_.options.poll_window + timing::poll_patience;
   ++context_.count.polls_passed_on;
   const auto id = x.what.id = ++last_;
   ask_now(asked_.emplace(id, std::move(x)).first->second);
@@ -103,10 +97,12 @@ bool poll_relay::lost(const question& x, instant now) const {
   if (!there) {
     const bool needs_cluster = !context_.caught_up && context_.env.peers().all().empty()
                                && !seem_to_share_a_node(x.gateway, context_.name);
-    return !x.node.empty() || now - context_.started >= (needs_cluster ? patience : link_patience);
+    return !x.node.empty()
+           || now - context_.started
+                  >= (needs_cluster ? timing::poll_patience : timing::link_patience);
   }
   const auto cut = unlinked_.find(there->node);
-  return cut != unlinked_.end() && (!there->repeats || now - cut->second >= link_patience);
+  return cut != unlinked_.end() && (!there->repeats || now - cut->second >= timing::link_patience);
 }
 
 poll_relay::number poll_relay::poll(const std::string& gateway, const std::string& token,
@@ -141,7 +137,7 @@ void poll_relay::on_response(const std::string& from, const msg::poll_response& 
   q.text += x.text;
   send(from, x.id, wish::next_part);
   if (!x.is_last) {
-    q.until = context_.env.now() + patience;
+    q.until = context_.env.now() + timing::poll_patience;
     return;
   }
   auto done = std::move(q);
@@ -187,7 +183,7 @@ void poll_relay::serve(message& x) {
   auto from = find(x.from);
   const auto now = context_.env.now();
   if (!from || unlinked_.count(from->node) != 0) { // it has just started, or its link is just back
-    if (x.until == instant{}) x.until = now + patience;
+    if (x.until == instant{}) x.until = now + timing::poll_patience;
     if (now < x.until && early_.size() < most_early) early_.push_back(std::move(x));
     return watch();
   }
@@ -201,8 +197,8 @@ void poll_relay::serve(message& x) {
   auto& v = visits_[who];
   v.node = std::move(from->node);
   v.token = x.token;
-  v.until = now + context_.options.poll_window + 2 * patience;
-  if (x.body && from->repeats) v.until += unconfirmed_post_time;
+  v.until = now + context_.options.poll_window + 2 * timing::poll_patience;
+  if (x.body && from->repeats) v.until += timing::unconfirmed_post_time;
   watch();
   const auto to = [this, who](std::optional<std::string> json) { reply(who, std::move(json)); };
   if (!polls_.is_here(x.token)) return to(std::nullopt);
@@ -228,7 +224,7 @@ void poll_relay::send_part(visits::iterator x) {
   auto part = v.answer.substr(v.sent, std::min(part_bytes, context_.env.peers().max_bytes() / 2));
   const auto offset = v.sent;
   v.sent += part.size();
-  v.until = std::max(v.until, context_.env.now() + 2 * patience);
+  v.until = std::max(v.until, context_.env.now() + 2 * timing::poll_patience);
   msg::send(context_, gateway,
             msg::poll_response{id, offset, std::move(part), v.sent == v.answer.size()});
 }
@@ -244,7 +240,7 @@ void poll_relay::leave(visits::iterator x) {
 
 void poll_relay::watch() {
   if (timer_.pending()) return;
-  timer_.set(context_.env.now() + std::chrono::milliseconds{500}, [this] {
+  timer_.set(context_.env.now() + timing::poll_round, [this] {
     sweep();
     if (!asked_.empty() || !visits_.empty() || !early_.empty()) watch();
   });

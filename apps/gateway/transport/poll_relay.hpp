@@ -8,8 +8,8 @@
 //
 // A link that breaks is usually back at once. Until then the client waits, and is asked nothing;
 // then the question is repeated, with the same number, and an answer that was under way is sent
-// again. After `link_patience` both sides take the session for lost: the client begins a new one,
-// and the old one ends.
+// again. After `timing::link_patience` both sides take the session for lost: the client begins a
+// new one, and the old one ends.
 //
 // Thread-safety: the gateway's thread only.
 #pragma once

@@ -99,11 +99,11 @@ TEST_CASE("key schedule: unknown keys are fetched soon, at a bounded rate", "[ga
         fetch_ends = now + random() % 50 * 100ms;
         waiting_since = instant::max();
       }
-      in_time = in_time && waiting_since >= now - key_schedule::client_interval;
+      in_time = in_time && waiting_since >= now - timing::key_fetch_interval;
     }
     CHECK(in_time);
     CHECK(fetches >= 4);
-    CHECK(fetches <= 1000s / key_schedule::client_interval + 4);
+    CHECK(fetches <= 1000s / timing::key_fetch_interval + 4);
   }
 }
 

@@ -298,7 +298,7 @@ TEST_CASE("load: the queue of the backend is limited in bytes and in time") {
     queue.publish(news("room", 1), [&] { ++published; });
     ++accepted;
     CHECK(!queue.rejects());
-    a.advance(backend_queue::max_wait);
+    a.advance(timing::max_backend_wait);
     CHECK(queue.rejects());
   }
   CHECK(published == 0);

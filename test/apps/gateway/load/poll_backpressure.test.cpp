@@ -88,7 +88,7 @@ TEST_CASE("polls: a client that stops polling holds the backend back once, for a
   poller gone{a};
   auto& queue = *a.logic->http_events;
   queue.publish(news("room", 1000), nullptr);
-  pass_time(a, poll_backpressure::max_round_trip - 10ms);
+  pass_time(a, timing::poll_round_trip - 10ms);
   CHECK(ada.count("news") < 100);
   pass_time(a, 10ms);
   CHECK(ada.count("news") == 1000);

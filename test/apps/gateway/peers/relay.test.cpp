@@ -87,7 +87,7 @@ TEST_CASE("relay: a gateway that hangs holds nobody back, and its log is limited
   bool done = false;
   x.a.logic->http_events->publish(news("room", 20'000), [&] { done = true; });
   for (int i = 0; i < 20 && !done; ++i)
-    for (auto* each : {&x.a, &x.b}) each->advance(relay::backend_patience);
+    for (auto* each : {&x.a, &x.b}) each->advance(timing::backend_patience);
   CHECK(done);
   x.a.sent.clear();
   for (int i = 0; i < 10; ++i) x.exchange(1s);
