@@ -1,6 +1,5 @@
 #include "gateway/peers/lease_handover.hpp"
 
-#include "gateway/basics/timing.hpp"
 #include "gateway/peers/lease_json.hpp"
 #include "json/to_meta.hpp"
 #include "json/writer.hpp"
@@ -86,9 +85,7 @@ bool lease_handover::pass_on(const std::string& name, handover way) {
 
 void lease_handover::begin_waiting(const std::string& name, handover way) {
   table_.at(name).state = lease_table::stage::passed_on;
-  handovers_[name] = std::move(way);
-  if (!handover_timer_.pending())
-    handover_timer_.set(context_.env.now() + timing::handover_round, [this] { check_handovers(); });
+  handovers_.open(name) = std::move(way);
 }
 
 bool lease_handover::keeps_waiting(const std::string& name, const handover& way) const {
@@ -108,12 +105,11 @@ bool lease_handover::has_arrived(const handover& way) const {
 
 void lease_handover::check_handovers() {
   if (handovers_.empty()) return;
-  handover_timer_.set(context_.env.now() + timing::handover_round, [this] { check_handovers(); });
-  for (auto next = handovers_.begin(); next != handovers_.end();) {
-    const auto at = next++;
-    if (keeps_waiting(at->first, at->second)) continue;
-    const auto name = at->first;
-    const auto way = std::move(handovers_.extract(at).mapped());
+  handovers_.schedule_round();
+  const auto is_over = [this](const auto& name, const auto& way) {
+    return !keeps_waiting(name, way);
+  };
+  handovers_.take_if(is_over, [this](const std::string& name, const handover& way) {
     // For a while this gateway does not deny having the lease, because a search may have asked the
     // heir before the lease arrived there.
     if (has_arrived(way)) {
@@ -123,7 +119,7 @@ void lease_handover::check_handovers() {
       lose(name);
       if (way.untrack) table_.untrack(*way.untrack);
     }
-  }
+  });
 }
 
 void lease_handover::untrack_after_successor(const std::string& name, const lease& which) {
@@ -136,7 +132,7 @@ void lease_handover::untrack_after_successor(const std::string& name, const leas
 }
 
 void lease_handover::cancel(const std::string& name) {
-  if (const auto moving = handovers_.extract(name))
+  if (const auto moving = handovers_.take(name))
     if (const auto& which = moving.mapped().untrack) table_.untrack(*which);
   for (auto [i, last] = overlaps_.equal_range(name); i != last;) successors_.finish((i++)->second);
 }
@@ -146,7 +142,7 @@ void lease_handover::on_expiry(const std::string& name) {
     // Without its record, the table would take the overlap for the lease.
     table_.remember(name, timing::lease_round);
   } else {
-    handovers_.erase(name);
+    handovers_.take(name);
     table_.forget(name);
   }
 }
@@ -172,7 +168,7 @@ void lease_handover::adopt(std::string_view description) {
     const bool same_route = !way.visited.empty() && way.visited == known->came_through;
     if (!known->is_passed_on() || same_route) return; // It was sent twice.
   }
-  if (const auto returned = handovers_.extract(name)) way.untrack = returned.mapped().untrack;
+  if (const auto returned = handovers_.take(name)) way.untrack = returned.mapped().untrack;
   table_.forget(name);
   const auto time_left = in.duration("left");
   auto& x = table_.remember(name, time_left);
@@ -206,8 +202,8 @@ void lease_handover::on_adopted(const std::string& name, const handover& way, co
     // This presence may have replaced the former one, and must wait for the next. In a drain, the
     // tracker sees to that.
     if (!a.error.empty() || draining_) return;
-    if (const auto open = handovers_.find(name); open != handovers_.end() && !open->second.untrack)
-      open->second.untrack = which;
+    if (auto* open = handovers_.find(name); open != nullptr && !open->untrack)
+      open->untrack = which;
     else
       untrack_after_successor(name, which);
   } else if (a.error.empty()) {

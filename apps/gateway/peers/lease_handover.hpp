@@ -13,8 +13,10 @@
 // Thread-safety: the gateway's thread only.
 #pragma once
 
+#include "gateway/basics/timing.hpp"
 #include "gateway/peers/lease_duplicates.hpp"
 #include "gateway/peers/lease_table.hpp"
+#include "gateway/peers/open_requests.hpp"
 #include "gateway/peers/recent_removals.hpp"
 #include "gateway/peers/successor_watch.hpp"
 
@@ -79,13 +81,14 @@ private:
   successor_watch& successors_;
   lease_table& table_;
   lease_duplicates duplicates_{context_, table_};
-  std::map<std::string, handover> handovers_; ///< by name
+  open_requests<std::string, handover> handovers_{context_, timing::handover_round,
+                                                  [this] { check_handovers(); }};
   /// The leases whose presences stay here until all gateways show their successors, with the
   /// numbers of those waits.
   std::multimap<std::string, std::uint64_t> overlaps_;
   std::size_t lost_ = 0; ///< not logged yet
   bool draining_ = false;
-  timer handover_timer_{context_.timers}, loss_timer_{context_.timers};
+  timer loss_timer_{context_.timers};
 };
 
 } // namespace rollcall::gateway

@@ -1,6 +1,5 @@
 #include "gateway/peers/lease_search.hpp"
 
-#include "gateway/basics/timing.hpp"
 #include "gateway/peers/lease_json.hpp"
 #include "json/writer.hpp"
 
@@ -29,8 +28,8 @@ void lease_search::begin(request r, respond to) {
       r.body = with_lease_meta(r.body, data);
     }
   const auto id = last_search_ += rounds_per_search;
-  searches_[id] = {
-      std::move(r), std::move(to), context_.env.now() + timing::search_timeout, id, {}};
+  const auto deadline = context_.env.now() + timing::search_timeout;
+  searches_.open(id, search{std::move(r), std::move(to), deadline, id, {}});
   begin_round(id);
 }
 
@@ -47,12 +46,11 @@ void lease_search::begin_round(std::uint64_t id) {
   auto& x = searches_.at(id);
   const auto round = ++x.round;
   x.undecided = x.asked = possible_holders();
-  if (!retry_timer_.pending())
-    retry_timer_.set(context_.env.now() + timing::lease_round, [this] { retry_all(); });
+  searches_.schedule_round();
   const auto ask_others = [this, id, round] {
-    const auto found = searches_.find(id);
-    if (found == searches_.end() || found->second.round != round) return;
-    const auto& r = found->second.what;
+    const auto* found = searches_.find(id);
+    if (found == nullptr || found->round != round) return;
+    const auto& r = found->what;
     json_writer out;
     out.open('{').member("lease", r.name).member("remove", r.remove).member("body", r.body);
     if (r.only_locate) out.member("locate", true);
@@ -70,8 +68,8 @@ void lease_search::begin_round(std::uint64_t id) {
     if (!relay::fits({}, out.text(), context_.env.peers().max_bytes()))
       return on_result(round, context_.name,
                        error_reply(413, "too_large", "the request body is too large: send less"));
-    if (found->second.undecided.size() > 1) ++context_.count.leases_passed_on;
-    for (const auto& name : found->second.undecided)
+    if (found->undecided.size() > 1) ++context_.count.leases_passed_on;
+    for (const auto& name : found->undecided)
       if (name != context_.name) msg::send(context_, name, msg::lease_request{round, out.text()});
   };
   if (table_.is_moving(x.what.name)) return ask_others();
@@ -83,9 +81,10 @@ void lease_search::begin_round(std::uint64_t id) {
 
 void lease_search::on_result(std::uint64_t round, const std::string& gateway,
                              std::optional<http_reply> result) {
-  const auto found = searches_.find(round - round % rounds_per_search);
-  if (found == searches_.end()) return;
-  auto& x = found->second;
+  const auto id = round - round % rounds_per_search;
+  auto* found = searches_.find(id);
+  if (found == nullptr) return;
+  auto& x = *found;
   if (!result) {
     if (round != x.round) return;
     x.undecided.erase(gateway);
@@ -93,19 +92,17 @@ void lease_search::on_result(std::uint64_t round, const std::string& gateway,
     if (!std::ranges::includes(x.asked, possible_holders())) return;
     result = no_such_lease();
   }
-  const auto to = std::move(x.to);
-  searches_.erase(found);
-  to(*std::move(result));
+  searches_.take(id).mapped().to(*std::move(result));
 }
 
 void lease_search::retry_all() {
   std::vector<std::uint64_t> ids;
-  ids.reserve(searches_.size());
+  ids.reserve(searches_.all().size());
   for (const auto& [id, x] : searches_) ids.push_back(id);
   for (const auto id : ids) {
-    const auto found = searches_.find(id);
-    if (found == searches_.end()) continue;
-    if (context_.env.now() < found->second.deadline)
+    const auto* found = searches_.find(id);
+    if (found == nullptr) continue;
+    if (context_.env.now() < found->deadline)
       begin_round(id);
     else
       on_result(id, {},

@@ -6,10 +6,11 @@
 // Thread-safety: the gateway's thread only.
 #pragma once
 
+#include "gateway/basics/timing.hpp"
 #include "gateway/peers/lease_table.hpp"
+#include "gateway/peers/open_requests.hpp"
 
 #include <cstdint>
-#include <map>
 #include <optional>
 #include <set>
 #include <string>
@@ -47,9 +48,9 @@ private:
   context& context_;
   const relay& others_;
   lease_table& table_;
-  std::map<std::uint64_t, search> searches_; ///< by their numbers
+  open_requests<std::uint64_t, search> searches_{context_, timing::lease_round,
+                                                 [this] { retry_all(); }};
   std::uint64_t last_search_ = 0;
-  timer retry_timer_{context_.timers};
 };
 
 } // namespace rollcall::gateway

@@ -1,7 +1,5 @@
 #include "gateway/peers/relay.hpp"
 
-#include "gateway/basics/timing.hpp"
-
 #include <algorithm>
 #include <utility>
 
@@ -21,7 +19,7 @@ constexpr millis batch_interval{10}, batch_interval_without_listeners{100};
 } // namespace
 
 relay::relay(context& e, relay_targets local)
-    : context_(e), local_(std::move(local)), tick_timer_(e.timers), batch_timer_(e.timers) {}
+    : context_(e), local_(std::move(local)), batch_timer_(e.timers) {}
 
 bool relay::fits(std::string_view topic, std::string_view tail, std::size_t max_bytes) noexcept {
   return topic.size() + tail.size() + message_overhead <= max_bytes;
@@ -90,9 +88,8 @@ relay::delivery relay::delivery_of(number entry_number, const std::string& gatew
 void relay::confirm_last(confirmation_handlers to, std::vector<std::string> old_nodes) {
   const auto deadline = context_.env.now() + timing::confirmation_timeout;
   if (!first_deadline_) first_deadline_ = deadline;
-  waiters_.push_back({last_, deadline, std::move(to), std::move(old_nodes)});
+  waiters_.open(last_, waiter{last_, deadline, std::move(to), std::move(old_nodes)});
   notify_waiters();
-  schedule_tick();
 }
 
 void relay::publish(relay_entry what, std::string_view subject, std::string_view text) {
@@ -175,7 +172,7 @@ void relay::send_batch(const std::string& name, peer& x) {
   x.batches_until =
       std::min(std::max(x.batches_until, now) + interval, now + (batch_burst + 1) * interval);
   msg::send(context_, name, std::move(out));
-  schedule_tick();
+  waiters_.schedule_round();
 }
 
 void relay::on_ack(const std::string& from, peer& x, const msg::ack& ack) {
@@ -262,19 +259,20 @@ std::vector<std::string> relay::unconfirmed_nodes(const waiter& w) const {
 void relay::notify_waiters() {
   if (waiters_.empty()) return;
   for (auto& [name, x] : peers_)
-    if (!x.silent_since && x.may_yet_confirm(waiters_.back().entry))
+    if (!x.silent_since && x.may_yet_confirm(waiters_.all().rbegin()->first))
       x.silent_since = context_.env.now();
-  while (!waiters_.empty() && !delays_conclusion(waiters_.front())) {
-    const auto nodes = unconfirmed_nodes(waiters_.front());
-    const auto to = std::move(waiters_.front().handlers);
-    waiters_.pop_front();
-    if (replied_ != 0) --replied_;
+  while (!waiters_.empty() && !delays_conclusion(waiters_.begin()->second)) {
+    const auto& oldest = waiters_.begin()->second;
+    const auto nodes = unconfirmed_nodes(oldest);
+    const auto to = std::move(waiters_.take(oldest.entry).mapped().handlers);
     to.conclude(nodes);
     if (to.reply) to.reply(nodes);
   }
-  while (replied_ < waiters_.size() && !delays_reply(waiters_[replied_])) {
-    const auto nodes = unconfirmed_nodes(waiters_[replied_]);
-    std::exchange(waiters_[replied_++].handlers.reply, nullptr)(nodes);
+  while (auto* next = waiters_.find_after(replied_)) {
+    if (delays_reply(*next)) break;
+    const auto nodes = unconfirmed_nodes(*next);
+    replied_ = next->entry;
+    std::exchange(next->handlers.reply, nullptr)(nodes);
   }
 }
 
@@ -320,7 +318,7 @@ void relay::confirm_links() {
 }
 
 void relay::say_bye() {
-  for (auto& x : waiters_) x.deadline = context_.env.now();
+  for (auto& [n, x] : waiters_) x.deadline = context_.env.now();
   notify_waiters();
   for (const auto& [name, x] : peers_)
     if (x.up) msg::send(context_, name, msg::bye{last_});
@@ -351,7 +349,7 @@ bool relay::on_message(const std::string& from, const msg::any& m) {
     trim_log();
     notify_waiters();
   }
-  if (!x.up) schedule_tick();
+  if (!x.up) waiters_.schedule_round();
   local_.resume_backend();
   return true;
 }
@@ -403,7 +401,7 @@ void relay::activate(peer& x) {
   if (std::exchange(x.active, true)) return;
   x.silent_since.reset();
   x.first = last_ + 1;
-  if (!x.met && !waiters_.empty()) x.first = std::max(waiters_.front().entry, log_begin());
+  if (!x.met && !waiters_.empty()) x.first = std::max(waiters_.begin()->first, log_begin());
   if (is_starting()) x.first = log_begin();
   x.skipped_at = x.first > last_         ? last_published_
                  : x.first > log_begin() ? log_[x.first - 1 - log_begin()].published
@@ -473,12 +471,7 @@ void relay::on_peers_changed() {
   }
   notify_waiters();
   local_.resume_backend();
-  schedule_tick();
-}
-
-void relay::schedule_tick() {
-  const auto when = context_.env.now() + timing::relay_round;
-  if (!tick_timer_.pending() || tick_timer_.due() > when) tick_timer_.set(when, [this] { tick(); });
+  waiters_.schedule_round();
 }
 
 void relay::tick() {
@@ -503,10 +496,10 @@ void relay::tick() {
   trim_log();
   notify_waiters();
   local_.resume_backend();
-  if (waits || !waiters_.empty())
-    schedule_tick();
-  else if (remembers && !tick_timer_.pending())
-    tick_timer_.set(now + timing::peer_memory, [this] { tick(); });
+  if (waits)
+    waiters_.schedule_round();
+  else if (remembers)
+    waiters_.schedule_round(timing::peer_memory);
 }
 
 } // namespace rollcall::gateway

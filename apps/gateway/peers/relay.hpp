@@ -17,8 +17,10 @@
 #pragma once
 
 #include "gateway/basics/context.hpp"
+#include "gateway/basics/timing.hpp"
 #include "gateway/load/request_gate.hpp"
 #include "gateway/peers/messages.hpp"
+#include "gateway/peers/open_requests.hpp"
 #include "gateway/peers/relay_inbox.hpp"
 
 #include <algorithm>
@@ -177,7 +179,6 @@ private:
   bool delays_conclusion(const waiter&) const;
   std::vector<std::string> unconfirmed_nodes(const waiter&) const;
   void notify_waiters();
-  void schedule_tick();
   void tick();
   number log_begin() const noexcept { return last_ + 1 - log_.size(); }
   std::uint64_t offset_of(number) const noexcept;
@@ -194,11 +195,12 @@ private:
   std::vector<std::string> start_nodes_; ///< empty after the start
   std::map<std::string, peer> peers_;    ///< by name
   bool has_old_peers_ = false;           ///< some gateways do not acknowledge
-  std::deque<waiter> waiters_;
-  std::size_t replied_ = 0;               ///< So many of the oldest waiters have had their reply.
+  /// The keys are entries. The same rounds resend the log and expire peers.
+  open_requests<number, waiter> waiters_{context_, timing::relay_round, [this] { tick(); }};
+  number replied_ = 0;                    ///< The waiters up to this entry have had their reply.
   std::optional<instant> first_deadline_; ///< No later reply waits for the `unmet_nodes`.
   bool flush_due_ = false;
-  timer tick_timer_, batch_timer_;
+  timer batch_timer_;
 };
 
 } // namespace rollcall::gateway

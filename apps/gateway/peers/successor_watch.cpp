@@ -1,7 +1,5 @@
 #include "gateway/peers/successor_watch.hpp"
 
-#include "gateway/basics/timing.hpp"
-
 #include <algorithm>
 #include <utility>
 
@@ -16,13 +14,13 @@ constexpr std::size_t bytes_around_successor = 100; // an upper bound
 std::uint64_t successor_watch::await(msg::successor what, std::function<void()> done,
                                      std::function<void()> cancelled) {
   const auto now = context_.env.now();
-  if (!round_timer_.pending()) {
+  if (!waits_.has_round()) {
     gateways_ = gateways_to_ask();
     unanswered_.clear();
-    round_timer_.set(now, [this] { run_round(); });
+    waits_.schedule_round(millis{0});
   }
   const auto number = ++last_number_;
-  auto& x = waits_.try_emplace(number, context_.timers).first->second;
+  auto& x = waits_.open(number, context_.timers);
   x.was_shown = !what.node.empty();
   x.what = std::move(what);
   x.done = std::move(done);
@@ -71,7 +69,7 @@ std::set<std::string> successor_watch::gateways_to_ask() const {
 void successor_watch::run_round() {
   if (waits_.empty()) return;
   const auto now = context_.env.now();
-  round_timer_.set(now + timing::successor_round, [this] { run_round(); });
+  waits_.schedule_round();
   gateways_ = gateways_to_ask();
   std::erase_if(unanswered_,
                 [now](const auto& x) { return now - x.second >= timing::successor_repeat; });
@@ -111,7 +109,7 @@ void successor_watch::cancel_mutual_waits(const std::string& gateway,
       mutual.push_back(number);
     }
   if (!mutual.empty()) ask(gateway); // It then cancels its own waits before it gets our reply.
-  for (const auto number : mutual) waits_.extract(number).mapped().cancelled();
+  for (const auto number : mutual) waits_.take(number).mapped().cancelled();
 }
 
 void successor_watch::review(std::uint64_t number) {
@@ -121,7 +119,7 @@ void successor_watch::review(std::uint64_t number) {
   const bool has_left = std::exchange(x.was_shown, is_shown) && !is_shown;
   // A stalled link may have delivered the join of an earlier tab, and its leave right after it.
   if (has_left && x.cancelled && is_only_here(x.what.topic, x.what.key))
-    return waits_.extract(number).mapped().cancelled();
+    return waits_.take(number).mapped().cancelled();
   // The heir of a lease may show it before this gateway does.
   const bool is_confirmed =
       gateways_.empty() || (is_shown && std::ranges::includes(x.confirmed, gateways_));
@@ -143,8 +141,7 @@ bool successor_watch::on_message(const std::string& from, const msg::any& m) {
   if (reply == nullptr) return false;
   unanswered_.erase(from);
   for (const auto number : reply->shown)
-    if (const auto found = waits_.find(number); found != waits_.end())
-      found->second.confirmed.insert(from);
+    if (auto* x = waits_.find(number)) x->confirmed.insert(from);
   return true;
 }
 

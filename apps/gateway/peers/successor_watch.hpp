@@ -5,6 +5,8 @@
 // Thread-safety: the gateway's thread only.
 #pragma once
 
+#include "gateway/basics/timing.hpp"
+#include "gateway/peers/open_requests.hpp"
 #include "gateway/peers/relay.hpp"
 
 #include <functional>
@@ -26,7 +28,7 @@ public:
   std::uint64_t await(msg::successor, std::function<void()> done,
                       std::function<void()> cancelled = {});
   /// Calls `done` now. Requires that the wait is still open.
-  void finish(std::uint64_t number) { waits_.extract(number).mapped().done(); }
+  void finish(std::uint64_t number) { waits_.take(number).mapped().done(); }
   /// Returns false if the message is not for this class.
   bool on_message(const std::string& from, const msg::any&);
 
@@ -54,11 +56,12 @@ private:
 
   context& context_;
   const relay& others_;
-  std::map<std::uint64_t, wait> waits_; ///< by number; each stands for a presence of this gateway
+  /// Each wait stands for a presence of this gateway.
+  open_requests<std::uint64_t, wait> waits_{context_, timing::successor_round,
+                                            [this] { run_round(); }};
   std::uint64_t last_number_ = 0;
   std::set<std::string> gateways_;            ///< those to ask, as of the last round
   std::map<std::string, instant> unanswered_; ///< when a gateway was asked that has not replied
-  timer round_timer_{context_.timers};
 };
 
 } // namespace rollcall::gateway

@@ -1,6 +1,5 @@
 #include "gateway/transport/poll_relay.hpp"
 
-#include "gateway/basics/timing.hpp"
 #include "gateway/peers/relay.hpp"
 #include "gateway/transport/long_poll.hpp"
 
@@ -49,8 +48,7 @@ void poll_relay::link_lost(const std::string& node) {
   sweep(); // some questions cannot be repeated
   // A sweep must come exactly after `timing::link_patience`, because the clients of a crashed
   // gateway have only the rest of `link_grace` to rejoin.
-  timer_.cancel();
-  watch();
+  asked_.restart_rounds();
 }
 
 void poll_relay::link_back(const std::string& node) {
@@ -75,8 +73,7 @@ poll_relay::number poll_relay::ask(const std::string& gateway, msg::poll_request
   x.until = now + context_.options.poll_window + timing::poll_patience;
   ++context_.count.polls_passed_on;
   const auto id = x.what.id = ++last_;
-  ask_now(asked_.emplace(id, std::move(x)).first->second);
-  watch();
+  ask_now(asked_.open(id, std::move(x)));
   return id;
 }
 
@@ -118,10 +115,7 @@ void poll_relay::post(const std::string& gateway, const std::string& token, std:
 }
 
 void poll_relay::abandoned(number poll) {
-  const auto found = asked_.find(poll);
-  if (found == asked_.end()) return;
-  send(found->second.gateway, poll, wish::cancel);
-  asked_.erase(found);
+  if (const auto x = asked_.take(poll)) send(x.mapped().gateway, poll, wish::cancel);
 }
 
 void poll_relay::hurry() {
@@ -130,9 +124,9 @@ void poll_relay::hurry() {
 }
 
 void poll_relay::on_response(const std::string& from, const msg::poll_response& x) {
-  const auto found = asked_.find(x.id);
-  if (found == asked_.end() || found->second.gateway != from) return;
-  auto& q = found->second;
+  auto* found = asked_.find(x.id);
+  if (found == nullptr || found->gateway != from) return;
+  auto& q = *found;
   if (x.offset && *x.offset != q.text.size()) return;
   q.text += x.text;
   send(from, x.id, wish::next_part);
@@ -140,15 +134,13 @@ void poll_relay::on_response(const std::string& from, const msg::poll_response& 
     q.until = context_.env.now() + timing::poll_patience;
     return;
   }
-  auto done = std::move(q);
-  asked_.erase(found);
+  auto done = std::move(asked_.take(x.id).mapped());
   done.to(std::move(done.text));
 }
 
 void poll_relay::on_gone(const std::string& from, number id) {
-  const auto found = asked_.find(id);
-  if (found != asked_.end() && found->second.gateway == from)
-    asked_.extract(found).mapped().to(std::nullopt);
+  const auto* found = asked_.find(id);
+  if (found != nullptr && found->gateway == from) asked_.take(id).mapped().to(std::nullopt);
 }
 
 // -- requests of other gateways ------------------------------------------------------------
@@ -185,7 +177,7 @@ void poll_relay::serve(message& x) {
   if (!from || unlinked_.count(from->node) != 0) { // it has just started, or its link is just back
     if (x.until == instant{}) x.until = now + timing::poll_patience;
     if (now < x.until && early_.size() < most_early) early_.push_back(std::move(x));
-    return watch();
+    return asked_.schedule_round();
   }
   // Each session has one poll, so only POSTs that are never confirmed can fill the table.
   if (x.body && visits_.size() >= context_.options.max_connections + most_unconfirmed) {
@@ -199,7 +191,7 @@ void poll_relay::serve(message& x) {
   v.token = x.token;
   v.until = now + context_.options.poll_window + 2 * timing::poll_patience;
   if (x.body && from->repeats) v.until += timing::unconfirmed_post_time;
-  watch();
+  asked_.schedule_round();
   const auto to = [this, who](std::optional<std::string> json) { reply(who, std::move(json)); };
   if (!polls_.is_here(x.token)) return to(std::nullopt);
   if (x.body) return polls_.post(x.token, *x.body, to);
@@ -238,12 +230,9 @@ void poll_relay::leave(visits::iterator x) {
 
 // -- time ----------------------------------------------------------------------------------
 
-void poll_relay::watch() {
-  if (timer_.pending()) return;
-  timer_.set(context_.env.now() + timing::poll_round, [this] {
-    sweep();
-    if (!asked_.empty() || !visits_.empty() || !early_.empty()) watch();
-  });
+void poll_relay::run_round() {
+  sweep();
+  if (!visits_.empty() || !early_.empty()) asked_.schedule_round();
 }
 
 void poll_relay::sweep() {
@@ -254,15 +243,14 @@ void poll_relay::sweep() {
     if (now >= at->second.until) leave(at);
   }
   std::vector<answer> late, gone;
-  for (auto next = asked_.begin(); next != asked_.end();) {
-    const auto at = next++;
-    if (at->second.node.empty()) ask_now(at->second);
-    const bool without_home = lost(at->second, now);
-    if (!without_home && now < at->second.until) continue;
-    send(at->second.gateway, at->first, wish::cancel);
-    (without_home ? gone : late).push_back(std::move(at->second.to));
-    asked_.erase(at);
-  }
+  asked_.erase_if([&](number id, question& x) {
+    if (x.node.empty()) ask_now(x);
+    const bool without_home = lost(x, now);
+    if (!without_home && now < x.until) return false;
+    send(x.gateway, id, wish::cancel);
+    (without_home ? gone : late).push_back(std::move(x.to));
+    return true;
+  });
   for (const auto& to : gone) to(std::nullopt);
   // Messages may be lost, so the client begins again.
   for (const auto& to : late) to(R"({"status":500})");

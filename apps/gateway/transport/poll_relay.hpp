@@ -15,7 +15,9 @@
 #pragma once
 
 #include "gateway/basics/context.hpp"
+#include "gateway/basics/timing.hpp"
 #include "gateway/peers/messages.hpp"
+#include "gateway/peers/open_requests.hpp"
 
 #include <cstddef>
 #include <cstdint>
@@ -40,7 +42,7 @@ public:
   using number = std::uint64_t;
 
   poll_relay(context& e, long_polls& polls, const relay& gateways)
-      : context_(e), polls_(polls), gateways_(gateways), timer_(e.timers) {}
+      : context_(e), polls_(polls), gateways_(gateways) {}
 
   // -- sessions of another gateway
   number poll(const std::string& gateway, const std::string& token, answer);
@@ -99,17 +101,18 @@ private:
   void send_part(visits::iterator);
   void leave(visits::iterator);
 
-  void watch();
+  void run_round();
   void sweep();
 
   context& context_;
   long_polls& polls_;
   const relay& gateways_;
-  std::unordered_map<number, question> asked_;
+  /// The same rounds expire the requests of other gateways.
+  open_requests<number, question, std::unordered_map<number, question>> asked_{
+      context_, timing::poll_round, [this] { run_round(); }};
   visits visits_;
   std::vector<message> early_;              ///< of gateways that are not known yet
   std::map<std::string, instant> unlinked_; ///< nodes whose link was lost, and when
-  timer timer_;
   number last_ = 0;
 };
 
