@@ -67,7 +67,7 @@ public:
       free_bytes_ -= frame->size();
     }
   }
-  /// See `room::report_gap`.
+  /// See `event_fanout::report_gap`.
   void report_gap(instant until) {
     for (auto& [topic, clients] : topics_)
       for (auto& [client, x] : clients) x.gap = x.gap || x.since <= until;

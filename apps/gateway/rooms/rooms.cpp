@@ -31,7 +31,7 @@ void rooms::close_if_unused(const std::string& topic) {
 void rooms::listen(recipient& who, const start_listening& how, bool repeat_state) {
   auto& x = open(how.topic);
   x.add_listener(who, how, repeat_state);
-  if (const auto owed = held_.end(how.topic, who.id())) x.send_held_events(who, *owed);
+  if (const auto owed = held_.end(how.topic, who.id())) x.events().send_held_events(who, *owed);
 }
 
 bool rooms::unlisten(const recipient& who, const std::string& topic) {
@@ -50,7 +50,7 @@ void rooms::on_drained(const recipient& who, const std::string& topic, bool has_
 }
 
 void rooms::keep_events(transport& to, const std::string& topic) {
-  if (const auto* x = find(topic)) to.keep_events(x);
+  if (auto* x = find(topic)) to.keep_events(&x->events());
 }
 
 void rooms::retain(const std::string& topic) {
@@ -85,7 +85,7 @@ bool rooms::admits_event(const std::string& topic, std::size_t bytes, sender_usa
 void rooms::send_relayed_event(const std::string& topic, std::string_view tail) {
   auto* x = find(topic);
   if (x == nullptr
-      || admits(load_control::source::other_gateway, x->relayed_usage(),
+      || admits(load_control::source::other_gateway, x->events().relayed_usage(),
                 tail.size() * x->listeners()))
     send_event(topic, tail);
   else
@@ -102,7 +102,7 @@ void rooms::deliver(const std::string& topic, std::string_view tail, std::uint64
     frame->reserve(head.size() + tail.size());
     frame->append(head).append(tail);
     held_.add(topic, frame, order);
-    if (x != nullptr) x->send_event(std::move(frame), order, except);
+    if (x != nullptr) x->events().send_event(std::move(frame), order, except);
   } catch (const std::bad_alloc&) { // Some listeners may have the event, so it cannot be repeated.
     ++context_.count.broadcasts_dropped;
     report_lost_event(topic);
@@ -111,12 +111,12 @@ void rooms::deliver(const std::string& topic, std::string_view tail, std::uint64
 
 void rooms::report_lost_event(const std::string& topic) {
   held_.add(topic, nullptr);
-  if (auto* x = find(topic)) x->report_lost_event();
+  if (auto* x = find(topic)) x->events().report_lost_event();
 }
 
 void rooms::report_gap(instant until) {
   held_.report_gap(until);
-  for (const auto& [topic, x] : rooms_) x->report_gap(until);
+  for (const auto& [topic, x] : rooms_) x->events().report_gap(until);
 }
 
 void rooms::on_state(const std::string& topic, std::uint64_t subscription,
