@@ -144,7 +144,7 @@ struct frame_in {
   std::uint64_t wall_us = 0;
   frame_order order{};
 };
-/// Tells `delayed_leaves` how far the inbox is. It is needed while `actions::deferred_leaves` remain.
+/// Tells `delayed_leaves` how far the inbox is, while `actions::deferred_leaves` remain.
 struct op_release_leaves {
   enum class stage : std::uint8_t { batch_merged, batch_reported, between_batches };
 

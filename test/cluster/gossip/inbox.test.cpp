@@ -3,6 +3,7 @@
 
 #include "cluster/gossip/freshness.hpp"
 #include "cluster/wire/dispatch.hpp"
+#include "crdt/slice.hpp"
 #include "sim/load_runs.hpp"
 #include "test/catch.hpp"
 #include "test/cluster/gossip/others.hpp"
