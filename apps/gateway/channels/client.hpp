@@ -1,6 +1,8 @@
 // The channels of one client, as a pure machine. Inputs are frames, results of the tracker,
 // and the end; outputs are actions. No CAF, no IO, no clock.
 //
+// This class opens and ends the channels, and passes each input to its `client_channel`.
+//
 //     gateway::client c(limits, grant::all(), random_key);
 //     for (auto& x : c.receive(text, now)) std::visit(carry_out, x);
 //
@@ -8,31 +10,16 @@
 // `start_tracking` than `stop_tracking`.
 #pragma once
 
-#include "gateway/auth/authorizer.hpp"
-#include "gateway/basics/token_bucket.hpp"
-#include "gateway/basics/tracker_answer.hpp"
 #include "gateway/channels/actions.hpp"
-#include "gateway/channels/channel_admission.hpp"
+#include "gateway/channels/client_channel.hpp"
 #include "gateway/channels/client_setup.hpp"
 #include "gateway/channels/expected_rejoins.hpp"
-#include "gateway/channels/frame.hpp"
-#include "gateway/channels/join_request.hpp"
-#include "gateway/channels/pending_events.hpp"
-#include "gateway/channels/pending_tracks.hpp"
-#include "gateway/channels/realtime.hpp"
 #include "gateway/channels/token_renewal.hpp"
-#include "gateway/load/event_gate.hpp"
-#include "rollcall/errc.hpp"
-#include "rollcall/gateway_options.hpp"
-#include "rollcall/meta.hpp"
 
-#include <chrono>
 #include <cstddef>
 #include <cstdint>
-#include <deque>
 #include <functional>
 #include <map>
-#include <memory>
 #include <optional>
 #include <string>
 #include <string_view>
@@ -45,7 +32,7 @@ namespace rollcall::gateway {
 class client final : private token_renewal::holder {
 public:
   /// `random_key` makes the key of clients that give none.
-  client(const client_limits&, grant, std::function<std::string()> random_key, client_setup = {});
+  client(const client_limits&, grant, key_generator random_key, client_setup = {});
   client(const client&) = delete;
   client& operator=(const client&) = delete;
 
@@ -87,16 +74,16 @@ public:
   /// their actor ends.
   actions ended();
   /// Hands over the events that still wait for the application.
-  pending_events take_pending_events() { return std::exchange(events_, {}); }
+  pending_events take_pending_events() { return std::exchange(shared_.events, {}); }
 
   /// Returns when to call `wake`; nothing if nothing waits.
   std::optional<instant> wake_time() const;
   /// Carries out what has waited for its turn.
   actions wake(instant now);
 
-  const grant& rights() const noexcept { return grant_; }
+  const grant& rights() const noexcept { return shared_.who.rights(); }
   /// The form of frames that the client reads. Those of `send_text` have the form of version 2.
-  serializer form() const noexcept { return setup_.form; }
+  serializer form() const noexcept { return shared_.setup.form; }
   bool has_channel(channel_id) const;
   std::size_t channels() const noexcept { return channels_.size(); }
   /// Returns topic and key of each presence that is tracked, or about to be.
@@ -112,77 +99,23 @@ public:
   bool is_anonymous(const std::string& topic) const;
 
 private:
-  struct delayed_update {
-    std::string ref; ///< JSON text
-    meta data;       ///< as the client sent it
-  };
-  enum class dialect : std::uint8_t { phoenix, realtime };
-  enum class phase : std::uint8_t {
-    joining,  ///< the decision or the track of the join is pending
-    joined,
-    tracking, ///< joined, and the track of an event is pending
-  };
-  struct channel {
-    channel_id id = 0;
-    instant joined_at{};
-    std::string join_ref;
-    std::string track_ref;   ///< for the reply when the tracker has answered; empty in a retry
-    std::string key;         ///< of the presence; empty: not tracked
-    std::string later_key;   ///< realtime-js: of the presence that an event begins
-    std::string sender;      ///< of its events: JSON text; empty until the first one
-    channel_admission admission;
-    dialect speaks = dialect::phoenix;
-    phase state = phase::joining;
-    bool listens = false;
-    bool has_tracked = false; ///< realtime-js: its first track counts as part of its join
-    bool default_key = false; ///< the client has not chosen the key
-    bool anonymous = false;   ///< the key is random
-    token_bucket events{1};   ///< the rate of its events and pages
-    sender_usage usage;
-    bool to_sender = false;            ///< its events come back
-    std::vector<frame> early;          ///< messages that wait for the answer to the join
-    std::optional<delayed_update> update; ///< the newest one beyond the rate
-  };
-  using channel_map = std::map<std::string, channel, std::less<>>;
+  using phase = client_channel::phase;
+  using channel_map = std::map<std::string, client_channel, std::less<>>;
 
-  static actions refused_frame(std::variant<frame, bad_frame>, std::string_view code,
-                        std::string_view why);
+  static channel_id id_of(const channel_map::value_type& x) { return x.second.address().id; }
   void take(std::variant<frame, bad_frame>, instant now, actions&);
   void handle(frame&, instant now, actions&);
   void handle(frame&, channel_map::iterator, instant now, actions&);
   void join(frame&, instant now, actions&);
+  /// Completes the key and the meta of a join. Returns nothing, and replies, if it is rejected.
+  std::optional<key_origin> check_join(const frame&, join_request&, actions&);
   void end_grace(const std::string& topic, const char* why, actions&);
   void end_graces_of_user(actions&);
   /// Returns false, and replies, if the token or the settings in a join of realtime-js are rejected.
   bool accepts(const frame&, const realtime_join&, actions&);
   void admit(channel_map::iterator, join_request&, instant now, actions&);
-  /// Returns the question for the authorizer. The channel is null before it exists.
-  access_request wanted(access_to, std::string_view topic, const channel*,
-                        std::string_view key = {}) const noexcept;
-  /// Asks the authorizer, and replies if it denies the request.
-  access_decision require(const access_request&, const frame&, actions&) const;
-  /// Returns the key that this connection has as a guest with that grant; empty if it needs none.
-  std::string guest_key_for(const grant&) const;
-  broadcast make_event(const std::string& topic, channel&, const access_decision&,
-                       std::string tail) const;
-  /// Returns what a join needs.
-  access_request wanted(const join_request&, std::string_view topic, const channel*) const noexcept;
-  /// Returns a meta of the client with the claims of `meta_claims`.
-  meta vouched(meta) const;
-  /// Returns false, and replies, if the options do not let a client send this event.
-  bool may_send(const frame&, const channel&, actions&) const;
-  bool allows(const std::string& topic, const channel&, access_to) const noexcept;
-  ask_application question(const std::string& topic, const channel&, std::uint64_t number,
-                           std::string event, meta payload) const;
-  void ask_joins(const std::string& topic, channel&, actions&) const;
   void carry_out(channel_admission::verdict, channel_map::iterator, const answer::outcome&,
                  instant now, actions&);
-  /// Closes the channel if it lacks a permission that it uses. Returns false then.
-  bool check_permissions(channel_map::iterator, actions&);
-  void listen_if_allowed(const std::string& topic, channel&, actions&) const;
-  void change_presence(frame&, channel&, instant now, actions&);
-  void on_track_answer(channel_map::iterator, const tracker_answer&, instant now, actions&);
-  void retry_tracks(instant now, actions&);
   std::string take_grant(grant, bool may_switch, actions&) override;
   void sign_out(std::string_view why, actions&) override;
   void fail(channel_map::iterator, std::string_view code, std::string_view message,
@@ -191,34 +124,17 @@ private:
   /// `refusal` is the handler's reason as JSON text, if there is one.
   void close_for_good(channel_map::iterator, const char* why, actions&,
                       const std::optional<std::string>& refusal = {});
-  bool uses(const channel&, std::string_view key) const;
-  void leave(frame&, channel_map::iterator, actions&);
-  /// `read`: the new meta, or what is wrong with it.
-  void update(frame&, std::variant<meta, std::string> read, channel&, instant now, actions&);
-  void say(frame&, channel&, instant now, actions&);
+  bool uses(const client_channel&, std::string_view key) const;
   void release_early(channel_map::iterator, instant now, actions&);
-  void list(frame&, channel&, instant now, actions&);
   /// Ends the channel without a message to the client.
   void drop(channel_map::iterator, actions&, const char* why = departure::left,
             bool has_grace = false);
-  /// `limit`: the option that sets the rate.
-  static bool take(token_bucket&, std::string_view limit, const frame&, instant now, actions&);
 
-  const client_limits& limits_;
-  grant grant_;
-  std::function<std::string()> random_key_;
-  const client_setup setup_;
-  std::string guest_key_;
-  bool lacks_token_ = setup_.lacks_token;
-  token_bucket joins_, updates_;
-  token_renewal tokens_{*this, setup_, joins_, limits_.max_channels};
-  pending_tracks tracks_{limits_.join_rate};
-  pending_events events_;
+  key_generator random_key_;
+  channel_context shared_;
+  token_renewal tokens_{*this, shared_.setup, shared_.joins, shared_.limits.max_channels};
   expected_rejoins rejoins_;
   channel_map channels_; // by topic
-  std::deque<std::string> updating_; // topics whose update waits, in order; they may have ended
-  std::size_t early_bytes_ = 0;      // of all messages that wait for an answer to a join
-  std::uint64_t next_question_ = 1;
   channel_id next_id_ = 1;
 };
 

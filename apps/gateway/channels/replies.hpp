@@ -3,6 +3,7 @@
 // Pure.
 #pragma once
 
+#include "gateway/basics/tracker_answer.hpp"
 #include "gateway/channels/actions.hpp"
 #include "gateway/channels/frame.hpp"
 #include "rollcall/errc.hpp"
@@ -26,6 +27,21 @@ inline void refuse(actions& out, const frame& to, std::string_view why, refused:
 
 inline void refuse_meta(actions& out, const frame& to, const meta& invalid) {
   refuse(out, to, to_string(invalid.why()), refused::what::payload, describe(invalid.why()));
+}
+
+/// `option` is the one that sets the rate.
+inline void refuse_rate(actions& out, const frame& to, std::string_view option) {
+  refuse(out, to, "limit_reached", refused::what::rate,
+         "too many messages for " + std::string{option} + ": send fewer per second");
+}
+
+inline void reply_unmatched(actions& out, const frame& f) {
+  out.push_back(send_text{encode_reply("null", f.ref, f.topic, false, reason("unmatched topic"))});
+}
+
+/// Returns the response to an update, or to a track of realtime-js.
+inline std::string tracker_response(const tracker_answer& x) {
+  return x.error.empty() ? R"({"ref":")" + x.ref + "\"}" : reason(x.error);
 }
 
 /// Returns a frame without a payload, to which a reply can be sent later.

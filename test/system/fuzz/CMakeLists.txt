@@ -67,8 +67,9 @@ if(TARGET rollcall_gateway_protocol)
   add_library(rollcall_fuzz_keys ALIAS rollcall_gateway_protocol)
 elseif(TARGET Boost::json)
   set(gateway ${PROJECT_SOURCE_DIR}/apps/gateway)
-  add_library(rollcall_fuzz_gateway STATIC ${gateway}/channels/client.cpp ${gateway}/channels/frame.cpp
-              ${gateway}/transport/message_reader.cpp ${gateway}/auth/origin.cpp ${gateway}/channels/realtime.cpp
+  file(GLOB channels CONFIGURE_DEPENDS ${gateway}/channels/*.cpp)
+  add_library(rollcall_fuzz_gateway STATIC ${channels}
+              ${gateway}/transport/message_reader.cpp ${gateway}/auth/origin.cpp
               ${gateway}/auth/rights.cpp ${gateway}/basics/url.cpp ${gateway}/auth/claims.cpp
               ${gateway}/auth/rules.cpp ${gateway}/auth/sender.cpp ${gateway}/auth/authorizer.cpp
               ${gateway}/auth/mistakes.cpp ${gateway}/auth/explain.cpp)

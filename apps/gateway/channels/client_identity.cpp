@@ -1,0 +1,60 @@
+#include "gateway/channels/client_identity.hpp"
+
+#include "gateway/auth/claims.hpp"
+#include "gateway/channels/replies.hpp"
+
+#include <utility>
+
+namespace rollcall::gateway {
+
+client_identity::client_identity(grant rights, const client_setup& setup,
+                                 const key_generator& random_key)
+    : grant_(std::move(rights)), options_(setup.options), lacks_token_(setup.lacks_token) {
+  if (needs_guest_key(grant_)) guest_key_ = "guest:" + random_key();
+}
+
+client_identity client_identity::with_grant(grant rights, const key_generator& random_key) const {
+  client_identity next{std::move(rights), options_};
+  if (needs_guest_key(next.grant_))
+    next.guest_key_ = guest_key_.empty() ? "guest:" + random_key() : guest_key_;
+  return next;
+}
+
+void client_identity::sign_out() {
+  grant none;
+  none.expires = grant_.expires;
+  grant_ = std::move(none);
+  guest_key_.clear();
+  lacks_token_ = true;
+}
+
+meta client_identity::vouched(meta data) const {
+  if (options_ == nullptr) return data;
+  return with_claims(std::move(data), options_->meta_claims, grant_);
+}
+
+access_decision topic_access::require(access_to what, const frame& f, actions& out,
+                                      std::string_view key) const {
+  const auto decided = check(what, key);
+  if (decided) return decided;
+  auto text = denial_text(who_.rights(), request_for(what, key), decided.why);
+  if (f.event == "phx_join" && what == access_to::track)
+    text += "; to listen without a presence, join with {track:false}";
+  refuse(out, f, "unauthorized", refused::what::unauthorized, text);
+  return decided;
+}
+
+access_to topic_access::needed_by(const join_request& x) const noexcept {
+  // realtime-js tracks after its join. If it wants no presences, that may be all that it does.
+  const bool tracks =
+      x.tracks || (x.realtime && !x.realtime->presences && allows(access_to::track));
+  return tracks ? access_to::track : access_to::read;
+}
+
+asker topic_access::describe() const {
+  const auto& rights = who_.rights();
+  return {usable_permissions(rights, request_for(access_to::read, {})),
+          rights.subject.value_or("")};
+}
+
+} // namespace rollcall::gateway
