@@ -1,5 +1,5 @@
 # Builds the manual's site, and publishes that of main. In the repository's settings, the source of
-# GitHub Pages must be "GitHub Actions".
+# GitHub Pages must be "GitHub Actions". With a custom domain, also set the variable SITE_URL.
 name: docs
 on:
   push:
@@ -17,7 +17,9 @@ jobs:
       - run: apt-get update -qq && apt-get install -y -qq --no-install-recommends git ca-certificates
       - uses: actions/checkout@3d3c42e5aac5ba805825da76410c181273ba90b1 # v7.0.1
       - run: script/bootstrap --docs
-      - run: script/docs
+      - run: script/docs "$SITE_URL"
+        env:
+          SITE_URL: ${{ vars.SITE_URL || format('https://{0}.github.io/{1}/', github.repository_owner, github.event.repository.name) }}
       - uses: actions/upload-pages-artifact@fc324d3547104276b827a68afc52ff2a11cc49c9 # v5.0.0
         with:
           path: build/docs/html

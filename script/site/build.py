@@ -13,10 +13,12 @@ from collections.abc import Iterator
 from pathlib import Path
 
 from headers import header_pages
+from tables import with_column_names, with_option_anchors
 
 HERE, BUILD = Path("script/site"), Path("build/docs")
 SOURCE, SITE = BUILD / "source", BUILD / "html"
 INDEX, HEADERS = Path("docs/README.md"), Path("include/rollcall")
+OPTIONS = "docs/reference/options.html"
 IMAGES = (".png", ".svg")
 # Code comes first, so that nothing in it is taken for a link.
 CODE_OR_LINK = re.compile(r'(?s)```.*?```|`[^`\n]*`|(\]\(|src="|srcset=")(?!https?:)([^)"#\s]+)')
@@ -73,12 +75,21 @@ def contents() -> dict[str, dict[str, Path]]:
                                       for title, link in re.findall(r"\[(.*?)\]\((.*?)\)", part)} for part in parts}
 
 
-def restrict_search(listed: set[Path]) -> None:
-    """Keeps linked source files and notes for contributors out of the results."""
+def finish_tables() -> list[dict[str, str]]:
+    """Returns a search entry for each option, because MkDocs has only one for a whole section."""
+    for page in SITE.rglob("*.html"):
+        page.write_text(with_column_names(page.read_text(encoding="utf-8")), encoding="utf-8")
+    text, rows = with_option_anchors((SITE / OPTIONS).read_text(encoding="utf-8"))
+    (SITE / OPTIONS).write_text(text, encoding="utf-8")
+    return [{"location": f"{OPTIONS}#{option}", "title": option, "text": row} for option, row in rows.items()]
+
+
+def finish_search(listed: set[Path], options: list[dict[str, str]]) -> None:
+    """Adds the options, and keeps linked source files and notes for contributors out of the results."""
     wanted = {re.sub(r"\.md$", ".html", str(page_of(x)).replace("README.md", "index.md")) for x in listed}
     file = SITE / "search/search_index.json"
     index = json.loads(file.read_bytes())
-    index["docs"] = [x for x in index["docs"] if x["location"].partition("#")[0] in wanted]
+    index["docs"] = [x for x in index["docs"] if x["location"].partition("#")[0] in wanted] + options
     file.write_text(json.dumps(index), encoding="utf-8")
 
 
@@ -91,7 +102,7 @@ def broken_anchors() -> Iterator[str]:
                 yield f"{page}: there is no {link}#{anchor}"
 
 
-def main() -> None:
+def main(url: str) -> None:
     generated = {HEADERS / name: text for name, text in header_pages(BUILD / "xml").items()}
     parts = contents() | {"C++ headers": {x.name: x for x in generated}}
     listed = {file for part in parts.values() for file in part.values()}
@@ -99,19 +110,19 @@ def main() -> None:
         sys.exit(f"{INDEX} must list {', '.join(missing)}")
     for file in (INDEX, *sorted(listed)):
         stage(file, generated)
-    shutil.copy(HERE / "style.css", SOURCE)
     navigation = [{name: [{title: str(page_of(file))} for title, file in part.items()]} for name, part in parts.items()]
     settings = BUILD / "mkdocs.yml"
     settings.write_text(json.dumps({"INHERIT": str((HERE / "mkdocs.yml").resolve()), "nav": navigation,
+                                    "theme": {"custom_dir": str((HERE / "theme").resolve())}, "site_url": url,
                                     "docs_dir": SOURCE.name, "site_dir": SITE.name}), encoding="utf-8")
     # With --quiet, MkDocs would not count its warnings.
     built = subprocess.run(["mkdocs", "build", "--strict", "-f", settings], capture_output=True, text=True, check=False)
     if built.returncode != 0:
         sys.exit(built.stdout + built.stderr)
-    restrict_search(listed)
+    finish_search(listed, finish_tables())
     if faults := sorted(broken_anchors()):
         sys.exit("\n".join(faults))
 
 
 if __name__ == "__main__":
-    main()
+    main(sys.argv[1])

@@ -3,7 +3,8 @@
 import html
 import re
 from collections import defaultdict
-from collections.abc import Iterator
+from collections.abc import Iterable, Iterator
+from itertools import takewhile
 from pathlib import Path
 from xml.etree.ElementTree import Element, parse
 
@@ -24,7 +25,7 @@ def prose(node: Element) -> str:
     if node.tag == "ndash":
         return "--"
     text = (plain(node.text) + "".join(prose(x) + plain(x.tail) for x in node)).strip()
-    return {"para": "{}\n\n", "itemizedlist": "\n\n{}\n\n", "listitem": "- {}"}.get(node.tag, "{}").format(text)
+    return {"para": "{}\n\n", "itemizedlist": "\n\n{}\n\n", "listitem": "- {}\n"}.get(node.tag, "{}").format(text)
 
 
 def comment(node: Element) -> str:
@@ -62,27 +63,54 @@ def location(node: Element) -> tuple[str, int]:
     return Path(place["file"]).name, int(place.get("line", 0))
 
 
-def sections(compound: Element) -> Iterator[tuple[Element, str, str]]:
-    """Yields the node, the heading and the text of each documented name in a header, namespace or class."""
+def lines_above(node: Element) -> list[str]:
+    place = node.findall("location")[0].attrib
+    line = int(place.get("line", 0)) - 1  # The filter in Doxyfile inserts a line.
+    return [x.strip() for x in Path(place["file"]).read_text(encoding="utf-8").splitlines()[:max(line - 1, 0)]]
+
+
+def note_of(lines: Iterable[str]) -> str:
+    """Returns the `//` comments among the lines as Markdown. They describe several names, and Doxygen drops them."""
+    text = "".join(x[3:] + "\n" for x in lines if re.match(r"//( (?!NOLINT)|$)", x))
+    text = re.sub(r"(?m)^-- (.)(.*?)[ -]*$", lambda x: f"**{x[1].upper()}{x[2]}**\n", text)
+    return "".join(f"> {x}\n" for x in text.splitlines())
+
+
+def note_above(node: Element) -> str:
+    """Returns the note between the previous declaration and this one."""
+    boundary = re.compile(r"^#|^[A-Z_]+\(|[;{}:]\s*$")  # a directive, a macro, or the end of a statement
+    gap = takewhile(lambda x: not boundary.search(x.partition("//")[0]), reversed(lines_above(node)))
+    return note_of(reversed(list(gap)))
+
+
+def note_about(member: Element) -> str:
+    """Returns the note at the head of a function's group if it names the function, since a search leads past it."""
+    heads = re.findall(r"(?m)^// -- .*\n((?:// .*\n)*)", "\n".join(lines_above(member)))
+    is_named = member.get("kind") == "function" and heads and f"`{member.findtext('name')}`" in heads[-1]
+    return note_of(heads[-1].splitlines()) if is_named else ""
+
+
+def sections(compound: Element) -> Iterator[tuple[Element, str, str, str]]:
+    """Yields the node, the preceding note, the heading and the text of each name in a header, namespace or class."""
     kind, name = compound.get("kind"), text_of(compound.find("compoundname"))
     members = [x for x in compound.iter("memberdef") if x.get("prot") != "private"
                and (x.get("kind") != "friend" or x.findtext("argsstring"))]
     if kind == "file":
-        yield compound, f"# {name}", f"`#include <rollcall/{name}>`\n\n{comment(compound)}"
+        yield compound, "", f"# {name}", f"`#include <rollcall/{name}>`\n\n{comment(compound)}"
     elif kind in ("class", "struct") and compound.get("prot") != "private":
         bases = ", ".join(f"{x.get('prot')} {x.text}" for x in compound.findall("basecompoundref"))
-        yield (compound, f"## `{name.removeprefix('rollcall::')}`",
+        yield (compound, note_above(compound), f"## `{name.removeprefix('rollcall::')}`",
                entry(f"{template(compound)}{kind} {name}{f' : {bases}' if bases else ''}", compound))
     elif kind != "namespace":
         return
     has_headings = any(x.get("kind") == "function" or comment(x) for x in members)  # not for a plain record
     for member in sorted(members, key=location) if kind != "file" else []:
         title = f"{name}::{member.findtext('name')}".removeprefix("rollcall::")
-        text = entry(declaration(member), member)
+        text = entry(declaration(member), member) + note_about(member)
         if kind == "namespace":
-            yield member, f"## `{title}`", text
+            yield member, note_above(member), f"## `{title}`", text
         else:
-            yield compound, f"### `{title}`" if has_headings else "", text
+            yield compound, note_above(member), f"### `{title}`" if has_headings else "", text
 
 
 def header_pages(xml: Path) -> dict[str, str]:
@@ -91,7 +119,9 @@ def header_pages(xml: Path) -> dict[str, str]:
              for x in sections(compound)]
     pages: dict[str, str] = defaultdict(str)
     previous = ""
-    for node, heading, text in sorted(found, key=lambda x: location(x[0])):
+    for node, note, heading, text in sorted(found, key=lambda x: location(x[0])):
+        if note:
+            pages[location(node)[0]] += f"---\n\n{note}\n"
         pages[location(node)[0]] += f"{heading if heading != previous else ''}\n\n{text}\n\n"
         previous = heading
     # Declarations without comments share a block.

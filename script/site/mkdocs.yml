@@ -1,4 +1,4 @@
-# build.py adds the navigation and the directories.
+# build.py adds the navigation, the address and the directories.
 site_name: rollcall
 use_directory_urls: false
 theme:
