@@ -131,6 +131,10 @@ add_test(NAME scripts_help COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/scripts-help
                                    ${PROJECT_SOURCE_DIR}/script)
 add_test(NAME release_check COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/release-check)
 set_tests_properties(other_caf scripts_help release_check PROPERTIES LABELS install)
+if(CMAKE_GENERATOR STREQUAL "Ninja" AND ROLLCALL_BUILD_EXAMPLES AND TARGET rollcall_program)
+  add_test(NAME retest COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/retest ${CMAKE_MAKE_PROGRAM} ${PROJECT_BINARY_DIR}/build.ninja)
+  set_tests_properties(retest PROPERTIES LABELS install)
+endif()
 add_test(NAME presets COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/presets ${CMAKE_COMMAND})
 set_tests_properties(presets PROPERTIES LABELS "install;extended")
 
