@@ -12,6 +12,8 @@ add_test(NAME canaries_fit
          COMMAND ${CMAKE_COMMAND} -DSOURCE=${PROJECT_SOURCE_DIR} "-DFILES=${files}"
                  -DWORK=${CMAKE_CURRENT_BINARY_DIR}/reformatted -P ${CMAKE_CURRENT_SOURCE_DIR}/fit.cmake)
 set_tests_properties(canaries_fit PROPERTIES LABELS canaries)
+add_test(NAME actor_canaries_fit COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/actors --fit)
+set_tests_properties(actor_canaries_fit PROPERTIES LABELS "canaries;extended")
 
 set(sources)
 foreach(part crdt wire gossip mesh)
