@@ -20,8 +20,8 @@ static_assert(caf::id_block::rollcall_cluster::end <= caf::id_block::rollcall_de
                          <= caf::id_block::rollcall_values::begin
                   && caf::id_block::rollcall_values::end <= caf::id_block::rollcall_detail::begin,
               "the blocks of type ids must not overlap");
-static_assert(caf::id_block::rollcall::end <= ROLLCALL_FIRST_TYPE_ID + 128,
-              "detail/caf_compat.hpp promises to take no more");
+static_assert(caf::id_block::rollcall::end == ROLLCALL_FIRST_TYPE_ID + 126,
+              "programs may begin their own type ids at this end: add a block below it instead");
 
 /// The same ids as `caf::id_block::rollcall`, whose registration messages.hpp redirects to here.
 struct message_type_ids {

@@ -592,7 +592,7 @@ struct timer_msg;
 #define ROLLCALL_FIELDS_3(a, b, c) ROLLCALL_FIELDS_1(a), ROLLCALL_FIELDS_2(b, c)
 #define ROLLCALL_FIELDS_4(a, b, c, d) ROLLCALL_FIELDS_1(a), ROLLCALL_FIELDS_3(b, c, d)
 
-// The order gives the numbers, which other nodes know: add new ones at the end. Messages without
+// The order gives the numbers, which other nodes know: this block never changes. Messages without
 // fields here have an `inspect` of their own below, or are internal.
 CAF_BEGIN_TYPE_ID_BLOCK(rollcall, ROLLCALL_FIRST_TYPE_ID + 64)
 

@@ -345,6 +345,7 @@ public:
   ///     (leave_reason::moved) and the join in one diff;
   ///   - presences that were not taken over leave when the lease ends;
   ///   - new tracks fail with `draining`.
+  ///
   /// Returns when all linked nodes have heard of it, at the latest after a second (a node
   /// may have stopped): move the clients after that. A second call can only shorten the
   /// lease. Stop the node at any later time, preferably by graceful_permdown.
