@@ -1,0 +1,338 @@
+#!/usr/bin/env python3
+"""Takes three processes of examples/device_hub and 100 devices through deploys and faults, on loopback.
+
+    run.py PROGRAM [CASE...]
+"""
+import asyncio
+import collections
+import contextlib
+import itertools
+import json
+import random
+import re
+import signal
+import subprocess
+import sys
+import tempfile
+import time
+from pathlib import Path
+
+sys.dont_write_bytecode = True
+sys.path.insert(0, str(Path(__file__).parent.parent / "process"))
+from nodes import free_port  # noqa: E402
+
+PATIENCE_S = 90
+CLOSED = (OSError, asyncio.IncompleteReadError)
+serial = itertools.count()
+
+
+async def until(what, measure, wanted=True):
+    deadline = time.monotonic() + PATIENCE_S
+    while True:
+        value = measure()
+        value = await value if asyncio.iscoroutine(value) else value
+        if value == wanted:
+            return
+        assert time.monotonic() < deadline, f"{what}: {value} instead of {wanted}"
+        await asyncio.sleep(0.05)
+
+
+class Hub:
+    """One process of the server."""
+
+    def __init__(self, name, options):
+        self.name, self.port, self.is_stopping = name, free_port(), False
+        self.log = tempfile.NamedTemporaryFile("a")
+        self.process = subprocess.Popen(
+            [sys.argv[1], f"--rollcall.node-name={name}", f"--hub.port={self.port}", *options], stderr=self.log)
+
+    def output(self):
+        return Path(self.log.name).read_text(errors="replace")
+
+    def reports(self):
+        return re.findall(r"^(pump\d+) is (\w+)\n", self.output(), re.M)
+
+    async def send(self, request, body="", headers=""):
+        reader, writer = await asyncio.open_connection("127.0.0.1", self.port)
+        writer.write(f"{request} HTTP/1.1\r\nHost: hub\r\nContent-Length: {len(body)}\r\n{headers}\r\n{body}".encode())
+        return reader, writer
+
+    async def http(self, request, body=""):
+        """Returns the status and the body. The status is None if the connection fails."""
+        with contextlib.suppress(*CLOSED):
+            reader, writer = await self.send(request, body)
+            with contextlib.closing(writer):
+                head = (await reader.readuntil(b"\r\n\r\n")).decode()
+                size = int(re.search(r"Content-Length: (\d+)", head)[1])
+                return int(head.split()[1]), (await reader.readexactly(size)).decode()
+        return None, ""
+
+    async def readiness(self):
+        assert self.process.poll() is None, f"{self.name} has exited with {self.process.returncode}"
+        return (await self.http("GET /ready"))[0]
+
+    async def devices(self):
+        status, body = await self.http("GET /devices")
+        assert status == 200, (self.name, status)
+        return sorted((x["device"], x["node"], x["status"]) for x in json.loads(body))
+
+    async def stop(self, how=signal.SIGTERM):
+        """Keeps repeating the signal, so that some arrive during the drain."""
+        self.is_stopping = True
+        deadline = time.monotonic() + PATIENCE_S
+        while self.process.poll() is None and time.monotonic() < deadline:
+            self.process.send_signal(how)
+            await asyncio.sleep(0.002)
+        assert self.process.returncode == (0 if how == signal.SIGTERM else -how), (self.name, self.process.returncode)
+
+
+class WebSocket:
+    """A client for short text frames."""
+
+    @classmethod
+    async def dial(cls, hub, device):
+        self = cls()
+        self.hub = hub
+        self.reader, self.writer = await hub.send(
+            f"GET /connect/{device}", headers="Upgrade: websocket\r\nConnection: Upgrade\r\n"
+            "Sec-WebSocket-Version: 13\r\nSec-WebSocket-Key: cm9sbGNhbGwtZXhhbXBsZQ==\r\n")
+        return self
+
+    async def is_greeted(self):
+        with contextlib.suppress(*CLOSED):
+            return b" 101 " in await self.reader.readuntil(b"\r\n\r\n") and await self.receive() == "hello"
+        return False
+
+    async def receive(self):
+        """Returns None when the connection is closed."""
+        with contextlib.suppress(*CLOSED):
+            kind, size = await self.reader.readexactly(2)
+            if kind == 0x81:
+                return (await self.reader.readexactly(size)).decode()
+        self.writer.close()
+        return None
+
+    def send(self, line):
+        self.writer.write(bytes([0x81, 0x80 | len(line), 1, 1, 1, 1, *(x ^ 1 for x in line.encode())]))
+
+
+class Device:
+    """Reconnects when its hub stops. It leaves its earlier connections open, as a dead network would."""
+
+    def __init__(self, site, name):
+        self.site, self.name, self.socket, self.status = site, name, None, None
+
+    def report(self, word="status"):
+        self.status = f"s{next(serial)}"
+        self.socket.send(f"{word} {self.status}")
+
+    async def connect(self, hubs=None):
+        self.socket = None
+        while True:
+            with contextlib.suppress(*CLOSED):
+                socket = await WebSocket.dial(random.choice(hubs or [*self.site.hubs.values()]), self.name)
+                if await socket.is_greeted():
+                    break
+                socket.writer.close()
+            await asyncio.sleep(0.05)
+        self.socket = socket
+        self.report("hello")
+        self.site.spawn(self.serve(socket))
+
+    async def serve(self, socket):
+        while line := await socket.receive():
+            command = line.removeprefix("run ")
+            self.site.runs[command] += 1
+            assert self.site.runs[command] == 1, f"{command} ran twice"
+            if socket is self.socket:
+                socket.send(f"done {command} by {self.name}")
+        if socket is self.socket:
+            assert socket.hub.is_stopping, f"the live session of {self.name} was evicted"
+            await self.connect()
+
+
+class Site:
+    """The hubs, the devices, and the operators who send commands all the time."""
+
+    def __init__(self):
+        self.addresses = {name: f"127.0.0.1:{free_port()}" for name in "abc"}
+        self.options = ["--hub.heartbeat=10min", "--hub.drain=10min"]
+        self.hubs, self.started, self.tasks = {}, [], []
+        self.devices = [Device(self, f"pump{i}") for i in range(100)]
+        self.runs = collections.Counter()
+        self.failure = asyncio.get_running_loop().create_future()
+
+    def spawn(self, work):
+        def finish(task):
+            if not task.cancelled() and task.exception() and not self.failure.done():
+                self.failure.set_exception(task.exception())
+        self.tasks.append(asyncio.create_task(work))
+        self.tasks[-1].add_done_callback(finish)
+        return self.tasks[-1]
+
+    def launch(self, name):
+        seeds = json.dumps([*self.addresses.values()])
+        self.hubs[name] = Hub(name, [f"--rollcall.listen={self.addresses[name]}", f"--rollcall.seeds={seeds}",
+                                     *self.options])
+        self.started.append(self.hubs[name])
+        return self.hubs[name]
+
+    async def start(self, names):
+        for hub in [self.launch(name) for name in names]:
+            await until(f"the readiness of {hub.name}", hub.readiness, 200)
+
+    async def open(self):
+        await self.start("abc")
+        await asyncio.gather(*(x.connect([self.hubs["a"]]) for x in self.devices))
+        await self.check()
+        for _ in range(8):
+            self.spawn(self.operate())
+
+    async def command(self, device):
+        """Retries for as long as the hubs say that this is safe. Returns whether it got the result."""
+        text = f"c{next(serial)}"
+        while True:
+            status, body = await random.choice([*self.hubs.values()]).http(f"POST /devices/{device.name}", text)
+            if status != 503:
+                assert status in (502, None) or (status, body) == (200, f"{text} by {device.name}"), (status, body)
+                return status == 200
+            await asyncio.sleep(0.05)
+
+    async def operate(self):
+        while True:
+            await self.command(random.choice(self.devices))
+            await asyncio.sleep(0.05)
+
+    async def check(self):
+        """Each hub must list each device once, and report its status. Each device must take commands."""
+        await until("the connections", lambda: all(x.socket and not x.socket.hub.is_stopping for x in self.devices))
+        for hub in self.hubs.values():
+            await until(f"the list of {hub.name}", hub.devices,
+                        sorted((x.name, x.socket.hub.name, x.status) for x in self.devices))
+            await until(f"the board of {hub.name}", lambda: dict(hub.reports()),
+                        {x.name: x.status for x in self.devices})
+        await asyncio.gather(*(until("a command", lambda x=x: self.command(x)) for x in self.devices))
+
+
+async def rolling_deploys(site):
+    site.options += ["--rollcall.link-timeout=25s", "--rollcall.link-grace=25s"]  # A busy machine is no fault.
+    await site.open()
+    for name in "abcabc":
+        for device in site.devices:
+            device.report()
+        await site.hubs[name].stop()
+        await site.start(name)
+        await site.check()
+        offline = {device for hub in site.started for device, status in hub.reports() if status == "offline"}
+        assert not offline, f"{len(offline)} devices went offline in the deploy of {name}"
+
+
+async def crashes(site):
+    await site.open()
+    for name in "ab":
+        await site.hubs[name].stop(signal.SIGKILL)
+        await site.start(name)
+        await site.check()
+    await site.hubs.pop("c").stop(signal.SIGKILL)
+    await site.check()
+
+
+async def freezes(site):
+    await site.open()
+    frozen, *others = site.hubs.values()
+    for is_detected in (False, True):
+        await asyncio.gather(*(x.connect([frozen]) for x in site.devices))
+        await site.check()
+        # Of the devices that give up, some have just been greeted, and some wait to be accepted. The last 25 stay.
+        greeted = [await WebSocket.dial(frozen, x.name) for x in site.devices[:25]]
+        assert all([await x.is_greeted() for x in greeted])
+        frozen.process.send_signal(signal.SIGSTOP)
+        for device, socket in zip(site.devices, greeted):
+            device.socket = None
+            socket.send("hello stale")
+        waiting = [await WebSocket.dial(frozen, x.name) for x in site.devices[25:50]]
+        for hub in others if is_detected else []:
+            await until("the leaves of the frozen hub", hub.devices, [])
+        await asyncio.gather(*(x.connect(others) for x in site.devices[:75]))
+        for device in site.devices[75:]:
+            device.report()
+        frozen.process.send_signal(signal.SIGCONT)
+        assert all([await x.is_greeted() for x in waiting])
+        await asyncio.gather(*(device.serve(socket) for device, socket in zip(site.devices, greeted)))
+        await site.check()
+
+
+async def reconnect_storm(site):
+    async def flap(device):
+        for _ in range(6):
+            if random.random() < 0.5:
+                device.socket.writer.close()
+            await device.connect()
+    await site.open()
+    await asyncio.gather(*map(flap, site.devices))
+    await site.check()
+
+
+async def signal_before_readiness(site):
+    await site.start("b")
+    site.hubs["b"].process.send_signal(signal.SIGSTOP)  # The next hub waits for this seed.
+    hub = site.launch("a")
+
+    async def listens():
+        return await hub.readiness() is not None
+    await until("the server", listens)
+    is_served = await (await WebSocket.dial(hub, "pump0")).is_greeted() or (await hub.http("GET /devices"))[0] == 200
+    assert not is_served or await hub.readiness() == 200
+    hub.process.terminate()
+    site.hubs["b"].process.send_signal(signal.SIGCONT)
+    await until("the exit", lambda: hub.process.poll() is not None)
+    assert hub.process.returncode == 0, hub.process.returncode
+
+
+async def silent_device_and_impatient_clients(site):
+    site.options = ["--hub.heartbeat=300ms"]
+    await site.start("ab")
+    hub = site.hubs["a"]
+
+    async def send_and_hang_up():
+        while True:
+            _, writer = await hub.send("POST /devices/pump0", "start")
+            await asyncio.sleep(0.05)
+            writer.close()
+    socket = await WebSocket.dial(hub, "pump0")
+    await socket.is_greeted()
+    socket.send("hello idle")
+    commands = site.spawn(send_and_hang_up())
+    while await socket.receive():
+        pass
+    commands.cancel()
+    await until("the leave", hub.devices, [])
+    await hub.stop()
+
+
+async def run(case):
+    site = Site()
+    try:
+        done, _ = await asyncio.wait([site.spawn(case(site)), site.failure], timeout=3 * PATIENCE_S,
+                                     return_when=asyncio.FIRST_COMPLETED)
+        assert done, "the case hangs"
+        for task in done:
+            task.result()
+        print(f"{case.__name__}: ok, with {len(site.runs)} commands", flush=True)
+    except BaseException:
+        for hub in site.started:
+            print(f"-- {hub.name}:", re.sub(r"(?m)^pump.*\n", "", hub.output())[-2000:])
+        raise
+    finally:
+        for task in site.tasks:
+            task.cancel()
+        for hub in site.started:
+            hub.process.kill()
+            hub.process.wait()
+
+
+for each in (rolling_deploys, crashes, freezes, reconnect_storm, signal_before_readiness,
+             silent_device_and_impatient_clients):
+    if each.__name__ in sys.argv[2:] or not sys.argv[2:]:
+        random.seed(1)
+        asyncio.run(run(each))
