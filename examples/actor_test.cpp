@@ -1,23 +1,28 @@
-// Unit tests of an actor that uses a tracker, in the deterministic fixture of CAF 1.x.
+// A unit test of an actor that uses a tracker, in the deterministic fixture of CAF 1.x.
+#include <caf/actor_from_state.hpp>
 #include <caf/all.hpp>
 #include <caf/test/caf_test_main.hpp>
 #include <caf/test/fixture/deterministic.hpp>
 #include <caf/test/test.hpp>
 
-#include <chrono>
-#include <rollcall/rollcall.hpp>
+#include <rollcall/service.hpp>
 #include <string>
-
-using namespace std::chrono_literals;
 
 namespace {
 
 /// The actor under test. It joins a room, and leaves by exiting when it receives a string.
-caf::behavior user(caf::event_based_actor* self, const rollcall::tracker_actor& lobby) {
-  rollcall::send_request(self, lobby, rollcall::track_msg{self->address(), "room:1", "ada"})
-      .then([](const rollcall::track_reply&) {});
-  return {[self](const std::string&) { self->quit(); }};
-}
+struct user {
+  user(caf::event_based_actor* actor, const rollcall::tracker& lobby)
+      : self(actor), me(actor, lobby) {}
+
+  caf::behavior make_behavior() {
+    me.set("room:1", "ada");
+    return {[this](const std::string&) { self->quit(); }};
+  }
+
+  caf::event_based_actor* self;
+  rollcall::own_presence me;
+};
 
 } // namespace
 
@@ -29,27 +34,13 @@ WITH_FIXTURE(caf::test::fixture::deterministic) {
     auto tracker = rollcall::find_tracker(lobby);
     require(tracker.has_value());
 
-    auto ada = sys.spawn(user, lobby);
-    expect<rollcall::track_msg>().from(ada).to(lobby);
+    auto ada = sys.spawn(caf::actor_from_state<user>, *tracker);
     dispatch_messages();
     check_eq(tracker->count("room:1"), 1U);
 
     caf::anon_mail(std::string{"goodbye"}).send(ada);
     dispatch_messages();
     check_eq(tracker->count("room:1"), 0U);
-  }
-
-  TEST("a lease expires on the fixture's clock") {
-    auto tracker = rollcall::start_tracker(sys, {}, {.name = "fleet"});
-    require(tracker.has_value());
-    require(tracker->track_lease("sensors", "sensor-1", {}, 30s).has_value());
-
-    advance_time(29s);
-    dispatch_messages();
-    check_eq(tracker->count("sensors"), 1U);
-    advance_time(2s);
-    dispatch_messages();
-    check_eq(tracker->count("sensors"), 0U);
   }
 
 } // WITH_FIXTURE

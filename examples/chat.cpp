@@ -11,7 +11,8 @@ using namespace rollcall;
 
 caf::behavior user(caf::event_based_actor* self, const tracker_actor& lobby,
                    const std::string& name) {
-  own_presence{self, lobby}.set("room:1", name);
+  const own_presence me{self, lobby};
+  me.set("room:1", name);
   follow(self, lobby, on_topic("room:1"));
   return {
       [](const diff_msg& diff) {

@@ -30,7 +30,8 @@ void print(const std::string& line) {
 /// A table, where the game would be played. The end of the actor is its leave.
 caf::behavior table(caf::event_based_actor* self, const rollcall::tracker& players,
                     const std::string& name, const rollcall::meta& seats) {
-  rollcall::own_presence{self, players}.set("tables", name, seats);
+  const rollcall::own_presence me{self, players};
+  me.set("tables", name, seats);
   return {[](caf::unit_t) {}};
 }
 

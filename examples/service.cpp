@@ -1,5 +1,5 @@
-// A service to copy. If rollcall fails, it exits with status 1: let systemd or Kubernetes restart
-// it.
+// The skeleton of a service; device_hub/ adds sockets. If rollcall fails, it exits with status 1:
+// let systemd or Kubernetes restart it.
 //
 //     example_service --rollcall.node-name=a --rollcall.listen=127.0.0.1:4001
 //     example_service --rollcall.node-name=b --rollcall.seeds='["127.0.0.1:4001"]'

@@ -170,7 +170,8 @@ if(ROLLCALL_WITH_CAF)
   rollcall_test(actors ACTORS FOLDERS actors actors/* LIBS rollcall_virtual)
   rollcall_together(test_actors GROUPS parts ^actors/.*/) # halves of a similar size, which end together
   add_subdirectory(actors/schedules)
-  rollcall_test(virtual ACTORS FOLDERS system/virtual LIBS rollcall_virtual)
+  rollcall_test(virtual ACTORS FOLDERS system/virtual LIBS rollcall_virtual rollcall_sim_lib
+                ALONE system/virtual/simulation_handler.test.cpp)
   set_tests_properties(virtual PROPERTIES LABELS compute)
   add_subdirectory(system/virtual/runs)
   add_subdirectory(system/virtual/story)

@@ -8,7 +8,8 @@
 using namespace rollcall;
 
 caf::behavior worker(caf::event_based_actor* self, const tracker& jobs, const std::string& name) {
-  own_presence{self, jobs}.set("workers", name);
+  const own_presence me{self, jobs};
+  me.set("workers", name);
   return {[](const std::string& job) { return job + " is done"; }};
 }
 

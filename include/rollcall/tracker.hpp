@@ -1,15 +1,14 @@
 // The tracker: tracks local actors, and reads who is present in the cluster.
 //
-//     auto tracker = rollcall::start_tracker(system, rollcall::make_handler<lobby>(),
-//                                            {.name = "lobby", .pool_size = 8});
-//     if (!tracker) return fail(rollcall::render(tracker.error()));
+//     auto actor = system.spawn<tracker_impl>(tracker_options{.name = "lobby"}, node);
+//     auto lobby = find_tracker(actor);
+//     if (!lobby) return fail(render(lobby.error()));
 //
-//     auto ref = tracker->track(user, "room:1", "ada", {{"status", "here"}});
-//     for (auto p : tracker->list("room:1"))          // any thread, no waiting
+//     own_presence me{self, *lobby};                // in an actor: see service.hpp
+//     me.set("room:1", "ada", {{"status", "here"}});
+//
+//     for (auto p : lobby->list("room:1"))          // any thread, no waiting
 //       fmt::print("{}\n", p.key());
-//     tracker->update(user, "room:1", "ada", [](rollcall::meta_view old) { ... });
-//     tracker->untrack(user);
-//     tracker->stop();
 //
 // A tracker is a named pool of shards, each an actor that owns a part of the
 // topics. This value is a cheap handle; it picks the shard itself, without a routing

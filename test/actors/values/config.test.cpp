@@ -181,6 +181,15 @@ TEST_CASE(
   }
 }
 
+TEST_CASE("a config that is parsed before `load` keeps the options of its file") {
+  rollcall::init_types();
+  caf::actor_system_config cfg;
+  std::istringstream file{"rollcall {\npool-size = 8\n}\n"};
+  REQUIRE_FALSE(cfg.parse(std::vector<std::string>{}, file));
+  REQUIRE_FALSE(rollcall::load(cfg));
+  CHECK(read_tracker_options(cfg)->pool_size == 8);
+}
+
 TEST_CASE("options on the command line have the types of the options, and are read") {
   rollcall::config cfg;
   std::istringstream none;

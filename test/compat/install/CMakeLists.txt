@@ -22,7 +22,6 @@ function(rollcall_consumer compiler standard kind)
                    --build-options -DCMAKE_PREFIX_PATH=${prefix} -DBUILD_SHARED_LIBS=${shared}
                    -DCMAKE_CXX_COMPILER=${compiler} -DCMAKE_CXX_STANDARD=${standard}
                    -DLOBBY=${PROJECT_SOURCE_DIR}/examples/lobby.cpp
-                   -DSIMULATION=${PROJECT_SOURCE_DIR}/examples/simulation.cpp
                    --test-command ${CMAKE_CTEST_COMMAND} --output-on-failure)
   set_tests_properties(${test} PROPERTIES FIXTURES_REQUIRED installed LABELS install)
 endfunction()
@@ -38,6 +37,14 @@ endif()
 # The projects above build this example. The target gives script/lint its flags.
 add_executable(partition_test EXCLUDE_FROM_ALL consumer/partition_test.cpp)
 target_link_libraries(partition_test PRIVATE rollcall::testing)
+
+# A copy of the device hub builds by itself.
+add_test(NAME installed_device_hub CONFIGURATIONS all
+         COMMAND sh -c [[cp -R "$0" . && exec "$@"]] ${PROJECT_SOURCE_DIR}/examples/device_hub
+                 ${CMAKE_CTEST_COMMAND} --build-and-test device_hub device_hub/build --build-generator ${CMAKE_GENERATOR}
+                 --build-options -DCMAKE_PREFIX_PATH=${prefix} -DCMAKE_CXX_COMPILER=${CMAKE_CXX_COMPILER}
+                 --test-command ${CMAKE_CTEST_COMMAND} --output-on-failure)
+set_tests_properties(installed_device_hub PROPERTIES FIXTURES_REQUIRED installed LABELS install)
 
 # A gateway in a program of the user's.
 function(rollcall_gateway_consumer kind shared)

@@ -12,16 +12,12 @@
 #define main recipes_main
 #include "examples/guide/recipes.cpp"
 #undef main
-#define main device_hub_main
-#include "examples/device_hub.cpp"
-#undef main
 #define main fleet_main
 #include "examples/fleet.cpp"
-#undef main
-#define main restart_main
-#include "examples/guide/restart.cpp"
 #pragma pop_macro("main")
 // NOLINTEND(bugprone-suspicious-include)
+
+#include "examples/device_hub/actors.hpp"
 
 #include <csignal>
 #include <iostream>
@@ -49,6 +45,49 @@ caf::behavior room_copy(caf::event_based_actor* self, const tracker& lobby) {
               for (const auto& p : room.joins) copy->emplace(p.ref, p);
             }
           }};
+}
+
+/// The session of a device that answers at once.
+class prompt_device : public device_session {
+public:
+  prompt_device(caf::actor_config& cfg, const tracker& lobby, const std::string& device)
+      : device_session(cfg, lobby, device, 1h), node_(lobby.node_name()) {}
+
+private:
+  void write(const std::string& line) override {
+    read(line == "hello" ? "hello idle" : "done " + line.substr(4) + " done on node " + node_);
+  }
+
+  std::string node_;
+};
+
+/// Retries only while it is certain that the device has not got the command.
+std::string send_command(const tracker& devices, const std::string& device,
+                         const std::string& command) {
+  for (int attempt = 1; !devices.get_by_key("devices", device).empty(); ++attempt) {
+    const auto reply = devices.ask<std::string>("devices", device, caf::make_message(command));
+    if (reply) return *reply;
+    if (code_of(reply.error()) != errc::not_delivered || attempt == 100)
+      return render(reply.error());
+    std::this_thread::sleep_for(100ms);
+  }
+  return device + " is offline";
+}
+
+/// Starts a node and its tracker again each time that the tracker has exited. Returns the tracker
+/// that runs at the shutdown signal.
+expected<tracker> serve(caf::actor_system& system, const cluster_options& of_node,
+                        const tracker_options& options, const auto& on_start) {
+  for (const caf::scoped_actor self{system};;) {
+    const auto node = system.spawn<node_impl>(of_node);
+    const auto lobby = system.spawn<tracker_impl>(options, node);
+    on_start(node, lobby);
+    const auto signal = wait_for_shutdown_signal(lobby);
+    if (signal) return find_tracker(lobby);
+    if (code_of(signal.error()) == errc::name_in_use) return signal.error();
+    self->send_exit(node, caf::exit_reason::user_shutdown);
+    self->wait_for(node);
+  }
 }
 
 /// All that begins and ends with one tracker.
@@ -83,10 +122,10 @@ public:
       run_->tabs[key] = system_.spawn(session, lobby, key.substr(0, key.find('/')));
     if (op == "open" || op == "status") compat::anon_send(run_->tabs.at(key), text);
     if (op == "close") end(run_->tabs.at(key));
-    if (op == "device") run_->devices.push_back(system_.spawn(device_session, lobby, key));
+    if (op == "device") run_->devices.push_back(system_.spawn<prompt_device>(lobby, key));
     if (op == "battery") return render(run_->sensors.sign_of_life(key, std::stoi(text)));
     if (op == "work" && !run_->worker) run_->worker = system_.spawn(worker, lobby, key);
-    if (op == "retire") checked(retire(lobby, run_->worker));
+    if (op == "retire") or_exit(retire(lobby, run_->worker));
     if (op == "job") system_.spawn(submit, lobby, key);
     if (op == "kill") kill_part(key);
     if (op == "drain") shut_down();
@@ -101,7 +140,7 @@ private:
       has_started_.notify_one();
     };
     const auto lobby =
-        or_exit(serve(system_, options, {.name = "lobby", .link_grace = 15s}, 1000, started));
+        or_exit(serve(system_, options, {.name = "lobby", .link_grace = 15s}, started));
     or_exit(lobby.drain(10min));
     or_exit(lobby.stop());
   }
@@ -143,7 +182,7 @@ private:
   std::string ask_workers() const {
     std::string keys;
     for (const auto& [key, reply] :
-         checked(run_->lobby.ask_all<std::string>("workers", caf::make_message(""))))
+         or_exit(run_->lobby.ask_all<std::string>("workers", caf::make_message(""))))
       if (reply) keys += key;
     return keys;
   }

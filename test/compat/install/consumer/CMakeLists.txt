@@ -14,7 +14,7 @@ target_include_directories(lobby SYSTEM PRIVATE $<TARGET_PROPERTY:CAF::core,INTE
 target_compile_options(lobby PRIVATE -Wall -Wextra -Wpedantic -Wconversion -Wshadow -Werror)
 add_test(NAME lobby COMMAND lobby)
 
-add_executable(simulation ${SIMULATION})
+add_executable(simulation simulation.cpp)
 target_link_libraries(simulation PRIVATE rollcall::simulation)
 add_test(NAME simulation COMMAND simulation)
 

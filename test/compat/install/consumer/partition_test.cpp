@@ -10,7 +10,7 @@ namespace {
 
 void node_main(caf::actor_system& sys, const cluster_options& options) {
   auto node = sys.spawn<node_impl>(options);
-  sys.spawn<tracker_impl>(tracker_options{.name = "lobby"}, node); // Spawn your actors here, too.
+  sys.spawn<tracker_impl>(tracker_options{.name = "lobby"}, node);
 }
 
 bool survives_a_partition(rollcall::testing::cluster& net) {
