@@ -129,15 +129,10 @@ void endpoint::on_down(const caf::actor_addr& who, const caf::error& why) {
     forget(channel);
     return;
   }
-  bool ours = false;
-  for (auto i = shards_.begin(); i != shards_.end();) {
-    const auto gone = std::erase_if(i->second, [&](const shard_entry& entry) {
-      return caf::actor_cast<handle_key>(entry.handle) == key;
-    });
-    ours = ours || gone > 0;
-    i = i->second.empty() ? shards_.erase(i) : std::next(i);
-  }
-  if (ours) {
+  const auto has_exited = [key](const auto& entry) {
+    return caf::actor_cast<handle_key>(entry.handle.actor) == key;
+  };
+  if (!shards_.detach_if(has_exited).empty()) {
     tell_trackers();
     return;
   }
@@ -186,7 +181,7 @@ void endpoint::tell(cluster_event x) {
 peer_list endpoint::list_peers(bool known_only) const {
   peer_list result;
   if (mesh_ == nullptr) return result;
-  const auto behind = peers_behind();
+  const auto behind = shards_.peers_behind();
   for (auto& x : mesh_->peers()) {
     if (behind.contains(x.name))
       x.warning = describe_behind(x.name) + (x.warning.empty() ? "" : "; ") + x.warning;
@@ -199,7 +194,7 @@ peer_list endpoint::list_peers(bool known_only) const {
 cluster_stats endpoint::stats() const {
   auto result = mesh_ == nullptr ? stats_ : mesh_->stats(stats_);
   result.dropped_unknown += setup_.guard->dropped;
-  result.peers_behind = peers_behind().size();
+  result.peers_behind = shards_.peers_behind().size();
   const auto passed = setup_.network->relay_counts();
   result.passages = passed.open;
   result.passages_opened = passed.opened;
@@ -224,7 +219,7 @@ void endpoint::stop_unless_replies_wait() {
   if (stopping_.empty() || stopped_) return;
   for (mesh::action ping : byes_.request_confirmations()) carry_out(ping);
   if (now() < stop_deadline_ && byes_.is_waiting(now())) return;
-  const auto has_replies = [](const auto& x) { return !x.second.replies.empty(); };
+  const auto has_replies = [](const auto& x) { return x.second.dispatches.has_replies(); };
   if (now() < stop_deadline_ && std::any_of(remotes_.begin(), remotes_.end(), has_replies)) return;
   for (auto& [channel, peer] : remotes_) send_replies(peer, instant::max()); // The rest expires.
   stopped_ = true;
@@ -267,10 +262,10 @@ void endpoint::on_exit() {
   // Break the reference cycles between us and our handlers.
   remotes_.clear();
   channels_.clear();
-  shards_.clear();
+  shards_ = {};
   observers_.clear();
   early_.clear();
-  resolves_.clear();
+  resolver_.clear();
   stopping_.clear();
   end_links(setup_.broker);
   setup_.broker = nullptr;
@@ -316,9 +311,8 @@ void endpoint::carry_out(mesh::action& x) {
           },
           [this](const mesh::forget& a) { forget(a.channel); },
           [this](mesh::up& a) {
-            // The peer may have dropped what was sent before, and will not acknowledge it.
             if (const auto i = remotes_.find(a.channel); i != remotes_.end()) {
-              i->second.backlog = {};
+              i->second.dispatches.on_link_up();
               send_replies(i->second, now());
             }
             setup_.network->connections().linked(a.node, true);
@@ -548,7 +542,7 @@ endpoint::channel_id endpoint::channel_of(const caf::strong_actor_ptr& who) {
 void endpoint::forget(channel_id channel) {
   const auto i = remotes_.find(channel);
   if (i == remotes_.end()) return;
-  end_resolves(channel);
+  resolver_.on_channel_lost(channel);
   i->second.watch.dispose();
   channels_.erase(caf::actor_cast<handle_key>(i->second.handle));
   remotes_.erase(i);
@@ -617,9 +611,7 @@ mesh::received endpoint::received(channel_id channel, const caf::strong_actor_pt
   auto by = setup_.network->connections().connection_of(to_string(from->node()));
   auto via = by == nullptr ? std::string{} : by->via();
   remotes_.at(channel).connection = std::move(by);
-  const auto greeting = decode_hello(packet.body).hello;
-  remotes_.at(channel).reads_batches = greeting.dispatch_batches;
-  remotes_.at(channel).knows_keys = greeting.knows_keys;
+  remotes_.at(channel).dispatches.on_hello(decode_hello(packet.body).hello);
   return {channel, packet.kind, packet.body, std::move(via)};
 }
 

@@ -1,7 +1,7 @@
 // The endpoint of a node: the actor that exchanges packets with the endpoints of peers, for
 // all shards of the node.
 //
-// A shell: the membership machine (membership.hpp) decides, the endpoint carries out. It
+// A shell: the pure classes of cluster/mesh decide, and the endpoint carries out. It
 // never blocks, throws nothing, and drops and counts what it does not understand. It
 // identifies peers by the handle that CAF gives as the sender, not by what they claim, and
 // never by CAF's node_id, which two containers may share.
@@ -10,11 +10,13 @@
 // messages of cluster/caf/messages.hpp.
 #pragma once
 
+#include "cluster/caf/actor_resolver.hpp"
 #include "cluster/caf/messages.hpp"
 #include "cluster/caf/transport.hpp"
 #include "cluster/runtime/own_threads.hpp"
+#include "cluster/mesh/dispatch_link.hpp"
 #include "cluster/mesh/membership.hpp"
-#include "cluster/mesh/reply_queue.hpp"
+#include "cluster/mesh/shard_registry.hpp"
 #include "cluster/mesh/traffic.hpp"
 #include "cluster/mesh/unconfirmed_byes.hpp"
 
@@ -22,7 +24,6 @@
 #include <memory>
 #include <mutex>
 #include <optional>
-#include <set>
 #include <string>
 #include <utility>
 #include <vector>
@@ -59,21 +60,12 @@ private:
   struct peer_handle {
     caf::actor handle;
     compat::monitor_token watch;
-    dispatch_backlog backlog{};
     std::shared_ptr<const connection_state> connection{}; ///< that its last greeting came over
-    bool reads_batches = false;                           ///< of dispatches
-    bool knows_keys = false;
-    std::uint64_t unacknowledged = 0; ///< The bytes of its dispatches.
-    reply_queue replies{};
+    dispatch_link dispatches{};
   };
-  struct shard_entry {
-    std::uint32_t shard;
-    hello::tracker about;
-    caf::actor handle;
-    compat::monitor_token watch;
-    std::vector<std::string> behind{}; ///< the peers that this shard is behind
-    /// Requests of peers for a handle that the shard has not answered yet.
-    std::shared_ptr<std::size_t> open_resolves = std::make_shared<std::size_t>(0);
+  struct shard_handle {
+    caf::actor actor;
+    compat::monitor_token watch{};
   };
   struct blocked {
     bool in = false;
@@ -128,11 +120,9 @@ private:
   void tell_shards(const std::string& node, bool up);
   void on_bytes_arriving(const std::string& node);
   void on_shard_behind(const shard_behind&);
-  std::set<std::string> peers_behind() const; ///< in any shard
   static std::string describe_behind(const std::string& node);
   void send_out(const send_frame&);
   void on_frame(channel_id, std::string& bytes);
-  const caf::actor* find_shard(std::string_view tracker, std::uint32_t shard) const;
   /// Returns null, and counts the drop, if the node is blocked or there is no such shard.
   const caf::actor* receiver_of(const envelope&, std::string_view from, std::size_t messages = 1);
 
@@ -140,7 +130,6 @@ private:
   caf::result<resolved> resolve(const resolve_remote&);
   caf::result<caf::strong_actor_ptr> on_resolve(const std::string& tracker, std::uint64_t actor,
                                                 const incarnation& life);
-  void end_resolves(channel_id);
 
   // messages to a topic
   dispatched dispatch(const send_dispatch&);
@@ -168,21 +157,14 @@ private:
   channel_id last_channel_ = 0;
   std::map<channel_id, peer_handle> remotes_;
   std::map<handle_key, channel_id> channels_;
-  struct open_resolve {
-    channel_id channel;
-    caf::typed_response_promise<resolved> promise;
-    std::size_t missing; ///< The number of responses that have not arrived.
-    resolved result{};
-  };
-  std::uint64_t last_resolve_ = 0;
-  std::map<std::uint64_t, open_resolve> resolves_;
+  actor_resolver resolver_{*this, setup_.max_open_resolves};
   log_throttle resolves_log_{setup_.mesh.say_again, 1}; ///< warnings about rejected resolves
   log_throttle drops_log_{setup_.mesh.say_again, 1};    ///< and about dispatches without a shard
   std::map<std::uint64_t, mesh::dial> dials_;
   /// Messages received before our own address was known: bounded, handled then.
   std::vector<std::pair<caf::strong_actor_ptr, std::string>> early_;
 
-  std::map<std::string, std::vector<shard_entry>, std::less<>> shards_; ///< by tracker
+  shard_registry<shard_handle> shards_;
   std::map<std::string, blocked, std::less<>> blocked_;
 
   mesh::packet_meter meter_;
