@@ -12,7 +12,8 @@ rollcall_together(rollcall_sim_lib)
 set(mesh ${CMAKE_CURRENT_LIST_DIR}/mesh)
 add_library(rollcall_mesh_storms OBJECT ${mesh}/cut_storms.cpp ${mesh}/name_storms.cpp
                                         ${mesh}/narrow_paths.cpp ${mesh}/wide_area.cpp
-                                        ${mesh}/installations.cpp ${mesh}/world.cpp)
+                                        ${mesh}/installations.cpp ${mesh}/slow_nodes.cpp
+                                        ${mesh}/world.cpp)
 target_link_libraries(rollcall_mesh_storms PRIVATE rollcall_mesh)
 target_compile_options(rollcall_mesh_storms PRIVATE $<$<CONFIG:Release>:-O1>) # as the tests
 rollcall_target(rollcall_mesh_storms)

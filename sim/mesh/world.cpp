@@ -11,6 +11,10 @@ constexpr millis no_answer{2000}; // duration of a dial to an address that drops
 constexpr millis no_word{5000};   // and to one that accepts connections and sends nothing
 constexpr millis syn_retry{1000}; // the kernel repeats the first packet of a connection
 
+// Besides these two threads, each dial of a node has its own.
+constexpr std::int64_t gate_thread = -1;
+constexpr std::int64_t network_thread = -2;
+
 template <class... Fs>
 struct overloaded : Fs... {
   using Fs::operator()...;
@@ -141,7 +145,7 @@ void world::check(const life& x) {
 }
 
 void world::check_via(const life& x, const up& a) {
-  for (const auto& c : connections_)
+  for (const connection& c : connections_of_[&x])
     for (std::size_t end : {0u, 1u})
       if (c.ends[end] == &x && c.ids[end] == a.channel
           && (c.via == nullptr ? std::string{} : c.via->config.node) != a.via)
@@ -182,7 +186,7 @@ life* world::answering(const life& from, std::size_t place) {
 }
 
 world::connection* world::between(const life& a, const life& b) {
-  for (auto& c : connections_)
+  for (connection& c : connections_of_[&a])
     if (c.open && ((c.ends[0] == &a && c.ends[1] == &b) || (c.ends[0] == &b && c.ends[1] == &a)))
       return &c;
   return nullptr;
@@ -273,7 +277,53 @@ void world::connected(life& x, const dial& a) {
     failure->dial = a.id;
     return deliver(x, [this, &x, what = *failure] { step(x, what); });
   }
-  admit(x, a.id, *target, nullptr);
+  shake_hands(x, a.id, *target, nullptr);
+}
+
+void world::slow_down(life& x, millis link_cost) {
+  x.link_cost = link_cost;
+  x.cpu = std::make_unique<processor>([this, &x](millis delay, std::function<void()> f) {
+    later(delay, [this, &x, f = std::move(f)] { deliver(x, f); });
+  });
+}
+
+/// The four steps of TLS alternate between the dialer and the gate of the target. Each takes a
+/// quarter of the cost of a link, and the hello or the welcome takes the other half.
+struct world::slow_handshake {
+  life& dialer;
+  std::uint64_t dial;
+  life& target;
+  life* via;
+  int steps_done = 0;
+  bool has_ended = false;
+};
+
+void world::shake_hands(life& x, std::uint64_t id, life& target, life* via) {
+  if (!x.cpu && !target.cpu) return admit(x, id, target, via);
+  const auto shake = std::make_shared<slow_handshake>(slow_handshake{x, id, target, via});
+  later(x.config.times.handshake, [this, &x, shake] {
+    if (std::exchange(shake->has_ended, true)) return;
+    dial_failed failure{shake->dial, "it is slow"};
+    deliver(x, [this, &x, failure] { step(x, failure); });
+  });
+  take_handshake_step(shake);
+}
+
+void world::take_handshake_step(const std::shared_ptr<slow_handshake>& shake) {
+  if (shake->has_ended) return;
+  if (shake->steps_done == 4) {
+    shake->has_ended = true;
+    return admit(shake->dialer, shake->dial, shake->target, shake->via);
+  }
+  const bool is_dialer = shake->steps_done % 2 == 0;
+  auto& x = is_dialer ? shake->dialer : shake->target;
+  processor::job work{x.link_cost / 4, [this, shake] {
+                        ++shake->steps_done;
+                        take_handshake_step(shake);
+                      }};
+  if (!x.cpu) return work.done();
+  if (is_dialer) return x.cpu->run(static_cast<std::int64_t>(shake->dial), std::move(work));
+  x.cpu->run(gate_thread, std::move(work));
 }
 
 winner world::winner_at(const life& end, const life& dialer, const life* via,
@@ -335,6 +385,8 @@ world::connection& world::connect(life& from, life& to, life* via) {
   c.ends[1] = &to;
   c.ids[0] = ++last_channel_;
   c.ids[1] = ++last_channel_;
+  connections_of_[&from].emplace_back(c);
+  connections_of_[&to].emplace_back(c);
   c.via = via;
   c.since = now;
   stall_if_narrow(c);
@@ -379,7 +431,7 @@ void world::packet(life& from, channel_id channel, std::string bytes) {
     const auto far = sites.message(sender.place, receiver.place);
     return last = std::max(now + far + millis{1 + random_.up_to(40)}, last);
   };
-  for (auto& c : connections_) {
+  for (connection& c : connections_of_[&from]) {
     if (!c.open || c.hole) continue;
     for (std::size_t end : {0u, 1u}) {
       if (c.ends[end] != &from || c.ids[end] != channel) continue;
@@ -404,12 +456,16 @@ void world::packet(life& from, channel_id channel, std::string bytes) {
 void world::arrive(connection& c, std::size_t end, const std::string& bytes) {
   auto* to = c.ends[1 - end];
   if (!c.open || walled(c.via == nullptr ? *c.ends[end] : *c.via, *to)) return;
-  deliver(*to, [this, &c, end, to, bytes] {
+  auto read = [this, &c, end, to, bytes] {
     if (c.dead_end[1 - end]) return;
     const auto x = open_packet(bytes);
     step(*to, received{c.ids[1 - end], x.kind, x.body,
                        c.via == nullptr ? std::string{} : c.via->config.node});
-  });
+  };
+  if (!to->cpu) return deliver(*to, std::move(read));
+  const auto kind = open_packet(bytes).kind;
+  const bool makes_link = kind == packet_kind::hello || kind == packet_kind::welcome;
+  to->cpu->run(network_thread, {makes_link ? to->link_cost / 2 : millis{0}, std::move(read)});
 }
 
 void world::give_up(life& x, channel_id channel) {
@@ -521,7 +577,7 @@ void world::join(life& asker, std::uint64_t id, life& c, life* far) {
   const auto ends_here = [&](const life& x) { return x.alive && !walled(x, c) && !walled(c, x); };
   if (far == nullptr || far == &asker || !c.alive || !ends_here(*far) || !ends_here(asker))
     return end_dial(asker, id, nullptr, "the go-between does not reach it");
-  admit(asker, id, *far, &c);
+  shake_hands(asker, id, *far, &c);
 }
 
 /// A link of the go-between has ended, and with it all that it passes on for that node.
@@ -569,6 +625,11 @@ void world::leave(life& x) {
 void world::break_connections(unsigned percent) {
   for (auto& c : connections_)
     if (random_.up_to(99) < percent) close(c);
+}
+
+void world::close_cut_connections() {
+  for (auto& c : connections_)
+    if (walled(*c.ends[0], *c.ends[1])) close(c);
 }
 
 void world::run(millis time) {

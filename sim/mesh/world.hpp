@@ -8,6 +8,7 @@
 #include "cluster/mesh/relay_tickets.hpp"
 #include "cluster/wire/preamble.hpp"
 #include "sim/mesh/distance.hpp"
+#include "sim/mesh/processor.hpp"
 
 #include <algorithm>
 #include <cstdint>
@@ -51,6 +52,8 @@ struct life {
   millis ticks_at{0}; ///< the next tick
   std::size_t ticks = 0;
   relay_tickets tickets;
+  std::unique_ptr<processor> cpu; ///< It is null unless the node is slow.
+  millis link_cost{0};
 };
 
 /// Returns true if a refusal has that code, and a message that contains the text.
@@ -109,7 +112,10 @@ public:
   void leave(life&);     ///< says bye, then ends
   void pause(life& x) { x.paused = true; }
   void resume(life&);
+  /// From now on, the node needs that much time for its end of each new link.
+  void slow_down(life&, millis link_cost);
   void cut(std::size_t from, std::size_t to) { walls_.insert({from, to}); }
+  void close_cut_connections(); ///< TCP gives them up in a long partition.
   void heal() { walls_.clear(); }
   /// The path between two places drops large packets: each direct connection over it completes its
   /// handshake, and then stalls at its first large frame.
@@ -178,6 +184,9 @@ private:
   void look_at(life&, const verify&);
   void connected(life&, const dial&);
   winner winner_at(const life& end, const life& dialer, const life* via, const connection& old) const;
+  struct slow_handshake;
+  void shake_hands(life& dialer, std::uint64_t dial, life& target, life* via);
+  void take_handshake_step(const std::shared_ptr<slow_handshake>&);
   void admit(life& dialer, std::uint64_t dial, life& target, life* via);
   void close_after(life&, const down&);
   connection& connect(life& from, life& to, life* via);
@@ -212,6 +221,7 @@ private:
   random_stream random_;
   std::deque<life> lives_;
   std::deque<connection> connections_;
+  std::map<const life*, std::vector<std::reference_wrapper<connection>>> connections_of_;
   std::set<std::pair<std::size_t, std::size_t>> walls_;
   std::set<std::pair<std::size_t, std::size_t>> narrow_; ///< smaller place first
   std::set<std::pair<const life*, std::size_t>> dialing_;
