@@ -30,6 +30,7 @@ struct dial_failed {
   bool may_be_race = false;   ///< It may just have lost against another connection to that peer.
   bool has_responded = false; ///< A node runs at that address. A race implies this.
   bool is_port_closed = false;
+  bool has_timed_out = false; ///< The connection was accepted, but its handshake took too long.
 };
 /// That address is our own.
 struct dial_self {

@@ -3,6 +3,7 @@
 
 #include "base/instant.hpp"
 #include "cluster/mesh/actions.hpp"
+#include "cluster/mesh/dial_throttle.hpp"
 #include "cluster/mesh/liveness.hpp"
 #include "cluster/mesh/options.hpp"
 #include "cluster/mesh/peers.hpp"
@@ -35,14 +36,16 @@ using link_table = std::map<channel_id, link>;
 struct attempt {
   peer_key dialed;
   address where;
+  instant started;
   dial_class why = dial_class::hearsay;
   std::string via{};  ///< The name of the relay at `where`; empty for a direct dial.
   address explores{}; ///< If no peer is dialed: the address or host name that has led to `where`.
 };
 
 struct dial_table {
-  std::map<std::uint64_t, attempt> running; ///< By ID.
-  std::uint64_t last_id = 0;                ///< Address checks and pings take their IDs from here.
+  dial_throttle throttle;
+  std::map<std::uint64_t, attempt> running{}; ///< By ID.
+  std::uint64_t last_id = 0; ///< Address checks and pings take their IDs from here.
 };
 
 struct step_context {

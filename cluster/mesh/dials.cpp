@@ -214,8 +214,20 @@ dial_slots dial_planner::free_slots() const {
   return result;
 }
 
+dial_throttle::load dial_planner::current_load() const {
+  dial_throttle::load result;
+  for (const auto& [key, x] : ctx_.peers.all())
+    if (x.dial != 0 || x.greeted != 0) result.add(x, ctx_.now);
+  return result;
+}
+
 instant dial_planner::next_due() const {
-  auto first = ctx_.peers.next_due(ctx_.now, free_slots()).value_or(instant::max());
+  std::optional<dial_throttle::load> load; // A full mesh never needs it.
+  const auto allows = [&](const peer& x) {
+    if (!load) load = current_load();
+    return ctx_.dials.throttle.allows_dial(x, *load, ctx_.now);
+  };
+  auto first = ctx_.peers.next_due(ctx_.now, free_slots(), allows).value_or(instant::max());
   for (const auto& [name, x] : ctx_.peers.names) {
     if (x.asked != 0 && !x.late) first = std::min(first, x.asked_at + ctx_.config.lookup_timeout);
     if (x.asked == 0 && x.seed) first = std::min(first, x.ask_at);
@@ -224,11 +236,18 @@ instant dial_planner::next_due() const {
 }
 
 void dial_planner::start_dials() {
-  for (auto key : ctx_.peers.due(ctx_.now, free_slots())) {
+  auto load = current_load();
+  const auto take = [&](const peer& x) {
+    const bool is_allowed = ctx_.dials.throttle.allows_dial(x, load, ctx_.now);
+    if (is_allowed) load.add(x, ctx_.now);
+    return is_allowed;
+  };
+  for (auto key : ctx_.peers.due(ctx_.now, free_slots(), take)) {
     auto& x = *ctx_.peers.find(key);
     const auto where = *ctx_.peers.target(x, ctx_.now);
     x.dial = ++ctx_.dials.last_id;
-    ctx_.dials.running.emplace(x.dial, attempt{key, where, peer_book::class_of(x, ctx_.now), {}});
+    ctx_.dials.running.emplace(x.dial,
+                               attempt{key, where, ctx_.now, peer_book::class_of(x, ctx_.now)});
     ++ctx_.stats.dials;
     ctx_.out.emit(dial{x.dial, where});
   }
@@ -242,31 +261,37 @@ std::optional<attempt> dial_planner::end_dial(std::uint64_t id) {
   return by;
 }
 
+/// A relayed attempt may be slow because of its detour, so it says nothing about congestion.
+void dial_planner::note_duration(const attempt& by) {
+  if (by.via.empty()) ctx_.dials.throttle.on_success(ctx_.now - by.started, ctx_.now);
+}
+
 /// The node that answered on a dialed channel is `found`, which need not be the peer that was
 /// dialed.
 void dial_planner::on_reached(const attempt& by, peer& found) {
+  note_duration(by);
   if (auto* dialed = ctx_.peers.find(by.dialed)) {
     if (dialed->key == found.key) return;
     if (!by.via.empty())
       relays_.on_attempt_failed(ctx_, *dialed, by.via, errc::unreachable,
                                 "the relay connected us to " + printable(found.name, 64));
     else if (!dialed->name.empty() && dialed->link == 0)
-      failed(*dialed, errc::unreachable,
-             "the node at " + to_string(by.where) + " is " + printable(found.name, 64));
+      failed(*dialed,
+             {0, "the node at " + to_string(by.where) + " is " + printable(found.name, 64)});
   }
   if (by.via.empty()) ctx_.peers.place_belongs(by.where, found, peer_book::proof::reached);
 }
 
-void dial_planner::on_failure(const attempt& by, const dial_failed& e, bool in_handshake) {
+void dial_planner::on_failure(const attempt& by, dial_failed e, bool in_handshake) {
   auto* x = ctx_.peers.find(by.dialed);
   if (x == nullptr) return;
-  const auto reason = in_handshake ? e.reason : printable(e.reason);
+  if (!in_handshake) e.reason = printable(e.reason);
   if (!by.via.empty() && (x->link != 0 || (e.may_be_race && excuse_race(*x))))
     relays_.on_attempt_superseded(ctx_, *x);
   else if (!by.via.empty())
-    relays_.on_attempt_failed(ctx_, *x, by.via, e.code, reason);
+    relays_.on_attempt_failed(ctx_, *x, by.via, e.code, e.reason);
   else if (x->link == 0 || (!in_handshake && !x->via.empty()))
-    failed(*x, e.code, reason, e.may_be_race, e.has_responded, e.is_port_closed);
+    failed(*x, e);
 }
 
 void dial_planner::forget_own_address(const attempt& x, millis balancer_pause) {
@@ -295,28 +320,31 @@ void dial_planner::forget_own_address(const attempt& x, millis balancer_pause) {
     return;
   }
   // The peer that was said to be there is elsewhere, and may still connect to us.
-  failed(*left, errc::unreachable, to_string(x.where) + " is our own address");
+  failed(*left, {0, to_string(x.where) + " is our own address"});
 }
 
 /// Handles a failed attempt: reports it, and sets the time of the next one.
-void dial_planner::failed(peer& x, errc code, const std::string& reason, bool may_be_race,
-                          bool has_responded, bool is_port_closed) {
+void dial_planner::failed(peer& x, const dial_failed& e) {
   // Failures of class hearsay are reported once; later `peers` shows them.
   const bool tell =
-      !(may_be_race && excuse_race(x)) && (!x.name.empty() || !has_linked_sibling(x))
+      !(e.may_be_race && excuse_race(x)) && (!x.name.empty() || !has_linked_sibling(x))
       && (x.wait.failures() <= x.races || peer_book::class_of(x, ctx_.now) != dial_class::hearsay);
-  x.reason = reason;
-  x.why = code;
-  if (code != errc::unreachable && code != errc::bad_frame)
+  x.reason = e.reason;
+  x.why = e.code;
+  if (e.code != errc::unreachable && e.code != errc::bad_frame)
     x.contact = contact_state::rejected;
   else if (x.contact != contact_state::left)
     x.contact = contact_state::unreachable;
-  x.has_responded = has_responded || may_be_race || x.contact == contact_state::rejected;
-  x.is_port_closed = is_port_closed;
+  // A node that hangs does not refuse us, however far its handshake has come.
+  x.has_responded = x.contact == contact_state::rejected
+                    || (!e.has_timed_out && (e.has_responded || e.may_be_race));
+  x.is_port_closed = e.is_port_closed;
+  if (e.has_timed_out && !x.has_timed_out) ctx_.dials.throttle.on_first_timeout(ctx_.now);
+  x.has_timed_out = e.has_timed_out;
   x.is_ours_since.reset();
   if (tell) {
     const auto where = ctx_.peers.target(x, ctx_.now);
-    ctx_.report({x.name, where ? to_string(*where) : x.told_address, code, reason}, &x);
+    ctx_.report({x.name, where ? to_string(*where) : x.told_address, e.code, e.reason}, &x);
   }
   ++x.next_place;
   retry_later(x, ctx_.config.second_dialer);

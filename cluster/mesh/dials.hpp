@@ -22,16 +22,17 @@ public:
   void start_dials();
   dial_slots free_slots() const;
   std::optional<attempt> end_dial(std::uint64_t id); ///< Returns the dial if it was running.
+  void note_duration(const attempt&); ///< Requires that the attempt has just succeeded.
   void on_reached(const attempt&, peer& found);
-  void on_failure(const attempt&, const dial_failed&, bool in_handshake);
+  void on_failure(const attempt&, dial_failed, bool in_handshake);
   void forget_own_address(const attempt&, millis balancer_pause);
-  void failed(peer&, errc, const std::string& reason, bool may_be_race = false,
-              bool has_responded = false, bool is_port_closed = false);
+  void failed(peer&, const dial_failed&);
   void retry_later(peer&, millis head_start);
 
 private:
   void seed_answered(const address& name, name_entry&, bool changed);
   void mark_seeds();
+  dial_throttle::load current_load() const;
   bool has_linked_sibling(const peer&) const;
 
   const step_context& ctx_;

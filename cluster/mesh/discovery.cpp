@@ -178,7 +178,7 @@ void peer_discovery::explore(const address& where, const address& known_as, dial
       || std::ranges::any_of(ctx_.dials.running,
                              [&](const auto& x) { return x.second.explores == known_as; }))
     return;
-  ctx_.dials.running.emplace(++ctx_.dials.last_id, attempt{0, where, why, {}, known_as});
+  ctx_.dials.running.emplace(++ctx_.dials.last_id, attempt{0, where, ctx_.now, why, {}, known_as});
   ++ctx_.stats.dials;
   ctx_.out.emit(dial{.id = ctx_.dials.last_id, .where = where, .explores = true});
 }

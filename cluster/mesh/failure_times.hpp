@@ -54,6 +54,9 @@ struct failure_times {
   millis probe;      ///< For the pong of a node whose name another incarnation claims.
   millis hello;      ///< For the response to a hello, which may have to wait for a probe.
   millis link_setup; ///< After this, a connection that has not become a link is closed.
+  /// An attempt that takes longer is a sign of congestion. It leaves a wide margin to the shortest
+  /// timeout, because the attempts of a busy node differ a lot.
+  constexpr millis slow_handshake() const { return hello / 4; }
 
   // -- relays
   millis relay_after{500}; ///< The time without a link before a relay is requested.

@@ -57,7 +57,8 @@ struct membership::impl {
   void on(const dial_failed&);
   void on(const dial_self&);
   std::optional<attempt> take_greeting(channel_id);
-  bool fail_greeting(channel_id, const refusal&, bool may_be_race = false);
+  enum class greeting_end { refused, lost, timed_out };
+  bool fail_greeting(channel_id, const refusal&, greeting_end = greeting_end::refused);
   void on_hello(channel_id, hello, bool welcome, std::string via);
   void establish(channel_id, const hello&, bool welcome, std::string via);
   void on_update(channel_id, const hello&);
@@ -91,7 +92,7 @@ struct membership::impl {
   std::vector<hello::tracker> trackers_;
   link_table links_;
   std::map<channel_id, greeting> greetings_;
-  dial_table dials_;
+  dial_table dials_{dial_throttle{options_.times}};
   bool ended_ = false;
   cluster_stats stats_; ///< the members that `stats` names; links_up is not used
   action_list out_{options_.say_again};
@@ -156,8 +157,10 @@ void membership::impl::on(const tick&) {
   for (auto& [channel, x] : greetings_)
     if (x.until <= now_) gone.push_back(channel);
   for (auto channel : gone)
-    fail_greeting(channel, {errc::unreachable, "it accepts connections, but did not answer within "
-                                                   + in_ms(options_.times.hello)});
+    fail_greeting(channel,
+                  {errc::unreachable, "it accepts connections, but did not answer within "
+                                          + in_ms(options_.times.hello)},
+                  greeting_end::timed_out);
   while (auto result = names_.take_expired(now_)) settle_contest(std::move(result));
   for (const auto channel : liveness_.tick(now_, out_))
     take_down(channel, link_end::silent, "silent for " + in_ms(liveness_.timeout(channel)));
@@ -274,6 +277,7 @@ void membership::impl::on(const dial_done& e) {
   if (!done) return;
   const auto& by = *done;
   auto* x = book_.find(by.dialed);
+  if (links_.contains(e.channel)) planner_.note_duration(by);
   const auto greet = [&](std::string_view name) {
     greetings_.emplace(e.channel, greeting{by, now_ + options_.times.hello});
     exchange_.hello_sent(e.channel);
@@ -290,8 +294,8 @@ void membership::impl::on(const dial_done& e) {
     i->second.reached = by.where;
     if (owner.key == x->key) return;
     if (!x->name.empty() && x->link == 0)
-      planner_.failed(*x, errc::unreachable,
-                      "the node at " + to_string(by.where) + " is " + printable(owner.name));
+      planner_.failed(*x,
+                      {0, "the node at " + to_string(by.where) + " is " + printable(owner.name)});
     book_.place_belongs(by.where, owner, peer_book::proof::reached);
     discovery_.explore_soon();
     return;
@@ -299,8 +303,8 @@ void membership::impl::on(const dial_done& e) {
   if (x->link != 0) return; // it connected to us in the meantime
   if (greetings_.count(e.channel) != 0) {
     if (!by.via.empty()) return;
-    planner_.failed(*x, errc::unreachable, "a handshake with that node is already in progress",
-                    true);
+    planner_.failed(
+        *x, {0, "a handshake with that node is already in progress", errc::unreachable, true});
     return;
   }
   x->greeted = e.channel;
@@ -328,7 +332,7 @@ std::optional<attempt> membership::impl::take_greeting(channel_id channel) {
 }
 
 /// Returns false if no hello awaits a response on the channel.
-bool membership::impl::fail_greeting(channel_id channel, const refusal& why, bool may_be_race) {
+bool membership::impl::fail_greeting(channel_id channel, const refusal& why, greeting_end how) {
   const auto by = take_greeting(channel);
   if (!by) return false;
   exchange_.hello_failed(channel);
@@ -337,7 +341,14 @@ bool membership::impl::fail_greeting(channel_id channel, const refusal& why, boo
     planner_.forget_own_address(*by, discovery_.balancer_pause());
   } else {
     discovery_.note_failure(*by, why.code);
-    planner_.on_failure(*by, {0, why.message, why.code, may_be_race, true}, /*in_handshake=*/true);
+    planner_.on_failure(*by,
+                        {.dial = 0,
+                         .reason = why.message,
+                         .code = why.code,
+                         .may_be_race = how == greeting_end::lost,
+                         .has_responded = true,
+                         .has_timed_out = how == greeting_end::timed_out},
+                        /*in_handshake=*/true);
   }
   return true;
 }
@@ -402,6 +413,7 @@ void membership::impl::establish(channel_id channel, const hello& x, bool welcom
   // is nothing to check: the address is known not to work.
   checker_.link_up(channel, *p, !dialed && !x.has_links() && via.empty());
   p->races = 0;
+  p->has_timed_out = false;
   p->up_since = now_;
   p->was_up = true;
   p->named_by.clear();
@@ -473,7 +485,8 @@ void membership::impl::compare(channel_id channel, const hello& x) {
 
 void membership::impl::on(const channel_lost& e) {
   const auto reason = printable(e.reason);
-  fail_greeting(e.channel, {errc::unreachable, "lost during the handshake: " + reason}, true);
+  fail_greeting(e.channel, {errc::unreachable, "lost during the handshake: " + reason},
+                greeting_end::lost);
   for (auto& result : names_.on_channel_lost(e.channel)) settle_contest(std::move(result));
   const auto* linked = book_.find(node_of(e.channel));
   if (e.has_direct_connection && linked != nullptr && !linked->via.empty())
@@ -489,6 +502,8 @@ void membership::impl::take_down(channel_id channel, link_end cause, const std::
   auto& x = *book_.find(i->second.peer);
   assert(x.link == channel);
   const auto timeout = liveness_.timeout(channel);
+  // If nothing has followed its hello, the peer has not read our welcome in time.
+  x.has_timed_out = cause == link_end::silent && liveness_.last_activity(channel) == x.up_since;
   discovery_.link_down(channel, cause);
   exchange_.link_down(channel);
   links_.erase(i);

@@ -267,28 +267,40 @@ dial_class peer_book::class_of(const peer& x, instant now) {
   return x.is_seed() ? dial_class::seed : dial_class::hearsay;
 }
 
-std::vector<peer_key> peer_book::due(instant now, const dial_slots& free) const {
+std::vector<peer_key> peer_book::due(instant now, const dial_slots& free,
+                                     const filter& take) const {
+  // A seed that a linked peer advertises comes after the first retry of the others, since it is
+  // unlikely to bring a link. It must not wait for dead addresses forever.
+  const auto is_probably_linked = [this](const peer& x) {
+    if (!x.name.empty()) return false;
+    return std::ranges::any_of(peers_, [where = to_string(x.places.front().where)](const auto& y) {
+      return y.second.link != 0 && y.second.told_address == where;
+    });
+  };
   std::vector<std::tuple<dial_class, std::uint32_t, instant, peer_key>> found;
   for (const auto& [key, x] : peers_)
     if (x.may_dial() && x.dial_due() <= now && target(x, now))
-      found.emplace_back(class_of(x, now), x.wait.failures(), x.dial_at, key);
+      found.emplace_back(class_of(x, now), x.wait.failures() + (is_probably_linked(x) ? 2 : 0),
+                         x.dial_at, key);
   std::sort(found.begin(), found.end());
   dial_slots taken{};
   std::vector<peer_key> result;
   for (const auto& [why, failures, at, key] : found) {
     const auto i = static_cast<std::size_t>(why);
     if (taken[i] >= free[i]) continue;
+    if (!take(peers_.at(key))) continue;
     ++taken[i];
     result.push_back(key);
   }
   return result;
 }
 
-std::optional<instant> peer_book::next_due(instant now, const dial_slots& free) const {
+std::optional<instant> peer_book::next_due(instant now, const dial_slots& free,
+                                           const filter& allows) const {
   std::optional<instant> first;
   for (const auto& [key, x] : peers_)
     if (x.may_dial() && (!first || x.dial_due() < *first)
-        && free[static_cast<std::size_t>(class_of(x, now))] > 0
+        && free[static_cast<std::size_t>(class_of(x, now))] > 0 && allows(x)
         && target(x, std::max(now, x.dial_due())))
       first = x.dial_due();
   return first;

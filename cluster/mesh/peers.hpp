@@ -15,6 +15,7 @@
 #include <algorithm>
 #include <array>
 #include <cstdint>
+#include <functional>
 #include <map>
 #include <optional>
 #include <string>
@@ -112,6 +113,7 @@ struct peer {
   contact_state contact = contact_state::untried; ///< while it has no link
   bool has_responded = false; ///< See `peer_contact`.
   bool is_port_closed = false; ///< See `peer_contact`.
+  bool has_timed_out = false;  ///< See `dial_failed`.
   std::optional<instant> is_ours_since; ///< Since then, each attempt has led to this node.
   std::string reason;  ///< why it is not up, or has no direct link
   errc why = errc::unreachable; ///< of the last failed attempt
@@ -184,11 +186,12 @@ public:
   bool was_ours(const cluster::address& x) const { return ours_.contains(x); }
 
   static dial_class class_of(const peer&, instant now);
+  using filter = std::function<bool(const peer&)>;
   /// Returns the peers to dial now, at most `free` of each class: fewest failures first, then
-  /// longest due.
-  std::vector<peer_key> due(instant now, const dial_slots& free) const;
+  /// longest due. `take` has the last word on each.
+  std::vector<peer_key> due(instant now, const dial_slots& free, const filter& take) const;
   /// Returns when the next peer is due for which a slot is free.
-  std::optional<instant> next_due(instant now, const dial_slots& free) const;
+  std::optional<instant> next_due(instant now, const dial_slots& free, const filter& allows) const;
   /// Forgets peers without a link to any node for `after`, except seeds.
   void forget_gone(instant now, millis after);
 

@@ -67,6 +67,7 @@ bool relay_finder::has_candidate(const step_context& ctx) const {
 instant relay_finder::question_due(const step_context& ctx, const peer& target) const {
   constexpr auto never = instant::max();
   if (target.name.empty() || target.has_a_way()) return never;
+  if (!ctx.dials.throttle.allows_relay(target, ctx.now)) return never;
   // A peer that rejects us does so on any path. But a TLS error may also come from a firewall that
   // accepts connections and closes them.
   if (target.why != errc::unreachable && target.why != errc::bad_tls) return never;
@@ -282,7 +283,7 @@ void relay_finder::use_ticket(const step_context& ctx, peer& target) {
   std::erase_if(tickets, [&](const ticket& x) {
     return x.received + ticket_lifetime <= ctx.now || !dial_address(ctx, x.relay);
   });
-  if (tickets.empty()) return;
+  if (tickets.empty() || !ctx.dials.throttle.allows_relay(target, ctx.now)) return;
   const auto risk = [&](const ticket& x) {
     const auto& relay = ctx.links.at(x.relay);
     return std::pair{relay.reached.empty(), relay.reached.empty() && relay.verify_failed != 0};
@@ -293,8 +294,8 @@ void relay_finder::use_ticket(const step_context& ctx, peer& target) {
   const auto where = dial_address(ctx, best->relay).value_or(address{});
   const auto& via = ctx.peer_on(best->relay).name;
   target.passage = ++ctx.dials.last_id;
-  ctx.dials.running.emplace(target.passage,
-                            attempt{target.key, where, peer_book::class_of(target, ctx.now), via});
+  ctx.dials.running.emplace(target.passage, attempt{target.key, where, ctx.now,
+                                                    peer_book::class_of(target, ctx.now), via});
   ++ctx.stats.dials;
   ctx.out.emit(dial{target.passage, where, std::move(best->secret), via});
   tickets.erase(best);

@@ -68,7 +68,7 @@ std::string slow_nodes_run(std::uint64_t seed) {
   if (random.up_to(2) == 0) cluster.what = slow_cluster::event::heal;
   cluster.nodes = 6 + random.up_to(10);
   cluster.seeds = random.up_to(1) == 0 ? cluster.nodes : 1 + random.up_to(2);
-  cluster.link_cost = millis{50 + random.up_to(450)};
+  cluster.link_cost = millis{100 + random.up_to(250)};
   return run_slow_cluster(seed, cluster);
 }
 

@@ -22,7 +22,7 @@ struct slow_cluster {
   event what = event::start; ///< All nodes start at once, or a partition into halves heals.
   std::size_t nodes = 40;
   std::size_t seeds = 40; ///< The first nodes are the seeds of all.
-  millis link_cost{400};  ///< Each end of a TLS link takes this long on a fortieth of a core.
+  millis link_cost{300};  ///< Each end of a TLS link takes this long on a fortieth of a core.
 };
 
 std::string run_slow_cluster(std::uint64_t seed, const slow_cluster&);

@@ -11,9 +11,10 @@ constexpr millis no_answer{2000}; // duration of a dial to an address that drops
 constexpr millis no_word{5000};   // and to one that accepts connections and sends nothing
 constexpr millis syn_retry{1000}; // the kernel repeats the first packet of a connection
 
-// Besides these two threads, each dial of a node has its own.
+// Besides these threads, each dial of a node has its own.
 constexpr std::int64_t gate_thread = -1;
 constexpr std::int64_t network_thread = -2;
+constexpr std::int64_t shard_thread = -3;
 
 template <class... Fs>
 struct overloaded : Fs... {
@@ -89,6 +90,9 @@ void world::carry_out(life& x, const actions& todo) {
                      if (!a.via.empty()) x.via[a.node] = a.via;
                      if (const auto lost = x.lost_at.extract(a.node))
                        x.gaps[a.node] = std::max(x.gaps[a.node], now - lost.mapped());
+                     else if (x.cpu)
+                       x.unheard.insert(a.node);
+                     if (x.cpu) send_first_frame(x, a.channel);
                      check_via(x, a);
                    },
                    [&](const down& a) {
@@ -99,7 +103,7 @@ void world::carry_out(life& x, const actions& todo) {
                      else
                        x.links.erase(i);
                      x.via.erase(a.node);
-                     x.lost_at[a.node] = now;
+                     if (x.unheard.erase(a.node) == 0) x.lost_at[a.node] = now;
                      x.downs.push_back(a.reason);
                      close_after(x, a);
                    },
@@ -233,10 +237,9 @@ void world::dial_out(life& x, const dial& a) {
 
 void world::connect_out(life& x, const dial& a) {
   const auto place = place_of(a.where);
-  auto fail = [this, &x, id = a.id](millis delay) {
-    later(delay, [this, &x, id] {
-      deliver(x, [this, &x, id] { step(x, dial_failed{id, "nobody is there"}); });
-    });
+  auto fail = [this, &x, id = a.id](millis delay, bool is_accepted = false) {
+    const dial_failed what{.dial = id, .reason = "nobody is there", .has_timed_out = is_accepted};
+    later(delay, [this, &x, what] { deliver(x, [this, &x, what] { step(x, what); }); });
   };
   if (place == x.place) {
     later(millis{1},
@@ -245,7 +248,7 @@ void world::connect_out(life& x, const dial& a) {
   }
   const auto& times = x.config.times;
   const auto connect_timeout = a.ticket.empty() ? times.connect : times.relay_connect;
-  if (mute.count(place) != 0) return fail(no_word);
+  if (mute.count(place) != 0) return fail(no_word, true);
   if (black.count(place) != 0) return fail(no_answer - syn_retry);
   const auto* target = listening(place);
   if (target == nullptr) return fail(millis{1 + random_.up_to(20)});
@@ -261,7 +264,7 @@ void world::connect_out(life& x, const dial& a) {
   // A relay gets only the ticket.
   const auto handshake =
       a.ticket.empty() ? sites.handshake(x.place, place) : sites.message(x.place, place);
-  if (handshake > times.handshake) return fail(connect + times.handshake);
+  if (handshake > times.handshake) return fail(connect + times.handshake, true);
   if (a.ticket.empty()) dialing_.insert({&x, place});
   later(connect + handshake + millis{1 + random_.up_to(30)}, [this, &x, a] { connected(x, a); });
 }
@@ -287,8 +290,14 @@ void world::slow_down(life& x, millis link_cost) {
   });
 }
 
+void world::send_first_frame(life& x, channel_id channel) {
+  x.cpu->run(shard_thread, {x.link_cost * 3 / 10,
+                            [this, &x, channel] { packet(x, channel, pack(packet_kind::frame)); }});
+}
+
 /// The four steps of TLS alternate between the dialer and the gate of the target. Each takes a
-/// quarter of the cost of a link, and the hello or the welcome takes the other half.
+/// quarter of the cost of a link. The network thread takes a fifth, roughly as in a profile of real
+/// nodes, and the shard takes the rest.
 struct world::slow_handshake {
   life& dialer;
   std::uint64_t dial;
@@ -303,7 +312,7 @@ void world::shake_hands(life& x, std::uint64_t id, life& target, life* via) {
   const auto shake = std::make_shared<slow_handshake>(slow_handshake{x, id, target, via});
   later(x.config.times.handshake, [this, &x, shake] {
     if (std::exchange(shake->has_ended, true)) return;
-    dial_failed failure{shake->dial, "it is slow"};
+    const dial_failed failure{.dial = shake->dial, .reason = "it is slow", .has_timed_out = true};
     deliver(x, [this, &x, failure] { step(x, failure); });
   });
   take_handshake_step(shake);
@@ -323,6 +332,9 @@ void world::take_handshake_step(const std::shared_ptr<slow_handshake>& shake) {
                       }};
   if (!x.cpu) return work.done();
   if (is_dialer) return x.cpu->run(static_cast<std::int64_t>(shake->dial), std::move(work));
+  // The gate finishes handshakes before it begins another, and skips callers that have hung up.
+  if (shake->steps_done > 1) return x.cpu->run_next(gate_thread, std::move(work));
+  work.is_dropped = [shake] { return shake->has_ended; };
   x.cpu->run(gate_thread, std::move(work));
 }
 
@@ -459,13 +471,17 @@ void world::arrive(connection& c, std::size_t end, const std::string& bytes) {
   auto read = [this, &c, end, to, bytes] {
     if (c.dead_end[1 - end]) return;
     const auto x = open_packet(bytes);
+    if (x.kind == packet_kind::frame) {
+      if (to->machine->heard(c.ids[1 - end], now)) to->unheard.erase(c.ends[end]->config.node);
+      return;
+    }
     step(*to, received{c.ids[1 - end], x.kind, x.body,
                        c.via == nullptr ? std::string{} : c.via->config.node});
   };
   if (!to->cpu) return deliver(*to, std::move(read));
   const auto kind = open_packet(bytes).kind;
   const bool makes_link = kind == packet_kind::hello || kind == packet_kind::welcome;
-  to->cpu->run(network_thread, {makes_link ? to->link_cost / 2 : millis{0}, std::move(read)});
+  to->cpu->run(network_thread, {makes_link ? to->link_cost / 5 : millis{0}, std::move(read)});
 }
 
 void world::give_up(life& x, channel_id channel) {

@@ -54,6 +54,8 @@ struct life {
   relay_tickets tickets;
   std::unique_ptr<processor> cpu; ///< It is null unless the node is slow.
   millis link_cost{0};
+  /// The peers whose first frame has not reached this slow node. Their absence is no gap.
+  std::set<std::string> unheard;
 };
 
 /// Returns true if a refusal has that code, and a message that contains the text.
@@ -184,6 +186,7 @@ private:
   void look_at(life&, const verify&);
   void connected(life&, const dial&);
   winner winner_at(const life& end, const life& dialer, const life* via, const connection& old) const;
+  void send_first_frame(life&, channel_id);
   struct slow_handshake;
   void shake_hands(life& dialer, std::uint64_t dial, life& target, life* via);
   void take_handshake_step(const std::shared_ptr<slow_handshake>&);
