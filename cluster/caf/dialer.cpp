@@ -77,13 +77,17 @@ dialer::outcome handshake(int fd, const dial_how& how, int cancel_fd) {
       break;
     }
     const int error = wait_until(fd, by.wants(), end, cancel_fd);
-    if (error == ETIMEDOUT)
-      return no(errc::unreachable,
-                "it accepts connections, but does not answer like a rollcall node: check the "
-                "address, that the node is not suspended, and that both have the same TLS options "
-                "(waited "
-                    + std::to_string(how.greeting_timeout.count()) + " ms for " + by.waiting_for()
-                    + ")");
+    if (error == ETIMEDOUT) {
+      auto result =
+          no(errc::unreachable,
+             "it accepts connections, but does not answer like a rollcall node: check that neither "
+             "node is overloaded or suspended, the address, and that both have the same TLS options "
+             "(waited "
+                 + std::to_string(how.greeting_timeout.count()) + " ms for " + by.waiting_for()
+                 + ")");
+      result.has_timed_out = true;
+      return result;
+    }
     if (error != 0) return no(errc::unreachable, text_of(error));
   }
 }
@@ -175,6 +179,10 @@ struct dialer::shared {
   static void run(const std::shared_ptr<shared>& self) {
     std::unique_lock lock{self->mutex};
     for (;;) {
+      if (self->tasks.empty() && self->waiting > 0) {
+        --self->threads;
+        return;
+      }
       ++self->waiting;
       self->work.wait(lock, [&] { return self->closed || !self->tasks.empty(); });
       --self->waiting;

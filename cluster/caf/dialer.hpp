@@ -50,6 +50,7 @@ public:
     bool lost_race = false;                     ///< see `connection_refusal`
     bool has_responded = false;                 ///< failed, although a node runs there
     bool is_port_closed = false;                ///< failed, because the host refused it
+    bool has_timed_out = false;                 ///< failed, because the handshake took too long
   };
   using callback = std::function<void(outcome)>;
   struct found_name {
@@ -60,7 +61,7 @@ public:
   using look_up_callback = std::function<void(found_name)>;
 
   /// Limits of the threads for direct dials, for look-ups, and for dials through go-betweens. Threads
-  /// start when needed.
+  /// start when needed, and all but one of each kind exit when they are idle.
   dialer(std::size_t threads, std::size_t look_up_threads, std::size_t passage_threads = 1);
   ~dialer();
   dialer(const dialer&) = delete;

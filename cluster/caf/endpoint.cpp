@@ -391,7 +391,7 @@ dial_how endpoint::dialing() const {
 }
 
 void endpoint::dial(const mesh::dial& x) {
-  dials_[x.id] = x;
+  dials_[x.id] = {x, steady_time()};
   auto how = dialing();
   how.ticket = x.ticket;
   how.ours.via = x.via;
@@ -465,11 +465,12 @@ void endpoint::on_probe(const dial_result& note) {
   if (x.connection == nullptr) {
     dials_.erase(i);
     step(mesh::dial_failed{note.dial, x.why.message, x.why.code, x.lost_race, x.has_responded,
-                           x.is_port_closed});
+                           x.is_port_closed, x.has_timed_out});
     return;
   }
   const auto state = x.connection->state;
-  if (const auto link = mesh_->link_to(state->node()); link != 0 && i->second.explores) {
+  if (const auto link = mesh_->link_to(state->node());
+      link != 0 && (i->second.explores || is_redundant(*state, link))) {
     dials_.erase(i);
     return step(mesh::dial_done{note.dial, link});
   }
@@ -482,9 +483,31 @@ void endpoint::on_probe(const dial_result& note) {
           [this, dial = note.dial, state](const caf::error& e) {
             const auto why = why_lost(state.get(), e);
             state->cut();
-            if (dials_.erase(dial) != 0 && !stopped_)
-              step(mesh::dial_failed{dial, describe_late_failure(why), errc::unreachable, true});
+            on_late_failure(dial, why);
           });
+}
+
+/// Returns true if the link has a working direct connection to the same process. CAF would close
+/// the new one, but only after a handshake.
+bool endpoint::is_redundant(const connection_state& fresh, channel_id link) const {
+  const auto& used = remotes_.at(link).connection;
+  return used != nullptr && used.get() != &fresh && used->via().empty() && !used->is_closed()
+         && used->why_ended().empty() && used->caf_node() == fresh.caf_node();
+}
+
+/// CAF's handshake has failed. Both ends close the connection after the timeout, so only the time
+/// tells a peer that hangs from one that rejects us.
+void endpoint::on_late_failure(std::uint64_t dial, const std::string& why) {
+  const auto ended = dials_.extract(dial);
+  if (ended.empty() || stopped_) return;
+  const auto timeout = setup_.mesh.times.handshake;
+  mesh::dial_failed failure{dial, describe_late_failure(why), errc::unreachable, true};
+  failure.has_timed_out = steady_time() - ended.mapped().started >= timeout;
+  if (failure.has_timed_out)
+    failure.reason = "it is a rollcall node, but the handshake took more than "
+                     + std::to_string(timeout.count())
+                     + " ms: check that neither node is overloaded or blocked";
+  step(failure);
 }
 
 /// A peer that rejects a connection after the preambles has no way to say why.

@@ -20,6 +20,7 @@
 #include "cluster/mesh/traffic.hpp"
 #include "cluster/mesh/unconfirmed_byes.hpp"
 
+#include <chrono>
 #include <map>
 #include <memory>
 #include <mutex>
@@ -96,6 +97,8 @@ private:
   void summon(const summon_node&);
   void verify(const mesh::verify&);
   void on_probe(const dial_result&);
+  void on_late_failure(std::uint64_t dial, const std::string& why);
+  bool is_redundant(const connection_state&, channel_id link) const;
   std::string describe_late_failure(const std::string& why) const;
   void on_connected(std::uint64_t dial, const std::shared_ptr<const connection_state>&,
                     const caf::node_id&, const caf::strong_actor_ptr&);
@@ -160,7 +163,10 @@ private:
   actor_resolver resolver_{*this, setup_.max_open_resolves};
   log_throttle resolves_log_{setup_.mesh.say_again, 1}; ///< warnings about rejected resolves
   log_throttle drops_log_{setup_.mesh.say_again, 1};    ///< and about dispatches without a shard
-  std::map<std::uint64_t, mesh::dial> dials_;
+  struct running_dial : mesh::dial {
+    std::chrono::steady_clock::time_point started;
+  };
+  std::map<std::uint64_t, running_dial> dials_;
   /// Messages received before our own address was known: bounded, handled then.
   std::vector<std::pair<caf::strong_actor_ptr, std::string>> early_;
 

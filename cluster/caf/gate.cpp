@@ -41,6 +41,15 @@ bool has_hung_up(int fd) {
   return n == 0 || (n < 0 && (errno == ECONNRESET || errno == EPIPE));
 }
 
+/// Returns true if the peer has begun a TLS handshake, and has closed the connection since.
+bool has_abandoned_tls(int fd) {
+  constexpr char handshake_record = 22;
+  pollfd closed{fd, platform::peer_closed_event(), 0};
+  char first = 0;
+  return ::poll(&closed, 1, 0) > 0 && ::recv(fd, &first, 1, MSG_PEEK) == 1
+         && first == handshake_record;
+}
+
 } // namespace
 
 // -- the gate -----------------------------------------------------------------
@@ -190,7 +199,10 @@ void gate::core::accept_some() {
         {admission{fd, tls_role::server, setup.tls ? setup.tls->current() : nullptr, setup.ours},
          ip.empty() ? "unknown" : ip, steady::now() + setup.greeting_timeout,
          steady::now() + speak_first_after});
+    const auto count = guests.size();
     advance(std::prev(guests.end()));
+    // A slow node that began all TLS handshakes before it continued any would finish none in time.
+    if (setup.tls != nullptr && guests.size() == count && guests.back().looks < 0) return;
   }
 }
 
@@ -300,6 +312,11 @@ void gate::core::advance(std::list<guest>::iterator i) {
     if (first == first_bytes::unknown) return;
     if (first == first_bytes::ticket) {
       pass_on(*i);
+      guests.erase(i);
+      return;
+    }
+    // A response would take the CPU time that the callers who still wait need.
+    if (setup.tls != nullptr && has_abandoned_tls(i->by.fd())) {
       guests.erase(i);
       return;
     }

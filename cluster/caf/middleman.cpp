@@ -123,6 +123,12 @@ public:
 
   const char* name() const override { return "rollcall.links"; }
 
+  /// CAF takes a dialed connection for silent since the epoch of its clock, until the first bytes
+  /// arrive. Its next heartbeat would close the connection in the middle of the handshake.
+  void start_silence_timer(io::connection_handle connection) {
+    if (const auto i = ctx.find(connection); i != ctx.end()) i->second.last_seen = clock().now();
+  }
+
   caf::behavior make_behavior() override {
     // Without workers, messages are deserialized in this thread. The workers would run in the
     // scheduler of the application, whose threads may all wait for an answer over a link.
@@ -328,6 +334,7 @@ void link_scribe::flush() {
 #if ROLLCALL_CAF_0
   if (route_->is_broken) return wr_buf().clear();
 #endif
+  if (consumed_ == 0 && !detached()) static_cast<link_broker&>(*parent()).start_silence_timer(hdl());
   write();
   // CAF itself has no limit for bytes that the peer does not read.
   if (wr_buf().size() <= guard_->max_write_queue || full_) return;

@@ -127,8 +127,9 @@ private:
     socket->enable_keepalive(setup_.silence_timeout);
     socket->watch([self = shared_from_this(), number] { self->read_greeting(number); });
     after(setup_.greeting_timeout, [this, number] {
-      fail(number,
-           {nullptr, false, {errc::unreachable, "it did not finish its handshake in time"}});
+      fail(number, {.connection = nullptr,
+                    .why = {errc::unreachable, "it did not finish its handshake in time"},
+                    .has_timed_out = true});
     });
   }
 
