@@ -6,7 +6,7 @@
 #include <fmt/format.h>
 
 #include <algorithm>
-#include <filesystem>
+#include <ctime>
 #include <fstream>
 #include <poll.h>
 #include <stdexcept>
@@ -37,22 +37,25 @@ double ms_since(steady::time_point from) {
 usage usage_of(pid_t pid) {
   usage result;
   const auto process = fmt::format("/proc/{}", pid);
-  // Reads each thread, in nanoseconds: /proc/<pid>/stat has a resolution of 10 ms.
-  std::error_code gone;
-  for (const auto& thread : std::filesystem::directory_iterator{process + "/task", gone}) {
-    double ns = 0;
-    std::ifstream{thread.path() / "schedstat"} >> ns;
-    result.cpu_ms += ns / 1e6;
-  }
+  // This clock includes threads that have exited. /proc/<pid>/stat has a resolution of only 10 ms.
+  clockid_t clock{};
+  timespec used{};
+  if (::clock_getcpuclockid(pid, &clock) == 0 && ::clock_gettime(clock, &used) == 0)
+    result.cpu_ms = static_cast<double>(used.tv_sec) * 1e3 + static_cast<double>(used.tv_nsec) / 1e6;
   double pages = 0, resident = 0;
   std::ifstream{process + "/statm"} >> pages >> resident;
   result.rss_bytes = resident * static_cast<double>(::sysconf(_SC_PAGESIZE));
   return result;
 }
 
-node::node(const std::string& name, const std::string& seed, std::vector<std::string> options)
+node::node(const std::string& name, const std::string& seed, std::vector<std::string> options,
+           start how)
     : name_(name), process_(command_line(name, seed, std::move(options)), {"/dev/null"}) {
   if (!process_.failure().empty()) throw std::runtime_error{process_.failure()};
+  if (how == start::and_wait) await_ready();
+}
+
+void node::await_ready() {
   address_ = json::value_to<std::string>(await("ready").at("listen"));
 }
 

@@ -29,8 +29,11 @@ usage usage_of(pid_t);
 
 class node {
 public:
-  /// Waits until it is ready. `seed`: an address, or empty.
-  node(const std::string& name, const std::string& seed, std::vector<std::string> options = {});
+  enum class start { and_wait, only };
+  /// `seed`: an address, or empty. After `start::only`, call `await_ready`.
+  node(const std::string& name, const std::string& seed, std::vector<std::string> options = {},
+       start = start::and_wait);
+  void await_ready();
 
   const std::string& name() const noexcept { return name_; }
   const std::string& address() const noexcept { return address_; }

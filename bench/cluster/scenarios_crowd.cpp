@@ -41,7 +41,7 @@ public:
   }
 
   void grow();
-  void grow_one_by_one();
+  void start_at_once();
   void memory();
   void idle(std::int64_t seconds);
   void joins(std::int64_t n);
@@ -56,7 +56,7 @@ private:
       if (x.process) result.push_back(x.process.get());
     return result;
   }
-  void start(member& x, const std::string& seed);
+  void start(member& x, const std::string& seed, node::start = node::start::and_wait);
   /// Throws if the condition does not become true in time.
   void wait(const std::function<bool()>& so, const char* what) const {
     if (!until_told(running(), so, patience))
@@ -80,11 +80,11 @@ private:
   std::vector<member> all_;
 };
 
-void crowd_of::start(member& x, const std::string& seed) {
+void crowd_of::start(member& x, const std::string& seed, node::start how) {
   std::vector<std::string> options{"--log-level", "error"};
   if (!x.address.empty()) options.insert(options.end(), {"--listen", x.address});
   x.up.clear();
-  x.process = std::make_unique<node>(x.name, seed, options);
+  x.process = std::make_unique<node>(x.name, seed, options, how);
   x.address = x.process->address();
   x.process->on_event([&x](const json::object& e) {
     const auto what = e.at("event").as_string();
@@ -114,13 +114,20 @@ void crowd_of::grow() {
   add("bytes_to_grow", bytes_on_the_wire(running()) / static_cast<double>(all_.size()), "B");
 }
 
-void crowd_of::grow_one_by_one() {
+void crowd_of::start_at_once() {
   const auto from = steady::now();
+  start(all_[0], {}); // The others need its port.
+  for (auto& x : all_)
+    if (!x.process) start(x, all_[0].address, node::start::only);
   for (auto& x : all_) {
-    start(x, all_[0].address);
-    wait([&] { return whole(); }, "all nodes see the new one");
+    if (x.address.empty()) x.process->await_ready();
+    x.address = x.process->address();
   }
-  add("started_one_by_one", ms_since(from), "ms");
+  wait([&] { return whole(); }, "all nodes see all");
+  add("started_at_once", ms_since(from), "ms");
+  double cpu_ms = 0;
+  for (auto* x : running()) cpu_ms += usage_of(x->pid()).cpu_ms;
+  add("cpu_to_start", cpu_ms / static_cast<double>(all_.size()), "ms");
 }
 
 void crowd_of::memory() {
@@ -221,7 +228,7 @@ void crowd(const sizes& n, results& out) {
 
 void quiet_crowd(const sizes& n, results& out) {
   crowd_of all{static_cast<std::size_t>(n.nodes), out};
-  all.grow_one_by_one();
+  all.start_at_once();
   all.idle(n.crowd_seconds);
   all.memory();
   all.joins(n.crowd_joins);
