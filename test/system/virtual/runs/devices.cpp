@@ -30,9 +30,8 @@ public:
       for (const auto& [key, owner] : owners) {
         ask(*home, key);
         const auto& last = requests_.back();
-        run_.require(run_.net().run_until([&] { return last.result == errc::none; }, 1s)
-                         && last.receiver == owner,
-                     "at rest, the owner of a key does not reply");
+        run_.await([&] { return last.result == errc::none && last.receiver == owner; }, 1s,
+                   "at rest, the owner of a key does not reply");
       }
     }
   }

@@ -37,7 +37,7 @@ public:
     for (auto* const home : nodes) {
       const auto workers_of = [&](bool is_for_all) {
         const auto& sent = submit(*home, is_for_all);
-        run_.require(run_.net().run_until([&] { return sent.has_result; }, 1s), "a job is slow");
+        run_.await([&] { return sent.has_result; }, 1s, "a job is slow");
         return sent.workers;
       };
       std::set<std::string> in_turn;

@@ -36,7 +36,7 @@ private:
   void sync(const process& home, bool is_healthy) {
     const auto key = std::to_string(++last_mark_);
     run_.succeeds(home.lobby.track_lease("marks", key, {}, 1h));
-    const auto reply = home.lobby.sync(200ms);
+    const auto reply = home.lobby.sync(run_.with_jitter(200ms));
     if (!run_.succeeds(reply)) return;
     for (const auto* const peer : run_.live()) {
       const bool is_synced = peer == &home || std::ranges::count(reply->synced, peer->name) != 0;

@@ -61,6 +61,10 @@ public:
     run_.judge(name_, [&] { judge_.see(all); });
   }
 
+  bool lists(meta_number number) const {
+    return !home_.has_ended && judge_.listed().contains(number);
+  }
+
   void check_present(meta_number number) {
     run_.judge(name_, [&] { judge_.check_present(number); });
   }

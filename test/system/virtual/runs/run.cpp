@@ -16,7 +16,8 @@ run::run(std::uint64_t seed)
       random_(seed, "faults"),
       faults_(static_cast<faults>(random_.below(4))),
       options_{.name = "lobby", .pool_size = 1 + random_.below(3)},
-      uses_relays_(random_.chance(0.8)) {
+      uses_relays_(random_.chance(0.8)),
+      jitter_(sim::random{seed, "jitter"}.pick({0ms, 5ms, 50ms, 200ms})) {
   if (!is_calm() && random_.chance(0.3)) options_.limits.max_frame_presences = 2;
   if (!is_calm() && random_.chance(0.3)) options_.limits.subscriber_credit = 2;
   if (!is_calm() && random_.chance(0.3)) options_.limits.batch = 8;
@@ -39,6 +40,7 @@ std::string run::execute() try {
   net_ = std::make_unique<testing::cluster>(
       seed_, random_.pick({2U, 3U, 3U, 3U, 4U}),
       [this](auto& system, const auto& options) { node_main(system, options); });
+  net_->jitter(jitter_);
   note(fmt::format("faults of level {}, {} shards", static_cast<int>(faults_), options_.pool_size));
   if (is_calm() || random_.chance(0.7)) net_->advance(5s);
   for (auto rounds = 3 + random_.below(10); rounds != 0 && failure_.empty(); --rounds) {

@@ -1,5 +1,5 @@
-// One random run: two to four nodes with one tracker each, faults, and all workloads at once. Then
-// the faults are healed, and each workload checks the cluster at rest.
+// One random run: two to four nodes with one tracker each, jitter, faults, and all workloads at
+// once. Then the faults are healed, and each workload checks the cluster at rest.
 //
 // To add a workload, add a file to this directory:
 //
@@ -88,6 +88,13 @@ public:
   std::vector<process*> live();
   /// Returns true if no link and no process fails in this run.
   bool is_calm() const noexcept { return faults_ == faults::small_delays; }
+  /// Returns the time limit of an exchange, given its limit without jitter. Its start, its two
+  /// directions and its end can each be late.
+  millis with_jitter(millis limit) const noexcept { return limit + 4 * jitter_; }
+  /// Runs until the condition holds, and records a failure after `with_jitter(limit)`.
+  void await(const std::function<bool()>& condition, millis limit, std::string_view otherwise) {
+    require(net_->run_until(condition, with_jitter(limit)), otherwise);
+  }
   /// Returns what a `history_judge` may assume in this run.
   sim::path path() const noexcept;
 
@@ -118,6 +125,7 @@ private:
   const faults faults_;
   tracker_options options_;
   bool uses_relays_;
+  const millis jitter_;
   std::string failure_;
   std::unique_ptr<testing::cluster> net_;
   std::deque<process> processes_;

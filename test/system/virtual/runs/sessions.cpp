@@ -89,7 +89,7 @@ private:
       for (const auto one : home.lobby.list(topic)) listed.insert(number_in(one.meta()));
       return !listed.contains(before.number) && (number == 0 || listed.contains(number));
     };
-    run_.require(run_.net().run_until(has_changed, 1s), "a call of own_presence has had no effect");
+    run_.await(has_changed, 1s, "a call of own_presence has had no effect");
   }
 
   owner_log owners_;

@@ -78,7 +78,12 @@ private:
                               : home.lobby.untrack(one.held));
     } else if (one.actor) {
       caf::anon_send_exit(one.actor, caf::exit_reason::kill);
-      run_.net().advance(0ms);
+      const auto has_left = [&] {
+        for (const auto listed : home.lobby.list("users"))
+          if (number_in(listed.meta()) == one.number) return false;
+        return true;
+      };
+      run_.await(has_left, 0ms, "a killed tab is listed");
     } else {
       run_.succeeds(home.lobby.renew(one.held, millis{100 + random_.below(3000)}));
     }

@@ -59,15 +59,28 @@ public:
   void check_at_rest() override {
     is_at_rest_ = true;
     for (auto* const home : run_.live()) act(*home);
-    run_.net().advance(200ms);
-    for (const auto* const home : run_.live())
-      for (const auto visitor : must_arrive_)
-        run_.require(heard_[home][visitor] == lines, "a dispatch on a healthy link was lost");
+    run_.await([this] { return has_all_arrived(); }, 200ms,
+               "a dispatch on a healthy link was lost");
+    run_.await([this] { return have_all_left(); }, 200ms, "a visitor is still listed");
     for (auto& one : observers_) one.check_at_rest();
   }
 
 private:
   static constexpr std::int32_t lines = 2;
+
+  bool has_all_arrived() {
+    for (const auto* const home : run_.live())
+      for (const auto visitor : must_arrive_)
+        if (heard_[home][visitor] != lines) return false;
+    return true;
+  }
+
+  bool have_all_left() const {
+    for (const auto& one : observers_)
+      for (const auto visitor : must_arrive_)
+        if (one.lists(visitor)) return false;
+    return true;
+  }
 
   meta_number join(const process& home) {
     ++last_number_;
