@@ -282,7 +282,9 @@ namespace {
 template <class Message>
 expected<reply_of<Message>> ask_actors(const tracker& from, Message request, millis extra,
                                        const std::string& name) {
-  static std::atomic_flag has_warned;
+  static std::atomic_flag of_real_process;
+  auto* const simulation = cluster::simulator::current();
+  auto& has_warned = simulation != nullptr ? simulation->has_warned_of_blocking() : of_real_process;
   if (refuses_to_ask(access::pool_of(from)) == errc::none && compat::is_scheduled_actor()
       && !has_warned.test_and_set())
     notify({notice_level::warning, "warning", errc::would_deadlock, from.node_name(), from.name(),

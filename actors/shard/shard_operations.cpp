@@ -2,6 +2,7 @@
 #include "actors/basics/repeatable_request.hpp"
 #include "actors/shard/clock.hpp"
 #include "actors/shard/shard.hpp"
+#include "actors/shard/traced_reply.hpp"
 #include "base/option_table.hpp"
 #include "base/presence_rules.hpp"
 #include "crdt/slice.hpp"
@@ -362,7 +363,9 @@ std::size_t shard::memory_bytes() const noexcept {
 
 template <class Sender, class Message>
 void shard::dispatch(Sender shard_parts::*part, const Message& call,
-                     const reply_to<dispatch_reply>& reply) {
+                     const reply_to<dispatch_reply>& plain) {
+  const traced_reply traced{pool_->name(), call, plain};
+  const auto& reply = traced.get();
   if (const auto e = why_closed(); e != errc::none) return reply(make_error(e));
   if (auto refusal = overload()) return reply(std::move(refusal));
   auto refusal = ((*parts_).*part).send(call, reply);
@@ -389,7 +392,9 @@ void shard::begin_ask(cluster::instant arrived) {
   ask_arrived_ = pool_->deterministic() ? steady_now() : arrived;
 }
 
-void shard::handle(const ask_msg& call, const reply_to<ask_reply>& reply) {
+void shard::handle(const ask_msg& call, const reply_to<ask_reply>& plain) {
+  const traced_reply traced{pool_->name(), call, plain};
+  const auto& reply = traced.get();
   if (const auto e = why_closed(); e != errc::none) return reply(make_error(e));
   if (const auto refusal = overload())
     return reply(make_error(errc::not_delivered, text_of(refusal)));
@@ -402,7 +407,9 @@ void shard::handle(const resolve_msg& call, const reply_to<resolve_reply>& reply
 }
 
 template <class Message>
-void shard::ask_topic(const Message& call, const reply_to<reply_of<Message>>& reply) {
+void shard::ask_topic(const Message& call, const reply_to<reply_of<Message>>& plain) {
+  const traced_reply traced{pool_->name(), call, plain};
+  const auto& reply = traced.get();
   if (const auto e = why_closed(); e != errc::none) return reply(make_error(e));
   if (const auto refusal = overload())
     return reply(make_error(errc::not_delivered, text_of(refusal)));

@@ -1,6 +1,8 @@
 // The functions of detail/caf_system.hpp that need further headers of CAF.
 #include "rollcall/detail/caf_system.hpp"
 
+#include "cluster/runtime/simulator.hpp"
+
 #include <caf/actor_clock.hpp>
 #include <caf/actor_registry.hpp>
 #if ROLLCALL_CAF_0
@@ -82,6 +84,8 @@ void unregister_name(caf::actor_system& system, const std::string& name,
 /// CAF marks its workers only by their names. A thread that a worker starts inherits that name, but
 /// executes no actor.
 bool is_scheduled_actor() {
+  if (const auto* const simulation = cluster::simulator::current())
+    return simulation->occupies_worker();
   thread_local const bool has_name = [] {
     std::array<char, 64> name{};
     return ::pthread_getname_np(::pthread_self(), name.data(), name.size()) == 0

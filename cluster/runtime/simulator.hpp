@@ -9,6 +9,7 @@
 
 #include <caf/fwd.hpp>
 
+#include <atomic>
 #include <chrono>
 #include <cstdint>
 #include <functional>
@@ -59,6 +60,15 @@ public:
 
   virtual void trace(std::string_view line) = 0;
   virtual void trace(std::string_view tracker, const diff&) = 0;
+  /// Traces an ask or a dispatch.
+  virtual void trace_message(std::string_view line) = 0;
+  /// Traces and prints an exception that code of the application has thrown.
+  virtual void report_exception(std::string_view where, std::string_view message) = 0;
+
+  /// Returns true if the running job is an actor that would occupy a worker of CAF's scheduler.
+  virtual bool occupies_worker() const noexcept = 0;
+  /// Returns the flag of the process whose code runs.
+  virtual std::atomic_flag& has_warned_of_blocking() noexcept = 0;
 
 protected:
   /// Requires that this thread has no simulator.

@@ -1,5 +1,6 @@
 #include "cluster/runtime/user_code.hpp"
 
+#include "cluster/runtime/simulator.hpp"
 #include "rollcall/error.hpp"
 
 #include <cstdlib>
@@ -47,6 +48,13 @@ std::string message_or_empty(const std::exception_ptr& thrown) {
 std::string exception_message(const std::exception_ptr& thrown) {
   auto message = message_or_empty(thrown);
   return message.empty() ? "an exception without a message" : message;
+}
+
+std::string on_user_exception(const std::exception_ptr& thrown) {
+  auto message = exception_message(thrown);
+  if (auto* const simulation = cluster::simulator::current())
+    simulation->report_exception("a callback", message);
+  return message;
 }
 
 } // namespace rollcall

@@ -17,13 +17,16 @@ namespace rollcall {
 /// `errc` and strings; for any other type it returns the name of that type.
 std::string exception_message(const std::exception_ptr&);
 
+/// Returns the message, too. A virtual cluster also prints and traces it.
+std::string on_user_exception(const std::exception_ptr&);
+
 /// Calls `f`. Returns the message of the exception if it throws, and nothing otherwise.
 template <class F>
 [[nodiscard]] std::optional<std::string> call_user_code(F&& f) {
   try {
     std::forward<F>(f)();
   } catch (...) {
-    return exception_message(std::current_exception());
+    return on_user_exception(std::current_exception());
   }
   return std::nullopt;
 }

@@ -12,6 +12,8 @@
 #include <chrono>
 #include <cstdint>
 #include <deque>
+#include <list>
+#include <map>
 #include <string>
 #include <string_view>
 
@@ -19,7 +21,12 @@ namespace rollcall::cluster::simulated {
 
 class trace_log {
 public:
+  /// Each kind has a limit of its own, so that frequent lines do not push out rare ones.
+  enum class kind : std::uint8_t { fault, exception, exit, event, diff, message };
+
   explicit trace_log(std::uint64_t seed) : seed_(seed) {}
+
+  std::uint64_t seed() const noexcept { return seed_; }
 
   static std::string describe(std::string_view tracker, const topic_diff& changes) {
     constexpr std::size_t long_line = 1000; // A whole node's presences may come in one diff.
@@ -38,11 +45,14 @@ public:
     return left == 0 ? line : fmt::format("{} and {} more", line, left);
   }
 
-  void add(std::chrono::nanoseconds time, std::string_view node, std::string_view text) {
+  void add(kind what, std::chrono::nanoseconds time, std::string_view node, std::string_view text) {
     const auto ms = time / std::chrono::milliseconds{1};
     lines_.push_back(fmt::format("{:6}.{:03} {} {}\n", ms / 1000, ms % 1000, node, text));
-    if (lines_.size() <= max_lines) return;
-    lines_.pop_front();
+    auto& of_kind = by_kind_[what];
+    of_kind.push_back(std::prev(lines_.end()));
+    if (of_kind.size() <= max_lines) return;
+    lines_.erase(of_kind.front());
+    of_kind.pop_front();
     ++dropped_;
   }
 
@@ -58,7 +68,8 @@ private:
 
   std::uint64_t seed_;
   std::uint64_t dropped_ = 0;
-  std::deque<std::string> lines_;
+  std::list<std::string> lines_;
+  std::map<kind, std::deque<std::list<std::string>::iterator>> by_kind_;
 };
 
 } // namespace rollcall::cluster::simulated

@@ -3,6 +3,7 @@
 #include "sim/cluster/virtual_relay.hpp"
 #include "sim/cluster/virtual_scribe.hpp"
 
+#include <algorithm>
 #include <map>
 #include <set>
 #include <system_error>
@@ -175,8 +176,18 @@ private:
       if (const auto why = connections_.add(connection, replaced))
         return fail(number, {nullptr, false, {why.code, why.message}, why.lost_race});
     if (replaced.empty()) return finish_handshake(number);
-    // Time passes only when the broker is idle, so it has closed the replaced connections by then.
-    after(duration{1}, [this, number] { finish_handshake(number); });
+    // Without jitter, the broker closes the replaced connections before any time passes.
+    after(duration{1}, [this, number, replaced] { await_closed(number, replaced, {}); });
+  }
+
+  void await_closed(std::uint64_t number, const open_connections::list& replaced, millis waited) {
+    constexpr millis interval{5}; // Both times are those of the gate.
+    constexpr millis timeout{1000};
+    if (waited >= timeout || std::ranges::all_of(replaced, &connection_state::is_closed))
+      return finish_handshake(number);
+    after(interval, [this, number, replaced, next = waited + interval] {
+      await_closed(number, replaced, next);
+    });
   }
 
   void finish_handshake(std::uint64_t number) {

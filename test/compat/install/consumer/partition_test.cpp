@@ -29,6 +29,7 @@ bool survives_a_partition(rollcall::testing::cluster& net) {
 int main() {
   for (std::uint64_t seed = 1; seed <= 100; ++seed) {
     rollcall::testing::cluster net{seed, 3, node_main};
+    net.jitter(200ms);
     if (survives_a_partition(net)) continue;
     std::cerr << net.trace();
     return 1;
