@@ -153,6 +153,16 @@ public:
     keeps_executor_running_ = nullptr;
   }
 
+#if ROLLCALL_CAF_0
+  /// CAF's brokers leave their mailboxes open. The next heartbeat would stay in there, and its
+  /// reference to its sender would keep the broker in memory.
+  bool cleanup(caf::error&& reason, caf::execution_unit* host) override {
+    close_all();
+    // NOLINTNEXTLINE(bugprone-parent-virtual-call): the broker's own function skips this one
+    return caf::scheduled_actor::cleanup(std::move(reason), host);
+  }
+#endif
+
   // CAF would spawn an actor for each node that it learns of, which asks for its spawn server, and
   // keep it for ever. Spawning belongs to the application's connections.
   void learned_new_node_directly(const caf::node_id&, bool) override {}
