@@ -32,8 +32,9 @@ expected<cluster::node_snapshot> take_snapshot(const tracker& here,
 
 std::function<actors::start_progress()> actors::make_start_check(tracker t, cluster_node n,
                                                                  millis alone_after) {
+  const auto start = t ? running_now(access::pool_of(t)->system()) : cluster::instant{0};
   return [here = std::move(t), node = std::move(n), alone_after, ready = false,
-          rules = cluster::readiness{steady_now(), alone_after}]() mutable -> start_progress {
+          rules = cluster::readiness{start, alone_after}]() mutable -> start_progress {
     if (!ready && !here.running()) return {"the tracker has ended"};
     ready = ready || !node;
     if (ready) return {{}, true};

@@ -1,6 +1,7 @@
 #include "actors/shard/clock.hpp"
 
 #include "cluster/runtime/own_threads.hpp"
+#include "cluster/runtime/process_clock.hpp"
 #include "cluster/runtime/simulator.hpp"
 
 #include <caf/actor_clock.hpp>
@@ -22,6 +23,23 @@ std::uint64_t draw() {
 }
 
 } // namespace
+
+cluster::instant running_now() noexcept {
+  if (cluster::own_threads::fixture_clock() != nullptr) return steady_now();
+  return std::chrono::floor<cluster::instant>(cluster::process_clock::now().time_since_epoch());
+}
+
+cluster::instant running_now(const caf::actor_system& system) noexcept {
+  const auto* const simulation = cluster::simulator::of(system);
+  if (simulation == nullptr) return running_now();
+  return std::chrono::floor<cluster::instant>(
+      simulation->clock(system).read(simulation->now()).time_since_epoch());
+}
+
+cluster::instant to_steady(cluster::instant running) noexcept {
+  if (cluster::own_threads::fixture_clock() != nullptr) return running;
+  return running + std::chrono::ceil<cluster::instant>(cluster::process_clock::frozen_time());
+}
 
 cluster::instant steady_now() noexcept {
   using std::chrono::duration_cast;

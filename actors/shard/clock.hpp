@@ -4,12 +4,21 @@
 #include "base/instant.hpp"
 #include "rollcall/presence.hpp"
 
+#include <caf/fwd.hpp>
+
 #include <chrono>
 #include <cstdint>
 
 namespace rollcall::actors {
 
-/// The steady clock, for `gossip::step`.
+/// Returns the time without this process's freezes (base/running_clock.hpp). It is for
+/// `gossip::step`, and for every other deadline that judges a peer or a lease.
+cluster::instant running_now() noexcept;
+/// The same for code that may run outside the actors of that system.
+cluster::instant running_now(const caf::actor_system&) noexcept;
+/// Converts a recent result of `running_now`, or a deadline, to the steady clock.
+cluster::instant to_steady(cluster::instant running) noexcept;
+/// The steady clock, for the timeouts of callers, and for what this node owes to others.
 cluster::instant steady_now() noexcept;
 /// The steady clock with a finer resolution, to measure how long a message takes.
 std::chrono::microseconds steady_now_us() noexcept;

@@ -8,7 +8,7 @@ namespace rollcall::actors {
 
 void completeness_watch::check_later() {
   // Most nodes are complete within seconds. One whose seeds never respond must stay nearly idle.
-  owner_.run_after(millis{steady_now() < alone_at_ ? 100 : 1000}, [this] { check(); });
+  owner_.run_after(millis{running_now() < alone_at_ ? 100 : 1000}, [this] { check(); });
 }
 
 void completeness_watch::check() {
@@ -24,7 +24,7 @@ void completeness_watch::check() {
 }
 
 bool completeness_watch::is_complete(const cluster::node_snapshot& snapshot) const {
-  return cluster::readiness::is_complete(snapshot, std::max(alone_at_ - steady_now(), millis{0}));
+  return cluster::readiness::is_complete(snapshot, std::max(alone_at_ - running_now(), millis{0}));
 }
 
 } // namespace rollcall::actors

@@ -29,7 +29,7 @@ private:
   const actor_work& owner_;
   caf::local_actor& self_;
   std::weak_ptr<pool> pool_;
-  const cluster::instant alone_at_ = steady_now() + detail::default_alone_after;
+  const cluster::instant alone_at_ = running_now(self_.home_system()) + detail::default_alone_after;
 };
 
 } // namespace rollcall::actors

@@ -58,7 +58,7 @@ cluster::readiness_verdict find_missing(cluster::readiness& rules, pool& home,
                                         const expected<cluster::node_snapshot>& snapshot,
                                         const node_state& node) {
   if (!snapshot) return {render(snapshot.error())};
-  auto verdict = rules.evaluate(*snapshot, steady_now());
+  auto verdict = rules.evaluate(*snapshot, running_now(home.system()));
   if (verdict.needs_warning && !home.has_warned_of_exclusion.test_and_set())
     node.warn(verdict.missing);
   for (const auto& peer : verdict.skipped)
@@ -75,7 +75,7 @@ void ready_requests::add(const ready_msg& request, const reply_to<void>& reply) 
         make_error(errc::limit_reached,
                    std::to_string(max_waiting)
                        + " requests are waiting for readiness: let one actor ask for all"));
-  if (!rules_) rules_.emplace(steady_now(), std::max(alone_at_ - steady_now(), millis{0}));
+  if (!rules_) rules_.emplace(running_now(), std::max(alone_at_ - running_now(), millis{0}));
   const auto timeout = std::min(request.timeout_ms, std::uint64_t{millis::max().count()});
   by_deadline_.emplace(deadline_after(millis{static_cast<millis::rep>(timeout)}), reply);
   if (!timer_is_set_) check();

@@ -44,7 +44,7 @@ private:
   caf::local_actor& self_;
   std::weak_ptr<pool> pool_;
   /// The seeds have had their time since the start, however late the first request comes.
-  const cluster::instant alone_at_ = steady_now() + detail::default_alone_after;
+  const cluster::instant alone_at_ = running_now(self_.home_system()) + detail::default_alone_after;
   std::optional<cluster::readiness> rules_; ///< Exists from the first request on.
   std::string missing_ = "the shards have not replied yet";
   bool timer_is_set_ = false;

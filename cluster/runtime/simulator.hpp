@@ -5,6 +5,7 @@
 // with real sockets or in a thread of its own.
 #pragma once
 
+#include "base/running_clock.hpp"
 #include "rollcall/presence.hpp"
 
 #include <caf/fwd.hpp>
@@ -37,6 +38,10 @@ public:
   simulator& operator=(const simulator&) = delete;
 
   virtual time_point now() const noexcept = 0;
+  /// Returns the running clock of the process whose code runs.
+  virtual running_clock clock() const noexcept = 0;
+  /// The same for the process of that system. Requires that this simulator runs it.
+  virtual running_clock clock(const caf::actor_system&) const noexcept = 0;
   /// Returns the wall clock of the node whose code runs, in microseconds since 1970.
   virtual std::uint64_t wall_now_us() const noexcept = 0;
   /// The same for the node of that system. Requires that this simulator runs it.

@@ -1,5 +1,7 @@
 #include "cluster/runtime/timer_queue.hpp"
 
+#include "cluster/runtime/process_clock.hpp"
+
 #include <caf/actor_clock.hpp>
 
 #include <algorithm>
@@ -92,15 +94,18 @@ void timer_queue::close() {
 }
 
 void timer_queue::serve() {
+  const process_clock::ticker ticks;
   std::unique_lock lock{mutex_};
   while (!is_closed_) {
+    process_clock::now();
     const auto now = clock::now();
     if (first_deadline(messages_) <= now) {
       fire_first(messages_, lock);
     } else if (first_deadline(timeouts_) <= now) {
       fire_first(timeouts_, lock);
     } else {
-      const auto next = std::min(first_deadline(messages_), first_deadline(timeouts_));
+      const auto next = std::min(
+          {first_deadline(messages_), first_deadline(timeouts_), now + running_clock::tick});
       sleeps_until_ = next;
       changed_.wait_until(lock, next);
     }

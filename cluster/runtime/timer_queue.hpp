@@ -27,7 +27,7 @@ public:
 
   void close();
   /// Fires the timers until the queue is closed. It then drops the remaining messages, and leaves
-  /// the remaining timeouts to CAF's clock.
+  /// the remaining timeouts to CAF's clock. Meanwhile, it is a ticker of the `process_clock`.
   void serve();
 
   /// Returns false if the queue is closed.

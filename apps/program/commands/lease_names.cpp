@@ -7,7 +7,7 @@ namespace rollcall::tool {
 
 namespace {
 
-// A lease may end a little late, and later if the process was suspended.
+// A lease may end a little late, and later if its shard was blocked.
 constexpr auto surely_ended = std::chrono::minutes{10};
 
 } // namespace
