@@ -5,6 +5,7 @@
 #include "base/free_memory.hpp"
 #include "cluster/runtime/end_reason.hpp"
 #include "cluster/caf/middleman.hpp"
+#include "cluster/runtime/process_clock.hpp"
 #include "cluster/wire/packet.hpp"
 #include "cluster/runtime/simulator.hpp"
 
@@ -38,7 +39,7 @@ endpoint::endpoint(caf::actor_config& cfg, endpoint_setup setup)
 const char* endpoint::name() const { return "rollcall.endpoint"; }
 
 instant endpoint::now() const {
-  return std::chrono::duration_cast<instant>(cluster::steady_time().time_since_epoch());
+  return std::chrono::duration_cast<instant>(process_clock::now().time_since_epoch());
 }
 
 caf::behavior endpoint::make_behavior() {
@@ -289,7 +290,12 @@ constexpr std::size_t most_early = 64;
 } // namespace
 
 void endpoint::step(const mesh::event& x) {
-  auto todo = mesh_->step(x, now());
+  auto time = now();
+  if (const auto frozen = process_clock::frozen_time(); frozen != known_frozen_time_) {
+    step(mesh::resumed{std::chrono::ceil<millis>(frozen - std::exchange(known_frozen_time_, frozen))});
+    time = now();
+  }
+  auto todo = mesh_->step(x, time);
   for (auto& one : todo) carry_out(one);
   if (stopped_ || mesh_->ended() || mesh_->next_tick() >= armed_) return;
   // Timers wake threads, so there is a tick only when one is due. A tick that was

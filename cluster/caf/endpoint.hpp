@@ -19,6 +19,7 @@
 #include "cluster/mesh/shard_registry.hpp"
 #include "cluster/mesh/traffic.hpp"
 #include "cluster/mesh/unconfirmed_byes.hpp"
+#include "cluster/runtime/process_clock.hpp"
 
 #include <chrono>
 #include <map>
@@ -188,6 +189,7 @@ private:
   traffic_watch traffic_;
   std::uint64_t generation_ = 0;   ///< of the newest tick
   instant armed_ = instant::max(); ///< when it comes
+  process_clock::duration known_frozen_time_{0}; ///< The mesh has been told of these freezes.
   cluster_stats stats_;            ///< of the endpoint itself; the machine has its own
 };
 

@@ -19,6 +19,10 @@ namespace rollcall::cluster::mesh {
 
 // -- events ----------------------------------------------------------------------
 struct tick {};
+/// This process has been frozen. `now` leaves that time out, but the peers have counted it.
+struct resumed {
+  millis frozen_for;
+};
 struct dial_done {
   std::uint64_t dial;
   channel_id channel;
@@ -72,7 +76,7 @@ struct heard_of {
 struct leave {}; ///< the node ends in order
 
 using event = std::variant<tick, dial_done, dial_failed, dial_self, looked_up, verified, received,
-                           channel_lost, trackers_changed, heard_of, leave>;
+                           channel_lost, trackers_changed, heard_of, leave, resumed>;
 
 // -- actions ---------------------------------------------------------------------
 /// Requests a connection to a numeric address. The shell answers with dial_done, dial_failed

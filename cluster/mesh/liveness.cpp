@@ -30,6 +30,10 @@ bool link_liveness::on_keepalive(channel_id channel, std::string_view body) {
   return promised_ms.has_value();
 }
 
+void link_liveness::advance_keepalives(millis time) noexcept {
+  for (auto& [channel, timers] : links_) timers.next_keepalive -= time;
+}
+
 void link_liveness::discount_pause(millis pause, instant now) noexcept {
   for (auto& [channel, timers] : links_)
     timers.last_activity = std::min(timers.last_activity + pause, now);

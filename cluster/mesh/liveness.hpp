@@ -24,7 +24,9 @@ public:
   bool record_activity(channel_id, instant now) noexcept;
   /// Applies the interval that a keepalive promises. Returns false if the body is malformed.
   bool on_keepalive(channel_id, std::string_view body);
-  /// This process did not run for `pause`, which must not count as silence of its peers.
+  /// Makes the keepalives due that much earlier.
+  void advance_keepalives(millis) noexcept;
+  /// The driver was blocked for `pause`, which must not count as silence of its peers.
   void discount_pause(millis pause, instant now) noexcept;
 
   /// Sends the keepalives that are due, and returns the links that have timed out.

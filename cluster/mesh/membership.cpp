@@ -44,6 +44,7 @@ struct membership::impl {
   void on(const looked_up& e) { planner_.on_looked_up(e); }
   void on(const verified& e) { checker_.on_verified(e); }
   void on(const heard_of& e) { exchange_.learn_members({hello::member{e.name, e.address}}); }
+  void on(const resumed&);
   void absorb_lateness();
   instant earliest_need();
   void emit(action x) { out_.emit(std::move(x)); }
@@ -129,7 +130,12 @@ actions membership::impl::step(const event& x, instant now) {
 
 // -- time ----------------------------------------------------------------------
 
-/// A late tick means that this process did not run. That time must not count as silence of a
+void membership::impl::on(const resumed& e) {
+  if (now_ + e.frozen_for - options_.times.silence / 2 >= tick_expected_) resumed_at_ = now_;
+  liveness_.advance_keepalives(e.frozen_for);
+}
+
+/// A late tick means that the driver was blocked. That time must not count as silence of a
 /// peer.
 void membership::impl::absorb_lateness() {
   const auto late = now_ - tick_expected_;
