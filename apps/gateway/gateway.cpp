@@ -83,7 +83,7 @@ struct server::impl {
 
   core shared;
   tcp_acceptor acceptor;
-  loop_timer pause, sweeper, catching_up;
+  real_timer pause, sweeper, catching_up;
   https tls;
   cluster::log_throttle warned{std::chrono::hours{24}};
   std::chrono::steady_clock::time_point warn_at{};
@@ -308,7 +308,7 @@ struct server::impl {
     sweeper.async_wait([this](error_code error) {
       if (error || shared.closing) return;
       const auto now = std::chrono::steady_clock::now();
-      shared.load.record_lag(now - sweeper.expiry(), now);
+      shared.load.record_lag(now - sweeper.expiry(), process_clock::now());
       watch(); // first, in case one of the checks throws
       check_web_sockets(shared);
       if (now >= warn_at) warn();
@@ -355,7 +355,7 @@ struct server::impl {
       sweeper.cancel();
       shared.retire(shared.tracker.draining());
       const stop_sequence steps{std::chrono::steady_clock::now(), shared.options.answer_timeout};
-      shared.handlers.set_deadline(steps.answer_deadline());
+      shared.handlers.set_deadline(steps.answer_deadline() - process_clock::frozen_time());
       continue_stop(steps);
     });
     if (is_own_thread()) return; // in a handler
@@ -367,7 +367,7 @@ struct server::impl {
     // Clients that have not answered yet, or wait for an answer that will not come.
     cut_web_sockets(shared);
     for (auto* x : shared.requests)
-      if (*x) x->tcp().close();
+      if (*x) x->cut();
     shared.say_bye();
     shared.actors->stop();
     shared.links->stop();

@@ -34,7 +34,7 @@ gateway_host::gateway_host(stage& s, int node, const gateway::gateway_options& o
       name_(gateway::make_gateway_name(node_name_, random_hex(16))) {
   gateway::environment& outside = *this;
   engine_ = std::make_unique<gateway::engine>(options, outside, name_, now(), capacity);
-  sockets_.emplace(stage_, engine_->load, [this](instant when, task f) {
+  sockets_.emplace(stage_, outside, engine_->load, [this](instant when, task f) {
     stage_.nodes.at(when, in_gateway(std::move(f)));
   });
 }
@@ -220,6 +220,11 @@ void gateway_host::end(bool graceful) {
 
 void gateway_host::suspend(instant length) {
   stage_.say(node_name_, "is suspended for " + std::to_string(length.count()) + " ms");
+  if (stage_.options.bug != canary::counted_freeze) {
+    resumes_at_ = stage_.now() + length;
+    clock_.skip_to(engine_epoch + stage_.now());
+    clock_.read(engine_epoch + resumes_at_);
+  }
   stage_.nodes.slow_down(node_, length, {}); // Its shard is then behind, and combines diffs.
   stage_.nodes.pause(node_, length);
   stage_.after(length, in_gateway([] {}));
@@ -290,7 +295,9 @@ void gateway_host::notify_at_end(const std::shared_ptr<void>& owner, task on_end
 
 // -- environment -----------------------------------------------------------------------
 
-gateway::instant gateway_host::now() const { return engine_epoch + stage_.now(); }
+gateway::instant gateway_host::now() const {
+  return engine_epoch + std::max(stage_.now(), resumes_at_) - clock_.frozen_time();
+}
 
 std::string gateway_host::random_hex(std::size_t digits) {
   std::string out;
@@ -315,8 +322,8 @@ void gateway_host::wake_at(gateway::instant when) {
   stage_.nodes.at(due, in_gateway([this, due] {
                     if (due != alarm_) return;
                     alarm_ = instant::max();
-                    engine_->timers.run(now());
-                    if (const auto next = engine_->timers.next_due()) wake_at(*next);
+                    engine_->run_timers();
+                    engine_->request_wake_up();
                   }));
 }
 
@@ -485,7 +492,7 @@ void gateway_host::track_lease(std::string topic, std::string key, meta data, mi
     const auto code =
         refusal() != errc::none ? refusal() : recorded_.track(topic, key, which.number, data);
     if (code == errc::none) {
-      leases_[which.number] = {{topic, key, {}, data, {}, {}}, ttl, stage_.now() + ttl};
+      leases_[which.number] = {{topic, key, {}, data, {}, {}}, ttl, now() + ttl};
       expire_lease(which.number);
     }
     from_shard([=] { to(which, answer_of(code)); });
@@ -495,9 +502,9 @@ void gateway_host::track_lease(std::string topic, std::string key, meta data, mi
 void gateway_host::expire_lease(std::uint64_t number) {
   const auto found = leases_.find(number);
   if (found == leases_.end()) return;
-  if (stage_.now() < found->second.ends)
-    return stage_.nodes.at(found->second.ends,
-                           in_gateway([this, number] { expire_lease(number); }));
+  if (now() < found->second.ends)
+    return stage_.after(std::chrono::ceil<instant>(found->second.ends - now()),
+                        in_gateway([this, number] { expire_lease(number); }));
   recorded_.untrack_all(number);
   leases_.erase(found);
 }
@@ -517,7 +524,7 @@ void gateway_host::renew_lease(const lease& which, std::optional<millis> ttl, an
     const auto found = leases_.find(which.number);
     if (found == leases_.end()) return reply(to, errc::no_such_lease);
     found->second.ttl = ttl.value_or(found->second.ttl);
-    found->second.ends = stage_.now() + found->second.ttl;
+    found->second.ends = now() + found->second.ttl;
     reply(to, errc::none);
   });
 }

@@ -67,6 +67,7 @@ public:
   /// `on_end` is called when the process ends, unless `owner` has expired by then.
   void notify_at_end(const std::shared_ptr<void>& owner, task on_end);
 
+  gateway::instant now() const override;
   bool running() const noexcept { return running_; }
   bool stopping() const noexcept { return stopping_; }
   /// Returns what `/ready` says.
@@ -102,7 +103,7 @@ private:
   struct lease_entry {
     presence what;
     millis ttl{0};
-    instant ends{0};
+    gateway::instant ends{};
   };
 
   // -- listener
@@ -112,7 +113,7 @@ private:
   void ends(int) override { recorded_.excuse_all(); }
 
   // -- environment
-  gateway::instant now() const override;
+  cluster::running_clock clock() const override { return clock_; }
   millis wall_time() const override { return stage_.now(); }
   std::string random_hex(std::size_t digits) override;
   void post(task) override;
@@ -181,6 +182,8 @@ private:
   /// Real gateways list each other in a second tracker, which never drains. Here they share the
   /// users' tracker, whose drained presences would pass these names on to a new process.
   const std::set<std::string> exited_before_start_ = stage_.exited;
+  cluster::running_clock clock_; ///< It has all freezes, including the end of the present one.
+  instant resumes_at_{0};
   std::unique_ptr<gateway::engine> engine_;
   std::optional<socket_loop> sockets_; ///< until the process ends
   std::optional<crowd> crowd_;

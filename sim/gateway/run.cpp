@@ -5,6 +5,7 @@
 #include "gateway/events/backend.hpp"
 #include "gateway/events/backend_queue.hpp"
 #include "gateway/peers/lease_desk.hpp"
+#include "sim/gateway/freeze.hpp"
 #include "sim/gateway/page.hpp"
 #include "sim/gateway/stream_reader.hpp"
 
@@ -576,6 +577,7 @@ private:
 std::string run(std::uint64_t seed, const run_options& how) {
   try {
     scenario{seed, how}.play();
+    play_freeze(seed, how);
     return {};
   } catch (const violation& x) {
     return x.what();

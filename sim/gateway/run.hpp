@@ -29,6 +29,7 @@
 //   G18 a joined channel gets its list, and each event since the application admitted it, or is
 //       told; a gateway without a tracker serves nothing
 //   G19 at rest, each meta that a channel got has its profile; only new ones have temporary refs
+//   G20 a gateway that was frozen takes no user offline whose request has waited in a socket
 //
 // The stream, and each channel of phoenix.js and realtime-js, also have a `history_judge`.
 //
@@ -70,6 +71,7 @@ enum class canary : std::uint8_t {
   unnoticed_exit,    ///< a gateway does not notice that its tracker has exited
   endless_start,     ///< a gateway that reaches no peer keeps its clients
   lost_track,        ///< a track that the tracker has rejected is not retried
+  counted_freeze,    ///< deadlines count the time in which the gateway was frozen
 };
 
 struct canary_name {
@@ -97,6 +99,7 @@ inline constexpr canary_name all_canaries[] = {
     {canary::unnoticed_exit, "unnoticed_exit"},
     {canary::endless_start, "endless_start"},
     {canary::lost_track, "lost_track"},
+    {canary::counted_freeze, "counted_freeze"},
 };
 
 struct run_options {

@@ -54,7 +54,7 @@ private:
   }
   /// It also keeps the socket alive until it is cut.
   void sweep() {
-    check(engine_epoch + stage_.now());
+    check(home_.now());
     if (!is_cut_) later(std::chrono::seconds{1}, [this] { sweep(); });
   }
   bool is_readable() const { return !inbound_.empty() || input_ended_; }

@@ -10,11 +10,11 @@ using namespace std::chrono_literals;
 using gateway::load_control;
 using gateway::socket_turns;
 
-socket_loop::socket_loop(stage& s, load_control& load, scheduler run_at)
-    : stage_(s), load_(load), run_at_(std::move(run_at)), turns_(load) {}
+socket_loop::socket_loop(stage& s, const gateway::environment& host, load_control& load, scheduler run_at)
+    : stage_(s), host_(host), load_(load), run_at_(std::move(run_at)), turns_(load) {}
 
 gateway::instant socket_loop::now() {
-  return clock_ = std::max(clock_, engine_epoch + stage_.now());
+  return clock_ = std::max(clock_, host_.now());
 }
 
 void socket_loop::set_costs(costs x) {
@@ -68,9 +68,10 @@ void socket_loop::add_request(request_list& all, const socket& x, bool quiet) {
 
 void socket_loop::request_turn(gateway::instant when) {
   if (in_turn_) return;
+  const auto epoch = engine_epoch - host_.clock().frozen_time();
   // The stage counts milliseconds. Several cheap turns fit into one, and an alarm is never early.
-  const auto due = when <= now() ? std::chrono::floor<instant>(clock_ - engine_epoch)
-                                 : std::chrono::ceil<instant>(when - engine_epoch);
+  const auto due = when <= now() ? std::chrono::floor<instant>(clock_ - epoch)
+                                 : std::chrono::ceil<instant>(when - epoch);
   if (due >= next_turn_) return;
   next_turn_ = due;
   run_at_(due, [this, due] { run_turn(due); });

@@ -2,6 +2,7 @@
 // read and each write has a cost. It checks G10 and G11.
 #pragma once
 
+#include "gateway/basics/environment.hpp"
 #include "gateway/load/socket_turns.hpp"
 #include "sim/gateway/stage.hpp"
 
@@ -26,7 +27,7 @@ public:
 
   /// `run_at` must run the task in the gateway at that time, or after a suspension.
   using scheduler = std::function<void(instant, std::function<void()>)>;
-  socket_loop(stage&, gateway::load_control&, scheduler run_at);
+  socket_loop(stage&, const gateway::environment&, gateway::load_control&, scheduler run_at);
 
   gateway::instant now();
   void request_read(socket, gateway::traffic_meter);
@@ -57,6 +58,7 @@ private:
   void check_shedding();
 
   stage& stage_;
+  const gateway::environment& host_;
   gateway::load_control& load_;
   const scheduler run_at_;
   gateway::socket_turns turns_;

@@ -23,7 +23,7 @@ public:
   const std::string& topic() const noexcept { return topic_; }
 
 private:
-  gateway::instant now() const { return engine_epoch + stage_.now(); }
+  gateway::instant now() const { return home_->now(); }
   gateway::followers& streams() { return *home_->logic().streams; }
 
   void connect() {

@@ -48,7 +48,7 @@ std::string counters_text(const core& c) {
                      value});
     }
   }
-  const std::chrono::duration<double> lag = c.load.lag(std::chrono::steady_clock::now());
+  const std::chrono::duration<double> lag = c.load.lag(process_clock::now());
   out.push_back({"rollcall_gateway_loop_lag_seconds",
                  "Longest time that a socket or a timer waited for the event loop in the last 5 to 10 s",
                  metric_kind::gauge,

@@ -32,7 +32,24 @@ context::context(gateway_options o, environment& outside, std::string gateway_na
       env(outside),
       name(std::move(gateway_name)),
       started(now),
-      timers([this](instant when) { env.wake_at(when); }) {}
+      real_timers([this](instant when) { env.wake_at(when); }),
+      timers([this](instant /*when*/) { request_wake_up(); }) {}
+
+instant context::real_now() const {
+  const auto running = env.now();
+  return running + env.clock().frozen_time();
+}
+
+void context::run_timers() {
+  real_timers.run(real_now());
+  timers.run(env.now());
+}
+
+void context::request_wake_up() {
+  if (const auto next = real_timers.next_due()) env.wake_at(*next);
+  if (const auto next = timers.next_due(); next && *next != instant::max())
+    env.wake_at(*next + env.clock().frozen_time());
+}
 
 void context::report_refusal(std::string_view code, const std::string& why) {
   constexpr std::size_t max_texts = 8;

@@ -30,6 +30,14 @@ struct context {
   /// `gateway_name`: see `make_gateway_name`. The constructor does not call the environment.
   context(gateway_options, environment&, std::string gateway_name, instant now, const load_limits&);
 
+  /// Returns the time of the steady clock, which includes the freezes of this process.
+  instant real_now() const;
+  /// Returns the running time of an event whose age another gateway has measured.
+  instant time_of(millis age) const { return env.clock().running_time_at(real_now() - age); }
+  /// Runs the timers that are due. Call `request_wake_up` afterwards, even if one has thrown.
+  void run_timers();
+  void request_wake_up();
+
   /// Logs why a client was rejected. Each text is logged once a day, and only a few for each
   /// `code`, because clients can vary them.
   void report_refusal(std::string_view code, const std::string& why);
@@ -53,7 +61,9 @@ struct context {
   const std::string name;
   const instant started;
   counters count;
-  timer_queue timers;
+  /// These count `real_now`. They are for tokens, and for responses that a client awaits.
+  timer_queue real_timers;
+  timer_queue timers; ///< These count `env.now`. Their actions may own real timers.
   bool stopping = false;  ///< the gateway takes no new clients, and moves its own to other gateways
   bool caught_up = false; ///< the presences of the other nodes have arrived
 

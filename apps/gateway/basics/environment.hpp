@@ -4,6 +4,7 @@
 // No operation delivers its result before it returns. Thread-safety: the gateway's thread only.
 #pragma once
 
+#include "base/running_clock.hpp"
 #include "gateway/basics/instant.hpp"
 #include "gateway/basics/tracker_answer.hpp"
 #include "rollcall/lease.hpp"
@@ -112,7 +113,10 @@ public:
   environment& operator=(const environment&) = delete;
   virtual ~environment() = default;
 
+  /// Returns the running time, which leaves out the freezes of this process.
   virtual instant now() const = 0;
+  /// Returns the clock of `now`, to convert from and to real time.
+  virtual cluster::running_clock clock() const = 0;
   /// The time since 1970, against which tokens expire.
   virtual std::chrono::milliseconds wall_time() const = 0;
   /// Returns unpredictable hexadecimal digits.
@@ -121,7 +125,7 @@ public:
   virtual void post(task) = 0;
   /// Returns a `post` that any thread may call, even after the gateway has been destroyed.
   virtual std::function<void(task)> remote_post() = 0;
-  /// Asks for a call of `timer_queue::run` at that time or earlier.
+  /// Asks for a call of `context::run_timers` at that real time or earlier.
   virtual void wake_at(instant) = 0;
   /// Calls code of the application now. Returns the message of the exception if it throws.
   virtual std::optional<std::string> call_application(const task&) = 0;

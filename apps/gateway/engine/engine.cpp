@@ -186,7 +186,7 @@ void engine::say_bye() {
 
 void engine::watch_streams() {
   if (streams->empty() || stream_timer_.pending()) return;
-  stream_timer_.set(env.now() + std::chrono::seconds{1}, [this] {
+  stream_timer_.set(real_now() + std::chrono::seconds{1}, [this] {
     watch_streams(); // first, in case `tick` runs out of memory
     streams->tick(env.now(), env.wall_time());
     if (streams->is_congested(env.now()))

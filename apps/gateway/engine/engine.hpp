@@ -106,7 +106,7 @@ private:
   relay::confirmation_handlers finishing_removal(const std::string& topic, const std::string& key,
                                                  relay::confirmation done);
 
-  timer stream_timer_{timers};
+  timer stream_timer_{real_timers}; ///< It lets the tokens of streams expire.
 };
 
 } // namespace rollcall::gateway

@@ -67,10 +67,6 @@ followers::id followers::open(follow_request request, stream_port& port, instant
   ++user.streams;
   ++peers.used.streams;
   count_.streams = all_.size();
-  // Instants count in nanoseconds, so a time after about the year 2170 might overflow.
-  constexpr std::chrono::seconds farthest = std::chrono::hours{24 * 365 * 200};
-  if (const auto& expires = x.request.expires)
-    x.expires = now + (std::clamp(*expires, std::chrono::seconds{0}, farthest) - wall_time);
   write(x, std::string{retry_field}, now);
   return number;
 }
@@ -278,7 +274,9 @@ void followers::write(follower& x, std::string text, instant now) {
 }
 
 void followers::send_next(follower& x, instant now) {
-  if (now >= x.expires && x.farewell.empty()) {
+  const auto& expires = x.request.expires;
+  if (expires && std::chrono::floor<std::chrono::seconds>(wall_time_at(now)) >= *expires
+      && x.farewell.empty()) {
     ++count_.closed_expired;
     end_stream(x, "unauthorized", "the token has expired: connect again with a new one", now);
   }

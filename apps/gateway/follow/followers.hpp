@@ -137,7 +137,6 @@ private:
     follow_request request;
     stream_port* port = nullptr;
     usage* of_user = nullptr;
-    instant expires = instant::max();
     std::unique_ptr<event_backlog> backlog{}; ///< exists while it is subscribed
     std::string farewell{};                   ///< the event `end`; not empty while it is ending
     std::string_view reset_reason = "start";  ///< for its next state

@@ -59,23 +59,17 @@ public:
   using executor_type = event_loop;
 
   net_stream(tcp_socket socket, asio::ssl::context* tls)
-      : tcp_(std::make_unique<tcp_stream>(std::move(socket))) {
-    if (tls != nullptr) tls_ = std::make_unique<asio::ssl::stream<tcp_stream&>>(*tcp_, *tls);
+      : tcp_(std::make_unique<tcp_socket>(std::move(socket))), descriptor_(tcp_->native_handle()) {
+    if (tls != nullptr) tls_ = std::make_unique<asio::ssl::stream<tcp_socket&>>(*tcp_, *tls);
   }
 
   /// False after it was moved from.
   explicit operator bool() const noexcept { return tcp_ != nullptr; }
   executor_type get_executor() noexcept { return tcp_->get_executor(); }
-  tcp_stream& tcp() noexcept { return *tcp_; }
-  /// The stream goes on without the timers of `tcp`, which cost more than the rest of a read.
-  void without_timeouts() {
-    tcp_->expires_never();
-    untimed_ = true;
-    descriptor_ = tcp_->socket().native_handle();
-  }
+  tcp_socket& tcp() noexcept { return *tcp_; }
   bool encrypted() const noexcept { return tls_ != nullptr; }
   /// Requires an encrypted connection.
-  asio::ssl::stream<tcp_stream&>& tls() noexcept { return *tls_; }
+  asio::ssl::stream<tcp_socket&>& tls() noexcept { return *tls_; }
 
   template <class Buffers, class Token>
   auto async_read_some(const Buffers& to, Token&& token) {
@@ -97,12 +91,12 @@ public:
   }
 
   static constexpr std::size_t max_pieces = 64;
-  /// From now on only `send_now` writes. Requires `without_timeouts`, and that no write is running.
+  /// From now on only `send_now` writes. Requires that no write is running.
   void write_directly() {
     if (!tls_) return;
     tls_writer_ = std::make_unique<tls_writer>(tls_->native_handle());
     boost::system::error_code ignored; // a closed socket does not block either
-    tcp_->socket().non_blocking(true, ignored);
+    tcp_->non_blocking(true, ignored);
   }
   /// Reads what has arrived, and returns how many bytes that is; nothing if the connection has
   /// ended. Requires `write_directly`, and that no read is running.
@@ -137,12 +131,12 @@ public:
   /// The client gets the end of the stream after what was written.
   void end_of_writing() noexcept {
     boost::system::error_code ignored;
-    tcp_->socket().shutdown(asio::ip::tcp::socket::shutdown_send, ignored);
+    tcp_->shutdown(asio::ip::tcp::socket::shutdown_send, ignored);
   }
   /// Reads get what has arrived, and then the end of the stream.
   void end_of_reading() noexcept {
     boost::system::error_code ignored;
-    tcp_->socket().shutdown(asio::ip::tcp::socket::shutdown_receive, ignored);
+    tcp_->shutdown(asio::ip::tcp::socket::shutdown_receive, ignored);
   }
   /// Sends what was written, then closes both directions.
   void close() noexcept {
@@ -152,7 +146,8 @@ public:
   /// Closes both directions at once.
   void cut() noexcept {
     descriptor_ = -1;
-    tcp_->close();
+    boost::system::error_code ignored;
+    tcp_->close(ignored);
   }
 
 private:
@@ -185,16 +180,13 @@ private:
   void run(Operation f) {
     if (tls_)
       f(*tls_);
-    else if (untimed_)
-      f(tcp_->socket());
     else
       f(*tcp_);
   }
 
-  std::unique_ptr<tcp_stream> tcp_; // has a stable address: tls_ refers to it
-  std::unique_ptr<asio::ssl::stream<tcp_stream&>> tls_;
+  std::unique_ptr<tcp_socket> tcp_; // has a stable address: tls_ refers to it
+  std::unique_ptr<asio::ssl::stream<tcp_socket&>> tls_;
   std::unique_ptr<tls_writer> tls_writer_;
-  bool untimed_ = false;
   int descriptor_ = -1; ///< of `tcp_`: a thousand listeners are sent a change one after the other,
                         ///< and what it takes to find each socket is in no cache
 };

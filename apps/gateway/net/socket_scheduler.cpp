@@ -47,7 +47,7 @@ void socket_scheduler::post_turn() {
 }
 
 void socket_scheduler::run_turn() {
-  const auto clock = [] { return std::chrono::steady_clock::now(); };
+  const auto clock = [] { return process_clock::now(); };
   const auto began = clock();
   const auto now = turns_.run_turn(began, clock);
   posted_ = false;

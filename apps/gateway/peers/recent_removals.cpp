@@ -233,7 +233,7 @@ bool recent_removals::on_message(const msg::any& m) {
   } else if (const auto* held = std::get_if<msg::removed>(&m)) {
     if (auto* x = remember(held->what.topic, held->what.key)) hold(*x, after(held->time_left));
   } else if (const auto* past = std::get_if<msg::past_removal>(&m)) {
-    const auto at = context_.env.now() - past->age;
+    const auto at = context_.time_of(past->age);
     if (add_to_history(*past) && at >= context_.started)
       remove_(past->what.topic, past->what.key, at);
   } else {

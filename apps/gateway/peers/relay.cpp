@@ -359,7 +359,7 @@ void relay::on_events(const std::string& from, peer& x, const msg::events& m) {
   if (!x.inbox) x.inbox = std::make_shared<relay_inbox>(context_, local_, from);
   auto& inbox = *x.inbox;
   if (m.oldest > inbox.received() + 1) {
-    local_.topics.report_gap(x.last_seen - m.age);
+    local_.topics.report_gap(context_.time_of(m.age));
     inbox.skip_to(m.oldest);
   }
   // After a lost message, later ones are ignored until the sender repeats it.

@@ -49,7 +49,6 @@ public:
   void start(follow_request request, const grant& rights) {
     if (request.topics.is_prefix && core_.access.asks_joins(rights))
       reader_ = std::make_unique<grant>(rights);
-    stream_.without_timeouts(); // `followers::tick` looks for readers that are stuck
     backend_ = request.backend;
     id_ = core_.streams->open(std::move(request), *this, now(), core_.env.wall_time());
     core_.watch_streams();
@@ -95,7 +94,7 @@ public:
   void cut() override { stream_.cut(); }
 
 private:
-  static instant now() { return std::chrono::steady_clock::now(); }
+  static instant now() { return process_clock::now(); }
 
   void finish() {
     feed_.reset();

@@ -114,7 +114,7 @@ public:
   void start() {
     core_.reading.insert(&stream_);
     if (!stream_.encrypted()) return read();
-    stream_.tcp().expires_after(core_.options.handshake_timeout);
+    cut_after(core_.options.handshake_timeout);
     stream_.tls().async_handshake(asio::ssl::stream_base::server,
                                   [self = shared_from_this()](error_code error) {
                                     if (error)
@@ -125,11 +125,16 @@ public:
   }
 
 private:
+  /// Beast's own time limits would count a freeze of this process against the client.
+  void cut_after(millis time) {
+    time_limit_.set(core_.env.now() + time, [this] { stream_.cut(); });
+  }
+
   /// The time limit for a request begins with its first byte.
   void wait_for_request() {
     core_.reading.insert(&stream_);
     if (buffer_.size() != 0) return read();
-    stream_.tcp().expires_after(keep_alive_time);
+    cut_after(keep_alive_time);
     auto& idle = core_.idle_requests;
     idle_number_ = idle.empty() ? 1 : idle.rbegin()->first + 1;
     idle.emplace(idle_number_, &stream_);
@@ -162,7 +167,7 @@ private:
     parser_.emplace();
     parser_->header_limit(static_cast<std::uint32_t>(core_.options.max_header_bytes));
     parser_->body_limit(core_.options.max_body_bytes);
-    stream_.tcp().expires_after(core_.options.handshake_timeout);
+    cut_after(core_.options.handshake_timeout);
     http::async_read_header(
         stream_, buffer_, *parser_,
         [self = shared_from_this()](error_code error, std::size_t) { self->on_header(error); });
@@ -186,11 +191,13 @@ private:
   }
 
   void on_read(error_code error) {
+    const bool has_timed_out = !time_limit_.pending();
+    time_limit_.cancel();
     core_.reading.erase(&stream_);
     if (error == http::error::partial_message && core_.closing) return reject_at_stop();
     if (error == http::error::end_of_stream) return stream_.close();
     if (error) {
-      if (!parser_->got_some() && error == beast::error::timeout) return; // an idle connection
+      if (!parser_->got_some() && has_timed_out) return; // an idle connection
       ++core_.count.refused_requests;
       const auto& o = core_.options;
       unread_input_ = error == http::error::body_limit || error == http::error::header_limit;
@@ -317,7 +324,7 @@ private:
 
   std::string remote_address() const {
     error_code error;
-    const auto remote = const_cast<net_stream&>(stream_).tcp().socket().remote_endpoint(error);
+    const auto remote = const_cast<net_stream&>(stream_).tcp().remote_endpoint(error);
     return error ? std::string{} : remote.address().to_string();
   }
 
@@ -405,7 +412,6 @@ private:
                                  self->answer_poll(json ? *std::move(json) : R"({"status":410})");
                                });
     if (!long_polls::is_token(session) || core_.gate.is_cut_off()) return pass_gate(target, found);
-    stream_.tcp().expires_never();
     const auto poll =
         core_.polls->poll(session, [self = shared_from_this()](std::optional<std::string> json) {
           if (json) return self->answer_poll(*std::move(json));
@@ -462,13 +468,13 @@ private:
   /// Notices that the client closes the connection instead of waiting for the answer. Over TLS
   /// its last record comes first, and the session ends later.
   void watch_poll(const std::string& session, std::uint64_t poll) {
-    auto& socket = stream_.tcp().socket();
+    auto& socket = stream_.tcp();
     socket.async_wait(asio::ip::tcp::socket::wait_read,
                       [self = shared_from_this(), session, poll](error_code error) {
                         // The next request may have made a WebSocket of the connection.
                         if (error || !self->stream_) return;
                         char first{};
-                        const auto fd = self->stream_.tcp().socket().native_handle();
+                        const auto fd = self->stream_.tcp().native_handle();
                         if (::recv(fd, &first, 1, MSG_PEEK | MSG_DONTWAIT) == 0)
                           self->core_.polls->abandoned(session, poll);
                       });
@@ -534,7 +540,7 @@ private:
   }
 
   bool has_client_closed() {
-    pollfd socket{stream_.tcp().socket().native_handle(), platform::peer_closed_event(), 0};
+    pollfd socket{stream_.tcp().native_handle(), platform::peer_closed_event(), 0};
     return ::poll(&socket, 1, 0) == 1;
   }
 
@@ -631,13 +637,13 @@ private:
   }
 
   void write(const std::shared_ptr<http::response<http::string_body>>& r) {
-    stream_.tcp().expires_after(core_.options.send_timeout);
+    cut_after(core_.options.send_timeout);
     auto& out = *r;
     http::async_write(stream_, out, [self = shared_from_this(), r](error_code error, std::size_t) {
       if (error) return;
       if (self->unread_input_) {
         self->stream_.end_of_writing();
-        self->stream_.tcp().expires_after(self->core_.options.handshake_timeout);
+        self->cut_after(self->core_.options.handshake_timeout);
         return self->discard_input();
       }
       if (!self->keep_) return self->stream_.close();
@@ -648,6 +654,7 @@ private:
 
   core& core_;
   net_stream stream_;
+  timer time_limit_{core_.timers}; ///< It is pending while the client must send or read.
   const clients who_;
   beast::flat_buffer buffer_{64 * 1024};
   std::optional<http::request_parser<http::string_body>> parser_;

@@ -49,7 +49,6 @@ public:
   }
 
   void start(const http_request& request, bool with_protocol) {
-    stream_.without_timeouts(); // `check` looks for silent clients
     stream_.limit_unsent_bytes();
     const auto text = std::make_shared<const std::string>(accepted(request, with_protocol));
     asio::async_write(stream_, asio::buffer(*text),
@@ -75,10 +74,9 @@ private:
   }
   bool has_unsent() const noexcept override { return stream_.has_unsent(); }
   void await_writable() override {
-    stream_.tcp().socket().async_wait(tcp_socket::wait_write,
-                                      [self = shared_from_this()](error_code error) {
-                                        error ? self->abort() : self->on_writable();
-                                      });
+    stream_.tcp().async_wait(tcp_socket::wait_write, [self = shared_from_this()](error_code error) {
+      error ? self->abort() : self->on_writable();
+    });
   }
   void wait(millis time) override {
     auto pause = std::make_shared<loop_timer>(core_.io, time);
@@ -103,7 +101,7 @@ void serve_web_socket(core& c, net_stream stream, http_request request, visitor 
 }
 
 void check_web_sockets(core& c) {
-  const auto now = std::chrono::steady_clock::now();
+  const auto now = process_clock::now();
   for (auto* x : c.sockets) x->check(now);
 }
 

@@ -50,7 +50,7 @@ session::session(session_table& table, transport& to, visitor who)
       client_(context_.options.client, std::move(who.rights),
               [&env = context_.env] { return env.random_hex(16); },
               with_checks(std::move(who.how), table)),
-      expiry_(context_.timers),
+      expiry_(context_.real_timers),
       wake_(context_.timers),
       leave_(context_.timers) {
   table_.all_.emplace(id_, this);
@@ -67,7 +67,7 @@ void session::begin() {
   const auto left = std::chrono::milliseconds{*expires} - context_.env.wall_time();
   // Timers count in nanoseconds, so a time that is years away is not set.
   if (left > std::chrono::hours{24 * 365}) return;
-  expiry_.set(context_.env.now() + std::max(left, millis{0}), [this] {
+  expiry_.set(context_.real_now() + std::max(left, millis{0}), [this] {
     ++context_.count.closed_expired;
     shared_from_this()->close(1008, "the token has expired");
   });

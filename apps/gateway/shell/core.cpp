@@ -33,7 +33,7 @@ std::string random_digits(std::size_t digits) {
 
 core::core(gateway_options o, rollcall::tracker t, cluster_node c)
     : engine(std::move(o), *this, make_gateway_name(t.node_name(), random_digits(16)),
-             std::chrono::steady_clock::now()),
+             process_clock::now()),
       tracker(std::move(t)),
       cluster(std::move(c)),
       proxies(options.trusted_proxies),
@@ -71,16 +71,13 @@ void core::wake_at(instant when) {
   alarm_.async_wait([this](boost::system::error_code error) {
     if (error) return;
     alarm_due_ = instant::max();
-    const auto set_again = [this] {
-      if (const auto next = timers.next_due()) wake_at(*next);
-    };
     try {
-      timers.run(now());
+      run_timers();
     } catch (...) { // out of memory: the other timers must still run
-      set_again();
+      request_wake_up();
       throw;
     }
-    set_again();
+    request_wake_up();
   });
 }
 

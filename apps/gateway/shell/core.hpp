@@ -81,7 +81,8 @@ struct core final : private environment, engine {
   std::unique_ptr<key_fetcher> provider; ///< null without `jwt_key_url`
 
 private:
-  instant now() const override { return std::chrono::steady_clock::now(); }
+  instant now() const override { return process_clock::now(); }
+  rollcall::cluster::running_clock clock() const override { return process_clock::snapshot(); }
   std::chrono::milliseconds wall_time() const override;
   std::string random_hex(std::size_t digits) override;
   void post(task) override;
@@ -91,7 +92,7 @@ private:
   tracker_port& presences() override;
   peer_port& peers() override;
 
-  loop_timer alarm_{io}; ///< for the earliest of `timers`
+  real_timer alarm_{io}; ///< for the earliest of all timers
   instant alarm_due_ = instant::max();
   timer drain_timer_{timers};
 };

@@ -96,7 +96,7 @@ struct hub::shared final : compat::own_executor, std::enable_shared_from_this<sh
     const auto due = last_run + update_batch_interval;
     if (stopped || last_run >= batching_until
         || commands.size() + open_requests >= full_update_batch
-        || due <= std::chrono::steady_clock::now())
+        || due <= process_clock::now())
       return run();
     batch_due->expires_at(due);
     batch_due->async_wait([self = shared_from_this()](boost::system::error_code error) {
@@ -105,7 +105,7 @@ struct hub::shared final : compat::own_executor, std::enable_shared_from_this<sh
   }
 
   void run() {
-    last_run = std::chrono::steady_clock::now();
+    last_run = process_clock::now();
     caf::resumable* x = nullptr;
     {
       const std::lock_guard guard{mutex};
@@ -309,7 +309,7 @@ void hub::track(member_id id, std::string topic, std::string key, meta data, ans
 }
 
 void hub::update(member_id id, std::string topic, std::string key, meta data, answer to) {
-  if (const auto now = std::chrono::steady_clock::now(); !shared_->updates.take(now))
+  if (const auto now = process_clock::now(); !shared_->updates.take(now))
     shared_->batching_until = now + 10 * update_batch_interval;
   change<update_reply>(id, update_msg{{}, std::move(topic), std::move(key), std::move(data)},
                        std::move(to));

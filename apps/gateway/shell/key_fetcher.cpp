@@ -9,7 +9,7 @@ key_fetcher::key_fetcher(context& c, boost::asio::io_context& io, https_client c
       io_(io),
       client_(std::move(client)),
       option_("--jwt-key-url \"" + c.options.jwt_key_url + "\""),
-      timer_(c.timers) {}
+      timer_(c.real_timers) {}
 
 std::variant<std::unique_ptr<key_fetcher>, problem>
 key_fetcher::start(context& c, boost::asio::io_context& io) {
@@ -19,7 +19,7 @@ key_fetcher::start(context& c, boost::asio::io_context& io) {
   if (const auto* why = std::get_if<std::string>(&client))
     return problem{errc::bad_option, "--jwt-ca-file \"" + options.jwt_ca_file + "\": " + *why};
   auto self = std::make_unique<key_fetcher>(c, io, std::get<https_client>(std::move(client)));
-  self->schedule_.begin(c.env.now());
+  self->schedule_.begin(c.real_now());
   const auto failure = self->take(self->client_.get_and_wait());
   if (failure && !failure->temporary)
     return problem{errc::bad_option, self->option_ + ": " + failure->why};
@@ -68,7 +68,7 @@ void key_fetcher::conclude(const std::optional<fetch_failure>& failure) {
                          ? "the previous keys stay in use"
                          : "rejects the provider's tokens, because all keys are withdrawn"));
   failure_ = failure ? failure->why : "";
-  schedule_.end(!failure, context_.env.now(),
+  schedule_.end(!failure, context_.real_now(),
                 failure ? failure->retry_after : std::chrono::seconds{});
   arm();
 }
@@ -77,7 +77,7 @@ void key_fetcher::arm() {
   const auto due = schedule_.due();
   if (due == instant::max() || (timer_.pending() && timer_.due() == due)) return;
   timer_.set(due, [this] {
-    schedule_.begin(context_.env.now());
+    schedule_.begin(context_.real_now());
     published_.begin_fetch();
     client_.get(io_, [this](https_client::result x) { conclude(take(std::move(x))); });
   });

@@ -66,6 +66,7 @@ public:
         owner_(owner),
         token_(std::move(token)),
         timer_(e.timers),
+        window_(e.real_timers),
         unread_(owner.slow_),
         pressure_(owner.backpressure_),
         messages_(e.options.message_rate, first_burst(e.options.client)),
@@ -139,9 +140,9 @@ public:
     if (!queue_.empty())
       answer();
     else if (closed_)
-      arm(says_farewell_ ? farewell_time : millis{0}, [](long_poll_session& x) { x.end(); });
+      end_after(says_farewell_ ? farewell_time : millis{0});
     else
-      arm(context_.options.poll_window, [](long_poll_session& x) { x.answer(); });
+      hold_poll();
     session_->drained();
     return polls_;
   }
@@ -193,6 +194,7 @@ public:
   void end(std::string_view reason = stopped_polling, millis min_grace = {}) {
     closed_ = true;
     timer_.cancel();
+    window_.cancel();
     pressure_.release();
     come_back();
     if (poll_) std::exchange(poll_, nullptr)(status(410));
@@ -227,7 +229,7 @@ private:
     abandoned_at_ = context_.env.now();
     places_ = session_->presences();
     for (const auto& x : places_) owner_.abandoned_.emplace(x, weak_from_this());
-    arm(time, [](long_poll_session& x) { x.end(); });
+    end_after(time);
   }
 
   void come_back() {
@@ -259,17 +261,26 @@ private:
 
   // Without a poll for one and a half windows the client is gone.
   void watch() {
-    arm(context_.options.poll_window * 3 / 2, [](long_poll_session& x) { x.end(); });
+    end_after(context_.options.poll_window * 3 / 2);
   }
 
-  void arm(std::chrono::milliseconds time, void (*then)(long_poll_session&)) {
-    timer_.set(context_.env.now() + time, [this, then] { then(*shared_from_this()); });
+  void end_after(millis time) {
+    window_.cancel();
+    timer_.set(context_.env.now() + time, [this] { shared_from_this()->end(); });
+  }
+
+  /// The client's own timeout runs on during a freeze of this process.
+  void hold_poll() {
+    timer_.cancel();
+    window_.set(context_.real_now() + context_.options.poll_window,
+                [this] { shared_from_this()->answer(); });
   }
 
   context& context_;
   long_polls& owner_;
   const std::string token_;
-  timer timer_;
+  timer timer_;  // It ends the session.
+  timer window_; // It answers the poll. At most one of the two is pending.
   slow_clients::entry unread_;
   poll_backpressure::entry pressure_;
   token_bucket messages_;

@@ -77,8 +77,14 @@ public:
   void advance(instant::duration by) {
     settle();
     time += by;
-    logic->timers.run(time);
+    logic->run_timers();
     settle();
+  }
+  /// Lets real time pass while this process does not run.
+  void freeze(instant::duration length) {
+    const auto real = time + clock_.frozen_time();
+    clock_.skip_to(real);
+    advance(clock_.read(real + length) - time);
   }
   /// Hands over what this gateway has sent.
   void deliver_to(host& other) {
@@ -117,7 +123,10 @@ public:
   bool post_fails = false, update_fails = false;
 
 private:
+  rollcall::cluster::running_clock clock_;
+
   instant now() const override { return time; }
+  rollcall::cluster::running_clock clock() const override { return clock_; }
   millis wall_time() const override { return {}; }
   std::string random_hex(std::size_t digits) override {
     const auto x = std::to_string(++last_number_);
