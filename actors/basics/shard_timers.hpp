@@ -28,6 +28,11 @@ enum class timer : std::uint8_t {
   unready_asks, ///< Fires when the next request that waits for readiness times out.
 };
 
+/// Returns true if the timer's deadline is a running time, and not one of the steady clock.
+constexpr bool counts_running_time(timer which) noexcept {
+  return which == timer::flush || which == timer::leases || which == timer::receive;
+}
+
 /// Work that is due once the messages that are in the mailbox now have been handled.
 enum class task : std::uint8_t {
   settle,      ///< End the open batch.

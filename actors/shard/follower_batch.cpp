@@ -32,14 +32,14 @@ void follower_batch::make_room(std::size_t presences, std::size_t limit) {
 void follower_batch::end() {
   if (!holds_replies()) return;
   const cluster::wake_batch together{self_};
-  sender_.begin_sending(steady_now());
+  sender_.begin_sending(running_now());
   followers_.flush();
   release_replies();
 }
 
 void follower_batch::end_and_serve() {
   const cluster::wake_batch together{self_};
-  sender_.begin_sending(steady_now());
+  sender_.begin_sending(running_now());
   followers_.serve();
   release_replies();
 }

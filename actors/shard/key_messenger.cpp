@@ -234,7 +234,7 @@ void key_messenger::receive(const std::string& from, std::string_view bytes,
     return dispatcher_.deliver_bytes(receivers_of(message->topic, message->key).local,
                                      message->content);
   if (message->what == key_message::kind::request) {
-    const auto timeout = cluster::timeout_after_wait(message->detail, steady_now() - arrived);
+    const auto timeout = cluster::timeout_after_wait(message->detail, running_now() - arrived);
     if (!timeout) return; // The caller's deadline was earlier.
     message->detail = *timeout;
     return serve(from, *message);

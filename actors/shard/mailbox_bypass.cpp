@@ -11,15 +11,15 @@ bool pass_to(peer_input& input, caf::mailbox_element& element) {
   using kind = cluster::arrival::kind;
   if (const auto& content = element.content(); content.match_elements<cluster::frame_received>()) {
     const auto& x = content.get_as<cluster::frame_received>(0);
-    input.add({kind::frame, steady_now(), x.from, x.bytes});
+    input.add({kind::frame, running_now(), x.from, x.bytes});
   } else if (content.match_elements<cluster::dispatches_received>()) {
     const auto& x = content.get_as<cluster::dispatches_received>(0);
-    input.add({kind::messages, steady_now(), x.from, x.batch, x.stamp}, x.count);
+    input.add({kind::messages, running_now(), x.from, x.batch, x.stamp}, x.count);
   } else if (content.match_elements<cluster::link_changed>()) {
     const auto& x = content.get_as<cluster::link_changed>(0);
     const auto what = x.up ? kind::link_up : kind::link_down;
     input.add({x.receiving ? kind::link_receiving : what,
-               steady_now(),
+               running_now(),
                x.node,
                {},
                {},

@@ -109,7 +109,7 @@ void shard::heartbeat() {
 
 std::list<cluster::arrival> shard::take_arrivals() {
   auto arrivals = memory_->input->take();
-  if (!arrivals.empty()) note_lag(steady_now() - arrivals.front().at);
+  if (!arrivals.empty()) note_lag(running_now() - arrivals.front().at);
   return arrivals;
 }
 

@@ -207,7 +207,7 @@ private:
   void release_if_unused(std::uint64_t actor);
   void schedule_work();
 
-  cluster::instant now() override { return steady_now(); }
+  cluster::instant now() override { return running_now(); }
   std::uint64_t wall_us() override { return wall_now_us(); }
   void carry_out(cluster::actions&) override;
   void deliver(const cluster::dispatch_order::released&) override;

@@ -257,6 +257,7 @@ caf::result<update_reply> shard::reply_in_batch(expected<update_reply> reply) {
 
 void shard::send_to_self(std::optional<cluster::instant> at, timer_msg message) {
   const auto kind = kind_of(message);
+  if (at && counts_running_time(std::get<timer_fired>(message.what).which)) at = to_steady(*at);
   if (at)
     cluster::send_after(std::max(*at - steady_now(), millis{0}),
                         caf::actor_cast<caf::actor>(inner_shard{this}),

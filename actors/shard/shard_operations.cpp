@@ -231,7 +231,7 @@ expected<lease_reply> shard::track(const track_lease_msg& call) {
   auto& leases = memory_->leases;
   if (leases.size() >= limits.max_leases) return reject_track(limit_error("max_leases"));
   const auto token = random_bits();
-  const auto number = leases.add(token, *ttl, steady_now());
+  const auto number = leases.add(token, *ttl, running_now());
   const auto joined = track({call.topic, call.key, number, call.meta.bytes()}, call.meta);
   if (!joined) {
     leases.remove(number);
@@ -245,7 +245,7 @@ expected<renew_reply> shard::handle(const renew_msg& call) {
   if (const auto e = why_closed(); e != errc::none) return make_error(e);
   const auto ttl = lease_ttl(call.ttl_ms);
   if (!ttl && call.ttl_ms != 0) return make_error(errc::bad_lease);
-  const auto now = steady_now();
+  const auto now = running_now();
   renew_reply reply;
   for (const auto& x : call.leases)
     if (x.shard == number_ && memory_->leases.renew(x.number, x.token, ttl, now))
@@ -492,7 +492,7 @@ void shard::handle(const drain_msg& call, const reply_to<void>& reply) {
                                                  + " ms (permdown_period), but is "
                                                  + std::to_string(call.lease_ms) + " ms"));
   const millis duration{static_cast<millis::rep>(call.lease_ms)};
-  const auto until = steady_now() + duration;
+  const auto until = running_now() + duration;
   memory_->drain_until = std::min(memory_->drain_until.value_or(until), until);
   pool_->set_draining();
   late_replies_.await_drain(reply);

@@ -49,22 +49,23 @@ shard::~shard() {
 
 void shard::start_machine() {
   // The first heartbeat comes at a random time, so that shards do not all send at once.
-  const auto now = steady_now();
+  const auto now = running_now();
   const auto spread = static_cast<std::uint64_t>(options().broadcast_period.count()) / 4;
-  next_heartbeat_ = now + millis{random_below(spread)};
+  const auto first_tick = now + millis{random_below(spread)};
+  next_heartbeat_ = to_steady(first_tick);
   auto& driver = memory_->driver;
   if (driver.has_machine())
     endpoint_ = pool_->endpoint(); // Its links are up, so the restart sends frames.
   else
     driver.set_machine(
-        {{pool_->node_name(), next_incarnation()}, options(), now, next_heartbeat_, wall_now_us()});
+        {{pool_->node_name(), next_incarnation()}, options(), now, first_tick, wall_now_us()});
   driver.start(*this);
   const shard_services context{*this,     *pool_,  number_,  *memory_,
                                requests_, timers_, outbox(), endpoint_};
   parts_.emplace(
       context, [this] { on_ready(); }, [this](const cluster::event& event) { run(event); });
   phase_ = phase::running;
-  memory_->recorder.set_wall_clock(wall_now_us(), now);
+  memory_->recorder.set_wall_clock(wall_now_us(), steady_now());
   if (cluster::own_threads::of(pool_->system())->lacks_threads())
     notify({notice_level::warning, "thread_limit", errc::limit_reached, pool_->node_name(),
             pool_->name(),
@@ -85,7 +86,7 @@ void shard::open(const shard_restart& restart) {
   memory_->publisher = machine().self();
   pool_->publish(number_, {inner_shard{this}, machine().state().shared_table(), errc::none});
   if (const auto until = memory_->drain_until)
-    run(cluster::op_drain{std::max(*until - steady_now(), cluster::instant{1})});
+    run(cluster::op_drain{std::max(*until - running_now(), cluster::instant{1})});
   subscribers_.open(table(), restart.diff_for_followers());
   if (memory_->subscriptions.has_followers() && parts_->readiness.check()) subscribers_.set_ready();
   // The previous incarnation may have exited with such a call in its mailbox.
@@ -165,7 +166,7 @@ void shard::on(const timer_fired& fired) {
   case timer::flush:
     return memory_->driver.on({cluster::wake_up::kind::flush, fired.deadline});
   case timer::leases:
-    if (const auto expired = memory_->leases.take_due(steady_now(), options().limits.batch);
+    if (const auto expired = memory_->leases.take_due(running_now(), options().limits.batch);
         !expired.empty())
       run(cluster::op_actors_gone{expired});
     return schedule_work(); // The timer is due at once if more leases have expired.
@@ -212,7 +213,7 @@ void shard::on(const response_arrived& response) {
 }
 
 void shard::take_acks() {
-  const auto now = steady_now();
+  const auto now = running_now();
   for (const auto subscription : subscribers_.take_acks(now)) {
     if (subscribers_.catch_up(subscription)) continue;
     settle();
@@ -306,7 +307,7 @@ void shard::attach_to_endpoint() {
   if (memory_->input->open(address(), endpoint_.address())) // A new endpoint has no links yet.
     for (const auto& peer : machine().replicas())
       if (peer.linked)
-        memory_->input->add({cluster::arrival::kind::link_down, steady_now(), peer.id.name});
+        memory_->input->add({cluster::arrival::kind::link_down, running_now(), peer.id.name});
   timers_.post(task::receive); // What has arrived during a restart precedes the requests.
   if (!endpoint_) return;
   const auto& o = options();
@@ -339,7 +340,8 @@ void shard::before_step(const cluster::event& event) {
 void shard::after_step(const cluster::event& event, const cluster::actions& actions,
                        cluster::instant at) {
   auto& recorder = memory_->recorder;
-  recorder.record(actions, machine().state(), recorder.note_input(event, at), at);
+  const auto real = to_steady(at);
+  recorder.record(actions, machine().state(), recorder.note_input(event, real), real);
 }
 
 void shard::deliver(const cluster::dispatch_order::released& messages) {
@@ -350,7 +352,7 @@ void shard::deliver(const cluster::dispatch_order::released& messages) {
 
 void shard::on_inbox_served() {
   parts_->keys.send_responses();
-  note_lag(memory_->driver.input().time_of_splitting(steady_now()),
+  note_lag(memory_->driver.input().time_of_splitting(running_now()),
            "users who leave and return have delayed the messages of their topics");
 }
 

@@ -48,7 +48,7 @@ void shard_subscribers::remove(std::uint64_t subscription) {
 void shard_subscribers::send_diff(const shared_diff& changes, bool is_from_peer) {
   const cluster::wake_batch together{self_};
   const auto before = followers_.additions();
-  feed_.send_diff(changes, steady_now(),
+  feed_.send_diff(changes, running_now(),
                   [this](auto& group, const auto& part) { followers_.add(group, part); });
   if (is_from_peer) followers_.flush(before, followers_.additions());
 }

@@ -3,6 +3,7 @@
 #include "base/descriptor.hpp"
 #include "base/platform.hpp"
 #include "cluster/caf/connection.hpp"
+#include "cluster/runtime/process_clock.hpp"
 
 #include <algorithm>
 #include <cerrno>
@@ -27,7 +28,7 @@ using steady = std::chrono::steady_clock;
 /// Returns 0, ECANCELED or ETIMEDOUT.
 int wait_until(int fd, short events, steady::time_point end, int cancel_fd) {
   for (;;) {
-    const auto left = std::chrono::ceil<milliseconds>(end - steady::now()).count();
+    const auto left = std::chrono::ceil<milliseconds>(end - process_clock::now()).count();
     if (left <= 0) return ETIMEDOUT;
     pollfd fds[2] = {{fd, events, 0}, {cancel_fd, POLLIN, 0}};
     const auto n =
@@ -60,7 +61,7 @@ dialer::outcome handshake(int fd, const dial_how& how, int cancel_fd) {
   }
   platform::enable_tcp_keepalive(fd, how.silence_timeout);
   admission by{fd, tls_role::client, how.tls, how.ours};
-  const auto end = steady::now() + how.greeting_timeout;
+  const auto end = process_clock::now() + how.greeting_timeout;
   for (;;) {
     switch (by.advance()) {
     case admission::state::done: {
@@ -95,7 +96,7 @@ dialer::outcome handshake(int fd, const dial_how& how, int cancel_fd) {
 } // namespace
 
 dialer::outcome dial(const address& where, const dial_how& how, int cancel_fd) {
-  const auto end = steady::now() + how.connect_timeout;
+  const auto end = process_clock::now() + how.connect_timeout;
   addrinfo hints{};
   hints.ai_family = AF_UNSPEC;
   hints.ai_socktype = SOCK_STREAM;

@@ -209,7 +209,7 @@ cluster_stats endpoint::stats() const {
 void endpoint::stop(caf::response_promise promise) {
   const bool is_first = stopping_.empty();
   stopping_.push_back(std::move(promise));
-  if (is_first) stop_deadline_ = now() + reply_grace;
+  if (is_first) stop_deadline_ = steady_time() + reply_grace;
   stop_unless_replies_wait();
   if (is_first && !stopped_)
     send_after(reply_grace + 1ms, caf::actor{this}, caf::make_message(stop_endpoint{}));
@@ -219,9 +219,9 @@ void endpoint::stop(caf::response_promise promise) {
 void endpoint::stop_unless_replies_wait() {
   if (stopping_.empty() || stopped_) return;
   for (mesh::action ping : byes_.request_confirmations()) carry_out(ping);
-  if (now() < stop_deadline_ && byes_.is_waiting(now())) return;
+  if (steady_time() < stop_deadline_ && byes_.is_waiting(now())) return;
   const auto has_replies = [](const auto& x) { return x.second.dispatches.has_replies(); };
-  if (now() < stop_deadline_ && std::any_of(remotes_.begin(), remotes_.end(), has_replies)) return;
+  if (steady_time() < stop_deadline_ && std::ranges::any_of(remotes_, has_replies)) return;
   for (auto& [channel, peer] : remotes_) send_replies(peer, instant::max()); // The rest expires.
   stopped_ = true;
   ++generation_;
@@ -233,7 +233,7 @@ void endpoint::stop_unless_replies_wait() {
     return;
   }
   constexpr auto close_timeout = 1s;
-  stop_deadline_ = now() + close_timeout;
+  stop_deadline_ = steady_time() + close_timeout;
   const auto close_links = [this] {
     end_links(setup_.broker);
     finish_once_closed();
@@ -245,7 +245,7 @@ void endpoint::stop_unless_replies_wait() {
 /// A peer closes its connection when it has read our last bytes. A process that exits earlier loses
 /// what CAF has not written, and resets a connection that has unread input.
 void endpoint::finish_once_closed() {
-  if (now() >= stop_deadline_ || setup_.network->connections().nodes().empty()) return finish();
+  if (steady_time() >= stop_deadline_ || setup_.network->connections().nodes().empty()) return finish();
   send_after(1ms, caf::actor{this}, caf::make_message(endpoint_tick{++generation_}));
 }
 

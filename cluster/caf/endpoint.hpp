@@ -184,7 +184,7 @@ private:
   static constexpr millis reply_grace{2000};
   mesh::unconfirmed_byes byes_{reply_grace};
   std::vector<caf::response_promise> stopping_;
-  instant stop_deadline_{0}; ///< Until then, a stop waits for queued replies, or for its peers.
+  std::chrono::steady_clock::time_point stop_deadline_; ///< Until then, a stop waits for queued replies, or for its peers.
   bool stopped_ = false;
   traffic_watch traffic_;
   std::uint64_t generation_ = 0;   ///< of the newest tick

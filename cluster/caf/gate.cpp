@@ -4,6 +4,7 @@
 #include "base/platform.hpp"
 #include "cluster/caf/connection.hpp"
 #include "cluster/mesh/address.hpp"
+#include "cluster/runtime/process_clock.hpp"
 #include "cluster/wire/packet.hpp"
 
 #include <algorithm>
@@ -187,7 +188,7 @@ void gate::core::accept_some() {
       if (errno == EINTR || errno == ECONNABORTED || errno == EPROTO) continue;
       if (errno == EAGAIN || errno == EWOULDBLOCK) return;
       // No descriptor or memory is available; an immediate retry would fail, too.
-      accept_after = steady::now() + accept_retry_delay;
+      accept_after = process_clock::now() + accept_retry_delay;
       refuse({}, {errc::limit_reached, "cannot accept connections (" + text_of(errno)
                                            + "): give this process more file descriptors"});
       return;
@@ -197,8 +198,8 @@ void gate::core::accept_some() {
     const auto ip = numeric(reinterpret_cast<const sockaddr*>(&from), size).ip;
     guests.push_back(
         {admission{fd, tls_role::server, setup.tls ? setup.tls->current() : nullptr, setup.ours},
-         ip.empty() ? "unknown" : ip, steady::now() + setup.greeting_timeout,
-         steady::now() + speak_first_after});
+         ip.empty() ? "unknown" : ip, process_clock::now() + setup.greeting_timeout,
+         process_clock::now() + speak_first_after});
     const auto count = guests.size();
     advance(std::prev(guests.end()));
     // A slow node that began all TLS handshakes before it continued any would finish none in time.
@@ -217,7 +218,7 @@ void gate::core::fetch_some() {
     if (!fd) continue;
     platform::enable_tcp_keepalive(fd.get(), setup.silence_timeout);
     make_room();
-    const auto now = steady::now();
+    const auto now = process_clock::now();
     guests.push_back({admission{fd.release(), tls_role::server,
                                 setup.tls ? setup.tls->current() : nullptr, setup.ours},
                       go_between.host, now + setup.greeting_timeout, now, -1, greet_with(ticket),
@@ -343,9 +344,9 @@ void gate::core::admit(std::unique_ptr<tcp_connection> x, std::string from,
     if (!why.lost_race) refuse(from, {why.code, why.message});
     return;
   }
-  successors.push_back({std::move(x), std::move(from), until, steady::now() + replace_timeout,
+  successors.push_back({std::move(x), std::move(from), until, process_clock::now() + replace_timeout,
                         std::move(replaced)});
-  admit_successors(steady::now());
+  admit_successors(process_clock::now());
 }
 
 void gate::core::admit_successors(steady::time_point now) {
@@ -444,7 +445,7 @@ void gate::core::look_at_certificates(steady::time_point now) {
 void gate::core::wait_for_peers_to_close() {
   constexpr milliseconds interval{20};
   for (milliseconds waited{0}; waited < shutdown_grace; waited += interval) {
-    look_after_young(steady::now());
+    look_after_young(process_clock::now());
     const auto open = connections.nodes();
     if (open.empty()) return;
     if (waited == slow_end_after && setup.slow_end) setup.slow_end(slow_end_message(open));
@@ -456,12 +457,12 @@ void gate::core::run(const std::shared_ptr<core>& self) {
   std::vector<pollfd> fds;
   std::vector<std::list<guest>::iterator> owners;
   while (self->open_for_all()) {
-    auto now = steady::now();
+    auto now = process_clock::now();
     self->drop_late(now);
     self->speak_first(now);
     self->fetch_some();
     self->look_after_young(now);
-    self->look_at_certificates(now);
+    self->look_at_certificates(std::chrono::steady_clock::now());
     fds.assign({{self->wake.fd(), POLLIN, 0},
                 {now < self->accept_after ? -1 : self->listener.get(), POLLIN, 0}});
     owners.clear();
@@ -556,7 +557,7 @@ connection_refusal gate::watch(const std::shared_ptr<connection_state>& x) {
     x->cut();
     return why;
   }
-  const auto end = steady::now() + replace_timeout;
+  const auto end = std::chrono::steady_clock::now() + replace_timeout;
   for (const auto& old : replaced) old->wait_until_closed(end);
   {
     const std::lock_guard lock{core_->mutex};

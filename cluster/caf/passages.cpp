@@ -4,6 +4,7 @@
 #include "base/platform.hpp"
 #include "cluster/caf/connection.hpp"
 #include "cluster/caf/openssl_use.hpp"
+#include "cluster/runtime/process_clock.hpp"
 #include "cluster/wire/preamble.hpp"
 
 #include <algorithm>
@@ -129,7 +130,7 @@ passages::opened passages::open(const std::string& asker, const std::string& nod
     ++x.refused;
     return opened{{}, {errc::limit_reached, std::move(why)}};
   };
-  const auto now = std::chrono::steady_clock::now();
+  const auto now = process_clock::now();
   const std::lock_guard lock{x.mutex};
   if (x.closing) return no("the relay is shutting down");
   if (!x.thread.joinable()) {
@@ -151,7 +152,7 @@ passages::opened passages::open(const std::string& asker, const std::string& nod
 bool passages::enter(int socket, std::string_view ticket) {
   descriptor fd{socket};
   auto& x = *core_;
-  const auto now = std::chrono::steady_clock::now();
+  const auto now = process_clock::now();
   const std::lock_guard lock{x.mutex};
   auto found = x.tickets.redeem(ticket, instant_of(now), equal_in_constant_time);
   if (!found || x.closing) {
@@ -332,8 +333,8 @@ void passages::core::run() {
   if (!wake) return;
   const auto& alarm = *wake;
   std::vector<pollfd> fds;
-  while (look_at_news(std::chrono::steady_clock::now())) {
-    auto now = std::chrono::steady_clock::now();
+  while (look_at_news(process_clock::now())) {
+    auto now = process_clock::now();
     finish(now);
     fds.assign({{alarm.fd(), POLLIN, 0}});
     auto next = now + limits.silence;
@@ -358,7 +359,7 @@ void passages::core::run() {
         && errno != EINTR)
       std::this_thread::sleep_for(budget_step);
     alarm.reset();
-    now = std::chrono::steady_clock::now();
+    now = process_clock::now();
     std::size_t at = 1;
     for (auto& x : all) {
       const short events[2] = {fds[at].revents, fds[at + 1].revents};

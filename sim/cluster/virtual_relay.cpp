@@ -24,15 +24,15 @@ std::string virtual_relay::new_secret() const {
 
 passages::opened virtual_relay::open(const mesh::open_passage& order) {
   auto secret = new_secret();
-  auto full =
-      tickets_.issue({secret, order.asker, order.node, order.where}, to_instant(home_.loop.now()));
+  auto full = tickets_.issue({secret, order.asker, order.node, order.where},
+                             to_instant(home_.running_time()));
   if (!full) return {std::move(secret), {}};
   ++counts_.refused;
   return {{}, std::move(full)};
 }
 
 bool virtual_relay::enter(const socket_ptr& socket, std::string_view secret) {
-  const auto ticket = tickets_.redeem(secret, to_instant(home_.loop.now()));
+  const auto ticket = tickets_.redeem(secret, to_instant(home_.running_time()));
   if (!ticket) {
     ++counts_.refused;
     return false;
@@ -42,7 +42,7 @@ bool virtual_relay::enter(const socket_ptr& socket, std::string_view secret) {
     return true;
   }
   const auto number = socket->number();
-  const auto until = home_.loop.now() + limits_.connect_timeout;
+  const auto until = home_.running_time() + limits_.connect_timeout;
   pairs_[number] = {*ticket, {socket, nullptr}, until};
   ++counts_.open;
   socket->watch([self = shared_from_this(), number] { self->copy(number); });
@@ -75,7 +75,7 @@ void virtual_relay::copy(std::uint64_t number) {
     if (ends[0]->end()) close(number);
     return;
   }
-  until = home_.loop.now() + limits_.silence;
+  until = home_.running_time() + limits_.silence;
   std::size_t ended = 0;
   for (const std::size_t side : {0U, 1U}) {
     auto& from = *ends[side];
@@ -91,8 +91,9 @@ void virtual_relay::copy(std::uint64_t number) {
 
 void virtual_relay::close_when_due(std::uint64_t number) {
   if (!pairs_.contains(number)) return;
-  if (pairs_[number].until <= home_.loop.now()) return close(number);
-  home_.loop.at(pairs_[number].until, [self = shared_from_this(), number] {
+  if (pairs_[number].until <= home_.running_time()) return close(number);
+  const auto left = pairs_[number].until - home_.running_time();
+  home_.loop.at(home_.loop.now() + left, [self = shared_from_this(), number] {
     self->home_.loop.run_in(self->home_, [self, number] { self->close_when_due(number); });
   });
 }

@@ -110,10 +110,15 @@ private:
     connection_ptr connection{};
   };
 
+  /// The delay is a running time, as the deadlines of the real gate and dialer are.
   void after(duration delay, std::function<void()> f) {
-    home_.loop.at(home_.loop.now() + delay, [self = shared_from_this(), f = std::move(f)] {
-      self->home_.loop.run_in(self->home_, [self, f] { f(); });
-    });
+    const auto when_due = [self = shared_from_this(), due = home_.running_time() + delay,
+                           f = std::move(f)] {
+      const auto left = due - self->home_.running_time();
+      left > duration{0} ? self->after(left, f) : f();
+    };
+    home_.loop.at(home_.loop.now() + delay,
+                  [this, when_due] { home_.loop.run_in(home_, when_due); });
   }
 
   caf::io::scribe_ptr make_scribe(const connection_ptr& connection, basp_role role) {
@@ -194,7 +199,7 @@ private:
     const auto entry = handshakes_.extract(number);
     if (!entry) return;
     const auto connection = entry.mapped().connection;
-    await_link(connection, {home_.loop.now() + setup_.greeting_timeout});
+    await_link(connection, {home_.running_time() + setup_.greeting_timeout});
     if (!entry.mapped().done) return doorman_->admit(make_scribe(connection, basp_role::accepted));
     const auto close_unless_taken = [connection](const tcp_connection* dialed) {
       if (dialed->state) connection->close();
@@ -211,7 +216,7 @@ private:
         || deadline.is_met(connection->has_spoken(), connections_.is_linked(connection->node()),
                            setup_.link_timeout))
       return;
-    if (deadline.until <= home_.loop.now()) return connection->cut();
+    if (deadline.until <= home_.running_time()) return connection->cut();
     after(check_interval, [this, connection, deadline] { await_link(connection, deadline); });
   }
 

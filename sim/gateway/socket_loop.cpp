@@ -10,12 +10,11 @@ using namespace std::chrono_literals;
 using gateway::load_control;
 using gateway::socket_turns;
 
-socket_loop::socket_loop(stage& s, const gateway::environment& host, load_control& load, scheduler run_at)
+socket_loop::socket_loop(stage& s, const gateway::environment& host, load_control& load,
+                         scheduler run_at)
     : stage_(s), host_(host), load_(load), run_at_(std::move(run_at)), turns_(load) {}
 
-gateway::instant socket_loop::now() {
-  return clock_ = std::max(clock_, host_.now());
-}
+gateway::instant socket_loop::now() { return clock_ = std::max(clock_, host_.now()); }
 
 void socket_loop::set_costs(costs x) {
   costs_ = x;

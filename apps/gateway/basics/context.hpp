@@ -63,7 +63,7 @@ struct context {
   counters count;
   /// These count `real_now`. They are for tokens, and for responses that a client awaits.
   timer_queue real_timers;
-  timer_queue timers; ///< These count `env.now`. Their actions may own real timers.
+  timer_queue timers;     ///< These count `env.now`. Their actions may own real timers.
   bool stopping = false;  ///< the gateway takes no new clients, and moves its own to other gateways
   bool caught_up = false; ///< the presences of the other nodes have arrived
 

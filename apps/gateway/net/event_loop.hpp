@@ -18,8 +18,9 @@ namespace rollcall::gateway {
 using event_loop = boost::asio::io_context::executor_type;
 using cluster::process_clock;
 /// It counts running time, as all the gateway's logic does.
-using loop_timer = boost::asio::basic_waitable_timer<
-    process_clock, boost::asio::wait_traits<process_clock>, event_loop>;
+using loop_timer =
+    boost::asio::basic_waitable_timer<process_clock, boost::asio::wait_traits<process_clock>,
+                                      event_loop>;
 using real_timer = boost::asio::basic_waitable_timer<
     std::chrono::steady_clock, boost::asio::wait_traits<std::chrono::steady_clock>, event_loop>;
 using tcp_acceptor = boost::asio::basic_socket_acceptor<boost::asio::ip::tcp, event_loop>;

@@ -1,4 +1,5 @@
 // test_virtual_runs FIRST COUNT [--trace]: runs that many seeds, and prints those that fail.
+#include "test/system/virtual/runs/freeze.hpp"
 #include "test/system/virtual/runs/run.hpp"
 
 #include <cstdlib>
@@ -13,9 +14,17 @@ int main(int argc, char** argv) {
   const auto count = std::strtoull(argv[2], nullptr, 10);
   unsigned failed = 0;
   for (auto seed = first; seed != first + count; ++seed) {
-    runs::run one{seed};
-    const auto failure = one.execute();
-    if (prints_traces) fmt::print("{}", one.net().trace());
+    std::string failure;
+    { // A thread has one virtual cluster at a time.
+      runs::run one{seed};
+      failure = one.execute();
+      if (prints_traces) fmt::print("{}", one.net().trace());
+    }
+    if (failure.empty()) {
+      const auto frozen = runs::run_freeze(seed);
+      failure = frozen.failure;
+      if (prints_traces) fmt::print("{}", frozen.trace);
+    }
     if (failure.empty()) continue;
     fmt::print(stderr, "{}; replay: {} {} 1 --trace\n", failure, argv[0], seed);
     ++failed;
