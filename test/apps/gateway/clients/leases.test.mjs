@@ -110,3 +110,13 @@ test("a stop that has waited in vain for the heir of a lease does not wait for i
   assert.deepEqual(await a.closed, [0, null])
   assert.match(a.log, /no gateway has taken over 1 .*a peer has not confirmed the shutdown/s)
 })
+
+test("a lease does not expire while its gateway is suspended", async t => {
+  const [a] = await three(t)
+  const { lease } = await ask(a, "POST", "/api/topics/devices/presences", { key: "pump", ttl: "8s" })
+  await a.suspend()
+  await new Promise(resolve => setTimeout(resolve, 8400))
+  a.child.kill("SIGCONT")
+  assert.equal((await listed(a)).length, 1)
+  assert.equal((await ask(a, "PUT", "/api/leases/" + lease)).status, 200)
+})
