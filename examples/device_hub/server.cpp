@@ -3,6 +3,7 @@
 
 #include <caf/async/consumer_adapter.hpp>
 #include <caf/caf_main.hpp>
+#include <caf/detail/rfc3629.hpp>
 #include <caf/flow/multicaster.hpp>
 #include <caf/net/actor_shell.hpp>
 #include <caf/net/http/with.hpp>
@@ -78,6 +79,8 @@ void list_devices(http::responder& res, const tracker& hub) {
 /// A route runs in the thread of all sockets, so it sends a request and does not block in `ask`.
 void send_command(http::responder& res, const tracker& hub, const std::string& device) {
   const std::string command{reinterpret_cast<const char*>(res.body().data()), res.body().size()};
+  if (!caf::detail::rfc3629::valid(command)) // The device would close its WebSocket.
+    return res.respond(http::status::bad_request, "text/plain", "a command must be UTF-8");
   auto* const self = res.self();
   const auto client = std::move(res).to_request(); // Unlike a promise, it may outlive its socket.
   const auto fail = [client](const caf::error& why) {

@@ -54,7 +54,8 @@ class Hub:
 
     async def send(self, request, body="", headers=""):
         reader, writer = await asyncio.open_connection("127.0.0.1", self.port)
-        writer.write(f"{request} HTTP/1.1\r\nHost: hub\r\nContent-Length: {len(body)}\r\n{headers}\r\n{body}".encode())
+        text = f"{request} HTTP/1.1\r\nHost: hub\r\nContent-Length: {len(body)}\r\n{headers}\r\n{body}"
+        writer.write(text.encode("latin-1"))
         return reader, writer
 
     async def http(self, request, body=""):
@@ -293,6 +294,7 @@ async def silent_device_and_impatient_clients(site):
     site.options = ["--hub.heartbeat=300ms"]
     await site.start("ab")
     hub = site.hubs["a"]
+    assert (await hub.http("POST /devices/pump0", "caf\xe9"))[0] == 400
 
     async def send_and_hang_up():
         while True:
