@@ -132,6 +132,7 @@ actions membership::impl::step(const event& x, instant now) {
 
 void membership::impl::on(const resumed& e) {
   if (now_ + e.frozen_for - options_.times.silence / 2 >= tick_expected_) resumed_at_ = now_;
+  tick_expected_ = std::max(tick_expected_, now_); // What the clock has counted must stay counted.
   liveness_.advance_keepalives(e.frozen_for);
 }
 

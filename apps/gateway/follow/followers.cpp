@@ -307,13 +307,16 @@ void followers::on_written(id number, instant now) {
 }
 
 void followers::tick(instant now, std::chrono::milliseconds wall_time) {
-  wall_epoch_ = now - wall_time;
+  const auto frozen = wall_epoch_ - (now - wall_time);
+  wall_epoch_ -= frozen;
   const auto lacks_memory = [this](const group& x) {
     return !x.queued.empty() && x.used.state_bytes >= limits_.max_total_bytes;
   };
   const bool backend_waits = lacks_memory(backend_), users_wait = lacks_memory(users_);
   for (auto next = all_.begin(); next != all_.end();) {
     auto& x = (next++)->second;
+    // The reader awaits its keepalive by real time.
+    if (!x.writing && frozen > instant::duration{0}) x.wrote_at -= frozen;
     if (x.writing && now - x.wrote_at > limits_.send_timeout) {
       ++count_.closed_slow;
       drop_subscription(x);

@@ -33,7 +33,7 @@ instant recent_removals::moving_until(const std::string& key) const {
 bool recent_removals::add_to_history(const msg::past_removal& x) {
   if (history_ids_.contains(x.id)) return false;
   if (history_.size() == max_entries) forget_oldest();
-  history_.emplace_back(context_.env.now(), x);
+  history_.emplace_back(context_.real_now(), x); // Other gateways get its real age.
   if (!x.id.empty()) history_ids_.emplace(x.id, context_.env.now());
   schedule_sweep();
   return true;
@@ -129,7 +129,8 @@ void recent_removals::schedule_sweep() {
       return x.second.awaited == 0
              && now >= std::max(x.second.removed_at + notice_time, x.second.holds_until);
     });
-    while (!history_.empty() && history_.front().first + timing::meeting_time <= context_.env.now())
+    while (!history_.empty()
+           && history_.front().first + timing::meeting_time <= context_.real_now())
       forget_oldest();
     if (!entries_.empty() || !history_.empty()) schedule_sweep();
   });
@@ -174,7 +175,8 @@ void recent_removals::on_new_gateway(const std::string& name) {
     if (const auto left = time_until(x.holds_until); left.count() > 0)
       msg::send(context_, name, msg::removed{{who.second, who.first}, left});
   for (const auto& [at, x] : history_)
-    if (const auto age = x.age - time_until(at); age < timing::meeting_time)
+    if (const auto age = x.age + std::chrono::ceil<millis>(context_.real_now() - at);
+        age < timing::meeting_time)
       msg::send(context_, name, msg::past_removal{x.what, age, x.id});
 }
 

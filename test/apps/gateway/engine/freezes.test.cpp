@@ -39,5 +39,18 @@ TEST_CASE("an event that a peer dates into a freeze comes after all that precede
   CHECK(at.logic->time_of(12s) == before - 1s);
 }
 
+TEST_CASE("a removal from before a freeze spares a later login on a new gateway") {
+  host origin{'a'}, started{'b'};
+  origin.logic->remove_key("room", "ada");
+  origin.freeze(14s);
+  started.advance(10s);
+  browser login{started};
+  login.join("room", "ada");
+  started.advance(3s);
+  origin.meet(started);
+  origin.deliver_to(started);
+  CHECK(login.count("phx_close") == 0);
+}
+
 } // namespace
 } // namespace gateway_freezes

@@ -307,6 +307,15 @@ TEST_CASE("follow: an idle stream gets keepalives, and a reader that is stuck is
   CHECK(f.count.closed_slow == 1);
 }
 
+TEST_CASE("follow: keepalives and tokens keep real time during a freeze", "[gateway]") {
+  follow_fixture f;
+  auto& lasting = f.open_synced();
+  f.open_synced({.topics = {}, .expires = 1005s});
+  f.all.tick(f.now, 1015s);
+  CHECK(lasting.unread == keepalive_event(1015s));
+  CHECK(f.count.closed_expired == 1);
+}
+
 TEST_CASE("follow: nothing is sent after the token has expired", "[gateway]") {
   follow_fixture f;
   auto& busy = f.open_synced({.topics = {}, .expires = 1005s});
