@@ -73,10 +73,14 @@ private:
       if (before.number != 0)
         owners_.leave(before.number, exits ? leave_reason::ended : leave_reason::untracked);
     }
+    // The calls of other workloads would fail if they waited behind the crash of a late shard.
+    std::weak_ptr<int> pending_crash;
     if (!run_.is_calm() && random_.chance(0.05) && ++home.killed_actors <= 2) {
       run::note("crash a shard of " + home.name);
+      const auto token = std::make_shared<int>();
+      pending_crash = token;
       actors::post(caf::actor_cast<caf::actor>(home.lobby.shard_for(topic)),
-                   [] { throw std::runtime_error("crash"); });
+                   [token] { throw std::runtime_error("crash"); });
     }
     if (exits) {
       caf::anon_send_exit(chosen->actor, caf::exit_reason::user_shutdown);
@@ -85,6 +89,7 @@ private:
       compat::anon_send(chosen->actor, caf::make_message(chosen->key, number));
     }
     const auto has_changed = [&] {
+      if (!pending_crash.expired()) return false;
       std::set<meta_number> listed;
       for (const auto one : home.lobby.list(topic)) listed.insert(number_in(one.meta()));
       return !listed.contains(before.number) && (number == 0 || listed.contains(number));
