@@ -11,7 +11,7 @@
 // look-ups and about 4,000 heap operations a second, and one timer, which fires at most ten
 // times a second: a lease ends up to `precision` late.
 //
-// A process that was suspended could not receive renewals. If `take_due` is called later
+// A shard that was blocked could not receive renewals. If `take_due` is called later
 // than `wake_at` by more than `tolerated_lateness`, all deadlines are moved by that time,
 // and by `tolerated_lateness` more, so that renewals that queued meanwhile are handled
 // first.

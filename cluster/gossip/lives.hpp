@@ -90,7 +90,7 @@ public:
   /// Call at each tick. Returns the time to add to the last-heard time of every peer: others were
   /// not silent while this node did not run.
   instant tick_came(instant now);
-  /// Rule "late": a node that was suspended or starved must not declare its peers down
+  /// Rule "late": a shard that was blocked or starved must not declare its peers down
   /// before it has read the frames that queued meanwhile.
   static void forgive(peer_life&, instant lateness, instant now);
 

@@ -62,7 +62,7 @@ public:
 
   void link_up(const std::string& name) { contests_.erase(name); }
   void link_down(instant now) noexcept { last_link_lost_ = now; }
-  /// This process did not run for `pause`, so all deadlines move.
+  /// The driver was blocked for `pause`, so all deadlines move.
   void discount_pause(millis pause) noexcept;
   instant next_due() const noexcept;
 
