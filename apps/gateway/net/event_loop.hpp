@@ -17,7 +17,7 @@ namespace rollcall::gateway {
 
 using event_loop = boost::asio::io_context::executor_type;
 using cluster::process_clock;
-/// It counts running time, as all the gateway's logic does.
+/// It counts running time, as `environment::now` does.
 using loop_timer =
     boost::asio::basic_waitable_timer<process_clock, boost::asio::wait_traits<process_clock>,
                                       event_loop>;
