@@ -11,6 +11,12 @@ namespace rollcall::gateway {
 
 namespace {
 
+/// A lease that has gone during a request may be on another gateway, so the search goes on.
+std::optional<http_reply> failure_of_lease(const tracker_answer& a) {
+  if (a.code == errc::no_such_lease) return std::nullopt;
+  return tracker_error(a);
+}
+
 constexpr std::string_view lease_will_be_lost =
     "the gateway is stopping, and no other gateway has taken over the lease: renew it every "
     "second, and create a new one when you get status 404";
@@ -147,7 +153,7 @@ void lease_table::serve(const request& r, const local_result& done) {
       end(r.name);
       return tracker.untrack_lease(which, [done, name = r.name](const tracker_answer& out) {
         done(out.error.empty() ? http_reply{200, lease_body(name, false, {}, {})}
-                               : tracker_error(out));
+                               : failure_of_lease(out));
       });
     }
     if (auto denied = missing_permission(r.rights, {access_to::track, x.topic, x.key}))
@@ -171,7 +177,7 @@ void lease_table::serve(const request& r, const local_result& done) {
       return renew(r, which, wanted.ttl, lease_body(r.name, true, {}, wanted.warning), done);
     tracker.update_lease(
         which, *wanted.data, [this, r, which, wanted, done](const tracker_answer& updated) {
-          if (!updated.error.empty()) return done(tracker_error(updated));
+          if (!updated.error.empty()) return done(failure_of_lease(updated));
           if (const auto now = records_.find(r.name); now != records_.end())
             now->second.meta = wanted.data.value_or(meta{});
           renew(r, which, wanted.ttl, lease_body(r.name, true, updated.ref, wanted.warning), done);
@@ -190,7 +196,7 @@ void lease_table::renew(const request& r, const lease& which, std::optional<mill
   }
   context_.env.presences().renew_lease(
       which, ttl, [done, body = std::move(body)](const tracker_answer& a) {
-        done(a.error.empty() ? http_reply{200, body} : tracker_error(a));
+        done(a.error.empty() ? http_reply{200, body} : failure_of_lease(a));
       });
 }
 

@@ -85,13 +85,15 @@ if(TARGET rollcall_gateway_sim)
   add_test(NAME gateway_sim_late_predecessor COMMAND rollcall_sim gateway --seeds 1 --from 1930025331)
   # A renewal reaches a stopping gateway that has waited long for the successor of that lease.
   add_test(NAME gateway_sim_long_overlap COMMAND rollcall_sim gateway --seeds 1 --from 1940042238)
+  # Two gateways have one lease, and one gives it up during a renewal.
+  add_test(NAME gateway_sim_yielded_lease COMMAND rollcall_sim gateway --seeds 1 --from 9113344)
   add_test(NAME gateway_sim_canaries COMMAND rollcall_sim gateway --canaries --seeds 2000)
   add_test(NAME gateway_model
            COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/clients/run $<TARGET_FILE:rollcall_sim>
                    ${CMAKE_CURRENT_BINARY_DIR}/clients model.test.mjs)
   set_tests_properties(gateway_sim gateway_sim_held_poll gateway_sim_own_poll gateway_sim_late_reply
                        gateway_sim_lost_bye gateway_sim_same_salt gateway_sim_two_reloads gateway_sim_seen_too_late
-                       gateway_sim_slow_held_poll gateway_sim_returned_lease gateway_sim_moving_user
+                       gateway_sim_slow_held_poll gateway_sim_returned_lease gateway_sim_moving_user gateway_sim_yielded_lease
                        gateway_sim_no_peer_runs gateway_sim_mutual_successors gateway_sim_stale_profile
                        gateway_sim_missed_update gateway_sim_two_handovers gateway_sim_slow_rejoin
                        gateway_sim_absent_client gateway_sim_unseen_heir gateway_sim_stopping_heir gateway_sim_late_join

@@ -47,7 +47,7 @@ set_tests_properties(
   gateway_sim_no_peer_runs gateway_sim_mutual_successors gateway_sim_stale_profile
   gateway_sim_missed_update gateway_sim_two_handovers gateway_sim_slow_rejoin
   gateway_sim_absent_client gateway_sim_unseen_heir gateway_sim_stopping_heir gateway_sim_late_join
-  gateway_sim_earlier_tab gateway_sim_late_predecessor gateway_sim_long_overlap alerts_recorded
+  gateway_sim_earlier_tab gateway_sim_late_predecessor gateway_sim_long_overlap gateway_sim_yielded_lease alerts_recorded
   PROPERTIES LABELS compute)
 
 # CTest starts the tests with the highest cost first, so that no long test is left for the end. Only
