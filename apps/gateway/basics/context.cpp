@@ -37,7 +37,7 @@ context::context(gateway_options o, environment& outside, std::string gateway_na
 
 instant context::real_now() const {
   const auto running = env.now();
-  return running + env.clock().frozen_time();
+  return running + env.frozen_time();
 }
 
 void context::run_timers() {
@@ -48,7 +48,7 @@ void context::run_timers() {
 void context::request_wake_up() {
   if (const auto next = real_timers.next_due()) env.wake_at(*next);
   if (const auto next = timers.next_due(); next && *next != instant::max())
-    env.wake_at(*next + env.clock().frozen_time());
+    env.wake_at(*next + env.frozen_time());
 }
 
 void context::report_refusal(std::string_view code, const std::string& why) {

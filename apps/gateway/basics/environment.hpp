@@ -117,6 +117,8 @@ public:
   virtual instant now() const = 0;
   /// Returns the clock of `now`, to convert from and to real time.
   virtual cluster::running_clock clock() const = 0;
+  /// Returns how far the latest `now` was behind real time.
+  virtual instant::duration frozen_time() const { return clock().frozen_time(); }
   /// The time since 1970, against which tokens expire.
   virtual std::chrono::milliseconds wall_time() const = 0;
   /// Returns unpredictable hexadecimal digits.

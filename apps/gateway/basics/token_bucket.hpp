@@ -27,6 +27,11 @@ public:
     return true;
   }
 
+  /// Also refills it for a time that its clock has left out.
+  void add_time(instant::duration time) noexcept {
+    if (last_ != instant{}) last_ -= time;
+  }
+
   /// Returns when there is a token. Requires that `take` has returned false.
   instant next() const {
     const std::chrono::duration<double> wait{std::min((1.0 - tokens_) / rate_, 3600.0)};

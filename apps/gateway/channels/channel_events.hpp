@@ -27,6 +27,7 @@ public:
   void enable_echo() noexcept { echoes_ = true; }
   /// Call this when the identity or the permissions of the client have changed.
   void forget_sender() noexcept { sender_.clear(); }
+  void add_time(instant::duration time) noexcept { rate_.add_time(time); }
 
 private:
   /// Returns false, and replies, if the options do not let a client send this event.

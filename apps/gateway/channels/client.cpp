@@ -300,6 +300,12 @@ std::optional<instant> client::wake_time() const {
   return when == instant::max() ? std::nullopt : std::optional{when};
 }
 
+void client::on_resumed(instant::duration frozen) noexcept {
+  shared_.joins.add_time(frozen);
+  shared_.updates.add_time(frozen);
+  for (auto& [topic, x] : channels_) x.on_resumed(frozen);
+}
+
 actions client::wake(instant now) {
   actions out;
   tokens_.wake(now, out);
@@ -463,6 +469,10 @@ bool client::close_rejoin(const std::string& topic, std::string_view key, instan
 actions client::close_channels() {
   actions out;
   while (!channels_.empty()) close_for_good(channels_.begin(), departure::disconnected, out);
+  // Without a `join_ref`, the message applies to whichever attempt the client is at.
+  for (const auto& x : rejoins_.all())
+    if (x.state != expected_rejoins::phase::settled)
+      out.push_back(send_text{encode_push("null", "null", x.topic, "phx_close", "{}")});
   return out;
 }
 

@@ -80,6 +80,8 @@ public:
   std::optional<instant> wake_time() const;
   /// Carries out what has waited for its turn.
   actions wake(instant now);
+  /// Refills the rate limits for a freeze of the gateway, during which the client went on sending.
+  void on_resumed(instant::duration frozen) noexcept;
 
   const grant& rights() const noexcept { return shared_.who.rights(); }
   /// The form of frames that the client reads. Those of `send_text` have the form of version 2.

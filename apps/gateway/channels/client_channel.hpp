@@ -60,6 +60,7 @@ public:
   void on_new_identity();
   /// The handler `joins` has admitted the channel again, possibly with other permissions.
   void on_readmitted() noexcept { events_.forget_sender(); }
+  void on_resumed(instant::duration frozen) noexcept { events_.add_time(frozen); }
   void listen_if_allowed(actions&);
 
   // -- the end

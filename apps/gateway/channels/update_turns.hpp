@@ -30,6 +30,7 @@ public:
     }
     return nullptr;
   }
+  void add_time(instant::duration time) noexcept { rate_.add_time(time); }
   void clear() noexcept { topics_.clear(); }
 
 private:

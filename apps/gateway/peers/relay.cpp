@@ -93,14 +93,15 @@ void relay::confirm_last(confirmation_handlers to, std::vector<std::string> old_
 }
 
 void relay::publish(relay_entry what, std::string_view subject, std::string_view text) {
-  last_published_ = context_.env.now();
+  const auto now = context_.env.now();
+  last_published_ = now + context_.env.frozen_time();
   if (peers_.empty() && log_.empty() && !is_starting()) {
     ++last_;
     return;
   }
   auto bytes = msg::encode_entry({static_cast<char>(what), subject, text});
   const auto size = bytes.size();
-  log_.push_back({std::move(bytes), end_offset_, end_backend_offset_, last_published_});
+  log_.push_back({std::move(bytes), end_offset_, end_backend_offset_, now, last_published_});
   ++last_;
   end_offset_ += size;
   if (what == relay_entry::backend_event)
@@ -159,7 +160,7 @@ void relay::send_batch(const std::string& name, peer& x) {
   const auto now = context_.env.now();
   const auto limit = std::min(max_batch_bytes, context_.env.peers().max_bytes() / 2);
   msg::events out{std::max(x.sent + 1, x.oldest_needed()), x.oldest_needed(),
-                  std::chrono::duration_cast<millis>(now - x.skipped_at)};
+                  std::chrono::duration_cast<millis>(context_.real_now() - x.skipped_at)};
   auto next = out.first;
   for (; next <= last_; ++next) {
     const auto& bytes = log_[next - log_begin()].bytes;
@@ -212,7 +213,7 @@ void relay::resend_to(const std::string& node) {
 void relay::skip_to(peer& x, number first) {
   if (first <= x.oldest_needed()) return;
   context_.count.broadcasts_dropped += first - x.oldest_needed();
-  x.skipped_at = log_[first - 1 - log_begin()].published;
+  x.skipped_at = log_[first - 1 - log_begin()].real_time;
   x.first = first;
 }
 
@@ -226,7 +227,7 @@ void relay::trim_log() {
 }
 
 void relay::drop_oldest() {
-  last_dropped_ = log_.front().published;
+  last_dropped_ = log_.front().real_time;
   log_.pop_front();
 }
 
@@ -404,7 +405,7 @@ void relay::activate(peer& x) {
   if (!x.met && !waiters_.empty()) x.first = std::max(waiters_.begin()->first, log_begin());
   if (is_starting()) x.first = log_begin();
   x.skipped_at = x.first > last_         ? last_published_
-                 : x.first > log_begin() ? log_[x.first - 1 - log_begin()].published
+                 : x.first > log_begin() ? log_[x.first - 1 - log_begin()].real_time
                                          : last_dropped_;
 }
 

@@ -112,6 +112,8 @@ private:
     std::uint64_t offset = 0;         ///< the size of all earlier entries
     std::uint64_t backend_offset = 0; ///< the size of those that are events of the backend
     instant published{};
+    /// Peers get the age of a gap in real time, so the times of skipped entries come from this one.
+    instant real_time{};
   };
   struct peer {
     std::string node;

@@ -229,7 +229,7 @@ private:
       return refuse(400, "bad_request", "the Host header must be HOST or HOST:PORT");
     }
     request_ = parser_->release();
-    arrived_at_ = core_.env.now();
+    arrived_at_ = core_.real_now();
     serve();
   }
 

@@ -73,12 +73,19 @@ void session::begin() {
   });
 }
 
+instant session::time_of_message() {
+  const auto now = context_.env.now();
+  if (const auto frozen = context_.env.frozen_time(); frozen != known_frozen_time_)
+    client_.on_resumed(frozen - std::exchange(known_frozen_time_, frozen));
+  return now;
+}
+
 void session::receive(std::string_view text) {
   if (to_ == nullptr) return;
   ++context_.count.messages_in;
   carry_out(text.size() > context_.options.max_message_bytes
                 ? client::reject(text, "too_large", too_large(), client_.form())
-                : client_.receive(text, context_.env.now()));
+                : client_.receive(text, time_of_message()));
 }
 
 void session::receive_binary(std::string_view bytes) {
@@ -86,7 +93,7 @@ void session::receive_binary(std::string_view bytes) {
   ++context_.count.messages_in;
   carry_out(bytes.size() > context_.options.max_message_bytes
                 ? client::reject_binary(bytes, "too_large", too_large())
-                : client_.receive_binary(bytes, context_.env.now()));
+                : client_.receive_binary(bytes, time_of_message()));
 }
 
 std::string session::too_large() const {

@@ -74,6 +74,8 @@ public:
 
 private:
   client_setup with_checks(client_setup, session_table&);
+  /// Returns the running time, and tells the client's rate limits of new freezes.
+  instant time_of_message();
   std::string too_large() const;
   void carry_out(actions);
   void arm();
@@ -110,6 +112,7 @@ private:
   std::map<std::string, start_tracking> held_tracks_; ///< by topic
   std::size_t open_tracks_ = 0;
   instant tracked_at_ = instant::min();
+  instant::duration known_frozen_time_{0};
   update_queue::sender waiting_updates_{this};
   std::size_t channels_ = 0; // as in the counters
   std::size_t drains_ = 0;   ///< calls of `drained` that had something to do

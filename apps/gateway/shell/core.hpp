@@ -83,6 +83,7 @@ struct core final : private environment, engine {
 private:
   instant now() const override { return process_clock::now(); }
   rollcall::cluster::running_clock clock() const override { return process_clock::snapshot(); }
+  instant::duration frozen_time() const override { return process_clock::frozen_time(); }
   std::chrono::milliseconds wall_time() const override;
   std::string random_hex(std::size_t digits) override;
   void post(task) override;

@@ -177,7 +177,7 @@ public:
       body.remove_prefix(end == std::string_view::npos ? body.size() : end + 1);
       if (!line.empty() && line.back() == '\r') line.remove_suffix(1);
       if (line.empty()) continue;
-      if (!messages_.take(context_.env.now())) {
+      if (!messages_.take(context_.real_now())) {
         ++context_.count.throttled;
         return 429;
       }

@@ -215,7 +215,7 @@ bool socket_state::may_go_on() {
     input_ = input::paused;
     return false;
   }
-  if (messages_.take(context_.env.now())) return true;
+  if (messages_.take(context_.real_now())) return true;
   ++context_.count.throttled;
   input_ = input::awaited;
   wait(millis{50});

@@ -30,6 +30,21 @@ TEST_CASE("a long poll whose window ends during a freeze is answered at once") {
   CHECK(response.starts_with(R"({"status":204)"));
 }
 
+TEST_CASE("a client within its rates is not refused by a gateway that freezes again and again") {
+  host at;
+  browser page{at};
+  page.join("room");
+  const auto& limits = at.logic->options.client;
+  for (int round = 0; round < 5; ++round) {
+    at.freeze(1s);
+    for (int i = 1; i < limits.update_rate; ++i) page.push("room", "cursor");
+    for (int i = 1; i < limits.join_rate; ++i) page.push("hall", "phx_join", R"({"track":false})");
+  }
+  CHECK(page.count("limit_reached") == 0);
+  for (int i = 0; i < 2; ++i) page.push("room", "cursor");
+  CHECK(page.count("limit_reached") == 1);
+}
+
 TEST_CASE("an event that a peer dates into a freeze comes after all that preceded the freeze") {
   host at;
   const auto before = at.time;
@@ -37,6 +52,25 @@ TEST_CASE("an event that a peer dates into a freeze comes after all that precede
   at.advance(1s);
   CHECK(at.logic->time_of(6s) > before);
   CHECK(at.logic->time_of(12s) == before - 1s);
+}
+
+TEST_CASE("a later listener has not missed an event from before its sender's freeze") {
+  host origin{'a'}, other{'b'};
+  browser sender{origin}, early{other}, late{other};
+  early.join("room");
+  sender.join("room");
+  sender.push("room", "news");
+  origin.freeze(10s);
+  other.advance(9s);
+  late.join("room");
+  origin.meet(other);
+  sender.push("room", "news");
+  origin.advance(100ms);
+  other.advance(100ms);
+  origin.deliver_to(other);
+  other.advance(1s);
+  CHECK(early.count("phx_missed") == 1);
+  CHECK(late.count("phx_missed") == 0);
 }
 
 TEST_CASE("a removal from before a freeze spares a later login on a new gateway") {

@@ -81,7 +81,10 @@ TEST_CASE_METHOD(renewing_page, "renewal: after a failure, the presence has its 
     a.advance(1s);
   }
   SECTION("a removal ends it") { a.logic->remove_here("room", "ada"); }
-  SECTION("a disconnect ends it") { a.logic->disconnect_here("ada"); }
+  SECTION("a disconnect ends it, and the attempts to rejoin") {
+    a.logic->disconnect_here("ada");
+    CHECK(page->count(R"([null,null,"room","phx_close",)") == 1);
+  }
   SECTION("a reloaded page replaces the presence") {
     page = std::make_unique<browser>(a);
     CHECK(a.untracks == 0);
