@@ -16,7 +16,8 @@ using namespace rollcall;
 namespace http = caf::net::http;
 namespace ws = caf::net::web_socket;
 using frames = caf::async::consumer_adapter<ws::frame>;
-using connection = caf::net::accept_event<ws::frame, std::string>;
+using connection = caf::net::accept_event<ws::frame, std::string, caf::net::socket_manager_ptr>;
+using acceptor = ws::acceptor<std::string, caf::net::socket_manager_ptr>;
 
 std::atomic<bool> is_ready = false;
 
@@ -33,6 +34,11 @@ struct settings : config {
   caf::timespan heartbeat = std::chrono::seconds{10}, drain = std::chrono::seconds{30};
 };
 
+/// CAF 1.1 has no public way from a WebSocket's request to the manager of its socket.
+struct acceptor_access : acceptor {
+  static auto* manager(acceptor& socket) { return socket.*&acceptor_access::parent_; }
+};
+
 /// The session and its WebSocket end together.
 class socket_session : public device_session {
 public:
@@ -41,7 +47,7 @@ public:
 
 private:
   caf::behavior make_behavior() override {
-    auto [from, to, device] = socket_.data();
+    auto [from, to, device, manager] = socket_.data();
     lines_.as_observable().subscribe(to);
     // With `observe_on`, CAF 1.1 would never free a session that quits before its socket closes.
     input_ = frames::make(from.try_open(), this, caf::make_action([this] { read_frames(); }));
@@ -51,9 +57,17 @@ private:
     for (ws::frame line;;) {
       const auto result = input_.pull(caf::async::delay_errors, line);
       if (result == caf::async::read_result::try_again_later) return;
-      if (result != caf::async::read_result::ok) return quit();
+      if (result != caf::async::read_result::ok) return on_disconnected();
       if (line.is_text()) read(line.as_text());
     }
+  }
+  void on_disconnected() {
+    // CAF 1.1 would count a broken socket as a connection until it has sent it a close frame.
+    const auto manager = get<3>(socket_.data());
+    manager->schedule_fn([manager] {
+      if (!manager->is_writing()) manager->handle_error(caf::sec::socket_disconnected);
+    });
+    quit();
   }
   void write(const std::string& line) override {
     lines_.push(ws::frame{line});
@@ -96,8 +110,9 @@ void send_command(http::responder& res, const tracker& hub, const std::string& d
 }
 
 auto start_server(caf::actor_system& system, const settings& cfg, const tracker& hub) {
-  const auto admit = [](ws::acceptor<std::string>& socket, std::string device) {
-    is_ready ? socket.accept(std::move(device)) : socket.reject(caf::sec::connection_closed);
+  const auto admit = [](acceptor& socket, std::string device) {
+    if (!is_ready) return socket.reject(caf::sec::connection_closed);
+    socket.accept(std::move(device), acceptor_access::manager(socket));
   };
   const auto spawn_sessions = [&system, hub, beat = cfg.heartbeat](auto sockets) {
     system.spawn([=](caf::event_based_actor* self) {

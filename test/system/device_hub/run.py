@@ -274,6 +274,16 @@ async def reconnect_storm(site):
     await site.check()
 
 
+async def broken_connections(site):
+    """More connections than the hub's limit end without a close frame."""
+    await site.start("a")
+    for i in range(1000):
+        socket = await WebSocket.dial(site.hubs["a"], f"pump{i}")
+        assert await socket.is_greeted()
+        socket.writer.close()
+    await site.hubs["a"].stop()
+
+
 async def signal_before_readiness(site):
     await site.start("b")
     site.hubs["b"].process.send_signal(signal.SIGSTOP)  # The next hub waits for this seed.
@@ -333,7 +343,7 @@ async def run(case):
             hub.process.wait()
 
 
-for each in (rolling_deploys, crashes, freezes, reconnect_storm, signal_before_readiness,
+for each in (rolling_deploys, crashes, freezes, reconnect_storm, broken_connections, signal_before_readiness,
              silent_device_and_impatient_clients):
     if each.__name__ in sys.argv[2:] or not sys.argv[2:]:
         random.seed(1)
