@@ -25,10 +25,6 @@ void follower_batch::send_in_order(std::uint64_t actor, std::function<void()> se
   if (actor != 0) held_by_actor_.emplace(actor, held_.size() - 1);
 }
 
-void follower_batch::make_room(std::size_t presences, std::size_t limit) {
-  if (holds_replies() && (held_presences_ += presences) > limit) end();
-}
-
 void follower_batch::end() {
   if (!holds_replies()) return;
   const cluster::wake_batch together{self_};
@@ -46,7 +42,7 @@ void follower_batch::end_and_serve() {
 
 void follower_batch::release_replies() {
   held_by_actor_.clear();
-  held_presences_ = message_begins_ = 0;
+  message_begins_ = 0;
   began_.reset();
   for (const auto& reply : std::exchange(held_, {}))
     if (reply.send) reply.send();

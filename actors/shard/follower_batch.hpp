@@ -51,8 +51,6 @@ public:
       send_in_order(actor, [to, held = std::move(result)]() mutable { to(std::move(held)); });
     };
   }
-  /// Call it before a reply with a list. It ends the batch rather than hold more than `limit`.
-  void make_room(std::size_t presences, std::size_t limit);
 
   /// Sends all diffs, and then all replies.
   void end();
@@ -77,7 +75,6 @@ private:
   follower_feed& followers_;
   std::vector<held_reply> held_;
   std::multimap<std::uint64_t, std::size_t> held_by_actor_; ///< Its values are indexes of `held_`.
-  std::size_t held_presences_ = 0;
   std::size_t message_begins_ = 0;
   std::uint64_t caller_ = 0;
   std::optional<std::chrono::microseconds> began_;

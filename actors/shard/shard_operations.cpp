@@ -269,13 +269,15 @@ expected<lease_changes_reply> shard::handle(const lease_changes& call) {
 }
 
 expected<presences_reply> shard::handle(const find_lease_msg& call) {
+  outbox().end();
   if (const auto e = locate(call.lease).rejected; e != errc::none) return make_error(e);
   return presences_reply{{table().view(table().first_of_actor(call.lease.number)).to_presence()}};
 }
 
 // -- queries --------------------------------------------------------------------------
 //
-// A shard that has not started replies as an empty one would.
+// A shard that has not started replies as an empty one would. A query of presences ends the
+// followers' batch. If its reply waited, it would arrive after diffs that are newer.
 
 void shard::handle(const dirty_list_msg& call, const reply_to<presences_reply>& reply) {
   reply_with(parts_ ? table().dirty_list(call.topic) : presence_list{}, reply);
@@ -283,7 +285,7 @@ void shard::handle(const dirty_list_msg& call, const reply_to<presences_reply>& 
 
 /// A long list is copied in pieces, so that the shard handles other messages in between.
 void shard::reply_with(presence_list list, const reply_to<presences_reply>& reply) {
-  outbox().make_room(list.size(), options().limits.batch);
+  outbox().end();
   if (list.size() <= options().limits.batch) return reply(presences_reply{list.to_vector()});
   const auto snapshot = [list = std::move(list)] { return std::vector{list}; };
   copies_.add(snapshot, 0, [reply](expected<std::vector<presence>> copy) {
@@ -296,11 +298,13 @@ void shard::reply_with(presence_list list, const reply_to<presences_reply>& repl
 }
 
 expected<count_reply> shard::handle(const count_msg& call) {
+  outbox().end();
   if (!parts_) return count_reply{};
   return count_reply{table().count(call.topic), table().count_keys(call.topic)};
 }
 
 expected<topics_reply> shard::handle(const topics_msg&) {
+  outbox().end();
   topics_reply reply;
   if (!parts_) return reply;
   table().each_topic({}, [&reply](std::string_view topic, std::size_t count) {
@@ -323,6 +327,7 @@ expected<replica_infos> shard::handle(const replica_infos_msg&) {
 }
 
 expected<why_reply> shard::handle(const why_msg& call) {
+  outbox().end();
   if (const auto e = why_closed(); e != errc::none) return make_error(e);
   if (const auto e = check_names(options().limits, call.topic, call.key); e != errc::none)
     return make_error(e);

@@ -1,5 +1,7 @@
 #include "actors/subscriptions/follower_group.hpp"
 
+#include <iterator>
+
 namespace rollcall::actors {
 
 namespace {
@@ -69,12 +71,14 @@ void follower_group::add(const shared_diff& changes, host& out) {
 
 void follower_group::flush(host& out) {
   const auto batch = std::exchange(batch_, {});
-  const auto all = started_.empty() ? nullptr : batch.merged();
-  if (all) offer_to_started(all, out);
+  const auto all = started_.empty() ? merged_diffs{} : batch.merged();
+  for (const auto& changes : all)
+    if (changes) offer_to_started(changes, out);
   for (auto* const some : {starting_.get(), waiting_.get()}) {
     if (some == nullptr) continue;
     const auto from = std::exchange(some->next_part, 0);
-    if (const auto later = all && from == 0 ? all : batch.merged(from)) keep_for(*some, later);
+    for (const auto& later : all.front() && from == 0 ? all : batch.merged(from))
+      if (later) keep_for(*some, later);
   }
   if (starting_ && starting_->first) start_cohort(out);
   if (!can_start()) return;
@@ -163,13 +167,21 @@ void follower_group::set_ready(subscriber& who) {
   ready_[who.missed_from].emplace(member_key(who), &who);
 }
 
+/// Later positions go first, which is cheaper. So that nobody starves, a round serves only those
+/// that existed when it began. Requires a ready follower.
+missed_changes::position follower_group::next_catch_up() const {
+  const auto later = ready_.upper_bound(last_of_round_);
+  return std::prev(later == ready_.begin() ? ready_.end() : later)->first;
+}
+
 bool follower_group::can_catch_up() const {
   if (ready_.empty()) return false;
-  return has_room(catch_ups_) || (catch_ups_.latest() && ready_.begin()->first == latest_catch_up_);
+  return has_room(catch_ups_) || (catch_ups_.latest() && next_catch_up() == latest_catch_up_);
 }
 
 void follower_group::catch_up(host& out) {
-  const auto ready = ready_.extract(ready_.begin());
+  const auto ready = ready_.extract(next_catch_up());
+  if (ready.key() > last_of_round_) last_of_round_ = missed_.latest();
   auto changes = catch_ups_.latest();
   if (std::exchange(latest_catch_up_, ready.key()) != ready.key() || !changes)
     changes = std::make_shared<const diff>(missed_.since(ready.key()));

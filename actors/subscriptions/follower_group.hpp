@@ -68,7 +68,7 @@ public:
   void flush(host&);
 
   bool can_catch_up() const;
-  /// Serves the ready followers that have been behind for longest. Requires `can_catch_up`.
+  /// Serves the ready followers of one position. Requires `can_catch_up`.
   void catch_up(host&);
   /// Returns true if followers wait for a copy.
   bool has_waiting() const noexcept { return waiting_ || !ready_.empty(); }
@@ -102,6 +102,7 @@ private:
   void move_to_present(cohort&, const crdt::presence_table&);
   void keep_for(cohort&, const shared_diff&) const;
   void start_cohort(host&);
+  missed_changes::position next_catch_up() const;
 
   const std::uint64_t id_;
   const subscriber_credit::bounds credit_;
@@ -116,6 +117,7 @@ private:
   std::map<missed_changes::position, members> ready_;
   shared_copies catch_ups_;
   missed_changes::position latest_catch_up_ = 0;
+  missed_changes::position last_of_round_ = 0;
 };
 
 } // namespace rollcall::actors

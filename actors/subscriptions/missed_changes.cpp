@@ -4,8 +4,8 @@
 
 namespace rollcall::actors {
 
-missed_changes::position missed_changes::mark(std::size_t followers) {
-  // Unused segments are merged only here, from front to back, so that each is moved once.
+/// It works from front to back, and not at each `release`, so that it moves each segment once.
+void missed_changes::merge_unused() {
   for (auto next = segments_.begin(); next != segments_.end();) {
     if (next->second.followers != 0) {
       ++next;
@@ -14,6 +14,10 @@ missed_changes::position missed_changes::mark(std::size_t followers) {
     std::prev(next)->second.changes.add(next->second.changes.take());
     next = segments_.erase(next);
   }
+}
+
+missed_changes::position missed_changes::mark(std::size_t followers) {
+  merge_unused();
   segments_.emplace(++last_, segment{followers});
   return last_;
 }
@@ -28,7 +32,8 @@ void missed_changes::add(const diff& changes) {
   if (!segments_.empty()) segments_.rbegin()->second.changes.add(changes);
 }
 
-diff missed_changes::since(position from) const {
+diff missed_changes::since(position from) {
+  merge_unused();
   auto next = segments_.find(from);
   auto all = next->second.changes;
   while (++next != segments_.end()) all.add(combined_diff{next->second.changes}.take());

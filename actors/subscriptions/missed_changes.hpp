@@ -26,8 +26,10 @@ public:
   void release(position);
   /// Stores nothing while no follower is behind.
   void add(const diff&);
-  /// Complexity: O(n log n) for the n changes that are stored from that position on.
-  diff since(position) const;
+  /// Complexity: O(n log n) for the n changes that are stored from that position on. So ask for
+  /// later positions first: once they are released, their segments become one.
+  diff since(position);
+  position latest() const noexcept { return last_; }
   /// Counts a key once for each segment that has it.
   std::size_t stored_keys() const noexcept;
 
@@ -36,6 +38,8 @@ private:
     std::size_t followers = 0;
     combined_diff changes{};
   };
+
+  void merge_unused();
 
   std::map<position, segment> segments_; ///< Invariant: the first one has followers.
   position last_ = 0;

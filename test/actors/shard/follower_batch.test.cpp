@@ -36,10 +36,6 @@ struct followed_room {
     const rollcall::presence user{"room", key, {}, {}, {}, rollcall::ref_field{rollcall::ref{}}};
     return {{"room", {user}, {}}};
   }
-  void reply_with_list(std::size_t presences) {
-    batch.make_room(presences, 10);
-    batch.send_in_order(0, [this] { ++replies; });
-  }
   /// Returns the number of joins in each diff since the last call.
   std::string joins_by_diff() {
     std::string text;
@@ -62,7 +58,6 @@ struct followed_room {
   rollcall::actors::subscriber_feed feed{*shard.ptr(), 0, limits, subscriptions, copies, [] {}};
   rollcall::actors::follower_feed followers{feed, limits, subscriptions, copies, [](auto) {}};
   rollcall::actors::follower_batch batch{*shard.ptr(), feed, followers};
-  int replies = 0;
 };
 
 } // namespace
@@ -74,6 +69,29 @@ TEST_CASE_METHOD(followed_room, "follower_batch: it is due 25 ms after its first
     CHECK_FALSE(batch.is_due(began + 10ms, began + 25ms));
     CHECK(batch.is_due(began + 25ms, began + 26ms));
     batch.end();
+  }
+}
+
+TEST_CASE_METHOD(followed_room, "follower_batch: the last to fall behind catches up first, once") {
+  while (subscriptions.size() < 3) follow();
+  batch.end();
+  const auto is_behind = [&](std::uint64_t id) { return subscriptions.find(id)->missed_from != 0; };
+  const auto fall_behind = [&](std::uint64_t id) {
+    auto& who = *subscriptions.find(id);
+    who.credit.sent(limits.subscriber_credit_bytes);
+    join("a");
+    batch.end();
+    REQUIRE(is_behind(id));
+    followers.catch_up(who);
+  };
+  for (const auto id : {1U, 2U, 3U}) fall_behind(id);
+  followers.serve();
+  CHECK((is_behind(1) && is_behind(2) && !is_behind(3)));
+  fall_behind(3);
+  for (const auto id : {2U, 1U, 3U}) {
+    CHECK(is_behind(id));
+    followers.serve();
+    CHECK_FALSE(is_behind(id));
   }
 }
 
@@ -89,18 +107,4 @@ TEST_CASE_METHOD(followed_room, "follower_batch: a diff takes at most a quarter 
   join("d");
   batch.end();
   CHECK(joins_by_diff() == "3 1 ");
-}
-
-TEST_CASE_METHOD(followed_room, "follower_batch: it ends before held lists exceed their limit") {
-  for (const auto* key : {"a", "b"}) {
-    reply_with_list(9); // This list is not held, so it does not count.
-    replies = 0;
-    join(key);
-    reply_with_list(6);
-    reply_with_list(4);
-    CHECK(replies == 0);
-    reply_with_list(1);
-    CHECK(replies == 3);
-    CHECK(joins_by_diff() == "1 ");
-  }
 }

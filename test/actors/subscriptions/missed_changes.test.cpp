@@ -38,6 +38,18 @@ TEST_CASE_METHOD(missed_room, "missed_changes: followers that fall behind one by
   CHECK(missed.stored_keys() == 0);
 }
 
+TEST_CASE_METHOD(missed_room, "missed_changes: a catch-up does not repeat the work of later ones") {
+  for (int follower = 0; follower < 20; ++follower) {
+    missed.mark(1);
+    for (std::uint64_t user = 0; user < 5; ++user) update(user);
+  }
+  for (auto position = missed.latest(); position != 0; --position) {
+    CHECK(missed.since(position).at(0).leaves.at(0).ref.clock == position - 1);
+    CHECK(missed.stored_keys() == 5 * position);
+    missed.release(position);
+  }
+}
+
 TEST_CASE_METHOD(missed_room, "missed_changes: a follower that never reads holds bounded memory") {
   const auto stuck = missed.mark(1);
   for (int round = 0; round < 100; ++round) {

@@ -40,6 +40,9 @@ struct hall : two_nodes {
               [&one](const track_reply&) { one.log += "tracked;"; },
               [&one](const update_reply&) { one.log += "updated;"; },
               [&one](const count_reply&) { one.log += "counted;"; },
+              [&one](const topics_reply&) { one.log += "counted;"; },
+              [&one](const presences_reply&) { one.log += "counted;"; },
+              [](const state_msg&) {},
               [&one](const replaced_msg&) { one.log += "replaced;"; },
               [self](caf::timespan duration) {
                 send_request(self, caf::actor{self}, true, duration)
@@ -82,7 +85,7 @@ struct hall : two_nodes {
   std::deque<viewer> viewers;
 };
 
-TEST_CASE_METHOD(hall, "crowd: the changes that waited together are one diff, for followers only") {
+TEST_CASE_METHOD(hall, "crowd: the changes that waited together are merged, for followers only") {
   REQUIRE(a.track_many(host, "room", {"b", "d"}));
   const auto gone = idle("a");
   REQUIRE(a.track(gone, "room", "gone"));
@@ -98,12 +101,12 @@ TEST_CASE_METHOD(hall, "crowd: the changes that waited together are one diff, fo
   enter("c");
   change("d");
   watch(fresh);
-  send(count_msg{"room"});
+  send(replicas_msg{});
   depart("b");
   send(untrack_actor_msg{gone.address()});
   enter("a");
   advance(1ms);
-  CHECK(old.news() == "-b:untracked! -d:updated -gone:untracked! +a! +c! +d;");
+  CHECK(old.news() == "-d:updated +a! +c! +d;-b:untracked! -gone:untracked!;");
   CHECK(fresh.news() == "+b! +c! +d! +gone!;-b:untracked! -gone:untracked! +a!;");
   CHECK(std::ranges::count(subscribed, ';') == 5);
 }
@@ -144,6 +147,19 @@ TEST_CASE_METHOD(hall, "crowd: a batch ends when a key repeats, and before a mes
   CHECK(ada.news() == expected);
 }
 
+TEST_CASE_METHOD(hall, "crowd: a room is empty between two users only if it really was") {
+  enter("ada");
+  auto& board = add_follower();
+  enter("bob");
+  depart("ada");
+  advance(1ms);
+  CHECK(board.news() == "+bob!;-ada:untracked!;");
+  depart("bob");
+  enter("ada");
+  advance(1ms);
+  CHECK(board.news() == "-bob:untracked! +ada!;");
+}
+
 TEST_CASE_METHOD(hall, "crowd: an actor that moves to another topic joins before it leaves") {
   enter("ada");
   auto& everything = add_follower(on_all());
@@ -181,11 +197,29 @@ TEST_CASE_METHOD(hall, "crowd: replies follow the diff, keep their order, and pr
   send(count_msg{"room"}, ada.actor);
   enter("d");
   advance(1ms);
-  CHECK(ada.news() == "-b:updated -c:untracked! +a! +b +d!;tracked;updated;counted;");
+  CHECK(ada.news() == "-b:updated +a! +b;-c:untracked!;tracked;updated;counted;+d!;");
   CHECK(bob.news() == "tracked;hi;");
   send(claim_msg{bob.actor.address(), "room", "a"});
   advance(1ms);
   CHECK(ada.news() == "-a:untracked +a;replaced;");
+}
+
+TEST_CASE_METHOD(hall, "crowd: the reply to a query precedes the diffs that are newer") {
+  auto* ada = &add_follower();
+  if (GENERATE(false, true)) {
+    ada = &add_viewer();
+    REQUIRE(a.subscribe_actor(ada->actor, on_topic("room")));
+    advance(1ms);
+  }
+  enter("x");
+  SECTION("list") { send(list_msg{"room"}, ada->actor); }
+  SECTION("get_by_key") { send(get_by_key_msg{"room", "y"}, ada->actor); }
+  SECTION("count") { send(count_msg{"room"}, ada->actor); }
+  SECTION("topics") { send(topics_msg{}, ada->actor); }
+  enter("y");
+  advance(1ms);
+  std::erase(ada->log, '!');
+  CHECK(ada->log == "+x;counted;+y;");
 }
 
 TEST_CASE("crowd: those who enter together share one first diff, in a room of any size") {
