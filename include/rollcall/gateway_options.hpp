@@ -138,8 +138,8 @@ public:
   /// Returns the verified subject of the client, even if it only listens; empty if it has none.
   /// Base a ban on this, and not on `request::key`.
   const std::string& user() const noexcept { return state_->user; }
-  /// Returns true if `joins` is asked about a channel or lease that was already admitted for this
-  /// `user`. Skip seats and tickets then, but not bans or roles. Always false without a user.
+  /// Returns true if `joins` is asked about a channel that this `user` has joined, or a lease that
+  /// she has created. Skip seats and tickets then, but not bans or roles. False without a user.
   bool is_renewal() const noexcept { return state_->is_renewal; }
 
   /// A join: the client is let in, with all rights in this topic. An event: it was carried out, and
@@ -153,7 +153,7 @@ public:
     state_->give({outcome::kind::refused, {}, std::move(reason), std::move(message)});
   }
   /// The handler cannot decide now, for example because its database is down. This grants nothing,
-  /// and the client gets the reason "unavailable". HTTP responds with 503, and a channel rejoins.
+  /// and the client gets the reason "unavailable". HTTP responds with 503, and a join is repeated.
   void fail() const {
     // Only the response tells this outcome from a refusal, which never has one.
     state_->give({outcome::kind::refused, rollcall::meta{{"failed", true}}, "unavailable",

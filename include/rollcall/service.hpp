@@ -84,7 +84,7 @@ subscription follow(caf::scheduled_actor* self, const detail::any_tracker& lobby
 
 /// From now on, keeps SIGTERM and SIGINT for `wait_for_shutdown_signal`, also in process 1. After
 /// such a signal, each wait returns at once. A repeated SIGTERM does nothing, and a second SIGINT
-/// ends the process. Child processes are not affected. It does nothing in a virtual cluster.
+/// ends the process. Children get the default actions. It does nothing in a virtual cluster.
 void catch_shutdown_signals();
 
 /// Blocks until the process gets SIGTERM or SIGINT. A signal wakes all threads that wait. Without
