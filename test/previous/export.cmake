@@ -1,7 +1,7 @@
 # Lets `run` link the tests of an earlier release with the layers of this build.
 set(internals)
 foreach(name base table crdt wire gossip mesh runtime caf actors json gateway_protocol gateway phoenix_protocol
-             phoenix tool sim_lib mesh_storms faults_lib replay_lib demo next)
+             phoenix tool virtual sim_lib mesh_storms faults_lib replay_lib demo next)
   if(TARGET rollcall_${name})
     list(APPEND internals rollcall_${name})
   endif()
@@ -9,4 +9,4 @@ endforeach()
 export(TARGETS ${internals} FILE ${PROJECT_BINARY_DIR}/internals.cmake)
 # What `run` needs.
 rollcall_programs(for_previous_tests ${internals} rollcall_static rollcall_shared rollcall_simulation
-                  rollcall_gateway_component rollcall_program rollcall_sim rollcall_replay)
+                  rollcall_testing rollcall_gateway_component rollcall_program rollcall_sim rollcall_replay)
