@@ -57,17 +57,9 @@ private:
     for (ws::frame line;;) {
       const auto result = input_.pull(caf::async::delay_errors, line);
       if (result == caf::async::read_result::try_again_later) return;
-      if (result != caf::async::read_result::ok) return on_disconnected();
+      if (result != caf::async::read_result::ok) return quit();
       if (line.is_text()) read(line.as_text());
     }
-  }
-  void on_disconnected() {
-    // CAF 1.1 would count a broken socket as a connection until it has sent it a close frame.
-    const auto manager = get<3>(socket_.data());
-    manager->schedule_fn([manager] {
-      if (!manager->is_writing()) manager->handle_error(caf::sec::socket_disconnected);
-    });
-    quit();
   }
   void write(const std::string& line) override {
     lines_.push(ws::frame{line});
@@ -76,6 +68,13 @@ private:
   void on_exit() override {
     device_session::on_exit();
     input_.cancel();
+    // CAF 1.1 keeps a socket until it has sent a close frame, even to a dead peer, so that gets a
+    // deadline. The manager must not outlive the multiplexer, hence `exchange` and `watch`.
+    const auto manager = get<3>(std::exchange(socket_, {}).data());
+    manager->schedule_fn([manager] {
+      const auto close = [manager] { manager->handle_error(caf::sec::socket_disconnected); };
+      manager->mpx().watch(manager->delay_for_fn(std::chrono::seconds{1}, close));
+    });
   }
 
   connection socket_;

@@ -277,9 +277,12 @@ async def reconnect_storm(site):
 async def broken_connections(site):
     """More connections than the hub's limit end without a close frame."""
     await site.start("a")
-    for i in range(1000):
+    for i in range(2000):
         socket = await WebSocket.dial(site.hubs["a"], f"pump{i}")
         assert await socket.is_greeted()
+        if i >= 1000:  # The hub's close frame then fails.
+            socket.send("hello idle")
+            socket.send("bye")
         socket.writer.close()
     await site.hubs["a"].stop()
 
