@@ -469,10 +469,13 @@ bool client::close_rejoin(const std::string& topic, std::string_view key, instan
 actions client::close_channels() {
   actions out;
   while (!channels_.empty()) close_for_good(channels_.begin(), departure::disconnected, out);
-  // Without a `join_ref`, the message applies to whichever attempt the client is at.
-  for (const auto& x : rejoins_.all())
-    if (x.state != expected_rejoins::phase::settled)
-      out.push_back(send_text{encode_push("null", "null", x.topic, "phx_close", "{}")});
+  // Without a `join_ref`, these apply to whichever attempt the client is at. The error cancels a
+  // join that is on its way, which phoenix.js would otherwise repeat after its timeout.
+  for (const auto& x : rejoins_.all()) {
+    if (x.state == expected_rejoins::phase::settled) continue;
+    for (const auto* event : {"phx_error", "phx_close"})
+      out.push_back(send_text{encode_push("null", "null", x.topic, event, "{}")});
+  }
   return out;
 }
 

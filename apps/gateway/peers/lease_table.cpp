@@ -48,7 +48,9 @@ void lease_table::assign_to_user(const std::string& name) {
 }
 
 void lease_table::on_expiry(const std::string& name) {
-  at(name).is_passed_on() ? handover_.expired(name) : end(name);
+  if (!at(name).is_passed_on()) return end(name);
+  if (context_.stopping) handed_over_.insert(name);
+  handover_.expired(name);
 }
 
 void lease_table::forget(const std::string& name) {
@@ -141,7 +143,7 @@ void lease_table::serve(const request& r, const local_result& done) {
   if (is_moving(r.name)) return;
   const auto* known = find(r.name);
   const auto which = known != nullptr ? known->local : parse_lease(r.name);
-  if (!which) return done(std::nullopt);
+  if (!which || (known == nullptr && handed_over_.contains(r.name))) return done(std::nullopt);
   auto& tracker = context_.env.presences();
   tracker.find_lease(*which, [this, &tracker, r, which = *which, done](const presence& x,
                                                                        const tracker_answer& a) {

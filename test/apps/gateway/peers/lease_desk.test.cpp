@@ -15,7 +15,10 @@ struct lease_clients {
     rights.topics = {{"*", right::read | right::track}};
     at.logic->leases->create(topic, R"({"ttl":"1h","key":")" + user + "\"}",
                              backend ? grant::all() : rights,
-                             [this](const http_reply& x) { statuses.push_back(x.status); });
+                             [this](const http_reply& x) {
+                               statuses.push_back(x.status);
+                               last_body = x.body;
+                             });
   }
   /// Lets the tracker answer, and returns the statuses since the last call.
   std::vector<unsigned> finish(host& at) {
@@ -24,6 +27,7 @@ struct lease_clients {
   }
 
   std::vector<unsigned> statuses;
+  std::string last_body;
 };
 
 TEST_CASE("leases: a user has a share, and the backend can end the leases that a user has made") {
@@ -73,6 +77,20 @@ TEST_CASE("leases: a lease keeps its user in a handover, and its loss is logged"
     CHECK(!logs_loss(a));
     CHECK(!a.logic->waits_for_peers());
     b.logic->disconnect_here("eve");
+    CHECK(b.untracks == 1);
+  }
+  SECTION("a late request goes to the heir, although the draining tracker still has the lease") {
+    a.deliver_to(b);
+    b.answer_one();
+    b.deliver_to(a);
+    for (int i = 0; i < 5; ++i) a.advance(1s);
+    a.finds_leases = b.finds_leases = true;
+    const std::string name{boost::json::parse(x.last_body).at("lease").as_string()};
+    a.logic->leases->change(name, true, {}, grant::all(), [](const http_reply&) {});
+    a.settle();
+    a.deliver_to(b);
+    b.settle();
+    CHECK(a.untracks == 0);
     CHECK(b.untracks == 1);
   }
   SECTION("the tracker of the heir is full") {

@@ -83,7 +83,8 @@ TEST_CASE_METHOD(renewing_page, "renewal: after a failure, the presence has its 
   SECTION("a removal ends it") { a.logic->remove_here("room", "ada"); }
   SECTION("a disconnect ends it, and the attempts to rejoin") {
     a.logic->disconnect_here("ada");
-    CHECK(page->count(R"([null,null,"room","phx_close",)") == 1);
+    CHECK(page->frames.at(page->frames.size() - 2) == R"([null,null,"room","phx_error",{}])");
+    CHECK(page->frames.back() == R"([null,null,"room","phx_close",{}])");
   }
   SECTION("a reloaded page replaces the presence") {
     page = std::make_unique<browser>(a);
