@@ -2,8 +2,8 @@
 // with them.
 //
 // In a room whose members all follow it, a message for each change would cost the square of its
-// size. So the changes that have waited in the mailbox together travel in one diff. A reply must
-// follow the diff of its change and all earlier replies, so replies wait, too.
+// size. So in a crowd, the changes that have waited in the mailbox together travel in one diff. A
+// reply must follow the diff of its change and all earlier replies, so replies wait, too.
 //
 // Thread-safety: none.
 #pragma once
@@ -43,13 +43,21 @@ public:
 
   /// Calls `send` now or at the end of the batch. `actor` is its receiver, or 0 for a thread.
   void send_in_order(std::uint64_t actor, std::function<void()> send);
-  /// Returns a function that passes the reply to the current message to `send_in_order`.
+  /// Returns a function that passes the reply to the current message to `send_reply`.
   template <class Reply>
   reply_to<Reply> in_order(reply_to<Reply> reply) {
     return [this, actor = caller_, to = std::move(reply)](expected<Reply> result) {
       if (!holds_replies()) return to(std::move(result));
-      send_in_order(actor, [to, held = std::move(result)]() mutable { to(std::move(held)); });
+      send_reply(actor, std::move(result), to);
     };
+  }
+  /// An error, or the result of a message, tells who is present. No newer diff may overtake it.
+  template <class Reply, class Send>
+  void send_reply(std::uint64_t actor, expected<Reply> result, Send to) {
+    const bool can_get_stale =
+        !result || detail::one_of<Reply, ask_reply, ask_all_reply, dispatch_reply, resolve_reply>;
+    send_in_order(actor, [to, held = std::move(result)]() mutable { to(std::move(held)); });
+    if (can_get_stale && actor != 0) end_for(actor);
   }
 
   /// Sends all diffs, and then all replies.

@@ -123,7 +123,7 @@ caf::result<Reply> shard::reply_in_order(expected<Reply> reply) {
   const bool is_omitted = std::is_void_v<Reply> && reply && !call.mid.is_request();
   if (!holds_replies() || is_omitted || !takes_reply(call)) return result_of(std::move(reply));
   auto promise = compat::make_promise<Reply>(this);
-  outbox().send_in_order(outbox().caller(), [promise, held = std::move(reply)]() mutable {
+  outbox().send_reply(outbox().caller(), std::move(reply), [promise](expected<Reply> held) mutable {
     deliver_result(promise, std::move(held));
   });
   return promise;

@@ -28,18 +28,6 @@ std::vector<Change> merge_by_key(const std::vector<const topic_diff*>& parts,
   return result;
 }
 
-shared_diff merge_parts(const std::vector<shared_diff>& all) {
-  if (all.size() <= 1) return all.empty() ? nullptr : all.front();
-  std::map<std::string_view, std::vector<const topic_diff*>> by_topic;
-  for (const auto& part : all)
-    for (const auto& topic : *part) by_topic[topic.topic].push_back(&topic);
-  auto result = std::make_shared<diff>();
-  for (const auto& [topic, parts] : by_topic)
-    result->push_back({std::string{topic}, merge_by_key(parts, &topic_diff::joins),
-                       merge_by_key(parts, &topic_diff::leaves)});
-  return result;
-}
-
 } // namespace
 
 std::size_t memory_of(const diff& changes) {
@@ -79,21 +67,17 @@ bool diff_batch::conflicts_with(const diff& next) const {
   });
 }
 
-merged_diffs diff_batch::merged(std::size_t from) const {
-  if (from + 1 == parts_.size()) return {parts_.back(), nullptr};
-  std::set<std::string_view> joined_topics;
-  const auto has_joins = [](const topic_diff& x) { return !x.joins.empty(); };
-  const auto follows_a_join = [&](const topic_diff& x) { return joined_topics.contains(x.topic); };
-  std::vector<shared_diff> early, late;
-  for (auto i = from; i != parts_.size(); ++i) {
-    const auto& part = *parts_[i];
-    const bool is_late =
-        std::ranges::none_of(part, has_joins) && std::ranges::any_of(part, follows_a_join);
-    (is_late ? late : early).push_back(parts_[i]);
-    for (const auto& topic : part)
-      if (topic.joins.size() > topic.leaves.size()) joined_topics.insert(topic.topic);
-  }
-  return {merge_parts(early), merge_parts(late)};
+shared_diff diff_batch::merged(std::size_t from) const {
+  if (from == parts_.size()) return nullptr;
+  if (from + 1 == parts_.size()) return parts_.back();
+  std::map<std::string_view, std::vector<const topic_diff*>> by_topic;
+  for (auto i = from; i != parts_.size(); ++i)
+    for (const auto& topic : *parts_[i]) by_topic[topic.topic].push_back(&topic);
+  auto result = std::make_shared<diff>();
+  for (const auto& [topic, parts] : by_topic)
+    result->push_back({std::string{topic}, merge_by_key(parts, &topic_diff::joins),
+                       merge_by_key(parts, &topic_diff::leaves)});
+  return result;
 }
 
 } // namespace rollcall::actors

@@ -9,7 +9,6 @@
 
 #include "rollcall/presence.hpp"
 
-#include <array>
 #include <cstddef>
 #include <cstdint>
 #include <map>
@@ -22,9 +21,6 @@
 namespace rollcall::actors {
 
 using shared_diff = std::shared_ptr<const diff>;
-/// Either may be null. Receivers apply a diff's leaves first, so the leaves that came after a join
-/// in their topic are in the second diff. Otherwise an occupied room could appear empty.
-using merged_diffs = std::array<shared_diff, 2>;
 
 /// Returns the size by which a diff counts against `limits::subscriber_credit_bytes`.
 std::size_t memory_of(const diff&);
@@ -35,8 +31,8 @@ public:
   /// The caller must then start a new batch. An empty batch accepts any diff.
   bool add(const shared_diff&, std::size_t max_bytes);
   const std::vector<shared_diff>& parts() const noexcept { return parts_; }
-  /// Merges the parts from that index on.
-  merged_diffs merged(std::size_t from = 0) const;
+  /// Returns the parts from that index on as one diff, or null if there are none.
+  shared_diff merged(std::size_t from = 0) const;
 
 private:
   bool conflicts_with(const diff&) const;

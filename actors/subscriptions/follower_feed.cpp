@@ -90,10 +90,13 @@ void follower_feed::forget_copies() {
 
 // -- batches --------------------------------------------------------------------------
 
+// A merged diff loses the order of its changes, so a group gets single diffs while they are cheap.
 void follower_feed::add(follower_group& group, const shared_diff& changes) {
   keep_moves_in_order(group.id(), *changes);
   group.add(changes, *this);
-  note_addition(group);
+  if ((unmerged_cost_[group.id()] += group.receivers()) > limits_.batch) return note_addition(group);
+  group.send_batch(*this);
+  additions_.push_back(group.id());
 }
 
 /// A batch keeps no order between topics. So it ends if a key joins one topic and leaves another.
@@ -135,6 +138,7 @@ void follower_feed::flush() {
   flush(0, additions_.size());
   additions_.clear();
   changes_.clear();
+  unmerged_cost_.clear();
   receivers_ = 0;
 }
 

@@ -83,6 +83,8 @@ private:
   groups with_copies_;
   std::vector<std::uint64_t> additions_; ///< The IDs of their groups.
   std::size_t receivers_ = 0;
+  /// For each group, the messages that single diffs take since the last flush of all groups.
+  std::map<std::uint64_t, std::size_t> unmerged_cost_;
   /// A collision of hashes can only end a batch early, or let a move share one diff.
   struct batched_change {
     std::size_t key_hash;

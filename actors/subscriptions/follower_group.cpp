@@ -69,17 +69,19 @@ void follower_group::add(const shared_diff& changes, host& out) {
   first_diffs_.forget_latest();
 }
 
-void follower_group::flush(host& out) {
+void follower_group::send_batch(host& out) {
   const auto batch = std::exchange(batch_, {});
-  const auto all = started_.empty() ? merged_diffs{} : batch.merged();
-  for (const auto& changes : all)
-    if (changes) offer_to_started(changes, out);
+  const auto all = started_.empty() ? nullptr : batch.merged();
+  if (all) offer_to_started(all, out);
   for (auto* const some : {starting_.get(), waiting_.get()}) {
     if (some == nullptr) continue;
     const auto from = std::exchange(some->next_part, 0);
-    for (const auto& later : all.front() && from == 0 ? all : batch.merged(from))
-      if (later) keep_for(*some, later);
+    if (const auto later = all && from == 0 ? all : batch.merged(from)) keep_for(*some, later);
   }
+}
+
+void follower_group::flush(host& out) {
+  send_batch(out);
   if (starting_ && starting_->first) start_cohort(out);
   if (!can_start()) return;
   starting_ = std::exchange(waiting_, nullptr);

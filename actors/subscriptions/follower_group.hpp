@@ -65,6 +65,9 @@ public:
 
   /// Flushes first if the diff does not fit the batch.
   void add(const shared_diff&, host&);
+  /// Sends the changes to the followers that have had their first diff.
+  void send_batch(host&);
+  /// The same, and sends first diffs.
   void flush(host&);
 
   bool can_catch_up() const;

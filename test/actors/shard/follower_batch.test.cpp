@@ -48,8 +48,12 @@ struct followed_room {
     return text;
   }
 
-  const rollcall::limits limits{.subscriber_credit_bytes =
-                                    12 * rollcall::actors::memory_of(diff_of("a"))};
+  const rollcall::limits limits = [] {
+    rollcall::limits x;
+    x.batch = 0; // Even a single follower is a crowd.
+    x.subscriber_credit_bytes = 12 * rollcall::actors::memory_of(diff_of("a"));
+    return x;
+  }();
   test_system system;
   caf::scoped_actor shard{system.get()}, reader{system.get()};
   rollcall::crdt::store state{{"here", {1, 1}}, limits};

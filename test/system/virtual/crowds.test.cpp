@@ -32,6 +32,7 @@ struct hall : two_nodes {
     auto& one = viewers.emplace_back();
     one.actor = system("a").spawn([&one](caf::event_based_actor* self) -> caf::behavior {
       one.self = self;
+      compat::set_error_handler(self, [&one](const caf::error&) { one.log += "failed;"; });
       return {[&one](const diff_msg& diff) {
                 one.log += with_markers(*diff.changes) + ";";
                 one.diffs.push_back(diff.changes);
@@ -42,6 +43,7 @@ struct hall : two_nodes {
               [&one](const count_reply&) { one.log += "counted;"; },
               [&one](const topics_reply&) { one.log += "counted;"; },
               [&one](const presences_reply&) { one.log += "counted;"; },
+              [&one](const dispatch_reply&) { one.log += "counted;"; },
               [](const state_msg&) {},
               [&one](const replaced_msg&) { one.log += "replaced;"; },
               [self](caf::timespan duration) {
@@ -85,7 +87,17 @@ struct hall : two_nodes {
   std::deque<viewer> viewers;
 };
 
-TEST_CASE_METHOD(hall, "crowd: the changes that waited together are merged, for followers only") {
+/// It has so many followers that even the first change waits for others.
+struct full : hall {
+  full() : hall({.batch = 16}) {
+    const auto& crowd = add_viewer();
+    for (const auto& topics : {on_topic("room"), on_topic("attic"), on_all()})
+      for (int i = 0; i < 16; ++i) watch(crowd, topics);
+    advance(1ms);
+  }
+};
+
+TEST_CASE_METHOD(full, "crowd: the changes that waited together are one diff, for followers only") {
   REQUIRE(a.track_many(host, "room", {"b", "d"}));
   const auto gone = idle("a");
   REQUIRE(a.track(gone, "room", "gone"));
@@ -106,12 +118,12 @@ TEST_CASE_METHOD(hall, "crowd: the changes that waited together are merged, for 
   send(untrack_actor_msg{gone.address()});
   enter("a");
   advance(1ms);
-  CHECK(old.news() == "-d:updated +a! +c! +d;-b:untracked! -gone:untracked!;");
+  CHECK(old.news() == "-b:untracked! -d:updated -gone:untracked! +a! +c! +d;");
   CHECK(fresh.news() == "+b! +c! +d! +gone!;-b:untracked! -gone:untracked! +a!;");
   CHECK(std::ranges::count(subscribed, ';') == 5);
 }
 
-TEST_CASE_METHOD(hall, "crowd: a batch ends when a key repeats, and before a message or a stop") {
+TEST_CASE_METHOD(full, "crowd: a batch ends when a key repeats, and before a message or a stop") {
   auto& ada = add_follower();
   REQUIRE(a.track(ada.actor, "inbox", "ada"));
   REQUIRE(a.track(idle("a"), "elsewhere", "bob"));
@@ -147,20 +159,25 @@ TEST_CASE_METHOD(hall, "crowd: a batch ends when a key repeats, and before a mes
   CHECK(ada.news() == expected);
 }
 
-TEST_CASE_METHOD(hall, "crowd: a room is empty between two users only if it really was") {
-  enter("ada");
-  auto& board = add_follower();
-  enter("bob");
-  depart("ada");
-  advance(1ms);
-  CHECK(board.news() == "+bob!;-ada:untracked!;");
-  depart("bob");
-  enter("ada");
-  advance(1ms);
-  CHECK(board.news() == "-bob:untracked! +ada!;");
+TEST_CASE("crowd: changes keep their exact order until that takes too many messages") {
+  hall room{{.batch = 4}};
+  const auto topics = GENERATE(on_topic("room"), on_all());
+  auto& board = room.add_follower(topics);
+  room.add_follower(topics);
+  for (int round = 0; round < 2; ++round) {
+    room.enter("c");
+    room.enter("b");
+    room.depart("c");
+    room.enter("a");
+    room.depart("b");
+    room.advance(1ms);
+    room.depart("a");
+    room.advance(1ms);
+    CHECK(board.news() == "+b! +c!;-c:untracked!;-b:untracked! +a!;-a:untracked!;");
+  }
 }
 
-TEST_CASE_METHOD(hall, "crowd: an actor that moves to another topic joins before it leaves") {
+TEST_CASE_METHOD(full, "crowd: an actor that moves to another topic joins before it leaves") {
   enter("ada");
   auto& everything = add_follower(on_all());
   send(track_msg{host.address(), "stage", "ada"});
@@ -169,7 +186,7 @@ TEST_CASE_METHOD(hall, "crowd: an actor that moves to another topic joins before
   CHECK(everything.news() == "+ada!;-ada:untracked!;");
 }
 
-TEST_CASE_METHOD(hall, "crowd: a key's leave and its join in another topic keep their order") {
+TEST_CASE_METHOD(full, "crowd: a key's leave and its join in another topic keep their order") {
   enter("ada");
   auto& everything = add_follower(on_all());
   auto& both = add_follower();
@@ -185,7 +202,7 @@ TEST_CASE_METHOD(hall, "crowd: a key's leave and its join in another topic keep 
   CHECK(both.news() == "-ada:untracked!;+ada! +bob!;");
 }
 
-TEST_CASE_METHOD(hall, "crowd: replies follow the diff, keep their order, and precede messages") {
+TEST_CASE_METHOD(full, "crowd: replies follow the diff, keep their order, and precede messages") {
   REQUIRE(a.track_many(host, "room", {"b", "c"}));
   auto& ada = add_follower();
   auto& bob = add_viewer();
@@ -197,14 +214,14 @@ TEST_CASE_METHOD(hall, "crowd: replies follow the diff, keep their order, and pr
   send(count_msg{"room"}, ada.actor);
   enter("d");
   advance(1ms);
-  CHECK(ada.news() == "-b:updated +a! +b;-c:untracked!;tracked;updated;counted;+d!;");
+  CHECK(ada.news() == "-b:updated -c:untracked! +a! +b;tracked;updated;counted;+d!;");
   CHECK(bob.news() == "tracked;hi;");
   send(claim_msg{bob.actor.address(), "room", "a"});
   advance(1ms);
   CHECK(ada.news() == "-a:untracked +a;replaced;");
 }
 
-TEST_CASE_METHOD(hall, "crowd: the reply to a query precedes the diffs that are newer") {
+TEST_CASE_METHOD(full, "crowd: a reply that tells who is present precedes newer diffs") {
   auto* ada = &add_follower();
   if (GENERATE(false, true)) {
     ada = &add_viewer();
@@ -212,14 +229,24 @@ TEST_CASE_METHOD(hall, "crowd: the reply to a query precedes the diffs that are 
     advance(1ms);
   }
   enter("x");
+  std::string reply = "counted";
   SECTION("list") { send(list_msg{"room"}, ada->actor); }
   SECTION("get_by_key") { send(get_by_key_msg{"room", "y"}, ada->actor); }
   SECTION("count") { send(count_msg{"room"}, ada->actor); }
   SECTION("topics") { send(topics_msg{}, ada->actor); }
+  SECTION("dispatch") { send(dispatch_key_msg{"room", "y", caf::make_message(1)}, ada->actor); }
+  SECTION("an ask for an absent key") {
+    send(ask_msg{"room", "y", caf::make_message(1)}, ada->actor);
+    reply = "failed";
+  }
+  SECTION("a rejected track") {
+    send(track_msg{host.address(), "room", "x"}, ada->actor);
+    reply = "failed";
+  }
   enter("y");
   advance(1ms);
   std::erase(ada->log, '!');
-  CHECK(ada->log == "+x;counted;+y;");
+  CHECK(ada->log == "+x;" + reply + ";+y;");
 }
 
 TEST_CASE("crowd: those who enter together share one first diff, in a room of any size") {

@@ -14,6 +14,7 @@ public:
   using workload::workload;
 
   void act(process& home) override {
+    if (members_.empty() && run_.is_calm() && random_.chance(0.3)) add_audience(home);
     for (auto& one : members_)
       if (one.home == &home && one.actor && random_.chance(0.6)) instruct(one);
     for (auto count = random_.below(9); count != 0; --count) {
@@ -46,6 +47,15 @@ private:
     room seen{};
     bool is_stalled = false; ///< Stalls that added up would outlast the run.
   };
+
+  /// With the default limits, a shard merges diffs only for so many followers.
+  static void add_audience(process& home) {
+    const auto audience = home.system.spawn([&home](caf::event_based_actor* self) -> caf::behavior {
+      for (int i = 0; i < 1024; ++i) follow(self, home.lobby, on_topic(topic));
+      return {[](const diff_msg&) {}};
+    });
+    home.system.registry().put(audience.id(), audience);
+  }
 
   void instruct(member& one) {
     if (random_.chance(0.25))
