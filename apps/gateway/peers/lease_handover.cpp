@@ -143,6 +143,7 @@ void lease_handover::on_expiry(const std::string& name) {
     table_.remember(name, timing::lease_round);
   } else {
     handovers_.take(name);
+    table_.disown(name);
     table_.forget(name);
   }
 }
@@ -150,7 +151,9 @@ void lease_handover::on_expiry(const std::string& name) {
 void lease_handover::on_ended(const msg::lease_ended& m) {
   auto* found = table_.find(m.name);
   if (found == nullptr) return;
-  if (found->is_passed_on() && found->generation <= m.generation) table_.end(m.name);
+  if (!found->is_passed_on() || found->generation > m.generation) return;
+  table_.disown(m.name);
+  table_.end(m.name);
 }
 
 void lease_handover::adopt(std::string_view description) {

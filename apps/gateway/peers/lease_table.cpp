@@ -48,9 +48,11 @@ void lease_table::assign_to_user(const std::string& name) {
 }
 
 void lease_table::on_expiry(const std::string& name) {
-  if (!at(name).is_passed_on()) return end(name);
+  at(name).is_passed_on() ? handover_.expired(name) : end(name);
+}
+
+void lease_table::disown(const std::string& name) {
   if (context_.stopping) handed_over_.insert(name);
-  handover_.expired(name);
 }
 
 void lease_table::forget(const std::string& name) {

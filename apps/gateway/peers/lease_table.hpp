@@ -83,6 +83,8 @@ public:
   record& remember(const std::string& name, millis time_left);
   /// Counts the lease as one of the user whose key it has.
   void assign_to_user(const std::string& name);
+  /// Call it before the record of a lease is dropped that another gateway has taken over.
+  void disown(const std::string& name);
   void forget(const std::string& name);
   /// Forgets a lease that goes on nowhere, so that no gateway waits for its successor.
   void end(const std::string& name);

@@ -83,8 +83,11 @@ TEST_CASE("leases: a lease keeps its user in a handover, and its loss is logged"
     a.deliver_to(b);
     b.answer_one();
     b.deliver_to(a);
+    a.finds_leases = true;
+    b.finds_leases = GENERATE(true, false);
+    if (!b.finds_leases) b.logic->disconnect_here("eve");
+    b.deliver_to(a);
     for (int i = 0; i < 5; ++i) a.advance(1s);
-    a.finds_leases = b.finds_leases = true;
     const std::string name{boost::json::parse(x.last_body).at("lease").as_string()};
     a.logic->leases->change(name, true, {}, grant::all(), [](const http_reply&) {});
     a.settle();
