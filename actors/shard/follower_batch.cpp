@@ -21,6 +21,10 @@ bool follower_batch::is_due(std::chrono::microseconds message_began,
 
 void follower_batch::send_in_order(std::uint64_t actor, std::function<void()> send) {
   if (!holds_replies()) return send();
+  // A crowd elsewhere must not delay it, or the actor's own diffs would overtake it.
+  if (actor != 0 && !held_by_actor_.contains(actor)
+      && !followers_.delays_reply(actor, message_begins_))
+    return send();
   held_.push_back({std::move(send), message_begins_, followers_.additions()});
   if (actor != 0) held_by_actor_.emplace(actor, held_.size() - 1);
 }

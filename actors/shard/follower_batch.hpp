@@ -3,7 +3,7 @@
 //
 // In a room whose members all follow it, a message for each change would cost the square of its
 // size. So in a crowd, the changes that have waited in the mailbox together travel in one diff. A
-// reply must follow the diff of its change and all earlier replies, so replies wait, too.
+// reply must follow the diff of its change and its receiver's earlier messages, so it may wait, too.
 //
 // Thread-safety: none.
 #pragma once
@@ -34,7 +34,7 @@ public:
   }
   /// The sender of the current message, or 0. CAF 0.17 forgets it when it makes a promise.
   std::uint64_t caller() const noexcept { return caller_; }
-  /// Returns true if a reply must wait.
+  /// Returns true if a reply may have to wait.
   bool holds_replies() const noexcept { return followers_.is_open() || !held_.empty(); }
   bool has_work() const { return !held_.empty() || followers_.has_work(); }
   /// Call it after each message while it has work. Returns true if the batch must end now, although

@@ -94,9 +94,13 @@ void follower_feed::forget_copies() {
 void follower_feed::add(follower_group& group, const shared_diff& changes) {
   keep_moves_in_order(group.id(), *changes);
   group.add(changes, *this);
-  if ((unmerged_cost_[group.id()] += group.receivers()) > limits_.batch) return note_addition(group);
-  group.send_batch(*this);
-  additions_.push_back(group.id());
+  if ((unmerged_cost_[group.id()] += group.receivers()) > limits_.batch) {
+    note_addition(group);
+    end_of_merged_ = additions_.size();
+  } else {
+    group.send_batch(*this);
+    additions_.push_back(group.id());
+  }
 }
 
 /// A batch keeps no order between topics. So it ends if a key joins one topic and leaves another.
@@ -139,7 +143,7 @@ void follower_feed::flush() {
   additions_.clear();
   changes_.clear();
   unmerged_cost_.clear();
-  receivers_ = 0;
+  receivers_ = end_of_merged_ = 0;
 }
 
 void follower_feed::flush(std::size_t from, std::size_t to) {
@@ -147,14 +151,28 @@ void follower_feed::flush(std::size_t from, std::size_t to) {
 }
 
 // Either number may be large: that of the actor's subscriptions, or that of the open groups.
-void follower_feed::flush_for(std::uint64_t actor) {
+std::vector<const follower_group*> follower_feed::open_groups_of(std::uint64_t actor) const {
+  std::vector<const follower_group*> result;
   if (const auto own = subscriptions_.ids_of(actor, open_.size()); own.size() < open_.size()) {
-    for (const auto id : own)
-      if (const auto* const group = subscriptions_.find(id)->group) flush_group(group->id());
-    return;
+    for (const auto id : own) {
+      const auto* const group = subscriptions_.find(id)->group;
+      if (group != nullptr && open_.contains(group->id())) result.push_back(group);
+    }
+  } else {
+    for (const auto& [id, group] : open_)
+      if (group->has_receiver(actor)) result.push_back(group);
   }
-  for (auto next = open_.begin(); next != open_.end();)
-    if (const auto& group = *next++->second; group.has_receiver(actor)) flush_group(group.id());
+  return result;
+}
+
+void follower_feed::flush_for(std::uint64_t actor) {
+  for (const auto* const group : open_groups_of(actor)) flush_group(group->id());
+}
+
+bool follower_feed::delays_reply(std::uint64_t actor, std::size_t from) const {
+  return from < end_of_merged_ || std::ranges::any_of(open_groups_of(actor), [actor](auto* group) {
+           return group->has_unsent_for(actor);
+         });
 }
 
 // -- the host of the groups -------------------------------------------------------------

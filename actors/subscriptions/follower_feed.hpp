@@ -52,6 +52,8 @@ public:
   std::size_t receivers() const noexcept { return receivers_; }
   /// Counts the diffs and followers that were added since the last flush of all groups.
   std::size_t additions() const noexcept { return additions_.size(); }
+  /// Returns true if a diff for the actor may be unsent, or one of the additions from `from` on.
+  bool delays_reply(std::uint64_t actor, std::size_t from) const;
 
   void flush();
   /// Flushes the groups of the additions in that range.
@@ -68,6 +70,7 @@ private:
   void note_combined(std::size_t followers) override { on_combined_(followers); }
 
   void keep_moves_in_order(std::uint64_t group, const diff&);
+  std::vector<const follower_group*> open_groups_of(std::uint64_t actor) const;
   void note_addition(follower_group&);
   void flush_group(std::uint64_t id);
 
@@ -82,6 +85,7 @@ private:
   groups with_waiting_;
   groups with_copies_;
   std::vector<std::uint64_t> additions_; ///< The IDs of their groups.
+  std::size_t end_of_merged_ = 0;        ///< No addition from here on is a diff that waits.
   std::size_t receivers_ = 0;
   /// For each group, the messages that single diffs take since the last flush of all groups.
   std::map<std::uint64_t, std::size_t> unmerged_cost_;

@@ -22,13 +22,22 @@ std::size_t follower_group::receivers() const noexcept {
          + (waiting_ ? waiting_->followers.size() : 0);
 }
 
+bool follower_group::has_actor(const members& some, std::uint64_t actor) {
+  const auto found = some.lower_bound({actor, 0});
+  return found != some.end() && found->first.first == actor;
+}
+
+bool follower_group::is_new(std::uint64_t actor) const {
+  return (starting_ && has_actor(starting_->followers, actor))
+         || (waiting_ && has_actor(waiting_->followers, actor));
+}
+
 bool follower_group::has_receiver(std::uint64_t actor) const {
-  const auto is_in = [actor](const members& some) {
-    const auto found = some.lower_bound({actor, 0});
-    return found != some.end() && found->first.first == actor;
-  };
-  return is_in(started_) || (starting_ && is_in(starting_->followers))
-         || (waiting_ && is_in(waiting_->followers));
+  return has_actor(started_, actor) || is_new(actor);
+}
+
+bool follower_group::has_unsent_for(std::uint64_t actor) const {
+  return !batch_.parts().empty() || is_new(actor);
 }
 
 void follower_group::add(subscriber& who, const crdt::presence_table& table) {

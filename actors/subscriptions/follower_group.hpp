@@ -50,6 +50,8 @@ public:
   /// The number of followers that `flush` may send something.
   std::size_t receivers() const noexcept;
   bool has_receiver(std::uint64_t actor) const;
+  /// Returns true if `flush` may send something to the actor, which must be a receiver.
+  bool has_unsent_for(std::uint64_t actor) const;
   bool empty() const noexcept { return receivers() == 0; }
 
   /// Requires that the group has got the diffs of all changes in the table.
@@ -99,6 +101,8 @@ private:
     std::optional<combined_diff> combined; ///< Replaces `later` once that exceeds the credit.
   };
 
+  static bool has_actor(const members&, std::uint64_t actor);
+  bool is_new(std::uint64_t actor) const;
   bool is_unchanged(const cohort&) const noexcept;
   bool has_room(const shared_copies&) const noexcept;
   void offer_to_started(const shared_diff&, host&);

@@ -177,6 +177,25 @@ TEST_CASE("crowd: changes keep their exact order until that takes too many messa
   }
 }
 
+TEST_CASE("crowd: neither a crowd nor a newcomer changes the order of replies at a small table") {
+  hall room{{.batch = 16}};
+  auto& ada = room.add_follower(on_topic("table"));
+  const auto& others = room.add_viewer();
+  for (int i = 0; i < 17; ++i) room.watch(others);
+  room.advance(1ms);
+  SECTION("a crowd") {
+    room.enter("x");
+    room.change("x");
+  }
+  SECTION("a newcomer") { room.watch(others, on_topic(GENERATE("attic", "table"))); }
+  room.send(claim_msg{ada.actor.address(), "table", "k"}, ada.actor);
+  room.send(update_msg{ada.actor.address(), "table", "k", {}}, ada.actor);
+  room.send(claim_msg{room.host.address(), "table", "k"});
+  room.send(untrack_msg{room.host.address(), "table", "k"});
+  room.advance(1ms);
+  CHECK(ada.news() == "+k!;tracked;-k:updated +k;updated;-k:untracked +k;replaced;-k:untracked!;");
+}
+
 TEST_CASE_METHOD(full, "crowd: an actor that moves to another topic joins before it leaves") {
   enter("ada");
   auto& everything = add_follower(on_all());
