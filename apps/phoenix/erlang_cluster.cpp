@@ -360,6 +360,8 @@ void erlang_cluster::drain() {
       l->write();
     }
   }
+  for (auto& [name, n] : nodes_)
+    if (n.connection != nullptr) n.connection->finish(end);
 }
 
 } // namespace rollcall::phoenix

@@ -6,6 +6,7 @@
 #include <fcntl.h>
 #include <netinet/in.h>
 #include <netinet/tcp.h>
+#include <poll.h>
 #include <sys/socket.h>
 #include <unistd.h>
 #include <utility>
@@ -117,6 +118,15 @@ void link::write() {
     waiting_[p.kind] -= static_cast<std::size_t>(n);
     if (p.kind == traffic::state) state_bytes_ += static_cast<std::size_t>(n);
     if (p.sent == p.bytes->size()) out_.pop_front();
+  }
+}
+
+void link::finish(clock::time_point deadline) {
+  ::shutdown(fd_, SHUT_WR);
+  while (broken_.empty() && clock::now() < deadline) {
+    pollfd input{fd_, POLLIN, 0};
+    ::poll(&input, 1, 100);
+    read([](term&&) {});
   }
 }
 

@@ -38,6 +38,9 @@ public:
 
   void read(const on_message&);
   void write();
+  /// Sends nothing more, and discards input until the peer closes. Closing with unread input would
+  /// reset the connection, and the peer could lose our last messages.
+  void finish(clock::time_point deadline);
   /// Returns when a large message last moved on. Responses wait behind such a message.
   clock::time_point last_transfer() const noexcept { return transferred_; }
   /// Returns the bytes of states that were sent, plus those of the message that is arriving.

@@ -30,6 +30,18 @@ TEST_CASE("a message larger than 2 GiB ends the link, with the reason") {
   ::close(ends[1]);
 }
 
+TEST_CASE("a link that finishes with unread input does not reset its connection") {
+  std::array<int, 2> ends{};
+  REQUIRE(::socketpair(AF_UNIX, SOCK_STREAM, 0, ends.data()) == 0);
+  std::array<char, 4> tick{};
+  REQUIRE(::send(ends[1], tick.data(), tick.size(), 0) == 4);
+  ::shutdown(ends[1], SHUT_WR);
+  rollcall::phoenix::link{ends[0], "chat@127.0.0.1"}.finish(
+      std::chrono::steady_clock::time_point::max());
+  CHECK(::recv(ends[1], tick.data(), tick.size(), 0) == 0);
+  ::close(ends[1]);
+}
+
 TEST_CASE("a link is closed for making no progress, and not for a large backlog") {
   std::array<int, 2> ends{};
   REQUIRE(::socketpair(AF_UNIX, SOCK_STREAM, 0, ends.data()) == 0);
