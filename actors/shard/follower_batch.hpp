@@ -3,13 +3,14 @@
 //
 // In a room whose members all follow it, a message for each change would cost the square of its
 // size. So in a crowd, the changes that have waited in the mailbox together travel in one diff. A
-// reply must follow the diff of its change and its receiver's earlier messages, so it may wait, too.
+// reply must follow the diff of its change and its receiver's earlier messages, so it may wait.
 //
 // Thread-safety: none.
 #pragma once
 
 #include "actors/basics/call.hpp"
 #include "actors/subscriptions/follower_feed.hpp"
+#include "rollcall/format.hpp"
 
 #include <chrono>
 #include <cstddef>

@@ -111,7 +111,7 @@ private:
   context& context_;
   const relay& others_;
   const observers handover_;
-  std::map<std::string, record> records_;                     ///< by the name that the client has
+  std::map<std::string, record> records_; ///< by the name that the client has
   /// A stopping gateway has given these away, but its draining tracker may still have them.
   std::set<std::string> handed_over_;
   std::set<std::pair<std::string, std::string>> user_leases_; ///< key and name

@@ -14,8 +14,7 @@ struct lease_clients {
     rights.subject = user;
     rights.topics = {{"*", right::read | right::track}};
     at.logic->leases->create(topic, R"({"ttl":"1h","key":")" + user + "\"}",
-                             backend ? grant::all() : rights,
-                             [this](const http_reply& x) {
+                             backend ? grant::all() : rights, [this](const http_reply& x) {
                                statuses.push_back(x.status);
                                last_body = x.body;
                              });
