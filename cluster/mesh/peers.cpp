@@ -271,11 +271,16 @@ std::vector<peer_key> peer_book::due(instant now, const dial_slots& free,
                                      const filter& take) const {
   // A seed that a linked peer advertises comes after the first retry of the others, since it is
   // unlikely to bring a link. It must not wait for dead addresses forever.
-  const auto is_probably_linked = [this](const peer& x) {
+  std::optional<std::vector<std::string>> advertised; // Only a seed that is due needs these.
+  const auto is_probably_linked = [&](const peer& x) {
     if (!x.name.empty()) return false;
-    return std::ranges::any_of(peers_, [where = to_string(x.places.front().where)](const auto& y) {
-      return y.second.link != 0 && y.second.told_address == where;
-    });
+    if (!advertised) {
+      advertised.emplace();
+      for (const auto& entry : peers_)
+        if (entry.second.link != 0) advertised->push_back(entry.second.told_address);
+      std::ranges::sort(*advertised);
+    }
+    return std::ranges::binary_search(*advertised, to_string(x.places.front().where));
   };
   std::vector<std::tuple<dial_class, std::uint32_t, instant, peer_key>> found;
   for (const auto& [key, x] : peers_)
