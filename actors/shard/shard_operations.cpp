@@ -268,8 +268,9 @@ expected<lease_changes_reply> shard::handle(const lease_changes& call) {
   return reply;
 }
 
+// The gateway sends this for each renewal, so it must not end the diffs of other actors.
 expected<presences_reply> shard::handle(const find_lease_msg& call) {
-  outbox().end();
+  outbox().end_for(outbox().caller());
   if (const auto e = locate(call.lease).rejected; e != errc::none) return make_error(e);
   return presences_reply{{table().view(table().first_of_actor(call.lease.number)).to_presence()}};
 }
@@ -315,6 +316,7 @@ expected<topics_reply> shard::handle(const topics_msg&) {
 }
 
 expected<replicas_reply> shard::handle(const replicas_msg&) {
+  outbox().end_for(outbox().caller());
   replicas_reply reply;
   if (!parts_) return reply;
   for (const auto& x : machine().replicas())
@@ -334,7 +336,10 @@ expected<why_reply> shard::handle(const why_msg& call) {
   return why_reply{memory_->recorder.history(call.topic, call.key)};
 }
 
-expected<stats_reply> shard::handle(const stats_msg&) { return stats_reply{stats()}; }
+expected<stats_reply> shard::handle(const stats_msg&) {
+  outbox().end_for(outbox().caller());
+  return stats_reply{stats()};
+}
 
 tracker_stats shard::stats_without_machine() const {
   auto total = memory_->before;

@@ -43,6 +43,8 @@ struct hall : two_nodes {
               [&one](const count_reply&) { one.log += "counted;"; },
               [&one](const topics_reply&) { one.log += "counted;"; },
               [&one](const presences_reply&) { one.log += "counted;"; },
+              [&one](const stats_reply&) { one.log += "counted;"; },
+              [&one](const replicas_reply&) { one.log += "counted;"; },
               [&one](const dispatch_reply&) { one.log += "counted;"; },
               [](const state_msg&) {},
               [&one](const replaced_msg&) { one.log += "replaced;"; },
@@ -73,6 +75,7 @@ struct hall : two_nodes {
                         nullptr);
   }
   void enter(const std::string& key) const { send(track_msg{host.address(), "room", key}); }
+  lease add_lease() const { return a.track_lease("devices", "printer", {}, 1min).value().lease; }
   void change(const std::string& key) const { send(update_msg{host.address(), "room", key, {}}); }
   void depart(const std::string& key) const { send(untrack_msg{host.address(), "room", key}); }
 
@@ -127,6 +130,8 @@ TEST_CASE_METHOD(full, "crowd: a batch ends when a key repeats, and before a mes
   auto& ada = add_follower();
   REQUIRE(a.track(ada.actor, "inbox", "ada"));
   REQUIRE(a.track(idle("a"), "elsewhere", "bob"));
+  const auto printer = add_lease();
+  const auto& other = add_viewer();
   enter("x");
   std::string expected = "+x!;+y!;";
   SECTION("a key") {
@@ -143,6 +148,10 @@ TEST_CASE_METHOD(full, "crowd: a batch ends when a key repeats, and before a mes
   }
   SECTION("but not a dispatch to others") {
     send(dispatch_msg{"elsewhere", caf::make_message(1)});
+    expected = "+x! +y!;";
+  }
+  SECTION("nor another actor's lookup of a lease") {
+    send(find_lease_msg{printer}, other.actor);
     expected = "+x! +y!;";
   }
   SECTION("a sync") { REQUIRE(a.async(sync_msg{}, nullptr)); }
@@ -241,6 +250,7 @@ TEST_CASE_METHOD(full, "crowd: replies follow the diff, keep their order, and pr
 }
 
 TEST_CASE_METHOD(full, "crowd: a reply that tells who is present precedes newer diffs") {
+  const auto printer = add_lease();
   auto* ada = &add_follower();
   if (GENERATE(false, true)) {
     ada = &add_viewer();
@@ -253,6 +263,9 @@ TEST_CASE_METHOD(full, "crowd: a reply that tells who is present precedes newer 
   SECTION("get_by_key") { send(get_by_key_msg{"room", "y"}, ada->actor); }
   SECTION("count") { send(count_msg{"room"}, ada->actor); }
   SECTION("topics") { send(topics_msg{}, ada->actor); }
+  SECTION("a lease") { send(find_lease_msg{printer}, ada->actor); }
+  SECTION("stats") { send(stats_msg{}, ada->actor); }
+  SECTION("replicas") { send(replicas_msg{}, ada->actor); }
   SECTION("dispatch") { send(dispatch_key_msg{"room", "y", caf::make_message(1)}, ada->actor); }
   SECTION("an ask for an absent key") {
     send(ask_msg{"room", "y", caf::make_message(1)}, ada->actor);
