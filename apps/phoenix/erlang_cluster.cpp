@@ -351,17 +351,10 @@ erlang_counters erlang_cluster::counters() const {
 }
 
 void erlang_cluster::drain() {
-  const auto end = clock::now() + std::chrono::seconds{1};
-  for (auto& [name, n] : nodes_) {
-    auto* l = n.connection.get();
-    while (l != nullptr && l->wants_to_write() && l->broken().empty() && clock::now() < end) {
-      pollfd p{l->fd(), POLLOUT, 0};
-      ::poll(&p, 1, 100);
-      l->write();
-    }
-  }
+  std::vector<link*> links;
   for (auto& [name, n] : nodes_)
-    if (n.connection != nullptr) n.connection->finish(end);
+    if (n.connection != nullptr) links.push_back(n.connection.get());
+  finish_links(links, clock::now() + std::chrono::seconds{1});
 }
 
 } // namespace rollcall::phoenix

@@ -121,15 +121,6 @@ void link::write() {
   }
 }
 
-void link::finish(clock::time_point deadline) {
-  ::shutdown(fd_, SHUT_WR);
-  while (broken_.empty() && clock::now() < deadline) {
-    pollfd input{fd_, POLLIN, 0};
-    ::poll(&input, 1, 100);
-    read([](term&&) {});
-  }
-}
-
 void link::tick(clock::time_point now) {
   if (blocked_since_ && now - *blocked_since_ > silence)
     return fail("the Erlang node has read nothing for a minute");
@@ -174,6 +165,22 @@ void link::send_packet(std::string head, std::shared_ptr<const std::string> mess
   out_.push_back({std::make_shared<const std::string>(std::move(head)), kind});
   if (!copied) out_.push_back({std::move(message), kind});
   write();
+}
+
+void finish_links(const std::vector<link*>& links, link::clock::time_point deadline) {
+  for (;;) {
+    std::vector<pollfd> awaited;
+    for (auto* const one : links) {
+      if (!one->broken().empty()) continue;
+      one->write();
+      if (!one->wants_to_write()) ::shutdown(one->fd(), SHUT_WR);
+      one->read([](term&&) {});
+      const short events = one->wants_to_write() ? POLLIN | POLLOUT : POLLIN;
+      if (one->broken().empty()) awaited.push_back({one->fd(), events, 0});
+    }
+    if (awaited.empty() || link::clock::now() >= deadline) return;
+    ::poll(awaited.data(), awaited.size(), 100);
+  }
 }
 
 } // namespace rollcall::phoenix

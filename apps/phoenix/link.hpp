@@ -15,6 +15,7 @@
 #include <memory>
 #include <string>
 #include <string_view>
+#include <vector>
 
 namespace rollcall::phoenix {
 
@@ -38,9 +39,6 @@ public:
 
   void read(const on_message&);
   void write();
-  /// Sends nothing more, and discards input until the peer closes. Closing with unread input would
-  /// reset the connection, and the peer could lose our last messages.
-  void finish(clock::time_point deadline);
   /// Returns when a large message last moved on. Responses wait behind such a message.
   clock::time_point last_transfer() const noexcept { return transferred_; }
   /// Returns the bytes of states that were sent, plus those of the message that is arriving.
@@ -74,5 +72,9 @@ private:
   std::size_t unreadable_ = 0, state_bytes_ = 0;
   clock::time_point heard_, sent_, transferred_{};
 };
+
+/// Sends what is queued, and discards input until each peer closes. Closing with unread input would
+/// reset the connection, and the peer could lose our last messages.
+void finish_links(const std::vector<link*>&, link::clock::time_point deadline);
 
 } // namespace rollcall::phoenix

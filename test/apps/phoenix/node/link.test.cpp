@@ -7,6 +7,7 @@
 #include <array>
 #include <string>
 #include <sys/socket.h>
+#include <thread>
 #include <unistd.h>
 
 using namespace rollcall::phoenix;
@@ -36,10 +37,34 @@ TEST_CASE("a link that finishes with unread input does not reset its connection"
   std::array<char, 4> tick{};
   REQUIRE(::send(ends[1], tick.data(), tick.size(), 0) == 4);
   ::shutdown(ends[1], SHUT_WR);
-  rollcall::phoenix::link{ends[0], "chat@127.0.0.1"}.finish(
-      std::chrono::steady_clock::time_point::max());
+  {
+    rollcall::phoenix::link one{ends[0], "chat@127.0.0.1"};
+    finish_links({&one}, std::chrono::steady_clock::time_point::max());
+  }
   CHECK(::recv(ends[1], tick.data(), tick.size(), 0) == 0);
   ::close(ends[1]);
+}
+
+TEST_CASE("a node that hangs does not keep the last messages from the other nodes") {
+  std::array<int, 2> hung{}, healthy{};
+  REQUIRE(::socketpair(AF_UNIX, SOCK_STREAM, 0, hung.data()) == 0);
+  REQUIRE(::socketpair(AF_UNIX, SOCK_STREAM, 0, healthy.data()) == 0);
+  rollcall::phoenix::link first{hung[0], "a@127.0.0.1"}, second{healthy[0], "b@127.0.0.1"};
+  const auto message = std::make_shared<const std::string>(1U << 20, 'x');
+  for (auto* const one : {&first, &second}) one->send(erlang_pid{}, message);
+  REQUIRE(second.wants_to_write());
+  std::size_t received = 0;
+  std::thread peers{[&] {
+    std::array<char, 4096> chunk{};
+    for (ssize_t n = 0; (n = ::recv(healthy[1], chunk.data(), chunk.size(), 0)) > 0;)
+      received += static_cast<std::size_t>(n);
+    ::close(healthy[1]);
+    ::close(hung[1]);
+  }};
+  finish_links({&first, &second}, std::chrono::steady_clock::now() + std::chrono::minutes{1});
+  ::shutdown(second.fd(), SHUT_WR);
+  peers.join();
+  CHECK(received > message->size());
 }
 
 TEST_CASE("a link is closed for making no progress, and not for a large backlog") {
