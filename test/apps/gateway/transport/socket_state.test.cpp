@@ -105,4 +105,15 @@ TEST_CASE("socket: a removal follows the events of its topic, and delays no othe
   CHECK(text.ends_with(R"("phx_close",{}])"));
 }
 
+TEST_CASE("socket: a client within its rate is not throttled by a gateway that freezes often") {
+  host a;
+  slow_socket phone{a};
+  for (int round = 0; round < 5; ++round) {
+    a.freeze(1s);
+    for (int i = 1; i < a.logic->options.message_rate; ++i) phone.push("phoenix", "heartbeat");
+    phone.receive(1'000'000);
+  }
+  CHECK(a.logic->count.throttled == 0);
+}
+
 } // namespace rig
