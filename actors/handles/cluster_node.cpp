@@ -3,7 +3,7 @@
 #include "actors/basics/call.hpp"
 #include "actors/directory/node_state.hpp"
 #include "actors/node/node_keeper.hpp"
-#include "actors/shard/handler_host.hpp"
+#include "actors/reports/handler_host.hpp"
 #include "rollcall/cluster.hpp"
 
 #include <atomic>

@@ -1,9 +1,9 @@
 #include "rollcall/ready.hpp"
 
 #include "actors/basics/access.hpp"
+#include "actors/basics/clock.hpp"
 #include "actors/directory/node_state.hpp"
-#include "actors/shard/clock.hpp"
-#include "actors/shard/handler_host.hpp"
+#include "actors/reports/handler_host.hpp"
 #include "actors/tracker/ready_requests.hpp"
 #include "rollcall/detail/start_check.hpp"
 

@@ -4,7 +4,7 @@
 #include "actors/basics/access.hpp"
 #include "actors/directory/node_state.hpp"
 #include "actors/directory/pool.hpp"
-#include "actors/shard/shard_drains.hpp"
+#include "actors/requests/shard_drains.hpp"
 #include "base/lost_nodes.hpp"
 #include "rollcall/caf_metrics.hpp"
 #include "rollcall/detail/caf_compat.hpp"

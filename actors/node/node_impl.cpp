@@ -1,10 +1,10 @@
 // The node as a CAF actor, and the functions that start and find nodes. `node_keeper` does the work
 // of that actor.
 #include "actors/basics/access.hpp"
+#include "actors/basics/clock.hpp"
 #include "actors/basics/notices.hpp"
 #include "actors/node/node_keeper.hpp"
-#include "actors/shard/clock.hpp"
-#include "actors/shard/handler_host.hpp"
+#include "actors/reports/handler_host.hpp"
 #include "actors/values/type_registration.hpp"
 #include "base/option_table.hpp"
 #include "cluster/caf/openssl_use.hpp"

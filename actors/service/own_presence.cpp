@@ -1,10 +1,10 @@
 // Carries out a `presence_plan` inside the user's actor. Replies and timers arrive as responses, so
 // the actor needs no handler for them, and a typed one needs no signature.
 #include "actors/basics/access.hpp"
+#include "actors/basics/clock.hpp"
 #include "actors/basics/repeatable_request.hpp"
 #include "actors/service/presence_plan.hpp"
 #include "actors/service/tracker_exit.hpp"
-#include "actors/shard/clock.hpp"
 #include "base/presence_rules.hpp"
 
 #include <map>

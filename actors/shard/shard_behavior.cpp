@@ -1,6 +1,6 @@
 // Connects a shard to its mailbox. CAF's templates make this file slow to compile, so it only
 // routes messages.
-#include "actors/shard/clock.hpp"
+#include "actors/basics/clock.hpp"
 #include "actors/shard/shard.hpp"
 #include "cluster/runtime/user_code.hpp"
 

@@ -1,8 +1,8 @@
 // The calls that `Phoenix.Tracker.Shard` does not have, and the checks that all calls share.
+#include "actors/basics/clock.hpp"
 #include "actors/basics/repeatable_request.hpp"
-#include "actors/shard/clock.hpp"
+#include "actors/requests/traced_reply.hpp"
 #include "actors/shard/shard.hpp"
-#include "actors/shard/traced_reply.hpp"
 #include "base/option_table.hpp"
 #include "base/presence_rules.hpp"
 #include "crdt/slice.hpp"

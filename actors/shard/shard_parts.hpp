@@ -3,12 +3,12 @@
 // Thread-safety: none.
 #pragma once
 
-#include "actors/shard/dispatcher.hpp"
-#include "actors/shard/key_messenger.hpp"
-#include "actors/shard/readiness_watch.hpp"
-#include "actors/shard/resolver.hpp"
-#include "actors/shard/shard_sync.hpp"
-#include "actors/shard/topic_asker.hpp"
+#include "actors/requests/dispatcher.hpp"
+#include "actors/requests/key_messenger.hpp"
+#include "actors/requests/readiness_watch.hpp"
+#include "actors/requests/resolver.hpp"
+#include "actors/requests/shard_sync.hpp"
+#include "actors/requests/topic_asker.hpp"
 
 #include <functional>
 #include <utility>

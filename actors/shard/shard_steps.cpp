@@ -1,6 +1,6 @@
 // What the callbacks in shard.cpp are made of: start and exit, deferred work, and the steps of the
 // state machine.
-#include "actors/shard/clock.hpp"
+#include "actors/basics/clock.hpp"
 #include "actors/shard/shard.hpp"
 
 #include <algorithm>

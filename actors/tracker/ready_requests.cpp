@@ -1,7 +1,7 @@
 #include "actors/tracker/ready_requests.hpp"
 
+#include "actors/basics/clock.hpp"
 #include "actors/node/node_keeper.hpp"
-#include "actors/shard/clock.hpp"
 #include "actors/tracker/shard_call.hpp"
 #include "rollcall/ready.hpp"
 

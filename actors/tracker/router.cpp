@@ -1,7 +1,7 @@
 #include "actors/tracker/router.hpp"
 
+#include "actors/basics/clock.hpp"
 #include "actors/basics/repeatable_request.hpp"
-#include "actors/shard/clock.hpp"
 #include "actors/tracker/operations.hpp"
 #include "actors/tracker/reader.hpp"
 #include "actors/tracker/supervisor.hpp"

@@ -6,7 +6,7 @@
 
 #include "actors/directory/pool.hpp"
 #include "actors/lifecycle/actor_work.hpp"
-#include "actors/shard/shard_memory.hpp"
+#include "actors/memory/shard_memory.hpp"
 #include "actors/tracker/completeness_watch.hpp"
 #include "actors/tracker/dependents.hpp"
 #include "actors/tracker/ready_requests.hpp"

@@ -4,7 +4,7 @@
 #include "actors/basics/notices.hpp"
 #include "actors/basics/repeatable_request.hpp"
 #include "actors/node/node_keeper.hpp"
-#include "actors/shard/handler_host.hpp"
+#include "actors/reports/handler_host.hpp"
 #include "actors/tracker/reader.hpp"
 #include "actors/tracker/router.hpp"
 #include "actors/tracker/supervisor.hpp"

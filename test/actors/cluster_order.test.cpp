@@ -2,7 +2,7 @@
 // loopback.
 #include "actors/basics/access.hpp"
 #include "actors/directory/node_state.hpp"
-#include "actors/shard/shard_drains.hpp"
+#include "actors/requests/shard_drains.hpp"
 #include "base/platform.hpp"
 #include "test/actors/virtual_nodes.hpp"
 

@@ -2,7 +2,7 @@
 #include "rollcall/ready.hpp"
 
 #include "actors/basics/access.hpp"
-#include "actors/shard/clock.hpp"
+#include "actors/basics/clock.hpp"
 #include "cluster/caf/messages.hpp"
 #include "test/actors/virtual_nodes.hpp"
 #include "test/cluster/gossip/others.hpp"

@@ -1,0 +1,76 @@
+#include "actors/reports/shard_subscribers.hpp"
+
+#include "actors/basics/clock.hpp"
+#include "actors/basics/notices.hpp"
+#include "cluster/runtime/wake_batch.hpp"
+
+#include <utility>
+
+namespace rollcall::actors {
+
+shard_subscribers::shard_subscribers(caf::local_actor& self, const pool& home, std::uint32_t number,
+                                     subscription_table& subscriptions, long_copies& copies,
+                                     std::function<void()> on_acks)
+    : self_(self),
+      tracker_(home),
+      table_(subscriptions),
+      feed_(self, number, home.options().limits, subscriptions, copies, std::move(on_acks)),
+      followers_(feed_, home.options().limits, subscriptions, copies, [this](auto count) {
+        combined_diffs_ += count;
+        log_slow_subscriber();
+      }) {}
+
+void shard_subscribers::open(const crdt::presence_table& presences, diff since_restart) {
+  feed_.open(presences);
+  followers_.open(presences, std::move(since_restart));
+}
+
+void shard_subscribers::add(const add_subscription& call, const caf::actor_addr& who) {
+  const auto& [request, claim] = call;
+  if (!claim->follower) // Its reply and its state cannot wait.
+    for (const auto actor : {claim->requester.actor, who.id()}) outbox_.end_for(actor);
+  feed_.add({claim->key, who, request.what, request.text, request.first_and_last, {}, {}, claim});
+}
+
+bool shard_subscribers::settle(std::uint64_t subscription) {
+  if (!feed_.settle(subscription)) return false;
+  if (auto* const who = table_.find(subscription)) followers_.start(*who);
+  return true;
+}
+
+void shard_subscribers::remove(std::uint64_t subscription) {
+  followers_.remove(*table_.find(subscription));
+  feed_.remove(subscription);
+}
+
+/// The changes of peers do not wait for the followers' batch. The inbox has batched them already,
+/// and a peer's sync or a message in another shard may follow at once.
+void shard_subscribers::send_diff(const shared_diff& changes, bool is_from_peer) {
+  const cluster::wake_batch together{self_};
+  const auto before = followers_.additions();
+  feed_.send_diff(changes, running_now(),
+                  [this](auto& group, const auto& part) { followers_.add(group, part); });
+  if (is_from_peer) followers_.flush(before, followers_.additions());
+}
+
+bool shard_subscribers::catch_up(std::uint64_t subscription) {
+  auto* const who = table_.find(subscription);
+  if (who == nullptr || !who->is_follower()) return false;
+  followers_.catch_up(*who);
+  return true;
+}
+
+void shard_subscribers::resync(std::uint64_t subscription) {
+  feed_.resync(subscription);
+  log_slow_subscriber();
+}
+
+void shard_subscribers::log_slow_subscriber() const {
+  notify({notice_level::warning, "slow_subscriber", errc::limit_reached, tracker_.node_name(),
+          tracker_.name(),
+          "a subscriber fell behind, and gets the state or one combined diff instead of the "
+          "diffs that it missed: make it faster, or raise subscriber_credit and "
+          "subscriber_credit_bytes for bursts"});
+}
+
+} // namespace rollcall::actors

@@ -1,0 +1,114 @@
+// The bounds of the followers' batch. test/system/virtual/crowds.test.cpp checks its order.
+#include "actors/reports/follower_batch.hpp"
+
+#include "crdt/store.hpp"
+#include "test/actors/fixture.hpp"
+
+using namespace fixture;
+
+namespace {
+
+/// One actor follows a room, and has had its first diff.
+struct followed_room {
+  followed_room() {
+    feed.open(state.table());
+    followers.open(state.table(), {});
+    followers.set_ready();
+    follow();
+    batch.end();
+    REQUIRE(joins_by_diff() == "0 ");
+  }
+
+  void follow() {
+    const auto claim = std::make_shared<rollcall::actors::subscription_claim>();
+    const auto id = claim->id = subscriptions.size() + 1;
+    claim->follower = std::make_shared<char>();
+    claim->state = rollcall::actors::subscription_claim::status::confirmed;
+    feed.add({id, reader->address(), rollcall::selection::topic, "room", false, {}, {}, claim});
+    feed.settle(id);
+    followers.start(*subscriptions.find(id));
+  }
+  void join(const std::string& key) {
+    feed.send_diff(std::make_shared<const rollcall::diff>(diff_of(key)), 0ms,
+                   [this](auto& group, const auto& part) { followers.add(group, part); });
+  }
+  static rollcall::diff diff_of(const std::string& key) {
+    const rollcall::presence user{"room", key, {}, {}, {}, rollcall::ref_field{rollcall::ref{}}};
+    return {{"room", {user}, {}}};
+  }
+  /// Returns the number of joins in each diff since the last call.
+  std::string joins_by_diff() {
+    std::string text;
+    for (bool more = true; more;)
+      reader->receive(
+          [&](const rollcall::diff_msg& x) {
+            text += std::to_string(x.changes->empty() ? 0 : x.changes->front().joins.size()) + " ";
+          },
+          caf::after(0s) >> [&] { more = false; });
+    return text;
+  }
+
+  const rollcall::limits limits = [] {
+    rollcall::limits x;
+    x.batch = 0; // Even a single follower is a crowd.
+    x.subscriber_credit_bytes = 12 * rollcall::actors::memory_of(diff_of("a"));
+    return x;
+  }();
+  test_system system;
+  caf::scoped_actor shard{system.get()}, reader{system.get()};
+  rollcall::crdt::store state{{"here", {1, 1}}, limits};
+  rollcall::actors::subscription_table subscriptions;
+  rollcall::actors::long_copies copies;
+  rollcall::actors::subscriber_feed feed{*shard.ptr(), 0, limits, subscriptions, copies, [] {}};
+  rollcall::actors::follower_feed followers{feed, limits, subscriptions, copies, [](auto) {}};
+  rollcall::actors::follower_batch batch{*shard.ptr(), feed, followers};
+};
+
+} // namespace
+
+TEST_CASE_METHOD(followed_room, "follower_batch: it is due 25 ms after its first message began") {
+  for (const auto began : {1s, 2s}) {
+    join("a");
+    CHECK_FALSE(batch.is_due(began, began + 10ms));
+    CHECK_FALSE(batch.is_due(began + 10ms, began + 25ms));
+    CHECK(batch.is_due(began + 25ms, began + 26ms));
+    batch.end();
+  }
+}
+
+TEST_CASE_METHOD(followed_room, "follower_batch: the last to fall behind catches up first, once") {
+  while (subscriptions.size() < 3) follow();
+  batch.end();
+  const auto is_behind = [&](std::uint64_t id) { return subscriptions.find(id)->missed_from != 0; };
+  const auto fall_behind = [&](std::uint64_t id) {
+    auto& who = *subscriptions.find(id);
+    who.credit.sent(limits.subscriber_credit_bytes);
+    join("a");
+    batch.end();
+    REQUIRE(is_behind(id));
+    followers.catch_up(who);
+  };
+  for (const auto id : {1U, 2U, 3U}) fall_behind(id);
+  followers.serve();
+  CHECK((is_behind(1) && is_behind(2) && !is_behind(3)));
+  fall_behind(3);
+  for (const auto id : {2U, 1U, 3U}) {
+    CHECK(is_behind(id));
+    followers.serve();
+    CHECK_FALSE(is_behind(id));
+  }
+}
+
+TEST_CASE_METHOD(followed_room, "follower_batch: it lasts longer for many followers") {
+  while (subscriptions.size() < 1500) follow();
+  CHECK_FALSE(batch.is_due(0ms, 30ms));
+  CHECK(batch.is_due(30ms, 31ms));
+}
+
+TEST_CASE_METHOD(followed_room, "follower_batch: a diff takes at most a quarter of the credit") {
+  for (const auto* key : {"a", "b", "c"}) join(key);
+  CHECK(joins_by_diff().empty());
+  join("d");
+  batch.end();
+  CHECK(joins_by_diff() == "3 1 ");
+}

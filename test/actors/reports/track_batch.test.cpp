@@ -1,0 +1,45 @@
+// A batch of tracks keeps its replies until it is published.
+#include "actors/reports/track_batch.hpp"
+
+#include "test/actors/fixture.hpp"
+
+using namespace fixture;
+
+TEST_CASE("a batch of tracks is published at once, and answered afterwards or not at all") {
+  using rollcall::actors::track_batch;
+  const bool fails = GENERATE(false, true);
+  notes events;
+  test_system system;
+  const auto server = system.get().spawn([&events, fails](caf::event_based_actor* self) {
+    return caf::behavior{[&events, fails, self, batch = std::make_shared<track_batch>()](
+                             const rollcall::track_msg& call) {
+      auto promise = rollcall::compat::make_promise<rollcall::track_reply>(self);
+      batch->add({}, call.meta);
+      batch->defer(promise, {{{}, std::stoul(call.key)}});
+      if (!batch->full()) return promise;
+      if (fails)
+        batch->fail(errc::timed_out);
+      else
+        batch->release(*self, [&](std::span<rollcall::actors::unpublished_step> steps) {
+          events.add(std::to_string(steps.size()) + " up to " + steps.back().known->to_json());
+        });
+      return promise;
+    }};
+  });
+  system.adopt(server);
+  system.adopt(system.get().spawn([&events, server](caf::event_based_actor* self) {
+    for (int i = 0; i < 2 * int{track_batch::max_size}; ++i)
+      rollcall::compat::request(self, server, caf::infinite,
+                                rollcall::track_msg{{}, "room", std::to_string(i), {{"n", i}}})
+          .then(
+              [&events, i](const rollcall::track_reply& reply) {
+                const bool right = reply.ref.clock == static_cast<std::uint64_t>(i);
+                events.add(right ? "reply" : "wrong reply");
+              },
+              [&events](const caf::error& why) { events.add(to_string(code_of(why))); });
+  }));
+  CHECK(eventually([&] { return events.count(fails ? "timed_out" : "reply") == 64; }));
+  if (fails) return;
+  CHECK(events.get().front() == R"(32 up to {"n":31})");
+  CHECK(events.count(R"(32 up to {"n":63})") == 1);
+}
