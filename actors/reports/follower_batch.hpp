@@ -1,14 +1,11 @@
-// Decides how long the diffs of followers wait, and keeps all else that the shard sends in order
-// with them.
-//
-// In a room whose members all follow it, a message for each change would cost the square of its
-// size. So in a crowd, the changes that have waited in the mailbox together travel in one diff. A
-// reply must follow the diff of its change and its receiver's earlier messages, so it may wait.
-//
-// Thread-safety: none.
+// Decides when the followers' batch ends, and keeps a shard's replies and messages in order with
+// it.
 #pragma once
 
 #include "actors/basics/call.hpp"
+#include "actors/reports/call_traits.hpp"
+#include "actors/reports/held_output.hpp"
+#include "actors/reports/held_subjects.hpp"
 #include "actors/subscriptions/follower_feed.hpp"
 #include "rollcall/format.hpp"
 
@@ -18,75 +15,176 @@
 #include <functional>
 #include <map>
 #include <optional>
+#include <string>
+#include <string_view>
 #include <utility>
 #include <vector>
 
 namespace rollcall::actors {
 
+/// In a room whose members all follow it, a diff for each change would cost the square of its size.
+/// So in a crowd, the changes that have waited in the mailbox together travel in one diff.
+///
+/// The shard carries out every call at once. Only the call's output is held, if it must follow that
+/// diff. The batch ends with the backlog, when it is due, or before
+///
+/// - a change to what held output reports, if its receiver gets the diffs of that, or begins to;
+/// - a leave, while a message or the answer to an ask is held;
+/// - a call that `traits_of` does not list, or output that cannot wait, such as a peer's message;
+/// - more output than `held_output` takes.
+///
+/// Suppose that Ada follows a crowded room, and looks up Bob in it. The reply says that he is
+/// absent, and is held. Eve's join still enters the batch. Bob's join ends it, since Ada would
+/// think him gone if she got the reply after that join.
+///
+/// Thread-safety: none.
 class follower_batch {
 public:
-  follower_batch(caf::local_actor& self, subscriber_feed& sender, follower_feed& followers)
-      : self_(self), sender_(sender), followers_(followers) {}
+  using action = held_output::action;
+  /// Is called when a query of a crowded topic has ended the batch.
+  using query_observer = std::function<void(std::string_view topic)>;
+  /// Stands for a thread or an anonymous sender. The shard cannot tell which diffs these get.
+  static constexpr std::uint64_t unknown_caller = 0;
 
-  /// Call it before each message. The diffs from now on precede the reply to that message.
-  void begin_message(const caf::strong_actor_ptr& sender) noexcept {
-    message_begins_ = followers_.additions();
-    caller_ = sender ? sender->id() : 0;
+  follower_batch(caf::local_actor& self, subscriber_feed& sender, follower_feed& followers,
+                 query_observer on_costly_query = nullptr)
+      : self_(self),
+        sender_(sender),
+        followers_(followers),
+        on_costly_query_(std::move(on_costly_query)) {}
+
+  // -- what the shard is about to do
+
+  /// The diffs from now on precede the reply to this message.
+  void before_message(const caf::strong_actor_ptr& sender) noexcept {
+    merged_before_ = followers_.merged_diffs();
+    caller_ = sender ? sender->id() : unknown_caller;
+    call_ = {};
   }
-  /// The sender of the current message, or 0. CAF 0.17 forgets it when it makes a promise.
-  std::uint64_t caller() const noexcept { return caller_; }
-  /// Returns true if a reply may have to wait.
-  bool holds_replies() const noexcept { return followers_.is_open() || !held_.empty(); }
-  bool has_work() const { return !held_.empty() || followers_.has_work(); }
-  /// Call it after each message while it has work. Returns true if the batch must end now, although
-  /// further messages wait.
-  bool is_due(std::chrono::microseconds message_began, std::chrono::microseconds now);
+  /// The call must exist for as long as the shard handles it.
+  template <class Call>
+  void before_call(const Call& call) {
+    call_ = traits_of(call);
+    if (call_.role == call_role::unlisted || (call_.role == call_role::query && !has_crowd()))
+      end();
+  }
+  /// Call it before anybody is told of the changes.
+  void before_changes(const crdt::presence_table&, const crdt::changes&);
+  void before_subscription(const add_subscription&);
+  /// An observer who hears that a node is down must have had the diffs before that.
+  void before_event() { end(); }
+  /// Nothing is held from now on.
+  void before_exit();
 
-  /// Calls `send` now or at the end of the batch. `actor` is its receiver, or 0 for a thread.
-  void send_in_order(std::uint64_t actor, std::function<void()> send);
-  /// Returns a function that passes the reply to the current message to `send_reply`.
+  // -- output
+
+  /// The sender of the current message. CAF 0.17 forgets it when it makes a promise.
+  std::uint64_t caller() const noexcept { return caller_; }
+  /// If it returns false, all output can be sent directly.
+  bool may_hold() const noexcept {
+    return (followers_.has_unsent() || !receivers_.empty()) && !has_exited_;
+  }
+
+  /// Returns a function that sends the reply to the current call in order, now or later.
   template <class Reply>
   reply_to<Reply> in_order(reply_to<Reply> reply) {
-    return [this, actor = caller_, to = std::move(reply)](expected<Reply> result) {
-      if (!holds_replies()) return to(std::move(result));
-      send_reply(actor, std::move(result), to);
+    if (!followers_.subscriptions().has_followers() && !may_hold()) return reply;
+    return [this, call = remember_call(), to = std::move(reply)](expected<Reply> result) {
+      if (!may_hold()) return to(std::move(result));
+      const auto what = reply_traits::of(result);
+      send_reply(call, what, [to, held = std::move(result)]() mutable { to(std::move(held)); });
     };
   }
-  /// An error, or the result of a message, tells who is present. No newer diff may overtake it.
-  template <class Reply, class Send>
-  void send_reply(std::uint64_t actor, expected<Reply> result, Send to) {
-    const bool can_get_stale =
-        !result || detail::one_of<Reply, ask_reply, ask_all_reply, dispatch_reply, resolve_reply>;
-    send_in_order(actor, [to, held = std::move(result)]() mutable { to(std::move(held)); });
-    if (can_get_stale && actor != 0) end_for(actor);
-  }
+  /// Sends the news that a change has taken place. It stays true, so newer diffs may overtake it.
+  void send_confirmation(std::uint64_t actor, action);
+  /// Sends a dispatched message, or the request of an ask.
+  void send_message(std::uint64_t actor, action);
 
-  /// Sends all diffs, and then all replies.
+  /// Holds the reply to an update for those of the next updates, since waking a caller costs more
+  /// than its update. Returns false if it is time for `send_gathered`. Requires `!may_hold()`.
+  bool gather(action, cluster::instant now);
+  bool has_gathered() const noexcept { return receivers_.empty() && !held_.empty(); }
+  void send_gathered();
+
+  // -- the end of the batch
+
+  bool has_work() const { return !receivers_.empty() || followers_.has_work(); }
+  /// Call it after each message while it has work. Returns true if it is time for `end_and_serve`,
+  /// although further messages wait.
+  bool must_end(std::chrono::microseconds message_began, std::chrono::microseconds now);
+  /// Returns true if the batch has had its time.
+  bool is_due(std::chrono::microseconds message_began, std::chrono::microseconds now);
+  /// Sends all diffs, and then all output. A crowd stays one for the rest of the backlog.
   void end();
-  /// The same, and serves followers that wait.
+  /// The same at the end of a backlog. It also serves followers that wait for a copy.
   void end_and_serve();
-  /// Call it before the actor is sent another message. It sends only what must precede that.
-  void end_for(std::uint64_t actor) {
-    if (holds_replies()) release(actor);
-  }
 
 private:
-  struct held_reply {
-    std::function<void()> send; ///< Is null once it has been sent.
-    std::size_t from, to;       ///< The additions that must be flushed first.
+  /// A call whose reply may come after the shard has handled it.
+  struct open_call {
+    std::uint64_t caller;
+    bool is_query;
+    std::string topic, key;
+  };
+  struct reply_traits {
+    bool is_report; ///< It tells who is present.
+    bool is_answer; ///< It comes from an actor that was asked.
+    std::size_t entries = 0;
+
+    template <class Reply>
+    static reply_traits of(const expected<Reply>& result) {
+      constexpr bool answers = detail::one_of<Reply, ask_reply, ask_all_reply>;
+      constexpr bool reports = detail::one_of<Reply, presences_reply, replicas_reply, stats_reply,
+                                              dispatch_reply, resolve_reply>;
+      if (!result) return {true, answers};
+      reply_traits what{answers || reports, answers};
+      if constexpr (std::is_same_v<Reply, presences_reply>) what.entries = result->presences.size();
+      if constexpr (std::is_same_v<Reply, topics_reply>) what.entries = result->topics.size();
+      return what;
+    }
+  };
+  /// An actor whose further output must be held, too.
+  struct receiver {
+    std::vector<held_output::position> output;
+    std::vector<held_subjects::subject*> unwatched; ///< It gets no diffs of these so far.
+    bool awaits_crowd = false;
+    bool awaits_first_diff = false;
+    bool has_sent = false; ///< A message from this actor is held.
   };
 
-  void release(std::uint64_t actor);
-  void release_replies();
+  open_call remember_call() const;
+  void send_reply(const open_call&, const reply_traits&, action);
+  bool has_crowd() const noexcept { return followers_.has_crowd() || holds_for_crowd_; }
+  bool has_just_merged() const noexcept;
+  bool awaits_crowd(std::uint64_t actor) const;
+  receiver& receiver_for(std::uint64_t actor, bool behind_crowd);
+  void await_first_diff(std::uint64_t actor);
+  held_subjects::subject& add_subject(std::uint64_t actor, std::string_view topic,
+                                      std::string_view key);
+  void hold(receiver&, action, std::size_t entries = 0);
+  void end_for(std::uint64_t actor);
+  std::chrono::microseconds time_limit() const noexcept;
 
   caf::local_actor& self_;
   subscriber_feed& sender_;
   follower_feed& followers_;
-  std::vector<held_reply> held_;
-  std::multimap<std::uint64_t, std::size_t> held_by_actor_; ///< Its values are indexes of `held_`.
-  std::size_t message_begins_ = 0;
-  std::uint64_t caller_ = 0;
+  query_observer on_costly_query_;
+  bool has_exited_ = false;
+
+  // The current message.
+  std::uint64_t caller_ = unknown_caller;
+  call_traits call_;
+  std::uint64_t merged_before_ = 0;
+
+  // The batch.
+  held_output held_; ///< Without `receivers_`, it has only gathered replies.
+  std::map<std::uint64_t, receiver> receivers_;
+  held_subjects subjects_;
+  bool holds_for_crowd_ = false;
+  bool holds_messages_ = false;
   std::optional<std::chrono::microseconds> began_;
+  std::int64_t messages_ = 0; ///< The shard has handled that many since `began_`.
+  cluster::instant last_gathered_{0};
 };
 
 } // namespace rollcall::actors

@@ -3,6 +3,7 @@
 #include "actors/basics/clock.hpp"
 #include "actors/basics/notices.hpp"
 #include "cluster/runtime/wake_batch.hpp"
+#include "cluster/wire/packet.hpp"
 
 #include <utility>
 
@@ -15,10 +16,12 @@ shard_subscribers::shard_subscribers(caf::local_actor& self, const pool& home, s
       tracker_(home),
       table_(subscriptions),
       feed_(self, number, home.options().limits, subscriptions, copies, std::move(on_acks)),
-      followers_(feed_, home.options().limits, subscriptions, copies, [this](auto count) {
-        combined_diffs_ += count;
-        log_slow_subscriber();
-      }) {}
+      followers_(feed_, home.options().limits, subscriptions, copies,
+                 [this](auto count) {
+                   combined_diffs_ += count;
+                   log_slow_subscriber();
+                 }),
+      diff_order_(self, feed_, followers_, [this](auto topic) { note_costly_query(topic); }) {}
 
 void shard_subscribers::open(const crdt::presence_table& presences, diff since_restart) {
   feed_.open(presences);
@@ -27,13 +30,13 @@ void shard_subscribers::open(const crdt::presence_table& presences, diff since_r
 
 void shard_subscribers::add(const add_subscription& call, const caf::actor_addr& who) {
   const auto& [request, claim] = call;
-  if (!claim->follower) // Its reply and its state cannot wait.
-    for (const auto actor : {claim->requester.actor, who.id()}) outbox_.end_for(actor);
+  diff_order_.before_subscription(call);
   feed_.add({claim->key, who, request.what, request.text, request.first_and_last, {}, {}, claim});
 }
 
-bool shard_subscribers::settle(std::uint64_t subscription) {
+bool shard_subscribers::activate(std::uint64_t subscription) {
   if (!feed_.settle(subscription)) return false;
+  feed_.begin_sending(running_now()); // Earlier newcomers may get their first diff now.
   if (auto* const who = table_.find(subscription)) followers_.start(*who);
   return true;
 }
@@ -47,10 +50,9 @@ void shard_subscribers::remove(std::uint64_t subscription) {
 /// and a peer's sync or a message in another shard may follow at once.
 void shard_subscribers::send_diff(const shared_diff& changes, bool is_from_peer) {
   const cluster::wake_batch together{self_};
-  const auto before = followers_.additions();
-  feed_.send_diff(changes, running_now(),
-                  [this](auto& group, const auto& part) { followers_.add(group, part); });
-  if (is_from_peer) followers_.flush(before, followers_.additions());
+  feed_.send_diff(changes, running_now(), [this, is_from_peer](auto& group, const auto& part) {
+    followers_.add(group, part, /*may_wait=*/!is_from_peer);
+  });
 }
 
 bool shard_subscribers::catch_up(std::uint64_t subscription) {
@@ -71,6 +73,16 @@ void shard_subscribers::log_slow_subscriber() const {
           "a subscriber fell behind, and gets the state or one combined diff instead of the "
           "diffs that it missed: make it faster, or raise subscriber_credit and "
           "subscriber_credit_bytes for bursts"});
+}
+
+void shard_subscribers::note_costly_query(std::string_view topic) {
+  const auto now = steady_now();
+  if (harmless_queries_.allows(now) || !query_log_.allows(now)) return;
+  notify({notice_level::warning, "crowd_query", errc::none, tracker_.node_name(), tracker_.name(),
+          "the crowded topic " + cluster::printable(topic)
+              + " keeps being queried by message, and each query costs a diff for every "
+                "follower: let followers keep the list from their diffs, or read it with "
+                "tracker::list, count or get_by_key"});
 }
 
 } // namespace rollcall::actors

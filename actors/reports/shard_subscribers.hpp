@@ -6,6 +6,7 @@
 
 #include "actors/directory/pool.hpp"
 #include "actors/reports/follower_batch.hpp"
+#include "base/log_throttle.hpp"
 
 namespace rollcall::actors {
 
@@ -21,10 +22,10 @@ public:
   void set_ready() { followers_.set_ready(); }
   void forget_copies() { followers_.forget_copies(); }
 
-  /// The subscriber gets nothing until `settle`.
+  /// The subscriber gets nothing until `activate`.
   void add(const add_subscription&, const caf::actor_addr& who);
   /// Returns false if the subscription is cancelled.
-  bool settle(std::uint64_t subscription);
+  bool activate(std::uint64_t subscription);
   void remove(std::uint64_t subscription);
 
   bool empty() const noexcept { return table_.empty(); }
@@ -32,8 +33,7 @@ public:
   bool wants(const crdt::changes& changes) const { return feed_.wants(changes); }
   void send_diff(const shared_diff&, bool is_from_peer);
   /// Keeps the shard's other messages in order with the diffs.
-  follower_batch& outbox() noexcept { return outbox_; }
-  const follower_batch& outbox() const noexcept { return outbox_; }
+  follower_batch& diff_order() noexcept { return diff_order_; }
 
   // See `subscriber_feed` for these three.
   bool collect_ack(std::uint64_t number) { return feed_.collect_ack(number); }
@@ -47,13 +47,17 @@ public:
 
 private:
   void log_slow_subscriber() const;
+  void note_costly_query(std::string_view topic);
 
   caf::local_actor& self_;
   const pool& tracker_;
   subscription_table& table_;
   subscriber_feed feed_;
   follower_feed followers_;
-  follower_batch outbox_{self_, feed_, followers_};
+  follower_batch diff_order_;
+  /// Each costs one diff for every member of the crowd, so a few of them do no harm.
+  cluster::log_throttle harmless_queries_{std::chrono::seconds{10}, 32};
+  cluster::log_throttle query_log_{std::chrono::minutes{1}, 1};
   std::uint64_t combined_diffs_ = 0;
 };
 

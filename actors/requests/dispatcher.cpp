@@ -229,9 +229,12 @@ void dispatcher::find_actors(const std::vector<std::uint64_t>& ids,
 
 /// Without a sender, the result of the receiver's handler is discarded.
 void dispatcher::enqueue(const caf::strong_actor_ptr& to, const caf::message& content) const {
-  shard_.outbox.end_for(to->id());
-  to->get()->enqueue(compat::make_element(nullptr, caf::make_message_id(), content),
-                     shard_.self.context());
+  const auto send = [self = &shard_.self](const auto& actor, const caf::message& message) {
+    actor->get()->enqueue(compat::make_element(nullptr, caf::make_message_id(), message),
+                          self->context());
+  };
+  if (!shard_.diff_order.may_hold()) return send(to, content);
+  shard_.diff_order.send_message(to->id(), [send, to, content] { send(to, content); });
 }
 
 /// Returns the number of actors that were sent the message.

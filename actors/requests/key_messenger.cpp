@@ -152,8 +152,9 @@ void key_messenger::serve(const std::string& from, const key_message& request) {
 void key_messenger::deliver(const cluster::asks::destination& to, const caf::message& content) {
   const auto actor = shard_.memory.monitors.find(to.actor);
   if (has_exited(actor)) return asks_.finish(to.number, {}, ask_status::no_actor);
-  shard_.outbox.end_for(to.actor);
-  compat::numbered_request(self_, actor, ask_bit | to.number, caf::message{content});
+  shard_.diff_order.send_message(to.actor, [self = self_, actor, number = to.number, content] {
+    compat::numbered_request(self, actor, ask_bit | number, caf::message{content});
+  });
 }
 
 /// A local reply is encoded, too, so that a program behaves alike on one node and on several.

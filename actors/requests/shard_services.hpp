@@ -17,7 +17,7 @@ struct shard_services {
   shard_memory& memory;
   open_requests& requests;
   shard_timers& timers;
-  follower_batch& outbox;     ///< Must know of each message before it is sent to a user's actor.
+  follower_batch& diff_order; ///< Messages to the user's actors go through it.
   const caf::actor& endpoint; ///< Is null while the node has none.
 };
 

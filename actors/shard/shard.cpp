@@ -122,9 +122,9 @@ void shard::on(const actor_exited& exit) {
   if (table().count_of_actor(exit.actor) == 0) return;
   exited_.push_back(exit.actor);
   if (exited_.size() >= max_exits_per_step || mailbox().empty())
-    settle();
+    end_batch();
   else
-    timers_.post(task::settle);
+    timers_.post(task::serve_followers);
 }
 
 expected<void> shard::handle(const info_msg& call) {
@@ -147,7 +147,7 @@ void shard::stop(bool bye) { shut_down(bye, {}); }
 
 void shard::shut_down(bool bye, caf::error reason) {
   if (phase_ == phase::stopping) return;
-  outbox().end();
+  diff_order().before_call(stop_msg{});
   memory_->driver.shut_down(bye);
   phase_ = phase::stopping;
   pool_->publish(number_, {});

@@ -34,7 +34,6 @@
 #include "actors/reports/shard_reporter.hpp"
 #include "actors/reports/shard_subscribers.hpp"
 #include "actors/reports/track_batch.hpp"
-#include "actors/reports/update_replies.hpp"
 #include "actors/requests/shard_drains.hpp"
 #include "actors/shard/shard_parts.hpp"
 #include "actors/subscriptions/long_copies.hpp"
@@ -87,22 +86,16 @@ public:
   // -- calls: one function for each message of the interface --------------------------
   // Call them only while the shard handles a message. Those with a `reply_to` may reply later.
 
-  /// These four leave their tracks in the batch, for `settle`.
+  /// These four leave their tracks in the batch, for `end_batch`.
   expected<track_reply> handle(const track_msg&);
   expected<track_reply> handle(const claim_msg&);
   expected<track_reply> handle(const claim_since_msg&);
   expected<lease_changes_reply> handle(const lease_changes&);
   expected<lease_reply> handle(const track_lease_msg&);
   /// Ends the open batch of tracks, updates, exits or dispatches.
-  void settle();
-  /// Returns true if a reply must go through `in_order`, since diffs for followers wait.
-  bool holds_replies() const noexcept { return subscribers_.outbox().holds_replies(); }
-  /// Makes the reply to the current message follow the diffs and replies before it.
-  template <class Reply>
-  reply_to<Reply> in_order(reply_to<Reply> reply) {
-    if (!memory_->subscriptions.has_followers() && !holds_replies()) return reply;
-    return outbox().in_order(std::move(reply));
-  }
+  void end_batch();
+  /// It must be told of each call before `handle`, and replies go through it.
+  follower_batch& diff_order() noexcept { return subscribers_.diff_order(); }
 
   expected<track_many_reply> handle(const track_many_msg&);
   expected<update_reply> handle(const update_msg&);
@@ -145,7 +138,7 @@ public:
 
   /// The router turns `subscribe_msg` and `unsubscribe_msg` into these three.
   void handle(const add_subscription&, const reply_to<void>&);
-  expected<void> handle(const settle_subscription&);
+  expected<void> handle(const activate_subscription&);
   expected<void> handle(const remove_subscription&);
   expected<void> handle(const observe_msg&);
   expected<void> handle(const info_msg&);
@@ -242,7 +235,6 @@ private:
   std::size_t memory_bytes() const noexcept;
 
   const tracker_options& options() const noexcept { return pool_->options(); }
-  follower_batch& outbox() noexcept { return subscribers_.outbox(); }
   // These two require that the shard has started.
   const cluster::gossip& machine() const noexcept { return parts_->machine; }
   const crdt::presence_table& table() const noexcept { return machine().state().table(); }
@@ -261,7 +253,6 @@ private:
 
   // Work that waits.
   track_batch batch_;
-  update_replies update_replies_;
   work_kind last_kind_ = work_kind::query; ///< Only a batch of this kind can be open.
   std::vector<std::uint64_t> exited_; ///< Actors that have exited and are still to be untracked.
   late_replies late_replies_;

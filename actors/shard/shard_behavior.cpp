@@ -78,13 +78,13 @@ public:
     const auto batch = self.last_kind_;
     self.begin(kind, std::chrono::floor<cluster::instant>(start_));
     if (batch == self.last_kind_) return;
-    settling_ = steady_now_us() - start_;
-    self.shedder_.count_time(batch, settling_);
+    ending_batch_ = steady_now_us() - start_;
+    self.shedder_.count_time(batch, ending_batch_);
   }
   ~message_scope() noexcept(false) {
     if (std::uncaught_exceptions() == exceptions_) self_.finish(start_);
     const auto elapsed = std::max(steady_now_us() - start_, std::chrono::microseconds{0});
-    self_.shedder_.count_time(kind_, elapsed - settling_);
+    self_.shedder_.count_time(kind_, elapsed - ending_batch_);
     const auto us = static_cast<std::uint64_t>(elapsed.count());
     const auto bucket = static_cast<std::size_t>(std::bit_width(us));
     ++counters_.busy[std::min(bucket, counters_.busy.size() - 1)];
@@ -99,7 +99,7 @@ private:
   work_kind kind_;
   int exceptions_ = std::uncaught_exceptions();
   tracker_stats& counters_ = self_.counters_;
-  std::chrono::microseconds settling_{0};
+  std::chrono::microseconds ending_batch_{0};
   std::chrono::microseconds start_ = steady_now_us();
 };
 
@@ -117,15 +117,15 @@ private:
 
 template <class Reply>
 caf::result<Reply> shard::reply_in_order(expected<Reply> reply) {
-  if (holds_replies() && mailbox().empty()) outbox().end();
   const auto& call = *current_mailbox_element();
   // Only a request gets an empty reply, but a promise of CAF 0.17 would always send one.
   const bool is_omitted = std::is_void_v<Reply> && reply && !call.mid.is_request();
-  if (!holds_replies() || is_omitted || !takes_reply(call)) return result_of(std::move(reply));
+  if (!diff_order().may_hold() || is_omitted || !takes_reply(call))
+    return result_of(std::move(reply));
   auto promise = compat::make_promise<Reply>(this);
-  outbox().send_reply(outbox().caller(), std::move(reply), [promise](expected<Reply> held) mutable {
-    deliver_result(promise, std::move(held));
-  });
+  const auto send = diff_order().in_order<Reply>(
+      [promise](expected<Reply> held) mutable { deliver_result(promise, std::move(held)); });
+  send(std::move(reply));
   return promise;
 }
 
@@ -140,10 +140,11 @@ auto shard::handler_for(caf::result<Reply> (*)(Message)) {
     } else {
       const call_scope scope{*this, kind_of_call<Message>};
       if constexpr (!detail::one_of<Message, update_msg, update_lease_msg>)
-        update_replies_.release(*this);
+        diff_order().send_gathered();
       if constexpr (ask_messages::has<Message>)
         begin_ask(ask_times_.take(*current_mailbox_element()));
       if (detail::is_incomplete(call)) return make_error(errc::cannot_travel);
+      diff_order().before_call(call);
       if constexpr (std::is_same_v<Message, permdown_msg> || std::is_same_v<Message, stop_msg>) {
         // These stop the whole tracker. Its supervisor would restart a single shard.
         if (const auto tracker = pool_->supervisor()) return compat::delegate(this, tracker, call);
@@ -152,7 +153,7 @@ auto shard::handler_for(caf::result<Reply> (*)(Message)) {
         return reply_in_batch(handle(call));
       } else if constexpr (requires(shard & me) { me.handle(call); }) {
         auto reply = handle(call);
-        settle(); // Readers see a track before its caller gets the reply.
+        end_batch(); // Readers see a track before its caller gets the reply.
         return reply_in_order(std::move(reply));
       } else {
         if constexpr (std::is_same_v<Reply, dispatch_reply>) {
@@ -162,10 +163,10 @@ auto shard::handler_for(caf::result<Reply> (*)(Message)) {
           }
         }
         auto promise = compat::make_promise<Reply>(this);
-        handle(call, in_order<Reply>(deliver_to<Reply>(promise, [home = pool_] {
-                 const auto ended = home->ended();
-                 return ended != errc::none ? ended : errc::timed_out;
-               })));
+        handle(call, diff_order().in_order<Reply>(deliver_to<Reply>(promise, [home = pool_] {
+          const auto ended = home->ended();
+          return ended != errc::none ? ended : errc::timed_out;
+        })));
         return promise;
       }
     }
@@ -184,7 +185,7 @@ shard::behavior_type shard::behavior_for(const compat::interface<Signatures...>&
       },
       [this](const call_msg& x) {
         const call_scope scope{*this, x.kind};
-        update_replies_.release(*this);
+        diff_order().send_gathered();
         if (x.run) x.run();
       },
       handler_for(static_cast<Signatures*>(nullptr))...,
@@ -230,28 +231,30 @@ shard::behavior_type shard::make_behavior() {
 template <class Message>
 caf::result<track_reply> shard::track_in_batch(const Message& call) {
   const call_scope scope{*this, work_kind::track};
+  diff_order().before_call(call);
   const auto reply = handle(call);
   if (!reply) return reply_in_order(reply);
   auto promise = compat::make_promise<track_reply>(this);
-  batch_.defer(promise, *reply, outbox().caller());
+  batch_.defer(promise, *reply, diff_order().caller());
   if (batch_.full() || mailbox().empty())
-    settle();
+    end_batch();
   else
-    timers_.post(task::settle);
+    timers_.post(task::serve_followers);
   return promise;
 }
 
 caf::result<update_reply> shard::reply_in_batch(expected<update_reply> reply) {
-  const bool is_alone = update_replies_.empty() && mailbox().empty();
-  if (!reply || is_alone || holds_replies() || !takes_reply(*current_mailbox_element())) {
-    settle();
+  const bool is_alone = !diff_order().has_gathered() && mailbox().empty();
+  if (!reply || is_alone || diff_order().may_hold() || !takes_reply(*current_mailbox_element())) {
+    end_batch();
     return reply_in_order(std::move(reply));
   }
   auto promise = compat::make_promise<update_reply>(this);
-  if (update_replies_.add(promise, *reply, steady_now()) && !mailbox().empty())
-    timers_.post(task::settle);
+  auto send = [promise, done = *reply]() mutable { promise.deliver(done); };
+  if (diff_order().gather(std::move(send), steady_now()) && !mailbox().empty())
+    timers_.post(task::serve_followers);
   else
-    settle();
+    end_batch();
   return promise;
 }
 

@@ -108,7 +108,7 @@ expected<ref> shard::track(const cluster::op_track& what, const meta& data, bool
   const auto joined = actions.ref;
   batch_.add(std::move(actions), data);
   if (code == errc::none) return joined.value();
-  settle();
+  end_batch();
   return reject_track(error_for(code, what));
 }
 
@@ -268,17 +268,14 @@ expected<lease_changes_reply> shard::handle(const lease_changes& call) {
   return reply;
 }
 
-// The gateway sends this for each renewal, so it must not end the diffs of other actors.
 expected<presences_reply> shard::handle(const find_lease_msg& call) {
-  outbox().end_for(outbox().caller());
   if (const auto e = locate(call.lease).rejected; e != errc::none) return make_error(e);
   return presences_reply{{table().view(table().first_of_actor(call.lease.number)).to_presence()}};
 }
 
 // -- queries --------------------------------------------------------------------------
 //
-// A shard that has not started replies as an empty one would. A query of presences ends the
-// followers' batch. If its reply waited, it would arrive after diffs that are newer.
+// A shard that has not started replies as an empty one would.
 
 void shard::handle(const dirty_list_msg& call, const reply_to<presences_reply>& reply) {
   reply_with(parts_ ? table().dirty_list(call.topic) : presence_list{}, reply);
@@ -286,7 +283,6 @@ void shard::handle(const dirty_list_msg& call, const reply_to<presences_reply>& 
 
 /// A long list is copied in pieces, so that the shard handles other messages in between.
 void shard::reply_with(presence_list list, const reply_to<presences_reply>& reply) {
-  outbox().end();
   if (list.size() <= options().limits.batch) return reply(presences_reply{list.to_vector()});
   const auto snapshot = [list = std::move(list)] { return std::vector{list}; };
   copies_.add(snapshot, 0, [reply](expected<std::vector<presence>> copy) {
@@ -299,13 +295,11 @@ void shard::reply_with(presence_list list, const reply_to<presences_reply>& repl
 }
 
 expected<count_reply> shard::handle(const count_msg& call) {
-  outbox().end();
   if (!parts_) return count_reply{};
   return count_reply{table().count(call.topic), table().count_keys(call.topic)};
 }
 
 expected<topics_reply> shard::handle(const topics_msg&) {
-  outbox().end();
   topics_reply reply;
   if (!parts_) return reply;
   table().each_topic({}, [&reply](std::string_view topic, std::size_t count) {
@@ -316,7 +310,6 @@ expected<topics_reply> shard::handle(const topics_msg&) {
 }
 
 expected<replicas_reply> shard::handle(const replicas_msg&) {
-  outbox().end_for(outbox().caller());
   replicas_reply reply;
   if (!parts_) return reply;
   for (const auto& x : machine().replicas())
@@ -329,17 +322,13 @@ expected<replica_infos> shard::handle(const replica_infos_msg&) {
 }
 
 expected<why_reply> shard::handle(const why_msg& call) {
-  outbox().end();
   if (const auto e = why_closed(); e != errc::none) return make_error(e);
   if (const auto e = check_names(options().limits, call.topic, call.key); e != errc::none)
     return make_error(e);
   return why_reply{memory_->recorder.history(call.topic, call.key)};
 }
 
-expected<stats_reply> shard::handle(const stats_msg&) {
-  outbox().end_for(outbox().caller());
-  return stats_reply{stats()};
-}
+expected<stats_reply> shard::handle(const stats_msg&) { return stats_reply{stats()}; }
 
 tracker_stats shard::stats_without_machine() const {
   auto total = memory_->before;
@@ -436,7 +425,6 @@ void shard::handle(const ask_all_msg& call, const reply_to<ask_all_reply>& reply
 
 void shard::handle(const sync_msg& call, const reply_to<sync_reply>& reply) {
   if (const auto e = why_closed(); e != errc::none) return reply(make_error(e));
-  outbox().end();
   parts_->syncs.add(call, reply);
 }
 
@@ -469,11 +457,11 @@ void shard::handle(const add_subscription& call, const reply_to<void>& reply) {
   memory_->monitors.add(who);
   schedule_work();
   reply({});
-  static_cast<void>(handle(settle_subscription{claim->key}));
+  static_cast<void>(handle(activate_subscription{claim->key}));
 }
 
-expected<void> shard::handle(const settle_subscription& call) {
-  if (!subscribers_.settle(call.key)) return handle(remove_subscription{call.key});
+expected<void> shard::handle(const activate_subscription& call) {
+  if (!subscribers_.activate(call.key)) return handle(remove_subscription{call.key});
   schedule_work();
   return {};
 }

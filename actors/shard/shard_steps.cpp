@@ -60,8 +60,8 @@ void shard::start_machine() {
     driver.set_machine(
         {{pool_->node_name(), next_incarnation()}, options(), now, first_tick, wall_now_us()});
   driver.start(*this);
-  const shard_services context{*this,     *pool_,  number_,  *memory_,
-                               requests_, timers_, outbox(), endpoint_};
+  const shard_services context{*this,     *pool_,  number_,      *memory_,
+                               requests_, timers_, diff_order(), endpoint_};
   parts_.emplace(
       context, [this] { on_ready(); }, [this](const cluster::event& event) { run(event); });
   phase_ = phase::running;
@@ -91,7 +91,7 @@ void shard::open(const shard_restart& restart) {
   if (memory_->subscriptions.has_followers() && parts_->readiness.check()) subscribers_.set_ready();
   // The previous incarnation may have exited with such a call in its mailbox.
   for (const auto key : memory_->subscriptions.ids())
-    static_cast<void>(handle(settle_subscription{key}));
+    static_cast<void>(handle(activate_subscription{key}));
   schedule_work();
 }
 
@@ -104,7 +104,7 @@ void shard::on_ready() {
 void shard::on_exit() {
   if (phase_ == phase::exited) return;
   phase_ = phase::exited;
-  outbox().end(); // `restart_diff` relies on followers knowing all that was published.
+  diff_order().before_exit(); // `restart_diff` relies on followers knowing all that was published.
   const bool is_final = pool_->ended() != errc::none || pool_->only_shard();
   if (parts_) {
     memory_->driver.stop();
@@ -126,7 +126,6 @@ void shard::on_exit() {
   // Unless the tracker stops, a caller cannot know whether its operation has taken place.
   const auto ended = pool_->ended();
   const auto why = ended != errc::none ? ended : errc::timed_out;
-  update_replies_.release(*this);
   batch_.fail(why);
   copies_.fail(why);
   requests_.clear();
@@ -183,7 +182,7 @@ void shard::on(const timer_fired& fired) {
 
 void shard::on(task which) {
   switch (which) {
-  case task::settle:
+  case task::serve_followers:
     return serve_followers(); // `begin` has ended the other batches.
   case task::proceed:
     return memory_->driver.on({cluster::wake_up::kind::proceed});
@@ -216,7 +215,7 @@ void shard::take_acks() {
   const auto now = running_now();
   for (const auto subscription : subscribers_.take_acks(now)) {
     if (subscribers_.catch_up(subscription)) continue;
-    settle();
+    end_batch();
     subscribers_.resync(subscription);
     schedule_work();
   }
@@ -229,10 +228,10 @@ void shard::take_acks() {
 /// changes and dispatches in the order of the mailbox.
 void shard::begin(work_kind kind, cluster::instant now) {
   if (kind != last_kind_ && kind != work_kind::bookkeeping) {
-    settle();
+    end_batch();
     last_kind_ = kind;
   }
-  outbox().begin_message(current_sender());
+  diff_order().before_message(current_sender());
   const auto verdict = shedder_.count_departure(kind, now);
   if (verdict.send_probe) send_to_self(std::nullopt, {task::probe});
   if (verdict.log_overload)
@@ -245,29 +244,31 @@ void shard::begin(work_kind kind, cluster::instant now) {
 /// handled.
 void shard::finish(std::chrono::microseconds began) {
   if (phase_ != phase::running) return;
-  if (outbox().has_work() && (mailbox().empty() || outbox().is_due(began, steady_now_us()))) {
-    settle();
+  if (diff_order().has_work()
+      && (mailbox().empty() || diff_order().must_end(began, steady_now_us()))) {
+    end_batch();
     serve_followers();
   }
-  if (outbox().has_work()) timers_.post(task::settle);
+  if (diff_order().has_work()) timers_.post(task::serve_followers);
   if (!copies_.empty()) timers_.post(task::copy);
 }
 
 void shard::serve_followers() {
-  if (outbox().has_work()) outbox().end_and_serve();
+  if (diff_order().has_work()) diff_order().end_and_serve();
 }
 
-void shard::settle() {
-  update_replies_.release(*this);
+void shard::end_batch() {
+  diff_order().send_gathered();
   if (phase_ != phase::running) return;
   parts_->dispatches.flush();
   if (!batch_.empty())
     batch_.release(*this, [this](std::span<unpublished_step> steps) {
       memory_->driver.commit(steps);
-      if (!holds_replies()) return;
+      if (!diff_order().may_hold()) return;
       for (auto& one : batch_.take_replies()) {
         const auto actor = one.caller;
-        outbox().send_in_order(actor, [x = std::move(one)]() mutable { x.to.deliver(x.reply); });
+        diff_order().send_confirmation(actor,
+                                       [x = std::move(one)]() mutable { x.to.deliver(x.reply); });
       }
     });
   if (exited_.empty()) return;
@@ -372,7 +373,7 @@ void shard::carry_out(cluster::actions& actions) {
   parts_->syncs.after_report(actions);
   for (auto& [topic, key, actor, winner] : actions.replaced)
     if (const auto loser = memory_->monitors.find(actor))
-      outbox().send_in_order(
+      diff_order().send_confirmation(
           actor, [to = caf::actor_cast<caf::actor>(loser),
                   news = replaced_msg{std::move(topic), std::move(key), std::move(winner)}] {
             compat::anon_send(to, news);

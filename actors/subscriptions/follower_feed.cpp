@@ -48,7 +48,8 @@ void follower_feed::start(subscriber& who) {
   auto& group = subscriptions_.group_of(who);
   if (!group) group = std::make_shared<follower_group>(who.id, limits_);
   note_addition(*group);
-  group->add(who, *table_);
+  with_newcomers_.try_emplace(group->id(), group.get());
+  group->add(who, *table_, *this);
   ++receivers_;
 }
 
@@ -56,8 +57,10 @@ void follower_feed::remove(subscriber& who) {
   auto* const group = who.group;
   if (group == nullptr) return;
   group->remove(who);
+  if (!group->has_newcomers()) with_newcomers_.erase(group->id());
   if (!group->empty()) return;
-  for (auto* const some : {&open_, &with_waiting_, &with_copies_}) some->erase(group->id());
+  for (auto* const some : {&open_, &crowds_, &with_newcomers_, &with_waiting_, &with_copies_})
+    some->erase(group->id());
   copies_.abandon(group->id());
   subscriptions_.group_of(who) = nullptr;
 }
@@ -69,7 +72,8 @@ void follower_feed::catch_up(subscriber& who) {
 }
 
 bool follower_feed::has_work() const {
-  return !additions_.empty() || std::ranges::any_of(with_waiting_, [](const auto& entry) {
+  if (!additions_.empty() || !unmerged_cost_.empty() || allowance_.has_taken_time()) return true;
+  return std::ranges::any_of(with_waiting_, [](const auto& entry) {
     return entry.second->can_start() || entry.second->can_catch_up();
   });
 }
@@ -79,6 +83,9 @@ void follower_feed::serve() {
   for (const auto& [id, group] : with_waiting_)
     if (group->can_start()) note_addition(*group);
   flush();
+  unmerged_cost_.clear();
+  allowance_.renew_time();
+  std::erase_if(with_newcomers_, [](const auto& entry) { return !entry.second->has_newcomers(); });
   for (const auto& [id, group] : with_waiting_)
     if (group->can_catch_up()) group->catch_up(*this);
   std::erase_if(with_waiting_, [](const auto& entry) { return !entry.second->has_waiting(); });
@@ -91,16 +98,18 @@ void follower_feed::forget_copies() {
 // -- batches --------------------------------------------------------------------------
 
 // A merged diff loses the order of its changes, so a group gets single diffs while they are cheap.
-void follower_feed::add(follower_group& group, const shared_diff& changes) {
+void follower_feed::add(follower_group& group, const shared_diff& changes, bool may_wait) {
   keep_moves_in_order(group.id(), *changes);
   group.add(changes, *this);
   if ((unmerged_cost_[group.id()] += group.receivers()) > limits_.batch) {
     note_addition(group);
-    end_of_merged_ = additions_.size();
+    crowds_.try_emplace(group.id(), &group);
+    if (may_wait) ++merged_diffs_;
   } else {
     group.send_batch(*this);
     additions_.push_back(group.id());
   }
+  if (!may_wait) flush_group(group.id());
 }
 
 /// A batch keeps no order between topics. So it ends if a key joins one topic and leaves another.
@@ -134,45 +143,65 @@ void follower_feed::flush_group(std::uint64_t id) {
   const auto entry = open_.extract(id);
   if (!entry) return;
   receivers_ -= std::min(receivers_, entry.mapped()->receivers());
+  crowds_.erase(id);
   entry.mapped()->flush(*this);
+  if (!entry.mapped()->has_newcomers()) with_newcomers_.erase(id);
   if (entry.mapped()->has_waiting()) with_waiting_.emplace(id, entry.mapped());
 }
 
 void follower_feed::flush() {
-  flush(0, additions_.size());
+  for (const auto id : additions_) flush_group(id);
   additions_.clear();
   changes_.clear();
-  unmerged_cost_.clear();
-  receivers_ = end_of_merged_ = 0;
+  receivers_ = 0;
 }
 
-void follower_feed::flush(std::size_t from, std::size_t to) {
-  for (auto i = from; i < to && is_open(); ++i) flush_group(additions_[i]);
+void follower_feed::flush_for(std::uint64_t actor) {
+  for (const auto* const group : groups_of(actor, open_)) flush_group(group->id());
 }
 
-// Either number may be large: that of the actor's subscriptions, or that of the open groups.
-std::vector<const follower_group*> follower_feed::open_groups_of(std::uint64_t actor) const {
-  std::vector<const follower_group*> result;
-  if (const auto own = subscriptions_.ids_of(actor, open_.size()); own.size() < open_.size()) {
+// Either number may be large: that of the actor's subscriptions, or that of the groups.
+std::vector<follower_group*> follower_feed::groups_of(std::uint64_t actor,
+                                                      const groups& among) const {
+  std::vector<follower_group*> result;
+  if (among.empty()) return result;
+  if (const auto own = subscriptions_.ids_of(actor, among.size()); own.size() < among.size()) {
     for (const auto id : own) {
-      const auto* const group = subscriptions_.find(id)->group;
-      if (group != nullptr && open_.contains(group->id())) result.push_back(group);
+      auto* const group = subscriptions_.find(id)->group;
+      if (group != nullptr && among.contains(group->id())) result.push_back(group);
     }
   } else {
-    for (const auto& [id, group] : open_)
+    for (const auto& [id, group] : among)
       if (group->has_receiver(actor)) result.push_back(group);
   }
   return result;
 }
 
-void follower_feed::flush_for(std::uint64_t actor) {
-  for (const auto* const group : open_groups_of(actor)) flush_group(group->id());
+bool follower_feed::is_crowded(std::string_view topic) const {
+  return subscriptions_.any_group_of(
+      topic, [this](const follower_group& group) { return crowds_.contains(group.id()); });
 }
 
-bool follower_feed::delays_reply(std::uint64_t actor, std::size_t from) const {
-  return from < end_of_merged_ || std::ranges::any_of(open_groups_of(actor), [actor](auto* group) {
-           return group->has_unsent_for(actor);
-         });
+// -- early starts -----------------------------------------------------------------------
+
+bool follower_feed::expect_early_start(std::uint64_t actor) {
+  bool is_new = false;
+  for (auto* const group : groups_of(actor, with_newcomers_)) {
+    if (!group->is_newcomer(actor)) continue;
+    is_new = true;
+    // If ten users enter a room of 50,000 and send a query each, they must not cause ten copies.
+    if (group->presences_to_copy() > limits_.batch && crowds_.emplace(group->id(), group).second)
+      note_addition(*group);
+  }
+  return is_new;
+}
+
+void follower_feed::start_early(std::uint64_t actor) {
+  for (auto* const group : groups_of(actor, with_newcomers_)) {
+    group->start_early(actor, *this);
+    flush_group(group->id());
+    if (!group->has_newcomers()) with_newcomers_.erase(group->id());
+  }
 }
 
 // -- the host of the groups -------------------------------------------------------------
@@ -188,12 +217,13 @@ void follower_feed::send(subscriber& to, const shared_diff& changes, std::size_t
 
 void follower_feed::copy(follower_group& group, std::vector<presence_list> lists) {
   if (size_of(lists) <= limits_.batch) return group.finish_copy(copy_of(lists));
-  copies_.add([snapshot = std::move(lists)] { return snapshot; }, group.id(),
-              [this, &group](expected<std::vector<presence>> listed) {
-                if (!listed) return; // The next incarnation of the shard starts again.
-                group.finish_copy(std::move(*listed));
-                note_addition(group);
-              });
+  const auto finish = [this, &group](expected<std::vector<presence>> listed) {
+    if (!listed) return; // The next incarnation of the shard starts again.
+    group.finish_copy(std::move(*listed));
+    note_addition(group);
+  };
+  copies_.add([snapshot = std::move(lists)] { return snapshot; }, group.id(), finish,
+              long_copies::queue::first_diffs);
 }
 
 } // namespace rollcall::actors

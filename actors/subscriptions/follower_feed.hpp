@@ -33,31 +33,40 @@ public:
   /// Lets this follower have its first diff, if its claim is confirmed and the tracker is ready.
   void start(subscriber&);
 
-  /// Flushes all groups, and serves some of the followers that wait for a copy.
+  /// Call it at the end of a backlog. It flushes all groups, and serves some of the followers that
+  /// wait for a copy.
   void serve();
 
   /// Call it before the follower leaves the table.
   void remove(subscriber&);
   /// A follower that is behind has acknowledged all diffs.
   void catch_up(subscriber&);
-  void add(follower_group&, const shared_diff&);
+  /// The diff waits for `flush` only if it may, and if the group is a crowd.
+  void add(follower_group&, const shared_diff&, bool may_wait = true);
   /// Call it now and then: see `follower_group::forget_copies`.
   void forget_copies();
 
-  /// Returns true if a group has something to flush.
-  bool is_open() const noexcept { return !open_.empty(); }
+  const subscription_table& subscriptions() const noexcept { return subscriptions_; }
+  /// Returns false only if all followers have been sent their first diffs and their batches.
+  bool has_unsent() const noexcept { return !open_.empty() || !with_newcomers_.empty(); }
   /// Returns true if `serve` has something to do.
   bool has_work() const;
   /// Returns about how many messages `flush` would send.
   std::size_t receivers() const noexcept { return receivers_; }
-  /// Counts the diffs and followers that were added since the last flush of all groups.
-  std::size_t additions() const noexcept { return additions_.size(); }
-  /// Returns true if a diff for the actor may be unsent, or one of the additions from `from` on.
-  bool delays_reply(std::uint64_t actor, std::size_t from) const;
+  /// Counts all diffs that had to wait.
+  std::uint64_t merged_diffs() const noexcept { return merged_diffs_; }
+
+  // These three concern only the crowds that wait for `flush`.
+  bool has_crowd() const noexcept { return !crowds_.empty(); }
+  bool is_in_crowd(std::uint64_t actor) const { return !groups_of(actor, crowds_).empty(); }
+  bool is_crowded(std::string_view topic) const;
+
+  /// Returns true if the actor lacks a first diff. The caller must then call `start_early` soon.
+  bool expect_early_start(std::uint64_t actor);
+  /// Sends the actor its first diffs, within the bounds of `early_starts`.
+  void start_early(std::uint64_t actor);
 
   void flush();
-  /// Flushes the groups of the additions in that range.
-  void flush(std::size_t from, std::size_t to);
   /// Flushes the groups in which the actor is.
   void flush_for(std::uint64_t actor);
 
@@ -67,10 +76,12 @@ private:
   bool offer(subscriber&, const shared_diff&, std::size_t bytes) override;
   void send(subscriber&, const shared_diff&, std::size_t bytes) override;
   void copy(follower_group&, std::vector<presence_list>) override;
+  void complete_copy(follower_group& group) override { copies_.complete(group.id()); }
+  early_starts& allowance() override { return allowance_; }
   void note_combined(std::size_t followers) override { on_combined_(followers); }
 
   void keep_moves_in_order(std::uint64_t group, const diff&);
-  std::vector<const follower_group*> open_groups_of(std::uint64_t actor) const;
+  std::vector<follower_group*> groups_of(std::uint64_t actor, const groups& among) const;
   void note_addition(follower_group&);
   void flush_group(std::uint64_t id);
 
@@ -81,13 +92,16 @@ private:
   std::function<void(std::size_t)> on_combined_;
   const crdt::presence_table* table_ = nullptr;
   bool is_ready_ = false;
-  groups open_;
+  early_starts allowance_{limits_};
+  groups open_;   ///< These have something to flush.
+  groups crowds_; ///< These are open, and costly to flush.
+  groups with_newcomers_;
   groups with_waiting_;
   groups with_copies_;
   std::vector<std::uint64_t> additions_; ///< The IDs of their groups.
-  std::size_t end_of_merged_ = 0;        ///< No addition from here on is a diff that waits.
+  std::uint64_t merged_diffs_ = 0;
   std::size_t receivers_ = 0;
-  /// For each group, the messages that single diffs take since the last flush of all groups.
+  /// For each group, the messages that single diffs take since the last `serve`.
   std::map<std::uint64_t, std::size_t> unmerged_cost_;
   /// A collision of hashes can only end a batch early, or let a move share one diff.
   struct batched_change {

@@ -10,6 +10,12 @@ std::pair<std::uint64_t, std::uint64_t> member_key(const subscriber& who) {
   return {who.who.id(), who.id};
 }
 
+/// An update keeps the hash. A collision can only cause an early start that was not necessary.
+std::size_t visitor_hash(const presence& x) {
+  const std::hash<std::string> hash;
+  return (hash(x.topic) * 31 + hash(x.key)) * 31 + x.who.actor;
+}
+
 } // namespace
 
 follower_group::follower_group(std::uint64_t id, const limits& limits)
@@ -27,21 +33,19 @@ bool follower_group::has_actor(const members& some, std::uint64_t actor) {
   return found != some.end() && found->first.first == actor;
 }
 
-bool follower_group::is_new(std::uint64_t actor) const {
+bool follower_group::is_newcomer(std::uint64_t actor) const {
   return (starting_ && has_actor(starting_->followers, actor))
          || (waiting_ && has_actor(waiting_->followers, actor));
 }
 
 bool follower_group::has_receiver(std::uint64_t actor) const {
-  return has_actor(started_, actor) || is_new(actor);
+  return has_actor(started_, actor) || is_newcomer(actor);
 }
 
-bool follower_group::has_unsent_for(std::uint64_t actor) const {
-  return !batch_.parts().empty() || is_new(actor);
-}
-
-void follower_group::add(subscriber& who, const crdt::presence_table& table) {
+void follower_group::add(subscriber& who, const crdt::presence_table& table, host& out) {
   who.group = this;
+  // Bob follows, Ada comes and goes, and Eve follows. With Eve's first diff, Bob would miss Ada.
+  if (waiting_ && has_seen_a_visit(*waiting_)) begin_copy_early(out);
   auto& some = starting_ && is_unchanged(*starting_) ? starting_ : waiting_;
   if (!some) {
     some = std::make_unique<cohort>();
@@ -93,8 +97,7 @@ void follower_group::flush(host& out) {
   send_batch(out);
   if (starting_ && starting_->first) start_cohort(out);
   if (!can_start()) return;
-  starting_ = std::exchange(waiting_, nullptr);
-  if (!starting_->first) out.copy(*this, starting_->state->take_lists());
+  begin_copy(out);
   if (starting_->first) start_cohort(out);
 }
 
@@ -125,13 +128,70 @@ bool follower_group::can_start() const noexcept {
   return waiting_ && !starting_ && (waiting_->first || has_room(first_diffs_));
 }
 
+std::size_t follower_group::presences_to_copy() const noexcept {
+  const auto& some = waiting_ ? waiting_ : starting_;
+  return some && !some->first ? some->size() : 0;
+}
+
+template <class Visit>
+void follower_group::for_each_later_diff(const cohort& some, Visit visit) const {
+  for (const auto& changes : some.later) visit(*changes);
+  for (auto i = some.next_part; i != batch_.parts().size(); ++i) visit(*batch_.parts()[i]);
+}
+
+/// Call it before each `move_to_present`, since it also notes who has arrived.
+bool follower_group::has_seen_a_visit(cohort& some) const {
+  bool result = false;
+  for_each_later_diff(some, [&](const diff& changes) {
+    for (const auto& topic : changes) {
+      for (const auto& one : topic.leaves)
+        if (one.reason != leave_reason::updated)
+          result |= some.arrivals.contains(visitor_hash(one));
+      for (const auto& one : topic.joins)
+        if (!one.prev_ref) some.arrivals.insert(visitor_hash(one));
+    }
+  });
+  return result;
+}
+
+void follower_group::begin_copy(host& out) {
+  starting_ = std::exchange(waiting_, nullptr);
+  if (!starting_->first) out.copy(*this, starting_->state->take_lists());
+}
+
+/// Returns false if the followers must go on waiting. Requires some that wait.
+bool follower_group::begin_copy_early(host& out) {
+  const auto fits_credit = [&] { return waiting_->first || has_room(first_diffs_); };
+  const auto fits = [&] {
+    return fits_credit()
+           || out.allowance().has_room_for(waiting_->size(), waiting_->followers.size());
+  };
+  if (!fits() || (starting_ && (!start_cohort_early(out) || !fits()))) return false;
+  waiting_->is_over_credit = !fits_credit();
+  begin_copy(out);
+  return true;
+}
+
+/// Returns false if the copy would take too long. Requires followers that are starting.
+bool follower_group::start_cohort_early(host& out) {
+  if (!starting_->first) {
+    if (!out.allowance().take_time_for(starting_->size())) return false;
+    out.complete_copy(*this);
+  }
+  send_batch(out);
+  start_cohort(out);
+  return true;
+}
+
+void follower_group::start_early(std::uint64_t actor, host& out) {
+  if (waiting_ && has_actor(waiting_->followers, actor) && !begin_copy_early(out)) return;
+  if (starting_ && has_actor(starting_->followers, actor)) start_cohort_early(out);
+}
+
 void follower_group::move_to_present(cohort& some, const crdt::presence_table& table) {
   if (some.combined) some.state.reset();
-  if (some.state) {
-    const auto& parts = batch_.parts();
-    for (const auto& changes : some.later) some.state->refresh(*changes, table);
-    for (auto i = some.next_part; i != parts.size(); ++i) some.state->refresh(*parts[i], table);
-  }
+  if (some.state)
+    for_each_later_diff(some, [&](const diff& changes) { some.state->refresh(changes, table); });
   some.first = nullptr;
   some.later.clear();
   some.later_bytes = 0;
@@ -154,7 +214,9 @@ void follower_group::keep_for(cohort& some, const shared_diff& changes) const {
 
 void follower_group::start_cohort(host& out) {
   const auto some = std::exchange(starting_, nullptr);
-  const auto receipt = first_diffs_.hand_out(some->first);
+  const auto receipt = some->is_over_credit
+                           ? out.allowance().hand_out(*some->first, some->followers.size())
+                           : first_diffs_.hand_out(some->first);
   if (!is_unchanged(*some)) first_diffs_.forget_latest();
   for (const auto& [key, to] : some->followers) {
     to->unread_copy = receipt;

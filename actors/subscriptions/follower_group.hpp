@@ -6,12 +6,14 @@
 //
 // Changes collect in a batch until `flush`. New followers wait for that, and for their turn to have
 // the state copied. They share one first diff, which shows the moment at which the last of them
-// came, and get each change from then on.
+// came, and get each change from then on. They start early, which means ahead of their turn, if
+// they must be told something else, or if that moment would skip a whole visit.
 //
 // Pure: no actor, no clock. Thread-safety: none.
 #pragma once
 
 #include "actors/subscriptions/diff_batch.hpp"
+#include "actors/subscriptions/early_starts.hpp"
 #include "actors/subscriptions/missed_changes.hpp"
 #include "actors/subscriptions/selected_state.hpp"
 #include "actors/subscriptions/shared_copies.hpp"
@@ -22,6 +24,7 @@
 #include <map>
 #include <memory>
 #include <optional>
+#include <set>
 #include <utility>
 #include <vector>
 
@@ -37,6 +40,9 @@ public:
     virtual void send(subscriber&, const shared_diff&, std::size_t bytes) = 0;
     /// Must call `finish_copy`, now or later.
     virtual void copy(follower_group&, std::vector<presence_list>) = 0;
+    /// Must call `finish_copy` now, for the copy that is in progress.
+    virtual void complete_copy(follower_group&) = 0;
+    virtual early_starts& allowance() = 0;
     /// That many followers get a combined diff, because they could not take each one.
     virtual void note_combined(std::size_t followers) = 0;
 
@@ -50,18 +56,23 @@ public:
   /// The number of followers that `flush` may send something.
   std::size_t receivers() const noexcept;
   bool has_receiver(std::uint64_t actor) const;
-  /// Returns true if `flush` may send something to the actor, which must be a receiver.
-  bool has_unsent_for(std::uint64_t actor) const;
+  /// A newcomer has had no first diff yet.
+  bool is_newcomer(std::uint64_t actor) const;
+  bool has_newcomers() const noexcept { return waiting_ || starting_; }
   bool empty() const noexcept { return receivers() == 0; }
 
   /// Requires that the group has got the diffs of all changes in the table.
-  void add(subscriber&, const crdt::presence_table&);
+  void add(subscriber&, const crdt::presence_table&, host&);
   void remove(subscriber&);
   /// A follower that is behind has acknowledged all diffs.
   void set_ready(subscriber&);
 
   /// Returns true if `flush` would begin the first diff of the waiting followers.
   bool can_start() const noexcept;
+  /// Returns the number of presences that must be copied for the latest newcomer.
+  std::size_t presences_to_copy() const noexcept;
+  /// Sends the actor its first diff now, if the host's allowance suffices.
+  void start_early(std::uint64_t actor, host&);
   /// The first diff then leaves with the next `flush`.
   void finish_copy(std::vector<presence>);
 
@@ -99,13 +110,22 @@ private:
     std::vector<shared_diff> later; ///< The batches that have ended since the state.
     std::size_t later_bytes = 0;
     std::optional<combined_diff> combined; ///< Replaces `later` once that exceeds the credit.
+    std::set<std::size_t> arrivals; ///< The hashes of the presences that have joined meanwhile.
+    bool is_over_credit = false;    ///< It has not waited for other first diffs to be read.
+
+    std::size_t size() const noexcept { return state ? state->size() : 0; }
   };
 
   static bool has_actor(const members&, std::uint64_t actor);
-  bool is_new(std::uint64_t actor) const;
   bool is_unchanged(const cohort&) const noexcept;
   bool has_room(const shared_copies&) const noexcept;
   void offer_to_started(const shared_diff&, host&);
+  template <class Visit>
+  void for_each_later_diff(const cohort&, Visit) const;
+  bool has_seen_a_visit(cohort&) const;
+  void begin_copy(host&);
+  bool begin_copy_early(host&);
+  bool start_cohort_early(host&);
   void move_to_present(cohort&, const crdt::presence_table&);
   void keep_for(cohort&, const shared_diff&) const;
   void start_cohort(host&);

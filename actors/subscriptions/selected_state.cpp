@@ -54,13 +54,18 @@ std::vector<presence> with_unlisted(std::vector<presence> listed,
 selected_state::selected_state(selection what, std::string_view text,
                                const crdt::presence_table& table)
     : what_(what), unlisted_(unlisted_for(what, text, table)) {
-  for (const auto& list : lists_for(what, text, table))
+  for (const auto& list : lists_for(what, text, table)) {
     if (!list.empty()) lists_.emplace_hint(lists_.end(), (*list.begin()).topic(), list);
+    size_ += list.size();
+  }
 }
 
 void selected_state::refresh(const diff& changes, const crdt::presence_table& table) {
   for (const auto& changed : changes) {
-    lists_[changed.topic] = table.list(changed.topic);
+    auto& list = lists_[changed.topic];
+    size_ -= list.size();
+    list = table.list(changed.topic);
+    size_ += list.size();
     std::erase_if(unlisted_, [&](const presence& x) { return x.topic == changed.topic; });
     unlisted_ =
         with_unlisted(std::move(unlisted_), unlisted_for(selection::topic, changed.topic, table));

@@ -28,6 +28,8 @@ class selected_state {
 public:
   selected_state(selection, std::string_view text, const crdt::presence_table&);
 
+  /// The number of listed presences, also after `take_lists`.
+  std::size_t size() const noexcept { return size_; }
   /// Takes the topics of that diff anew. Call it for each diff since the snapshot.
   void refresh(const diff&, const crdt::presence_table&);
   /// Returns the lists, of which it keeps none.
@@ -39,6 +41,7 @@ private:
   selection what_;
   std::map<std::string, presence_list> lists_;
   std::vector<presence> unlisted_;
+  std::size_t size_ = 0;
 };
 
 } // namespace rollcall::actors

@@ -14,6 +14,20 @@
 
 namespace rollcall::actors {
 
+class unread_account {
+public:
+  /// The bytes count for as long as somebody holds the result, which may outlive the account.
+  std::shared_ptr<void> add(std::size_t count) {
+    if (!sum_) sum_ = std::make_shared<std::size_t>(0);
+    *sum_ += count;
+    return {sum_.get(), [sum = sum_, count](void*) { *sum -= count; }};
+  }
+  std::size_t bytes() const noexcept { return sum_ ? *sum_ : 0; }
+
+private:
+  std::shared_ptr<std::size_t> sum_;
+};
+
 class shared_copies {
 public:
   /// The last copy, until `forget_latest`.
@@ -27,20 +41,17 @@ public:
     } else if (auto shared = latest_receipt_.lock()) {
       return shared;
     }
-    if (!unread_) unread_ = std::make_shared<std::size_t>(0);
-    *unread_ += latest_bytes_;
-    std::shared_ptr<void> receipt{
-        unread_.get(), [unread = unread_, bytes = latest_bytes_](void*) { *unread -= bytes; }};
+    auto receipt = unread_.add(latest_bytes_);
     latest_receipt_ = receipt;
     return receipt;
   }
-  std::size_t unread_bytes() const noexcept { return unread_ ? *unread_ : 0; }
+  std::size_t unread_bytes() const noexcept { return unread_.bytes(); }
 
 private:
   shared_diff latest_;
   std::size_t latest_bytes_ = 0;
   std::weak_ptr<void> latest_receipt_;
-  std::shared_ptr<std::size_t> unread_;
+  unread_account unread_;
 };
 
 } // namespace rollcall::actors

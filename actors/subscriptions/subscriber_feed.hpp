@@ -31,7 +31,7 @@ struct add_subscription {
   std::shared_ptr<const subscription_claim> claim;
 };
 /// The claim is no longer pending.
-struct settle_subscription {
+struct activate_subscription {
   std::uint64_t key = 0;
 };
 struct remove_subscription {

@@ -113,6 +113,30 @@ bool subscription_table::has_actor(std::uint64_t actor) const {
   return at != by_actor_.end() && at->first == actor;
 }
 
+bool subscription_table::watches(std::uint64_t actor, std::string_view topic) const {
+  // An actor that follows a million topics must not cost a million steps for each of its queries.
+  constexpr std::size_t max_searched = 256;
+  if (!topic.empty() && !wanted(topic)) return false;
+  const auto own = ids_of(actor, max_searched);
+  return own.size() == max_searched || std::ranges::any_of(own, [&](std::uint64_t id) {
+           const auto& one = by_id_.at(id);
+           return selects(one.what, one.text, topic);
+         });
+}
+
+bool subscription_table::any_group_of(
+    std::string_view topic, const std::function<bool(const follower_group&)>& test) const {
+  const auto passes = [&test](const group& some) { return some.followers && test(*some.followers); };
+  const auto exact = by_topic_.find(topic);
+  if (passes(all_) || (exact != by_topic_.end() && passes(exact->second))) return true;
+  bool found = false;
+  each_prefix(topic, [&](const std::string&, const group& some) {
+    found = passes(some);
+    return !found;
+  });
+  return found;
+}
+
 bool subscription_table::wanted(std::string_view topic) const {
   if (all_.size != 0 || by_topic_.find(topic) != by_topic_.end()) return true;
   bool found = false;

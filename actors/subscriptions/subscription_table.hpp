@@ -111,6 +111,12 @@ struct subscriber {
   bool is_follower() const noexcept { return claim && claim->follower; }
 };
 
+/// An empty topic stands for any.
+inline bool selects(selection what, std::string_view text, std::string_view topic) noexcept {
+  if (what == selection::all || topic.empty()) return true;
+  return what == selection::topic ? topic == text : topic.starts_with(text);
+}
+
 class subscription_table {
 public:
   bool empty() const noexcept { return by_id_.empty(); }
@@ -123,6 +129,11 @@ public:
   /// Returns the subscriptions of one actor, up to `limit` of them.
   std::vector<std::uint64_t> ids_of(std::uint64_t actor, std::size_t limit = SIZE_MAX) const;
   bool has_actor(std::uint64_t actor) const;
+  /// Returns false only if the actor gets no diffs of that topic. An empty topic stands for any.
+  bool watches(std::uint64_t actor, std::string_view topic) const;
+  /// Returns true if one of the groups that follow the topic passes the test.
+  bool any_group_of(std::string_view topic,
+                    const std::function<bool(const follower_group&)>& test) const;
   bool has_followers() const noexcept { return followers_ != 0; }
   /// The group of that follower's selector, which the caller creates and destroys.
   std::shared_ptr<follower_group>& group_of(const subscriber& x) { return entry_of(x).followers; }

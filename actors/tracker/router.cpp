@@ -162,7 +162,7 @@ void tracker_request::decide(subscription_claim& claim, const expected<void>& ta
   const auto tell_shards = [&] {
     // A single shard is running this function, and looks at the claim afterwards.
     if (claim.shard && claim.predecessors.empty()) return;
-    ask_all<settle_subscription, void>(
+    ask_all<activate_subscription, void>(
         {claim.key}, [](const expected<void>& /*done*/) {}, claim.shard);
   };
   if (!taken) {

@@ -32,16 +32,18 @@ shard_call make_shard_call(Message&& operation, const std::shared_ptr<call_resul
             if (!reply.result().begins()) return;
             auto& self = **receiver;
             if (is_ask) self.begin_ask(sent);
+            auto& order = self.diff_order();
+            order.before_call(message);
             if constexpr (requires { self.handle(message); }) {
               auto done = self.handle(message);
-              self.settle(); // readers see a track before its reply
+              self.end_batch(); // readers see a track before its reply
               // Without `ends`, a caller at its deadline still waits for this result.
-              if (self.holds_replies()) return self.in_order<Reply>(reply)(std::move(done));
+              if (order.may_hold()) return order.in_order<Reply>(reply)(std::move(done));
               reply.result().set(std::move(done));
             } else if constexpr (std::is_same_v<std::remove_cvref_t<Message>, add_subscription>) {
               self.handle(message, reply); // The shard acts on what the router then decides.
             } else {
-              self.handle(message, self.in_order<Reply>(reply));
+              self.handle(message, order.in_order<Reply>(reply));
             }
             reply.result().ends();
           },

@@ -92,14 +92,14 @@ public:
     }}.detach();
   }
 
-  [[noreturn]] void print_and_exit(std::size_t offline) const {
+  [[noreturn]] void print_and_exit(std::size_t offline, long diffs) const {
     const auto time = stopwatch::now() - start_;
     const auto cpu = static_cast<double>(std::clock() - cpu_) * 1e9 / CLOCKS_PER_SEC;
     rates::wait_for(probes_, probes_ + 1);
     std::cout << fmt::format("time_ns {}\ncpu_ns {:.0f}\nmemory_mb {:.1f}\nwait_ns {}\noffline {}",
                              time / 1ns, cpu, megabytes("VmHWM:") - memory_,
                              longest_wait_.load() / 1ns, offline)
-              << std::endl;
+              << "\ndiffs " << diffs << std::endl;
     std::_Exit(0);
   }
 
@@ -118,7 +118,15 @@ private:
   rates::counter probes_{0};
 };
 
-enum command : std::int32_t { enters = 1, follows = 2, subscribes = 4, stalls = 8 };
+enum command : std::int32_t {
+  enters = 1,
+  follows = 2,
+  subscribes = 4,
+  stalls = 8,
+  queries = 16,
+  asks = 32,
+  whispers = 64
+};
 
 /// Counts what all sessions know. A presence weighs 1, and 2 once it has been updated.
 class crowd {
@@ -139,8 +147,9 @@ public:
     }
   }
   void await_weight(long of_each) const {
-    wait_until([&] { return weight_ == of_each * size_; });
+    wait_until([&] { return weight_ == of_each * size_ && open_calls_ == 0; });
   }
+  long diffs() const { return diffs_; }
   void resume() const { compat::anon_send(database_, true); }
 
 private:
@@ -161,7 +170,8 @@ private:
       *known += more;
       weight_ += more;
     };
-    return {[add](const diff_msg& diff) {
+    return {[this, add](const diff_msg& diff) {
+              ++diffs_;
               for (const auto& one : *diff.changes) add(weigh(one.joins) - weigh(one.leaves));
             },
             [add, known](const state_msg& state) { add(weigh(state.presences) - *known); },
@@ -170,12 +180,28 @@ private:
               if ((what & enters) != 0)
                 me.set(room, "user" + std::to_string(number), {{"seen", *known}});
               if ((what & follows) != 0) follow(self, home_.lobby, on_topic(room));
+              if (what >= queries) call_once(self, number, what);
               if (what == subscribes)
                 compat::anon_send(home_.lobby.as_actor(),
                                   subscribe_msg{self->ctrl(), selection::topic, room, 0, true});
               if (what == stalls)
                 send_request(self, database_, what, caf::infinite).await([](bool) {});
             }};
+  }
+
+  /// It looks up a key in another topic, or addresses the member who has entered before it.
+  void call_once(caf::event_based_actor* self, long number, std::int32_t what) {
+    const auto call = [&]<class Message>(Message message) {
+      ++open_calls_;
+      send_request(self, home_.lobby, std::move(message), caf::infinite)
+          .then([this](const reply_of<Message>& /*reply*/) { --open_calls_; },
+                [](const caf::error& why) { rates::fail(render(why)); });
+    };
+    const auto previous = last_entrant_.exchange(number);
+    const auto member = "user" + std::to_string(previous < 0 ? number : previous);
+    if ((what & queries) != 0) call(get_by_key_msg{"nodes", "peer"});
+    if ((what & asks) != 0) call(ask_msg{"room", member, caf::make_message("hi"), 60'000});
+    if ((what & whispers) != 0) call(dispatch_key_msg{"room", member, caf::make_message("hi")});
   }
 
   /// It responds only after `resume`.
@@ -191,7 +217,7 @@ private:
   process& home_;
   long size_;
   long rooms_;
-  std::atomic<long> weight_{0};
+  std::atomic<long> weight_{0}, diffs_{0}, open_calls_{0}, last_entrant_{-1};
   std::vector<caf::actor> sessions_;
   caf::actor database_ = home_.system.spawn(database);
 };
@@ -211,14 +237,15 @@ private:
   }
   all.resume();
   all.await_weight(2 * users + on_peer);
-  costs.print_and_exit(0);
+  costs.print_and_exit(0, all.diffs());
 }
 
 } // namespace
 
 int main(int argc, char** argv) {
-  const std::array kinds{"enter",  "trickle",     "chat", "update",         "watch",
-                         "deploy", "small_rooms", "miss", "miss_staggered", "miss_subscribed"};
+  const std::array kinds{"enter",  "trickle",     "chat",   "update",         "watch",
+                         "deploy", "small_rooms", "miss",   "miss_staggered", "miss_subscribed",
+                         "query",  "ask",         "whisper"};
   const std::string work = argc == 4 ? argv[1] : "";
   if (std::ranges::count(kinds, work) == 0)
     rates::fail("the arguments are WORK SESSIONS ON_PEER: see bench/README.md");
@@ -267,9 +294,11 @@ int main(int argc, char** argv) {
     all.tell_all(enters);
     all.await_weight(40);
   } else {
-    all.tell_all(enters | follows, work == "trickle" || work == "chat" ? 10s : 0s);
+    const auto call = (work == "query" ? queries : 0) | (work == "ask" ? asks : 0)
+                      | (work == "whisper" ? whispers : 0);
+    all.tell_all(enters | follows | call, work == "trickle" || work == "chat" ? 10s : 0s);
     all.await_weight(size + on_peer);
   }
   if (old != nullptr) wait_until([&] { return std::cmp_equal(peer.leaves + peer.messages, size); });
-  costs.print_and_exit(peer.leaves);
+  costs.print_and_exit(peer.leaves, all.diffs());
 }

@@ -112,3 +112,44 @@ TEST_CASE_METHOD(followed_room, "follower_batch: a diff takes at most a quarter 
   batch.end();
   CHECK(joins_by_diff() == "3 1 ");
 }
+
+TEST_CASE_METHOD(followed_room, "follower_batch: a starved process merges as many messages") {
+  const auto length_at = [&](std::chrono::microseconds each) {
+    join("a");
+    int count = 1;
+    while (!batch.must_end((count - 1) * each, count * each)) ++count;
+    batch.end_and_serve();
+    return count;
+  };
+  CHECK(length_at(4us) == 6251);
+  CHECK(length_at(40us) == 6250);
+  CHECK(length_at(100ms) == 3); // Nobody waits for thousands of calls of a slow handler.
+}
+
+TEST_CASE_METHOD(followed_room, "follower_batch: a query's reply follows the diffs of others") {
+  join("a");
+  const rollcall::count_msg query{"elsewhere"};
+  batch.before_message(caf::actor_cast<caf::strong_actor_ptr>(shard));
+  batch.before_call(query);
+  std::string before_reply;
+  batch.in_order<rollcall::count_reply>([&](const auto&) { before_reply = joins_by_diff(); })(
+      rollcall::count_reply{});
+  join("b");
+  batch.end();
+  CHECK(before_reply == "2 ");
+}
+
+TEST_CASE_METHOD(followed_room,
+                 "follower_batch: a full queue ends it, and keeps a sender's order") {
+  join("a");
+  const rollcall::dispatch_msg call{"room", {}};
+  batch.before_message(nullptr);
+  batch.before_call(call);
+  int in_order = 0;
+  for (int i = 0; i < 65'536; ++i) {
+    if (i == 65'535) CHECK(in_order == 0);
+    batch.send_message(i == 0 ? reader->id() : shard->id(), [&, i] { in_order += in_order == i; });
+  }
+  CHECK(in_order == 65'536);
+  CHECK(joins_by_diff() == "1 ");
+}

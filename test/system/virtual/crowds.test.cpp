@@ -46,7 +46,9 @@ struct hall : two_nodes {
               [&one](const stats_reply&) { one.log += "counted;"; },
               [&one](const replicas_reply&) { one.log += "counted;"; },
               [&one](const dispatch_reply&) { one.log += "counted;"; },
+              [&one](const ask_reply&) { one.log += "answered;"; },
               [](const state_msg&) {},
+              [](const event_msg&) {},
               [&one](const replaced_msg&) { one.log += "replaced;"; },
               [self](caf::timespan duration) {
                 send_request(self, caf::actor{self}, true, duration)
@@ -78,6 +80,8 @@ struct hall : two_nodes {
   lease add_lease() const { return a.track_lease("devices", "printer", {}, 1min).value().lease; }
   void change(const std::string& key) const { send(update_msg{host.address(), "room", key, {}}); }
   void depart(const std::string& key) const { send(untrack_msg{host.address(), "room", key}); }
+
+  bool has_logged(std::string_view text) { return trace().find(text) != std::string::npos; }
 
   /// Returns the number of different diffs at that place, counted from the end.
   std::size_t copies(std::size_t from_end = 1) const {
@@ -126,7 +130,7 @@ TEST_CASE_METHOD(full, "crowd: the changes that waited together are one diff, fo
   CHECK(std::ranges::count(subscribed, ';') == 5);
 }
 
-TEST_CASE_METHOD(full, "crowd: a batch ends when a key repeats, and before a message or a stop") {
+TEST_CASE_METHOD(full, "crowd: a batch ends when a key repeats, and before a sync or a stop") {
   auto& ada = add_follower();
   REQUIRE(a.track(ada.actor, "inbox", "ada"));
   REQUIRE(a.track(idle("a"), "elsewhere", "bob"));
@@ -138,13 +142,13 @@ TEST_CASE_METHOD(full, "crowd: a batch ends when a key repeats, and before a mes
     depart("x");
     expected = "+x!;-x:untracked! +y!;";
   }
-  SECTION("a dispatch") {
+  SECTION("a dispatch waits") {
     send(dispatch_msg{"inbox", caf::make_message("hi")});
-    expected = "+x!;hi;+y!;";
+    expected = "+x! +y!;hi;";
   }
-  SECTION("an ask") {
+  SECTION("an ask waits") {
     send(ask_msg{"inbox", "ada", caf::make_message("hi")});
-    expected = "+x!;hi;+y!;";
+    expected = "+x! +y!;hi;";
   }
   SECTION("but not a dispatch to others") {
     send(dispatch_msg{"elsewhere", caf::make_message(1)});
@@ -279,6 +283,202 @@ TEST_CASE_METHOD(full, "crowd: a reply that tells who is present precedes newer 
   advance(1ms);
   std::erase(ada->log, '!');
   CHECK(ada->log == "+x;" + reply + ";+y;");
+}
+
+TEST_CASE_METHOD(full, "crowd: output waits for the diff until a change would make it wrong") {
+  auto& ada = add_follower();
+  auto& bob = add_viewer();
+  REQUIRE(a.track(ada.actor, "inbox", "ada"));
+  REQUIRE(a.track(host, "room", "old"));
+  advance(1ms);
+  ada.news();
+  const dispatch_key_msg whisper{"inbox", "ada", caf::make_message("hi")};
+  enter("x");
+  std::string for_ada = "+x! +y!;counted;", for_bob;
+  SECTION("a query about another topic") { send(count_msg{"inbox"}, ada.actor); }
+  SECTION("a query about another key") { send(get_by_key_msg{"room", "old"}, ada.actor); }
+  SECTION("a query of somebody who does not follow") {
+    send(count_msg{"room"}, bob.actor);
+    for_ada = "+x! +y!;";
+    for_bob = "counted;";
+  }
+  SECTION("a query of a thread, which may follow anything") {
+    REQUIRE(a.async(count_msg{"room"}, nullptr));
+    for_ada = "+x!;+y!;";
+  }
+  SECTION("a message has the receivers of its moment") {
+    send(dispatch_msg{"inbox", caf::make_message("hi")});
+    send(track_msg{bob.actor.address(), "inbox", "bob"});
+    send(dispatch_msg{"inbox", caf::make_message("ho")});
+    for_ada = "+x! +y!;hi;ho;";
+    for_bob = "ho;";
+  }
+  SECTION("no leave overtakes a message") {
+    send(whisper);
+    depart("old");
+    for_ada = "+x!;hi;-old:untracked! +y!;";
+  }
+  SECTION("an update may overtake it") {
+    send(whisper);
+    change("old");
+    for_ada = "-old:updated +old +x! +y!;hi;";
+  }
+  SECTION("no first diff overtakes an older list") {
+    send(list_msg{"cellar"}, bob.actor);
+    const bool follows_first = GENERATE(false, true);
+    if (follows_first) watch(bob, on_topic("cellar"));
+    send(track_msg{host.address(), "cellar", "z"});
+    if (!follows_first) watch(bob, on_topic("cellar"));
+    for_ada = "+x!;+y!;";
+    for_bob = follows_first ? "empty;counted;+z!;" : "counted;+z!;";
+  }
+  SECTION("a call that is not listed") {
+    send(observe_msg{caf::actor_cast<caf::strong_actor_ptr>(bob.actor)});
+    for_ada = "+x!;+y!;";
+  }
+  SECTION("a crash loses nothing") {
+    send(whisper, bob.actor);
+    crash_later(a.shard(0));
+    for_ada = "+x!;hi;-old:moved -x:moved +old +x;";
+    for_bob = "counted;";
+  }
+  SECTION("a stop loses nothing") {
+    send(whisper, bob.actor);
+    compat::anon_send(a.as_actor(), stop_msg{});
+    for_ada = "+x!;hi;";
+    for_bob = "counted;";
+  }
+  if (a.running()) enter("y");
+  advance(100ms);
+  CHECK(ada.news() == for_ada);
+  CHECK(bob.news() == for_bob);
+}
+
+TEST_CASE("crowd: its members still see a small table's joins and messages in their exact order") {
+  hall room{{.batch = 16}};
+  auto& ada = room.add_follower(on_topic("table"));
+  REQUIRE(room.a.track(ada.actor, "table", "ada"));
+  const auto& others = room.add_viewer();
+  for (int i = 0; i < 17; ++i) room.watch(i == 0 ? ada : others);
+  room.advance(1ms);
+  ada.news();
+  room.enter("x");
+  room.send(dispatch_msg{"table", caf::make_message("hi")});
+  room.send(track_msg{room.host.address(), "table", "bob"});
+  room.advance(1ms);
+  CHECK(ada.news() == "+x!;hi;+bob!;");
+}
+
+TEST_CASE("crowd: a query, an ask or a whisper from each entrant does not multiply the diffs") {
+  const auto count_diffs = [](std::string_view call) {
+    hall room{{.batch = 64}};
+    for (int i = 0; i < 100; ++i) room.add_viewer();
+    const auto hello = caf::make_message("hi");
+    auto member = std::to_string(room.viewers.front().actor.id());
+    for (const auto& one : room.viewers) {
+      const auto key = std::to_string(one.actor.id());
+      if (call == "query first") room.send(get_by_key_msg{"room", member}, one.actor);
+      room.watch(one);
+      room.send(track_msg{one.actor.address(), "room", key}, one.actor);
+      if (call == "query") room.send(count_msg{"friends"}, one.actor);
+      if (call == "async") REQUIRE(room.a.async(count_msg{"friends"}, nullptr));
+      if (call == "ask") room.send(ask_msg{"room", member, hello}, one.actor);
+      if (call == "whisper") room.send(dispatch_key_msg{"room", member, hello}, one.actor);
+      member = key;
+    }
+    room.advance(100ms);
+    std::size_t sum = 0;
+    for (const auto& one : room.viewers) sum += one.diffs.size();
+    CHECK_FALSE(room.has_logged("crowd_query"));
+    return sum;
+  };
+  const auto without = count_diffs("none");
+  for (const auto* call : {"query", "query first", "async", "ask", "whisper"}) {
+    CAPTURE(call);
+    CHECK(count_diffs(call) <= 3 * without);
+  }
+}
+
+TEST_CASE_METHOD(full, "crowd: one notice names a topic that its followers keep querying") {
+  const auto& ada = add_follower();
+  for (int i = 0; i < 100; ++i) {
+    if (i == 10) CHECK_FALSE(has_logged("crowd_query"));
+    enter("a" + std::to_string(i));
+    send(count_msg{"room"}, ada.actor);
+    enter("b" + std::to_string(i));
+    advance(1ms);
+  }
+  CHECK(has_logged("the crowded topic room keeps being queried"));
+  CHECK(trace().find("crowd_query") == trace().rfind("crowd_query"));
+}
+
+TEST_CASE("crowd: limits.batch at a million keeps the exact order of 2,100 followers' diffs") {
+  const bool is_raised = GENERATE(false, true);
+  hall room{is_raised ? limits{.batch = 1'000'000} : limits{}};
+  const auto& others = room.add_viewer();
+  for (int i = 0; i < 2100; ++i) room.watch(others);
+  auto& board = room.add_viewer();
+  REQUIRE(room.a.track_many(room.host, "room", {"ada", "zoe"}));
+  for (const auto* topic : {"room", "stage"}) room.watch(board, on_topic(topic));
+  room.advance(100ms);
+  board.news();
+  room.change("zoe");
+  room.change("ada");
+  room.send(track_msg{room.host.address(), "stage", "winner"});
+  room.advance(100ms);
+  CHECK(board.news()
+        == (is_raised ? "-zoe:updated +zoe;-ada:updated +ada;+winner!;"
+                      : "+winner!;-ada:updated -zoe:updated +ada +zoe;"));
+}
+
+TEST_CASE("crowd: a newcomer misses no visit when another newcomer comes after it") {
+  hall room{{.batch = GENERATE(1U, 2048U)}};
+  REQUIRE(room.a.track_many(room.host, "room", {"a", "b"}));
+  for (int i = 0; i < 4; ++i) room.add_viewer();
+  for (const auto& one : room.viewers) {
+    room.watch(one);
+    room.enter("v");
+    room.depart("v");
+  }
+  room.advance(10ms);
+  auto visits = std::ssize(room.viewers);
+  for (const auto& one : room.viewers) CHECK(std::ranges::count(one.log, 'v') == 2 * visits--);
+}
+
+TEST_CASE("crowd: replies and messages follow the first diff, up to a bound on unread copies") {
+  hall room{{.batch = GENERATE(64U, 2048U), .subscriber_credit_bytes = 100'000}};
+  for (int i = 0; i < 300; ++i) room.enter(std::to_string(i)); // Two copies exceed the credit.
+  const auto stalled = GENERATE(3, 40);
+  const auto enter = [&](const viewer& who) {
+    room.watch(who);
+    room.send(track_msg{who.actor.address(), "room", "guest"}, who.actor);
+  };
+  for (int i = 0; i < stalled; ++i) {
+    const auto& one = room.add_viewer();
+    one.stall(10s);
+    enter(one);
+  }
+  const auto& reader = room.add_viewer();
+  enter(reader);
+  room.send(dispatch_key_msg{"room", "guest", caf::make_message("hi")});
+  room.advance(5ms);
+  CHECK(reader.log.ends_with("tracked;hi;")); // It never waits for the others to read.
+  if (stalled == 3) CHECK(reader.diffs.size() == 2);
+  room.advance(11s);
+  std::set<const diff*> first_diffs;
+  for (const auto& one : room.viewers) first_diffs.insert(one.diffs.at(0).get());
+  CHECK(first_diffs.size() <= 14);
+}
+
+TEST_CASE("crowd: a first diff does not wait for all the lists before it") {
+  hall room{{.batch = 1}};
+  REQUIRE(room.a.track_many(room.host, "room", {"a", "b", "c"}));
+  auto& ada = room.add_viewer();
+  for (int i = 0; i < 20; ++i) room.send(list_msg{"room"}, ada.actor);
+  room.watch(ada);
+  room.advance(100ms);
+  CHECK(std::ranges::count(ada.log, ';') == 21);
+  CHECK(ada.log.find("+a!") <= 2 * std::string_view{"counted;"}.size());
 }
 
 TEST_CASE("crowd: those who enter together share one first diff, in a room of any size") {

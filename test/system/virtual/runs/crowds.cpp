@@ -1,5 +1,5 @@
-// Crowds enter a room, follow it, update, chat, stall and leave at the same moment. Each member
-// checks its own diffs, and that its join precedes the reply.
+// Crowds enter a room, follow it, update, chat, query, whisper, ask, stall and leave at the same
+// moment. Each member checks its own diffs, and judges each reply and message against them.
 #include "rollcall/service.hpp"
 #include "test/system/virtual/runs/run.hpp"
 
@@ -19,7 +19,7 @@ public:
       if (one.home == &home && one.actor && random_.chance(0.6)) instruct(one);
     for (auto count = random_.below(9); count != 0; --count) {
       // Some members share a key, which ends a batch.
-      auto& one = members_.emplace_back(member{&home, fmt::format("fan{}", random_.below(30))});
+      auto& one = members_.emplace_back(member{&home, any_key()});
       one.actor =
           home.system.spawn([this, &one, order = random_.below(3)](caf::event_based_actor* self) {
             return serve(self, one, order);
@@ -45,6 +45,7 @@ private:
     std::string key;
     caf::actor actor{};
     room seen{};
+    std::set<std::string> has_met{};
     bool is_stalled = false; ///< Stalls that added up would outlast the run.
   };
 
@@ -63,7 +64,7 @@ private:
     else if (random_.chance(0.2) && !std::exchange(one.is_stalled, true))
       compat::anon_send(one.actor, caf::timespan{millis{1 + random_.below(4000)}});
     else
-      compat::anon_send(one.actor, static_cast<std::int32_t>(random_.below(5)));
+      compat::anon_send(one.actor, static_cast<std::int32_t>(random_.below(8)));
   }
 
   /// `order` chooses whether it follows before or after it joins, and with which selector.
@@ -73,15 +74,23 @@ private:
     if (order == 0) follow(self, lobby, on_topic(topic));
     listing.set(topic, me.key, {{"n", 0}});
     if (order != 0) follow(self, lobby, order == 1 ? on_topic(topic) : on_prefix(topic));
+    if (random_.chance(0.5)) query(self, me);
     return {[this, &me](const diff_msg& diff) {
-              for (const auto& changes : *diff.changes) see(me.seen, changes);
+              for (const auto& changes : *diff.changes) {
+                see(me.seen, changes);
+                for (const auto& one : changes.joins) me.has_met.insert(one.key);
+              }
             },
             [this, self, &me, listing](std::int32_t action) {
               if (action == 0) return listing.untrack();
-              if (action == 1) return visit(self, me);
+              if (action <= 2) return visit(self, me);
+              if (action <= 4) return query(self, me);
               listing.set(topic, me.key, {{"n", action}});
             },
             [this, &me](const std::string& sender) { expect_listed(me, sender, "a message"); },
+            [this, &me](const std::string& sender, const std::string& node) {
+              if (node == me.home->name) expect_listed(me, sender, "a whisper or an ask");
+            },
             [self, &me](caf::timespan stall) { // It cannot reply to itself while it waits.
               send_request(self, caf::actor{self}, true, stall)
                   .await([] {}, [&me](const caf::error& /*timeout*/) { me.is_stalled = false; });
@@ -92,11 +101,57 @@ private:
   void visit(caf::event_based_actor* self, const member& me) {
     const auto key = fmt::format("visitor{}", ++visitors_);
     const auto tracker = me.home->lobby.as_actor();
+    const bool speaks = random_.chance(0.5); // Only a message keeps the leave behind the reply.
     send_request(self, tracker, track_msg{self->address(), topic, key, {{"n", 0}}}, caf::infinite)
-        .then([this, &me, key](const track_reply&) { expect_listed(me, key, "a reply"); },
-              [](const caf::error& /*draining*/) {});
-    compat::anon_send(tracker, dispatch_msg{topic, caf::make_message(key), true});
+        .then(
+            [this, &me, key, speaks, has_started = !me.seen.empty()](const track_reply&) {
+              if (speaks) expect_listed(me, key, "a reply");
+              if (has_started && run_.is_calm())
+                run_.require(me.has_met.contains(key), "a reply has overtaken the join of " + key);
+            },
+            [](const caf::error& /*draining*/) {});
+    const auto whisper = caf::make_message(key, me.home->name);
+    if (speaks) compat::anon_send(tracker, dispatch_msg{topic, caf::make_message(key), true});
+    if (random_.chance(0.3))
+      compat::anon_send(extended(tracker), dispatch_key_msg{topic, any_key(), whisper});
+    if (random_.chance(0.3)) call(self, me, ask_msg{topic, any_key(), whisper}, [](const auto&) {});
+    if (random_.chance(0.3))
+      call(
+          self, me, get_by_key_msg{topic, "nobody"},
+          [this, &me, key](const auto& /*reply*/) {
+            run_.require(me.has_met.contains(key), "a query's reply has overtaken an earlier join");
+          },
+          /*is_judged=*/!me.seen.empty());
     compat::anon_send(tracker, untrack_msg{self->address(), topic, key});
+  }
+
+  std::string any_key() { return fmt::format("fan{}", random_.below(30)); }
+
+  /// `judge` gets the reply if the caller has had its first diff, and cannot have fallen behind.
+  template <class Message, class Judge>
+  void call(caf::event_based_actor* self, const member& me, Message message, Judge judge,
+            bool is_judged = true) {
+    send_request(self, me.home->lobby, std::move(message), caf::infinite)
+        .then(
+            [=, this, &me](const reply_of<Message>& reply) {
+              if (is_judged && run_.is_calm() && !me.seen.empty()) judge(reply);
+            },
+            [](const caf::error& /*absent or stopped*/) {});
+  }
+
+  void query(caf::event_based_actor* self, const member& me) {
+    if (random_.chance(0.2)) return call(self, me, count_msg{"elsewhere"}, [](const auto&) {});
+    if (random_.chance(0.3))
+      return call(self, me, count_msg{topic}, [this, &me](const count_reply& reply) {
+        run_.require(reply.keys == me.seen.size(), "a count differs from its caller's diffs");
+      });
+    const auto key = any_key();
+    call(self, me, get_by_key_msg{topic, key}, [this, &me, key](const presences_reply& reply) {
+      std::set<ref> listed;
+      for (const auto& one : reply.presences) listed.insert(one.ref);
+      run_.require(me.seen.contains(key) ? me.seen.at(key) == listed : listed.empty(),
+                   "the presences of " + key + " differ from their caller's diffs");
+    });
   }
 
   void expect_listed(const member& me, const std::string& key, const std::string& what) {

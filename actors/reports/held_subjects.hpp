@@ -1,0 +1,55 @@
+// The topics and keys that held output is about. An empty topic or key stands for any.
+//
+// Pure: no actor, no clock. Thread-safety: none.
+#pragma once
+
+#include <functional>
+#include <map>
+#include <string>
+#include <string_view>
+
+namespace rollcall::actors {
+
+class held_subjects {
+public:
+  struct subject {
+    std::string_view topic;
+    bool is_watched = false;  ///< A receiver of that output gets the diffs of this topic.
+    bool is_queried = false;  ///< Some of that output is the result of a query.
+    bool has_changed = false; ///< Some of that output is out of date.
+  };
+
+  bool empty() const noexcept { return topics_.empty(); }
+  void clear() noexcept { topics_.clear(); }
+
+  /// The result is valid until `clear`.
+  subject& add(std::string_view topic, std::string_view key) {
+    auto& [name, keys] = *topics_.try_emplace(std::string{topic}).first;
+    return keys.try_emplace(std::string{key}, subject{name}).first->second;
+  }
+
+  /// Returns a watched subject that the change concerns, or null.
+  const subject* note_change(std::string_view topic, std::string_view key) {
+    for (auto* const one : {find(topic, key), find(topic, {}), find({}, {})}) {
+      if (one == nullptr) continue;
+      if (one->is_watched) return one;
+      one->has_changed = true;
+    }
+    return nullptr;
+  }
+
+private:
+  template <class Value>
+  using by_name = std::map<std::string, Value, std::less<>>;
+
+  subject* find(std::string_view topic, std::string_view key) {
+    const auto keys = topics_.find(topic);
+    if (keys == topics_.end()) return nullptr;
+    const auto found = keys->second.find(key);
+    return found == keys->second.end() ? nullptr : &found->second;
+  }
+
+  by_name<by_name<subject>> topics_;
+};
+
+} // namespace rollcall::actors
