@@ -9,7 +9,7 @@ find_package(Boost REQUIRED COMPONENTS json program_options)
 find_package(rapidcheck QUIET)
 include(${BUILD}/internals.cmake)
 include_directories(SYSTEM ${INSTALLED}/include) # so that no file sees two copies of a public header
-include_directories(${TREE})
+include_directories(${TREE} ${TREE}/moved)
 enable_testing()
 set_property(DIRECTORY PROPERTY TEST_INCLUDE_FILES ${CMAKE_CURRENT_SOURCE_DIR}/../tree/schedule/isolate.cmake)
 set(CMAKE_EXPORT_COMPILE_COMMANDS ON)
