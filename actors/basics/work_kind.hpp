@@ -27,9 +27,19 @@ struct message_set {
   static constexpr bool has = (std::is_same_v<Message, Messages> || ...);
   template <class Content>
   static bool matches(const Content& content) {
+#if ROLLCALL_CAF_0
     return (content.template match_elements<Messages>() || ...);
+#else // `match_elements` would call `memcmp` for each type.
+    const auto types = content.types();
+    return types.size() == 1 && ((types[0] == caf::type_id_v<Messages>) || ...);
+#endif
   }
 };
+template <class Message, class Content>
+bool consists_of(const Content& content) {
+  return message_set<Message>::matches(content);
+}
+
 using change_messages =
     message_set<update_msg, untrack_msg, track_msg, track_many_msg, track_lease_msg,
                 update_with_msg, update_pid_msg, update_lease_msg, untrack_pid_msg,

@@ -60,6 +60,8 @@ private:
   void begin_overload(cluster::instant now) noexcept;
 
   std::array<std::atomic<std::int64_t>, work_kinds> arrived_{};
+  /// Senders write the member above, and the shard those below. They must not share a cache line.
+  [[maybe_unused]] std::array<char, 64> padding_{};
   counts departed_{};
   counts served_{}, spent_us_{}; ///< Both count from the start of the backlog.
   std::deque<probe> probes_;     ///< Those in the mailbox, oldest first.

@@ -8,6 +8,7 @@
 
 #include <algorithm>
 #include <memory>
+#include <span>
 #include <utility>
 
 namespace rollcall::actors {
@@ -17,13 +18,9 @@ dispatcher::dispatcher(shard_services context)
       machine_(context.memory.driver.machine()),
       caf_node_(compat::bytes_of(shard_.tracker.system(), shard_.tracker.system().node())) {}
 
-/// The result is valid until the next call. Consecutive messages often have the same topic.
+/// The result is valid until the next call.
 const topic_receivers& dispatcher::receivers_of(std::string_view topic) {
-  if (last_topic_ != topic) {
-    last_topic_ = topic;
-    last_receivers_ = receivers_.find(machine_.state(), topic);
-  }
-  return last_receivers_;
+  return recent_.get(topic, [&] { return receivers_.find(machine_.state(), topic); });
 }
 
 // -- the sender -----------------------------------------------------------------------
@@ -198,8 +195,10 @@ void dispatcher::deliver(const cluster::dispatch_order::released& released,
         }
         if (is_new_topic) find_actors(receivers_of(topic).local, actors);
         sent += actors.size();
-        if (const auto content = actors.empty() ? std::nullopt : decode(next->content))
-          for (const auto& to : actors) enqueue(to, *content);
+        auto content = actors.empty() ? std::nullopt : decode(next->content);
+        if (!content) continue;
+        for (const auto& to : std::span{actors}.first(actors.size() - 1)) enqueue(to, *content);
+        enqueue(actors.back(), std::move(*content));
       }
     }
   }
@@ -228,12 +227,12 @@ void dispatcher::find_actors(const std::vector<std::uint64_t>& ids,
 }
 
 /// Without a sender, the result of the receiver's handler is discarded.
-void dispatcher::enqueue(const caf::strong_actor_ptr& to, const caf::message& content) const {
-  const auto send = [self = &shard_.self](const auto& actor, const caf::message& message) {
-    actor->get()->enqueue(compat::make_element(nullptr, caf::make_message_id(), message),
+void dispatcher::enqueue(const caf::strong_actor_ptr& to, caf::message content) const {
+  const auto send = [self = &shard_.self](const auto& actor, caf::message message) {
+    actor->get()->enqueue(compat::make_element(nullptr, caf::make_message_id(), std::move(message)),
                           self->context());
   };
-  if (!shard_.diff_order.may_hold()) return send(to, content);
+  if (!shard_.diff_order.may_hold()) return send(to, std::move(content));
   shard_.diff_order.send_message(to->id(), [send, to, content] { send(to, content); });
 }
 
@@ -254,7 +253,7 @@ std::size_t dispatcher::deliver(const std::vector<std::uint64_t>& actors,
 // -- each step of the state machine -----------------------------------------------------
 
 void dispatcher::update_receivers(const cluster::actions& step) {
-  last_topic_.reset();
+  recent_.invalidate();
   for (const auto& report : step.reports)
     receivers_.update(machine_.state().table(), report.changes);
   for (const auto& event : step.events)

@@ -12,7 +12,7 @@
 #pragma once
 
 #include "actors/requests/dispatch_batch.hpp"
-#include "actors/requests/receiver_index.hpp"
+#include "actors/requests/recent_receivers.hpp"
 #include "actors/requests/shard_services.hpp"
 #include "actors/values/message_codec.hpp"
 #include "cluster/gossip/dispatch_order.hpp"
@@ -73,7 +73,7 @@ private:
   std::size_t deliver(const std::vector<std::uint64_t>& actors, const caf::message&) const;
   std::optional<caf::message> decode(std::string_view);
   void find_actors(const std::vector<std::uint64_t>&, std::vector<caf::strong_actor_ptr>&) const;
-  void enqueue(const caf::strong_actor_ptr&, const caf::message&) const;
+  void enqueue(const caf::strong_actor_ptr&, caf::message) const;
   void warn(const char* what, errc, std::string text, bool needs_action = true) const;
 
   shard_services shard_;
@@ -81,8 +81,7 @@ private:
   std::string caf_node_; ///< The bytes that each handle of a local actor contains.
   message_codec codec_{shard_.tracker.system()};
   receiver_index receivers_;
-  std::optional<std::string> last_topic_; ///< Is set while `last_receivers_` is up to date.
-  topic_receivers last_receivers_;
+  recent_receivers recent_;
   dispatch_batch batch_;
   /// The latest batch, until the endpoint responds to it. Is set whenever `batch_` has messages.
   const dispatch_batch* awaited_ = nullptr;

@@ -55,10 +55,10 @@ work_kind kind_of(const timer_msg& message) {
 
 work_kind kind_of(caf::mailbox_element& element) {
   const auto& content = element.content();
-  if (content.match_elements<timer_msg>()) return kind_of(content.get_as<timer_msg>(0));
+  if (consists_of<timer_msg>(content)) return kind_of(content.get_as<timer_msg>(0));
   if (message_set<track_msg, claim_msg, claim_since_msg>::matches(content)) return work_kind::track;
   if (dispatch_messages::matches(content)) return work_kind::dispatch;
-  if (content.match_elements<call_msg>()) return content.get_as<call_msg>(0).kind;
+  if (consists_of<call_msg>(content)) return content.get_as<call_msg>(0).kind;
   return change_messages::matches(content) ? work_kind::change : work_kind::query;
 }
 
@@ -293,12 +293,12 @@ compat::enqueued shard::enqueue(caf::mailbox_element_ptr element, compat::execut
   }
   const auto kind = kind_of(*element);
   const auto& content = element->content();
-  if (kind >= work_kind::internal && content.match_elements<timer_msg>())
+  if (kind >= work_kind::internal && consists_of<timer_msg>(content))
     if (const auto* which = std::get_if<task>(&content.get_as<timer_msg>(0).what)) {
       timers_.post_by(*which, [&] { enqueue_as(kind, std::move(element), context); });
       return compat::enqueued(true);
     }
-  if (kind == work_kind::dispatch && !content.match_elements<dispatch_msg>()
+  if (kind == work_kind::dispatch && !consists_of<dispatch_msg>(content)
       && ask_messages::matches(content) && !getf(is_terminated_flag))
     ask_times_.add(*element);
   // The frequent messages need none of the checks of the bypass.

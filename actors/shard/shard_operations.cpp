@@ -36,7 +36,7 @@ errc shard::why_closed() const noexcept {
 /// Returns true if somebody waits for the result of the current message.
 bool shard::has_caller() {
   auto& element = *current_mailbox_element();
-  return element.mid.is_request() || element.content().match_elements<call_msg>();
+  return element.mid.is_request() || consists_of<call_msg>(element.content());
 }
 
 /// Returns the error for a call that adds to an overload. A sender that would not learn of the

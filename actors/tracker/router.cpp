@@ -296,9 +296,8 @@ template <class... Reply, class... Message>
 message_route find_route_in(caf::mailbox_element& element,
                             const compat::interface<caf::result<Reply>(Message)...>& /*all*/) {
   message_route found = nullptr;
-  static_cast<void>(
-      ((element.content().match_elements<Message>() && (found = route_message<Reply, Message>))
-       || ...));
+  static_cast<void>((
+      (consists_of<Message>(element.content()) && (found = route_message<Reply, Message>)) || ...));
   return found;
 }
 
@@ -323,7 +322,7 @@ instances_of_route(const compat::interface<caf::result<Reply>(Message)...>& /*al
 message_route find_route(caf::mailbox_element& element) {
   if (element.mid.is_response()) return nullptr;
   // Dispatches are the most frequent messages, and nearly the last of the interface.
-  if (element.content().match_elements<dispatch_msg>())
+  if (consists_of<dispatch_msg>(element.content()))
     return route_message<dispatch_reply, dispatch_msg>;
   return find_route_in(element, compat::interface_of<extended_tracker_actor>{});
 }

@@ -6,7 +6,7 @@
 #include <exception>
 
 // `read_values` uses details of CAF, which a later release may change.
-#if CAF_MAJOR_VERSION == 1 && CAF_MINOR_VERSION == 1
+#if CAF_MAJOR_VERSION == 1 && (CAF_MINOR_VERSION == 1 || CAF_MINOR_VERSION == 2)
 #  define ROLLCALL_CAF_REUSES_TYPES
 #  include <caf/detail/message_data.hpp>
 #  include <caf/detail/meta_object.hpp>
