@@ -1,5 +1,5 @@
-// The time from `track` to `handle_diff` on another node, at several rates of changes. Joins
-// alternate with bare CAF messages between the same processes. Both carry the time of the steady
+// The time from `track` to `handle_diff` on another node, at several rates of changes. The control
+// is a bare CAF message between the same processes. Both carry the time of the steady
 // clock, which all processes of a host share.
 #include "bench/cluster/scenarios.hpp"
 #include "program/process/child_process.hpp"
@@ -73,6 +73,8 @@ std::vector<double> read_numbers(tool::child_process& process) {
   return {std::istream_iterator<double>{words}, {}};
 }
 
+enum class traffic : std::uint8_t { joins, messages, both };
+
 /// The sending node, in this process, and the receiving processes.
 class delay_cluster {
 public:
@@ -93,21 +95,35 @@ public:
     }
   }
 
-  /// Requires that `joins` is a multiple of `burst`.
+  /// The control runs after the joins, since the workers that it wakes would compete with them.
   delays measure(std::size_t rate, std::size_t joins, std::size_t burst = 1) {
+    auto result = run(traffic::joins, rate, joins, burst);
+    result.bare = run(traffic::messages, rate, joins, burst).bare;
+    return result;
+  }
+
+  /// Requires that `count` is a multiple of `burst`.
+  delays run(traffic what, std::size_t rate, std::size_t count, std::size_t burst = 1) {
     const nanoseconds half_gap{500'000'000 * burst / rate};
+    const auto joins = what == traffic::messages ? 0 : count;
+    const auto messages = what == traffic::joins ? 0 : count;
     const auto start = steady_clock::now();
     auto due = start;
-    for (std::size_t i = 0; i < joins; i += burst) {
-      std::this_thread::sleep_until(due += half_gap);
-      for (auto n = i; n < i + burst; ++n) join(fmt::format("room:{}", n % 64));
-      std::this_thread::sleep_until(due += half_gap);
-      for (auto n = i; n < i + burst; ++n)
-        compat::anon_send(sinks_[n % sinks_.size()], timestamp());
+    for (std::size_t i = 0; i < count; i += burst, due += 2 * half_gap) {
+      if (joins != 0) {
+        std::this_thread::sleep_until(due + half_gap);
+        for (auto n = i; n < i + burst; ++n) join(fmt::format("room:{}", n % 64));
+      }
+      if (messages != 0) {
+        std::this_thread::sleep_until(due + 2 * half_gap);
+        for (auto n = i; n < i + burst; ++n)
+          compat::anon_send(sinks_[n % sinks_.size()], timestamp());
+      }
     }
+    std::this_thread::sleep_until(due);
     const std::chrono::duration<double> elapsed = steady_clock::now() - start;
-    auto result = collect(joins);
-    result.rate = static_cast<double>(joins) / elapsed.count();
+    auto result = collect(joins, messages);
+    result.rate = static_cast<double>(count) / elapsed.count();
     return result;
   }
 
@@ -119,10 +135,10 @@ private:
                       track_msg{owner_->address(), topic, key, {{"sent", timestamp()}}});
   }
 
-  delays collect(std::size_t joins) {
+  delays collect(std::size_t joins, std::size_t messages) {
     delays result;
     const auto deadline = steady_clock::now() + std::chrono::seconds{60};
-    while (result.bare.size() < joins || result.track.size() < joins * peers_.size()) {
+    while (result.bare.size() < messages || result.track.size() < joins * peers_.size()) {
       if (steady_clock::now() > deadline) throw std::runtime_error{"joins or messages were lost"};
       std::this_thread::sleep_for(std::chrono::milliseconds{100});
       for (auto& peer : peers_) {
@@ -190,6 +206,8 @@ void delay_over_rate(const sizes& n, results& out) {
                      processes.measure(load.rate, scaled(load.joins)), is_large ? 0 : max_ratio,
                      out);
     }
+    if (is_large)
+      add_delay_rows(name + "500_mixed", processes.run(traffic::both, 500, scaled(1500)), 0, out);
     constexpr std::size_t burst = 100;
     add_delay_rows(name + "bursts", processes.measure(10 * burst, scaled(40) * burst, burst), 0,
                    out);

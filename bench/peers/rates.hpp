@@ -26,6 +26,7 @@ inline constexpr std::size_t room_size = 20;
 inline constexpr std::size_t message_bytes = 64;
 inline constexpr std::size_t messages = 100'000;
 inline constexpr std::size_t messages_in_flight = 2000;
+inline constexpr std::size_t topics = 100;
 inline constexpr std::size_t rounds = 5;
 
 using counter = std::atomic<std::size_t>;
@@ -103,7 +104,7 @@ inline row message_row(std::string name, const arrivals& shared, operation send)
           std::chrono::steady_clock::now() - start;
       nanoseconds[x.name].push_back(elapsed.count() / static_cast<double>(x.count));
     }
-  nanoseconds["first_join"] = {nanoseconds.at("join").front()};
+  if (nanoseconds.contains("join")) nanoseconds["first_join"] = {nanoseconds.at("join").front()};
   for (auto& [name, times] : nanoseconds) {
     std::sort(times.begin(), times.end());
     std::cout << name << "_ns " << std::fixed << times[times.size() / 2] << std::endl;

@@ -35,6 +35,23 @@ caf::behavior count_messages(caf::event_based_actor* /*self*/, rates::arrivals* 
   return {[counts](const std::string&) { ++counts->messages; }};
 }
 
+std::vector<std::string> chat_topics() {
+  std::vector<std::string> all(rates::topics);
+  for (std::size_t i = 0; i < all.size(); ++i) all[i] = "chat:" + std::to_string(i);
+  return all;
+}
+
+/// Does the least that any tracker must do for a session: it replies, and monitors the actor.
+caf::behavior reply_and_monitor(caf::event_based_actor* self, rates::arrivals* counts) {
+  return {[self, counts](const rollcall::track_msg& call) {
+            caf::actor_cast<caf::actor>(call.who)->attach_functor(
+                [me = caf::actor{self}] { rollcall::compat::anon_send(me, true); });
+            ++counts->joins;
+            return rollcall::track_reply{};
+          },
+          [counts](bool /*has_exited*/) { ++counts->leaves; }};
+}
+
 void receive_with_rollcall(rates::arrivals& shared) {
   rollcall::config cfg;
   caf::actor_system system{cfg};
@@ -43,7 +60,8 @@ void receive_with_rollcall(rates::arrivals& shared) {
       rollcall::start_tracker(system, rollcall::make_handler<arrival_counter>(&shared), {}, node));
   const auto reader = system.spawn(count_messages, &shared);
   or_fail(tracker.track(reader, "chat", "reader"));
-  rates::wait_for(shared.joins, 1);
+  for (const auto& topic : chat_topics()) or_fail(tracker.track(reader, topic, "reader"));
+  rates::wait_for(shared.joins, 1 + rates::topics);
   shared.port =
       static_cast<std::uint16_t>(std::stoi(node.listen().substr(node.listen().find(':') + 1)));
   shared.second_port = or_fail(system.middleman().publish(reader, 0, "127.0.0.1", true));
@@ -109,6 +127,10 @@ int main(int argc, char** argv) {
   const auto dispatch = [&](std::size_t) {
     rollcall::compat::anon_send(handle, rollcall::dispatch_msg{"chat", caf::make_message(text)});
   };
+  const auto dispatch_to_many = [&, topics = chat_topics()](std::size_t i) {
+    rollcall::compat::anon_send(
+        handle, rollcall::dispatch_msg{topics[i % topics.size()], caf::make_message(text)});
+  };
   const auto send = [&](std::size_t) { rollcall::compat::anon_send(reader, text); };
   // The two mailboxes that any dispatch passes, without a tracker and without a network.
   rates::arrivals local{};
@@ -121,12 +143,20 @@ int main(int argc, char** argv) {
   const auto send_locally = [&](std::size_t) {
     rollcall::compat::anon_send(relay, rollcall::dispatch_msg{"chat", caf::make_message(text)});
   };
+  const auto no_tracker = caf::actor_cast<rollcall::tracker_actor>(
+      system.spawn<caf::detached>(reply_and_monitor, &local));
+  const auto join_alone = [&](std::size_t i) {
+    sessions[i] = system.spawn(session, no_tracker, i, false);
+  };
   std::vector<rates::row> rows{{"join", &shared.joins, join, count},
                                {"leave", &shared.leaves, leave, count}};
   if (argc == 1)
-    rows.insert(rows.end(), {{"caf_timer_join", &shared.joins, join_with_caf_timer, count},
+    rows.insert(rows.end(), {{"bare_join", &local.joins, join_alone, count},
+                             {"bare_leave", &local.leaves, leave, count},
+                             {"caf_timer_join", &shared.joins, join_with_caf_timer, count},
                              rows.back(),
                              rates::message_row("message", shared, dispatch),
+                             rates::message_row("topics_message", shared, dispatch_to_many),
                              rates::message_row("plain_message", shared, send),
                              rates::message_row("local_message", local, send_locally)});
   rates::measure(std::move(rows));

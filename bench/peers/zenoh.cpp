@@ -1,8 +1,9 @@
 // The rates of rates.hpp for Zenoh, whose liveliness tokens are its presences. bench/record
-// compiles this file with zenoh-c 1.x, and passes a free port. The linters run without Zenoh.
+// builds this file with zenoh-c 1.x, and passes a free port. The linters run without Zenoh.
 #if __has_include(<zenoh.h>)
 
 #  include "rates.hpp"
+#  include "rollcall/rollcall.hpp"
 
 #  include <zenoh.h>
 
@@ -40,6 +41,15 @@ void count_message(z_loaned_sample_t*, void* context) {
   ++static_cast<rates::arrivals*>(context)->messages;
 }
 
+/// Does the work of a dispatch: an actor gets the text in its mailbox.
+void pass_to_actor(z_loaned_sample_t* sample, void* context) {
+  const auto* const payload = z_sample_payload(sample);
+  std::string text(z_bytes_len(payload), '\0');
+  auto reader = z_bytes_get_reader(payload);
+  z_bytes_reader_read(&reader, reinterpret_cast<std::uint8_t*>(text.data()), text.size());
+  rollcall::compat::anon_send(*static_cast<caf::actor*>(context), std::move(text));
+}
+
 void receive(rates::arrivals& shared, const std::string& endpoint) {
   z_owned_session_t session;
   open_peer(session, endpoint, "[]");
@@ -49,6 +59,14 @@ void receive(rates::arrivals& shared, const std::string& endpoint) {
                                                    z_move(callback), nullptr));
   z_closure_sample(&callback, count_message, nullptr, &shared);
   check(z_declare_background_subscriber(z_loan(session), key{"chat"}.get(), z_move(callback),
+                                        nullptr));
+  rollcall::config cfg; // It gives the actor the same scheduler as in rollcall's rows.
+  caf::actor_system system{cfg};
+  auto reader = system.spawn([&shared](caf::event_based_actor*) -> caf::behavior {
+    return {[&shared](const std::string&) { ++shared.messages; }};
+  });
+  z_closure_sample(&callback, pass_to_actor, nullptr, &reader);
+  check(z_declare_background_subscriber(z_loan(session), key{"actor"}.get(), z_move(callback),
                                         nullptr));
   rates::serve(shared);
 }
@@ -64,8 +82,9 @@ int main(int argc, char** argv) {
   z_publisher_options_t options;
   z_publisher_options_default(&options);
   options.congestion_control = Z_CONGESTION_CONTROL_BLOCK; // The default may drop messages.
-  z_owned_publisher_t publisher;
-  check(z_declare_publisher(z_loan(session), &publisher, key{"chat"}.get(), &options));
+  z_owned_publisher_t to_callback, to_actor;
+  check(z_declare_publisher(z_loan(session), &to_callback, key{"chat"}.get(), &options));
+  check(z_declare_publisher(z_loan(session), &to_actor, key{"actor"}.get(), &options));
 
   std::vector<z_owned_liveliness_token_t> tokens(rates::default_sessions);
   const auto join = [&](std::size_t i) {
@@ -75,14 +94,15 @@ int main(int argc, char** argv) {
   };
   const auto leave = [&](std::size_t i) { check(z_liveliness_undeclare_token(z_move(tokens[i]))); };
   const std::string text(rates::message_bytes, 'x');
-  const auto send = [&](std::size_t) {
+  const auto send = [&](const z_owned_publisher_t& publisher) {
     z_owned_bytes_t payload;
     check(z_bytes_copy_from_str(&payload, text.c_str()));
     check(z_publisher_put(z_loan(publisher), z_move(payload), nullptr));
   };
   rates::measure({{"join", &shared.joins, join},
                   {"leave", &shared.leaves, leave},
-                  rates::message_row("message", shared, send)});
+                  rates::message_row("message", shared, [&](auto) { send(to_callback); }),
+                  rates::message_row("actor_message", shared, [&](auto) { send(to_actor); })});
 }
 
 #endif
