@@ -1,6 +1,7 @@
 // What topics, keys, metas and actors of presences may be, and which topics a pattern names.
 #pragma once
 
+#include "base/encoding.hpp"
 #include "rollcall/errc.hpp"
 #include "rollcall/lease.hpp"
 #include "rollcall/meta.hpp"
@@ -11,6 +12,13 @@
 
 namespace rollcall {
 
+/// The largest topic, key and meta of any node. A tracker's own limits bind only what its callers
+/// track. The presences of peers, and all calls that may name one, are checked against these.
+inline constexpr limits format_limits;
+
+/// The topic of the Phoenix bridges. They are rollcall's only own presences with a nested meta.
+inline constexpr std::string_view bridges_topic = "rollcall:phoenix";
+
 /// Errors: bad_topic, bad_key.
 [[nodiscard]] inline errc check_names(const limits& most, std::string_view topic,
                                       std::string_view key) noexcept {
@@ -18,10 +26,14 @@ namespace rollcall {
   if (key.empty() || key.size() > most.max_key_bytes) return errc::bad_key;
   return errc::none;
 }
-/// Errors: too_large, and those of an invalid meta.
-[[nodiscard]] inline errc check_meta(const limits& most, const meta& x) noexcept {
+/// Errors: too_large, bad_meta if it is too deep, and those of an invalid meta.
+[[nodiscard]] inline errc check_meta(const limits& most, const meta& x,
+                                     std::string_view topic = {}) noexcept {
   if (!x.valid()) return x.why();
-  return x.bytes().size() > most.max_meta_bytes ? errc::too_large : errc::none;
+  if (x.bytes().size() > most.max_meta_bytes) return errc::too_large;
+  if (most.max_meta_depth == format_limits.max_meta_depth || topic == bridges_topic)
+    return errc::none;
+  return crdt::check_map(x.bytes(), most.max_meta_depth) ? errc::none : errc::bad_meta;
 }
 
 /// Patterns of topics: "room:1" is one topic, "room:*" all that begin with "room:".

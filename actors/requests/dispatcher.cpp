@@ -3,6 +3,7 @@
 #include "actors/basics/clock.hpp"
 #include "actors/basics/notices.hpp"
 #include "base/encoding.hpp"
+#include "base/presence_rules.hpp"
 #include "cluster/runtime/wake_batch.hpp"
 #include "rollcall/detail/caf_system.hpp"
 
@@ -29,8 +30,7 @@ const topic_receivers& dispatcher::receivers_of(std::string_view topic) {
 // -- the sender -----------------------------------------------------------------------
 
 caf::error dispatcher::check_topic(std::string_view topic) const {
-  const bool fits =
-      !topic.empty() && topic.size() <= shard_.tracker.options().limits.max_topic_bytes;
+  const bool fits = !topic.empty() && topic.size() <= format_limits.max_topic_bytes;
   return fits ? caf::error{} : make_error(errc::bad_topic);
 }
 

@@ -83,7 +83,7 @@ key_messenger::key_messenger(shard_services context, caf::local_actor& self,
 
 void key_messenger::ask(const ask_msg& call, const reply_to<ask_reply>& reply,
                         cluster::instant arrived) {
-  const auto code = check_names(shard_.tracker.options().limits, call.topic, call.key);
+  const auto code = check_names(format_limits, call.topic, call.key);
   if (code != errc::none) return reply(make_error(code));
   const auto bytes = dispatcher_.encode(call.content);
   if (!bytes) return reply(bytes.error());
@@ -208,7 +208,7 @@ topic_receivers key_messenger::receivers_of(std::string_view topic, std::string_
 
 caf::error key_messenger::send(const dispatch_key_msg& call,
                                const reply_to<dispatch_reply>& reply) {
-  const auto code = check_names(shard_.tracker.options().limits, call.topic, call.key);
+  const auto code = check_names(format_limits, call.topic, call.key);
   if (code != errc::none) return make_error(code);
   const auto bytes = dispatcher_.encode(call.content);
   if (!bytes) return bytes.error();

@@ -51,7 +51,7 @@ expected<track_reply> shard::track_actor(const Message& call,
   if (auto refusal = overload()) return reject_track(std::move(refusal));
   if (const auto e = locate(call.who, call.topic, call.key).rejected; e != errc::none)
     return reject_track(make_error(e));
-  if (const auto e = check_meta(options().limits, call.meta); e != errc::none)
+  if (const auto e = check_meta(options().limits, call.meta, call.topic); e != errc::none)
     return reject_track(make_error(e, call.meta.why_text()));
   // An actor that has exited joins and leaves, and replaces nobody.
   const bool is_claim =

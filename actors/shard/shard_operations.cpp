@@ -126,7 +126,7 @@ expected<track_many_reply> shard::handle(const track_many_msg& call) {
     auto keys = std::span{call.keys}.subspan(reply.count);
     keys = keys.first(std::min(keys.size(), limits.batch));
     reply.code = locate(call.who, call.topic, keys.front()).rejected;
-    if (reply.code == errc::none) reply.code = check_meta(limits, call.meta);
+    if (reply.code == errc::none) reply.code = check_meta(limits, call.meta, call.topic);
     if (reply.code != errc::none) break;
     const auto invalid = std::find_if(keys.begin() + 1, keys.end(), [&](const std::string& key) {
       return check_names(limits, call.topic, key) != errc::none;
@@ -174,7 +174,7 @@ expected<update_reply> shard::handle(const update_with_msg& call) {
 
 expected<update_reply> shard::update(const target& which, const meta& data) {
   if (which.rejected != errc::none) return make_error(which.rejected);
-  if (const auto e = check_meta(options().limits, data); e != errc::none)
+  if (const auto e = check_meta(options().limits, data, which.what.topic); e != errc::none)
     return make_error(e, data.why_text());
   const auto& [topic, key, actor] = which.what;
   const cluster::op_update what{topic, key, actor, data.bytes()};
@@ -225,7 +225,7 @@ expected<lease_reply> shard::track(const track_lease_msg& call) {
   auto code = why_closed();
   if (code == errc::none) code = check_names(limits, call.topic, call.key);
   if (code != errc::none) return reject_track(make_error(code));
-  if (const auto e = check_meta(limits, call.meta); e != errc::none)
+  if (const auto e = check_meta(limits, call.meta, call.topic); e != errc::none)
     return reject_track(make_error(e, call.meta.why_text()));
   if (!ttl) return reject_track(make_error(errc::bad_lease));
   auto& leases = memory_->leases;
@@ -331,7 +331,7 @@ expected<replica_infos> shard::handle(const replica_infos_msg&) {
 expected<why_reply> shard::handle(const why_msg& call) {
   outbox().end();
   if (const auto e = why_closed(); e != errc::none) return make_error(e);
-  if (const auto e = check_names(options().limits, call.topic, call.key); e != errc::none)
+  if (const auto e = check_names(format_limits, call.topic, call.key); e != errc::none)
     return make_error(e);
   return why_reply{memory_->recorder.history(call.topic, call.key)};
 }
@@ -457,7 +457,7 @@ void shard::handle(const add_subscription& call, const reply_to<void>& reply) {
   const auto& limits = options().limits;
   if (const auto e = why_closed(); e != errc::none) return reply(make_error(e));
   if (request.what == selection::topic
-      && (request.text.empty() || request.text.size() > limits.max_topic_bytes))
+      && (request.text.empty() || request.text.size() > format_limits.max_topic_bytes))
     return reply(make_error(errc::bad_topic));
   const auto who = caf::actor_cast<caf::actor_addr>(request.who);
   if (const auto e = check_local(pool_->system(), who); e != errc::none)

@@ -46,7 +46,8 @@ meta bridge_list::meta_of(const bridge_entry& x) const {
               {"progress", x.progress},
               {"failing", x.failing},
               {"nodes", nodes}};
-    if (nodes.empty() || check_meta(tracker_.options().limits, data) == errc::none) return data;
+    if (nodes.empty() || check_meta(tracker_.options().limits, data, bridges_topic) == errc::none)
+      return data;
   }
 }
 

@@ -1,6 +1,8 @@
 // The options of `rollcall phoenix`. Values only.
 #pragma once
 
+#include "base/presence_rules.hpp"
+
 #include <chrono>
 #include <cstddef>
 #include <set>
@@ -35,6 +37,6 @@ std::string cookie_in(std::string_view file, std::string& why);
 std::string read_cookie(const std::string& file, std::string& why);
 
 /// The topic in which the bridges of a cluster find each other. It is not mirrored.
-inline constexpr std::string_view bridges_topic = "rollcall:phoenix";
+using rollcall::bridges_topic;
 
 } // namespace rollcall::phoenix

@@ -1,6 +1,7 @@
 // Decodes frames (see cluster/wire/frame.hpp). The input is untrusted: everything is
 // checked, and memory is taken only for values that have been read.
 #include "base/encoding.hpp"
+#include "base/presence_rules.hpp"
 #include "cluster/wire/bytes.hpp"
 #include "cluster/wire/dots.hpp"
 #include "cluster/wire/frame.hpp"
@@ -93,7 +94,7 @@ private:
 class birth_reader {
 public:
   /// `packed`: of a frame whose values may refer to those of births before.
-  birth_reader(const limits& x, bool packed) noexcept : limits_(x), packed_(packed) {}
+  birth_reader(std::size_t most, bool packed) noexcept : most_(most), packed_(packed) {}
 
   /// The range (lo, hi] that the dots of a delta must be in, and their incarnation.
   struct bounds {
@@ -105,6 +106,7 @@ public:
 
   /// The memory that metas refer to, besides the frame's bytes; null if there is none.
   std::shared_ptr<const void> storage() const noexcept { return arena_; }
+  bool has_too_many() const noexcept { return births_ > most_; }
 
 private:
   struct shape {
@@ -144,7 +146,7 @@ private:
   /// beyond the limit.
   std::string_view keep_scratch();
 
-  const limits& limits_;
+  const std::size_t most_; ///< The limit of `births_`.
   std::vector<std::string_view> topics_;
   std::vector<std::unique_ptr<shape>> shapes_; // states have pointers to them
   std::vector<incarnation> incs_;
@@ -168,7 +170,7 @@ bool birth_reader::read(reader r, const bounds& within, std::vector<crdt::birth>
   // A birth takes 136 bytes in memory but as few as 3 on the wire, so the count needs a
   // limit of its own.
   births_ += count;
-  if (births_ > std::max(max_births, 2 * limits_.max_frame_presences)) return false;
+  if (has_too_many()) return false;
   more_ = std::min<std::size_t>(count * 64, 4 * r.left() + 4096);
   ++delta_;
   // A birth takes more memory than bytes of the frame. For births that are not read yet,
@@ -211,7 +213,7 @@ bool birth_reader::read(reader r, const bounds& within, std::vector<crdt::birth>
 void birth_reader::read_topic(reader& r, state& s) {
   auto i = r.varint(topics_.size());
   if (i == topics_.size()) {
-    auto topic = r.blob(1, limits_.max_topic_bytes);
+    auto topic = r.blob(1, format_limits.max_topic_bytes);
     if (!r.ok()) return;
     topics_.push_back(topic);
   }
@@ -249,8 +251,8 @@ rollcall::ref birth_reader::read_ref(reader& r, crdt::dot dot, const incarnation
 }
 
 std::string_view birth_reader::read_raw(reader& r) {
-  auto x = r.blob(1, limits_.max_meta_bytes);
-  if (r.ok() && !crdt::check_map(x, limits_.max_meta_depth)) r.fail();
+  auto x = r.blob(1, format_limits.max_meta_bytes);
+  if (r.ok() && !crdt::check_map(x, format_limits.max_meta_depth)) r.fail();
   return x;
 }
 
@@ -314,11 +316,11 @@ std::string_view birth_reader::read_key(reader& r, const state& last) {
   if (start == r.end()) return r.fail(), std::string_view{};
   if (const auto head = static_cast<std::uint8_t>(*start); head < 16 || head == text_plain) {
     r.byte();
-    if (head < 16) return head <= limits_.max_key_bytes ? r.bytes(head) : std::string_view{};
-    return r.blob(1, limits_.max_key_bytes);
+    if (head < 16) return head <= format_limits.max_key_bytes ? r.bytes(head) : std::string_view{};
+    return r.blob(1, format_limits.max_key_bytes);
   }
   scratch_.clear();
-  if (!read_text(r, last.key, limits_.max_key_bytes)) return r.fail(), std::string_view{};
+  if (!read_text(r, last.key, format_limits.max_key_bytes)) return r.fail(), std::string_view{};
   return keep_scratch();
 }
 
@@ -326,7 +328,7 @@ bool birth_reader::read_value(reader& r, std::uint8_t code, const read_column& c
                               std::string_view key) {
   const auto* start = r.position();
   if (code < value_text) {
-    const auto end = crdt::check_value(start, r.end(), limits_.max_meta_depth - 1);
+    const auto end = crdt::check_value(start, r.end(), format_limits.max_meta_depth - 1);
     r.move_to(end);
     if (end == nullptr) return false;
     scratch_.add({start, end});
@@ -361,7 +363,7 @@ bool birth_reader::read_string(reader& r, std::uint8_t code, std::string_view la
   // The length comes first, but is known last.
   const auto tag = scratch_.size();
   if (code == value_text) {
-    if (!read_text(r, last, limits_.max_meta_bytes)) return false;
+    if (!read_text(r, last, format_limits.max_meta_bytes)) return false;
   } else if (code == value_key_number) {
     const number_tail number{last}, key_number{key};
     if (key_number.digits == 0 || number.head > max_shared) return false;
@@ -381,12 +383,13 @@ bool birth_reader::read_string(reader& r, std::uint8_t code, std::string_view la
 
 std::string_view birth_reader::read_whole_values(reader& r, shape& keys) {
   const auto* start = r.position();
-  const auto* end = crdt::check_values(start, r.end(), keys.members, limits_.max_meta_depth - 1);
+  const auto* end =
+      crdt::check_values(start, r.end(), keys.members, format_limits.max_meta_depth - 1);
   r.move_to(end);
   if (end == nullptr) return {};
   const std::string_view values{start, static_cast<std::size_t>(end - start)};
   const auto size = 1 + keys.bytes.size() + values.size();
-  if (size > limits_.max_meta_bytes) return {};
+  if (size > format_limits.max_meta_bytes) return {};
   const auto p = room(size);
   if (p == nullptr) return {};
   p[0] = static_cast<char>(crdt::meta_tag::map);
@@ -413,7 +416,8 @@ std::string_view birth_reader::read_packed_values(reader& r, shape& keys, std::s
     if (r.left() == 0) return {};
     const auto code = static_cast<std::uint8_t>(*r.position());
     const auto from = scratch_.size();
-    if (!read_value(r, code, keys.columns[i], key) || scratch_.size() > limits_.max_meta_bytes)
+    if (!read_value(r, code, keys.columns[i], key)
+        || scratch_.size() > format_limits.max_meta_bytes)
       return {};
     if (code < value_recent)
       new_values_.push_back({i, from, scratch_.size(), code != value_key_number});
@@ -446,7 +450,7 @@ std::string_view birth_reader::read_values(reader& r, const state& s) {
 class decoder {
 public:
   decoder(const limits& x, frame& out) noexcept
-      : births_(x, out.kind == frame_kind::state),
+      : births_(std::max(max_births, 2 * x.max_frame_presences), out.kind == frame_kind::state),
         out_(out),
         max_frame_presences_(x.max_frame_presences),
         intervals_left_(std::max(max_intervals, 32 * x.max_frame_presences)),

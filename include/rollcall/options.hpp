@@ -20,7 +20,7 @@ inline constexpr millis default_alone_after{5000};
 
 /// The limits of the queues, logs, frames and tables of a tracker.
 struct limits {
-  // -- what one presence may hold
+  // -- what one presence of this node may hold; those of its peers may reach the defaults
   std::size_t max_topic_bytes = 1024;
   std::size_t max_key_bytes = 1024;
   std::size_t max_meta_bytes = 64 * 1024; ///< encoded

@@ -1,4 +1,5 @@
 // The operations on presences, and the table of all.
+#include "base/presence_rules.hpp"
 #include "program/commands/answers.hpp"
 #include "program/commands/session.hpp"
 
@@ -12,8 +13,8 @@ namespace rollcall::tool {
 namespace {
 
 /// A read of an invalid topic would return nothing; return the error instead.
-std::optional<refusal> bad_topic(const rollcall::tracker& t, const std::string& topic) {
-  if (topic.empty() || topic.size() > t.options().limits.max_topic_bytes)
+std::optional<refusal> bad_topic(const std::string& topic) {
+  if (topic.empty() || topic.size() > format_limits.max_topic_bytes)
     return to_refusal(errc::bad_topic);
   return std::nullopt;
 }
@@ -172,22 +173,22 @@ session::outcome session::answer_list(const arguments& in, Read presences) {
 session::outcome session::list(arguments& in) {
   const auto topic = in.text("topic");
   if (!in.ok()) return in.problem();
-  if (auto why = bad_topic(tracker_, topic)) return why;
+  if (auto why = bad_topic(topic)) return why;
   return answer_list(in, [&] { return tracker_.list(topic); });
 }
 
 session::outcome session::dirty_list(arguments& in) {
   const auto topic = in.text("topic");
   if (!in.ok()) return in.problem();
-  if (auto why = bad_topic(tracker_, topic)) return why;
+  if (auto why = bad_topic(topic)) return why;
   return answer_list(in, [&] { return tracker_.dirty_list(topic); });
 }
 
 session::outcome session::get_by_key(arguments& in) {
   const auto topic = in.text("topic"), key = in.text("key");
   if (!in.ok()) return in.problem();
-  if (auto why = bad_topic(tracker_, topic)) return why;
-  if (key.empty() || key.size() > tracker_.options().limits.max_key_bytes)
+  if (auto why = bad_topic(topic)) return why;
+  if (key.empty() || key.size() > format_limits.max_key_bytes)
     return to_refusal(errc::bad_key);
   return answer_list(in, [&] { return tracker_.get_by_key(topic, key); });
 }
@@ -195,7 +196,7 @@ session::outcome session::get_by_key(arguments& in) {
 session::outcome session::count(arguments& in) {
   const auto topic = in.text("topic");
   if (!in.ok()) return in.problem();
-  if (auto why = bad_topic(tracker_, topic)) return why;
+  if (auto why = bad_topic(topic)) return why;
   line_output::place answer(out_);
   auto out = begin_answer(in);
   out.member("count", tracker_.count(topic)).member("keys", tracker_.count_keys(topic)).close('}');

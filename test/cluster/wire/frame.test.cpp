@@ -316,10 +316,8 @@ TEST_CASE("wire: topics, keys, names and metas past their limits are refused") {
         == errc::bad_frame);
   limits small;
   small.max_meta_bytes = 20;
-  CHECK(decode(encode(hundred_joins(text)), small).code == errc::bad_frame);
-  small = {};
-  small.max_key_bytes = 11;
-  CHECK(decode(encode(hundred_joins(text)), small).code == errc::bad_frame);
+  small.max_topic_bytes = small.max_key_bytes = small.max_meta_depth = 1;
+  CHECK(decode(encode(hundred_joins(text)), small).code == errc::none); // They bind no peer.
 }
 
 TEST_CASE("wire: a long shape may not be shared by births, since the reader copies it for each") {

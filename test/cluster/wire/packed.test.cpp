@@ -194,10 +194,12 @@ TEST_CASE("wire: texts that refer to missing earlier ones are refused") {
   CHECK(code_of_births(two + std::initializer_list<int>{text_number, 2}) == errc::bad_frame); // 10
   CHECK(code_of_births(two + std::initializer_list<int>{0x20}) == errc::none);
   CHECK(code_of_births(two + std::initializer_list<int>{0x30}) == errc::bad_frame);
-  limits small;
-  small.max_key_bytes = 2;
-  CHECK(code_of_births(two + std::initializer_list<int>{0x21, 'x'}, small) == errc::bad_frame);
-  CHECK(code_of_births(two + std::initializer_list<int>{0x11, 'x'}, small) == errc::none);
+  // The shared bytes count for the limit of 1,024.
+  const auto long_key = [&](int shared) {
+    return (two + std::initializer_list<int>{text_long, shared, 0xFF, 7}) + std::string(1023, 'x');
+  };
+  CHECK(code_of_births(long_key(2)) == errc::bad_frame);
+  CHECK(code_of_births(long_key(1)) == errc::none);
   // Values: the first birth cannot refer to earlier ones.
   const auto member = std::initializer_list<int>{0, 1, 1, 'm'};
   const auto key = std::initializer_list<int>{1, 'k'};
@@ -223,13 +225,13 @@ TEST_CASE("wire: texts that refer to missing earlier ones are refused") {
   CHECK(code_of_births(three + std::initializer_list<int>{value_recent + 1}) == errc::bad_frame);
   CHECK(code_of_births(three + std::initializer_list<int>{value_text, 0}) == errc::bad_frame);
   CHECK(code_of_births(three + std::initializer_list<int>{0x10}) == errc::bad_frame);
-  // UUIDs: all 16 bytes, and the text within its limit.
+  // UUIDs: all 16 bytes, whatever the limit of the receiver is.
   const std::string uuid(16, 'u');
   CHECK(code_of_births((one + std::initializer_list<int>{text_uuid}) + uuid + no_members) == errc::none);
   CHECK(code_of_births((one + std::initializer_list<int>{text_uuid}) + uuid.substr(1)) == errc::bad_frame);
-  small.max_key_bytes = 35;
+  const limits small{.max_key_bytes = 35};
   CHECK(code_of_births((one + std::initializer_list<int>{text_uuid}) + uuid + no_members, small)
-        == errc::bad_frame);
+        == errc::none);
 }
 
 TEST_CASE("wire: recent values of a column take one byte in a transfer") {

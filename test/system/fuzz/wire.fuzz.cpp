@@ -14,7 +14,8 @@ namespace {
 
 using namespace cluster;
 
-void check(const std::vector<crdt::birth>& births, const limits& x) {
+void check(const std::vector<crdt::birth>& births) {
+  constexpr limits x; // Lowered limits bind no peer.
   for (auto& b : births) {
     must(!b.topic.empty() && b.topic.size() <= x.max_topic_bytes, "topic within its limit");
     must(!b.key.empty() && b.key.size() <= x.max_key_bytes, "key within its limit");
@@ -27,11 +28,11 @@ void check(const frame& f, std::size_t bytes, const limits& x) {
   for (auto& d : f.deltas) {
     if (auto r = std::get_if<crdt::range>(&d.what)) {
       must(crdt::well_formed(*r), "range well-formed");
-      check(r->adds, x);
+      check(r->adds);
     } else {
       auto& p = std::get<crdt::part>(d.what);
       must(crdt::well_formed(p), "part well-formed");
-      check(p.adds, x);
+      check(p.adds);
     }
   }
   must(footprint(f) <= most_memory(bytes), "memory in proportion to the bytes");
