@@ -1,4 +1,5 @@
 #include "base/encoding.hpp"
+#include "base/float_bits.hpp"
 #include "base/meta_access.hpp"
 #include "base/text.hpp"
 #include "rollcall/meta.hpp"
@@ -7,7 +8,6 @@
 #include <algorithm>
 #include <bit>
 #include <cassert>
-#include <cmath>
 #include <functional>
 #include <limits>
 #include <utility>
@@ -38,8 +38,8 @@ const char* check_string(const char* p, const char* end, std::string_view& text)
 
 const char* check_real(const char* p, const char* end) noexcept {
   if (end - p < 8) return nullptr;
-  auto x = std::bit_cast<double>(load_le64(p));
-  if (std::isnan(x) || (x == 0 && std::signbit(x))) return nullptr;
+  const float_bits x{load_le64(p)};
+  if (x.is_nan() || x.is_negative_zero()) return nullptr;
   return p + 8;
 }
 
@@ -236,13 +236,14 @@ private:
     return errc::none;
   }
   errc put(double x, std::size_t) {
-    if (std::isnan(x)) {
+    const auto real = float_bits::of(x);
+    if (real.is_nan()) {
       problem = "is NaN, an integer above INT64_MAX or an invalid meta: use null or a string";
       return errc::bad_meta;
     }
     tag(meta_tag::real);
     char buf[8];
-    crdt::store_le64(buf, std::bit_cast<std::uint64_t>(x == 0 ? 0.0 : x)); // no -0.0
+    crdt::store_le64(buf, real.is_negative_zero() ? 0 : real.bits);
     out.append(buf, sizeof buf);
     return errc::none;
   }
@@ -556,7 +557,7 @@ void append_json(std::string& out, const meta_view& x) {
     break;
   case kind::real:
     if (const auto n = x.as_double()) {
-      if (std::isinf(*n))
+      if (!float_bits::of(*n).is_finite())
         out += *n > 0 ? "1e999" : "-1e999"; // JSON has no infinity; parsers overflow to it
       else
         append_json_double(out, *n);

@@ -1,9 +1,9 @@
+#include "base/float_bits.hpp"
 #include "base/meta_access.hpp"
 #include "rollcall/detail/meta_tree.hpp"
 #include "rollcall/options.hpp"
 
 #include <algorithm>
-#include <cmath>
 #include <limits>
 #include <utility>
 
@@ -66,7 +66,7 @@ bool meta_builder::add(meta_value x) {
 }
 
 bool meta_builder::add_double(double x) {
-  return std::isnan(x) ? fail("is NaN: use an empty optional instead") : add(x);
+  return float_bits::of(x).is_nan() ? fail("is NaN: use an empty optional instead") : add(x);
 }
 
 bool meta_builder::add_unsigned(std::uint64_t x) {

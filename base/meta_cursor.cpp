@@ -1,3 +1,4 @@
+#include "base/float_bits.hpp"
 #include "base/meta_access.hpp"
 #include "rollcall/detail/meta_tree.hpp"
 
@@ -162,7 +163,7 @@ bool meta_cursor::read(double& to, double max) {
   const auto x = take();
   const auto value = x.as_number();
   if (!value) return mismatch(x, "a number");
-  if (std::isfinite(*value) && std::abs(*value) > max)
+  if (float_bits::of(*value).is_finite() && std::abs(*value) > max)
     return mismatch(x, "in the range of a float");
   to = *value;
   return true;

@@ -1,10 +1,10 @@
 #include "base/text.hpp"
 
+#include "base/float_bits.hpp"
 #include "base/utf8.hpp"
 
 #include <algorithm>
 #include <charconv>
-#include <cmath>
 #include <cstddef>
 #include <cstdint>
 #include <vector>
@@ -85,7 +85,7 @@ void append_json_string(std::string& out, std::string_view text) {
 }
 
 void append_json_double(std::string& out, double x) {
-  if (!std::isfinite(x)) { // JSON cannot represent it
+  if (!float_bits::of(x).is_finite()) { // JSON cannot represent it
     out += "null";
     return;
   }

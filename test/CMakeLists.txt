@@ -107,6 +107,22 @@ if(ROLLCALL_SANITIZE STREQUAL "thread")
   target_compile_options(test_base PRIVATE -O1)
 endif()
 rollcall_portable_test(base "every descriptor is*,a wakeup is*")
+add_executable(test_fast_math base/fast_math/metas.cpp)
+target_link_libraries(test_fast_math PRIVATE rollcall_base)
+rollcall_target(test_fast_math)
+target_compile_options(test_fast_math PRIVATE -ffast-math)
+target_link_options(test_fast_math PRIVATE -ffast-math)
+add_dependencies(pure_tests test_fast_math)
+add_test(NAME fast_math COMMAND test_fast_math)
+set_tests_properties(fast_math PROPERTIES LABELS "pure;extended")
+if(NOT ROLLCALL_SANITIZE)
+  add_test(NAME fast_math_parent
+           COMMAND ${CMAKE_CTEST_COMMAND} --build-and-test ${CMAKE_CURRENT_SOURCE_DIR}/base/fast_math
+                   ${CMAKE_CURRENT_BINARY_DIR}/fast_math --build-generator ${CMAKE_GENERATOR}
+                   --build-options -DCMAKE_CXX_COMPILER=${CMAKE_CXX_COMPILER} -DROLLCALL_WITH_CAF=OFF
+                   --test-command metas)
+  set_tests_properties(fast_math_parent PROPERTIES LABELS "install;extended" TIMEOUT 600)
+endif()
 rollcall_test(crdt PURE LARGE FOLDERS crdt crdt/table LIBS rollcall_crdt rapidcheck)
 rollcall_test(cluster PURE LARGE FOLDERS cluster/wire cluster/mesh LIBS rollcall_mesh rollcall_gossip rapidcheck)
 target_sources(test_cluster PRIVATE $<TARGET_OBJECTS:rollcall_mesh_storms>)

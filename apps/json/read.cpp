@@ -1,11 +1,12 @@
 #include "json/read.hpp"
 
+#include "base/float_bits.hpp"
+
 #include <boost/json/basic_parser_impl.hpp>
 #include <boost/json/value_stack.hpp>
 
 #include <algorithm>
 #include <charconv>
-#include <cmath>
 #include <limits>
 #include <utility>
 
@@ -143,7 +144,7 @@ bool is_json(std::string_view text, std::size_t max_depth) {
 }
 
 bool is_finite(const json::value& x) {
-  if (x.is_double()) return std::isfinite(x.get_double());
+  if (x.is_double()) return float_bits::of(x.get_double()).is_finite();
   if (x.is_array()) return std::all_of(x.get_array().begin(), x.get_array().end(), is_finite);
   if (x.is_object())
     return std::all_of(x.get_object().begin(), x.get_object().end(),

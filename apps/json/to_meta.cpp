@@ -1,8 +1,8 @@
 #include "json/to_meta.hpp"
 
+#include "base/float_bits.hpp"
 #include "base/meta_access.hpp"
 
-#include <cmath>
 #include <cstdint>
 #include <utility>
 
@@ -28,7 +28,7 @@ std::string convert(const json::value& from, meta_value& to) {
   case json::kind::uint64: // beyond int64
     return meta_integer_too_large;
   case json::kind::double_:
-    if (std::isnan(from.get_double())) return meta_integer_too_large; // see read_json
+    if (float_bits::of(from.get_double()).is_nan()) return meta_integer_too_large; // see read_json
     to = from.get_double();
     return {};
   case json::kind::string:

@@ -1,9 +1,9 @@
 #include "phoenix/meta_terms.hpp"
 
+#include "base/float_bits.hpp"
 #include "phoenix/limits.hpp"
 
 #include <algorithm>
-#include <cmath>
 
 namespace rollcall::phoenix {
 
@@ -83,7 +83,7 @@ term write_value(meta_view x, const std::set<std::string>& atom_keys, std::uint6
   case kind::integer:
     return integer(*x.as_int());
   case kind::real:
-    if (std::isfinite(*x.as_double())) return real(*x.as_double());
+    if (float_bits::of(*x.as_double()).is_finite()) return real(*x.as_double());
     ++printed; // Erlang has no infinity
     return binary(*x.as_double() > 0 ? "inf" : "-inf");
   case kind::string:

@@ -1,8 +1,9 @@
 #include "phoenix/term.hpp"
 
+#include "base/float_bits.hpp"
+
 #include <bit>
 #include <charconv>
-#include <cmath>
 
 namespace rollcall::phoenix {
 
@@ -222,7 +223,7 @@ private:
     if (x > (negative ? most + 1 : most)) return other(start);
     return integer(static_cast<std::int64_t>(negative ? 0 - x : x));
   }
-  term finite(double x) { return std::isfinite(x) ? real(x) : fail(); }
+  term finite(double x) { return float_bits::of(x).is_finite() ? real(x) : fail(); }
   term new_float() { return finite(std::bit_cast<double>(number(8))); }
   term old_float() {
     const auto text = take(31);
