@@ -109,6 +109,7 @@ public:
   using io::basp_broker::by_id;
   using io::basp_broker::enqueue;
   compat::enqueued enqueue(caf::mailbox_element_ptr element, compat::executor*) override {
+    disable_connection_timeout(*element);
     if (!executor_) return io::basp_broker::enqueue(std::move(element), nullptr);
     // NOLINTNEXTLINE(bugprone-parent-virtual-call): the broker's own function ignores the executor
     return caf::scheduled_actor::enqueue(std::move(element), executor_.get());
@@ -122,12 +123,6 @@ public:
   }
 
   const char* name() const override { return "rollcall.links"; }
-
-  /// CAF takes a dialed connection for silent since the epoch of its clock, until the first bytes
-  /// arrive. Its next heartbeat would close the connection in the middle of the handshake.
-  void start_silence_timer(io::connection_handle connection) {
-    if (const auto i = ctx.find(connection); i != ctx.end()) i->second.last_seen = clock().now();
-  }
 
   caf::behavior make_behavior() override {
     // Without workers, messages are deserialized in this thread. The workers would run in the
@@ -169,6 +164,17 @@ public:
   void learned_new_node_indirectly(const caf::node_id&) override {}
 
 private:
+  /// Only the mesh judges a link. CAF's broker reads its timeout from the application's config, and
+  /// passes it to itself with each tick. The ticks stay, since the brokers of older releases expect
+  /// their heartbeats. A timeout of 0 would make CAF 1.x close all connections.
+  static void disable_connection_timeout(caf::mailbox_element& element) {
+    constexpr std::size_t timeout = 3; // It follows the atom, the due time and the interval.
+    auto& tick = element.content();
+    if (tick.size() == timeout + 1 && tick.match_element<caf::tick_atom>(0)
+        && tick.match_element<caf::timespan>(timeout))
+      tick.get_mutable_as<caf::timespan>(timeout) = caf::timespan::max() / 2;
+  }
+
   /// Messages to the server keep their order: it answers, and then gets CAF's message and ours.
   void keep_published_port() {
     const auto server = caf::actor_cast<caf::actor>(compat::system_servers(system()).front());
@@ -344,7 +350,6 @@ void link_scribe::flush() {
 #if ROLLCALL_CAF_0
   if (route_->is_broken) return wr_buf().clear();
 #endif
-  if (consumed_ == 0 && !detached()) static_cast<link_broker&>(*parent()).start_silence_timer(hdl());
   write();
   // CAF itself has no limit for bytes that the peer does not read.
   if (wr_buf().size() <= guard_->max_write_queue || full_) return;

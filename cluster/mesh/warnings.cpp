@@ -80,11 +80,19 @@ void config_checker::warn(peer& about, fault what, const std::string& message) {
 }
 
 std::string describe_failing_path(const options& config, const peer& x) {
+  // A peer names its keepalive interval only if that is longer than the standard one.
+  const std::string keepalive =
+      config.times.silence < 2 * failure_times::standard_keepalive
+          ? "that node's link-keepalive is too long for this node's link-timeout of "
+                + std::to_string(config.times.silence.count())
+                + " ms: first lower link-keepalive to half of that on all nodes. Otherwise "
+          : "";
   return "the direct link to " + printable(x.name, 64) + " keeps failing soon after it connects"
          + (x.path.saw_silence()
-                ? ", most likely because the network drops large packets: check the MTU of tunnels "
-                  "and overlay networks between the two nodes, or raise link-timeout if the path is "
-                  "congested"
+                ? ", most likely because " + keepalive
+                      + "the network drops large packets: check the MTU of tunnels and overlay "
+                        "networks between the two nodes, or raise link-timeout if the path is "
+                        "congested"
                 : ", because its connections are closed: read the log of that node, and check "
                   "firewalls and proxies between the two nodes")
          + (config.passages ? "; a third node relays the link if it can" : "");
