@@ -1,6 +1,7 @@
 // What the callbacks in shard.cpp are made of: start and exit, deferred work, and the steps of the
 // state machine.
 #include "actors/basics/clock.hpp"
+#include "actors/reports/rejected_frames.hpp"
 #include "actors/shard/shard.hpp"
 
 #include <algorithm>
@@ -339,6 +340,8 @@ void shard::before_step(const cluster::event& event) {
 
 void shard::after_step(const cluster::event& event, const cluster::actions& actions,
                        cluster::instant at) {
+  if (actions.rejected != cluster::frame_fault::none)
+    log_rejected_frame(*pool_, std::get<cluster::frame_in>(event).link, actions.rejected);
   auto& recorder = memory_->recorder;
   const auto real = to_steady(at);
   recorder.record(actions, machine().state(), recorder.note_input(event, real), real);

@@ -1,6 +1,7 @@
 #include "actors/subscriptions/observers.hpp"
 
 #include "actors/basics/notices.hpp"
+#include "cluster/wire/packet.hpp"
 
 #include <algorithm>
 
@@ -47,6 +48,13 @@ void tracker_observers::emit(const tracker_event& event) {
       || event.kind == kind::name_conflict)
     notify({notice_level::error, to_string(event.kind), event.code, node_, event.tracker,
             event.text, ends});
+  if (event.kind == kind::no_room || event.kind == kind::clock_ahead
+      || event.kind == kind::diverged)
+    notify({notice_level::warning, to_string(event.kind), event.code, node_, event.tracker,
+            "replica " + cluster::printable(event.replica.name, 64) + ": "
+                + (event.kind == kind::diverged ? "its copy here was corrupt, and is fetched "
+                                                  "again: if this repeats, test this host's memory"
+                                                : event.text)});
   observer_list::handles receivers;
   const std::lock_guard guard{mutex_};
   note_replica(event);

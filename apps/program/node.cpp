@@ -162,7 +162,8 @@ int run_node(const node_options& o, const std::string& program, const companion&
       log_seldom(log_level::warning, "message_lost",
                  {{"why", has_unknown_type ? unknown_type : x.text}});
     if (x.what == "journal_in_use" || x.what == "slow_end" || x.what == "thread_limit"
-        || x.what == "overloaded" || x.what == "behind" || x.what == "message_early")
+        || x.what == "overloaded" || x.what == "behind" || x.what == "message_early"
+        || x.what == "frame_rejected" || x.what == "frozen")
       log_seldom(log_level::warning, x.what, {{"why", x.text}});
   });
   if (auto wrong = too_few_descriptors(); !wrong.empty())

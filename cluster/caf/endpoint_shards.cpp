@@ -62,8 +62,8 @@ void endpoint::on_shard_behind(const shard_behind& x) {
 
 std::string endpoint::describe_behind(const std::string& node) {
   return "this node is behind " + printable(node, 64)
-         + " and shows outdated presences for it: check the bandwidth and MTU between the two "
-           "nodes, and whether the tracker has reached a limit";
+         + " and shows outdated presences for it: look for no_room or frame_rejected in this "
+           "node's log, and otherwise check the bandwidth and MTU between the two nodes";
 }
 
 const caf::actor* endpoint::receiver_of(const envelope& x, std::string_view from,

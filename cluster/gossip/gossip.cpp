@@ -165,11 +165,13 @@ void gossip::impl::on(const frame_in& e) {
   else
     ++ctx_.stats.frames_in[slot];
   ctx_.stats.bytes_in[slot] += e.bytes.size();
+  ctx_.out.rejected = in.fault;
   if (slot == 0) return;
 
   const auto& f = in.frame;
   if (!e.link.empty() && f.from.name != e.link) {
     ++ctx_.stats.frames_forged;
+    ctx_.out.rejected = frame_fault::forged;
     return;
   }
   own_life_.check_name_conflict(f, e.wall_us);

@@ -254,6 +254,7 @@ struct actions {
   /// Pass on `gossip::peers_behind`. Set at each tick while the list has entries, and once more.
   bool report_behind = false;
   bool is_postponed = false;                   ///< of frame_in: pass the frame again later
+  frame_fault rejected = frame_fault::none;    ///< of frame_in
   const crdt::presence_table* table = nullptr; ///< It has the presences of `reports`.
 };
 

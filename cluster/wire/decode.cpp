@@ -472,6 +472,9 @@ public:
     return r.ok() && seen != 0 && (out_.kind != frame_kind::state || out_.at);
   }
 
+  /// Returns true if `run` has failed at a limit that grows with `max_frame_presences`.
+  bool has_too_many() const noexcept { return has_too_many_ || births_.has_too_many(); }
+
 private:
   bool read_field(std::uint64_t tag, reader r) {
     switch (tag) {
@@ -628,7 +631,8 @@ private:
   /// Reads the fields of a delta: bounds first, each at most once.
   template <class Read>
   bool fields(reader& r, Read read) {
-    if (deltas_left_-- == 0) return false;
+    has_too_many_ = deltas_left_-- == 0;
+    if (has_too_many_) return false;
     std::uint64_t tag = 0;
     unsigned seen = 0;
     reader field;
@@ -675,8 +679,9 @@ private:
   }
 
   bool dead(reader r, crdt::clock_value a, std::vector<crdt::dot>& out) {
-    auto n = r.varint(std::min(r.left(), dead_left_));
-    if (!r.ok()) return false;
+    auto n = r.varint(r.left());
+    has_too_many_ = n > dead_left_;
+    if (!r.ok() || has_too_many_) return false;
     dead_left_ -= n;
     out.reserve(n); // each takes at least one byte
     crdt::dot last = 0;
@@ -722,8 +727,10 @@ private:
         return x.a < x.y && births_.read(f, {std::max(x.x, x.a), x.y, d.slice.inc}, x.adds);
       case tag_known: {
         auto bytes = f.bytes(f.left());
-        if (!unpack_dots(bytes, x.x, std::max(x.x, std::min(x.y, x.a)), x.known, intervals_left_))
+        if (!unpack_dots(bytes, x.x, std::max(x.x, std::min(x.y, x.a)), x.known, intervals_left_)) {
+          has_too_many_ = x.known.intervals() >= intervals_left_;
           return false;
+        }
         intervals_left_ -= x.known.intervals();
         return true;
       }
@@ -741,6 +748,7 @@ private:
   std::size_t max_frame_presences_;
   std::size_t intervals_left_;
   std::size_t dead_left_;
+  bool has_too_many_ = false;
   std::vector<replica_id> replicas_;
 };
 
@@ -765,17 +773,23 @@ decoded decode(std::string_view bytes, const limits& x) {
   decoded result;
   if (bytes.size() > max_frame_bytes) {
     result.code = errc::bad_frame;
+    result.fault = frame_fault::damaged;
     return result;
   }
   auto head = open(bytes, wire_type::frame, wire_version);
   result.code = head.code;
-  if (result.code != errc::none) return result;
+  if (result.code != errc::none) {
+    result.fault =
+        head.code == errc::unknown_version ? frame_fault::newer_version : frame_fault::damaged;
+    return result;
+  }
   if (head.kind < 1 || head.kind >= frame_kind_count) {
     result.unknown_kind = true;
     return result;
   }
   result.frame.kind = static_cast<frame_kind>(head.kind);
-  if (!decoder{x, result.frame}.run(head.body)) {
+  if (decoder body{x, result.frame}; !body.run(head.body)) {
+    result.fault = body.has_too_many() ? frame_fault::too_many_presences : frame_fault::damaged;
     result.frame = {};
     result.code = errc::bad_frame;
   }

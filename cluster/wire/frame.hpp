@@ -126,13 +126,17 @@ std::string encode(const frame&);
 /// actual size. For tests: frames are cut by crdt::birth::estimated_bytes.
 std::size_t encoded_size_bound(const crdt::birth&);
 
+/// Why a frame was rejected.
+enum class frame_fault : std::uint8_t { none, damaged, too_many_presences, newer_version, forged };
+
 struct decoded {
   errc code = errc::none;    ///< none, bad_frame, unknown_version
   bool unknown_kind = false; ///< a kind of a later version: ignore the frame
   cluster::frame frame;      ///< views of the input and of its storage
+  frame_fault fault = frame_fault::none;
 };
 
-/// Decodes and checks everything: topics, keys and metas are within their limits and
+/// Decodes and checks everything: topics, keys and metas are within `format_limits` and
 /// canonical, births ascend within their delta. Throws nothing. Memory is taken for values
 /// that were read, not for claimed lengths: three times the size of a normal frame, about a
 /// hundred times that of a malicious one.
