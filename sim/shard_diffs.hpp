@@ -12,11 +12,11 @@ inline void show_diffs(const cluster::gossip& machine, std::span<const cluster::
   const auto& table = machine.state().table();
   actors::diff_builder diffs;
   actors::first_and_last counts;
-  for (std::size_t i = 1; i < reports.size(); ++i) counts.expect(table, reports[i].changes);
+  for (const auto& one : reports) counts.expect(one.changes);
   for (const auto& one : reports) {
-    if (&one != reports.data()) counts.passed(table, one.changes);
+    counts.passed(one.changes);
     diffs.build(table, one.changes, nullptr);
-    counts.fill_in(table, diffs.last());
+    counts.fill_in(table, diffs);
     judge.see(told_by(diffs.last()));
   }
 }

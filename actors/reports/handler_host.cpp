@@ -12,7 +12,7 @@ tracker_handler::~tracker_handler() = default;
 init_result tracker_handler::init() { return init_result::ok(); }
 void tracker_handler::handle_diff(const diff&) {}
 void tracker_handler::handle_info(const info&) {}
-bool tracker_handler::wants_first_and_last() const { return false; }
+bool tracker_handler::wants_first_and_last() const { return true; }
 void tracker_handler::handle_event(const tracker_event&) {}
 
 const caf::message& info::message() const {

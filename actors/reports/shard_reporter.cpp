@@ -79,14 +79,14 @@ void shard_reporter::report(const crdt::store& state,
   if (handler_.wants_first_and_last() || subscribers_.wants_first_and_last()) {
     counts.emplace();
     for (const auto& [actions, known] : steps)
-      for (const auto& x : actions.reports) counts->expect(table, x.changes);
+      for (const auto& x : actions.reports) counts->expect(x.changes);
   }
   const auto build_diff = [&](const crdt::changes& changes, const meta* known) {
     diffs_.build(table, changes, known);
-    if (counts) counts->fill_in(table, diffs_.last());
+    if (counts) counts->fill_in(table, diffs_);
   };
   const auto call_handler = [&](const crdt::changes& changes, const meta* known) {
-    if (counts) counts->passed(table, changes);
+    if (counts) counts->passed(changes);
     if (!has_handler) return;
     build_diff(changes, known);
     report_failure(handler_.handle_diff(diffs_.last()));

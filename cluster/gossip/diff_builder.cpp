@@ -3,6 +3,7 @@
 #include "base/free_memory.hpp"
 
 #include <algorithm>
+#include <bit>
 #include <cstddef>
 #include <string_view>
 #include <tuple>
@@ -110,12 +111,6 @@ const diff& diff_builder::build(const crdt::presence_table& table, const crdt::c
 
 namespace {
 
-std::string name_of(std::string_view topic, std::string_view key) {
-  std::string result = std::to_string(topic.size());
-  result.append(":").append(topic).append(key);
-  return result;
-}
-
 /// Returns the end of the entries with the key of the one at `from`.
 template <class List>
 std::size_t end_of_key(const List& list, std::size_t from, std::string_view key) {
@@ -125,42 +120,66 @@ std::size_t end_of_key(const List& list, std::size_t from, std::string_view key)
 
 } // namespace
 
-void first_and_last::add(const crdt::presence_table& table, const crdt::changes& all,
-                         std::int64_t sign) {
+void first_and_last::expect(const crdt::changes& all) {
   for (const auto& x : all) {
-    const auto p = table.view(x.what);
-    const auto at = coming_.try_emplace(name_of(p.topic(), p.key()), 0).first;
-    at->second += x.join ? sign : -sign;
-    if (at->second == 0) coming_.erase(at);
+    expected_.push_back(x);
+    has_leaves_ = has_leaves_ || !x.join;
   }
 }
 
-void first_and_last::expect(const crdt::presence_table& table, const crdt::changes& x) {
-  add(table, x, 1);
+/// Returns the slot that has the key, or else a free one.
+first_and_last::key_count& first_and_last::slot_of(const place& where) {
+  constexpr std::hash<std::string_view> hash;
+  for (auto i = hash(where.first) + 33 * hash(where.second);; ++i) {
+    auto& slot = slots_[i & (slots_.size() - 1)];
+    if (slot.where.first.empty() || slot.where == where) return slot;
+  }
 }
 
-void first_and_last::passed(const crdt::presence_table& table, const crdt::changes& x) {
-  add(table, x, -1);
+std::int64_t first_and_last::coming(const crdt::presence_table& table, const place& where) {
+  const auto left = expected_.size() - passed_;
+  if (left == 0) return 0;
+  if (slots_.empty()) {
+    slots_.resize(std::bit_ceil(2 * left));
+    counted_.reserve(left);
+    for (auto x = expected_.rbegin(); counted_.size() < left; ++x) {
+      auto& slot = counted_.emplace_back();
+      const auto p = table.view(x->what);
+      if (!needs_count(table, p)) continue;
+      const place its{p.key(), p.topic()};
+      slot = &slot_of(its);
+      *slot = {its, slot->coming + (x->join ? 1 : -1)};
+    }
+  }
+  for (; counted_.size() > left; counted_.pop_back())
+    if (auto* const slot = counted_.back())
+      slot->coming -= expected_[expected_.size() - counted_.size()].join ? 1 : -1;
+  return slot_of(where).coming;
 }
 
-void first_and_last::fill_in(const crdt::presence_table& table, diff& all) const {
-  for (auto& topic : all) {
+void first_and_last::fill_in(const crdt::presence_table& table, diff_builder& built) {
+  std::size_t done = 0; // The entries have the order of the diff.
+  for (auto& topic : built.last()) {
     auto& joins = topic.joins;
     auto& leaves = topic.leaves;
     for (std::size_t j = 0, l = 0; j < joins.size() || l < leaves.size();) {
+      if (!needs_count(table, built.entries_[done + j + l].view)) {
+        joins[j++].first = true;
+        continue;
+      }
       // Both are in order of key: take the smaller next key.
       const bool of_join =
           l == leaves.size() || (j < joins.size() && joins[j].key <= leaves[l].key);
       const std::string_view key = of_join ? joins[j].key : leaves[l].key;
       const auto j_end = end_of_key(joins, j, key), l_end = end_of_key(leaves, l, key);
-      const auto coming = coming_.find(name_of(topic.topic, key));
       const auto after = static_cast<std::int64_t>(table.count_of_key(topic.topic, key))
-                         - (coming == coming_.end() ? 0 : coming->second);
+                         - coming(table, {key, topic.topic});
       const auto before =
           after - static_cast<std::int64_t>(j_end - j) + static_cast<std::int64_t>(l_end - l);
       for (auto first = before == 0; j < j_end; ++j) joins[j].first = std::exchange(first, false);
       for (; l < l_end; ++l) leaves[l].last = after == 0 && l + 1 == l_end;
     }
+    done += joins.size() + leaves.size();
   }
 }
 

@@ -12,7 +12,6 @@
 #include <memory>
 #include <string>
 #include <string_view>
-#include <unordered_map>
 #include <utility>
 #include <vector>
 
@@ -34,6 +33,8 @@ public:
   std::shared_ptr<const diff> take() { return std::make_shared<const diff>(std::move(diff_)); }
 
 private:
+  friend class first_and_last;
+
   struct entry {
     presence_view view;
     std::string_view topic, key; ///< of `view`, for the sort
@@ -54,25 +55,42 @@ private:
 // gets the changes of all diffs first, and subtracts those that are not reported yet, so the counts
 // between two diffs need not be stored.
 //
-//     counts.expect(table, changes);      // for each diff of the step
-//     counts.passed(table, changes);      // for the diff to be reported now
-//     counts.fill_in(table, diff);
+//     counts.expect(changes);             // for each diff of the step
+//     counts.passed(changes);             // for the diff to be reported now
+//     counts.fill_in(table, builder);
 //
-// Complexity: two searches in the topic for each key of a diff.
+// Complexity: a search in the topic for each key of a diff. If the step has no leave, a key with
+// one presence needs none.
 // Thread-safety: none; the writer's thread.
 
 class first_and_last {
 public:
-  void expect(const crdt::presence_table&, const crdt::changes&);
-  void passed(const crdt::presence_table&, const crdt::changes&);
-  void fill_in(const crdt::presence_table&, diff&) const;
-  /// All expected changes have passed.
-  void clear() noexcept { coming_.clear(); }
+  /// Requires that `fill_in` has not been called.
+  void expect(const crdt::changes&);
+  /// Requires the expected changes in their order. They may be divided differently.
+  void passed(const crdt::changes& x) noexcept { passed_ += x.size(); }
+  /// Completes the diff that was built last.
+  void fill_in(const crdt::presence_table&, diff_builder&);
 
 private:
-  void add(const crdt::presence_table&, const crdt::changes&, std::int64_t sign);
+  using place = std::pair<std::string_view, std::string_view>; ///< The key, and the topic.
+  struct key_count {
+    place where;
+    std::int64_t coming = 0; ///< Its joins less its leaves that have not passed.
+  };
 
-  std::unordered_map<std::string, std::int64_t> coming_; ///< joins less leaves, by topic and key
+  bool needs_count(const crdt::presence_table& table, const presence_view& x) const noexcept {
+    return has_leaves_ || !table.was_always_alone(x);
+  }
+  key_count& slot_of(const place&);
+  std::int64_t coming(const crdt::presence_table&, const place&);
+
+  crdt::changes expected_;
+  std::size_t passed_ = 0;
+  bool has_leaves_ = false;
+  /// A hash table with linear probing, which is filled when a key first needs a count.
+  std::vector<key_count> slots_;
+  std::vector<key_count*> counted_; ///< The slots of the last expected changes, in reverse order.
 };
 
 // -- two lives of a node ------------------------------------------------------------

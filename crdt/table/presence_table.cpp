@@ -377,8 +377,12 @@ std::size_t presence_table::count_of_key(std::string_view topic, std::string_vie
       unlisted_.lower_bound({topic, key, 0}), unlisted_.upper_bound({topic, key, ~handle{0}})));
   if (!t || !t->shown) return unlisted;
   const auto& mem = core_->memory;
-  return unlisted + tree_lower(mem, t->shown, search_key::after(key)).rank
-         - tree_lower(mem, t->shown, search_key::before(key)).rank;
+  const auto first = tree_lower(mem, t->shown, search_key::before(key));
+  // Most keys have a few presences, which take less time to count than a second search.
+  constexpr std::uint32_t few = 4;
+  for (std::uint32_t n = 0; n <= few && first.index + n < first.leaf->count; ++n)
+    if (at(*core_, first.leaf->entries()[first.index + n].what).key() != key) return unlisted + n;
+  return unlisted + tree_lower(mem, t->shown, search_key::after(key)).rank - first.rank;
 }
 
 std::size_t presence_table::objects() const noexcept { return core_->memory.objects(); }

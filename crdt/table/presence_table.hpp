@@ -137,6 +137,11 @@ public:
   std::size_t topic_size(std::string_view topic) const; ///< visible, as the writer sees it
   /// Number of presences visible or unlisted under that key, as the writer sees it.
   std::size_t count_of_key(std::string_view topic, std::string_view key) const;
+  /// Returns true only if the visible presence has been the only one of its key since it was shown.
+  /// It may also return false then. O(1).
+  bool was_always_alone(const presence_view& x) const noexcept {
+    return (x.record_->state & record::had_twin) == 0 && unlisted_.empty();
+  }
   std::size_t memory_bytes() const noexcept; ///< held by records and indexes
   /// Records, nodes, topics, snapshots and garbage lists in memory. Some `publish`
   /// calls after the last change these are what readers or held lists can see.

@@ -64,6 +64,8 @@ struct record {
   static constexpr std::uint8_t is_first_of_actor = 2;
   static constexpr std::uint8_t is_taken =
       4; // taken over by another (view.hpp): hidden, though its slice is not
+  /// It has been in one tree with another presence of its key. The mark is never cleared.
+  static constexpr std::uint8_t had_twin = 8;
 
   /// Without the padding at the end: what follows is read and written bytewise.
   static constexpr std::size_t header_bytes = 19;

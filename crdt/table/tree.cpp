@@ -459,6 +459,9 @@ void tree_editor::count_twins(handle before, handle what, handle behind, bool co
   if (!a && !b) return;
   // Between two presences of the key, one pair becomes two; beside one, there is a new pair.
   comes ? ++twins_ : --twins_;
+  // If both neighbours have the key, both are marked already.
+  for (const auto twin : {what, a ? before : behind})
+    mem_.at<record>(twin)->state |= record::had_twin;
 }
 
 // Joins the children i and i + 1.

@@ -149,8 +149,8 @@ struct leave : presence {
 
 /// A presence that joined.
 struct join : presence {
-  /// No presence was in the topic under this key before. Set only on request:
-  /// `selector::first_and_last`, `tracker_handler::wants_first_and_last`.
+  /// No presence was in the topic under this key before. It is set for handlers and followers.
+  /// Other subscribers must ask for it with `selector::first_and_last`.
   bool first = false;
 
   operator leave() const = delete;

@@ -136,8 +136,8 @@ public:
   /// incarnations, if one follows the other). Readers see them already.
   virtual void handle_diff(const diff&);
   virtual void handle_info(const info&);
-  /// Return true to have `join::first` and `leave::last` set. Called once, after `init`.
-  /// Costs a search in the topic for each change.
+  /// Return false if the handler needs neither `join::first` nor `leave::last`. That saves a
+  /// search in the topic for each update and leave. Called once, after `init`.
   virtual bool wants_first_and_last() const;
   /// Gets all events of the tracker, also `handler_failed` for exceptions of this
   /// handler, except those that it threw here while it handled such an event.

@@ -8,7 +8,8 @@ TEST_CASE("a simulated node that restarts has a new handler, which gets all pres
   namespace sim = rollcall::sim;
   struct join_counter : rollcall::tracker_handler {
     void handle_diff(const rollcall::diff& changes) override {
-      for (const auto& topic : changes) joins += topic.joins.size();
+      for (const auto& topic : changes)
+        for (const auto& one : topic.joins) joins += one.first ? 1 : 0;
     }
     std::size_t joins = 0;
   };
