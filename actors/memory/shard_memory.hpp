@@ -33,7 +33,7 @@ struct shard_memory {
   actor_monitors monitors; ///< Local actors that have presences or subscriptions.
   lease_table leases;
   subscription_table subscriptions;
-  std::optional<cluster::instant> drain_until; ///< Set while the node drains.
+  std::optional<cluster::instant> drain_until; ///< The end of a drain, on the steady clock.
   tracker_stats before;                        ///< The counters of previous incarnations.
   replica_id publisher;                        ///< The incarnation that has published the table.
 };

@@ -208,6 +208,7 @@ private:
   void schedule_work();
 
   cluster::instant now() override { return running_now(); }
+  cluster::instant frozen_time() override { return to_steady(cluster::instant{0}); }
   std::uint64_t wall_us() override { return wall_now_us(); }
   void carry_out(cluster::actions&) override;
   void deliver(const cluster::dispatch_order::released&) override;

@@ -502,7 +502,7 @@ void shard::handle(const drain_msg& call, const reply_to<void>& reply) {
                                                  + " ms (permdown_period), but is "
                                                  + std::to_string(call.lease_ms) + " ms"));
   const millis duration{static_cast<millis::rep>(call.lease_ms)};
-  const auto until = running_now() + duration;
+  const auto until = steady_now() + duration;
   memory_->drain_until = std::min(memory_->drain_until.value_or(until), until);
   pool_->set_draining();
   late_replies_.await_drain(reply);

@@ -87,7 +87,7 @@ void shard::open(const shard_restart& restart) {
   memory_->publisher = machine().self();
   pool_->publish(number_, {inner_shard{this}, machine().state().shared_table(), errc::none});
   if (const auto until = memory_->drain_until)
-    run(cluster::op_drain{std::max(*until - running_now(), cluster::instant{1})});
+    run(cluster::op_drain{std::max(*until - steady_now(), cluster::instant{1})});
   subscribers_.open(table(), restart.diff_for_followers());
   if (memory_->subscriptions.has_followers() && parts_->readiness.check()) subscribers_.set_ready();
   // The previous incarnation may have exited with such a call in its mailbox.

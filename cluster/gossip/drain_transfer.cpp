@@ -73,10 +73,10 @@ void drain_transfer::respond(peer& p, const frame& f) {
   auto& response = reply.drained_response.emplace();
   response.number = request.number;
   const auto* copy = ctx_.st.any_copy(request.slice);
-  if (const auto until = drains_.end_of_drain(request.slice)) {
+  if (drains_.end_of_drain(request.slice)) {
     response.end = request.end != 0 ? request.end : copy->prefix;
     if (request.from < response.end && response.end <= copy->prefix)
-      response.left = *until - ctx_.now;
+      response.left = drains_.time_left_of(request.slice);
   }
   if (response.left > instant{0} && has_merged(request.merged)) {
     const auto& presences = ctx_.st.table();

@@ -50,6 +50,8 @@ void drains::hear_drain_fields(peer& p, const frame& f) {
   if (f.drain) {
     const bool news = !p.life->lease;
     hear_of_drain(*p.life, *f.drain);
+    // A node that was frozen past its drain still has presences, which may arrive before a timer.
+    if (news && *f.drain == instant{0}) end_lease(*p.life);
     if (news && p.link.up)
       ctx_.box.send(f.from.name, sender_.heartbeat_to(p));           // its drain is answered then
   } else if (p.link.up && !p.life->lease && p.life->copy->leaving) { // its link is back in time
@@ -64,6 +66,7 @@ void drains::hear_of_drain(peer_life& life, instant left) {
   const auto until = ctx_.now + std::min<instant>(left, ctx_.opt.permdown_period);
   if (!life.lease) known_drains_.note_drain(life);
   life.lease = life.lease ? std::min(*life.lease, until) : until;
+  life.real_lease = std::min(life.real_lease, until + ctx_.frozen_time);
   if (life.lease_over) return;
   ctx_.st.set_leaving(life.id, true);
   ctx_.deadlines.set_no_later_than(due::lease, *life.lease);
@@ -102,7 +105,7 @@ void drains::linger_or_drop(const peer& p, bool final, leave_reason why) {
     if (why == leave_reason::superseded && p.life->copy->shown && p.life->copy->is_swept)
       ctx_.st.show_only_new(id);
     ctx_.st.linger(id);
-    lingering_.push_back({id, *until, why, p.life->lease.has_value()});
+    lingering_.push_back({id, *until, p.life->real_lease, why, p.life->lease.has_value()});
     ctx_.deadlines.set_no_later_than(due::lease, *until);
   } else {
     ctx_.st.drop(id, why);
@@ -122,6 +125,12 @@ bool drains::awaits_successor(const ended_life& x) const {
          && !next.fresh.is_catch_up_overdue();
 }
 
+void drains::end_lease(peer_life& life) {
+  life.lease_over = true;
+  ctx_.st.set_visible(life.id, false, life.up ? leave_reason::node_left : leave_reason::node_down);
+  ctx_.sweep_now = true;
+}
+
 void drains::check_leases() {
   if (!ctx_.deadlines.take_if_due(due::lease, ctx_.now)) return;
   const auto over = [&](instant until) {
@@ -132,11 +141,7 @@ void drains::check_leases() {
   if (drain_) over(*drain_wait_ends_);
   for (auto& [name, p] : ctx_.peers) {
     if (!p.life || !p.life->lease || p.life->lease_over) continue;
-    p.life->lease_over = over(*p.life->lease);
-    if (!p.life->lease_over) continue;
-    ctx_.st.set_visible(p.life->id, false,
-                        p.life->up ? leave_reason::node_left : leave_reason::node_down);
-    ctx_.sweep_now = true;
+    if (over(*p.life->lease)) end_lease(*p.life);
   }
   std::erase_if(lingering_, [&](const ended_life& x) {
     if (!over(awaits_successor(x) ? std::max(x.until, ctx_.now + max_lag) : x.until)) return false;
@@ -185,10 +190,18 @@ std::optional<instant> drains::end_of_drain(const replica_id& id) const {
   return copy->shown && !copy->only_new ? until : std::nullopt;
 }
 
+instant drains::time_left_of(const replica_id& id) const {
+  auto until = ctx_.real_now();
+  if (ctx_.st.holds(id)) until = ctx_.peers.find(id.name)->second.life->real_lease;
+  for (const auto& x : lingering_)
+    if (x.id == id && x.is_drain) until = x.real_until;
+  return std::max(until - ctx_.real_now(), instant{0});
+}
+
 bool drains::adopt(const replica_id& id, instant left) {
   if (lingering_.size() >= ctx_.opt.limits.max_replicas || !ctx_.st.open_lingering(id)) return false;
   const auto until = ctx_.now + std::min<instant>(left, ctx_.opt.permdown_period);
-  lingering_.push_back({id, until, leave_reason::node_left, true, true});
+  lingering_.push_back({id, until, until + ctx_.frozen_time, leave_reason::node_left, true, true});
   ctx_.deadlines.set_no_later_than(due::lease, until);
   return true;
 }

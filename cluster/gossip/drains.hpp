@@ -30,6 +30,8 @@ public:
 
   /// Returns when the drain of a visible copy ends, or nothing if there is no such drain.
   std::optional<instant> end_of_drain(const replica_id&) const;
+  /// Returns the real time that is left of that drain, which is what peers are told.
+  instant time_left_of(const replica_id&) const;
   /// Opens a lingering copy for presences that a peer passes on. Returns false if there is no room.
   bool adopt(const replica_id&, instant left);
   /// Returns zero if no copy of that node is adopted.
@@ -41,12 +43,14 @@ private:
   struct ended_life {
     replica_id id;
     instant until;
+    instant real_until; ///< Only a drain has it.
     leave_reason why;
     bool is_drain;
     bool is_adopted = false; ///< Its owner may still run.
   };
 
   std::optional<instant> lease_of_ended(const peer&, leave_reason) const;
+  void end_lease(peer_life&);
   bool awaits_successor(const ended_life&) const;
   void forget_lingering_of(std::string_view name);
 

@@ -250,6 +250,7 @@ actions gossip::step(const event& ev, instant now) {
   return todo;
 }
 void gossip::publish() { impl_->ctx_.st.publish(); }
+void gossip::set_frozen_time(instant x) noexcept { impl_->ctx_.frozen_time = x; }
 bool gossip::draining() const noexcept { return impl_->drains_.is_draining(); }
 bool gossip::drain_waits() const { return !impl_->closed && impl_->drains_.drain_waits(); }
 std::string gossip::missing_drained() const { return impl_->drain_transfer_.missing(); }

@@ -290,6 +290,8 @@ public:
   /// after publishing and before the next step.
   actions step_unpublished(const event&, instant now);
   void publish();
+  /// Says how much time `now` has left out so far. Peers are told the rest of a drain in real time.
+  void set_frozen_time(instant) noexcept;
   /// Returns processed actions so that the next step reuses their buffers.
   void take_back(actions) noexcept;
 

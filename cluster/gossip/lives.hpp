@@ -30,6 +30,7 @@ struct peer_life {
   instant heard{0};                         ///< its last frame, plus time that is no silence
   bool up = true;                           ///< otherwise its slice is hidden
   std::optional<instant> lease;             ///< it drains: its slice is shown until then
+  instant real_lease = instant::max();      ///< It is `lease` in real time.
   bool lease_over = false;                  ///< hidden, whether up or not
   crdt::clock_value announced_clock = 0;    ///< the highest clock that the owner announced
   const crdt::remote_slice* copy = nullptr; ///< of its slice, held as long as this life is

@@ -295,7 +295,7 @@ clock_list::value_type sender::own_clock() const { return {ctx_.st.self(), flush
 /// The rest of our lease, as frames carry it.
 std::optional<instant> sender::drain_left() const {
   if (!drain_ends_) return std::nullopt;
-  return std::max(instant{0}, *drain_ends_ - ctx_.now);
+  return std::max(instant{0}, *drain_ends_ - ctx_.real_now());
 }
 
 frame sender::heartbeat() const {
@@ -328,7 +328,8 @@ void sender::announce() {
 }
 
 void sender::announce_drain(instant until) {
-  drain_ends_ = until;
+  const auto real = until + ctx_.frozen_time;
+  drain_ends_ = std::min(drain_ends_.value_or(real), real);
   flush(false); // earlier joins must reach the peers before the drain
   announce();
   changed_ = true;

@@ -91,7 +91,7 @@ private:
   const std::size_t silent_ticks_ = liveness{ctx_.opt, {}}.silent_ticks();
   /// Ticks since a heartbeat went to all. The first tick sends one.
   std::size_t silent_ = silent_ticks_;
-  std::optional<instant> drain_ends_; ///< The end of the lease that heartbeats announce.
+  std::optional<instant> drain_ends_; ///< The announced end of the lease, in real time.
 };
 
 } // namespace rollcall::cluster

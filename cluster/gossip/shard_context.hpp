@@ -53,6 +53,9 @@ public:
 
   // of the step under way
   instant now{0};
+  instant frozen_time{0};
+  /// Returns `now` with the freezes of this process, which the peers have counted.
+  instant real_now() const noexcept { return now + frozen_time; }
   actions out;
   bool sweep_now = false;
 

@@ -26,6 +26,8 @@ public:
   // -- input
 
   virtual instant now() = 0;
+  /// Returns how far `now` is behind the steady clock, because this process was frozen.
+  virtual instant frozen_time() { return instant{0}; }
   virtual std::uint64_t wall_us() = 0;
   virtual std::list<arrival> take_arrivals() = 0;
 
