@@ -37,6 +37,11 @@ presence_plan::actions presence_plan::untrack(owner_id id) {
   if (found == owners_.end() || found->second.calls.empty()) return {};
   auto& last = *found->second.calls.back().where;
   ++now_;
+  // A later call that is still on its way joins again, even if its owner was a temporary.
+  for (auto* const other : last.calls)
+    if (other->time > found->second.calls.back().time && other->state != progress::accepted
+        && other->by->released)
+      other->by->released = now_;
   drop_calls_before(found->second, nullptr);
   drop_orphans(last);
   if (!last.calls.empty()) { // A logout also ends the presence for the other owners.

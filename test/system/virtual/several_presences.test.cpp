@@ -88,6 +88,17 @@ TEST_CASE_METHOD(session, "own_presence: untrack also leaves a place that anothe
   CHECK(listed() == "A1");
 }
 
+TEST_CASE_METHOD(session, "own_presence: untrack does not cancel the newer set of a temporary") {
+  run([&] { me[0].set("A", "ada"); });
+  const bool takes_over = GENERATE(false, true);
+  run([&] {
+    make("temporary").set("A", "ada", {{"n", 1}});
+    if (takes_over) me[0].set("A", "ada");
+    me[0].untrack();
+  });
+  CHECK(listed() == (takes_over ? "" : "A1"));
+}
+
 TEST_CASE_METHOD(session, "own_presence: an error goes to its own callback, which is then freed") {
   const auto token = std::make_shared<int>();
   run([&] { me[1].set("A", bad_key); });

@@ -131,7 +131,14 @@ private:
     if (!wish || !races(number)) return false;
     state.listed = before.listed;
     state.hand_over(wish->place, 1 - owner);
-    return after(number, state);
+    if (after(number, state)) return true;
+    // So may a newer call of an owner that has been destroyed meanwhile.
+    for (auto i = std::max(steps_[number].last_rest, wish->what.call); i < number; ++i) {
+      if (steps_[i].owner == owner || !steps_[i].names(wish->place)) continue;
+      state.listed[wish->place] = {i, steps_[i].what == verb::claim || follows_open_claim(i)};
+      if (steps_[i].result != verdict::rejected && after(number, state)) return true;
+    }
+    return false;
   }
 
   bool matches(const model& state) const {
