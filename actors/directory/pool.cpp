@@ -20,7 +20,7 @@ pool::pool(caf::actor_system& system, tracker_spec spec, const cluster_node& nod
       setup_(how),
       deterministic_(compat::is_deterministic(system)),
       calls_(std::make_shared<async_calls>(node_name_, name())),
-      observers_(node_name_, options().limits.max_subscriptions),
+      observers_(node_name_, max_listeners(options().limits)),
       slots_(std::make_unique<slot[]>(spec_.options.pool_size)) {
   for (std::size_t i = 0; i < size(); ++i) slots_[i].start.finish({}); // `start_` holds them at first.
   const auto& o = spec_.options;

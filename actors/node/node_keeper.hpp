@@ -80,7 +80,7 @@ private:
   caf::actor_addr endpoint_;
   std::deque<std::chrono::steady_clock::time_point> restarts_;
   bool closes_endpoint_ = false;
-  observer_list observers_{limits{}.max_subscriptions};
+  observer_list observers_{max_listeners({})};
   std::map<caf::node_id, link_pacer> pacers_;
 };
 

@@ -2,6 +2,7 @@
 #pragma once
 
 #include "rollcall/messages.hpp"
+#include "rollcall/options.hpp"
 
 #include <cstddef>
 #include <cstdint>
@@ -12,6 +13,12 @@
 #include <vector>
 
 namespace rollcall::actors {
+
+/// Returns the limit on observers, and on the subscriptions of a reader. Other processes can cause
+/// those, so their default is lower. A program that sets `max_subscriptions` sets all of them.
+constexpr std::size_t max_listeners(const limits& set) noexcept {
+  return set.max_subscriptions == limits{}.max_subscriptions ? 65'536 : set.max_subscriptions;
+}
 
 /// Thread-safety: none.
 class observer_list {

@@ -274,10 +274,11 @@ void reader::add_subscription(const requester& from, subscribe_msg request,
   const auto shards = pool_.lock();
   if (!shards) return reject(from, make_error(errc::shutting_down));
   const auto listener = request.who;
-  if (subscriptions_.size() >= shards->options().limits.max_subscriptions)
+  if (subscriptions_.size() >= max_listeners(shards->options().limits))
     return reject(from, make_error(errc::limit_reached,
-                                   "limits.max_subscriptions is reached: raise it, or end some "
-                                   "subscriptions"));
+                                   "the reader has " + std::to_string(subscriptions_.size())
+                                       + " subscriptions: raise limits.max_subscriptions, or end "
+                                         "some of them"));
   if (!claim) return reject(from, claim.error());
   const auto key = (*claim)->key;
   const auto address = caf::actor_cast<caf::actor_addr>(listener);
