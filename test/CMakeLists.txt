@@ -185,6 +185,7 @@ endif()
 if(ROLLCALL_WITH_CAF)
   rollcall_test(actors ACTORS FOLDERS actors actors/* LIBS rollcall_virtual)
   rollcall_together(test_actors GROUPS parts ^actors/.*/) # halves of a similar size, which end together
+  add_test(NAME actors_unread_options COMMAND test_actors "[unread-options]")
   add_subdirectory(actors/schedules)
   rollcall_test(virtual ACTORS FOLDERS system/virtual LIBS rollcall_virtual rollcall_sim_lib
                 ALONE system/virtual/simulation_handler.test.cpp)

@@ -36,6 +36,13 @@ cluster::instant running_now(const caf::actor_system& system) noexcept {
       simulation->clock(system).read(simulation->now()).time_since_epoch());
 }
 
+cluster::instant frozen_time_of(const caf::actor_system& system) noexcept {
+  const auto* const simulation = cluster::simulator::of(system);
+  const auto running =
+      simulation != nullptr ? simulation->clock(system) : cluster::process_clock::snapshot();
+  return std::chrono::floor<cluster::instant>(running.frozen_time());
+}
+
 cluster::instant to_steady(cluster::instant running) noexcept {
   if (cluster::own_threads::fixture_clock() != nullptr) return running;
   return running + std::chrono::ceil<cluster::instant>(cluster::process_clock::frozen_time());

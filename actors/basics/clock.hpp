@@ -16,6 +16,8 @@ namespace rollcall::actors {
 cluster::instant running_now() noexcept;
 /// The same for code that may run outside the actors of that system.
 cluster::instant running_now(const caf::actor_system&) noexcept;
+/// Returns the length of all freezes of the process that has this system.
+cluster::instant frozen_time_of(const caf::actor_system&) noexcept;
 /// Converts a recent result of `running_now`, or a deadline, to the steady clock.
 cluster::instant to_steady(cluster::instant running) noexcept;
 /// The steady clock, for the timeouts of callers, and for what this node owes to others.

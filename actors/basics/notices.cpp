@@ -207,6 +207,11 @@ void notify(notice x, bool needs_action) {
   queue->push([x = std::move(x), queue] { deliver(x); });
 }
 
+void notify_misuse(std::string node, std::string tracker, std::string text) {
+  notify({notice_level::warning, "misuse", errc::none, std::move(node), std::move(tracker),
+          std::move(text)});
+}
+
 } // namespace actors
 
 } // namespace rollcall

@@ -10,4 +10,7 @@ namespace rollcall::actors {
 /// writes only notices that need an action of people.
 void notify(notice, bool needs_action = true);
 
+/// Logs a mistake of the program that would stay silent. The text must name the cure.
+void notify_misuse(std::string node, std::string tracker, std::string text);
+
 } // namespace rollcall::actors

@@ -4,6 +4,7 @@
 #include "actors/basics/notices.hpp"
 #include "actors/directory/node_state.hpp"
 #include "base/hash.hpp"
+#include "base/text.hpp"
 #include "rollcall/detail/caf_system.hpp"
 
 #include <algorithm>
@@ -172,6 +173,19 @@ reader_actor pool::reader() {
   return reader_;
 }
 
+void pool::warn_of_wildcard(selection what, std::string_view text) {
+  if (what == selection::all || !text.ends_with('*') || has_warned_of_wildcard_.test()) return;
+  const bool is_in_use = read(shard_of(text), [text](const published_shard* x) {
+    return x != nullptr && x->table && x->table->count(text) != 0;
+  });
+  if (is_in_use || has_warned_of_wildcard_.test_and_set()) return;
+  std::string message = "a subscription selects ";
+  append_json_string(message, text);
+  message += ", but * is not a wildcard: to select all topics that begin alike, use on_prefix(";
+  append_json_string(message, text.substr(0, text.size() - 1));
+  notify_misuse(node_name_, name(), message + ')');
+}
+
 expected<void> pool::observe(const caf::strong_actor_ptr& who) {
   auto why = ended();
   if (why == errc::none) why = check_local(system_, caf::actor_cast<caf::actor_addr>(who));
@@ -255,6 +269,16 @@ std::shared_ptr<pool> find(const caf::actor_system& system, std::string_view nam
   for (const auto& e : found->second)
     if (auto x = e.who.lock(); x && !e.shard) return x;
   return nullptr;
+}
+
+std::vector<std::shared_ptr<pool>> all_of(const caf::actor_system& system) {
+  std::vector<std::shared_ptr<pool>> result;
+  const std::lock_guard guard{mutex};
+  for (auto i = entries().lower_bound(place{&system, {}});
+       i != entries().end() && i->first.first == &system; ++i)
+    for (const auto& e : i->second)
+      if (auto x = e.who.lock()) result.push_back(std::move(x));
+  return result;
 }
 
 } // namespace registry

@@ -7,6 +7,7 @@
 
 #include "actors/basics/call.hpp"
 #include "actors/directory/async_calls.hpp"
+#include "actors/directory/ignored_replies.hpp"
 #include "actors/directory/journal.hpp"
 #include "actors/directory/sync_groups.hpp"
 #include "actors/lifecycle/actor_work.hpp"
@@ -87,6 +88,7 @@ public:
   bool deterministic() const noexcept { return deterministic_; }
   const std::shared_ptr<start_gate>& start() const noexcept { return start_; }
   async_calls& calls() const noexcept { return *calls_; }
+  ignored_replies& ignored() noexcept { return ignored_; }
   callback_workers& workers() noexcept { return *workers_; }
   subscription_ids& subscriptions() const noexcept { return *subscriptions_; }
   /// Is finished after the monitors of the tracker's actor have fired.
@@ -118,6 +120,7 @@ public:
   void set_ready(millis alone_after);
   std::atomic<bool> was_complete{false};    ///< See `completeness_watch`.
   std::atomic_flag has_warned_of_exclusion; ///< All readiness checks share one warning.
+  std::atomic_flag has_warned_of_node;      ///< See `node_watch`.
   bool draining() const noexcept { return draining_.load(); }
   void set_draining() noexcept { draining_ = true; }
 
@@ -168,6 +171,9 @@ public:
   /// Returns the read-only actor, which the first call spawns. Null once the tracker has ended.
   reader_actor reader();
 
+  /// Logs once that a subscription takes `*` for a wildcard, unless that topic is in use.
+  void warn_of_wildcard(selection, std::string_view text);
+
   expected<void> observe(const caf::strong_actor_ptr&);
   void emit(const tracker_event& x) {
     if (auto* const simulation = cluster::simulator::current()) simulation->trace(to_string(x));
@@ -203,6 +209,7 @@ private:
   const std::shared_ptr<callback_workers> workers_ = std::make_shared<callback_workers>(node_name_, name());
   const std::shared_ptr<subscription_ids> subscriptions_ =
       std::make_shared<subscription_ids>(node_name_, name());
+  ignored_replies ignored_{node_name_, name()};
   start_gate down_;
   sync_groups syncs_;
   std::unique_ptr<journal_file> journal_;
@@ -213,6 +220,7 @@ private:
   std::atomic<bool> rejects_queued_{false};
   std::atomic<bool> closed_{false};
   std::atomic<bool> draining_{false};
+  std::atomic_flag has_warned_of_wildcard_;
   std::atomic<std::size_t> shards_{0};
 
   mutable std::mutex mutex_; // guards all members below, and slot::life
@@ -230,6 +238,7 @@ namespace registry {
 errc add(const std::shared_ptr<pool>&);
 void remove(const pool*);
 std::shared_ptr<pool> find(const caf::actor_system&, std::string_view name);
+std::vector<std::shared_ptr<pool>> all_of(const caf::actor_system&);
 } // namespace registry
 
 } // namespace rollcall::actors

@@ -28,6 +28,11 @@ expected<cluster::node_snapshot> take_snapshot(const tracker& here,
   return result->wait_until(until);
 }
 
+cluster_node node_or_own(const tracker& here, cluster_node given) {
+  if (given || !here) return given;
+  return actors::access::make_node(actors::access::pool_of(here)->node());
+}
+
 } // namespace
 
 std::function<actors::start_progress()> actors::make_start_check(tracker t, cluster_node n,
@@ -69,6 +74,7 @@ struct ready_check::impl {
 
 ready_check::ready_check(tracker t, cluster_node n, millis alone_after)
     : impl_(std::make_unique<impl>()) {
+  n = node_or_own(t, std::move(n));
   impl_->check = actors::make_start_check(std::move(t), std::move(n), alone_after);
 }
 ready_check::~ready_check() = default;
@@ -82,10 +88,11 @@ std::string ready_check::missing() {
 
 void ready_check::heard(const cluster_event&) {}
 
-expected<void> wait_until_ready(const tracker& t, const cluster_node& n, millis most) {
+expected<void> wait_until_ready(const tracker& t, const cluster_node& given, millis most) {
   if (!t) return make_error(errc::no_such_tracker);
   if (cluster::simulator::current() != nullptr)
     most = std::min<millis>(most, cluster::simulator::longest_wait);
+  const auto n = node_or_own(t, given);
   ready_check check{t, n};
   for (const auto start = actors::steady_now();; cluster::sleep_for(millis{20})) {
     // Errors that do not pass are those of the tracker and the node themselves.

@@ -2,6 +2,7 @@
 #include "rollcall/metrics.hpp"
 
 #include "actors/basics/access.hpp"
+#include "actors/basics/clock.hpp"
 #include "actors/directory/node_state.hpp"
 #include "actors/directory/pool.hpp"
 #include "actors/requests/shard_drains.hpp"
@@ -45,6 +46,9 @@ public:
 
   void counter(std::string_view name, std::string_view help, std::uint64_t value, labels own = {}) {
     add(metric_kind::counter, name, help, static_cast<double>(value), std::move(own));
+  }
+  void seconds(std::string_view name, std::string_view help, std::chrono::duration<double> total) {
+    add(metric_kind::counter, name, help, total.count(), {});
   }
   void gauge(std::string_view name, std::string_view help, double value, labels own = {}) {
     add(metric_kind::gauge, name, help, value, std::move(own));
@@ -310,7 +314,10 @@ std::vector<metric> metrics_of(const cluster_node& n) {
              s.passage_bytes);
   to.counter("rollcall_link_dropped_total", "frames dropped because there was no link or no shard",
              s.dropped());
-  add_identity(to, *actors::access::state_of(n));
+  const auto& state = *actors::access::state_of(n);
+  to.seconds("rollcall_frozen_seconds_total", "time in which this node's process did not run",
+             actors::frozen_time_of(*state.system) - state.frozen_before);
+  add_identity(to, state);
   return to.take();
 }
 
@@ -435,6 +442,7 @@ private:
     name.remove_prefix(prefix.size());
     if (x.kind == metric_kind::counter) {
       name.remove_suffix(total.size());
+      if (name.ends_with("_seconds")) return set_counter(name, views, x.help, true, x.value);
       return set_counter(name, views, x.help, true, static_cast<std::int64_t>(x.value));
     }
     if (x.kind == metric_kind::gauge) {

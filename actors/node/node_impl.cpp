@@ -6,6 +6,7 @@
 #include "actors/node/node_keeper.hpp"
 #include "actors/reports/handler_host.hpp"
 #include "actors/values/type_registration.hpp"
+#include "actors/values/unread_options.hpp"
 #include "base/option_table.hpp"
 #include "cluster/caf/openssl_use.hpp"
 #include "rollcall/config.hpp"
@@ -66,6 +67,8 @@ node_impl::node_impl(caf::actor_config& cfg, cluster_options options, bool stops
   node_->cluster_name = options.cluster_name;
   node_->max_message_bytes = options.limits.max_message_bytes;
   node_->max_write_queue = options.limits.max_write_queue;
+  node_->frozen_before = actors::frozen_time_of(system);
+  actors::warn_of_unread_options(system.config(), options);
   auto config = make_endpoint_config(system, std::move(options));
   if (config && !actors::nodes::add(system, node_)) config = make_error(errc::cluster_exists);
   if (!config) {

@@ -97,6 +97,20 @@ void node_keeper::start() {
   }
   step(lifecycle::event::started);
   node_->start.finish({});
+  watch();
+}
+
+void node_keeper::watch() {
+  run_after(node_watch::interval, [this] {
+    if (is_stopping()) return;
+    watch_.log_freezes();
+    if (watch_.local_trackers().empty()) return watch();
+    ask_endpoint<cluster::peer_list>(cluster::get_peers{}, [this](const auto& peers) {
+      if (is_stopping()) return;
+      if (peers) watch_.log_local_trackers(peers->contacts);
+      watch();
+    });
+  });
 }
 
 problem node_keeper::open_endpoint(const cluster::endpoint_config& config) {

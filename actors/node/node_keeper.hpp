@@ -8,6 +8,7 @@
 #include "actors/directory/node_state.hpp"
 #include "actors/lifecycle/actor_work.hpp"
 #include "actors/node/link_pacer.hpp"
+#include "actors/node/node_watch.hpp"
 #include "actors/subscriptions/observers.hpp"
 #include "cluster/caf/start.hpp"
 #include "rollcall/spawn.hpp"
@@ -59,6 +60,7 @@ private:
   void abandon() override;
   bool has_value() const override { return node_->has_value(); }
 
+  void watch();
   void measure_link(const caf::node_id& peer);
   void handle_queue_length(const caf::node_id& peer, std::size_t bytes);
   /// `all_down` is destroyed when those trackers are down.
@@ -82,6 +84,7 @@ private:
   bool closes_endpoint_ = false;
   observer_list observers_{max_listeners({})};
   std::map<caf::node_id, link_pacer> pacers_;
+  node_watch watch_{*node_};
 };
 
 } // namespace rollcall::actors

@@ -1,6 +1,7 @@
 #include "actors/reports/handler_host.hpp"
 
 #include "actors/basics/access.hpp"
+#include "actors/basics/notices.hpp"
 #include "actors/directory/pool.hpp"
 #include "cluster/runtime/user_code.hpp"
 
@@ -8,12 +9,43 @@
 
 namespace rollcall {
 
+using detail::handler_check;
+
+void handler_check::log_if_marked(const tracker_handler& handler, callback which,
+                                  const char* signature) {
+  if ((handler.mistyped_callbacks_ & (1U << which)) == 0) return;
+  handler.mistyped_callbacks_ &= ~(1U << which);
+  const auto& where = handler.context();
+  actors::notify_misuse(where.node_name, where.tracker != nullptr ? where.tracker->name() : "",
+                        "a callback of the handler has a wrong signature, so it is never called: "
+                        "declare it as "
+                            + std::string{signature} + " override");
+}
+
 tracker_handler::~tracker_handler() = default;
-init_result tracker_handler::init() { return init_result::ok(); }
-void tracker_handler::handle_diff(const diff&) {}
-void tracker_handler::handle_info(const info&) {}
-bool tracker_handler::wants_first_and_last() const { return true; }
-void tracker_handler::handle_event(const tracker_event&) {}
+
+init_result tracker_handler::init() {
+  handler_check::log_if_marked(*this, handler_check::on_init, "init_result init()");
+  return init_result::ok();
+}
+
+void tracker_handler::handle_diff(const diff&) {
+  handler_check::log_if_marked(*this, handler_check::on_diff, "void handle_diff(const diff&)");
+}
+
+void tracker_handler::handle_info(const info&) {
+  handler_check::log_if_marked(*this, handler_check::on_info, "void handle_info(const info&)");
+}
+
+bool tracker_handler::wants_first_and_last() const {
+  handler_check::log_if_marked(*this, handler_check::on_wants, "bool wants_first_and_last() const");
+  return true;
+}
+
+void tracker_handler::handle_event(const tracker_event&) {
+  handler_check::log_if_marked(*this, handler_check::on_event,
+                               "void handle_event(const tracker_event&)");
+}
 
 const caf::message& info::message() const {
   static const caf::message none;

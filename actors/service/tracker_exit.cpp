@@ -21,6 +21,12 @@ std::shared_ptr<dependents> add_dependent(const detail::any_tracker& lobby,
     all->add(who);
     return all;
   }
+  if (lobby.actor
+      && dynamic_cast<tracker_impl*>(caf::actor_cast<caf::abstract_actor*>(lobby.actor)) == nullptr)
+    notify_misuse({}, {},
+                  "an actor gets an exit message, because its own_presence or follow has the "
+                  "handle of a remote tracker or of a shard: start a node and a tracker in this "
+                  "process, and pass that tracker");
   at_tracker_exit(lobby, [who, source = lobby.actor.address()](const caf::error& why) {
     send_exit_message(who, {source, why});
   });

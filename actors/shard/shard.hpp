@@ -165,6 +165,8 @@ private:
   // -- shard_behavior.cpp
   class message_scope;
   class call_scope;
+  template <class Message>
+  auto handle_message(const Message&);
   template <class Reply, class Message>
   auto handler_for(caf::result<Reply> (*signature)(Message));
   template <class... Signatures>

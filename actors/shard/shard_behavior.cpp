@@ -71,6 +71,16 @@ bool takes_reply(const caf::mailbox_element& element) {
 
 } // namespace
 
+/// Handles the current message, whose sender may ignore the reply.
+template <class Message>
+auto shard::handle_message(const Message& call) {
+  auto reply = handle(call);
+  if constexpr (change_messages::has<Message>)
+    if (const auto why = ignored_replies::rejection_in(reply); why != errc::none)
+      pool_->ignored().rejected(*current_mailbox_element(), why);
+  return reply;
+}
+
 /// Exists while the shard handles a message, and adds that time to `tracker_stats::busy`.
 class shard::message_scope {
 public:
@@ -149,9 +159,9 @@ auto shard::handler_for(caf::result<Reply> (*)(Message)) {
         if (const auto tracker = pool_->supervisor()) return compat::delegate(this, tracker, call);
         return make_error(errc::shutting_down);
       } else if constexpr (std::is_same_v<Reply, update_reply>) {
-        return reply_in_batch(handle(call));
+        return reply_in_batch(handle_message(call));
       } else if constexpr (requires(shard & me) { me.handle(call); }) {
-        auto reply = handle(call);
+        auto reply = handle_message(call);
         settle(); // Readers see a track before its caller gets the reply.
         return reply_in_order(std::move(reply));
       } else {
@@ -230,7 +240,7 @@ shard::behavior_type shard::make_behavior() {
 template <class Message>
 caf::result<track_reply> shard::track_in_batch(const Message& call) {
   const call_scope scope{*this, work_kind::track};
-  const auto reply = handle(call);
+  const auto reply = handle_message(call);
   if (!reply) return reply_in_order(reply);
   auto promise = compat::make_promise<track_reply>(this);
   batch_.defer(promise, *reply, outbox().caller());

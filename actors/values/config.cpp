@@ -1,13 +1,17 @@
 #include "rollcall/config.hpp"
 
+#include "actors/basics/notices.hpp"
+#include "actors/values/unread_options.hpp"
 #include "base/option_table.hpp"
 #include "base/text.hpp"
 #include "base/user_file.hpp"
 #include "cluster/caf/middleman.hpp"
 #include "cluster/caf/tls.hpp"
+#include "cluster/runtime/simulator.hpp"
 #include "rollcall/detail/caf_system.hpp"
 
 #include <algorithm>
+#include <atomic>
 #include <filesystem>
 #include <map>
 #include <memory>
@@ -21,6 +25,8 @@ namespace rollcall {
 namespace {
 
 constexpr const char* passphrase_key = "rollcall.tls-passphrase";
+
+std::atomic<bool> has_read_cluster_options{false};
 
 void set_unless_set(caf::actor_system_config& cfg, const std::string& key, caf::timespan value) {
   const auto now = compat::config_value<caf::timespan>(cfg, key);
@@ -318,6 +324,7 @@ expected<tls_options> read_tls_options(const caf::actor_system_config& cfg) {
 
 expected<cluster_options> read_cluster_options(const caf::actor_system_config& cfg,
                                                cluster_options defaults) {
+  has_read_cluster_options = true;
   node_settings before;
   before.cluster = std::move(defaults);
   auto x = read_node_settings(cfg, std::move(before));
@@ -328,6 +335,30 @@ expected<cluster_options> read_cluster_options(const caf::actor_system_config& c
     return make_error(errc::bad_option,
                       "node-name must not be empty: give each node a name of its own");
   return std::move(result);
+}
+
+void actors::warn_of_unread_options(const caf::actor_system_config& cfg,
+                                    const cluster_options& in_use) {
+  // A virtual cluster puts its options into the config, and also passes them to the program.
+  if (has_read_cluster_options || cluster::simulator::current() != nullptr) return;
+  node_settings used;
+  used.cluster = in_use;
+  used.reachable = in_use.reachable == remote_actors::none  ? "none"
+                   : in_use.reachable == remote_actors::all ? "all"
+                                                            : "handed-out";
+  auto set = used;
+  option_reader{cfg}.read(node_option_table(), set);
+  used.tls = set.tls; // A node reads these itself, and `load` may have set them.
+  used.passphrase_file = set.passphrase_file;
+  std::string names;
+  for (const auto& row : node_option_table())
+    if (std::visit([&](auto* x) { return *x != *std::get<decltype(x)>(row.at(used)); }, row.at(set)))
+      names.append(names.empty() ? "rollcall." : ", rollcall.").append(row.key);
+  if (names.empty()) return;
+  notify_misuse(in_use.node_name, {},
+                "this node ignores " + names
+                    + ", because the program does not read the cluster's options: start the node "
+                      "with the result of read_cluster_options");
 }
 
 } // namespace rollcall

@@ -8,10 +8,11 @@
 namespace rollcall::cluster {
 
 bool frame_batch::add(actions next) {
-  // This stops compiling when `actions` gets a member. Only operations set those that are unused.
+  // This stops compiling when `actions` gets a member. Only operations set those that are unused,
+  // except for `rejected`, which the host has seen with its frame.
   auto& [code, ref, prev_ref, tracked, reports, own_changes, frames, events, untracked, visible,
          sync, synced, replaced, deferred_leaves, wake_at, more, report_behind, is_postponed,
-         table] = next;
+         rejected, table] = next;
   const auto append = [](auto& to, auto& from) { std::ranges::move(from, std::back_inserter(to)); };
   sum_.table = table;
   for (const auto& one : reports) add(one);

@@ -316,7 +316,7 @@ std::string_view birth_reader::read_key(reader& r, const state& last) {
   if (start == r.end()) return r.fail(), std::string_view{};
   if (const auto head = static_cast<std::uint8_t>(*start); head < 16 || head == text_plain) {
     r.byte();
-    if (head < 16) return head <= format_limits.max_key_bytes ? r.bytes(head) : std::string_view{};
+    if (head < 16) return r.bytes(head);
     return r.blob(1, format_limits.max_key_bytes);
   }
   scratch_.clear();

@@ -1,6 +1,6 @@
 // Whether this node knows who is on the others, or has just started.
 //
-//     if (auto done = rollcall::wait_until_ready(tracker, node); !done)
+//     if (auto done = rollcall::wait_until_ready(tracker); !done)
 //       return fail(rollcall::render(done.error()));
 //     tracker.list("room:1");          // empty: nobody is there
 //
@@ -10,6 +10,8 @@
 // names that peer. A node without seeds is ready at once, and so is one whose seeds do not respond
 // for `alone_after`, since every cluster has a first node. A node is not ready if its seeds reject
 // it, or if it has no tracker in common with any peer. Once it is ready, a node stays ready.
+//
+// The node defaults to the tracker's own. A tracker that has none is ready at once.
 //
 // Thread-safety: a `ready_check` may be used by any thread; calls wait for each other. They block
 // like `tracker::stats`, and must not be made inside a handler. An actor sends `ready_msg` instead.

@@ -28,6 +28,7 @@
 #include "rollcall/stats.hpp"
 
 #include <cstddef>
+#include <cstdint>
 #include <functional>
 #include <memory>
 #include <optional>
@@ -43,6 +44,9 @@ class handler_host;
 namespace sim {
 class handlers;
 } // namespace sim
+namespace detail {
+struct handler_check;
+} // namespace detail
 
 /// The result of `init`, in the forms that Phoenix.Tracker allows.
 class init_result {
@@ -149,9 +153,43 @@ public:
 private:
   friend class actors::handler_host;
   friend class sim::handlers;
+  friend struct detail::handler_check;
   void bind(handler_context x) { context_ = std::move(x); }
 
   handler_context context_;
+  mutable unsigned mistyped_callbacks_ = 0; ///< See `handler_check`.
+};
+
+/// Finds functions that have the name of a callback, but not its signature. C++ can tell that only
+/// for one that is public and not overloaded. It is logged when the default runs in its place.
+struct detail::handler_check {
+  enum callback : std::uint8_t { on_init, on_diff, on_info, on_wants, on_event };
+
+  template <class Signature, class Class>
+  static void is_a(Signature Class::*);
+
+  // A helper may have the name of a callback, so most must also take the callback's arguments.
+  // clang-format off
+  template <class H>
+  static void mark(const tracker_handler& handler) {
+    const auto mark_if = [&handler](callback which, bool is_wrong) {
+      if (is_wrong) handler.mistyped_callbacks_ |= 1U << which;
+    };
+    mark_if(on_init, requires(H& h) { &H::init; h.init(); }
+                     && !requires { is_a<init_result()>(&H::init); });
+    mark_if(on_diff, requires { &H::handle_diff; }
+                     && !requires { is_a<void(const diff&)>(&H::handle_diff); });
+    mark_if(on_info, (requires(H& h, info& x) { &H::handle_info; h.handle_info(x); }
+                      || requires(H& h, caf::message& x) { &H::handle_info; h.handle_info(x); })
+                     && !requires { is_a<void(const info&)>(&H::handle_info); });
+    mark_if(on_wants, requires { &H::wants_first_and_last; }
+                      && !requires { is_a<bool() const>(&H::wants_first_and_last); });
+    mark_if(on_event, requires(H& h, tracker_event& x) { &H::handle_event; h.handle_event(x); }
+                      && !requires { is_a<void(const tracker_event&)>(&H::handle_event); });
+  }
+  // clang-format on
+
+  static void log_if_marked(const tracker_handler&, callback, const char* signature);
 };
 
 /// Makes the handler of a shard, at its start and after each restart. Runs in the shard.
@@ -163,7 +201,9 @@ using handler_factory = std::function<std::unique_ptr<tracker_handler>(std::size
 template <class Handler, class... Args>
 handler_factory make_handler(Args... args) {
   return [args...](std::size_t) -> std::unique_ptr<tracker_handler> {
-    return std::make_unique<Handler>(args...);
+    auto handler = std::make_unique<Handler>(args...);
+    detail::handler_check::mark<Handler>(*handler);
+    return handler;
   };
 }
 

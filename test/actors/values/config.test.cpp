@@ -1,6 +1,9 @@
 // Options of rollcall in a config file of CAF and on the command line.
 #include "rollcall/config.hpp"
 
+#include "actors/basics/notices.hpp"
+#include "actors/values/unread_options.hpp"
+#include "test/actors/fixture.hpp"
 #include "test/catch.hpp"
 
 #include <filesystem>
@@ -29,6 +32,26 @@ private:
 };
 
 } // namespace
+
+// It needs a process in which no other case has read the cluster's options.
+TEST_CASE("a node logs the options that its program has not read", "[.][unread-options]") {
+  fixture::notes logged;
+  send_notices_to([&](const notice& x) {
+    if (x.what == "misuse") logged.add(x.node + ": " + x.text.substr(0, x.text.find(", because")));
+  });
+  config cfg;
+  caf::put(cfg.content, "rollcall.seeds", std::vector<std::string>{"127.0.0.1:1"});
+  caf::put(cfg.content, "rollcall.cluster-name", "chat");
+  actors::warn_of_unread_options(cfg, {.node_name = "equal", .cluster_name = "chat", .seeds = {"127.0.0.1:1"}});
+  caf::actor_system system{cfg};
+  REQUIRE(start_cluster(system, {.node_name = "unread", .cluster_name = "chat"})->stop());
+  REQUIRE(read_cluster_options(cfg, {.node_name = "a"}));
+  REQUIRE(start_cluster(system, {.node_name = "overridden"})->stop());
+  actors::notify_misuse("last", {}, {}); // Notices keep their order.
+  CHECK(fixture::eventually([&] { return logged.count("last: ") == 1; }));
+  send_notices_to(nullptr);
+  CHECK(logged.get() == std::vector<std::string>{"unread: this node ignores rollcall.seeds", "last: "});
+}
 
 TEST_CASE("options of trackers and of the cluster are read from CAF's config file") {
   for (bool declared : {true, false}) {

@@ -1,10 +1,9 @@
 // Built with -ffast-math, this program must take the same metas for valid as any other.
-#include <rollcall/detail/meta_tree.hpp>
-#include <rollcall/meta.hpp>
-
 #include <bit>
 #include <cstdint>
 #include <iostream>
+#include <rollcall/detail/meta_tree.hpp>
+#include <rollcall/meta.hpp>
 #include <string>
 
 namespace {

@@ -122,6 +122,7 @@ TEST_CASE("the number of births in a frame is limited, since three bytes become 
   CHECK(footprint(read.frame) <= most_memory(few.size()));
   CHECK(many.read().code == errc::bad_frame);
   CHECK(split.read().code == errc::bad_frame);
+  CHECK(many.read().fault == frame_fault::too_many_presences);
 }
 
 TEST_CASE("packed metas that would be out of proportion in memory are refused") {

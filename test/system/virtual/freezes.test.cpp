@@ -1,9 +1,11 @@
 // What keeps real time during a freeze. runs/freeze.cpp checks the deadlines that do not.
 #include "rollcall/rollcall.hpp"
 #include "rollcall/testing.hpp"
-#include "test/catch.hpp"
+#include "test/actors/virtual_nodes.hpp"
+#include "test/system/virtual/notice_log.hpp"
 
 #include <chrono>
+#include <cmath>
 #include <string_view>
 
 namespace virtual_freezes {
@@ -74,6 +76,52 @@ TEST_CASE("the timeout of a caller runs on during a freeze") {
   net.freeze(2s);
   net.advance(10ms);
   CHECK(result == errc::outcome_unknown);
+}
+
+TEST_CASE("a node counts all its freezes, and logs them once a minute") {
+  const fixture::notice_log log;
+  fixture::two_nodes net;
+  const auto frozen_seconds = [&](std::string_view node) {
+    const auto all = metrics_of(net.node(node));
+    const auto found = std::ranges::find(all, "rollcall_frozen_seconds_total", &metric::name);
+    REQUIRE(found != all.end());
+    return found->value;
+  };
+  for (int turns = 0; turns < 5; ++turns) {
+    net.pause("a");
+    net.advance(2s);
+    net.resume("a");
+    net.advance(3s);
+  }
+  CHECK(std::round(frozen_seconds("a")) == 10);
+  CHECK(frozen_seconds("b") == 0);
+  CHECK(log.count("frozen node=a") == 1);
+  net.advance(3min);
+  CHECK(log.count("frozen node=a") == 2); // The second one has the other four.
+  CHECK(log.count("frozen node=b") == 0);
+}
+
+TEST_CASE("a frozen node tells a new peer only the real rest of a drain") {
+  std::size_t joins = 0;
+  fixture::two_nodes net{tracker_options{}};
+  REQUIRE(net.a.track_lease("room", "ada", {}, 1h));
+  net.advance(1s);
+  REQUIRE(net.a.drain(30s));
+  const auto ends = net.now() + 30s;
+  const std::string frozen = GENERATE("a", "b"); // "b" passes the drain of "a" on.
+  const auto length = GENERATE(15s, 35s);
+  CAPTURE(frozen, length);
+  net.stop(frozen == "a" ? "b" : "a");
+  net.advance(1s);
+  net.pause(frozen);
+  net.advance(length);
+  net.resume(frozen);
+  const auto count = [&](const auto& /*context*/, const diff& x) { joins += x.at(0).joins.size(); };
+  const auto late =
+      net.started("c", {}, make_handler<fixture::scripted>(fixture::script{.diff = count}));
+  net.advance(std::max<millis>(ends + 1s - net.now(), 5s));
+  CHECK(joins == (length < 30s ? 1 : 0));
+  CHECK(late.count("room") == 0);
 }
 
 } // namespace

@@ -1,0 +1,12 @@
+// Finds options of a node that the operator has set in vain.
+#pragma once
+
+#include "rollcall/config.hpp"
+
+namespace rollcall::actors {
+
+/// Logs the options in the config that differ from those in use. A program that has called
+/// `read_cluster_options` may have changed them on purpose, so it gets no notice.
+void warn_of_unread_options(const caf::actor_system_config&, const cluster_options& in_use);
+
+} // namespace rollcall::actors
