@@ -26,12 +26,16 @@ run::run(std::uint64_t seed)
 
 void run::node_main(caf::actor_system& system, cluster_options options) {
   options.passages = uses_relays_;
+  auto own = options_;
+  rollout_.vary(own);
+  rollout_.vary(options.timeouts);
   const auto node = system.spawn<node_impl>(options);
   const auto history = std::make_shared<full_history>();
   const auto lobby = system.spawn<tracker_impl>(
-      is_calm() ? handler_factory{} : make_handler<history_recorder>(history), options_, node);
-  auto& home = processes_.emplace_back(
-      process{options.node_name, system, *find_node(node), *find_tracker(lobby), history});
+      is_calm() ? handler_factory{} : make_handler<history_recorder>(history), own, node);
+  auto& home = processes_.emplace_back(process{options.node_name, system, *find_node(node),
+                                               *find_tracker(lobby), history,
+                                               options.timeouts.silence + own.link_grace.value()});
   latest_[home.name] = &home;
   for (const auto& one : workloads_) one->started(home);
 }
@@ -39,7 +43,8 @@ void run::node_main(caf::actor_system& system, cluster_options options) {
 std::string run::execute() try {
   net_ = std::make_unique<testing::cluster>(
       seed_, random_.pick({2U, 3U, 3U, 3U, 4U}),
-      [this](auto& system, const auto& options) { node_main(system, options); });
+      [this](auto& system, const auto& options) { node_main(system, options); },
+      [this](auto& config) { rollout_.vary(config); });
   net_->jitter(jitter_);
   note(fmt::format("faults of level {}, {} shards", static_cast<int>(faults_), options_.pool_size));
   if (is_calm() || random_.chance(0.7)) net_->advance(5s);
@@ -53,8 +58,7 @@ std::string run::execute() try {
     }
     if (random_.chance(0.8))
       net_->advance(millis{random_.below(random_.pick({100U, 3000U, 12'000U}))});
-    // The manual promises 8 s. Packets that were sent before the fault may arrive 1.5 s after it.
-    if (net_->now() > disturbed_at + 9500ms && faults_ != faults::drains) check_failure_detection();
+    if (faults_ != faults::drains) check_failure_detection(net_->now() - disturbed_at);
   }
   net_->heal();
   for (const auto& [name, home] : latest_) recover(*home);
@@ -152,14 +156,17 @@ void run::recover(process& home) {
 
 // -- verdicts -----------------------------------------------------------------------
 
-void run::check_failure_detection() {
-  for (const auto* const home : live())
+void run::check_failure_detection(millis since_fault) {
+  for (const auto* const home : live()) {
+    // Packets that were sent before the fault may arrive 1.5 s after it.
+    if (since_fault <= home->detection_time + 1500ms) continue;
     for (const auto& [topic, count] : home->lobby.topics())
       for (const auto one : home->lobby.list(topic)) {
         const auto& owner = *latest_.at(one.who().replica.name);
         require(home->is_paused || (!owner.has_ended && !owner.is_paused),
                 home->name + " still lists the silent node " + owner.name);
       }
+  }
 }
 
 sim::path run::path() const noexcept {

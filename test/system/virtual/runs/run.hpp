@@ -12,6 +12,7 @@
 #include "sim/history_judge.hpp"
 #include "sim/random.hpp"
 #include "test/system/virtual/runs/full_history.hpp"
+#include "test/system/virtual/runs/rollout.hpp"
 
 #include <deque>
 #include <functional>
@@ -35,6 +36,7 @@ struct process {
   cluster_node node;
   tracker lobby;
   std::shared_ptr<full_history> history; ///< Is empty in a calm run, which has no handler.
+  millis detection_time;                 ///< It hides a silent node within this time.
   bool is_paused = false;
   bool is_draining = false;
   bool has_ended = false;
@@ -118,10 +120,11 @@ private:
   void kill_part_of(process&);
   void end(process&, bool is_graceful);
   void recover(process&);
-  void check_failure_detection();
+  void check_failure_detection(millis since_fault);
 
   const std::uint64_t seed_;
   sim::random random_;
+  rollout rollout_{seed_};
   const faults faults_;
   tracker_options options_;
   bool uses_relays_;
