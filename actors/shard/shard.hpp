@@ -158,6 +158,8 @@ private:
   // -- shard_behavior.cpp
   class message_scope;
   class call_scope;
+  template <class Message>
+  auto handle_message(const Message&);
   template <class Reply, class Message>
   auto handler_for(caf::result<Reply> (*signature)(Message));
   template <class... Signatures>
@@ -201,6 +203,7 @@ private:
   void schedule_work();
 
   cluster::instant now() override { return running_now(); }
+  cluster::instant frozen_time() override { return to_steady(cluster::instant{0}); }
   std::uint64_t wall_us() override { return wall_now_us(); }
   void carry_out(cluster::actions&) override;
   void deliver(const cluster::dispatch_order::released&) override;

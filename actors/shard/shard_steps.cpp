@@ -1,6 +1,7 @@
 // What the callbacks in shard.cpp are made of: start and exit, deferred work, and the steps of the
 // state machine.
 #include "actors/basics/clock.hpp"
+#include "actors/reports/rejected_frames.hpp"
 #include "actors/shard/shard.hpp"
 
 #include <algorithm>
@@ -86,7 +87,7 @@ void shard::open(const shard_restart& restart) {
   memory_->publisher = machine().self();
   pool_->publish(number_, {inner_shard{this}, machine().state().shared_table(), errc::none});
   if (const auto until = memory_->drain_until)
-    run(cluster::op_drain{std::max(*until - running_now(), cluster::instant{1})});
+    run(cluster::op_drain{std::max(*until - steady_now(), cluster::instant{1})});
   subscribers_.open(table(), restart.diff_for_followers());
   if (memory_->subscriptions.has_followers() && parts_->readiness.check()) subscribers_.set_ready();
   // The previous incarnation may have exited with such a call in its mailbox.
@@ -340,6 +341,8 @@ void shard::before_step(const cluster::event& event) {
 
 void shard::after_step(const cluster::event& event, const cluster::actions& actions,
                        cluster::instant at) {
+  if (actions.rejected != cluster::frame_fault::none)
+    log_rejected_frame(*pool_, std::get<cluster::frame_in>(event).link, actions.rejected);
   auto& recorder = memory_->recorder;
   const auto real = to_steady(at);
   recorder.record(actions, machine().state(), recorder.note_input(event, real), real);

@@ -165,11 +165,13 @@ void gossip::impl::on(const frame_in& e) {
   else
     ++ctx_.stats.frames_in[slot];
   ctx_.stats.bytes_in[slot] += e.bytes.size();
+  ctx_.out.rejected = in.fault;
   if (slot == 0) return;
 
   const auto& f = in.frame;
   if (!e.link.empty() && f.from.name != e.link) {
     ++ctx_.stats.frames_forged;
+    ctx_.out.rejected = frame_fault::forged;
     return;
   }
   own_life_.check_name_conflict(f, e.wall_us);
@@ -248,6 +250,7 @@ actions gossip::step(const event& ev, instant now) {
   return todo;
 }
 void gossip::publish() { impl_->ctx_.st.publish(); }
+void gossip::set_frozen_time(instant x) noexcept { impl_->ctx_.frozen_time = x; }
 bool gossip::draining() const noexcept { return impl_->drains_.is_draining(); }
 bool gossip::drain_waits() const { return !impl_->closed && impl_->drains_.drain_waits(); }
 std::string gossip::missing_drained() const { return impl_->drain_transfer_.missing(); }

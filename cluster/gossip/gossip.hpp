@@ -254,6 +254,7 @@ struct actions {
   /// Pass on `gossip::peers_behind`. Set at each tick while the list has entries, and once more.
   bool report_behind = false;
   bool is_postponed = false;                   ///< of frame_in: pass the frame again later
+  frame_fault rejected = frame_fault::none;    ///< of frame_in
   const crdt::presence_table* table = nullptr; ///< It has the presences of `reports`.
 };
 
@@ -289,6 +290,8 @@ public:
   /// after publishing and before the next step.
   actions step_unpublished(const event&, instant now);
   void publish();
+  /// Says how much time `now` has left out so far. Peers are told the rest of a drain in real time.
+  void set_frozen_time(instant) noexcept;
   /// Returns processed actions so that the next step reuses their buffers.
   void take_back(actions) noexcept;
 
