@@ -105,7 +105,8 @@ preamble_check compare(const preamble& ours, const preamble& theirs) {
                  + (both_say ? " (BASP " + std::to_string(theirs.basp) + " and "
                                    + std::to_string(ours.basp) + ")"
                              : std::string{})
-                 + ": build all nodes of a cluster with the same release"},
+                 + ": build all nodes of a cluster, including the CLI, with the same CAF series "
+                   "(0.17 or 1.x)"},
             false};
   if (theirs.caf_node != ours.caf_node) return {};
   if (theirs.life == ours.life && theirs.node == ours.node) return {{}, true};

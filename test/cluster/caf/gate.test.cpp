@@ -147,8 +147,7 @@ TEST_CASE("a node built with another release of CAF is refused, whichever side d
   CHECK(a.wait_refusal(errc::version_mismatch, "other is built with CAF 9.9"));
   false_node there{encode(other)};
   node b{"b", {there.address()}};
-  CHECK(
-      b.wait_refusal(errc::version_mismatch, "build all nodes of a cluster with the same release"));
+  CHECK(b.wait_refusal(errc::version_mismatch, "with the same CAF series"));
 }
 
 TEST_CASE("a node with our own CAF node id is refused, whichever side dials") {

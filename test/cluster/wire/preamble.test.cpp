@@ -89,6 +89,13 @@ TEST_CASE("another release of CAF, an equal CAF node id and the own preamble are
   CHECK(self.problem.code == errc::none);
 }
 
+TEST_CASE("peers must have the same series of CAF, but not the same release") {
+  const preamble service{"1.2", "id-of-a", "a", {1, 1}, 8};
+  CHECK(compare(service, {"1.1", "id-of-b", "b", {1, 1}, 8}).problem.code == errc::none);
+  CHECK(compare(service, {"0.17", "id-of-b", "b", {1, 1}, 3}).problem.message.ends_with(
+      "including the CLI, with the same CAF series (0.17 or 1.x)"));
+}
+
 TEST_CASE("preamble: a ticket is told from the greetings of nodes and from TLS by its first bytes") {
   const auto greeting = greet_with(std::string(ticket_size, 't'));
   CHECK(greeting.size() == ticket_greeting_size);
