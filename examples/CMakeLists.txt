@@ -3,7 +3,7 @@
 
 rollcall_link_quickly()
 
-# rollcall_example(<name> [<source>] [NO_TEST] [EXPECT <regular expression>] [LIBS <libraries>...])
+# rollcall_example(<name> [<sources>...] [NO_TEST] [EXPECT <regular expression>] [LIBS <libraries>...])
 # Without EXPECT, the exit code must be 0. The default source is <name>.cpp.
 function(rollcall_example name)
   cmake_parse_arguments(arg "NO_TEST" "EXPECT" "LIBS" ${ARGN})
@@ -33,19 +33,8 @@ if(NOT ROLLCALL_WITH_CAF)
   return()
 endif()
 
-# The program in README.md, extracted from it.
-set(readme ${CMAKE_CURRENT_BINARY_DIR}/readme.cpp)
-set_property(DIRECTORY APPEND PROPERTY CMAKE_CONFIGURE_DEPENDS ${PROJECT_SOURCE_DIR}/README.md)
-file(READ ${PROJECT_SOURCE_DIR}/README.md text)
-string(FIND "${text}" "<!-- test: program -->\n```cpp\n" begin)
-if(begin EQUAL -1)
-  message(FATAL_ERROR "README.md shows no program")
-endif()
-string(SUBSTRING "${text}" ${begin} -1 text)
-string(REPLACE "<!-- test: program -->\n```cpp\n" "" text "${text}")
-string(FIND "${text}" "\n```" end)
-string(SUBSTRING "${text}" 0 ${end} text)
-file(CONFIGURE OUTPUT ${readme} CONTENT "${text}\n" @ONLY)
+include(rollcall_readme)
+rollcall_readme_program(readme)
 rollcall_example(readme ${readme} NO_TEST) # test/tree/docs replays the pages that run these three
 rollcall_example(first_steps NO_TEST)
 rollcall_example(chat NO_TEST)
@@ -62,8 +51,15 @@ if(CAF_VERSION VERSION_GREATER_EQUAL 1 AND TARGET CAF::test)
 endif()
 
 rollcall_example(fleet EXPECT "all: sensor-1 .*sensor-3 is silent: sensor-1 \\(15 %\\) sensor-2 \\(90 %\\)\nand back: sensor-1 \\(100 %\\).*sensor-3.*after a stop: shutting_down")
-if(TARGET CAF::net) # CAF 1.x. test/compat/install uses the directory's own CMakeLists.txt.
-  rollcall_example(device_hub device_hub/server.cpp NO_TEST LIBS rollcall::rollcall CAF::net)
+find_package(Boost 1.81 QUIET)
+if(Boost_FOUND) # test/compat/install uses the directory's own CMakeLists.txt.
+  rollcall_example(device_hub device_hub/server.cpp device_hub/sockets.cpp NO_TEST LIBS rollcall::rollcall Boost::headers)
+  set_source_files_properties(device_hub/sockets.cpp PROPERTIES SKIP_PRECOMPILE_HEADERS ON)
+else()
+  message(STATUS "rollcall leaves out the device hub's server, for lack of: Boost 1.81 or later")
+endif()
+if(TARGET CAF::net) # CAF 1.x
+  rollcall_example(http_route NO_TEST LIBS rollcall::rollcall CAF::net)
 endif()
 if(TARGET rollcall_gateway_component)
   rollcall_example(web_chat NO_TEST LIBS rollcall::gateway) # test/apps/gateway/clients
@@ -85,6 +81,10 @@ rollcall_example_test(examples_linked "" ${PROJECT_SOURCE_DIR}/test/tree/docs/ex
 find_package(Catch2 REQUIRED)
 rollcall_example(device_hub_actors device_hub/actors_test.cpp LIBS rollcall::testing Catch2::Catch2WithMain)
 set_tests_properties(example_device_hub_actors PROPERTIES LABELS "examples;compute" TIMEOUT 600)
+if(TARGET example_http_route)
+  rollcall_example_test(example_http_route "" ${PROJECT_SOURCE_DIR}/test/system/device_hub/http_route.py
+                        $<TARGET_FILE:example_http_route>)
+endif()
 if(TARGET example_device_hub)
   rollcall_example_test(example_device_hub "" ${PROJECT_SOURCE_DIR}/test/system/device_hub/run.py
                         $<TARGET_FILE:example_device_hub>)

@@ -3,11 +3,12 @@ cmake_minimum_required(VERSION 3.22)
 project(device_hub LANGUAGES CXX)
 find_package(rollcall REQUIRED COMPONENTS testing)
 
-if(TARGET CAF::net)
-  add_executable(device_hub server.cpp)
-  target_link_libraries(device_hub PRIVATE rollcall::rollcall CAF::net)
+find_package(Boost 1.81 CONFIG QUIET)
+if(Boost_FOUND)
+  add_executable(device_hub server.cpp sockets.cpp)
+  target_link_libraries(device_hub PRIVATE rollcall::rollcall Boost::headers)
 else()
-  message(WARNING "the server is not built: it needs CAF 1.x with its net module")
+  message(WARNING " the server is left out: install the headers of Boost 1.81 or later (Debian 12: libboost1.81-dev)")
 endif()
 
 include(CTest) # With -DBUILD_TESTING=OFF, Catch2 is not needed.

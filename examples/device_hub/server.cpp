@@ -1,27 +1,16 @@
-// A hub for devices that connect by WebSocket. It needs CAF 1.x. README.md shows how to run it.
+// A hub for devices that connect by WebSocket. README.md shows how to run it.
 #include "actors.hpp"
+#include "sockets.hpp"
 
-#include <caf/async/consumer_adapter.hpp>
-#include <caf/caf_main.hpp>
-#include <caf/detail/rfc3629.hpp>
-#include <caf/flow/multicaster.hpp>
-#include <caf/net/actor_shell.hpp>
-#include <caf/net/http/with.hpp>
-#include <caf/net/middleman.hpp>
-#include <caf/net/web_socket/frame.hpp>
-#include <caf/net/web_socket/switch_protocol.hpp>
-#include <caf/scheduled_actor/flow.hpp>
+#include <caf/all.hpp>
 
-using namespace rollcall;
-namespace http = caf::net::http;
-namespace ws = caf::net::web_socket;
-using frames = caf::async::consumer_adapter<ws::frame>;
-using connection = caf::net::accept_event<ws::frame, std::string, caf::net::socket_manager_ptr>;
-using acceptor = ws::acceptor<std::string, caf::net::socket_manager_ptr>;
+#include <atomic>
+
+namespace rc = rollcall;
 
 std::atomic<bool> is_ready = false;
 
-struct settings : config {
+struct settings : rc::config {
   settings() {
     opt_group{custom_options_, "hub"}
         .add(host, "host", "address for HTTP and WebSocket")
@@ -34,129 +23,127 @@ struct settings : config {
   caf::timespan heartbeat = std::chrono::seconds{10}, drain = std::chrono::seconds{30};
 };
 
-/// CAF 1.1 has no public way from a WebSocket's request to the manager of its socket.
-struct acceptor_access : acceptor {
-  static auto* manager(acceptor& socket) { return socket.*&acceptor_access::parent_; }
-};
-
 /// The session and its WebSocket end together.
 class socket_session : public device_session {
 public:
-  socket_session(caf::actor_config& cfg, const tracker& hub, connection socket, caf::timespan beat)
-      : device_session(cfg, hub, get<2>(socket.data()), beat), socket_(std::move(socket)) {}
+  socket_session(caf::actor_config& cfg, const rc::tracker& hub, const std::string& device,
+                 caf::timespan heartbeat, sockets::client socket)
+      : device_session(cfg, hub, device, heartbeat), socket_(std::move(socket)) {}
 
 private:
   caf::behavior make_behavior() override {
-    auto [from, to, device, manager] = socket_.data();
-    lines_.as_observable().subscribe(to);
-    // With `observe_on`, CAF 1.1 would never free a session that quits before its socket closes.
-    input_ = frames::make(from.try_open(), this, caf::make_action([this] { read_frames(); }));
-    return device_session::make_behavior();
+    socket_.receive();
+    const auto on_line = [this](caf::put_atom, const std::string& line) {
+      read(line);
+      socket_.receive(); // With one line at a time, a device cannot fill the mailbox.
+    };
+    const caf::message_handler input{on_line, [this](caf::close_atom) { quit(); }};
+    return input.or_else(device_session::make_behavior());
   }
-  void read_frames() {
-    for (ws::frame line;;) {
-      const auto result = input_.pull(caf::async::delay_errors, line);
-      if (result == caf::async::read_result::try_again_later) return;
-      if (result != caf::async::read_result::ok) return quit();
-      if (line.is_text()) read(line.as_text());
-    }
-  }
-  void write(const std::string& line) override {
-    lines_.push(ws::frame{line});
-    if (lines_.buffered() > max_commands) quit(); // The device does not read.
-  }
+  void write(const std::string& line) override { socket_.send(line, max_commands); }
   void on_exit() override {
     device_session::on_exit();
-    input_.cancel();
-    // CAF 1.1 keeps a socket until it has sent a close frame, even to a dead peer, so that gets a
-    // deadline. The manager must not outlive the multiplexer, hence `exchange` and `watch`.
-    const auto manager = get<3>(std::exchange(socket_, {}).data());
-    manager->schedule_fn([manager] {
-      const auto close = [manager] { manager->handle_error(caf::sec::socket_disconnected); };
-      manager->mpx().watch(manager->delay_for_fn(std::chrono::seconds{1}, close));
+    socket_.close();
+  }
+
+  sockets::client socket_;
+};
+
+sockets::listener forward_to(const caf::actor& session) {
+  return [session](const std::optional<std::string>& line) {
+#if CAF_MAJOR_VERSION >= 1
+    if (!line) return caf::anon_mail(caf::close_atom_v).send(session);
+    caf::anon_mail(caf::put_atom_v, *line).send(session);
+#else
+    if (!line) return caf::anon_send(session, caf::close_atom_v);
+    caf::anon_send(session, caf::put_atom_v, *line);
+#endif
+  };
+}
+
+/// Returns the last segment of the path, if all before it is `prefix`.
+std::optional<std::string> device_in(const std::string& path, std::string_view prefix) {
+  if (!path.starts_with(prefix) || path == prefix || path.rfind('/') >= prefix.size()) return {};
+  return path.substr(prefix.size());
+}
+
+/// They run in the thread of all sockets, so none of them blocks.
+struct routes {
+  caf::actor_system& system;
+  rc::tracker hub;
+  caf::timespan heartbeat;
+
+  void operator()(const sockets::request& request, const sockets::client& client) const {
+    const auto& [method, path, body] = request;
+    if (path == "/ready") return client.respond(is_ready ? 200 : 503);
+    if (path == "/devices" && method == "GET") return list_devices(client);
+    if (const auto device = device_in(path, "/devices/"); device && method == "POST")
+      return send_command(client, *device, body);
+    if (const auto device = device_in(path, "/connect/")) return connect(client, *device);
+    client.respond(404, "there is no such route");
+  }
+
+  void connect(const sockets::client& client, const std::string& device) const {
+    if (!is_ready) return client.respond(503);
+    client.upgrade([this, client, device] {
+      return forward_to(system.spawn<socket_session>(hub, device, heartbeat, client));
     });
   }
 
-  connection socket_;
-  frames input_;
-  caf::flow::multicaster<ws::frame> lines_{this};
+  void list_devices(const sockets::client& client) const {
+    if (!is_ready) return client.respond(503); // The list may lack some.
+    std::string json;
+    for (auto p : hub.list("devices")) json += (json.empty() ? "" : ",") + p.meta().to_json();
+    client.respond(200, "[" + json + "]", "application/json");
+  }
+
+  void send_command(const sockets::client& client, const std::string& device,
+                    const std::string& command) const {
+    if (!sockets::is_utf8(command)) return client.respond(400, "a command must be UTF-8");
+    const auto done = [client](const rc::expected<rc::ask_reply>& reply) {
+      const auto result = reply ? reply->get<std::string>() : reply.error();
+      if (result) return client.respond(200, *result);
+      const bool may_retry = rc::code_of(result.error()) == rc::errc::not_delivered;
+      client.respond(may_retry ? 503 : 502, rc::render(result.error()));
+    };
+    const auto sent = hub.async(rc::ask_msg{"devices", device, caf::make_message(command)}, done);
+    if (!sent) client.respond(503, rc::render(sent.error()));
+  }
 };
 
-void list_devices(http::responder& res, const tracker& hub) {
-  if (!is_ready) return res.respond(http::status::service_unavailable); // It may lack some.
-  std::string json;
-  for (auto p : hub.list("devices")) json += (json.empty() ? "" : ",") + p.meta().to_json();
-  res.respond(http::status::ok, "application/json", "[" + json + "]");
-}
-
-/// A route runs in the thread of all sockets, so it sends a request and does not block in `ask`.
-void send_command(http::responder& res, const tracker& hub, const std::string& device) {
-  const std::string command{reinterpret_cast<const char*>(res.body().data()), res.body().size()};
-  if (!caf::detail::rfc3629::valid(command)) // The device would close its WebSocket.
-    return res.respond(http::status::bad_request, "text/plain", "a command must be UTF-8");
-  auto* const self = res.self();
-  const auto client = std::move(res).to_request(); // Unlike a promise, it may outlive its socket.
-  const auto fail = [client](const caf::error& why) {
-    const bool may_retry = code_of(why) == errc::not_delivered;
-    client.respond(may_retry ? http::status::service_unavailable : http::status::bad_gateway,
-                   "text/plain", render(why));
-  };
-  const auto done = [client, fail](const ask_reply& reply) {
-    const auto result = reply.get<std::string>();
-    result ? client.respond(http::status::ok, "text/plain", *result) : fail(result.error());
-  };
-  send_request(self, hub, ask_msg{"devices", device, caf::make_message(command)}).then(done, fail);
-}
-
-auto start_server(caf::actor_system& system, const settings& cfg, const tracker& hub) {
-  const auto admit = [](acceptor& socket, std::string device) {
-    if (!is_ready) return socket.reject(caf::sec::connection_closed);
-    socket.accept(std::move(device), acceptor_access::manager(socket));
-  };
-  const auto spawn_sessions = [&system, hub, beat = cfg.heartbeat](auto sockets) {
-    system.spawn([=](caf::event_based_actor* self) {
-      sockets.observe_on(self).for_each(
-          [=](const connection& socket) { self->spawn<socket_session>(hub, socket, beat); });
-    });
-  };
-  return http::with(system)
-      .accept(cfg.port, cfg.host)
-      .max_connections(900) // CAF's default is 64. It must stay below `ulimit -n`, often 1,024.
-      .route("/connect/<arg>", ws::switch_protocol().on_request(admit).on_start(spawn_sessions))
-      .route("/devices", http::method::get, [hub](http::responder& res) { list_devices(res, hub); })
-      .route("/devices/<arg>", http::method::post,
-             [hub](http::responder& res, std::string device) { send_command(res, hub, device); })
-      .route("/ready",
-             [](http::responder& res) {
-               res.respond(is_ready ? http::status::ok : http::status::service_unavailable);
-             })
-      .start();
+[[noreturn]] void exit_with(const std::string& error) {
+  fmt::print(stderr, "{}\n", error);
+  std::_Exit(1);
 }
 
 template <class T>
-T or_exit(const expected<T>& result) {
-  if (!result) fmt::print(stderr, "{}\n", render(result.error())), std::_Exit(1);
+T or_exit(const rc::expected<T>& result) {
+  if (!result) exit_with(rc::render(result.error()));
   if constexpr (!std::is_void_v<T>) return *result;
 }
 
 void caf_main(caf::actor_system& system, const settings& cfg) {
   // Without this, a container would lose an early SIGTERM, and a second one would skip the drain.
-  catch_shutdown_signals();
-  const auto node = or_exit(find_node(system.spawn<node_impl>(or_exit(read_cluster_options(cfg)))));
-  const auto options = or_exit(read_tracker_options(cfg, {.name = "hub"}));
-  const auto hub = or_exit(find_tracker(system.spawn<tracker_impl>(options, node)));
+  rc::catch_shutdown_signals();
+  const auto cluster = or_exit(rc::read_cluster_options(cfg));
+  const auto options = or_exit(rc::read_tracker_options(cfg, {.name = "hub"}));
+  const auto node = or_exit(rc::find_node(system.spawn<rc::node_impl>(cluster)));
+  const auto hub = or_exit(rc::find_tracker(system.spawn<rc::tracker_impl>(options, node)));
   const auto board = system.spawn(status_board, hub, [](const auto& device, const auto& status) {
     fmt::print(stderr, "{} is {}\n", device, status);
   });
-  auto server = or_exit(start_server(system, cfg, hub));
-  or_exit(wait_until_ready(hub, node));
+  sockets::server server{routes{system, hub, cfg.heartbeat}};
+  if (const auto error = server.start(cfg.host, cfg.port))
+    exit_with(fmt::format("cannot listen at {}:{} ({}): change --hub.host or --hub.port", cfg.host,
+                          cfg.port, error.message()));
+  or_exit(rc::wait_until_ready(hub, node));
   is_ready = true;
 
-  or_exit(wait_for_shutdown_signal(hub));
+  or_exit(rc::wait_for_shutdown_signal(hub));
   is_ready = false; // The probe fails, and new devices are rejected.
-  or_exit(hub.drain(std::chrono::ceil<millis>(cfg.drain)));
-  server.dispose(); // It closes all connections, so it must follow the drain.
+  or_exit(hub.drain(std::chrono::ceil<rc::millis>(cfg.drain)));
+  server.stop(); // It closes all connections, so it must follow the drain.
   or_exit(hub.stop());
 }
 
-CAF_MAIN(caf::net::middleman)
+CAF_MAIN()

@@ -1,5 +1,6 @@
 #!/usr/bin/env python3
 """Takes three processes of examples/device_hub and 100 devices through deploys and faults, on loopback.
+Then it tries the limits of one hub.
 
     run.py PROGRAM [CASE...]
 """
@@ -8,14 +9,17 @@ import collections
 import contextlib
 import itertools
 import json
+import os
 import random
 import re
 import signal
+import struct
 import subprocess
 import sys
 import tempfile
 import time
 from pathlib import Path
+from socket import SO_LINGER, SOL_SOCKET
 
 sys.dont_write_bytecode = True
 sys.path.insert(0, str(Path(__file__).parent.parent / "process"))
@@ -23,6 +27,9 @@ from nodes import free_port  # noqa: E402
 
 PATIENCE_S = 90
 CLOSED = (OSError, asyncio.IncompleteReadError)
+MAX_CONNECTIONS, MAX_BYTES = 900, 65536
+POST = "POST /devices/pump0 HTTP/1.1\r\nHost: hub\r\n"
+CHUNKED = POST + "Transfer-Encoding: chunked\r\n\r\n"
 serial = itertools.count()
 
 
@@ -35,6 +42,12 @@ async def until(what, measure, wanted=True):
             return
         assert time.monotonic() < deadline, f"{what}: {value} instead of {wanted}"
         await asyncio.sleep(0.05)
+
+
+async def read_response(reader):
+    head = (await reader.readuntil(b"\r\n\r\n")).decode()
+    size = int(re.search(r"Content-Length: (\d+)", head)[1])
+    return int(head.split()[1]), (await reader.readexactly(size)).decode()
 
 
 class Hub:
@@ -52,20 +65,24 @@ class Hub:
     def reports(self):
         return re.findall(r"^(pump\d+) is (\w+)\n", self.output(), re.M)
 
-    async def send(self, request, body="", headers=""):
+    def descriptors(self):
+        return len(os.listdir(f"/proc/{self.process.pid}/fd"))
+
+    async def send_raw(self, text):
         reader, writer = await asyncio.open_connection("127.0.0.1", self.port)
-        text = f"{request} HTTP/1.1\r\nHost: hub\r\nContent-Length: {len(body)}\r\n{headers}\r\n{body}"
         writer.write(text.encode("latin-1"))
         return reader, writer
+
+    async def send(self, request, body="", headers=""):
+        head = f"{request} HTTP/1.1\r\nHost: hub\r\nContent-Length: {len(body)}\r\n{headers}\r\n"
+        return await self.send_raw(head + body)
 
     async def http(self, request, body=""):
         """Returns the status and the body. The status is None if the connection fails."""
         with contextlib.suppress(*CLOSED):
             reader, writer = await self.send(request, body)
             with contextlib.closing(writer):
-                head = (await reader.readuntil(b"\r\n\r\n")).decode()
-                size = int(re.search(r"Content-Length: (\d+)", head)[1])
-                return int(head.split()[1]), (await reader.readexactly(size)).decode()
+                return await read_response(reader)
         return None, ""
 
     async def readiness(self):
@@ -188,6 +205,15 @@ class Site:
         await self.check()
         for _ in range(8):
             self.spawn(self.operate())
+
+    async def open_one(self):
+        """Starts one hub with one device."""
+        del self.devices[1:]
+        self.addresses = {"a": self.addresses["a"]}
+        await self.start("a")
+        await self.devices[0].connect()
+        await self.check()
+        return self.hubs["a"]
 
     async def command(self, device):
         """Retries for as long as the hubs say that this is safe. Returns whether it got the result."""
@@ -325,6 +351,126 @@ async def silent_device_and_impatient_clients(site):
     await hub.stop()
 
 
+async def ordinary_requests(site):
+    hub = await site.open_one()
+    for i in range(MAX_CONNECTIONS + 50):
+        reader, writer = await hub.send_raw(f"{CHUNKED}2\r\ngo\r\n3;note=x\r\n{i:03}\r\n0\r\n\r\n")
+        assert await read_response(reader) == (200, f"go{i:03} by pump0")
+        writer.close()
+
+    reader, writer = await hub.send_raw(POST + "Expect: 100-continue\r\nContent-Length: 4\r\n\r\n")
+    assert await reader.readuntil(b"\r\n\r\n") == b"HTTP/1.1 100 Continue\r\n\r\n"
+    writer.write(b"stop" b"HEAD /nothing HTTP/1.1\r\n\r\n" b"GET /ready HTTP/1.0\r\n\r\n")
+    assert await read_response(reader) == (200, "stop by pump0")
+    assert b" 404 " in await reader.readuntil(b"\r\n\r\n")
+    assert (await reader.read()).startswith(b"HTTP/1.0 200 ")
+
+    for request, status in {"POST /devices/pump%30": 200, "GET /devices?page[size]=5": 200, "GET http://hub/ready": 200,
+                            "POST /devices/pump%3": 400, "GET /connect/pump0": 400, "PATCH /devices/pump0": 404,
+                            "POST /devices/": 404, "POST /devices/pump0/x": 404}.items():
+        assert (await hub.http(request))[0] == status, request
+    for command, status in {"x" * MAX_BYTES: 503, "caf\xc3\xa9 \xf0\x9f\x8d\xb5": 503, "\xc0\x80": 400,
+                            "\xed\xa0\x80": 400, "\xf4\x90\x80\x80": 400}.items():
+        assert (await hub.http("POST /devices/absent", command))[0] == status, command[:20]
+
+    second = subprocess.run([sys.argv[1], "--rollcall.node-name=b", f"--hub.port={hub.port}"], text=True,
+                            capture_output=True, timeout=PATIENCE_S)
+    assert second.returncode == 1 and "--hub.port" in second.stderr, second
+
+
+async def send_bad_connections(site, kinds):
+    """Opens 2,000 connections. Their clients never close them, so the hub must do that, and go on serving."""
+    hub = await site.open_one()
+    before = hub.descriptors()
+    kinds = itertools.cycle(kinds)
+    for count in (700, 700, 600):
+        writers = []
+        for text, status in itertools.islice(kinds, count):
+            reader, writer = await hub.send_raw(text)
+            writers.append(writer)
+            if status:
+                assert (got := await read_response(reader))[0] == status, (text[:100], got)
+        await site.check()  # Now the hub has accepted them all.
+        await until("the sockets that are left", lambda: max(hub.descriptors() - before, 0), 0)
+        for writer in writers:
+            writer.close()
+    await site.check()
+
+
+async def oversized_requests(site):
+    filler = "x" * (MAX_BYTES + 1)
+    await send_bad_connections(site, [
+        (f"{POST}Content-Length: {len(filler)}\r\n\r\n{filler}", 413),
+        (f"{POST}Content-Length: {2**60}\r\n\r\n", 413),
+        (CHUNKED + f"1000\r\n{filler[:0x1000]}\r\n" * 17, 413),
+        (f"{POST}Cookie: {filler * 2}", 431),
+        (f"{CHUNKED}1;{filler * 2}", 400)])
+
+
+async def malformed_requests(site):
+    await send_bad_connections(site, [(text, 400) for text in (
+        "\x16\x03\x01\x02\r\n\r\n", "GET / HTTP/9.9\r\n\r\n", "GET /%zz HTTP/1.1\r\n\r\n", POST + "no colon\r\n\r\n",
+        POST + "Content-Length: -1\r\n\r\n", POST + "Transfer-Encoding: gzip\r\n\r\n", CHUNKED + "zz\r\n",
+        "GET /connect/pump0 HTTP/1.1\r\nHost: hub\r\nUpgrade: websocket\r\nConnection: Upgrade\r\n\r\n")])
+
+
+async def silent_connections(site):
+    await send_bad_connections(site, [("", None), (POST, None), (CHUNKED + "5\r\nst", None),
+                                      ("GET /ready HTTP/1.1\r\n\r\n", 200)])
+
+
+async def reset_connections(site):
+    hub = await site.open_one()
+    before = hub.descriptors()
+    for i in range(500):
+        writers = [(await hub.send_raw(x))[1] for x in ("", POST, f"{POST}Content-Length: 3\r\n\r\n{i:03}")]
+        socket = await WebSocket.dial(hub, "valve")
+        assert await socket.is_greeted()
+        socket.send("hello idle")
+        for writer in *writers, socket.writer:
+            writer.get_extra_info("socket").setsockopt(SOL_SOCKET, SO_LINGER, struct.pack("ii", 1, 0))
+            writer.transport.abort()
+    await until("the sockets that are left", lambda: max(hub.descriptors() - before, 0), 0)
+    await site.check()
+
+
+async def full_hub(site):
+    """None of its devices confirms the close at the end."""
+    await site.start("a")
+    hub, sockets = site.hubs["a"], []
+    for i in range(MAX_CONNECTIONS):
+        sockets.append(await WebSocket.dial(hub, f"pump{i}"))
+        assert await sockets[-1].is_greeted()
+    reader, writer = await hub.send_raw("")
+    assert await read_response(reader) == (503, "")
+    sockets.pop().writer.close()
+    await until("a free connection", hub.readiness, 200)
+    await hub.stop()
+
+
+async def faulty_devices(site):
+    hub = await site.open_one()
+    socket = await WebSocket.dial(hub, "valve")
+    assert await socket.is_greeted()
+    socket.writer.write(struct.pack("!BBQI", 0x81, 0xff, MAX_BYTES + 1, 0))
+    assert await socket.reader.readexactly(4) == struct.pack("!BBH", 0x88, 2, 1009)  # "message too big"
+
+    # This one confirms commands without reading them. The binary message is ignored.
+    socket = await WebSocket.dial(hub, "valve")
+    assert await socket.is_greeted()
+    socket.writer.write(struct.pack("!BBI", 0x82, 0x80 | 9, 0) + b"hello bad")
+    socket.send("hello deaf")
+    await until("the join", lambda: "valve is deaf" in hub.output())
+    for _ in range(2000):  # This is far more than the kernel buffers.
+        command = site.spawn(hub.http("POST /devices/valve", "x" * MAX_BYTES))
+        while not command.done() and not socket.writer.is_closing():
+            socket.send("done unread")
+            await asyncio.sleep(0.002)
+        if (await command)[0] == 503:
+            break
+    await site.check()
+
+
 async def run(case):
     site = Site()
     try:
@@ -347,7 +493,8 @@ async def run(case):
 
 
 for each in (rolling_deploys, crashes, freezes, reconnect_storm, broken_connections, signal_before_readiness,
-             silent_device_and_impatient_clients):
+             silent_device_and_impatient_clients, ordinary_requests, oversized_requests, malformed_requests,
+             silent_connections, reset_connections, full_hub, faulty_devices):
     if each.__name__ in sys.argv[2:] or not sys.argv[2:]:
         random.seed(1)
         asyncio.run(run(each))

@@ -59,7 +59,7 @@ set_tests_properties(
   PROPERTIES COST 300) # they run one after the other
 set_tests_properties(
   cluster simulation net net_portable actors kubernetes alerts_staged alerts_fresh schedules gateway_deploy
-  released_common_header released_0.1.0_library phoenix_scenarios
+  released_common_header released_0.1.0_library phoenix_scenarios example_device_hub
   PROPERTIES COST 200)
 set_tests_properties(
   canaries exhaustive_canaries simulation_known_seeds_1 simulation_known_seeds_2 crdt phoenix
@@ -67,5 +67,5 @@ set_tests_properties(
   container on_call upgrade gateway_browser gateway_channels gateway_hostile gateway_polls gateway_slow
   gateway_live_room gateway_lists gateway_rights gateway_soak beside upstream_actors
   released_0.1.0_programs released_0.3.0_library released_0.4.0_library released_0.9.0_library released_0.10.0_library
-  released_0.11.0_library gateway_access gateway_quickstart gateway_seeds turnover example_device_hub
+  released_0.11.0_library gateway_access gateway_quickstart gateway_seeds turnover
   PROPERTIES COST 100)
