@@ -46,7 +46,7 @@ if(ROLLCALL_WITH_CAF)
   find_package(OpenSSL 3) # CAF's own package names it and does not look for it
   rollcall_need("OpenSSL 3 or later" OpenSSL_FOUND)
   find_package(CAF MODULE) # cmake/FindCAF.cmake
-  rollcall_need("CAF 0.17.6 or 1.1" CAF_FOUND)
+  rollcall_need("CAF" CAF_FOUND)
   if(NOT TARGET fmt::fmt) # otherwise the parent project builds it or has found it
     find_package(fmt QUIET)
   endif()
@@ -98,6 +98,9 @@ if(ROLLCALL_BUILD_BENCH)
 endif()
 
 if(unmet) # CMake does not wrap a line that starts with a space.
+  if(NOT CAF_FOUND AND CAF_NOT_FOUND_MESSAGE)
+    string(APPEND unmet "\n${CAF_NOT_FOUND_MESSAGE}")
+  endif()
   message(FATAL_ERROR " rollcall did not find these dependencies:${unmet}\n"
-                      " Install them (see docs/install.md), or add their prefixes to CMAKE_PREFIX_PATH.")
+                      " Install the dependencies (see docs/install.md), or add their prefixes to CMAKE_PREFIX_PATH.")
 endif()

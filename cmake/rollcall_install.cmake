@@ -25,37 +25,43 @@ install(FILES ${PROJECT_BINARY_DIR}/rollcall-config.cmake
               ${CMAKE_CURRENT_LIST_DIR}/FindCAF.cmake ${CMAKE_CURRENT_LIST_DIR}/caf_statics.map
         DESTINATION ${package_dir} COMPONENT development)
 
-if(NOT IS_ABSOLUTE "${CMAKE_INSTALL_LIBDIR}")
+# With relative directories, the installation can be moved. An absolute one replaces the prefix in APPEND.
+if(IS_ABSOLUTE "${CMAKE_INSTALL_LIBDIR}")
+  set(pc_prefix "${CMAKE_INSTALL_PREFIX}")
+else()
   file(RELATIVE_PATH pc_to_prefix /${CMAKE_INSTALL_LIBDIR}/pkgconfig /)
-  string(REGEX REPLACE "/$" "" pc_to_prefix "${pc_to_prefix}")
-  if(ROLLCALL_FIRST_TYPE_ID)
-    set(pc_definitions " -DROLLCALL_FIRST_TYPE_ID=${ROLLCALL_FIRST_TYPE_ID}")
-  endif()
-  # CAF has no pkg-config file, so ours names its directories if the compiler does not search them.
-  get_target_property(caf_is_installed CAF::core IMPORTED)
-  if(caf_is_installed AND CAF_HEADERS AND NOT CAF_HEADERS IN_LIST CMAKE_CXX_IMPLICIT_INCLUDE_DIRECTORIES)
-    set(pc_caf_headers " -I${CAF_HEADERS}")
-    get_target_property(caf_library CAF::core LOCATION)
-    # This searches only if the target has no location, as with Conan.
-    cmake_path(GET CAF_HEADERS PARENT_PATH caf_prefix)
-    find_library(caf_library caf_core PATHS ${caf_prefix} PATH_SUFFIXES lib lib64 NO_DEFAULT_PATH NO_CACHE)
-    if(caf_library)
-      cmake_path(GET caf_library PARENT_PATH caf_libraries)
-      set(pc_caf_libraries " -L${caf_libraries} -Wl,-rpath,${caf_libraries}")
-    endif()
-  endif()
-  if(CMAKE_SYSTEM_NAME STREQUAL "Linux" AND CMAKE_CXX_COMPILER_ID STREQUAL "Clang") # see rollcall_clang_programs
-    set(script " -Wl,--version-script=\${libdir}/cmake/rollcall/caf_statics.map")
-    if(TARGET rollcall_shared)
-      set(pc_static "${script}")
-    else() # -lrollcall links the static library even without --static
-      string(APPEND pc_caf_libraries "${script}")
-    endif()
-  endif()
-  configure_file(${CMAKE_CURRENT_LIST_DIR}/rollcall.pc.in ${PROJECT_BINARY_DIR}/rollcall.pc @ONLY)
-  install(FILES ${PROJECT_BINARY_DIR}/rollcall.pc DESTINATION ${CMAKE_INSTALL_LIBDIR}/pkgconfig
-          COMPONENT development)
+  string(REGEX REPLACE "/$" "" pc_prefix "\${pcfiledir}/${pc_to_prefix}")
 endif()
+set(pc_root "\${prefix}")
+cmake_path(APPEND pc_root "${CMAKE_INSTALL_LIBDIR}" OUTPUT_VARIABLE pc_libdir)
+cmake_path(APPEND pc_root "${CMAKE_INSTALL_INCLUDEDIR}" OUTPUT_VARIABLE pc_includedir)
+if(ROLLCALL_FIRST_TYPE_ID)
+  set(pc_definitions " -DROLLCALL_FIRST_TYPE_ID=${ROLLCALL_FIRST_TYPE_ID}")
+endif()
+# CAF has no pkg-config file, so ours names its directories if the compiler does not search them.
+get_target_property(caf_is_installed CAF::core IMPORTED)
+if(caf_is_installed AND CAF_HEADERS AND NOT CAF_HEADERS IN_LIST CMAKE_CXX_IMPLICIT_INCLUDE_DIRECTORIES)
+  set(pc_caf_headers " -I${CAF_HEADERS}")
+  get_target_property(caf_library CAF::core LOCATION)
+  # This searches only if the target has no location, as with Conan.
+  cmake_path(GET CAF_HEADERS PARENT_PATH caf_prefix)
+  find_library(caf_library caf_core PATHS ${caf_prefix} PATH_SUFFIXES lib lib64 NO_DEFAULT_PATH NO_CACHE)
+  if(caf_library)
+    cmake_path(GET caf_library PARENT_PATH caf_libraries)
+    set(pc_caf_libraries " -L${caf_libraries} -Wl,-rpath,${caf_libraries}")
+  endif()
+endif()
+if(CMAKE_SYSTEM_NAME STREQUAL "Linux" AND CMAKE_CXX_COMPILER_ID STREQUAL "Clang") # see rollcall_clang_programs
+  set(script " -Wl,--version-script=\${libdir}/cmake/rollcall/caf_statics.map")
+  if(TARGET rollcall_shared)
+    set(pc_static "${script}")
+  else() # -lrollcall links the static library even without --static
+    string(APPEND pc_caf_libraries "${script}")
+  endif()
+endif()
+configure_file(${CMAKE_CURRENT_LIST_DIR}/rollcall.pc.in ${PROJECT_BINARY_DIR}/rollcall.pc @ONLY)
+install(FILES ${PROJECT_BINARY_DIR}/rollcall.pc DESTINATION ${CMAKE_INSTALL_LIBDIR}/pkgconfig
+        COMPONENT development)
 
 # An optional component: find_package(rollcall COMPONENTS simulation), and link
 # rollcall::simulation. It needs headers of the pure layers, so these are installed, too, in a

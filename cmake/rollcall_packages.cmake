@@ -40,17 +40,20 @@ set(CPACK_DEBIAN_TOOLS_PACKAGE_RECOMMENDS "openssl, ca-certificates")
 install(FILES ${PROJECT_SOURCE_DIR}/LICENSE DESTINATION ${CMAKE_INSTALL_DOCDIR} COMPONENT development
         RENAME copyright)
 if(TARGET rollcall_program)
+  set(install_prefix "\${CMAKE_INSTALL_PREFIX}") # An absolute directory replaces it.
+  cmake_path(APPEND install_prefix "${CMAKE_INSTALL_MANDIR}" man1 OUTPUT_VARIABLE installed_man_pages)
+  cmake_path(APPEND install_prefix "${CMAKE_INSTALL_BINDIR}" rollcall OUTPUT_VARIABLE installed_program)
   # Manual pages are made from the --help texts when rollcall is
   # installed.
   install(CODE "
     set(BIN \"${CMAKE_RUNTIME_OUTPUT_DIRECTORY}\")
     set(VERSION ${PROJECT_VERSION})
     set(CERTS \"${PROJECT_SOURCE_DIR}/script/certs\")
-    set(TO \"\$ENV{DESTDIR}\${CMAKE_INSTALL_PREFIX}/share/man/man1\")
+    set(TO \"\$ENV{DESTDIR}${installed_man_pages}\")
     include(\"${PROJECT_SOURCE_DIR}/packaging/man.cmake\")" COMPONENT tools)
   # The service starts the program of this installation, whose prefix is known now only.
   install(CODE "
-    set(PROGRAM \"\${CMAKE_INSTALL_PREFIX}/${CMAKE_INSTALL_BINDIR}/rollcall\")
+    set(PROGRAM \"${installed_program}\")
     configure_file(\"${PROJECT_SOURCE_DIR}/packaging/rollcall.service.in\"
                    \"\$ENV{DESTDIR}\${CMAKE_INSTALL_PREFIX}/lib/systemd/system/rollcall.service\"
                    @ONLY)" COMPONENT tools)

@@ -9,8 +9,8 @@
 
 // That branch calls itself 1.1.0, but has the API of the next major version.
 static_assert(!std::is_enum_v<caf::type_id_t>,
-              "rollcall needs CAF 0.17.6 or 1.1, and found CAF's development branch: use a release "
-              "of CAF, such as 1.1.0");
+              "rollcall needs CAF 1.x (1.1 or later) or 0.17.6, and "
+              "found CAF's development branch: use a release of CAF, such as 1.2.0");
 
 #include <caf/actor.hpp>
 #include <caf/actor_addr.hpp>

@@ -145,12 +145,15 @@ endif()
 add_test(NAME presets COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/presets ${CMAKE_COMMAND})
 set_tests_properties(presets PROPERTIES LABELS "install;extended")
 
-# A program never links two CAFs, or another CAF than rollcall was built with.
-add_test(NAME one_caf COMMAND ${CMAKE_COMMAND} -DSOURCE=${PROJECT_SOURCE_DIR} -DPREFIX=${prefix}
-                              -DBUILT_WITH=${CAF_VERSION} -DCOMPILER=${CMAKE_CXX_COMPILER}
-                              -DSCRATCH=${CMAKE_CURRENT_BINARY_DIR}/one_caf
-                              -P ${CMAKE_CURRENT_SOURCE_DIR}/one_caf.cmake)
-set_tests_properties(one_caf PROPERTIES FIXTURES_REQUIRED installed LABELS install)
+# A program never links two CAFs, or another CAF than rollcall was built with. An optional search fails
+# without harm, and directories may be absolute.
+foreach(test one_caf optional_package absolute_directories)
+  add_test(NAME ${test} COMMAND ${CMAKE_COMMAND} -DSOURCE=${PROJECT_SOURCE_DIR} -DPREFIX=${prefix}
+                                -DBUILT_WITH=${CAF_VERSION} -DCOMPILER=${CMAKE_CXX_COMPILER}
+                                -DSCRATCH=${CMAKE_CURRENT_BINARY_DIR}/${test}
+                                -P ${CMAKE_CURRENT_SOURCE_DIR}/${test}.cmake)
+  set_tests_properties(${test} PROPERTIES FIXTURES_REQUIRED installed LABELS install)
+endforeach()
 
 add_test(NAME own_dependencies COMMAND ${CMAKE_COMMAND} -DSOURCE=${PROJECT_SOURCE_DIR}
                                        -DCOMPILER=${CMAKE_CXX_COMPILER}

@@ -36,6 +36,12 @@ configure(package readme FAIL
 file(WRITE ${caf}/caf/fwd.hpp "enum class type_id_t : uint16_t;\n")
 configure(package readme FAIL "found CAF's development branch in [^\n]*: use a release of CAF")
 
+# rollcall's own build gives the reason, too.
+file(REMOVE ${caf}/caf/fwd.hpp)
+file(APPEND ${caf}/caf/detail/build_config.hpp "/* #undef CAF_ENABLE_EXCEPTIONS */\n")
+configure(no_exceptions parent FAIL "was built without exceptions: build CAF with"
+          -DFETCHCONTENT_SOURCE_DIR_ROLLCALL=${SOURCE} -DCAF_DIR=${caf})
+
 set(sources -DFETCHCONTENT_SOURCE_DIR_ROLLCALL=${SOURCE}
             -DFETCHCONTENT_SOURCE_DIR_CAF=${SOURCE}/test/compat/install/stand_in_caf)
 configure(caf_first fetch PASS "rollcall links the fetched CAF" ${sources})
