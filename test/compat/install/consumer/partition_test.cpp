@@ -1,4 +1,4 @@
-// The example of docs/cpp/virtual-cluster.md.
+// A test on a virtual cluster, as a user writes it.
 #include <iostream>
 #include <rollcall/rollcall.hpp>
 #include <rollcall/testing.hpp>
