@@ -2,6 +2,8 @@
 # every target of this project has.
 function(rollcall_target target)
   target_compile_options(${target} PRIVATE -Wall -Wextra -Wpedantic -Wconversion -Wshadow)
+  # The -ffast-math of a parent project or a toolchain would remove checks of input.
+  target_compile_options(${target} PRIVATE -fno-finite-math-only -fno-associative-math -fsigned-zeros)
   if(CMAKE_CXX_COMPILER_ID STREQUAL "GNU" AND CMAKE_CXX_COMPILER_VERSION VERSION_LESS 13)
     # g++ 12 warns of an overlap inside std::string's operator+ that cannot happen (GCC bug
     # 105651).

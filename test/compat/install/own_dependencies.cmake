@@ -30,6 +30,14 @@ configure([[
 expect(rollcall.pc " -I${caf}/include")
 expect(rollcall.pc " -L${caf}/lib ")
 
+# A parent's -ffast-math must not remove the checks for NaN.
+configure("add_compile_options(-ffast-math)")
+file(STRINGS ${SCRATCH}/build/compile_commands.json unsafe REGEX "-ffast-math")
+list(FILTER unsafe EXCLUDE REGEX "-ffast-math.* -fno-finite-math-only")
+if(unsafe)
+  message(SEND_ERROR "these commands assume that no number is NaN: ${unsafe}")
+endif()
+
 foreach(hide_installed_fmt OFF ON)
   foreach(install_rules "" "install(TARGETS fmt EXPORT own)\ninstall(EXPORT own NAMESPACE fmt:: DESTINATION lib)")
     configure("add_library(fmt INTERFACE)
