@@ -30,7 +30,7 @@ bool relay::fits(std::string_view topic, std::string_view tail, std::size_t max_
 bool relay::takes_backend_events() const {
   return std::none_of(peers_.begin(), peers_.end(), [this](const auto& one) {
     const peer& x = one.second;
-    if (!x.active || !x.up || x.oldest_needed() > last_) return false;
+    if (!x.is_reachable() || x.oldest_needed() > last_) return false;
     const auto& oldest = log_[x.oldest_needed() - log_begin()];
     return end_backend_offset_ - oldest.backend_offset >= context_.capacity.backend_unacknowledged
            && context_.env.now() - std::max(x.acknowledged_at, oldest.published)
@@ -70,7 +70,7 @@ std::uint64_t relay::send_lease(const std::string& gateway, const std::string& d
 
 bool relay::is_overdue(const std::string& gateway) const {
   const auto found = peers_.find(gateway);
-  if (found == peers_.end() || !found->second.active) return false;
+  if (found == peers_.end() || !found->second.is_active()) return false;
   const auto oldest = found->second.oldest_needed();
   return oldest <= last_
          && context_.env.now() - log_[oldest - log_begin()].published >= timing::backend_patience;
@@ -81,7 +81,7 @@ relay::delivery relay::delivery_of(number entry_number, const std::string& gatew
   if (found == peers_.end()) return delivery::gateway_gone;
   const auto& x = found->second;
   if (x.first <= entry_number && entry_number <= x.acknowledged) return delivery::done;
-  if (!x.active || !x.listed || x.crashed) return delivery::gateway_gone;
+  if (!x.is_active() || !x.is_listed() || x.crashed) return delivery::gateway_gone;
   return entry_number < x.first ? delivery::dropped : delivery::pending;
 }
 
@@ -110,7 +110,7 @@ void relay::publish(relay_entry what, std::string_view subject, std::string_view
     last_urgent_ = last_;
   while (end_offset_ - log_.front().offset > context_.capacity.relay_log && log_.size() > 1) {
     for (auto& [name, x] : peers_)
-      if (x.active) skip_to(x, log_begin() + 1);
+      if (x.is_active()) skip_to(x, log_begin() + 1);
     drop_oldest();
   }
   schedule_flush();
@@ -141,7 +141,7 @@ std::uint64_t relay::offset_of(number n) const noexcept {
 }
 
 void relay::send_pending(const std::string& name, peer& x) {
-  if (!x.active || !x.up) return;
+  if (!x.is_reachable()) return;
   while (x.sent < last_) {
     const auto next = std::max(x.sent + 1, x.oldest_needed());
     if (offset_of(next) - offset_of(x.oldest_needed()) >= max_bytes_in_flight) break;
@@ -197,7 +197,7 @@ void relay::on_link_lost(const std::string& node) {
   for (auto& [name, x] : peers_) {
     if (x.node != node) continue;
     x.linked = false;
-    if (x.up) local_.gateway_gone(name, false);
+    if (x.is_up()) local_.gateway_gone(name, false);
   }
 }
 
@@ -220,7 +220,7 @@ void relay::skip_to(peer& x, number first) {
 void relay::trim_log() {
   auto needed = last_ + 1;
   for (const auto& [name, x] : peers_)
-    if (x.active) needed = std::min(needed, x.oldest_needed());
+    if (x.is_active()) needed = std::min(needed, x.oldest_needed());
   const auto kept_since =
       is_starting() ? context_.env.now() - timing::peer_timeout : instant::max();
   while (log_begin() < needed && log_.front().published < kept_since) drop_oldest();
@@ -280,7 +280,7 @@ void relay::notify_waiters() {
 std::vector<std::string> relay::reachable() const {
   std::vector<std::string> linked, unlinked;
   for (const auto& [name, x] : peers_)
-    if (x.active && x.up) (x.linked ? linked : unlinked).push_back(name);
+    if (x.is_reachable()) (x.linked ? linked : unlinked).push_back(name);
   return linked.empty() ? unlinked : linked;
 }
 
@@ -293,12 +293,12 @@ std::vector<std::string> relay::introduced() const {
 
 bool relay::is_linked(const std::string& gateway) const {
   const auto found = peers_.find(gateway);
-  return found != peers_.end() && found->second.active && found->second.up && found->second.linked;
+  return found != peers_.end() && found->second.is_reachable() && found->second.linked;
 }
 
 bool relay::has_exited(const std::string& gateway) const {
   const auto found = peers_.find(gateway);
-  return found != peers_.end() && (found->second.stopped || found->second.crashed);
+  return found != peers_.end() && found->second.has_exited();
 }
 
 bool relay::has_unconfirmed() const {
@@ -306,13 +306,13 @@ bool relay::has_unconfirmed() const {
   return std::any_of(peers_.begin(), peers_.end(), [&](const auto& one) {
     const peer& x = one.second;
     if (x.is_introduced()) return x.linked;
-    return x.active && x.up && (x.oldest_needed() <= last_ || (x.owes_ack_after && x.linked));
+    return x.is_reachable() && (x.oldest_needed() <= last_ || (x.owes_ack_after && x.linked));
   });
 }
 
 void relay::confirm_links() {
   for (auto& [name, x] : peers_) {
-    if (!x.active || !x.up) continue;
+    if (!x.is_reachable()) continue;
     x.owes_ack_after = x.sent;
     send_batch(name, x);
   }
@@ -322,7 +322,7 @@ void relay::say_bye() {
   for (auto& [n, x] : waiters_) x.deadline = context_.env.now();
   notify_waiters();
   for (const auto& [name, x] : peers_)
-    if (x.up) msg::send(context_, name, msg::bye{last_});
+    if (x.is_up()) msg::send(context_, name, msg::bye{last_});
 }
 
 // -- receiving -------------------------------------------------------------------------
@@ -345,18 +345,18 @@ bool relay::on_message(const std::string& from, const msg::any& m) {
   } else {
     if ((x.inbox ? x.inbox->received() : 0) < bye->last) local_.topics.report_gap(x.last_seen);
     local_.gateway_gone(from, true);
-    x.stopped = true;
-    x.active = x.expected = false;
+    x.phase = peer_phase::stopped;
+    x.expected = false;
     trim_log();
     notify_waiters();
   }
-  if (!x.up) waiters_.schedule_round();
+  if (!x.is_up()) waiters_.schedule_round();
   local_.resume_backend();
   return true;
 }
 
 void relay::on_events(const std::string& from, peer& x, const msg::events& m) {
-  x.expected = !x.stopped;
+  x.expected = !x.has_stopped();
   if (!x.inbox) x.inbox = std::make_shared<relay_inbox>(context_, local_, from);
   auto& inbox = *x.inbox;
   if (m.oldest > inbox.received() + 1) {
@@ -394,19 +394,26 @@ void relay::on_start_progress(start_stage stage, std::vector<std::string> nodes)
 std::vector<std::string> relay::unmet_nodes() const {
   auto nodes = start_nodes_;
   for (const auto& [name, x] : peers_)
-    if (x.active) std::erase(nodes, x.node);
+    if (x.is_active()) std::erase(nodes, x.node);
   return nodes;
 }
 
-void relay::activate(peer& x) {
-  if (std::exchange(x.active, true)) return;
+void relay::activate(peer& x, peer_phase next) {
+  const bool was_active = x.is_active(), was_new = x.is_new();
+  x.phase = next;
+  if (was_active) return;
   x.silent_since.reset();
   x.first = last_ + 1;
-  if (!x.met && !waiters_.empty()) x.first = std::max(waiters_.begin()->first, log_begin());
+  if (was_new && !waiters_.empty()) x.first = std::max(waiters_.begin()->first, log_begin());
   if (is_starting()) x.first = log_begin();
   x.skipped_at = x.first > last_         ? last_published_
                  : x.first > log_begin() ? log_[x.first - 1 - log_begin()].real_time
                                          : last_dropped_;
+}
+
+void relay::give_up(peer& x) {
+  x.phase = x.is_new() ? peer_phase::unmet : peer_phase::given_up;
+  skip_to(x, last_ + 1);
 }
 
 void relay::introduce(const peer_gateway& newcomer,
@@ -423,11 +430,11 @@ void relay::introduce(const peer_gateway& newcomer,
 
 void relay::on_introduction(const msg::introduction& m) {
   auto& x = peers_[m.gateway];
-  if (x.met || x.active || x.stopped) return;
+  if (x.phase != peer_phase::unmet) return;
   x.node = m.node;
   x.incarnation = std::max(x.incarnation, m.of_node);
   x.last_seen = context_.env.now();
-  activate(x);
+  activate(x, peer_phase::introduced);
   on_peers_changed(); // Its successor may be listed already.
 }
 
@@ -450,22 +457,25 @@ void relay::on_peers_changed() {
   }
   for (auto& [name, x] : peers_) {
     const auto found = listed.find(name);
-    const bool was_up = x.up, was_listed = x.listed;
-    x.listed = found != listed.end();
+    const bool was_up = x.is_up(), was_listed = x.is_listed(), was_new = x.is_new();
     x.crashed = x.crashed || x.incarnation < newest[x.node];
-    x.up = x.listed && found->second.up && !x.crashed;
+    if (found == listed.end())
+      x.status = peer_status::unlisted;
+    else
+      x.status = found->second.up && !x.crashed ? peer_status::up : peer_status::down;
     // Its presence may arrive together with that of its successor. Its events are then lost.
-    const bool seen_too_late = x.crashed && !x.met && !was_listed && x.listed && found->second.up;
-    if (seen_too_late) x.expected = !x.stopped;
-    if (was_up || x.up || seen_too_late) x.last_seen = now;
-    if (was_up && !x.up && x.linked) local_.gateway_gone(name, false);
-    if (!x.up || was_up || x.stopped) continue;
+    const bool seen_too_late =
+        x.crashed && was_new && !was_listed && x.is_listed() && found->second.up;
+    if (seen_too_late) x.expected = true;
+    if (was_up || x.is_up() || seen_too_late) x.last_seen = now;
+    if (was_up && !x.is_up() && x.linked) local_.gateway_gone(name, false);
+    if (!x.is_up() || was_up || x.has_stopped()) continue;
     x.expected = true;
-    activate(x);
+    activate(x, peer_phase::served);
     x.sent = x.acknowledged;
     x.resend_delay = timing::first_resend_delay;
     send_pending(name, x);
-    if (std::exchange(x.met, true)) continue;
+    if (!was_new) continue;
     // After the log, so that no removal overtakes the events before it.
     local_.new_gateway(name);
     introduce(found->second, listed);
@@ -479,20 +489,21 @@ void relay::tick() {
   const auto now = context_.env.now();
   bool waits = false, remembers = false;
   for (auto& [name, x] : peers_) {
-    if (!x.up && now - x.last_seen >= timing::peer_timeout) {
-      if (std::exchange(x.active, false)) skip_to(x, last_ + 1);
+    if (!x.is_up() && now - x.last_seen >= timing::peer_timeout) {
+      if (x.is_active()) give_up(x);
       if (std::exchange(x.expected, false)) local_.topics.report_gap(now);
     }
-    if (x.active && x.up && x.acknowledged < last_ && now >= x.resend_at) {
+    if (x.is_reachable() && x.acknowledged < last_ && now >= x.resend_at) {
       x.resend_delay = std::min(2 * x.resend_delay, timing::max_resend_delay);
       x.sent = x.acknowledged;
       send_pending(name, x);
     }
-    waits = waits || (x.up ? x.active && x.acknowledged < last_ : x.active || x.expected);
-    remembers = remembers || !x.listed;
+    waits = waits
+            || (x.is_up() ? x.is_active() && x.acknowledged < last_ : x.is_active() || x.expected);
+    remembers = remembers || !x.is_listed();
   }
   std::erase_if(peers_, [&](const auto& x) {
-    return !x.second.listed && now - x.second.last_seen >= timing::peer_memory;
+    return !x.second.is_listed() && now - x.second.last_seen >= timing::peer_memory;
   });
   trim_log();
   notify_waiters();

@@ -115,15 +115,27 @@ private:
     /// Peers get the age of a gap in real time, so the times of skipped entries come from this one.
     instant real_time{};
   };
+  /// What the cluster says about a peer. A peer that has stopped can still be up.
+  enum class peer_status : std::uint8_t {
+    unlisted,
+    down, ///< It is listed, but its node is down or has restarted.
+    up,   ///< Messages can be addressed to it.
+  };
+  /// The life cycle of a peer. It is served whenever it comes up, unless it has stopped.
+  enum class peer_phase : std::uint8_t {
+    unmet,      ///< It has never been up.
+    introduced, ///< Another gateway has met it. After `timing::peer_timeout`, it is unmet again.
+    served,     ///< It is up, or was up within `timing::peer_timeout`.
+    given_up,   ///< It has been away for longer, and misses what is published.
+    stopped,    ///< It has announced its shutdown. This can follow any phase, and is final.
+  };
   struct peer {
     std::string node;
-    bool listed = false;                  ///< the cluster knows it, though it may be down
-    bool up = false;                      ///< messages can be addressed to it
-    bool met = false;                     ///< it has been up
-    bool active = false;                  ///< the log is kept for it
+    peer_status status = peer_status::unlisted;
+    peer_phase phase = peer_phase::unmet;
+    /// Its node has restarted without it. This is undone if only its tracker has restarted.
+    bool crashed = false;
     bool expected = false;                ///< it may have published entries that have not arrived
-    bool stopped = false;                 ///< it has said bye
-    bool crashed = false;                 ///< its node has restarted without it
     std::optional<number> owes_ack_after; ///< `sent` at the call of `confirm_links`
     bool linked = true; ///< false from the loss of the link to its node until that is back
     rollcall::incarnation incarnation{}; ///< the newest one under which it was listed
@@ -140,12 +152,24 @@ private:
     instant batches_until{};            ///< each batch adds its interval; see `next_batch`
     std::shared_ptr<relay_inbox> inbox; ///< for its own log; null until something has arrived
 
-    bool is_introduced() const noexcept { return active && !met && !crashed; }
+    bool is_listed() const noexcept { return status != peer_status::unlisted; }
+    bool is_up() const noexcept { return status == peer_status::up; }
+    bool has_stopped() const noexcept { return phase == peer_phase::stopped; }
+    bool has_exited() const noexcept { return has_stopped() || crashed; }
+    bool is_new() const noexcept {
+      return phase == peer_phase::unmet || phase == peer_phase::introduced;
+    }
+    /// Returns true if the log is kept for it.
+    bool is_active() const noexcept {
+      return phase == peer_phase::introduced || phase == peer_phase::served;
+    }
+    bool is_reachable() const noexcept { return is_active() && is_up(); }
+    bool is_introduced() const noexcept { return phase == peer_phase::introduced && !crashed; }
     /// A peer is unlisted for a moment when the tracker of gateways restarts here.
     bool lacks(number n) const noexcept {
-      return (listed || active) && !stopped && !crashed && (n < first || acknowledged < n);
+      return (is_listed() || is_active()) && !has_exited() && (n < first || acknowledged < n);
     }
-    bool may_yet_confirm(number n) const noexcept { return lacks(n) && active && first <= n; }
+    bool may_yet_confirm(number n) const noexcept { return lacks(n) && is_active() && first <= n; }
     number oldest_needed() const noexcept { return std::max(first, acknowledged + 1); }
   };
   struct waiter {
@@ -163,8 +187,9 @@ private:
   void on_ack(const std::string& from, peer&, const msg::ack&);
   void on_introduction(const msg::introduction&);
   void introduce(const peer_gateway& newcomer, const std::map<std::string, peer_gateway>& listed);
-  /// Begins to keep the log for the peer.
-  void activate(peer&);
+  /// Enters a phase in which the log is kept for the peer.
+  void activate(peer&, peer_phase);
+  void give_up(peer&);
   /// Returns the earliest time for a batch of events that is not full.
   static instant next_batch(const peer&) noexcept;
   void flush();
