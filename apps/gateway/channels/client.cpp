@@ -34,6 +34,13 @@ bool denies_access(const action& x) {
   return refusal != nullptr && refusal->why == refused::what::unauthorized;
 }
 
+// Without a `join_ref`, these apply to whichever attempt the client is at. The error cancels a
+// join that is on its way, which phoenix.js would otherwise repeat after its timeout.
+void stop_retries(actions& out, const std::string& topic) {
+  for (const auto* event : {"phx_error", "phx_close"})
+    out.push_back(send_text{encode_push("null", "null", topic, event, "{}")});
+}
+
 } // namespace
 
 client::client(const client_limits& limits, grant rights, key_generator random_key,
@@ -84,10 +91,9 @@ void client::handle(frame& f, instant now, actions& out) {
   const auto found = channels_.find(f.topic);
   if (found != channels_.end()) return handle(f, found, now, out);
   // the message crossed the end of the channel
-  if (f.event == "phx_leave")
-    reply(out, f, true, "{}");
-  else
-    reply_unmatched(out, f);
+  if (f.event != "phx_leave") return reply_unmatched(out, f);
+  rejoins_.on_leave(f.topic, f.join_ref, now);
+  reply(out, f, true, "{}");
 }
 
 void client::handle(frame& f, channel_map::iterator found, instant now, actions& out) {
@@ -96,6 +102,7 @@ void client::handle(frame& f, channel_map::iterator found, instant now, actions&
   if (f.join_ref != "null" && f.join_ref != join_ref) return; // it belongs to an earlier join
   f.join_ref = join_ref;
   if (f.event == "phx_leave") {
+    if (known.state() == phase::joining) rejoins_.on_leave_before_reply(retry_of(known), now);
     auto last = known.address().farewell("phx_close");
     drop(found, out);
     reply(out, f, true, "{}");
@@ -129,11 +136,17 @@ void client::join(frame& f, instant now, actions& out) {
     drop(old, out);
     out.push_back(std::move(last));
   }
-  if (!shared_.joins.take(now)) return refuse_rate(out, f, "--join-rate");
+  rejoins_.on_attempt(f.topic, f.join_ref, now);
   auto fresh = read_join(f, shared_.setup.asks_joins);
-  const auto origin = check_join(f, fresh, out);
+  std::optional<key_origin> origin;
+  if (shared_.joins.take(now))
+    origin = check_join(f, fresh, out);
+  else
+    refuse_rate(out, f, "--join-rate");
   if (!origin) {
     if (std::ranges::any_of(out, denies_access)) end_grace(f.topic, departure::lost_permission, out);
+    if (fresh.wrong != join_request::part::frame && fresh.key.size() <= limits{}.max_key_bytes)
+      rejoins_.on_rejection(retry_of(f.topic, f.join_ref, fresh.key, now), now);
     return;
   }
   using rejoin = expected_rejoins::phase;
@@ -144,8 +157,8 @@ void client::join(frame& f, instant now, actions& out) {
   const auto [at, is_new] =
       channels_.try_emplace(std::move(f.topic), shared_, std::move(address), f.ref, *origin, since);
   const auto& is_removed = shared_.setup.is_removed;
-  if (earlier == rejoin::removed
-      || (is_removed && is_removed(at->first, rights().subject.value_or(fresh.key))))
+  if ((is_removed && is_removed(at->first, rights().subject.value_or(fresh.key)))
+      || earlier == rejoin::removed)
     return close_for_good(at, departure::removed, out);
   if (!shared_.setup.asks_joins) return admit(at, fresh, now, out);
   at->second.admission().hold(std::move(fresh));
@@ -204,10 +217,22 @@ void client::admit(channel_map::iterator which, join_request& fresh, instant now
   auto& [topic, x] = *which;
   if (!x.admit(fresh, out)) {
     end_grace(topic, departure::lost_permission, out);
+    rejoins_.on_rejection(retry_of(topic, x.address().join_ref, fresh.key, x.joined_at()), now);
     return drop(which, out);
   }
+  if (x.state() != phase::joined) return;
   rejoins_.settle(topic);
-  if (x.state() == phase::joined) release_early(which, now, out);
+  release_early(which, now, out);
+}
+
+expected_rejoins::channel client::retry_of(const std::string& topic, const std::string& join_ref,
+                                           const std::string& key, instant joined_at) const {
+  const bool is_own = topic_access{shared_.who, topic}.allows(access_to::use_key, key);
+  return {topic, join_ref, is_own ? key : std::string{}, joined_at};
+}
+
+expected_rejoins::channel client::retry_of(const client_channel& x) {
+  return {x.address().topic, x.address().join_ref, x.key(), x.joined_at()};
 }
 
 // -- answers of the application and the tracker
@@ -229,7 +254,7 @@ actions client::answered(channel_id id, std::uint64_t number, const answer::outc
 void client::carry_out(channel_admission::verdict what, channel_map::iterator at,
                        const answer::outcome& how, instant now, actions& out) {
   using verdict = channel_admission::verdict;
-  auto& [topic, x] = *at;
+  auto& x = at->second;
   switch (what) {
   case verdict::none:
     return;
@@ -241,6 +266,7 @@ void client::carry_out(channel_admission::verdict what, channel_map::iterator at
                          : reason(to_string(how.response.why()));
     out.push_back(refused{refused::what::unauthorized});
     x.reject_join(why, out);
+    rejoins_.on_rejection(retry_of(x), now);
     return drop(at, out);
   }
   case verdict::admit:
@@ -251,7 +277,6 @@ void client::carry_out(channel_admission::verdict what, channel_map::iterator at
     if (!x.has_permissions()) return close_for_good(at, departure::lost_permission, out);
     return what == verdict::keep ? x.listen_if_allowed(out) : x.ask_joins(out);
   case verdict::retry:
-    rejoins_.add({topic, x.key(), x.joined_at()}, shared_.limits.max_channels);
     out.push_back(refused{refused::what::unauthorized});
     return fail(at, how.reason, how.message, departure::failed, out, !x.presence().is_anonymous());
   case verdict::rejoin:
@@ -267,10 +292,15 @@ actions client::tracked(channel_id id, const tracker_answer& answer, instant now
   actions out;
   const auto at = std::ranges::find(channels_, id, id_of);
   if (at == channels_.end()) return out; // the client left meanwhile, and stop_tracking was emitted
-  if (at->second.on_tracked(answer, now, out))
+  // A failed join forgets its key.
+  auto retry = answer.error.empty() ? expected_rejoins::channel{} : retry_of(at->second);
+  if (at->second.on_tracked(answer, now, out)) {
+    rejoins_.settle(at->first);
     release_early(at, now, out);
-  else
+  } else {
+    rejoins_.on_rejection(std::move(retry), now);
     drop(at, out);
+  }
   return out;
 }
 
@@ -295,8 +325,8 @@ actions client::replaced(const update_meta& x) {
 // -- time
 
 std::optional<instant> client::wake_time() const {
-  const auto when =
-      std::min({tokens_.wake_time(), shared_.tracks.wake_time(), shared_.updates.wake_time()});
+  const auto when = std::min({tokens_.wake_time(), shared_.tracks.wake_time(),
+                              shared_.updates.wake_time(), rejoins_.wake_time()});
   return when == instant::max() ? std::nullopt : std::optional{when};
 }
 
@@ -309,6 +339,7 @@ void client::on_resumed(instant::duration frozen) noexcept {
 actions client::wake(instant now) {
   actions out;
   tokens_.wake(now, out);
+  rejoins_.wake(now);
   while (const auto topic = shared_.tracks.take_due(now)) channels_.at(*topic).retry_track(out);
   const auto if_waiting = [this](const std::string& topic) {
     const auto found = channels_.find(topic);
@@ -409,18 +440,23 @@ void client::drop(channel_map::iterator which, actions& out, const char* why, bo
 }
 
 void client::end_grace(const std::string& topic, const char* why, actions& out) {
-  if (const auto* x = rejoins_.find(topic)) out.push_back(stop_grace{topic, x->key, why});
+  if (const auto* x = rejoins_.find(topic); x != nullptr && !x->key_in_grace.empty())
+    out.push_back(stop_grace{topic, x->key_in_grace, why});
 }
 
 void client::end_graces_of_user(actions& out) {
   for (const auto& x : rejoins_.all())
-    out.push_back(stop_grace{x.topic, x.key, departure::other_user});
+    if (!x.key_in_grace.empty())
+      out.push_back(stop_grace{x.topic, x.key_in_grace, departure::other_user});
   rejoins_.forget_keys();
 }
 
 void client::fail(channel_map::iterator which, std::string_view code, std::string_view message,
                   const char* why, actions& out, bool has_grace) {
   auto last = which->second.address().farewell("phx_error", reason(code, message));
+  auto retry = retry_of(which->second);
+  if (std::string_view{why} == departure::other_user) retry.key.clear();
+  rejoins_.on_failure(std::move(retry), has_grace);
   drop(which, out, why, has_grace);
   out.push_back(std::move(last));
 }
@@ -469,13 +505,17 @@ bool client::close_rejoin(const std::string& topic, std::string_view key, instan
 actions client::close_channels() {
   actions out;
   while (!channels_.empty()) close_for_good(channels_.begin(), departure::disconnected, out);
-  // Without a `join_ref`, these apply to whichever attempt the client is at. The error cancels a
-  // join that is on its way, which phoenix.js would otherwise repeat after its timeout.
   for (const auto& x : rejoins_.all()) {
-    if (x.state == expected_rejoins::phase::settled) continue;
-    for (const auto* event : {"phx_error", "phx_close"})
-      out.push_back(send_text{encode_push("null", "null", x.topic, event, "{}")});
+    if (x.state != expected_rejoins::phase::settled) stop_retries(out, x.topic);
+    rejoins_.settle(x.topic);
   }
+  return out;
+}
+
+actions client::close_removed_rejoins() const {
+  actions out;
+  for (const auto& x : rejoins_.all())
+    if (x.state == expected_rejoins::phase::removed) stop_retries(out, x.topic);
   return out;
 }
 

@@ -65,9 +65,11 @@ public:
   /// then sends `phx_close`. A channel that was joined after `before` stays.
   actions close_channel(const std::string& topic, std::string_view key,
                         instant before = instant::max());
-  /// Does the same for a channel that was told to retry: its next join is closed. Returns false if
+  /// Does the same for a channel that the client retries: its next join is closed. Returns false if
   /// there is no such channel.
   bool close_rejoin(const std::string& topic, std::string_view key, instant before);
+  /// Tells the client of those removals now, because it would retry on its next connection.
+  actions close_removed_rejoins() const;
   /// Ends a channel with `phx_error`, so that the client joins it again.
   actions fail_channel(const std::string& topic, std::string_view code, std::string_view message);
   /// The connection has ended: stops what was started. Presences are not untracked, since
@@ -111,6 +113,10 @@ private:
   void join(frame&, instant now, actions&);
   /// Completes the key and the meta of a join. Returns nothing, and replies, if it is rejected.
   std::optional<key_origin> check_join(const frame&, join_request&, actions&);
+  /// Returns what a removal needs to find the channel until its next attempt.
+  expected_rejoins::channel retry_of(const std::string& topic, const std::string& join_ref,
+                                     const std::string& key, instant joined_at) const;
+  static expected_rejoins::channel retry_of(const client_channel&);
   void end_grace(const std::string& topic, const char* why, actions&);
   void end_graces_of_user(actions&);
   /// Returns false, and replies, if the token or the settings in a join of realtime-js are rejected.
@@ -135,7 +141,7 @@ private:
   key_generator random_key_;
   channel_context shared_;
   token_renewal tokens_{*this, shared_.setup, shared_.joins, shared_.limits.max_channels};
-  expected_rejoins rejoins_;
+  expected_rejoins rejoins_{shared_.limits.max_channels};
   channel_map channels_; // by topic
   channel_id next_id_ = 1;
 };

@@ -1,16 +1,18 @@
-// The channels of one client that were told to join again, because the application could not
-// decide on them. A removal must reach them between their attempts, and a refusal ends their grace.
+// The channels that one client will join again by itself, because their join was rejected or has
+// timed out, or because they got `phx_error`. A removal must reach them between their attempts.
+//
+// phoenix.js sends the same `phx_leave` when its user leaves and when a join times out. It retries
+// only in the second case. So a leave that may be a timeout counts once no retry has followed it.
 //
 // Pure.
 #pragma once
 
 #include "gateway/basics/instant.hpp"
 
-#include <algorithm>
 #include <cstddef>
 #include <cstdint>
 #include <string>
-#include <utility>
+#include <string_view>
 #include <vector>
 
 namespace rollcall::gateway {
@@ -20,38 +22,48 @@ public:
   enum class phase : std::uint8_t {
     waiting,
     removed, ///< Its next join is closed for good.
-    settled, ///< It was admitted or closed. A grace may still run, since realtime-js tracks later.
+    settled, ///< It has joined, left or been closed. Its grace may still run.
   };
-  struct entry {
-    std::string topic;
-    std::string key; ///< empty if it has none, or the user has changed
-    instant joined_at;
-    phase state = phase::waiting;
+  struct channel {
+    std::string topic, join_ref;
+    std::string key;   ///< It is empty if the channel has none, or the user has changed.
+    instant joined_at; ///< the time of its first attempt
+  };
+  struct entry : channel {
+    phase state = phase::settled;
+    bool was_member = false;
+    std::string key_in_grace{}; ///< A refusal ends the grace of this presence.
+    instant attempted_at{};
+    instant may_time_out_at = instant::max(); ///< An earlier `phx_leave` comes from the user.
+    instant settles_at = instant::max();
   };
 
-  /// At the limit, a settled entry makes room, or else the oldest one.
-  void add(entry x, std::size_t limit) {
-    std::erase_if(all_, [&](const entry& old) { return old.topic == x.topic; });
-    if (!all_.empty() && all_.size() >= limit) {
-      const auto spare = std::ranges::find(all_, phase::settled, &entry::state);
-      all_.erase(spare == all_.end() ? all_.begin() : spare);
-    }
-    all_.push_back(std::move(x));
-  }
-  entry* find(const std::string& topic) {
-    const auto found = std::ranges::find(all_, topic, &entry::topic);
-    return found == all_.end() ? nullptr : &*found;
-  }
-  void settle(const std::string& topic) {
-    if (auto* x = find(topic)) x->state = phase::settled;
-  }
-  void forget_keys() {
-    for (auto& x : all_) x.key.clear();
-  }
+  /// At the limit, settled entries make room first, and those of former members last.
+  explicit expected_rejoins(std::size_t limit) : limit_(limit) {}
+
+  void on_attempt(std::string_view topic, const std::string& join_ref, instant now);
+  void on_rejection(channel, instant now);
+  /// The channel gets `phx_error`.
+  void on_failure(channel, bool has_grace);
+  void on_leave_before_reply(channel, instant now);
+  void on_leave(std::string_view topic, std::string_view join_ref, instant now);
+  void settle(std::string_view topic);
+  void forget_keys();
+
+  instant wake_time() const noexcept { return wake_time_; }
+  void wake(instant now);
+
+  entry* find(std::string_view topic);
   const std::vector<entry>& all() const noexcept { return all_; }
 
 private:
+  /// Call `enforce_limit` when the entry is complete.
+  entry& expect(channel);
+  void enforce_limit();
+
+  std::size_t limit_;
   std::vector<entry> all_;
+  instant wake_time_ = instant::max();
 };
 
 } // namespace rollcall::gateway

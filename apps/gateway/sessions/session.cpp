@@ -363,6 +363,7 @@ void session::close(std::uint16_t code, const std::string& why) {
   auto* to = to_;
   if (to == nullptr) return;
   to->flush_events(); // before its channels end, which would drop them
+  carry_out(client_.close_removed_rejoins());
   ended(why.empty() ? "the client closed the connection" : std::string_view{why});
   to->close(code, why);
 }
@@ -379,10 +380,10 @@ void session::remove(const std::string& topic, const std::string& key, instant b
   auto all = client_.close_channel(topic, key, before);
   if (all.empty() && !client_.close_rejoin(topic, key, before)) return;
   ++context_.count.removed;
+  if (all.empty()) return;
   if (removed_from_.size() >= context_.options.client.max_channels)
     removed_from_.erase(removed_from_.begin());
   removed_from_.push_back(topic);
-  if (all.empty()) return;
   // `phx_close` waits among the events, so that it follows them and delays no other channel.
   outgoing notice{std::move(std::get<send_text>(all.back()).text), nullptr};
   notice.event_of = this;

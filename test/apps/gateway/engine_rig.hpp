@@ -203,9 +203,11 @@ public:
 /// A client whose socket takes everything at once, unless it `stalls`.
 class browser final : private transport {
 public:
-  explicit browser(host& at, const client_setup& how = {}) : home_(at), unread_(at.logic->slow) {
+  explicit browser(host& at, const client_setup& how = {}, const grant& rights = grant::all())
+      : home_(at), unread_(at.logic->slow) {
     transport& self = *this;
-    session_ = std::make_shared<session>(*at.logic->sessions, self, visitor{grant::all(), how});
+    session_ = std::make_shared<session>(*at.logic->sessions, self, visitor{rights, how});
+    session_->begin();
   }
 
   void push(const std::string& topic, const std::string& event, const std::string& payload = "{}") {

@@ -90,6 +90,16 @@ describe("joins", { concurrency: 4 }, () => {
       await lists(a, [])
     })
 
+  for (const [what, path] of [["removal", `topics/${room}/connections/`], ["disconnect", "connections/"]])
+    test(`a ${what} ends a first join that is being retried`, async t => {
+      let verdict = "fail"
+      const a = await school(t, { joins: () => verdict }), all = await pages(t, a)
+      for (const user of kinds) assert.equal((await http(a, jwt(user), path + user, "DELETE")).status, 202)
+      verdict = "pass"
+      for (const x of all) assert.match(await until(() => x.told.find(y => /closed|joined/.test(y)), "the last attempt"), /closed/)
+      assert.deepEqual(await listed(a), [])
+    })
+
   for (const [what, claims] of [["a refusal"], ["a sign-out", null], ["another user", { sub: "bob" }]])
     test(`${what} ends the grace of an outage`, async t => {
       let verdict = "pass"

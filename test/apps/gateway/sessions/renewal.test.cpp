@@ -1,4 +1,5 @@
 // What `joins` learns at a renewal, and what becomes of a presence if it cannot decide.
+// Also what a removal does to a page that is retrying its join.
 #include "test/apps/gateway/engine_rig.hpp"
 #include "test/catch.hpp"
 
@@ -119,6 +120,139 @@ TEST_CASE_METHOD(renewing_page, "renewal: some presences get no grace") {
     a.advance(1s);
   }
   CHECK(a.untracks == 1);
+}
+
+struct retrying_page : renewing_page {
+  void attempt(const std::string& topic = "room") {
+    page->push(topic, "phx_join", R"({"key":"ada"})");
+  }
+  void fail_attempt(const std::string& topic = "room") {
+    attempt(topic);
+    asked.back().fail();
+    a.settle();
+  }
+  void leave() { page->push("room", "phx_leave"); }
+  void remove() { a.logic->remove_here("room", "ada"); }
+  bool gets_in() {
+    a.advance(1s);
+    page->frames.clear();
+    attempt();
+    if (page->count("phx_close") != 0) return false;
+    pass();
+    while (!a.unanswered.empty()) a.answer_one();
+    return page->count(R"("status":"ok")") == 1;
+  }
+};
+
+TEST_CASE_METHOD(retrying_page, "a removal ends a join that is being retried") {
+  SECTION("the handler has failed") { fail_attempt(); }
+  SECTION("the handler has refused") {
+    attempt();
+    asked.back().refuse("full");
+    a.settle();
+  }
+  SECTION("the tracker has refused") {
+    attempt();
+    pass();
+    a.answer_one(errc::limit_reached);
+  }
+  SECTION("it was over the rate") {
+    while (page->count("--join-rate") == 0) attempt("hall");
+    attempt();
+  }
+  SECTION("the client has timed out, before or just after the gateway") {
+    attempt();
+    a.advance(GENERATE(3s, 10s));
+    leave();
+    a.advance(10s);
+  }
+  SECTION("the client has timed out, because the reply was stuck") {
+    fail_attempt();
+    a.advance(10s);
+    leave();
+  }
+  SECTION("a retry and its timeout arrive together") {
+    fail_attempt();
+    attempt();
+    leave();
+  }
+  SECTION("it was refused while its token changed") {
+    enter("room");
+    for (const auto* token : {"ada.1", "ada.2"}) renew(token);
+    asked.back().refuse("banned");
+    a.settle();
+  }
+  SECTION("a renewal has failed, and then many other joins") {
+    enter("room");
+    fail_in("room");
+    for (const auto* topic : {"a", "b", "c"}) fail_attempt(topic);
+  }
+  remove();
+  CHECK_FALSE(gets_in());
+  CHECK(gets_in()); // The client has been told, so this join is deliberate.
+}
+
+TEST_CASE_METHOD(retrying_page, "a removal spares a new join after the user's own leave") {
+  SECTION("after a failed renewal") {
+    enter("room");
+    fail_in("room");
+    leave();
+  }
+  SECTION("after a failed join") {
+    fail_attempt();
+    a.advance(5s);
+    leave();
+  }
+  SECTION("after the removal itself") {
+    fail_attempt();
+    remove();
+    leave();
+  }
+  SECTION("right after the join") {
+    attempt();
+    leave();
+  }
+  SECTION("after a timeout") {
+    attempt();
+    a.advance(10s);
+    leave();
+    leave();
+  }
+  SECTION("it looked like a timeout, but no retry has followed") {
+    attempt();
+    a.advance(5s);
+    leave();
+    remove();
+    a.advance(15s);
+  }
+  remove();
+  CHECK(gets_in());
+}
+
+TEST_CASE_METHOD(retrying_page, "a removed page does not retry on its next connection") {
+  fail_attempt();
+  SECTION("after a disconnect") { a.logic->disconnect_here("ada"); }
+  SECTION("after a stop") {
+    remove();
+    a.logic->retire(true);
+  }
+  CHECK(page->closed);
+  CHECK(page->frames.back() == R"([null,null,"room","phx_close",{}])");
+}
+
+TEST_CASE_METHOD(retrying_page, "in a deploy, a removal outlasts the retry that it has ended") {
+  a.logic->removals.on_gateway_gone("b", false);
+  fail_attempt();
+  remove();
+  CHECK_FALSE(gets_in());
+  CHECK_FALSE(gets_in());
+}
+
+TEST_CASE_METHOD(retrying_page, "a disconnect spares a user who was denied that key") {
+  page = std::make_unique<browser>(a, client_setup{}, std::get<grant>(read_token("bob.1")));
+  attempt();
+  a.logic->disconnect_here("ada");
+  CHECK_FALSE(page->closed);
 }
 
 } // namespace rig
