@@ -187,8 +187,9 @@ void engine::say_bye() {
 void engine::watch_streams() {
   if (streams->empty() || stream_timer_.pending()) return;
   stream_timer_.set(real_now() + std::chrono::seconds{1}, [this] {
-    watch_streams(); // first, in case `tick` runs out of memory
-    streams->tick(env.now(), env.wall_time());
+    watch_streams();            // first, in case `tick` runs out of memory
+    const auto now = env.now(); // This notices a freeze.
+    streams->tick(now, env.wall_time(), env.frozen_time());
     if (streams->is_congested(env.now()))
       report_overload("streams wait for their state, because other streams have not read theirs: "
                       "follow fewer topics, or add gateways");

@@ -57,13 +57,15 @@ std::optional<http_reply> followers::check_room(const follow_request& request) {
 }
 
 followers::id followers::open(follow_request request, stream_port& port, instant now,
-                              std::chrono::milliseconds wall_time) {
+                              std::chrono::milliseconds wall_time, instant::duration frozen_time) {
+  frozen_time_ = frozen_time;
   wall_epoch_ = now - wall_time;
   const auto number = ++last_id_;
   auto& peers = request.backend ? backend_ : users_;
   auto& user = peers.users[follower_user(request)];
   auto& x = all_.emplace(number, follower{number, std::move(request), &port, &user}).first->second;
   x.opened_at = now;
+  x.expiry = {x.request.expires, clocks_at(now)};
   ++user.streams;
   ++peers.used.streams;
   count_.streams = all_.size();
@@ -274,9 +276,7 @@ void followers::write(follower& x, std::string text, instant now) {
 }
 
 void followers::send_next(follower& x, instant now) {
-  const auto& expires = x.request.expires;
-  if (expires && std::chrono::floor<std::chrono::seconds>(wall_time_at(now)) >= *expires
-      && x.farewell.empty()) {
+  if (x.expiry.has_passed(clocks_at(now)) && x.farewell.empty()) {
     ++count_.closed_expired;
     end_stream(x, "unauthorized", "the token has expired: connect again with a new one", now);
   }
@@ -306,7 +306,9 @@ void followers::on_written(id number, instant now) {
   give_turns(now);
 }
 
-void followers::tick(instant now, std::chrono::milliseconds wall_time) {
+void followers::tick(instant now, std::chrono::milliseconds wall_time,
+                     instant::duration frozen_time) {
+  frozen_time_ = frozen_time;
   const auto frozen = wall_epoch_ - (now - wall_time);
   wall_epoch_ -= frozen;
   const auto lacks_memory = [this](const group& x) {

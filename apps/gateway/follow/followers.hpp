@@ -15,6 +15,7 @@
 // Thread-safety: the gateway's thread only.
 #pragma once
 
+#include "gateway/auth/token_expiry.hpp"
 #include "gateway/basics/counters.hpp"
 #include "gateway/basics/http_reply.hpp"
 #include "gateway/basics/instant.hpp"
@@ -93,7 +94,9 @@ public:
   std::optional<http_reply> check_room(const follow_request&);
   /// Starts a stream. `wall_time`: since 1970. Requires that `check_room` has returned nothing,
   /// that `stop` has not been called, and that the port lives until `on_closed`.
-  id open(follow_request, stream_port&, instant now, std::chrono::milliseconds wall_time);
+  /// `frozen_time` is what the steady clock is ahead of `now`.
+  id open(follow_request, stream_port&, instant now, std::chrono::milliseconds wall_time,
+          instant::duration frozen_time = {});
 
   // -- From the port. Calls for a follower that has been closed or cut are ignored.
   void on_state(id, std::uint32_t shard, event_text, instant now);
@@ -108,7 +111,7 @@ public:
 
   // -- From the gateway.
   /// Checks the timeouts. Call it once a second. Complexity: linear in the number of followers.
-  void tick(instant now, std::chrono::milliseconds wall_time);
+  void tick(instant now, std::chrono::milliseconds wall_time, instant::duration frozen_time = {});
   /// Ends the streams whose token has this subject, unless they began after `before`.
   void disconnect(const std::string& subject, instant now, instant before = instant::max());
   /// Ends that user's streams of the topic. A stream of a prefix gets its state again, without the
@@ -144,11 +147,13 @@ private:
     bool writing = false;
     instant wrote_at{};
     instant opened_at{}, queued_at{}, subscribed_at{};
+    token_expiry expiry{};
   };
 
   event_time wall_time_at(instant x) const {
     return std::chrono::floor<event_time>(x - wall_epoch_);
   }
+  token_expiry::clocks clocks_at(instant x) const { return {x + frozen_time_, wall_time_at(x)}; }
   group& group_of(const follower& x) noexcept { return x.request.backend ? backend_ : users_; }
   bool is_within_share(const follower&) const noexcept;
   follower* find(id);
@@ -171,6 +176,7 @@ private:
   std::map<id, follower> all_;
   group backend_, users_;
   instant wall_epoch_{}; ///< the start of 1970, by the last reading of the wall clock
+  instant::duration frozen_time_{};
   id last_id_ = 0;
 };
 

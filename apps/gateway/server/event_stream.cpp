@@ -50,7 +50,9 @@ public:
     if (request.topics.is_prefix && core_.access.asks_joins(rights))
       reader_ = std::make_unique<grant>(rights);
     backend_ = request.backend;
-    id_ = core_.streams->open(std::move(request), *this, now(), core_.env.wall_time());
+    const auto opened_at = now(); // This notices a freeze.
+    id_ = core_.streams->open(std::move(request), *this, opened_at, core_.env.wall_time(),
+                              core_.env.frozen_time());
     core_.watch_streams();
     // The client has nothing more to send, so any result means that it is done.
     stream_.async_read_some(

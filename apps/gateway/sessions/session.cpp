@@ -50,7 +50,11 @@ session::session(session_table& table, transport& to, visitor who)
       client_(context_.options.client, std::move(who.rights),
               [&env = context_.env] { return env.random_hex(16); },
               with_checks(std::move(who.how), table)),
-      expiry_(context_.real_timers),
+      expiry_(table.expiries_,
+              [this] {
+                ++context_.count.closed_expired;
+                shared_from_this()->close(1008, "the token has expired");
+              }),
       wake_(context_.timers),
       leave_(context_.timers) {
   table_.all_.emplace(id_, this);
@@ -60,17 +64,7 @@ session::session(session_table& table, transport& to, visitor who)
 session::~session() { ended(); }
 
 void session::begin() {
-  expiry_.cancel();
-  const auto& expires = client_.rights().expires;
-  if (!expires || to_ == nullptr) return;
-  // In milliseconds: a time far ahead would overflow in nanoseconds.
-  const auto left = std::chrono::milliseconds{*expires} - context_.env.wall_time();
-  // Timers count in nanoseconds, so a time that is years away is not set.
-  if (left > std::chrono::hours{24 * 365}) return;
-  expiry_.set(context_.real_now() + std::max(left, millis{0}), [this] {
-    ++context_.count.closed_expired;
-    shared_from_this()->close(1008, "the token has expired");
-  });
+  if (to_ != nullptr) expiry_.set(client_.rights().expires);
 }
 
 instant session::time_of_message() {
@@ -81,7 +75,7 @@ instant session::time_of_message() {
 }
 
 void session::receive(std::string_view text) {
-  if (to_ == nullptr) return;
+  if (to_ == nullptr || expiry_.expire_if_due()) return;
   ++context_.count.messages_in;
   carry_out(text.size() > context_.options.max_message_bytes
                 ? client::reject(text, "too_large", too_large(), client_.form())
@@ -89,7 +83,7 @@ void session::receive(std::string_view text) {
 }
 
 void session::receive_binary(std::string_view bytes) {
-  if (to_ == nullptr) return;
+  if (to_ == nullptr || expiry_.expire_if_due()) return;
   ++context_.count.messages_in;
   carry_out(bytes.size() > context_.options.max_message_bytes
                 ? client::reject_binary(bytes, "too_large", too_large())

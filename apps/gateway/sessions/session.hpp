@@ -30,7 +30,7 @@ public:
   /// Requires that `to` is valid until `ended` has returned.
   session(session_table&, transport& to, visitor);
   ~session();
-  /// Starts the timer of the grant, in place of that of an earlier one.
+  /// Watches the expiry of the grant, in place of that of an earlier one.
   void begin();
 
   void receive(std::string_view text);
@@ -116,7 +116,7 @@ private:
   update_queue::sender waiting_updates_{this};
   std::size_t channels_ = 0; // as in the counters
   std::size_t drains_ = 0;   ///< calls of `drained` that had something to do
-  timer expiry_;
+  expiry_watch::entry expiry_;
   timer wake_; ///< runs if what waits in the client is due
   // Presences whose channel has ended: if the client joins again at once, they are updated.
   std::map<lingering_members::place, const char*> leaving_; // with the reasons

@@ -12,6 +12,7 @@
 #include "gateway/peers/recent_removals.hpp"
 #include "gateway/peers/successor_watch.hpp"
 #include "gateway/rooms/rooms.hpp"
+#include "gateway/sessions/expiry_watch.hpp"
 #include "gateway/sessions/lingering.hpp"
 #include "gateway/sessions/update_queue.hpp"
 
@@ -104,6 +105,7 @@ private:
   std::unordered_map<std::uint64_t, session*> all_;
   /// The events of closed sessions that still wait for the application, by the id of the session.
   std::map<std::uint64_t, pending_events> last_events_;
+  expiry_watch expiries_{context_};
   version_1_copies version_1_;
   update_queue updates_;
   deferred_step later_updates_{load_, [this] { return start_next_updates(), false; }};

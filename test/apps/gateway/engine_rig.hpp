@@ -112,6 +112,7 @@ public:
   }
 
   instant time = instant{} + 1h;
+  millis wall_clock{0}; ///< `advance` does not move it.
   std::vector<std::string> warnings;
   std::vector<peer_message> sent;
   std::deque<answer> unanswered; ///< tracks and updates
@@ -127,7 +128,7 @@ private:
 
   instant now() const override { return time; }
   rollcall::cluster::running_clock clock() const override { return clock_; }
-  millis wall_time() const override { return {}; }
+  millis wall_time() const override { return wall_clock; }
   std::string random_hex(std::size_t digits) override {
     const auto x = std::to_string(++last_number_);
     return std::string(digits - x.size(), '0') + x;

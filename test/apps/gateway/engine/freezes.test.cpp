@@ -18,6 +18,32 @@ TEST_CASE("a token expires on time during a freeze") {
   CHECK(at.logic->count.closed_expired == 1);
 }
 
+TEST_CASE("a token expires while the host sleeps") {
+  host at;
+  const auto valid_until = [](std::chrono::seconds time) {
+    auto rights = grant::all();
+    rights.expires = time;
+    return rights;
+  };
+  const client_setup how{
+      .check = [&](const std::string& /*token*/) -> admission { return valid_until(9h); }};
+  browser lasting{at, how, valid_until(std::chrono::seconds::max())},
+      renewing{at, how, valid_until(1h)};
+  browser sender{at, how, valid_until(1h)}, listener{at, how, valid_until(2h)};
+  for (auto* x : {&lasting, &renewing, &sender, &listener}) x->join("room");
+  renewing.push("room", "access_token", R"({"access_token":"new"})");
+  at.logic->polls->begin({valid_until(1h)}, [](const std::string& /*json*/) {});
+  at.wall_clock = 8h;
+  sender.push("room", "news");
+  CHECK(sender.closed);
+  at.advance(1s);
+  CHECK(listener.closed);
+  CHECK(at.logic->count.closed_expired == 3);
+  CHECK_FALSE(renewing.closed);
+  CHECK_FALSE(lasting.closed);
+  CHECK(lasting.count("news") == 0);
+}
+
 TEST_CASE("a long poll whose window ends during a freeze is answered at once") {
   host at;
   std::string response;

@@ -316,6 +316,16 @@ TEST_CASE("follow: keepalives and tokens keep real time during a freeze", "[gate
   CHECK(f.count.closed_expired == 1);
 }
 
+TEST_CASE("follow: a wall clock that is set back does not prolong a token", "[gateway]") {
+  follow_fixture f;
+  auto& reader = f.open_synced({.topics = {}, .expires = 1005s});
+  f.all.tick(f.now + 4s, 500s);
+  CHECK(reader.subscribed);
+  SECTION("the process runs") { f.all.tick(f.now + 5s, 501s); }
+  SECTION("it is frozen") { f.all.tick(f.now + 4s, 501s, 1s); }
+  CHECK(f.read(reader) == event_names{"end unauthorized"});
+}
+
 TEST_CASE("follow: nothing is sent after the token has expired", "[gateway]") {
   follow_fixture f;
   auto& busy = f.open_synced({.topics = {}, .expires = 1005s});
