@@ -128,8 +128,16 @@ public:
 #endif
   }
 
+  /// Tells a TLS client that nothing was cut off. Waits neither for room in the kernel nor for a reply.
+  void send_close_notify() noexcept try {
+    if (!tls_ || descriptor_ < 0 || SSL_is_init_finished(tls_->native_handle()) == 0) return;
+    if (!tls_writer_) write_directly();
+    tls_writer_->write_close_notify([this](std::string_view x) { send_to_kernel({&x, 1}); });
+  } catch (const std::bad_alloc&) { // The connection is closed without it.
+  }
   /// The client gets the end of the stream after what was written.
   void end_of_writing() noexcept {
+    send_close_notify();
     boost::system::error_code ignored;
     tcp_->shutdown(asio::ip::tcp::socket::shutdown_send, ignored);
   }

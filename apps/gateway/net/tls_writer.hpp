@@ -62,6 +62,16 @@ public:
     return used;
   }
 
+  /// Passes the alert `close_notify` to `send`, unless it would land inside a record.
+  template <class Send>
+  void write_close_notify(Send send) {
+    if (has_unsent() || (SSL_get_shutdown(connection_) & SSL_SENT_SHUTDOWN) != 0) return;
+    if (SSL_shutdown(connection_) < 0) return ERR_clear_error();
+    char* bytes = nullptr;
+    const auto size = BIO_get_mem_data(records_, &bytes);
+    send(std::string_view{bytes, static_cast<std::size_t>(size)});
+  }
+
 private:
   static constexpr std::size_t max_record_bytes = std::size_t{16} * 1024;
 

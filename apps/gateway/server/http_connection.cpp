@@ -127,7 +127,10 @@ public:
 private:
   /// Beast's own time limits would count a freeze of this process against the client.
   void cut_after(millis time) {
-    time_limit_.set(core_.env.now() + time, [this] { stream_.cut(); });
+    time_limit_.set(core_.env.now() + time, [this] {
+      if (core_.reading.contains(&stream_)) stream_.send_close_notify();
+      stream_.cut();
+    });
   }
 
   /// The time limit for a request begins with its first byte.

@@ -89,7 +89,10 @@ private:
     core_.scheduler.request_write(shared_from_this(), traffic, now);
   }
   void end_writing() override { stream_.end_of_writing(); }
-  void cut() override { stream_.cut(); }
+  void cut() override {
+    stream_.send_close_notify();
+    stream_.cut();
+  }
 
   core& core_;
   net_stream stream_;

@@ -3,7 +3,8 @@ import test from "node:test"
 import assert from "node:assert/strict"
 import https from "node:https"
 import tls from "node:tls"
-import { execFileSync } from "node:child_process"
+import { execFileSync, spawn } from "node:child_process"
+import { once } from "node:events"
 import { mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs"
 import { tmpdir } from "node:os"
 import { join as path } from "node:path"
@@ -94,4 +95,30 @@ test("a client that stops reading gets every record whole when it reads on", asy
   socket.resume()
   await until(() => frames.length === 602, "all events")
   assert.deepEqual(frames.slice(2).map(f => f[4]), payloads)
+})
+
+test("the gateway sends close_notify before it closes a connection", async t => {
+  const a = await gateway("--http-cert", cert, "--http-key", key)
+  t.after(() => a.stop())
+  // Node.js does not report the alert.
+  async function request(version, status, line, ...headers) {
+    const child = spawn("openssl", ["s_client", "-connect", a.http, version, "-quiet", "-state"]), exit = once(child, "close")
+    t.after(() => child.kill())
+    let output = "", log = ""
+    child.stdout.on("data", x => { output += x })
+    child.stderr.on("data", x => { log += x })
+    child.stdin.write([line + " HTTP/1.1", "Host: " + a.http, ...headers, "", ""].join("\r\n"))
+    await until(() => output.startsWith("HTTP/1.1 " + status), line)
+    return async () => {
+      await within(exit, "the close")
+      assert.match(log, /alert read:warning:close notify/, `${version} ${line}: ${log}`)
+    }
+  }
+  const checks = await Promise.all(["-tls1_2", "-tls1_3"].flatMap(version => [
+    [200, "GET /", "Connection: close"], [200, "GET /health"], [200, "GET /api/changes?prefix="],
+    [413, "POST /api/broadcast", "Content-Length: 9000000"],
+    [101, "GET /socket/websocket", "Connection: Upgrade", "Upgrade: websocket", "Sec-WebSocket-Version: 13", "Sec-WebSocket-Key: a2V5"],
+  ].map(x => request(version, ...x))))
+  await a.stop()
+  for (const check of checks) await check()
 })
