@@ -12,7 +12,6 @@
 #include "program/monitoring/why.hpp"
 #include "program/settings/version.hpp"
 
-#include <algorithm>
 #include <cstdio>
 #include <string>
 #include <vector>
@@ -56,9 +55,7 @@ int main(int argc, char** argv) {
   open_standard_descriptors();
   const std::vector<std::string> words(argv + 1, argv + argc);
   const std::string command = words.empty() ? "" : words.front();
-  std::vector<std::string> args(words.begin() + (words.empty() ? 0 : 1), words.end());
-  if (command != "why" || args.size() == 1) // "-h" may be a topic or a key
-    std::replace(args.begin(), args.end(), std::string{"-h"}, std::string{"--help"});
+  const std::vector<std::string> args(words.begin() + (words.empty() ? 0 : 1), words.end());
   if (say_version(argc, argv, "rollcall")) return exit_ok;
   if (command == "node") return run_node(args);
   if (command == "gateway") return run_gateway(args);

@@ -5,6 +5,7 @@
 //          8.004 a lobby room: -carol@c (node_down)
 #pragma once
 
+#include "base/safe_text.hpp"
 #include "rollcall/presence.hpp"
 
 #include <fmt/format.h>
@@ -47,7 +48,8 @@ public:
 
   void add(kind what, std::chrono::nanoseconds time, std::string_view node, std::string_view text) {
     const auto ms = time / std::chrono::milliseconds{1};
-    lines_.push_back(fmt::format("{:6}.{:03} {} {}\n", ms / 1000, ms % 1000, node, text));
+    lines_.push_back(fmt::format("{:6}.{:03} {} {}\n", ms / 1000, ms % 1000, escape_controls(node),
+                                 escape_controls(text)));
     auto& of_kind = by_kind_[what];
     of_kind.push_back(std::prev(lines_.end()));
     if (of_kind.size() <= max_lines) return;

@@ -1,5 +1,6 @@
 #include "gateway/auth/authorizer.hpp"
 
+#include "base/safe_text.hpp"
 #include "base/text.hpp"
 #include "gateway/auth/sender.hpp"
 
@@ -107,7 +108,7 @@ std::string missing_permission_text(const grant& rights, const access_request& x
   const auto pattern = std::string{x.topic} + (names_many_topics(x) ? "*" : "");
   std::string text = rights.guest ? "guests lack" : "the token lacks";
   text += " the " + name + " permission for the topic ";
-  append_json_string(text, pattern.substr(0, max_shown_bytes));
+  append_json_string(text, truncate_utf8(pattern, max_shown_bytes));
   if (pattern.size() > max_shown_bytes) text += "...";
   if (rights.guest)
     return text

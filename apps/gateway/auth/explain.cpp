@@ -1,5 +1,6 @@
 #include "gateway/auth/explain.hpp"
 
+#include "base/safe_text.hpp"
 #include "base/text.hpp"
 #include "gateway/auth/authorizer.hpp"
 #include "gateway/auth/claims.hpp"
@@ -11,7 +12,7 @@ namespace {
 std::string in_json_quotes(std::string_view text) {
   std::string result;
   append_json_string(result, text);
-  return result;
+  return escape_controls(result);
 }
 
 std::string describe_caller(const grant& rights) {
@@ -50,7 +51,8 @@ std::string describe_topics_claim(const grant& rights) {
   if (!claim) return {};
   const auto read = read_claims(R"({"topics":)" + claim.to_json() + "}");
   std::string text = "The claim topics:\n";
-  if (const auto* why = std::get_if<std::string>(&read)) return text + "  nothing: " + *why + "\n";
+  if (const auto* why = std::get_if<std::string>(&read))
+    return text + "  nothing: " + escape_controls(*why) + "\n";
   for (const auto& [pattern, bits] : std::get<grant>(read).topics)
     text += bits == 0 ? "  nothing on " + in_json_quotes(pattern) + ": no known permission\n"
                       : describe_entry(rights, bits, pattern, pattern.ends_with('*'));
@@ -68,12 +70,14 @@ std::string explain_grant(const gateway_options& options, const grant& rights,
     for (const auto& x : effect.topics)
       text += describe_entry(rights, effect.rights, x.name, x.is_prefix);
     if (!effect.why_not.empty())
-      text += (effect.topics.empty() ? "  nothing: " : "  nothing else: ") + effect.why_not + "\n";
-    if (!effect.warning.empty()) text += "  warning: " + effect.warning + "\n";
+      text += (effect.topics.empty() ? "  nothing: " : "  nothing else: ")
+              + escape_controls(effect.why_not) + "\n";
+    if (!effect.warning.empty()) text += "  warning: " + escape_controls(effect.warning) + "\n";
   }
   if (!decide(rights, {.what = access_to::read_totals})) text += "It has no permissions.\n";
   if (!options.meta_claims.empty())
-    text += "Claims in its metas: " + with_claims({}, options.meta_claims, rights).to_json() + "\n";
+    text += "Claims in its metas: "
+            + escape_controls(with_claims({}, options.meta_claims, rights).to_json()) + "\n";
   if (!options.backend_events.empty()) {
     text += is_backend(rights) ? "Events that it may send only by HTTP:"
                                : "Events that it may not send:";

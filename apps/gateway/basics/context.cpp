@@ -1,6 +1,7 @@
 #include "gateway/basics/context.hpp"
 
 #include "base/hash.hpp"
+#include "base/safe_text.hpp"
 
 #include <algorithm>
 #include <new>
@@ -68,7 +69,7 @@ void context::warn(std::string text) const {
   std::ranges::replace_if(
       text, [](unsigned char c) { return c < ' ' || c == 0x7f; }, ' ');
   // If this handler throws, there is nobody left to tell.
-  if (options.warned) env.call_application([&] { options.warned(text); });
+  if (options.warned) env.call_application([&] { options.warned(escape_controls(text)); });
 }
 
 void context::warn_once(const std::string& text, const std::string& source) {

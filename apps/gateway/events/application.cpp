@@ -1,5 +1,7 @@
 #include "gateway/events/application.hpp"
 
+#include "base/safe_text.hpp"
+
 #include <algorithm>
 #include <utility>
 
@@ -58,9 +60,7 @@ void application::report_expulsion(const std::string& what, const std::string& r
   constexpr std::size_t max_reason_size = 100; // A reason may quote a client.
   context_.report_refusal("renewal of a " + what,
                           "`joins` has refused the renewal of a " + what + " with the reason \""
-                              + reason.substr(0, max_reason_size)
-                              + "\": if the member should stay, skip seats and tickets when "
-                                "`answer::is_renewal()` is true");
+                              + truncate_utf8(reason, max_reason_size) + "\"");
 }
 
 void application::finish(std::uint64_t number, const answer::outcome& how, decider by) {

@@ -1,6 +1,7 @@
 #include "gateway/server/http_connection.hpp"
 
 #include "base/platform.hpp"
+#include "base/safe_text.hpp"
 #include "base/text.hpp"
 #include "gateway/api/page_files.hpp"
 #include "gateway/api/routes.hpp"
@@ -69,7 +70,7 @@ protocols read_protocols(std::string_view header) {
 }
 
 std::string bad_version(const std::string& given) {
-  return "vsn \"" + given.substr(0, 32) + "\" is not supported: use 2.0.0 or 1.0.0";
+  return "vsn \"" + truncate_utf8(given, 32) + "\" is not supported: use 2.0.0 or 1.0.0";
 }
 
 constexpr std::string_view stopping = "the gateway is stopping: connect again";
@@ -256,7 +257,7 @@ private:
     // Browsers send an origin with a module script. Behind a proxy that ends TLS it is not the own one.
     if (!origin_allowed_ && file == nullptr) {
       ++core_.count.refused_unauthorized;
-      const auto origin = std::string(view(request_[http::field::origin]).substr(0, 200));
+      const auto origin = truncate_utf8(view(request_[http::field::origin]), 200);
       const auto why = "pages from " + origin
                        + " may not use the gateway: if they are yours, start the gateway with "
                        + "--origin " + origin;

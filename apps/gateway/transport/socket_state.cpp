@@ -1,5 +1,6 @@
 #include "gateway/transport/socket_state.hpp"
 
+#include "base/safe_text.hpp"
 #include "gateway/basics/scope_exit.hpp"
 
 #include <algorithm>
@@ -69,7 +70,7 @@ void socket_state::close(std::uint16_t code, const std::string& why) {
   std::string text;
   if (code != no_code) {
     text = {static_cast<char>(code >> 8), static_cast<char>(code & 0xFF)};
-    text += why.substr(0, 120);
+    text += truncate_utf8(why, 120);
   }
   flush_events();
   put({std::move(text), nullptr, false, opcode::close});

@@ -1,5 +1,6 @@
 #include "program/gateway/explain_command.hpp"
 
+#include "base/safe_text.hpp"
 #include "base/user_file.hpp"
 #include "gateway/auth/authenticator.hpp"
 #include "gateway/auth/explain.hpp"
@@ -11,7 +12,6 @@
 
 #include <fmt/format.h>
 
-#include <algorithm>
 #include <chrono>
 #include <cstdio>
 
@@ -105,10 +105,8 @@ int explain_caller(const explain_options& x) {
                        "--jwt-secret-file, --jwt-key-file or --jwt-key-url"};
   std::vector<gateway::rule_effect> effects;
   auto result = has_claims ? admit_claims(x, effects) : admit_token(x, effects);
-  if (auto* why = std::get_if<std::string>(&result)) {
-    std::ranges::replace_if(
-        *why, [](unsigned char c) { return c < 0x20; }, '?'); // it may quote a claim
-    fmt::print("Rejected: {}\n", *why);
+  if (const auto* why = std::get_if<std::string>(&result)) {
+    fmt::print("Rejected: {}\n", escape_controls(*why)); // It may quote a claim.
     return exit_does_not_hold;
   }
   fmt::print("{}", gateway::explain_grant(settings, std::get<gateway::grant>(result), effects));

@@ -154,7 +154,7 @@ int run_ask(const std::string& command, const std::vector<std::string>& given) {
   auto args = given;
   const auto address = take_health_address(args);
   const bool as_json = std::erase(args, "--json") != 0;
-  if (args == std::vector<std::string>{"--help"}) {
+  if (args.size() == 1 && (args[0] == "--help" || args[0] == "-h")) {
     std::fputs(peers_usage, stdout);
     return ok;
   }

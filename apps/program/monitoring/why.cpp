@@ -154,7 +154,7 @@ int run_why(const std::vector<std::string>& args) {
   std::string file;
   std::vector<std::string> rest;
   for (std::size_t i = 0; i < args.size(); ++i) {
-    if (args[i] == "--help") {
+    if (args[i] == "--help" || (args[i] == "-h" && args.size() == 1)) { // "-h" may be a key
       std::fputs(usage, stdout);
       return exit_ok;
     }

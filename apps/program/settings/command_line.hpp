@@ -6,6 +6,7 @@
 #include <stdexcept>
 #include <string>
 #include <string_view>
+#include <utility>
 #include <vector>
 
 namespace rollcall::tool {
@@ -32,7 +33,7 @@ inline void refuse_marks(int argc, const char* const* argv) {
   for (int i = 1; i < argc; ++i) refuse_marks(std::string_view{argv[i]});
 }
 
-/// Reads arguments that are long options in full, and nothing else: a typo must not turn into
+/// Reads arguments that are long options in full or -h, and nothing else: a typo must not turn into
 /// another option. Throws like Boost.
 inline boost::program_options::parsed_options
 parse_long_options(const std::vector<std::string>& args,
@@ -41,7 +42,11 @@ parse_long_options(const std::vector<std::string>& args,
   constexpr int style = po::command_line_style::unix_style & ~po::command_line_style::allow_guessing
                         & ~po::command_line_style::allow_short;
   refuse_marks(args);
-  auto parsed = po::command_line_parser(args).options(known).style(style).run();
+  const auto short_help = [](const std::string& x) {
+    return std::pair<std::string, std::string>{x == "-h" ? "help" : "", ""};
+  };
+  auto parsed =
+      po::command_line_parser(args).options(known).style(style).extra_parser(short_help).run();
   for (const auto& x : parsed.options)
     if (x.position_key >= 0)
       throw po::error{"unexpected argument \"" + x.value.front()

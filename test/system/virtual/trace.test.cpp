@@ -146,6 +146,13 @@ TEST_CASE("diffs push only older diffs out of the trace", "[large]") {
   CHECK(net.count("cluster_event(peer_up") >= 2);
 }
 
+TEST_CASE("the trace escapes the control characters of topics and keys") {
+  traced_cluster net;
+  REQUIRE(net.on("a").track_lease("hall\n", "\x1b[2J", {}, 1h));
+  net.advance(5s);
+  CHECK(net.count(R"(hall\u000a: +\u001b[2J@a)") == 2);
+}
+
 TEST_CASE("a handle that the test passes to another node bypasses the network") {
   traced_cluster net;
   const auto on_a = net.system("a").spawn(resident, net.on("a"));

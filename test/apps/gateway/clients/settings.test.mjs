@@ -163,3 +163,19 @@ test("a secret that is put back right after a SIGHUP is read again", async t => 
   writeFileSync(path, secret)
   await until(accepted, "the first secret")
 })
+
+test("-h asks for help, unless it is the value of an option", () => {
+  const claims = run(["token", ...tokens, "--sub", "-h"]).stdout.split(".")[1]
+  assert.equal(JSON.parse(Buffer.from(claims, "base64url")).sub, "-h")
+  for (const args of [["token", "--sub", "ada"], ["gateway", "--no-input"], ["peers", "--json"], ["demo", "--plain"], ["why"]])
+    assert.match(run([...args, "-h"]).stdout, /^Usage/, args[0])
+})
+
+test("token --explain prints no control character of a claim", () => {
+  const text = "\x1b[2J\x7f\x9b\nforged:", rules = ["--allow", "read on {sub}:*", "--allow", "read on a if sub=b", "--meta-claim", "sub"]
+  for (const [claims, ...args] of [[{ sub: text, topics: { [text]: ["read"] } }], [{ sub: "ada", topics: text }], [{ iss: text }, "--jwt-issuer", "a"]]) {
+    const { stdout } = explain(claims, [...tokens, ...rules, ...args])
+    assert.match(stdout, /^(Accepted|Rejected)/)
+    for (const line of stdout.split("\n")) assert.doesNotMatch(line, /\p{Cc}|^forged/u)
+  }
+})

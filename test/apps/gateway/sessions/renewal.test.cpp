@@ -122,6 +122,17 @@ TEST_CASE_METHOD(renewing_page, "renewal: some presences get no grace") {
   CHECK(a.untracks == 1);
 }
 
+TEST_CASE_METHOD(renewing_page,
+                 "renewal: a refusal is logged in whole characters, without advice") {
+  enter("room");
+  renew("ada.demoted");
+  const std::string start(99, 'x');
+  asked.back().refuse(start + "\xC3\xA4");
+  a.settle();
+  REQUIRE(a.warnings.size() == 1);
+  CHECK(a.warnings[0].ends_with(start + '"'));
+}
+
 struct retrying_page : renewing_page {
   void attempt(const std::string& topic = "room") {
     page->push(topic, "phx_join", R"({"key":"ada"})");
