@@ -73,9 +73,9 @@ class Tour {
 
   constructor(t, cluster, front) {
     Object.assign(this, { t, cluster, front, ask: cluster.ask.bind(cluster), url: "http://" + front.address })
-    this.readers = languages.map(x => ({ ...lastSeenReader(t, x, this.url, "room:1"), name: x, online: new Set() }))
     this.whoIsOnline = new Function(printed("Ask who is online").replace("127.0.0.1:4000", front.address) + "return whoIsOnline")()
   }
+  startReaders() { this.readers = languages.map(x => ({ ...lastSeenReader(this.t, x, this.url, "room:1"), name: x, online: new Set() })) }
   serveFrom(name) { this.front.to = Number(this.cluster.gateways.get(name).http.split(":")[1]) }
 
   async open(id, home, status = "here") {
@@ -186,6 +186,7 @@ test("each recipe does its job through the ordinary events of a cluster", async 
   await tour.event("the start", async () => {
     await Promise.all([cluster.startService("a"), cluster.startService("b"), cluster.startGateway("web1")])
     tour.serveFrom("web1")
+    tour.startReaders()
     for (let i = 0; i < 10; ++i) {
       await tour.open(`user${i}/1`, "ab"[i % 2])
       await tour.connectDevice(`pump${i}`, "ab"[i % 2])

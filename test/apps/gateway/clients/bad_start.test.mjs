@@ -1,0 +1,40 @@
+// The manual's JavaScript, each recipe in a new process whose first request fails.
+import test, { describe } from "node:test"
+import assert from "node:assert/strict"
+import { spawn } from "node:child_process"
+import { gateway, member, until } from "./harness.mjs"
+import { manualBlocks } from "./identity.mjs"
+import { exitAfterTests, way } from "./network.mjs"
+
+exitAfterTests()
+
+// If a connection closes while Node.js 18 loads its HTTP parser, `fetch` never settles, even after an abort.
+// This has the same effect on every version.
+const loseFirstRequest = "const real = fetch; globalThis.fetch = () => { globalThis.fetch = real; return new Promise(() => {}) }\n"
+const printsAda = (_, output) => output.includes("ada")
+const recipes = [
+  ["Last seen", "web/backends.md", "", printsAda],
+  ["Ask who is online", "web/browsers.md", 'console.log(await whoIsOnline("online").catch(() => whoIsOnline("online")))', printsAda],
+  ["Leases", "reference/gateway-protocol.md", 'stayPresent("http://127.0.0.1:4000", "devices", { key: "pump" })',
+    async a => (await a.ask("list", { topic: "devices" })).presences.length > 0],
+]
+
+describe("a bad start", { concurrency: true }, () => {
+  for (const [heading, page, call, hasWorked] of recipes)
+    for (const isLost of [false, true])
+      test(`"${heading}" survives ${isLost ? "a lost request" : "a connection that closes at once"}`, async t => {
+        const a = await gateway()
+        t.after(() => a.stop())
+        await member(a, "online", "ada")
+        let connections = 0, output = "", log = "", hasExited = false
+        const front = await way(t, { route: () => isLost || connections++ > 0 ? a.http.split(":")[1] : null })
+        const code = (isLost ? loseFirstRequest : "") + manualBlocks(heading, page)[0] + call
+        const child = spawn(process.execPath, ["--input-type=module", "-e", code.replace("127.0.0.1:4000", front.address)])
+        t.after(() => child.kill("SIGKILL"))
+        child.on("close", () => { hasExited = true })
+        child.stdout.on("data", x => { output += x })
+        child.stderr.on("data", x => { log += x })
+        await until(() => hasExited || hasWorked(a, output), "the result")
+        assert.ok(await hasWorked(a, output), `it has exited with ${child.exitCode}: ${log}`)
+      })
+})
