@@ -8,6 +8,7 @@
 #include <mutex>
 #include <rollcall/gateway.hpp>
 #include <rollcall/rollcall.hpp>
+#include <rollcall/service.hpp>
 #include <stdexcept>
 #include <thread>
 
@@ -93,6 +94,14 @@ void add_seats_and_bans(const rollcall::tracker& guests, ban_database db, web::g
   };
 }
 
+/// docs/web/embedding.md shows these steps.
+caf::error drain_at_signal(const rollcall::tracker* guests, web::server& server) {
+  auto result = rollcall::wait_for_shutdown_signal(*guests);
+  if (result) result = guests->drain(std::chrono::seconds{30});
+  server.stop(); // It closes the connections, so it must follow the drain.
+  return result ? caf::error{} : result.error();
+}
+
 void add_handler(const std::string& name, test_link& test, web::gateway_options& o) {
   if (name == "joins") o.joins = asking(test, "joins");
   if (name == "events") o.events = asking(test, "events");
@@ -170,6 +179,8 @@ int main(int argc, char** argv) { // NOLINT(bugprone-exception-escape): the test
       caf::error why;
       if (text(x["op"]) == "throw") test.handlers_throw = x["on"].as_bool().value_or(false);
       if (text(x["op"]) == "drain") static_cast<void>((*users).drain(std::chrono::minutes{1}));
+      if (text(x["op"]) == "catch_signals") rollcall::catch_shutdown_signals();
+      if (text(x["op"]) == "drain_at_signal") why = drain_at_signal(&*users, server);
       if (text(x["op"]) == "stop") server.stop();
       if (text(x["op"]) == "disconnect") why = server.disconnect(text(x["key"]));
       if (text(x["op"]) == "broadcast")
