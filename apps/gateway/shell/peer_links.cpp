@@ -5,6 +5,7 @@
 #include "gateway/shell/peer_inbox.hpp"
 #include "rollcall/detail/caf_compat.hpp"
 
+#include <algorithm>
 #include <map>
 #include <mutex>
 #include <set>
@@ -25,6 +26,20 @@ constexpr const char* unconfirmed_sender = "for-older-gateways";
 
 std::string inbox_topic(const std::string& gateway) { return "polls:" + gateway; }
 
+/// Low limits for the users' presences must not reject those of the gateways.
+limits with_room_for_gateways(limits x) {
+  constexpr std::size_t enough = 128; // for each topic, key and meta in this file
+  x.max_presences_per_topic = limits{}.max_presences_per_topic;
+  x.max_meta_depth = limits{}.max_meta_depth;
+  std::size_t largest = 1024; // A frame also has names, clocks and refs.
+  for (auto* size : {&x.max_topic_bytes, &x.max_key_bytes, &x.max_meta_bytes}) {
+    *size = std::max(*size, enough);
+    largest += *size;
+  }
+  x.max_frame_bytes = std::max(x.max_frame_bytes, largest);
+  return x;
+}
+
 /// The trackers of gateways in this process. One lock covers starting and stopping, so that a
 /// tracker's name is free again before it is used for the next one.
 class meeting_points {
@@ -40,7 +55,7 @@ public:
     options.name += ".gateways";
     options.pool_size = 1;
     options.journal_file.clear();
-    options.limits.max_presences_per_topic = limits{}.max_presences_per_topic; // it is for rooms
+    options.limits = with_room_for_gateways(options.limits);
     const std::lock_guard guard(mutex_);
     auto found = entries_.find({&system, options.name});
     if (found == entries_.end()) {
