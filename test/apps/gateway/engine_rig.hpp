@@ -112,6 +112,7 @@ public:
   }
 
   instant time = instant{} + 1h;
+  millis wall_clock{0}; ///< `advance` does not move it.
   std::vector<std::string> warnings;
   std::vector<peer_message> sent;
   std::deque<answer> unanswered; ///< tracks and updates
@@ -127,7 +128,7 @@ private:
 
   instant now() const override { return time; }
   rollcall::cluster::running_clock clock() const override { return clock_; }
-  millis wall_time() const override { return {}; }
+  millis wall_time() const override { return wall_clock; }
   std::string random_hex(std::size_t digits) override {
     const auto x = std::to_string(++last_number_);
     return std::string(digits - x.size(), '0') + x;
@@ -203,9 +204,11 @@ public:
 /// A client whose socket takes everything at once, unless it `stalls`.
 class browser final : private transport {
 public:
-  explicit browser(host& at, const client_setup& how = {}) : home_(at), unread_(at.logic->slow) {
+  explicit browser(host& at, const client_setup& how = {}, const grant& rights = grant::all())
+      : home_(at), unread_(at.logic->slow) {
     transport& self = *this;
-    session_ = std::make_shared<session>(*at.logic->sessions, self, visitor{grant::all(), how});
+    session_ = std::make_shared<session>(*at.logic->sessions, self, visitor{rights, how});
+    session_->begin();
   }
 
   void push(const std::string& topic, const std::string& event, const std::string& payload = "{}") {
