@@ -21,9 +21,9 @@ ROLLCALL_CAF_ERROR_ENUM(rollcall::errc, "rollcall")
 
 namespace rollcall {
 
-/// The result of start_tracker and of the blocking operations.
-template <class T>
-using expected = caf::expected<T>;
+/// The result of start_tracker and of the blocking operations. It is not an alias template, which
+/// would be ambiguous in a program that uses both namespaces.
+using caf::expected;
 
 [[nodiscard]] caf::error make_error(errc);
 /// Adds a text for people: which option, which limit, which address.
