@@ -5,7 +5,14 @@ theme:
   name: material
   font: false # The site loads nothing from other hosts.
   palette:
-    primary: teal
+    - media: "(prefers-color-scheme: light)"
+      scheme: default
+      primary: teal
+      toggle: {icon: material/weather-night, name: Switch to dark colors}
+    - media: "(prefers-color-scheme: dark)"
+      scheme: slate
+      primary: teal
+      toggle: {icon: material/weather-sunny, name: Switch to light colors}
 extra_css: [style.css]
 plugins:
   - search:

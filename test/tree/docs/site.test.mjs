@@ -81,10 +81,20 @@ test("the site", async t => {
   })
 
   await t.test("no code block scrolls sideways on a laptop", async () => {
-    for (const name of ["cpp/guide", "web/browsers"]) {
+    for (const name of ["cpp/tutorial", "cpp/guide", "web/browsers"]) {
       await open(`docs/${name}.html`)
       const hidden = await page.$$eval("pre > code", all => all.map(x => x.scrollWidth - x.clientWidth))
       assert.equal(Math.max(...hidden), 0, name)
+    }
+  })
+
+  await t.test("the colors follow the reader's scheme, as those of the pictures do", async () => {
+    for (const colorScheme of ["dark", "light"]) {
+      const reader = await browser.newPage({ colorScheme })
+      await reader.goto(root)
+      const color = await reader.$eval("body", x => x.ownerDocument.defaultView.getComputedStyle(x).backgroundColor)
+      assert.equal(color === "rgb(255, 255, 255)", colorScheme === "light", color)
+      await reader.close()
     }
   })
 
