@@ -9,37 +9,37 @@
 #include <stdexcept>
 #include <utility>
 
-using namespace rollcall;
+namespace rc = rollcall;
 
 namespace {
 
 template <class T>
 T value(caf::expected<T> x) {
-  if (!x) throw std::runtime_error(render(x.error()));
+  if (!x) throw std::runtime_error(rc::render(x.error()));
   return std::move(*x);
 }
 
 /// This process is not a member of the cluster, and has no tracker.
 void plain_client(std::uint16_t port) {
-  config cfg;
+  rc::config cfg;
   caf::actor_system system{cfg};
   const caf::scoped_actor self{system};
-  const auto failed = [](const caf::error& why) { throw std::runtime_error(render(why)); };
-  const auto print = [](const presences_reply& reply) {
+  const auto failed = [](const caf::error& why) { throw std::runtime_error(rc::render(why)); };
+  const auto print = [](const rc::presences_reply& reply) {
     for (const auto& p : reply.presences) fmt::print("the client sees {}\n", p.key);
   };
-  const auto reader = value(system.middleman().remote_actor<reader_actor>("127.0.0.1", port));
-  send_request(self, reader, ready_msg{}, std::chrono::minutes{1}).receive([] {}, failed);
-  send_request(self, reader, list_msg{"room:1"}).receive(print, failed);
+  const auto reader = value(system.middleman().remote_actor<rc::reader_actor>("127.0.0.1", port));
+  rc::send_request(self, reader, rc::ready_msg{}, std::chrono::minutes{1}).receive([] {}, failed);
+  rc::send_request(self, reader, rc::list_msg{"room:1"}).receive(print, failed);
 }
 
 void run() {
-  config cfg;
+  rc::config cfg;
   caf::actor_system system{cfg};
-  const auto node = system.spawn<node_impl>(cluster_options{.node_name = "a"});
+  const auto node = system.spawn<rc::node_impl>(rc::cluster_options{.node_name = "a"});
   const auto lobby =
-      find_tracker(system.spawn<tracker_impl>(tracker_options{.name = "lobby"}, node));
-  if (!lobby) throw std::runtime_error(render(lobby.error()));
+      rc::find_tracker(system.spawn<rc::tracker_impl>(rc::tracker_options{.name = "lobby"}, node));
+  if (!lobby) throw std::runtime_error(rc::render(lobby.error()));
   const caf::scoped_actor ada{system};
   value(lobby->track(ada->address(), "room:1", "ada"));
 

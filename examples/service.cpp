@@ -8,18 +8,19 @@
 
 #include <rollcall/service.hpp>
 
-using namespace rollcall;
+namespace rc = rollcall;
 
 /// A real session would own a client's connection, and close it when it exits.
-caf::behavior session(caf::event_based_actor* self, const tracker& lobby, const std::string& user) {
-  const own_presence me{self, lobby};
+caf::behavior session(caf::event_based_actor* self, const rc::tracker& lobby,
+                      const std::string& user) {
+  const rc::own_presence me{self, lobby};
   me.set("room:1", user, {{"status", "here"}});
   return {[=](const std::string& status) { me.set("room:1", user, {{"status", status}}); }};
 }
 
-caf::behavior announcer(caf::event_based_actor* self, const tracker& lobby) {
-  follow(self, lobby, on_topic("room:1"));
-  return {[](const diff_msg& diff) {
+caf::behavior announcer(caf::event_based_actor* self, const rc::tracker& lobby) {
+  rc::follow(self, lobby, rc::on_topic("room:1"));
+  return {[](const rc::diff_msg& diff) {
     for (const auto& room : *diff.changes) {
       for (const auto& p : room.leaves)
         if (p.last) fmt::print(stderr, "{} is offline\n", p.key);
@@ -30,30 +31,31 @@ caf::behavior announcer(caf::event_based_actor* self, const tracker& lobby) {
 }
 
 template <class T>
-T or_exit(const expected<T>& result) {
+T or_exit(const caf::expected<T>& result) {
   if (!result) {
-    fmt::print(stderr, "{}\n", render(result.error()));
+    fmt::print(stderr, "{}\n", rc::render(result.error()));
     std::_Exit(1); // A return would wait for all actors, and CAF 0.17 would ignore its status.
   }
   if constexpr (!std::is_void_v<T>) return *result;
 }
 
-struct settings : config {
+struct settings : rc::config {
   settings() { opt_group{custom_options_, "service"}.add(drain, "drain", "time to reconnect"); }
   caf::timespan drain = std::chrono::seconds{30};
 };
 
 void caf_main(caf::actor_system& system, const settings& cfg) {
-  catch_shutdown_signals();
-  const auto node = or_exit(find_node(system.spawn<node_impl>(or_exit(read_cluster_options(cfg)))));
-  const auto options = or_exit(read_tracker_options(cfg, {.name = "lobby"}));
-  const auto lobby = or_exit(find_tracker(system.spawn<tracker_impl>(options, node)));
+  rc::catch_shutdown_signals();
+  const auto cluster = or_exit(rc::read_cluster_options(cfg));
+  const auto node = or_exit(rc::find_node(system.spawn<rc::node_impl>(cluster)));
+  const auto options = or_exit(rc::read_tracker_options(cfg, {.name = "lobby"}));
+  const auto lobby = or_exit(rc::find_tracker(system.spawn<rc::tracker_impl>(options, node)));
   fmt::print(stderr, "{} listens at {}\n", node.name(), node.listen());
   const auto board = system.spawn(announcer, lobby); // An actor runs while you keep its handle.
   const auto client = system.spawn(session, lobby, node.name()); // Spawn one for each connection.
 
-  or_exit(wait_for_shutdown_signal(lobby));
-  or_exit(lobby.drain(std::chrono::ceil<millis>(cfg.drain))); // Users stay listed for that time.
+  or_exit(rc::wait_for_shutdown_signal(lobby));
+  or_exit(lobby.drain(std::chrono::ceil<rc::millis>(cfg.drain)));
   or_exit(lobby.stop()); // Sessions and followers exit with the tracker.
 }
 

@@ -32,8 +32,6 @@ namespace {
 
 /// Greets each newcomer in front of the whole room. Each node does so for its own actors.
 class host : public rollcall::tracker_handler {
-  bool wants_first_and_last() const override { return true; }
-
   void handle_diff(const rollcall::diff& changes) override {
     for (const auto& room : changes)
       for (const auto& p : room.joins) {

@@ -5,25 +5,28 @@
 #include <rollcall/service.hpp>
 #include <string>
 
-using namespace rollcall;
+namespace rc = rollcall;
 
-caf::behavior worker(caf::event_based_actor* self, const tracker& jobs, const std::string& name) {
-  const own_presence me{self, jobs};
+caf::behavior worker(caf::event_based_actor* self, const rc::tracker& jobs,
+                     const std::string& name) {
+  const rc::own_presence me{self, jobs};
   me.set("workers", name);
   return {[](const std::string& job) { return job + " is done"; }};
 }
 
-void submit(caf::event_based_actor* self, const tracker& jobs, const std::string& job) {
-  send_request(self, jobs, ask_any_msg{"workers", caf::make_message(job)})
+void submit(caf::event_based_actor* self, const rc::tracker& jobs, const std::string& job) {
+  rc::send_request(self, jobs, rc::ask_any_msg{"workers", caf::make_message(job)})
       .then(
-          [](const ask_reply& reply) {
+          [](const rc::ask_reply& reply) {
             const auto result = reply.get<std::string>();
-            fmt::print("{}\n", result ? *result : render(result.error()));
+            fmt::print("{}\n", result ? *result : rc::render(result.error()));
           },
-          [job](const caf::error& why) { fmt::print("{} has failed: {}\n", job, render(why)); });
+          [job](const caf::error& why) {
+            fmt::print("{} has failed: {}\n", job, rc::render(why));
+          });
 }
 
-expected<sync_reply> retire(const tracker& jobs, const caf::actor& worker) {
+caf::expected<rc::sync_reply> retire(const rc::tracker& jobs, const caf::actor& worker) {
   if (const auto done = jobs.untrack(worker); !done) return done.error();
   const caf::scoped_actor self{worker->home_system()};
   self->send_exit(worker, caf::exit_reason::user_shutdown); // It follows the jobs in the mailbox.
@@ -32,20 +35,20 @@ expected<sync_reply> retire(const tracker& jobs, const caf::actor& worker) {
 }
 
 int main() {
-  config config_a;
-  config config_b;
+  rc::config config_a;
+  rc::config config_b;
   caf::actor_system a{config_a};
   caf::actor_system b{config_b};
-  const tracker_options options{.name = "jobs", .pool_size = 4};
-  const auto node_a = a.spawn<node_impl>(cluster_options{.node_name = "a"});
-  const auto jobs_a = find_tracker(a.spawn<tracker_impl>(options, node_a));
+  const rc::tracker_options options{.name = "jobs", .pool_size = 4};
+  const auto node_a = a.spawn<rc::node_impl>(rc::cluster_options{.node_name = "a"});
+  const auto jobs_a = rc::find_tracker(a.spawn<rc::tracker_impl>(options, node_a));
   if (!jobs_a) return 1;
   const auto w1 = a.spawn(worker, *jobs_a, "w1");
   while (jobs_a->count("workers") == 0) std::this_thread::yield();
 
-  const auto seed = find_node(node_a)->listen();
-  const auto node = b.spawn<node_impl>(cluster_options{.node_name = "b", .seeds = {seed}});
-  const auto jobs = find_tracker(b.spawn<tracker_impl>(options, node));
+  const auto seed = rc::find_node(node_a)->listen();
+  const auto node = b.spawn<rc::node_impl>(rc::cluster_options{.node_name = "b", .seeds = {seed}});
+  const auto jobs = rc::find_tracker(b.spawn<rc::tracker_impl>(options, node));
   if (!jobs) return 1;
   b.spawn(submit, *jobs, "job-17");
   b.await_all_actors_done();
@@ -53,6 +56,6 @@ int main() {
   const auto all = jobs->ask_all<std::string>("workers", caf::make_message("cleanup"));
   if (!all) return 1;
   for (const auto& [key, reply] : *all)
-    fmt::print("{}: {}\n", key, reply ? *reply : render(reply.error()));
+    fmt::print("{}: {}\n", key, reply ? *reply : rc::render(reply.error()));
   return retire(*jobs_a, w1) ? 0 : 1;
 }

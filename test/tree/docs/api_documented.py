@@ -4,7 +4,8 @@
     api_documented.py ROOT
 
 The page must name each header, each message and reply, each public function, each leave reason
-and each kind of event. Each message or reply that the page names must exist.
+and each kind of event. Each message or reply that the page names must exist. Each member of the
+stats must have a metric of its name, or be explained there or in metrics.md.
 """
 
 import re
@@ -73,6 +74,16 @@ def offered(headers: list[Path]) -> Iterator[tuple[str, str]]:
                     yield header.name, name
 
 
+def unexplained_counters(root: Path, page: str) -> Iterator[str]:
+    text = page.partition("## Statistics")[2].partition("\n## ")[0]
+    text += (root / "docs/reference/metrics.md").read_text(encoding="utf-8")
+    for header, struct in (("stats.hpp", "tracker_stats"), ("cluster_state.hpp", "cluster_stats")):
+        body = code_of(root / "include/rollcall" / header).split(f"struct {struct} {{")[1]
+        for name in re.findall(r"(\w+)(?:\{\}| =\s)", body.partition("\n};")[0]):
+            if not re.search(rf"`(rollcall_|links\.)?{name}(_total)?`", text):
+                yield f"{struct}::{name} is not explained"
+
+
 def main() -> int:
     root = Path(sys.argv[1])
     page = (root / "docs/reference/api.md").read_text(encoding="utf-8")
@@ -86,6 +97,7 @@ def main() -> int:
         for name in sorted(named - names)
         if re.fullmatch(r"\w+_(msg|reply)", name)
     ]
+    faults += unexplained_counters(root, page)
     # If these are not found, the headers were not understood.
     samples = {"track_msg", "count_keys", "update", "start_cluster", "node_down", "peer_up"}
     faults += [f"this test did not find {name} in the headers" for name in samples - names]

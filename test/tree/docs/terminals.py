@@ -11,9 +11,11 @@ continue in the same interactive shell. The lines of a block mean:
     anything else is a line that the terminal must print next; "…" matches any text
 
 The line `<!-- test: keys NAME ^C -->` presses Ctrl-C, Ctrl-D or Ctrl-Z in that terminal.
+The line `<!-- test: build PATH TARGET -->` stands for the reader's build: it puts the program of that
+CMake target at PATH.
 
 Consecutive lines of output may come in any order, and log lines are skipped, because both depend on
-timing. `./hello` is the program of the README.
+timing.
 
 The address 127.0.0.1 is replaced by
 another loopback address, so that the page's fixed ports cannot collide with other tests.
@@ -102,10 +104,16 @@ class Terminal:
 
 
 def steps(page: str) -> Iterator[tuple[int, str, str]]:
-    """Yields the line number, the terminal and the text of each input and each run of output."""
+    """Yields the line number, the terminal and the text of each input and each run of output.
+
+    A build has no terminal.
+    """
     sessions = r"(?ms)^<!-- test: (?:keys (\S+) (\S+) -->|terminal (\S+) -->\n```\w*\n(.*?)^```)"
-    for found in re.finditer(sessions, page):
+    for found in re.finditer(sessions + r"|^<!-- test: build (\S+ \S+) -->", page):
         number = page.count("\n", 0, found.start()) + 1
+        if found[5]:
+            yield number, "", found[5]
+            continue
         if found[1]:
             yield number, found[1], found[2]
             continue
@@ -126,6 +134,12 @@ def play(terminal: Terminal, text: str) -> None:
         terminal.expect(text.splitlines())
 
 
+def put_program(link: Path, program: Path) -> None:
+    link.parent.mkdir(exist_ok=True)
+    link.unlink(missing_ok=True)
+    link.symlink_to(program)
+
+
 def main() -> int:
     page, build = Path(sys.argv[1]), Path(sys.argv[2]).resolve()
     root = Path(__file__).resolve().parents[3]
@@ -142,9 +156,12 @@ def main() -> int:
     count = 0
     source = page.read_text(encoding="utf-8").replace("127.0.0.1", address)
     with tempfile.TemporaryDirectory() as directory:
-        Path(directory, "hello").symlink_to(build / "bin/example_readme")
         try:
             for number, name, text in steps(source):
+                if not name:
+                    path, target = text.split()
+                    put_program(Path(directory, path), build / "bin" / target)
+                    continue
                 if name not in terminals:
                     terminals[name] = Terminal(environment, directory)
                 try:
