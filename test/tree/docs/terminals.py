@@ -15,7 +15,7 @@ The line `<!-- test: build PATH TARGET -->` stands for the reader's build: it pu
 CMake target at PATH.
 
 Consecutive lines of output may come in any order, and log lines are skipped, because both depend on
-timing.
+timing. A notice about a mistake of the program is not skipped.
 
 The address 127.0.0.1 is replaced by
 another loopback address, so that the page's fixed ports cannot collide with other tests.
@@ -36,7 +36,8 @@ from pathlib import Path
 PROMPT = "<prompt>"
 PATIENCE = 120  # seconds for one line, on a busy machine
 KEYS = {"^C": b"\x03", "^D": b"\x04", "^Z": b"\x1a"}
-IGNORED = re.compile(r'$|rollcall: |\d{4}-\d\d-\d\dT\S+ (info|warning) |\{"event":"(?!ready")')
+IGNORED = re.compile(r'$|rollcall: (?!warning (misuse|change_rejected|frame_rejected))'
+                     r'|\d{4}-\d\d-\d\dT\S+ (info|warning) |\{"event":"(?!ready")')
 
 
 class MismatchError(Exception):
