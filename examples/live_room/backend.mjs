@@ -22,8 +22,8 @@ createServer((request, response) => {
 }).listen(port, "127.0.0.1", () => console.log(`Open http://127.0.0.1:${port}`))
 
 async function call(path, options) {
-  const headers = { authorization: "Bearer " + sign({ role: "backend" }) }
-  const response = await fetch(gateway + path, { headers, ...options })
+  const headers = { authorization: "Bearer " + sign({ role: "backend" }) }, timeout = new Promise((_, fail) => setTimeout(fail, 30_000, new Error("no response")))
+  const response = await Promise.race([fetch(gateway + path, { headers, ...options }), timeout]) // Node.js 18 can lose a request.
   return response.ok ? response : Promise.reject(new Error(await response.text()))
 }
 const announce = (topic, text) => call(`/api/topics/${encodeURIComponent(topic)}/events`,
