@@ -35,11 +35,12 @@ endif()
 
 include(rollcall_readme)
 rollcall_readme_program(readme)
-rollcall_example(readme ${readme} NO_TEST) # test/tree/docs replays the pages that run these three
-rollcall_example(first_steps NO_TEST)
-rollcall_example(chat NO_TEST)
+rollcall_example(readme ${readme} NO_TEST) # test/tree/docs replays the pages that run these
+foreach(step step1 step2 main)
+  rollcall_example(tutorial_${step} tutorial/${step}.cpp NO_TEST)
+endforeach()
 
-rollcall_example(lobby EXPECT "ada is online\nada {\"status\":\"here\"}\nada is offline")
+rollcall_example(lobby EXPECT "ada is online\n.*ada is offline")
 rollcall_example(guide_dispatch guide/dispatch.cpp EXPECT "ada hears: tea is ready")
 rollcall_example(guide_roster guide/roster.cpp
                  EXPECT "ada is {\"name\":\"Ada Lovelace\"}, on 2 devices.*left")
@@ -77,6 +78,7 @@ endif()
 if(NOT ROLLCALL_BUILD_TESTS)
   return()
 endif()
+rollcall_example_test(example_lobby_queries "ada .\"status\":\"here.*ada .\"status\":\"away" $<TARGET_FILE:example_lobby>)
 rollcall_example_test(examples_linked "" ${PROJECT_SOURCE_DIR}/test/tree/docs/examples-linked ${PROJECT_SOURCE_DIR})
 find_package(Catch2 REQUIRED)
 rollcall_example(device_hub_actors device_hub/actors_test.cpp LIBS rollcall::testing Catch2::Catch2WithMain)
@@ -90,7 +92,8 @@ if(TARGET example_device_hub)
                         $<TARGET_FILE:example_device_hub>)
   set_tests_properties(example_device_hub PROPERTIES TIMEOUT 900)
 endif()
-foreach(name readme chat)
+rollcall_example(tutorial_test tutorial/test.cpp LIBS rollcall::testing Catch2::Catch2WithMain)
+foreach(name readme service)
   rollcall_example_test(example_${name}_bad_option "bad_option.*status 1"
                         sh -c [["$0" --rollcall.node-name=a --rollcall.pool-size=0 </dev/null 2>&1 || echo "status $?"]]
                         $<TARGET_FILE:example_${name}>)

@@ -69,6 +69,14 @@ add_test(NAME newcomer COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/newcomer ${CMAKE_COMM
                                ${CMAKE_CURRENT_BINARY_DIR}/newcomer)
 set_tests_properties(newcomer PROPERTIES FIXTURES_REQUIRED installed LABELS install)
 
+# The tutorial's finished project builds by itself.
+add_test(NAME installed_tutorial CONFIGURATIONS all
+         COMMAND ${CMAKE_CTEST_COMMAND} --build-and-test ${PROJECT_SOURCE_DIR}/examples/tutorial tutorial
+                 --build-generator ${CMAKE_GENERATOR}
+                 --build-options -DCMAKE_PREFIX_PATH=${prefix} -DCMAKE_CXX_COMPILER=${CMAKE_CXX_COMPILER}
+                 --test-command rooms_test)
+set_tests_properties(installed_tutorial PROPERTIES FIXTURES_REQUIRED installed LABELS install)
+
 # The package also works in a project that asks for old policies.
 file(CONFIGURE OUTPUT old_policies/CMakeLists.txt
      CONTENT "cmake_minimum_required(VERSION 3.2)\nproject(x CXX)\nfind_package(rollcall REQUIRED)\n")

@@ -15,7 +15,7 @@ endfunction()
 rollcall_programs(default_real_time_tests
   rollcall_demo rollcall_program gateway_application rollcall_faults
   test_actors test_net test_process test_guarantees
-  example_readme example_first_steps example_chat)
+  example_readme)
 rollcall_programs(default_tests
   default_real_time_tests rollcall_sim test_crdt test_protocols test_virtual
   # cmake --install needs these, which are mostly links of the same objects.
