@@ -31,7 +31,8 @@
 //
 // Advice: on CAF 0.17 set `scheduler.policy` to `sharing`; `config` does so unless the
 // config file or the command line says otherwise. The work-stealing workers wake slowly:
-// a blocking `track` takes about five times as long with them.
+// a blocking `track` takes about five times as long with them. On CAF 1.x, `config` makes idle
+// workers poll less, unless you set `caf.scheduler.policy` or any key of `caf.work-stealing`.
 //
 // Thread-safety: call before any actor system runs. Errors: `bad_option` with a text.
 #pragma once

@@ -55,13 +55,9 @@ void set_config(caf::actor_system_config& cfg, const std::string& key, T value) 
   cfg.set(key, std::move(value));
 }
 
-/// Chooses workers that wake at once; the default workers of 0.17 sleep and poll. The
-/// command line and the config file override it.
-inline void prefer_quick_workers([[maybe_unused]] caf::actor_system_config& cfg) {
-#if ROLLCALL_CAF_0
-  cfg.set("scheduler.policy", caf::atom("sharing"));
-#endif
-}
+/// Chooses workers that wake at once, and poll little. The command line and the config file
+/// override it.
+void prefer_quick_workers(caf::actor_system_config&);
 
 #if !ROLLCALL_CAF_0
 /// The same as CAF's own function, but a text that is not a list remains a text, so that the

@@ -275,3 +275,17 @@ TEST_CASE(
   CHECK(own.find("Unix line endings") != own.npos);
 }
 #endif
+
+#if !ROLLCALL_CAF_0
+TEST_CASE("config: idle workers poll less, unless the user has configured the scheduler") {
+  const auto is_tuned = [](const std::string& option) {
+    rollcall::config cfg;
+    REQUIRE_FALSE(cfg.parse({option}));
+    const caf::actor_system system{cfg};
+    return caf::get_or(system.config(), "caf.work-stealing.moderate-steal-interval", 5) == 1;
+  };
+  CHECK(is_tuned("--caf.scheduler.max-threads=2"));
+  CHECK_FALSE(is_tuned("--caf.scheduler.policy=stealing"));
+  CHECK_FALSE(is_tuned("--caf.work-stealing.relaxed-sleep-duration=5ms"));
+}
+#endif
