@@ -338,13 +338,13 @@ void world::untrack_all(int n, std::uint64_t actor) {
 void world::tell_listener(int n, int s, const actions& did) const {
   auto& to = *host_at(n).hears;
   actors::diff_builder diffs;
-  actors::first_and_last counts;
+  actors::first_and_last keys;
   const auto& table = machine(n, s).state().table();
-  for (const auto& x : did.reports) counts.expect(x.changes);
+  for (const auto& x : did.reports) keys.expect(x.changes);
   for (const auto& x : did.reports) {
-    counts.passed(x.changes);
+    keys.passed(x.changes);
     diffs.build(table, x.changes, nullptr);
-    counts.fill_in(table, diffs);
+    keys.fill_in(table, diffs);
     to.told(s, diffs.last());
   }
   for (const auto& x : did.events) to.changed(s, x);

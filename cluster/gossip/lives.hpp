@@ -30,11 +30,11 @@ struct peer_life {
   instant heard{0};                         ///< its last frame, plus time that is no silence
   bool up = true;                           ///< otherwise its slice is hidden
   std::optional<instant> lease;             ///< it drains: its slice is shown until then
-  instant real_lease = instant::max();      ///< It is `lease` in real time.
   bool lease_over = false;                  ///< hidden, whether up or not
   crdt::clock_value announced_clock = 0;    ///< the highest clock that the owner announced
   const crdt::remote_slice* copy = nullptr; ///< of its slice, held as long as this life is
   incarnation node{};                       ///< the life of the node that sent its last frame
+  instant real_lease = instant::max();      ///< It is `lease` in real time.
   instant first_frame{0};
   instant last_frame{0};
   /// The clock that it announced when it first acknowledged us.

@@ -94,7 +94,8 @@ std::string describe_failing_path(const options& config, const peer& x) {
                         "networks between the two nodes, or raise link-timeout if the path is "
                         "congested"
                 : ", because its connections are closed: read the log of that node, and check "
-                  "firewalls and proxies between the two nodes")
+                  "firewalls and proxies between the two nodes. If that node has a short "
+                  "link-timeout, first lower link-keepalive to half of it on all nodes")
          + (config.passages ? "; a third node relays the link if it can" : "");
 }
 

@@ -84,10 +84,12 @@ TEST_CASE_METHOD(fleet, "a shorter link-timeout closes no link if the keepalive 
 
 TEST_CASE_METHOD(fleet, "the warning names the keepalive if the link-timeout goes first") {
   net.jitter(50ms);
-  timeouts.keepalive = 1s;
-  timeouts.silence = 2s;
+  timeouts.silence = GENERATE(1s, 2s);
+  timeouts.keepalive = timeouts.silence / 2;
   restart("b");
-  CHECK(net.run_until([&] { return log.count("node=b", "lower link-keepalive") != 0; }, 5min));
+  CHECK(net.run_until([&] { return log.count("keeps failing") != 0; }, 30min));
+  CHECK(log.count("keeps failing") == log.count("lower link-keepalive")); // Either node may warn.
+  if (timeouts.silence == 1s) CHECK(log.count("node=b", "link-timeout of 1000 ms") != 0);
 }
 
 TEST_CASE_METHOD(fleet, "a lower max_message_bytes closes no link if the dispatches shrink first") {
