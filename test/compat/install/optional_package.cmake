@@ -17,6 +17,8 @@ file(WRITE ${SCRATCH}/CMakeLists.txt [[
     message(STATUS "found: ${type} ${rollcall_testing_FOUND} ${rollcall_CAF_VERSION} ${CAF_VERSION} ${CAF_HEADERS}")
   elseif(TARGET rollcall::rollcall OR NOT "${CAF_FOUND}" STREQUAL "${before}")
     message(FATAL_ERROR "the search has left a target, or has changed CAF_FOUND")
+  elseif(rollcall_testing_FOUND OR rollcall_simulation_FOUND)
+    message(FATAL_ERROR "a component counts as found, but has no target")
   else()
     message(STATUS "not found: ${rollcall_NOT_FOUND_MESSAGE}")
     add_library(libcaf_core INTERFACE) # The project builds its own CAF instead.
