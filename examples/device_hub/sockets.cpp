@@ -30,7 +30,8 @@ using std::chrono::steady_clock;
 
 namespace {
 
-constexpr std::size_t max_connections = 900;         // It must stay below `ulimit -n`, often 1,024.
+constexpr std::size_t max_connections = 900;         // Further connections are refused with 503.
+constexpr std::size_t max_refused = 50;              // Keep the sum below `ulimit -n`, often 1,024.
 constexpr std::uint32_t max_bytes = 64 * 1024;       // It limits a header, a body and a message.
 constexpr std::chrono::seconds transfer_timeout{10}; // A slow link can carry `max_bytes` in it.
 constexpr std::chrono::seconds close_timeout{1};     // A dead peer never confirms a close.
@@ -60,11 +61,13 @@ std::optional<std::string> path_of(std::string_view target) {
 class event_loop : public std::enable_shared_from_this<event_loop> {
 public:
   void accept();
+  void refuse(tcp::socket accepted);
 
   asio::io_context context{1};
   tcp::acceptor acceptor{context};
   asio::steady_timer retry{context};
   std::set<std::shared_ptr<connection>> connections;
+  std::set<std::shared_ptr<connection>> refused; ///< They have their response, and are closing.
   router route;
   std::thread thread;
 };
@@ -89,13 +92,11 @@ class connection : public std::enable_shared_from_this<connection> {
 public:
   connection(event_loop& loop, tcp::socket accepted) : loop_(loop), stream_(std::move(accepted)) {}
 
-  void read_request() {
+  /// The idle time has its own deadline, so that it does not shorten the time for a request.
+  void await_request() {
+    if (input_.size() != 0) return read_request();
     set_deadline(steady_clock::now() + transfer_timeout);
-    response_ = {};
-    parser_.emplace();
-    parser_->header_limit(max_bytes);
-    parser_->body_limit(max_bytes);
-    http::async_read_header(socket(), input_, *parser_, when_parsed(&connection::on_header));
+    socket().async_wait(tcp::socket::wait_read, then(&connection::read_request));
   }
 
   void respond(unsigned status, const std::string& body, const std::string& type = "text/plain") {
@@ -107,7 +108,7 @@ public:
     if (parser_->get().method() == http::verb::head) response_.body().clear();
     set_deadline(steady_clock::now() + transfer_timeout);
     http::async_write(socket(), response_,
-                      then(keep_alive ? &connection::read_request : &connection::finish));
+                      then(keep_alive ? &connection::await_request : &connection::finish));
   }
 
   void upgrade(std::function<listener()> on_open) {
@@ -137,8 +138,25 @@ public:
     if (listener_ && unsent_.empty()) flush();
   }
 
+  /// Closing a socket with unread input would reset it, and the peer could lose the response.
+  void finish() {
+    close();
+    error_code ignored;
+    socket().shutdown(tcp::socket::shutdown_send, ignored);
+    discard_input();
+  }
+
 private:
   tcp::socket& socket() { return stream_.next_layer(); }
+
+  void read_request() {
+    set_deadline(steady_clock::now() + transfer_timeout);
+    response_ = {};
+    parser_.emplace();
+    parser_->header_limit(max_bytes);
+    parser_->body_limit(max_bytes);
+    http::async_read_header(socket(), input_, *parser_, when_parsed(&connection::on_header));
+  }
 
   void on_header() {
     const auto& header = parser_->get();
@@ -170,14 +188,6 @@ private:
     if (error == http::error::body_limit) return respond(413, "the body" + too_large);
     if (error == http::error::header_limit) return respond(431, "the header" + too_large);
     respond(400, "the request is malformed: " + error.message());
-  }
-
-  /// Closing a socket with unread input would reset it, and the peer could lose the response.
-  void finish() {
-    close();
-    error_code ignored;
-    socket().shutdown(tcp::socket::shutdown_send, ignored);
-    discard_input();
   }
 
   void discard_input() {
@@ -224,6 +234,7 @@ private:
     timer_.cancel();
     if (listener_) std::exchange(listener_, nullptr)(std::nullopt);
     loop_.connections.erase(shared_from_this());
+    loop_.refused.erase(shared_from_this());
   }
 
   event_loop& loop_;
@@ -249,14 +260,24 @@ void event_loop::accept() {
       accepted.set_option(tcp::no_delay{true}, error);
       const auto added = std::make_shared<connection>(*this, std::move(accepted));
       connections.insert(added);
-      added->read_request();
-    } else { // This fits into the buffer of a new socket, so it does not block.
-      constexpr std::string_view full = "HTTP/1.1 503 Too Many Connections\r\n"
-                                        "Connection: close\r\nContent-Length: 0\r\n\r\n";
-      accepted.write_some(asio::buffer(full), error);
+      added->await_request();
+    } else {
+      refuse(std::move(accepted));
     }
     accept();
   });
+}
+
+void event_loop::refuse(tcp::socket accepted) {
+  // This fits into the buffer of a new socket, so it does not block.
+  constexpr std::string_view full = "HTTP/1.1 503 Too Many Connections\r\n"
+                                    "Connection: close\r\nContent-Length: 0\r\n\r\n";
+  error_code error;
+  accepted.write_some(asio::buffer(full), error);
+  if (error || refused.size() == max_refused) return;
+  const auto added = std::make_shared<connection>(*this, std::move(accepted));
+  refused.insert(added);
+  added->finish();
 }
 
 server::server(router route) : loop_(std::make_shared<event_loop>()) {

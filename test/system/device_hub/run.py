@@ -7,6 +7,7 @@ Then it tries the limits of one hub.
 import asyncio
 import collections
 import contextlib
+import http.client
 import itertools
 import json
 import os
@@ -27,7 +28,7 @@ from nodes import free_port  # noqa: E402
 
 PATIENCE_S = 90
 CLOSED = (OSError, asyncio.IncompleteReadError)
-MAX_CONNECTIONS, MAX_BYTES = 900, 65536
+MAX_CONNECTIONS, MAX_REFUSED, MAX_BYTES = 900, 50, 65536
 POST = "POST /devices/pump0 HTTP/1.1\r\nHost: hub\r\n"
 CHUNKED = POST + "Transfer-Encoding: chunked\r\n\r\n"
 serial = itertools.count()
@@ -419,6 +420,17 @@ async def silent_connections(site):
                                       ("GET /ready HTTP/1.1\r\n\r\n", 200)])
 
 
+async def idle_time_before_a_request(site):
+    hub = await site.open_one()
+    reader, writer = await hub.send("GET /ready")
+    await read_response(reader)
+    await asyncio.sleep(1)
+    begin = time.monotonic()
+    writer.write(POST.encode())
+    assert await reader.read() == b""
+    assert time.monotonic() - begin >= 10, "the idle time was taken from the time for the request"
+
+
 async def reset_connections(site):
     hub = await site.open_one()
     before = hub.descriptors()
@@ -441,8 +453,17 @@ async def full_hub(site):
     for i in range(MAX_CONNECTIONS):
         sockets.append(await WebSocket.dial(hub, f"pump{i}"))
         assert await sockets[-1].is_greeted()
-    reader, writer = await hub.send_raw("")
-    assert await read_response(reader) == (503, "")
+    for _ in range(20):  # This client writes the header and the body before it reads.
+        with contextlib.closing(http.client.HTTPConnection("127.0.0.1", hub.port, timeout=PATIENCE_S)) as client:
+            client.request("POST", "/devices/pump0", [b"start"] * 10)
+            assert client.getresponse().reason == "Too Many Connections"
+    before, writers = hub.descriptors(), []
+    for _ in range(70):
+        reader, writer = await hub.send_raw("")
+        writers.append(writer)
+        assert await read_response(reader) == (503, "")
+    assert hub.descriptors() <= before + MAX_REFUSED + 1  # It may be closing the last one.
+    await until("the sockets that are left", lambda: max(hub.descriptors() - before, 0), 0)
     sockets.pop().writer.close()
     await until("a free connection", hub.readiness, 200)
     await hub.stop()
@@ -494,7 +515,7 @@ async def run(case):
 
 for each in (rolling_deploys, crashes, freezes, reconnect_storm, broken_connections, signal_before_readiness,
              silent_device_and_impatient_clients, ordinary_requests, oversized_requests, malformed_requests,
-             silent_connections, reset_connections, full_hub, faulty_devices):
+             silent_connections, idle_time_before_a_request, reset_connections, full_hub, faulty_devices):
     if each.__name__ in sys.argv[2:] or not sys.argv[2:]:
         random.seed(1)
         asyncio.run(run(each))
