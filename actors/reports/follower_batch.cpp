@@ -20,32 +20,40 @@ constexpr std::chrono::microseconds time_per_message{4};
 
 void follower_batch::before_changes(const crdt::presence_table& table,
                                     const crdt::changes& changes) {
-  if (subjects_.empty() && !holds_messages_) return;
+  if (subjects_.empty() && addressees_.empty()) return;
+  std::set<std::uint64_t> overtaken;
+  bool has_leave = false;
   for (const auto& one : changes) {
-    // Ada says "bye" and leaves. A message does not name its author, so any leave may be hers.
-    if (holds_messages_ && !one.join && one.why != leave_reason::updated) return end();
+    has_leave |= !one.join && one.why != leave_reason::updated;
     const auto changed = table.view(one.what);
-    const auto* const outdated = subjects_.note_change(changed.topic(), changed.key());
-    if (outdated == nullptr) continue;
-    if (outdated->is_queried && on_costly_query_ && followers_.is_crowded(changed.topic()))
-      on_costly_query_(changed.topic());
-    return end();
+    for (auto* const subject : subjects_.concerned_by(changed.topic(), changed.key())) {
+      if (subject == nullptr) continue;
+      subject->has_changed = true;
+      if (subject->watchers.empty()) continue;
+      overtaken.merge(std::exchange(subject->watchers, {}));
+      if (subject->is_queried && on_costly_query_ && followers_.is_crowded(changed.topic()))
+        on_costly_query_(changed.topic());
+    }
   }
+  // Ada says "bye" and leaves. A message does not name its author, so any leave may be hers.
+  if (has_leave) overtaken.insert(addressees_.begin(), addressees_.end());
+  end_for(std::move(overtaken));
 }
 
 void follower_batch::before_subscription(const add_subscription& call) {
   const auto& [request, claim] = call;
+  const auto actor = request.who->id();
   if (!claim->follower) { // Its reply and its state cannot wait.
-    end_for(claim->requester.actor);
-    return end_for(request.who->id());
+    const auto requester = claim->requester.actor;
+    return end_for({actor, requester == unknown_caller ? actor : requester});
   }
   // Ada lists a room, Bob joins, and Ada follows it. Her list must not follow her first diff.
-  const auto found = receivers_.find(request.who->id());
+  const auto found = receivers_.find(actor);
   if (found == receivers_.end()) return;
   for (auto* const subject : found->second.unwatched) {
     if (!selects(request.what, request.text, subject->topic)) continue;
-    if (subject->has_changed) return end();
-    subject->is_watched = true;
+    if (subject->has_changed) return end_for({actor});
+    subject->watchers.insert(actor);
   }
 }
 
@@ -67,27 +75,29 @@ void follower_batch::send_confirmation(std::uint64_t actor, action send) {
   await_first_diff(actor);
   // If a crowd delayed the reply to Ada at her small table, the table's diffs would overtake it.
   const bool must_wait = actor == unknown_caller || has_just_merged() || receivers_.contains(actor)
-                         || followers_.is_in_crowd(actor);
+                         || awaits_crowd(actor);
   if (!must_wait) return send();
-  hold(receiver_for(actor, has_just_merged()), std::move(send));
+  auto& to = receiver_for(actor);
+  if (to.own_diffs.empty() && (to.has_report || senders_.contains(actor))) keep_exact_order(actor);
+  hold(to, std::move(send));
 }
 
 void follower_batch::send_reply(const open_call& call, const reply_traits& what, action send) {
   const auto actor = call.caller;
-  if (!call.is_query && (!what.is_report || actor == unknown_caller)) {
-    holds_messages_ |= what.is_answer && has_crowd();
+  if (!call.is_query && (!what.is_report || actor == unknown_caller))
     return send_confirmation(actor, std::move(send));
-  }
-  if (!call.is_query) await_first_diff(actor);
-  // If Ada counts a room and then tells a follower, he must already have the diffs that she
-  // counted.
-  const bool must_wait = call.is_query ? has_crowd() : has_just_merged() || awaits_crowd(actor);
+  await_first_diff(actor);
+  // If Ada counts a room and tells a follower, he must already have the diffs that she has counted.
+  const bool must_wait =
+      call.is_query ? followers_.has_crowd() : has_just_merged() || awaits_crowd(actor);
   if (!must_wait) {
-    end_for(actor);
+    end_for({actor});
     return send();
   }
-  auto& to = receiver_for(actor, /*behind_crowd=*/true);
-  holds_messages_ |= what.is_answer;
+  auto& to = receiver_for(actor);
+  to.has_report = true;
+  to.has_query |= call.is_query;
+  if (what.is_answer) addressees_.insert(actor);
   add_subject(actor, call.topic, call.key).is_queried |= call.is_query;
   hold(to, std::move(send), what.entries);
 }
@@ -95,17 +105,16 @@ void follower_batch::send_reply(const open_call& call, const reply_traits& what,
 void follower_batch::send_message(std::uint64_t actor, action send) {
   if (!may_hold()) return send();
   await_first_diff(actor);
-  const auto from = receivers_.find(caller_);
-  const bool must_wait = (from != receivers_.end() && from->second.has_sent) || awaits_crowd(actor);
   // A peer's message cannot wait, since that peer's sync may follow at once.
-  if (!must_wait || call_.role != call_role::message) {
-    end_for(actor);
+  if (call_.role != call_role::message || (!senders_.contains(caller_) && !awaits_crowd(actor))) {
+    if (receivers_.contains(actor) || awaits_crowd(actor)) end_for({actor});
     return send();
   }
-  // If the sender got its reply first, its next message could overtake this one in another shard.
-  receiver_for(caller_, /*behind_crowd=*/true).has_sent = true;
-  auto& to = receiver_for(actor, /*behind_crowd=*/true);
-  holds_messages_ = true;
+  auto& to = receiver_for(actor);
+  to.has_report = true;
+  senders_.insert(caller_);
+  addressees_.insert(actor);
+  keep_exact_order(actor);
   // Ada is in a crowd, and at a small table. The table's joins and messages keep their exact order.
   if (!followers_.is_crowded(call_.topic)) add_subject(actor, call_.topic, {});
   hold(to, std::move(send));
@@ -129,31 +138,45 @@ bool follower_batch::has_just_merged() const noexcept {
   return followers_.merged_diffs() != merged_before_ && followers_.has_crowd();
 }
 
+// If a sender got its reply first, its next message could overtake the held one in another shard.
 bool follower_batch::awaits_crowd(std::uint64_t actor) const {
-  const auto found = receivers_.find(actor);
-  return (found != receivers_.end() && found->second.awaits_crowd) || followers_.is_in_crowd(actor);
+  if (senders_.contains(actor) || followers_.is_in_crowd(actor)) return true;
+  const auto to = receivers_.find(actor);
+  return to != receivers_.end() && (to->second.has_report || !to->second.own_diffs.empty());
 }
 
-follower_batch::receiver& follower_batch::receiver_for(std::uint64_t actor, bool behind_crowd) {
+follower_batch::receiver& follower_batch::receiver_for(std::uint64_t actor) {
   send_gathered();
   auto& to = receivers_[actor];
-  to.awaits_crowd |= behind_crowd;
-  holds_for_crowd_ |= behind_crowd;
+  if (has_just_merged()) to.own_diffs.emplace_back(merged_before_, followers_.merged_diffs());
   return to;
 }
 
 void follower_batch::await_first_diff(std::uint64_t actor) {
-  if (followers_.expect_early_start(actor))
-    receiver_for(actor, /*behind_crowd=*/false).awaits_first_diff = true;
+  if (followers_.expect_early_start(actor)) receiver_for(actor).awaits_first_diff = true;
 }
 
 held_subjects::subject& follower_batch::add_subject(std::uint64_t actor, std::string_view topic,
                                                     std::string_view key) {
+  const auto& all = followers_.subscriptions();
   auto& subject = subjects_.add(topic, key);
-  if (subject.is_watched) return subject;
-  subject.is_watched = actor == unknown_caller || followers_.subscriptions().watches(actor, topic);
-  if (!subject.is_watched) receivers_.at(actor).unwatched.push_back(&subject);
+  if (subject.watchers.contains(actor)) return subject;
+  if ((topic.empty() || all.wanted(topic))
+      && (actor == unknown_caller || all.watches(actor, topic)))
+    subject.watchers.insert(actor);
+  else
+    receivers_.at(actor).unwatched.push_back(&subject);
   return subject;
+}
+
+// Bob is only at a small table. A message to him waits behind the reply to his query, and the next
+// join at his table must not overtake that message.
+void follower_batch::keep_exact_order(std::uint64_t actor) {
+  auto& to = receivers_.at(actor);
+  if (to.keeps_exact_order || followers_.is_in_crowd(actor)) return;
+  to.keeps_exact_order = true;
+  for (const auto topic : followers_.subscriptions().topics_of(actor))
+    subjects_.add(topic, {}).watchers.insert(actor);
 }
 
 void follower_batch::hold(receiver& to, action send, std::size_t entries) {
@@ -195,8 +218,7 @@ void follower_batch::end() {
   followers_.flush();
   for (const auto& [actor, to] : std::exchange(receivers_, {}))
     if (to.awaits_first_diff) followers_.start_early(actor);
-  subjects_.clear();
-  holds_for_crowd_ = holds_messages_ = false;
+  forget_output();
   began_.reset();
   messages_ = 0;
   held_.send_all();
@@ -211,18 +233,44 @@ void follower_batch::end_and_serve() {
   followers_.serve();
 }
 
-/// Sends all that must precede further output for the actor. If that is only its first diff at a
-/// small table, the batch of a crowd goes on.
-void follower_batch::end_for(std::uint64_t actor) {
-  if (actor == unknown_caller || !may_hold()) return;
-  if (awaits_crowd(actor)) return end();
+/// Sends the output of these actors, and the diffs that it waits for. A leave in one busy room must
+/// not split the diff of another.
+void follower_batch::end_for(std::set<std::uint64_t> actors) {
+  if (actors.empty() || !may_hold()) return;
+  const auto has_message = [this](auto x) {
+    return addressees_.contains(x) || senders_.contains(x);
+  };
+  if (std::ranges::any_of(actors, has_message)) { // Messages go out together, in their order.
+    actors.merge(std::exchange(addressees_, {}));
+    senders_.clear();
+  }
+  const auto awaits_all = [this](auto actor) {
+    const auto to = receivers_.find(actor);
+    return to != receivers_.end() && (to->second.has_query || actor == unknown_caller);
+  };
+  if (std::ranges::any_of(actors, awaits_all)) return end();
+
   const cluster::wake_batch together{self_};
   sender_.begin_sending(running_now());
-  followers_.flush_for(actor);
-  const auto to = receivers_.extract(actor);
-  if (!to) return;
-  if (to.mapped().awaits_first_diff) followers_.start_early(actor);
-  for (const auto position : to.mapped().output) held_.send_early(position);
+  std::vector<held_output::position> output;
+  for (const auto actor : actors) {
+    followers_.flush_for(actor);
+    const auto entry = receivers_.extract(actor);
+    if (!entry) continue;
+    const auto& to = entry.mapped();
+    for (const auto& [first, last] : to.own_diffs) followers_.flush_merged(first, last);
+    if (to.awaits_first_diff) followers_.start_early(actor);
+    output.insert(output.end(), to.output.begin(), to.output.end());
+  }
+  if (receivers_.empty()) forget_output();
+  std::ranges::sort(output);
+  for (const auto position : output) held_.send_early(position);
+}
+
+void follower_batch::forget_output() {
+  subjects_.clear();
+  addressees_.clear();
+  senders_.clear();
 }
 
 } // namespace rollcall::actors

@@ -15,6 +15,7 @@
 #include <functional>
 #include <map>
 #include <optional>
+#include <set>
 #include <string>
 #include <string_view>
 #include <utility>
@@ -32,6 +33,9 @@ namespace rollcall::actors {
 /// - a leave, while a message or the answer to an ask is held;
 /// - a call that `traits_of` does not list, or output that cannot wait, such as a peer's message;
 /// - more output than `held_output` takes.
+///
+/// Where only some output must go, the batch ends only for the crowds that this output waits for.
+/// An actor that is in no crowd gets its messages and confirmations before any newer diff.
 ///
 /// Suppose that Ada follows a crowded room, and looks up Bob in it. The reply says that he is
 /// absent, and is held. Eve's join still enters the batch. Bob's join ends it, since Ada would
@@ -65,7 +69,8 @@ public:
   template <class Call>
   void before_call(const Call& call) {
     call_ = traits_of(call);
-    if (call_.role == call_role::unlisted || (call_.role == call_role::query && !has_crowd()))
+    if (call_.role == call_role::unlisted
+        || (call_.role == call_role::query && !followers_.has_crowd()))
       end();
   }
   /// Call it before anybody is told of the changes.
@@ -147,22 +152,25 @@ private:
   struct receiver {
     std::vector<held_output::position> output;
     std::vector<held_subjects::subject*> unwatched; ///< It gets no diffs of these so far.
-    bool awaits_crowd = false;
+    std::vector<std::pair<std::uint64_t, std::uint64_t>> own_diffs; ///< Ranges of `merged_diffs`.
+    bool has_report = false; ///< It has a report or a message, which is held only behind a crowd.
+    bool has_query = false;
     bool awaits_first_diff = false;
-    bool has_sent = false; ///< A message from this actor is held.
+    bool keeps_exact_order = false;
   };
 
   open_call remember_call() const;
   void send_reply(const open_call&, const reply_traits&, action);
-  bool has_crowd() const noexcept { return followers_.has_crowd() || holds_for_crowd_; }
   bool has_just_merged() const noexcept;
   bool awaits_crowd(std::uint64_t actor) const;
-  receiver& receiver_for(std::uint64_t actor, bool behind_crowd);
+  receiver& receiver_for(std::uint64_t actor);
   void await_first_diff(std::uint64_t actor);
   held_subjects::subject& add_subject(std::uint64_t actor, std::string_view topic,
                                       std::string_view key);
+  void keep_exact_order(std::uint64_t actor);
   void hold(receiver&, action, std::size_t entries = 0);
-  void end_for(std::uint64_t actor);
+  void end_for(std::set<std::uint64_t> actors);
+  void forget_output();
   std::chrono::microseconds time_limit() const noexcept;
 
   caf::local_actor& self_;
@@ -180,8 +188,8 @@ private:
   held_output held_; ///< Without `receivers_`, it has only gathered replies.
   std::map<std::uint64_t, receiver> receivers_;
   held_subjects subjects_;
-  bool holds_for_crowd_ = false;
-  bool holds_messages_ = false;
+  std::set<std::uint64_t> addressees_; ///< The receivers of held messages and answers.
+  std::set<std::uint64_t> senders_;    ///< The senders of held messages.
   std::optional<std::chrono::microseconds> began_;
   std::int64_t messages_ = 0; ///< The shard has handled that many since `began_`.
   cluster::instant last_gathered_{0};

@@ -3,8 +3,11 @@
 // Pure: no actor, no clock. Thread-safety: none.
 #pragma once
 
+#include <array>
+#include <cstdint>
 #include <functional>
 #include <map>
+#include <set>
 #include <string>
 #include <string_view>
 
@@ -14,9 +17,9 @@ class held_subjects {
 public:
   struct subject {
     std::string_view topic;
-    bool is_watched = false;  ///< A receiver of that output gets the diffs of this topic.
-    bool is_queried = false;  ///< Some of that output is the result of a query.
-    bool has_changed = false; ///< Some of that output is out of date.
+    std::set<std::uint64_t> watchers{}; ///< The receivers of that output who get its diffs.
+    bool is_queried = false;            ///< Some of that output is the result of a query.
+    bool has_changed = false;           ///< Some of that output is out of date.
   };
 
   bool empty() const noexcept { return topics_.empty(); }
@@ -28,14 +31,9 @@ public:
     return keys.try_emplace(std::string{key}, subject{name}).first->second;
   }
 
-  /// Returns a watched subject that the change concerns, or null.
-  const subject* note_change(std::string_view topic, std::string_view key) {
-    for (auto* const one : {find(topic, key), find(topic, {}), find({}, {})}) {
-      if (one == nullptr) continue;
-      if (one->is_watched) return one;
-      one->has_changed = true;
-    }
-    return nullptr;
+  /// Returns the subjects that a change of this key concerns. Some may be null.
+  std::array<subject*, 3> concerned_by(std::string_view topic, std::string_view key) {
+    return {find(topic, key), find(topic, {}), find({}, {})};
   }
 
 private:

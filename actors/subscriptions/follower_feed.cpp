@@ -104,7 +104,7 @@ void follower_feed::add(follower_group& group, const shared_diff& changes, bool 
   if ((unmerged_cost_[group.id()] += group.receivers()) > limits_.batch) {
     note_addition(group);
     crowds_.try_emplace(group.id(), &group);
-    if (may_wait) ++merged_diffs_;
+    if (may_wait) merged_.push_back(group.id());
   } else {
     group.send_batch(*this);
     additions_.push_back(group.id());
@@ -152,8 +152,15 @@ void follower_feed::flush_group(std::uint64_t id) {
 void follower_feed::flush() {
   for (const auto id : additions_) flush_group(id);
   additions_.clear();
+  merged_earlier_ = merged_diffs();
+  merged_.clear();
   changes_.clear();
   receivers_ = 0;
+}
+
+void follower_feed::flush_merged(std::uint64_t from, std::uint64_t to) {
+  for (auto i = std::max(from, merged_earlier_); i < to; ++i)
+    flush_group(merged_[i - merged_earlier_]);
 }
 
 void follower_feed::flush_for(std::uint64_t actor) {

@@ -54,7 +54,7 @@ public:
   /// Returns about how many messages `flush` would send.
   std::size_t receivers() const noexcept { return receivers_; }
   /// Counts all diffs that had to wait.
-  std::uint64_t merged_diffs() const noexcept { return merged_diffs_; }
+  std::uint64_t merged_diffs() const noexcept { return merged_earlier_ + merged_.size(); }
 
   // These three concern only the crowds that wait for `flush`.
   bool has_crowd() const noexcept { return !crowds_.empty(); }
@@ -67,6 +67,8 @@ public:
   void start_early(std::uint64_t actor);
 
   void flush();
+  /// Flushes the groups of the diffs between these two values of `merged_diffs`.
+  void flush_merged(std::uint64_t from, std::uint64_t to);
   /// Flushes the groups in which the actor is.
   void flush_for(std::uint64_t actor);
 
@@ -98,8 +100,9 @@ private:
   groups with_newcomers_;
   groups with_waiting_;
   groups with_copies_;
-  std::vector<std::uint64_t> additions_; ///< The IDs of their groups.
-  std::uint64_t merged_diffs_ = 0;
+  std::vector<std::uint64_t> additions_; ///< The groups of the new diffs and followers.
+  std::vector<std::uint64_t> merged_;    ///< The same for the diffs that had to wait.
+  std::uint64_t merged_earlier_ = 0;
   std::size_t receivers_ = 0;
   /// For each group, the messages that single diffs take since the last `serve`.
   std::map<std::uint64_t, std::size_t> unmerged_cost_;

@@ -114,14 +114,21 @@ bool subscription_table::has_actor(std::uint64_t actor) const {
 }
 
 bool subscription_table::watches(std::uint64_t actor, std::string_view topic) const {
-  // An actor that follows a million topics must not cost a million steps for each of its queries.
-  constexpr std::size_t max_searched = 256;
-  if (!topic.empty() && !wanted(topic)) return false;
   const auto own = ids_of(actor, max_searched);
   return own.size() == max_searched || std::ranges::any_of(own, [&](std::uint64_t id) {
            const auto& one = by_id_.at(id);
            return selects(one.what, one.text, topic);
          });
+}
+
+std::vector<std::string_view> subscription_table::topics_of(std::uint64_t actor) const {
+  std::vector<std::string_view> topics;
+  for (const auto id : ids_of(actor, max_searched)) {
+    const auto& one = by_id_.at(id);
+    topics.push_back(one.text);
+    if (one.what != selection::topic || topics.size() == max_searched) return {""};
+  }
+  return topics;
 }
 
 bool subscription_table::any_group_of(

@@ -131,6 +131,8 @@ public:
   bool has_actor(std::uint64_t actor) const;
   /// Returns false only if the actor gets no diffs of that topic. An empty topic stands for any.
   bool watches(std::uint64_t actor, std::string_view topic) const;
+  /// Returns topics that cover all diffs of the actor. An empty topic stands for any.
+  std::vector<std::string_view> topics_of(std::uint64_t actor) const;
   /// Returns true if one of the groups that follow the topic passes the test.
   bool any_group_of(std::string_view topic,
                     const std::function<bool(const follower_group&)>& test) const;
@@ -155,6 +157,9 @@ private:
     std::size_t size = 0; ///< Counts all subscriptions of this selector.
   };
   using index = std::map<std::string, group, std::less<>>;
+
+  /// An actor that follows a million topics must not cost a million steps for each of its calls.
+  static constexpr std::size_t max_searched = 256;
 
   group& entry_of(const subscriber&);
   /// Calls `f(prefix, group)` for each prefix of the topic, the longest first, until it

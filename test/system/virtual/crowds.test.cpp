@@ -369,6 +369,52 @@ TEST_CASE("crowd: its members still see a small table's joins and messages in th
   CHECK(ada.news() == "+x!;hi;+bob!;");
 }
 
+TEST_CASE_METHOD(full, "crowd: what ends the diff of another crowd does not end this one") {
+  auto& ada = add_follower();
+  auto& bob = add_follower(on_topic("attic"));
+  REQUIRE(a.track(bob.actor, "attic", "bob"));
+  advance(1ms);
+  bob.news();
+  enter("x");
+  send(update_msg{bob.actor.address(), "attic", "bob", {}});
+  std::string output;
+  SECTION("a message") {
+    send(dispatch_msg{"attic", caf::make_message("hi")});
+    output = "hi;";
+  }
+  SECTION("an error") {
+    send(track_msg{bob.actor.address(), "attic", "bob"}, bob.actor);
+    output = "failed;";
+  }
+  SECTION("a thread's ask") {
+    REQUIRE(a.async(ask_msg{"attic", "nobody", caf::make_message(1)}, nullptr));
+  }
+  send(untrack_msg{bob.actor.address(), "attic", "bob"});
+  enter("y");
+  advance(1ms);
+  CHECK(ada.news() == "+x! +y!;");
+  CHECK(bob.news() == "-bob:updated +bob;" + output + "-bob:untracked!;");
+}
+
+TEST_CASE("crowd: an outsider whose query waits for it keeps the exact order of all else") {
+  hall room{{.batch = 16}};
+  auto& bob = room.add_follower(on_topic("table"));
+  REQUIRE(room.a.track(bob.actor, "inbox", "bob"));
+  const auto& others = room.add_viewer();
+  for (int i = 0; i < 17; ++i) room.watch(others);
+  room.advance(1ms);
+  room.enter("x");
+  room.send(count_msg{"elsewhere"}, bob.actor);
+  const bool is_message = GENERATE(false, true);
+  if (is_message)
+    room.send(dispatch_msg{"inbox", caf::make_message("hi")});
+  else
+    room.send(update_msg{bob.actor.address(), "inbox", "bob", {}}, bob.actor);
+  room.send(track_msg{room.host.address(), "table", "eve"});
+  room.advance(1ms);
+  CHECK(bob.news() == (is_message ? "counted;hi;+eve!;" : "counted;updated;+eve!;"));
+}
+
 TEST_CASE("crowd: a query, an ask or a whisper from each entrant does not multiply the diffs") {
   const auto count_diffs = [](std::string_view call) {
     hall room{{.batch = 64}};
@@ -474,11 +520,14 @@ TEST_CASE("crowd: a first diff does not wait for all the lists before it") {
   hall room{{.batch = 1}};
   REQUIRE(room.a.track_many(room.host, "room", {"a", "b", "c"}));
   auto& ada = room.add_viewer();
-  for (int i = 0; i < 20; ++i) room.send(list_msg{"room"}, ada.actor);
+  const auto reader = room.system("a").spawn([&](caf::event_based_actor*) -> caf::behavior {
+    return {[&](const presences_reply&) { ada.log += "counted;"; }};
+  });
+  for (int i = 0; i < 20; ++i) room.send(list_msg{"room"}, reader);
   room.watch(ada);
   room.advance(100ms);
   CHECK(std::ranges::count(ada.log, ';') == 21);
-  CHECK(ada.log.find("+a!") <= 2 * std::string_view{"counted;"}.size());
+  CHECK(ada.log.ends_with("counted;"));
 }
 
 TEST_CASE("crowd: those who enter together share one first diff, in a room of any size") {
