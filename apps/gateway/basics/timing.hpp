@@ -69,16 +69,11 @@ static_assert(confirmation_timeout < peer_timeout,
               "the log must be kept for a peer whose confirmation is awaited");
 static_assert(peer_timeout < peer_memory, "a receiver must recognize all that a peer repeats");
 
-// -- removals (`recent_removals`, `expected_rejoins`)
+// -- removals (`recent_removals`)
 
-/// By default, phoenix.js and realtime-js give up an attempt to join after this time.
-inline constexpr std::chrono::seconds client_join_timeout{10};
-/// No page sets a shorter timeout, because a round trip on a mobile network may take this long.
-inline constexpr std::chrono::seconds prompt_reply{1};
 /// phoenix.js and realtime-js repeat a failed connection or join at least this often.
 inline constexpr std::chrono::seconds max_client_backoff{10};
-/// The clients of a gateway that has gone count as moving for this long. A client whose join
-/// may have timed out is expected back equally long.
+/// The clients of a gateway that has gone count as moving for this long.
 inline constexpr millis moving_time{15'000};
 /// A starting gateway waits this long for a broken peer: for a link, and then for its state.
 inline constexpr millis meeting_time{30'000};

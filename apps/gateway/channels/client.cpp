@@ -92,8 +92,9 @@ void client::handle(frame& f, instant now, actions& out) {
   if (found != channels_.end()) return handle(f, found, now, out);
   // the message crossed the end of the channel
   if (f.event != "phx_leave") return reply_unmatched(out, f);
-  rejoins_.on_leave(f.topic, f.join_ref, now);
+  rejoins_.on_leave(f.topic, f.join_ref);
   reply(out, f, true, "{}");
+  if (rejoins_.take_announcement(f.topic)) stop_retries(out, f.topic);
 }
 
 void client::handle(frame& f, channel_map::iterator found, instant now, actions& out) {
@@ -102,7 +103,7 @@ void client::handle(frame& f, channel_map::iterator found, instant now, actions&
   if (f.join_ref != "null" && f.join_ref != join_ref) return; // it belongs to an earlier join
   f.join_ref = join_ref;
   if (f.event == "phx_leave") {
-    if (known.state() == phase::joining) rejoins_.on_leave_before_reply(retry_of(known), now);
+    if (known.state() == phase::joining) rejoins_.on_leave_before_reply(retry_of(known));
     auto last = known.address().farewell("phx_close");
     drop(found, out);
     reply(out, f, true, "{}");
@@ -136,7 +137,7 @@ void client::join(frame& f, instant now, actions& out) {
     drop(old, out);
     out.push_back(std::move(last));
   }
-  rejoins_.on_attempt(f.topic, f.join_ref, now);
+  rejoins_.on_attempt(f.topic, f.join_ref);
   auto fresh = read_join(f, shared_.setup.asks_joins);
   std::optional<key_origin> origin;
   if (shared_.joins.take(now))
@@ -146,7 +147,7 @@ void client::join(frame& f, instant now, actions& out) {
   if (!origin) {
     if (std::ranges::any_of(out, denies_access)) end_grace(f.topic, departure::lost_permission, out);
     if (fresh.wrong != join_request::part::frame && fresh.key.size() <= limits{}.max_key_bytes)
-      rejoins_.on_rejection(retry_of(f.topic, f.join_ref, fresh.key, now), now);
+      rejoins_.on_rejection(retry_of(f.topic, f.join_ref, fresh.key, now));
     return;
   }
   using rejoin = expected_rejoins::phase;
@@ -160,6 +161,11 @@ void client::join(frame& f, instant now, actions& out) {
   if ((is_removed && is_removed(at->first, rights().subject.value_or(fresh.key)))
       || earlier == rejoin::removed)
     return close_for_good(at, departure::removed, out);
+  if (earlier == rejoin::announced) {
+    at->second.reject_join(reason("unavailable", "this join may predate a removal: join again"), out);
+    rejoins_.on_deferral(retry_of(at->first, f.join_ref, fresh.key, now));
+    return drop(at, out);
+  }
   if (!shared_.setup.asks_joins) return admit(at, fresh, now, out);
   at->second.admission().hold(std::move(fresh));
   at->second.ask_joins(out);
@@ -217,7 +223,7 @@ void client::admit(channel_map::iterator which, join_request& fresh, instant now
   auto& [topic, x] = *which;
   if (!x.admit(fresh, out)) {
     end_grace(topic, departure::lost_permission, out);
-    rejoins_.on_rejection(retry_of(topic, x.address().join_ref, fresh.key, x.joined_at()), now);
+    rejoins_.on_rejection(retry_of(topic, x.address().join_ref, fresh.key, x.joined_at()));
     return drop(which, out);
   }
   if (x.state() != phase::joined) return;
@@ -232,7 +238,8 @@ expected_rejoins::channel client::retry_of(const std::string& topic, const std::
 }
 
 expected_rejoins::channel client::retry_of(const client_channel& x) {
-  return {x.address().topic, x.address().join_ref, x.key(), x.joined_at()};
+  return {x.address().topic, x.address().join_ref, x.key(), x.joined_at(),
+          x.state() == phase::joining};
 }
 
 // -- answers of the application and the tracker
@@ -266,7 +273,7 @@ void client::carry_out(channel_admission::verdict what, channel_map::iterator at
                          : reason(to_string(how.response.why()));
     out.push_back(refused{refused::what::unauthorized});
     x.reject_join(why, out);
-    rejoins_.on_rejection(retry_of(x), now);
+    rejoins_.on_rejection(retry_of(x));
     return drop(at, out);
   }
   case verdict::admit:
@@ -298,7 +305,7 @@ actions client::tracked(channel_id id, const tracker_answer& answer, instant now
     rejoins_.settle(at->first);
     release_early(at, now, out);
   } else {
-    rejoins_.on_rejection(std::move(retry), now);
+    rejoins_.on_rejection(std::move(retry));
     drop(at, out);
   }
   return out;
@@ -325,8 +332,8 @@ actions client::replaced(const update_meta& x) {
 // -- time
 
 std::optional<instant> client::wake_time() const {
-  const auto when = std::min({tokens_.wake_time(), shared_.tracks.wake_time(),
-                              shared_.updates.wake_time(), rejoins_.wake_time()});
+  const auto when =
+      std::min({tokens_.wake_time(), shared_.tracks.wake_time(), shared_.updates.wake_time()});
   return when == instant::max() ? std::nullopt : std::optional{when};
 }
 
@@ -339,7 +346,6 @@ void client::on_resumed(instant::duration frozen) noexcept {
 actions client::wake(instant now) {
   actions out;
   tokens_.wake(now, out);
-  rejoins_.wake(now);
   while (const auto topic = shared_.tracks.take_due(now)) channels_.at(*topic).retry_track(out);
   const auto if_waiting = [this](const std::string& topic) {
     const auto found = channels_.find(topic);
@@ -493,13 +499,16 @@ actions client::close_channel(const std::string& topic, std::string_view key, in
   return out;
 }
 
-bool client::close_rejoin(const std::string& topic, std::string_view key, instant before) {
+std::optional<actions> client::close_rejoin(const std::string& topic, std::string_view key,
+                                            instant before) {
   auto* x = rejoins_.find(topic);
   if (x == nullptr || x->state != expected_rejoins::phase::waiting || x->joined_at > before)
-    return false;
-  if (!shared_.who.has_key(key) && x->key != key) return false;
+    return std::nullopt;
+  if (!shared_.who.has_key(key) && x->key != key) return std::nullopt;
   x->state = expected_rejoins::phase::removed;
-  return true;
+  actions out;
+  if (rejoins_.take_announcement(topic)) stop_retries(out, topic);
+  return out;
 }
 
 actions client::close_channels() {

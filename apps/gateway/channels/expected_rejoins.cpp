@@ -1,51 +1,56 @@
 #include "gateway/channels/expected_rejoins.hpp"
 
-#include "gateway/basics/timing.hpp"
-
 #include <algorithm>
 #include <utility>
 
 namespace rollcall::gateway {
 
-void expected_rejoins::on_attempt(std::string_view topic, const std::string& join_ref,
-                                  instant now) {
+void expected_rejoins::on_attempt(std::string_view topic, const std::string& join_ref) {
   auto* x = find(topic);
   if (x == nullptr) return;
   x->join_ref = join_ref;
-  x->attempted_at = x->may_time_out_at = now;
-  x->settles_at = instant::max();
+  x->may_time_out = true;
+  x->may_have_left = false;
 }
 
-void expected_rejoins::on_rejection(channel which, instant now) {
-  auto& x = expect(std::move(which));
-  // A late reply may cross the timeout. A prompt one misses it only if the connection stalls.
-  if (now - x.attempted_at < timing::prompt_reply)
-    x.may_time_out_at = x.attempted_at + timing::client_join_timeout - timing::prompt_reply;
+void expected_rejoins::on_rejection(channel which) {
+  expect(std::move(which));
   enforce_limit();
 }
 
 void expected_rejoins::on_failure(channel which, bool has_grace) {
   auto& x = expect(std::move(which));
   x.was_member = true;
-  x.may_time_out_at = instant::max();
   if (has_grace) x.key_in_grace = x.key;
   enforce_limit();
 }
 
-void expected_rejoins::on_leave_before_reply(channel which, instant now) {
+void expected_rejoins::on_leave_before_reply(channel which) {
   const auto& x = expect(std::move(which));
-  on_leave(x.topic, x.join_ref, now);
+  on_leave(x.topic, x.join_ref);
   enforce_limit();
 }
 
-void expected_rejoins::on_leave(std::string_view topic, std::string_view join_ref, instant now) {
+void expected_rejoins::on_leave(std::string_view topic, std::string_view join_ref) {
   auto* x = find(topic);
   if (x == nullptr || x->state == phase::settled) return;
   if (join_ref != "null" && join_ref != x->join_ref) return; // It belongs to an earlier join.
   // An attempt times out only once, so a second leave comes from the user.
-  if (now < std::exchange(x->may_time_out_at, instant::max())) return settle(topic);
-  x->settles_at = now + timing::moving_time;
-  wake_time_ = std::min(wake_time_, x->settles_at);
+  if (!std::exchange(x->may_time_out, false)) return settle(topic);
+  x->may_have_left = true;
+}
+
+void expected_rejoins::on_deferral(channel which) {
+  settle(which.topic);
+  expect(std::move(which)).may_have_left = true; // The announcement may have closed it.
+  enforce_limit();
+}
+
+bool expected_rejoins::take_announcement(std::string_view topic) {
+  auto* x = find(topic);
+  if (x == nullptr || x->state != phase::removed || !x->may_have_left) return false;
+  x->state = phase::announced;
+  return true;
 }
 
 void expected_rejoins::settle(std::string_view topic) {
@@ -59,17 +64,6 @@ void expected_rejoins::forget_keys() {
   }
 }
 
-void expected_rejoins::wake(instant now) {
-  if (now < wake_time_) return;
-  wake_time_ = instant::max();
-  for (auto& x : all_) {
-    if (x.settles_at <= now)
-      x.state = phase::settled;
-    else
-      wake_time_ = std::min(wake_time_, x.settles_at);
-  }
-}
-
 expected_rejoins::entry* expected_rejoins::find(std::string_view topic) {
   const auto found = std::ranges::find(all_, topic, &entry::topic);
   return found == all_.end() ? nullptr : &*found;
@@ -78,13 +72,10 @@ expected_rejoins::entry* expected_rejoins::find(std::string_view topic) {
 expected_rejoins::entry& expected_rejoins::expect(channel which) {
   auto* x = find(which.topic);
   if (x == nullptr) x = &all_.emplace_back();
-  if (x->state == phase::settled) {
-    const auto since = which.joined_at;
-    *x = {std::move(which),           phase::waiting, false,
-          std::move(x->key_in_grace), since,          since + timing::prompt_reply};
-  } else if (!which.key.empty()) {
+  if (x->state == phase::settled)
+    *x = {std::move(which), phase::waiting, false, std::move(x->key_in_grace)};
+  else if (!which.key.empty())
     x->key = std::move(which.key);
-  }
   return *x;
 }
 

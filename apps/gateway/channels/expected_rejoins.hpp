@@ -2,7 +2,9 @@
 // timed out, or because they got `phx_error`. A removal must reach them between their attempts.
 //
 // phoenix.js sends the same `phx_leave` when its user leaves and when a join times out. It retries
-// only in the second case. So a leave that may be a timeout counts once no retry has followed it.
+// only in the second case. After such a leave, only the client knows whether the channel still
+// exists. So a removal is announced with `phx_close`, which ends the channel if it does. The next
+// join may have crossed that message, and gets a temporary error. Only a new channel repeats it.
 //
 // Pure.
 #pragma once
@@ -21,37 +23,39 @@ class expected_rejoins {
 public:
   enum class phase : std::uint8_t {
     waiting,
-    removed, ///< Its next join is closed for good.
-    settled, ///< It has joined, left or been closed. Its grace may still run.
+    removed,   ///< Its next join is closed for good.
+    announced, ///< The client was sent its removal. The next join gets a temporary error.
+    settled,   ///< It has joined, left or been closed. Its grace may still run.
   };
   struct channel {
     std::string topic, join_ref;
     std::string key;   ///< It is empty if the channel has none, or the user has changed.
     instant joined_at; ///< the time of its first attempt
+    /// If not, a `phx_leave` comes from the user. A rejection can cross the timeout.
+    bool may_time_out = true;
   };
   struct entry : channel {
     phase state = phase::settled;
     bool was_member = false;
     std::string key_in_grace{}; ///< A refusal ends the grace of this presence.
-    instant attempted_at{};
-    instant may_time_out_at = instant::max(); ///< An earlier `phx_leave` comes from the user.
-    instant settles_at = instant::max();
+    bool may_have_left = false;
   };
 
   /// At the limit, settled entries make room first, and those of former members last.
   explicit expected_rejoins(std::size_t limit) : limit_(limit) {}
 
-  void on_attempt(std::string_view topic, const std::string& join_ref, instant now);
-  void on_rejection(channel, instant now);
+  void on_attempt(std::string_view topic, const std::string& join_ref);
+  void on_rejection(channel);
   /// The channel gets `phx_error`.
   void on_failure(channel, bool has_grace);
-  void on_leave_before_reply(channel, instant now);
-  void on_leave(std::string_view topic, std::string_view join_ref, instant now);
+  void on_leave_before_reply(channel);
+  void on_leave(std::string_view topic, std::string_view join_ref);
+  /// The first join after an announcement has got its error.
+  void on_deferral(channel);
+  /// Returns true, once, if the client must now be sent its removal.
+  bool take_announcement(std::string_view topic);
   void settle(std::string_view topic);
   void forget_keys();
-
-  instant wake_time() const noexcept { return wake_time_; }
-  void wake(instant now);
 
   entry* find(std::string_view topic);
   const std::vector<entry>& all() const noexcept { return all_; }
@@ -63,7 +67,6 @@ private:
 
   std::size_t limit_;
   std::vector<entry> all_;
-  instant wake_time_ = instant::max();
 };
 
 } // namespace rollcall::gateway

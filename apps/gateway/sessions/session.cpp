@@ -372,9 +372,14 @@ void session::disconnect() {
 void session::remove(const std::string& topic, const std::string& key, instant before) {
   if (connected_at_ <= before) end_grace({topic, key}, departure::removed);
   auto all = client_.close_channel(topic, key, before);
-  if (all.empty() && !client_.close_rejoin(topic, key, before)) return;
+  if (all.empty()) {
+    if (auto announcement = client_.close_rejoin(topic, key, before)) {
+      ++context_.count.removed;
+      carry_out(std::move(*announcement));
+    }
+    return;
+  }
   ++context_.count.removed;
-  if (all.empty()) return;
   if (removed_from_.size() >= context_.options.client.max_channels)
     removed_from_.erase(removed_from_.begin());
   removed_from_.push_back(topic);

@@ -100,6 +100,24 @@ describe("joins", { concurrency: 4 }, () => {
       assert.deepEqual(await listed(a), [])
     })
 
+  for (const transport of [WebSocket, LongPoll])
+    test(`a removal closes a join that has timed out, but no new one: ${transport === LongPoll ? "poll" : "ws"}`, async t => {
+      let verdict = new Promise(() => {}), backoff = 600_000
+      const a = await school(t, { joins: () => verdict })
+      const socket = connect(a, { transport, authToken: jwt("ada"), rejoinAfterMs: () => backoff })
+      t.after(() => socket.disconnect())
+      await until(() => socket.isConnected(), "the connection")
+      const channel = socket.channel(room)
+      await new Promise(resolve => { socket.onMessage(x => x.event === "phx_close" && resolve()); channel.join(100) })
+      assert.equal(channel.state, "errored")
+      assert.equal((await http(a, jwt("ada"), `topics/${room}/connections/ada`, "DELETE")).status, 202)
+      await until(() => channel.state === "closed", "the end of the retries")
+      verdict = "pass"
+      backoff = 10
+      socket.channel(room).join()
+      await lists(a, ["ada"])
+    })
+
   for (const [what, claims] of [["a refusal"], ["a sign-out", null], ["another user", { sub: "bob" }]])
     test(`${what} ends the grace of an outage`, async t => {
       let verdict = "pass"

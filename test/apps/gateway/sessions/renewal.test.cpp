@@ -148,7 +148,7 @@ struct retrying_page : renewing_page {
     a.advance(1s);
     page->frames.clear();
     attempt();
-    if (page->count("phx_close") != 0) return false;
+    if (page->count(R"("status":"error")") != 0) return false;
     pass();
     while (!a.unanswered.empty()) a.answer_one();
     return page->count(R"("status":"ok")") == 1;
@@ -171,22 +171,6 @@ TEST_CASE_METHOD(retrying_page, "a removal ends a join that is being retried") {
     while (page->count("--join-rate") == 0) attempt("hall");
     attempt();
   }
-  SECTION("the client has timed out, before or just after the gateway") {
-    attempt();
-    a.advance(GENERATE(3s, 10s));
-    leave();
-    a.advance(10s);
-  }
-  SECTION("the client has timed out, because the reply was stuck") {
-    fail_attempt();
-    a.advance(10s);
-    leave();
-  }
-  SECTION("a retry and its timeout arrive together") {
-    fail_attempt();
-    attempt();
-    leave();
-  }
   SECTION("it was refused while its token changed") {
     enter("room");
     for (const auto* token : {"ada.1", "ada.2"}) renew(token);
@@ -200,6 +184,7 @@ TEST_CASE_METHOD(retrying_page, "a removal ends a join that is being retried") {
   }
   remove();
   CHECK_FALSE(gets_in());
+  CHECK(page->count("phx_close") == 1);
   CHECK(gets_in()); // The client has been told, so this join is deliberate.
 }
 
@@ -209,18 +194,10 @@ TEST_CASE_METHOD(retrying_page, "a removal spares a new join after the user's ow
     fail_in("room");
     leave();
   }
-  SECTION("after a failed join") {
-    fail_attempt();
-    a.advance(5s);
-    leave();
-  }
   SECTION("after the removal itself") {
-    fail_attempt();
+    enter("room");
+    fail_in("room");
     remove();
-    leave();
-  }
-  SECTION("right after the join") {
-    attempt();
     leave();
   }
   SECTION("after a timeout") {
@@ -229,14 +206,33 @@ TEST_CASE_METHOD(retrying_page, "a removal spares a new join after the user's ow
     leave();
     leave();
   }
-  SECTION("it looked like a timeout, but no retry has followed") {
-    attempt();
-    a.advance(5s);
-    leave();
-    remove();
-    a.advance(15s);
-  }
   remove();
+  CHECK(gets_in());
+}
+
+TEST_CASE_METHOD(retrying_page, "after a leave that may be a timeout, a removal is announced") {
+  const auto timeout = GENERATE(0s, 3s, 10s);
+  const auto backoff = GENERATE(0s, 20s);
+  SECTION("the join has no reply") { attempt(); }
+  SECTION("its rejection may be stuck") { fail_attempt(); }
+  SECTION("a renewal has failed before") {
+    enter("room");
+    fail_in("room");
+    fail_attempt();
+  }
+  SECTION("the removal comes first") {
+    fail_attempt();
+    remove();
+  }
+  a.advance(timeout);
+  leave();
+  a.advance(backoff);
+  remove();
+  CHECK(page->count(R"([null,null,"room","phx_close",{}])") == 1);
+  a.advance(backoff);
+  CHECK_FALSE(gets_in()); // This may be a retry that has crossed the announcement.
+  CHECK(page->count("phx_close") == 0);
+  if (backoff == 0s) leave(); // Some pages replace a rejected channel.
   CHECK(gets_in());
 }
 
