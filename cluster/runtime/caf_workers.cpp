@@ -30,12 +30,11 @@ public:
     auto& cfg = const_cast<caf::actor_system_config&>(system.config());
     const auto* const given = caf::get_if<caf::settings>(&cfg.content, "caf.work-stealing");
     if (config_has(cfg, "caf.scheduler.policy") || (given != nullptr && !given->empty())) return;
-    caf::put(cfg.content, "caf.work-stealing.aggressive-poll-attempts", 1);
-    caf::put(cfg.content, "caf.work-stealing.aggressive-steal-interval", 1);
-    caf::put(cfg.content, "caf.work-stealing.moderate-poll-attempts", 130);
+    caf::put(cfg.content, "caf.work-stealing.aggressive-poll-attempts", 0);
+    caf::put(cfg.content, "caf.work-stealing.moderate-poll-attempts", 150);
     caf::put(cfg.content, "caf.work-stealing.moderate-steal-interval", 1);
     caf::put(cfg.content, "caf.work-stealing.moderate-sleep-duration",
-             caf::timespan{std::chrono::microseconds{450}});
+             caf::timespan{std::chrono::microseconds{400}});
   }
   void thread_started(caf::thread_owner /*owner*/) override {}
   void thread_terminates() override {}
