@@ -4,7 +4,6 @@
 // Consecutive tracks, exits and dispatches form a batch, which any other kind ends.
 #pragma once
 
-#include "rollcall/detail/change_response.hpp"
 #include "rollcall/messages.hpp"
 
 #include <cstdint>
@@ -41,7 +40,10 @@ bool consists_of(const Content& content) {
   return message_set<Message>::matches(content);
 }
 
-using change_messages = detail::with_change_messages<message_set>;
+using change_messages =
+    message_set<update_msg, untrack_msg, track_msg, track_many_msg, track_lease_msg,
+                update_with_msg, update_pid_msg, update_lease_msg, untrack_pid_msg,
+                untrack_lease_msg, claim_msg, claim_since_msg>;
 using dispatch_messages = message_set<dispatch_msg, ask_msg, dispatch_key_msg, dispatch_except_msg,
                                       ask_any_msg, ask_all_msg>;
 /// Their timeouts include the wait in the mailbox.

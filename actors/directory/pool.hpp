@@ -7,7 +7,6 @@
 
 #include "actors/basics/call.hpp"
 #include "actors/directory/async_calls.hpp"
-#include "actors/directory/ignored_replies.hpp"
 #include "actors/directory/journal.hpp"
 #include "actors/directory/sync_groups.hpp"
 #include "actors/lifecycle/actor_work.hpp"
@@ -88,7 +87,6 @@ public:
   bool deterministic() const noexcept { return deterministic_; }
   const std::shared_ptr<start_gate>& start() const noexcept { return start_; }
   async_calls& calls() const noexcept { return *calls_; }
-  ignored_replies& ignored() noexcept { return ignored_; }
   callback_workers& workers() noexcept { return *workers_; }
   subscription_ids& subscriptions() const noexcept { return *subscriptions_; }
   /// Is finished after the monitors of the tracker's actor have fired.
@@ -209,7 +207,6 @@ private:
   const std::shared_ptr<callback_workers> workers_ = std::make_shared<callback_workers>(node_name_, name());
   const std::shared_ptr<subscription_ids> subscriptions_ =
       std::make_shared<subscription_ids>(node_name_, name());
-  ignored_replies ignored_{node_name_, name()};
   start_gate down_;
   sync_groups syncs_;
   std::unique_ptr<journal_file> journal_;

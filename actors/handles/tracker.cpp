@@ -5,6 +5,7 @@
 #include "actors/basics/access.hpp"
 #include "actors/basics/callbacks.hpp"
 #include "actors/basics/notices.hpp"
+#include "actors/directory/ignored_replies.hpp"
 #include "actors/directory/node_state.hpp"
 #include "actors/basics/clock.hpp"
 #include "actors/reports/handler_host.hpp"
@@ -237,25 +238,14 @@ expected<void> tracker::submit(Message x, std::function<void(expected<Reply>)> d
     if (!done && pool_)
       done = [weak = pool_->weak_from_this()](const expected<Reply>& reply) {
         if (const auto home = weak.lock())
-          home->ignored().log(actors::ignored_replies::rejection_in(reply),
-                              "async got an empty callback: pass one that checks the result");
+          actors::log_ignored_reply(*home, actors::rejection_in(reply),
+                                    "async got an empty callback: pass one that checks the result");
       };
   auto result = begin_async<Reply>(pool_.get(), std::move(done), may_block);
   if (!result) return std::move(result.error());
   route_call(*pool_, x, *result);
   if (!may_block) watch_handler(*pool_, *result);
   return {};
-}
-
-// A destructor calls these two. Without memory, only a notice is lost.
-void detail::note_ignored_reply(const tracker& receiver, request_key request) noexcept try {
-  access::pool_of(receiver)->ignored().dropped(request);
-} catch (const std::bad_alloc&) {
-}
-
-void detail::note_ignored_reply(const tracker_actor& receiver, request_key request) noexcept try {
-  if (const auto local = find_tracker(receiver)) note_ignored_reply(*local, request);
-} catch (const std::bad_alloc&) {
 }
 
 // tracker.hpp calls `ask` and `submit` for messages of a shard: they are made here for each of them.

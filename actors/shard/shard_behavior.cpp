@@ -1,6 +1,7 @@
 // Connects a shard to its mailbox. CAF's templates make this file slow to compile, so it only
 // routes messages.
 #include "actors/basics/clock.hpp"
+#include "actors/directory/ignored_replies.hpp"
 #include "actors/shard/shard.hpp"
 #include "cluster/runtime/user_code.hpp"
 
@@ -76,8 +77,9 @@ template <class Message>
 auto shard::handle_message(const Message& call) {
   auto reply = handle(call);
   if constexpr (change_messages::has<Message>)
-    if (const auto why = ignored_replies::rejection_in(reply); why != errc::none)
-      pool_->ignored().rejected(*current_mailbox_element(), why);
+    if (!current_mailbox_element()->sender)
+      log_ignored_reply(*pool_, rejection_in(reply),
+                        "the message has no sender: use own_presence, or send_request with .then");
   return reply;
 }
 

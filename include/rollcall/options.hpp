@@ -56,8 +56,8 @@ struct limits {
   std::size_t max_journal_backlog = 4 * 1024 * 1024; ///< waiting for the disk; more is not written
   // -- subscriptions
   /// Per shard. With the default, a tracker's reader and its observers are limited to 65,536 each.
-  /// Any other value applies to them, too.
-  std::size_t max_subscriptions = 1'000'000;
+  /// Any other value applies to them, too, which is why the default is not a round number.
+  std::size_t max_subscriptions = 1'000'001;
   std::size_t subscriber_credit = 1024;                  ///< unanswered diffs before a resync
   std::size_t subscriber_credit_bytes = 8 * 1024 * 1024; ///< and their bytes in memory
 };

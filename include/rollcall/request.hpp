@@ -7,7 +7,6 @@
 // With a `caf::scoped_actor`, write `.receive` in place of `.then`.
 #pragma once
 
-#include "rollcall/detail/change_response.hpp"
 #include "rollcall/tracker.hpp"
 
 #include <algorithm>
@@ -20,17 +19,14 @@ namespace rollcall {
 /// Sends a request, and returns CAF's handle for the response. `receiver` is the handle of any
 /// actor, or a `tracker`. For a message that only the `extended` handle has, it uses that handle.
 /// Unlike CAF 1.1's own `request`, it stays fast when many actors have a request pending.
-/// If an event-based actor drops the handle of a change, a local tracker logs its rejection.
 template <class Self, class Receiver, class Message, class Timeout = std::chrono::seconds>
 auto send_request(Self&& self, const Receiver& receiver, Message message,
                   Timeout timeout = std::chrono::seconds{5}) {
   if constexpr (std::is_same_v<Receiver, tracker>) {
     const auto shard_or_tracker = receiver.actor_for(message);
-    auto response = compat::request(self, extended(shard_or_tracker), timeout, std::move(message));
-    return detail::watch_response<Message>(self, receiver, std::move(response));
+    return compat::request(self, extended(shard_or_tracker), timeout, std::move(message));
   } else if constexpr (detail::one_of<Receiver, tracker_actor, reader_actor, node_actor>) {
-    auto response = compat::request(self, extended(receiver), timeout, std::move(message));
-    return detail::watch_response<Message>(self, receiver, std::move(response));
+    return compat::request(self, extended(receiver), timeout, std::move(message));
   } else {
     return compat::request(self, receiver, timeout, std::move(message));
   }

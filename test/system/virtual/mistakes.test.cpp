@@ -167,17 +167,6 @@ TEST_CASE_METHOD(newcomer, "a rejected change without a sender is logged") {
 
 TEST_CASE_METHOD(newcomer, "a rejected change is logged if its reply is ignored") {
   const track_lease_msg bad{"room", "", {}, 1000};
-  SECTION("the handle is dropped at once") {
-    in_actor([&](auto* self) { send_request(self, lobby.as_actor(), bad); });
-    expect_notice("change_rejected", "call .then");
-  }
-  SECTION("the handle is dropped after the rejection") {
-    std::shared_ptr<void> kept;
-    in_actor([&](auto* self) { kept.reset(new auto(send_request(self, lobby, bad))); });
-    expect_silence();
-    kept.reset();
-    expect_notice("change_rejected", "call .then");
-  }
   SECTION("the callback is empty") {
     REQUIRE(lobby.async(bad, nullptr));
     expect_notice("change_rejected", "empty callback");
@@ -189,6 +178,9 @@ TEST_CASE_METHOD(newcomer, "a rejected change is logged if its reply is ignored"
       const auto failed = [&](const caf::error&) { ++errors; };
       send_request(self, lobby, track_lease_msg{"room", "ada", {}, 1000});
       send_request(self, lobby, bad).then(done, failed);
+      static_assert(
+          std::is_same_v<decltype(send_request(self, lobby, untrack_msg{})),
+                         decltype(send_request(self, lobby.as_actor(), untrack_actor_msg{}))>);
       std::optional later{send_request(self, lobby, bad)};
       std::move(*later).await(done, failed);
       own_presence{self, lobby, failed}.set("room", "");

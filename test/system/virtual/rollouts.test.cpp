@@ -146,7 +146,8 @@ TEST_CASE_METHOD(fleet, "the presence of a bridge passes any max_meta_depth") {
 }
 
 TEST_CASE("readers and observers keep their limit, unless the program sets max_subscriptions") {
-  CHECK(limits{}.max_subscriptions == 1'000'000);
+  CHECK(limits{}.max_subscriptions == 1'000'001);
+  CHECK(actors::max_listeners({.max_subscriptions = 1'000'000}) == 1'000'000);
   CHECK(actors::max_listeners({}) == 65'536);
   CHECK(actors::max_listeners({.max_subscriptions = 2}) == 2);
   CHECK(actors::max_listeners({.max_subscriptions = 200'000}) == 200'000);
