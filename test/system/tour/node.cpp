@@ -23,6 +23,8 @@
 #include <iostream>
 #include <unistd.h>
 
+using namespace rollcall;
+
 namespace {
 
 std::string describe_tabs(const std::map<ref, presence>& presences) {
