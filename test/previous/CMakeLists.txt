@@ -85,7 +85,9 @@ endif()
 
 if("actors" IN_LIST PARTS)
   old_tests(test_actors "actors.*" rollcall_virtual)
-  old_tests(test_virtual system/virtual rollcall_virtual)
+  old_tests(test_virtual system/virtual rollcall_virtual rollcall_sim_lib)
+  set_source_files_properties(${TREE}/test/system/virtual/simulation_handler.test.cpp
+                              PROPERTIES SKIP_UNITY_BUILD_INCLUSION ON)
 endif()
 
 if("library" IN_LIST PARTS)
