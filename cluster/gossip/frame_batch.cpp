@@ -45,7 +45,8 @@ void frame_batch::add(const report& next) {
   for (const auto& change : next.changes)
     if (const auto join = places_.extract(change.what)) {
       sum_.reports[join.mapped().first].changes[join.mapped().second] = {};
-      if (change.why == leave_reason::ended) exited_.insert(identity_of(change.what));
+      if (change.why != leave_reason::updated)
+        cancelled_.try_emplace(identity_of(change.what), change.why);
     } else {
       // A presence that its owner has removed does not change again.
       if (change.join || change.why >= leave_reason::node_left)
@@ -75,10 +76,11 @@ crdt::presence_filter frame_batch::has_join_of_key() {
 actions frame_batch::take() {
   for (auto& one : sum_.reports) {
     std::erase(one.changes, crdt::change{});
-    for (auto& x : one.changes)
-      if (x.why == leave_reason::updated && !exited_.empty()
-          && exited_.contains(identity_of(x.what)))
-        x.why = leave_reason::ended;
+    for (auto& x : one.changes) {
+      if (x.why != leave_reason::updated || cancelled_.empty()) continue;
+      const auto last = cancelled_.find(identity_of(x.what));
+      if (last != cancelled_.end() && last->second == leave_reason::ended) x.why = last->second;
+    }
   }
   std::erase_if(sum_.reports, [](const report& one) { return one.changes.empty(); });
   return std::exchange(*this, {}).sum_;

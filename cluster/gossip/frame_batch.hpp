@@ -6,7 +6,6 @@
 #include "cluster/gossip/gossip.hpp"
 
 #include <map>
-#include <set>
 #include <unordered_map>
 #include <unordered_set>
 
@@ -37,7 +36,9 @@ private:
   std::unordered_map<crdt::handle, std::pair<std::size_t, std::size_t>> places_;
   std::vector<crdt::handle> unindexed_joins_; ///< A batch without leaves never needs their keys.
   std::unordered_set<std::uint64_t> joined_keys_;
-  std::set<identity> exited_; ///< Their last join and their leave have cancelled each other.
+  /// The first leave of each that has cancelled a join, and was no update. If Ada untracks, returns
+  /// and exits, her first presence has not left by that exit.
+  std::map<identity, leave_reason> cancelled_;
 };
 
 } // namespace rollcall::cluster
