@@ -38,7 +38,8 @@ struct signature_set {
 template <class... Signatures>
 auto frequent_first(const compat::interface<Signatures...>& /*all*/) {
   using frequent =
-      signature_set<caf::result<track_reply>(track_msg), caf::result<dispatch_reply>(dispatch_msg),
+      signature_set<caf::result<dispatch_reply>(dispatch_msg), caf::result<track_reply>(track_msg),
+                    caf::result<void>(timer_msg), caf::result<void>(call_msg),
                     caf::result<update_reply>(update_msg), caf::result<track_reply>(claim_msg),
                     caf::result<ask_reply>(ask_msg)>;
   return (frequent{} + ... + static_cast<Signatures*>(nullptr)).as_interface();
@@ -95,7 +96,8 @@ public:
   }
   ~message_scope() noexcept(false) {
     if (std::uncaught_exceptions() == exceptions_) self_.finish(start_);
-    const auto elapsed = std::max(steady_now_us() - start_, std::chrono::microseconds{0});
+    const auto end = self_.last_message_ended_.emplace(steady_now_us());
+    const auto elapsed = std::max(end - start_, std::chrono::microseconds{0});
     self_.shedder_.count_time(kind_, elapsed - ending_batch_);
     const auto us = static_cast<std::uint64_t>(elapsed.count());
     const auto bucket = static_cast<std::size_t>(std::bit_width(us));
@@ -112,7 +114,8 @@ private:
   int exceptions_ = std::uncaught_exceptions();
   tracker_stats& counters_ = self_.counters_;
   std::chrono::microseconds ending_batch_{0};
-  std::chrono::microseconds start_ = steady_now_us();
+  std::chrono::microseconds start_ =
+      self_.last_message_ended_ ? *self_.last_message_ended_ : steady_now_us();
 };
 
 /// Exists while the shard handles a call. As in a GenServer, any call cancels the timeout that
@@ -185,21 +188,26 @@ auto shard::handler_for(caf::result<Reply> (*)(Message)) {
   };
 }
 
+auto shard::handler_for(caf::result<void> (*)(timer_msg)) {
+  return [this](const timer_msg& message) {
+    if (const auto* which = std::get_if<task>(&message.what)) timers_.accept(*which);
+    if (phase_ != phase::running) return;
+    const message_scope scope{*this, kind_of(message)};
+    std::visit([this](const auto& what) { this->on(what); }, message.what);
+  };
+}
+
+auto shard::handler_for(caf::result<void> (*)(call_msg)) {
+  return [this](const call_msg& x) {
+    const call_scope scope{*this, x.kind};
+    diff_order().send_gathered();
+    if (x.run) x.run();
+  };
+}
+
 template <class... Signatures>
 shard::behavior_type shard::behavior_for(const compat::interface<Signatures...>&) {
   return {
-      // CAF tries the handlers in order, and each exit of a tracked actor is one of these messages.
-      [this](const timer_msg& message) {
-        if (const auto* which = std::get_if<task>(&message.what)) timers_.accept(*which);
-        if (phase_ != phase::running) return;
-        const message_scope scope{*this, kind_of(message)};
-        std::visit([this](const auto& what) { this->on(what); }, message.what);
-      },
-      [this](const call_msg& x) {
-        const call_scope scope{*this, x.kind};
-        diff_order().send_gathered();
-        if (x.run) x.run();
-      },
       handler_for(static_cast<Signatures*>(nullptr))...,
       [this](const cluster::find_actors& request) -> caf::result<cluster::resolved> {
         const message_scope scope{*this, work_kind::query};
@@ -268,6 +276,11 @@ caf::result<update_reply> shard::reply_in_batch(expected<update_reply> reply) {
   else
     end_batch();
   return promise;
+}
+
+shard::resume_result shard::resume(compat::executor* context, std::size_t max_messages) {
+  last_message_ended_.reset();
+  return on_own_threads::resume(context, max_messages);
 }
 
 void shard::send_to_self(std::optional<cluster::instant> at, timer_msg message) {

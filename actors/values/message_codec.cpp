@@ -3,9 +3,11 @@
 #include "base/encoding.hpp"
 #include "cluster/runtime/exit_barrier.hpp"
 
+#include <array>
 #include <exception>
+#include <span>
 
-// `read_values` uses details of CAF, which a later release may change.
+// `read_values` and `write_message` use details of CAF, which a later release may change.
 #if CAF_MAJOR_VERSION == 1 && (CAF_MINOR_VERSION == 1 || CAF_MINOR_VERSION == 2)
 #  define ROLLCALL_CAF_REUSES_TYPES
 #  include <caf/detail/message_data.hpp>
@@ -14,25 +16,37 @@
 
 namespace rollcall::actors {
 
-std::optional<std::string_view> message_codec::write(const caf::message& content,
-                                                     buffer& bytes) const {
-  bytes.clear();
-  caf::binary_serializer sink{system_, bytes};
-  try {
-#if ROLLCALL_CAF_0
-    if (content.save(sink)) return std::nullopt;
-#else
-    if (!sink.apply(content)) return std::nullopt;
-#endif
-  } catch (const std::exception&) { // An `inspect` of the user may throw.
-    return std::nullopt;
-  }
-  return std::string_view{reinterpret_cast<const char*>(bytes.data()), bytes.size()};
-}
-
 #ifdef ROLLCALL_CAF_REUSES_TYPES
 
 namespace {
+
+/// CAF's serializer takes longer for these few bytes than for a short string.
+template <class Bytes>
+void append_types(Bytes& bytes, caf::type_id_list types) {
+  using byte = typename Bytes::value_type;
+  std::array<char, crdt::max_varint_bytes> count{};
+  for (const auto x : std::span{count.data(), crdt::put_varint(count.data(), types.size())})
+    bytes.push_back(static_cast<byte>(x));
+  for (const auto id : types) {
+    bytes.push_back(static_cast<byte>(id >> 8U));
+    bytes.push_back(static_cast<byte>(id & 0xffU));
+  }
+}
+
+bool write_message(caf::actor_system& system, const caf::message& content,
+                   caf::byte_buffer& bytes) {
+  const auto types = content.types();
+  append_types(bytes, types);
+  caf::binary_serializer sink{system, bytes};
+  std::size_t offset = 0;
+  for (const auto id : types) {
+    const auto& type = caf::detail::global_meta_object(id);
+    const auto* const value =
+        content.cdata().storage() + std::exchange(offset, offset + type.padded_size);
+    if (!type.save_binary(sink, value)) return false;
+  }
+  return true;
+}
 
 std::optional<caf::message> read_values(caf::actor_system& system, caf::type_id_list types,
                                         std::string_view bytes) try {
@@ -65,17 +79,39 @@ std::optional<caf::message> message_codec::decode(std::string_view bytes) {
   if (!content) return content;
   types_ = content->types();
   header_.clear();
-  crdt::append_varint(header_, types_.size());
-  for (const auto id : types_) header_.append({static_cast<char>(id >> 8U), static_cast<char>(id)});
+  append_types(header_, types_);
   return content;
 }
 
 #else
+
+namespace {
+
+template <class Bytes>
+bool write_message(caf::actor_system& system, const caf::message& content, Bytes& bytes) {
+  caf::binary_serializer sink{system, bytes};
+#  if ROLLCALL_CAF_0
+  return !content.save(sink);
+#  else
+  return sink.apply(content);
+#  endif
+}
+
+} // namespace
 
 std::optional<caf::message> message_codec::decode(std::string_view bytes) {
   return compat::message_of_bytes(system_, bytes);
 }
 
 #endif
+
+std::optional<std::string_view> message_codec::write(const caf::message& content,
+                                                     buffer& bytes) const try {
+  bytes.clear();
+  if (!write_message(system_, content, bytes)) return std::nullopt;
+  return std::string_view{reinterpret_cast<const char*>(bytes.data()), bytes.size()};
+} catch (const std::exception&) { // An `inspect` of the user may throw.
+  return std::nullopt;
+}
 
 } // namespace rollcall::actors

@@ -5,6 +5,8 @@
 #include <algorithm>
 #include <bit>
 #include <cstddef>
+#include <memory>
+#include <span>
 #include <string_view>
 #include <tuple>
 #include <utility>
@@ -31,6 +33,18 @@ template <class T>
 T& next_of(std::vector<T>& list, std::size_t& used) {
   if (used++ == list.size()) list.emplace_back();
   return list[used - 1];
+}
+
+/// Makes room for the entries that have the topic of the first one.
+template <class Entry>
+void reserve_for(topic_diff& topic, std::span<const Entry> entries) {
+  std::size_t joins = 0, leaves = 0;
+  for (const auto& x : entries) {
+    if (x.topic.data() != entries.front().topic.data()) break;
+    ++(x.join ? joins : leaves);
+  }
+  topic.joins.reserve(joins);
+  topic.leaves.reserve(leaves);
 }
 
 /// Rule "chain": if updates were combined, the join names the presence that the reader knew.
@@ -89,6 +103,7 @@ const diff& diff_builder::build(const crdt::presence_table& table, const crdt::c
       end_topic();
       if (topics++ == diff_.size()) diff_.emplace_back();
       diff_[topics - 1].topic = x.topic;
+      reserve_for(diff_[topics - 1], std::span{&x, std::to_address(entries_.cend())});
     }
     auto& in = diff_[topics - 1];
     if (x.join) {

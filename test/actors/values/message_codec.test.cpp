@@ -10,6 +10,8 @@ TEST_CASE("message_codec: it writes and reads what CAF does, and rejects other l
       caf::make_message(std::string{"ada"}), caf::make_message(std::string(10'000, 'x')),
       caf::make_message(std::string{"bob"}, 7, std::string(40, 'y')), caf::make_message(7),
       caf::make_message(7U)};
+  const auto no_values = rollcall::compat::message_bytes(system.get(), {}).value();
+  CHECK(codec.encode({}, [&](const auto& written) { return written == no_values; }));
   for (const auto& content : all) {
     const auto bytes = rollcall::compat::message_bytes(system.get(), content).value();
     for (int round = 0; round < 2; ++round) {
