@@ -94,7 +94,6 @@ void client::handle(frame& f, instant now, actions& out) {
   if (f.event != "phx_leave") return reply_unmatched(out, f);
   rejoins_.on_leave(f.topic, f.join_ref);
   reply(out, f, true, "{}");
-  if (rejoins_.take_announcement(f.topic)) stop_retries(out, f.topic);
 }
 
 void client::handle(frame& f, channel_map::iterator found, instant now, actions& out) {
@@ -158,8 +157,7 @@ void client::join(frame& f, instant now, actions& out) {
   const auto [at, is_new] =
       channels_.try_emplace(std::move(f.topic), shared_, std::move(address), f.ref, *origin, since);
   const auto& is_removed = shared_.setup.is_removed;
-  if ((is_removed && is_removed(at->first, rights().subject.value_or(fresh.key)))
-      || earlier == rejoin::removed)
+  if (is_removed && is_removed(at->first, rights().subject.value_or(fresh.key)))
     return close_for_good(at, departure::removed, out);
   if (earlier == rejoin::announced) {
     at->second.reject_join(reason("unavailable", "this join may predate a removal: join again"), out);
@@ -499,15 +497,14 @@ actions client::close_channel(const std::string& topic, std::string_view key, in
   return out;
 }
 
-std::optional<actions> client::close_rejoin(const std::string& topic, std::string_view key,
-                                            instant before) {
+actions client::close_rejoin(const std::string& topic, std::string_view key, instant before) {
+  actions out;
   auto* x = rejoins_.find(topic);
   if (x == nullptr || x->state != expected_rejoins::phase::waiting || x->joined_at > before)
-    return std::nullopt;
-  if (!shared_.who.has_key(key) && x->key != key) return std::nullopt;
-  x->state = expected_rejoins::phase::removed;
-  actions out;
-  if (rejoins_.take_announcement(topic)) stop_retries(out, topic);
+    return out;
+  if (!shared_.who.has_key(key) && x->key != key) return out;
+  x->state = expected_rejoins::phase::announced;
+  stop_retries(out, topic);
   return out;
 }
 
@@ -518,13 +515,6 @@ actions client::close_channels() {
     if (x.state != expected_rejoins::phase::settled) stop_retries(out, x.topic);
     rejoins_.settle(x.topic);
   }
-  return out;
-}
-
-actions client::close_removed_rejoins() const {
-  actions out;
-  for (const auto& x : rejoins_.all())
-    if (x.state == expected_rejoins::phase::removed) stop_retries(out, x.topic);
   return out;
 }
 

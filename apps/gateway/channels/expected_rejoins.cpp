@@ -10,7 +10,6 @@ void expected_rejoins::on_attempt(std::string_view topic, const std::string& joi
   if (x == nullptr) return;
   x->join_ref = join_ref;
   x->may_time_out = true;
-  x->may_have_left = false;
 }
 
 void expected_rejoins::on_rejection(channel which) {
@@ -36,21 +35,12 @@ void expected_rejoins::on_leave(std::string_view topic, std::string_view join_re
   if (x == nullptr || x->state == phase::settled) return;
   if (join_ref != "null" && join_ref != x->join_ref) return; // It belongs to an earlier join.
   // An attempt times out only once, so a second leave comes from the user.
-  if (!std::exchange(x->may_time_out, false)) return settle(topic);
-  x->may_have_left = true;
+  if (!std::exchange(x->may_time_out, false)) settle(topic);
 }
 
 void expected_rejoins::on_deferral(channel which) {
   settle(which.topic);
-  expect(std::move(which)).may_have_left = true; // The announcement may have closed it.
-  enforce_limit();
-}
-
-bool expected_rejoins::take_announcement(std::string_view topic) {
-  auto* x = find(topic);
-  if (x == nullptr || x->state != phase::removed || !x->may_have_left) return false;
-  x->state = phase::announced;
-  return true;
+  on_rejection(std::move(which));
 }
 
 void expected_rejoins::settle(std::string_view topic) {

@@ -1,10 +1,11 @@
 // The channels that one client will join again by itself, because their join was rejected or has
 // timed out, or because they got `phx_error`. A removal must reach them between their attempts.
 //
-// phoenix.js sends the same `phx_leave` when its user leaves and when a join times out. It retries
-// only in the second case. After such a leave, only the client knows whether the channel still
-// exists. So a removal is announced with `phx_close`, which ends the channel if it does. The next
-// join may have crossed that message, and gets a temporary error. Only a new channel repeats it.
+// Only the client knows whether such a channel still exists, because phoenix.js sends the same
+// `phx_leave` when its user leaves and when a join times out. So a removal is announced with a
+// `phx_close` that ends any channel of the topic. It must go out at once, or it would end a channel
+// that the user has created since. The next join may have crossed that message, and gets a
+// temporary error. Only a new channel repeats it.
 //
 // Pure.
 #pragma once
@@ -23,7 +24,6 @@ class expected_rejoins {
 public:
   enum class phase : std::uint8_t {
     waiting,
-    removed,   ///< Its next join is closed for good.
     announced, ///< The client was sent its removal. The next join gets a temporary error.
     settled,   ///< It has joined, left or been closed. Its grace may still run.
   };
@@ -38,7 +38,6 @@ public:
     phase state = phase::settled;
     bool was_member = false;
     std::string key_in_grace{}; ///< A refusal ends the grace of this presence.
-    bool may_have_left = false;
   };
 
   /// At the limit, settled entries make room first, and those of former members last.
@@ -52,8 +51,6 @@ public:
   void on_leave(std::string_view topic, std::string_view join_ref);
   /// The first join after an announcement has got its error.
   void on_deferral(channel);
-  /// Returns true, once, if the client must now be sent its removal.
-  bool take_announcement(std::string_view topic);
   void settle(std::string_view topic);
   void forget_keys();
 

@@ -118,6 +118,22 @@ describe("joins", { concurrency: 4 }, () => {
       await lists(a, ["ada"])
     })
 
+  test("a removal closes a refused channel at once, and spares the one that replaces it", async t => {
+    let verdict = "full", backoff = 600_000
+    const a = await school(t, { joins: () => verdict })
+    const socket = connect(a, { authToken: jwt("ada"), rejoinAfterMs: () => backoff })
+    t.after(() => socket.disconnect())
+    const channel = socket.channel(room)
+    await new Promise(resolve => channel.join().receive("error", resolve))
+    assert.equal((await http(a, jwt("ada"), `topics/${room}/connections/ada`, "DELETE")).status, 202)
+    await until(() => channel.state === "closed", "the end of the retries")
+    verdict = "pass"
+    backoff = 10
+    channel.leave()
+    socket.channel(room).join()
+    await lists(a, ["ada"])
+  })
+
   for (const [what, claims] of [["a refusal"], ["a sign-out", null], ["another user", { sub: "bob" }]])
     test(`${what} ends the grace of an outage`, async t => {
       let verdict = "pass"

@@ -183,8 +183,8 @@ TEST_CASE_METHOD(retrying_page, "a removal ends a join that is being retried") {
     for (const auto* topic : {"a", "b", "c"}) fail_attempt(topic);
   }
   remove();
+  CHECK(page->frames.back() == R"([null,null,"room","phx_close",{}])");
   CHECK_FALSE(gets_in());
-  CHECK(page->count("phx_close") == 1);
   CHECK(gets_in()); // The client has been told, so this join is deliberate.
 }
 
@@ -233,6 +233,16 @@ TEST_CASE_METHOD(retrying_page, "after a leave that may be a timeout, a removal 
   CHECK_FALSE(gets_in()); // This may be a retry that has crossed the announcement.
   CHECK(page->count("phx_close") == 0);
   if (backoff == 0s) leave(); // Some pages replace a rejected channel.
+  CHECK(gets_in());
+}
+
+TEST_CASE_METHOD(retrying_page, "a removal does not close a channel that is created later") {
+  fail_attempt();
+  remove();
+  page->frames.clear();
+  leave(); // phoenix.js creates the next channel without waiting for the reply.
+  attempt();
+  CHECK(page->count("phx_close") == 0);
   CHECK(gets_in());
 }
 
