@@ -30,13 +30,16 @@ std::vector<std::shared_ptr<pool>> node_watch::local_trackers() const {
 }
 
 void node_watch::log_local_trackers(const std::vector<cluster::peer_contact>& peers) const {
+  // If all nodes run the same program, none has the tracker that would give the mistake away.
+  const auto has_tracker = [](const auto& peer) { return !peer.trackers.empty(); };
+  const bool is_unused = node_.all_pools().empty() && std::ranges::none_of(peers, has_tracker);
   for (const auto& local : local_trackers())
     for (const auto& peer : peers)
-      if (std::ranges::count(peer.trackers, local->name()) != 0
+      if (peer.state == cluster::contact_state::linked
+          && (is_unused || std::ranges::count(peer.trackers, local->name()) != 0)
           && !local->has_warned_of_node.test_and_set())
         notify_misuse(node_.name, local->name(),
                       "this tracker was started without a node, so it shares no presences with "
-                      "the tracker of that name on "
                           + cluster::printable(peer.name, 64)
                           + ": pass the node to spawn<tracker_impl> or start_tracker");
 }

@@ -21,7 +21,8 @@ public:
   void log_freezes();
   /// Returns the trackers of the actor system that have no node, and have not been logged.
   std::vector<std::shared_ptr<pool>> local_trackers() const;
-  /// A tracker may be local on purpose, so this logs only those that a peer runs, too.
+  /// A tracker may be local on purpose, so this logs only those that a peer runs, too, unless the
+  /// cluster has no tracker at all.
   void log_local_trackers(const std::vector<cluster::peer_contact>&) const;
 
 private:

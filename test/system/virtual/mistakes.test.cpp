@@ -63,6 +63,20 @@ TEST_CASE_METHOD(newcomer, "a tracker without its node is logged only if a peer 
   expect_notice("misuse node=b tracker=lobby", "pass the node");
 }
 
+TEST_CASE("a tracker without its node is logged if every node has that mistake") {
+  notice_log log;
+  virtual_nodes net;
+  for (const auto* const name : {"a", "b"}) {
+    CHECK(log.lines.empty()); // Without a peer, nothing is missing.
+    net.node(name);
+    net.system(name).spawn<tracker_impl>(tracker_options{.name = "lobby"});
+    net.advance(10s);
+  }
+  CAPTURE(log.lines);
+  CHECK(log.count("misuse node=a tracker=lobby", "pass the node") == 1);
+  CHECK(log.count("misuse node=b tracker=lobby", "pass the node") == 1);
+}
+
 struct doorman : tracker_handler {
   explicit doorman(std::string* out) : said(out) {}
   void handle_diff(const diff& changes) override {
