@@ -9,6 +9,7 @@
 #include "actors/tracker/router.hpp"
 #include "actors/tracker/supervisor.hpp"
 #include "actors/values/type_registration.hpp"
+#include "actors/values/unread_options.hpp"
 #include "cluster/runtime/system_end.hpp"
 #include "rollcall/detail/caf_system.hpp"
 #include "rollcall/spawn.hpp"
@@ -82,6 +83,7 @@ expected<std::shared_ptr<pool>> make_pool(caf::actor_system& system, const track
     if (auto wrong = check_node(system, options, *host)) return wrong;
   if (auto wrong = check_journal_file(options.journal_file)) return wrong;
   auto result = std::make_shared<pool>(system, spec, node, how);
+  warn_of_unread_options(system.config(), options, result->node_name());
   if (!host) {
     if (registry::add(result) != errc::none) return name_is_taken(system, options.name);
     return result;

@@ -7,6 +7,7 @@
 #include "base/user_file.hpp"
 #include "cluster/caf/middleman.hpp"
 #include "cluster/caf/tls.hpp"
+#include "cluster/runtime/caf_workers.hpp"
 #include "cluster/runtime/simulator.hpp"
 #include "rollcall/detail/caf_system.hpp"
 
@@ -27,6 +28,7 @@ namespace {
 constexpr const char* passphrase_key = "rollcall.tls-passphrase";
 
 std::atomic<bool> has_read_cluster_options{false};
+std::atomic<bool> has_read_tracker_options{false};
 
 void set_unless_set(caf::actor_system_config& cfg, const std::string& key, caf::timespan value) {
   const auto now = compat::config_value<caf::timespan>(cfg, key);
@@ -192,6 +194,7 @@ caf::settings config::dump_content() const {
   node.reachable = "handed-out";
   put_defaults(ours, node_option_table(), std::move(node));
 #if !ROLLCALL_CAF_0
+  cluster::put_worker_settings(*this, result);
   // CAF would write 1500 ms as 1.5s, which it cannot read. It does read a duration from a string.
   for (auto& [key, value] : ours)
     if (const auto* time = caf::get_if<caf::timespan>(&value);
@@ -287,6 +290,7 @@ caf::error error_of(const problem& x) { return make_error(x.code, x.message); }
 
 expected<tracker_options> read_tracker_options(const caf::actor_system_config& cfg,
                                                tracker_options x) {
+  has_read_tracker_options = true;
   option_reader in{cfg};
   in.read(tracker_option_table(), x);
   if (in.wrong()) return error_of(in.wrong());
@@ -312,6 +316,16 @@ expected<node_settings> read_node_settings(const caf::actor_system_config& cfg, 
   if (const auto wrong = read_passphrase(x.passphrase_file, x.tls)) return error_of(wrong);
   if (const auto wrong = validate(x.cluster)) return error_of(wrong);
   return x;
+}
+
+/// Returns the names of the options that differ, as a list for a message.
+template <class Options>
+std::string differences(std::span<const option_row<Options>> rows, Options set, Options used) {
+  std::string names;
+  for (const auto& row : rows)
+    if (std::visit([&](auto* x) { return *x != *std::get<decltype(x)>(row.at(used)); }, row.at(set)))
+      names.append(names.empty() ? "rollcall." : ", rollcall.").append(row.key);
+  return names;
 }
 
 } // namespace
@@ -350,15 +364,25 @@ void actors::warn_of_unread_options(const caf::actor_system_config& cfg,
   option_reader{cfg}.read(node_option_table(), set);
   used.tls = set.tls; // A node reads these itself, and `load` may have set them.
   used.passphrase_file = set.passphrase_file;
-  std::string names;
-  for (const auto& row : node_option_table())
-    if (std::visit([&](auto* x) { return *x != *std::get<decltype(x)>(row.at(used)); }, row.at(set)))
-      names.append(names.empty() ? "rollcall." : ", rollcall.").append(row.key);
+  const auto names = differences(node_option_table(), set, used);
   if (names.empty()) return;
   notify_misuse(in_use.node_name, {},
                 "this node ignores " + names
                     + ", because the program does not read the cluster's options: start the node "
                       "with the result of read_cluster_options");
+}
+
+void actors::warn_of_unread_options(const caf::actor_system_config& cfg,
+                                    const tracker_options& in_use, const std::string& node) {
+  if (has_read_tracker_options || cluster::simulator::current() != nullptr) return;
+  auto set = in_use;
+  option_reader{cfg}.read(tracker_option_table(), set);
+  const auto names = differences(tracker_option_table(), set, in_use);
+  if (names.empty()) return;
+  notify_misuse(node, in_use.name,
+                "this tracker ignores " + names
+                    + ", because the program does not read the tracker's options: start the "
+                      "tracker with the result of read_tracker_options");
 }
 
 } // namespace rollcall

@@ -34,23 +34,29 @@ private:
 } // namespace
 
 // It needs a process in which no other case has read the cluster's options.
-TEST_CASE("a node logs the options that its program has not read", "[.][unread-options]") {
+TEST_CASE("nodes and trackers log the options that their program has not read", "[.][unread-options]") {
   fixture::notes logged;
   send_notices_to([&](const notice& x) {
-    if (x.what == "misuse") logged.add(x.node + ": " + x.text.substr(0, x.text.find(", because")));
+    if (x.what == "misuse") logged.add((x.tracker.empty() ? x.node : x.tracker) + ": " + x.text.substr(0, x.text.find(", because")));
   });
   config cfg;
   caf::put(cfg.content, "rollcall.seeds", std::vector<std::string>{"127.0.0.1:1"});
   caf::put(cfg.content, "rollcall.cluster-name", "chat");
+  caf::put(cfg.content, "rollcall.pool-size", 2);
   actors::warn_of_unread_options(cfg, {.node_name = "equal", .cluster_name = "chat", .seeds = {"127.0.0.1:1"}});
   caf::actor_system system{cfg};
   REQUIRE(start_cluster(system, {.node_name = "unread", .cluster_name = "chat"})->stop());
   REQUIRE(read_cluster_options(cfg, {.node_name = "a"}));
   REQUIRE(start_cluster(system, {.node_name = "overridden"})->stop());
+  REQUIRE(start_tracker(system, {}, {.name = "equal", .pool_size = 2})->stop());
+  REQUIRE(start_tracker(system, {}, {.name = "unread"})->stop());
+  REQUIRE(read_tracker_options(cfg));
+  REQUIRE(start_tracker(system, {}, {.name = "overridden"})->stop());
   actors::notify_misuse("last", {}, {}); // Notices keep their order.
   CHECK(fixture::eventually([&] { return logged.count("last: ") == 1; }));
   send_notices_to(nullptr);
-  CHECK(logged.get() == std::vector<std::string>{"unread: this node ignores rollcall.seeds", "last: "});
+  CHECK(logged.get() == std::vector<std::string>{"unread: this node ignores rollcall.seeds",
+                                                 "unread: this tracker ignores rollcall.pool-size", "last: "});
 }
 
 TEST_CASE("options of trackers and of the cluster are read from CAF's config file") {
@@ -281,8 +287,11 @@ TEST_CASE("config: idle workers poll less, unless the user has configured the sc
   const auto is_tuned = [](const std::string& option) {
     rollcall::config cfg;
     REQUIRE_FALSE(cfg.parse({option}));
+    const auto* const key = "caf.work-stealing.moderate-steal-interval";
+    const auto dumped = cfg.dump_content();
     const caf::actor_system system{cfg};
-    return caf::get_or(system.config(), "caf.work-stealing.moderate-steal-interval", 5) == 1;
+    CHECK(caf::get_or(dumped, key, 0) == caf::get_or(system.config(), key, 5));
+    return caf::get_or(system.config(), key, 5) == 1;
   };
   CHECK(is_tuned("--caf.scheduler.max-threads=2"));
   CHECK_FALSE(is_tuned("--caf.scheduler.policy=stealing"));
