@@ -101,7 +101,8 @@ public:
 
   void respond(unsigned status, const std::string& body, const std::string& type = "text/plain") {
     const bool keep_alive = !is_closing_ && parser_->keep_alive();
-    response_ = {http::int_to_status(status), parser_->get().version(), body};
+    response_ = {http::status::ok, parser_->get().version(), body};
+    response_.result(status); // Beast has no name for some statuses, such as 418.
     response_.set(http::field::content_type, type);
     response_.keep_alive(keep_alive);
     response_.prepare_payload();

@@ -1,5 +1,5 @@
 // A small server for HTTP and WebSocket. It knows nothing of actors, and has one thread, in which
-// all callbacks run. They must not block.
+// all callbacks run. They must not block or throw.
 #pragma once
 
 #include <cstdint>
