@@ -315,7 +315,8 @@ std::vector<metric> metrics_of(const cluster_node& n) {
   to.counter("rollcall_link_dropped_total", "frames dropped because there was no link or no shard",
              s.dropped());
   const auto& state = *actors::access::state_of(n);
-  to.seconds("rollcall_frozen_seconds_total", "time in which this node's process did not run",
+  to.seconds("rollcall_frozen_seconds_total",
+             "time in which this node's process was frozen, without pauses under 0.6 s",
              actors::frozen_time_of(*state.system) - state.frozen_before);
   add_identity(to, state);
   return to.take();
