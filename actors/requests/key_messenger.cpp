@@ -152,8 +152,13 @@ void key_messenger::serve(const std::string& from, const key_message& request) {
 void key_messenger::deliver(const cluster::asks::destination& to, const caf::message& content) {
   const auto actor = shard_.memory.monitors.find(to.actor);
   if (has_exited(actor)) return asks_.finish(to.number, {}, ask_status::no_actor);
-  shard_.diff_order.send_message(to.actor, [self = self_, actor, number = to.number, content] {
-    compat::numbered_request(self, actor, ask_bit | number, caf::message{content});
+  shard_.diff_order.send_message(to.actor, [this, actor, number = to.number, content] {
+    if (!has_exited(actor)) {
+      compat::numbered_request(self_, actor, ask_bit | number, caf::message{content});
+      return;
+    }
+    undelivered_.push_back(number);
+    shard_.timers.set_no_later_than(timer::asks, steady_now());
   });
 }
 
@@ -184,13 +189,20 @@ void key_messenger::send_responses() {
       return shard_.timers.set_no_later_than(timer::asks, steady_now() + cluster::max_lag);
 }
 
+void key_messenger::finish_undelivered() {
+  for (const auto number : std::exchange(undelivered_, {}))
+    asks_.finish(number, {}, ask_status::no_actor);
+}
+
 void key_messenger::expire() {
+  finish_undelivered();
   asks_.expire(steady_now());
-  shard_.timers.set(timer::asks, asks_.wake_at());
+  shard_.timers.set(timer::asks, undelivered_.empty() ? asks_.wake_at() : steady_now());
   send_responses();
 }
 
 void key_messenger::close() {
+  finish_undelivered();
   asks_.close();
   send_responses();
 }

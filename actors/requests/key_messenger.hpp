@@ -58,6 +58,7 @@ private:
                     cluster::asks::callback);
   void serve(const std::string& from, const cluster::key_message&);
   void deliver(const cluster::asks::destination&, const caf::message&);
+  void finish_undelivered();
   topic_receivers receivers_of(std::string_view topic, std::string_view key) const;
 
   shard_services shard_;
@@ -65,6 +66,9 @@ private:
   const cluster::gossip& machine_;
   dispatcher& dispatcher_;
   cluster::asks asks_;
+  /// The requests whose actor has exited while they were held. They end at the timer, because their
+  /// outcome may cause new output, and must not do so while the held output is being sent.
+  std::vector<std::uint64_t> undelivered_;
   std::vector<std::pair<std::string, std::string>> responses_; ///< The node, and the bytes.
   /// These replace the responses that the dispatcher has rejected, and wait while the endpoint is
   /// behind. New requests pass that endpoint, too, so the open ones limit their number.

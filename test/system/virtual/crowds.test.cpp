@@ -1,5 +1,6 @@
 // What the followers of a busy shard get, and what they share. All that a test sends before time
 // advances waits in the shard's mailbox together.
+#include "cluster/runtime/simulator.hpp"
 #include "test/actors/service/puppet.hpp"
 #include "test/actors/virtual_nodes.hpp"
 
@@ -352,6 +353,28 @@ TEST_CASE_METHOD(full, "crowd: output waits for the diff until a change would ma
   advance(100ms);
   CHECK(ada.news() == for_ada);
   CHECK(bob.news() == for_bob);
+}
+
+TEST_CASE_METHOD(full, "crowd: a job goes to another worker if the first exits while it is held") {
+  auto& ada = add_follower();
+  auto& first = add_follower();
+  auto& second = add_follower();
+  REQUIRE(a.track(first.actor, "workers", "1"));
+  REQUIRE(a.track(second.actor, "workers", "2"));
+  enter("x");
+  for (int job = 0; job < 2; ++job)
+    send(ask_any_msg{"workers", caf::make_message("job")}, ada.actor);
+  send(update_with_msg{host.address(), "room", "x", [&](meta_view) {
+                         caf::anon_send_exit(first.actor, caf::exit_reason::kill);
+                         cluster::sleep_for(1ms); // The worker exits while the shard is busy.
+                         return meta{};
+                       }});
+  advance(100ms);
+  CHECK(first.news().empty());
+  for (const auto& [log, news] : {std::pair{second.log, "job;"}, {ada.log, "answered;"}}) {
+    CAPTURE(log);
+    CHECK(log.find(news) < log.rfind(news));
+  }
 }
 
 TEST_CASE("crowd: its members still see a small table's joins and messages in their exact order") {
