@@ -7,6 +7,7 @@
 #include "program/commands/lease_names.hpp"
 #include "rollcall/rollcall.hpp"
 #include "rollcall/roster.hpp"
+#include "rollcall/service.hpp"
 
 #include <benchmark/benchmark.h>
 
@@ -394,6 +395,30 @@ double lease_name_keys(std::int64_t n) {
   });
 }
 
+/// One actor follows N topics and joins each, while the shard is busy.
+double follows(std::int64_t n) {
+  place p{1};
+  p.fill_topics(1);
+  std::promise<void> has_sent;
+  p.tell(update_with_msg{p.who[0].address(), "user:0", "k",
+                         [sent = has_sent.get_future().share()](meta_view) {
+                           sent.wait();
+                           return meta{};
+                         }});
+  std::atomic<std::int64_t> replies{0};
+  return timed([&] {
+    p.who.push_back(p.system.spawn([&](caf::event_based_actor* self) -> caf::behavior {
+      for (std::int64_t i = 0; i < n; ++i) {
+        follow(self, p.t, on_topic(number("table:", i)));
+        compat::send(self, p.t.shard(0), track_msg{self->address(), number("table:", i), "k", {}});
+      }
+      has_sent.set_value();
+      return {[](const diff_msg&) {}, [&](const track_reply&) { ++replies; }};
+    }));
+    wait_until([&] { return replies == n; });
+  });
+}
+
 void growth(benchmark::State& state, double (*job)(std::int64_t), std::int64_t n) {
   // The least of some runs: other work on the machine only adds.
   const auto least = [job](std::int64_t size) {
@@ -433,6 +458,7 @@ BENCHMARK_CAPTURE(growth, sessions, sessions, 5000)->Apply(once);
 BENCHMARK_CAPTURE(growth, pool_replicas, pool_replicas, 400)->Apply(once);
 BENCHMARK_CAPTURE(growth, remote_dispatches, remote_dispatches, 20'000)->Apply(once);
 BENCHMARK_CAPTURE(growth, dispatch_bystanders, dispatch_bystanders, 10'000)->Apply(once);
+BENCHMARK_CAPTURE(growth, follows, follows, 1000)->Apply(once);
 BENCHMARK_CAPTURE(growth, lease_name_keys, lease_name_keys, 3000)->Apply(once);
 
 } // namespace

@@ -50,11 +50,15 @@ void follower_batch::before_subscription(const add_subscription& call) {
   // Ada lists a room, Bob joins, and Ada follows it. Her list must not follow her first diff.
   const auto found = receivers_.find(actor);
   if (found == receivers_.end()) return;
-  for (auto* const subject : found->second.unwatched) {
-    if (!selects(request.what, request.text, subject->topic)) continue;
-    if (subject->has_changed) return end_for({actor});
-    subject->watchers.insert(actor);
-  }
+  auto& unwatched = found->second.unwatched;
+  // Any selector has the subjects without a topic, which sort first.
+  for (const auto first : {std::string_view{}, std::string_view{request.text}})
+    for (auto next = unwatched.lower_bound(first);
+         next != unwatched.end() && selects(request.what, request.text, next->first);
+         next = unwatched.erase(next)) {
+      if (next->second->has_changed) return end_for({actor});
+      next->second->watchers.insert(actor);
+    }
 }
 
 void follower_batch::before_exit() {
@@ -99,7 +103,7 @@ void follower_batch::send_reply(const open_call& call, const reply_traits& what,
   to.has_query |= call.is_query;
   if (what.is_answer) addressees_.insert(actor);
   add_subject(actor, call.topic, call.key).is_queried |= call.is_query;
-  hold(to, std::move(send), what.entries);
+  hold(to, std::move(send), what.list_bytes);
 }
 
 void follower_batch::send_message(std::uint64_t actor, action send) {
@@ -165,7 +169,7 @@ held_subjects::subject& follower_batch::add_subject(std::uint64_t actor, std::st
       && (actor == unknown_caller || all.watches(actor, topic)))
     subject.watchers.insert(actor);
   else
-    receivers_.at(actor).unwatched.push_back(&subject);
+    receivers_.at(actor).unwatched.emplace(subject.topic, &subject);
   return subject;
 }
 
@@ -179,8 +183,8 @@ void follower_batch::keep_exact_order(std::uint64_t actor) {
     subjects_.add(topic, {}).watchers.insert(actor);
 }
 
-void follower_batch::hold(receiver& to, action send, std::size_t entries) {
-  to.output.push_back(held_.add(std::move(send), entries));
+void follower_batch::hold(receiver& to, action send, std::size_t list_bytes) {
+  to.output.push_back(held_.add(std::move(send), list_bytes));
   if (held_.is_full()) end();
 }
 

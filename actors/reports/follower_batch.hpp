@@ -134,7 +134,7 @@ private:
   struct reply_traits {
     bool is_report; ///< It tells who is present.
     bool is_answer; ///< It comes from an actor that was asked.
-    std::size_t entries = 0;
+    std::size_t list_bytes = 0;
 
     template <class Reply>
     static reply_traits of(const expected<Reply>& result) {
@@ -143,15 +143,18 @@ private:
                                               dispatch_reply, resolve_reply>;
       if (!result) return {true, answers};
       reply_traits what{answers || reports, answers};
-      if constexpr (std::is_same_v<Reply, presences_reply>) what.entries = result->presences.size();
-      if constexpr (std::is_same_v<Reply, topics_reply>) what.entries = result->topics.size();
+      if constexpr (std::is_same_v<Reply, presences_reply>)
+        for (const auto& one : result->presences) what.list_bytes += memory_of(one);
+      if constexpr (std::is_same_v<Reply, topics_reply>)
+        for (const auto& one : result->topics) what.list_bytes += sizeof one + one.first.size();
       return what;
     }
   };
   /// An actor whose further output must be held, too.
   struct receiver {
     std::vector<held_output::position> output;
-    std::vector<held_subjects::subject*> unwatched; ///< It gets no diffs of these so far.
+    /// It gets no diffs of these so far. The key is their topic.
+    std::multimap<std::string_view, held_subjects::subject*> unwatched;
     std::vector<std::pair<std::uint64_t, std::uint64_t>> own_diffs; ///< Ranges of `merged_diffs`.
     bool has_report = false; ///< It has a report or a message, which is held only behind a crowd.
     bool has_query = false;
@@ -168,7 +171,7 @@ private:
   held_subjects::subject& add_subject(std::uint64_t actor, std::string_view topic,
                                       std::string_view key);
   void keep_exact_order(std::uint64_t actor);
-  void hold(receiver&, action, std::size_t entries = 0);
+  void hold(receiver&, action, std::size_t list_bytes = 0);
   void end_for(std::set<std::uint64_t> actors);
   void forget_output();
   std::chrono::microseconds time_limit() const noexcept;

@@ -16,28 +16,29 @@ public:
   /// It is valid until `send_all`.
   using position = std::size_t;
 
-  /// That many messages, or presences in lists, take about 15 MB.
-  static constexpr std::size_t max_weight = 65'536;
+  static constexpr std::size_t max_bytes = std::size_t{16} << 20;
+  /// An estimate for any output, with its function and its promise.
+  static constexpr std::size_t overhead_bytes = 256;
 
   bool empty() const noexcept { return queue_.empty(); }
-  bool is_full() const noexcept { return weight_ >= max_weight; }
+  bool is_full() const noexcept { return bytes_ >= max_bytes; }
 
-  /// `entries` is the length of the list that the output contains, if any.
-  position add(action send, std::size_t entries = 0) {
-    weight_ += 1 + entries;
+  /// `list_bytes` is the memory of the list that the output contains, if any.
+  position add(action send, std::size_t list_bytes = 0) {
+    bytes_ += overhead_bytes + list_bytes;
     queue_.push_back(std::move(send));
     return queue_.size() - 1;
   }
   void send_early(position which) { std::exchange(queue_[which], nullptr)(); }
   void send_all() {
-    weight_ = 0;
+    bytes_ = 0;
     for (auto& send : std::exchange(queue_, {}))
       if (send) std::exchange(send, nullptr)();
   }
 
 private:
   std::vector<action> queue_; ///< An element is null if it was sent early.
-  std::size_t weight_ = 0;
+  std::size_t bytes_ = 0;
 };
 
 } // namespace rollcall::actors

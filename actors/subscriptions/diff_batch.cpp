@@ -33,9 +33,7 @@ std::vector<Change> merge_by_key(const std::vector<const topic_diff*>& parts,
 std::size_t memory_of(const diff& changes) {
   std::size_t bytes = 0;
   for (const auto& topic : changes) bytes += sizeof topic + topic.topic.size();
-  for_each_change(changes, [&bytes](const auto& x) {
-    bytes += sizeof x + x.topic.size() + x.key.size() + x.meta.bytes().size();
-  });
+  for_each_change(changes, [&bytes](const auto& x) { bytes += memory_of(x); });
   return bytes;
 }
 

@@ -9,6 +9,7 @@
 
 #include "rollcall/presence.hpp"
 
+#include <concepts>
 #include <cstddef>
 #include <cstdint>
 #include <map>
@@ -24,6 +25,11 @@ using shared_diff = std::shared_ptr<const diff>;
 
 /// Returns the size by which a diff counts against `limits::subscriber_credit_bytes`.
 std::size_t memory_of(const diff&);
+/// The same for a presence, a join or a leave.
+template <std::derived_from<presence> Presence>
+std::size_t memory_of(const Presence& x) {
+  return sizeof x + x.topic.size() + x.key.size() + x.meta.bytes().size();
+}
 
 class diff_batch {
 public:

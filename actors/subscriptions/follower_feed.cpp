@@ -51,6 +51,7 @@ void follower_feed::start(subscriber& who) {
   with_newcomers_.try_emplace(group->id(), group.get());
   group->add(who, *table_, *this);
   ++receivers_;
+  if (expected_.contains(who.who.id())) expect_in(*group, who.who.id());
 }
 
 void follower_feed::remove(subscriber& who) {
@@ -191,19 +192,24 @@ bool follower_feed::is_crowded(std::string_view topic) const {
 
 // -- early starts -----------------------------------------------------------------------
 
+// An actor may follow thousands of topics and get a reply after each, so its groups are searched
+// only for the first reply.
 bool follower_feed::expect_early_start(std::uint64_t actor) {
-  bool is_new = false;
-  for (auto* const group : groups_of(actor, with_newcomers_)) {
-    if (!group->is_newcomer(actor)) continue;
-    is_new = true;
-    // If ten users enter a room of 50,000 and send a query each, they must not cause ten copies.
-    if (group->presences_to_copy() > limits_.batch && crowds_.emplace(group->id(), group).second)
-      note_addition(*group);
-  }
-  return is_new;
+  if (expected_.contains(actor)) return true;
+  for (auto* const group : groups_of(actor, with_newcomers_)) expect_in(*group, actor);
+  return expected_.contains(actor);
+}
+
+void follower_feed::expect_in(follower_group& group, std::uint64_t actor) {
+  if (!group.is_newcomer(actor)) return;
+  expected_.insert(actor);
+  // If ten users enter a room of 50,000 and send a query each, they must not cause ten copies.
+  if (group.presences_to_copy() > limits_.batch && crowds_.emplace(group.id(), &group).second)
+    note_addition(group);
 }
 
 void follower_feed::start_early(std::uint64_t actor) {
+  expected_.erase(actor);
   for (auto* const group : groups_of(actor, with_newcomers_)) {
     group->start_early(actor, *this);
     flush_group(group->id());

@@ -85,6 +85,7 @@ private:
   void keep_moves_in_order(std::uint64_t group, const diff&);
   std::vector<follower_group*> groups_of(std::uint64_t actor, const groups& among) const;
   void note_addition(follower_group&);
+  void expect_in(follower_group&, std::uint64_t actor);
   void flush_group(std::uint64_t id);
 
   subscriber_feed& sender_;
@@ -100,6 +101,7 @@ private:
   groups with_newcomers_;
   groups with_waiting_;
   groups with_copies_;
+  std::set<std::uint64_t> expected_; ///< The actors for which `start_early` is still to be called.
   std::vector<std::uint64_t> additions_; ///< The groups of the new diffs and followers.
   std::vector<std::uint64_t> merged_;    ///< The same for the diffs that had to wait.
   std::uint64_t merged_earlier_ = 0;

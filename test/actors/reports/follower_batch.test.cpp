@@ -139,6 +139,20 @@ TEST_CASE_METHOD(followed_room, "follower_batch: a query's reply follows the dif
   CHECK(before_reply == "2 ");
 }
 
+TEST_CASE_METHOD(followed_room, "follower_batch: lists with large metas fill the queue sooner") {
+  join("a");
+  const rollcall::list_msg query{"stage"};
+  batch.before_message(caf::actor_cast<caf::strong_actor_ptr>(shard));
+  batch.before_call(query);
+  rollcall::presences_reply slides;
+  slides.presences.resize(20);
+  for (auto& one : slides.presences) one.meta = {{"image", std::string(50'000, 'x')}};
+  int held = 0;
+  for (bool is_sent = false; !is_sent && held < 100; ++held)
+    batch.in_order<rollcall::presences_reply>([&](const auto&) { is_sent = true; })(slides);
+  CHECK(held == 17); // Each has a million bytes, and the queue takes 16 MiB.
+}
+
 TEST_CASE_METHOD(followed_room,
                  "follower_batch: a full queue ends it, and keeps a sender's order") {
   join("a");

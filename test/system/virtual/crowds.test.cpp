@@ -333,6 +333,13 @@ TEST_CASE_METHOD(full, "crowd: output waits for the diff until a change would ma
     for_ada = "+x!;+y!;";
     for_bob = follows_first ? "empty;counted;+z!;" : "counted;+z!;";
   }
+  SECTION("the same for a prefix, among the lists of other topics") {
+    for (const auto* topic : {"bar", "cella", "cellar", "den"}) send(list_msg{topic}, bob.actor);
+    send(track_msg{host.address(), "cellar", "z"});
+    watch(bob, on_prefix("cell"));
+    for_ada = "+x!;+y!;";
+    for_bob = "counted;counted;counted;counted;+z!;";
+  }
   SECTION("a call that is not listed") {
     send(observe_msg{caf::actor_cast<caf::strong_actor_ptr>(bob.actor)});
     for_ada = "+x!;+y!;";
