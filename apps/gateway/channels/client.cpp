@@ -92,7 +92,7 @@ void client::handle(frame& f, instant now, actions& out) {
   if (found != channels_.end()) return handle(f, found, now, out);
   // the message crossed the end of the channel
   if (f.event != "phx_leave") return reply_unmatched(out, f);
-  rejoins_.on_leave(f.topic, f.join_ref);
+  rejoins_.on_leave(f.topic, f.join_ref, now);
   reply(out, f, true, "{}");
 }
 
@@ -102,7 +102,7 @@ void client::handle(frame& f, channel_map::iterator found, instant now, actions&
   if (f.join_ref != "null" && f.join_ref != join_ref) return; // it belongs to an earlier join
   f.join_ref = join_ref;
   if (f.event == "phx_leave") {
-    if (known.state() == phase::joining) rejoins_.on_leave_before_reply(retry_of(known));
+    if (known.state() == phase::joining) rejoins_.on_leave_before_reply(retry_of(known), now);
     auto last = known.address().farewell("phx_close");
     drop(found, out);
     reply(out, f, true, "{}");
@@ -136,7 +136,7 @@ void client::join(frame& f, instant now, actions& out) {
     drop(old, out);
     out.push_back(std::move(last));
   }
-  rejoins_.on_attempt(f.topic, f.join_ref);
+  rejoins_.on_attempt(f.topic, f.join_ref, now);
   auto fresh = read_join(f, shared_.setup.asks_joins);
   std::optional<key_origin> origin;
   if (shared_.joins.take(now))
@@ -157,13 +157,9 @@ void client::join(frame& f, instant now, actions& out) {
   const auto [at, is_new] =
       channels_.try_emplace(std::move(f.topic), shared_, std::move(address), f.ref, *origin, since);
   const auto& is_removed = shared_.setup.is_removed;
-  if (is_removed && is_removed(at->first, rights().subject.value_or(fresh.key)))
+  if ((is_removed && is_removed(at->first, rights().subject.value_or(fresh.key)))
+      || earlier == rejoin::removed)
     return close_for_good(at, departure::removed, out);
-  if (earlier == rejoin::announced) {
-    at->second.reject_join(reason("unavailable", "this join may predate a removal: join again"), out);
-    rejoins_.on_deferral(retry_of(at->first, f.join_ref, fresh.key, now));
-    return drop(at, out);
-  }
   if (!shared_.setup.asks_joins) return admit(at, fresh, now, out);
   at->second.admission().hold(std::move(fresh));
   at->second.ask_joins(out);
@@ -236,8 +232,7 @@ expected_rejoins::channel client::retry_of(const std::string& topic, const std::
 }
 
 expected_rejoins::channel client::retry_of(const client_channel& x) {
-  return {x.address().topic, x.address().join_ref, x.key(), x.joined_at(),
-          x.state() == phase::joining};
+  return {x.address().topic, x.address().join_ref, x.key(), x.joined_at()};
 }
 
 // -- answers of the application and the tracker
@@ -271,7 +266,7 @@ void client::carry_out(channel_admission::verdict what, channel_map::iterator at
                          : reason(to_string(how.response.why()));
     out.push_back(refused{refused::what::unauthorized});
     x.reject_join(why, out);
-    rejoins_.on_rejection(retry_of(x));
+    rejoins_.on_rejection(retry_of(x), how.reason == "timed_out");
     return drop(at, out);
   }
   case verdict::admit:
@@ -497,15 +492,13 @@ actions client::close_channel(const std::string& topic, std::string_view key, in
   return out;
 }
 
-actions client::close_rejoin(const std::string& topic, std::string_view key, instant before) {
-  actions out;
+bool client::close_rejoin(const std::string& topic, std::string_view key, instant before) {
   auto* x = rejoins_.find(topic);
   if (x == nullptr || x->state != expected_rejoins::phase::waiting || x->joined_at > before)
-    return out;
-  if (!shared_.who.has_key(key) && x->key != key) return out;
-  x->state = expected_rejoins::phase::announced;
-  stop_retries(out, topic);
-  return out;
+    return false;
+  if (!shared_.who.has_key(key) && x->key != key) return false;
+  x->state = expected_rejoins::phase::removed;
+  return true;
 }
 
 actions client::close_channels() {
@@ -515,6 +508,13 @@ actions client::close_channels() {
     if (x.state != expected_rejoins::phase::settled) stop_retries(out, x.topic);
     rejoins_.settle(x.topic);
   }
+  return out;
+}
+
+actions client::close_removed_rejoins() const {
+  actions out;
+  for (const auto& x : rejoins_.all())
+    if (x.state == expected_rejoins::phase::removed) stop_retries(out, x.topic);
   return out;
 }
 

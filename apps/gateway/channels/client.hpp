@@ -65,8 +65,11 @@ public:
   /// then sends `phx_close`. A channel that was joined after `before` stays.
   actions close_channel(const std::string& topic, std::string_view key,
                         instant before = instant::max());
-  /// Does the same for a channel that the client may retry. Returns no action if there is none.
-  actions close_rejoin(const std::string& topic, std::string_view key, instant before);
+  /// Does the same for a channel that the client retries: its next join is closed. Returns false if
+  /// there is no such channel.
+  bool close_rejoin(const std::string& topic, std::string_view key, instant before);
+  /// Tells the client of those removals now, because it would retry on its next connection.
+  actions close_removed_rejoins() const;
   /// Ends a channel with `phx_error`, so that the client joins it again.
   actions fail_channel(const std::string& topic, std::string_view code, std::string_view message);
   /// The connection has ended: stops what was started. Presences are not untracked, since

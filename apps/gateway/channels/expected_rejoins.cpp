@@ -1,46 +1,49 @@
 #include "gateway/channels/expected_rejoins.hpp"
 
+#include "gateway/basics/timing.hpp"
+
 #include <algorithm>
 #include <utility>
 
 namespace rollcall::gateway {
 
-void expected_rejoins::on_attempt(std::string_view topic, const std::string& join_ref) {
+void expected_rejoins::on_attempt(std::string_view topic, const std::string& join_ref,
+                                  instant now) {
   auto* x = find(topic);
   if (x == nullptr) return;
+  if (now >= std::exchange(x->settles_at, instant::max())) x->state = phase::settled;
   x->join_ref = join_ref;
-  x->may_time_out = true;
 }
 
-void expected_rejoins::on_rejection(channel which) {
-  expect(std::move(which));
+// For a former member, even a small chance of a timeout counts, since she is the one to keep out.
+void expected_rejoins::on_rejection(channel which, bool may_be_late) {
+  auto& x = expect(std::move(which));
+  x.may_time_out = may_be_late || x.was_member;
   enforce_limit();
 }
 
 void expected_rejoins::on_failure(channel which, bool has_grace) {
   auto& x = expect(std::move(which));
   x.was_member = true;
+  x.may_time_out = false;
   if (has_grace) x.key_in_grace = x.key;
   enforce_limit();
 }
 
-void expected_rejoins::on_leave_before_reply(channel which) {
-  const auto& x = expect(std::move(which));
-  on_leave(x.topic, x.join_ref);
+void expected_rejoins::on_leave_before_reply(channel which, instant now) {
+  auto& x = expect(std::move(which));
+  x.may_time_out = true;
+  on_leave(x.topic, x.join_ref, now);
   enforce_limit();
 }
 
-void expected_rejoins::on_leave(std::string_view topic, std::string_view join_ref) {
+void expected_rejoins::on_leave(std::string_view topic, std::string_view join_ref, instant now) {
   auto* x = find(topic);
   if (x == nullptr || x->state == phase::settled) return;
   if (join_ref != "null" && join_ref != x->join_ref) return; // It belongs to an earlier join.
   // An attempt times out only once, so a second leave comes from the user.
-  if (!std::exchange(x->may_time_out, false)) settle(topic);
-}
-
-void expected_rejoins::on_deferral(channel which) {
-  settle(which.topic);
-  on_rejection(std::move(which));
+  if (!std::exchange(x->may_time_out, false)) return settle(topic);
+  x->settles_at = now + timing::moving_time;
 }
 
 void expected_rejoins::settle(std::string_view topic) {

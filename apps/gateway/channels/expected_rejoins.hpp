@@ -1,11 +1,11 @@
 // The channels that one client will join again by itself, because their join was rejected or has
 // timed out, or because they got `phx_error`. A removal must reach them between their attempts.
 //
-// Only the client knows whether such a channel still exists, because phoenix.js sends the same
-// `phx_leave` when its user leaves and when a join times out. So a removal is announced with a
-// `phx_close` that ends any channel of the topic. It must go out at once, or it would end a channel
-// that the user has created since. The next join may have crossed that message, and gets a
-// temporary error. Only a new channel repeats it.
+// A removal closes the next attempt, by its `join_ref`. A `phx_close` without one could hit a newer
+// channel, and the page would then think a channel closed that the gateway has admitted.
+//
+// phoenix.js sends the same `phx_leave` when its user leaves and when a join times out. It retries
+// only in the second case. So a leave that may be a timeout counts once no retry has followed it.
 //
 // Pure.
 #pragma once
@@ -24,33 +24,32 @@ class expected_rejoins {
 public:
   enum class phase : std::uint8_t {
     waiting,
-    announced, ///< The client was sent its removal. The next join gets a temporary error.
-    settled,   ///< It has joined, left or been closed. Its grace may still run.
+    removed, ///< Its next join is closed for good.
+    settled, ///< It has joined, left or been closed. Its grace may still run.
   };
   struct channel {
     std::string topic, join_ref;
     std::string key;   ///< It is empty if the channel has none, or the user has changed.
     instant joined_at; ///< the time of its first attempt
-    /// If not, a `phx_leave` comes from the user. A rejection can cross the timeout.
-    bool may_time_out = true;
   };
   struct entry : channel {
     phase state = phase::settled;
     bool was_member = false;
     std::string key_in_grace{}; ///< A refusal ends the grace of this presence.
+    bool may_time_out = false;  ///< If not, a `phx_leave` comes from the user.
+    instant settles_at = instant::max();
   };
 
   /// At the limit, settled entries make room first, and those of former members last.
   explicit expected_rejoins(std::size_t limit) : limit_(limit) {}
 
-  void on_attempt(std::string_view topic, const std::string& join_ref);
-  void on_rejection(channel);
+  void on_attempt(std::string_view topic, const std::string& join_ref, instant now);
+  /// `may_be_late`: the client may time out before it gets the rejection.
+  void on_rejection(channel, bool may_be_late = false);
   /// The channel gets `phx_error`.
   void on_failure(channel, bool has_grace);
-  void on_leave_before_reply(channel);
-  void on_leave(std::string_view topic, std::string_view join_ref);
-  /// The first join after an announcement has got its error.
-  void on_deferral(channel);
+  void on_leave_before_reply(channel, instant now);
+  void on_leave(std::string_view topic, std::string_view join_ref, instant now);
   void settle(std::string_view topic);
   void forget_keys();
 

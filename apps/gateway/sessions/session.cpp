@@ -357,6 +357,7 @@ void session::close(std::uint16_t code, const std::string& why) {
   auto* to = to_;
   if (to == nullptr) return;
   to->flush_events(); // before its channels end, which would drop them
+  carry_out(client_.close_removed_rejoins());
   ended(why.empty() ? "the client closed the connection" : std::string_view{why});
   to->close(code, why);
 }
@@ -371,14 +372,9 @@ void session::disconnect() {
 void session::remove(const std::string& topic, const std::string& key, instant before) {
   if (connected_at_ <= before) end_grace({topic, key}, departure::removed);
   auto all = client_.close_channel(topic, key, before);
-  if (all.empty()) {
-    if (auto announcement = client_.close_rejoin(topic, key, before); !announcement.empty()) {
-      ++context_.count.removed;
-      carry_out(std::move(announcement));
-    }
-    return;
-  }
+  if (all.empty() && !client_.close_rejoin(topic, key, before)) return;
   ++context_.count.removed;
+  if (all.empty()) return;
   if (removed_from_.size() >= context_.options.client.max_channels)
     removed_from_.erase(removed_from_.begin());
   removed_from_.push_back(topic);

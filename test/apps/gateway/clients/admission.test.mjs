@@ -100,39 +100,44 @@ describe("joins", { concurrency: 4 }, () => {
       assert.deepEqual(await listed(a), [])
     })
 
-  for (const transport of [WebSocket, LongPoll])
-    test(`a removal closes a join that has timed out, but no new one: ${transport === LongPoll ? "poll" : "ws"}`, async t => {
-      let verdict = new Promise(() => {}), backoff = 600_000
+  for (const transport of [WebSocket, LongPoll]) {
+    const name = transport === LongPoll ? "poll" : "ws"
+    const remove = async a =>
+      assert.equal((await http(a, jwt("ada"), `topics/${room}/connections/ada`, "DELETE")).status, 202)
+
+    test(`a removal closes a join that has timed out, but no new one: ${name}`, async t => {
+      let verdict = new Promise(() => {})
       const a = await school(t, { joins: () => verdict })
-      const socket = connect(a, { transport, authToken: jwt("ada"), rejoinAfterMs: () => backoff })
+      const socket = connect(a, { transport, authToken: jwt("ada"), rejoinAfterMs: () => 600_000 })
       t.after(() => socket.disconnect())
       await until(() => socket.isConnected(), "the connection")
       const channel = socket.channel(room)
       await new Promise(resolve => { socket.onMessage(x => x.event === "phx_close" && resolve()); channel.join(100) })
       assert.equal(channel.state, "errored")
-      assert.equal((await http(a, jwt("ada"), `topics/${room}/connections/ada`, "DELETE")).status, 202)
-      await until(() => channel.state === "closed", "the end of the retries")
+      await remove(a)
       verdict = "pass"
-      backoff = 10
+      channel.rejoin(600_000) // as its timer would
+      await until(() => channel.state === "closed", "the end of the retries")
       socket.channel(room).join()
       await lists(a, ["ada"])
     })
 
-  test("a removal closes a refused channel at once, and spares the one that replaces it", async t => {
-    let verdict = "full", backoff = 600_000
-    const a = await school(t, { joins: () => verdict })
-    const socket = connect(a, { authToken: jwt("ada"), rejoinAfterMs: () => backoff })
-    t.after(() => socket.disconnect())
-    const channel = socket.channel(room)
-    await new Promise(resolve => channel.join().receive("error", resolve))
-    assert.equal((await http(a, jwt("ada"), `topics/${room}/connections/ada`, "DELETE")).status, 202)
-    await until(() => channel.state === "closed", "the end of the retries")
-    verdict = "pass"
-    backoff = 10
-    channel.leave()
-    socket.channel(room).join()
-    await lists(a, ["ada"])
-  })
+    test(`a removal spares the channel that replaces a refused one: ${name}`, async t => {
+      let verdict = "full"
+      const a = await school(t, { joins: () => verdict })
+      const socket = connect(a, { transport, authToken: jwt("ada"), rejoinAfterMs: () => 600_000 })
+      t.after(() => socket.disconnect())
+      const refused = socket.channel(room)
+      await new Promise(resolve => refused.join(600_000).receive("error", resolve))
+      await remove(a)
+      verdict = "pass"
+      refused.leave()
+      const fresh = socket.channel(room)
+      fresh.join(600_000)
+      await until(() => fresh.state === "joined", "the new channel")
+      await lists(a, ["ada"])
+    })
+  }
 
   for (const [what, claims] of [["a refusal"], ["a sign-out", null], ["another user", { sub: "bob" }]])
     test(`${what} ends the grace of an outage`, async t => {

@@ -171,6 +171,18 @@ TEST_CASE_METHOD(retrying_page, "a removal ends a join that is being retried") {
     while (page->count("--join-rate") == 0) attempt("hall");
     attempt();
   }
+  SECTION("the client has timed out, before or just after the gateway") {
+    attempt();
+    a.advance(GENERATE(3s, 10s));
+    leave();
+    a.advance(10s);
+  }
+  SECTION("a former member has timed out, because her rejection was stuck") {
+    enter("room");
+    fail_in("room");
+    fail_attempt();
+    leave();
+  }
   SECTION("it was refused while its token changed") {
     enter("room");
     for (const auto* token : {"ada.1", "ada.2"}) renew(token);
@@ -183,8 +195,9 @@ TEST_CASE_METHOD(retrying_page, "a removal ends a join that is being retried") {
     for (const auto* topic : {"a", "b", "c"}) fail_attempt(topic);
   }
   remove();
-  CHECK(page->frames.back() == R"([null,null,"room","phx_close",{}])");
+  CHECK(page->count("[null,null,") == 0); // That could hit a newer channel.
   CHECK_FALSE(gets_in());
+  CHECK(page->count("phx_close") == 1);
   CHECK(gets_in()); // The client has been told, so this join is deliberate.
 }
 
@@ -200,6 +213,21 @@ TEST_CASE_METHOD(retrying_page, "a removal spares a new join after the user's ow
     remove();
     leave();
   }
+  SECTION("after a rejected join, and then its removal") {
+    fail_attempt();
+    remove();
+    leave();
+  }
+  SECTION("it looked like a timeout, but no retry has followed") {
+    if (GENERATE(false, true)) {
+      enter("room");
+      fail_in("room");
+    }
+    attempt();
+    leave();
+    remove();
+    a.advance(15s);
+  }
   SECTION("after a timeout") {
     attempt();
     a.advance(10s);
@@ -207,42 +235,7 @@ TEST_CASE_METHOD(retrying_page, "a removal spares a new join after the user's ow
     leave();
   }
   remove();
-  CHECK(gets_in());
-}
-
-TEST_CASE_METHOD(retrying_page, "after a leave that may be a timeout, a removal is announced") {
-  const auto timeout = GENERATE(0s, 3s, 10s);
-  const auto backoff = GENERATE(0s, 20s);
-  SECTION("the join has no reply") { attempt(); }
-  SECTION("its rejection may be stuck") { fail_attempt(); }
-  SECTION("a renewal has failed before") {
-    enter("room");
-    fail_in("room");
-    fail_attempt();
-  }
-  SECTION("the removal comes first") {
-    fail_attempt();
-    remove();
-  }
-  a.advance(timeout);
-  leave();
-  a.advance(backoff);
-  remove();
-  CHECK(page->count(R"([null,null,"room","phx_close",{}])") == 1);
-  a.advance(backoff);
-  CHECK_FALSE(gets_in()); // This may be a retry that has crossed the announcement.
-  CHECK(page->count("phx_close") == 0);
-  if (backoff == 0s) leave(); // Some pages replace a rejected channel.
-  CHECK(gets_in());
-}
-
-TEST_CASE_METHOD(retrying_page, "a removal does not close a channel that is created later") {
-  fail_attempt();
-  remove();
-  page->frames.clear();
-  leave(); // phoenix.js creates the next channel without waiting for the reply.
-  attempt();
-  CHECK(page->count("phx_close") == 0);
+  CHECK(page->count("[null,null,") == 0);
   CHECK(gets_in());
 }
 
