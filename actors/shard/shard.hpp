@@ -73,7 +73,6 @@ public:
   void on_exit() override;
   using on_own_threads::enqueue;
   compat::enqueued enqueue(caf::mailbox_element_ptr, compat::executor*) override;
-  resume_result resume(compat::executor*, std::size_t max_messages) override;
 
   /// Runs the handler's `init`, takes over the presences of the previous incarnation, and makes
   /// the shard reachable. `started` is called before the handler's `ok_then`. If the result is not
@@ -265,9 +264,6 @@ private:
   long_copies copies_;
   open_requests requests_;
   load_shedder shedder_;
-  /// If the next message follows in the same turn, it begins at that time, which saves a clock
-  /// read.
-  std::optional<std::chrono::microseconds> last_message_ended_;
   arrival_times ask_times_;
   cluster::instant ask_arrived_{0}; ///< That of the ask that is being handled.
   shard_timers timers_;

@@ -96,8 +96,7 @@ public:
   }
   ~message_scope() noexcept(false) {
     if (std::uncaught_exceptions() == exceptions_) self_.finish(start_);
-    const auto end = self_.last_message_ended_.emplace(steady_now_us());
-    const auto elapsed = std::max(end - start_, std::chrono::microseconds{0});
+    const auto elapsed = std::max(steady_now_us() - start_, std::chrono::microseconds{0});
     self_.shedder_.count_time(kind_, elapsed - ending_batch_);
     const auto us = static_cast<std::uint64_t>(elapsed.count());
     const auto bucket = static_cast<std::size_t>(std::bit_width(us));
@@ -114,8 +113,7 @@ private:
   int exceptions_ = std::uncaught_exceptions();
   tracker_stats& counters_ = self_.counters_;
   std::chrono::microseconds ending_batch_{0};
-  std::chrono::microseconds start_ =
-      self_.last_message_ended_ ? *self_.last_message_ended_ : steady_now_us();
+  std::chrono::microseconds start_ = steady_now_us();
 };
 
 /// Exists while the shard handles a call. As in a GenServer, any call cancels the timeout that
@@ -276,11 +274,6 @@ caf::result<update_reply> shard::reply_in_batch(expected<update_reply> reply) {
   else
     end_batch();
   return promise;
-}
-
-shard::resume_result shard::resume(compat::executor* context, std::size_t max_messages) {
-  last_message_ended_.reset();
-  return on_own_threads::resume(context, max_messages);
 }
 
 void shard::send_to_self(std::optional<cluster::instant> at, timer_msg message) {
