@@ -29,19 +29,20 @@ std::vector<std::shared_ptr<pool>> node_watch::local_trackers() const {
   return all;
 }
 
-void node_watch::log_local_trackers(const std::vector<cluster::peer_contact>& peers) const {
+void node_watch::log_local_trackers(const std::vector<cluster::peer_contact>& peers) {
   // If all nodes run the same program, none has the tracker that would give the mistake away.
   const auto has_tracker = [](const auto& peer) { return !peer.trackers.empty(); };
-  const bool is_unused = node_.all_pools().empty() && std::ranges::none_of(peers, has_tracker);
+  had_tracker_ |= !node_.all_pools().empty() || std::ranges::any_of(peers, has_tracker);
   for (const auto& local : local_trackers())
     for (const auto& peer : peers)
       if (peer.state == cluster::contact_state::linked
-          && (is_unused || std::ranges::count(peer.trackers, local->name()) != 0)
+          && (!had_tracker_ || std::ranges::count(peer.trackers, local->name()) != 0)
           && !local->has_warned_of_node.test_and_set())
-        notify_misuse(node_.name, local->name(),
-                      "this tracker was started without a node, so it shares no presences with "
-                          + cluster::printable(peer.name, 64)
-                          + ": pass the node to spawn<tracker_impl> or start_tracker");
+        notify_misuse(
+            node_.name, local->name(),
+            "this tracker was started without a node, so it shares no presences with "
+                + cluster::printable(peer.name, 64)
+                + ": if it should, pass the node to spawn<tracker_impl> or start_tracker");
 }
 
 } // namespace rollcall::actors

@@ -22,12 +22,13 @@ public:
   /// Returns the trackers of the actor system that have no node, and have not been logged.
   std::vector<std::shared_ptr<pool>> local_trackers() const;
   /// A tracker may be local on purpose, so this logs only those that a peer runs, too, unless the
-  /// cluster has no tracker at all.
-  void log_local_trackers(const std::vector<cluster::peer_contact>&) const;
+  /// cluster has had no tracker at all.
+  void log_local_trackers(const std::vector<cluster::peer_contact>&);
 
 private:
   const node_state& node_;
-  millis logged_; ///< The frozen time at the last notice.
+  millis logged_;            ///< The frozen time at the last notice.
+  bool had_tracker_ = false; ///< This node or a peer has run one.
   cluster::log_throttle freeze_log_{std::chrono::minutes{1}, 1};
 };
 

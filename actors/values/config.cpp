@@ -381,8 +381,8 @@ void actors::warn_of_unread_options(const caf::actor_system_config& cfg,
   if (names.empty()) return;
   notify_misuse(node, in_use.name,
                 "this tracker ignores " + names
-                    + ", because the program does not read the tracker's options: start the "
-                      "tracker with the result of read_tracker_options");
+                    + ", because the program has not read the tracker's options: if they are meant "
+                      "for this tracker, start it with the result of read_tracker_options");
 }
 
 } // namespace rollcall

@@ -77,6 +77,15 @@ TEST_CASE("a tracker without its node is logged if every node has that mistake")
   CHECK(log.count("misuse node=b tracker=lobby", "pass the node") == 1);
 }
 
+TEST_CASE_METHOD(newcomer, "a local tracker is not logged while the only shared one is away") {
+  net.node("b");
+  net.system("b").spawn<tracker_impl>(tracker_options{.name = "cache"});
+  net.advance(10s);
+  REQUIRE(lobby.stop());
+  net.advance(10s);
+  CHECK(log.count("misuse", "") == 0);
+}
+
 struct doorman : tracker_handler {
   explicit doorman(std::string* out) : said(out) {}
   void handle_diff(const diff& changes) override {
