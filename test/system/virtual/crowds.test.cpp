@@ -373,7 +373,7 @@ TEST_CASE_METHOD(full, "crowd: a job goes to another worker if the first exits w
     send(ask_any_msg{"workers", caf::make_message("job")}, ada.actor);
   send(update_with_msg{host.address(), "room", "x", [&](meta_view) {
                          caf::anon_send_exit(first.actor, caf::exit_reason::kill);
-                         cluster::sleep_for(1ms); // The worker exits while the shard is busy.
+                         rollcall::cluster::sleep_for(1ms); // The worker exits meanwhile.
                          return meta{};
                        }});
   advance(100ms);
