@@ -74,7 +74,7 @@ static_assert(peer_timeout < peer_memory, "a receiver must recognize all that a 
 /// phoenix.js and realtime-js repeat a failed connection or join at least this often.
 inline constexpr std::chrono::seconds max_client_backoff{10};
 /// The clients of a gateway that has gone count as moving for this long. A client whose join
-/// may have timed out is expected back equally long.
+/// was rejected or may have timed out is expected back equally long.
 inline constexpr millis moving_time{15'000};
 /// A starting gateway waits this long for a broken peer: for a link, and then for its state.
 inline constexpr millis meeting_time{30'000};

@@ -146,7 +146,7 @@ void client::join(frame& f, instant now, actions& out) {
   if (!origin) {
     if (std::ranges::any_of(out, denies_access)) end_grace(f.topic, departure::lost_permission, out);
     if (fresh.wrong != join_request::part::frame && fresh.key.size() <= limits{}.max_key_bytes)
-      rejoins_.on_rejection(retry_of(f.topic, f.join_ref, fresh.key, now));
+      rejoins_.on_rejection(retry_of(f.topic, f.join_ref, fresh.key, now), now);
     return;
   }
   using rejoin = expected_rejoins::phase;
@@ -217,7 +217,7 @@ void client::admit(channel_map::iterator which, join_request& fresh, instant now
   auto& [topic, x] = *which;
   if (!x.admit(fresh, out)) {
     end_grace(topic, departure::lost_permission, out);
-    rejoins_.on_rejection(retry_of(topic, x.address().join_ref, fresh.key, x.joined_at()));
+    rejoins_.on_rejection(retry_of(topic, x.address().join_ref, fresh.key, x.joined_at()), now);
     return drop(which, out);
   }
   if (x.state() != phase::joined) return;
@@ -266,7 +266,7 @@ void client::carry_out(channel_admission::verdict what, channel_map::iterator at
                          : reason(to_string(how.response.why()));
     out.push_back(refused{refused::what::unauthorized});
     x.reject_join(why, out);
-    rejoins_.on_rejection(retry_of(x), how.reason == "timed_out");
+    rejoins_.on_rejection(retry_of(x), now, how.reason == "timed_out");
     return drop(at, out);
   }
   case verdict::admit:
@@ -298,7 +298,7 @@ actions client::tracked(channel_id id, const tracker_answer& answer, instant now
     rejoins_.settle(at->first);
     release_early(at, now, out);
   } else {
-    rejoins_.on_rejection(std::move(retry));
+    rejoins_.on_rejection(std::move(retry), now);
     drop(at, out);
   }
   return out;
@@ -511,10 +511,11 @@ actions client::close_channels() {
   return out;
 }
 
-actions client::close_removed_rejoins() const {
+actions client::close_removed_rejoins(instant now) const {
   actions out;
   for (const auto& x : rejoins_.all())
-    if (x.state == expected_rejoins::phase::removed) stop_retries(out, x.topic);
+    if (x.state == expected_rejoins::phase::removed && now < x.settles_at)
+      stop_retries(out, x.topic);
   return out;
 }
 

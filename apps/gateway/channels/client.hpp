@@ -69,7 +69,7 @@ public:
   /// there is no such channel.
   bool close_rejoin(const std::string& topic, std::string_view key, instant before);
   /// Tells the client of those removals now, because it would retry on its next connection.
-  actions close_removed_rejoins() const;
+  actions close_removed_rejoins(instant now) const;
   /// Ends a channel with `phx_error`, so that the client joins it again.
   actions fail_channel(const std::string& topic, std::string_view code, std::string_view message);
   /// The connection has ended: stops what was started. Presences are not untracked, since

@@ -6,6 +6,8 @@
 //
 // phoenix.js sends the same `phx_leave` when its user leaves and when a join times out. It retries
 // only in the second case. So a leave that may be a timeout counts once no retry has followed it.
+// A retry can be very late, as from a hidden tab. So a former member is expected for as long as she
+// is connected, unless she leaves after a prompt rejection.
 //
 // Pure.
 #pragma once
@@ -37,6 +39,7 @@ public:
     bool was_member = false;
     std::string key_in_grace{}; ///< A refusal ends the grace of this presence.
     bool may_time_out = false;  ///< If not, a `phx_leave` comes from the user.
+    bool is_answered = false;   ///< The last attempt was rejected before any timeout.
     instant settles_at = instant::max();
   };
 
@@ -44,8 +47,8 @@ public:
   explicit expected_rejoins(std::size_t limit) : limit_(limit) {}
 
   void on_attempt(std::string_view topic, const std::string& join_ref, instant now);
-  /// `may_be_late`: the client may time out before it gets the rejection.
-  void on_rejection(channel, bool may_be_late = false);
+  /// `is_timeout`: the gateway has given up, so the client may do so at the same moment.
+  void on_rejection(channel, instant now, bool is_timeout = false);
   /// The channel gets `phx_error`.
   void on_failure(channel, bool has_grace);
   void on_leave_before_reply(channel, instant now);

@@ -357,7 +357,7 @@ void session::close(std::uint16_t code, const std::string& why) {
   auto* to = to_;
   if (to == nullptr) return;
   to->flush_events(); // before its channels end, which would drop them
-  carry_out(client_.close_removed_rejoins());
+  carry_out(client_.close_removed_rejoins(context_.env.now()));
   ended(why.empty() ? "the client closed the connection" : std::string_view{why});
   to->close(code, why);
 }

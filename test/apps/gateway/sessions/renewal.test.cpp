@@ -183,6 +183,13 @@ TEST_CASE_METHOD(retrying_page, "a removal ends a join that is being retried") {
     fail_attempt();
     leave();
   }
+  SECTION("a former member has timed out, and her hidden tab retries late") {
+    enter("room");
+    fail_in("room");
+    attempt();
+    leave();
+    a.advance(50s);
+  }
   SECTION("it was refused while its token changed") {
     enter("room");
     for (const auto* token : {"ada.1", "ada.2"}) renew(token);
@@ -222,8 +229,10 @@ TEST_CASE_METHOD(retrying_page, "a removal spares a new join after the user's ow
     if (GENERATE(false, true)) {
       enter("room");
       fail_in("room");
+      fail_attempt();
+    } else {
+      attempt();
     }
-    attempt();
     leave();
     remove();
     a.advance(15s);
@@ -237,6 +246,28 @@ TEST_CASE_METHOD(retrying_page, "a removal spares a new join after the user's ow
   remove();
   CHECK(page->count("[null,null,") == 0);
   CHECK(gets_in());
+}
+
+TEST_CASE_METHOD(retrying_page, "a removal spares a rejected client that does not retry") {
+  fail_attempt();
+  remove();
+  a.advance(15s);
+  SECTION("it joins again") { CHECK(gets_in()); }
+  SECTION("its gateway stops") {
+    a.logic->retire(true);
+    CHECK(page->count("phx_close") == 0);
+  }
+}
+
+TEST_CASE_METHOD(retrying_page, "a removal spares another user who takes over a rejected join") {
+  enter("hall", R"({"track":false})");
+  fail_attempt();
+  remove();
+  renew("bob.1", "hall");
+  page->push("room", "phx_join");
+  CHECK(page->count("phx_close") == 0);
+  pass();
+  CHECK(a.unanswered.size() == 1); // Bob's track
 }
 
 TEST_CASE_METHOD(retrying_page, "a removed page does not retry on its next connection") {
