@@ -453,9 +453,8 @@ void client::end_graces_of_user(actions& out) {
 void client::fail(channel_map::iterator which, std::string_view code, std::string_view message,
                   const char* why, actions& out, bool has_grace) {
   auto last = which->second.address().farewell("phx_error", reason(code, message));
-  auto retry = retry_of(which->second);
-  if (std::string_view{why} == departure::other_user) retry.key.clear();
-  rejoins_.on_failure(std::move(retry), has_grace);
+  if (std::string_view{why} != departure::other_user) // Her successor's join is a new one.
+    rejoins_.on_failure(retry_of(which->second), has_grace);
   drop(which, out, why, has_grace);
   out.push_back(std::move(last));
 }

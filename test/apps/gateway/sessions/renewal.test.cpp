@@ -270,6 +270,20 @@ TEST_CASE_METHOD(retrying_page, "a removal spares another user who takes over a 
   CHECK(a.unanswered.size() == 1); // Bob's track
 }
 
+TEST_CASE_METHOD(retrying_page, "a user does not inherit the membership of the one before") {
+  const std::string room = "realtime:room", join = R"({"config":{}})";
+  enter(room, R"({"config":{},"access_token":"ada.1"})");
+  renew("bob.1", room);
+  REQUIRE(page->count("user_changed") != 0);
+  page->push(room, "phx_join", join);
+  asked.back().fail();
+  a.settle();
+  a.logic->remove_here(room, "bob");
+  a.advance(15s);
+  page->push(room, "phx_join", join);
+  CHECK(page->count("phx_close") == 0);
+}
+
 TEST_CASE_METHOD(retrying_page, "a removed page does not retry on its next connection") {
   fail_attempt();
   SECTION("after a disconnect") { a.logic->disconnect_here("ada"); }
