@@ -2,7 +2,7 @@
 // bench/gateway measures the times.
 import test from "node:test"
 import assert from "node:assert/strict"
-import { gateway, member, metric, named, raw, until, within } from "./harness.mjs"
+import { gateway, member, metric, named, patience, raw, until, within } from "./harness.mjs"
 import { certificate, file } from "./identity.mjs"
 import { exitAfterTests, linkedPair } from "./network.mjs"
 
@@ -132,7 +132,9 @@ test("in a burst of updates the newest wins, and each one that is replaced is co
 })
 
 test("a burst of the backend gets 429, loses nothing that was accepted, and delays no disconnect", async t => {
-  const [a, b] = await linkedPair(t, { args: ["--max-waiting-bytes", "100000000"] })
+  // On a busy machine, this process may take longer for its uploads than the gateway allows by default.
+  const args = ["--max-waiting-bytes", "100000000", "--handshake-timeout", `${patience}ms`]
+  const [a, b] = await linkedPair(t, { args })
   const text = "x".repeat(9000), batches = upTo(32), perBatch = upTo(100) // twice what may wait
   const post = batch => within(fetch(a.url + "/api/broadcast", {
     method: "POST",
