@@ -17,7 +17,6 @@ void expected_rejoins::on_attempt(std::string_view topic, const std::string& joi
 
 void expected_rejoins::on_rejection(channel which, instant now, bool is_timeout) {
   auto& x = expect(std::move(which));
-  x.is_answered = !is_timeout;
   x.may_time_out = is_timeout || x.was_member; // Even a prompt rejection can get stuck on its way.
   if (!x.was_member) x.settles_at = now + timing::moving_time;
   enforce_limit();
@@ -34,7 +33,6 @@ void expected_rejoins::on_failure(channel which, bool has_grace) {
 void expected_rejoins::on_leave_before_reply(channel which, instant now) {
   auto& x = expect(std::move(which));
   x.may_time_out = true;
-  x.is_answered = false;
   on_leave(x.topic, x.join_ref, now);
   enforce_limit();
 }
@@ -45,7 +43,7 @@ void expected_rejoins::on_leave(std::string_view topic, std::string_view join_re
   if (join_ref != "null" && join_ref != x->join_ref) return; // It belongs to an earlier join.
   // An attempt times out only once, so a second leave comes from the user.
   if (!std::exchange(x->may_time_out, false)) return settle(topic);
-  if (!x->was_member || x->is_answered) x->settles_at = now + timing::moving_time;
+  if (!x->was_member) x->settles_at = now + timing::moving_time;
 }
 
 void expected_rejoins::settle(std::string_view topic) {

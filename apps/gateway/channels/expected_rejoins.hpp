@@ -6,8 +6,8 @@
 //
 // phoenix.js sends the same `phx_leave` when its user leaves and when a join times out. It retries
 // only in the second case. So a leave that may be a timeout counts once no retry has followed it.
-// A retry can be very late, as from a hidden tab. So a former member is expected for as long as she
-// is connected, unless she leaves after a prompt rejection.
+// A retry can be very late, as from a hidden tab. So a former member whose leave may be a timeout is
+// expected for as long as she is connected.
 //
 // Pure.
 #pragma once
@@ -39,7 +39,6 @@ public:
     bool was_member = false;
     std::string key_in_grace{}; ///< A refusal ends the grace of this presence.
     bool may_time_out = false;  ///< If not, a `phx_leave` comes from the user.
-    bool is_answered = false;   ///< The last attempt was rejected before any timeout.
     instant settles_at = instant::max();
   };
 

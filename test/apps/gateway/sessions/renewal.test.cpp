@@ -182,6 +182,7 @@ TEST_CASE_METHOD(retrying_page, "a removal ends a join that is being retried") {
     fail_in("room");
     fail_attempt();
     leave();
+    a.advance(GENERATE(0s, 50s));
   }
   SECTION("a former member has timed out, and her hidden tab retries late") {
     enter("room");
@@ -226,13 +227,7 @@ TEST_CASE_METHOD(retrying_page, "a removal spares a new join after the user's ow
     leave();
   }
   SECTION("it looked like a timeout, but no retry has followed") {
-    if (GENERATE(false, true)) {
-      enter("room");
-      fail_in("room");
-      fail_attempt();
-    } else {
-      attempt();
-    }
+    attempt();
     leave();
     remove();
     a.advance(15s);
