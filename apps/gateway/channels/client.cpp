@@ -101,6 +101,7 @@ void client::handle(frame& f, channel_map::iterator found, instant now, actions&
   const auto& join_ref = known.address().join_ref;
   if (f.join_ref != "null" && f.join_ref != join_ref) return; // it belongs to an earlier join
   f.join_ref = join_ref;
+  if (known.state() != phase::joining) known.confirm_join();
   if (f.event == "phx_leave") {
     if (known.state() == phase::joining) rejoins_.on_leave_before_reply(retry_of(known), now);
     auto last = known.address().farewell("phx_close");
@@ -144,7 +145,8 @@ void client::join(frame& f, instant now, actions& out) {
   else
     refuse_rate(out, f, "--join-rate");
   if (!origin) {
-    if (std::ranges::any_of(out, denies_access)) end_grace(f.topic, departure::lost_permission, out);
+    if (std::ranges::any_of(out, denies_access))
+      end_grace(f.topic, departure::lost_permission, out);
     if (fresh.wrong != join_request::part::frame && fresh.key.size() <= limits{}.max_key_bytes)
       rejoins_.on_rejection(retry_of(f.topic, f.join_ref, fresh.key, now), now);
     return;
@@ -276,9 +278,12 @@ void client::carry_out(channel_admission::verdict what, channel_map::iterator at
     x.on_readmitted();
     if (!x.has_permissions()) return close_for_good(at, departure::lost_permission, out);
     return what == verdict::keep ? x.listen_if_allowed(out) : x.ask_joins(out);
-  case verdict::retry:
+  case verdict::retry: {
+    const bool has_grace = !x.presence().is_anonymous();
+    rejoins_.on_failed_renewal(retry_of(x), has_grace);
     out.push_back(refused{refused::what::unauthorized});
-    return fail(at, how.reason, how.message, departure::failed, out, !x.presence().is_anonymous());
+    return fail(at, how.reason, how.message, departure::failed, out, has_grace);
+  }
   case verdict::rejoin:
   case verdict::expel:
     out.push_back(refused{refused::what::unauthorized});
@@ -454,7 +459,7 @@ void client::fail(channel_map::iterator which, std::string_view code, std::strin
                   const char* why, actions& out, bool has_grace) {
   auto last = which->second.address().farewell("phx_error", reason(code, message));
   if (std::string_view{why} != departure::other_user) // Her successor's join is a new one.
-    rejoins_.on_failure(retry_of(which->second), has_grace);
+    rejoins_.on_failure(retry_of(which->second), !which->second.is_join_confirmed());
   drop(which, out, why, has_grace);
   out.push_back(std::move(last));
 }
@@ -470,8 +475,9 @@ actions client::fail_channel(const std::string& topic, std::string_view code,
 void client::close_for_good(channel_map::iterator which, const char* why, actions& out,
                             const std::optional<std::string>& refusal) {
   const auto& [topic, x] = *which;
-  const auto* message =
-      std::string_view{why} == departure::lost_permission ? why : "the backend has removed this user";
+  const auto* message = std::string_view{why} == departure::lost_permission
+                            ? why
+                            : "the backend has removed this user";
   // Without a reply, the join times out, and phoenix.js repeats it in spite of `phx_close`.
   if (x.state() == phase::joining)
     x.reject_join(refusal.value_or(reason("unauthorized", message)), out);

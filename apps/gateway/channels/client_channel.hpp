@@ -44,6 +44,9 @@ public:
   [[nodiscard]] bool on_tracked(const tracker_answer&, instant now, actions&);
   /// `why` is JSON text.
   void reject_join(std::string_view why, actions&) const;
+  /// phoenix.js sends on a channel only after the reply to its join, which then cannot time out.
+  void confirm_join() noexcept { is_join_confirmed_ = true; }
+  bool is_join_confirmed() const noexcept { return is_join_confirmed_; }
 
   // -- messages
   void receive(frame&, instant now, actions&);
@@ -82,6 +85,7 @@ private:
   phase state_ = phase::joining;
   channel_dialect dialect_ = channel_dialect::phoenix;
   bool may_read_ = false; ///< Such a channel listens once it has joined.
+  bool is_join_confirmed_ = false;
   channel_admission admission_;
   channel_presence presence_;
   channel_events events_;

@@ -17,16 +17,21 @@ void expected_rejoins::on_attempt(std::string_view topic, const std::string& joi
 
 void expected_rejoins::on_rejection(channel which, instant now, bool is_timeout) {
   auto& x = expect(std::move(which));
-  x.may_time_out = is_timeout || x.was_member; // Even a prompt rejection can get stuck on its way.
-  if (!x.was_member) x.settles_at = now + timing::moving_time;
+  x.may_time_out =
+      is_timeout || x.renewal_failed; // Even a prompt rejection can get stuck on its way.
+  if (!x.renewal_failed) x.settles_at = now + timing::moving_time;
   enforce_limit();
 }
 
-void expected_rejoins::on_failure(channel which, bool has_grace) {
+void expected_rejoins::on_failed_renewal(channel which, bool has_grace) {
   auto& x = expect(std::move(which));
-  x.was_member = true;
-  x.may_time_out = false;
+  x.renewal_failed = true;
   if (has_grace) x.key_in_grace = x.key;
+  enforce_limit();
+}
+
+void expected_rejoins::on_failure(channel which, bool may_time_out) {
+  expect(std::move(which)).may_time_out = may_time_out;
   enforce_limit();
 }
 
@@ -43,7 +48,7 @@ void expected_rejoins::on_leave(std::string_view topic, std::string_view join_re
   if (join_ref != "null" && join_ref != x->join_ref) return; // It belongs to an earlier join.
   // An attempt times out only once, so a second leave comes from the user.
   if (!std::exchange(x->may_time_out, false)) return settle(topic);
-  if (!x->was_member) x->settles_at = now + timing::moving_time;
+  if (!x->renewal_failed) x->settles_at = now + timing::moving_time;
 }
 
 void expected_rejoins::settle(std::string_view topic) {
@@ -52,7 +57,7 @@ void expected_rejoins::settle(std::string_view topic) {
 
 void expected_rejoins::forget_keys() {
   for (auto& x : all_) {
-    if (!x.was_member) x.state = phase::settled; // Its retry is that of another user.
+    if (!x.renewal_failed) x.state = phase::settled; // Its retry is that of another user.
     x.key.clear();
     x.key_in_grace.clear();
   }
@@ -77,7 +82,7 @@ void expected_rejoins::enforce_limit() {
   std::erase_if(all_,
                 [](const entry& x) { return x.state == phase::settled && x.key_in_grace.empty(); });
   const auto importance = [](const entry& x) {
-    return std::pair{x.state != phase::settled, x.was_member};
+    return std::pair{x.state != phase::settled, x.renewal_failed};
   };
   if (all_.size() > limit_) all_.erase(std::ranges::min_element(all_, {}, importance));
 }

@@ -6,8 +6,8 @@
 //
 // phoenix.js sends the same `phx_leave` when its user leaves and when a join times out. It retries
 // only in the second case. So a leave that may be a timeout counts once no retry has followed it.
-// A retry can be very late, as from a hidden tab. So a former member whose leave may be a timeout is
-// expected for as long as she is connected.
+// A retry can be very late, as from a hidden tab. So after a failed renewal, a user whose leave may
+// be a timeout is expected for as long as she is connected.
 //
 // Pure.
 #pragma once
@@ -36,20 +36,22 @@ public:
   };
   struct entry : channel {
     phase state = phase::settled;
-    bool was_member = false;
+    bool renewal_failed = false;
     std::string key_in_grace{}; ///< A refusal ends the grace of this presence.
     bool may_time_out = false;  ///< If not, a `phx_leave` comes from the user.
     instant settles_at = instant::max();
   };
 
-  /// At the limit, settled entries make room first, and those of former members last.
+  /// At the limit, settled entries make room first, and those of failed renewals last.
   explicit expected_rejoins(std::size_t limit) : limit_(limit) {}
 
   void on_attempt(std::string_view topic, const std::string& join_ref, instant now);
   /// `is_timeout`: the gateway has given up, so the client may do so at the same moment.
   void on_rejection(channel, instant now, bool is_timeout = false);
-  /// The channel gets `phx_error`.
-  void on_failure(channel, bool has_grace);
+  /// `on_failure` follows.
+  void on_failed_renewal(channel, bool has_grace);
+  /// The channel gets `phx_error`. `may_time_out`: the reply to its join may still be on its way.
+  void on_failure(channel, bool may_time_out);
   void on_leave_before_reply(channel, instant now);
   void on_leave(std::string_view topic, std::string_view join_ref, instant now);
   void settle(std::string_view topic);

@@ -142,6 +142,12 @@ struct retrying_page : renewing_page {
     asked.back().fail();
     a.settle();
   }
+  void refuse_while_token_changes() {
+    enter("room");
+    for (const auto* token : {"ada.1", "ada.2"}) renew(token);
+    asked.back().refuse("banned");
+    a.settle();
+  }
   void leave() { page->push("room", "phx_leave"); }
   void remove() { a.logic->remove_here("room", "ada"); }
   bool gets_in() {
@@ -191,12 +197,17 @@ TEST_CASE_METHOD(retrying_page, "a removal ends a join that is being retried") {
     leave();
     a.advance(50s);
   }
-  SECTION("it was refused while its token changed") {
+  SECTION("a renewal has failed, and the stuck reply to the join has timed out") {
+    enter("hall", R"({"track":false})");
     enter("room");
-    for (const auto* token : {"ada.1", "ada.2"}) renew(token);
-    asked.back().refuse("banned");
+    renew(".new", "hall");
+    asked.back().fail();
     a.settle();
+    REQUIRE(page->count(R"("room","phx_error")") == 1);
+    leave();
+    a.advance(GENERATE(0s, 50s));
   }
+  SECTION("it was refused while its token changed") { refuse_while_token_changes(); }
   SECTION("a renewal has failed, and then many other joins") {
     enter("room");
     fail_in("room");
@@ -227,6 +238,7 @@ TEST_CASE_METHOD(retrying_page, "a removal spares a new join after the user's ow
     leave();
   }
   SECTION("it looked like a timeout, but no retry has followed") {
+    if (GENERATE(false, true)) refuse_while_token_changes();
     attempt();
     leave();
     remove();
@@ -255,6 +267,7 @@ TEST_CASE_METHOD(retrying_page, "a removal spares a rejected client that does no
 }
 
 TEST_CASE_METHOD(retrying_page, "a removal spares another user who takes over a rejected join") {
+  if (GENERATE(false, true)) refuse_while_token_changes();
   enter("hall", R"({"track":false})");
   fail_attempt();
   remove();
