@@ -145,8 +145,7 @@ void client::join(frame& f, instant now, actions& out) {
   else
     refuse_rate(out, f, "--join-rate");
   if (!origin) {
-    if (std::ranges::any_of(out, denies_access))
-      end_grace(f.topic, departure::lost_permission, out);
+    if (std::ranges::any_of(out, denies_access)) end_grace(f.topic, departure::lost_permission, out);
     if (fresh.wrong != join_request::part::frame && fresh.key.size() <= limits{}.max_key_bytes)
       rejoins_.on_rejection(retry_of(f.topic, f.join_ref, fresh.key, now), now);
     return;
@@ -475,9 +474,8 @@ actions client::fail_channel(const std::string& topic, std::string_view code,
 void client::close_for_good(channel_map::iterator which, const char* why, actions& out,
                             const std::optional<std::string>& refusal) {
   const auto& [topic, x] = *which;
-  const auto* message = std::string_view{why} == departure::lost_permission
-                            ? why
-                            : "the backend has removed this user";
+  const auto* message =
+      std::string_view{why} == departure::lost_permission ? why : "the backend has removed this user";
   // Without a reply, the join times out, and phoenix.js repeats it in spite of `phx_close`.
   if (x.state() == phase::joining)
     x.reject_join(refusal.value_or(reason("unauthorized", message)), out);

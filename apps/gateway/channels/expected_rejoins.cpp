@@ -17,8 +17,8 @@ void expected_rejoins::on_attempt(std::string_view topic, const std::string& joi
 
 void expected_rejoins::on_rejection(channel which, instant now, bool is_timeout) {
   auto& x = expect(std::move(which));
-  x.may_time_out =
-      is_timeout || x.renewal_failed; // Even a prompt rejection can get stuck on its way.
+  // Even a prompt rejection can get stuck on its way.
+  x.may_time_out = is_timeout || x.renewal_failed;
   if (!x.renewal_failed) x.settles_at = now + timing::moving_time;
   enforce_limit();
 }
