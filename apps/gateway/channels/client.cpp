@@ -279,7 +279,7 @@ void client::carry_out(channel_admission::verdict what, channel_map::iterator at
     return what == verdict::keep ? x.listen_if_allowed(out) : x.ask_joins(out);
   case verdict::retry: {
     const bool has_grace = !x.presence().is_anonymous();
-    rejoins_.on_failed_renewal(retry_of(x), has_grace);
+    rejoins_.on_failed_renewal(retry_of(x), !x.is_join_confirmed(), has_grace);
     out.push_back(refused{refused::what::unauthorized});
     return fail(at, how.reason, how.message, departure::failed, out, has_grace);
   }
@@ -287,8 +287,10 @@ void client::carry_out(channel_admission::verdict what, channel_map::iterator at
   case verdict::expel:
     out.push_back(refused{refused::what::unauthorized});
     out.push_back(expelled{how.reason});
-    if (what == verdict::rejoin) return fail(at, how.reason, how.message, departure::failed, out);
-    return close_for_good(at, departure::lost_permission, out, reason(how.reason, how.message));
+    if (what == verdict::expel)
+      return close_for_good(at, departure::lost_permission, out, reason(how.reason, how.message));
+    rejoins_.on_failure(retry_of(x), !x.is_join_confirmed(), now);
+    return fail(at, how.reason, how.message, departure::failed, out);
   }
 }
 
@@ -414,8 +416,6 @@ std::vector<std::pair<std::string, std::string>> client::presences() const {
 
 bool client::uses(std::string_view key) const {
   if (rights().subject == key || (!key.empty() && shared_.who.guest_key() == key)) return true;
-  for (const auto& x : rejoins_.all())
-    if (x.state == expected_rejoins::phase::waiting && !key.empty() && x.key == key) return true;
   return std::any_of(channels_.begin(), channels_.end(),
                      [&](const auto& one) { return uses(one.second, key); });
 }
@@ -424,14 +424,20 @@ bool client::uses(const client_channel& x, std::string_view key) const {
   return shared_.who.has_key(key) || x.key() == key;
 }
 
-void client::collect_keys(std::vector<std::string>& keys) const {
+bool client::retries_with(std::string_view key, instant now) const {
+  return !key.empty() && std::ranges::any_of(rejoins_.all(), [&](const auto& x) {
+    return x.state_at(now) == expected_rejoins::phase::waiting && x.key == key;
+  });
+}
+
+void client::collect_keys(std::vector<std::string>& keys, instant now) const {
   const auto add = [&keys](const std::string& key) {
     if (!key.empty() && (keys.empty() || keys.back() != key)) keys.push_back(key);
   };
   add(rights().subject.value_or(""));
   add(shared_.who.guest_key());
   for (const auto& x : rejoins_.all())
-    if (x.state == expected_rejoins::phase::waiting) add(x.key);
+    if (x.state_at(now) == expected_rejoins::phase::waiting) add(x.key);
   for (const auto& [topic, x] : channels_) add(x.key());
 }
 
@@ -457,17 +463,17 @@ void client::end_graces_of_user(actions& out) {
 void client::fail(channel_map::iterator which, std::string_view code, std::string_view message,
                   const char* why, actions& out, bool has_grace) {
   auto last = which->second.address().farewell("phx_error", reason(code, message));
-  if (std::string_view{why} != departure::other_user) // Her successor's join is a new one.
-    rejoins_.on_failure(retry_of(which->second), !which->second.is_join_confirmed());
   drop(which, out, why, has_grace);
   out.push_back(std::move(last));
 }
 
 actions client::fail_channel(const std::string& topic, std::string_view code,
-                             std::string_view message) {
+                             std::string_view message, instant now) {
   actions out;
-  if (const auto found = channels_.find(topic); found != channels_.end())
-    fail(found, code, message, departure::failed, out);
+  const auto found = channels_.find(topic);
+  if (found == channels_.end()) return out;
+  rejoins_.on_failure(retry_of(found->second), !found->second.is_join_confirmed(), now);
+  fail(found, code, message, departure::failed, out);
   return out;
 }
 
@@ -495,9 +501,10 @@ actions client::close_channel(const std::string& topic, std::string_view key, in
   return out;
 }
 
-bool client::close_rejoin(const std::string& topic, std::string_view key, instant before) {
+bool client::close_rejoin(const std::string& topic, std::string_view key, instant before,
+                          instant now) {
   auto* x = rejoins_.find(topic);
-  if (x == nullptr || x->state != expected_rejoins::phase::waiting || x->joined_at > before)
+  if (x == nullptr || x->state_at(now) != expected_rejoins::phase::waiting || x->joined_at > before)
     return false;
   if (!shared_.who.has_key(key) && x->key != key) return false;
   x->state = expected_rejoins::phase::removed;
@@ -517,8 +524,7 @@ actions client::close_channels() {
 actions client::close_removed_rejoins(instant now) const {
   actions out;
   for (const auto& x : rejoins_.all())
-    if (x.state == expected_rejoins::phase::removed && now < x.settles_at)
-      stop_retries(out, x.topic);
+    if (x.state_at(now) == expected_rejoins::phase::removed) stop_retries(out, x.topic);
   return out;
 }
 

@@ -57,8 +57,10 @@ public:
   /// Returns true if the client is, or was going to be, in a topic under that key, or may use no
   /// other.
   bool uses(std::string_view key) const;
-  /// Appends all keys that it `uses`.
-  void collect_keys(std::vector<std::string>&) const;
+  /// Returns true if it is expected to join again with that key.
+  bool retries_with(std::string_view key, instant now) const;
+  /// Appends all keys that it `uses` or `retries_with`.
+  void collect_keys(std::vector<std::string>&, instant now) const;
   /// Ends all channels, so that the client does not join them again.
   actions close_channels();
   /// Ends the channel of that topic for good, if the client uses that key in it. The last action
@@ -67,11 +69,12 @@ public:
                         instant before = instant::max());
   /// Does the same for a channel that the client retries: its next join is closed. Returns false if
   /// there is no such channel.
-  bool close_rejoin(const std::string& topic, std::string_view key, instant before);
+  bool close_rejoin(const std::string& topic, std::string_view key, instant before, instant now);
   /// Tells the client of those removals now, because it would retry on its next connection.
   actions close_removed_rejoins(instant now) const;
   /// Ends a channel with `phx_error`, so that the client joins it again.
-  actions fail_channel(const std::string& topic, std::string_view code, std::string_view message);
+  actions fail_channel(const std::string& topic, std::string_view code, std::string_view message,
+                       instant now);
   /// The connection has ended: stops what was started. Presences are not untracked, since
   /// their actor ends.
   actions ended();

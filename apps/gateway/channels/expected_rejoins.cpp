@@ -11,7 +11,8 @@ void expected_rejoins::on_attempt(std::string_view topic, const std::string& joi
                                   instant now) {
   auto* x = find(topic);
   if (x == nullptr) return;
-  if (now >= std::exchange(x->settles_at, instant::max())) x->state = phase::settled;
+  x->state = x->state_at(now);
+  x->settles_at = instant::max();
   x->join_ref = join_ref;
 }
 
@@ -23,15 +24,18 @@ void expected_rejoins::on_rejection(channel which, instant now, bool is_timeout)
   enforce_limit();
 }
 
-void expected_rejoins::on_failed_renewal(channel which, bool has_grace) {
+void expected_rejoins::on_failure(channel which, bool may_time_out, instant now) {
   auto& x = expect(std::move(which));
-  x.renewal_failed = true;
-  if (has_grace) x.key_in_grace = x.key;
+  x.may_time_out = may_time_out;
+  if (!x.renewal_failed) x.settles_at = now + timing::moving_time;
   enforce_limit();
 }
 
-void expected_rejoins::on_failure(channel which, bool may_time_out) {
-  expect(std::move(which)).may_time_out = may_time_out;
+void expected_rejoins::on_failed_renewal(channel which, bool may_time_out, bool has_grace) {
+  auto& x = expect(std::move(which));
+  x.may_time_out = may_time_out;
+  x.renewal_failed = true;
+  if (has_grace) x.key_in_grace = x.key;
   enforce_limit();
 }
 

@@ -40,6 +40,8 @@ public:
     std::string key_in_grace{}; ///< A refusal ends the grace of this presence.
     bool may_time_out = false;  ///< If not, a `phx_leave` comes from the user.
     instant settles_at = instant::max();
+
+    phase state_at(instant now) const noexcept { return now < settles_at ? state : phase::settled; }
   };
 
   /// At the limit, settled entries make room first, and those of failed renewals last.
@@ -48,10 +50,9 @@ public:
   void on_attempt(std::string_view topic, const std::string& join_ref, instant now);
   /// `is_timeout`: the gateway has given up, so the client may do so at the same moment.
   void on_rejection(channel, instant now, bool is_timeout = false);
-  /// `on_failure` follows.
-  void on_failed_renewal(channel, bool has_grace);
   /// The channel gets `phx_error`. `may_time_out`: the reply to its join may still be on its way.
-  void on_failure(channel, bool may_time_out);
+  void on_failure(channel, bool may_time_out, instant now);
+  void on_failed_renewal(channel, bool may_time_out, bool has_grace);
   void on_leave_before_reply(channel, instant now);
   void on_leave(std::string_view topic, std::string_view join_ref, instant now);
   void settle(std::string_view topic);

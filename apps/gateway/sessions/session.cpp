@@ -133,12 +133,12 @@ std::vector<lingering_members::place> session::presences() const {
 }
 
 bool session::uses(std::string_view key) const {
-  return client_.uses(key)
+  return client_.uses(key) || client_.retries_with(key, context_.env.now())
          || std::ranges::count(rejoining_.places(), key, &lingering_members::place::second) != 0;
 }
 
 void session::collect_keys(std::vector<std::string>& keys) const {
-  client_.collect_keys(keys);
+  client_.collect_keys(keys, context_.env.now());
   for (auto& [topic, key] : rejoining_.places()) keys.push_back(std::move(key));
 }
 
@@ -180,7 +180,7 @@ void session::on(stop_listening& x) {
 
 void session::fail_channel(const std::string& topic, std::string_view code,
                            std::string_view message) {
-  carry_out(client_.fail_channel(topic, code, message));
+  carry_out(client_.fail_channel(topic, code, message, context_.env.now()));
 }
 
 void session::reject(const start_tracking& x, const char* code) {
@@ -372,7 +372,7 @@ void session::disconnect() {
 void session::remove(const std::string& topic, const std::string& key, instant before) {
   if (connected_at_ <= before) end_grace({topic, key}, departure::removed);
   auto all = client_.close_channel(topic, key, before);
-  if (all.empty() && !client_.close_rejoin(topic, key, before)) return;
+  if (all.empty() && !client_.close_rejoin(topic, key, before, context_.env.now())) return;
   ++context_.count.removed;
   if (all.empty()) return;
   if (removed_from_.size() >= context_.options.client.max_channels)

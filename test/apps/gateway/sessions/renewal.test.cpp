@@ -311,6 +311,25 @@ TEST_CASE_METHOD(retrying_page, "in a deploy, a removal outlasts the retry that 
   CHECK_FALSE(gets_in());
 }
 
+TEST_CASE_METHOD(retrying_page, "a disconnect spares a page that has given up that key") {
+  const bool may_still_retry = GENERATE(true, false);
+  SECTION("it left before the reply") {
+    attempt();
+    leave();
+  }
+  SECTION("its join was rejected") { fail_attempt(); }
+  SECTION("its channel has failed") {
+    enter("room");
+    for (const auto* token : {".1", ".2"}) renew(token);
+    asked.back().refuse("banned");
+    a.settle();
+    REQUIRE(page->count("phx_error") == 1);
+  }
+  a.advance(may_still_retry ? 14s : 15s);
+  a.logic->disconnect_here("ada");
+  CHECK(page->closed == may_still_retry);
+}
+
 TEST_CASE_METHOD(retrying_page, "a disconnect spares a user who was denied that key") {
   page = std::make_unique<browser>(a, client_setup{}, std::get<grant>(read_token("bob.1")));
   attempt();
