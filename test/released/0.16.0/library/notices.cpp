@@ -6,6 +6,7 @@
 #include <algorithm>
 #include <rollcall/metrics.hpp>
 #include <rollcall/rollcall.hpp>
+#include <rollcall/service.hpp>
 #include <rollcall/testing.hpp>
 #include <set>
 #include <vector>
