@@ -8,5 +8,4 @@ foreach(name base table crdt wire gossip mesh runtime caf actors json gateway_pr
 endforeach()
 export(TARGETS ${internals} FILE ${PROJECT_BINARY_DIR}/internals.cmake)
 # What `run` needs.
-rollcall_programs(for_previous_tests ${internals} rollcall_static rollcall_shared rollcall_simulation
-                  rollcall_testing rollcall_gateway_component rollcall_program rollcall_sim rollcall_replay)
+rollcall_programs(for_previous_tests ${internals} installed_targets)

@@ -10,6 +10,11 @@ function(rollcall_programs name)
   endforeach()
 endfunction()
 
+# `cmake --install` and script/packages need these. The test install fails in a new build if one is missing.
+rollcall_programs(installed_targets
+  rollcall_static rollcall_shared rollcall_testing rollcall_simulation rollcall_gateway_component
+  rollcall_program rollcall_sim rollcall_replay)
+
 # Without options, script/test builds only these programs. It compiles the second group while the
 # real-time suites run. A test that needs another program must have the label full or extended.
 rollcall_programs(default_real_time_tests
@@ -17,9 +22,7 @@ rollcall_programs(default_real_time_tests
   test_actors test_net test_process test_guarantees
   example_readme)
 rollcall_programs(default_tests
-  default_real_time_tests rollcall_sim test_crdt test_protocols test_virtual
-  # cmake --install needs these, which are mostly links of the same objects.
-  rollcall_shared rollcall_testing rollcall_simulation rollcall_gateway_component rollcall_replay)
+  default_real_time_tests installed_targets test_crdt test_protocols test_virtual)
 
 if(PROJECT_IS_TOP_LEVEL AND CMAKE_GENERATOR STREQUAL "Ninja" AND TARGET rollcall_demo AND NOT ROLLCALL_SANITIZE)
   add_test(NAME default_suites COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/default-suites ${CMAKE_CTEST_COMMAND}
