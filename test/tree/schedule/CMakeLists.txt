@@ -10,7 +10,7 @@ function(rollcall_programs name)
   endforeach()
 endfunction()
 
-# `cmake --install` and script/packages need these. The test install fails in a new build if one is missing.
+# `cmake --install` and script/packages need these. The test default_suites fails if one is missing.
 rollcall_programs(installed_targets
   rollcall_static rollcall_shared rollcall_testing rollcall_simulation rollcall_gateway_component
   rollcall_program rollcall_sim rollcall_replay)
