@@ -90,6 +90,7 @@ typename Handle::behavior_type hosting_actor<Handle>::make_behavior() {
   compat::set_exit_handler(this, [this](const caf::exit_msg& exit) {
     if (exit.reason) stop_on_exit(*host_->work, exit);
   });
+  cluster::ignore_down_messages(*this);
   // CAF's own handler would end the actor at once, and the peers would not learn of it.
   compat::set_error_handler(this, [this](const caf::error& error) {
     actors::notify({notice_level::warning,

@@ -153,13 +153,17 @@ void dispatcher::endpoint_changed() {
 
 void dispatcher::report_rejected(const caf::error& why) {
   ++unsent_;
+  log_rejected("a dispatch", why);
+}
+
+void dispatcher::log_rejected(const std::string& what, const caf::error& why) {
   // That text names the size of the message, so each message would get a line of its own.
   const auto text = code_of(why) == errc::too_large
                         ? "it exceeds max_dispatch_bytes: send less, or raise the limit"
                         : render(why);
   if (code_of(why) == errc::cannot_travel)
-    return warn_of_value(errc::cannot_travel, "a dispatch was refused: " + text);
-  warn("message_lost", code_of(why), "a dispatch was refused: " + text);
+    return warn_of_value(errc::cannot_travel, what + " was refused: " + text);
+  warn("message_lost", code_of(why), what + " was refused: " + text);
 }
 
 void dispatcher::warn_of_value(errc code, std::string text) {

@@ -45,6 +45,8 @@ public:
   caf::error check_topic(std::string_view) const;
   /// Counts and logs a rejected message.
   void report_rejected(const caf::error&);
+  /// Only logs it. `what` is its kind, such as "an ask".
+  void log_rejected(const std::string& what, const caf::error&);
   /// Passes the waiting messages to the endpoint. No later change may precede this call.
   void flush();
   void endpoint_changed();

@@ -83,17 +83,18 @@ key_messenger::key_messenger(shard_services context, caf::local_actor& self,
 
 // -- requests -------------------------------------------------------------------------
 
-void key_messenger::ask(const ask_msg& call, cluster::instant arrived,
-                        const reply_to<ask_reply>& reply) {
+caf::error key_messenger::ask(const ask_msg& call, cluster::instant arrived,
+                              const reply_to<ask_reply>& reply) {
   const auto code = check_names(format_limits, call.topic, call.key);
-  if (code != errc::none) return reply(make_error(code));
+  if (code != errc::none) return make_error(code);
   const auto bytes = dispatcher_.encode(call.content);
-  if (!bytes) return reply(bytes.error());
+  if (!bytes) return bytes.error();
   const auto timeout = cluster::timeout_after_wait(call.timeout_ms, steady_now() - arrived);
-  if (!timeout) return reply(ask_result(ask_status::timed_out, {}));
+  if (!timeout) return ask_result(ask_status::timed_out, {}).error();
   start(call, *bytes, *timeout, [reply](ask_status status, const std::any& content) {
     reply(ask_result(status, content));
   });
+  return {};
 }
 
 std::string key_messenger::ask_encoded(const ask_msg& call, std::string_view bytes,

@@ -24,8 +24,8 @@ public:
   /// Returns true if the shard's numbered request went to an actor that was asked.
   static bool is_ask(std::uint64_t number) noexcept { return (number & ask_bit) != 0; }
 
-  /// The timeout counts from `arrived`.
-  void ask(const ask_msg&, cluster::instant arrived, const reply_to<ask_reply>&);
+  /// The timeout counts from `arrived`. If it returns an error, it does not reply.
+  caf::error ask(const ask_msg&, cluster::instant arrived, const reply_to<ask_reply>&);
   using outcome = std::function<void(expected<ask_reply>, cluster::ask_status)>;
   /// The same for a request whose content is encoded already. Returns the name of the peer that it
   /// goes to, or an empty string.

@@ -65,16 +65,20 @@ void topic_asker::ask_again() {
 
 // -- readiness ------------------------------------------------------------------------
 
-void topic_asker::start_when_ready(topic_request& request, starter start) {
-  if (const auto refusal = dispatcher_.check_topic(request.attempt.topic)) return start(refusal);
+caf::error topic_asker::start_when_ready(topic_request& request, starter start) {
+  if (auto refusal = dispatcher_.check_topic(request.attempt.topic)) return refusal;
   auto bytes = dispatcher_.encode(request.attempt.content);
-  if (!bytes) return start(bytes.error());
+  if (!bytes) return bytes.error();
   request.bytes = std::move(*bytes);
-  if (readiness_.check()) return start({});
+  if (readiness_.check()) {
+    start({});
+    return {};
+  }
   if (waiting_.size() >= cluster::asks::max_open)
-    return start(make_error(errc::not_delivered, "too many requests are waiting for readiness"));
+    return make_error(errc::not_delivered, "too many requests are waiting for readiness");
   waiting_.emplace(std::pair{request.deadline, ++last_number_}, std::move(start));
   shard_.timers.set_no_later_than(timer::unready_asks, request.deadline);
+  return {};
 }
 
 void topic_asker::on_ready() {
@@ -106,11 +110,11 @@ void topic_asker::close() {
 
 // -- any key --------------------------------------------------------------------------
 
-void topic_asker::ask(const ask_any_msg& call, cluster::instant sent,
-                      const reply_to<ask_reply>& reply) {
+caf::error topic_asker::ask(const ask_any_msg& call, cluster::instant sent,
+                            const reply_to<ask_reply>& reply) {
   const auto request = std::make_shared<any_request>(
       any_request{{{call.topic, {}, call.content}, ask_deadline(sent, call.timeout_ms)}, reply});
-  start_when_ready(*request, [this, request](const caf::error& refusal) {
+  return start_when_ready(*request, [this, request](const caf::error& refusal) {
     if (refusal) return request->reply(refusal);
     ask_next_key(request);
   });
@@ -166,11 +170,11 @@ void topic_asker::ask_next_key(const std::shared_ptr<any_request>& request) {
 
 // -- all keys -------------------------------------------------------------------------
 
-void topic_asker::ask(const ask_all_msg& call, cluster::instant sent,
-                      const reply_to<ask_all_reply>& reply) {
+caf::error topic_asker::ask(const ask_all_msg& call, cluster::instant sent,
+                            const reply_to<ask_all_reply>& reply) {
   const auto request = std::make_shared<all_request>(
       all_request{{{call.topic, {}, call.content}, ask_deadline(sent, call.timeout_ms)}, reply});
-  start_when_ready(*request, [this, request](const caf::error& refusal) {
+  return start_when_ready(*request, [this, request](const caf::error& refusal) {
     refusal ? request->reply(refusal) : queue_keys(request);
   });
 }

@@ -24,9 +24,9 @@ public:
   topic_asker(shard_services, const cluster::gossip&, dispatcher&, key_messenger&,
               readiness_watch&);
 
-  /// The timeout counts from `sent`.
-  void ask(const ask_any_msg&, cluster::instant sent, const reply_to<ask_reply>&);
-  void ask(const ask_all_msg&, cluster::instant sent, const reply_to<ask_all_reply>&);
+  /// The timeout counts from `sent`. If they return an error, they do not reply.
+  caf::error ask(const ask_any_msg&, cluster::instant sent, const reply_to<ask_reply>&);
+  caf::error ask(const ask_all_msg&, cluster::instant sent, const reply_to<ask_all_reply>&);
 
   /// Call it for each step of the state machine, once that step is published.
   void before_report(const cluster::actions&);
@@ -73,7 +73,7 @@ private:
     bool awaits_reply = false; ///< It is not in `unasked_`, because too many bytes are open.
   };
 
-  void start_when_ready(topic_request&, starter);
+  caf::error start_when_ready(topic_request&, starter);
   caf::error check_limits(std::size_t keys, cluster::instant deadline) const;
   bool is_reachable(const replica_id&) const;
   void ask_next_key(const std::shared_ptr<any_request>&);

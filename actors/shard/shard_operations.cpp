@@ -370,13 +370,17 @@ void shard::dispatch(Sender shard_parts::*part, const Message& call,
                      const reply_to<dispatch_reply>& plain) {
   const traced_reply traced{pool_->name(), call, plain};
   const auto& reply = traced.get();
-  if (const auto e = why_closed(); e != errc::none) return reply(make_error(e));
-  if (auto refusal = overload()) return reply(std::move(refusal));
+  const auto reject = [&](caf::error why) {
+    cluster::library_turn::hold_content(call.content); // Nobody has searched it for handles.
+    reply(std::move(why));
+  };
+  if (const auto e = why_closed(); e != errc::none) return reject(make_error(e));
+  if (auto refusal = overload()) return reject(std::move(refusal));
   auto refusal = ((*parts_).*part).send(call, reply);
   if (!refusal) return;
   if (code_of(refusal) == errc::limit_reached || !has_caller())
     parts_->dispatches.report_rejected(refusal);
-  reply(std::move(refusal));
+  reject(std::move(refusal));
 }
 
 void shard::handle(const dispatch_msg& call, const reply_to<dispatch_reply>& reply) {
@@ -401,10 +405,17 @@ void shard::ask(Sender shard_parts::*part, const Message& call,
                 const reply_to<reply_of<Message>>& plain) {
   const traced_reply traced{pool_->name(), call, plain};
   const auto& reply = traced.get();
-  if (const auto e = why_closed(); e != errc::none) return reply(make_error(e));
+  const auto reject = [&](caf::error why) {
+    cluster::library_turn::hold_content(call.content); // Nobody has searched it for handles.
+    reply(std::move(why));
+  };
+  if (const auto e = why_closed(); e != errc::none) return reject(make_error(e));
   if (const auto refusal = overload())
-    return reply(make_error(errc::not_delivered, text_of(refusal)));
-  ((*parts_).*part).ask(call, ask_arrived_, reply);
+    return reject(make_error(errc::not_delivered, text_of(refusal)));
+  auto refusal = ((*parts_).*part).ask(call, ask_arrived_, reply);
+  if (!refusal) return;
+  if (!has_caller()) parts_->dispatches.log_rejected("an ask", refusal);
+  reject(std::move(refusal));
 }
 
 void shard::handle(const ask_msg& call, const reply_to<ask_reply>& reply) {

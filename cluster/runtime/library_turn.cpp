@@ -126,7 +126,12 @@ void library_turn::hold_unread_senders(caf::scheduled_actor& self) {
 }
 
 void library_turn::hold_content(const caf::message& content) noexcept {
-  if (auto* const turn = current()) append_if_possible(turn->last_.contents, content);
+  // All workers may be blocked, and then nothing else would limit these messages.
+  constexpr std::size_t max_waiting = 65'536;
+  auto* const turn = current();
+  if (turn != nullptr
+      && turn->last_.contents.size() + pending_releases::waiting_contents() < max_waiting)
+    append_if_possible(turn->last_.contents, content);
 }
 
 } // namespace rollcall::cluster

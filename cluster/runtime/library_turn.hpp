@@ -80,7 +80,7 @@ public:
   /// Holds the senders of the messages that an exiting actor leaves unread. CAF 0.17 drops those
   /// messages after `on_exit`, and CAF 1.x in `on_cleanup`, so call it in both.
   static void hold_unread_senders(caf::scheduled_actor& self);
-  /// Lets CAF's scheduler destroy a message whose values may refer to actors.
+  /// Lets CAF's scheduler destroy a message whose values may refer to actors, unless too many wait.
   static void hold_content(const caf::message&) noexcept;
 
 private:

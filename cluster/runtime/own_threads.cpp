@@ -188,6 +188,13 @@ bool rejects_blocking_sender(const caf::mailbox_element& x) {
   return true;
 }
 
+void ignore_down_messages(caf::scheduled_actor& self) {
+#pragma GCC diagnostic push
+#pragma GCC diagnostic ignored "-Wdeprecated-declarations"
+  self.set_down_handler([](caf::down_msg& /*stray*/) {});
+#pragma GCC diagnostic pop
+}
+
 void own_threads::enter(bool awaited) {
   if (deterministic_ || simulator::of(system_) != nullptr) return;
   std::size_t missing = 0;

@@ -115,6 +115,10 @@ void send_after(std::chrono::milliseconds delay, const caf::actor& receiver, caf
 /// In a virtual cluster, responds with an error to a request of a blocking actor, and returns true.
 bool rejects_blocking_sender(const caf::mailbox_element&);
 
+/// CAF's own handler would print the reason, and so call the application's `inspect`. An actor that
+/// monitors others sets its handler later.
+void ignore_down_messages(caf::scheduled_actor&);
+
 /// Chooses the executor of one actor.
 class placement {
 public:
@@ -148,7 +152,9 @@ class on_own_threads : public Base {
 public:
   /// `owner`: see `pending_releases`.
   explicit on_own_threads(caf::actor_config& cfg, const void* owner = nullptr)
-      : Base(compat::with_default_mailbox(cfg)), placement_(this->home_system()), owner_(owner) {}
+      : Base(compat::with_default_mailbox(cfg)), placement_(this->home_system()), owner_(owner) {
+    ignore_down_messages(*this);
+  }
 
   using Base::enqueue;
   compat::enqueued enqueue(caf::mailbox_element_ptr x, compat::executor* caller) override {

@@ -5,6 +5,7 @@
 #include "rollcall/detail/caf_system.hpp"
 
 #include <algorithm>
+#include <atomic>
 #include <condition_variable>
 #include <cstdint>
 #include <list>
@@ -32,6 +33,7 @@ namespace {
 using release_batch = pending_releases::batch;
 
 thread_local bool is_dropping_references = false;
+std::atomic<std::size_t> submitted_contents{0};
 
 struct all_releases {
   std::mutex mutex; ///< Also guards the batches.
@@ -49,7 +51,9 @@ struct all_releases {
     one.progress = release_batch::stage::dropping;
     lock.unlock();
     const bool outer = std::exchange(is_dropping_references, true);
+    const auto contents = one.held.contents.size();
     one.held.contents.clear();
+    submitted_contents -= contents;
     one.held.actors.clear();
     is_dropping_references = outer;
     lock.lock();
@@ -95,6 +99,7 @@ std::shared_ptr<release_batch> pending_releases::open(caf::actor_system& system,
 void pending_releases::submit(const std::shared_ptr<batch>& one, references held) {
   auto& all = all_releases::get();
   std::unique_lock lock{all.mutex};
+  submitted_contents += held.contents.size();
   one->held = std::move(held);
   one->progress = batch::stage::submitted;
   auto* const job = one->held.empty() ? nullptr : new (std::nothrow) release_job{one};
@@ -102,6 +107,10 @@ void pending_releases::submit(const std::shared_ptr<batch>& one, references held
   all.changed.notify_all();
   lock.unlock();
   compat::execute_elsewhere(one->system, job);
+}
+
+std::size_t pending_releases::waiting_contents() noexcept {
+  return submitted_contents.load(std::memory_order_relaxed);
 }
 
 bool pending_releases::any(const caf::actor_system& system, const void* owner) {

@@ -9,6 +9,7 @@
 #include "rollcall/detail/caf_compat.hpp"
 
 #include <chrono>
+#include <cstddef>
 #include <memory>
 #include <vector>
 
@@ -28,6 +29,9 @@ public:
   static std::shared_ptr<batch> open(caf::actor_system&, const void* owner);
   /// Fills the batch, and passes it to the scheduler. Call it once for each batch.
   static void submit(const std::shared_ptr<batch>&, references);
+
+  /// Returns the number of messages in all submitted batches.
+  static std::size_t waiting_contents() noexcept;
 
   // In these two, a null `owner` stands for all owners in that system.
 

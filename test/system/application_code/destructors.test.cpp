@@ -115,6 +115,36 @@ TEST_CASE("an actor whose last reference is in a dispatched value is not destroy
   });
 }
 
+TEST_CASE("an actor whose last reference is in a rejected value is not destroyed in the shard") {
+  const auto check = [](auto make) {
+    check_farewell(block_shard, [make](scene& at, caf::event_based_actor* self) {
+      compat::anon_send(caf::actor_cast<caf::actor>(at.a.lobby.shard_for("room")),
+                        make(caf::make_message(caf::actor{self})));
+    });
+  };
+  check([](const caf::message& value) { return dispatch_msg{"", value}; });
+  check([](const caf::message& value) { return dispatch_key_msg{"room", "", value}; });
+  check([](const caf::message& value) { return ask_msg{"room", "", value}; });
+  check([](const caf::message& value) { return ask_any_msg{"", value}; });
+}
+
+TEST_CASE("values do not pile up while no worker of the scheduler is free to destroy them") {
+  constexpr int values = 70'000;
+  const auto destroyed = std::make_shared<std::atomic<int>>(0);
+  scene_config settings;
+  settings.set(ROLLCALL_CAF_0 ? "scheduler.max-threads" : "caf.scheduler.max-threads", 1);
+  caf::actor_system system{settings};
+  const auto lobby = *find_tracker(system.spawn<tracker_impl>(patient(1)));
+  const blockade of_the_worker;
+  system.spawn([] { trap::run(); });
+  REQUIRE(eventually([] { return trap::runs > 0; }));
+  for (int i = 0; i < values; ++i) {
+    auto content = caf::make_message(parcel{at_destruction([destroyed] { ++*destroyed; })});
+    compat::anon_send(lobby.as_actor(), dispatch_msg{"room", std::move(content), true});
+  }
+  CHECK(eventually([&] { return *destroyed >= values - 65'536; }));
+}
+
 TEST_CASE(
     "an actor whose last reference is in the mailbox of a dying shard is not destroyed there") {
   check_farewell(block_shard, [](scene& at, caf::event_based_actor* self) {

@@ -78,6 +78,11 @@ std::vector<place> values_in_shards() {
        [](scene& at) {
          return error_of(at.a.lobby.ask<reading>("room", "target", bad_to_write()));
        }},
+      {"an ask without a sender is written", false, later,
+       [](scene& at) {
+         return tell_tracker(at, ask_msg{"room", "target", bad_to_write()});
+       },
+       "message_lost"},
       {"an ask is read", true, later,
        [](scene& at) {
          return error_of(at.a.lobby.ask<reading>("room", "target", bad_to_read()));
@@ -264,9 +269,15 @@ TEST_CASE("a message outside the interface of a node or tracker is not printed")
     REQUIRE(!reply);
     CHECK(compat::is_caf_error(reply.error(), caf::sec::unexpected_message));
   }
+  const caf::down_msg down{
+      {}, caf::make_error(caf::sec::runtime_error, reading{reading::bad_to_write})};
+  for (const auto& receiver : {caf::actor_cast<caf::actor>(at.a.node.as_actor()),
+                               caf::actor_cast<caf::actor>(at.a.lobby.as_actor()),
+                               caf::actor_cast<caf::actor>(at.a.lobby.shard_for("room"))})
+    compat::anon_send(receiver, down);
   CHECK(eventually([&] { return at.log.has("unexpected_message", "the node has ignored"); }));
-  CHECK(trap::runs == 0);
   at.judge();
+  CHECK(trap::runs == 0);
 }
 
 TEST_CASE("a shard that exits with a value that cannot be printed is restarted") {
@@ -285,6 +296,23 @@ TEST_CASE("a remote monitor fires although the exit reason is too long for a lin
   scene at;
   compat::anon_send(at.target, std::string(5000, 'x'));
   CHECK(code_of(exit_reason_of(at.target)) == errc::cannot_travel);
+  at.judge();
+}
+
+TEST_CASE("a caller gets an error if a link does not carry its request or the response") {
+  scene at;
+  const auto failure_of = [&](const auto& request) {
+    const auto reply = ask<reading>(at.a.system, at.target, request);
+    REQUIRE(!reply);
+    return reply.error();
+  };
+  CHECK(compat::is_caf_error(failure_of(std::uint32_t{3000}), caf::sec::runtime_error));
+  CHECK(code_of(failure_of(std::uint32_t{5000})) == errc::cannot_travel);
+  const auto nested = caf::make_message(reading{}, caf::make_message(1));
+  CHECK(code_of(failure_of(nested)) == errc::cannot_travel);
+  CHECK(code_of(failure_of(caf::make_error(caf::sec::runtime_error))) == errc::cannot_travel);
+  compat::anon_send(at.target, nested);
+  CHECK(eventually([&] { return at.log.has("message_lost", "contains a caf::message"); }));
   at.judge();
 }
 

@@ -107,13 +107,17 @@ struct scene_config : registered_types, config {
 };
 
 /// Echoes readings. A number is the kind of the reading to respond with. A 64-bit number is the
-/// kind of the reading to exit with, and a string is the text to exit with.
+/// kind of the reading to exit with, and a string is the text to exit with. An unsigned number is
+/// the size of the error to respond with.
 inline caf::behavior echo(caf::event_based_actor* self) {
   return {
       [](const reading& /*any*/) { return reading{}; },
       [](const parcel& /*any*/) {},
       [](const parcel& /*any*/, const caf::actor& /*who*/) {},
       [](std::int32_t kind) { return reading{kind}; },
+      [](std::uint32_t size) -> caf::result<reading> {
+        return caf::make_error(caf::sec::runtime_error, std::string(size, 'x'));
+      },
       [self](std::int64_t kind) {
         self->quit(
             caf::make_error(caf::sec::runtime_error, reading{static_cast<std::int32_t>(kind)}));
