@@ -2,6 +2,8 @@
 
 #include "actors/basics/message_size.hpp"
 
+#include <algorithm>
+
 namespace rollcall::actors {
 
 page_reply page_of(const presence_list& topic, const page_msg& request, std::size_t max_bytes) {
@@ -9,15 +11,18 @@ page_reply page_of(const presence_list& topic, const page_msg& request, std::siz
   auto& taken = page.presences;
   std::uint64_t keys = 0;
   std::size_t bytes = 0;
+  constexpr std::uint64_t max_reserved = 256; // The page may end long before its limit.
+  taken.reserve(std::min<std::uint64_t>({request.limit, topic.size(), max_reserved}));
+  const auto end = topic.end();
   auto next = topic.upper_bound(request.after);
-  for (; next != topic.end(); ++next) {
+  for (; next != end; ++next) {
     const auto one = *next;
     const bool begins_key = taken.empty() || taken.back().key() != one.key();
     if (begins_key && keys++ == request.limit) break;
     bytes += encoded_size(taken.emplace_back(one.to_presence()));
     if (bytes > max_bytes && keys > 1) break;
   }
-  page.more = next != topic.end();
+  page.more = next != end;
   if (bytes > max_bytes) shorten(page, max_bytes);
   return page;
 }
