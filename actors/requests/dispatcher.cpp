@@ -36,7 +36,8 @@ caf::error dispatcher::send(const dispatch_msg& call, const reply_to<dispatch_re
   if (auto refusal = check_topic(call.topic)) return refusal;
   if (!call.local)
     return encode_and_send(receivers_of(call.topic), call.topic, call.content, reply);
-  cluster::library_turn::hold_content(call.content); // Only such a dispatch may have handles.
+  // Only such a dispatch may have handles.
+  cluster::library_turn::hold_delivered_content(call.content);
   return send_to({receivers_of(call.topic).local, {}}, {}, {}, call.content, reply);
 }
 

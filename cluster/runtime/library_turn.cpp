@@ -4,7 +4,9 @@
 #include "cluster/runtime/simulator.hpp"
 
 #include <atomic>
+#include <cstdint>
 #include <new>
+#include <string>
 
 namespace rollcall::cluster {
 
@@ -28,6 +30,19 @@ bool drop_unless_last(caf::strong_actor_ptr& actor) noexcept {
       return true;
     }
   return false;
+}
+
+template <class... Plain>
+bool has_only(const caf::message& content) noexcept {
+  for (std::size_t i = 0; i < content.size(); ++i)
+    if (!(content.match_element<Plain>(i) || ...)) return false;
+  return true;
+}
+
+/// Waking a worker costs as much as a dispatch, so it is spared for strings and numbers.
+bool may_refer_to_actor(const caf::message& content) noexcept {
+  return !has_only<std::string, std::int32_t, std::int64_t, std::uint32_t, std::uint64_t, double,
+                   bool>(content);
 }
 
 /// Without memory, the value is destroyed in this thread after all.
@@ -57,6 +72,7 @@ library_turn::library_turn(caf::local_actor& self, const void* owner) noexcept
       depth_(simulated_thread()) {}
 
 library_turn::~library_turn() {
+  release_delivered_content();
   sender_ = {};
   others_.clear();
   innermost_turn = outer_;
@@ -129,9 +145,25 @@ void library_turn::hold_content(const caf::message& content) noexcept {
   // All workers may be blocked, and then nothing else would limit these messages.
   constexpr std::size_t max_waiting = 65'536;
   auto* const turn = current();
-  if (turn != nullptr
+  if (turn != nullptr && may_refer_to_actor(content)
       && turn->last_.contents.size() + pending_releases::waiting_contents() < max_waiting)
     append_if_possible(turn->last_.contents, content);
+}
+
+void library_turn::hold_delivered_content(const caf::message& content) noexcept {
+  auto* const turn = current();
+  if (turn == nullptr || !may_refer_to_actor(content)) return;
+  turn->release_delivered_content();
+  turn->delivered_ = content;
+}
+
+void library_turn::release_delivered_content() noexcept {
+  const auto content = std::exchange(delivered_, {});
+#if ROLLCALL_CAF_0
+  if (!content.shared()) hold_content(content);
+#else
+  if (content.unique()) hold_content(content);
+#endif
 }
 
 } // namespace rollcall::cluster

@@ -82,10 +82,15 @@ public:
   static void hold_unread_senders(caf::scheduled_actor& self);
   /// Lets CAF's scheduler destroy a message whose values may refer to actors, unless too many wait.
   static void hold_content(const caf::message&) noexcept;
+  /// The same for the content of the current message, if it goes to local actors. One of those
+  /// usually holds it longer, which spares the scheduler a job. That check is not atomic: if the
+  /// last receiver finishes in that very moment, the values are destroyed in this thread.
+  static void hold_delivered_content(const caf::message&) noexcept;
 
 private:
   friend class held_actor;
   void announce_release() noexcept;
+  void release_delivered_content() noexcept;
 
   caf::local_actor& self_;
   const void* owner_;
@@ -93,6 +98,7 @@ private:
   std::size_t depth_;
   std::size_t calls_to_self_ = 0;
   held_actor sender_;
+  caf::message delivered_;
   std::vector<held_actor> others_;
   pending_releases::references last_;
   std::shared_ptr<pending_releases::batch> batch_;
