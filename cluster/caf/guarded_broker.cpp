@@ -77,27 +77,8 @@ decltype(auto) context_for_inspectors(caf::io::basp_broker& broker) {
 #endif
 }
 
-caf::error cannot_travel(const char* what, const std::string& cause) {
-  return make_error(errc::cannot_travel, std::string{what} + ", because " + cause);
-}
-
-template <class T>
-bool contains(const caf::message& content) {
-  for (std::size_t i = 0; i < content.size(); ++i)
-    if (content.match_element<T>(i)) return true;
-  return false;
-}
-
-/// Returns the cause if the peer's `basp_check` would drop the message, which tells nobody. An
-/// error that nobody waits for is left to it, since CAF sends those on its own.
-std::optional<std::string> why_peer_drops(caf::message_id id, const caf::message& content,
-                                          std::size_t payload_bytes) {
-  if (contains<caf::message>(content))
-    return "it contains a caf::message: send the values of that message instead";
-  if (id.is_async() || !contains<caf::error>(content)) return std::nullopt;
-  if (!id.is_response()) return "it contains a caf::error: send the text of that error instead";
-  if (payload_bytes <= basp_max_small_payload) return std::nullopt;
-  return "it is an error of more than 4 KiB: respond with a shorter one";
+caf::error cannot_travel(const char* what, const inspect_failure& failure) {
+  return make_error(errc::cannot_travel, std::string{what} + ", because " + failure.describe());
 }
 
 void respond_with_error(const caf::strong_actor_ptr& caller, caf::message_id response,
@@ -174,40 +155,35 @@ void guarded_broker::write_message(const caf::strong_actor_ptr& from,
   library_turn::hold_sender(from);
   if (!to) return;
   const auto connection = instance.tbl().lookup_direct(to->node());
-  std::optional<std::string> problem;
+  failure failed;
   if (connection && !has_stages && (!from || from->node() == this_node())) {
     const auto from_id = from ? from->id() : caf::invalid_actor_id;
     if (from) system().registry().put(from_id, from); // The receiver may respond.
-    problem = append_message(
+    failed = append_message(
         *connection,
         {basp::message_type::direct_message, 0, 0, id.integer_value(), from_id, to->id()}, content);
   } else { // These are rare, so they can be serialized twice.
     library_turn::hold_content(content);
     bytes unused;
     caf::binary_serializer sink{context_for_inspectors(*this), unused};
-    const auto failed = instance.tbl().lookup(to->node()) ? convert(sink, content) : std::nullopt;
-    if (failed)
-      problem = failed->describe();
-    else
-      pass_to_caf();
+    if (instance.tbl().lookup(to->node())) failed = convert(sink, content);
+    if (!failed) pass_to_caf();
   }
-  if (!problem) return;
+  if (!failed) return;
   if (id.is_request())
-    respond_with_error(from, id.response_id(), cannot_travel("the request was not sent", *problem));
+    respond_with_error(from, id.response_id(), cannot_travel("the request was not sent", *failed));
   else if (id.is_response())
-    respond_with_error(to, id, cannot_travel("the response was not sent", *problem));
+    respond_with_error(to, id, cannot_travel("the response was not sent", *failed));
   else
-    log("a message to an actor of another node was dropped, because " + *problem);
+    log("a message to an actor of another node was dropped, because " + failed->describe());
 }
 
-/// Returns the cause if it has appended nothing.
-std::optional<std::string> guarded_broker::append_message(caf::io::connection_handle connection,
-                                                          header head,
-                                                          const caf::message& content) {
+guarded_broker::failure guarded_broker::append_message(caf::io::connection_handle connection,
+                                                       header head, const caf::message& content) {
   auto& buffer = get_buffer(connection);
   const auto start = buffer.size();
   const stage_list no_stages;
-  std::optional<inspect_failure> failed;
+  failure failed;
 #if ROLLCALL_CAF_0
   auto payload = caf::make_callback([&](caf::serializer& sink) {
     failed = convert_payload(sink, no_stages, content);
@@ -223,20 +199,15 @@ std::optional<std::string> guarded_broker::append_message(caf::io::connection_ha
 #endif
   const std::string_view written{reinterpret_cast<const char*>(buffer.data()) + start,
                                  buffer.size() - start};
-  std::optional<std::string> problem;
-  if (failed || !content.match_elements<std::string>()) { // Frames are strings.
-    problem = failed ? failed->describe()
-                     : why_peer_drops(caf::make_message_id(head.operation_data), content,
-                                      written.size() - basp::header_size);
-    // A value may hold the last reference to an actor that it names.
-    if (failed || written.find(own_node_) != std::string_view::npos)
-      library_turn::hold_content(content);
-  }
-  if (problem)
+  // Frames are strings. Other values may hold the last reference to an actor that they name.
+  if (!content.match_elements<std::string>()
+      && (failed || written.find(own_node_) != std::string_view::npos))
+    library_turn::hold_content(content);
+  if (failed)
     buffer.resize(start);
   else
     flush(connection);
-  return problem;
+  return failed;
 }
 
 // -- exit reasons ---------------------------------------------------------------------
@@ -278,8 +249,7 @@ void guarded_broker::check_exit_reason(header& head, bytes& payload) {
   caf::error reason;
   const auto failed = convert(source, reason);
   if (!failed) return;
-  reason = cannot_travel("the exit reason of an actor of another node cannot be read",
-                         failed->describe());
+  reason = cannot_travel("the exit reason of an actor of another node cannot be read", *failed);
   log(rollcall::text_of(reason));
   payload.clear();
   caf::binary_serializer sink{context_for_inspectors(*this), payload};
@@ -338,14 +308,13 @@ bool guarded_broker::read_message(caf::io::connection_handle connection, const h
     receiver->get()->enqueue(compat::make_element(find_sender(), id, std::move(content)),
                              context());
   } else if (id.is_request()) {
-    auto why = cannot_travel("the other node cannot read the request", failed->describe());
+    auto why = cannot_travel("the other node cannot read the request", *failed);
 #if !ROLLCALL_CAF_0
     if (!failed->thrown) why = caf::sec::malformed_message; // Programs know this error from CAF.
 #endif
     respond_with_error(find_sender(), id.response_id(), std::move(why));
   } else if (id.is_response()) {
-    respond_with_error(receiver, id,
-                       cannot_travel("the response cannot be read", failed->describe()));
+    respond_with_error(receiver, id, cannot_travel("the response cannot be read", *failed));
   } else {
     log("a message from an actor of another node was dropped, because " + failed->describe());
   }

@@ -41,6 +41,7 @@ public:
 
 private:
   using header = caf::io::basp::header;
+  using failure = std::optional<inspect_failure>;
   using bytes = decltype(caf::io::new_data_msg::buf);
 
   void pass_to_caf();
@@ -48,8 +49,7 @@ private:
 
   void write_message(const caf::strong_actor_ptr& from, const caf::strong_actor_ptr& to,
                      caf::message_id, const caf::message&, bool has_stages);
-  std::optional<std::string> append_message(caf::io::connection_handle, header,
-                                            const caf::message&);
+  failure append_message(caf::io::connection_handle, header, const caf::message&);
   void report_exit(const caf::actor_addr&, const caf::error& reason);
 
   void read(caf::io::new_data_msg&);

@@ -729,6 +729,8 @@ basp_rules make_basp_rules(caf::actor_system& system, const caf::actor& endpoint
   x.handle_to_endpoint = start_of(system, nobody);
   x.handle_refusal =
       start_of(system, caf::error{}) + compat::bytes_of(system, make_error(errc::limit_reached));
+  const auto refused = make_error(errc::cannot_travel, std::string{basp_refused_response_text});
+  x.response_refusal = start_of(system, caf::error{}) + compat::bytes_of(system, refused);
   x.to_endpoint = {start_of(system, std::string{}),
                    start_of(system, std::string{}, number, number, number),
                    start_of(system, caf::error{}), x.handle_to_endpoint};

@@ -142,8 +142,8 @@ void library_turn::hold_unread_senders(caf::scheduled_actor& self) {
 }
 
 void library_turn::hold_content(const caf::message& content) noexcept {
-  // All workers may be blocked, and then nothing else would limit these messages.
-  constexpr std::size_t max_waiting = 65'536;
+  // All workers may be blocked, and a local message may have any size.
+  constexpr std::size_t max_waiting = 1024;
   auto* const turn = current();
   if (turn != nullptr && may_refer_to_actor(content)
       && turn->last_.contents.size() + pending_releases::waiting_contents() < max_waiting)

@@ -159,6 +159,7 @@ void basp_check::settle(verdict what, std::string& out) {
     out += pending_;
   } else if (what == verdict::drop) {
     ++dropped_;
+    out += std::exchange(replacement_, {});
   }
   pending_.clear();
   needed_ = basp_header_size;
@@ -293,8 +294,9 @@ basp_check::verdict basp_check::judge_payload(std::string_view prefix) {
     return cut("the handshake of CAF's protocol does not come from the node named in the preamble");
   }
   case op_direct:
-    return header_.dest == rules_->endpoint ? payload_to_endpoint(prefix)
-                                            : payload_to_application(prefix);
+    if (header_.dest == rules_->endpoint) return payload_to_endpoint(prefix);
+    if (payload_to_application(prefix) == verdict::pass) return verdict::pass;
+    return drop_and_tell_caller(rules_->response_refusal);
   default:
     return payload_between_nodes(prefix);
   }
@@ -343,14 +345,16 @@ basp_check::verdict basp_check::payload_to_endpoint(std::string_view x) {
   const bool of_peer = id.size() == 8 + peer_node_.size() && id.substr(8) == peer_node_;
   if (!of_peer) return verdict::drop;
   if (may_send(big_endian<std::uint64_t>(id.data()))) return verdict::pass;
-  if ((header_.data & response_flag) == 0) return verdict::drop;
-  // A `resolve` waits for this response, and must learn of the limit.
-  ++dropped_;
-  pending_.replace(basp_header_size, x.size(), rules_->handle_refusal);
-  header_.payload = static_cast<std::uint32_t>(rules_->handle_refusal.size());
+  return drop_and_tell_caller(rules_->handle_refusal);
+}
+
+/// If the message is a response, its receiver gets the error instead of waiting for a timeout.
+basp_check::verdict basp_check::drop_and_tell_caller(const std::string& error) {
+  if ((header_.data & response_flag) == 0 || error.empty()) return verdict::drop;
+  replacement_ = pending_.substr(0, basp_header_size) + error;
   for (std::size_t i = 0; i < 4; ++i)
-    pending_[4 + i] = static_cast<char>(header_.payload >> (24 - 8 * i));
-  return verdict::pass;
+    replacement_[4 + i] = static_cast<char>(error.size() >> (24 - 8 * i));
+  return verdict::drop;
 }
 
 basp_check::verdict basp_check::payload_to_application(std::string_view x) const {

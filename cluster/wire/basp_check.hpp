@@ -37,6 +37,9 @@ namespace rollcall::cluster {
 
 inline constexpr std::size_t basp_header_size = 32;
 inline constexpr std::size_t basp_max_small_payload = 4096; ///< of all operations but messages
+inline constexpr std::string_view basp_refused_response_text =
+    "the response was dropped, because it contains a caf::message, or has an error and over 4 KiB: "
+    "respond with plain values or a shorter error";
 
 /// Actors that CAF has spawned for its own use, not of the application. Bounded.
 class hidden_actors {
@@ -68,6 +71,8 @@ struct basp_rules {
   std::string handle_to_endpoint;
   /// The error that takes the place of such a response at `max_remote_actors`.
   std::string handle_refusal;
+  /// The error that takes the place of a response whose types or size may not pass.
+  std::string response_refusal;
   /// Types that may not be sent to actors of the application: exit and down messages, nested
   /// messages. Encoded as in a type list.
   std::vector<std::string> refused_types;
@@ -131,6 +136,7 @@ private:
   verdict payload_between_nodes(std::string_view);
   verdict payload_to_endpoint(std::string_view);
   verdict payload_to_application(std::string_view) const;
+  verdict drop_and_tell_caller(const std::string& error);
   bool may_send(std::uint64_t actor);
   void name_sender(std::uint64_t actor) noexcept;
   bool types_pass(std::string_view after_stack) const;
@@ -143,6 +149,7 @@ private:
   phase phase_ = phase::header;
   std::string pending_;     ///< header and prefix, until the decision
   std::size_t needed_ = 32; ///< bytes of `pending_` for the next decision
+  std::string replacement_; ///< passes in place of the message that is dropped
   std::size_t left_ = 0;    ///< rest of a payload that passes or is skipped
   header header_;
   unsigned handshakes_ = 0;

@@ -129,7 +129,7 @@ TEST_CASE("an actor whose last reference is in a rejected value is not destroyed
 }
 
 TEST_CASE("values do not pile up while no worker of the scheduler is free to destroy them") {
-  constexpr int values = 70'000;
+  constexpr int values = 5000;
   const auto destroyed = std::make_shared<std::atomic<int>>(0);
   scene_config settings;
   settings.set(ROLLCALL_CAF_0 ? "scheduler.max-threads" : "caf.scheduler.max-threads", 1);
@@ -142,7 +142,7 @@ TEST_CASE("values do not pile up while no worker of the scheduler is free to des
     auto content = caf::make_message(parcel{at_destruction([destroyed] { ++*destroyed; })});
     compat::anon_send(lobby.as_actor(), dispatch_msg{"room", std::move(content), true});
   }
-  CHECK(eventually([&] { return *destroyed >= values - 65'536; }));
+  CHECK(eventually([&] { return *destroyed >= values - 1024; }));
 }
 
 TEST_CASE(

@@ -299,21 +299,30 @@ TEST_CASE("a remote monitor fires although the exit reason is too long for a lin
   at.judge();
 }
 
-TEST_CASE("a caller gets an error if a link does not carry its request or the response") {
+TEST_CASE("a caller gets an error in place of a response that its link does not admit") {
   scene at;
-  const auto failure_of = [&](const auto& request) {
-    const auto reply = ask<reading>(at.a.system, at.target, request);
-    REQUIRE(!reply);
-    return reply.error();
+  const auto error_with = [&](std::uint32_t size) {
+    return *error_of(ask<reading>(at.a.system, at.target, size));
   };
-  CHECK(compat::is_caf_error(failure_of(std::uint32_t{3000}), caf::sec::runtime_error));
-  CHECK(code_of(failure_of(std::uint32_t{5000})) == errc::cannot_travel);
-  const auto nested = caf::make_message(reading{}, caf::make_message(1));
-  CHECK(code_of(failure_of(nested)) == errc::cannot_travel);
-  CHECK(code_of(failure_of(caf::make_error(caf::sec::runtime_error))) == errc::cannot_travel);
-  compat::anon_send(at.target, nested);
-  CHECK(eventually([&] { return at.log.has("message_lost", "contains a caf::message"); }));
+  CHECK(compat::is_caf_error(error_with(3000), caf::sec::runtime_error));
+  CHECK(code_of(error_with(5000)) == errc::cannot_travel);
+  CHECK(code_of(error_with(500'000)) == errc::cannot_travel);
   at.judge();
+}
+
+TEST_CASE("a node that admits all of CAF's messages gets long errors and nested messages") {
+  host a{"a", nullptr, {}, remote_actors::all};
+  host b{"b", &a};
+  REQUIRE(b.lobby.track(b.keep(b.system.spawn(echo)), "room", "target"));
+  const auto reply = ask<reading>(a.system, a.resolve("room", "target"), std::uint32_t{5000});
+  CHECK(compat::is_caf_error(*error_of(reply), caf::sec::runtime_error));
+
+  const auto unpack = []() -> caf::behavior {
+    return {[](const reading& value, const caf::message& /*nested*/) { return value; }};
+  };
+  REQUIRE(a.lobby.track(a.keep(a.system.spawn(unpack)), "room", "ada"));
+  CHECK(ask<reading>(b.system, b.resolve("room", "ada"),
+                     caf::make_message(reading{}, caf::make_message(1))));
 }
 
 TEST_CASE("a request that is delegated to a third node gets an error if it cannot be read") {

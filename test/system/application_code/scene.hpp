@@ -129,8 +129,10 @@ inline caf::behavior echo(caf::event_based_actor* self) {
 }
 
 struct host {
-  host(const std::string& name, const host* seed, const handler_factory& handler = {}) {
+  host(const std::string& name, const host* seed, const handler_factory& handler = {},
+       remote_actors reachable = remote_actors::handed_out) {
     cluster_options options{.node_name = name};
+    options.reachable = reachable;
     if (seed != nullptr) options.seeds = {seed->node.listen()};
     options.timeouts.silence = patience;
     node = *find_node(system.spawn<node_impl>(options));
