@@ -66,10 +66,14 @@ TEST_CASE("bans: a starting gateway waits for a peer that announces some, but no
     CHECK(b.logic->is_banned("room", "ada"));
   }
   SECTION("the peer hangs") {
+    bool may_write = false;
+    b.logic->gate.enter({gated_request::kind::write}, [&](bool admitted) { may_write = admitted; });
     b.advance(4900ms);
     CHECK_FALSE(is_open());
+    CHECK_FALSE(may_write);
     b.advance(100ms);
     CHECK(is_open());
+    CHECK(may_write);
     CHECK(b.warnings.at(0).find("has not sent its bans") != std::string::npos);
   }
 }
