@@ -226,7 +226,7 @@ void supervisor::release() {
 }
 
 bool supervisor::callbacks_are_idle() {
-  // A system that ends has stopped its workers, and runs those destructors itself.
+  // A system that ends may have stopped its workers, and waits for those destructors itself.
   if (order().how != stop_order::kind::system_end
       && cluster::pending_releases::any(pool_->system(), pool_.get()))
     return false;

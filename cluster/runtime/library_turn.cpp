@@ -39,7 +39,7 @@ bool has_only(const caf::message& content) noexcept {
   return true;
 }
 
-/// Waking a worker costs as much as a dispatch, so it is spared for strings and numbers.
+/// Waking a thread costs as much as a dispatch, so it is spared for strings and numbers.
 bool may_refer_to_actor(const caf::message& content) noexcept {
   return !has_only<std::string, std::int32_t, std::int64_t, std::uint32_t, std::uint64_t, double,
                    bool>(content);
@@ -142,7 +142,7 @@ void library_turn::hold_unread_senders(caf::scheduled_actor& self) {
 }
 
 void library_turn::hold_content(const caf::message& content) noexcept {
-  // All workers may be blocked, and a local message may have any size.
+  // All those threads may be blocked, and a local message may have any size.
   constexpr std::size_t max_waiting = 1024;
   auto* const turn = current();
   if (turn != nullptr && may_refer_to_actor(content)

@@ -1,8 +1,8 @@
-// Keeps the destructors of the application's actors out of rollcall's threads.
+// Keeps the destructors of the application's actors out of the threads of rollcall's actors.
 //
 // Whoever drops the last reference to an actor runs its destructor, which may block. A message
 // refers to its sender, so one of our actors often has that last reference. It passes such a
-// reference to a worker of CAF's scheduler, where the application's code usually runs.
+// reference to `pending_releases`.
 //
 //     const library_turn turn{*this};              // around `resume`
 //     library_turn::hold_sender(current_sender()); // for each message
@@ -80,10 +80,10 @@ public:
   /// Holds the senders of the messages that an exiting actor leaves unread. CAF 0.17 drops those
   /// messages after `on_exit`, and CAF 1.x in `on_cleanup`, so call it in both.
   static void hold_unread_senders(caf::scheduled_actor& self);
-  /// Lets CAF's scheduler destroy a message whose values may refer to actors, unless too many wait.
+  /// Lets another thread destroy a message whose values may refer to actors, unless too many wait.
   static void hold_content(const caf::message&) noexcept;
   /// The same for the content of the current message, if it goes to local actors. One of those
-  /// usually holds it longer, which spares the scheduler a job. That check is not atomic: if the
+  /// usually holds it longer, which spares that thread a job. That check is not atomic: if the
   /// last receiver finishes in that very moment, the values are destroyed in this thread.
   static void hold_delivered_content(const caf::message&) noexcept;
 

@@ -117,7 +117,8 @@ own_threads::own_threads(caf::actor_system& system)
       deterministic_(compat::is_deterministic(system)),
       caf_workers_(compat::config_value<std::size_t>(system.config(),
                                                      compat::config_key("scheduler.max-threads"))
-                       .value_or(std::max(min_threads, cpu_count()))) {}
+                       .value_or(std::max(min_threads, cpu_count()))),
+      blocking_jobs_(std::max(min_threads, caf_workers_)) {}
 
 std::shared_ptr<own_threads> own_threads::of(caf::actor_system& system) {
   auto& all = all_threads::get();
@@ -143,6 +144,18 @@ bool own_threads::lacks_threads() const {
 void own_threads::wait_until_unused() {
   std::unique_lock lock{mutex_};
   unused_.wait(lock, [this] { return actors_ == 0 && threads_ == 0 && timer_threads_ == 0; });
+  lock.unlock();
+  blocking_jobs_.close();
+}
+
+bool own_threads::execute_blocking(std::function<void()> job) {
+  if (const std::lock_guard guard{mutex_}; threads_ == 0) return false; // The system may be ending.
+  return blocking_jobs_.add(std::move(job), [this] {
+    const std::function<void()> body = [self = shared_from_this()] {
+      self->blocking_jobs_.serve();
+    };
+    return compat::spawn_thread<runner>(system_, body);
+  });
 }
 
 std::shared_ptr<timer_queue> own_threads::timers() const {

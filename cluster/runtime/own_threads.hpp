@@ -16,6 +16,7 @@
 // (simulator.hpp).
 #pragma once
 
+#include "cluster/runtime/blocking_jobs.hpp"
 #include "cluster/runtime/library_turn.hpp"
 #include "rollcall/detail/caf_compat.hpp"
 #include "rollcall/detail/caf_system.hpp"
@@ -56,12 +57,15 @@ public:
   std::size_t awaited_actors() const;
   /// Returns true if a thread could not be started. Each `enter` tries again.
   bool lacks_threads() const;
-  /// Waits until no actor and no thread is left.
+  /// Waits until no actor and no thread is left. Call it when the actor system ends.
   void wait_until_unused();
   /// Returns null if no thread serves them: without actors, in a test fixture, or for lack of
   /// threads.
   std::shared_ptr<timer_queue> timers() const;
   void execute(caf::resumable*) override;
+  /// Runs the job in a thread that executes no actor. Returns false if that is not possible: in a
+  /// test fixture, in a virtual cluster, without actors, or if too many jobs wait.
+  bool execute_blocking(std::function<void()> job);
   /// An urgent actor precedes all others, and one thread is kept free of those.
   void set_urgent(const caf::resumable*, bool);
   /// Call it in a handler before code that may take long, or wait for other actors, such as that of
@@ -96,6 +100,7 @@ private:
   caf::actor_system& system_;
   const bool deterministic_;
   const std::size_t caf_workers_;
+  blocking_jobs blocking_jobs_;
   bool executing_here_ = false;
   mutable std::mutex mutex_;
   std::deque<caf::resumable*> ready_;

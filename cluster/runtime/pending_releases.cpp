@@ -1,5 +1,6 @@
 #include "cluster/runtime/pending_releases.hpp"
 
+#include "cluster/runtime/own_threads.hpp"
 #include "cluster/runtime/scheduler_job.hpp"
 #include "cluster/runtime/simulator.hpp"
 #include "rollcall/detail/caf_system.hpp"
@@ -10,6 +11,7 @@
 #include <cstdint>
 #include <list>
 #include <mutex>
+#include <new>
 #include <utility>
 
 namespace rollcall::cluster {
@@ -63,6 +65,11 @@ struct all_releases {
   }
 };
 
+void drop_batch(release_batch& one) {
+  std::unique_lock lock{all_releases::get().mutex};
+  all_releases::get().drop(one, lock);
+}
+
 /// A scheduler that stops destroys its remaining jobs, so no destructor is lost.
 class release_job final : public scheduler_job {
 public:
@@ -76,10 +83,7 @@ public:
 
 private:
   void drop() {
-    if (const auto batch = std::exchange(batch_, nullptr)) {
-      std::unique_lock lock{all_releases::get().mutex};
-      all_releases::get().drop(*batch, lock);
-    }
+    if (const auto batch = std::exchange(batch_, nullptr)) drop_batch(*batch);
   }
 
   std::shared_ptr<release_batch> batch_;
@@ -102,11 +106,15 @@ void pending_releases::submit(const std::shared_ptr<batch>& one, references held
   submitted_contents += held.contents.size();
   one->held = std::move(held);
   one->progress = batch::stage::submitted;
-  auto* const job = one->held.empty() ? nullptr : new (std::nothrow) release_job{one};
-  if (job == nullptr) return all.drop(*one, lock);
+  if (one->held.empty()) return all.drop(*one, lock);
   all.changed.notify_all();
   lock.unlock();
-  compat::execute_elsewhere(one->system, job);
+  try {
+    if (!own_threads::of(one->system)->execute_blocking([one] { drop_batch(*one); }))
+      compat::execute_elsewhere(one->system, new release_job{one});
+  } catch (const std::bad_alloc&) {
+    drop_batch(*one);
+  }
 }
 
 std::size_t pending_releases::waiting_contents() noexcept {

@@ -1,4 +1,5 @@
-// References to the application's actors that wait for a worker of CAF's scheduler to drop them.
+// References to the application's actors that wait for a thread of `blocking_jobs` to drop them.
+// If it takes no more, CAF's scheduler does, which also slows down the application that makes them.
 //
 // A program may free what its actors' destructors use as soon as `stop` has returned. So a tracker
 // or node that stops finishes its pending releases first.
@@ -27,7 +28,7 @@ public:
 
   /// Announces a batch, which counts as pending from now on. `owner` is the tracker, or null.
   static std::shared_ptr<batch> open(caf::actor_system&, const void* owner);
-  /// Fills the batch, and passes it to the scheduler. Call it once for each batch.
+  /// Fills the batch, and passes it to such a thread. Call it once for each batch.
   static void submit(const std::shared_ptr<batch>&, references);
 
   /// Returns the number of messages in all submitted batches.
@@ -36,7 +37,7 @@ public:
   // In these two, a null `owner` stands for all owners in that system.
 
   static bool any(const caf::actor_system&, const void* owner);
-  /// Drops what no worker has begun, since all workers may be blocked, and waits for the rest.
+  /// Drops what no thread has begun, since all of them may be blocked, and waits for the rest.
   /// Returns false at the deadline. It does nothing inside one of these destructors.
   static bool finish(const caf::actor_system&, const void* owner,
                      std::chrono::steady_clock::time_point deadline);

@@ -1,4 +1,5 @@
-// The destructor of an application's actor may block, so it must run in CAF's scheduler.
+// The destructor of an application's actor may block, so it must not run in a shard or a link.
+#include "rollcall/detail/caf_system.hpp"
 #include "rollcall/testing.hpp"
 #include "test/system/application_code/scene.hpp"
 
@@ -128,21 +129,51 @@ TEST_CASE("an actor whose last reference is in a rejected value is not destroyed
   check([](const caf::message& value) { return ask_any_msg{"", value}; });
 }
 
-TEST_CASE("values do not pile up while no worker of the scheduler is free to destroy them") {
-  constexpr int values = 5000;
+struct one_worker : scene_config {
+  one_worker() { set(compat::config_key("scheduler.max-threads"), 1); }
+};
+
+TEST_CASE("values do not pile up while earlier destructors block") {
+  constexpr int values = 5000, threads = 4;
   const auto destroyed = std::make_shared<std::atomic<int>>(0);
-  scene_config settings;
-  settings.set(ROLLCALL_CAF_0 ? "scheduler.max-threads" : "caf.scheduler.max-threads", 1);
+  one_worker settings;
   caf::actor_system system{settings};
   const auto lobby = *find_tracker(system.spawn<tracker_impl>(patient(1)));
-  const blockade of_the_worker;
-  system.spawn([] { trap::run(); });
-  REQUIRE(eventually([] { return trap::runs > 0; }));
-  for (int i = 0; i < values; ++i) {
-    auto content = caf::make_message(parcel{at_destruction([destroyed] { ++*destroyed; })});
+  const auto dispatch = [&](std::function<void()> destructor) {
+    auto content = caf::make_message(parcel{at_destruction(std::move(destructor))});
     compat::anon_send(lobby.as_actor(), dispatch_msg{"room", std::move(content), true});
+  };
+  const blockade of_the_destructors;
+  for (int i = 1; i <= threads; ++i) {
+    dispatch(trap::run);
+    REQUIRE(eventually([i] { return trap::runs == i; }));
   }
+  for (int i = 0; i < values; ++i) dispatch([destroyed] { ++*destroyed; });
   CHECK(eventually([&] { return *destroyed >= values - 1024; }));
+}
+
+TEST_CASE("a destructor can wait for another actor if the shard has held its actor last") {
+  std::promise<void> go;
+  std::promise<bool> is_saved;
+  one_worker settings;
+  caf::actor_system system{settings};
+  const auto lobby = *find_tracker(system.spawn<tracker_impl>(blocks_on_info(go), patient(1)));
+  REQUIRE(lobby.stats()); // It waits until the shard exists.
+  const auto shard = caf::actor_cast<caf::actor>(lobby.shard(0));
+  compat::anon_send(shard, info_msg{});
+  {
+    const auto actor = system.spawn<session>(
+        [shard](caf::event_based_actor* self) { compat::send(self, shard, count_msg{"room"}); },
+        at_destruction([&, database = system.spawn(echo)] {
+          is_saved.set_value(static_cast<bool>(ask<reading>(system, database, reading{})));
+        }));
+    compat::anon_send(actor, std::string{"quit"});
+    wait_for_exit(actor);
+    const auto& count = caf::actor_cast<caf::actor_control_block*>(actor)->strong_refs;
+    REQUIRE(eventually([&] { return count == 2; })); // Only this handle and the request are left.
+  }
+  go.set_value();
+  CHECK(is_saved.get_future().get());
 }
 
 TEST_CASE(
