@@ -66,14 +66,10 @@ TEST_CASE("bans: a starting gateway waits for a peer that announces some, but no
     CHECK(b.logic->is_banned("room", "ada"));
   }
   SECTION("the peer hangs") {
-    bool may_write = false;
-    b.logic->gate.enter({gated_request::kind::write}, [&](bool admitted) { may_write = admitted; });
     b.advance(4900ms);
     CHECK_FALSE(is_open());
-    CHECK_FALSE(may_write);
     b.advance(100ms);
     CHECK(is_open());
-    CHECK(may_write);
     CHECK(b.warnings.at(0).find("has not sent its bans") != std::string::npos);
   }
 }
@@ -93,6 +89,25 @@ TEST_CASE("bans: new records prolong the wait of a starting gateway, up to a lim
   };
   SECTION("the peer only repeats itself after 10 s") { CHECK(seconds_until_open(11) == 15); }
   SECTION("its records never end") { CHECK(seconds_until_open(1000) == 30); }
+}
+
+TEST_CASE("bans: a write to a starting gateway waits while they arrive, but not for a hung peer") {
+  host b{'b', {}, {}, start_stage::alone};
+  const std::string peer(16, 'a');
+  b.list_peers({{.name = peer, .node = "a", .has_bans = true}});
+  bool is_admitted = false;
+  b.logic->gate.enter({gated_request::kind::write}, [&](bool admitted) { is_admitted = admitted; });
+  for (std::uint64_t revision = 1; revision <= 10; ++revision) {
+    b.logic->banning.on_message(peer, msg::ban_changes{{}, revision, false});
+    b.logic->on_start_progress(start_stage::complete, true);
+    b.advance(200ms);
+  }
+  CHECK_FALSE(is_admitted);
+  for (int i = 0; i < 4; ++i) {
+    b.logic->on_start_progress(start_stage::complete, true);
+    b.advance(100ms);
+  }
+  CHECK(is_admitted);
 }
 
 TEST_CASE("bans: a gateway without room says so, and gets the rest when it has room") {
