@@ -66,8 +66,7 @@ void actor_work::step(lifecycle::event event) {
     for (const auto& reply : std::exchange(stop_replies_, {})) reply({});
     return check_callbacks();
   case lifecycle::action::check_callbacks_later:
-    // The actor keeps handling messages, since a callback may wait for it.
-    return run_after(std::chrono::milliseconds{2}, [this] { check_callbacks(); });
+    return check_callbacks_later();
   case lifecycle::action::exit_without_callbacks:
     notify({notice_level::warning, "slow_end", errc::timed_out, node_name_, tracker_name_,
             "the actor exits although a callback has not returned for "
@@ -83,7 +82,13 @@ void actor_work::step(lifecycle::event event) {
   }
 }
 
+/// The actor keeps handling messages, since a callback or a destructor may wait for it.
+void actor_work::check_callbacks_later() {
+  run_after(std::chrono::milliseconds{2}, [this] { check_callbacks(); });
+}
+
 void actor_work::check_callbacks() {
+  if (has_pending_destructors()) return check_callbacks_later();
   cluster::own_threads::may_block(); // Closing a subscription may destroy the user's captures.
   // A test fixture has no threads for callbacks, and its time stands still.
   const bool idle = callbacks_are_idle() || compat::is_deterministic(actor_.home_system());

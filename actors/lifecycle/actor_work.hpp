@@ -69,6 +69,9 @@ private:
   virtual void stop_children() = 0;
   /// Must lead to the event `released`.
   virtual void release() = 0;
+  /// The actor waits for these as long as for a handler, since a program may then free what they
+  /// use.
+  virtual bool has_pending_destructors() const { return false; }
   virtual bool callbacks_are_idle() = 0;
   /// Drops what is left. Only an exception or a test fixture ends the actor before `release`.
   virtual void abandon() = 0;
@@ -76,6 +79,7 @@ private:
   virtual bool has_value() const = 0;
 
   void check_callbacks();
+  void check_callbacks_later();
   void check_if_forgotten(int times_in_a_row);
 
   caf::scheduled_actor& actor_;

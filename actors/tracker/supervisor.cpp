@@ -225,11 +225,13 @@ void supervisor::release() {
   step(lifecycle::event::released);
 }
 
-bool supervisor::callbacks_are_idle() {
+bool supervisor::has_pending_destructors() const {
   // A system that ends may have stopped its workers, and waits for those destructors itself.
-  if (order().how != stop_order::kind::system_end
-      && cluster::pending_releases::any(pool_->system(), pool_.get()))
-    return false;
+  return order().how != stop_order::kind::system_end
+         && cluster::pending_releases::any(pool_->system(), pool_.get());
+}
+
+bool supervisor::callbacks_are_idle() {
   const auto& workers = pool_->workers();
   return workers.empty() && workers.wait_idle({}) && pool_->calls().wait_for_all({});
 }

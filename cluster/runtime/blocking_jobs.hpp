@@ -14,7 +14,7 @@ namespace rollcall::cluster {
 
 class blocking_jobs {
 public:
-  static constexpr std::size_t max_waiting = 1024;
+  static constexpr std::size_t max_waiting = 1'000'000;
 
   explicit blocking_jobs(std::size_t max_threads) : max_threads_(max_threads) {}
 

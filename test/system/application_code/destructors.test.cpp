@@ -152,28 +152,60 @@ TEST_CASE("values do not pile up while earlier destructors block") {
   CHECK(eventually([&] { return *destroyed >= values - 1024; }));
 }
 
-TEST_CASE("a destructor can wait for another actor if the shard has held its actor last") {
-  std::promise<void> go;
-  std::promise<bool> is_saved;
+/// Spawns a session that sends the shard a request and quits. Requires that the shard is blocked.
+void leave_to_shard(caf::actor_system& system, const caf::actor& shard,
+                    std::function<void()> destructor) {
+  const auto actor = system.spawn<session>(
+      [shard](caf::event_based_actor* self) { compat::send(self, shard, count_msg{"room"}); },
+      at_destruction(std::move(destructor)));
+  compat::anon_send(actor, std::string{"quit"});
+  wait_for_exit(actor);
+  // Only this handle and the request are left.
+  const auto& count = caf::actor_cast<caf::actor_control_block*>(actor)->strong_refs;
+  while (count > 2) std::this_thread::yield();
+  REQUIRE(count == 2);
+}
+
+TEST_CASE("destructors can wait for another actor if the shard has held their actors last") {
+  constexpr int sessions = 12'000;
+  std::promise<void> go, has_served_all;
+  std::atomic<int> saved{0};
   one_worker settings;
   caf::actor_system system{settings};
   const auto lobby = *find_tracker(system.spawn<tracker_impl>(blocks_on_info(go), patient(1)));
   REQUIRE(lobby.stats()); // It waits until the shard exists.
   const auto shard = caf::actor_cast<caf::actor>(lobby.shard(0));
   compat::anon_send(shard, info_msg{});
-  {
-    const auto actor = system.spawn<session>(
-        [shard](caf::event_based_actor* self) { compat::send(self, shard, count_msg{"room"}); },
-        at_destruction([&, database = system.spawn(echo)] {
-          is_saved.set_value(static_cast<bool>(ask<reading>(system, database, reading{})));
-        }));
-    compat::anon_send(actor, std::string{"quit"});
-    wait_for_exit(actor);
-    const auto& count = caf::actor_cast<caf::actor_control_block*>(actor)->strong_refs;
-    REQUIRE(eventually([&] { return count == 2; })); // Only this handle and the request are left.
-  }
+  const auto database = system.spawn([wait = has_served_all.get_future().share()] {
+    return caf::behavior{[wait](const reading& value) { return wait.wait(), value; }};
+  });
+  for (int i = 0; i < sessions; ++i)
+    leave_to_shard(system, shard,
+                   [&] { saved += ask<reading>(system, database, reading{}) ? 1 : 0; });
   go.set_value();
-  CHECK(is_saved.get_future().get());
+  CHECK(lobby.stats());
+  has_served_all.set_value();
+  CHECK(eventually([&] { return saved == sessions; }));
+  CHECK(lobby.stop());
+  caf::anon_send_exit(database, caf::exit_reason::user_shutdown);
+}
+
+TEST_CASE("a tracker exits only after a slow destructor of an actor that it has held last") {
+  std::promise<void> go;
+  std::atomic<bool> has_returned{false};
+  test_system system;
+  const auto lobby = system.started({}, blocks_on_info(go));
+  const auto shard = caf::actor_cast<caf::actor>(lobby.shard(0));
+  compat::anon_send(shard, info_msg{});
+  leave_to_shard(system.get(), shard, [&] {
+    std::this_thread::sleep_for(5500ms); // A callback may take 5 s.
+    has_returned = true;
+  });
+  const auto actor = lobby.as_actor();
+  go.set_value();
+  caf::anon_send_exit(actor, caf::exit_reason::user_shutdown);
+  wait_for_exit(actor);
+  CHECK(has_returned);
 }
 
 TEST_CASE(
@@ -214,19 +246,11 @@ TEST_CASE("stop returns after the destructors of the actors that the tracker has
   const auto lobby = system.started({}, blocks_on_info(go));
   const auto shard = caf::actor_cast<caf::actor>(lobby.shard(0));
   compat::anon_send(shard, info_msg{});
-  for (int i = 0; i < sessions; ++i) {
-    const auto actor = system.get().spawn<session>(
-        [shard](caf::event_based_actor* self) { compat::send(self, shard, count_msg{"room"}); },
-        at_destruction([&] {
-          std::this_thread::sleep_for(20ms);
-          ++destroyed;
-        }));
-    compat::anon_send(actor, std::string{"quit"});
-    wait_for_exit(actor);
-    // Only this handle and the request are left.
-    const auto& count = caf::actor_cast<caf::actor_control_block*>(actor)->strong_refs;
-    REQUIRE(eventually([&] { return count == 2; }));
-  }
+  for (int i = 0; i < sessions; ++i)
+    leave_to_shard(system.get(), shard, [&] {
+      std::this_thread::sleep_for(20ms);
+      ++destroyed;
+    });
   const bool by_message = GENERATE(false, true);
   const auto actor = lobby.as_actor();
   go.set_value();
