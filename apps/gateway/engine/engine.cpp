@@ -60,10 +60,8 @@ void engine::on_start_progress(start_stage stage, bool has_keys, std::vector<std
   if (stage >= start_stage::synced && !caught_up) others->on_peers_changed();
   others->on_start_progress(stage, std::move(nodes));
   // For the gate, bans that are on their way count like presences that are.
-  if (stage >= start_stage::linked && !caught_up && banning.awaits_peers()) {
+  if (stage >= start_stage::linked && !caught_up && banning.awaits_peers())
     stage = start_stage::linked;
-    gate.on_bans_arriving(banning.last_progress());
-  }
   if (stage == start_stage::complete && !std::exchange(caught_up, true)) {
     topics->flush_all();
     leases->retry_all();

@@ -50,8 +50,8 @@ request_gate::verdict request_gate::decide(const waiter& x) const {
     return now < deadline ? verdict::wait : then;
   };
   // A single peer that hangs must not keep the backend out. The relay keeps the write for it.
-  const auto waits_since = std::max({linked_at_, bans_arrived_at_, x.since});
-  const bool is_stalled = stage_ == start_stage::linked && now - waits_since >= timing::start_stall;
+  const bool is_stalled =
+      stage_ == start_stage::linked && now - std::max(linked_at_, x.since) >= timing::start_stall;
   if (what == kind::write && (stage_ == start_stage::synced || is_stalled)) return verdict::admit;
   if (context_.stopping || (what == kind::session && is_cut_off())) return verdict::reject;
   // nginx repeats no POST elsewhere.

@@ -58,8 +58,6 @@ public:
            && context_.env.now() >= seeks_peers_since_ + timing::long_start_wait;
   }
   void on_progress(start_stage, bool has_keys);
-  /// A start has not stalled while bans arrive. `at` is when the latest ones did.
-  void on_bans_arriving(instant at) noexcept { bans_arrived_at_ = at; }
 
   /// Calls `done` once, possibly before it returns. Each waiting request has its own connection, so
   /// `max_connections` limits their number.
@@ -84,7 +82,6 @@ private:
   bool has_keys_ = false;
   bool has_open_peer_ = false;
   instant linked_at_{}; ///< when presences began to arrive
-  instant bans_arrived_at_{};
   instant seeks_peers_since_ = context_.started;
   std::vector<waiter> waiting_;
   timer timer_;

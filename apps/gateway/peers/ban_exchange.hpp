@@ -41,8 +41,6 @@ public:
 
   /// Returns true while a starting gateway must wait for the bans of a peer.
   bool awaits_peers();
-  /// Returns when that wait has begun, or when new records have last arrived.
-  instant last_progress() const noexcept { return last_progress_; }
   /// Returns true while a linked peer may lack some of the list.
   bool has_unacknowledged() const;
   /// Returns false if the list is full, and this ban would be a new one. Thread-safety: any thread.

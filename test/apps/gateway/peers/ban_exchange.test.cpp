@@ -91,25 +91,6 @@ TEST_CASE("bans: new records prolong the wait of a starting gateway, up to a lim
   SECTION("its records never end") { CHECK(seconds_until_open(1000) == 30); }
 }
 
-TEST_CASE("bans: a write to a starting gateway waits while they arrive, but not for a hung peer") {
-  host b{'b', {}, {}, start_stage::alone};
-  const std::string peer(16, 'a');
-  b.list_peers({{.name = peer, .node = "a", .has_bans = true}});
-  bool is_admitted = false;
-  b.logic->gate.enter({gated_request::kind::write}, [&](bool admitted) { is_admitted = admitted; });
-  for (std::uint64_t revision = 1; revision <= 10; ++revision) {
-    b.logic->banning.on_message(peer, msg::ban_changes{{}, revision, false});
-    b.logic->on_start_progress(start_stage::complete, true);
-    b.advance(200ms);
-  }
-  CHECK_FALSE(is_admitted);
-  for (int i = 0; i < 4; ++i) {
-    b.logic->on_start_progress(start_stage::complete, true);
-    b.advance(100ms);
-  }
-  CHECK(is_admitted);
-}
-
 TEST_CASE("bans: a gateway without room says so, and gets the rest when it has room") {
   host a{'a'}, small{'b', {.bans = 1}};
   a.logic->banning.submit({}, "ada", 1min);
