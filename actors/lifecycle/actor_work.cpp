@@ -88,8 +88,8 @@ void actor_work::check_callbacks_later() {
 }
 
 void actor_work::check_callbacks() {
-  if (has_pending_destructors()) return check_callbacks_later();
   cluster::own_threads::may_block(); // Closing a subscription may destroy the user's captures.
+  if (!run_destructors()) return check_callbacks_later();
   // A test fixture has no threads for callbacks, and its time stands still.
   const bool idle = callbacks_are_idle() || compat::is_deterministic(actor_.home_system());
   step(idle ? lifecycle::event::callbacks_idle : lifecycle::event::callbacks_busy);

@@ -69,9 +69,9 @@ private:
   virtual void stop_children() = 0;
   /// Must lead to the event `released`.
   virtual void release() = 0;
-  /// The actor waits for these as long as for a handler, since a program may then free what they
-  /// use.
-  virtual bool has_pending_destructors() const { return false; }
+  /// Returns false while some still run. The actor waits for them as long as for a handler, since a
+  /// program may then free what they use.
+  virtual bool run_destructors() { return true; }
   virtual bool callbacks_are_idle() = 0;
   /// Drops what is left. Only an exception or a test fixture ends the actor before `release`.
   virtual void abandon() = 0;

@@ -133,22 +133,29 @@ struct one_worker : scene_config {
   one_worker() { set(compat::config_key("scheduler.max-threads"), 1); }
 };
 
+void dispatch_parcel(const tracker& lobby, std::function<void()> destructor) {
+  auto content = caf::make_message(parcel{at_destruction(std::move(destructor))});
+  compat::anon_send(lobby.as_actor(), dispatch_msg{"room", std::move(content), true});
+}
+
+/// Requires a `blockade`, and a system with `one_worker`, which has four such threads.
+void block_destructor_threads(const tracker& lobby) {
+  REQUIRE(lobby.stats()); // It waits until the shard exists.
+  for (int i = 1; i <= 4; ++i) {
+    dispatch_parcel(lobby, trap::run);
+    REQUIRE(eventually([i] { return trap::runs == i; }));
+  }
+}
+
 TEST_CASE("values do not pile up while earlier destructors block") {
-  constexpr int values = 5000, threads = 4;
+  constexpr int values = 5000;
   const auto destroyed = std::make_shared<std::atomic<int>>(0);
   one_worker settings;
   caf::actor_system system{settings};
   const auto lobby = *find_tracker(system.spawn<tracker_impl>(patient(1)));
-  const auto dispatch = [&](std::function<void()> destructor) {
-    auto content = caf::make_message(parcel{at_destruction(std::move(destructor))});
-    compat::anon_send(lobby.as_actor(), dispatch_msg{"room", std::move(content), true});
-  };
   const blockade of_the_destructors;
-  for (int i = 1; i <= threads; ++i) {
-    dispatch(trap::run);
-    REQUIRE(eventually([i] { return trap::runs == i; }));
-  }
-  for (int i = 0; i < values; ++i) dispatch([destroyed] { ++*destroyed; });
+  block_destructor_threads(lobby);
+  for (int i = 0; i < values; ++i) dispatch_parcel(lobby, [destroyed] { ++*destroyed; });
   CHECK(eventually([&] { return *destroyed >= values - 1024; }));
 }
 
@@ -206,6 +213,27 @@ TEST_CASE("a tracker exits only after a slow destructor of an actor that it has 
   caf::anon_send_exit(actor, caf::exit_reason::user_shutdown);
   wait_for_exit(actor);
   CHECK(has_returned);
+}
+
+TEST_CASE("the exit of a tracker does not wait for the destructors of another one") {
+  std::promise<void> go;
+  std::atomic<bool> is_destroyed{false};
+  one_worker settings;
+  caf::actor_system system{settings};
+  const auto busy = *find_tracker(system.spawn<tracker_impl>(tracker_options{.name = "busy"}));
+  const auto actor = system.spawn<tracker_impl>(blocks_on_info(go), patient(1));
+  REQUIRE(find_tracker(actor)->stats());
+  const blockade of_the_destructors;
+  block_destructor_threads(busy);
+  const auto shard = caf::actor_cast<caf::actor>(find_tracker(actor)->shard(0));
+  compat::anon_send(shard, info_msg{});
+  leave_to_shard(system, shard, [&] { is_destroyed = true; });
+  const auto exits = std::make_shared<notes>();
+  actor->attach_functor([exits] { exits->add("exit"); });
+  go.set_value();
+  caf::anon_send_exit(actor, caf::exit_reason::user_shutdown);
+  CHECK(eventually([&] { return exits->count("exit") == 1; }));
+  CHECK(is_destroyed);
 }
 
 TEST_CASE(
