@@ -101,10 +101,11 @@ void cluster::end(int n, ending how) {
   const auto before = now();
   pids_[static_cast<std::size_t>(n)] = 0;
   if (how == ending::bye) x.process.ask(R"({"op":"permdown"})", [](const object&, bool) {});
+  // A node waits up to 5 s for peers that a partition keeps from confirming its shutdown.
   if (how == ending::killed)
     x.process.kill();
-  else if (!x.process.quit(std::chrono::seconds{5}))
-    failure_ = "node " + node_name(n) + " did not end in order within 5 s of a drain";
+  else if (!x.process.quit(std::chrono::seconds{10}))
+    failure_ = "node " + node_name(n) + " did not end in order within 10 s of a drain";
   // Its presences may be shown until the lease ends.
   records_.life_ended(n, before, std::max(now(), x.lease_over));
   records_.reader_ended(n, now());
