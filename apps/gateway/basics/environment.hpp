@@ -103,7 +103,7 @@ public:
   /// Makes `peer_gateway::open` true for this gateway.
   virtual void announce_open() = 0;
   /// Sets `peer_gateway::has_bans` for this gateway.
-  virtual void announce_bans(bool has_some) = 0;
+  virtual void announce_bans(bool /*has_some*/) {}
   /// The size limit of a message. Thread-safety: any thread.
   virtual std::size_t max_bytes() const noexcept = 0;
 };
