@@ -36,9 +36,15 @@ public:
     for (auto& one : shows_) one.check_at_rest();
     for (const auto& one : members_) {
       if (one.home->has_ended || !one.actor) continue;
-      room listed;
-      for (const auto x : one.home->lobby.list(topic)) listed[std::string{x.key()}].insert(x.ref());
-      run_.require(listed == one.seen, "a crowd's diffs do not add up to the list");
+      const auto has_list = [&one] {
+        room listed;
+        for (const auto x : one.home->lobby.list(topic))
+          listed[std::string{x.key()}].insert(x.ref());
+        return listed == one.seen;
+      };
+      // A member that has stalled may have made the last change less than an interval ago.
+      if (one.interval != 0ms && !has_list()) run_.net().advance(one.interval);
+      run_.require(has_list(), "a crowd's diffs do not add up to the list");
     }
   }
 
