@@ -89,7 +89,7 @@ void actor_work::check_callbacks_later() {
 
 void actor_work::check_callbacks() {
   cluster::own_threads::may_block(); // Closing a subscription may destroy the user's captures.
-  if (!run_destructors()) return check_callbacks_later();
+  if (!expedite_destructors()) return check_callbacks_later();
   // A test fixture has no threads for callbacks, and its time stands still.
   const bool idle = callbacks_are_idle() || compat::is_deterministic(actor_.home_system());
   step(idle ? lifecycle::event::callbacks_idle : lifecycle::event::callbacks_busy);

@@ -71,7 +71,7 @@ private:
   virtual void release() = 0;
   /// Returns false while some still run. The actor waits for them as long as for a handler, since a
   /// program may then free what they use.
-  virtual bool run_destructors() { return true; }
+  virtual bool expedite_destructors() { return true; }
   virtual bool callbacks_are_idle() = 0;
   /// Drops what is left. Only an exception or a test fixture ends the actor before `release`.
   virtual void abandon() = 0;

@@ -225,12 +225,10 @@ void supervisor::release() {
   step(lifecycle::event::released);
 }
 
-// It runs those that no thread has begun, since they may be queued behind another tracker's.
-bool supervisor::run_destructors() {
+bool supervisor::expedite_destructors() {
   // A system that ends may have stopped its workers, and waits for those destructors itself.
   if (order().how == stop_order::kind::system_end) return true;
-  cluster::pending_releases::finish(pool_->system(), pool_.get(), /*deadline=*/{});
-  return !cluster::pending_releases::any(pool_->system(), pool_.get());
+  return !cluster::pending_releases::expedite(pool_->system(), pool_.get());
 }
 
 bool supervisor::callbacks_are_idle() {

@@ -148,9 +148,9 @@ void own_threads::wait_until_unused() {
   blocking_jobs_.close();
 }
 
-bool own_threads::execute_blocking(std::function<void()> job) {
+bool own_threads::execute_blocking(std::function<void()> job, blocking_jobs::place where) {
   if (const std::lock_guard guard{mutex_}; threads_ == 0) return false; // The system may be ending.
-  return blocking_jobs_.add(std::move(job), [this] {
+  return blocking_jobs_.add(std::move(job), where, [this] {
     const std::function<void()> body = [self = shared_from_this()] {
       self->blocking_jobs_.serve();
     };

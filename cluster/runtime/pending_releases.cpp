@@ -5,7 +5,6 @@
 #include "cluster/runtime/simulator.hpp"
 #include "rollcall/detail/caf_system.hpp"
 
-#include <algorithm>
 #include <atomic>
 #include <condition_variable>
 #include <cstdint>
@@ -24,6 +23,7 @@ struct pending_releases::batch {
   std::list<std::shared_ptr<batch>>::iterator position{};
   stage progress = stage::open;
   references held{};
+  bool is_expedited = false;
 
   bool belongs_to(const caf::actor_system& home, const void* who) const {
     return &system == &home && (who == nullptr || who == owner);
@@ -121,11 +121,23 @@ std::size_t pending_releases::waiting_contents() noexcept {
   return submitted_contents.load(std::memory_order_relaxed);
 }
 
-bool pending_releases::any(const caf::actor_system& system, const void* owner) {
+bool pending_releases::expedite(caf::actor_system& system, const void* owner) {
   auto& all = all_releases::get();
-  const std::lock_guard guard{all.mutex};
-  return std::ranges::any_of(all.pending,
-                             [&](const auto& one) { return one->belongs_to(system, owner); });
+  std::unique_lock lock{all.mutex};
+  bool is_any_pending = false;
+  std::vector<std::shared_ptr<batch>> queued;
+  for (const auto& one : all.pending) {
+    if (!one->belongs_to(system, owner)) continue;
+    is_any_pending = true;
+    if (one->progress == batch::stage::submitted && !std::exchange(one->is_expedited, true))
+      queued.push_back(one);
+  }
+  lock.unlock();
+  // The earlier job of each batch will find nothing to do.
+  for (; !queued.empty(); queued.pop_back())
+    own_threads::of(system)->execute_blocking([one = queued.back()] { drop_batch(*one); },
+                                              blocking_jobs::place::first);
+  return is_any_pending;
 }
 
 bool pending_releases::finish(const caf::actor_system& system, const void* owner,

@@ -36,7 +36,8 @@ public:
 
   // In these two, a null `owner` stands for all owners in that system.
 
-  static bool any(const caf::actor_system&, const void* owner);
+  /// Moves those batches ahead of the others in the queue. Returns false if none is pending.
+  static bool expedite(caf::actor_system&, const void* owner);
   /// Drops what no thread has begun, since all of them may be blocked, and waits for the rest.
   /// Returns false at the deadline. It does nothing inside one of these destructors.
   static bool finish(const caf::actor_system&, const void* owner,

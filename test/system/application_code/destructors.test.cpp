@@ -215,25 +215,35 @@ TEST_CASE("a tracker exits only after a slow destructor of an actor that it has 
   CHECK(has_returned);
 }
 
-TEST_CASE("the exit of a tracker does not wait for the destructors of another one") {
-  std::promise<void> go;
-  std::atomic<bool> is_destroyed{false};
+TEST_CASE("trackers that exit neither wait for another one's destructors nor block it") {
+  constexpr int backlog = 1000, trackers = 8;
+  std::atomic<int> slow_ones{0}, calls{0};
+  std::atomic<bool> is_judged{false};
   one_worker settings;
   caf::actor_system system{settings};
   const auto busy = *find_tracker(system.spawn<tracker_impl>(tracker_options{.name = "busy"}));
-  const auto actor = system.spawn<tracker_impl>(blocks_on_info(go), patient(1));
-  REQUIRE(find_tracker(actor)->stats());
-  const blockade of_the_destructors;
-  block_destructor_threads(busy);
-  const auto shard = caf::actor_cast<caf::actor>(find_tracker(actor)->shard(0));
-  compat::anon_send(shard, info_msg{});
-  leave_to_shard(system, shard, [&] { is_destroyed = true; });
-  const auto exits = std::make_shared<notes>();
-  actor->attach_functor([exits] { exits->add("exit"); });
-  go.set_value();
-  caf::anon_send_exit(actor, caf::exit_reason::user_shutdown);
-  CHECK(eventually([&] { return exits->count("exit") == 1; }));
-  CHECK(is_destroyed);
+  for (int i = 0; i < backlog; ++i)
+    dispatch_parcel(busy, [&] {
+      if (!is_judged) std::this_thread::sleep_for(100ms);
+      ++slow_ones;
+    });
+  REQUIRE(busy.stats());
+  std::vector<tracker_actor> exiting;
+  for (int i = 0; i < trackers; ++i) {
+    exiting.push_back(system.spawn<tracker_impl>(tracker_options{.name = std::to_string(i)}));
+    const auto lobby = *find_tracker(exiting.back());
+    dispatch_parcel(lobby, [&] {
+      std::this_thread::sleep_for(20ms); // The others begin meanwhile.
+      calls += busy.stats() ? 1 : 0;
+    });
+    REQUIRE(lobby.stats());
+  }
+  for (const auto& one : exiting) caf::anon_send_exit(one, caf::exit_reason::user_shutdown);
+  for (const auto& one : exiting) wait_for_exit(one);
+  CHECK(calls == trackers);
+  CHECK(slow_ones < backlog / 2);
+  is_judged = true;
+  CHECK(busy.stop());
 }
 
 TEST_CASE(
