@@ -365,22 +365,27 @@ std::size_t shard::memory_bytes() const noexcept {
 
 // -- dispatch, resolve and sync ---------------------------------------------------------
 
+/// Nobody has searched a rejected content for handles, so it may have the last one of an actor.
+template <class Reply>
+static void reject_content(const caf::message& content, const reply_to<Reply>& reply,
+                           caf::error why) {
+  cluster::library_turn::hold_content(content);
+  reply(std::move(why));
+}
+
 template <class Sender, class Message>
 void shard::dispatch(Sender shard_parts::*part, const Message& call,
                      const reply_to<dispatch_reply>& plain) {
   const traced_reply traced{pool_->name(), call, plain};
   const auto& reply = traced.get();
-  const auto reject = [&](caf::error why) {
-    cluster::library_turn::hold_content(call.content); // Nobody has searched it for handles.
-    reply(std::move(why));
-  };
-  if (const auto e = why_closed(); e != errc::none) return reject(make_error(e));
-  if (auto refusal = overload()) return reject(std::move(refusal));
+  if (const auto e = why_closed(); e != errc::none)
+    return reject_content(call.content, reply, make_error(e));
+  if (auto refusal = overload()) return reject_content(call.content, reply, std::move(refusal));
   auto refusal = ((*parts_).*part).send(call, reply);
   if (!refusal) return;
   if (code_of(refusal) == errc::limit_reached || !has_caller())
     parts_->dispatches.report_rejected(refusal);
-  reject(std::move(refusal));
+  reject_content(call.content, reply, std::move(refusal));
 }
 
 void shard::handle(const dispatch_msg& call, const reply_to<dispatch_reply>& reply) {
@@ -405,17 +410,14 @@ void shard::ask(Sender shard_parts::*part, const Message& call,
                 const reply_to<reply_of<Message>>& plain) {
   const traced_reply traced{pool_->name(), call, plain};
   const auto& reply = traced.get();
-  const auto reject = [&](caf::error why) {
-    cluster::library_turn::hold_content(call.content); // Nobody has searched it for handles.
-    reply(std::move(why));
-  };
-  if (const auto e = why_closed(); e != errc::none) return reject(make_error(e));
+  if (const auto e = why_closed(); e != errc::none)
+    return reject_content(call.content, reply, make_error(e));
   if (const auto refusal = overload())
-    return reject(make_error(errc::not_delivered, text_of(refusal)));
+    return reject_content(call.content, reply, make_error(errc::not_delivered, text_of(refusal)));
   auto refusal = ((*parts_).*part).ask(call, ask_arrived_, reply);
   if (!refusal) return;
   if (!has_caller()) parts_->dispatches.log_rejected("an ask", refusal);
-  reject(std::move(refusal));
+  reject_content(call.content, reply, std::move(refusal));
 }
 
 void shard::handle(const ask_msg& call, const reply_to<ask_reply>& reply) {

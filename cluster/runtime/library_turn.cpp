@@ -142,7 +142,7 @@ void library_turn::hold_unread_senders(caf::scheduled_actor& self) {
 }
 
 void library_turn::hold_content(const caf::message& content) noexcept {
-  // All those threads may be blocked, and a local message may have any size.
+  // The threads that destroy them may be blocked, and a local message may have any size.
   constexpr std::size_t max_waiting = 1024;
   auto* const turn = current();
   if (turn != nullptr && may_refer_to_actor(content)
