@@ -3,6 +3,7 @@
 #include "actors/basics/notices.hpp"
 #include "actors/values/type_registration.hpp"
 #include "cluster/runtime/own_threads.hpp"
+#include "cluster/runtime/pending_releases.hpp"
 #include "cluster/runtime/system_end.hpp"
 
 #include <caf/actor_registry.hpp>
@@ -87,9 +88,19 @@ void actor_work::check_callbacks_later() {
   run_after(std::chrono::milliseconds{2}, [this] { check_callbacks(); });
 }
 
+/// The actor waits for them as long as for a handler, since a program may then free what they use.
+/// When the system ends, CAF keeps its workers until the node has exited.
+bool actor_work::waits_for_destructors() {
+  auto& system = actor_.home_system();
+  // A virtual cluster that ends runs all jobs, but no timers.
+  if (order_.how == stop_order::kind::system_end && cluster::simulator::of(system) != nullptr)
+    return false;
+  return cluster::pending_releases::expedite(system, release_owner());
+}
+
 void actor_work::check_callbacks() {
   cluster::own_threads::may_block(); // Closing a subscription may destroy the user's captures.
-  if (!expedite_destructors()) return check_callbacks_later();
+  if (waits_for_destructors()) return check_callbacks_later();
   // A test fixture has no threads for callbacks, and its time stands still.
   const bool idle = callbacks_are_idle() || compat::is_deterministic(actor_.home_system());
   step(idle ? lifecycle::event::callbacks_idle : lifecycle::event::callbacks_busy);

@@ -69,15 +69,15 @@ private:
   virtual void stop_children() = 0;
   /// Must lead to the event `released`.
   virtual void release() = 0;
-  /// Returns false while some still run. The actor waits for them as long as for a handler, since a
-  /// program may then free what they use.
-  virtual bool expedite_destructors() { return true; }
+  /// See `pending_releases`.
+  virtual const void* release_owner() const { return nullptr; }
   virtual bool callbacks_are_idle() = 0;
   /// Drops what is left. Only an exception or a test fixture ends the actor before `release`.
   virtual void abandon() = 0;
   /// Returns true while a `tracker` or `cluster_node` of the program refers to it.
   virtual bool has_value() const = 0;
 
+  bool waits_for_destructors();
   void check_callbacks();
   void check_callbacks_later();
   void check_if_forgotten(int times_in_a_row);

@@ -225,12 +225,6 @@ void supervisor::release() {
   step(lifecycle::event::released);
 }
 
-bool supervisor::expedite_destructors() {
-  // A system that ends may have stopped its workers, and waits for those destructors itself.
-  if (order().how == stop_order::kind::system_end) return true;
-  return !cluster::pending_releases::expedite(pool_->system(), pool_.get());
-}
-
 bool supervisor::callbacks_are_idle() {
   const auto& workers = pool_->workers();
   return workers.empty() && workers.wait_idle({}) && pool_->calls().wait_for_all({});

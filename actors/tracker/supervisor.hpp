@@ -55,7 +55,7 @@ private:
   void publish_handle() override;
   void stop_children() override;
   void release() override;
-  bool expedite_destructors() override;
+  const void* release_owner() const override { return pool_.get(); }
   bool callbacks_are_idle() override;
   void abandon() override;
   bool has_value() const override { return pool_->only_shard() || pool_->has_value(); }

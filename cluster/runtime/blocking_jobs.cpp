@@ -5,14 +5,13 @@
 
 namespace rollcall::cluster {
 
-bool blocking_jobs::add(std::function<void()> job, place where,
-                        const std::function<bool()>& start_thread) {
+bool blocking_jobs::add(std::function<void()> job, const std::function<bool()>& start_thread) {
   std::unique_lock lock{mutex_};
   if (is_closed_ || waiting_.size() == max_waiting) return false;
   const bool lacks_thread = threads_ <= busy_threads_ + waiting_.size();
   if (lacks_thread && threads_ < max_threads_ && start_thread()) ++threads_;
   if (threads_ == 0) return false;
-  waiting_.insert(where == place::first ? waiting_.begin() : waiting_.end(), std::move(job));
+  waiting_.push_back(std::move(job));
   lock.unlock();
   has_job_.notify_one();
   return true;

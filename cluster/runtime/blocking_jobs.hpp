@@ -15,13 +15,12 @@ namespace rollcall::cluster {
 class blocking_jobs {
 public:
   static constexpr std::size_t max_waiting = 1'000'000;
-  enum class place : bool { last, first };
 
   explicit blocking_jobs(std::size_t max_threads) : max_threads_(max_threads) {}
 
   /// Returns false if the queue is closed or full, or has no thread. `start_thread` must make a new
   /// thread call `serve`, or return false.
-  bool add(std::function<void()> job, place, const std::function<bool()>& start_thread);
+  bool add(std::function<void()> job, const std::function<bool()>& start_thread);
   void serve();
   /// Returns when all jobs have run, and all threads have left `serve`.
   void close();

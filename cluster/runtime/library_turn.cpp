@@ -61,8 +61,9 @@ void held_actor::release() noexcept {
   if (drop_unless_last(actor_)) return;
   auto* const turn = library_turn::current();
   // The proxy of a remote actor has no code of the application.
-  if (turn != nullptr && actor_->node() == actor_->home_system->node())
-    append_if_possible(turn->last_.actors, std::move(actor_));
+  if (turn == nullptr || actor_->node() != actor_->home_system->node()) return;
+  turn->last_.count_as_running(turn->self_.home_system());
+  append_if_possible(turn->last_.actors, std::move(actor_));
 }
 
 library_turn::library_turn(caf::local_actor& self, const void* owner) noexcept

@@ -148,14 +148,19 @@ void own_threads::wait_until_unused() {
   blocking_jobs_.close();
 }
 
-bool own_threads::execute_blocking(std::function<void()> job, blocking_jobs::place where) {
+bool own_threads::execute_blocking(std::function<void()> job) {
   if (const std::lock_guard guard{mutex_}; threads_ == 0) return false; // The system may be ending.
-  return blocking_jobs_.add(std::move(job), where, [this] {
+  return blocking_jobs_.add(std::move(job), [this] {
     const std::function<void()> body = [self = shared_from_this()] {
       self->blocking_jobs_.serve();
     };
     return compat::spawn_thread<runner>(system_, body);
   });
+}
+
+bool own_threads::execute_in_new_thread(const std::function<void()>& job) {
+  if (const std::lock_guard guard{mutex_}; threads_ == 0) return false;
+  return compat::spawn_thread<runner>(system_, job);
 }
 
 std::shared_ptr<timer_queue> own_threads::timers() const {

@@ -65,8 +65,9 @@ public:
   void execute(caf::resumable*) override;
   /// Runs the job in a thread that executes no actor. Returns false if that is not possible: in a
   /// test fixture, in a virtual cluster, without actors, or if too many jobs wait.
-  bool execute_blocking(std::function<void()> job,
-                        blocking_jobs::place = blocking_jobs::place::last);
+  bool execute_blocking(std::function<void()> job);
+  /// The same, but the job waits for no other one.
+  bool execute_in_new_thread(const std::function<void()>& job);
   /// An urgent actor precedes all others, and one thread is kept free of those.
   void set_urgent(const caf::resumable*, bool);
   /// Call it in a handler before code that may take long, or wait for other actors, such as that of

@@ -5,6 +5,8 @@
 #include "cluster/runtime/simulator.hpp"
 #include "rollcall/detail/caf_system.hpp"
 
+#include <caf/actor_registry.hpp>
+
 #include <atomic>
 #include <condition_variable>
 #include <cstdint>
@@ -24,10 +26,6 @@ struct pending_releases::batch {
   stage progress = stage::open;
   references held{};
   bool is_expedited = false;
-
-  bool belongs_to(const caf::actor_system& home, const void* who) const {
-    return &system == &home && (who == nullptr || who == owner);
-  }
 };
 
 namespace {
@@ -57,6 +55,7 @@ struct all_releases {
     one.held.contents.clear();
     submitted_contents -= contents;
     one.held.actors.clear();
+    one.held.running = nullptr;
     is_dropping_references = outer;
     lock.lock();
     one.progress = release_batch::stage::dropped;
@@ -90,6 +89,17 @@ private:
 };
 
 } // namespace
+
+void pending_releases::uncount::operator()(caf::actor_system* system) const noexcept {
+  system->registry().dec_running();
+}
+
+void pending_releases::references::count_as_running(caf::actor_system& system) noexcept {
+  // The thread that would wait for the count is the one that runs a virtual cluster's jobs.
+  if (running || simulator::current() != nullptr) return;
+  system.registry().inc_running();
+  running.reset(&system);
+}
 
 std::shared_ptr<release_batch> pending_releases::open(caf::actor_system& system,
                                                       const void* owner) {
@@ -127,17 +137,19 @@ bool pending_releases::expedite(caf::actor_system& system, const void* owner) {
   bool is_any_pending = false;
   std::vector<std::shared_ptr<batch>> queued;
   for (const auto& one : all.pending) {
-    if (!one->belongs_to(system, owner)) continue;
+    if (&one->system != &system || one->owner != owner) continue;
     is_any_pending = true;
-    if (one->progress == batch::stage::submitted && !std::exchange(one->is_expedited, true))
-      queued.push_back(one);
+    if (one->progress == batch::stage::submitted && !one->is_expedited) queued.push_back(one);
   }
   lock.unlock();
+  if (queued.empty()) return is_any_pending;
   // The earlier job of each batch will find nothing to do.
-  for (; !queued.empty(); queued.pop_back())
-    own_threads::of(system)->execute_blocking([one = queued.back()] { drop_batch(*one); },
-                                              blocking_jobs::place::first);
-  return is_any_pending;
+  const bool has_thread = own_threads::of(system)->execute_in_new_thread([queued] {
+    for (const auto& one : queued) drop_batch(*one);
+  });
+  lock.lock();
+  for (const auto& one : queued) one->is_expedited = has_thread;
+  return true;
 }
 
 bool pending_releases::finish(const caf::actor_system& system, const void* owner,
@@ -147,7 +159,7 @@ bool pending_releases::finish(const caf::actor_system& system, const void* owner
   std::unique_lock lock{all.mutex};
   std::vector<std::shared_ptr<batch>> mine;
   for (const auto& one : all.pending)
-    if (one->belongs_to(system, owner)) mine.push_back(one);
+    if (&one->system == &system && (owner == nullptr || one->owner == owner)) mine.push_back(one);
   for (const auto& one : mine)
     for (all.drop(*one, lock); one->progress != batch::stage::dropped; all.drop(*one, lock)) {
       if (simulator::current() != nullptr) break; // It is further down this thread's stack.

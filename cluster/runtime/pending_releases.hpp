@@ -2,7 +2,8 @@
 // If it takes no more, CAF's scheduler does, which also slows down the application that makes them.
 //
 // A program may free what its actors' destructors use as soon as `stop` has returned. So a tracker
-// or node that stops finishes its pending releases first.
+// or node that stops finishes its pending releases first. The actor system waits for them, too,
+// since a destructor may need its workers.
 //
 // Thread-safety: any thread.
 #pragma once
@@ -18,15 +19,23 @@ namespace rollcall::cluster {
 
 class pending_releases {
 public:
+  struct uncount {
+    void operator()(caf::actor_system*) const noexcept;
+  };
   struct references {
+    /// Counts as a running actor of that system. It is destroyed after the other members.
+    std::unique_ptr<caf::actor_system, uncount> running;
     std::vector<caf::strong_actor_ptr> actors;
     std::vector<caf::message> contents;
 
+    /// Keeps the system from ending until these references are dropped.
+    void count_as_running(caf::actor_system&) noexcept;
     bool empty() const noexcept { return actors.empty() && contents.empty(); }
   };
   struct batch;
 
-  /// Announces a batch, which counts as pending from now on. `owner` is the tracker, or null.
+  /// Announces a batch, which counts as pending from now on. `owner` is the tracker, or null for a
+  /// node.
   static std::shared_ptr<batch> open(caf::actor_system&, const void* owner);
   /// Fills the batch, and passes it to such a thread. Call it once for each batch.
   static void submit(const std::shared_ptr<batch>&, references);
@@ -34,12 +43,12 @@ public:
   /// Returns the number of messages in all submitted batches.
   static std::size_t waiting_contents() noexcept;
 
-  // In these two, a null `owner` stands for all owners in that system.
-
-  /// Moves those batches ahead of the others in the queue. Returns false if none is pending.
+  /// Gives that owner's batches a thread of their own, so that they do not wait for those of
+  /// others. Returns false if none is pending.
   static bool expedite(caf::actor_system&, const void* owner);
   /// Drops what no thread has begun, since all of them may be blocked, and waits for the rest.
-  /// Returns false at the deadline. It does nothing inside one of these destructors.
+  /// Returns false at the deadline. It does nothing inside one of these destructors. A null `owner`
+  /// stands for all owners in that system.
   static bool finish(const caf::actor_system&, const void* owner,
                      std::chrono::steady_clock::time_point deadline);
 };

@@ -159,11 +159,12 @@ TEST_CASE("values do not pile up while earlier destructors block") {
   CHECK(eventually([&] { return *destroyed >= values - 1024; }));
 }
 
-/// Spawns a session that sends the shard a request and quits. Requires that the shard is blocked.
-void leave_to_shard(caf::actor_system& system, const caf::actor& shard,
-                    std::function<void()> destructor) {
+/// Spawns a session that sends a request and quits. Requires that the receiver is blocked.
+template <class Message>
+void leave_request(caf::actor_system& system, const caf::actor& receiver, Message request,
+                   std::function<void()> destructor) {
   const auto actor = system.spawn<session>(
-      [shard](caf::event_based_actor* self) { compat::send(self, shard, count_msg{"room"}); },
+      [=](caf::event_based_actor* self) { compat::send(self, receiver, request); },
       at_destruction(std::move(destructor)));
   compat::anon_send(actor, std::string{"quit"});
   wait_for_exit(actor);
@@ -171,6 +172,11 @@ void leave_to_shard(caf::actor_system& system, const caf::actor& shard,
   const auto& count = caf::actor_cast<caf::actor_control_block*>(actor)->strong_refs;
   while (count > 2) std::this_thread::yield();
   REQUIRE(count == 2);
+}
+
+void leave_to_shard(caf::actor_system& system, const caf::actor& shard,
+                    std::function<void()> destructor) {
+  leave_request(system, shard, count_msg{"room"}, std::move(destructor));
 }
 
 TEST_CASE("destructors can wait for another actor if the shard has held their actors last") {
@@ -246,6 +252,24 @@ TEST_CASE("trackers that exit neither wait for another one's destructors nor blo
   CHECK(busy.stop());
 }
 
+TEST_CASE("a tracker exits although another one's destructors block all of their threads") {
+  std::atomic<bool> has_run{false};
+  one_worker settings;
+  caf::actor_system system{settings};
+  const auto busy = *find_tracker(system.spawn<tracker_impl>(tracker_options{.name = "busy"}));
+  const auto actor = system.spawn<tracker_impl>(tracker_options{.name = "lobby"});
+  const auto lobby = *find_tracker(actor);
+  const auto has_exited = std::make_shared<std::atomic<bool>>(false);
+  actor->attach_functor([has_exited] { *has_exited = true; });
+  const blockade of_the_destructors;
+  block_destructor_threads(busy);
+  dispatch_parcel(lobby, [&] { has_run = true; });
+  REQUIRE(lobby.stats());
+  caf::anon_send_exit(actor, caf::exit_reason::user_shutdown);
+  CHECK(eventually([&] { return has_exited->load(); }));
+  CHECK(has_run);
+}
+
 TEST_CASE(
     "an actor whose last reference is in the mailbox of a dying shard is not destroyed there") {
   check_farewell(block_shard, [](scene& at, caf::event_based_actor* self) {
@@ -319,6 +343,86 @@ TEST_CASE("no destructor is lost when the actor system ends") {
     }
     CHECK(destroyed == sessions);
   }
+}
+
+struct four_workers : scene_config {
+  four_workers() { set(compat::config_key("scheduler.max-threads"), 4); }
+};
+
+/// Returns a destructor that works for a while, and then needs a worker of that system.
+std::function<void()> saves_through_new_actor(caf::actor_system& system, std::atomic<int>& saved) {
+  return [&system, &saved] {
+    std::this_thread::sleep_for(200ms);
+    caf::scoped_actor self{system};
+    const auto writer = system.spawn(echo);
+    compat::request(self, writer, 3s, reading{})
+        .receive([&](const reading& /*reply*/) { ++saved; }, [](const caf::error& /*why*/) {});
+    caf::anon_send_exit(writer, caf::exit_reason::user_shutdown);
+  };
+}
+
+TEST_CASE("a destructor can use other actors although its actor system has begun to end") {
+  constexpr int sessions = 3;
+  const bool has_node = GENERATE(true, false);
+  CAPTURE(has_node);
+  std::atomic<int> saved{0};
+  std::promise<void> go;
+  std::future<void> delay;
+  {
+    four_workers settings;
+    caf::actor_system system{settings};
+    cluster_node node;
+    if (has_node) node = *find_node(system.spawn<node_impl>(cluster_options{.node_name = "a"}));
+    const auto lobby =
+        *find_tracker(system.spawn<tracker_impl>(blocks_on_info(go), patient(1), node));
+    REQUIRE(lobby.stats()); // It waits until the shard exists.
+    const auto shard = caf::actor_cast<caf::actor>(lobby.shard(0));
+    compat::anon_send(shard, info_msg{});
+    for (int i = 0; i < sessions; ++i)
+      leave_to_shard(system, shard, saves_through_new_actor(system, saved));
+    // Without a node, only what the shard has released by then delays the end.
+    delay = std::async(std::launch::async, [&] {
+      std::this_thread::sleep_for(100ms);
+      go.set_value();
+    });
+    if (!has_node) REQUIRE(lobby.stats());
+  }
+  CHECK(saved == sessions);
+}
+
+TEST_CASE("a node exits only after the destructor of an actor that its link has held last") {
+  const bool system_ends = GENERATE(true, false);
+  CAPTURE(system_ends);
+  std::atomic<int> saved{0};
+  std::future<void> delay;
+  host b{"b", nullptr};
+  REQUIRE(b.lobby.track(b.keep(b.system.spawn(echo)), "room", "target"));
+  {
+    four_workers settings;
+    caf::actor_system system{settings};
+    const auto node =
+        system.spawn<node_impl>(cluster_options{.node_name = "a", .seeds = {b.node.listen()}});
+    const auto lobby = *find_tracker(system.spawn<tracker_impl>(patient(2), node));
+    REQUIRE(eventually([&] { return lobby.count("room") == 1; }));
+    const auto handle = lobby.resolve((*lobby.get_by_key("room", "target").begin()).who());
+    REQUIRE(handle);
+    const auto target = caf::actor_cast<caf::actor>(*handle);
+    auto of_the_link = std::make_unique<blockade>();
+    compat::anon_send(target, reading{reading::bad_to_write});
+    REQUIRE(eventually([] { return trap::runs > 0; }));
+    leave_request(system, target, parcel{}, saves_through_new_actor(system, saved));
+    delay = std::async(std::launch::async, [held = std::move(of_the_link)]() mutable {
+      std::this_thread::sleep_for(100ms);
+      held = nullptr;
+    });
+    if (!system_ends) {
+      caf::anon_send_exit(node, caf::exit_reason::user_shutdown);
+      wait_for_exit(node);
+      CHECK(saved == 1);
+    }
+  }
+  CHECK(saved == 1);
+  trap::arm(nullptr);
 }
 
 /// Six sessions untrack and quit, and their destructors make a blocking call. Returns the trace.
