@@ -111,6 +111,7 @@ caf::behavior guarded_broker::make_behavior() {
   compat::set_down_handler(this, on_down_);
   const caf::message_handler guarded {
     [this](caf::io::new_data_msg& data) { read(data); },
+        [](caf::flush_atom) { library_turn::announce_releases(); },
 #if ROLLCALL_CAF_0
         [this](caf::forward_atom, caf::strong_actor_ptr& from, const stage_list& stages,
                caf::strong_actor_ptr& to, caf::message_id id, const caf::message& content) {

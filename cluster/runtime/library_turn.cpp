@@ -118,6 +118,10 @@ void library_turn::hold(const caf::strong_actor_ptr& actor) noexcept {
     append_if_possible(turn->others_, held_actor{actor});
 }
 
+void library_turn::announce_releases() noexcept {
+  if (auto* const turn = current()) turn->announce_release();
+}
+
 void library_turn::hold_unread_senders(caf::scheduled_actor& self) {
   auto& mailbox = self.mailbox();
   if (current() == nullptr || &current()->self_ != &self) return;

@@ -77,6 +77,8 @@ public:
   static void hold_sender(const caf::strong_actor_ptr&) noexcept;
   /// Holds an actor until the turn ends.
   static void hold(const caf::strong_actor_ptr&) noexcept;
+  /// Makes what this turn will release count as pending already, for whoever gets a reply from it.
+  static void announce_releases() noexcept;
   /// Holds the senders of the messages that an exiting actor leaves unread. CAF 0.17 drops those
   /// messages after `on_exit`, and CAF 1.x in `on_cleanup`, so call it in both.
   static void hold_unread_senders(caf::scheduled_actor& self);

@@ -425,6 +425,47 @@ TEST_CASE("a node exits only after the destructor of an actor that its link has 
   trap::arm(nullptr);
 }
 
+TEST_CASE("a stopping node still sends the farewell of an actor that its link has held last") {
+  const bool by_message = GENERATE(false, true);
+  CAPTURE(by_message);
+  scene at;
+  auto of_the_link = std::make_unique<blockade>();
+  compat::anon_send(at.target, reading{reading::bad_to_write});
+  REQUIRE(eventually([] { return trap::runs > 0; }));
+  leave_request(at.a.system, at.target, parcel{}, [ben = at.remote_ben] {
+    std::this_thread::sleep_for(200ms);
+    compat::anon_send(ben, 1.0);
+  });
+  const auto delay = std::async(std::launch::async, [&] {
+    std::this_thread::sleep_for(100ms);
+    of_the_link = nullptr;
+  });
+  if (by_message)
+    caf::anon_send_exit(at.a.node.as_actor(), caf::exit_reason::user_shutdown);
+  else
+    CHECK(at.a.node.stop());
+  CHECK(eventually([&] { return at.heard == 1; }));
+}
+
+TEST_CASE("stop lets a destructor that has begun use the tracker") {
+  const bool stops_node = GENERATE(false, true);
+  CAPTURE(stops_node);
+  std::promise<void> go, has_begun;
+  std::atomic<bool> has_dispatched{false};
+  host a{"a", nullptr, blocks_on_info(go)};
+  const auto shard = caf::actor_cast<caf::actor>(a.lobby.shard(0));
+  compat::anon_send(shard, info_msg{});
+  leave_to_shard(a.system, shard, [&] {
+    has_begun.set_value();
+    std::this_thread::sleep_for(200ms);
+    has_dispatched = static_cast<bool>(a.lobby.dispatch("room", caf::make_message(1.0)));
+  });
+  go.set_value();
+  has_begun.get_future().wait();
+  CHECK((stops_node ? a.node.stop() : a.lobby.stop()));
+  CHECK(has_dispatched);
+}
+
 /// Six sessions untrack and quit, and their destructors make a blocking call. Returns the trace.
 std::string run_farewells(std::uint64_t seed) {
   std::string results;
