@@ -149,8 +149,6 @@ expected<void> cluster_node::stop() const {
   const bool stops_own_shard = std::ranges::any_of(state_->all_pools(), [](const auto& home) {
     return home->spawned() && actors::own_shard(*home);
   });
-  // The destructors of the released actors may still use the node and its trackers.
-  const auto destructors = actors::finish_destructors(*state_->system, nullptr, until);
   const auto result = std::make_shared<actors::call_result<void>>();
   // Unlike other calls, this one takes place even if the caller has given up.
   actors::run_in<actors::node_keeper>(
@@ -159,13 +157,12 @@ expected<void> cluster_node::stop() const {
         keeper.stop({actors::stop_order::kind::node_only}, reply);
       });
   if (stops_own_shard) return actors::runs_later();
-  if (!destructors) return destructors.error();
   (void)result->wait_until(until, ended);
   if (ended() == errc::none)
     return make_error(errc::timed_out, "the node has not stopped yet: call stop again");
   if (!state_->end_observers(until))
     return make_error(errc::timed_out, "a callback has not returned yet: call stop again");
-  return actors::finish_destructors(*state_->system, nullptr, until);
+  return {};
 }
 
 } // namespace rollcall

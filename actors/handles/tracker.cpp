@@ -593,17 +593,14 @@ expected<void> end(const std::shared_ptr<pool>& where, stop_order::kind how, mil
   if (!where) return make_error(errc::no_such_tracker);
   if (handler_scope::inside(&where->system())) return make_error(errc::would_deadlock);
   const bool is_in_shard = actors::own_shard(*where).has_value();
-  const auto until = deadline_after(timeout);
-  // The destructors of the actors that it has released may still use the tracker.
-  const auto destructors = actors::finish_destructors(where->system(), where.get(), until);
   // From now on new operations are refused, also those that wait in mailboxes.
   where->end(errc::shutting_down);
   where->reject_queued();
+  const auto until = deadline_after(timeout);
   const auto result = std::make_shared<call_result<void>>();
   // Unlike other calls, this one takes place even if the caller has given up.
   where->stop({how}, ticket<void>{result, errc::shutting_down});
   if (is_in_shard) return actors::runs_later();
-  if (!destructors) return destructors.error();
   if (where->deterministic() && where->closed() == errc::none) return blocked_by_fixture();
   // Whatever the reply is, the tracker has ended when all shards have.
   (void)result->wait_until(until, [&] { return where->closed(); });

@@ -88,13 +88,15 @@ void actor_work::check_callbacks_later() {
   run_after(std::chrono::milliseconds{2}, [this] { check_callbacks(); });
 }
 
-/// The actor waits for them as long as for a handler, since a program may then free what they use.
-/// When the system ends, CAF keeps its workers until the node has exited.
+/// A tracker waits for them as long as for a handler, since a program may then free what they use.
+/// A node's endpoint has waited for a limited time. The node waits for the rest only if the system
+/// ends, because CAF keeps its workers until the node has exited.
 bool actor_work::waits_for_destructors() {
   auto& system = actor_.home_system();
+  const bool system_ends = order_.how == stop_order::kind::system_end;
+  if (release_owner() == nullptr && !system_ends) return false;
   // A virtual cluster that ends runs all jobs, but no timers.
-  if (order_.how == stop_order::kind::system_end && cluster::simulator::of(system) != nullptr)
-    return false;
+  if (system_ends && cluster::simulator::of(system) != nullptr) return false;
   return cluster::pending_releases::expedite(system, release_owner());
 }
 

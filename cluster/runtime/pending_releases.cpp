@@ -26,6 +26,10 @@ struct pending_releases::batch {
   stage progress = stage::open;
   references held{};
   bool is_expedited = false;
+
+  bool belongs_to(const caf::actor_system& home, const void* who) const {
+    return &system == &home && who == owner;
+  }
 };
 
 namespace {
@@ -117,7 +121,6 @@ void pending_releases::submit(const std::shared_ptr<batch>& one, references held
   one->held = std::move(held);
   one->progress = batch::stage::submitted;
   if (one->held.empty()) return all.drop(*one, lock);
-  all.changed.notify_all();
   lock.unlock();
   try {
     if (!own_threads::of(one->system)->execute_blocking([one] { drop_batch(*one); }))
@@ -131,20 +134,20 @@ std::size_t pending_releases::waiting_contents() noexcept {
   return submitted_contents.load(std::memory_order_relaxed);
 }
 
-bool pending_releases::expedite(caf::actor_system& system, const void* owner) {
+bool pending_releases::expedite(const caf::actor_system& system, const void* owner) {
   auto& all = all_releases::get();
   std::unique_lock lock{all.mutex};
   bool is_any_pending = false;
   std::vector<std::shared_ptr<batch>> queued;
   for (const auto& one : all.pending) {
-    if (&one->system != &system || one->owner != owner) continue;
+    if (!one->belongs_to(system, owner)) continue;
     is_any_pending = true;
     if (one->progress == batch::stage::submitted && !one->is_expedited) queued.push_back(one);
   }
   lock.unlock();
   if (queued.empty()) return is_any_pending;
   // The earlier job of each batch will find nothing to do.
-  const bool has_thread = own_threads::of(system)->execute_in_new_thread([queued] {
+  const bool has_thread = own_threads::of(queued.front()->system)->execute_in_new_thread([queued] {
     for (const auto& one : queued) drop_batch(*one);
   });
   lock.lock();
@@ -154,17 +157,20 @@ bool pending_releases::expedite(caf::actor_system& system, const void* owner) {
 
 bool pending_releases::finish(const caf::actor_system& system, const void* owner,
                               std::chrono::steady_clock::time_point deadline) {
-  if (is_dropping_references) return true;
+  if (is_dropping_references || !expedite(system, owner)) return true;
   auto& all = all_releases::get();
   std::unique_lock lock{all.mutex};
   std::vector<std::shared_ptr<batch>> mine;
   for (const auto& one : all.pending)
-    if (&one->system == &system && (owner == nullptr || one->owner == owner)) mine.push_back(one);
-  for (const auto& one : mine)
-    for (all.drop(*one, lock); one->progress != batch::stage::dropped; all.drop(*one, lock)) {
-      if (simulator::current() != nullptr) break; // It is further down this thread's stack.
-      if (all.changed.wait_until(lock, deadline) == std::cv_status::timeout) return false;
-    }
+    if (one->belongs_to(system, owner)) mine.push_back(one);
+  for (const auto& one : mine) {
+    const auto is_dropped = [&one] { return one->progress == batch::stage::dropped; };
+    // A virtual cluster has only this thread. One that has begun is further down its stack.
+    if (simulator::current() != nullptr)
+      all.drop(*one, lock);
+    else if (!all.changed.wait_until(lock, deadline, is_dropped))
+      return false;
+  }
   return true;
 }
 

@@ -2,8 +2,8 @@
 // If it takes no more, CAF's scheduler does, which also slows down the application that makes them.
 //
 // A program may free what its actors' destructors use as soon as `stop` has returned. So a tracker
-// or node that stops finishes its pending releases first. The actor system waits for them, too,
-// since a destructor may need its workers.
+// that stops waits for its pending releases, and a node waits for a limited time. The actor system
+// waits for all of them, since a destructor may need its workers.
 //
 // Thread-safety: any thread.
 #pragma once
@@ -45,10 +45,9 @@ public:
 
   /// Gives that owner's batches a thread of their own, so that they do not wait for those of
   /// others. Returns false if none is pending.
-  static bool expedite(caf::actor_system&, const void* owner);
-  /// Drops what no thread has begun, since all of them may be blocked, and waits for the rest.
-  /// Returns false at the deadline. It does nothing inside one of these destructors. A null `owner`
-  /// stands for all owners in that system.
+  static bool expedite(const caf::actor_system&, const void* owner);
+  /// Expedites them, and waits. The caller runs none itself, since it may hold a mutex that they
+  /// lock. Returns false at the deadline. It does nothing inside one of these destructors.
   static bool finish(const caf::actor_system&, const void* owner,
                      std::chrono::steady_clock::time_point deadline);
 };

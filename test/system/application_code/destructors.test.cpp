@@ -447,23 +447,49 @@ TEST_CASE("a stopping node still sends the farewell of an actor that its link ha
   CHECK(eventually([&] { return at.heard == 1; }));
 }
 
-TEST_CASE("stop lets a destructor that has begun use the tracker") {
-  const bool stops_node = GENERATE(false, true);
-  CAPTURE(stops_node);
-  std::promise<void> go, has_begun;
-  std::atomic<bool> has_dispatched{false};
-  host a{"a", nullptr, blocks_on_info(go)};
-  const auto shard = caf::actor_cast<caf::actor>(a.lobby.shard(0));
-  compat::anon_send(shard, info_msg{});
-  leave_to_shard(a.system, shard, [&] {
-    has_begun.set_value();
-    std::this_thread::sleep_for(200ms);
-    has_dispatched = static_cast<bool>(a.lobby.dispatch("room", caf::make_message(1.0)));
-  });
-  go.set_value();
+TEST_CASE("a node stops although the destructor of an actor that its link has held is blocked") {
+  const bool by_message = GENERATE(false, true);
+  CAPTURE(by_message);
+  std::promise<void> has_begun;
+  std::mutex registry;
+  scene at;
+  const auto has_exited = std::make_shared<std::atomic<bool>>(false);
+  at.a.node.as_actor()->attach_functor([has_exited] { *has_exited = true; });
+  const std::lock_guard while_it_stops{registry};
+  {
+    const blockade of_the_link;
+    compat::anon_send(at.target, reading{reading::bad_to_write});
+    REQUIRE(eventually([] { return trap::runs > 0; }));
+    leave_request(at.a.system, at.target, parcel{}, [&] {
+      has_begun.set_value();
+      const std::lock_guard guard{registry};
+    });
+  }
   has_begun.get_future().wait();
-  CHECK((stops_node ? a.node.stop() : a.lobby.stop()));
-  CHECK(has_dispatched);
+  if (by_message)
+    caf::anon_send_exit(at.a.node.as_actor(), caf::exit_reason::user_shutdown);
+  else
+    REQUIRE(at.a.node.stop());
+  CHECK(eventually([&] { return has_exited->load(); }));
+}
+
+// The caller may hold a mutex that the destructor locks.
+TEST_CASE("stop runs no destructor in the thread of its caller") {
+  std::thread::id thread;
+  one_worker settings;
+  caf::actor_system system{settings};
+  const auto busy = *find_tracker(system.spawn<tracker_impl>(tracker_options{.name = "busy"}));
+  const blockade of_the_destructors;
+  block_destructor_threads(busy);
+  for (int round = 0; round < 20; ++round) {
+    const auto name = std::to_string(round);
+    const auto lobby = *find_tracker(system.spawn<tracker_impl>(tracker_options{.name = name}));
+    thread = std::this_thread::get_id();
+    dispatch_parcel(lobby, [&] { thread = std::this_thread::get_id(); });
+    REQUIRE(lobby.stats());
+    REQUIRE(lobby.with_timeout(patience).stop());
+    CHECK(thread != std::this_thread::get_id());
+  }
 }
 
 /// Six sessions untrack and quit, and their destructors make a blocking call. Returns the trace.
