@@ -83,7 +83,7 @@ void actor_work::step(lifecycle::event event) {
   }
 }
 
-/// The actor keeps handling messages, since a callback or a destructor may wait for it.
+/// The actor keeps handling messages, since a callback may wait for it.
 void actor_work::check_callbacks_later() {
   run_after(std::chrono::milliseconds{2}, [this] { check_callbacks(); });
 }
@@ -100,9 +100,14 @@ bool actor_work::waits_for_destructors() {
   return cluster::pending_releases::expedite(system, release_owner());
 }
 
+/// The actor keeps handling messages, since a destructor may wait for it.
+void actor_work::finish_release() {
+  if (!waits_for_destructors()) return step(lifecycle::event::released);
+  run_after(std::chrono::milliseconds{2}, [this] { finish_release(); });
+}
+
 void actor_work::check_callbacks() {
   cluster::own_threads::may_block(); // Closing a subscription may destroy the user's captures.
-  if (waits_for_destructors()) return check_callbacks_later();
   // A test fixture has no threads for callbacks, and its time stands still.
   const bool idle = callbacks_are_idle() || compat::is_deterministic(actor_.home_system());
   step(idle ? lifecycle::event::callbacks_idle : lifecycle::event::callbacks_busy);

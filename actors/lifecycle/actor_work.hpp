@@ -60,6 +60,8 @@ public:
 protected:
   bool is_stopping() const noexcept { return life_.current() >= lifecycle::phase::stopping; }
   void step(lifecycle::event);
+  /// Leads to the event `released`, once the destructors of the released actors have run.
+  void finish_release();
   /// Requires `is_stopping`.
   const stop_order& order() const noexcept { return order_; }
 
@@ -67,7 +69,7 @@ private:
   virtual void publish_handle() = 0;
   /// Must lead to the event `children_exited`.
   virtual void stop_children() = 0;
-  /// Must lead to the event `released`.
+  /// Must lead to a call of `finish_release`.
   virtual void release() = 0;
   /// See `pending_releases`.
   virtual const void* release_owner() const { return nullptr; }

@@ -346,7 +346,7 @@ void node_keeper::release() {
 
 void node_keeper::finish() {
   node_->end();
-  step(lifecycle::event::released);
+  finish_release();
 }
 
 void node_keeper::abandon() {

@@ -222,7 +222,7 @@ void supervisor::release() {
     x.memory->subscriptions = {};
   }
   pool_->start()->finish(order().reason);
-  step(lifecycle::event::released);
+  finish_release();
 }
 
 bool supervisor::callbacks_are_idle() {

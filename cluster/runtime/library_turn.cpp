@@ -73,12 +73,30 @@ library_turn::library_turn(caf::local_actor& self, const void* owner) noexcept
       depth_(simulated_thread()) {}
 
 library_turn::~library_turn() {
+  release_held();
+  innermost_turn = outer_;
+  submit_releases();
+}
+
+void library_turn::release_held() noexcept {
   release_delivered_content();
   sender_ = {};
   others_.clear();
-  innermost_turn = outer_;
+}
+
+void library_turn::submit_releases() {
   if (!last_.empty()) announce_release();
-  if (batch_) pending_releases::submit(batch_, std::move(last_));
+  if (batch_) pending_releases::submit(std::exchange(batch_, nullptr), std::exchange(last_, {}));
+}
+
+void library_turn::finish_releases() {
+  auto* const turn = current();
+  if (turn == nullptr) return;
+  turn->release_held();
+  turn->submit_releases();
+  own_threads::may_block();
+  static_cast<void>(pending_releases::finish(turn->self_.home_system(), turn->owner_,
+                                             std::chrono::steady_clock::time_point::max()));
 }
 
 /// Without a batch, the references are dropped in this thread.

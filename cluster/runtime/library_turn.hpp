@@ -79,6 +79,8 @@ public:
   static void hold(const caf::strong_actor_ptr&) noexcept;
   /// Makes what this turn will release count as pending already, for whoever gets a reply from it.
   static void announce_releases() noexcept;
+  /// Releases all that this turn holds, and blocks until its owner has no pending releases.
+  static void finish_releases();
   /// Holds the senders of the messages that an exiting actor leaves unread. CAF 0.17 drops those
   /// messages after `on_exit`, and CAF 1.x in `on_cleanup`, so call it in both.
   static void hold_unread_senders(caf::scheduled_actor& self);
@@ -93,6 +95,8 @@ private:
   friend class held_actor;
   void announce_release() noexcept;
   void release_delivered_content() noexcept;
+  void release_held() noexcept;
+  void submit_releases();
 
   caf::local_actor& self_;
   const void* owner_;

@@ -302,23 +302,32 @@ TEST_CASE("an actor whose last reference is in an update function is not destroy
 
 TEST_CASE("stop returns after the destructors of the actors that the tracker has held") {
   constexpr int sessions = 8;
+  const std::string how = GENERATE("stop", "stop_msg", "exit", "shard stop_msg", "shard exit");
+  CAPTURE(how);
   std::atomic<int> destroyed{0};
   std::promise<void> go;
   test_system system;
-  const auto lobby = system.started({}, blocks_on_info(go));
-  const auto shard = caf::actor_cast<caf::actor>(lobby.shard(0));
+  const bool is_single_shard = how.starts_with("shard");
+  const auto lobby = is_single_shard ? tracker{} : system.started({}, blocks_on_info(go));
+  const auto first = is_single_shard
+                         ? *spawn_shard(system.get(), {blocks_on_info(go), patient(1)}, 0)
+                         : lobby.shard(0);
+  const auto shard = caf::actor_cast<caf::actor>(first);
   compat::anon_send(shard, info_msg{});
   for (int i = 0; i < sessions; ++i)
     leave_to_shard(system.get(), shard, [&] {
       std::this_thread::sleep_for(20ms);
       ++destroyed;
     });
-  const bool by_message = GENERATE(false, true);
-  const auto actor = lobby.as_actor();
+  const auto actor = is_single_shard ? first : lobby.as_actor();
   go.set_value();
-  if (by_message) {
+  if (how.ends_with("exit")) {
+    // An exit message could overtake the sessions' requests.
+    REQUIRE(ask<count_reply>(system.get(), first, count_msg{"room"}));
     caf::anon_send_exit(actor, caf::exit_reason::user_shutdown);
     wait_for_exit(actor);
+  } else if (how.ends_with("stop_msg")) {
+    CHECK(tell(system.get(), actor, stop_msg{}) == errc::none);
   } else {
     CHECK(lobby.stop());
   }
