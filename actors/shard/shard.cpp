@@ -144,6 +144,8 @@ void shard::shut_down(bool bye, caf::error reason) {
   memory_->driver.shut_down(bye);
   phase_ = phase::stopping;
   pool_->publish(number_, {});
+  // A program monitors a shard of `spawn_shard` itself. CAF 1.2 tells monitors before `on_exit`.
+  if (pool_->only_shard()) cluster::library_turn::finish_releases();
   quit(std::move(reason));
 }
 

@@ -142,8 +142,6 @@ void shard::on_exit() {
     parts_.reset();
   }
 
-  // A program monitors a shard of `spawn_shard` itself, and not its supervisor.
-  if (pool_->only_shard()) cluster::library_turn::finish_releases();
   cluster::library_turn::hold_unread_senders(*this);
   pool_->shard_ends();
   // Pending timers may keep this object for a long time, and it must not keep the pool.
