@@ -667,6 +667,13 @@ scoped_node::~scoped_node() {
   if (!value_) return;
   for (auto& x : actors::access::state_of(value_)->running_pools())
     end(actors::access::make_tracker(std::move(x)));
+  // A tracker that has closed by itself may still wait for destructors.
+  for (const auto& x : actors::access::state_of(value_)->all_pools()) {
+    const auto wait = [&x] {
+      return actors::finish_destructors(x->system(), x.get(), deadline_after(millis{5000}));
+    };
+    insist(wait, value_.name(), x->name());
+  }
   insist([this] { return value_.stop(); }, value_.name(), {});
 }
 

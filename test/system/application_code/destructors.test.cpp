@@ -334,6 +334,27 @@ TEST_CASE("stop returns after the destructors of the actors that the tracker has
   CHECK(destroyed == sessions);
 }
 
+TEST_CASE("a scoped_node waits for the destructors of a tracker that has stopped already") {
+  std::atomic<bool> has_returned{false};
+  std::promise<void> go;
+  test_system system;
+  {
+    const scoped_node node{*start_cluster(system.get(), {.node_name = "a"})};
+    const auto lobby = *start_tracker(system.get(), blocks_on_info(go), patient(1), *node);
+    const auto shard = caf::actor_cast<caf::actor>(lobby.shard(0));
+    compat::anon_send(shard, info_msg{});
+    leave_to_shard(system.get(), shard, [&] {
+      std::this_thread::sleep_for(500ms);
+      has_returned = true;
+    });
+    go.set_value();
+    REQUIRE(lobby.stats());
+    compat::anon_send(lobby.as_actor(), stop_msg{});
+    std::this_thread::sleep_for(100ms);
+  }
+  CHECK(has_returned);
+}
+
 TEST_CASE("no destructor is lost when the actor system ends") {
   constexpr int sessions = 200;
   for (int round = 0; round < 10; ++round) {
