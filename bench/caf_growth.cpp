@@ -441,7 +441,8 @@ void growth(benchmark::State& state, double (*job)(std::int64_t), std::int64_t n
 void once(bench::registration b) {
   b->Iterations(1)->UseManualTime()->Unit(benchmark::kMillisecond);
 }
-BENCHMARK_CAPTURE(growth, prefixes, prefixes, 1000)->Apply(once);
+// A job of 1,000 takes only a few milliseconds, and its exponent varies from 1.1 to 1.7.
+BENCHMARK_CAPTURE(growth, prefixes, prefixes, 10000)->Apply(once);
 BENCHMARK_CAPTURE(growth, observers, observers, 5000)->Apply(once);
 BENCHMARK_CAPTURE(growth, rosters, rosters, 1000)->Apply(once);
 BENCHMARK_CAPTURE(growth, keys, keys, 3000)->Apply(once);
