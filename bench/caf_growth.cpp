@@ -420,18 +420,25 @@ double follows(std::int64_t n) {
 }
 
 void growth(benchmark::State& state, double (*job)(std::int64_t), std::int64_t n) {
+  // Each sample does the same amount of work: ten small jobs, or one large job. A single small job
+  // may happen to wake none of CAF's workers, and then costs a third of the usual time.
+  const auto mean = [job](std::int64_t size, int jobs) {
+    double sum = 0;
+    for (int i = 0; i < jobs; ++i) sum += job(size);
+    return sum / jobs;
+  };
   // The least of some runs: other work on the machine only adds.
-  const auto least = [job](std::int64_t size) {
-    auto best = job(size);
-    for (auto sum = best; sum < 0.1;) {
-      const auto again = job(size);
-      sum += again + 0.02; // a job takes time around it, too
+  const auto least = [mean](std::int64_t size, int jobs) {
+    auto best = mean(size, jobs);
+    for (auto sum = best * jobs; sum < 0.1;) {
+      const auto again = mean(size, jobs);
+      sum += (again + 0.02) * jobs; // a job takes time around it, too
       best = std::min(best, again);
     }
     return best;
   };
   for (auto _ : state) {
-    const auto small = least(n), large = least(10 * n);
+    const auto small = least(n, 10), large = least(10 * n, 1);
     state.SetIterationTime(large);
     state.counters["exponent"] = std::log10(large / small);
     state.counters["n"] = static_cast<double>(10 * n);
@@ -441,8 +448,9 @@ void growth(benchmark::State& state, double (*job)(std::int64_t), std::int64_t n
 void once(bench::registration b) {
   b->Iterations(1)->UseManualTime()->Unit(benchmark::kMillisecond);
 }
-// A job of 1,000 takes only a few milliseconds, and its exponent varies from 1.1 to 1.7.
-BENCHMARK_CAPTURE(growth, prefixes, prefixes, 10000)->Apply(once);
+BENCHMARK_CAPTURE(growth, prefixes, prefixes, 1000)->Apply(once);
+// A cheap scan of all subscriptions outweighs the cost of waking workers only at this size.
+BENCHMARK_CAPTURE(growth, many_prefixes, prefixes, 10'000)->Apply(once);
 BENCHMARK_CAPTURE(growth, observers, observers, 5000)->Apply(once);
 BENCHMARK_CAPTURE(growth, rosters, rosters, 1000)->Apply(once);
 BENCHMARK_CAPTURE(growth, keys, keys, 3000)->Apply(once);
