@@ -2,7 +2,6 @@
 # standard library only.
 rollcall_sources(sources *.cpp)
 add_library(rollcall_base STATIC ${sources})
-add_library(rollcall::base ALIAS rollcall_base)
 target_include_directories(rollcall_base PUBLIC $<BUILD_INTERFACE:${PROJECT_SOURCE_DIR}/include>
                                                 $<BUILD_INTERFACE:${PROJECT_BINARY_DIR}/generated>
                                                 $<BUILD_INTERFACE:${PROJECT_SOURCE_DIR}>)

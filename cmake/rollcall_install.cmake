@@ -18,7 +18,7 @@ rollcall_statics_option(statics_option [[${CMAKE_CURRENT_LIST_DIR}]])
 configure_package_config_file(${CMAKE_CURRENT_LIST_DIR}/rollcall-config.cmake.in
                               ${PROJECT_BINARY_DIR}/rollcall-config.cmake
                               INSTALL_DESTINATION ${package_dir})
-# A later release keeps what an earlier one promised (test/released), so it is found in its place.
+# A project that asks for 0.17 finds a later release, too.
 write_basic_package_version_file(${PROJECT_BINARY_DIR}/rollcall-config-version.cmake
                                  COMPATIBILITY AnyNewerVersion)
 install(FILES ${PROJECT_BINARY_DIR}/rollcall-config.cmake
@@ -80,13 +80,6 @@ if(TARGET rollcall_simulation)
   install(FILES ${PROJECT_SOURCE_DIR}/sim/include/rollcall/simulation.hpp
                 ${PROJECT_SOURCE_DIR}/sim/include/rollcall/simulation_handler.hpp
           DESTINATION ${simulation_dir}/rollcall COMPONENT development)
-  # Releases up to 0.8.0 installed these headers as test/sim/NAME, and programs may include them so.
-  file(GLOB names RELATIVE ${PROJECT_SOURCE_DIR}/sim ${PROJECT_SOURCE_DIR}/sim/*.hpp)
-  foreach(name IN LISTS names)
-    set(forward ${PROJECT_BINARY_DIR}/generated/test/sim/${name})
-    file(CONFIGURE OUTPUT ${forward} CONTENT "#include \"sim/${name}\"\n")
-    install(FILES ${forward} DESTINATION ${simulation_dir}/test/sim COMPONENT development)
-  endforeach()
 endif()
 
 # An optional component, for programs with a gateway of their own: it alone needs Boost and

@@ -56,7 +56,6 @@ if(TARGET rollcall_shared AND CMAKE_SYSTEM_NAME STREQUAL "Linux")
     -Wl,--version-script=${PROJECT_SOURCE_DIR}/cmake/librollcall.map -Wl,--no-undefined)
   set_target_properties(rollcall_shared PROPERTIES LINK_DEPENDS ${PROJECT_SOURCE_DIR}/cmake/librollcall.map)
 endif()
-add_library(rollcall ALIAS rollcall_${chosen})
 add_library(rollcall::rollcall ALIAS rollcall_${chosen})
 
 # For a parent that has prometheus-cpp: rollcall/prometheus.hpp is header-only.

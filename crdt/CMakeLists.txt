@@ -2,7 +2,6 @@
 add_subdirectory(table)
 rollcall_sources(sources *.cpp)
 add_library(rollcall_crdt STATIC ${sources})
-add_library(rollcall::crdt ALIAS rollcall_crdt)
 target_link_libraries(rollcall_crdt PUBLIC rollcall_table)
 rollcall_target(rollcall_crdt)
 rollcall_together(rollcall_crdt)

@@ -4,7 +4,7 @@
 #include "base/log_throttle.hpp"
 #include "base/platform.hpp"
 #include "base/safe_text.hpp"
-#include "rollcall/detail/caf_system.hpp"
+#include "cluster/runtime/caf_system.hpp"
 #include "cluster/runtime/simulator.hpp"
 
 #include <chrono>

@@ -1,7 +1,7 @@
 // Notices to operators (rollcall/notices.hpp).
 #pragma once
 
-#include "rollcall/detail/caf_compat.hpp"
+#include "cluster/runtime/caf_actors.hpp"
 #include "rollcall/notices.hpp"
 
 namespace rollcall::actors {

@@ -8,7 +8,7 @@
 #pragma once
 
 #include "actors/basics/shard_timers.hpp"
-#include "rollcall/detail/caf_compat.hpp"
+#include "cluster/runtime/caf_actors.hpp"
 
 #include <cstddef>
 #include <cstdint>

@@ -6,7 +6,7 @@
 #include "base/hash.hpp"
 #include "base/safe_text.hpp"
 #include "base/text.hpp"
-#include "rollcall/detail/caf_system.hpp"
+#include "cluster/runtime/caf_system.hpp"
 
 #include <algorithm>
 #include <utility>

@@ -2,11 +2,11 @@
 
 #include "actors/basics/access.hpp"
 #include "actors/basics/clock.hpp"
+#include "actors/basics/start_check.hpp"
 #include "actors/directory/node_state.hpp"
 #include "actors/directory/own_shard.hpp"
 #include "actors/reports/handler_host.hpp"
 #include "actors/tracker/ready_requests.hpp"
-#include "rollcall/detail/start_check.hpp"
 
 #include <algorithm>
 #include <chrono>

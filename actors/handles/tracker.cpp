@@ -5,14 +5,14 @@
 
 #include "actors/basics/access.hpp"
 #include "actors/basics/callbacks.hpp"
+#include "actors/basics/clock.hpp"
 #include "actors/basics/notices.hpp"
 #include "actors/directory/ignored_replies.hpp"
 #include "actors/directory/node_state.hpp"
-#include "actors/basics/clock.hpp"
 #include "actors/reports/handler_host.hpp"
 #include "actors/tracker/router.hpp"
+#include "cluster/runtime/caf_system.hpp"
 #include "cluster/runtime/simulator.hpp"
-#include "rollcall/detail/caf_system.hpp"
 #include "rollcall/scoped.hpp"
 
 #include <algorithm>

@@ -2,9 +2,9 @@
 #include "actors/basics/call.hpp"
 #include "actors/basics/notices.hpp"
 #include "actors/lifecycle/actor_work.hpp"
+#include "cluster/runtime/caf_system.hpp"
 #include "cluster/runtime/own_threads.hpp"
 #include "cluster/runtime/system_end.hpp"
-#include "rollcall/detail/caf_system.hpp"
 #include "rollcall/spawn.hpp"
 
 #include <utility>

@@ -14,10 +14,10 @@
 #pragma once
 
 #include "actors/memory/exit_hooks.hpp"
+#include "cluster/runtime/caf_actors.hpp"
 #include "cluster/runtime/library_turn.hpp"
 #include "crdt/table/arena.hpp"
 #include "crdt/table/handle_index.hpp"
-#include "rollcall/detail/caf_compat.hpp"
 
 #include <cstddef>
 #include <cstdint>

@@ -8,7 +8,7 @@
 // Thread-safety: any thread. A hook may outlive the `exit_hooks` that made it.
 #pragma once
 
-#include "rollcall/detail/caf_compat.hpp"
+#include "cluster/runtime/caf_actors.hpp"
 
 #include <cstddef>
 #include <cstdint>

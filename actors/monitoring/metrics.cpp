@@ -7,11 +7,16 @@
 #include "actors/directory/pool.hpp"
 #include "actors/requests/shard_drains.hpp"
 #include "base/lost_nodes.hpp"
-#include "rollcall/caf_metrics.hpp"
-#include "rollcall/detail/caf_compat.hpp"
+#include "cluster/runtime/caf_actors.hpp"
 #include "cluster/runtime/simulator.hpp"
+#include "rollcall/caf_metrics.hpp"
 
 #include <fmt/format.h>
+#if !ROLLCALL_CAF_0
+#  include <caf/telemetry/collector/prometheus.hpp>
+#  include <caf/telemetry/label_view.hpp>
+#  include <caf/telemetry/metric_registry.hpp>
+#endif
 
 #include <algorithm>
 #include <array>

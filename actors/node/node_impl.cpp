@@ -9,8 +9,8 @@
 #include "actors/values/unread_options.hpp"
 #include "base/option_table.hpp"
 #include "cluster/caf/openssl_use.hpp"
+#include "cluster/runtime/caf_system.hpp"
 #include "rollcall/config.hpp"
-#include "rollcall/detail/caf_system.hpp"
 
 #include <memory>
 #include <utility>

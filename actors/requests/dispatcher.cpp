@@ -4,9 +4,9 @@
 #include "actors/basics/notices.hpp"
 #include "base/encoding.hpp"
 #include "base/presence_rules.hpp"
+#include "cluster/runtime/caf_system.hpp"
 #include "cluster/runtime/library_turn.hpp"
 #include "cluster/runtime/wake_batch.hpp"
-#include "rollcall/detail/caf_system.hpp"
 
 #include <algorithm>
 #include <memory>

@@ -4,7 +4,7 @@
 // its keys again, would wait for its own drain to expire.
 #pragma once
 
-#include "rollcall/detail/drained.hpp"
+#include "actors/basics/drained.hpp"
 #include "rollcall/tracker.hpp"
 
 #include <cstddef>

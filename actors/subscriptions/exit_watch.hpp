@@ -6,7 +6,7 @@
 // Thread-safety: any thread. Complexity: O(log n).
 #pragma once
 
-#include "rollcall/detail/caf_compat.hpp"
+#include "cluster/runtime/caf_actors.hpp"
 
 #include <functional>
 #include <memory>

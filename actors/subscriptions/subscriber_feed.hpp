@@ -14,7 +14,7 @@
 
 #include "actors/subscriptions/long_copies.hpp"
 #include "actors/subscriptions/subscription_table.hpp"
-#include "rollcall/detail/caf_compat.hpp"
+#include "cluster/runtime/caf_actors.hpp"
 
 #include <cstddef>
 #include <cstdint>

@@ -10,8 +10,8 @@
 #include "actors/tracker/supervisor.hpp"
 #include "actors/values/type_registration.hpp"
 #include "actors/values/unread_options.hpp"
+#include "cluster/runtime/caf_system.hpp"
 #include "cluster/runtime/system_end.hpp"
-#include "rollcall/detail/caf_system.hpp"
 #include "rollcall/spawn.hpp"
 
 #include <chrono>

@@ -7,9 +7,9 @@
 #include "base/user_file.hpp"
 #include "cluster/caf/middleman.hpp"
 #include "cluster/caf/tls.hpp"
+#include "cluster/runtime/caf_system.hpp"
 #include "cluster/runtime/caf_workers.hpp"
 #include "cluster/runtime/simulator.hpp"
-#include "rollcall/detail/caf_system.hpp"
 
 #include <algorithm>
 #include <atomic>

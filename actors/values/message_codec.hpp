@@ -4,8 +4,8 @@
 // Thread-safety: none.
 #pragma once
 
+#include "cluster/runtime/caf_system.hpp"
 #include "cluster/runtime/inspect_guard.hpp"
-#include "rollcall/detail/caf_system.hpp"
 
 #include <optional>
 #include <string>

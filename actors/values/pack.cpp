@@ -2,10 +2,10 @@
 // for CAF's log. All lengths are checked; a wrong one makes CAF refuse the message.
 #include "base/enum_names.hpp"
 #include "base/text.hpp"
-#include "cluster/wire/bytes.hpp"
-#include "rollcall/detail/caf_system.hpp"
-#include "rollcall/messages.hpp"
+#include "cluster/runtime/caf_system.hpp"
 #include "cluster/runtime/exit_barrier.hpp"
+#include "cluster/wire/bytes.hpp"
+#include "rollcall/messages.hpp"
 
 #include <initializer_list>
 #include <vector>

@@ -3,6 +3,7 @@
 #include "base/file_watch.hpp"
 #include "base/platform.hpp"
 #include "cluster/mesh/address.hpp"
+#include "cluster/runtime/caf_system.hpp"
 #include "gateway/api/rest.hpp"
 #include "gateway/api/rest_bans.hpp"
 #include "gateway/api/rest_events.hpp"
@@ -24,7 +25,6 @@
 #include "gateway/shell/peer_links.hpp"
 #include "gateway/shell/publisher_credit.hpp"
 #include "gateway/transport/long_poll.hpp"
-#include "rollcall/detail/caf_system.hpp"
 
 #include <boost/asio/ip/tcp.hpp>
 #include <boost/asio/write.hpp>

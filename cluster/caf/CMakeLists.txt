@@ -1,7 +1,6 @@
 # The links: the only code that knows CAF's middleman.
 rollcall_sources(sources *.cpp)
 add_library(rollcall_caf STATIC ${sources})
-add_library(rollcall::caf ALIAS rollcall_caf)
 target_link_libraries(rollcall_caf PUBLIC rollcall_mesh rollcall_runtime OpenSSL::SSL OpenSSL::Crypto ${CMAKE_DL_LIBS})
 rollcall_target(rollcall_caf)
 rollcall_together(rollcall_caf)

@@ -1,8 +1,8 @@
 #include "cluster/caf/guarded_broker.hpp"
 
+#include "cluster/runtime/caf_system.hpp"
 #include "cluster/runtime/library_turn.hpp"
 #include "cluster/wire/basp_check.hpp"
-#include "rollcall/detail/caf_system.hpp"
 #include "rollcall/error.hpp"
 
 #include <caf/actor_registry.hpp>
@@ -10,6 +10,9 @@
 #include <caf/binary_serializer.hpp>
 #include <caf/callback.hpp>
 #include <caf/io/middleman.hpp>
+#if !ROLLCALL_CAF_0
+#  include <caf/telemetry/timer.hpp>
+#endif
 
 #include <chrono>
 #include <string_view>

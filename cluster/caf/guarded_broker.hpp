@@ -17,8 +17,8 @@
 #pragma once
 
 #include "base/log_throttle.hpp"
+#include "cluster/runtime/caf_actors.hpp"
 #include "cluster/runtime/inspect_guard.hpp"
-#include "rollcall/detail/caf_compat.hpp"
 
 #include <caf/io/basp_broker.hpp>
 

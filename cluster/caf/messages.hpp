@@ -13,9 +13,9 @@
 #pragma once
 
 #include "base/peer_contact.hpp"
+#include "cluster/runtime/caf_actors.hpp"
 #include "cluster/wire/hello.hpp"
 #include "rollcall/cluster_state.hpp"
-#include "rollcall/detail/caf_compat.hpp"
 #include "rollcall/error.hpp"
 #include "rollcall/presence.hpp"
 

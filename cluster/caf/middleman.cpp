@@ -4,9 +4,9 @@
 #include "cluster/caf/guarded_broker.hpp"
 #include "cluster/caf/link_proxy.hpp"
 #include "cluster/caf/link_scribe.hpp"
-#include "cluster/wire/arrival_meter.hpp"
-#include "rollcall/detail/caf_system.hpp"
+#include "cluster/runtime/caf_system.hpp"
 #include "cluster/runtime/exit_barrier.hpp"
+#include "cluster/wire/arrival_meter.hpp"
 
 #include <caf/actor_system_config.hpp>
 #include <caf/binary_serializer.hpp>

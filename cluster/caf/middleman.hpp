@@ -4,8 +4,8 @@
 
 #include "cluster/caf/connection.hpp"
 #include "cluster/caf/network_executor.hpp"
+#include "cluster/runtime/caf_actors.hpp"
 #include "cluster/wire/basp_check.hpp"
-#include "rollcall/detail/caf_compat.hpp"
 
 #include <atomic>
 #include <cstddef>

@@ -8,7 +8,7 @@
 #pragma once
 
 #include "base/platform.hpp"
-#include "rollcall/detail/caf_system.hpp"
+#include "cluster/runtime/caf_system.hpp"
 
 #include <memory>
 #include <mutex>

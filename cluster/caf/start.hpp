@@ -16,9 +16,9 @@
 #include "cluster/caf/network_executor.hpp"
 #include "cluster/caf/tls.hpp"
 #include "cluster/mesh/membership.hpp"
+#include "cluster/runtime/caf_actors.hpp"
 #include "rollcall/cluster.hpp"
 #include "rollcall/config.hpp"
-#include "rollcall/detail/caf_compat.hpp"
 #include "rollcall/options.hpp"
 
 #include <functional>

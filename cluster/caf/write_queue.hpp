@@ -1,7 +1,7 @@
 // Measures the write queue of a link, so that a sender of much data can wait until it has drained.
 #pragma once
 
-#include "rollcall/detail/caf_compat.hpp"
+#include "cluster/runtime/caf_actors.hpp"
 
 #include <cstddef>
 #include <functional>

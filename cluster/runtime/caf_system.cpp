@@ -1,5 +1,5 @@
-// The functions of detail/caf_system.hpp that need further headers of CAF.
-#include "rollcall/detail/caf_system.hpp"
+// The functions of caf_system.hpp that need further headers of CAF.
+#include "cluster/runtime/caf_system.hpp"
 
 #include "cluster/runtime/simulator.hpp"
 

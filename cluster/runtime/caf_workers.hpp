@@ -1,7 +1,7 @@
 // The settings of CAF's scheduler under `rollcall::config`. bench/scheduler measures their effect.
 #pragma once
 
-#include "rollcall/detail/caf_system.hpp"
+#include "cluster/runtime/caf_system.hpp"
 
 namespace rollcall::cluster {
 

@@ -2,8 +2,8 @@
 // names of its enumerators.
 #pragma once
 
+#include "cluster/runtime/caf_actors.hpp"
 #include "cluster/runtime/inspect_guard.hpp"
-#include "rollcall/detail/caf_compat.hpp"
 
 #include <cstddef>
 #include <string>

@@ -5,8 +5,8 @@
 #pragma once
 
 #include "base/safe_text.hpp"
+#include "cluster/runtime/caf_actors.hpp"
 #include "cluster/runtime/user_code.hpp"
-#include "rollcall/detail/caf_compat.hpp"
 
 #include <optional>
 #include <string>

@@ -11,8 +11,8 @@
 // Thread-safety: a turn belongs to its thread. Any thread may destroy a `held_actor`.
 #pragma once
 
+#include "cluster/runtime/caf_actors.hpp"
 #include "cluster/runtime/pending_releases.hpp"
-#include "rollcall/detail/caf_compat.hpp"
 
 #include <cstddef>
 #include <utility>

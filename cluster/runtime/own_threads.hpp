@@ -17,9 +17,9 @@
 #pragma once
 
 #include "cluster/runtime/blocking_jobs.hpp"
+#include "cluster/runtime/caf_actors.hpp"
+#include "cluster/runtime/caf_system.hpp"
 #include "cluster/runtime/library_turn.hpp"
-#include "rollcall/detail/caf_compat.hpp"
-#include "rollcall/detail/caf_system.hpp"
 
 #include <chrono>
 #include <condition_variable>

@@ -1,9 +1,9 @@
 #include "cluster/runtime/pending_releases.hpp"
 
+#include "cluster/runtime/caf_system.hpp"
 #include "cluster/runtime/own_threads.hpp"
 #include "cluster/runtime/scheduler_job.hpp"
 #include "cluster/runtime/simulator.hpp"
-#include "rollcall/detail/caf_system.hpp"
 
 #include <caf/actor_registry.hpp>
 

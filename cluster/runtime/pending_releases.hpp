@@ -8,7 +8,7 @@
 // Thread-safety: any thread.
 #pragma once
 
-#include "rollcall/detail/caf_compat.hpp"
+#include "cluster/runtime/caf_actors.hpp"
 
 #include <chrono>
 #include <cstddef>

@@ -1,5 +1,5 @@
 // Implements `compat::set_request_timeout`. The clock of CAF 0.17 scales, so it keeps its timeouts.
-#include "rollcall/detail/caf_compat.hpp"
+#include "cluster/runtime/caf_actors.hpp"
 
 #if !ROLLCALL_CAF_0
 #  include "cluster/runtime/own_threads.hpp"

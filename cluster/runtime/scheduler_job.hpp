@@ -1,7 +1,7 @@
 // The base class of work that a worker of CAF's scheduler executes without an actor.
 #pragma once
 
-#include "rollcall/detail/caf_compat.hpp"
+#include "cluster/runtime/caf_actors.hpp"
 
 namespace rollcall::cluster {
 

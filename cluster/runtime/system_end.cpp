@@ -1,7 +1,7 @@
 #include "cluster/runtime/system_end.hpp"
 
+#include "cluster/runtime/caf_system.hpp"
 #include "cluster/runtime/own_threads.hpp"
-#include "rollcall/detail/caf_system.hpp"
 
 #include <atomic>
 #include <condition_variable>

@@ -7,7 +7,7 @@
 // Thread-safety: any thread.
 #pragma once
 
-#include "rollcall/detail/caf_compat.hpp"
+#include "cluster/runtime/caf_actors.hpp"
 
 #include <functional>
 #include <memory>

@@ -5,7 +5,7 @@
 // would delay our keepalives.
 #pragma once
 
-#include "rollcall/detail/caf_compat.hpp"
+#include "cluster/runtime/caf_actors.hpp"
 
 #include <chrono>
 #include <condition_variable>

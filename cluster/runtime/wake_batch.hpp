@@ -4,7 +4,7 @@
 // reply, that worker would be asleep again before the next one.
 #pragma once
 
-#include "rollcall/detail/caf_system.hpp"
+#include "cluster/runtime/caf_system.hpp"
 
 #include <vector>
 

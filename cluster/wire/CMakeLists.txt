@@ -1,7 +1,6 @@
 # Bytes: frames, envelopes, hellos, packets and the greeting. Pure.
 rollcall_sources(sources *.cpp)
 add_library(rollcall_wire STATIC ${sources})
-add_library(rollcall::wire ALIAS rollcall_wire)
 target_link_libraries(rollcall_wire PUBLIC rollcall_crdt)
 rollcall_target(rollcall_wire)
 rollcall_together(rollcall_wire)

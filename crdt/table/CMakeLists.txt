@@ -2,7 +2,6 @@
 # links nothing of crdt/.
 rollcall_sources(sources *.cpp)
 add_library(rollcall_table STATIC ${sources})
-add_library(rollcall::table ALIAS rollcall_table)
 target_link_libraries(rollcall_table PUBLIC rollcall_base)
 rollcall_target(rollcall_table)
 rollcall_together(rollcall_table)

@@ -1,6 +1,6 @@
 // Ordinary actors run in the threads of CAF's scheduler and may call every blocking function,
 // however many of them do so at the same time.
-#include "rollcall/detail/caf_system.hpp"
+#include "cluster/runtime/caf_system.hpp"
 #include "test/actors/fixture.hpp"
 
 #include <atomic>

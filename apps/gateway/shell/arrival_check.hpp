@@ -3,9 +3,9 @@
 // Thread-safety: `missing` in any thread, the rest in one thread at a time.
 #pragma once
 
+#include "actors/basics/start_check.hpp"
 #include "gateway/load/request_gate.hpp"
 #include "gateway/shell/options.hpp"
-#include "rollcall/detail/start_check.hpp"
 
 #include <mutex>
 #include <string>

@@ -1,9 +1,9 @@
 #include "gateway/shell/hub.hpp"
 
 #include "base/presence_rules.hpp"
+#include "cluster/runtime/caf_system.hpp"
 #include "gateway/basics/token_bucket.hpp"
 #include "gateway/net/event_loop.hpp"
-#include "rollcall/detail/caf_system.hpp"
 
 #include <boost/asio/post.hpp>
 

@@ -1,9 +1,9 @@
 #include "gateway/shell/peer_links.hpp"
 
+#include "cluster/runtime/caf_actors.hpp"
 #include "cluster/runtime/own_threads.hpp"
 #include "gateway/peers/relay.hpp"
 #include "gateway/shell/peer_inbox.hpp"
-#include "rollcall/detail/caf_compat.hpp"
 
 #include <algorithm>
 #include <map>

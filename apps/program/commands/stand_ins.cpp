@@ -1,8 +1,8 @@
 #include "program/commands/stand_ins.hpp"
 
+#include "cluster/runtime/caf_actors.hpp"
 #include "json/names.hpp"
 #include "json/writer.hpp"
-#include "rollcall/detail/caf_compat.hpp"
 #include "program/output/log.hpp"
 
 #include <chrono>

@@ -51,7 +51,4 @@ static_assert(!std::is_enum_v<caf::type_id_t>,
 #  include <caf/byte_buffer.hpp>
 #  include <caf/scheduler.hpp>
 #  include <caf/span.hpp>
-#  include <caf/telemetry/collector/prometheus.hpp>
-#  include <caf/telemetry/label_view.hpp>
-#  include <caf/telemetry/metric_registry.hpp>
 #endif

@@ -2,7 +2,7 @@
 #include "actors/basics/open_requests.hpp"
 
 #include "actors/basics/call.hpp"
-#include "rollcall/detail/caf_system.hpp"
+#include "cluster/runtime/caf_system.hpp"
 #include "test/actors/fixture.hpp"
 
 using namespace fixture;

@@ -2,7 +2,7 @@
 #include "actors/basics/call.hpp"
 #include "actors/basics/open_requests.hpp"
 #include "actors/mailbox/peer_input.hpp"
-#include "rollcall/detail/caf_system.hpp"
+#include "cluster/runtime/caf_system.hpp"
 #include "test/actors/socket_nodes.hpp"
 
 #include <atomic>

@@ -1,6 +1,6 @@
 #include "test/actors/schedules/site.hpp"
 
-#include "rollcall/detail/caf_system.hpp"
+#include "cluster/runtime/caf_system.hpp"
 
 #include <future>
 #include <stdexcept>

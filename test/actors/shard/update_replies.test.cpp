@@ -1,5 +1,5 @@
 // A shard wakes the callers of queued updates together.
-#include "rollcall/detail/caf_system.hpp"
+#include "cluster/runtime/caf_system.hpp"
 #include "test/actors/fixture.hpp"
 
 #include <atomic>

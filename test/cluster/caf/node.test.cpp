@@ -1,8 +1,8 @@
 // Implements node.hpp. This file has no tests.
 #include "test/cluster/caf/node.hpp"
 
+#include "cluster/runtime/caf_system.hpp"
 #include "rollcall/config.hpp"
-#include "rollcall/detail/caf_system.hpp"
 
 #include <arpa/inet.h>
 #include <netinet/in.h>

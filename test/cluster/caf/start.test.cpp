@@ -2,8 +2,8 @@
 // themselves, and messages from a process that has no link.
 #include "cluster/caf/dialer.hpp"
 #include "cluster/caf/middleman.hpp"
+#include "cluster/runtime/caf_system.hpp"
 #include "rollcall/config.hpp"
-#include "rollcall/detail/caf_system.hpp"
 #include "test/catch.hpp"
 #include "test/cluster/caf/node.hpp"
 #include "test/localhost.hpp"

@@ -1,5 +1,5 @@
 // The destructor of an application's actor may block, so it must not run in a shard or a link.
-#include "rollcall/detail/caf_system.hpp"
+#include "cluster/runtime/caf_system.hpp"
 #include "rollcall/testing.hpp"
 #include "test/system/application_code/scene.hpp"
 

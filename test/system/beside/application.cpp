@@ -23,8 +23,8 @@
 #include <future>
 #include <iostream>
 #include <memory>
-#include <rollcall/detail/caf_compat.hpp>
-#include <rollcall/detail/caf_system.hpp>
+#include "cluster/runtime/caf_actors.hpp"
+#include "cluster/runtime/caf_system.hpp"
 #include <rollcall/rollcall.hpp>
 #include <sstream>
 #include <stdexcept>

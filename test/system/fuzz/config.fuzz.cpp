@@ -4,8 +4,8 @@
 // Accepted options are valid, and a machine runs with them; the error for refused ones has one
 // line. Options in the form that rollcall/config.hpp describes are read with their values, and
 // judged as by `validate`.
+#include "cluster/runtime/caf_system.hpp"
 #include "rollcall/config.hpp"
-#include "rollcall/detail/caf_system.hpp"
 
 #include "test/system/fuzz/live_machine.hpp"
 #include "test/system/fuzz/target.hpp"

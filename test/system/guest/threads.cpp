@@ -9,7 +9,7 @@
 #include <iostream>
 #include <iterator>
 #include <pthread.h>
-#include <rollcall/detail/caf_system.hpp>
+#include "cluster/runtime/caf_system.hpp"
 #include <rollcall/rollcall.hpp>
 #include <unistd.h>
 

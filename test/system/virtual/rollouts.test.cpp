@@ -2,8 +2,8 @@
 #include "actors/basics/access.hpp"
 #include "actors/directory/node_state.hpp"
 #include "actors/subscriptions/observers.hpp"
+#include "cluster/runtime/caf_system.hpp"
 #include "cluster/wire/frame.hpp"
-#include "rollcall/detail/caf_system.hpp"
 #include "test/actors/virtual_nodes.hpp"
 #include "test/system/virtual/notice_log.hpp"
 

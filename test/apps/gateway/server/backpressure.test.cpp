@@ -1,5 +1,5 @@
 // What must go on while events of the backend wait, with real sockets and threads.
-#include "rollcall/detail/caf_system.hpp"
+#include "cluster/runtime/caf_system.hpp"
 #include "rollcall/gateway.hpp"
 #include "rollcall/rollcall.hpp"
 #include "test/catch.hpp"

@@ -1,7 +1,7 @@
 // Each process of a run has its own limits and timeouts, as in the middle of a rollout.
 #pragma once
 
-#include "rollcall/detail/caf_system.hpp"
+#include "cluster/runtime/caf_system.hpp"
 #include "rollcall/rollcall.hpp"
 #include "sim/random.hpp"
 

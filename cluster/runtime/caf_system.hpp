@@ -2,7 +2,7 @@
 // bytes of messages.
 #pragma once
 
-#include "rollcall/detail/caf_compat.hpp"
+#include "cluster/runtime/caf_actors.hpp"
 
 #include <cstddef>
 #include <cstring>

@@ -1,4 +1,4 @@
-// For the gateway component. It is not part of the API.
+// What the gateway asks the library while it starts.
 #pragma once
 
 #include "rollcall/cluster.hpp"
