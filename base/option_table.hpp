@@ -74,6 +74,9 @@ problem check_row(const option_row<T>& row, T& x);
 
 std::span<const option_row<tracker_options>> tracker_option_table() noexcept;
 
+/// Stored settings may have these keys, which have no effect. Their readers skip them.
+inline constexpr std::string_view retired_options[] = {"clock-sample-periods", "loaded"};
+
 /// The options of a node, in addition to those of its tracker.
 struct node_settings {
   cluster_options cluster;

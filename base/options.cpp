@@ -37,10 +37,6 @@ constexpr option_row<tracker_options> tracker_rows[] = {
      "how long a replica may be silent before it is forgotten",
      [](tracker_options& x) -> option_value { return &x.permdown_period; }, option_form::any, 1,
      a_year},
-    {"clock-sample-periods", "clock-sample-periods", "N",
-     "accepted for compatibility; has no effect",
-     [](tracker_options& x) -> option_value { return &x.clock_sample_periods; }, option_form::any,
-     1, 10'000},
     {"flush-interval", "flush-interval", "TIME",
      "how long a shard collects changes for a peer that is behind. With a value above the "
      "default, it does so for all peers. The first change after a quiet time never waits",

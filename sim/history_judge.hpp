@@ -147,7 +147,7 @@ inline std::vector<told<ref>> told_by(const diff& changes, bool has_markers = tr
   for (const auto& topic : changes) {
     for (const auto& x : topic.leaves) result.push_back({x.ref, false, x.reason, marker(x.last)});
     for (const auto& x : topic.joins)
-      result.push_back({x.ref, true, {}, marker(x.first), x.prev_ref()});
+      result.push_back({x.ref, true, {}, marker(x.first), x.prev_ref});
   }
   return result;
 }

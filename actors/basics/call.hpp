@@ -246,7 +246,7 @@ requires compat::is_local_message<T>::value auto inspect(Inspector& f, T&) {
 // Those that are not in rollcall/messages.hpp cannot leave the process.
 
 using inner_shard =
-    compat::extended<extended_tracker_actor, caf::result<void>(call_msg), caf::result<void>(timer_msg),
+    compat::extended<tracker_actor, caf::result<void>(call_msg), caf::result<void>(timer_msg),
                      caf::result<cluster::resolved>(cluster::find_actors)>;
 
 /// The number by which another node asks a shard for the reader of its tracker. No actor has it.

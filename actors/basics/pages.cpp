@@ -17,7 +17,7 @@ page_reply page_of(const presence_list& topic, const page_msg& request, std::siz
   auto next = topic.upper_bound(request.after);
   for (; next != end; ++next) {
     const auto one = *next;
-    const bool begins_key = taken.empty() || taken.back().key() != one.key();
+    const bool begins_key = taken.empty() || taken.back().key != one.key();
     if (begins_key && keys++ == request.limit) break;
     bytes += encoded_size(taken.emplace_back(one.to_presence()));
     if (bytes > max_bytes && keys > 1) break;

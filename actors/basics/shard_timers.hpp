@@ -4,6 +4,7 @@
 #pragma once
 
 #include "cluster/gossip/timer_table.hpp"
+#include "cluster/runtime/caf_actors.hpp"
 #include "rollcall/messages.hpp"
 
 #include <array>

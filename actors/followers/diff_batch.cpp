@@ -13,7 +13,7 @@ std::vector<Change> merge_by_key(const std::vector<const topic_diff*>& parts,
   std::vector<const Change*> all;
   for (const auto* part : parts)
     for (const auto& one : part->*member) all.push_back(&one);
-  std::ranges::sort(all, {}, [](const Change* x) { return std::tie(x->key(), x->ref); });
+  std::ranges::sort(all, {}, [](const Change* x) { return std::tie(x->key, x->ref); });
   std::vector<Change> result;
   result.reserve(all.size());
   for (const auto* one : all) result.push_back(*one);
@@ -29,7 +29,7 @@ bool diff_batch::add(const shared_diff& next, std::size_t max_bytes) {
     const auto add_to_index = [this](const presence& x) {
       keys_.emplace(x.topic, x.key);
       auto& topic = topic_of_actor_.try_emplace(x.who.actor, x.topic).first->second;
-      if (topic != x.topic()) topic = {};
+      if (topic != x.topic) topic = {};
     };
     for (const auto& topic : *parts_.back()) {
       std::ranges::for_each(topic.joins, add_to_index);
@@ -46,7 +46,7 @@ bool diff_batch::conflicts_with(const diff& next) const {
   const auto may_be_a_move = [this](const leave& x) {
     if (x.reason == leave_reason::updated) return false;
     const auto earlier = topic_of_actor_.find(x.who.actor);
-    return earlier != topic_of_actor_.end() && earlier->second != x.topic();
+    return earlier != topic_of_actor_.end() && earlier->second != x.topic;
   };
   return std::ranges::any_of(next, [&](const topic_diff& topic) {
     return std::ranges::any_of(topic.joins, repeats) || std::ranges::any_of(topic.leaves, repeats)

@@ -24,7 +24,7 @@ std::vector<presence> restart_diff::state_of(const crdt::presence_table& table) 
   const auto listed = std::ssize(state);
   for (const auto one : table.unlisted("")) state.push_back(one.to_presence());
   std::ranges::inplace_merge(state, state.begin() + listed, {},
-                             [](const presence& x) { return std::tie(x.topic(), x.key(), x.ref); });
+                             [](const presence& x) { return std::tie(x.topic, x.key, x.ref); });
   return state;
 }
 

@@ -88,8 +88,6 @@ std::string ready_check::missing() {
   return impl_->check().missing;
 }
 
-void ready_check::heard(const cluster_event&) {}
-
 expected<void> wait_until_ready(const tracker& t, const cluster_node& given, millis most) {
   if (!t) return make_error(errc::no_such_tracker);
   if (cluster::simulator::current() != nullptr)

@@ -175,7 +175,7 @@ private:
   void tell_subscribers(topic_diff x, const topic_diff& undone) const {
     if (!undone.joins.empty()) tell_subscribers(fetch({x.topic, undone.joins, {}}));
     const auto add = [](auto& to, const auto& more) {
-      for (const presence& one : more) to.push_back(one);
+      for (const presence& one : more) to.push_back({one});
       std::ranges::sort(to, {}, &presence::ref);
     };
     add(x.leaves, undone.joins);

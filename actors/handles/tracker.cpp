@@ -272,7 +272,7 @@ template <class... Reply, class... Message>
 constexpr auto all_questions(const compat::interface<caf::result<Reply>(Message)...>&) {
   return std::tuple{access::ask<Reply, Message>()..., access::submit<Reply, Message>()...};
 }
-[[gnu::used]] constexpr auto questions = all_questions(compat::interface_of<extended_tracker_actor>{});
+[[gnu::used]] constexpr auto questions = all_questions(compat::interface_of<tracker_actor>{});
 
 } // namespace
 

@@ -166,14 +166,8 @@ std::vector<metric_bucket> buckets_of(const std::array<std::uint64_t, N>& counts
 }
 
 void add_busy(collector& to, const tracker_stats& s) {
-  const auto buckets = buckets_of(s.busy, 1e-6);
-  // The same numbers as before 0.4: a counter with a label `le` that is no histogram to Prometheus.
-  for (const auto& x : buckets)
-    to.counter("rollcall_busy_total",
-               "messages that a shard handled within a time limit; the label le is that limit in seconds",
-               x.count, {{"le", bound_text(x.upper_bound)}});
   to.histogram("rollcall_busy_seconds", "time that a shard spent handling one message",
-               static_cast<double>(s.busy_sum_us) * 1e-6, buckets);
+               static_cast<double>(s.busy_sum_us) * 1e-6, buckets_of(s.busy, 1e-6));
   to.gauge("rollcall_longest_busy_seconds", "longest time that a shard spent on one message",
            static_cast<double>(s.longest_busy_us) * 1e-6);
 }

@@ -40,8 +40,7 @@ struct resolution {
   }
   void finish_part() {
     if (--open_parts != 0) return;
-    auto first = actors.empty() ? nullptr : actors.front().handle;
-    reply(resolve_reply{std::exchange(actors, {}), std::move(first)});
+    reply(resolve_reply{std::exchange(actors, {})});
   }
 
   std::vector<cluster::held_actor> held; ///< They outlive the handles in `actors`.

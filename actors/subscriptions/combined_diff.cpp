@@ -102,7 +102,7 @@ void append_join(diff& changes, presence&& next, std::size_t topic_size) {
 
 diff diff_between(const std::vector<presence>& before, const std::vector<presence>& after,
                   const std::function<leave_reason(const presence&, bool)>& reason_of) {
-  const auto name = [](const presence& x) { return std::tie(x.topic(), x.key()); };
+  const auto name = [](const presence& x) { return std::tie(x.topic, x.key); };
   const auto has = [](auto begin, auto end, const presence& x) {
     const auto same_ref = std::lower_bound(
         begin, end, x, [](const presence& a, const presence& b) { return a.ref < b.ref; });

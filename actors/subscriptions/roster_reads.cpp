@@ -63,7 +63,7 @@ topic_diff roster_reads::locked_topic::take_undone(std::uint64_t resync, const p
   for (const auto& [id, x] : topic_->second.changes) {
     const bool has_diff =
         x.resyncs >= resync || std::ranges::binary_search(listed, id) == x.is_join;
-    if (!has_diff) x.is_join ? undone.joins.push_back(x.what) : undone.leaves.push_back(x.what);
+    if (!has_diff) x.is_join ? undone.joins.push_back({x.what}) : undone.leaves.push_back({x.what});
   }
   forget(undone);
   return undone;

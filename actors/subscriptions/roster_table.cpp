@@ -50,19 +50,19 @@ diff roster_table::diff_to(const std::vector<presence>& state,
   std::set<std::pair<std::string_view, ref>> present;
   for (const auto& p : state) {
     present.emplace(p.topic, p.ref);
-    if (!contains(p)) changes[p.topic].joins.push_back(p);
+    if (!contains(p)) changes[p.topic].joins.push_back({p});
   }
   for (const auto& [topic, keys] : topics_) {
     if (!covers(topic)) continue;
     for (const auto& [key, all] : keys)
       for (const auto& x : all)
         if (!present.contains({topic, x.ref}))
-          changes[topic].leaves.push_back(presence{topic, key, x.who, x.meta, x.ref, x.prev_ref});
+          changes[topic].leaves.push_back({{topic, key, x.who, x.meta, x.ref, x.prev_ref}});
   }
   diff result;
   for (auto& [topic, one] : changes) {
     std::sort(one.leaves.begin(), one.leaves.end(), [](const leave& a, const leave& b) {
-      return std::tie(a.key(), a.ref) < std::tie(b.key(), b.ref);
+      return std::tie(a.key, a.ref) < std::tie(b.key, b.ref);
     });
     one.topic = topic;
     result.push_back(std::move(one));

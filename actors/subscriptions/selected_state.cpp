@@ -45,7 +45,7 @@ std::vector<presence> unlisted_for(selection what, std::string_view text,
 
 std::vector<presence> with_unlisted(std::vector<presence> listed,
                                     const std::vector<presence>& unlisted) {
-  const auto order = [](const presence& x) { return std::tie(x.topic(), x.key(), x.ref); };
+  const auto order = [](const presence& x) { return std::tie(x.topic, x.key, x.ref); };
   const auto rest = listed.insert(listed.end(), unlisted.begin(), unlisted.end());
   std::ranges::inplace_merge(listed, rest, {}, order);
   return listed;

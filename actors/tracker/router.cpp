@@ -273,7 +273,7 @@ void pass_to_shard(const pool& home, std::size_t number, caf::mailbox_element_pt
 
 template <class Message>
 concept is_for_readers = requires {
-  typename compat::interface_of<extended_reader_actor>::reply<Message>;
+  typename compat::interface_of<reader_actor>::reply<Message>;
 };
 template <class T>
 concept has_type_id = std::is_void_v<T> || requires {
@@ -284,7 +284,7 @@ template <class Message>
 void route_message(const std::shared_ptr<pool>& shards, caf::abstract_actor& self,
                    caf::mailbox_element_ptr element) {
   constexpr auto row = row_of<Message>;
-  using Reply = reply_of<Message>; // If this fails, add the message to extended_tracker_actor.
+  using Reply = reply_of<Message>; // If this fails, add the message to tracker_actor.
   static_assert(is_for_readers<Message> == (row.by_reader == readers::served));
   static_assert(detail::names_one_shard<Message> == (row.route == routing::its_shard));
   static_assert(has_type_id<Message> && has_type_id<Reply>);

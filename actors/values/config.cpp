@@ -248,8 +248,7 @@ private:
     for (const auto& row : tracker_option_table()) known.emplace_back(row.key);
     for (const auto& row : node_option_table()) known.emplace_back(row.key);
     for (const auto& x : *names) {
-      // Releases before 0.2 wrote `loaded` into what --dump-config prints.
-      if (x == "loaded" || "rollcall." + x == passphrase_key) continue;
+      if ("rollcall." + x == passphrase_key || std::ranges::count(retired_options, x) != 0) continue;
       if (std::find(known.begin(), known.end(), x) != known.end()) continue;
       const auto meant = nearest_name(x, known);
       wrong_ = {errc::bad_option,

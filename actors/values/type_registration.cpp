@@ -4,40 +4,33 @@
 #include "actors/basics/notices.hpp"
 #include "base/platform.hpp"
 #include "rollcall/config.hpp"
-#include "rollcall/type_ids.hpp"
 
 #include <caf/io/middleman.hpp>
 
 #include <mutex>
 #include <string>
+#include <utility>
 
 namespace rollcall {
 
 namespace {
 
-static_assert(caf::id_block::rollcall_cluster::end <= caf::id_block::rollcall_detail_open::begin
-                  && caf::id_block::rollcall_detail_open::end
-                         <= caf::id_block::rollcall_detail_asks::begin
-                  && caf::id_block::rollcall_detail_asks::end
-                         <= caf::id_block::rollcall_values::begin
-                  && caf::id_block::rollcall_values::end <= caf::id_block::rollcall_detail::begin,
-              "the blocks of type ids must not overlap");
-static_assert(caf::id_block::rollcall::end == ROLLCALL_FIRST_TYPE_ID + 126,
-              "programs may begin their own type ids at this end: add a block below it instead");
+constexpr int type_id_count = 128;
 
-/// The same ids as `caf::id_block::rollcall`, whose registration message_types.hpp sends here.
-struct message_type_ids {
-  static constexpr auto begin = caf::id_block::rollcall::begin;
-  static constexpr auto end = caf::id_block::rollcall::end;
+/// The block of the type with that number in type_ids.hpp.
+template <int Number>
+struct one_type {
+  static constexpr caf::type_id_t begin = ROLLCALL_FIRST_TYPE_ID + Number;
+  static constexpr caf::type_id_t end = begin + 1;
 };
 
-template <class Handle>
-void init_handle_type() {
-#if !ROLLCALL_CAF_0
-  static_assert(caf::type_id_v<Handle> >= caf::id_block::rollcall_detail::end);
-  const auto object = caf::detail::make_meta_object<Handle>(caf::type_name_v<Handle>);
-  caf::detail::set_global_meta_objects(caf::type_id_v<Handle>, caf::make_span(&object, 1));
-#endif
+/// Calls `visit` with the block of each number that has a type.
+template <class Visitor, int... Numbers>
+void for_each_type(Visitor visit, std::integer_sequence<int, Numbers...> /*numbers*/) {
+  const auto if_used = [&]<class Block>(Block block) {
+    if constexpr (requires { typename caf::type_by_id<Block::begin>::type; }) visit(block);
+  };
+  (if_used(one_type<Numbers>{}), ...);
 }
 
 std::string render_error_code(errc code, const std::string& text) {
@@ -53,27 +46,16 @@ void init_types() {
   static std::once_flag done;
   std::call_once(done, [] {
     compat::init_core_types<caf::io::middleman>();
-    compat::init_types<caf::id_block::rollcall_cluster>();
-    compat::init_types<caf::id_block::rollcall_detail_open>();
-    compat::init_types<caf::id_block::rollcall_detail_asks>();
-    compat::init_types<caf::id_block::rollcall_values>();
-    compat::init_types<caf::id_block::rollcall_detail>();
-    compat::init_types<message_type_ids>();
-    init_handle_type<tracker_actor>();
-    init_handle_type<reader_actor>();
-    init_handle_type<node_actor>();
+    for_each_type([]<class Block>(Block) { compat::init_types<Block>(); },
+                  std::make_integer_sequence<int, type_id_count>{});
   });
 }
 
 void detail::add_types(caf::actor_system_config& cfg) {
   if (compat::is_prepared<errc>(cfg)) return;
   platform::open_standard_descriptors(); // With CAF 0.17, a program need not call `init_types`.
-  compat::add_types<caf::id_block::rollcall_cluster>(cfg);
-  compat::add_types<caf::id_block::rollcall_detail_open>(cfg);
-  compat::add_types<caf::id_block::rollcall_detail_asks>(cfg);
-  compat::add_types<caf::id_block::rollcall_values>(cfg);
-  compat::add_types<caf::id_block::rollcall_detail>(cfg);
-  compat::add_types<message_type_ids>(cfg);
+  for_each_type([&]<class Block>(Block) { compat::add_types<Block>(cfg); },
+                std::make_integer_sequence<int, type_id_count>{});
   compat::add_error_category<errc>(cfg, render_error_code);
 }
 

@@ -363,12 +363,12 @@ private:
 
   /// Handles a join in rollcall with the key of a presence of Phoenix.
   void look_for_same_key(const presence& p) {
-    for (const auto& other : tracker_.get_by_key(p.topic(), p.key())) {
+    for (const auto& other : tracker_.get_by_key(p.topic, p.key)) {
       const auto origin = other.meta()[origin_member];
       if (!origin) continue;
       ++counted_.same_key;
       if (on_.same_key)
-        on_.same_key(p.topic(), p.key(), std::string{origin["node"].as_string().value_or("")});
+        on_.same_key(p.topic, p.key, std::string{origin["node"].as_string().value_or("")});
       return;
     }
   }

@@ -9,7 +9,7 @@
 //     // shard gets link_changed{node, true} for each link that is up, then
 //     // link_changed as links come and go, and frame_received.
 //
-// Type ids: see include/rollcall/detail/caf_compat.hpp.
+// Type ids: see include/rollcall/type_ids.hpp.
 #pragma once
 
 #include "base/peer_contact.hpp"

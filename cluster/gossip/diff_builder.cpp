@@ -50,7 +50,7 @@ void reserve_for(topic_diff& topic, std::span<const Entry> entries) {
 /// Rule "chain": if updates were combined, the join names the presence that the reader knew.
 void link_updates(topic_diff& topic) {
   const auto identity = [](const presence* x) {
-    return std::tie(x->key(), x->who.actor, x->who.replica);
+    return std::tie(x->key, x->who.actor, x->who.replica);
   };
   std::vector<presence*> joins;
   for (auto& left : topic.leaves) {

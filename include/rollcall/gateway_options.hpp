@@ -107,25 +107,22 @@ struct request {
 class answer {
 public:
   struct outcome {
-    enum class kind : unsigned char { ok, refused, passed } what = kind::passed;
+    /// `dropped`: the last copy was destroyed without an answer.
+    enum class kind : unsigned char { ok, refused, passed, failed, dropped } what = kind::passed;
     rollcall::meta response{};       ///< ok
     std::string reason{}, message{}; ///< refused
   };
 
   using sender = std::function<void(std::string event, rollcall::meta payload)>;
 
-  answer(std::function<void(outcome)> to, sender tell)
-      : state_(std::make_shared<state>(std::move(to))), tell_(std::move(tell)) {}
-  /// `rights` has a bit for each right that `allows` reports.
-  answer(std::function<void(outcome)> to, sender tell, unsigned rights, bool http)
+  /// `rights` has a bit for each right that `allows` reports. `subject` is for `user`, and `renewal`
+  /// for `is_renewal`.
+  answer(std::function<void(outcome)> to, sender tell, unsigned rights, bool http,
+         std::string subject, bool renewal)
       : state_(std::make_shared<state>(std::move(to))),
         tell_(std::move(tell)),
         rights_(rights),
-        by_http_(http) {}
-  /// `subject` is for `user`, and `renewal` for `is_renewal`.
-  answer(std::function<void(outcome)> to, sender tell, unsigned rights, bool http,
-         std::string subject, bool renewal)
-      : answer(std::move(to), std::move(tell), rights, http) {
+        by_http_(http) {
     state_->user = std::move(subject);
     state_->is_renewal = renewal;
   }
@@ -154,11 +151,7 @@ public:
   }
   /// The handler cannot decide now, for example because its database is down. This grants nothing,
   /// and the client gets the reason "unavailable". HTTP responds with 503, and a join is repeated.
-  void fail() const {
-    // Only the response tells this outcome from a refusal, which never has one.
-    state_->give({outcome::kind::refused, rollcall::meta{{"failed", true}}, "unavailable",
-                  "the application could not decide: try again"});
-  }
+  void fail() const { state_->give({outcome::kind::failed, {}, {}, {}}); }
   /// Sends an event to all in the topic of the request, on all gateways, as `server::broadcast`
   /// does. Any number of times, before and after the answer. A gateway that stops waits only for
   /// the answer, so broadcast first.
@@ -171,7 +164,7 @@ public:
 private:
   struct state {
     explicit state(std::function<void(outcome)> x) : to(std::move(x)) {}
-    ~state() { give({outcome::kind::refused, {}, "no_answer", {}}); }
+    ~state() { give({outcome::kind::dropped, {}, {}, {}}); }
     state(const state&) = delete;
     state& operator=(const state&) = delete;
 
@@ -185,8 +178,8 @@ private:
   };
   std::shared_ptr<state> state_;
   sender tell_;
-  unsigned rights_ = right::read | right::track | right::broadcast;
-  bool by_http_ = false;
+  unsigned rights_;
+  bool by_http_;
 };
 
 /// What browsers get of a key beside its own metas, such as a name and an avatar.
@@ -282,6 +275,9 @@ struct gateway_options {
 
   /// How long a starting gateway waits for a seed, before it serves as the first of its cluster.
   millis alone_after = rollcall::detail::default_alone_after;
+  /// The directory of the file that stores the bans. Empty means `$STATE_DIRECTORY`, and otherwise
+  /// `rollcall` in the XDG state directory.
+  std::string state_directory{};
 };
 
 } // namespace rollcall::gateway

@@ -306,12 +306,6 @@ public:
   /// Empty for a valid meta.
   std::string why_text() const;
   meta_view view() const noexcept { return meta_view{bytes()}; }
-  /// The same as `view`, so that `p.meta()` is a view for every presence (presence.hpp has the
-  /// reason for the template).
-  template <class = void>
-  meta_view operator()() const noexcept {
-    return view();
-  }
   /// Returns the encoding. Never empty: the empty map has two bytes.
   std::string_view bytes() const noexcept;
   meta_value to_value() const { return view().to_value(); }

@@ -79,7 +79,6 @@ struct tracker_options {
   std::size_t max_silent_periods = 10;
   std::optional<millis> down_period{}; ///< default: broadcast_period * max_silent_periods * 2
   millis permdown_period{1'200'000};
-  std::size_t clock_sample_periods = 2;
   /// How long a shard collects changes while a peer is behind. A value above the default applies at
   /// any load, except to the first change after a quiet time. `dispatch` and `sync` end that wait.
   millis flush_interval{25};

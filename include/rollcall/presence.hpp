@@ -6,7 +6,6 @@
 #include "rollcall/meta.hpp"
 
 #include <compare>
-#include <concepts>
 #include <cstdint>
 #include <functional>
 #include <optional>
@@ -42,11 +41,6 @@ struct pid {
   replica_id replica;
   std::uint64_t actor = 0;
 
-  template <class = void>
-  const pid& operator()() const noexcept { ///< see `presence`
-    return *this;
-  }
-
   friend auto operator<=>(const pid&, const pid&) = default;
   friend bool operator==(const pid&, const pid&) = default;
 };
@@ -57,65 +51,18 @@ struct ref {
   incarnation inc;
   std::uint64_t clock = 0;
 
-  template <class = void>
-  const ref& operator()() const noexcept { ///< see `presence`
-    return *this;
-  }
-
   friend auto operator<=>(const ref&, const ref&) = default;
 };
 
-/// A std::string that can also be read by call syntax. See `presence`.
-struct text_field : std::string {
-  using std::string::string;
-  using std::string::operator=;
-  text_field() = default;
-  text_field(const std::string& x) : std::string(x) {}
-  text_field(std::string&& x) noexcept : std::string(std::move(x)) {}
-  template <class = void>
-  const std::string& operator()() const noexcept {
-    return *this;
-  }
-};
-
-/// A std::optional<ref> that can also be read by call syntax. See `presence`.
-struct ref_field : std::optional<ref> {
-  using std::optional<ref>::optional;
-  using std::optional<ref>::operator=;
-  ref_field() = default;
-  ref_field(const std::optional<ref>& x) : std::optional<ref>(x) {}
-  template <class = void>
-  const std::optional<ref>& operator()() const noexcept {
-    return *this;
-  }
-  friend bool operator==(const ref_field& x, const ref_field& y) noexcept { return x() == y(); }
-  friend bool operator==(const ref_field& x, const std::optional<ref>& y) noexcept {
-    return x() == y;
-  }
-  friend bool operator==(const ref_field& x, const ref& y) noexcept { return x() == y; }
-  friend bool operator==(const ref_field& x, std::nullopt_t) noexcept { return !x.has_value(); }
-};
-
-struct join;
-struct leave;
-
 /// The actor `who` is present in `topic` under `key`. The identity of a presence is
 /// (topic, key, pid); one actor may be in many topics under many keys.
-///
-/// Each member can also be read by call syntax, as the presences of a list are
-/// (presence_list.hpp): `p.key()` works for both. These call operators are templates, since CAF
-/// 0.17 takes a class with an ordinary one for a function, and prints `<fun>`.
 struct presence {
-  text_field topic;
-  text_field key;
+  std::string topic;
+  std::string key;
   pid who;
   rollcall::meta meta;
   rollcall::ref ref;
-  ref_field prev_ref; ///< the join that this one updated
-
-  /// Lists of joins and leaves take a presence as it is: `d.joins.push_back(p)`.
-  operator join() const;
-  operator leave() const;
+  std::optional<rollcall::ref> prev_ref; ///< the join that this one updated
 
   /// Ignores `prev_ref`: if updates were combined, a diff names an earlier one than a list does.
   friend bool operator==(const presence& x, const presence& y) {
@@ -143,8 +90,6 @@ std::string_view to_string(leave_reason) noexcept;
 struct leave : presence {
   leave_reason reason = leave_reason::untracked;
   bool last = false; ///< no presence is left in the topic under this key; see join::first
-
-  operator join() const = delete;
 };
 
 /// A presence that joined.
@@ -152,12 +97,7 @@ struct join : presence {
   /// No presence was in the topic under this key before. It is set for handlers and followers.
   /// Other subscribers must ask for it with `selector::first_and_last`.
   bool first = false;
-
-  operator leave() const = delete;
 };
-
-inline presence::operator join() const { return {*this, false}; }
-inline presence::operator leave() const { return {*this, leave_reason::untracked, false}; }
 
 /// The joins and leaves of one topic. An update is a leave and a join of one (key, pid);
 /// the `prev_ref` of the join is the `ref` of the leave.
@@ -200,16 +140,15 @@ struct std::hash<rollcall::replica_id> {
   }
 };
 
-// These are partial specializations, so that a program's own specialization takes precedence.
-template <std::same_as<rollcall::pid> Pid>
-struct std::hash<Pid> {
-  std::size_t operator()(const Pid& x) const noexcept {
+template <>
+struct std::hash<rollcall::pid> {
+  std::size_t operator()(const rollcall::pid& x) const noexcept {
     return std::hash<rollcall::replica_id>{}(x.replica) ^ (x.actor * 0xD6E8FEB86659FD93ull);
   }
 };
-template <std::same_as<rollcall::ref> Ref>
-struct std::hash<Ref> {
-  std::size_t operator()(const Ref& x) const noexcept {
+template <>
+struct std::hash<rollcall::ref> {
+  std::size_t operator()(const rollcall::ref& x) const noexcept {
     return (x.inc.start_us * 0x9E3779B97F4A7C15ull) ^ x.inc.salt ^ (x.clock * 0xD6E8FEB86659FD93ull);
   }
 };

@@ -36,8 +36,6 @@ public:
 
   /// Says what has not arrived yet; empty once everything has. Ask again after a moment.
   std::string missing();
-  /// Does nothing, and is there for programs that were written for 0.7.0.
-  void heard(const cluster_event&);
 
 private:
   struct impl;

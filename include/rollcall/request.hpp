@@ -16,42 +16,39 @@
 
 namespace rollcall {
 
+namespace detail {
+
+/// At the message's own timeout the tracker still replies, so the request must last longer.
+template <class Message>
+millis request_timeout_for([[maybe_unused]] const Message& x) {
+  constexpr std::uint64_t max_ms = millis{std::chrono::hours{24}}.count();
+  constexpr std::chrono::seconds for_the_reply{5};
+  if constexpr (one_of<Message, ready_msg, sync_msg, ask_msg, ask_any_msg, ask_all_msg>)
+    return millis{std::min(x.timeout_ms, max_ms)} + for_the_reply;
+  else
+    return for_the_reply;
+}
+
+} // namespace detail
+
 /// Sends a request, and returns CAF's handle for the response. `receiver` is the handle of any
-/// actor, or a `tracker`. For a message that only the `extended` handle has, it uses that handle.
+/// actor, or a `tracker`.
 /// Unlike CAF 1.1's own `request`, it stays fast when many actors have a request pending.
 template <class Self, class Receiver, class Message, class Timeout = std::chrono::seconds>
-auto send_request(Self&& self, const Receiver& receiver, Message message,
-                  Timeout timeout = std::chrono::seconds{5}) {
+auto send_request(Self&& self, const Receiver& receiver, Message message, Timeout timeout) {
   if constexpr (std::is_same_v<Receiver, tracker>) {
     const auto shard_or_tracker = receiver.actor_for(message);
-    return compat::request(self, extended(shard_or_tracker), timeout, std::move(message));
-  } else if constexpr (detail::one_of<Receiver, tracker_actor, reader_actor, node_actor>) {
-    return compat::request(self, extended(receiver), timeout, std::move(message));
+    return compat::request(self, shard_or_tracker, timeout, std::move(message));
   } else {
     return compat::request(self, receiver, timeout, std::move(message));
   }
 }
 
-namespace detail {
-
-/// At the message's own timeout the tracker still replies, so the request must last longer.
-inline millis request_timeout_for(std::uint64_t timeout_ms) {
-  constexpr std::uint64_t max_ms = millis{std::chrono::hours{24}}.count();
-  return millis{std::min(timeout_ms, max_ms)} + std::chrono::seconds{5};
-}
-
-} // namespace detail
-
-/// For these two messages, the default timeout follows their `timeout_ms`.
-template <class Self, class Receiver>
-auto send_request(Self&& self, const Receiver& receiver, const ask_any_msg& message) {
-  return rollcall::send_request(self, receiver, message,
-                                detail::request_timeout_for(message.timeout_ms));
-}
-template <class Self, class Receiver>
-auto send_request(Self&& self, const Receiver& receiver, const ask_all_msg& message) {
-  return rollcall::send_request(self, receiver, message,
-                                detail::request_timeout_for(message.timeout_ms));
+/// The same with a timeout of 5 s, plus the `timeout_ms` of a message of rollcall that has one.
+template <class Self, class Receiver, class Message>
+auto send_request(Self&& self, const Receiver& receiver, Message message) {
+  const auto timeout = detail::request_timeout_for(message);
+  return rollcall::send_request(self, receiver, std::move(message), timeout);
 }
 
 } // namespace rollcall

@@ -1,5 +1,4 @@
-// All of the library `rollcall::rollcall` but service.hpp and type_ids.hpp, whose names and type IDs
-// a program may have already.
+// All of the library `rollcall::rollcall`, apart from the flows of CAF 1.x (flow.hpp).
 // The optional components have headers of their own: gateway.hpp, prometheus.hpp, simulation.hpp.
 #pragma once
 
@@ -22,6 +21,7 @@
 #include "rollcall/request.hpp"
 #include "rollcall/roster.hpp"
 #include "rollcall/scoped.hpp"
+#include "rollcall/service.hpp"
 #include "rollcall/spawn.hpp"
 #include "rollcall/stats.hpp"
 #include "rollcall/subscription.hpp"

@@ -35,12 +35,12 @@ public:
     auto left = changes.leaves.size() + changes.joins.size();
     for (const auto& one : changes.leaves) {
       if (line.size() > long_line) break;
-      line += fmt::format(" -{}@{} ({})", one.key(), one.who.replica.name, to_string(one.reason));
+      line += fmt::format(" -{}@{} ({})", one.key, one.who.replica.name, to_string(one.reason));
       --left;
     }
     for (const auto& one : changes.joins) {
       if (line.size() > long_line) break;
-      line += fmt::format(" +{}@{} {}", one.key(), one.who.replica.name, to_string(one.meta));
+      line += fmt::format(" +{}@{} {}", one.key, one.who.replica.name, to_string(one.meta));
       --left;
     }
     return left == 0 ? line : fmt::format("{} and {} more", line, left);

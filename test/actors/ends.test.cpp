@@ -306,7 +306,7 @@ TEST_CASE("update accepts an empty meta that is written as {}") {
 
 TEST_CASE("presences in a diff and in a list are read by the same functions") {
   const auto render = [](const auto& p) {
-    return std::string{p.topic()} + "/" + std::string{p.key()} + " " + p.meta().to_json() + " "
+    return std::string{p.topic} + "/" + std::string{p.key()} + " " + p.meta().to_json() + " "
            + to_string(p.who()) + " " + to_string(p.ref())
            + (p.prev_ref() ? to_string(*p.prev_ref()) : "");
   };

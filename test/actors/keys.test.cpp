@@ -160,7 +160,7 @@ TEST_CASE("claims of one key in one batch give a subscriber consistent diffs", "
   REQUIRE(feed);
   rollcall::compat::anon_send(a.hub.shard(0), rollcall::info_msg{});
   for (const auto* name : {"one", "two", "three"})
-    rollcall::compat::anon_send(rollcall::extended(a.hub.shard(0)),
+    rollcall::compat::anon_send(a.hub.shard(0),
                                 rollcall::claim_msg{a.spawn(name).address(), "t", "k"});
   a.resume.set_value();
   CHECK(eventually([&] { return a.log->get().size() == 2 && diffs.get().size() == 2; }));
@@ -171,7 +171,7 @@ TEST_CASE("claims of one key in one batch give a subscriber consistent diffs", "
 TEST_CASE_METHOD(two_hubs, "asks and all kinds of dispatches keep their order", "[keys]") {
   b.add("s", "k");
   const auto sender = a.add("sender", "other");
-  const auto to = rollcall::extended(a.hub.as_actor());
+  const auto to = a.hub.as_actor();
   std::vector<std::string> sent;
   const auto next = [&] {
     return text_message(sent.emplace_back("s " + std::to_string(sent.size())).substr(2));
@@ -190,7 +190,7 @@ TEST_CASE_METHOD(two_hubs, "a session that claims late loses to a newer one", "[
   const auto now = caf::make_timestamp();
   const auto claim = [&](const char* name, caf::timestamp since) {
     const rollcall::claim_since_msg request{a.spawn(name).address(), "t", "k", since};
-    return ask<rollcall::track_reply>(a.system.get(), rollcall::extended(a.hub.as_actor()),
+    return ask<rollcall::track_reply>(a.system.get(), a.hub.as_actor(),
                                       request);
   };
   const auto winner = home.add("new", "k");
@@ -239,7 +239,7 @@ TEST_CASE_METHOD(two_hubs, "an ask is dropped if its timeout passes in a stalled
   if (is_call)
     static_cast<void>(caller.hub.async(late, [](const auto& /*reply*/) {}));
   else
-    rollcall::compat::anon_send(rollcall::extended(caller.hub.as_actor()), late);
+    rollcall::compat::anon_send(caller.hub.as_actor(), late);
   std::this_thread::sleep_for(&caller == &stalled ? 300ms : 3000ms); // Its time must pass.
   stalled.resume.set_value();
   CHECK(caller.ask("k") == "s");

@@ -14,7 +14,6 @@ using namespace fixture;
 namespace {
 
 using rollcall::cluster_options;
-using rollcall::extended;
 using rollcall::node_impl;
 using rollcall::tracker_impl;
 using rollcall::tracker_options;
@@ -168,12 +167,12 @@ TEST_CASE("an actor learns of readiness and of its node's events by messages") {
   SECTION("a node that joins") {
     const auto b = sys.spawn<node_impl>(options);
     const auto here = sys.spawn<tracker_impl>(tracker_options{.pool_size = 3}, b);
-    REQUIRE(tell(sys, extended(here), rollcall::ready_msg{}) == errc::none);
+    REQUIRE(tell(sys, here, rollcall::ready_msg{}) == errc::none);
     CHECK(rollcall::find_tracker(here)->count("room") == 1);
     CHECK(ask<rollcall::reader_reply>(sys, b, rollcall::find_reader_msg{"a", "tracker"}));
 
     const caf::scoped_actor self{sys};
-    rollcall::compat::send(self, extended(b), rollcall::observe_msg{});
+    rollcall::compat::send(self, b, rollcall::observe_msg{});
     const auto gets = [&](rollcall::cluster_event_kind kind) {
       bool found = false;
       for (bool late = false; !found && !late;)
@@ -188,7 +187,7 @@ TEST_CASE("an actor learns of readiness and of its node's events by messages") {
   SECTION("a node that is rejected") {
     options.cluster_name = "another";
     const auto here = sys.spawn<tracker_impl>(tracker_options{}, sys.spawn<node_impl>(options));
-    CHECK(tell(sys, extended(here), rollcall::ready_msg{100}) == errc::timed_out);
+    CHECK(tell(sys, here, rollcall::ready_msg{100}) == errc::timed_out);
     auto waiting = rollcall::find_tracker(here)->async(rollcall::ready_msg{});
     caf::anon_send_exit(here, caf::exit_reason::kill);
     CHECK(code(waiting.get()) == errc::shutting_down);

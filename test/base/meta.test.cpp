@@ -62,16 +62,16 @@ static_assert(std::forward_iterator<meta_view::iterator>);
 TEST_CASE("meta: iterators visit members by name and elements in order") {
   const auto m = meta{{"b", 2}, {"a", "one"}, {"", nullptr}, {"c", meta_value::array{1, 2}}};
   std::string seen;
-  for (const auto [name, value] : m()) seen += std::string{name} + "=" + value.to_json() + " ";
+  for (const auto [name, value] : m.view()) seen += std::string{name} + "=" + value.to_json() + " ";
   CHECK(seen == "=null a=\"one\" b=2 c=[1,2] ");
   seen.clear();
-  for (const auto [name, value] : m()["c"]) seen += std::string{name} + value.to_json() + " ";
+  for (const auto [name, value] : m.view()["c"]) seen += std::string{name} + value.to_json() + " ";
   CHECK(seen == "1 2 ");
   const auto first = m.view().begin();
   CHECK(std::distance(first, m.view().end()) == 4);
   CHECK((*std::next(first)).name == "a");
   // Nothing else has members.
-  for (const auto x : {meta_view{}, m()["a"], m()["b"], meta{}.view()}) CHECK(x.begin() == x.end());
+  for (const auto x : {meta_view{}, m.view()["a"], m.view()["b"], meta{}.view()}) CHECK(x.begin() == x.end());
 }
 
 TEST_CASE("meta: an accessor for another kind than that of the value returns nothing") {

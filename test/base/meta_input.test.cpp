@@ -68,7 +68,6 @@ TEST_CASE("containers, optionals and metas are values of a meta") {
   CHECK(json(std::optional<std::string>{"x"}) == R"("x")");
   CHECK(json(std::optional<std::string>{}) == "null");
   CHECK(json(std::nullopt) == "null");
-  CHECK(json(rollcall::text_field{"x"}) == R"("x")");
   const meta inner{{"k", {1, 2}}};
   CHECK(json(inner) == R"({"k":[1,2]})");
   CHECK(json(inner.view()["k"]) == "[1,2]");

@@ -83,7 +83,6 @@ TEST_CASE("options: each name, size or period out of bounds has its own message"
   CHECK(starts(about([](auto& x) { x.max_silent_periods = std::size_t(-1); }), "max_silent"));
   CHECK(starts(about([](auto& x) { x.permdown_period = millis::max(); }),
                "permdown_period must be 1"));
-  CHECK(starts(about([](auto& x) { x.clock_sample_periods = 0; }), "clock_sample_periods"));
   CHECK(starts(about([](auto& x) { x.flush_interval = -1ms; }), "flush_interval"));
   CHECK(about([](auto& x) { x.flush_interval = 0ms; }).empty());
   CHECK(starts(about([](auto& x) { x.link_grace = -1ms; }), "link_grace"));

@@ -48,12 +48,16 @@ void application::ask(handler which, const request& what, asker who, way_in way,
 }
 
 void application::on_answer(std::uint64_t number, const answer::outcome& how) {
-  if (const auto late = overdue_.extract(number); late && how.what == answer::outcome::kind::passed)
+  using kind = answer::outcome::kind;
+  if (const auto late = overdue_.extract(number); late && how.what == kind::passed)
     events_.report_loss(late.mapped());
-  // An `answer` that is destroyed unused reports this, and its released outcome has no other mark.
-  const bool is_dropped = how.reason == "no_answer" && how.message.empty();
-  const bool has_failed = how.what == answer::outcome::kind::refused && how.response != meta{};
-  finish(number, how, is_dropped || has_failed ? decider::gateway : decider::application);
+  if (how.what == kind::failed)
+    finish(number, {kind::refused, {}, "unavailable", "the application could not decide: try again"},
+           decider::gateway);
+  else if (how.what == kind::dropped)
+    finish(number, {kind::refused, {}, "no_answer", {}}, decider::gateway);
+  else
+    finish(number, how, decider::application);
 }
 
 void application::report_expulsion(const std::string& what, const std::string& reason) {

@@ -19,6 +19,7 @@ namespace rollcall::gateway {
 class application {
 public:
   enum class handler : std::uint8_t { joins, events };
+  /// The outcome is `ok`, `refused` or `passed`: a failure is a refusal by the gateway.
   using receiver = std::function<void(const answer::outcome&, decider)>;
 
   application(context& c, broadcaster& events) : context_(c), events_(events) {}

@@ -44,11 +44,11 @@ public:
     entries_.clear();
     for (auto& x : all)
       entries_.emplace_hint(entries_.end(), entry_map::key_type{std::move(x.key), x.ref},
-                            details{std::move(x.meta), x.prev_ref()});
+                            details{std::move(x.meta), x.prev_ref});
   }
   void apply(const gatherer::changes& changes) {
     for (const auto& x : changes.leaves) entries_.erase({x.key, x.ref});
-    for (const auto& x : changes.joins) entries_[{x.key, x.ref}] = {x.meta, x.prev_ref()};
+    for (const auto& x : changes.joins) entries_[{x.key, x.ref}] = {x.meta, x.prev_ref};
   }
 
 private:

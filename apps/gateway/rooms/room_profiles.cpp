@@ -114,10 +114,10 @@ std::array<gatherer::changes, 2> room_profiles::detour_since(std::uint64_t known
     if (member == members_.entries().end()) continue;
     presence x{{}, id.first, {}, member->second.meta, id.second, member->second.prev_ref};
     for (auto& update : diffs) {
-      update.leaves.push_back(x);
+      update.leaves.push_back({x});
       x.prev_ref = x.ref;
       x.ref.clock ^= temporary_bit;
-      update.joins.push_back(x);
+      update.joins.push_back({x});
     }
   }
   return diffs;

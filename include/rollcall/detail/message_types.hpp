@@ -1,6 +1,7 @@
-// The type IDs and the `inspect` functions of the messages. messages.hpp includes this at its end.
+// The macros for the table in type_ids.hpp, and the `inspect` functions that they cannot write.
 #pragma once
 
+#include "rollcall/format.hpp"
 #include "rollcall/messages.hpp"
 #include "rollcall/presence_list.hpp"
 
@@ -13,143 +14,57 @@ struct call_msg;
 struct timer_msg;
 } // namespace rollcall::actors
 
-// A message and its fields, in the order in which CAF reads and writes them.
-#define ROLLCALL_MESSAGE(type, ...) ROLLCALL_MESSAGE_IN(rollcall, type, __VA_ARGS__)
-#define ROLLCALL_MESSAGE_IN(block, type, ...)                                                      \
-  CAF_ADD_TYPE_ID(block, (rollcall::type))                                                         \
+// Gives a type its number. CAF numbers the types of a block in turn, so each type is a block.
+#define ROLLCALL_TYPE(number, type)                                                                \
+  CAF_BEGIN_TYPE_ID_BLOCK(rollcall_##number, ROLLCALL_FIRST_TYPE_ID + (number))                    \
+  CAF_ADD_TYPE_ID(rollcall_##number, (type))
+
+// The same for a message, with its fields in the order in which CAF reads and writes them. It does
+// not compile unless it names all of them.
+#define ROLLCALL_MESSAGE(number, type, ...)                                                        \
+  ROLLCALL_TYPE(number, rollcall::type)                                                            \
   namespace rollcall {                                                                             \
   template <class Inspector>                                                                       \
   auto inspect(Inspector& f, type& x) {                                                            \
+    [[maybe_unused]] const auto& [__VA_ARGS__] = x;                                                \
     return compat::fields(f, "rollcall::" #type, x, ROLLCALL_FIELDS(__VA_ARGS__));                 \
   }                                                                                                \
   }
 #define ROLLCALL_FIELDS(...)                                                                       \
-  ROLLCALL_FIFTH(__VA_ARGS__, ROLLCALL_FIELDS_4, ROLLCALL_FIELDS_3, ROLLCALL_FIELDS_2,             \
-                 ROLLCALL_FIELDS_1, )                                                              \
+  ROLLCALL_SIXTH(__VA_ARGS__, ROLLCALL_FIELDS_5, ROLLCALL_FIELDS_4, ROLLCALL_FIELDS_3,             \
+                 ROLLCALL_FIELDS_2, ROLLCALL_FIELDS_1, )                                           \
   (__VA_ARGS__)
-#define ROLLCALL_FIFTH(a, b, c, d, e, ...) e
+#define ROLLCALL_SIXTH(a, b, c, d, e, f, ...) f
 #define ROLLCALL_FIELDS_1(a) compat::field(#a, x.a)
 #define ROLLCALL_FIELDS_2(a, b) ROLLCALL_FIELDS_1(a), ROLLCALL_FIELDS_1(b)
 #define ROLLCALL_FIELDS_3(a, b, c) ROLLCALL_FIELDS_1(a), ROLLCALL_FIELDS_2(b, c)
 #define ROLLCALL_FIELDS_4(a, b, c, d) ROLLCALL_FIELDS_1(a), ROLLCALL_FIELDS_3(b, c, d)
+#define ROLLCALL_FIELDS_5(a, b, c, d, e) ROLLCALL_FIELDS_1(a), ROLLCALL_FIELDS_4(b, c, d, e)
 
-// The order gives the numbers, which other nodes know: this block never changes. Messages without
-// fields here have an `inspect` of their own below, or are internal.
-CAF_BEGIN_TYPE_ID_BLOCK(rollcall, ROLLCALL_FIRST_TYPE_ID + 64)
+namespace caf::id_block {
 
-CAF_ADD_TYPE_ID(rollcall, (rollcall::errc))
-ROLLCALL_MESSAGE(track_msg, who, topic, key, meta)
-ROLLCALL_MESSAGE(track_many_msg, who, topic, keys, meta)
-ROLLCALL_MESSAGE(update_msg, who, topic, key, meta)
-ROLLCALL_MESSAGE(update_with_msg, who, topic, key)
-ROLLCALL_MESSAGE(update_pid_msg, who, topic, key, meta)
-ROLLCALL_MESSAGE(untrack_msg, who, topic, key)
-ROLLCALL_MESSAGE(untrack_pid_msg, who, topic, key)
-ROLLCALL_MESSAGE(untrack_actor_msg, who)
-ROLLCALL_MESSAGE(list_msg, topic)
-ROLLCALL_MESSAGE(get_by_key_msg, topic, key)
-ROLLCALL_MESSAGE(dirty_list_msg, topic)
-ROLLCALL_MESSAGE(count_msg, topic)
-ROLLCALL_MESSAGE(topics_msg, unused)
-ROLLCALL_MESSAGE(replicas_msg, unused)
-ROLLCALL_MESSAGE(stats_msg, unused)
-CAF_ADD_TYPE_ID(rollcall, (rollcall::subscribe_msg))
-ROLLCALL_MESSAGE(unsubscribe_msg, id)
-ROLLCALL_MESSAGE(observe_msg, who)
-CAF_ADD_TYPE_ID(rollcall, (rollcall::resolve_msg))
-CAF_ADD_TYPE_ID(rollcall, (rollcall::info_msg))
-ROLLCALL_MESSAGE(drain_msg, lease_ms)
-ROLLCALL_MESSAGE(permdown_msg, unused)
-ROLLCALL_MESSAGE(stop_msg, unused)
-ROLLCALL_MESSAGE(track_reply, ref)
-ROLLCALL_MESSAGE(track_many_reply, count, code)
-ROLLCALL_MESSAGE(update_reply, ref, prev_ref)
-ROLLCALL_MESSAGE(presences_reply, presences)
-ROLLCALL_MESSAGE(count_reply, count, keys)
-ROLLCALL_MESSAGE(topics_reply, topics)
-ROLLCALL_MESSAGE(replicas_reply, replicas)
-ROLLCALL_MESSAGE(stats_reply, stats)
-ROLLCALL_MESSAGE(subscribe_reply, id)
-CAF_ADD_TYPE_ID(rollcall, (rollcall::resolve_reply))
-CAF_ADD_TYPE_ID(rollcall, (rollcall::state_msg))
-CAF_ADD_TYPE_ID(rollcall, (rollcall::diff_msg))
-CAF_ADD_TYPE_ID(rollcall, (rollcall::event_msg))
-CAF_ADD_TYPE_ID(rollcall, (rollcall::actors::call_msg))
-CAF_ADD_TYPE_ID(rollcall, (rollcall::actors::timer_msg))
-ROLLCALL_MESSAGE(track_lease_msg, topic, key, meta, ttl_ms)
-ROLLCALL_MESSAGE(renew_msg, leases, ttl_ms)
-ROLLCALL_MESSAGE(update_lease_msg, lease, meta)
-ROLLCALL_MESSAGE(untrack_lease_msg, lease)
-ROLLCALL_MESSAGE(find_lease_msg, lease)
-ROLLCALL_MESSAGE(lease_reply, lease, ref)
-ROLLCALL_MESSAGE(renew_reply, renewed, missing)
-CAF_ADD_TYPE_ID(rollcall, (rollcall::dispatch_msg))
-ROLLCALL_MESSAGE(dispatch_reply, nodes, actors)
-ROLLCALL_MESSAGE(why_msg, topic, key)
-CAF_ADD_TYPE_ID(rollcall, (rollcall::why_reply))
-ROLLCALL_MESSAGE(find_reader_msg, node, tracker)
-ROLLCALL_MESSAGE(reader_reply, reader)
-ROLLCALL_MESSAGE(sync_msg, timeout_ms)
-ROLLCALL_MESSAGE(sync_reply, synced, timed_out)
-ROLLCALL_MESSAGE(ready_msg, timeout_ms)
-CAF_ADD_TYPE_ID(rollcall, (rollcall::node_event_msg))
-ROLLCALL_MESSAGE(claim_msg, who, topic, key, meta)
-ROLLCALL_MESSAGE(replaced_msg, topic, key, winner)
-CAF_ADD_TYPE_ID(rollcall, (rollcall::ask_msg))
-ROLLCALL_MESSAGE(ask_reply, content)
-CAF_ADD_TYPE_ID(rollcall, (rollcall::dispatch_key_msg))
-CAF_ADD_TYPE_ID(rollcall, (rollcall::dispatch_except_msg))
+/// Stands for all of rollcall's types in `CAF_MAIN`, and in CAF's other lists of blocks.
+struct rollcall {
+  static constexpr type_id_t begin = ROLLCALL_FIRST_TYPE_ID + 64;
+  static constexpr type_id_t end = ROLLCALL_FIRST_TYPE_ID + 126;
+};
 
-CAF_END_TYPE_ID_BLOCK(rollcall)
-
-// A program may begin its own block where that one ends, so these messages have numbers below it.
-CAF_BEGIN_TYPE_ID_BLOCK(rollcall_detail, ROLLCALL_FIRST_TYPE_ID + 60)
-CAF_ADD_TYPE_ID(rollcall_detail, (rollcall::claim_since_msg))
-CAF_END_TYPE_ID_BLOCK(rollcall_detail)
-
-CAF_BEGIN_TYPE_ID_BLOCK(rollcall_detail_asks, ROLLCALL_FIRST_TYPE_ID + 45)
-CAF_ADD_TYPE_ID(rollcall_detail_asks, (rollcall::ask_any_msg))
-CAF_ADD_TYPE_ID(rollcall_detail_asks, (rollcall::ask_all_msg))
-CAF_ADD_TYPE_ID(rollcall_detail_asks, (rollcall::ask_all_reply))
-CAF_END_TYPE_ID_BLOCK(rollcall_detail_asks)
-
-// The same for the block below. It does not compile unless it names all fields of the message.
-#define ROLLCALL_NEW_MESSAGE(type, ...)                                                            \
-  ROLLCALL_MESSAGE_IN(rollcall_detail_open, type, __VA_ARGS__)                                     \
-  namespace rollcall::detail {                                                                     \
-  inline void check_fields(const type& x) { [[maybe_unused]] const auto& [__VA_ARGS__] = x; }      \
-  }
-
-// Append new messages to this block. It has room for twelve types.
-CAF_BEGIN_TYPE_ID_BLOCK(rollcall_detail_open, ROLLCALL_FIRST_TYPE_ID + 33)
-ROLLCALL_NEW_MESSAGE(page_msg, topic, after, limit)
-ROLLCALL_NEW_MESSAGE(page_reply, presences, more)
-CAF_END_TYPE_ID_BLOCK(rollcall_detail_open)
-
-#undef ROLLCALL_MESSAGE
-#undef ROLLCALL_MESSAGE_IN
-#undef ROLLCALL_NEW_MESSAGE
-#undef ROLLCALL_FIELDS
-#undef ROLLCALL_FIFTH
-#undef ROLLCALL_FIELDS_1
-#undef ROLLCALL_FIELDS_2
-#undef ROLLCALL_FIELDS_3
-#undef ROLLCALL_FIELDS_4
+} // namespace caf::id_block
 
 namespace rollcall {
 
+/// The function cannot be sent.
 template <class Inspector>
-auto inspect(Inspector& f, claim_since_msg& x) {
-  using compat::field;
-  return compat::fields(f, "rollcall::claim_since_msg", x, field("who", x.who),
-                        field("topic", x.topic), field("key", x.key), field("since", x.since),
-                        field("meta", x.meta));
+auto inspect(Inspector& f, update_with_msg& x) {
+  return compat::fields(f, "rollcall::update_with_msg", x, compat::field("who", x.who),
+                        compat::field("topic", x.topic), compat::field("key", x.key));
 }
 
+/// `limit` is not sent, since 0.17.0 rejects a longer message.
 template <class Inspector>
-auto inspect(Inspector& f, resolve_msg& x) {
-  return compat::fields(f, "rollcall::resolve_msg", x,
-                        compat::field("who", static_cast<std::vector<pid>&>(x.who)));
+auto inspect(Inspector& f, track_many_reply& x) {
+  return compat::fields(f, "rollcall::track_many_reply", x, compat::field("count", x.count),
+                        compat::field("code", x.code));
 }
 
 template <class Inspector>
@@ -158,12 +73,22 @@ auto inspect(Inspector& f, resolved_actor& x) {
                         compat::field("code", x.code));
 }
 
-// `handle` is not sent, since it is in `actors`.
 template <class Inspector>
-auto inspect(Inspector& f, resolve_reply& x) {
-  auto loaded = [&x] { x.handle = x.actors.empty() ? nullptr : x.actors.front().handle; };
-  return compat::fields_and_then(f, "rollcall::resolve_reply", x, loaded,
-                                 compat::field("actors", x.actors));
+auto inspect(Inspector& f, story_entry& x) {
+  auto what = static_cast<std::uint8_t>(x.what);
+  auto reason = static_cast<std::uint8_t>(x.reason);
+  auto cause = static_cast<std::uint8_t>(x.cause);
+  auto loaded = [&] {
+    x.what = static_cast<story_event>(what);
+    x.reason = static_cast<leave_reason>(reason);
+    x.cause = static_cast<story_cause>(cause);
+  };
+  using compat::field;
+  return compat::fields_and_then(f, "rollcall::story_entry", x, loaded, field("wall_ms", x.wall_ms),
+                                 field("steady_ms", x.steady_ms), field("what", what),
+                                 field("reason", reason), field("cause", cause), field("who", x.who),
+                                 field("ref", x.ref), field("from", x.from),
+                                 field("heard_ms", x.heard_ms), field("link_lost", x.link_lost));
 }
 
 namespace detail {
@@ -194,32 +119,6 @@ bool is_incomplete([[maybe_unused]] const Message& x) {
            && code_of(x.content.template get_as<caf::error>(0)) == errc::cannot_travel;
   else
     return false;
-}
-
-/// A story_entry, with its enums as numbers. Programs may have an `inspect` of their own for those
-/// types, so there is none here.
-struct story_fields {
-  story_entry entry;
-};
-
-template <class Inspector>
-auto inspect(Inspector& f, story_fields& x) {
-  auto& entry = x.entry;
-  auto what = static_cast<std::uint8_t>(entry.what);
-  auto reason = static_cast<std::uint8_t>(entry.reason);
-  auto cause = static_cast<std::uint8_t>(entry.cause);
-  auto loaded = [&] {
-    entry.what = static_cast<story_event>(what);
-    entry.reason = static_cast<leave_reason>(reason);
-    entry.cause = static_cast<story_cause>(cause);
-  };
-  using compat::field;
-  return compat::fields_and_then(
-      f, "rollcall::story_entry", x, loaded, field("wall_ms", entry.wall_ms),
-      field("steady_ms", entry.steady_ms), field("what", what), field("reason", reason),
-      field("cause", cause), field("who", entry.who), field("ref", entry.ref),
-      field("from", entry.from), field("heard_ms", entry.heard_ms),
-      field("link_lost", entry.link_lost));
 }
 
 /// One entry of an ask_all_reply.
@@ -293,17 +192,6 @@ auto inspect(Inspector& f, ask_all_reply& x) {
 }
 
 template <class Inspector>
-auto inspect(Inspector& f, why_reply& x) {
-  std::vector<detail::story_fields> story;
-  for (const auto& entry : x.story) story.push_back({entry});
-  auto loaded = [&] {
-    x.story.clear();
-    for (auto& fields : story) x.story.push_back(std::move(fields.entry));
-  };
-  return compat::fields_and_then(f, "rollcall::why_reply", x, loaded, compat::field("story", story));
-}
-
-template <class Inspector>
 auto inspect(Inspector& f, subscribe_msg& x) {
   auto what = static_cast<std::uint8_t>(x.what);
   auto loaded = [&] { x.what = static_cast<selection>(what); };
@@ -311,12 +199,6 @@ auto inspect(Inspector& f, subscribe_msg& x) {
                                  compat::field("what", what), compat::field("text", x.text),
                                  compat::field("id", x.id),
                                  compat::field("first_and_last", x.first_and_last));
-}
-
-template <class Inspector>
-auto inspect(Inspector& f, state_msg& x) {
-  return compat::fields(f, "rollcall::state_msg", x, compat::field("id", x.id),
-                        compat::field("shard", x.shard), compat::field("presences", x.presences));
 }
 
 template <class Inspector>
@@ -354,33 +236,26 @@ auto inspect(Inspector& f, node_event_msg& x) {
 }
 
 #if !ROLLCALL_CAF_0
-/// Lets CAF's `println` print a topic or a key as it prints a string.
-inline std::string_view make_format_arg(const text_field& x) noexcept { return x; }
-
 namespace detail {
 
-/// The text of a value that CAF cannot print by itself.
-struct printed_value {
-  printed_value(leave_reason x) : text(to_string(x)) {}
-  printed_value(peer_state x) : text(to_string(x)) {}
-  printed_value(story_event x) : text(to_string(x)) {}
-  printed_value(story_cause x) : text(to_string(x)) {}
-  printed_value(const presence_list& all) : text("[") {
-    for (const auto one : all) text += (text.size() == 1 ? "" : ", ") + to_string(one);
-    text += ']';
-  }
-
-  friend std::string to_string(const printed_value& x) { return x.text; }
-
+/// CAF prints this without the quotes of a string.
+struct plain_text {
   std::string text;
+
+  friend std::string to_string(const plain_text& x) { return x.text; }
 };
 
 } // namespace detail
 
-/// Lets `println` print those values. It needs a conversion, so a program's own `inspect` wins.
-template <std::same_as<caf::detail::stringification_inspector> Inspector>
-bool inspect(Inspector& f, const detail::printed_value& x) {
-  return f.builtin_inspect(x);
+/// Lets CAF's `println` print these values.
+template <detail::one_of<leave_reason, peer_state, story_event, story_cause> Enum>
+bool inspect(caf::detail::stringification_inspector& f, Enum& x) {
+  return f.builtin_inspect(detail::plain_text{std::string{to_string(x)}});
+}
+inline bool inspect(caf::detail::stringification_inspector& f, presence_list& all) {
+  std::string text;
+  for (const auto one : all) text += (text.empty() ? "" : ", ") + to_string(one);
+  return f.builtin_inspect(detail::plain_text{'[' + text + ']'});
 }
 #endif
 
@@ -388,8 +263,8 @@ void init_types(); // config.hpp
 
 } // namespace rollcall
 
-// `CAF_MAIN(caf::id_block::rollcall)` must register all of rollcall's blocks of type ids, and some
-// of their types are only known inside the library.
+// `CAF_MAIN(caf::id_block::rollcall)` must register all of rollcall's types, and some of them are
+// only known inside the library.
 #if ROLLCALL_CAF_0
 template <>
 inline caf::actor_system_config&
@@ -402,31 +277,4 @@ template <>
 inline void caf::init_global_meta_objects<caf::id_block::rollcall>() {
   ::rollcall::init_types();
 }
-
-namespace caf {
-
-// These are partial specializations, so that a program's own type ID for a handle takes precedence.
-#  define ROLLCALL_HANDLE(handle, number)                                                          \
-    template <std::same_as<rollcall::handle> T>                                                    \
-    struct type_id<T> {                                                                            \
-      static constexpr type_id_t value = ROLLCALL_FIRST_TYPE_ID + (number);                        \
-    };                                                                                             \
-    template <std::same_as<rollcall::handle> T>                                                    \
-    struct type_name<T> {                                                                          \
-      static constexpr std::string_view value = "rollcall::" #handle;                              \
-    };
-ROLLCALL_HANDLE(tracker_actor, 61)
-ROLLCALL_HANDLE(reader_actor, 62)
-ROLLCALL_HANDLE(node_actor, 63)
-#  undef ROLLCALL_HANDLE
-
-namespace detail {
-/// A topic or a key is sent as a `std::string`, unless the program has given its type an ID.
-template <std::same_as<rollcall::text_field> T>
-struct implicit_conversions<T> {
-  using type = std::conditional_t<has_type_id_v<T>, T, std::string>;
-};
-} // namespace detail
-
-} // namespace caf
 #endif

@@ -140,19 +140,19 @@ auto inspect(Inspector& f, ref& x) {
 } // namespace rollcall
 
 #if !ROLLCALL_CAF_0
-/// Makes a meta that is a field of a struct a plain JSON object. This is a partial specialization,
-/// so that a program's own specialization takes precedence.
-template <std::same_as<rollcall::meta> Meta>
-struct caf::inspector_access<Meta> {
-  using base = inspector_access_base<Meta>;
+/// Makes a meta that is a field of a struct a plain JSON object.
+template <>
+struct caf::inspector_access<rollcall::meta> {
+  using meta = rollcall::meta;
+  using base = inspector_access_base<meta>;
 
   template <class Inspector>
-  static bool apply(Inspector& f, Meta& x) {
+  static bool apply(Inspector& f, meta& x) {
     return inspect(f, x);
   }
 
   template <class Inspector>
-  static bool save_field(Inspector& f, std::string_view name, Meta& x) {
+  static bool save_field(Inspector& f, std::string_view name, meta& x) {
     if constexpr (std::derived_from<Inspector, serializer>)
       if (f.has_human_readable_format()) return rollcall::compat::save_meta_field(f, name, x);
     return base::save_field(f, name, x);
@@ -168,7 +168,7 @@ struct caf::inspector_access<Meta> {
 
   /// `set_fallback`: one function if the field is optional, otherwise none.
   template <class Inspector, class IsValid, class Sync, class... SetFallback>
-  static bool load_field(Inspector& f, std::string_view name, Meta& x, IsValid& is_valid,
+  static bool load_field(Inspector& f, std::string_view name, meta& x, IsValid& is_valid,
                          Sync& sync, SetFallback&... set_fallback) {
     if constexpr (std::derived_from<Inspector, deserializer>)
       if (f.has_human_readable_format()) {

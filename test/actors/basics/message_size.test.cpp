@@ -45,8 +45,8 @@ TEST_CASE("a large state is split into a state and joins, without a loss") {
 TEST_CASE("a large diff is split between keys, so that an update stays in one piece") {
   rollcall::diff changes{{"room", {}, {}}};
   for (int i = 0; i < 100; ++i) {
-    changes[0].joins.push_back(large_presence("room", i));
-    changes[0].leaves.push_back(large_presence("room", i));
+    changes[0].joins.push_back({large_presence("room", i)});
+    changes[0].leaves.push_back({large_presence("room", i)});
   }
   std::size_t updates = 0;
   const auto pieces = rollcall::actors::split_diff(changes, 5000);

@@ -33,7 +33,7 @@ struct followed_room {
                    [this](auto& group, const auto& part) { followers.add(group, part); });
   }
   static rollcall::diff diff_of(const std::string& key) {
-    const rollcall::presence user{"room", key, {}, {}, {}, rollcall::ref_field{rollcall::ref{}}};
+    const rollcall::presence user{"room", key, {}, {}, {}, rollcall::ref{}};
     return {{"room", {user}, {}}};
   }
   /// Returns the number of joins in each diff since the last call.

@@ -11,7 +11,7 @@ struct missed_room {
   void update(std::uint64_t user) {
     const auto version = [user](std::uint64_t clock) {
       return rollcall::presence{"room", std::to_string(user), {{}, user},
-                                {},     {{user, 0}, clock},   rollcall::ref_field{rollcall::ref{}}};
+                                {},     {{user, 0}, clock},   rollcall::ref{}};
     };
     const auto before = version(clocks[user]++);
     missed.add({{"room", {version(clocks[user])}, {{before, rollcall::leave_reason::updated}}}});

@@ -46,7 +46,6 @@ TEST_CASE("metrics of a tracker count what happened to it", "[metrics]") {
   CHECK(value_of(all, "rollcall_leaves_total") == 1);
   CHECK(value_of(all, "rollcall_replicas", "up") == 2); // a replica for each shard
   CHECK(value_of(all, "rollcall_replicas", "down") == 0);
-  CHECK(value_of(all, "rollcall_busy_total", "+Inf") >= 3);
   CHECK(value_of(all, "rollcall_limits_hit_total", "no_room") == 0);
   CHECK(value_of(all, "rollcall_limits_hit_total", "subscriber_credit") == 0);
   const auto busy = std::find_if(all.begin(), all.end(), [](const rollcall::metric& x) {
@@ -54,8 +53,7 @@ TEST_CASE("metrics of a tracker count what happened to it", "[metrics]") {
   });
   REQUIRE(busy != all.end());
   CHECK(busy->kind == rollcall::metric_kind::histogram);
-  CHECK(static_cast<double>(busy->buckets.back().count)
-        == value_of(all, "rollcall_busy_total", "+Inf"));
+  CHECK(busy->buckets.back().count >= 3);
   const auto lag = std::find_if(all.begin(), all.end(), [](const rollcall::metric& x) {
     return x.name == "rollcall_propagation_lag_seconds";
   });

@@ -169,7 +169,7 @@ TEST_CASE("own_presence: it keeps no actor alive, and works with a typed one, as
   const auto actor = system.get().spawn<rollcall::tracker_impl>(rollcall::tracker_options{});
   auto ada = system.get().spawn([&](member::pointer self) -> member::behavior_type {
     own_presence{self, actor}.set("room", "ada");
-    rollcall::follow(self, rollcall::extended(actor), rollcall::on_topic("room"));
+    rollcall::follow(self, actor, rollcall::on_topic("room"));
     return {[&](const rollcall::diff_msg& diff) { heard.add(with_markers(*diff.changes)); }};
   });
   CHECK(eventually([&] { return heard.count("+ada!") == 1; }));

@@ -39,7 +39,7 @@ TEST_CASE("a roster holds the right presences while a key grows large and shrink
       const auto x = random() % present.size();
       present[x] = random() % 100 < percent_joins;
       rollcall::topic_diff change{"room", {}, {}};
-      present[x] ? change.joins.push_back(guest(x)) : change.leaves.push_back(guest(x));
+      present[x] ? change.joins.push_back({guest(x)}) : change.leaves.push_back({guest(x)});
       table.apply(change);
     }
     clocks expected;

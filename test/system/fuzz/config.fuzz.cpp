@@ -75,7 +75,7 @@ bool same(const tracker_options& a, const tracker_options& b) {
   return a.pool_size == b.pool_size && a.broadcast_period == b.broadcast_period
          && a.max_silent_periods == b.max_silent_periods && a.down_period == b.down_period
          && a.permdown_period == b.permdown_period
-         && a.clock_sample_periods == b.clock_sample_periods && a.flush_interval == b.flush_interval
+         && a.flush_interval == b.flush_interval
          && a.link_grace == b.link_grace && a.permdown_on_shutdown == b.permdown_on_shutdown;
 }
 
@@ -110,7 +110,6 @@ void written(source in, bool declared) {
   size("max-silent-periods", x.max_silent_periods);
   time("down-period", x.down_period);
   time("permdown-period", x.permdown_period);
-  size("clock-sample-periods", x.clock_sample_periods);
   time("flush-interval", x.flush_interval);
   time("link-grace", x.link_grace);
   if ((which >> bit++ & 1) != 0) {

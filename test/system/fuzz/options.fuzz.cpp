@@ -75,7 +75,6 @@ void numbers_of(source in) {
   size(2, x.max_silent_periods);
   if ((which >> 3 & 1) != 0) x.down_period = millis{static_cast<millis::rep>(in.number())};
   time(4, x.permdown_period);
-  size(5, x.clock_sample_periods);
   time(6, x.flush_interval);
   if ((which >> 7 & 1) != 0) x.link_grace = millis{static_cast<millis::rep>(in.number())};
   auto& l = x.limits;

@@ -15,7 +15,7 @@ TEST_CASE("a page from a node of 0.16 or earlier fails at once, and the link sta
           .value()};
   REQUIRE(
       fixture::eventually([&] { return static_cast<bool>(node->find_reader("peer", "lobby")); }));
-  const auto reader = extended(node->find_reader("peer", "lobby").value());
+  const auto reader = node->find_reader("peer", "lobby").value();
 
   const auto page =
       fixture::ask<rollcall::page_reply>(system.get(), reader, rollcall::page_msg{"room"});

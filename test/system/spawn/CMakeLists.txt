@@ -24,7 +24,6 @@ foreach(variant unprivileged no_await await_all await_others)
   add_test(NAME spawn_program_end_${variant} COMMAND spawn_program_end ${variant})
 endforeach()
 rollcall_spawn_test(system_end)
-rollcall_spawn_test(own_names)
 rollcall_spawn_test(kept_signals)
 add_test(NAME spawn_kept_signals_process_1
          COMMAND sh -c [[unshare --pid --fork true || exit 77

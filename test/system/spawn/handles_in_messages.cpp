@@ -6,12 +6,6 @@
 #include <rollcall/rollcall.hpp>
 #include <sstream>
 
-// A program that has given a handle its own ID keeps it.
-CAF_BEGIN_TYPE_ID_BLOCK(own_handles, caf::first_custom_type_id)
-CAF_ADD_TYPE_ID(own_handles, (rollcall::reader_actor))
-CAF_END_TYPE_ID_BLOCK(own_handles)
-static_assert(caf::type_id_v<rollcall::reader_actor> == caf::first_custom_type_id);
-
 int caf_main(caf::actor_system& system, const rollcall::config& cfg) {
   const auto lobby = system.spawn<rollcall::tracker_impl>(rollcall::tracker_options{});
   const caf::scoped_actor self{system};
@@ -33,4 +27,4 @@ int caf_main(caf::actor_system& system, const rollcall::config& cfg) {
   return EXIT_SUCCESS;
 }
 
-CAF_MAIN(caf::id_block::rollcall, caf::id_block::own_handles)
+CAF_MAIN(caf::id_block::rollcall)

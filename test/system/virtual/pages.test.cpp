@@ -18,8 +18,8 @@ std::string summary(const expected<page_reply>& page) {
 struct library : two_nodes {
   library() : two_nodes({.name = "lobby", .pool_size = 2}) { advance(5s); }
 
-  extended_reader_actor reader_of_a() {
-    return extended(node("b").find_reader("a", "lobby").value());
+  reader_actor reader_of_a() {
+    return node("b").find_reader("a", "lobby").value();
   }
   caf::actor host = idle("a");
 };
@@ -31,7 +31,7 @@ TEST_CASE_METHOD(library, "page_msg: a page has all presences of the next keys, 
   const auto read = [&](const page_msg& request) {
     const auto text = summary(a.async(request).get());
     CHECK(summary(ask<page_reply>("a", a, request)) == text);
-    CHECK(summary(ask<page_reply>("a", extended(a.reader()), request)) == text);
+    CHECK(summary(ask<page_reply>("a", a.reader(), request)) == text);
     CHECK(summary(ask<page_reply>("b", far, request)) == text);
     return text;
   };
@@ -79,7 +79,7 @@ TEST_CASE("page_msg: a page ends early at the size of a message, unless one key 
   REQUIRE(lobby.track_many(net.idle("a"), "room", keys, slide));
   for (int i = 0; i < 25; ++i) REQUIRE(lobby.track(net.idle("a"), "room", "crowded", slide));
   net.advance(5s);
-  const auto far = extended(net.node("b").find_reader("a", "lobby").value());
+  const auto far = net.node("b").find_reader("a", "lobby").value();
 
   const auto list = net.ask<presences_reply>("b", far, list_msg{"room"});
   REQUIRE(code(list) == errc::too_large);

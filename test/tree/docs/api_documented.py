@@ -20,7 +20,7 @@ ENUMS = ["leave_reason", "tracker_event_kind", "cluster_event_kind", "peer_state
 NOT_FOR_USERS = {
     "begin", "end", "inspect", "format", "parse", "from_string", "from_integer", "dump_content",
     "requires", "decltype", "noexcept", "static_assert", "void", "bool", "sizeof", "alignas",
-    "explicit", "function", "heard", "set_debug_format", "enqueue", "launch", "on_exit",
+    "explicit", "function", "set_debug_format", "enqueue", "launch", "on_exit",
 }  # fmt: skip
 
 

@@ -29,7 +29,7 @@ presence followed(const std::string& key, std::uint64_t clock, std::uint64_t act
 }
 
 event_text joins_of(const std::string& key, std::size_t count = 1) {
-  return change_events({{"room", std::vector<join>(count, followed(key, 1)), {}}}, {});
+  return change_events({{"room", std::vector<join>(count, {followed(key, 1)}), {}}}, {});
 }
 
 event_text state_of(const std::string& key, std::size_t count = 1) {
@@ -149,7 +149,7 @@ TEST_CASE("follow: an update is one event, and a key that moves joins before it 
   auto updated = followed("ada", 9);
   updated.prev_ref = ref{{}, 8}; // an update that this node has never seen
   const auto text = change_events({{"room",
-                                    {updated, followed("bob", 4, 3)},
+                                    {{updated}, {followed("bob", 4, 3)}},
                                     {{followed("ada", 1), leave_reason::updated, false},
                                      {followed("bob", 2, 2), leave_reason::moved, false}}}},
                                   {});
@@ -425,7 +425,7 @@ TEST_CASE("follow: under any schedule, each reader ends up with the tracker's ke
     for (int i = 0; i < 3; ++i) views.push_back({&f.open({}, 2)});
     const auto report_state = [&](view& x, std::size_t shard) {
       std::vector<presence> all;
-      for (const auto& key : shards[shard]) all.push_back(followed(key, 1));
+      for (const auto& key : shards[shard]) all.push_back({followed(key, 1)});
       x.on_the_way[shard].push_back({true, state_events(all, {})});
     };
     const auto notice_subscriptions = [&] {
@@ -441,10 +441,10 @@ TEST_CASE("follow: under any schedule, each reader ends up with the tracker's ke
       const auto key = std::to_string(shard * 10 + random() % 6);
       topic_diff one{"room", {}, {}};
       if (shards[shard].erase(key) != 0) {
-        one.leaves.push_back(followed(key, 1));
+        one.leaves.push_back({followed(key, 1)});
       } else {
         shards[shard].insert(key);
-        one.joins.push_back(followed(key, 1));
+        one.joins.push_back({followed(key, 1)});
       }
       for (auto& x : views) x.on_the_way[shard].push_back({false, change_events({one}, {})});
     };
@@ -499,7 +499,7 @@ TEST_CASE("follow: a presence that leaves and joins with one ref makes no event"
   auto bob = followed("bob", 3);
   bob.prev_ref = followed("bob", 2).ref;
   const topic_diff restart{"room",
-                           {followed("ada", 1), bob},
-                           {{followed("ada", 1), leave_reason::moved}, followed("cy", 4)}};
+                           {{followed("ada", 1)}, {bob}},
+                           {{followed("ada", 1), leave_reason::moved}, {followed("cy", 4)}}};
   CHECK(summarize(change_events({restart}, {}).parts.at(0)) == event_names{"join bob", "leave cy"});
 }

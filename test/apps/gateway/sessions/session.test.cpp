@@ -77,10 +77,10 @@ TEST_CASE("session: only a new presence replaces a lingering one, with or withou
   tab.key = "ada";
   tab.who.replica.name = "b";
   if (GENERATE(false, true)) tab.prev_ref = rollcall::ref{};
-  a.logic->sessions->on_diff({{"room", {tab}, {tab}}});
+  a.logic->sessions->on_diff({{"room", {join{tab}}, {leave{tab}}}});
   a.advance(1s);
   CHECK(a.untracks == 0);
-  a.logic->sessions->on_diff({{"room", {tab}, {}}});
+  a.logic->sessions->on_diff({{"room", {join{tab}}, {}}});
   a.advance(1s);
   CHECK(a.untracks == 1);
 }

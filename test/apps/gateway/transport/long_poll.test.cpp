@@ -22,7 +22,7 @@ TEST_CASE("long poll: an abandoned session gives way to a successor, but not to 
     joined.key = "ada";
     joined.who.replica.name = node;
     if (was_updated) joined.prev_ref = rollcall::ref{};
-    polls.joined({{"room", {joined}, std::vector<leave>(also_leaves ? 1 : 0, joined)}});
+    polls.joined({{"room", {join{joined}}, std::vector<leave>(also_leaves ? 1 : 0, {joined})}});
     a.settle();
     return a.logic->sessions->all().size();
   };
@@ -53,7 +53,7 @@ TEST_CASE("long poll: a client that is back on the same gateway replaces each of
   joined.key = "ada";
   joined.who.replica.name = "a";
   for (const auto& topic : topics) {
-    a.logic->on_diff({{topic, {joined}, {}}});
+    a.logic->on_diff({{topic, {join{joined}}, {}}});
     CHECK(std::exchange(a.untracks, 0) == 1);
   }
 }

@@ -71,7 +71,7 @@ TEST_CASE("socket: presences and heartbeats wait behind one window of events, ho
     presence joined;
     joined.key = "user" + std::to_string(i);
     joined.ref.clock = i;
-    a.logic->on_diff({{"room", {joined}, {}}});
+    a.logic->on_diff({{"room", {join{joined}}, {}}});
     a.advance(1s);
     phone.push("phoenix", "heartbeat");
     const auto text = phone.receive(window);

@@ -71,7 +71,6 @@ TEST_CASE("without options the documented defaults hold") {
   CHECK(o.tracker.max_silent_periods == 10);
   CHECK(o.tracker.effective_down_period() == 30s);
   CHECK(o.tracker.permdown_period == 20min);
-  CHECK(o.tracker.clock_sample_periods == 2);
   CHECK(o.tracker.flush_interval == 25ms);
   CHECK(o.tracker.link_grace == 3s);
   CHECK(o.tracker.permdown_on_shutdown);

@@ -136,7 +136,7 @@ private:
     const auto whisper = caf::make_message(key, me.home->name);
     if (speaks) compat::anon_send(tracker, dispatch_msg{topic, caf::make_message(key), true});
     if (random_.chance(0.3))
-      compat::anon_send(extended(tracker), dispatch_key_msg{topic, any_key(), whisper});
+      compat::anon_send(tracker, dispatch_key_msg{topic, any_key(), whisper});
     if (random_.chance(0.3)) call(self, me, ask_msg{topic, any_key(), whisper}, [](const auto&) {});
     if (random_.chance(0.3))
       call(
@@ -192,7 +192,7 @@ private:
   }
 
   void see(room& seen, const topic_diff& changes) {
-    const auto order = [](const presence& x) { return std::tie(x.key(), x.ref); };
+    const auto order = [](const presence& x) { return std::tie(x.key, x.ref); };
     run_.require(std::ranges::is_sorted(changes.joins, {}, order)
                      && std::ranges::is_sorted(changes.leaves, {}, order),
                  "a crowd's diff is not sorted");

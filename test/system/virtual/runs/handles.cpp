@@ -120,7 +120,8 @@ private:
       send_request(self, desk, resolve_msg{{clerk.who()}})
           .then(
               [this, self, &me](const resolve_reply& found) {
-                if (found.handle) watch(self, me, caf::actor_cast<caf::actor>(found.handle));
+                const auto& handle = found.actors.front().handle;
+                if (handle) watch(self, me, caf::actor_cast<caf::actor>(handle));
               },
               failure());
   }

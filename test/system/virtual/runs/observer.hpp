@@ -57,7 +57,7 @@ public:
                        true,
                        {},
                        one.first,
-                       left[one.prev_ref().value_or(ref{})]});
+                       left[one.prev_ref.value_or(ref{})]});
     }
     run_.judge(name_, [&] { judge_.see(all); });
   }
