@@ -34,7 +34,7 @@ struct followed_room {
   }
   static rollcall::diff diff_of(const std::string& key) {
     const rollcall::presence user{"room", key, {}, {}, {}, rollcall::ref{}};
-    return {{"room", {user}, {}}};
+    return {{"room", {rollcall::join{user}}, {}}};
   }
   /// Returns the number of joins in each diff since the last call.
   std::string joins_by_diff() {

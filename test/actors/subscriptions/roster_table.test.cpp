@@ -25,8 +25,8 @@ clocks clocks_in(const roster_table& table) {
 
 TEST_CASE("the presences of a key of a roster stay in the order in which they joined") {
   roster_table table;
-  for (const std::uint64_t x : clocks{5, 1, 9, 3, 1}) table.apply({"room", {guest(x)}, {}});
-  table.apply({"room", {}, {guest(5), guest(7)}});
+  for (const std::uint64_t x : clocks{5, 1, 9, 3, 1}) table.apply({"room", {rollcall::join{guest(x)}}, {}});
+  table.apply({"room", {}, {{guest(5)}, {guest(7)}}});
   CHECK(clocks_in(table) == clocks{1, 9, 3});
 }
 
@@ -53,13 +53,14 @@ TEST_CASE("a roster holds the right presences while a key grows large and shrink
 
 TEST_CASE("a new state of a shard becomes the diff to what a roster has reported") {
   roster_table table;
-  table.apply({"room", {guest(3), guest(2), guest(1)}, {}});
-  table.apply({"elsewhere", {guest(8, "elsewhere")}, {}});
+  table.apply({"room", {{guest(3)}, {guest(2)}, {guest(1)}}, {}});
+  table.apply({"elsewhere", {rollcall::join{guest(8, "elsewhere")}}, {}});
   const auto changes =
       table.diff_to({guest(2), guest(4)}, [](const std::string& topic) { return topic == "room"; });
   REQUIRE(changes.size() == 1);
   CHECK(to_string(changes[0])
-        == to_string(rollcall::topic_diff{"room", {guest(4)}, {guest(1), guest(3)}}));
+        == to_string(
+            rollcall::topic_diff{"room", {rollcall::join{guest(4)}}, {{guest(1)}, {guest(3)}}}));
 }
 
 } // namespace roster_tables
