@@ -304,11 +304,9 @@ TEST_CASE("update accepts an empty meta that is written as {}") {
   REQUIRE(t.update(ada, "room", "ada", {{"n", 2}}));
 }
 
-TEST_CASE("presences in a diff and in a list are read by the same functions") {
-  const auto render = [](const auto& p) {
-    return std::string{p.topic} + "/" + std::string{p.key()} + " " + p.meta().to_json() + " "
-           + to_string(p.who()) + " " + to_string(p.ref())
-           + (p.prev_ref() ? to_string(*p.prev_ref()) : "");
+TEST_CASE("a presence has the same values in a diff and in a list") {
+  const auto render = [](const rollcall::presence& p) {
+    return to_string(p) + (p.prev_ref ? to_string(*p.prev_ref) : "");
   };
   notes told;
   test_system system;
@@ -318,9 +316,9 @@ TEST_CASE("presences in a diff and in a list are read by the same functions") {
                           }}));
   auto ada = system.idle();
   REQUIRE(t.track(ada, "room", "ada", {{"status", "here"}}));
-  for (const auto p : t.list("room")) CHECK(told.get().at(0) == render(p));
+  for (const auto p : t.list("room")) CHECK(told.get().at(0) == render(p.to_presence()));
   REQUIRE(t.update(ada, "room", "ada", {{"status", "away"}}));
-  for (const auto p : t.list("room")) CHECK(told.get().at(1) == render(p));
+  for (const auto p : t.list("room")) CHECK(told.get().at(1) == render(p.to_presence()));
 }
 
 TEST_CASE("a handler gets an event if it throws, but not if it throws in handle_event") {
