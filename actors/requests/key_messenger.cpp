@@ -26,7 +26,8 @@ const char* ask_failure_text(ask_status status) {
   case ask_status::old_node:
     return "the node of this key runs a release before 0.12.0, and must be upgraded";
   case ask_status::too_many:
-    return "too many requests are waiting for their replies";
+    return "too many requests are waiting for replies of the actor of this key: check whether it "
+           "hangs, or send fewer requests at a time";
   case ask_status::unsent:
     return "the link to the node of this key was lost, or has reached max_dispatch_backlog";
   case ask_status::unknown_type:

@@ -103,6 +103,11 @@ bool presence_plan::wants_no_place() const noexcept {
   return !has_forgotten_place_ && std::ranges::all_of(places_, has_no_call);
 }
 
+bool presence_plan::is_leaving() const noexcept {
+  const auto leaves = [](const auto& entry) { return entry.second.state == membership::leaving; };
+  return std::ranges::any_of(places_, leaves);
+}
+
 std::size_t presence_plan::size() const noexcept {
   auto sum = owners_.size() + places_.size() + requests_.size();
   for (const auto& [id, who] : owners_) sum += who.calls.size();

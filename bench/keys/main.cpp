@@ -2,6 +2,8 @@
 // Then asks each of many actors once, and measures what that leaves on both heaps.
 //
 //     rollcall_key_bench [KEYS]
+#include "cluster/runtime/caf_actors.hpp"
+
 #include <caf/io/middleman.hpp>
 #include <fmt/format.h>
 

@@ -3,7 +3,7 @@
 #include <caf/all.hpp>
 #include <fmt/format.h>
 
-#include <rollcall/service.hpp>
+#include <rollcall/rollcall.hpp>
 #include <string>
 
 namespace rc = rollcall;
@@ -12,7 +12,8 @@ caf::behavior worker(caf::event_based_actor* self, const rc::tracker& jobs,
                      const std::string& name) {
   const rc::own_presence me{self, jobs};
   me.set("workers", name);
-  return {[](const std::string& job) { return job + " is done"; }};
+  return {[](const std::string& job) { return job + " is done"; },
+          [self, me](caf::close_atom) { me.retire([self] { self->quit(); }); }};
 }
 
 void submit(caf::event_based_actor* self, const rc::tracker& jobs, const std::string& job) {
@@ -50,12 +51,10 @@ caf::behavior claimant(caf::event_based_actor* self, const rc::tracker& hub, caf
   }};
 }
 
-caf::expected<rc::sync_reply> retire(const rc::tracker& jobs, const caf::actor& worker) {
-  if (const auto done = jobs.untrack(worker); !done) return done.error();
+void retire(const caf::actor& worker) {
   const caf::scoped_actor self{worker->home_system()};
-  self->send_exit(worker, caf::exit_reason::user_shutdown); // It follows the jobs in the mailbox.
+  rc::send_request(self, worker, caf::close_atom_v).receive([] {}, print_failure);
   self->wait_for(worker);
-  return jobs.sync();
 }
 
 int main() {
@@ -92,5 +91,5 @@ int main() {
   if (!all) return 1;
   for (const auto& [key, reply] : *all)
     fmt::print("{}: {}\n", key, reply ? *reply : rc::render(reply.error()));
-  return retire(*jobs_a, w1) ? 0 : 1;
+  retire(w1);
 }

@@ -250,16 +250,58 @@ TEST_CASE("an older peer neither delays a loser nor gets a request", "[keys]") {
 
 TEST_CASE("open requests have a limit, and only the asked node can end one", "[keys][large]") {
   claim_star star;
-  star.claim("b", 1, 100);
   std::map<cluster::ask_status, std::size_t> results;
   cluster::asks requests{star.nodes.at("a"), 1};
-  for (std::size_t i = 0; i <= cluster::asks::max_open; ++i)
-    requests.open({"t", "k", 1s}, [&](auto status, const auto&) { ++results[status]; });
+  // Each actor in turn takes half of the places that are left.
+  for (std::uint64_t actor = 1; actor <= 20; ++actor) {
+    const auto key = std::to_string(actor);
+    star.step("b", cluster::op_track{"t", key, actor, meta{}.bytes()});
+    star.step("b", cluster::op_sync{1s, {}});
+    const auto room = requests.room();
+    while (requests.open({"t", key, 1s}, [&](auto status, const auto&) { ++results[status]; })) {
+    }
+    CHECK(requests.room() == room / 2);
+  }
   requests.finish(1, "c", cluster::ask_status::answered);
   requests.expire(1s);
-  CHECK(results[cluster::ask_status::too_many] == 1);
+  CHECK(results[cluster::ask_status::too_many] == 20);
   CHECK(results[cluster::ask_status::timed_out] == cluster::asks::max_open);
   CHECK_FALSE(requests.wake_at());
+}
+
+TEST_CASE("a hung actor leaves room for the peers' requests to other actors", "[keys][large]") {
+  claim_star star;
+  star.step("a", cluster::op_track{"t", "hung", 1, meta{}.bytes()});
+  star.step("a", cluster::op_track{"t", "fine", 2, meta{}.bytes()});
+  cluster::asks requests{star.nodes.at("a"), 1};
+  const auto opens = [&](std::string_view key) {
+    return requests.open({"t", key, 1s, true}, [](auto, const auto&) {}).has_value();
+  };
+  while (opens("hung")) {
+  }
+  CHECK(requests.size() == cluster::asks::max_open / 2);
+  CHECK(opens("fine"));
+}
+
+TEST_CASE("await_answers waits only for the requests that the actor has got before", "[keys]") {
+  claim_star star;
+  star.step("a", cluster::op_track{"t", "leaver", 1, meta{}.bytes()});
+  star.step("a", cluster::op_track{"t", "other", 2, meta{}.bytes()});
+  cluster::asks requests{star.nodes.at("a"), 1};
+  const auto open = [&](std::string_view key, bool is_from_peer) {
+    return requests.open({"t", key, 1s, is_from_peer}, [](auto, const auto&) {}).value().number;
+  };
+  const std::array earlier{open("leaver", false), open("leaver", true)};
+  open("other", false);
+  bool is_done = false;
+  requests.await_answers(1, [&] { is_done = true; });
+  requests.finish(open("leaver", false), {}, cluster::ask_status::answered);
+  open("leaver", false);
+  for (const auto number : earlier) {
+    CHECK_FALSE(is_done);
+    requests.finish(number, {}, cluster::ask_status::answered);
+  }
+  CHECK(is_done);
 }
 
 TEST_CASE("while a peer hangs, a loser asks the other peers only now and then", "[keys]") {

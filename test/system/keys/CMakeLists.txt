@@ -7,3 +7,19 @@ add_test(NAME keys COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/run.py $<TARGET_FILE:keys
 add_test(NAME keys_mixed CONFIGURATIONS all
          COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/run.py $<TARGET_FILE:keys_hub> --older)
 set_tests_properties(keys keys_mixed PROPERTIES TIMEOUT 600 SKIP_RETURN_CODE 77)
+
+# A typed service in three processes. Its program also shows that wrong_worker.cpp compiles otherwise.
+add_executable(keys_worker worker.cpp wrong_worker.cpp)
+target_link_libraries(keys_worker PRIVATE rollcall::rollcall)
+rollcall_target(keys_worker)
+rollcall_light(keys_worker)
+add_test(NAME services COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/rolling.py $<TARGET_FILE:keys_worker>)
+add_test(NAME services_mixed CONFIGURATIONS all
+         COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/rolling.py $<TARGET_FILE:keys_worker> --older)
+add_test(NAME services_wrong_worker COMMAND_EXPAND_LISTS
+         COMMAND ${CMAKE_CXX_COMPILER} -std=c++20 -fsyntax-only -DWRONG_WORKER
+                 "-I$<JOIN:$<TARGET_PROPERTY:keys_worker,INCLUDE_DIRECTORIES>,;-I>"
+                 ${CMAKE_CURRENT_SOURCE_DIR}/wrong_worker.cpp)
+set_tests_properties(services services_mixed PROPERTIES TIMEOUT 600 SKIP_RETURN_CODE 77 LABELS full)
+set_tests_properties(services_wrong_worker PROPERTIES LABELS "compute;full"
+                     PASS_REGULAR_EXPRESSION "error[^\n]*lacks a signature of the service")

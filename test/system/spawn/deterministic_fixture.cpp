@@ -1,6 +1,7 @@
 // CAF 1.x: a tracker in CAF's deterministic fixture behaves the same in every run.
 #include "fixture_service.hpp"
 
+#include <caf/scheduled_actor/flow.hpp>
 #include <caf/test/caf_test_main.hpp>
 #include <caf/test/fixture/deterministic.hpp>
 #include <caf/test/test.hpp>
@@ -90,6 +91,29 @@ WITH_FIXTURE(fixture) {
       check(terminated(ada));
     }
     SECTION("the fixture may end while both run") { caf::anon_mail("unread").send(ada); }
+  }
+
+  TEST("a typed service works with mail and flows, and its worker retires") {
+    using worker_actor = caf::typed_actor<caf::result<int>(int), caf::result<void>(bool)>;
+    const rollcall::service<worker_actor> workers{"workers"};
+    const auto lobby = sys.spawn<rollcall::tracker_impl>(rollcall::tracker_options{});
+    const auto worker = sys.spawn([&](worker_actor::pointer self) -> worker_actor::behavior_type {
+      const rollcall::own_presence me{self, lobby};
+      me.set(workers.topic_for(self), "w");
+      return {[](int x) { return 2 * x; }, [=](bool) { me.retire([self] { self->quit(); }); }};
+    });
+    dispatch_messages();
+    int sum = 0;
+    sys.spawn([&](caf::event_based_actor* self) {
+      self->mail(1).request(workers.any(lobby), 1s).then([&](int x) { sum += x; });
+      self->mail(10).request(workers.sticky(lobby, "id"), 1s).as_observable().for_each([&](int x) {
+        sum += x;
+      });
+      self->mail(true).send(workers.by_key(lobby, "w"));
+    });
+    dispatch_messages();
+    check_eq(sum, 22);
+    check(terminated(worker));
   }
 
   TEST("what needs threads or would wait for the test is refused") {

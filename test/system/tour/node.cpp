@@ -127,7 +127,7 @@ public:
     if (op == "device") run_->devices.push_back(system_.spawn<prompt_device>(lobby, key));
     if (op == "battery") return render(run_->sensors.sign_of_life(key, std::stoi(text)));
     if (op == "work" && !run_->worker) run_->worker = system_.spawn(worker, lobby, key);
-    if (op == "retire") or_exit(retire(lobby, run_->worker));
+    if (op == "retire") retire(run_->worker);
     if (op == "job") system_.spawn(submit, lobby, key);
     if (op == "kill") kill_part(key);
     if (op == "drain") shut_down();
