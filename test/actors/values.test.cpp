@@ -58,7 +58,7 @@ TEST_CASE("CAF and fmt show values as text that people can read") {
   CHECK(fmt::format("{}", std::vector{ada().who, ada().who}) == "[a#17, a#17]");
 }
 
-TEST_CASE("counters travel in the form that releases up to 0.3 read") {
+TEST_CASE("counters travel in the form that 0.17.0 reads") {
   rollcall::tracker_stats stats;
   stats.lags_negative = 3;
   stats.busy_sum_us = 4;
@@ -73,8 +73,7 @@ TEST_CASE("counters travel in the form that releases up to 0.3 read") {
 TEST_CASE("rollcall.hpp includes each header of the library") {
   const std::filesystem::path folder{ROLLCALL_SOURCE_DIR "/include/rollcall"};
   std::set<std::string> reached{"rollcall.hpp"},
-      of_others{"flow.hpp",    "gateway.hpp", "gateway_options.hpp", "prometheus.hpp",
-                "service.hpp", "testing.hpp", "type_ids.hpp"};
+      of_others{"flow.hpp", "gateway.hpp", "gateway_options.hpp", "prometheus.hpp", "testing.hpp"};
   const std::function<void(const std::string&)> follow = [&](const std::string& name) {
     std::ifstream file{folder / name};
     const std::string before = "#include \"rollcall/";

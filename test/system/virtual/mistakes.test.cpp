@@ -52,6 +52,22 @@ TEST_CASE_METHOD(newcomer, "a readiness check without a node uses the tracker's 
   CHECK(late.count("room") == 1);
 }
 
+TEST_CASE_METHOD(newcomer, "send_request waits as long as the timeout_ms of its message allows") {
+  const auto slow = net.system("a").spawn([](caf::event_based_actor* self) -> caf::behavior {
+    return {[self](std::int32_t x) {
+      auto promise = self->make_response_promise();
+      send_request(self, caf::actor{self}, true, 20s)
+          .await([] {}, [promise, x](const caf::error& /*timeout*/) mutable { promise.deliver(x); });
+      return promise;
+    }};
+  });
+  REQUIRE(lobby.track(slow, "room", "slow"));
+  CHECK(net.ask<ask_reply>("a", lobby, ask_msg{"room", "slow", caf::make_message(1), 30'000}));
+  CHECK(detail::request_timeout_for(ready_msg{}) == 35s);
+  CHECK(detail::request_timeout_for(sync_msg{10'000}) == 15s);
+  CHECK(detail::request_timeout_for(list_msg{}) == 5s);
+}
+
 TEST_CASE_METHOD(newcomer, "a tracker without its node is logged only if a peer has that name") {
   const bool is_on_purpose = GENERATE(false, true);
   net.node("b");

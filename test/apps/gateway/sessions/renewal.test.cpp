@@ -102,6 +102,18 @@ TEST_CASE_METHOD(renewing_page, "renewal: after a failure, the presence has its 
   CHECK(a.untracks == untracks);
 }
 
+TEST_CASE_METHOD(renewing_page, "renewal: a refusal counts, whatever its reason is called") {
+  enter("room");
+  renew("ada.new");
+  const bool is_dropped = GENERATE(false, true);
+  if (is_dropped)
+    asked.clear();
+  else
+    asked.back().refuse("no_answer");
+  a.settle();
+  CHECK(a.untracks == (is_dropped ? 0 : 1));
+}
+
 TEST_CASE_METHOD(renewing_page, "renewal: some presences get no grace") {
   SECTION("one with a random key") {
     enter("room", "{}");
