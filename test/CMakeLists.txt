@@ -222,6 +222,10 @@ if(ROLLCALL_WITH_CAF)
       set_tests_properties(process_slow_dns PROPERTIES TIMEOUT 200 SKIP_REGULAR_EXPRESSION
                            "SKIPPED: no network namespace;unshare failed;unshare: ")
     endif()
+    rollcall_test(stored ACTORS FOLDERS compat/stored LIBS rollcall_process_harness rollcall_gateway)
+    target_sources(test_stored PRIVATE ${PROJECT_SOURCE_DIR}/apps/program/gateway/command.cpp) # its options
+    set_source_files_properties(${PROJECT_SOURCE_DIR}/apps/program/gateway/command.cpp
+                                PROPERTIES SKIP_UNITY_BUILD_INCLUSION ON)
     add_subdirectory(compat/upgrade)
     if(NOT ROLLCALL_SANITIZE)
       add_subdirectory(system/hostile)

@@ -18,6 +18,9 @@ jobs:
     steps:
       - run: apt-get update -qq && apt-get install -y -qq --no-install-recommends git ca-certificates
       - uses: actions/checkout@3d3c42e5aac5ba805825da76410c181273ba90b1 # v7.0.1
+        with:
+          fetch-depth: 0 # The previous release is built from the history.
+      - run: git config --global --add safe.directory "$GITHUB_WORKSPACE"
       - uses: mamba-org/setup-micromamba@d7c9bd84e824b79d2af72a2d4196c7f4300d3476 # v3.0.0, for script/syntax-check
         with:
           init-shell: none
@@ -31,6 +34,9 @@ jobs:
     steps:
       - run: apt-get update -qq && apt-get install -y -qq --no-install-recommends git ca-certificates
       - uses: actions/checkout@3d3c42e5aac5ba805825da76410c181273ba90b1 # v7.0.1
+        with:
+          fetch-depth: 0 # The previous release is built from the history.
+      - run: git config --global --add safe.directory "$GITHUB_WORKSPACE"
       - run: script/demo
       - run: script/test
       - run: ROLLCALL_TEST_BUILD=build/release script/test --caf /usr # also the programs that script/test leaves out
@@ -51,9 +57,9 @@ jobs:
       - uses: actions/checkout@3d3c42e5aac5ba805825da76410c181273ba90b1 # v7.0.1
         with:
           fetch-depth: 0 # The previous release is built from the history.
+      - run: git config --global --add safe.directory "$GITHUB_WORKSPACE"
       - uses: mamba-org/setup-micromamba@d7c9bd84e824b79d2af72a2d4196c7f4300d3476 # v3.0.0, for script/syntax-check
         with:
           init-shell: none
-      - run: git config --global --add safe.directory "$GITHUB_WORKSPACE"
       - run: script/bootstrap --all
       - run: script/release-check ${{ matrix.step }} || { tail -n 200 build/release-check/*/*.log; exit 1; }

@@ -77,6 +77,14 @@ add_test(NAME installed_tutorial CONFIGURATIONS all
                  --test-command rooms_test)
 set_tests_properties(installed_tutorial PROPERTIES FIXTURES_REQUIRED installed LABELS install)
 
+# The examples, the README and the tutorial of the previous release work with this build.
+if(TARGET rollcall_gateway_component AND TARGET rollcall_program)
+  add_test(NAME previous_release
+           COMMAND ${PROJECT_SOURCE_DIR}/test/compat/previous/run ${PROJECT_BINARY_DIR} ${CMAKE_CURRENT_BINARY_DIR}/previous
+                   -G ${CMAKE_GENERATOR} -DCMAKE_CXX_COMPILER=${CMAKE_CXX_COMPILER} -DBoost_DIR=${Boost_DIR})
+  set_tests_properties(previous_release PROPERTIES LABELS install TIMEOUT 3600 SKIP_RETURN_CODE 77)
+endif()
+
 # The package also works in a project that asks for old policies.
 file(CONFIGURE OUTPUT old_policies/CMakeLists.txt
      CONTENT "cmake_minimum_required(VERSION 3.2)\nproject(x CXX)\nfind_package(rollcall REQUIRED)\n")

@@ -26,7 +26,8 @@ set_tests_properties(
 set_tests_properties(
   # Their programs are not in default_tests. CMakeLists.txt collects the tests of whole directories.
   ${full_tests} application_code base base_portable beside cluster conformance faults gateway gateway_exit gateway_model
-  gateway_sockets gateway_web_chat json phoenix regression simulation upstream upstream_actors docs_terminals_tutorial
+  gateway_sockets gateway_web_chat json phoenix regression simulation stored upstream upstream_actors
+  docs_terminals_tutorial
   # These mostly wait for timeouts.
   container faults_around_a_cut faults_new_address faults_stalls gateway_seeds
   PROPERTIES LABELS full)
@@ -52,7 +53,7 @@ set_tests_properties(
 
 # CTest starts the tests with the highest cost first, so that no long test is left for the end. Only
 # the order of the numbers matters.
-set_tests_properties(simulation_scale exhaustive hostile process PROPERTIES COST 400)
+set_tests_properties(simulation_scale exhaustive hostile process previous_release PROPERTIES COST 400)
 set_tests_properties(
   faults_loopback faults_tls faults_namespaces faults_around_a_cut faults_stalls faults_upgrade
   faults_replay_command faults_mixed
