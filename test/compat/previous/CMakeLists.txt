@@ -22,6 +22,9 @@ include(rollcall_target)
 # Without a build type nothing is optimized, and all examples share one precompiled header.
 add_subdirectory(${TREE}/examples examples)
 
+# `run` leaves out the hub's own test, which waits for minutes in faults that this tree tests, too.
+add_test(NAME example_device_hub_deploys COMMAND ${TREE}/test/system/device_hub/run.py
+                                                 $<TARGET_FILE:example_device_hub> rolling_deploys ordinary_requests)
 add_test(NAME example_web_chat COMMAND ${TREE}/test/tree/docs/expect "http://127.0.0.1:[0-9]+"
                                        $<TARGET_FILE:example_web_chat>)
 # These pages run the README's program and the steps of the tutorial.
