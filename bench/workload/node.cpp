@@ -60,13 +60,6 @@ std::int64_t heap_bytes() {
 #endif
 }
 
-template <class Stats>
-std::int64_t counted_drops(const Stats& stats) {
-  auto drops = stats.dispatches_dropped;
-  if constexpr (requires { stats.dispatches_unsent; }) drops += stats.dispatches_unsent; // 0.11
-  return static_cast<std::int64_t>(drops);
-}
-
 /// Sums of this value tell whether two lists are equal.
 std::int64_t checksum(const rollcall::ref& x) {
   return static_cast<std::int64_t>(((x.inc.salt + x.clock) * 0x9E3779B97F4A7C15) >> 32);
@@ -174,9 +167,6 @@ public:
     const auto& seen = app_.seen;
     auto result = seen.notes();
     result["cpu_ms"] = std::clock() / (CLOCKS_PER_SEC / 1000);
-    result["has_sync"] = WORKLOAD_HAS_SYNC ? 1 : 0;
-    // A restart loses messages in earlier releases, which would count as their overload.
-    result["has_restarts"] = ROLLCALL_VERSION_MAJOR > 0 || ROLLCALL_VERSION_MINOR >= 12 ? 1 : 0;
     result["misordered"] = seen.misordered;
     result["handler_calls"] = seen.handler_calls;
     result["list_age_ms"] = seen.list_age.percentile(95);
@@ -186,7 +176,8 @@ public:
     if (const auto links = node_.stats())
       result["links_lost"] = static_cast<std::int64_t>(links->links_lost);
     if (const auto stats = app_.tracker.stats()) {
-      result["counted_drops"] = counted_drops(*stats);
+      result["counted_drops"] =
+          static_cast<std::int64_t>(stats->dispatches_dropped + stats->dispatches_unsent);
       result["resyncs"] = static_cast<std::int64_t>(stats->resyncs);
       result["other_heap_bytes"] = heap_bytes() - static_cast<std::int64_t>(stats->memory_bytes);
     }

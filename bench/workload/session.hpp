@@ -7,10 +7,7 @@
 
 #include <cstring>
 #include <rollcall/rollcall.hpp>
-#include <rollcall/version.hpp>
 #include <set>
-
-#define WORKLOAD_HAS_SYNC (ROLLCALL_VERSION_MAJOR > 0 || ROLLCALL_VERSION_MINOR >= 10)
 
 namespace workload {
 
@@ -112,10 +109,7 @@ private:
     case action::upload:
       return say(app_.upload_bytes, due_us);
     case action::sync:
-#if WORKLOAD_HAS_SYNC
-      ask(rollcall::sync_msg{app_.sync_timeout_ms});
-#endif
-      return;
+      return ask(rollcall::sync_msg{app_.sync_timeout_ms});
     case action::visit:
     case action::restart:
       return; // The server carries these out.
@@ -165,7 +159,7 @@ private:
               } else if constexpr (std::is_same_v<Message, rollcall::track_msg>) {
                 if (user_.visitor != 0)
                   ask(rollcall::dispatch_msg{user_.room, caf::make_message(user_.visitor)});
-              } else if constexpr (requires { reply.timed_out; }) {
+              } else if constexpr (std::is_same_v<Message, rollcall::sync_msg>) {
                 if (!reply.timed_out.empty()) seen_.note("failed:sync");
               }
               finish(sent_us);
