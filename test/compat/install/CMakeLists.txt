@@ -1,7 +1,8 @@
 # Installs rollcall, and builds the examples against it in projects as users have them. Tests in the
 # configuration "all" run with `ctest -C all` (script/test --all).
 set(prefix ${CMAKE_CURRENT_BINARY_DIR}/prefix)
-add_test(NAME install COMMAND ${CMAKE_COMMAND} --install ${PROJECT_BINARY_DIR} --prefix ${prefix})
+add_test(NAME install COMMAND sh -c [[rm -rf "$0" && exec "$@" --prefix "$0"]] ${prefix}
+                              ${CMAKE_COMMAND} --install ${PROJECT_BINARY_DIR})
 set_tests_properties(install PROPERTIES FIXTURES_SETUP installed LABELS install)
 
 # A compiler from another directory may have an older standard library than rollcall was built with.
@@ -118,6 +119,19 @@ add_test(NAME headers CONFIGURATIONS all
          COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/headers ${prefix}/${CMAKE_INSTALL_INCLUDEDIR}
                  ${CMAKE_CXX_COMPILER})
 set_tests_properties(headers PROPERTIES FIXTURES_REQUIRED installed LABELS install TIMEOUT 900)
+
+# No header is installed that only the library needs.
+add_test(NAME reachable_headers COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/reachable-headers ${prefix}/${CMAKE_INSTALL_INCLUDEDIR})
+set_tests_properties(reachable_headers PROPERTIES FIXTURES_REQUIRED installed LABELS install)
+
+# The installed tools run.
+if(TARGET rollcall_program AND TARGET rollcall_sim AND TARGET rollcall_replay)
+  add_test(NAME installed_tools
+           COMMAND sh -c [[for x in rollcall rollcall_sim rollcall_replay; do "$0/$x" --version | grep -F "$1" || exit; done
+                           rm -rf certs && "$0/rollcall-certs" certs a && test -s certs/a.pem]]
+                   ${prefix}/${CMAKE_INSTALL_BINDIR} ${PROJECT_VERSION})
+  set_tests_properties(installed_tools PROPERTIES FIXTURES_REQUIRED installed LABELS install)
+endif()
 
 # One clear error without C++20, which g++ 12 and clang 14 do not use by themselves.
 add_test(NAME headers_need_cxx20

@@ -67,50 +67,56 @@ void check_history(const std::string& release, const std::string& topic, const s
 TEST_CASE("a journal of 0.1.0 opens with all its entries") {
   const rollcall::pid a{{"a", {1797757049182480, 17921960432877304911U}}, 6};
   const rollcall::pid b{{"b", {1797757049166115, 10787997451328719807U}}, 6};
-  check_history("0.1.0", "room:1", "ada", {
-      {1797757049197, 5643844, "joined untracked operation", a, 1, ""},
-      {1797757049204, 5643851, "left updated operation", a, 1, ""},
-      {1797757049204, 5643851, "joined untracked operation", a, 3, ""},
-      {1797757049204, 5643851, "left untracked operation", a, 3, ""},
-      {1797757049204, 5643851, "joined untracked operation", a, 5, ""},
-      {1797757050797, 5645444, "left ended operation", a, 5, ""},
-  });
-  check_history("0.1.0", "room:1", "eve", {
-      {1797757049403, 5644049, "joined untracked state", b, 1, "b"},
-      {1797757050485, 5645131, "hidden node_down down", b, 1, "", 1797757049403},
-      {1797757050785, 5645432, "shown node_down up", b, 1, "b"},
-      {1797757050820, 5645467, "left node_left bye", b, 1, "b", 1797757050820},
-  });
+  check_history("0.1.0", "room:1", "ada",
+                {
+                    {1797757049197, 5643844, "joined untracked operation", a, 1, ""},
+                    {1797757049204, 5643851, "left updated operation", a, 1, ""},
+                    {1797757049204, 5643851, "joined untracked operation", a, 3, ""},
+                    {1797757049204, 5643851, "left untracked operation", a, 3, ""},
+                    {1797757049204, 5643851, "joined untracked operation", a, 5, ""},
+                    {1797757050797, 5645444, "left ended operation", a, 5, ""},
+                });
+  check_history("0.1.0", "room:1", "eve",
+                {
+                    {1797757049403, 5644049, "joined untracked state", b, 1, "b"},
+                    {1797757050485, 5645131, "hidden node_down down", b, 1, "", 1797757049403},
+                    {1797757050785, 5645432, "shown node_down up", b, 1, "b"},
+                    {1797757050820, 5645467, "left node_left bye", b, 1, "b", 1797757050820},
+                });
 }
 
 TEST_CASE("a journal of 0.2.0 opens with all its entries") {
   const rollcall::pid a{{"a", {1797764417561785, 7080631195096479204U}}, 17};
-  check_history("0.2.0", "room:1", "ada", {
-      {1797764417566, 13012213, "joined untracked operation", a, 1, ""},
-      {1797764417568, 13012215, "left untracked operation", a, 1, ""},
-      {1797764417569, 13012216, "joined untracked operation", a, 3, ""},
-      {1797764417573, 13012220, "left ended operation", a, 3, ""},
-  });
+  check_history("0.2.0", "room:1", "ada",
+                {
+                    {1797764417566, 13012213, "joined untracked operation", a, 1, ""},
+                    {1797764417568, 13012215, "left untracked operation", a, 1, ""},
+                    {1797764417569, 13012216, "joined untracked operation", a, 3, ""},
+                    {1797764417573, 13012220, "left ended operation", a, 3, ""},
+                });
 }
 
 TEST_CASE("a journal of 0.17.0 opens with all its entries") {
   const rollcall::pid a{{"a", {1799145549761511, 13109130733246301966U}}, 19};
   const rollcall::pid b{{"b", {1799145550589270, 6036338412067031370U}}, 19};
   const rollcall::pid b_again{{"b", {1799145556714911, 676018338955014576U}}, 19};
-  check_history("0.17.0", "café \"1\"", "zoë\\", {
-      {1799145549762, 1033177, "joined untracked operation", a, 1, ""},
-      {1799145550163, 1033578, "left untracked operation", a, 1, ""},
-  });
-  check_history("0.17.0", "room:1", "eve", {
-      {1799145551591, 1035006, "joined untracked heartbeat", b, 1, "b"},
-      {1799145551992, 1035407, "left updated heartbeat", b, 1, "b"},
-      {1799145551992, 1035407, "joined untracked heartbeat", b, 3, "b"},
-      {1799145553366, 1036781, "hidden node_down down", b, 3, "", 1799145552296},
-      {1799145554693, 1038108, "shown node_down up", b, 3, "b"},
-      {1799145555996, 1039411, "hidden node_down down", b, 3, "", 1799145555444, true},
-      {1799145557716, 1041131, "joined untracked heartbeat", b_again, 1, "b"},
-      {1799145558118, 1041533, "left node_left bye", b_again, 1, "b", 1799145558118},
-  });
+  check_history("0.17.0", "café \"1\"", "zoë\\",
+                {
+                    {1799145549762, 1033177, "joined untracked operation", a, 1, ""},
+                    {1799145550163, 1033578, "left untracked operation", a, 1, ""},
+                });
+  check_history(
+      "0.17.0", "room:1", "eve",
+      {
+          {1799145551591, 1035006, "joined untracked heartbeat", b, 1, "b"},
+          {1799145551992, 1035407, "left updated heartbeat", b, 1, "b"},
+          {1799145551992, 1035407, "joined untracked heartbeat", b, 3, "b"},
+          {1799145553366, 1036781, "hidden node_down down", b, 3, "", 1799145552296},
+          {1799145554693, 1038108, "shown node_down up", b, 3, "b"},
+          {1799145555996, 1039411, "hidden node_down down", b, 3, "", 1799145555444, true},
+          {1799145557716, 1041131, "joined untracked heartbeat", b_again, 1, "b"},
+          {1799145558118, 1041533, "left node_left bye", b_again, 1, "b", 1799145558118},
+      });
 }
 
 TEST_CASE("a node continues the journal of an earlier release") {

@@ -55,11 +55,12 @@ void seeds() {
   sim::parse_faults("loss,partition,crash,clog", mix.faults, unknown);
   std::uint64_t failed = 0;
   for (std::uint64_t seed = 1; seed <= 50; ++seed) {
-    const auto was = sim::run(seed, mix);
+    const sim::outcome was = sim::run(seed, mix);
     if (was.passed()) continue;
     ++failed;
     std::printf("seed %llu: %s\n", static_cast<unsigned long long>(seed), was.what.c_str());
-    const auto small = sim::shrink(sim::drawn(seed, mix));
+    const sim::script story = sim::drawn(seed, mix);
+    const auto small = sim::shrink(story);
     std::fputs(sim::in_words(small.story).c_str(), stdout);
   }
   check(failed == 0, "50 random runs");

@@ -2,6 +2,8 @@
 
 #include <rollcall/rollcall.hpp>
 
+static_assert(caf::type_id<rollcall::errc>::value == 3064, "ROLLCALL_FIRST_TYPE_ID is 3000");
+
 std::size_t guests_after(std::size_t come) {
   rollcall::config cfg;
   caf::actor_system system(cfg);
