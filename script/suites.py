@@ -47,7 +47,7 @@ SUITES = {
     "sim/": "simulation regression",
     "sim/cluster/": "virtual virtual_runs virtual_runs_repeat story_virtual",
     "sim/gateway/": "gateway_sim gateway_model",
-    "sim/include/": "released_0.1.0_library",
+    "sim/include/": "virtual",
     "sim/mesh/": "cluster",
     "tools/faults/": "faults faults_tls faults_namespaces faults_detection",
     "tools/replay/": "conformance conformance_replay",
@@ -94,7 +94,7 @@ class Build:
             self.required[name] = {re.sub("^rollcall$", "rollcall_program", x or y) for x, y in programs}
             self.required[name] |= {x for end, x in IMPLIED_PROGRAMS.items() if command.endswith(end)}
             fixtures = properties.get("FIXTURES_REQUIRED", [])
-            if str(directory) in self.words[name] or any(x.startswith(("installed", "released")) for x in fixtures):
+            if str(directory) in self.words[name] or "installed" in fixtures:
                 self.required[name] = {"all"}
             if (home := Path(properties["WORKING_DIRECTORY"])).is_relative_to(directory):
                 self.added_in[home.relative_to(directory)].append(name)

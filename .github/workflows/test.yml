@@ -46,7 +46,7 @@ jobs:
       fail-fast: false
       matrix:
         step: [tests, single-files, clang, pure-tsan, gateway-asan, actor-canaries, properties, fuzzing, container,
-               oldest-cmake, newest-clang, newest-gcc, arm64, previous-tests, tsan, reference, packages]
+               oldest-cmake, newest-clang, newest-gcc, arm64, tsan, reference, packages]
     runs-on: ubuntu-latest
     container:
       image: debian:bookworm

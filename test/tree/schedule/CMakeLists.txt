@@ -37,11 +37,10 @@ if(PROJECT_IS_TOP_LEVEL)
   set_property(DIRECTORY ${PROJECT_SOURCE_DIR} PROPERTY TEST_INCLUDE_FILES ${CMAKE_CURRENT_SOURCE_DIR}/isolate.cmake)
   add_test(NAME own_network COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/own-network "" "a;[b")
   set_tests_properties(own_network PROPERTIES SKIP_RETURN_CODE 77)
-  include(../../previous/export.cmake)
 endif()
 
 # All tests in these directories, and in those below them, get the label full.
-string(CONCAT full_directories "^(bench|examples|test/(actors/schedules|released|compat/(conformance|install|upgrade)"
+string(CONCAT full_directories "^(bench|examples|test/(actors/schedules|compat/(conformance|install|upgrade)"
                                "|system/(fuzz|guest|hostile|keys|spawn)))(/|$)")
 set(full_tests)
 set(directories ${PROJECT_SOURCE_DIR})

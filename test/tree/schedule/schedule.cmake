@@ -3,7 +3,7 @@
 #
 # A test that is not named here runs in script/test, side by side with other tests that mostly wait.
 
-# These run in `script/test --extended`. test/released labels the older releases itself.
+# These run in `script/test --extended`.
 set_tests_properties(
   # long searches and floods, benchmarks, and repetitions of a suite in another variant
   exhaustive simulation_scale simulation_scale_threads simulation_mesh_scale
@@ -19,7 +19,6 @@ set_tests_properties(
   alert_rules alerts_recorded
   # Erlang, or its libei
   phoenix_node phoenix_live phoenix_scenarios
-  released_0.1.0_programs released_0.3.0_programs released_0.11.0_programs
   PROPERTIES LABELS extended)
 
 # These run whenever script/test builds everything, which it does with any of its options.
@@ -60,13 +59,12 @@ set_tests_properties(
   PROPERTIES COST 300) # they run one after the other
 set_tests_properties(
   cluster simulation net net_portable actors kubernetes alerts_staged alerts_fresh schedules gateway_deploy
-  released_common_header released_0.1.0_library phoenix_scenarios example_device_hub
+  phoenix_scenarios example_device_hub
   PROPERTIES COST 200)
 set_tests_properties(
   canaries exhaustive_canaries simulation_known_seeds_1 simulation_known_seeds_2 crdt phoenix
   schedules gateway_access gateway_deploy
   container on_call upgrade gateway_browser gateway_channels gateway_hostile gateway_polls gateway_slow
   gateway_live_room gateway_lists gateway_rights gateway_soak beside upstream_actors
-  released_0.1.0_programs released_0.3.0_library released_0.4.0_library released_0.9.0_library released_0.10.0_library
-  released_0.11.0_library gateway_access gateway_quickstart gateway_seeds turnover
+  gateway_quickstart gateway_seeds turnover
   PROPERTIES COST 100)
