@@ -10,7 +10,6 @@ import json
 import os
 import random
 import re
-import subprocess
 import sys
 import time
 from pathlib import Path
@@ -113,10 +112,7 @@ def beside_older_node(program):
     ask_old(**{"op": "track", "as": "x", "topic": "devices", "key": "legacy"})
     wait_for(lambda: a("count"), "51")
     assert re.search(r'"divergences": 0\b', json.dumps(ask_old(op="stats")))
-    version = re.search(r"(\d+)\.(\d+)\.\d+", subprocess.check_output([program, "--version"], text=True))
-    if tuple(map(int, version.groups())) < (0, 12):
-        assert re.match("not_delivered.*before 0.12.0", a("ask", "legacy"))
-        assert re.match("version_mismatch.*before 0.12.0", a("dispatch", "legacy"))
+    assert a("dispatch", "legacy") == "ok"
     assert a("dispatch", 7) == "ok"
 
 

@@ -48,7 +48,7 @@ void check_syncs_with(const std::string& program) {
 
 TEST_CASE("a tracker syncs with a node in another process") { check_syncs_with(ROLLCALL_PROGRAM); }
 
-TEST_CASE("a tracker syncs with a node of an earlier release", "[.older]") {
+TEST_CASE("a tracker syncs with a node of the previous release", "[.older]") {
   const char* program = std::getenv("OLDER_ROLLCALL"); // NOLINT(concurrency-mt-unsafe)
   REQUIRE(program != nullptr);
   check_syncs_with(program);

@@ -63,8 +63,9 @@ async function createLeases(where, topic, devices) {
   }))
 }
 
-// Starts the gateways from `executable`, and replaces them with this build in that order.
-async function restartInOrder(t, order, executable) {
+// Starts the gateways from `executable`, and replaces them with this build in that order. Then it replaces those in
+// `rollback` with `executable` again.
+async function restartInOrder(t, order, executable, rollback = []) {
   const all = await cluster(t, { executable }), proxy = await documentedProxy(t, "nginx", all, tls), topic = "realtime:online"
   const [phoenix, realtime, devices] = ["phoenix", "realtime", "device"].map(x => names(x, 6))
   const everybody = [...phoenix, ...realtime, ...devices], complete = new Set(), wrong = []
@@ -98,9 +99,9 @@ async function restartInOrder(t, order, executable) {
   await allCaughtUp()
 
   complete.add("a ready gateway")
-  for (const [step, i] of order.entries()) {
+  for (const [step, i] of [...order, ...rollback].entries()) {
     await all[i].kill("SIGTERM")
-    await ready(all[i] = await Program.start(all[i].args))
+    await ready(all[i] = await Program.start(all[i].args, step < order.length ? {} : { executable }))
     shows("a ready gateway", await listedAt(all[i], topic))
     assert.deepEqual(wrong, [], `restart ${step}`)
     if (i === Math.floor(step / all.length) % all.length) await renewLeases(proxy)
@@ -118,10 +119,10 @@ async function restartInOrder(t, order, executable) {
 test("ten rolling restarts show nobody as offline, and lose no lease",
   t => restartInOrder(t, Array.from({ length: 3 * rounds }, (_, i) => i % 3)))
 
-// OLDER_ROLLCALL names a `rollcall` program of 0.10.0 or later. New gateways restart beside it, too.
+// OLDER_ROLLCALL names the `rollcall` program of the previous release. New gateways restart beside it, too.
 const older = process.env.OLDER_ROLLCALL
-test("a rolling upgrade shows nobody as offline, and loses no lease", { skip: !older },
-  t => restartInOrder(t, [0, 0, 1, 0, 1, 2], older))
+test("a rolling upgrade and its rollback show nobody as offline, and lose no lease", { skip: !older },
+  t => restartInOrder(t, [0, 0, 1, 0, 1, 2], older, [0, 1, 2]))
 
 // Runs the quickstart's script, and then a recipe. Only its socket differs. Returns the page's objects.
 function manualPage(proxy, key, authToken, recipe = "") {

@@ -1,8 +1,10 @@
-// A gateway of an older release and one of this build in one cluster, as during a rolling upgrade.
-// OLDER_ROLLCALL names the older `rollcall` program. Without it the suite is skipped.
+// A gateway of the previous release and one of this build in one cluster, as during a rolling upgrade.
+// OLDER_ROLLCALL names the `rollcall` program of that release. Without it the suite is skipped.
 import test from "node:test"
 import assert from "node:assert/strict"
-import { LongPoll, connect, join, keys, member, metas, metric, named, push, until } from "./harness.mjs"
+import { once } from "node:events"
+import { connect as dial, createServer } from "node:net"
+import { LongPoll, Program, connect, freePort, join, keys, member, metas, metric, named, push, until } from "./harness.mjs"
 import { exitAfterTests, linkedPair } from "./network.mjs"
 
 exitAfterTests()
@@ -42,6 +44,14 @@ for (const [direction, executables] of Object.entries(directions)) {
     assert.deepEqual(named(bob, "phx_close"), [])
   })
 
+  mixed("a ban is confirmed, and closes the client on the other gateway", async (t, from, to) => {
+    const ada = await member(to, "room", "ada")
+    const response = await send(from, "PUT", "/api/bans/ada", { ttl: "1h" })
+    assert.ok(response.ok)
+    assert.equal((await response.json()).unconfirmed, undefined)
+    assert.equal((await ada.hear("phx_close"))[4].reason, "banned")
+  })
+
   mixed("the requests of a long poll are forwarded to the gateway that has the session", async (t, from, to) => {
     // Only the request that creates the session goes to its gateway.
     class Forwarded extends LongPoll {
@@ -64,14 +74,58 @@ for (const [direction, executables] of Object.entries(directions)) {
   })
 }
 
-test("a ban names a gateway that knows no bans, and holds on the others", { skip: !older }, async t => {
-  const [current, old] = await linkedPair(t, { executables: [process.env.ROLLCALL, older] })
-  const knowsBans = (await send(old, "GET", "/api/bans")).ok
-  const ada = await member(current, "room", "ada"), bob = await member(old, "room", "bob")
-  const response = await (await send(current, "PUT", "/api/bans/ada", { ttl: "1h" })).json()
-  assert.deepEqual(response.unconfirmed, knowsBans ? undefined : ["b"])
-  assert.equal((await ada.hear("phx_close"))[4].reason, "banned")
-  await current.ask("broadcast", { topic: "room", event: "later" })
-  await bob.hear("later")
-  assert.deepEqual(named(bob, "phx_missed"), [])
+// Starts the previous release and this build. Their link passes through a tap, and `sent` returns what the
+// previous release has written to it.
+async function tappedPair(t, command) {
+  const sockets = [], chunks = [], address = `127.0.0.1:${await freePort()}`, advertised = await freePort()
+  const tap = createServer(near => {
+    const far = dial(address.split(":")[1], "127.0.0.1")
+    for (const one of [near, far]) sockets.push(one.on("error", () => {}))
+    near.on("data", x => chunks.push(x)).pipe(far).pipe(near)
+  }).listen(advertised, "127.0.0.1")
+  await once(tap, "listening")
+  const current = await Program.start(["--name", "b", "--listen", address, "--advertise", `127.0.0.1:${advertised}`], { command })
+  // Nothing listens at the address that it advertises, so it is the one that dials.
+  const old = await Program.start(["--name", "a", "--seed", `127.0.0.1:${advertised}`, "--advertise", `127.0.0.1:${await freePort()}`],
+    { command, executable: older })
+  t.after(async () => {
+    await Promise.all([current.stop(), old.stop()])
+    for (const one of sockets) one.destroy()
+    tap.close()
+  })
+  return { old, current, sent: () => Buffer.concat(chunks).toString("latin1") }
+}
+
+// A packet's letter and the start of its envelope (docs/internals/protocol.md).
+const envelopeOf = letter => letter + "RE\x01\x01\x00"
+
+test("the previous release knows that this one reads key messages, and so defers acknowledgments", { skip: !older }, async t => {
+  const { old, current, sent } = await tappedPair(t, "node")
+  await current.ask("track", { as: "bob", topic: "room", key: "bob" })
+  await until(async () => (await old.ask("dispatch", { topic: "room", text: "hello" })).nodes === 1, "a dispatch is sent")
+  await until(() => sent().includes(envelopeOf("d")), "it has arrived")
+  const bytes = Buffer.from(sent(), "latin1"), tags = []
+  // The fields follow the letter and a header of 9 bytes, and end with the payload. All are shorter than 128 bytes.
+  for (let at = sent().indexOf(envelopeOf("d")) + 10; at < bytes.length && tags.at(-1) !== 3; at += 2 + bytes[at + 1]) tags.push(bytes[at])
+  assert.ok(tags.includes(5), `the envelope has the fields ${tags}`)
+})
+
+test("the previous release sends this one its messages in batches", { skip: !older }, async t => {
+  const { old, current, sent } = await tappedPair(t, "gateway")
+  const path = "/socket/longpoll?vsn=2.0.0", { token } = await (await fetch(current.url + path)).json()
+  // Each forwarded request is one message.
+  await until(async () => {
+    await Promise.all(upTo(30).map(n => send(old, "POST", `${path}&token=${encodeURIComponent(token)}`, [null, `${n}`, "phoenix", "heartbeat", {}])))
+    return sent().includes(envelopeOf("m"))
+  }, "a batch")
+})
+
+test("the previous release asks this one whether it shows the successor of a closed tab", { skip: !older }, async t => {
+  const { old, current, sent } = await tappedPair(t, "gateway")
+  await member(current, "room", "ada")
+  await until(async () => {
+    const tab = await member(old, "room", "ada")
+    tab.terminate()
+    return sent().includes("\x05shows")
+  }, "the question")
 })
