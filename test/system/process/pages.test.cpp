@@ -1,32 +1,36 @@
-// Pages from a `rollcall node` of another version.
+// Pages from a `rollcall node` in another process.
 #include "test/actors/fixture.hpp"
 #include "test/system/process/harness.hpp"
 
 #include <cstdlib>
 
-TEST_CASE("a page from a node of 0.16 or earlier fails at once, and the link stays", "[.older]") {
-  const char* program = std::getenv("OLDER_ROLLCALL"); // NOLINT(concurrency-mt-unsafe)
-  REQUIRE(program != nullptr);
-  rollcall::test::node peer({.name = "peer", .program = program});
+namespace {
+
+void check_pages_of(const std::string& program) {
+  using namespace rollcall;
+  test::node peer({.name = "peer", .program = program});
   peer.track("bob", "room", "bob");
   fixture::test_system system;
-  const rollcall::scoped_node node{
-      rollcall::start_cluster(system.get(), {.node_name = "new", .seeds = {peer.address()}})
-          .value()};
-  REQUIRE(
-      fixture::eventually([&] { return static_cast<bool>(node->find_reader("peer", "lobby")); }));
-  const auto reader = node->find_reader("peer", "lobby").value();
+  const scoped_node node{
+      start_cluster(system.get(), {.node_name = "new", .seeds = {peer.address()}}).value()};
+  const auto lobby = system.started({.name = "lobby"}, {}, *node);
+  REQUIRE(wait_until_ready(lobby, *node, fixture::patience));
 
-  const auto page =
-      fixture::ask<rollcall::page_reply>(system.get(), reader, rollcall::page_msg{"room"});
-  if (const auto release = node->peers().value().at(0).version;
-      release.starts_with("0.") && std::stoi(release.substr(2)) <= 16)
-    CHECK(fixture::code(page) == rollcall::errc::version_mismatch);
-  else
-    CHECK(page.value().presences.size() == 1);
-  // The handle is valid only while its link lasts.
-  CHECK(fixture::ask<rollcall::count_reply>(system.get(), reader, rollcall::count_msg{"room"})
-            .value()
-            .count
-        == 1);
+  const auto reader = node->find_reader("peer", "lobby").value();
+  const auto page = fixture::ask<page_reply>(system.get(), reader, page_msg{"room"});
+  CHECK(page.value().presences.size() == 1);
+
+  // This is the request of 0.17.0, which fails each `page_msg` to a node that has no such actor.
+  const pid paging_reader{{"peer", {.start_us = 0, .salt = 1}}, 0};
+  CHECK(lobby.resolve(paging_reader).value() == caf::actor_cast<caf::strong_actor_ptr>(reader));
+}
+
+} // namespace
+
+TEST_CASE("a node serves pages, and says so to 0.17.0") { check_pages_of(ROLLCALL_PROGRAM); }
+
+TEST_CASE("a node of the previous release serves pages", "[.older]") {
+  const char* program = std::getenv("OLDER_ROLLCALL"); // NOLINT(concurrency-mt-unsafe)
+  REQUIRE(program != nullptr);
+  check_pages_of(program);
 }
