@@ -36,8 +36,7 @@ namespace rollcall::crdt {
 //
 // The audit finds errors. It does not protect against a malicious node.
 
-/// Over dot, topic, key, actor, meta and refs. The same on every node. It omits the rank, which
-/// nodes before 0.12.0 do not keep.
+/// Over dot, topic, key, actor, meta and refs. The same on every node. It omits the rank.
 std::uint64_t audit_hash(const birth&) noexcept;
 
 // -- slices -------------------------------------------------------------------

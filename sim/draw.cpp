@@ -70,15 +70,6 @@ void add_dispatches_and_syncs(script& s, random r) {
   }
 }
 
-bool has_reliable_links(const script& s) {
-  const auto& network = s.cluster.weather;
-  return s.cluster.links == link_mode::given && network.in_order && network.loss == 0
-         && network.duplication == 0 && network.corruption == 0
-         && std::none_of(s.deeds.begin(), s.deeds.end(), [](const deed& d) {
-              return d.on_links() || d.what == deed::type::lie;
-            });
-}
-
 } // namespace
 
 script drawn(std::uint64_t seed, const mix& m) {
@@ -121,7 +112,6 @@ script drawn(std::uint64_t seed, const mix& m) {
     random own{seed, f->name};
     f->arrange(s, own);
   }
-  s.cluster.older = has_reliable_links(s) && plan.below(2) == 0;
   if (std::none_of(s.ends.begin(), s.ends.end(), [](auto e) { return e == ending::runs; }))
     s.ends[must] = ending::runs; // at least one node must run
   return s;

@@ -206,8 +206,8 @@ private:
         if (&a == &b || !a.runs || !b.runs || a.side != b.side || link_of(a, b)) return;
         tell(a, "is linked to ", b.name);
         link_of(a, b) = std::make_shared<link>(link{random_.pick({1ms, 5ms, 80ms})});
-        receive(a, {{arrival::kind::link_up, now_, b.name, {}, {}, b.runs->life, true}});
-        receive(b, {{arrival::kind::link_up, now_, a.name, {}, {}, a.runs->life, true}});
+        receive(a, {{arrival::kind::link_up, now_, b.name, {}, {}, b.runs->life}});
+        receive(b, {{arrival::kind::link_up, now_, a.name, {}, {}, a.runs->life}});
       });
   }
 
@@ -316,7 +316,7 @@ private:
       all.after(due.at.value_or(now()) - now(), x.runs,
                 [&to = x, due] { to.runs->driver.on(due); });
     }
-    void before_frame(frame_in& next) override {
+    void before_frame(const frame_in& next) override {
       if (all.drained_.empty()) return;
       x.runs->passed_on_by_others |=
           decode(next.bytes, all.options_.limits).frame.drained_response.has_value();

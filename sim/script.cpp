@@ -139,7 +139,6 @@ std::string in_words(const script& s) {
                      + "\n" + of_weather(c.weather) + "\n" + of_options(c.options) + "\n";
   for (int n = 0; n < c.nodes; ++n)
     if ((c.newer >> n) & 1u) text += node(n) + " speaks a later version\n";
-  if (c.older) text += "each node takes its peers for a release before 0.10.0\n";
   auto deeds = s.deeds;
   std::stable_sort(deeds.begin(), deeds.end(),
                    [](const deed& a, const deed& b) { return a.at < b.at; });

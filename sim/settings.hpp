@@ -43,10 +43,6 @@ struct settings {
   /// A bug of the shell: machines get the wall clock, which may be set, in place of the steady
   /// clock.
   bool wall_time = false;
-  /// Frames lose the fields of syncs, so each node takes its peers for a release before 0.10.0.
-  /// Syncs then require what TCP gives: links that neither lose, repeat nor reorder frames.
-  /// As in those releases, no node defers leaves.
-  bool older = false;
   /// Each shard has a `history_judge`. That requires frames and operations from the world alone.
   bool judges_histories = false;
 

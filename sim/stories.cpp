@@ -301,56 +301,6 @@ void deploys(std::ostream* out) {
   for (std::uint64_t seed = 1; seed <= 20; ++seed) run_deploy(seed, out);
 }
 
-/// Returns a cluster whose nodes take each other for releases before 0.10.0, and sync by pull.
-settings older_cluster(int nodes) {
-  auto s = settings::calm(nodes);
-  s.older = true;
-  return s;
-}
-
-/// The new incarnation of n1 responds to a pull that was meant for the old one. The world checks S19.
-void late_response(std::ostream* out) {
-  world w{1, older_cluster(2), out};
-  w.weather = {.delay = 100ms, .exact = true};
-  w.start_all();
-  w.at(20'000ms, [&] { w.crash_shard(1, 0); });
-  w.at(20'050ms, [&] { w.sync(0, 5s); });
-  w.at(20'160ms, [&] { w.track(1, "t", "after the response"); });
-  w.at(20'200ms, [&] { w.sync(0, 5s); });
-  w.run_until(26s);
-  must(w.count().synced == 2, "S19: a sync times out after a restart");
-}
-
-void lost_pull(std::ostream* out) {
-  world w{1, older_cluster(2), out};
-  settle(w);
-  w.stop(1, false);
-  w.sync(0, 100ms);
-  w.run_until(21s);
-  w.start(1);
-  w.run_until(80s);
-  w.sync(0, 1s);
-  w.run_until(81s);
-  must(w.count().synced == 1, "S19: a sync waits for the response of a peer that has crashed");
-}
-
-/// n0 has no room for n1 when n1 pulls, and n1 does not pull again at once. The world checks S19.
-void dropped_pull(std::ostream* out) {
-  auto s = older_cluster(3);
-  s.options.limits.max_replicas = 1;
-  world w{1, s, out};
-  w.cut({{1, 2}, {2, 1}});
-  w.start(0);
-  w.start(2);
-  w.at(20'000ms, [&] { w.start(1); });
-  w.at(20'010ms, [&] { w.track(0, "t", "ada"); });
-  w.at(20'020ms, [&] { w.stop(2, true); });
-  w.at(20'030ms, [&] { w.sync(1, 1ms); }); // Its request tells n0 which release it runs.
-  w.at(20'040ms, [&] { w.sync(0, 30s); });
-  w.run_until(51s);
-  must(w.count().synced == 1, "S19: a sync times out although there is room again");
-}
-
 void ready_after_permdown(std::ostream* out) {
   auto s = settings::calm(2);
   s.options.down_period = 6s;
@@ -448,9 +398,6 @@ const std::vector<story>& all_stories() {
       {"drained_moved",
        "a drained presence that has moved does not come back on a node that starts", deploys},
       {"drained_race", "a join takes over a drained presence that arrives after it", deploys},
-      {"late_response", "the response to an earlier pull does not complete a sync", late_response},
-      {"lost_pull", "a pull that a crashed peer took with it does not block syncs", lost_pull},
-      {"dropped_pull", "a peer whose pull found no room does not count as synced", dropped_pull},
       {"ready_after_permdown", "a peer that dies during its transfer is skipped in time",
        ready_after_permdown},
       {"arriving", "no peer is called down while its frame arrives over a slow line", slow_join},

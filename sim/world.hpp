@@ -77,7 +77,7 @@ public:
   /// The node takes up to `cost` for each event, for this time.
   void slow_down(int n, instant length, instant cost);
   /// A shard crashes and is restarted with its presences; the other shards are not affected.
-  /// Its state machine survives, unless it dies within a step. Releases before 0.12 always lose it.
+  /// Its state machine survives, unless it dies within a step.
   void crash_shard(int n, int which, bool within_step = true);
   /// The node drains: its presences stay shown for this time.
   void drain(int n, instant lease);
@@ -291,7 +291,7 @@ private:
   void begin_order(int n, int s);
   history history_of(int n, int s) const;
   void check_shows(const char* promise, int n, int s, int owner, const history&,
-                   bool allows_late_leaves = false, bool is_older = false);
+                   bool allows_late_leaves = false);
   void follow_order(int n, int s, const cluster::actions&);
   void post(int n, int s, instant when, std::function<void()> task);
   void deliver(int n, int s, const cluster::dispatch_order::released&);

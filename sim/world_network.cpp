@@ -10,24 +10,9 @@ using namespace cluster;
 
 // -- frames -------------------------------------------------------------------
 
-namespace {
-
-std::shared_ptr<const std::string> without_sync_fields(const std::string& bytes) {
-  auto result = std::make_shared<std::string>(bytes, 0, head_size);
-  reader fields{std::string_view{bytes}.substr(head_size)};
-  reader body;
-  for (std::uint64_t tag = 0; fields.field(tag, body);)
-    if (tag < format::tag_answers_syncs) writer{*result}.field(tag, body.bytes(body.left()));
-  seal(result->data(), result->size());
-  return result;
-}
-
-} // namespace
-
 void world::ship(int n, int s, const std::vector<outgoing>& frames) {
   for (auto& f : frames) {
-    std::shared_ptr<const letter> sent =
-        read_once(n, s, settings_.older ? without_sync_fields(*f.bytes) : f.bytes);
+    std::shared_ptr<const letter> sent = read_once(n, s, f.bytes);
     std::shared_ptr<const letter> more;
     if ((settings_.newer >> n) & 1u) {
       sent = of_later_version(*sent);

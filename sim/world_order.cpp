@@ -40,7 +40,7 @@ world::history world::history_of(int n, int s) const {
 
 /// Checks that a shard of node `n` shows the joins and leaves of that history of `owner`.
 void world::check_shows(const char* promise, int n, int s, int owner, const history& had,
-                        bool allows_late_leaves, bool is_older) {
+                        bool allows_late_leaves) {
   if (had.of->over || host_at(owner).has_lied) return;
   // After its clock was set back, a node is taken for its earlier incarnation until it is reborn.
   for (const auto& other : truth_at(s).lives())
@@ -58,12 +58,8 @@ void world::check_shows(const char* promise, int n, int s, int owner, const hist
     const auto all = machine(n, s).state().table().get_by_key(x.topic(), x.key());
     return std::any_of(all.begin(), all.end(), [&](auto one) { return truth::same(x, one); });
   };
-  // The release that this node stands for has no pending leaves: it carries them out in the merge.
-  const auto is_merged = [&](const fact& x) {
-    return is_older && copy != nullptr && copy->pending.contains(x.dot);
-  };
   for (const auto* presence : shown)
-    if (presence->died != 0 && presence->died <= had.clock && !is_merged(*presence)
+    if (presence->died != 0 && presence->died <= had.clock
         && (!allows_late_leaves || is_listed(*presence)))
       fail(promise + (" the leave of " + to_string(*presence)), machine(n, s));
 }
@@ -160,8 +156,7 @@ void world::check_sync(int n, int s, const sync_result& result) {
   const auto check = [&](int reader, int owner) {
     const auto& before = sides.at(reader);
     if (!before.had.of->over && shard_at(reader, s).order->downs == before.downs)
-      check_shows("S19: a sync has completed without", reader, s, owner, sides.at(owner).had,
-                  /*allows_late_leaves=*/false, /*is_older=*/settings_.older && reader != n);
+      check_shows("S19: a sync has completed without", reader, s, owner, sides.at(owner).had);
   };
   for (const auto& [other, side] : sides) {
     if (host_at(other).has_lied) continue;

@@ -52,10 +52,7 @@ public:
     world_.post(n_, to, when, [=, this] { world_.shard_at(n_, to).driver->on(due); });
   }
 
-  void before_frame(frame_in& input) override {
-    frame_ = world_.read_frame(n_, s_, input);
-    if (world_.settings_.older) input.order = taken::alone{};
-  }
+  void before_frame(const frame_in& input) override { frame_ = world_.read_frame(n_, s_, input); }
   void before_step(const event& ev) override { start_ = world_.begin_step(n_, s_, ev); }
   void after_step(const event& ev, const actions& did, instant) override {
     if (!frame_) return world_.check_step(n_, s_, ev, did, start_);

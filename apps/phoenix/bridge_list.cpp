@@ -10,13 +10,12 @@ namespace rollcall::phoenix {
 namespace {
 
 /// Indexed by `bridge_phase`. Other releases read these names.
-constexpr std::array phase_names{"unknown", "waiting", "in_sync", "leaving"};
+constexpr std::array phase_names{"waiting", "in_sync", "leaving"};
 
 bridge_entry read_entry(meta_view data) {
   bridge_entry x{data["life"].as_int().value_or(0),
                  {std::string{data["erlang"].as_string().value_or("")},
-                  data["vsn"].as_int().value_or(0)},
-                 bridge_phase::unknown};
+                  data["vsn"].as_int().value_or(0)}};
   for (std::size_t i = 0; i < phase_names.size(); ++i)
     if (data["phase"].as_string() == phase_names[i]) x.phase = static_cast<bridge_phase>(i);
   for (const auto [none, node] : data["nodes"])
@@ -26,7 +25,6 @@ bridge_entry read_entry(meta_view data) {
   x.reached = data["reached"].as_int().value_or(0);
   x.progress = data["progress"].as_int().value_or(0);
   x.failing = data["failing"].as_bool().value_or(false);
-  x.elects_by_age = !data["term"];
   return x;
 }
 

@@ -41,15 +41,13 @@ bool stays(const bridge_entry& x) { return x.phase != bridge_phase::leaving; }
 
 /// Two bridges that work for different Erlang clusters are not compared.
 bool outreaches(const bridge_entry& a, const bridge_entry& b) {
-  if (a.elects_by_age || b.elects_by_age || a.reached <= b.reached) return false;
+  if (a.reached <= b.reached) return false;
   return b.reached == 0
          || std::any_of(a.erlang_nodes.begin(), a.erlang_nodes.end(),
                         [&](const auto& x) { return b.erlang_nodes.contains(x); });
 }
 
 const bridge_entry* find_leader(const std::vector<bridge_entry>& bridges) {
-  const auto oldest = std::find_if(bridges.begin(), bridges.end(), stays);
-  if (oldest != bridges.end() && oldest->elects_by_age) return &*oldest;
   const bridge_entry* leader = nullptr;
   for (const auto& x : bridges)
     if (stays(x) && x.term > (leader == nullptr ? 0 : leader->term)) leader = &x;
@@ -98,7 +96,7 @@ bool election::step(entries bridges, const bridge_status& status, instant now) {
 }
 
 void election::remember(const bridge_entry& entry, instant now) {
-  if (entry.term == 0 && !entry.elects_by_age) return;
+  if (entry.term == 0) return;
   highest_term_ = std::max(highest_term_, entry.term);
   for (const auto& node : entry.erlang_nodes) {
     erlang_nodes_[node] = now;
@@ -159,7 +157,7 @@ bool election::awaits_successor(const entries& bridges, const bridge_status& sta
   const bool is_settled = leader != nullptr && leader->phase == bridge_phase::in_sync;
   entries able;
   for (const auto& x : bridges) {
-    const bool reaches_none = !x.elects_by_age && x.reached == 0;
+    const bool reaches_none = x.reached == 0;
     const bool is_at_its_best =
         reaches_none || x.phase == bridge_phase::in_sync || (is_settled && !outreaches(x, *leader));
     if (is_at_its_best && x.failing && outreaches(own_, x)) continue;
@@ -174,8 +172,7 @@ bool election::awaits_successor(const entries& bridges, const bridge_status& sta
 /// Erlang accepts one connection per name, so a successor with our name cannot start before we
 /// stop.
 bool election::can_overlap_with(const bridge_entry& successor) const {
-  return successor.phase != bridge_phase::unknown
-         && successor.in_phoenix.name != own_.in_phoenix.name;
+  return successor.in_phoenix.name != own_.in_phoenix.name;
 }
 
 bool election::is_replaced_by(const bridge_entry& successor) const {

@@ -19,7 +19,6 @@
 namespace rollcall::phoenix {
 
 enum class bridge_phase : std::uint8_t {
-  unknown, ///< Releases before 0.11 publish no phase.
   waiting, ///< The bridge is a standby, or is still taking over.
   in_sync, ///< The bridge has copied all presences in both directions.
   leaving,
@@ -34,8 +33,6 @@ struct bridge_entry {
   std::int64_t reached = 0;             ///< The Erlang nodes whose tracker it reaches now.
   std::int64_t progress = 0;            ///< Grows while it takes over.
   bool failing = false;                 ///< It keeps reaching fewer nodes than another bridge.
-  /// Releases before 0.12 publish none of these four fields, and elect the oldest bridge.
-  bool elects_by_age = false;
 
   friend bool operator==(const bridge_entry&, const bridge_entry&) = default;
 };

@@ -73,11 +73,9 @@ std::string cookie_in(std::string_view file, std::string& why) {
   const auto end = std::find_if_not(file.begin(), file.end(), is_of_cookie);
   std::string cookie(file.begin(), end);
   const auto rest = file.substr(cookie.size());
-  if (without_mark(file).size() != file.size())
-    why = "it starts with a byte order mark, which Erlang rejects: save it without one";
-  else if (rest.find_first_not_of("\r\n ") != std::string_view::npos)
-    why =
-        "a cookie must consist of printable ASCII characters: remove everything else from the file";
+  if (rest.find_first_not_of("\r\n ") != std::string_view::npos)
+    why = "a cookie must consist of printable ASCII characters, as in Erlang: save the file with "
+          "nothing else, and without a byte order mark";
   else if (cookie.empty() || cookie.size() > 255)
     why = "a cookie must have 1 to 255 characters";
   else

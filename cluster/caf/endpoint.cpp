@@ -649,11 +649,14 @@ void endpoint::on_bytes(std::string& bytes) {
   }
 }
 
-void endpoint::on_packet(const caf::strong_actor_ptr& who, std::string& bytes) {
+void endpoint::on_packet(const caf::strong_actor_ptr& from, std::string& bytes) {
   if (stopped_) return;
-  const auto from = known_sender(who);
-  if (!from) return on_stray(who, bytes);
   const auto i = channels_.find(from.get());
+  // The application's own connections reach this actor, too, but have passed no handshake or TLS.
+  if (i == channels_.end() && over_links(setup_.broker, from) != from) {
+    ++stats_.dropped_unknown;
+    return;
+  }
   const auto packet = open_packet(bytes);
   // Frames and dispatches are accepted over links only, and have other limits.
   const bool is_dispatch =
@@ -697,7 +700,6 @@ mesh::received endpoint::received(channel_id channel, const caf::strong_actor_pt
   auto by = setup_.network->connections().connection_of(to_string(from->node()));
   auto via = by == nullptr ? std::string{} : by->via();
   remotes_.at(channel).connection = std::move(by);
-  remotes_.at(channel).dispatches.on_hello(decode_hello(packet.body).hello);
   return {channel, packet.kind, packet.body, std::move(via)};
 }
 

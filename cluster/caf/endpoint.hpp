@@ -109,15 +109,11 @@ private:
   void on_gate_refused(const cluster_event&);
   void on_bytes(std::string&);
   bool may_say(const caf::strong_actor_ptr& from, const opened_packet&);
-  void on_packet(const caf::strong_actor_ptr& who, std::string& bytes);
+  void on_packet(const caf::strong_actor_ptr& from, std::string& bytes);
   void on_mesh_packet(const mesh::received&);
   mesh::received received(channel_id, const caf::strong_actor_ptr& from, const opened_packet&);
   channel_id channel_of(const caf::strong_actor_ptr&);
   void forget(channel_id);
-
-  // endpoint_0_1.cpp: peers of release 0.1
-  caf::strong_actor_ptr known_sender(const caf::strong_actor_ptr&) const;
-  void on_stray(const caf::strong_actor_ptr& from, std::string_view bytes);
 
   // endpoint_shards.cpp: frames
   void take_shard(const attach_shard&);

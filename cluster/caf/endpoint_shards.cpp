@@ -51,9 +51,7 @@ void endpoint::tell_trackers() {
 }
 
 link_changed endpoint::link_news(const std::string& node, bool up) const {
-  const auto remote = remotes_.find(mesh_->link_to(node));
-  return {node, up, mesh_->life_of(node), false,
-          remote != remotes_.end() && remote->second.dispatches.peer_knows_keys()};
+  return {node, up, mesh_->life_of(node)};
 }
 
 void endpoint::tell_shards(const std::string& node, bool up) {
@@ -173,9 +171,9 @@ dispatched endpoint::dispatch(const send_dispatch& x) {
   const auto all = split_dispatches(x.batch);
   const outgoing_dispatches outgoing{
       {x.tracker, x.shard, {}, x.stamp}, all, x.max_backlog, setup_.guard->max_write_queue};
-  // The next peer usually gets the same packets.
+  // The next peer usually gets the same packet.
   dispatch_selection selection;
-  std::vector<caf::message> packets;
+  caf::message packet;
   std::size_t overhead = 0;
   for (const auto& [node, messages] : x.routes) {
     auto& sent = result.sent.emplace_back();
@@ -191,11 +189,10 @@ dispatched endpoint::dispatch(const send_dispatch& x) {
         selection = std::move(verdict.to_send);
         auto packed = selection.pack(outgoing);
         overhead = packed.overhead;
-        packets.clear();
-        for (auto& bytes : packed.packets) packets.push_back(caf::make_message(std::move(bytes)));
+        packet = caf::make_message(std::move(packed.packet));
       }
       peer.dispatches.on_sent(overhead);
-      for (const auto& packet : packets) compat::send(this, peer.handle, packet);
+      compat::send(this, peer.handle, packet);
     }
     send_replies(peer, time);
   }
@@ -257,7 +254,7 @@ caf::result<caf::strong_actor_ptr>
 endpoint::on_resolve(const std::string& tracker, std::uint64_t actor, const incarnation& life) {
   std::vector<caf::actor> pool;
   for (const auto& entry : shards_.pool_of(tracker)) pool.push_back(entry.handle.actor);
-  if (channels_.count(known_sender(current_sender()).get()) == 0 || pool.empty() || stopped_)
+  if (channels_.count(current_sender().get()) == 0 || pool.empty() || stopped_)
     return caf::strong_actor_ptr{};
   if (!resolver_.has_room(pool)) {
     if (resolves_log_.allows(now()))

@@ -6,7 +6,6 @@
 
 #include <caf/forwarding_actor_proxy.hpp>
 
-#include <atomic>
 #include <utility>
 
 namespace rollcall::cluster {
@@ -16,17 +15,7 @@ public:
   using forwarding_actor_proxy::enqueue;
   using forwarding_actor_proxy::forwarding_actor_proxy;
 
-  /// Returns an error for a message that the actor's node could not read, and so would not answer.
-  using message_check = caf::error (*)(caf::mailbox_element&);
-  /// Thread-safety: any thread.
-  void set_check(message_check check) noexcept { check_ = check; }
-
   compat::enqueued enqueue(caf::mailbox_element_ptr element, compat::executor* caller) override {
-    if (const auto check = check_.load())
-      if (auto why = check(*element)) {
-        compat::reject(*element, std::move(why));
-        return compat::enqueued(false);
-      }
     if (!getf(is_terminated_flag))
       return forwarding_actor_proxy::enqueue(std::move(element), caller);
     compat::reject(*element, make_error(errc::unreachable,
@@ -34,9 +23,7 @@ public:
                                         "came over has ended: resolve or find it again"));
     return compat::enqueued(false);
   }
-
-private:
-  std::atomic<message_check> check_{nullptr};
+};
 };
 
 } // namespace rollcall::cluster

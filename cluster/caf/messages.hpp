@@ -78,7 +78,6 @@ struct link_changed {
   /// The link was up already, and is in the middle of receiving a message. It is repeated a few
   /// times per second while that lasts.
   bool receiving = false;
-  bool knows_keys = false; ///< See `hello::knows_keys`.
   bool lacks_tracker = false; ///< The node does not list the tracker of this shard.
   bool is_update = false;     ///< The link was up already, and `lacks_tracker` has changed.
 };

@@ -161,8 +161,8 @@ public:
 
 private:
   /// Only the mesh judges a link. CAF's broker reads its timeout from the application's config, and
-  /// passes it to itself with each tick. The ticks stay, since the brokers of older releases expect
-  /// their heartbeats. A timeout of 0 would make CAF 1.x close all connections.
+  /// passes it to itself with each tick. The ticks stay, since they send CAF's
+  /// heartbeats. A timeout of 0 would make CAF 1.x close all connections.
   static void disable_connection_timeout(caf::mailbox_element& element) {
     constexpr std::size_t timeout = 3; // It follows the atom, the due time and the interval.
     auto& tick = element.content();

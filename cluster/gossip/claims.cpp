@@ -7,9 +7,6 @@ namespace rollcall::cluster {
 
 namespace {
 
-/// A peer without a link still shows the loser for `link_grace`.
-bool confirms_claims(const peer& p) { return p.up() && p.link.knows_keys; }
-
 crdt::clock_value shown_by(const peer& p, const replica_id& whose) {
   if (p.life && p.life->id.name == whose.name) return crdt::no_clock;
   const auto* clock = find_clock(p.shown, whose);
@@ -109,8 +106,9 @@ void claims::wait_for(crdt::handle rival, instant deadline) {
 
 crdt::clock_value claims::shown_by_all(const replica_id& whose) const {
   auto lowest = crdt::no_clock;
+  // A peer without a link counts, too, since it still shows the loser for `link_grace`.
   for (const auto& [name, p] : ctx_.peers)
-    if (confirms_claims(p)) lowest = std::min(lowest, shown_by(p, whose));
+    if (p.up()) lowest = std::min(lowest, shown_by(p, whose));
   return lowest;
 }
 
@@ -190,7 +188,7 @@ void claims::ask_peers() {
   const instant valid_for = ctx_.opt.link_grace.value_or(ctx_.opt.effective_down_period()) / 2;
   for (auto& entry : ctx_.peers.in_order()) {
     auto& p = entry.second;
-    if (!p.link.up || !confirms_claims(p) || ctx_.now < p.ask_shown_at) continue;
+    if (!p.link.up || !p.up() || ctx_.now < p.ask_shown_at) continue;
     const auto is_shown = [&](const auto& x) { return shown_by(p, x.first) >= x.second; };
     if (ctx_.now - p.shown_at < valid_for && std::ranges::all_of(needed, is_shown)) continue;
     auto request = sender_.heartbeat_to(p);

@@ -57,7 +57,7 @@ private:
 struct stamped_message {
   std::string topic;
   std::string content;
-  std::string stamp{};      ///< Is empty if the sender runs a release before 0.10.0.
+  std::string stamp{};      ///< It may be empty.
   std::uint64_t number = 0; ///< `hold` numbers the messages of all nodes.
   std::string from{};       ///< `hold` sets it, too.
   instant arrived{0};       ///< When it has reached this node.

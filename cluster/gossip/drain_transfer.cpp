@@ -261,7 +261,7 @@ void drain_transfer::retry() {
 void drain_transfer::begin_drain_round() {
   std::vector<std::string> names;
   for (auto& [name, p] : ctx_.peers.in_order())
-    if (p.link.up && p.up() && p.sync.support != sync_support::by_pull) names.push_back(name);
+    if (p.link.up && p.up()) names.push_back(name);
   check_->is_clean = true;
   check_->sync = syncer_.open_sync(names, drain_round_timeout);
 }

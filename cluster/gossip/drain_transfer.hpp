@@ -8,9 +8,8 @@
 //   - The response names the joins that the peer had merged. They take over nothing here.
 //   - All other joins take over here. The store records those that arrive before the piece.
 //
-// A peer of a release before 0.11.0 does not pass on drained presences, and no peer passes on
-// those of a crashed node during `link_grace`. A node that starts waits until they have moved or
-// expired.
+// No peer passes on the presences of a crashed node during `link_grace`. A node that starts waits
+// until they have moved or expired.
 //
 // It also waits if it has the slice, but with takeovers: all presences look new to a node that
 // starts, so an old one may have hidden a presence that the peers still show.

@@ -279,10 +279,9 @@ std::vector<replica_info> gossip::replicas() const {
   return all;
 }
 
-link_kind gossip::link_to(std::string_view node) const {
+bool gossip::is_linked(std::string_view node) const {
   const auto found = impl_->ctx_.peers.find(node);
-  if (found == impl_->ctx_.peers.end() || !found->second.link.up) return link_kind::none;
-  return found->second.link.knows_keys ? link_kind::knows_keys : link_kind::before_keys;
+  return found != impl_->ctx_.peers.end() && found->second.link.up;
 }
 
 bool gossip::has_exited_in_drain(const replica_id& id) const {

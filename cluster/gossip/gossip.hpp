@@ -164,7 +164,6 @@ struct op_restart {
 struct link_up {
   std::string_view node;
   incarnation life{}; ///< of the node, not of its shard; another one: its process has started again
-  bool knows_keys = false; ///< See `hello::knows_keys`.
   bool lacks_tracker = false; ///< The node does not list this tracker among those that it runs.
 };
 /// That node has started or stopped this tracker while the link was up.
@@ -267,7 +266,6 @@ struct actions {
   const crdt::presence_table* table = nullptr; ///< It has the presences of `reports`.
 };
 
-enum class link_kind : std::uint8_t { none, before_keys, knows_keys };
 enum class replica_status : std::uint8_t { up, down };
 struct replica_info {
   replica_id id;
@@ -316,7 +314,7 @@ public:
   /// Returns an empty string once the peers show no presences of a leaving node that we lack, and
   /// we have those that replaced them. Otherwise says what is missing. See `op_await_drained`.
   std::string missing_drained() const;
-  link_kind link_to(std::string_view node) const;
+  bool is_linked(std::string_view node) const;
   /// Returns true if only the drained presences of that replica are left.
   bool has_exited_in_drain(const replica_id&) const;
   bool has_unsent_changes() const noexcept;

@@ -64,7 +64,7 @@ std::optional<instant> inbox::serve(driver& shard) {
 
 actions inbox::take(driver& shard, arrival& x, frame_order how) {
   if (x.what == arrival::kind::link_up)
-    return shard.step_input(link_up{x.from, x.life, x.knows_keys, x.lacks_tracker});
+    return shard.step_input(link_up{x.from, x.life, x.lacks_tracker});
   if (x.what == arrival::kind::link_update)
     return shard.step_input(link_update{x.from, x.lacks_tracker});
   if (x.what == arrival::kind::link_down) return shard.step_input(link_down{x.from});

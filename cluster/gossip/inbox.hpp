@@ -29,7 +29,6 @@ struct arrival {
   std::string bytes{};
   std::string stamp{}; ///< Only messages have one.
   incarnation life{};  ///< Only `link_up` has one.
-  bool knows_keys = false;
   bool lacks_tracker = false;
 };
 

@@ -61,8 +61,6 @@ struct link_state {
   std::optional<instant> received_at{}; ///< the last `link_receiving`
   bool awaits_frame = false;            ///< No frame has arrived since then.
   bool said_bye = false;                ///< Its shard has shut down, and no other has started.
-  std::size_t open_pulls = 0;           ///< Our pulls that no incarnation has responded to.
-  bool knows_keys = false;
   bool lacks_tracker = false;
   bool has_carried_frame = false; ///< If not, a `bye` may have been lost before this link came up.
 

@@ -32,32 +32,17 @@ struct pending_merge {
   frame_order order;
 };
 
-enum class sync_support : std::uint8_t {
-  unknown, ///< No frame of the peer has named us yet.
-  by_pull, ///< The peer runs a release before 0.10.0.
-  native,
-};
-
 /// Our request to one peer.
 struct sync_round {
   sync_mark request;
   instant sent_at{0};
-  bool by_pull = false;
-  bool is_void = false;                           ///< The response to this pull will prove nothing.
   std::optional<crdt::clock_value> their_clock{}; ///< Is set by the response.
 };
 
 /// The state for one incarnation of a peer.
 struct peer_sync {
-  sync_support support = sync_support::unknown;
   std::optional<sync_round> round;
   std::optional<sync_mark> owed; ///< Its request, until we show its changes up to that clock.
-
-  // For peers that sync by pull.
-  std::optional<instant> answered_at; ///< The last response, unless we have pulled since.
-  /// It may lack changes up to this clock without asking for them. 0 once it has acknowledged them.
-  crdt::clock_value doubtful = 0;
-  crdt::clock_value acknowledged = 0;
 };
 
 /// The state that ends with an incarnation of the peer, by the part that maintains it.
@@ -124,7 +109,6 @@ struct peer : incarnation_state {
     flow.clear();
     reply.reset();
     drain_heard = false;
-    sync.doubtful = sync.acknowledged = 0;
   }
 };
 

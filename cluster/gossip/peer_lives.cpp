@@ -36,7 +36,6 @@ void peer_lives::on(const link_up& e) {
   }
   auto& p = i->second;
   p.link = {true, p.link.deadline, e.life};
-  p.link.knows_keys = e.knows_keys;
   p.link.lacks_tracker = e.lacks_tracker;
   review_tracker(p);
   // Frames under way were lost with the previous link.

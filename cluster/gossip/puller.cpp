@@ -61,8 +61,6 @@ void puller::ask(peer& p, std::optional<answer_position> at) {
   if (!p.link.up) return p.pull.abandon();
   p.pull.asked(ctx_.now, at);
   ++ctx_.stats.pulls;
-  ++p.link.open_pulls;
-  p.sync.answered_at.reset();
   frame f;
   f.kind = frame_kind::pull;
   f.from = ctx_.st.self();

@@ -18,12 +18,12 @@ public:
   bool has_gaps() const noexcept { return gaps_ != 0; }
 
   void pull_gaps();
-  bool may_pull(const peer&) const;
   /// Starts a state transfer if `may_pull` allows it.
   void pull(peer&);
   void ask(peer&, std::optional<answer_position>);
 
 private:
+  bool may_pull(const peer&) const;
   std::size_t count_gaps() const;
 
   shard_context& ctx_;

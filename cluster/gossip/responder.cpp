@@ -7,8 +7,6 @@ namespace rollcall::cluster {
 
 void responder::on_pull(peer& p, const frame& f) {
   if (!p.link.up) return;
-  // A peer does not pull again at once if we drop its pull, or while it merges a part in pieces.
-  const auto doubtful = std::exchange(p.sync.doubtful, ctx_.st.clock());
   if (p.answered.is_in_transit(f.read_proof, ctx_.now)) { // rule "in_transit"
     // A few repeated pulls are normal on a slow link, and are no reason for an alert.
     if (p.answered.count_repeat() > answer_window::max_unread) ++ctx_.stats.pulls_dropped;
@@ -38,9 +36,6 @@ void responder::on_pull(peer& p, const frame& f) {
     p.reply.emplace(ctx_.next_answer_id(), ctx_.st, clock ? *clock : ctx_.st.clock());
     if (!p.reply->cut(0, ctx_.st, size, reply, ctx_.now)) return p.reply.reset();
   }
-  const auto* part =
-      reply.deltas.empty() ? nullptr : std::get_if<crdt::part>(&reply.deltas[0].what);
-  if (part == nullptr || part->a == 0) p.sync.doubtful = doubtful;
   reply.read_proof = ctx_.box.unforeseen();
   const auto bytes = outbox::pack(reply);
   p.pace.record_frame(

@@ -9,10 +9,7 @@ namespace {
 
 bool takes_deltas(const peer& p) { return p.link.up && p.up(); }
 
-/// Releases before 0.10.0 do not acknowledge on request.
-bool lacks_credit(const peer& p) {
-  return takes_deltas(p) && (p.flow.entries() >= credit || p.sync.support != sync_support::native);
-}
+bool lacks_credit(const peer& p) { return takes_deltas(p) && p.flow.entries() >= credit; }
 
 bool has_credit(const peer& p) { return takes_deltas(p) && !lacks_credit(p); }
 
@@ -217,7 +214,6 @@ bool sender::flush(bool tick) {
     if (a < p.pushed && p.pushed < b && push_early(p, a, oldest_of_rest)) continue;
     if (p.up() && !cut.frames.empty() && p.flow.fits(cut.bytes, ctx_.peer_window)) {
       p.flow.sent(b, cut.bytes, asks);
-      if (cut.has_parts) p.sync.doubtful = b;
       deltas_to.push_back(name);
     } else if (tick || !p.life || (too_large && p.up())) {
       bare_to.push_back(name);
@@ -245,7 +241,6 @@ sender::cut_frames sender::cut_open_delta(crdt::clock_value a, std::uint64_t old
   cut_frames cut;
   const auto id = ctx_.next_answer_id();
   auto e = ctx_.st.begin_answer(a);
-  cut.has_parts = !e.by_log;
   while (!ctx_.st.done(e)) {
     auto piece =
         ctx_.st.next_piece(e, id, ctx_.cutting.max_frame_presences, ctx_.cutting.max_frame_bytes);

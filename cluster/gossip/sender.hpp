@@ -54,7 +54,6 @@ private:
   struct cut_frames {
     std::vector<outbox::bytes> frames;
     std::size_t bytes = 0;
-    bool has_parts = false;
   };
 
   struct spaced_window {

@@ -43,8 +43,8 @@ public:
 
   // -- notifications, in their order
 
-  /// The inbox takes this frame next. A simulation may change it, to imitate an older release.
-  virtual void before_frame(frame_in&) {}
+  /// The inbox takes this frame next.
+  virtual void before_frame(const frame_in&) {}
   virtual void before_step(const event&) {}
   /// The step was taken at that time, and is not published yet.
   virtual void after_step(const event&, const actions&, instant) {}

@@ -70,16 +70,11 @@ void syncer::advance_sync(peer& p) {
     round.reset();
   }
   if (!p.link.up || !syncs_.waits_for(name)) return;
-  const bool by_pull = p.sync.support == sync_support::by_pull;
-  if (round && round->by_pull == by_pull) {
-    if (round->their_clock) return; // The changes are being pulled.
-    if (ctx_.now - round->sent_at < (round->is_void ? sync_retry : ctx_.opt.broadcast_period))
-      return;
-  }
+  if (round && round->their_clock) return; // The changes are being pulled.
+  if (round && ctx_.now - round->sent_at < ctx_.opt.broadcast_period) return;
   sender_.flush_unsent();
-  if (by_pull) return sync_by_pull(p);
   // A repeated request keeps its number, so that a slow response still counts.
-  if (!round || round->by_pull) round = sync_round{{syncs_.last_number(), sender_.flushed()}};
+  if (!round) round = sync_round{{syncs_.last_number(), sender_.flushed()}};
   round->sent_at = ctx_.now;
   auto request = sender_.heartbeat_to(p);
   request.sync_request = round->request;
@@ -101,20 +96,6 @@ bool syncer::retry_if_due() {
 /// `ours` is the prefix of the sender's copy of our slice, if the frame has it.
 bool syncer::hear_sync(peer& p, const frame& f, const crdt::clock_value* ours) {
   auto& sync = p.sync;
-  if (f.answers_syncs) {
-    sync.support = sync_support::native;
-  } else if (ours != nullptr && sync.support == sync_support::unknown) {
-    sync.support = sync_support::by_pull;
-    sync.answered_at =
-        ctx_.now; // Pulls that its previous incarnation took with it expire from now on.
-    // We may have dropped its pull before we had room for it.
-    if (f.kind != frame_kind::pull && *ours < sender_.flushed()) sync.doubtful = sender_.flushed();
-  }
-  if (sync.support != sync_support::native) {
-    hear_sync_by_pull(p, f, ours);
-    return false;
-  }
-
   if (f.sync_request && (!sync.owed || sync.owed->number < f.sync_request->number))
     sync.owed = f.sync_request;
   // A response that does not name us is meant for an earlier incarnation.
@@ -137,55 +118,6 @@ void syncer::answer_sync(peer& p) {
     response.leaving = ctx_.st.leaving_copies(format::max_leaving);
   ctx_.box.send(p.life->id.name, response);
   owed.reset();
-}
-
-// -- peers of releases before 0.10.0 ------------------------------------------
-//
-// Such a peer gets a heartbeat and then a pull. Its response to the pull has all its changes. If it
-// lacks any of ours, the heartbeat makes it pull them. A link keeps the order of frames, so that
-// pull arrives before the response.
-
-void syncer::sync_by_pull(peer& p) {
-  auto& sync = p.sync;
-  if (!puller_.may_pull(p)) return;
-  // A response does not say which pull it belongs to, so no other pull may be open. Pulls that are
-  // still open long after the last response were dropped. On a slow link, responses can be several
-  // periods apart, so this waits as long as failure detection does.
-  if (p.link.open_pulls != 0 && sync.answered_at) {
-    if (ctx_.now - *sync.answered_at < ctx_.opt.effective_down_period()) return;
-    p.link.open_pulls = 0;
-    // Their responses may only be late, and then the next one proves nothing.
-    if (sync.acknowledged < sender_.flushed())
-      sync.doubtful = std::max(sync.doubtful, sender_.flushed());
-  }
-  const bool is_void = p.link.open_pulls != 0 || sync.doubtful != 0;
-  sync.round = sync_round{{syncs_.last_number(), sender_.flushed()}, ctx_.now, true, is_void};
-  ctx_.box.send(p.life->id.name, sender_.heartbeat_to(p));
-  puller_.ask(p, std::nullopt);
-}
-
-void syncer::hear_sync_by_pull(peer& p, const frame& f, const crdt::clock_value* ours) {
-  auto& sync = p.sync;
-  if (ours != nullptr && *ours >= sync.doubtful) sync.doubtful = 0;
-  if (ours != nullptr) sync.acknowledged = *ours;
-  // Until the peer has named us, it may be responding to our previous incarnation.
-  if (f.kind == frame_kind::state && sync.support == sync_support::by_pull) {
-    if (p.link.open_pulls != 0) --p.link.open_pulls;
-    sync.answered_at = ctx_.now;
-  }
-  auto& round = sync.round;
-  if (!round || !round->by_pull || round->is_void || round->their_clock) return;
-  if (f.kind == frame_kind::pull && ours != nullptr && *ours < round->request.clock)
-    round->is_void = true;
-  if (f.kind != frame_kind::state) return;
-  auto clock = p.life->copy->prefix;
-  for (const auto& delta : f.deltas) {
-    const auto* range = std::get_if<crdt::range>(&delta.what);
-    const auto end = range != nullptr ? range->b : std::get<crdt::part>(delta.what).y;
-    if (delta.slice == f.from) clock = std::max({clock, end, delta.as_of});
-  }
-  round->their_clock = clock;
-  puller_.hear_clock(p, clock);
 }
 
 } // namespace rollcall::cluster

@@ -12,7 +12,7 @@
 
 namespace rollcall::cluster {
 
-/// The pause before a round trip that has proved nothing is repeated.
+/// The interval at which open syncs are reviewed, and a failed drain check is repeated.
 inline constexpr instant sync_retry{100};
 
 class syncer {
@@ -38,8 +38,6 @@ private:
   crdt::clock_value shown_clock(const peer&) const;
   void advance_sync(peer&);
   void answer_sync(peer&);
-  void sync_by_pull(peer&);
-  void hear_sync_by_pull(peer&, const frame&, const crdt::clock_value* ours);
 
   shard_context& ctx_;
   sender& sender_;

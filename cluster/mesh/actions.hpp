@@ -70,15 +70,10 @@ struct channel_lost {
 struct trackers_changed {
   std::vector<hello::tracker> trackers;
 };
-/// A node of our cluster that seeks a link with us, but cannot make one from its side.
-struct heard_of {
-  std::string name;
-  std::string address;
-};
 struct leave {}; ///< the node ends in order
 
 using event = std::variant<tick, dial_done, dial_failed, dial_self, looked_up, verified, received,
-                           channel_lost, trackers_changed, heard_of, leave, resumed>;
+                           channel_lost, trackers_changed, leave, resumed>;
 
 // -- actions ---------------------------------------------------------------------
 /// Requests a connection to a numeric address. The shell answers with dial_done, dial_failed

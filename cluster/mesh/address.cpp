@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <array>
+#include <charconv>
 #include <optional>
 
 namespace rollcall::cluster {
@@ -10,16 +11,16 @@ namespace {
 
 constexpr std::size_t max_host_bytes = 255;
 
-std::optional<std::uint16_t> parse_port(std::string_view text) {
-  if (text.empty() || text.size() > 5) return {};
-  std::uint32_t n = 0;
-  for (char c : text) {
-    if (c < '0' || c > '9') return {};
-    n = n * 10 + static_cast<std::uint32_t>(c - '0');
-  }
-  if (n > 65535) return {};
-  return static_cast<std::uint16_t>(n);
+template <class Number>
+std::optional<Number> parse_decimal(std::string_view text, std::size_t max_digits) noexcept {
+  Number value = 0;
+  const auto [end, error] = std::from_chars(text.data(), text.data() + text.size(), value);
+  if (text.size() > max_digits || error != std::errc{} || end != text.data() + text.size())
+    return {};
+  return value;
 }
+
+auto parse_port(std::string_view text) noexcept { return parse_decimal<std::uint16_t>(text, 5); }
 
 problem refuse(std::string_view text, std::string_view why) {
   std::string shown{text.substr(0, 64)};
@@ -48,23 +49,17 @@ bool ipv6_char(char c) noexcept {
   return host_char(lower(c)) || c == ':' || c == '%';
 }
 
-/// Returns true for exactly four numbers separated by dots.
+/// Reads exactly four numbers separated by dots. Unlike `inet_pton`, it accepts leading zeros.
 std::optional<std::array<std::uint8_t, 4>> parse_ipv4(std::string_view text) noexcept {
+  if (std::count(text.begin(), text.end(), '.') != 3) return {};
   std::array<std::uint8_t, 4> result{};
-  for (std::size_t i = 0; i < 4; ++i) {
-    std::uint32_t n = 0;
-    std::size_t digits = 0;
-    while (digits < text.size() && text[digits] >= '0' && text[digits] <= '9' && digits < 4)
-      n = n * 10 + static_cast<std::uint32_t>(text[digits++] - '0');
-    if (digits == 0 || digits > 3 || n > 255) return {};
-    result[i] = static_cast<std::uint8_t>(n);
-    text.remove_prefix(digits);
-    if (i < 3) {
-      if (text.empty() || text.front() != '.') return {};
-      text.remove_prefix(1);
-    }
+  for (auto& byte : result) {
+    const auto dot = text.find('.');
+    const auto number = parse_decimal<std::uint8_t>(text.substr(0, dot), 3);
+    if (!number) return {};
+    byte = *number;
+    if (dot != std::string_view::npos) text.remove_prefix(dot + 1);
   }
-  if (!text.empty()) return {};
   return result;
 }
 

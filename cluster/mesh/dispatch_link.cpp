@@ -16,15 +16,10 @@ dispatch_selection::packed dispatch_selection::pack(const outgoing_dispatches& a
   for (const auto i : positions) payloads.push_back(all.messages[i].payload);
   auto to = all.to;
   to.defers_ack = defers_ack;
-  packed result{pack_dispatches(to, payloads, reads_batches)};
-  for (const auto& packet : result.packets) result.overhead += basp_header_bytes + packet.size();
+  packed result{pack_dispatches(to, payloads)};
+  result.overhead = basp_header_bytes + result.packet.size();
   for (const auto payload : payloads) result.overhead -= payload.size();
   return result;
-}
-
-void dispatch_link::on_hello(const hello& peer) noexcept {
-  reads_batches_ = peer.dispatch_batches;
-  knows_keys_ = peer.knows_keys;
 }
 
 dispatch_link::verdict dispatch_link::offer(const outgoing_dispatches& all,
@@ -41,8 +36,7 @@ dispatch_link::verdict dispatch_link::offer(const outgoing_dispatches& all,
     result.accepted.push_back(has_room || waits);
   }
   if (result.to_send.positions.empty()) return result;
-  result.to_send.reads_batches = reads_batches_;
-  result.to_send.defers_ack = knows_keys_ && backlog_.defer_ack(all.max_backlog);
+  result.to_send.defers_ack = backlog_.defer_ack(all.max_backlog);
   return result;
 }
 
@@ -50,10 +44,9 @@ std::optional<std::string> dispatch_link::next_reply(instant now) {
   const auto reply = replies_.pop(backlog_, now);
   if (!reply) return std::nullopt;
   const std::string_view payload = reply->payload;
-  auto packets = pack_dispatches({reply->tracker, reply->shard, {}, reply->stamp}, {&payload, 1},
-                                 reads_batches_);
-  backlog_.add_overhead(basp_header_bytes + packets.front().size() - payload.size());
-  return std::move(packets.front());
+  auto packet = pack_dispatches({reply->tracker, reply->shard, {}, reply->stamp}, {&payload, 1});
+  backlog_.add_overhead(basp_header_bytes + packet.size() - payload.size());
+  return packet;
 }
 
 std::optional<std::string> dispatch_link::on_received(std::uint64_t bytes, bool defers_ack) {

@@ -8,7 +8,6 @@
 #pragma once
 
 #include "cluster/mesh/reply_queue.hpp"
-#include "cluster/wire/hello.hpp"
 
 #include <optional>
 #include <span>
@@ -25,15 +24,14 @@ struct outgoing_dispatches {
   std::size_t max_write_queue = 0;
 };
 
-/// What one peer gets at once. Peers with equal selections can share their packets.
+/// What one peer gets at once. Peers with equal selections can share their packet.
 struct dispatch_selection {
   struct packed {
-    std::vector<std::string> packets;
+    std::string packet;
     std::size_t overhead = 0; ///< The bytes on the wire besides the payloads.
   };
 
   std::vector<std::uint32_t> positions{};
-  bool reads_batches = false;
   bool defers_ack = false;
 
   packed pack(const outgoing_dispatches&) const;
@@ -47,12 +45,10 @@ public:
     dispatch_selection to_send;
   };
 
-  void on_hello(const hello&) noexcept;
   /// The peer may have dropped what was sent before, and will not acknowledge it.
   void on_link_up() { backlog_ = {}; }
-  bool peer_knows_keys() const noexcept { return knows_keys_; }
 
-  /// If the verdict selects any message, the caller must send its packets and call `on_sent`.
+  /// If the verdict selects any message, the caller must send its packet and call `on_sent`.
   verdict offer(const outgoing_dispatches&, std::span<const std::uint32_t> positions, instant now);
   void on_sent(std::size_t overhead) { backlog_.add_overhead(overhead); }
   void on_ack(std::uint64_t bytes) noexcept { backlog_.done(bytes); }
@@ -67,8 +63,6 @@ private:
   dispatch_backlog backlog_;
   reply_queue replies_;
   std::uint64_t unacknowledged_ = 0;
-  bool reads_batches_ = false;
-  bool knows_keys_ = false;
 };
 
 } // namespace rollcall::cluster

@@ -18,8 +18,6 @@ hello step_context::own_hello() const {
   x.trackers.resize(std::min(trackers.size(), max_hello_trackers));
   x.links = static_cast<std::uint32_t>(links.size());
   x.passages = config.passages;
-  x.dispatch_batches = true;
-  x.knows_keys = true;
   return x;
 }
 

@@ -43,7 +43,6 @@ struct membership::impl {
   void on(const tick&);
   void on(const looked_up& e) { planner_.on_looked_up(e); }
   void on(const verified& e) { checker_.on_verified(e); }
-  void on(const heard_of& e) { exchange_.learn_members({hello::member{e.name, e.address}}); }
   void on(const resumed&);
   void absorb_lateness();
   instant earliest_need();
@@ -730,9 +729,6 @@ incarnation membership::life_of(std::string_view node) const noexcept {
 
 std::vector<std::string> membership::unlisted_trackers(channel_id channel) const {
   if (!impl_->links_.contains(channel)) return {};
-  // Releases up to 0.16.0 do not repeat the `bye` of a drain, so a tracker that such a peer lacks
-  // may still be draining.
-  if (impl_->book_.find(node_of(channel))->release != impl_->options_.release) return {};
   return impl_->exchange_.unlisted_trackers(channel);
 }
 

@@ -56,7 +56,6 @@ public:
   /// Returns the node at the other end of the link; empty if there is none.
   std::string_view node_of(channel_id) const noexcept;
   /// Returns our trackers that the peer's latest list lacks, in the order of `trackers_changed`.
-  /// Returns none if the peer runs another release.
   std::vector<std::string> unlisted_trackers(channel_id) const;
   /// Returns the peer at that IP address that is relaying a new connection to us; empty if there is
   /// none.

@@ -5,6 +5,7 @@
 #include "cluster/mesh/backoff.hpp"
 #include "cluster/mesh/failure_times.hpp"
 #include "cluster/mesh/peers.hpp"
+#include "cluster/wire/hello.hpp"
 
 #include <cstddef>
 #include <cstdint>
@@ -17,10 +18,10 @@ struct options {
   std::string cluster;
   std::string node;
   incarnation inc;
-  std::string address;                 ///< advertised to peers; empty: accepts no connections
-  std::string caf;                     ///< release of CAF, sent in hellos
-  std::string release;                 ///< of rollcall, sent in hellos
-  std::vector<cluster::address> seeds; ///< names or numeric addresses
+  std::string address;                      ///< advertised to peers; empty: accepts no connections
+  std::string caf;                          ///< release of CAF, sent in hellos
+  std::string release{oldest_peer_release}; ///< of rollcall, sent in hellos
+  std::vector<cluster::address> seeds;      ///< names or numeric addresses
 
   millis tick_period{100};    ///< least time between two ticks
   backoff_bounds backoff;     ///< between attempts

@@ -47,7 +47,7 @@ void relay_finder::link_up(const step_context& ctx, channel_id channel, bool pee
   searches_.erase(ctx.links.at(channel).peer);
   auto& state = links_[channel];
   state.peer_relays = peer_relays;
-  // Release 0.4 does not respond to a question soon after its first list of members.
+  // The first lists of members on a link count against the peer's `member_list_limit`.
   if (ctx.config.passages) state.ask_at = ctx.now + 2 * member_list_limit::interval;
 }
 
@@ -334,7 +334,7 @@ std::optional<channel_id> relay_finder::on_request(const step_context& ctx, chan
   auto& far_end = links_.at(target->link);
   if (const auto& far_link = ctx.links.at(target->link);
       far_link.reached.empty() && !far_end.peer_relays) {
-    // The target does not understand `come`, so we must dial it. Its advertised address is used
+    // The target ignores `come`, so we must dial it. Its advertised address is used
     // only after it has responded there: otherwise any member could make us dial any address.
     reject(errc::unreachable, " is checking its address", ask_again_ms);
     return far_link.verify == 0 ? std::optional{target->link} : std::nullopt;

@@ -17,6 +17,16 @@ std::string text_of(const hello::tracker& t) {
          + std::to_string(t.permdown_period.count()) + " ms";
 }
 
+/// Both nodes log the message, so it names both.
+refusal release_too_old(const hello& theirs, const options& ours) {
+  const std::string oldest{oldest_peer_release};
+  return {errc::version_mismatch,
+          printable(theirs.node, 64) + " runs rollcall "
+              + (theirs.release.empty() ? "before " + oldest : printable(theirs.release, 32))
+              + ", which is too old for " + printable(ours.node, 64) + " with rollcall "
+              + ours.release + ": upgrade all older nodes to " + oldest + " first"};
+}
+
 } // namespace
 
 /// Makes a refusal with `name_in_use`. `has_links`: whether the life that holds the name,
@@ -40,6 +50,7 @@ refusal config_checker::check(const hello& x) const {
             who + " belongs to cluster \"" + printable(x.cluster, 64) + "\", " + ctx_.config.node
                 + " to \"" + printable(ctx_.config.cluster, 64)
                 + "\": give both the same cluster name, or remove the address from the seeds"};
+  if (!has_supported_release(x)) return release_too_old(x, ctx_.config);
   if (x.node == ctx_.config.node) {
     if (x.inc == ctx_.config.inc)
       return {errc::none, "it is this node itself", ctx_.config.inc, true};

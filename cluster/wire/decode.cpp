@@ -498,8 +498,6 @@ private:
     case tag_oldest_change:
       out_.oldest_change_ms = r.varint();
       return r.done();
-    case tag_answers_syncs:
-      return out_.answers_syncs = true;
     case tag_wants_ack:
       return out_.wants_ack = true;
     case tag_sync_request:
@@ -518,8 +516,6 @@ private:
       return named_clocks(r, max_merged_clocks, out_.shown_request);
     case tag_shown_response:
       return named_clocks(r, max_merged_clocks, out_.shown_response);
-    case tag_busy:
-      return out_.busy = true;
     case tag_range:
       return range(r);
     case tag_part:

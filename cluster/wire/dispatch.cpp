@@ -37,25 +37,18 @@ std::vector<dispatch_view> split_dispatches(std::string_view batch) {
   return messages;
 }
 
-std::vector<std::string> pack_dispatches(envelope to, std::span<const std::string_view> payloads,
-                                         bool reads_batches) {
-  std::vector<std::string> packets;
-  if (reads_batches && payloads.size() > 1) {
-    std::size_t size = 0;
-    for (const auto payload : payloads) size += crdt::varint_size(payload.size()) + payload.size();
-    std::string batch;
-    batch.reserve(size);
-    for (const auto payload : payloads) writer{batch}.blob(payload);
-    to.payload = batch;
-    packets.push_back(pack(packet_kind::dispatch_batch, encode(to)));
-    return packets;
+std::string pack_dispatches(envelope to, std::span<const std::string_view> payloads) {
+  if (payloads.size() == 1) {
+    to.payload = payloads.front();
+    return pack(packet_kind::dispatch, encode(to));
   }
-  for (const auto payload : payloads) {
-    to.payload = payload;
-    packets.push_back(pack(packet_kind::dispatch, encode(to)));
-    to.stamp = {}; // The receiver keeps the order, so the others wait behind the first.
-  }
-  return packets;
+  std::size_t size = 0;
+  for (const auto payload : payloads) size += crdt::varint_size(payload.size()) + payload.size();
+  std::string batch;
+  batch.reserve(size);
+  for (const auto payload : payloads) writer{batch}.blob(payload);
+  to.payload = batch;
+  return pack(packet_kind::dispatch_batch, encode(to));
 }
 
 std::optional<unpacked_dispatches> unpack_dispatches(packet_kind kind, std::string_view payload) {

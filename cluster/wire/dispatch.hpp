@@ -30,10 +30,8 @@ void append_dispatch(std::string& batch, std::string_view topic, std::string_vie
 /// Returns no messages if the batch is malformed.
 std::vector<dispatch_view> split_dispatches(std::string_view batch);
 
-/// Returns the packets that carry these payloads in the envelope `to`: one for all of them, or one
-/// for each if the peer does not read batches.
-std::vector<std::string> pack_dispatches(envelope to, std::span<const std::string_view> payloads,
-                                         bool reads_batches);
+/// Returns the packet that carries these payloads in the envelope `to`. Requires at least one.
+std::string pack_dispatches(envelope to, std::span<const std::string_view> payloads);
 
 struct unpacked_dispatches {
   std::string batch;

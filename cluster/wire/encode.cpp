@@ -498,7 +498,6 @@ private:
     }
     sync_fields();
     drained_fields();
-    if (frame_.busy) number(tag_busy), number(0);
     slices(tag_shown_request, frame_.shown_request);
     slices(tag_shown_response, frame_.shown_response);
     std::size_t parts = 0;

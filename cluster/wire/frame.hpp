@@ -100,8 +100,8 @@ struct frame {
   std::shared_ptr<const void> storage = nullptr;
   /// Heartbeat: the audit's sum of the sender's own slice, at its clock in `clocks`.
   std::optional<std::uint64_t> sum = std::nullopt;
-  /// The sender responds to `wants_ack` and `sync_request`. Every frame that names the receiver in
-  /// `clocks` has this flag, unless its sender runs a release before 0.10.0.
+  /// Must be set in every frame that names the receiver in `clocks`. Otherwise 0.17.0 ignores this
+  /// node's sync requests. It is only sent: `decode` skips it.
   bool answers_syncs = false;
   bool wants_ack = false; ///< Heartbeat with deltas: the receiver must acknowledge it at once.
   std::optional<sync_mark> sync_request{};
@@ -112,8 +112,6 @@ struct frame {
   clock_list drained_offers{};
   std::optional<cluster::drained_request> drained_request{};
   std::optional<cluster::drained_response> drained_response{};
-  /// Heartbeat: a request to batch, which only release 0.11.0 sends and follows.
-  bool busy = false;
   /// Heartbeat: the sender waits until the receiver shows these slices up to these clocks.
   clock_list shown_request{};
   clock_list shown_response{}; ///< How far the sender shows the slices of a `shown_request`.
@@ -195,7 +193,7 @@ bool peek_deltas(std::string_view bytes) noexcept;
 
 namespace format {
 
-/// 3 and 7 are fields of rollcall 0.1.0, which are skipped. No later field may have their numbers.
+/// The tags 3, 7 and 22 are reserved. Readers skip them.
 enum frame_tag : std::uint64_t {
   tag_from = 1,
   tag_clocks = 2,
@@ -216,7 +214,6 @@ enum frame_tag : std::uint64_t {
   tag_drained_offers = 19,
   tag_drained_request = 20,
   tag_drained_response = 21,
-  tag_busy = 22, ///< a flag: the field is empty
   tag_shown_request = 23,
   tag_shown_response = 24,
   frame_tag_end, ///< This tag and higher ones belong to later versions.

@@ -4,8 +4,10 @@
 #include "cluster/wire/bytes.hpp"
 
 #include <algorithm>
+#include <array>
 #include <bit>
 #include <cassert>
+#include <charconv>
 #include <limits>
 
 namespace rollcall::cluster {
@@ -157,10 +159,6 @@ bool read_field(std::uint64_t tag, reader& r, hello& x) {
   case says_release:
     return text(x.release, 0);
   case says_dispatch_batches:
-    x.dispatch_batches = true;
-    return true;
-  case says_knows_keys:
-    x.knows_keys = true;
     return true;
   case says_passages:
     x.passages = true;
@@ -178,6 +176,18 @@ bool read_field(std::uint64_t tag, reader& r, hello& x) {
     return r.ok();
   }
   }
+}
+
+/// Returns the numbers of "MAJOR.MINOR.PATCH". A number that cannot be read is 0.
+std::array<unsigned, 3> release_numbers(std::string_view text) noexcept {
+  std::array<unsigned, 3> numbers{};
+  for (auto& number : numbers) {
+    std::from_chars(text.data(), text.data() + text.size(), number);
+    const auto dot = text.find('.');
+    if (dot == std::string_view::npos) break;
+    text.remove_prefix(dot + 1);
+  }
+  return numbers;
 }
 
 } // namespace
@@ -234,8 +244,9 @@ std::string encode(const hello& x) {
     flush(says_asks);
   }
   if (x.passages) w.field(says_passages, std::string_view{});
-  if (x.dispatch_batches) w.field(says_dispatch_batches, std::string_view{});
-  if (x.knows_keys) w.field(says_knows_keys, std::string_view{});
+  // Without these two, 0.17.0 sends this node no batches and no key messages.
+  w.field(says_dispatch_batches, std::string_view{});
+  w.field(says_knows_keys, std::string_view{});
   if (x.discovery_left) {
     b.varint(ms(*x.discovery_left));
     flush(says_discovery_left);
@@ -261,12 +272,13 @@ decoded_hello decode_hello(std::string_view bytes) {
   decoded_hello result;
   auto head = open(bytes, wire_type::hello, wire_version);
   if (head.code != errc::none) return result;
+  result.hello.release.clear();
   unsigned seen = 0;
   auto ok = true;
   std::uint64_t tag = 0;
   reader body, all{head.body};
   while (ok && all.field(tag, body)) {
-    if (tag < says_versions || tag > says_knows_keys) continue; // of a later version
+    if (tag < says_versions || tag > says_departed) continue; // not read by this version
     auto bit = 1u << tag;
     ok = (seen & bit & ~repeatable) == 0 && read_field(tag, body, result.hello);
     seen |= bit;
@@ -282,6 +294,10 @@ std::uint8_t common_version(const hello& theirs, std::uint8_t ours,
                             std::uint8_t ours_min) noexcept {
   auto version = std::min(theirs.version, ours);
   return version >= std::max(theirs.version_min, ours_min) ? version : std::uint8_t{0};
+}
+
+bool has_supported_release(const hello& x) noexcept {
+  return release_numbers(x.release) >= release_numbers(oldest_peer_release);
 }
 
 } // namespace rollcall::cluster

@@ -57,6 +57,9 @@ struct hello_question {
 
 // -- hellos -------------------------------------------------------------------
 
+/// The oldest release that this one links with.
+inline constexpr std::string_view oldest_peer_release = "0.17.0";
+
 struct hello {
   /// A tracker that runs on the node. The pool size must be the same on all nodes, and the
   /// periods should be.
@@ -91,12 +94,10 @@ struct hello {
   using question = hello_question;
   std::optional<knowledge> known{};
   std::optional<question> asks{};
-  std::string release{}; ///< of rollcall, such as "0.4.0"; earlier ones do not send it
+  std::string release{oldest_peer_release}; ///< of rollcall; empty if the sender has not sent it
   bool passages = false; ///< the node asks for passages, and gives them
-  bool dispatch_batches = false; ///< the node reads `packet_kind::dispatch_batch`
-  bool knows_keys = false;       ///< The node reads key messages, and confirms claims.
   /// Set in the hello or welcome of a node that may not know all members yet: how much longer it
-  /// waits to be dialed. Releases before 0.12 send neither this nor `departed`.
+  /// waits to be dialed.
   std::optional<millis> discovery_left{};
   std::vector<member> departed{}; ///< members that have just shut down
 
@@ -126,5 +127,8 @@ decoded_hello decode_hello(std::string_view bytes);
 /// (`version_mismatch`).
 std::uint8_t common_version(const hello& theirs, std::uint8_t ours = wire_version,
                             std::uint8_t ours_min = wire_version_min) noexcept;
+
+/// Returns true if the sender runs `oldest_peer_release` or a later one (else `version_mismatch`).
+bool has_supported_release(const hello&) noexcept;
 
 } // namespace rollcall::cluster

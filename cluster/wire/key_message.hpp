@@ -3,7 +3,7 @@
 //     key message = kind number detail topic_length topic key_length key content
 //
 // A key message is the content of a dispatch (dispatch.hpp) to the empty topic. No presence has
-// that topic, so a node that does not know key messages cannot deliver one to anybody.
+// that topic, so no other dispatch has it.
 //
 // Pure: no IO. Throws nothing for malformed bytes.
 #pragma once
@@ -23,8 +23,7 @@ enum class ask_status : std::uint8_t {
   no_actor,
   moved,
   no_link,
-  old_node,
-  too_many,
+  too_many = 5, // 4 is reserved.
   unsent,
   unknown_type,
   // The request may have been delivered.
@@ -32,7 +31,7 @@ enum class ask_status : std::uint8_t {
   link_lost,
   shard_exited,
   bad_reply,
-  reply_dropped, ///< 0.12.0 reads it as `bad_reply`.
+  reply_dropped,
 };
 
 struct key_message {

@@ -216,10 +216,10 @@ std::optional<passage_note> read_passage(std::string_view body) {
   return result;
 }
 
-/// Part of the complaint that takes back the one before. Earlier releases log it.
+// These two strings are part of the protocol: peers tell the kinds of complaints apart by them.
+/// Part of the complaint that takes back the one before.
 constexpr std::string_view found_again = " finds this node again at ";
-/// The end of the complaint by which a node takes the blame for a lost link. Releases before 0.10
-/// log it. It is part of the protocol.
+/// The end of the complaint by which a node takes the blame for a lost link.
 constexpr std::string_view paused_marker = " lost its previous link because its process was paused";
 
 std::string pack_retraction(std::string_view sender, std::string_view found_at) {

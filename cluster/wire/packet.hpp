@@ -33,7 +33,7 @@ enum class packet_kind : char {
   frame = 'f',         ///< an envelope
   bye = 'b',           ///< the endpoint ends in order
   dispatch = 'd',      ///< an envelope: a message for the actors in a topic
-  dispatch_batch = 'm', ///< an envelope: several of them, see `hello::dispatch_batches`
+  dispatch_batch = 'm', ///< an envelope: several of them
   dispatch_done = 'k', ///< number of bytes of dispatches that were delivered
   ask_life = 'a',      ///< asks whether the receiver has a link with this life of that name
   vouch = 'v',         ///< the answer if it has; else there is none

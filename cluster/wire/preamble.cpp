@@ -37,7 +37,7 @@ std::string encode(const preamble& x) {
   std::string life;
   writer{life}.incarnation(x.life);
   w.field(key_life, life);
-  if (x.basp != 0) w.field(key_basp, x.basp);
+  w.field(key_basp, x.basp);
   if (!x.via.empty()) w.field(key_via, cut(x.via));
   std::string out{magic};
   out.push_back(static_cast<char>(version));
@@ -97,14 +97,11 @@ decoded_preamble decode_preamble(std::string_view body) {
 
 preamble_check compare(const preamble& ours, const preamble& theirs) {
   const auto who = theirs.node.empty() ? std::string{"the node there"} : printable(theirs.node, 64);
-  const bool both_say = theirs.basp != 0 && ours.basp != 0;
-  if (both_say ? theirs.basp != ours.basp : theirs.caf != ours.caf)
+  if (theirs.basp != ours.basp)
     return {{errc::version_mismatch,
              who + " is built with CAF " + printable(theirs.caf, 16) + ", this node with CAF "
-                 + ours.caf + ", and the two are incompatible"
-                 + (both_say ? " (BASP " + std::to_string(theirs.basp) + " and "
-                                   + std::to_string(ours.basp) + ")"
-                             : std::string{})
+                 + ours.caf + ", and the two are incompatible (BASP " + std::to_string(theirs.basp)
+                 + " and " + std::to_string(ours.basp) + ")"
                  + ": build all nodes of a cluster, including the CLI, with the same CAF series "
                    "(0.17 or 1.x)"},
             false};

@@ -23,11 +23,11 @@
 namespace rollcall::cluster {
 
 struct preamble {
-  std::string caf;      ///< release of CAF: "0.17"; compared if one side sends no `basp`
+  std::string caf;      ///< release of CAF: "0.17"
   std::string caf_node; ///< the id that CAF uses for this process
   std::string node;     ///< the name of the node
   incarnation life;
-  std::uint64_t basp = 0; ///< version of CAF's protocol, which must be equal; 0: not sent
+  std::uint64_t basp = 0; ///< version of CAF's protocol, which must be equal
   std::string via{};      ///< the node that passes on this connection; empty: none does
 
   friend bool operator==(const preamble&, const preamble&) = default;

@@ -35,7 +35,7 @@ public:
     }
     for (std::size_t i = 0; i < n_; ++i) {
       start(i);
-      tell(names_[i] + " starts" + (old_[i] ? ", of an earlier release" : "")
+      tell(names_[i] + " starts" + (old_[i] ? ", without relayed links" : "")
            + (w_.closed.count(i) == 0 ? "" : ", accepts no connections"));
     }
   }
@@ -78,7 +78,7 @@ private:
       if (k != i && w_.closed.count(k) == 0) seeds.push_back(k);
     at_[i] = &w_.start(names_[i], i, seeds, [&](options& x) { x.passages = !old_[i]; });
   }
-  /// Returns true if a node is of an earlier release. It asks for no passage when it gets a link,
+  /// Returns true if a node has relayed links off. It asks for no passage when it gets a link,
   /// so the others find the way through its peers only with a later question.
   bool upgrading() const { return std::find(old_.begin(), old_.end(), true) != old_.end(); }
   bool lives(std::size_t i) const { return at_[i]->alive; }

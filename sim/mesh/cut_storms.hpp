@@ -1,5 +1,5 @@
 // Random runs of the mesh with partial partitions: rings, stars, chains, a single go-between,
-// one-way cuts, nodes that accept no connections, nodes of an earlier release, and go-betweens that
+// one-way cuts, nodes that accept no connections, nodes without relayed links, and go-betweens that
 // die. Each run depends only on its seed, and returns the violated invariant, or nothing. Does not
 // use Catch, since test_mesh_canaries uses it, too.
 //
@@ -24,7 +24,7 @@
 namespace rollcall::cluster::mesh::test {
 
 inline constexpr millis settled_within{20'000};
-/// The same if some nodes are of an earlier release.
+/// The same if some nodes have relayed links turned off.
 inline constexpr millis settled_while_upgrading{100'000};
 
 /// `story`: if set, what happens is told there.

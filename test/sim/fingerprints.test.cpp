@@ -23,6 +23,6 @@ TEST_CASE("seeds give their recorded fingerprints", "[large]") {
     single.faults = {&kind};
     of_single_faults = of_single_faults * 31 + fingerprint(single, 4);
   }
-  CHECK(of_single_faults == 0xd77794205c6c790aU);
-  CHECK(fingerprint(all, 60) == 0x59e6b13a95e649c2U);
+  CHECK(of_single_faults == 0x512cfec11f929c01U);
+  CHECK(fingerprint(all, 60) == 0xcd8d76a8c5a84746U);
 }

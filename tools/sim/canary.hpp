@@ -109,9 +109,6 @@ enum class bug : std::uint8_t {
   dispatch_order,
   sync_merged,
   sync_fetched,
-  late_response,
-  lost_pull,
-  dropped_pull,
   end, ///< of the bugs that rollcall_sim runs
   // the membership machine: names, addresses, contests
   lost_in_line,

@@ -104,9 +104,6 @@ constexpr canary_row table[] = {
     {"dispatch_order", bug::dispatch_order, false, "a dispatch waits only for the changes of its own shard"},
     {"sync_merged", bug::sync_merged, false, "a peer responds to a sync before it shows the requester's changes"},
     {"sync_fetched", bug::sync_fetched, false, "a sync completes before the peer's changes are shown"},
-    {"late_response", bug::late_response, false, "open pulls are forgotten when their peer restarts"},
-    {"lost_pull", bug::lost_pull, false, "a pull to a peer that has crashed stays open"},
-    {"dropped_pull", bug::dropped_pull, false, "a new peer that does not pull is taken to lack nothing"},
 };
 // clang-format on
 

@@ -200,7 +200,7 @@ TEST_CASE("a stopping bridge waits for as long as its successor makes progress",
   auto unfit = second_bridge(bridge_phase::waiting, 9, 0);
   unfit.failing = true;
   CHECK(wait_for(unfit) == instant{0});
-  for (const auto phase : {bridge_phase::unknown, bridge_phase::in_sync, bridge_phase::leaving})
+  for (const auto phase : {bridge_phase::in_sync, bridge_phase::leaving})
     CHECK(wait_for(second_bridge(phase, 9, 1)) == instant{0});
   next.in_phoenix.name = "first@h";
   CHECK(wait_for(next) == instant{0});
@@ -269,7 +269,6 @@ TEST_CASE("a standby takes over only from a bridge that keeps reaching fewer nod
   SECTION("it stays behind") { expected = true; }
   SECTION("it recovers") { leader.reached = 2; }
   SECTION("it serves another Erlang cluster") { leader.erlang_nodes = {"other"}; }
-  SECTION("it runs an earlier release") { leader.elects_by_age = true; }
   CHECK(takes_over(election_times.progress + election_tick) == expected);
 }
 

@@ -71,7 +71,8 @@ private:
 };
 
 preamble preamble_of(node& x, const std::string& name) {
-  return {rollcall::compat::caf_release(), to_string(x.system().node()), name, {1, 1}};
+  return {rollcall::compat::caf_release(), to_string(x.system().node()), name, {1, 1},
+          basp_version()};
 }
 
 std::shared_ptr<const connection_guard> guard_of(node& x) {

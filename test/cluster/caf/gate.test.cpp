@@ -1,6 +1,7 @@
 // The gate: connections that do not finish their handshake or are no node of the cluster, and
 // nodes that CAF cannot tell apart. Also dials to addresses that do not answer.
 #include "cluster/caf/gate.hpp"
+#include "cluster/caf/middleman.hpp"
 #include "cluster/wire/preamble.hpp"
 #include "test/catch.hpp"
 #include "test/cluster/caf/certs.hpp"
@@ -19,7 +20,7 @@ using namespace std::chrono_literals;
 namespace {
 
 preamble stranger(const std::string& name = "s") {
-  return {compat::caf_release(), "no id of any CAF here", name, {77, 7}};
+  return {compat::caf_release(), "no id of any CAF here", name, {77, 7}, basp_version()};
 }
 
 using polling::eventually;
@@ -140,6 +141,7 @@ TEST_CASE("connections without a valid preamble do not reach CAF") {
 TEST_CASE("a node built with another release of CAF is refused, whichever side dials") {
   auto other = stranger("other");
   other.caf = "9.9";
+  other.basp = 99;
   node a{"a", {}};
   raw_tcp visit{a.address()};
   visit.send(encode(other));

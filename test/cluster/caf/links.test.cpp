@@ -1,7 +1,11 @@
 // Links between real nodes over loopback: how they come up and end, which peers are refused,
 // and the frames that they carry.
+#include "cluster/wire/hello.hpp"
 #include "test/catch.hpp"
 #include "test/cluster/caf/node.hpp"
+#include "test/eventually.hpp"
+
+#include <caf/io/middleman.hpp>
 
 using namespace rollcall;
 using namespace rollcall::cluster;
@@ -279,4 +283,24 @@ TEST_CASE("a contact says that the port of a stopped seed is closed") {
   a.stop();
   REQUIRE(b.wait_refusal(errc::unreachable, std::generic_category().message(ECONNREFUSED)));
   CHECK(b.peers().contacts.at(0).is_port_closed);
+}
+
+TEST_CASE("a packet that bypasses the link is dropped, although its process has a link") {
+  node a{"a", {}};
+  node b{"b", {a.address()}};
+  REQUIRE(a.wait_links({"b"}));
+  const auto port = a.system().middleman().publish(a.endpoint(), 0, "127.0.0.1").value();
+  const auto endpoint_of_a = b.system().middleman().remote_actor("127.0.0.1", port).value();
+  hello greeting;
+  greeting.cluster = "another"; // The mesh would count its refusal.
+  greeting.node = "b";
+  const auto before = a.stats();
+  const caf::scoped_actor sender{b.system()};
+  compat::send(sender, endpoint_of_a, pack(packet_kind::hello, encode(greeting)));
+  CHECK(polling::eventually([&] {
+    const auto now = a.stats();
+    return now.dropped_unknown > before.dropped_unknown || now.handshakes_refused != 0;
+  }));
+  CHECK(a.stats().handshakes_refused == 0);
+  CHECK(state_of(a, "b") == "up");
 }

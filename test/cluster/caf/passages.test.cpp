@@ -146,7 +146,7 @@ TEST_CASE(
   CHECK(eventually([&] { return c.stats().passages == 0; }));
 }
 
-TEST_CASE("a go-between connects to a node of an earlier release, which does not know it") {
+TEST_CASE("a go-between connects to a node that has relayed links turned off") {
   hidden_node b{"b", {}, [](endpoint_config& x) { x.passages = false; }};
   node c{"c", {b->address()}, helps};
   hidden_node a{"a", {c.address()}};

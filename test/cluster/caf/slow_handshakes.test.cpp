@@ -1,6 +1,7 @@
 // What the gate, the dialer and the endpoint do when handshakes pile up or hang.
 #include "base/platform.hpp"
 #include "cluster/caf/gate.hpp"
+#include "cluster/caf/middleman.hpp"
 #include "test/catch.hpp"
 #include "test/cluster/caf/certs.hpp"
 #include "test/cluster/caf/node.hpp"
@@ -110,7 +111,7 @@ TEST_CASE("all threads of a dialer but one exit after a burst of dials") {
 
 TEST_CASE("a seed that hangs after its preamble has not refused the node") {
   gate_setup setup;
-  setup.ours = {compat::caf_release(), "the ID of the seed", "seed", {1, 1}};
+  setup.ours = {compat::caf_release(), "the ID of the seed", "seed", {1, 1}, basp_version()};
   setup.greeting_timeout = std::chrono::seconds{2}; // This spans a heartbeat of CAF.
   std::vector<std::unique_ptr<tcp_connection>> unread;
   setup.admitted = [&](std::unique_ptr<tcp_connection> one) { unread.push_back(std::move(one)); };

@@ -1,6 +1,7 @@
 // TLS: the files with which a node starts, and the connections that it accepts.
 #include "cluster/caf/tls.hpp"
 
+#include "cluster/caf/middleman.hpp"
 #include "cluster/gossip/readiness.hpp"
 #include "cluster/wire/preamble.hpp"
 #include "test/catch.hpp"
@@ -279,7 +280,7 @@ TEST_CASE("a node that an intermediate CA revokes loses its link, and gets no ot
     });
   };
   const auto before = refusals(a.seen().copy());
-  slow.send(encode(preamble{compat::caf_release(), "x", "b", {1, 1}}));
+  slow.send(encode(preamble{compat::caf_release(), "x", "b", {1, 1}, basp_version()}));
   CHECK(a.seen().wait([&](const record::state& x) { return refusals(x) > before; }));
 }
 

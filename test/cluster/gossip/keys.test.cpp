@@ -11,12 +11,12 @@ namespace {
 
 /// The nodes "a", "b" and "c". Frames arrive at once, and only "a" has links.
 struct claim_star {
-  explicit claim_star(bool knows_keys = true) {
+  claim_star() {
     for (const auto* name : {"a", "b", "c"})
       nodes.try_emplace(name, replica_id{name, {1, 1}}, tracker_options{}, 0ms, 1h);
     for (const auto* name : {"b", "c"}) {
-      step(name, cluster::link_up{"a", {}, true});
-      step("a", cluster::link_up{name, {}, knows_keys});
+      step(name, cluster::link_up{"a"});
+      step("a", cluster::link_up{name});
     }
   }
 
@@ -77,8 +77,8 @@ TEST_CASE("a claim loses to a node that returns before all its presences are hid
   star.step("a", cluster::timer_due{});
   REQUIRE(star.nodes.at("a").state().sweeping());
   REQUIRE(star.nodes.at("a").state().table().get_by_key("t", "k").size() == 2);
-  star.step("b", cluster::link_up{"a", {}, true});
-  star.step("a", cluster::link_up{"b", {}, true});
+  star.step("b", cluster::link_up{"a"});
+  star.step("a", cluster::link_up{"b"});
   star.proceeds = true;
   star.run_until(12s);
   CHECK(star.losers == "a1");
@@ -86,8 +86,8 @@ TEST_CASE("a claim loses to a node that returns before all its presences are hid
 
 TEST_CASE("a key that is claimed again and again delays a loser by ten seconds", "[keys]") {
   claim_star star;
-  star.step("b", cluster::link_up{"c", {}, true});
-  star.step("c", cluster::link_up{"b", {}, true});
+  star.step("b", cluster::link_up{"c"});
+  star.step("c", cluster::link_up{"b"});
   star.claim("a", 1, 100);
   star.delays_c_to_a = true;
   for (std::uint64_t actor = 2; star.now < 12s; ++actor) {
@@ -131,8 +131,8 @@ TEST_CASE("a claim whose actor exits before it is sent wins only if its node dra
   star.step("b", cluster::op_actors_gone{exited});
   star.now = 1s;
   star.step("b", cluster::timer_due{});
-  star.step("b", cluster::link_up{"a", {}, true});
-  star.step("a", cluster::link_up{"b", {}, true});
+  star.step("b", cluster::link_up{"a"});
+  star.step("a", cluster::link_up{"b"});
   star.step("b", cluster::tick{});
   star.run_until(2s);
   REQUIRE(star.nodes.at("a").state().table().get_by_key("t", "k").size() == (drains ? 2 : 1));
@@ -214,8 +214,8 @@ TEST_CASE("of two claims at the same time, that of the greater node name wins", 
   claim_star star;
   star.claim("c", 1, 100);
   star.claim("b", 2, 100);
-  star.step("b", cluster::link_up{"c", {}, true});
-  star.step("c", cluster::link_up{"b", {}, true});
+  star.step("b", cluster::link_up{"c"});
+  star.step("c", cluster::link_up{"b"});
   CHECK(star.losers == "b2");
 }
 
@@ -235,17 +235,6 @@ TEST_CASE("a late claim with its session's time loses, and never joins", "[keys]
   CHECK(claim_since(std::chrono::microseconds{25h}.count()).code == errc::bad_option);
   CHECK(claim_since(300).reports.size() == 1);
   CHECK(claim_since(100).code == errc::already_tracked);
-}
-
-TEST_CASE("an older peer neither delays a loser nor gets a request", "[keys]") {
-  claim_star star{false};
-  star.claim("a", 1, 100);
-  star.claim("b", 2, 200);
-  CHECK(star.losers == "a1");
-  auto result = cluster::ask_status::answered;
-  cluster::asks requests{star.nodes.at("a"), 1};
-  CHECK_FALSE(requests.open({"t", "k"}, [&](auto status, const auto&) { result = status; }));
-  CHECK(result == cluster::ask_status::old_node);
 }
 
 TEST_CASE("open requests have a limit, and only the asked node can end one", "[keys][large]") {
@@ -323,7 +312,7 @@ TEST_CASE("a peer does not confirm a winner whose update it lacks", "[keys]") {
   star.step("b", cluster::op_update{"t", "k", 2, meta{}.bytes()});
   // "c" gets the first frame of a transfer, which has passed the first join.
   const auto& owner = star.nodes.at("b").state();
-  star.nodes.at("c").step(cluster::link_up{"b", {}, true}, star.now);
+  star.nodes.at("c").step(cluster::link_up{"b"}, star.now);
   const auto give = [&](const crdt::delta& piece) {
     cluster::frame next;
     next.from = owner.self();

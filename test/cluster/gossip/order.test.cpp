@@ -65,10 +65,8 @@ TEST_CASE("dispatch: changes that do not arrive delay one message, and only of t
 
 // -- sync ---------------------------------------------------------------------
 
-TEST_CASE("sync: it takes one round trip, also with peers of earlier releases") {
-  auto settings = batching(5);
-  settings.older = GENERATE(false, true);
-  running_cluster w{settings};
+TEST_CASE("sync: it takes one round trip") {
+  running_cluster w{batching(5)};
   for (std::uint64_t round = 1; round <= 3; ++round) {
     for (int node = 0; node < 10; ++node) w.join(node / 2);
     w.sync(0, 1s);
@@ -80,9 +78,7 @@ TEST_CASE("sync: it takes one round trip, also with peers of earlier releases") 
 }
 
 TEST_CASE("sync: it repairs frames that were lost before it") {
-  auto settings = sim::settings::calm(2);
-  settings.older = GENERATE(false, true);
-  running_cluster w{settings};
+  running_cluster w{sim::settings::calm(2)};
   w.weather.loss = 1;
   w.join(0);
   w.join(1);
@@ -94,7 +90,6 @@ TEST_CASE("sync: it repairs frames that were lost before it") {
 
 TEST_CASE("sync: a peer that has no room for our presences is not synced") {
   auto settings = sim::settings::calm(2);
-  settings.older = GENERATE(false, true);
   settings.options.limits.max_presences = 3;
   running_cluster w{settings};
   for (int i = 0; i < 4; ++i) w.join(i / 2);
@@ -178,23 +173,4 @@ TEST_CASE("a new node does not wait for a drain whose presences it has") {
   CHECK_FALSE(w.has_drained(0));
   w.pass(4ms);
   CHECK(w.has_drained(0));
-}
-
-TEST_CASE("sync: a very late response of an older peer does not confirm a later pull") {
-  auto settings = sim::settings::calm(2);
-  settings.older = true;
-  settings.weather.delay = 3s;
-  settings.options.down_period = 3s;
-  settings.options.max_silent_periods = 0;
-  settings.options.limits.max_frame_presences = 1;
-  settings.options.limits.max_outstanding_bytes = 2000;
-  for (std::uint64_t seed = 1; seed <= 100; ++seed) {
-    CAPTURE(seed);
-    sim::world w{seed, settings};
-    w.start_all();
-    w.at(1366ms, [&] { w.track(1, "t", "first"); });
-    w.at(7784ms, [&] { w.track_many(1, "t", 39, 1); });
-    w.at(7785ms, [&] { w.sync(1, 10s); });
-    CHECK_NOTHROW(w.run_until(20s));
-  }
 }

@@ -80,3 +80,13 @@ TEST_CASE("wildcard addresses are recognised") {
   CHECK(!is_any("::1"));
   CHECK(!is_any("0"));
 }
+
+TEST_CASE("an IPv4 address may have leading zeros, as in stored settings") {
+  for (const char* text : {"010.0.0.1:0080", "[010.0.0.1]:80"})
+    CHECK(parse_address(text).value == address{"010.0.0.1", 80});
+  CHECK(is_numeric("010.0.0.1"));
+  CHECK(is_loopback("127.000.000.001"));
+  CHECK(is_any("000.0.00.0"));
+  for (const char* host : {"1.2.3.", ".1.2.3", "1..2.3", "1.2.3.4.", "1.2.3.+4", "1.2.3.-0"})
+    CHECK_FALSE(is_numeric(host));
+}

@@ -43,15 +43,12 @@ TEST_CASE_METHOD(offered_batch, "a full link rejects a message, and holds a repl
   CHECK_FALSE(link.has_replies());
 }
 
-TEST_CASE_METHOD(offered_batch, "a peer's hello enables batches and deferred acknowledgments") {
-  const bool is_enabled = GENERATE(false, true);
-  hello peer;
-  peer.dispatch_batches = peer.knows_keys = is_enabled;
-  link.on_hello(peer);
+TEST_CASE_METHOD(offered_batch, "small messages share a packet, whose acknowledgment is deferred") {
   all.max_backlog = 1'000'000;
-  const auto selection = offer({0, 1}).to_send;
-  CHECK(selection.defers_ack == is_enabled);
-  CHECK(selection.pack(all).packets.size() == (is_enabled ? 1 : 2));
+  const auto sent = offer({0, 1}).to_send.pack(all).packet;
+  const auto packet = open_packet(sent);
+  CHECK(packet.kind == packet_kind::dispatch_batch);
+  CHECK(decode_envelope(packet.body).envelope.defers_ack);
 }
 
 TEST_CASE("an acknowledgment covers the deferred ones before it") {

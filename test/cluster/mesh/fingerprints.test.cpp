@@ -45,11 +45,11 @@ std::uint64_t fingerprint_of(std::uint64_t seeds, auto run) {
 } // namespace
 
 TEST_CASE("the runs of the mesh give their recorded fingerprints", "[large]") {
-  CHECK(fingerprint_of(12, name_storm) == 0x38b9bf609764f277U);
-  CHECK(fingerprint_of(4, narrow_path_run) == 0x88361f0266edf706U);
-  CHECK(fingerprint_of(12, [](auto seed) { return storm_of_cuts(seed); }) == 0x40511059da26096eU);
+  CHECK(fingerprint_of(12, name_storm) == 0xc9d455015e65e1ddU);
+  CHECK(fingerprint_of(4, narrow_path_run) == 0xf31cd8a8e0cd9856U);
+  CHECK(fingerprint_of(12, [](auto seed) { return storm_of_cuts(seed); }) == 0x49292131845fedb8U);
   CHECK(fingerprint_of(60, [](auto seed) { return installation_run(seed); })
-        == 0xf9caa285d2637a6fU);
+        == 0x5b64cb58a78650f8U);
 }
 
 } // namespace rollcall::cluster::mesh::test

@@ -97,7 +97,45 @@ TEST_CASE("a node without a common version is refused, and the message says whic
   CHECK(find<up>(a.hears(7, packet_kind::hello, b)) != nullptr);
 }
 
-TEST_CASE("a node tells its release, and that of each peer; earlier ones tell none") {
+TEST_CASE("a node before 0.17.0 is refused on every path, and both sides are told what to do") {
+  auto options = of_m();
+  options.release = "1.0.0";
+  options.seeds = {{"10.0.0.98", 1}};
+  m a{options};
+  auto b = node("b");
+  b.release = GENERATE("", "0.4.0", "0.9.0", "0.16.0", "0.16.99", "0.", "unreadable");
+  CAPTURE(b.release);
+  actions todo;
+  SECTION("it dials") { todo = a.hears(7, packet_kind::hello, b); }
+  SECTION("it comes through a relay") {
+    todo = a.machine.step(received{7, packet_kind::hello, encode(b), "relay"}, a.now);
+  }
+  SECTION("it is dialed") {
+    a.machine.step(dial_done{a.dials().id, 7}, a.now);
+    todo = a.hears(7, packet_kind::welcome, b);
+  }
+  const auto why = refusal_in(todo);
+  REQUIRE(why);
+  CHECK(why->code == errc::version_mismatch);
+  CHECK(why->message
+        == "b runs rollcall " + (b.release.empty() ? "before 0.17.0" : b.release)
+               + ", which is too old for m with rollcall 1.0.0: upgrade all older nodes to 0.17.0 "
+                 "first");
+  REQUIRE(find<refused>(todo) != nullptr);
+  CHECK(find<refused>(todo)->code == errc::version_mismatch);
+  CHECK(contains(find<refused>(todo)->message, why->message));
+  CHECK(a.machine.links() == 0);
+  CHECK(a.machine.stats().refused[errc::version_mismatch] == 1);
+}
+
+TEST_CASE("a node of 0.17.0 or later gets a link") {
+  auto b = node("b");
+  b.release = GENERATE("0.17.0", "0.17.1", "0.18.0", "0.100.0", "1.0.0", "1.0.0-rc1", "10.2.0");
+  CAPTURE(b.release);
+  CHECK(find<up>(m{}.hears(7, packet_kind::hello, b)) != nullptr);
+}
+
+TEST_CASE("a node tells its release, and that of each peer") {
   auto options = of_m();
   options.release = "9.1";
   m a{options};
@@ -111,12 +149,12 @@ TEST_CASE("a node tells its release, and that of each peer; earlier ones tell no
   REQUIRE(answer != nullptr);
   CHECK(decode_hello(open_packet(answer->bytes).body).hello.release == "9.1");
 
-  b.release.clear(); // it was set back to an earlier one
+  b.release = "8.0"; // It was rolled back.
   b.inc = {21, 21};
   a.machine.step(channel_lost{7, "gone"}, a.now);
   CHECK(a.machine.peers().at(0).version == "9.0?");
   CHECK(find<up>(a.hears(8, packet_kind::hello, b)) != nullptr);
-  CHECK(a.machine.peers().at(0).version.empty());
+  CHECK(a.machine.peers().at(0).version == "8.0");
 }
 
 TEST_CASE("a hello under our own name can end a node without links only, whatever age it claims") {

@@ -160,18 +160,3 @@ TEST_CASE("members: a peer that repeats its question is answered four times, the
   b.now += 300ms;
   CHECK(b.hears(packet_kind::update, question, 5000).size() == 1);
 }
-
-TEST_CASE("members: a node that cannot make a link from its side is dialed") {
-  knower a{"a", address_of(390), 0, 1};
-  const auto dials = [&](const std::string& name, int at) {
-    a.machine->step(heard_of{name, address_of(at)}, a.now);
-    const auto all = a.machine->step(tick{}, a.now += 1000ms);
-    return std::count_if(all.begin(), all.end(), [&](const action& x) {
-      const auto* to = std::get_if<dial>(&x);
-      return to != nullptr && to_string(to->where) == address_of(at);
-    });
-  };
-  CHECK(dials("z", 100) == 1);
-  CHECK(dials("node-0", 0) == 0); // it has a link
-  CHECK(dials("a", 101) == 0);    // our own name
-}

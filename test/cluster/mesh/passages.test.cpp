@@ -60,9 +60,22 @@ public:
              const std::string& via = {}) {
     step(received{channel, packet_kind::hello, encode(hello_of(name, passages)), via});
   }
+  /// A node that accepts no connections tells of that one, and disappears.
+  void hears_of(const std::string& name, const std::string& address) {
+    constexpr channel_id channel = 999;
+    auto visitor = hello_of("visitor", false);
+    visitor.address.clear();
+    visitor.members.push_back({name, address});
+    step(received{channel, packet_kind::hello, encode(visitor)});
+    step(channel_lost{channel, "gone"});
+    std::erase_if(done_, [](const action& x) {
+      const auto* lost = std::get_if<down>(&x);
+      return lost != nullptr && lost->node == "visitor";
+    });
+  }
   /// We connect to that node.
   void reaches(const std::string& name, channel_id channel, bool passages = true) {
-    step(heard_of{name, address_of(name)});
+    hears_of(name, address_of(name));
     run(1500ms);
     const auto dials = all<dial>();
     const auto mine = std::find_if(dials.rbegin(), dials.rend(), [&](const dial& x) {
@@ -306,7 +319,7 @@ TEST_CASE("passages: a peer whose host name only the go-between knows is asked f
   desk a{"a"};
   a.comes("c", 2);
   a.b_is_at = "b.internal:4369";
-  a.step(heard_of{"b", a.b_is_at});
+  a.hears_of("b", a.b_is_at);
   a.run(4s);
   CHECK(a.sent("c", packet_kind::ask_passage).empty()); // the name is being looked up
   REQUIRE(a.all<look_up>().size() == 1);
@@ -355,7 +368,7 @@ TEST_CASE(
   }
 }
 
-TEST_CASE("passages: nodes of earlier releases are not asked, and a refusal of the peer is final") {
+TEST_CASE("passages: nodes without the option are not asked, and a refusal of the peer is final") {
   desk a{"a"};
   a.comes("b", 1);
   a.comes("c", 2, false);
@@ -465,7 +478,7 @@ TEST_CASE("passages: a lost peer that has moved is asked for under its new addre
   desk a{"a"};
   lose_b(a);
   a.b_is_at = "10.7.7.7:4369";
-  a.step(heard_of{"b", a.b_is_at});
+  a.hears_of("b", a.b_is_at);
   a.run(800ms);
   CHECK(a.sent("c", packet_kind::ask_passage).size() == 1);
 }
@@ -567,7 +580,7 @@ TEST_CASE("passages: a go-between gives a ticket when the far end has shown that
   CHECK(c.pings_of("b") == 4);
 }
 
-TEST_CASE("passages: an earlier release is the far end only at an address where it has answered") {
+TEST_CASE("passages: a node without the option is the far end only where it has answered") {
   desk c{"c"};
   c.comes("a", 1);
   c.comes("b", 2, false);

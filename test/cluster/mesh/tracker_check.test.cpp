@@ -82,19 +82,19 @@ TEST_CASE_METHOD(nodes_without_trackers, "more trackers than a hello lists misle
   CHECK(missing_on_b().back() == many.back());
 }
 
-TEST_CASE("only a peer of this release is trusted when it does not list a tracker") {
+TEST_CASE("a peer of another release is trusted when it does not list a tracker") {
   options own;
   own.node = "a";
   own.inc = {1, 1};
-  own.release = "0.17.0";
+  own.release = "1.0.0";
   membership machine{own, 0s};
   machine.step(trackers_changed{{{"lobby", 1, 1500ms, 30s, 20min}}}, 0s);
   hello peer;
   peer.node = "b";
   peer.inc = {2, 2};
-  peer.release = GENERATE("", "0.16.0", "0.17.0");
+  peer.release = GENERATE("0.17.0", "1.0.0", "1.1.0");
   const auto greeting = encode(peer);
   machine.step(received{1, packet_kind::hello, greeting}, 0s);
   REQUIRE(machine.links() == 1);
-  CHECK(machine.unlisted_trackers(1).size() == (peer.release == own.release ? 1 : 0));
+  CHECK(machine.unlisted_trackers(1).size() == 1);
 }

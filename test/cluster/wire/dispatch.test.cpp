@@ -1,7 +1,6 @@
 // The packets that carry dispatched messages.
 #include "cluster/wire/dispatch.hpp"
 
-#include "cluster/wire/hello.hpp"
 #include "cluster/wire/key_message.hpp"
 #include "test/catch.hpp"
 
@@ -9,7 +8,7 @@
 
 using namespace rollcall::cluster;
 
-TEST_CASE("dispatches travel in one packet, or one by one to a peer of an earlier release") {
+TEST_CASE("dispatches travel in one packet, which is a batch if there are several") {
   const std::array<std::string_view, 2> payloads{"\4roomhi", "\1x"};
   std::string batch;
   append_dispatch(batch, "room", "hi");
@@ -22,11 +21,9 @@ TEST_CASE("dispatches travel in one packet, or one by one to a peer of an earlie
   CHECK(messages[0].content == "hi");
 
   const envelope to{"lobby", 3, {}, "stamp"};
-  CHECK(pack_dispatches(to, payloads, true)
-        == std::vector{"m" + encode(envelope{"lobby", 3, batch, "stamp"})});
-  CHECK(pack_dispatches(to, payloads, false)
-        == std::vector{"d" + encode(envelope{"lobby", 3, payloads[0], "stamp"}),
-                       "d" + encode(envelope{"lobby", 3, payloads[1]})});
+  CHECK(pack_dispatches(to, payloads) == "m" + encode(envelope{"lobby", 3, batch, "stamp"}));
+  CHECK(pack_dispatches(to, {payloads.data(), 1})
+        == "d" + encode(envelope{"lobby", 3, payloads[0], "stamp"}));
   const auto both = unpack_dispatches(packet_kind::dispatch_batch, batch).value();
   CHECK(both.count == 2);
   CHECK(both.payload_bytes == 9);
@@ -43,11 +40,13 @@ TEST_CASE("a malformed batch of dispatches is rejected as a whole") {
   CHECK(!unpack_dispatches(packet_kind::dispatch, ""));
 }
 
-TEST_CASE("a hello says whether its sender reads batches of dispatches") {
-  hello sent;
-  sent.node = "a";
-  sent.dispatch_batches = GENERATE(false, true);
-  CHECK(decode_hello(encode(sent)).hello == sent);
+TEST_CASE("wire: the statuses of a request keep their numbers", "[wire]") {
+  using enum ask_status;
+  std::vector<int> numbers;
+  for (const auto status : {answered, no_actor, moved, no_link, too_many, unsent, unknown_type,
+                            timed_out, link_lost, shard_exited, bad_reply, reply_dropped})
+    numbers.push_back(static_cast<int>(status));
+  CHECK(numbers == std::vector{0, 1, 2, 3, 5, 6, 7, 8, 9, 10, 11, 12});
 }
 
 TEST_CASE("wire: a key message has fixed bytes, and a truncated one is rejected", "[wire]") {

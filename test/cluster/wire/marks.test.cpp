@@ -78,10 +78,11 @@ TEST_CASE("marks: a hello and a welcome have the fields 14 and 17") {
   };
   auto a = machine("a", {{"127.0.0.1", 1}});
   auto b = machine("b", {});
-  const auto dial = std::get<mesh::dial>(a.step(mesh::tick{}, 0ms).at(0));
+  const auto now = 1000ms; // The first dial waits for its jitter.
+  const auto dial = std::get<mesh::dial>(a.step(mesh::tick{}, now).at(0));
   const auto greeting =
-      check_first_packet(a.step(mesh::dial_done{dial.id, 1}, 0ms), packet_kind::hello);
-  check_first_packet(b.step(mesh::received{1, packet_kind::hello, greeting}, 0ms),
+      check_first_packet(a.step(mesh::dial_done{dial.id, 1}, now), packet_kind::hello);
+  check_first_packet(b.step(mesh::received{1, packet_kind::hello, greeting}, now),
                      packet_kind::welcome);
 }
 

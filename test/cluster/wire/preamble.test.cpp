@@ -9,7 +9,7 @@ using namespace rollcall::cluster;
 
 namespace {
 
-const preamble ours{"0.17", "id-of-a", "a", {1, 2}};
+const preamble ours{"0.17", "id-of-a", "a", {1, 2}, 3};
 
 std::string body_of(const std::string& bytes) { return bytes.substr(preamble_head_size); }
 
@@ -61,8 +61,10 @@ TEST_CASE("other data than a preamble is refused at the first wrong byte") {
 
 TEST_CASE("a truncated preamble is refused, and a flipped bit causes no crash") {
   const auto body = body_of(encode(ours));
-  for (std::size_t n = 0; n < body.size(); ++n)
-    CHECK(decode_preamble(body.substr(0, n)).code == errc::bad_frame);
+  for (std::size_t n = 0; n < body.size(); ++n) {
+    const auto cut = decode_preamble(body.substr(0, n));
+    CHECK((cut.code == errc::bad_frame || compare(ours, cut.value).problem));
+  }
   for (std::size_t i = 0; i < body.size(); ++i)
     for (int bit = 0; bit < 8; ++bit) {
       auto changed = body;
@@ -71,14 +73,14 @@ TEST_CASE("a truncated preamble is refused, and a flipped bit causes no crash") 
     }
 }
 
-TEST_CASE("another release of CAF, an equal CAF node id and the own preamble are distinguished") {
+TEST_CASE("another series of CAF, an equal CAF node id and the own preamble are distinguished") {
   auto theirs = ours;
   theirs.caf_node = "id-of-b";
   theirs.node = "b";
   CHECK(compare(ours, theirs).problem.code == errc::none);
-  theirs.caf = "1.1";
+  theirs.basp = 8;
   CHECK(compare(ours, theirs).problem.code == errc::version_mismatch);
-  theirs.caf = ours.caf;
+  theirs.basp = ours.basp;
   theirs.caf_node = ours.caf_node;
   const auto twin = compare(ours, theirs);
   CHECK(twin.problem.code == errc::unreachable);
@@ -106,7 +108,7 @@ TEST_CASE("preamble: a ticket is told from the greetings of nodes and from TLS b
   CHECK(looks_like_ticket(encode(preamble{"0.17", "n", "a", {1, 1}, 4}).substr(0, 5)) == ticket_sign::no);
 }
 
-TEST_CASE("preamble: the node that passes on the connection is said, and earlier releases skip it") {
+TEST_CASE("preamble: the node that passes on the connection is named") {
   preamble x{"0.17", "n", "a", {1, 1}, 4, "c"};
   const auto bytes = encode(x);
   const auto d = decode_preamble(std::string_view{bytes}.substr(preamble_head_size));

@@ -80,6 +80,7 @@ std::vector<recording> samples() {
   h.inc = {1'732'345'678'901'234, 42};
   h.address = "10.0.0.1:4711";
   h.caf = "0.17";
+  h.release.clear();
   h.trackers = {{"lobby", 4, 1500ms, 30s, 1200s}, {"rooms", 1, 100ms, 2s, 10s}};
   h.members = {{"b", "10.0.0.2:4711"}, {"c", "[::1]:4711"}};
   out.push_back({"hello", encode(h)});
@@ -115,7 +116,6 @@ std::vector<recording> samples() {
   out.push_back({"envelope", encode(envelope{"lobby", 3, "a message", encode_stamp(clocks)})});
   f = {};
   f.from = replica("node-b", 7);
-  f.busy = true;
   f.drained_offers = {{replica("n1"), 500}};
   f.drained_request = {3, replica("n1"), 100, 500, {{replica("n2"), 41}}};
   f.drained_response = {4, 30s, 500, {{replica("n2"), 42}}, {101, 300}};
@@ -137,7 +137,6 @@ std::string says_all(const frame& f) {
   if (f.drain) out += " | drains for " + std::to_string(f.drain->count());
   if (f.drain_heard) out += " | drain heard";
   if (f.read_proof != 0) out += " | read proof " + std::to_string(f.read_proof);
-  if (f.busy) out += " | busy";
   const auto clocks = [&](const char* label, const clock_list& all) {
     for (const auto& [who, clock] : all) out += label + who.name + " " + std::to_string(clock);
   };
@@ -160,7 +159,6 @@ std::string says_all(const frame& f) {
   }
   if (f.clock_ahead) out += " | clock ahead";
   if (f.sum) out += " | sum " + std::to_string(*f.sum);
-  if (f.answers_syncs) out += " | answers syncs";
   if (f.wants_ack) out += " | wants ack";
   const auto mark = [](const sync_mark& x) {
     return std::to_string(x.number) + " " + std::to_string(x.clock);
@@ -238,8 +236,8 @@ std::string read(const std::string& kind, const std::string& bytes) {
 } // namespace
 
 TEST_CASE("recorded: messages of version 1 are decoded as they were") {
-  // Fields of rollcall 0.1.0 that are skipped.
-  const std::regex skipped{R"( \| (full clocks|digest \d+))"};
+  // Fields that readers skip.
+  const std::regex skipped{R"( \| (full clocks|digest \d+|busy|answers syncs))"};
   std::ifstream file(std::string{ROLLCALL_SOURCE_DIR} + "/test/data/frames-v1.txt");
   REQUIRE(file);
   std::set<std::string> kinds;

@@ -58,7 +58,7 @@ inline bool same(const frame& a, const frame& b) {
   return a.kind == b.kind && a.from == b.from && a.clocks == b.clocks
          && positions(a) == positions(b) && a.drain == b.drain && a.drain_heard == b.drain_heard
          && a.oldest_change_ms == b.oldest_change_ms && a.read_proof == b.read_proof
-         && a.clock_ahead == b.clock_ahead && a.sum == b.sum && a.answers_syncs == b.answers_syncs
+         && a.clock_ahead == b.clock_ahead && a.sum == b.sum
          && a.wants_ack == b.wants_ack && a.sync_request == b.sync_request
          && a.sync_response == b.sync_response && a.leaving == b.leaving
          && a.shown_request == b.shown_request && a.shown_response == b.shown_response

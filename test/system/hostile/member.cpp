@@ -137,7 +137,8 @@ bool member::preamble() {
   there_.caf_node = theirs.value.caf_node;
   there_.name = theirs.value.node;
   there_.life = theirs.value.life;
-  return send(encode(cluster::preamble{there_.caf, own_node_text_, self_.name, self_.life}));
+  return send(encode(
+      cluster::preamble{there_.caf, own_node_text_, self_.name, self_.life, theirs.value.basp}));
 }
 
 bool member::greet() {

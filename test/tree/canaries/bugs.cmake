@@ -366,21 +366,6 @@ canary(sync_fetched cluster/gossip/syncer.cpp
   [[shown_clock(p) >= *round->their_clock]]
   [[(shown_clock(p) >= *round->their_clock || canary(bug::sync_fetched))]])
 
-canary(late_response cluster/gossip/peer_lives.cpp
-  [[p.forget_life();]]
-  [[p.forget_life();
-  if (canary(bug::late_response)) p.link.open_pulls = 0;]])
-
-canary(lost_pull cluster/gossip/syncer.cpp
-  [[sync.support = sync_support::by_pull;
-    sync.answered_at =]]
-  [[sync.support = sync_support::by_pull;
-    if (!canary(bug::lost_pull)) sync.answered_at =]])
-
-canary(dropped_pull cluster/gossip/syncer.cpp
-  [[if (f.kind != frame_kind::pull &&]]
-  [[if (f.kind != frame_kind::pull && !canary(bug::dropped_pull) &&]])
-
 # -- load ---------------------------------------------------------------------
 
 canary(push cluster/gossip/sender.cpp
@@ -598,8 +583,8 @@ canary(claim_dropped cluster/gossip/claims.cpp
   [[seen = canary(bug::claim_dropped) ? 0 : ctx_.st.highest_dropped_rank();]])
 
 canary(claim_shown cluster/gossip/claims.cpp
-  [[if (confirms_claims(p)) lowest]]
-  [[if (confirms_claims(p) && !canary(bug::claim_shown)) lowest]])
+  [[if (p.up()) lowest]]
+  [[if (p.up() && !canary(bug::claim_shown)) lowest]])
 
 canary(claim_update crdt/store.cpp
   [[next.rank = p.table->rank_of(old);]]
