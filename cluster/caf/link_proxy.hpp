@@ -24,6 +24,5 @@ public:
     return compat::enqueued(false);
   }
 };
-};
 
 } // namespace rollcall::cluster
