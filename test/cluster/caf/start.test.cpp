@@ -68,7 +68,7 @@ TEST_CASE("a dial succeeds if a node answers, and says why it failed otherwise")
   if (rollcall::test::knows_localhost()) where.host = "localhost";
   dial_how how;
   how.connect_timeout = how.greeting_timeout = 60s;
-  how.ours = {compat::caf_release(), "another", "s", {1, 1}};
+  how.ours = {compat::caf_release(), "another", "s", {1, 1}, basp_version()};
   CHECK(dial(where, how).connection != nullptr);
   mute_listener place;
   how.greeting_timeout = 100ms;
@@ -162,7 +162,8 @@ TEST_CASE("messages from a process without a link are counted and change nothing
     node stranger{"s", {}};
     const auto where = parse_address(a.address()).value;
     dial_how how;
-    how.ours = {compat::caf_release(), to_string(stranger.system().node()), "s", {1, 1}};
+    how.ours = {compat::caf_release(), to_string(stranger.system().node()), "s", {1, 1},
+                basp_version()};
     const auto found = dial(where, how);
     REQUIRE(found.connection != nullptr);
     caf::scoped_actor self{stranger.system()};

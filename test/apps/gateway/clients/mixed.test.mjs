@@ -126,6 +126,6 @@ test("the previous release asks this one whether it shows the successor of a clo
   await until(async () => {
     const tab = await member(old, "room", "ada")
     tab.terminate()
-    return sent().includes("\x05shows")
+    return sent().includes("\x05shows" + "\0".repeat(8)) // This is the kind of the message, and its ID.
   }, "the question")
 })
