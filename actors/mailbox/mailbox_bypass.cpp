@@ -20,7 +20,7 @@ bool pass_to(peer_input& input, caf::mailbox_element& element) {
     auto what = x.up ? kind::link_up : kind::link_down;
     if (x.receiving) what = kind::link_receiving;
     if (x.is_update) what = kind::link_update;
-    input.add({what, running_now(), x.node, {}, {}, x.life, x.knows_keys, x.lacks_tracker});
+    input.add({what, running_now(), x.node, {}, {}, x.life, x.lacks_tracker});
   } else {
     return false;
   }

@@ -3,7 +3,6 @@
 #include "actors/basics/notices.hpp"
 #include "actors/directory/pool.hpp"
 #include "actors/shard/shard.hpp"
-#include "cluster/caf/link_proxy.hpp"
 #include "cluster/caf/write_queue.hpp"
 #include "cluster/runtime/end_reason.hpp"
 #include "cluster/runtime/own_threads.hpp"
@@ -46,13 +45,6 @@ void log_cluster_event(const std::string& node, const cluster_event& event, bool
     return notify(
         {notice_level::error, to_string(event.code), event.code, node, {}, event.text, true});
   }
-}
-
-caf::error reject_pages(caf::mailbox_element& element) {
-  if (!consists_of<page_msg>(element.content())) return {};
-  return make_error(errc::version_mismatch,
-                    "the reader's node runs rollcall 0.16 or earlier, which "
-                    "has no page_msg: upgrade that node, or subscribe");
 }
 
 } // namespace
@@ -200,22 +192,17 @@ void node_keeper::find_reader(const find_reader_msg& query, const reply_to<reade
   const auto found = [query, reply](const reader_actor& handle) {
     if (handle) return reply(reader_reply{handle});
     reply(make_error(errc::no_such_tracker, "node \"" + query.node + "\" has no tracker \""
-                                                + query.tracker
-                                                + "\", or runs a release before 0.9.0"));
+                                                + query.tracker + "\""));
   };
   if (query.node == node_->name) {
     const auto shards = registry::find(self_.home_system(), query.tracker);
     return found(shards ? shards->reader() : reader_actor{});
   }
   ask_endpoint<cluster::resolved>(
-      cluster::resolve_remote{query.tracker, query.node, {reader_number, paging_reader_number}},
+      cluster::resolve_remote{query.tracker, query.node, {reader_number}},
       [found, reply](const expected<cluster::resolved>& result) {
         if (!result) return reply(result.error());
-        const auto& handle = result->handles.at(0);
-        if (handle && !result->handles.at(1))
-          if (auto* const proxy = dynamic_cast<cluster::link_proxy*>(handle->get()))
-            proxy->set_check(reject_pages);
-        found(caf::actor_cast<reader_actor>(handle));
+        found(caf::actor_cast<reader_actor>(result->handles.at(0)));
       });
 }
 

@@ -23,8 +23,6 @@ const char* ask_failure_text(ask_status status) {
     return "the key has moved to another node";
   case ask_status::no_link:
     return "there is no link to the node of this key";
-  case ask_status::old_node:
-    return "the node of this key runs a release before 0.12.0, and must be upgraded";
   case ask_status::too_many:
     return "too many requests are waiting for replies of the actor of this key: check whether it "
            "hangs, or send fewer requests at a time";
@@ -230,10 +228,6 @@ caf::error key_messenger::send(const dispatch_key_msg& call,
   const auto bytes = dispatcher_.encode(call.content);
   if (!bytes) return bytes.error();
   const auto receivers = receivers_of(call.topic, call.key);
-  for (const auto& [node, count] : receivers.remote)
-    if (machine_.link_to(node) == cluster::link_kind::before_keys)
-      return make_error(errc::version_mismatch,
-                        "the node " + node + " has this key, but runs a release before 0.12.0");
   const key_message message{.topic = call.topic, .key = call.key, .content = *bytes};
   return dispatcher_.send_to(receivers, {}, encode(message), call.content, reply);
 }

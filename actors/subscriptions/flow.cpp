@@ -179,7 +179,6 @@ private:
   }
 
   caf::response_promise forward(presence_event item) {
-    subscribed_ = true; // a reader of release 0.9 sends the state before the reply
     in_owner([item = std::move(item)](flow_subscription& x) { x.add(item); });
     return unanswered_.emplace_back(make_response_promise());
   }

@@ -28,8 +28,8 @@ struct cluster_peer {
   peer_state state = peer_state::waiting;
   std::string reason;  ///< why it is not up, or has no direct link, as far as known
   std::string warning; ///< what should be corrected, also for a peer that is up
-  /// Of rollcall, such as "0.4.0": what it runs, or ran when it had a link. Releases before 0.4.0
-  /// do not tell theirs: then it is empty.
+  /// Of rollcall, such as "0.17.0": what it runs, or ran when it had a link. Empty before the
+  /// first link.
   std::string version{};
   std::string via{};   ///< the node that passes on the link, which reads nothing; empty: direct
   /// Of `reason`: `unreachable`, or why one of the two refuses the other. `none` for a peer that is up.
