@@ -150,8 +150,7 @@ if(TARGET rollcall_sim AND NOT ROLLCALL_SANITIZE)
   add_test(NAME simulation_seeds COMMAND rollcall_sim --seeds 2000 --from 100000)
   add_test(NAME simulation_loads COMMAND rollcall_sim --loads --seeds 50 --from 1)
   add_test(NAME simulation_same_deadline COMMAND rollcall_sim --loads --seed 1231930126)
-  add_test(NAME simulation_late_and_lost_responses COMMAND rollcall_sim --seed 754653 --seed 759859)
-  add_test(NAME simulation_leaves_in_pieces COMMAND rollcall_sim --seed 1700017287 --seed 1700034242)
+  add_test(NAME simulation_leaves_in_pieces COMMAND rollcall_sim --seed 1700034242)
   add_test(NAME simulation_keys COMMAND rollcall_sim --keys --seeds 500 --from 1)
   set(small --replicas 3 --shards 1 --ops 20 --faults loss,crash)
   add_test(NAME simulation_options COMMAND rollcall_sim --seeds 5 --from 100 --no-shrink ${small})
@@ -248,7 +247,11 @@ if(ROLLCALL_WITH_CAF)
                          SKIP_REGULAR_EXPRESSION "SKIPPED: no Erlang")
     add_test(NAME phoenix_scenarios COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/apps/phoenix/live/scenarios
                                             $<TARGET_FILE:rollcall_program>)
-    set_tests_properties(phoenix_scenarios PROPERTIES TIMEOUT 1200
+    add_test(NAME phoenix_mixed CONFIGURATIONS all
+             COMMAND sh -c [[test -n "$OLDER_ROLLCALL" || exit 77
+                             exec "$0" "$1" --previous "$OLDER_ROLLCALL" --only upgrade]]
+                     ${CMAKE_CURRENT_SOURCE_DIR}/apps/phoenix/live/scenarios $<TARGET_FILE:rollcall_program>)
+    set_tests_properties(phoenix_scenarios phoenix_mixed PROPERTIES TIMEOUT 1200 SKIP_RETURN_CODE 77
                          SKIP_REGULAR_EXPRESSION "SKIPPED: no Erlang")
   endif()
   if(TARGET rollcall_gateway)

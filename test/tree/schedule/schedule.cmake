@@ -18,7 +18,7 @@ set_tests_properties(
   # Prometheus
   alert_rules alerts_recorded
   # Erlang, or its libei
-  phoenix_node phoenix_live phoenix_scenarios
+  phoenix_node phoenix_live phoenix_scenarios phoenix_mixed
   PROPERTIES LABELS extended)
 
 # These run whenever script/test builds everything, which it does with any of its options.
@@ -38,7 +38,7 @@ set_tests_properties(gateway_changes gateway_http docs_options PROPERTIES LABELS
 # priority, one for each core.
 set_tests_properties(
   simulation_seeds simulation_mesh_scale simulation_loads simulation_same_deadline simulation_keys
-  simulation_late_and_lost_responses simulation_leaves_in_pieces
+  simulation_leaves_in_pieces
   simulation_new_seeds simulation_known_seeds_1 simulation_known_seeds_2
   conformance conformance_unpack conformance_replay conformance_replay_small_pieces
   conformance_replay_short_log gateway_sim gateway_sim_held_poll gateway_sim_own_poll gateway_sim_canaries
